@@ -211,14 +211,29 @@ func (a *agent) start(s *control.Start) {
 		cpus = assignCores(cores(), len(s.Ranks), s.Threads)
 	}
 	runs := a.enterEpoch(s)
+	tooFew := checkThreads(len(s.Ranks)-len(runs), s.Threads)
 	for i, r := range s.Ranks {
 		if runs[r.Member] {
 			continue
 		}
-		if err := a.startRank(s, r, cpus[i]); err != nil {
+		err := tooFew
+		if err == nil {
+			err = a.startRank(s, r, cpus[i])
+		}
+		if err != nil {
 			a.send(&control.Exited{Member: r.Member, Error: err.Error()})
 		}
 	}
+}
+
+// checkThreads returns an error if this host does not allow the threads of more ranks. The agent needs
+// one to wait for each rank.
+func checkThreads(ranks, threads int) error {
+	err := machine.CheckThreads(ranks * (machine.RuntimeThreads + threads + 1))
+	if err != nil && ranks > 1 {
+		err = fmt.Errorf("%w, or use fewer ranks (option np)", err)
+	}
+	return err
 }
 
 // enterEpoch tells running ranks about the epoch, kills those that are not part of it, and returns

@@ -5,14 +5,19 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/machine"
 	"halorun/internal/version"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 )
+
+// workingCommands start threads, and so must first check that they may.
+var workingCommands = []string{"run", "resume", "serve", "bench"}
 
 func main() {
 	if do := member.Main(os.Args); do != nil {
@@ -20,6 +25,11 @@ func main() {
 	}
 	if len(os.Args) > 1 && os.Args[1] == completeName {
 		os.Exit(status(completeMain(os.Args[2:])))
+	}
+	if len(os.Args) > 1 && slices.Contains(workingCommands, os.Args[1]) {
+		if err := machine.CheckThreads(machine.RuntimeThreads); err != nil {
+			os.Exit(status(err))
+		}
 	}
 	cli.HelpPrinter = cmdline.Help
 	app, out := newApp(os.Args[1:]...), new(stdout)

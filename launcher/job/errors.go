@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"syscall"
 
+	"halorun/internal/machine"
 	"halorun/launcher"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/raster"
@@ -81,7 +82,7 @@ func Status(err error) int {
 	switch {
 	case isA[*launcher.RankDied](err):
 		return StatusRanks
-	case isA[*launcher.StartError](err), isA[*launcher.HostError](err):
+	case isA[*launcher.StartError](err), isA[*launcher.HostError](err), isA[*machine.FewThreads](err):
 		return StatusStart
 	case isA[*raster.InputError](err):
 		return StatusInput

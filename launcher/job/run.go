@@ -24,10 +24,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		do = r.pictures
 	}
 	r.ranksBegin = r.suspendable()
-	err := checkThreads(0, 0)
-	if err == nil {
-		err = do(ctx)
-	}
+	err := do(ctx)
 	r.ranksBegin()
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause

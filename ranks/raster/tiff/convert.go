@@ -133,13 +133,14 @@ func (c *converter) readPalette(d *directory, bits int) error {
 }
 
 // sampleReader returns a function that converts samples to 8 bits. Palette indices are not
-// stretched. As in libtiff, 16-bit colours are rounded and 16-bit grey is truncated.
+// stretched. As in libtiff, 16-bit colours are rounded and 16-bit grey is truncated. Samples of 9
+// to 15 bits are truncated, too.
 func sampleReader(l layout, s *Scale, order binary.ByteOrder, indices, colours bool) func(dst, row []byte, first, step int) {
 	bits := l.bits
 	switch {
 	case s != nil:
 		return scaler(l, *s, order)
-	case bits < 8:
+	case bits == 1 || bits == 2 || bits == 4:
 		most := 1<<bits - 1
 		stretch := byte(255 / most)
 		if indices {
@@ -150,6 +151,18 @@ func sampleReader(l layout, s *Scale, order binary.ByteOrder, indices, colours b
 			for i := range dst {
 				dst[i] = row[at>>3] >> (8 - bits - at&7) & byte(most) * stretch
 				at += step * bits
+			}
+		}
+	case bits%8 != 0:
+		return func(dst, row []byte, first, step int) {
+			for i := range dst {
+				v := packedSample(row, first+i*step, bits)
+				if bits > 8 {
+					v >>= bits - 8
+				} else if !indices {
+					v = v * 255 / (1<<bits - 1)
+				}
+				dst[i] = byte(v)
 			}
 		}
 	case bits == 8:
@@ -190,6 +203,16 @@ func sampleReader(l layout, s *Scale, order binary.ByteOrder, indices, colours b
 	}
 }
 
+// packedSample returns sample i of a row whose samples do not fill whole bytes. The highest bit
+// comes first in files of either byte order.
+func packedSample(row []byte, i, bits int) uint32 {
+	v, end := uint32(0), (i+1)*bits
+	for _, b := range row[i*bits>>3 : (end+7)>>3] {
+		v = v<<8 | uint32(b)
+	}
+	return v >> (-end & 7) & (1<<bits - 1)
+}
+
 // scaler returns a function that scales samples of any kind to 8 bits.
 func scaler(l layout, s Scale, order binary.ByteOrder) func(dst, row []byte, first, step int) {
 	value := valueReader(l, order)
@@ -216,11 +239,8 @@ func scaler(l layout, s Scale, order binary.ByteOrder) func(dst, row []byte, fir
 func valueReader(l layout, order binary.ByteOrder) func(row []byte, i int) float64 {
 	signed := l.format == sampleSigned
 	switch bits := l.bits; {
-	case bits < 8:
-		return func(row []byte, i int) float64 {
-			at := i * bits
-			return float64(row[at>>3] >> (8 - bits - at&7) & byte(1<<bits-1))
-		}
+	case bits%8 != 0:
+		return func(row []byte, i int) float64 { return float64(packedSample(row, i, bits)) }
 	case l.format == sampleFloat && bits == 32:
 		return func(row []byte, i int) float64 { return float64(math.Float32frombits(order.Uint32(row[4*i:]))) }
 	case l.format == sampleFloat:

@@ -239,8 +239,12 @@ func (d *directory) image(o Options) (*Image, error) {
 	if m.limit == 0 {
 		m.limit = cacheBytes
 	}
-	if m.Depth == 16 && o.Scale == nil && l.photometric != colourMap {
+	switch {
+	case o.Scale != nil || l.photometric == colourMap:
+	case l.bits == 16:
 		m.Notices = append(m.Notices, metadata.Reduced)
+	case l.bits > 8:
+		m.Notices = append(m.Notices, fmt.Sprintf("%d bits reduced to 8: 0 to %d became 0 to 255; option scale chooses another range", l.bits, 1<<l.bits-1))
 	}
 	if m.convert.notice != "" {
 		m.Notices = append(m.Notices, m.convert.notice)
@@ -280,12 +284,11 @@ const chooseBands = "choose one band for grey, or three for red, green and blue,
 // convert the file. It is one long table of cases because each case relies on those before it.
 func (l layout) supported(o Options) error {
 	colours := map[uint64]int{whiteIsZero: 1, blackIsZero: 1, colourMap: 1, colourRGB: 3, colourYCbCr: 3, colourInks: 4, colourCIELab: 3, colourICCLab: 3}[l.photometric]
-	wholes := []int{1, 2, 4, 8, 16}
 	switch {
 	case expansions[l.compression] == 0:
 		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG and fax; convert the file with tiffcp -c lzw", compressionName(l.compression))
-	case l.around == 0 || l.compression == compressLERC && (l.bits < 8 || l.bits == 64 && l.format != sampleFloat):
-		return fmt.Errorf("unsupported TIFF with LERC of %d bits; supported: 8 to 32 bits and floating point, also with deflate or zstd; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.bits)
+	case l.around == 0 || l.compression == compressLERC && (l.bits%8 != 0 || l.bits == 64 && l.format != sampleFloat):
+		return fmt.Errorf("unsupported TIFF with LERC of %d bits; supported: 8, 16 and 32 bits and floating point, also with deflate or zstd; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.bits)
 	case isFax(l.compression) && (l.bits != 1 || l.samples != 1 && !l.planar):
 		return fmt.Errorf("unsupported TIFF with fax compression of %d samples of %d bits; supported: one sample of 1 bit", l.samples, l.bits)
 	case l.compression == compressWebP && (l.bits != 8 || l.format != sampleUnsigned || l.planar || l.samples != 3 && l.samples != 4):
@@ -308,18 +311,18 @@ func (l layout) supported(o Options) error {
 		return fmt.Errorf("unsupported TIFF with JPEG of %d bits per sample; supported: 8; convert the file with gdal_translate -co NBITS=16", l.bits)
 	case isJPEG(l.compression) && !l.planar && l.samples != 1 && l.samples != 3 && l.samples != 4:
 		return fmt.Errorf("unsupported TIFF with JPEG of %d samples per pixel; supported: 1, 3 and 4; convert the file with tiffcp -c lzw", l.samples)
-	case l.format == sampleUnsigned && !slices.Contains(append(wholes, 32, 64), l.bits):
-		return fmt.Errorf("unsupported TIFF with %d bits per sample; supported: 1, 2, 4, 8, 16, 32 and 64; convert the file with gdal_translate -co NBITS=16", l.bits)
+	case l.format == sampleUnsigned && (l.bits < 1 || l.bits > 16 && l.bits != 32 && l.bits != 64):
+		return fmt.Errorf("unsupported TIFF with %d bits per sample; supported: 1 to 16, 32 and 64; convert the file with gdal_translate -co NBITS=32", l.bits)
 	case l.format == sampleSigned && !slices.Contains([]int{8, 16, 32, 64}, l.bits):
 		return fmt.Errorf("unsupported TIFF with signed samples of %d bits; supported: 8, 16, 32 and 64; convert the file with gdal_translate -ot Int32", l.bits)
 	case l.format == sampleFloat && l.bits != 32 && l.bits != 64:
 		return fmt.Errorf("unsupported TIFF with floating-point samples of %d bits; supported: 32 and 64, with option scale; convert the file with gdal_translate -ot Float32", l.bits)
 	case l.format > sampleFloat:
 		return fmt.Errorf("unsupported TIFF sample format %d; supported: integers and floating point; convert the file with gdal_translate -ot Float32", l.format)
-	case l.predictor == 2 && l.bits < 8 || l.predictor == 3 && l.format != sampleFloat || l.predictor < 1 || l.predictor > 3:
+	case l.predictor == 2 && l.bits%8 != 0 || l.predictor == 3 && l.format != sampleFloat || l.predictor < 1 || l.predictor > 3:
 		return fmt.Errorf("unsupported TIFF predictor %d for samples of %d bits; save the picture again without a predictor", l.predictor, l.bits)
-	case l.photometric == colourMap && l.bits > 16:
-		return fmt.Errorf("unsupported TIFF palette for %d bits; supported: 1, 2, 4, 8 and 16 bits; convert the file to RGB with tiff2rgba", l.bits)
+	case l.photometric == colourMap && l.bits > 8 && l.bits != 16:
+		return fmt.Errorf("unsupported TIFF palette for %d bits; supported: 1 to 8 and 16 bits; convert the file with gdal_translate -expand rgb", l.bits)
 	case l.photometric == colourMap && (o.Bands != nil || o.Scale != nil):
 		return errors.New("option bands and option scale do not work with a TIFF palette; leave them out")
 	case o.Bands != nil && slices.Max(o.Bands) > l.samples:

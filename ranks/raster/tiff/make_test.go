@@ -71,13 +71,13 @@ func (p *picture) row(x0, w, y, plane int) []byte {
 			vs[i] -= vs[i-per]
 		}
 	}
-	if p.bits < 8 {
+	if p.bits%8 != 0 {
 		var b []byte
 		acc, have := uint64(0), 0
 		for _, v := range vs {
 			acc = acc<<p.bits | v&(1<<p.bits-1)
-			if have += p.bits; have == 8 {
-				b, acc, have = append(b, byte(acc)), 0, 0
+			for have += p.bits; have >= 8; have -= 8 {
+				b = append(b, byte(acc>>(have-8)))
 			}
 		}
 		if have > 0 {
@@ -343,8 +343,8 @@ func (p *picture) eight(v uint64) byte {
 	switch {
 	case p.bits == 16 && p.photometric == colourRGB:
 		return byte((v + 128) / 257)
-	case p.bits == 16:
-		return byte(v >> 8)
+	case p.bits > 8:
+		return byte(v >> (p.bits - 8))
 	}
 	return byte(v * 255 / (1<<p.bits - 1))
 }

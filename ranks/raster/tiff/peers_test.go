@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"halorun/internal/testfacts"
 )
 
 // These tests use programs of libtiff (libtiff-tools), GDAL (gdal-bin) and libvips (libvips-tools).
@@ -454,5 +456,24 @@ func TestGeoTIFF(t *testing.T) {
 	ours, theirs := pick(writeFile(t, "ours.tif", b)), pick(geo)
 	if ours != theirs || !strings.Contains(theirs, "UTM zone 33N") || !strings.Contains(theirs, "WHAT=this") || !strings.Contains(theirs, "NoData Value=7") {
 		t.Errorf("gdalinfo of ours:\n%s\nof GDAL's:\n%s", ours, theirs)
+	}
+}
+
+// Samples that do not fill whole bytes have the values that GDAL reads, in either byte order.
+func TestReadsPackedSamples(t *testing.T) {
+	for bits, order := range map[int]binary.ByteOrder{10: binary.BigEndian, 12: binary.LittleEndian, 14: binary.LittleEndian} {
+		p := kinds()["rgb"]
+		p.bits, p.order = bits, order
+		packed, wide := writeFile(t, "packed.tif", p.file()), filepath.Join(t.TempDir(), "wide.tif")
+		tool(t, "gdal_translate", "-q", "-co", "NBITS=16", packed, wide)
+		o := Options{Scale: &Scale{100, 900}}
+		_, got := readPath(t, packed, o)
+		m, want := readPath(t, wide, o)
+		if err := equalRows(got, want); err != nil || m.Depth != 16 {
+			t.Errorf("%d bits against %d: %v", bits, m.Depth, err)
+		}
+		if m, _ := readPath(t, packed, Options{}); !testfacts.StateEach(m.Notices, fmt.Sprint(bits, 1<<bits-1)) {
+			t.Errorf("%d bits: %q", bits, m.Notices)
+		}
 	}
 }

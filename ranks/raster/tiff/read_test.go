@@ -60,7 +60,7 @@ func hash(x, y, s, bits int) uint64 {
 func drawPicture(t *rapid.T) *picture {
 	p := &picture{
 		width: rapid.IntRange(1, 70).Draw(t, "width"), height: rapid.IntRange(1, 50).Draw(t, "height"),
-		bits:        rapid.SampledFrom([]int{1, 2, 4, 8, 8, 8, 16, 16}).Draw(t, "bits"),
+		bits:        rapid.SampledFrom([]int{1, 2, 4, 8, 8, 8, 16, 16, 3, 6, 10, 11, 12, 14}).Draw(t, "bits"),
 		compression: rapid.SampledFrom([]int{1, 5, 8, 32946, 32773, 50000}).Draw(t, "compression"),
 		planar:      rapid.Bool().Draw(t, "planar"), big: rapid.Bool().Draw(t, "big"), reversed: rapid.IntRange(0, 5).Draw(t, "reversed") == 0,
 		shuffle: rapid.IntRange(0, 3).Draw(t, "shuffle") == 0,
@@ -90,7 +90,7 @@ func drawPicture(t *rapid.T) *picture {
 	} else {
 		p.rows = rapid.IntRange(1, 60).Draw(t, "rows")
 	}
-	if (p.compression == 5 || p.compression == 8 || p.compression == 50000) && p.bits >= 8 && rapid.Bool().Draw(t, "predicted") {
+	if (p.compression == 5 || p.compression == 8 || p.compression == 50000) && p.bits%8 == 0 && rapid.Bool().Draw(t, "predicted") {
 		p.predictor = 2
 	}
 	p.sample = func(x, y, s int) uint64 { return hash(x, y, s, p.bits) }

@@ -11,7 +11,7 @@ import (
 const (
 	multipliedNotice = metadata.AlphaDropped + "the colours were multiplied by it, so transparent parts became black"
 	inksNotice       = "spot colours dropped: only cyan, magenta, yellow and black were converted"
-	notAlphaNotice   = "band 4 dropped: the file does not call it alpha; option bands=4 reads it"
+	notAlphaNotice   = "band %d dropped: the file does not call it alpha; option bands=%[1]d reads it"
 )
 
 // converter converts samples to pixels as libtiff's TIFFReadRGBAImage does, which OpenCV uses.
@@ -91,7 +91,7 @@ func (d *directory) converter(l layout, o Options, width int) (*converter, error
 		c.notice = metadata.NoAlpha
 	case o.Bands == nil && (l.photometric == colourRGB || l.photometric == colourYCbCr) && l.samples == 4, o.Bands == nil && l.samples == 2:
 		if c.notice = metadata.NoAlpha; !l.alpha() {
-			c.notice = notAlphaNotice
+			c.notice = fmt.Sprintf(notAlphaNotice, l.samples)
 		}
 	}
 	c.size = l.bits / 8

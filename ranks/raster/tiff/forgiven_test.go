@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"halorun/internal/testfacts"
 )
 
 // edited returns the file of a picture whose entries edit has changed, dropped or added.
@@ -154,5 +156,18 @@ func TestForgivesLinksToNowhere(t *testing.T) {
 	}
 	if _, err := parse(chain(1, 0), Options{}); err != nil {
 		t.Errorf("a page that links to itself: %v", err)
+	}
+}
+
+// A second band of which ExtraSamples says nothing is dropped, as by libtiff.
+func TestForgivesAnUnmarkedBand(t *testing.T) {
+	for _, more := range [][]field{nil, {{tagExtraSamples, typeShort, nil}}} {
+		p := kinds()["ga"]
+		p.extra, p.more = nil, more
+		path := writeFile(t, "two.tif", p.file())
+		m, got := readPath(t, path, Options{})
+		if err := equalRows(got, opened(t, path, 1, "tiff2rgba", "-c", "none")); err != nil || !testfacts.StateEach(m.Notices, "option bands=2") {
+			t.Errorf("%v: %q, %v", more, m.Notices, err)
+		}
 	}
 }

@@ -172,7 +172,7 @@ func TestRefusals(t *testing.T) {
 		"tiles of nothing":  {changed(set(tagTileWidth, 4)), "4×0"},
 		"overlap":           {sharing(2000, 32773, append(bytes.Repeat([]byte{0x80}, 1<<20), 0, 7)), ""},
 		"5 samples":         {changed(set(tagSamples, 5)), "5 option bands"},
-		"2 samples":         {changed(set(tagSamples, 2)), "2 option bands"},
+		"2 samples":         {changed(set(tagSamples, 2), set(tagExtraSamples, 0)), "2 option bands"},
 		"no samples":        {changed(set(tagSamples, 0)), "0"},
 		"many samples":      {changed(set(tagSamples, 1<<32-1)), "65536"},
 		"2^31":              {changed(set(tagWidth, 1<<31), set(tagHeight, 1<<31)), "2147483647"},

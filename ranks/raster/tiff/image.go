@@ -347,7 +347,7 @@ func (l layout) supported(o Options) error {
 		return fmt.Errorf("TIFF with only %d samples per pixel, but photometric interpretation %d needs %d; read one band as grey with option bands=1", l.samples, l.photometric, colours)
 	case l.photometric == colourInks || l.photometric == colourMap && l.samples == 2:
 		return nil
-	case l.samples > colours+1 || l.samples == 2 && !l.alpha():
+	case l.samples > colours+1 || l.samples == 2 && len(l.extra) > 0 && !l.alpha(): // ExtraSamples says that band 2 is data
 		return fmt.Errorf("the TIFF has %d bands; %s", l.samples, chooseBands)
 	}
 	return nil

@@ -6,7 +6,7 @@ import "halorun/ranks/raster/jpeg"
 // is worse.
 type Damage = jpeg.Damage
 
-// Damage returns the worst damage in what has been read so far. Only that of JPEGs is accepted.
+// Damage returns the worst damage in what has been read so far. Only that of JPEG data is accepted.
 func (r *Reader) Damage() Damage {
 	if r.damage == nil {
 		return jpeg.Undamaged

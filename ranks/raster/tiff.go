@@ -18,7 +18,7 @@ const tiffCache = 32 << 20
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
-	want := tiff.Options{Page: o.Page, Bands: o.Bands, Alpha: o.alpha()}
+	want := tiff.Options{Page: o.Page, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict}
 	if o.Scale != nil {
 		want.Scale = &tiff.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}
@@ -29,7 +29,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &header{orientation: m.Orientation, expansion: tiffExpansion, pages: true, takes: need{m.Memory(), m.Memory()}}
+	h := &header{orientation: m.Orientation, expansion: tiffExpansion, pages: true, damage: m.Damage, takes: need{m.Memory(), m.Memory()}}
 	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Format: "tiff", Codec: "halorun/tiff",
 		Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
 	rowBytes, offset, open := m.Place()

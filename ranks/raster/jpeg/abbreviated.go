@@ -9,7 +9,7 @@ import "io"
 // Channels channels.
 func ParseAbbreviated(src io.ReaderAt, size int64, more []byte, ycc bool) (*Image, error) {
 	m := &Image{src: src, size: size, Depth: 8}
-	m.tolerance.most = Untidy
+	m.tolerance.most = Incomplete
 	if len(more) > 0 {
 		if err := m.tables.read(more); err != nil {
 			return nil, err

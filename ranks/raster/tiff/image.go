@@ -219,7 +219,7 @@ func (d *directory) image(o Options) (*Image, error) {
 		return nil, damaged(err)
 	}
 	m.Channels, m.Alpha = m.convert.channels, m.convert.mixer != nil && m.convert.mixer.Keep
-	if m.unpack, err = d.unpacker(l, inBlock, m.blocks.blockW, expansion); err != nil {
+	if m.unpack, err = d.unpacker(l, inBlock, m.blocks.blockW, expansion, o.Strict); err != nil {
 		return nil, damaged(err)
 	}
 	if d.err != nil {

@@ -48,33 +48,64 @@ func (u *unpacker) jpegImage(src io.ReaderAt, size int64, width, height int) (*j
 const maxKept = 256 << 20
 
 // unpackJPEG decodes the first rows of a strip or tile, until dst is full.
-func (u *unpacker) unpackJPEG(dst, packed []byte, width, height int) error {
-	m, err := u.jpegImage(bytes.NewReader(packed), int64(len(packed)), width, height)
+func (u *unpacker) unpackJPEG(dst, packed []byte, height int) error {
+	r, err := u.newJPEGRows(bytes.NewReader(packed), int64(len(packed)), height)
 	if err != nil {
 		return err
 	}
-	s, err := m.Stream()
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	n := width * u.inBlock
-	for row := make([][]byte, 1); len(dst) > 0; dst = dst[n:] {
-		row[0] = dst[:n]
-		if err := s.ReadRows(row); err != nil {
-			return err
-		}
-	}
-	return nil
+	defer r.close()
+	return readEachRow(r, dst, u.blockW*u.inBlock)
 }
 
-// jpegRows reads the rows of a large strip or tile. Each call of Read must ask for exactly one row.
+// jpegRows reads the rows of a strip or tile. Each call of Read must ask for exactly one row.
 type jpegRows struct {
+	unpack *unpacker
+	image  *jpeg.Image
 	stream *jpeg.Stream
 	row    [1][]byte
 }
 
+func (u *unpacker) newJPEGRows(src io.ReaderAt, size int64, height int) (*jpegRows, error) {
+	m, err := u.jpegImage(src, size, u.blockW, height)
+	if err != nil {
+		return nil, err
+	}
+	s, err := m.Stream()
+	if err != nil {
+		return nil, err
+	}
+	return &jpegRows{unpack: u, image: m, stream: s}, nil
+}
+
 func (r *jpegRows) Read(b []byte) (int, error) {
 	r.row[0] = b
-	return len(b), r.stream.ReadRows(r.row[:])
+	if err := r.stream.ReadRows(r.row[:]); err != nil {
+		return 0, err
+	}
+	if err := r.unpack.accept(r.image.Damage()); err != nil {
+		return 0, err
+	}
+	return len(b), nil
 }
+
+func (r *jpegRows) close() { r.stream.Close() }
+
+var errStrict = errors.New("its JPEG data is damaged; leave out option strict to read it anyway")
+
+// accept records the damage of a strip or tile, or refuses it.
+func (u *unpacker) accept(d jpeg.Damage) error {
+	switch {
+	case d == jpeg.Undamaged:
+	case d == jpeg.Untidy && u.old != nil: // old JPEG has no rule for what follows the coded data
+	case u.strict:
+		return errStrict
+	case d == jpeg.Untidy:
+		u.damage.CompareAndSwap(int32(jpeg.Undamaged), int32(d))
+	default:
+		u.damage.Store(int32(d))
+	}
+	return nil
+}
+
+// Damage returns the worst damage in the strips and tiles of JPEG that have been read so far.
+func (m *Image) Damage() jpeg.Damage { return jpeg.Damage(m.unpack.damage.Load()) }

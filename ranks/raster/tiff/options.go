@@ -20,6 +20,8 @@ type Options struct {
 	Scale *Scale
 	// Alpha says what becomes of alpha.
 	Alpha alpha.Use
+	// Strict refuses damaged JPEG data, which is otherwise read as libtiff reads it.
+	Strict bool
 	// Cache is the most bytes of decoded strips and tiles that ReadRows keeps for later calls. 0
 	// means 32 MiB.
 	Cache int64

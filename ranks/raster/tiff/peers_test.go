@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
+	"halorun/ranks/raster/jpeg"
 )
 
 // These tests use programs of libtiff (libtiff-tools), GDAL (gdal-bin) and libvips (libvips-tools).
@@ -186,6 +187,9 @@ func equalJPEG(t *testing.T, what, path string, program ...string) {
 	}
 	if err := equalRows(rows, got); err != nil {
 		t.Errorf("%s, row by row: %v", what, err)
+	}
+	if m.Damage() != jpeg.Undamaged {
+		t.Errorf("%s has damage %d", what, m.Damage())
 	}
 }
 

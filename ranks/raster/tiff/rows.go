@@ -92,15 +92,11 @@ func (m *Image) rows(block *io.SectionReader, row int) (r io.Reader, done func()
 		}
 		return r, done, err
 	}
-	j, err := m.unpack.jpegImage(block, block.Size(), m.blocks.blockW, m.blocks.stored(row))
+	j, err := m.unpack.newJPEGRows(block, block.Size(), m.blocks.stored(row))
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := j.Stream()
-	if err != nil {
-		return nil, nil, err
-	}
-	return &jpegRows{stream: s}, func() { s.Close() }, nil
+	return j, j.close, nil
 }
 
 // stream returns a reader that decompresses a block. done frees the decoder, and may be nil. The

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -20,6 +21,8 @@ type unpacker struct {
 	expansion int64
 	tables    []byte // for JPEG
 	old       *oldJPEG
+	strict    bool         // damaged JPEG data is refused
+	damage    atomic.Int32 // the worst jpeg.Damage so far
 	zstd      *zstd.Decoder
 	pool      sync.Pool // of *unpackScratch
 }
@@ -41,8 +44,8 @@ const maxZstdWindow = 128 << 20
 // maxJPEGTables is the most bytes of JPEG tables; all possible tables together are smaller.
 const maxJPEGTables = 64 << 10
 
-func (d *directory) unpacker(l layout, inBlock, blockW int, expansion int64) (*unpacker, error) {
-	u := &unpacker{layout: l, file: d.file, inBlock: inBlock, blockW: blockW, expansion: expansion}
+func (d *directory) unpacker(l layout, inBlock, blockW int, expansion int64, strict bool) (*unpacker, error) {
+	u := &unpacker{layout: l, file: d.file, inBlock: inBlock, blockW: blockW, expansion: expansion, strict: strict}
 	u.pool.New = func() any { return new(unpackScratch) }
 	switch {
 	case l.compression == compressZstd || l.around == compressZstd:
@@ -97,7 +100,7 @@ func (u *unpacker) block(dst []byte, b *blocks, number int64, row, rows int, s *
 		reverseBits(s.packed)
 	}
 	if isJPEG(u.compression) {
-		return u.unpackJPEG(dst[:rows*int(b.rowBytes)], s.packed, b.blockW, b.stored(row))
+		return u.unpackJPEG(dst[:rows*int(b.rowBytes)], s.packed, b.stored(row))
 	}
 	if u.chroma.some() {
 		return u.subsampled(dst, b, row, rows, s)
@@ -162,11 +165,7 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 		}
 		return err
 	case compressFaxRuns, compressFaxWords, compressFax3, compressFax4:
-		r, row := newFaxReader(u.fax, u.blockW, packed, nil), (u.blockW+7)/8
-		for ; n > 0; n, dst = n-row, dst[row:] {
-			r.Read(dst[:row]) // only a source returns errors
-		}
-		return nil
+		return readEachRow(newFaxReader(u.fax, u.blockW, packed, nil), dst[:n], (u.blockW+7)/8)
 	case compressZstd:
 		out, err := u.zstd.DecodeAll(packed, dst[:0:len(dst)])
 		if len(out) < n && err == nil {
@@ -181,4 +180,14 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 		s.inflate = new(inflater)
 	}
 	return s.inflate.inflate(dst[:n], packed)
+}
+
+// readEachRow fills dst from a decoder that delivers one row in each call.
+func readEachRow(r io.Reader, dst []byte, rowBytes int) error {
+	for row := range slices.Chunk(dst, rowBytes) {
+		if _, err := r.Read(row); err != nil {
+			return err
+		}
+	}
+	return nil
 }

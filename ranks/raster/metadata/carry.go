@@ -124,7 +124,7 @@ func Carried(format string, channels int, m Metadata) (Metadata, []string) {
 		m.Colours = nil
 	}
 	if len(m.Geo) > 0 && can.geo == 0 {
-		lost = append(lost, "GeoTIFF tags")
+		lost = append(lost, geoNames(m.Geo)...)
 		m.Geo = nil
 	}
 	if r := m.Resolution; r != nil && !can.resolution {

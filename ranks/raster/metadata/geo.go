@@ -16,6 +16,23 @@ const (
 	tagRPC            = 50844
 )
 
+// gdalNames names the tags of Metadata.Geo that describe samples, not places.
+var gdalNames = map[uint16]string{tagGDALMetadata: "GDAL's metadata", tagGDALNoData: "GDAL's value for missing samples"}
+
+// isGeoTIFF reports whether a tag of Metadata.Geo helps to say where the picture lies.
+func isGeoTIFF(t Tag) bool { return gdalNames[t.Number] == "" }
+
+// geoNames returns what a notice calls the tags.
+func geoNames(tags []Tag) (names []string) {
+	if slices.ContainsFunc(tags, isGeoTIFF) {
+		return []string{"GeoTIFF tags"}
+	}
+	for _, t := range tags {
+		names = append(names, gdalNames[t.Number])
+	}
+	return names
+}
+
 // georeference holds the values of the tags that say where pixels are. Missing tags are nil.
 type georeference struct {
 	scale     []float64 // size of a pixel along three axes

@@ -167,3 +167,14 @@ func FuzzGeo(f *testing.F) {
 		}
 	})
 }
+
+// A value for missing samples does not make a GeoTIFF, and still holds for a turned picture.
+func TestNoDataAlone(t *testing.T) {
+	m := Metadata{Geo: []Tag{{tagGDALNoData, 2, 2, []byte("0\x00")}}}
+	if got, notices := Carried("png", 1, m); got.Geo != nil || !testfacts.StateEach(notices, "missing PNG") || testfacts.StateEach(notices, "GeoTIFF") {
+		t.Errorf("as PNG: %v, %q", got.Geo, notices)
+	}
+	if got, notices := m.Upright(6); len(got.Geo) != 1 || notices != nil {
+		t.Errorf("turned: %v, %q", got.Geo, notices)
+	}
+}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"bytes"
 	"fmt"
+	"slices"
 )
 
 // Upright returns m for a picture whose pixels were turned according to the orientation, 1 to 8.
@@ -23,7 +24,7 @@ func (m Metadata) Upright(orientation int) (Metadata, []string) {
 	if r := m.Resolution; r != nil && orientation > 4 {
 		m.Resolution = &Resolution{r.Y, r.X, r.Unit}
 	}
-	if len(m.Geo) > 0 && orientation > 1 {
+	if orientation > 1 && slices.ContainsFunc(m.Geo, isGeoTIFF) {
 		m.Geo = nil
 		notices = append(notices, "GeoTIFF tags dropped: they do not hold for the turned picture")
 	}

@@ -9,9 +9,9 @@
 //	                      NewWriter: writes the segments in order
 //
 // The package reads both byte orders; strips and tiles; samples stored together or in planes; the
-// compressions none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, old JPEG, fax; and the
-// horizontal and floating-point predictors. Colours are grey, RGB, palettes, CMYK, YCbCr and CIE
-// Lab.
+// compressions none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, old JPEG, LogLuv, fax;
+// and the horizontal and floating-point predictors. Colours are grey, RGB, palettes, CMYK, YCbCr
+// and CIE Lab.
 //
 // Samples are delivered with 8 bits, in one channel or three, with the same values as from
 // libtiff's RGBA interface, which OpenCV uses. Options.Bands or Options.Scale is needed for

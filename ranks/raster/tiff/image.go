@@ -100,6 +100,7 @@ type layout struct {
 	chroma      subsampled // of YCbCr without JPEG
 	fax         faxKind
 	lossless    bool   // of old JPEG
+	logLuv      bool   // SGI LogL or LogLuv; the other fields describe the decoded samples
 	around      uint64 // the compression around LERC
 	reversed    bool
 }
@@ -145,7 +146,10 @@ func (d *directory) layout() layout {
 		l.format = sampleUnsigned
 	}
 	l.planar = l.planar && l.samples > 1
-	if l.compression == compressNone || l.compression == compressPackBits || isJPEG(l.compression) || isFax(l.compression) || l.compression == compressLERC || l.compression == compressWebP {
+	if l.compression == compressLogLuv {
+		l.completeLogLuv()
+	}
+	if l.logLuv || l.compression == compressNone || l.compression == compressPackBits || isJPEG(l.compression) || isFax(l.compression) || l.compression == compressLERC || l.compression == compressWebP {
 		l.predictor = 1 // libtiff ignores predictors for these compressions
 	}
 	return l
@@ -241,6 +245,8 @@ func (d *directory) image(o Options) (*Image, error) {
 	}
 	switch {
 	case o.Scale != nil || l.photometric == colourMap:
+	case l.logLuv:
+		m.Notices = append(m.Notices, logLuvNotice)
 	case l.bits == 16:
 		m.Notices = append(m.Notices, metadata.Reduced)
 	case l.bits > 8:
@@ -285,8 +291,12 @@ const chooseBands = "choose one band for grey, or three for red, green and blue,
 func (l layout) supported(o Options) error {
 	colours := map[uint64]int{whiteIsZero: 1, blackIsZero: 1, colourMap: 1, colourRGB: 3, colourYCbCr: 3, colourInks: 4, colourCIELab: 3, colourICCLab: 3}[l.photometric]
 	switch {
+	case l.compression == compressLogLuv24 || l.compression == compressLogLuv && !l.logLuv:
+		return errors.New("unsupported TIFF with SGI LogLuv of 24 bits or in an unusual layout; convert the file with tiff2rgba")
+	case l.logLuv && o.Scale != nil:
+		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case expansions[l.compression] == 0:
-		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG and fax; convert the file with tiffcp -c lzw", compressionName(l.compression))
+		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, LogLuv and fax; convert the file with tiffcp -c lzw", compressionName(l.compression))
 	case l.around == 0 || l.compression == compressLERC && (l.bits%8 != 0 || l.bits == 64 && l.format != sampleFloat):
 		return fmt.Errorf("unsupported TIFF with LERC of %d bits; supported: 8, 16 and 32 bits and floating point, also with deflate or zstd; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.bits)
 	case isFax(l.compression) && (l.bits != 1 || l.samples != 1 && !l.planar):
@@ -359,7 +369,7 @@ func (l layout) alpha() bool { return len(l.extra) > 0 && (l.extra[0] == 1 || l.
 var compressionNames = map[uint64]string{
 	compressNone: "none", compressLZW: "LZW", compressJPEG: "JPEG", compressDeflate: "deflate", compressOldDeflate: "deflate",
 	compressPackBits: "PackBits", compressZstd: "zstd",
-	compressFaxRuns: "CCITT RLE", compressFaxWords: "CCITT RLE", compressFax3: "CCITT T.4", compressFax4: "CCITT T.6", compressOldJPEG: "old JPEG", 34712: "JPEG 2000", compressLERC: "LERC", 34676: "SGI LogLuv", 34677: "SGI LogLuv", compressLZMA: "LZMA",
+	compressFaxRuns: "CCITT RLE", compressFaxWords: "CCITT RLE", compressFax3: "CCITT T.4", compressFax4: "CCITT T.6", compressOldJPEG: "old JPEG", 34712: "JPEG 2000", compressLERC: "LERC", compressLogLuv: "SGI LogLuv", compressLZMA: "LZMA",
 	compressWebP: "WebP", 50002: "JPEG XL",
 }
 

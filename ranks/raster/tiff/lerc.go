@@ -101,6 +101,9 @@ func decodeLERC(b []byte, width, height int) (*lerc, error) {
 func (l *lerc) readHeader() error {
 	le := binary.LittleEndian
 	b := l.b
+	if bytes.HasPrefix(b, []byte("CntZImage ")) { // libtiff never writes it
+		return errors.New("unsupported LERC1 data; supported: Lerc2; convert the file with gdal_translate -co COMPRESS=DEFLATE")
+	}
 	if len(b) < 10 || string(b[:6]) != "Lerc2 " {
 		return errors.New("unsupported LERC data; supported: Lerc2; convert the file with gdal_translate -co COMPRESS=DEFLATE")
 	}

@@ -30,6 +30,8 @@ type cursor struct {
 func (m *Image) cursorBytes() int64 {
 	decoder := int64(100 << 10)
 	switch m.unpack.compression {
+	case compressLogLuv:
+		decoder = 4 * int64(m.blocks.blockW)
 	case compressLZMA:
 		decoder = maxLZMAWindow
 	case compressZstd:
@@ -121,6 +123,8 @@ func (u *unpacker) stream(src io.Reader) (r io.Reader, done func(), err error) {
 	case compressLZMA:
 		r, err := newLZMAReader(b, math.MaxInt64)
 		return r, nil, err
+	case compressLogLuv:
+		return newLogLuvReader(b, u.blockW, u.inBlock), nil, nil
 	case compressPackBits:
 		return &packBitsReader{src: b}, nil, nil
 	case compressZstd:

@@ -116,6 +116,8 @@ const (
 	compressDeflate    = 8
 	compressFaxWords   = 32771 // as compressFaxRuns, but each row begins at an even byte
 	compressPackBits   = 32773
+	compressLogLuv     = 34676
+	compressLogLuv24   = 34677
 	compressLZMA       = 34925
 	compressOldDeflate = 32946 // used before deflate had an official number
 	compressLERC       = 34887
@@ -137,6 +139,7 @@ var expansions = map[uint64]int64{
 	compressDeflate:    1032,
 	compressOldDeflate: 1032,
 	compressPackBits:   64,
+	compressLogLuv:     64,
 	compressLZMA:       1 << 14,
 	compressLERC:       1 << 20, // a constant tile has no data
 	compressZstd:       32768,   // 4 bytes can encode a block of 128 KiB
@@ -165,6 +168,8 @@ const (
 	colourYCbCr  = 6
 	colourCIELab = 8
 	colourICCLab = 9
+	colourLogL   = 32844
+	colourLogLuv = 32845
 )
 
 // Sample formats.

@@ -158,6 +158,8 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 		return u.unpackLERC(dst[:n], packed, len(dst))
 	case compressWebP:
 		return u.unpackWebP(dst[:n], packed, len(dst))
+	case compressLogLuv:
+		return readEachRow(newLogLuvReader(bytes.NewReader(packed), u.blockW, u.inBlock), dst[:n], u.blockW*u.inBlock)
 	case compressLZMA:
 		r, err := newLZMAReader(bufio.NewReader(bytes.NewReader(packed)), int64(len(dst)))
 		if err == nil {

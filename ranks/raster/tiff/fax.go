@@ -49,7 +49,10 @@ func (r *faxReader) Read(row []byte) (int, error) {
 			r.runs[r.n] = 0
 		}
 	}
-	return len(row), r.bits.err
+	if r.bits.err != nil {
+		return 0, r.bits.err // io.ReadFull ignores an error that comes with a full row
+	}
+	return len(row), nil
 }
 
 // decode decodes a row. It returns false after the last one.

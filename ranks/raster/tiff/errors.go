@@ -8,11 +8,8 @@ import (
 
 // damaged says that a file is damaged. All kinds of early ends become errShort.
 func damaged(err error) error {
-	if errors.Is(err, errShort) {
-		return fmt.Errorf("damaged tiff: %w", err)
-	}
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("damaged tiff: %w", errShort)
+	if !errors.Is(err, errShort) && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		err = errShort
 	}
 	return fmt.Errorf("damaged tiff: %w", err)
 }

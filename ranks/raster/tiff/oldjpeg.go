@@ -181,3 +181,18 @@ func (j *joined) ReadAt(b []byte, at int64) (n int, err error) {
 	}
 	return n, nil
 }
+
+// completeOld guesses, as libtiff does, what a picture of old JPEG does not say, or says wrongly:
+// its colours are YCbCr.
+func (d *directory) completeOld(l *layout) {
+	if l.photometric == colourRGB || !d.has(tagPhotometric) {
+		l.photometric = colourYCbCr
+	}
+	if !d.has(tagBits) {
+		l.bits = 8
+	}
+	if !d.has(tagSamples) && l.photometric == colourYCbCr {
+		l.samples = 3
+	}
+	l.lossless = d.number(tagJPEGProcess, 1) != 1
+}

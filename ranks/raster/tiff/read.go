@@ -24,60 +24,6 @@ func (m *Image) newReader(limit int64) *reader { return &reader{Image: m, cache:
 // goroutine.
 func (m *Image) Random() bool { return m.mode != modeRows }
 
-// Place locates rows that are stored as they are delivered. Row y has rowBytes bytes at offset(y).
-// ok is false if the rows are stored differently.
-func (m *Image) Place() (rowBytes int, offset func(y int) int64, ok bool) {
-	if !m.open {
-		return 0, nil, false
-	}
-	b := m.blocks
-	places, err := b.all()
-	if err != nil {
-		return 0, nil, false
-	}
-	if places == nil {
-		first, _, err := b.place(0)
-		if err != nil {
-			return 0, nil, false
-		}
-		return int(b.rowBytes), func(y int) int64 { return first + int64(y)*b.rowBytes }, true
-	}
-	return int(b.rowBytes), func(y int) int64 {
-		i := y / b.blockH
-		return places[i] + int64(y-i*b.blockH)*b.rowBytes
-	}, true
-}
-
-// maxPlaces is the most strips whose offsets are kept in memory.
-const maxPlaces = 1 << 20
-
-// all returns the offsets of all blocks, or nil if each block follows the previous one.
-func (b *blocks) all() ([]int64, error) {
-	n := b.cells()
-	first, _, err := b.place(0)
-	if err != nil {
-		return nil, err
-	}
-	strip := int64(b.blockH) * b.rowBytes
-	for i := int64(1); i < n; i++ {
-		if at, _, err := b.place(i); err != nil {
-			return nil, err
-		} else if at != first+i*strip {
-			if n > maxPlaces {
-				return nil, errors.New("too many strips")
-			}
-			places := make([]int64, n)
-			for k := range places {
-				if places[k], _, err = b.place(int64(k)); err != nil {
-					return nil, err
-				}
-			}
-			return places, nil
-		}
-	}
-	return nil, nil
-}
-
 // ReadRows reads rows into dst, beginning with row y. Each row has Width·Channels bytes: 8-bit
 // samples of grey, or of red, green and blue.
 func (m *Image) ReadRows(y int, dst [][]byte) error {
@@ -150,17 +96,10 @@ func (r *reader) raw(row, column, from int, dst [][]byte, s *unpackScratch) erro
 		}
 		at[p] += int64(from) * b.rowBytes
 	}
-	n := b.columns(column)
-	direct := r.convert.copies && b.across == 1 && b.blockW == b.width && !r.unpack.reversed
 	once := max(1, rawBytes/int(b.rowBytes))
-	s.row = sized(s.row, r.convert.scratchBytes(n))
-	s.planes = s.planes[:0]
-	for range b.planes {
-		s.planes = append(s.planes, nil)
-	}
 	for len(dst) > 0 {
 		rows := min(len(dst), once)
-		if direct && rows == 1 {
+		if r.open && rows == 1 {
 			if err := r.readAt(dst[0][:b.rowBytes], at[0]); err != nil {
 				return err
 			}
@@ -179,12 +118,7 @@ func (r *reader) raw(row, column, from int, dst [][]byte, s *unpackScratch) erro
 		if r.unpack.reversed {
 			reverseBits(s.raw)
 		}
-		for y := range rows {
-			for p := range s.planes {
-				s.planes[p] = s.raw[p*size+y*int(b.rowBytes):][:b.rowBytes]
-			}
-			r.convert.row(r.part(dst[y], column), s.planes, n, s.row)
-		}
+		r.convertRows(column, rows, s, func(y int) []byte { return r.part(dst[y], column) })
 		dst = dst[rows:]
 	}
 	return nil
@@ -245,25 +179,29 @@ func contiguous(rows [][]byte) ([]byte, bool) {
 // decode decodes a cell into rows.
 func (r *reader) decode(row, column int, s *unpackScratch, dst func(y int) []byte) error {
 	b := r.blocks
-	full, rows, n := b.stored(row)*int(b.rowBytes), b.rows(row), b.columns(column)
+	full, rows := b.stored(row)*int(b.rowBytes), b.rows(row)
 	s.raw = sized(s.raw, b.planes*full)
 	for p := range b.planes {
 		if err := r.unpack.block(s.raw[p*full:(p+1)*full:(p+1)*full], b, b.block(row, column, p), row, rows, s); err != nil {
 			return err
 		}
 	}
-	s.row = sized(s.row, max(len(s.row), r.convert.scratchBytes(n)))
-	s.planes = s.planes[:0]
-	for range b.planes {
-		s.planes = append(s.planes, nil)
-	}
+	r.convertRows(column, rows, s, dst)
+	return nil
+}
+
+// convertRows converts the first rows in s.raw, which holds one plane after the other.
+func (r *reader) convertRows(column, rows int, s *unpackScratch, dst func(y int) []byte) {
+	b := r.blocks
+	n, planeBytes := b.columns(column), len(s.raw)/b.planes
+	s.row = sized(s.row, r.convert.scratchBytes(n))
 	for y := range rows {
-		for p := range s.planes {
-			s.planes[p] = s.raw[p*full+y*int(b.rowBytes):][:b.rowBytes]
+		s.planes = s.planes[:0]
+		for p := range b.planes {
+			s.planes = append(s.planes, s.raw[p*planeBytes+y*int(b.rowBytes):][:b.rowBytes])
 		}
 		r.convert.row(dst(y), s.planes, n, s.row)
 	}
-	return nil
 }
 
 // readForward reads rows of a cell that is decoded row by row.

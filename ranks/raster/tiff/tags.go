@@ -104,60 +104,6 @@ func isWhole(kind uint16) bool {
 	return false
 }
 
-// Compression schemes.
-const (
-	compressNone       = 1
-	compressFaxRuns    = 2 // CCITT RLE, also called modified Huffman
-	compressFax3       = 3 // CCITT T.4
-	compressFax4       = 4 // CCITT T.6
-	compressLZW        = 5
-	compressOldJPEG    = 6
-	compressJPEG       = 7
-	compressDeflate    = 8
-	compressFaxWords   = 32771 // as compressFaxRuns, but each row begins at an even byte
-	compressPackBits   = 32773
-	compressLogLuv     = 34676
-	compressLogLuv24   = 34677
-	compressLZMA       = 34925
-	compressOldDeflate = 32946 // used before deflate had an official number
-	compressLERC       = 34887
-	compressZstd       = 50000
-	compressWebP       = 50001
-)
-
-// expansions lists the supported compressions, with the largest number of bytes that one byte can
-// decode to.
-var expansions = map[uint64]int64{
-	compressNone:       1,
-	compressFaxRuns:    faxExpansion,
-	compressFax3:       faxExpansion,
-	compressFax4:       faxExpansion,
-	compressFaxWords:   faxExpansion,
-	compressLZW:        4096,
-	compressOldJPEG:    512 * 4,
-	compressJPEG:       512 * 4, // one bit per block of 64 samples, which 2×2 subsampling enlarges
-	compressDeflate:    1032,
-	compressOldDeflate: 1032,
-	compressPackBits:   64,
-	compressLogLuv:     64,
-	compressLZMA:       1 << 14,
-	compressLERC:       1 << 20, // a constant tile has no data
-	compressZstd:       32768,   // 4 bytes can encode a block of 128 KiB
-	compressWebP:       1 << 20, // a picture of one colour has almost no data
-}
-
-// isJPEG reports whether strips and tiles are JPEG streams, or parts of them.
-func isJPEG(compression uint64) bool {
-	return compression == compressJPEG || compression == compressOldJPEG
-}
-
-// faxExpansion is the largest number of bytes that one byte of a fax may decode to. A byte can hold 8
-// rows that equal the one above them, which may have 65,536 pixels.
-const faxExpansion = 8 * 8192
-
-// isFax reports whether a compression stores only black and white.
-func isFax(compression uint64) bool { return expansions[compression] == faxExpansion }
-
 // Photometric interpretations.
 const (
 	whiteIsZero  = 0

@@ -131,11 +131,7 @@ func (u *unpacker) unpredictRow(row []byte, s *unpackScratch) {
 	if u.predictor == 3 {
 		s.row = sized(s.row, len(row))
 	}
-	step := u.inBlock
-	if u.predictor == 1 {
-		return
-	}
-	unpredict(row, u.predictor, u.bits/8, step, u.order, s.row)
+	unpredict(row, u.predictor, u.bits/8, u.inBlock, u.order, s.row)
 }
 
 // bytes decompresses the first n bytes of a block into dst, which must have room for the whole

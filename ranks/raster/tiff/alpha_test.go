@@ -14,10 +14,9 @@ import (
 
 // mixed returns a pixel with alpha kept or flattened, computed in floating point.
 func (p *picture) mixed(x, y int, u alpha.Use) []byte {
-	scale := 1.0 // of the samples that are rounded, in 8 or in 16 bits
-	most := float64(uint64(1)<<p.bits - 1)
-	if p.bits < 8 {
-		scale, most = 255/most, 255
+	most, sample := 255., func(s int) float64 { return float64(p.eight(p.sample(x, y, s))) }
+	if p.bits == 16 { // all other depths are mixed in 8 bits
+		most, sample = 65535, func(s int) float64 { return float64(p.sample(x, y, s)) }
 	}
 	reduce := func(v float64) byte {
 		if p.bits == 16 {
@@ -26,13 +25,13 @@ func (p *picture) mixed(x, y int, u alpha.Use) []byte {
 		return byte(v)
 	}
 	round := func(v float64) float64 { return min(math.Floor(v+0.5), most) }
-	a := float64(p.sample(x, y, p.samples-1)) * scale
+	a := sample(p.samples - 1)
 	var pixel []byte
 	for i := range u.Channels(p.samples - 1) {
 		if u.Keep && i == p.samples-1 {
 			return append(pixel, reduce(a))
 		}
-		c := float64(p.sample(x, y, min(i, p.samples-2))) * scale
+		c := sample(min(i, p.samples-2))
 		if p.photometric == whiteIsZero {
 			c = most - c
 		}

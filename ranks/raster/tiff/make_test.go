@@ -346,5 +346,5 @@ func (p *picture) eight(v uint64) byte {
 	case p.bits > 8:
 		return byte(v >> (p.bits - 8))
 	}
-	return byte(v * 255 / (1<<p.bits - 1))
+	return byte(float64(v*255)/float64(int(1)<<p.bits-1) + 0.5)
 }

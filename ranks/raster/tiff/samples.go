@@ -33,7 +33,7 @@ func sampleReader(l layout, s *Scale, order binary.ByteOrder, indices, colours b
 				if bits > 8 {
 					v >>= bits - 8
 				} else if !indices {
-					v = v * 255 / (1<<bits - 1)
+					v = (v*255 + 1<<(bits-1) - 1) / (1<<bits - 1) // rounded
 				}
 				dst[i] = byte(v)
 			}

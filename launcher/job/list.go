@@ -225,7 +225,7 @@ func (f *manyRun) lister() *folder.Lister {
 
 // errNoPictures returns the error for an INPUT without pictures.
 func (f *manyRun) errNoPictures() error {
-	err := errors.New("no pictures found (by name: .png, .jpg, .tif, .ppm, .pgm, .pnm; or by content)")
+	err := errors.New("no pictures found (by names such as .png, .jpg, .tif or .ppm, or by content)")
 	switch {
 	case len(f.foreign.Lines()) > 0:
 		err = fmt.Errorf("no pictures found; %s", strings.Join(f.foreign.Lines(), "; "))

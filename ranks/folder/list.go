@@ -146,7 +146,7 @@ func isPictureName(name string) bool {
 // the copies that they make before they change a file.
 func isBackup(name string) bool {
 	for _, suffix := range []string{"_original", ".bak", ".backup", ".old", ".orig"} { // exiftool adds _original
-		if original, ok := strings.CutSuffix(name, suffix); ok && isPictureName(original) {
+		if original, ok := strings.CutSuffix(name, suffix); ok && (isPictureName(original) || raster.IsCameraRawName(original)) {
 			return true
 		}
 	}

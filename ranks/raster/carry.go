@@ -1,25 +1,35 @@
 package raster
 
-import "halorun/ranks/raster/metadata"
+import (
+	"slices"
+
+	"halorun/ranks/raster/metadata"
+)
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
 func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
 	if in.Meta = (metadata.Metadata{}); o.Strip {
 		return
 	}
-	if m.Resolution == nil {
-		m.Resolution = metadata.ResolutionIn(m.EXIF)
-	}
+	m.Resolution = m.ExactResolution()
 	m, beyond := m.Limited()
+	if transposes(orientation) || transposes(m.Orientation()) { // the decoder of HEIC turns by itself
+		width, height := in.FullSize()
+		m = m.Sized(width, height, transposes(orientation))
+	}
 	m, turned := m.Alone().Upright(orientation)
+	var damaged []string
 	if o.NoPlace {
-		m = m.WithoutPlace()
+		m, damaged = m.WithoutPlace()
+	}
+	if len(o.Bands) > 0 {
+		m = m.WithoutStatistics()
 	}
 	if in.srgb {
-		m.ICC, m.Colours = nil, []metadata.Chunk{{Kind: "sRGB", Data: []byte{0}}}
+		m = m.InSRGB()
 	}
-	in.Meta = m
-	in.Notices = append(append(in.Notices, beyond...), turned...)
+	in.Meta, in.Recoloured = m, in.srgb || o.Scale != nil
+	in.Notices = slices.Concat(in.Notices, beyond, turned, damaged)
 }
 
 // Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user about
@@ -28,8 +38,10 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness = in.Fineness
 	m := in.Meta
-	if changed || in.Depth > 8 {
+	if changed || in.Recoloured || in.Depth > 8 {
 		m, notices = m.Changed()
+	} else if o.Width*o.Height != in.Width*in.Height {
+		m = m.WithoutStatistics()
 	}
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
 		var beyond []string

@@ -73,3 +73,33 @@ func TestMetadataOfAnOutput(t *testing.T) {
 		t.Error("Carry changed the metadata of the input")
 	}
 }
+
+func TestStatisticsOfOtherSamples(t *testing.T) {
+	const item = `<Item name="STATISTICS_MEAN">1</Item>`
+	m := metadata.Metadata{Geo: []metadata.Tag{{Number: 42112, Type: 2, Count: uint64(len(item) + 1), Data: []byte(item + "\x00")}}}
+	for name, c := range map[string]struct {
+		read  Options
+		width int
+	}{"same": {Options{}, 3}, "crop": {Options{}, 2}, "bands": {Options{Bands: []int{3, 2, 1}}, 3}, "scale": {Options{Scale: new(Scale)}, 3}} {
+		in, o := Info{Width: 3, Height: 2, Channels: 3}, outputOf(c.width, 2, 3, "tiff", 0)
+		in.takeMeta(m, 1, c.read)
+		o.Carry(in, metadata.Identity, false)
+		if reflect.DeepEqual(o.Meta.Geo, m.Geo) != (name == "same") {
+			t.Errorf("%s: %+v", name, o.Meta.Geo)
+		}
+	}
+}
+
+func TestMetadataOfATurnedAndConvertedInput(t *testing.T) {
+	in := Info{Width: 3, Height: 2, Meta: metadata.Metadata{
+		XMP:     []byte(`<rdf:RDF><a exif:PixelXDimension="2" exif:ColorSpace="65535"/></rdf:RDF>`),
+		Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}},
+	}}
+	if c, err := in.toSRGB(); c == nil {
+		t.Fatal(err)
+	}
+	in.takeMeta(in.Meta, 6, Options{})
+	if string(in.Meta.XMP) != `<rdf:RDF><a exif:PixelXDimension="3" /></rdf:RDF>` || in.Meta.ColourChunk("cICP") != nil {
+		t.Errorf("%s, %v", in.Meta.XMP, in.Meta.Colours)
+	}
+}

@@ -28,6 +28,8 @@ type Info struct {
 	Meta          metadata.Metadata
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
 
+	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
+
 	srgb bool // the colours were converted
 }
 
@@ -146,11 +148,10 @@ func open(f *os.File, o Options) (*Reader, error) {
 	if transposes(h.orientation) {
 		r.info.Width, r.info.Height = h.Height, h.Width
 	}
-	if o.SRGB && len(h.Meta.ICC) > 0 {
-		if r.colour, err = icc.New(h.Meta.ICC); err != nil {
+	if o.SRGB {
+		if r.colour, err = r.info.toSRGB(); err != nil {
 			return nil, err
 		}
-		r.info.srgb = r.colour != nil
 	}
 	r.info.takeMeta(h.Meta, h.orientation, o)
 	return r, nil

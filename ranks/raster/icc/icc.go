@@ -1,11 +1,10 @@
-// Package icc converts colours to sRGB. It understands profiles that describe a monitor or a camera's
-// colours by three curves and a matrix, or a grey curve, which phones, cameras and editors write.
+// Package icc converts colours to sRGB. It understands profiles for RGB and grey, and the shorter
+// descriptions that files have instead of a profile.
 package icc
 
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
 	"sync"
 )
@@ -19,10 +18,13 @@ type Conversion struct {
 	curves [3][256]float32 // from samples to linear light
 	matrix [9]float32      // from linear light to that of sRGB
 	grey   bool
+	grid   *grid // replaces the matrix if the profile has tables
 }
 
-// ErrTables says that a profile has tables instead of curves.
-var ErrTables = errors.New("its ICC profile has tables instead of curves, as for printers; convert the colours with another program")
+// ErrSpace says that a profile is for CMYK or another space that decoders convert to RGB without it.
+var ErrSpace = errors.New("the ICC profile is neither for RGB nor for grey")
+
+var errDamaged = errors.New("its ICC profile is damaged; without option profile, the colours stay as they are")
 
 // New returns the conversion from a profile, or nil if its colours are sRGB already.
 func New(profile []byte) (*Conversion, error) {
@@ -31,18 +33,27 @@ func New(profile []byte) (*Conversion, error) {
 		return nil, err
 	}
 	c := new(Conversion)
-	switch space := string(profile[16:20]); space {
+	switch string(profile[16:20]) {
 	case "GRAY":
 		c.grey = true
 		if c.curves[0], err = p.curve("kTRC"); err != nil {
 			return nil, err
 		}
+		if p.inLab() { // the curve gives lightness
+			for i, v := range c.curves[0] {
+				c.curves[0][i] = float32(fromLab(100*float64(v), 0, 0)[1])
+			}
+		}
 	case "RGB ":
-		if err := c.readMatrix(p); err != nil {
+		read := c.readMatrix
+		if p.tags["rXYZ"] == nil {
+			read = c.readTables
+		}
+		if err := read(p); err != nil {
 			return nil, err
 		}
 	default:
-		return nil, fmt.Errorf("its ICC profile is for %s, not for RGB; convert the colours with another program", space)
+		return nil, ErrSpace
 	}
 	if c.changesNothing() {
 		return nil, nil
@@ -52,7 +63,7 @@ func New(profile []byte) (*Conversion, error) {
 
 // toSRGB converts XYZ of a white of 5000 K, to which profiles refer, to linear sRGB: the inverse of the
 // colorants in sRGB's own profile.
-var toSRGB = [9]float64{
+var toSRGB = matrix{
 	3.1341359, -1.6173863, -0.4906622,
 	-0.9787955, 1.9162544, 0.0334427,
 	0.0719554, -0.2289768, 1.4053860,
@@ -68,16 +79,17 @@ func (c *Conversion) readMatrix(p *profile) (err error) {
 			return err
 		}
 	}
-	for row := range 3 {
-		for column := range 3 {
-			sum := 0.0
-			for k := range 3 {
-				sum += float64(toSRGB[3*row+k] * colorants[column][k])
-			}
-			c.matrix[3*row+column] = float32(sum)
+	c.setColorants(colorants)
+	return nil
+}
+
+// setColorants sets the matrix from the XYZ of red, green and blue.
+func (c *Conversion) setColorants(colorants [3][3]float64) {
+	for column, colorant := range colorants {
+		for row, v := range toSRGB.times(colorant) {
+			c.matrix[3*row+column] = float32(v)
 		}
 	}
-	return nil
 }
 
 // encoded returns the sample of sRGB for each level of linear light.
@@ -98,9 +110,20 @@ var encoded = sync.OnceValue(func() *[steps + 1]byte {
 // Apply converts a row. Each pixel has the given number of samples, of which the last may be alpha.
 func (c *Conversion) Apply(row []byte, channels int) {
 	to := encoded()
-	if c.grey {
-		for i := 0; i < len(row); i += channels {
-			row[i] = to[level(c.curves[0][row[i]])]
+	// Some programs keep a profile when they change a picture from grey to RGB or back.
+	switch {
+	case c.grey || channels < 3:
+		for colour := range (channels - 1) | 1 { // without alpha
+			for i := colour; i < len(row); i += channels {
+				row[i] = to[level(c.curves[0][row[i]])]
+			}
+		}
+		return
+	case c.grid != nil:
+		for ; len(row) >= channels; row = row[channels:] {
+			for i, light := range c.grid.at([3]byte(row)) {
+				row[i] = to[level(light)]
+			}
 		}
 		return
 	}
@@ -114,7 +137,12 @@ func (c *Conversion) Apply(row []byte, channels int) {
 	}
 }
 
-func level(light float32) int { return int(min(max(float32(light*steps)+0.5, 0), steps)) }
+func level(light float32) int {
+	if light > 0 { // false for NaN, which a damaged curve may give
+		return int(min(float32(light*steps)+0.5, steps))
+	}
+	return 0
+}
 
 // changesNothing reports whether colours stay as they are, apart from rounding.
 func (c *Conversion) changesNothing() bool {
@@ -150,20 +178,19 @@ type profile struct {
 const maxTags = 100
 
 func parse(b []byte) (*profile, error) {
-	damaged := errors.New("its ICC profile is damaged")
 	if len(b) < 132 || string(b[36:40]) != "acsp" {
-		return nil, damaged
+		return nil, errDamaged
 	}
 	p := &profile{b, make(map[string][]byte)}
 	n := int(binary.BigEndian.Uint32(b[128:]))
 	if n > maxTags || len(b) < 132+12*n {
-		return nil, damaged
+		return nil, errDamaged
 	}
 	for i := range n {
 		tag := b[132+12*i:]
 		at, size := uint64(binary.BigEndian.Uint32(tag[4:])), uint64(binary.BigEndian.Uint32(tag[8:]))
 		if at+size > uint64(len(b)) || size < 8 {
-			return nil, damaged
+			return nil, errDamaged
 		}
 		p.tags[string(tag[:4])] = b[at : at+size]
 	}
@@ -176,7 +203,7 @@ func fixed(b []byte) float64 { return float64(int32(binary.BigEndian.Uint32(b)))
 func (p *profile) xyz(name string) (v [3]float64, err error) {
 	b := p.tags[name]
 	if len(b) < 20 || string(b[:4]) != "XYZ " {
-		return v, ErrTables
+		return v, errDamaged
 	}
 	for i := range v {
 		v[i] = fixed(b[8+4*i:])
@@ -186,51 +213,59 @@ func (p *profile) xyz(name string) (v [3]float64, err error) {
 
 // curve returns the linear light of each sample.
 func (p *profile) curve(name string) (all [256]float32, err error) {
-	f, err := p.function(p.tags[name])
+	f, err := function(p.tags[name])
 	if err != nil {
 		return all, err
 	}
-	for i := range all {
-		all[i] = float32(min(max(f(float64(i)/255), 0), 1))
-	}
-	return all, nil
+	return sampled(f), nil
 }
 
-func (p *profile) function(b []byte) (func(float64) float64, error) {
+func sampled(f func(float64) float64) (all [256]float32) {
+	for i := range all {
+		all[i] = float32(unit(f(float64(i) / 255)))
+	}
+	return all
+}
+
+// unit limits a number to the range from 0 to 1. NaN becomes 0.
+func unit(v float64) float64 {
+	if v > 0 {
+		return min(v, 1)
+	}
+	return 0
+}
+
+func function(b []byte) (func(float64) float64, error) {
 	if len(b) < 12 {
-		return nil, ErrTables
+		return nil, errDamaged
 	}
 	switch string(b[:4]) {
 	case "curv":
 		n := int(binary.BigEndian.Uint32(b[8:]))
 		values := b[12:]
 		if n > len(values)/2 {
-			return nil, errors.New("its ICC profile has a damaged curve")
+			return nil, errDamaged
 		}
-		at := func(i int) float64 { return float64(binary.BigEndian.Uint16(values[2*i:])) }
 		switch n {
 		case 0:
-			return func(v float64) float64 { return v }, nil
+			return power(1), nil
 		case 1:
-			gamma := at(0) / 256
-			return func(v float64) float64 { return math.Pow(v, gamma) }, nil
+			return power(float64(binary.BigEndian.Uint16(values)) / 256), nil
 		}
-		return func(v float64) float64 {
-			v *= float64(n - 1)
-			i := min(int(v), n-2)
-			return (at(i) + float64((v-float64(i))*(at(i+1)-at(i)))) / 65535
-		}, nil
+		return fractions{values[:2*n], 2}.curve, nil
 	case "para":
 		return parametric(int(binary.BigEndian.Uint16(b[8:])), b[12:])
 	}
-	return nil, ErrTables
+	return nil, errDamaged
 }
+
+// counts are the numbers of parameters of each kind of parametric curve.
+var counts = [...]int{1, 3, 4, 5, 7}
 
 // parametric returns one of five functions (ICC.1:2010, 10.16): a power, and a line below it.
 func parametric(kind int, b []byte) (func(float64) float64, error) {
-	counts := []int{1, 3, 4, 5, 7}
 	if kind >= len(counts) || len(b) < 4*counts[kind] {
-		return nil, errors.New("its ICC profile has a damaged curve")
+		return nil, errDamaged
 	}
 	v := [7]float64{1: 1} // g a b c d e f
 	for i := range counts[kind] {
@@ -239,7 +274,7 @@ func parametric(kind int, b []byte) (func(float64) float64, error) {
 	g, a, offset, slope, from, above, below := v[0], v[1], v[2], v[3], v[4], v[5], v[6]
 	if kind == 1 || kind == 2 {
 		if a == 0 {
-			return nil, errors.New("its ICC profile has a damaged curve")
+			return nil, errDamaged
 		}
 		from = -offset / a
 	}

@@ -110,6 +110,52 @@ func TestCurves(t *testing.T) {
 	}
 }
 
+func TestProfileForOtherChannels(t *testing.T) {
+	linear := []byte("curv\x00\x00\x00\x00\x00\x00\x00\x00")
+	for _, profile := range [][]byte{rgb(linear, displayP3...), profileOf("GRAY", map[string][]byte{"kTRC": linear})} {
+		c, _ := New(profile)
+		for _, want := range []string{"\xbc", "\xbc\x80", "\xbc\xbc\xbc", "\xbc\xbc\xbc\x80"} {
+			row := []byte(strings.Repeat("\x80", len(want)))
+			if c.Apply(row, len(row)); string(row) != want {
+				t.Errorf("%s: %x, not %x", profile[16:20], row, want)
+			}
+		}
+	}
+}
+
+func TestOtherFormsOfDisplayP3(t *testing.T) {
+	lut := append([]byte("mft2\x00\x00\x00\x00\x03\x03\x02"), make([]byte, 37)...)
+	lut = append(lut, 1, 0, 0, 2)
+	for i := range 3 * 256 {
+		lut = binary.BigEndian.AppendUint16(lut, uint16(65535*srgbLight(float64(i%256)/255)))
+	}
+	for i := range 3 * 8 {
+		sum := float64(i/12)*displayP3[i%3] + float64(i/6%2)*displayP3[3+i%3] + float64(i/3%2)*displayP3[6+i%3]
+		lut = binary.BigEndian.AppendUint16(lut, uint16(32768*max(sum, 0)))
+	}
+	lut = append(lut, strings.Repeat("\x00\x00\xff\xff", 3)...)
+	for n := range lut {
+		if _, err := New(profileOf("RGB ", map[string][]byte{"A2B0": lut[:n]})); err == nil {
+			t.Fatalf("a table of %d bytes was taken", n)
+		}
+	}
+	tables, _ := New(profileOf("RGB ", map[string][]byte{"A2B0": lut}))
+	coded, _ := FromCICP([]byte{12, 13, 0, 1})
+	chrm, _ := binary.Append(nil, binary.BigEndian, []uint32{31270, 32900, 68000, 32000, 26500, 69000, 15000, 6000})
+	for name, c := range map[string]*Conversion{"tables": tables, "cICP": coded, "cHRM": FromPNG(nil, chrm)} {
+		row := []byte{200, 100, 50}
+		c.Apply(row, 3)
+		for i, want := range []float64{215, 93, 31} {
+			if math.Abs(float64(row[i])-want) > 1 {
+				t.Errorf("%s: %v", name, row)
+			}
+		}
+	}
+	if c, _ := FromCICP([]byte{1, 13, 0, 1}); c != nil || FromPNG(nil, nil) != nil || FromPNG([]byte{0, 0, 0xb1, 0x8f}, make([]byte, 32)) != nil {
+		t.Error("sRGB is converted")
+	}
+}
+
 func FuzzNew(f *testing.F) {
 	f.Add(rgb(srgbCurve, displayP3...))
 	f.Add(profileOf("CMYK", nil))

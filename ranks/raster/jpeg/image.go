@@ -163,9 +163,14 @@ func (m *Image) finish(meta collector) {
 	if bad {
 		m.Notices = append(m.Notices, "ICC profile dropped: it is incomplete")
 	}
+	if meta.moreXMP {
+		m.Notices = append(m.Notices, "extended XMP dropped: only the first XMP segment is carried")
+	}
 	m.Meta, m.Orientation = meta.meta, meta.meta.Orientation()
 	if m.colour != cmyk && m.colour != ycck { // a profile for CMYK does not hold for RGB
 		m.Meta.ICC = icc
+	} else if len(icc) > 0 {
+		m.Notices = append(m.Notices, "ICC profile dropped: CMYK became RGB without it; 'vips icc_transform' uses it")
 	}
 }
 

@@ -13,18 +13,20 @@ const (
 	signatureAdobe     = "Adobe"
 	signatureEXIF      = "Exif\x00\x00"
 	signatureXMP       = "http://ns.adobe.com/xap/1.0/\x00"
+	signatureMoreXMP   = "http://ns.adobe.com/xmp/extension/\x00"
 	signaturePhotoshop = "Photoshop 3.0\x00"
 	signatureICC       = "ICC_PROFILE\x00"
 )
 
 // collector gathers metadata from the segments.
 type collector struct {
-	meta   metadata.Metadata
-	icc    [][]byte
-	iccBad bool
-	jfif   bool
-	blocks []byte // of Photoshop
-	adobe  int    // colour transform in Adobe's segment; −1: no such segment
+	meta    metadata.Metadata
+	icc     [][]byte
+	iccBad  bool
+	moreXMP bool
+	jfif    bool
+	blocks  []byte // of Photoshop
+	adobe   int    // colour transform in Adobe's segment; −1: no such segment
 }
 
 // take reads the body of an application segment.
@@ -60,6 +62,8 @@ func (c *collector) takeAPP1(body []byte) {
 		}
 	} else if rest, ok := bytes.CutPrefix(body, []byte(signatureXMP)); ok && c.meta.XMP == nil {
 		c.meta.XMP = bytes.Clone(rest)
+	} else if bytes.HasPrefix(body, []byte(signatureMoreXMP)) {
+		c.moreXMP = true
 	}
 }
 

@@ -24,7 +24,7 @@ type capacity struct {
 // A JPEG segment has 65533 bytes. An ICC profile may use 255 segments, each with a header of 14
 // bytes. EXIF and XMP use one segment each, with headers of 6 and 29 bytes.
 var capacities = map[string]capacity{
-	"png": {icc: MaxICC, exif: MaxEXIF, xmp: MaxXMP, resolution: true, colours: true, text: func(Text) bool { return true }},
+	"png": {icc: MaxICC, exif: MaxEXIF, xmp: MaxXMP, iptc: MaxText / 4, resolution: true, colours: true, text: func(Text) bool { return true }},
 	"jpeg": {
 		icc: 255 * (65533 - 14), exif: 65533 - 6, xmp: 65533 - 29, resolution: true, iptc: 65533 - 26,
 		text: isComment,
@@ -119,6 +119,15 @@ func Carried(format string, channels int, m Metadata) (Metadata, []string) {
 	var texts []string
 	m.Texts, texts = carriedTexts(m.Texts, can.text)
 	lost = append(lost, texts...)
+	if format == "tiff" && len(m.Texts) > 0 {
+		m.Texts, texts = m.asDescription()
+		notices = append(notices, texts...)
+	}
+	if r := m.Resolution; r.Valid() && (format == "webp" || format == "jpeg" && !r.fitsJFIF()) {
+		if exif := r.into(m.EXIF); len(exif) <= can.exif {
+			m.EXIF = exif
+		}
+	}
 	if !can.colours {
 		lost = append(lost, unusualColours(m.Colours)...)
 		m.Colours = nil

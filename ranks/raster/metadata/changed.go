@@ -19,9 +19,8 @@ var statistics = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?s)<Item\b[^>]*\bname="STATISTICS_[^>]*>.*?</Item>\s*`)
 })
 
-// Changed returns the metadata of a picture whose samples have changed: without GDAL's statistics and
-// its value for missing samples, and without the range that ImageJ shows.
-func (m Metadata) Changed() (changed Metadata, notices []string) {
+// WithoutStatistics returns the metadata of some of the picture's samples, with its own copy of Geo.
+func (m Metadata) WithoutStatistics() Metadata {
 	m.Geo = slices.Clone(m.Geo)
 	for i, t := range m.Geo {
 		if t.Number == tagGDALMetadata {
@@ -30,6 +29,13 @@ func (m Metadata) Changed() (changed Metadata, notices []string) {
 			m.Geo[i] = t
 		}
 	}
+	return m
+}
+
+// Changed returns the metadata of a picture whose samples have changed: without GDAL's statistics and
+// its value for missing samples, and without the range that ImageJ shows.
+func (m Metadata) Changed() (changed Metadata, notices []string) {
+	m = m.WithoutStatistics()
 	m.Geo = slices.DeleteFunc(m.Geo, func(t Tag) bool {
 		if t.Number != tagGDALNoData {
 			return false
@@ -47,7 +53,7 @@ func (m Metadata) Changed() (changed Metadata, notices []string) {
 // a gain map or a film.
 func (m Metadata) Alone() Metadata {
 	if len(m.XMP) > 0 {
-		m.XMP = withoutProperties(m.XMP, companions)
+		m.XMP = without(m.XMP, among(m.XMP, companions))
 	}
 	return m.withoutImageJ("images", "channels", "slices", "frames", "hyperstack", "loop")
 }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 )
 
 // Tags of EXIF 2.32 and TIFF 6.0 that this package reads or changes.
 const (
+	tagInteropIndex    = 1
 	tagImageWidth      = 256
 	tagImageLength     = 257
 	tagDescription     = 270
@@ -22,6 +24,7 @@ const (
 	tagThumbnailBytes  = 514
 	tagExifIFD         = 34665
 	tagGPSIFD          = 34853
+	tagColourSpace     = 40961
 	tagPixelXDimension = 40962
 	tagPixelYDimension = 40963
 	tagInteropIFD      = 40965
@@ -29,10 +32,11 @@ const (
 
 // TIFF types.
 const (
-	typeShort  = 3
-	typeLong   = 4
-	typeDouble = 12
-	typeIFD    = 13
+	typeShort    = 3
+	typeLong     = 4
+	typeRational = 5
+	typeDouble   = 12
+	typeIFD      = 13
 )
 
 // typeSize is the size of a value of each TIFF type in bytes, or 0 for numbers that are not types.
@@ -153,4 +157,21 @@ func (e exif) extents(at uint64, fields []field) []extent {
 		}
 	}
 	return all
+}
+
+// value returns the bytes of a field, or nil. All tags but the last lead to its directory.
+func (e exif) value(tags ...uint16) []byte {
+	at, last := e.first(), field{}
+	for _, tag := range tags {
+		fields, _, _ := e.directory(at)
+		i := slices.IndexFunc(fields, func(f field) bool { return f.tag == tag })
+		if i < 0 {
+			return nil
+		}
+		at, last = e.number(fields[i], 0), fields[i]
+	}
+	if x, ok := e.place(last); ok {
+		return x.in(e.b)
+	}
+	return nil
 }

@@ -51,5 +51,31 @@ func InFileOrder(t Tag) []byte {
 			b[i], b[i+1], b[i+2], b[i+3] = b[i+3], b[i+2], b[i+1], b[i]
 		}
 	}
-	return bytes.TrimRight(b, "\x00")
+	end := 0 // the last dataset may end in zeros that are not padding
+	for n := datasetBytes(b); n > 0; n = datasetBytes(b[end:]) {
+		end += n
+	}
+	return b[:max(end, len(bytes.TrimRight(b, "\x00")))]
+}
+
+// datasetBytes returns the size of the first dataset, or 0 if there is none. A dataset has a mark, a
+// record, a number, a length, and data.
+func datasetBytes(b []byte) int {
+	if len(b) < 5 || b[0] != iptcMark {
+		return 0
+	}
+	head, n := 5, int(binary.BigEndian.Uint16(b[3:]))
+	if n >= 1<<15 { // the other bits say how many bytes the length has
+		if head += n - 1<<15; head > min(9, len(b)) {
+			return 0
+		}
+		n = 0
+		for _, c := range b[5:head] {
+			n = n<<8 | int(c)
+		}
+	}
+	if head+n > len(b) {
+		return 0
+	}
+	return head + n
 }

@@ -2,26 +2,37 @@ package metadata
 
 import (
 	"bytes"
-	"encoding/binary"
+	"encoding/xml"
 	"slices"
 	"strings"
 )
 
 // WithoutPlace returns the metadata without the place where the picture was taken.
-func (m Metadata) WithoutPlace() Metadata {
+func (m Metadata) WithoutPlace() (_ Metadata, notices []string) {
 	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {
 		e.removePlace()
 		m.EXIF = e.b
 	}
-	if len(m.XMP) > 0 {
-		m.XMP = withoutProperties(m.XMP, locations)
+	if !wellFormed(m.XMP) {
+		m.XMP, notices = nil, []string{"XMP dropped: it is damaged, so the place cannot be removed from it"}
 	}
+	standard := among(m.XMP, locations) // never nil: the prefix exif needs no declaration
+	m.XMP = without(m.XMP, func(n xml.Name) bool { return standard(n) || n.Space != "xmlns" && namesPlace(n.Local) })
 	m.IPTC = iptcWithoutPlace(m.IPTC)
-	m.Texts = slices.DeleteFunc(slices.Clone(m.Texts), func(t Text) bool { return strings.Contains(strings.ToUpper(t.Keyword), "GPS") })
+	m.Texts = slices.DeleteFunc(slices.Clone(m.Texts), func(t Text) bool { return namesPlace(t.Keyword) })
 	if len(m.Texts) == 0 {
 		m.Texts = nil
 	}
-	return m
+	return m, notices
+}
+
+// namesPlace reports whether a property or keyword is about the place. Makers of drones and of photo
+// managers have their own; DJI writes "Longtitude".
+func namesPlace(name string) bool {
+	name = strings.ToLower(name)
+	has := func(part string) bool { return strings.Contains(name, part) }
+	return slices.ContainsFunc([]string{"gps", "latitude", "longitude", "longtitude", "altitude", "lrftarget"}, has) ||
+		slices.Contains([]string{"location", "shotlocation", "city", "country"}, name)
 }
 
 // removePlace removes the directory of GPS data, and its entry.
@@ -54,17 +65,13 @@ func (e *exif) removePlace() {
 // city, part of a city, province, and country.
 var iptcPlaces = []byte{26, 27, 90, 92, 95, 100, 101}
 
-// iptcWithoutPlace leaves out datasets. Each has a mark, a record, a number, and a length.
+// iptcWithoutPlace leaves out datasets, and the damaged rest in which places cannot be found.
 func iptcWithoutPlace(b []byte) (kept []byte) {
-	for len(b) >= 5 && b[0] == iptcMark {
-		n := int(binary.BigEndian.Uint16(b[3:]))
-		if n >= 1<<15 || 5+n > len(b) { // lengths of more than 32 KiB have another form, and no place is so long
-			break
-		}
+	for n := datasetBytes(b); n > 0; n = datasetBytes(b) {
 		if b[1] != 2 || !slices.Contains(iptcPlaces, b[2]) {
-			kept = append(kept, b[:5+n]...)
+			kept = append(kept, b[:n]...)
 		}
-		b = b[5+n:]
+		b = b[n:]
 	}
-	return append(kept, b...)
+	return kept
 }

@@ -21,7 +21,7 @@ func TestWithoutPlace(t *testing.T) {
 		IPTC:  []byte("\x1c\x02\x5a\x00\x04Wien\x1c\x02\x78\x00\x03abc"),
 		Texts: []Text{{"exif:GPSInfo", "1"}, {"Comment", "c"}},
 	}
-	got := m.WithoutPlace()
+	got, _ := m.WithoutPlace()
 	e, err := openEXIF(got.EXIF)
 	if err != nil {
 		t.Fatal(err)
@@ -43,5 +43,15 @@ func TestWithoutPlace(t *testing.T) {
 	}
 	if !bytes.Contains(m.EXIF, []byte("GG")) || len(m.Texts) != 2 {
 		t.Error("WithoutPlace has changed its argument")
+	}
+}
+
+func TestWithoutUnusualPlaces(t *testing.T) {
+	const long = "\x1c\x02\xca\x80\x02\x00\x01x"
+	for xmp, damaged := range map[string]bool{`<a dji:GpsLongtitude="48"/>`: false, `<a b="R&D" exif:GPSLatitude="48"/>`: false, `<a b exif:GPSLatitude="48"/>`: true} {
+		got, notices := Metadata{XMP: []byte(xmp + "\n\x00"), IPTC: []byte(long + "\x1c\x02\x5a\x00\x04Wien")}.WithoutPlace()
+		if bytes.Contains(got.XMP, []byte("48")) || (notices != nil) != damaged || string(got.IPTC) != long {
+			t.Errorf("%s: %s, %q, %q", xmp, got.XMP, got.IPTC, notices)
+		}
 	}
 }

@@ -57,6 +57,15 @@ func tokens(text []byte) iter.Seq2[extent, xml.Token] {
 	}
 }
 
+// wellFormed reports whether tokens reaches all tags of a text.
+func wellFormed(text []byte) bool {
+	end := uint64(0)
+	for at := range tokens(text) {
+		end = at.to
+	}
+	return bytes.IndexByte(text[end:], '<') < 0
+}
+
 // oneByteEach replaces what is not ASCII, so that texts in any encoding are read and the decoder's
 // offsets are those of the text.
 func oneByteEach(text []byte) []byte {
@@ -65,7 +74,7 @@ func oneByteEach(text []byte) []byte {
 		copy(ascii, "   ")
 	}
 	for i, c := range ascii {
-		if c >= 0x80 {
+		if c >= 0x80 || c == '&' { // some programs forget to escape it
 			ascii[i] = '_'
 		}
 	}

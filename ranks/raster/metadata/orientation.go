@@ -3,8 +3,8 @@ package metadata
 // Orientation returns the orientation of a picture, 1 to 8. As in other programs, that of EXIF counts
 // if there is one, and otherwise that of XMP. Without either, the picture is upright: 1.
 func (m Metadata) Orientation() int {
-	if o, ok := orientationInEXIF(m.EXIF); ok {
-		return ValidOrientation(o)
+	if o, ok := orientationInEXIF(m.EXIF); ok && o == ValidOrientation(o) {
+		return o
 	}
 	return ValidOrientation(orientationInXMP(m.XMP))
 }
@@ -26,6 +26,9 @@ func orientationInEXIF(exif []byte) (o int, ok bool) {
 			break
 		}
 		if e.order.Uint16(entries) == tagOrientation {
+			if e.order.Uint16(entries[2:]) == typeLong { // against the standard, as some phones write it
+				return int(e.order.Uint32(entries[8:])), true
+			}
 			return int(e.order.Uint16(entries[8:])), true
 		}
 		entries = entries[fieldBytes:]

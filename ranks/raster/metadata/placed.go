@@ -35,14 +35,7 @@ func (m Metadata) Upright(orientation int) (Metadata, []string) {
 // as p says. The notices tell the user what was dropped because it cannot follow.
 func (m Metadata) Placed(p Placement, width, height int) (Metadata, []string) {
 	p = p.tidy()
-	// Upright has replaced damaged EXIF data.
-	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {
-		e.resize(width, height, p.transposes())
-		m.EXIF = e.b
-	}
-	if len(m.XMP) > 0 {
-		m.XMP = placedXMP(m.XMP, width, height, p.transposes())
-	}
+	m = m.Sized(width, height, p.transposes())
 	var notices []string
 	if !m.placeScale(p, width, height) {
 		notices = append(notices, "physical size of pixels dropped: the new pixels are not rectangles on the old picture")
@@ -50,4 +43,17 @@ func (m Metadata) Placed(p Placement, width, height int) (Metadata, []string) {
 	geo, lost := placeGeo(m.Geo, p)
 	m.Geo = geo
 	return m, append(notices, lost...)
+}
+
+// Sized returns the metadata with another size of the picture in EXIF and XMP. If transposed, their
+// resolutions along x and y are exchanged.
+func (m Metadata) Sized(width, height int, transposed bool) Metadata {
+	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {
+		e.resize(width, height, transposed)
+		m.EXIF = e.b
+	}
+	if len(m.XMP) > 0 {
+		m.XMP = placedXMP(m.XMP, width, height, transposed)
+	}
+	return m
 }

@@ -1,8 +1,11 @@
 package metadata
 
 import (
+	"bytes"
 	"encoding/binary"
+	"maps"
 	"math"
+	"slices"
 )
 
 const (
@@ -212,25 +215,64 @@ func ResolutionIn(exif []byte) *Resolution {
 }
 
 // EXIF returns EXIF data that contain only the resolution, or nil if they cannot hold it.
-func (r Resolution) EXIF() []byte {
+func (r Resolution) EXIF() []byte { return r.into(nil) }
+
+// into returns EXIF data that state the resolution. A new first directory goes to the end, so that all
+// other bytes keep their offsets.
+func (r Resolution) into(data []byte) []byte {
 	x, y, unit, ok := r.Rationals()
-	if !ok {
-		return nil
+	if old := ResolutionIn(data); !ok || old != nil && *old == r {
+		return data
 	}
-	const entries = 3
-	le, after := binary.LittleEndian, uint32(8+2+entries*fieldBytes+4)
-	b := le.AppendUint32([]byte("II*\x00"), 8)
-	b = le.AppendUint16(b, entries)
-	field := func(tag, kind uint16, value uint32) {
-		b = le.AppendUint32(le.AppendUint16(le.AppendUint16(b, tag), kind), 1)
-		b = le.AppendUint32(b, value)
+	if len(data) == 0 {
+		data = []byte("II*\x00\x00\x00\x00\x00")
 	}
-	field(tagXResolution, 5, after)
-	field(tagYResolution, 5, after+8)
-	field(tagResolutionUnit, 3, uint32(unit))
-	b = le.AppendUint32(b, 0) // no more directories
-	for _, v := range [...]uint32{x[0], x[1], y[0], y[1]} {
-		b = le.AppendUint32(b, v)
+	e, err := openEXIF(data)
+	if err != nil {
+		return data
 	}
-	return b
+	entries := map[uint16][]byte{tagXResolution: nil, tagYResolution: nil, tagResolutionUnit: nil}
+	fields, _, _ := e.directory(e.first())
+	for _, f := range fields {
+		entries[f.tag] = e.b[f.at:][:fieldBytes]
+	}
+	encode := func(values ...any) (b []byte) {
+		for _, v := range values {
+			b, _ = binary.Append(b, e.order, v) // all have fixed sizes
+		}
+		return b
+	}
+	b := append(bytes.Clone(e.b), make([]byte, len(e.b)%2)...)
+	after := uint32(len(b) + 2 + len(entries)*fieldBytes + 4)
+	entries[tagXResolution] = encode([]uint16{tagXResolution, typeRational}, []uint32{1, after})
+	entries[tagYResolution] = encode([]uint16{tagYResolution, typeRational}, []uint32{1, after + 8})
+	entries[tagResolutionUnit] = encode([]uint16{tagResolutionUnit, typeShort}, uint32(1), []uint16{unit, 0})
+	e.order.PutUint32(b[4:], uint32(len(b)))
+	b = append(b, encode(uint16(len(entries)))...)
+	for _, tag := range slices.Sorted(maps.Keys(entries)) {
+		b = append(b, entries[tag]...)
+	}
+	return append(b, encode(uint32(0), x, y)...) // no more directories
+}
+
+// fitsJFIF reports whether a JFIF segment holds the resolution about as exactly as a PNG holds 72 dpi.
+func (r Resolution) fitsJFIF() bool {
+	return r.Unit == NoUnit || min(loss(r.In(Inch)), loss(r.In(Centimetre))) < 3e-4
+}
+
+// ExactResolution returns m.Resolution, or that of the EXIF if m.Resolution is missing, says nothing,
+// or was rounded from it.
+func (m Metadata) ExactResolution() *Resolution {
+	r, exact := m.Resolution, ResolutionIn(m.EXIF)
+	if exact == nil {
+		return r
+	}
+	if r == nil || r.Unit == NoUnit && r.X == r.Y {
+		return exact
+	}
+	near := func(whole, v float64) bool { return whole == math.Floor(v) || whole == math.Ceil(v) }
+	if in := exact.In(r.Unit); in.Unit == r.Unit && near(r.X, in.X) && near(r.Y, in.Y) {
+		return exact
+	}
+	return r
 }

@@ -93,3 +93,14 @@ func TestIn(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestResolutionGoesIntoEXIF(t *testing.T) {
+	want := Resolution{72.5, 300.25, Inch}
+	for _, format := range []string{"jpeg", "webp"} {
+		m, _ := Carried(format, 3, Metadata{EXIF: fullMetadata().EXIF, Resolution: &want})
+		m.Resolution = FromJFIF(1, 73, 300)
+		if got := m.ExactResolution(); *got != want || m.Orientation() != fullMetadata().Orientation() {
+			t.Errorf("%s: %v, orientation %d", format, got, m.Orientation())
+		}
+	}
+}

@@ -37,7 +37,7 @@ func (m *Metadata) AddText(t Text) (ok bool) {
 }
 
 // technical are the beginnings of keywords that programs write about a file, not about its picture.
-var technical = []string{"Software", "date:", "Creation Time", "Thumb::", "Raw profile type", "exif:", "icc:", "xmp:", "png:", "signature"}
+var technical = []string{"Software", "date:", "Thumb::", "exif:", "icc:", "xmp:", "png:", "signature"}
 
 func (t Text) isTechnical() bool {
 	return slices.ContainsFunc(technical, func(begin string) bool { return strings.HasPrefix(t.Keyword, begin) })
@@ -75,4 +75,20 @@ func AnyText(b []byte) string {
 		return string(b)
 	}
 	return Latin1(b)
+}
+
+// asDescription joins the comments, since a TIFF has only one description. The notice says that the
+// EXIF has filled it already.
+func (m Metadata) asDescription() (texts []Text, notices []string) {
+	var comments []string
+	for _, t := range m.Texts {
+		comments = append(comments, t.Text)
+	}
+	all := strings.Join(comments, "\n")
+	if e, err := openEXIF(m.EXIF); err == nil {
+		if f, text := e.description(); f.at > 0 && string(text) != all {
+			return nil, []string{"comment dropped: TIFF holds only one description, and the EXIF has one"}
+		}
+	}
+	return []Text{{Comment, all}}, nil
 }

@@ -7,16 +7,20 @@ import (
 )
 
 // companions are properties about other pictures in the same file: a gain map or a film. They are
-// given as in withoutProperties.
+// given as in among.
 var companions = map[string][]string{
 	"http://ns.adobe.com/hdr-gain-map/1.0/":           {""},
 	"http://ns.apple.com/HDRGainMap/1.0/":             {""},
 	"http://ns.google.com/photos/1.0/container/":      {""},
 	"http://ns.google.com/photos/1.0/container/item/": {""},
 	"http://ns.google.com/photos/1.0/camera/":         {"MotionPhoto", "MicroVideo"},
+	"http://ns.google.com/photos/dd/1.0/device/":      {""},
+	"http://ns.oplus.com/photos/1.0/camera/":          {"MotionPhoto", "OLivePhoto", "VideoLength"},
+	"http://ns.apple.com/pixeldatainfo/1.0/":          {""},
+	"http://ns.adobe.com/xmp/note/":                   {"HasExtendedXMP"},
 }
 
-// locations are properties about the place where the picture was taken, as in withoutProperties.
+// locations are properties about the place where the picture was taken, as in among.
 var locations = map[string][]string{
 	exifNamespace:                                 {"GPS"},
 	"http://ns.adobe.com/photoshop/1.0/":          {"City", "State", "Country"},
@@ -24,9 +28,14 @@ var locations = map[string][]string{
 	"http://iptc.org/std/Iptc4xmpExt/2008-02-29/": {"Location"},
 }
 
-// withoutProperties returns an XMP packet without some properties. begins has the beginnings of their
-// names by namespace.
-func withoutProperties(xmp []byte, begins map[string][]string) []byte {
+// colourSpaces are properties that name the picture's colour space, as in among.
+var colourSpaces = map[string][]string{exifNamespace: {"ColorSpace"}, "http://ns.adobe.com/photoshop/1.0/": {"ICCProfile"}}
+
+// among returns a function that reports whether a name in an XMP packet is one of some properties.
+// begins has the beginnings of their names by namespace. If that is all names, the declaration of the
+// namespace counts, too: some programs only search for its text. The result is nil if the packet
+// cannot have such properties.
+func among(xmp []byte, begins map[string][]string) func(xml.Name) bool {
 	gone := make(map[string][]string) // by prefix
 	for namespace, names := range begins {
 		for prefix := range prefixesOf(xmp, namespace) {
@@ -34,15 +43,21 @@ func withoutProperties(xmp []byte, begins map[string][]string) []byte {
 		}
 	}
 	if len(gone) == 0 {
-		return xmp
+		return nil
 	}
-	return without(xmp, func(n xml.Name) bool {
+	return func(n xml.Name) bool {
+		if n.Space == "xmlns" {
+			return slices.Contains(gone[n.Local], "")
+		}
 		return slices.ContainsFunc(gone[n.Space], func(begin string) bool { return strings.HasPrefix(n.Local, begin) })
-	})
+	}
 }
 
 // without returns XML without the elements and attributes that gone chooses.
 func without(text []byte, gone func(xml.Name) bool) []byte {
+	if gone == nil {
+		return text
+	}
 	var edits []edit
 	depth, begin := 0, uint64(0) // of the element that is left out
 	for at, t := range tokens(text) {

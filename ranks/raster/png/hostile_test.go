@@ -186,7 +186,7 @@ func TestBadMetadata(t *testing.T) {
 		"xmp, junk":         {fileOf(h, "iTXt", xmp+"\x01\x00\x00\x00junk"), "XMP"},
 		"xmp, long":         {fileOf(h, "iTXt", xmp+"\x00\x00\x00\x00"+string(make([]byte, maxXMP))), "XMP"},
 		"xmp, bomb":         {fileOf(h, "iTXt", xmp+"\x01\x00\x00\x00"+string(deflated(make([]byte, maxXMP+1)))), "XMP"},
-		"another text":      {fileOf(h, "iTXt", "Comment\x00junk"), ""},
+		"another text":      {fileOf(h, "iTXt", "Comment\x00junk"), "text"},
 		"xmp, compressed":   {fileOf(h, "iTXt", xmp+"\x01\x00en\x00\x00"+string(deflated([]byte("text")))), ""},
 		"two exif":          {fileOf(h, "eXIf", "Exif\x00\x00MM\x00*", "eXIf", "junk"), ""},
 	} {
@@ -196,7 +196,7 @@ func TestBadMetadata(t *testing.T) {
 			continue
 		}
 		kept := m.Meta.ICC != nil || m.Meta.EXIF != nil || m.Meta.XMP != nil || m.Meta.Resolution != nil
-		if want := test.dropped == "" && name != "another text"; kept != want {
+		if want := test.dropped == ""; kept != want {
 			t.Errorf("%s: metadata %v", name, kept)
 		}
 	}

@@ -35,6 +35,7 @@ const (
 	exifSeen
 	xmpSeen
 	resolutionSeen
+	badTextSeen
 )
 
 // collect reads a chunk if it holds metadata. It returns only errors of reading the file.
@@ -93,17 +94,20 @@ func (m *collector) collect(c chunk) error {
 	return nil
 }
 
-// takeText reads a text of ordinary length. Damaged ones are ignored.
+// takeText reads a text. One notice tells of all that are left out.
 func (m *collector) takeText(c chunk) error {
-	if c.n > maxText || len(m.meta.Texts) >= metadata.MaxTexts {
-		return nil
+	if c.n <= maxText && len(m.meta.Texts) < metadata.MaxTexts {
+		b, err := m.w.read(c)
+		if err != nil {
+			return ignoreDamage(err)
+		}
+		if t, ok := textOf(c.kind, b); ok && m.addText(t) {
+			return nil
+		}
 	}
-	b, err := m.w.read(c)
-	if err != nil {
-		return ignoreDamage(err)
-	}
-	if t, ok := textOf(c.kind, b); ok {
-		m.meta.AddText(t)
+	if !m.seen[badTextSeen] {
+		m.seen[badTextSeen] = true
+		m.notices = append(m.notices, "PNG text dropped: it is damaged, or texts are too many or too long")
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // maxText is the most bytes of a text that are read.
-const maxText = 64 << 10
+const maxText = metadata.MaxText
 
 // textOf returns the text in a tEXt, zTXt or iTXt chunk. ok is false if it is damaged or too long.
 func textOf(kind string, b []byte) (t metadata.Text, ok bool) {
@@ -52,12 +52,20 @@ func textOf(kind string, b []byte) (t metadata.Text, ok bool) {
 
 // appendText appends a chunk with a text: plain if it has only ASCII, which all programs read.
 func appendText(dst []byte, t metadata.Text) []byte {
-	keyword := strings.ToValidUTF8(t.Keyword, "?")
-	if strings.ContainsFunc(keyword, func(r rune) bool { return r < ' ' || r > '~' }) || len(keyword) > 79 || keyword == "" {
+	keyword := string(toLatin1(t.Keyword))
+	if strings.ContainsFunc(t.Keyword, func(r rune) bool { return r < ' ' || r > 0xff }) || len(keyword) > 79 || keyword == "" {
 		keyword = metadata.Comment
 	}
 	if strings.ContainsFunc(t.Text, func(r rune) bool { return r == 0 || r > '~' }) {
 		return appendChunk(dst, "iTXt", []byte(keyword+"\x00\x00\x00\x00\x00"), []byte(strings.ReplaceAll(t.Text, "\x00", "")))
 	}
 	return appendChunk(dst, "tEXt", []byte(keyword+"\x00"+t.Text))
+}
+
+// toLatin1 undoes metadata.Latin1.
+func toLatin1(text string) (b []byte) {
+	for _, r := range text {
+		b = append(b, byte(r))
+	}
+	return b
 }

@@ -28,3 +28,13 @@ func TestTextOf(t *testing.T) {
 		}
 	}
 }
+
+func TestRawProfiles(t *testing.T) {
+	const caption = "\x1c\x02\x78\x00\x01a"
+	var m collector
+	m.addText(iptcText([]byte(caption)))
+	m.addText(metadata.Text{Keyword: rawProfile + "APP1", Text: "\ngeneric profile\n  10\n457869660000\n49492a00\n"})
+	if m.addText(metadata.Text{Keyword: rawProfile + "xmp", Text: "junk"}) || string(m.meta.IPTC) != caption || string(m.meta.EXIF) != "II*\x00" || m.meta.Texts != nil {
+		t.Errorf("%+v", m.meta)
+	}
+}

@@ -58,14 +58,16 @@ func (e *Encoder) appendHead(dst []byte) []byte {
 	head = append(head, 8, [...]byte{1: grey, 2: greyAlpha, 3: rgb, 4: rgbAlpha}[e.o.Channels], 0, 0, 0)
 	dst = appendChunk(append(dst, signature...), "IHDR", head)
 	meta := e.o.Meta
-	if profileChannels(meta.ICC) == e.o.colours() {
+	hasProfile := profileChannels(meta.ICC) == e.o.colours()
+	if hasProfile {
 		var b bytes.Buffer
 		z := zlib.NewWriter(&b)
 		_, _ = z.Write(meta.ICC) // a buffer accepts all writes
 		_ = z.Close()
 		dst = appendChunk(dst, "iCCP", []byte("ICC profile\x00\x00"), b.Bytes())
-	} else {
-		for _, c := range meta.Colours {
+	}
+	for _, c := range meta.Colours {
+		if !hasProfile || c.Kind != "sRGB" { // a PNG must not have both
 			dst = appendChunk(dst, c.Kind, c.Data)
 		}
 	}
@@ -78,6 +80,9 @@ func (e *Encoder) appendHead(dst []byte) []byte {
 	if len(meta.XMP) > 0 {
 		// Uncompressed, without a language and a translated keyword.
 		dst = appendChunk(dst, "iTXt", []byte(xmpKeyword+"\x00\x00\x00\x00\x00"), meta.XMP)
+	}
+	if len(meta.IPTC) > 0 {
+		dst = appendText(dst, iptcText(meta.IPTC))
 	}
 	for _, t := range meta.Texts {
 		dst = appendText(dst, t)

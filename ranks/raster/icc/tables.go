@@ -1,0 +1,222 @@
+package icc
+
+import "encoding/binary"
+
+// fractions are numbers from 0 to 1, each of size bytes.
+type fractions struct {
+	b    []byte
+	size int
+}
+
+func (f fractions) at(i int) float64 {
+	if f.size == 1 {
+		return float64(f.b[i]) / 255
+	}
+	return float64(binary.BigEndian.Uint16(f.b[2*i:])) / 65535
+}
+
+// curve interpolates between two numbers or more.
+func (f fractions) curve(v float64) float64 {
+	i, part := cell(v, len(f.b)/f.size)
+	return f.at(i) + float64(part*(f.at(i+1)-f.at(i)))
+}
+
+// cell returns the last of n evenly spaced points before v, and how far v is on the way to the next.
+func cell(v float64, n int) (int, float64) {
+	v = float64(unit(v) * float64(n-1))
+	i := min(int(v), n-2)
+	return i, v - float64(i)
+}
+
+// tetrahedron returns the four points of a table around a colour, and their weights.
+func tetrahedron(v [3]float64, points [3]int) (at [4]int, weights [4]float64) {
+	strides := [3]int{points[1] * points[2], points[2], 1}
+	for k := range v {
+		var i int
+		i, v[k] = cell(v[k], points[k])
+		at[0] += i * strides[k]
+	}
+	for _, k := range [...]int{0, 1, 0} { // the largest part first
+		if v[k] < v[k+1] {
+			v[k], v[k+1], strides[k], strides[k+1] = v[k+1], v[k], strides[k+1], strides[k]
+		}
+	}
+	for k, stride := range strides {
+		at[k+1] = at[k] + stride
+	}
+	return at, [4]float64{1 - v[0], v[0] - v[1], v[1] - v[2], v[2]}
+}
+
+// stage is a step on the way from RGB to XYZ or Lab. A nil stage stands for damaged data.
+type stage func([3]float64) [3]float64
+
+func curvesStage(f [3]func(float64) float64) stage {
+	return func(v [3]float64) [3]float64 {
+		return [3]float64{unit(f[0](unit(v[0]))), unit(f[1](unit(v[1]))), unit(f[2](unit(v[2])))}
+	}
+}
+
+func tableStage(f fractions, points [3]int) stage {
+	if min(points[0], points[1], points[2]) < 2 || f.size < 1 || f.size > 2 || len(f.b) < 3*points[0]*points[1]*points[2]*f.size {
+		return nil
+	}
+	return func(v [3]float64) (sum [3]float64) {
+		at, weights := tetrahedron(v, points)
+		for i, w := range weights {
+			for k := range sum {
+				sum[k] += float64(w * f.at(3*at[i]+k))
+			}
+		}
+		return sum
+	}
+}
+
+// lutStages reads a lut8Type or lut16Type (ICC.1:2010, 10.8 and 10.9) after its header.
+func lutStages(b []byte, size, points, before, after int) []stage {
+	table := 3 * before * size
+	end := table + 3*points*points*points*size
+	if min(before, after) < 2 || len(b) < end+3*after*size {
+		return []stage{nil}
+	}
+	curves := func(b []byte, n int) stage {
+		var f [3]func(float64) float64
+		for i := range f {
+			f[i] = fractions{b[i*n*size:][:n*size], size}.curve
+		}
+		return curvesStage(f)
+	}
+	return []stage{curves(b, before), tableStage(fractions{b[table:], size}, [3]int{points, points, points}), curves(b[end:], after)}
+}
+
+// aToBStages reads a lutAToBType (ICC.1:2010, 10.10). Its header has the offsets of the stages, the
+// last one first.
+func aToBStages(b []byte) (stages []stage) {
+	for i, read := range []func([]byte) stage{aToBCurves, aToBTable, aToBCurves, aToBMatrix, aToBCurves} {
+		if at := int(binary.BigEndian.Uint32(b[28-4*i:])); at > 0 {
+			stages = append(stages, read(b[min(at, len(b)):]))
+		}
+	}
+	return stages
+}
+
+func aToBCurves(b []byte) stage {
+	var f [3]func(float64) float64
+	for i := range f {
+		var err error
+		if f[i], err = function(b); err != nil {
+			return nil
+		}
+		n := 2 * int(binary.BigEndian.Uint32(b[8:]))
+		if string(b[:4]) == "para" {
+			n = 4 * counts[b[9]]
+		}
+		b = b[min(12+(n+3)&^3, len(b)):]
+	}
+	return curvesStage(f)
+}
+
+func aToBTable(b []byte) stage {
+	if len(b) < 20 {
+		return nil
+	}
+	return tableStage(fractions{b[20:], int(b[16])}, [3]int{int(b[0]), int(b[1]), int(b[2])})
+}
+
+func aToBMatrix(b []byte) stage {
+	if len(b) < 48 {
+		return nil
+	}
+	var m matrix
+	for i := range m {
+		m[i] = fixed(b[4*i:])
+	}
+	return func(v [3]float64) [3]float64 {
+		v = m.times(v)
+		return [3]float64{v[0] + fixed(b[36:]), v[1] + fixed(b[40:]), v[2] + fixed(b[44:])}
+	}
+}
+
+// inLab reports whether the profile leads to Lab instead of XYZ.
+func (p *profile) inLab() bool { return string(p.b[20:24]) == "Lab " }
+
+// fromLab returns the XYZ of a colour.
+func fromLab(l, a, b float64) [3]float64 {
+	y := (l + 16) / 116
+	v := [3]float64{y + a/500, y, y - b/200}
+	for i, t := range v {
+		if v[i] = t * t * t * d50[i]; t < 6.0/29 {
+			v[i] = (t - 4.0/29) * 108 / 841 * d50[i]
+		}
+	}
+	return v
+}
+
+// stages returns the way from RGB to XYZ, for the colorimetric intent if the profile has it.
+func (p *profile) stages() (stages []stage) {
+	b := p.tags["A2B1"]
+	if b == nil {
+		b = p.tags["A2B0"]
+	}
+	if len(b) < 52 || b[8] != 3 || b[9] != 3 {
+		return []stage{nil}
+	}
+	labScale := 1.0
+	switch string(b[:4]) {
+	case "mft1":
+		stages = lutStages(b[48:], 1, int(b[10]), 256, 256)
+	case "mft2":
+		stages = lutStages(b[52:], 2, int(b[10]), int(binary.BigEndian.Uint16(b[48:])), int(binary.BigEndian.Uint16(b[50:])))
+		labScale = 65535.0 / 65280
+	case "mAB ":
+		stages = aToBStages(b)
+	default:
+		return []stage{nil}
+	}
+	return append(stages, func(v [3]float64) [3]float64 {
+		if p.inLab() {
+			return fromLab(float64(v[0]*labScale*100), float64(v[1]*labScale*255)-128, float64(v[2]*labScale*255)-128)
+		}
+		const most = 65535.0 / 32768
+		return [3]float64{v[0] * most, v[1] * most, v[2] * most}
+	})
+}
+
+// gridPoints puts a point at every fifth sample.
+const gridPoints = 52
+
+// grid holds linear sRGB for evenly spaced colours. Interpolating is faster than a profile's stages.
+type grid [gridPoints * gridPoints * gridPoints][3]float32
+
+func (g *grid) at(rgb [3]byte) (light [3]float32) {
+	v := [3]float64{float64(rgb[0]) / 255, float64(rgb[1]) / 255, float64(rgb[2]) / 255}
+	at, weights := tetrahedron(v, [3]int{gridPoints, gridPoints, gridPoints})
+	for i, w := range weights {
+		for k := range light {
+			light[k] += float32(float32(w) * g[at[i]][k])
+		}
+	}
+	return light
+}
+
+// readTables reads a profile with tables instead of a matrix, as scanners write.
+func (c *Conversion) readTables(p *profile) error {
+	stages := append(p.stages(), toSRGB.times)
+	for _, s := range stages {
+		if s == nil {
+			return errDamaged
+		}
+	}
+	const n = gridPoints
+	c.grid = new(grid)
+	for i := range c.grid {
+		v := [3]float64{float64(i/n/n) / (n - 1), float64(i/n%n) / (n - 1), float64(i%n) / (n - 1)}
+		for _, s := range stages {
+			v = s(v)
+		}
+		c.grid[i] = [3]float32{float32(v[0]), float32(v[1]), float32(v[2])}
+	}
+	for v := range c.curves[0] { // for grey pictures
+		c.curves[0][v] = c.grid.at([3]byte{byte(v), byte(v), byte(v)})[1]
+	}
+	return nil
+}

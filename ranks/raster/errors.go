@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"halorun/ranks/raster/metadata"
+	"halorun/ranks/raster/webp"
 )
 
 // InputError says why a picture cannot be read: the file is missing, is not a picture, is damaged,
@@ -40,7 +41,7 @@ func (e *InputError) Unwrap() error { return e.Err }
 // damaged says that a file is damaged. Errors of the PNG, JPEG and TIFF decoders already say it.
 func damaged(format string, err error) error {
 	switch {
-	case errors.As(err, new(*metadata.NoFrameError)):
+	case errors.As(err, new(*metadata.NoFrameError)), errors.Is(err, webp.ErrLarge):
 		return err
 	case format == "png" || format == "jpeg" || format == "tiff":
 		return err

@@ -11,6 +11,9 @@ import (
 	"golang.org/x/image/vp8l"
 )
 
+// ErrLarge says that a picture exceeds the decoder's limit for one partition.
+var ErrLarge = errors.New("unsupported lossy WebP with 16 MiB or more in one partition; 'dwebp' makes a PNG of it")
+
 // Memory returns about how many bytes Rows needs.
 func (m *Image) Memory() int64 {
 	n, most := int64(0), int64(0)
@@ -84,6 +87,12 @@ func (m *Image) decode(f frame) (p *picture, err error) {
 		return nil, errors.New("it does not begin with a complete picture")
 	}
 	p.yuv, err = d.DecodeFrame()
+	if err != nil && err.Error() == "vp8: too much data to decode" { // the error has no type
+		if _, err := m.src.ReadAt(make([]byte, 1), f.pixels.at+f.pixels.size-1); err != nil {
+			return nil, err // the file only claims that size
+		}
+		return nil, ErrLarge
+	}
 	return p, err
 }
 

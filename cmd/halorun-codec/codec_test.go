@@ -104,6 +104,27 @@ func TestPictures(t *testing.T) {
 	}
 }
 
+// TestColoursOfLibheif compares HEICs with libheif's pixels: 4:2:0, BT.709 in limited range, and 4:4:4
+// of 10 bits.
+func TestColoursOfLibheif(t *testing.T) {
+	samples := func(name string) []byte {
+		r, err := open(t, "testdata/"+name, raster.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		all, err := read(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return all
+	}
+	for _, name := range []string{"halfchroma", "limited", "deep"} {
+		if !bytes.Equal(samples(name+".heic"), samples(name+".png")) {
+			t.Errorf("%s.heic has other samples", name)
+		}
+	}
+}
+
 // TestDamagedPictures checks that a damaged file is one clear line, and never a crash.
 func TestDamagedPictures(t *testing.T) {
 	for _, name := range []string{"plain.heic", "plain.avif"} {

@@ -29,7 +29,7 @@ func decode(from, to *os.File, withAlpha bool) error {
 	if err := limitTime(m.Seconds()); err != nil {
 		return err
 	}
-	colours, err := decodeItem(from, m, false)
+	colours, err := decodeItem(from, st.Size(), m, false)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func decode(from, to *os.File, withAlpha bool) error {
 	var opacity *picture
 	if withAlpha {
 		channels = 4
-		if opacity, err = decodeItem(from, m, true); err != nil {
+		if opacity, err = decodeItem(from, st.Size(), m, true); err != nil {
 			return fmt.Errorf("alpha: %w", err)
 		}
 	}
@@ -65,52 +65,32 @@ func decode(from, to *os.File, withAlpha bool) error {
 }
 
 // decodeItem decodes the colours or the alpha of a picture.
-func decodeItem(from *os.File, m *heif.Image, alpha bool) (*picture, error) {
-	packed := heicModule
+func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*picture, error) {
+	decoder := decodeHEIC
 	if m.Codec == "avif" {
-		packed = avifModule
+		decoder = decodeAVIF
 	}
-	mod, err := start(packed, m.ModuleMemory())
-	if err != nil {
-		return nil, err
-	}
-	tiles, err := m.Tiles(alpha)
-	if err != nil {
-		return nil, err
-	}
-	var p *picture
-	if tiles != nil {
-		p, err = decodeTiles(mod, m, tiles, alpha)
-	} else {
-		p, err = decodeWhole(mod, m, from, alpha)
-	}
+	p, err := decoder(m, io.NewSectionReader(from, 0, size), alpha)
 	if err == nil && (p.width != m.Width || p.height != m.Height) {
 		err = fmt.Errorf("it has %d×%d pixels, but says %d×%d", p.width, p.height, m.Width, m.Height)
 	}
 	return p, err
 }
 
-// decodeWhole lets the decoder read the file.
-func decodeWhole(mod *module, m *heif.Image, from *os.File, alpha bool) (*picture, error) {
-	st, err := from.Stat()
-	if err != nil {
-		return nil, err
-	}
-	at, file, err := mod.load(io.NewSectionReader(from, 0, st.Size()), st.Size())
-	if err != nil {
-		return nil, err
-	}
-	m.Prepare(file, alpha)
-	if m.Codec == "avif" {
-		return decodeAVIF(mod, m, at, st.Size())
-	}
-	return decodeHEIC(mod, m, at, st.Size(), alpha)
-}
-
 var errDamaged = errors.New("its pixels cannot be decoded")
 
 // decodeAVIF returns a picture before it is turned.
-func decodeAVIF(mod *module, m *heif.Image, file uint64, size int64) (*picture, error) {
+func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, error) {
+	mod, err := start(avifModule, m.ModuleMemory())
+	if err != nil {
+		return nil, err
+	}
+	size := from.Size()
+	file, b, err := mod.load(from, size)
+	if err != nil {
+		return nil, err
+	}
+	m.Prepare(b, alpha)
 	facts, err := mod.alloc(24) // width, height, depth, number of pictures; the time of the first
 	if err != nil {
 		return nil, err

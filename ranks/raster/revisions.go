@@ -10,7 +10,7 @@ import (
 // writes other bytes for the same picture. Do not raise it otherwise.
 var (
 	readRevisions = map[string]int{
-		"avif": 0, "bmp": 0, "gif": 0, "heic": 0, "jpeg": 0, "npy": 0, "pfm": 0, "pam": 0, "png": 0, "pnm": 0, "raw": 0, "tiff": 0, "webp": 0,
+		"avif": 0, "bmp": 0, "gif": 0, "heic": 1, "jpeg": 0, "npy": 0, "pfm": 0, "pam": 0, "png": 0, "pnm": 0, "raw": 0, "tiff": 0, "webp": 0,
 	}
 	writeRevisions = map[string]int{
 		"bmp": 0, "gif": 0, "gray": 0, "jpeg": 0, "npy": 0, "pam": 0, "pgm": 0, "png": 0, "pnm": 0, "ppm": 0, "raw": 0, "rgb": 0, "tiff": 1, "webp": 0,

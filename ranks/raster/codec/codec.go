@@ -19,7 +19,7 @@ import (
 
 // Version is the first argument of halorun-codec. Raise it with every change of the arguments or of
 // the pixels.
-const Version = "1"
+const Version = "2"
 
 // What the program does, as its second argument.
 const (

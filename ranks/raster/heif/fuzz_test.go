@@ -27,12 +27,9 @@ func FuzzParse(f *testing.F) {
 		if m.Width < 1 || m.Height < 1 || m.Orientation < 1 || m.Orientation > 8 {
 			t.Errorf("%+v", m)
 		}
-		if tiles, err := m.Tiles(m.Alpha); err == nil && tiles != nil {
-			for range tiles.Files {
-			}
-			width, height := tiles.Size()
-			if x, y := tiles.At(width-1, height-1); x < 0 || y < 0 || x >= tiles.Width || y >= tiles.Height {
-				t.Errorf("%+v", tiles)
+		if wrapper, err := m.Wrapper(m.Alpha); err == nil {
+			if _, err := boxes(append(wrapper, b...), 0); err != nil {
+				t.Error(err)
 			}
 		}
 		m.Prepare(b, m.Alpha)

@@ -19,23 +19,15 @@ type Image struct {
 	Alpha         bool
 	Depth         int // bits per sample
 	Crop          image
-	Colours       Colours
 	Notices       []string
 	Meta          metadata.Metadata
 
 	size  int64 // of the file
 	items items
-	brand int64 // where the file's main brand is stored
 }
 
 // image is a part of a picture.
 type image struct{ X, Y, Width, Height int }
-
-// Colours says how luma and chroma become red, green and blue (ITU-T H.273).
-type Colours struct {
-	Matrix  int
-	Limited bool // luma is from 16 to 235
-}
 
 // maxMeta is the most bytes of the box with all descriptions. That of a picture of a gigapixel in small
 // tiles has 1 MiB.
@@ -57,7 +49,7 @@ func Format(begin []byte) string {
 
 // Parse reads everything except the pixels.
 func Parse(src io.ReaderAt, size int64) (*Image, error) {
-	m := &Image{Orientation: 1, Depth: 8, Colours: Colours{Matrix: matrix601}, size: size}
+	m := &Image{Orientation: 1, Depth: 8, size: size}
 	m.items = items{src: src, all: make(map[int]*item)}
 	meta, err := m.findMeta()
 	if err != nil {
@@ -111,10 +103,7 @@ func (m *Image) findMeta() ([]box, error) {
 		if size < head || size > m.size-at {
 			return nil, errShort
 		}
-		switch string(b[4:8]) {
-		case "ftyp":
-			m.brand = at + head
-		case "meta":
+		if string(b[4:8]) == "meta" {
 			if size > maxMeta || size < head+4 {
 				return nil, fmt.Errorf("its description has %d bytes", size)
 			}
@@ -182,12 +171,6 @@ func (m *Image) arrange(main *item) error {
 			f.version()
 			if f.u8() > 0 {
 				m.Depth = f.u8()
-			}
-		case "colr":
-			if string(f.take(4)) == "nclx" {
-				f.u32() // primaries and transfer, which do not matter here
-				m.Colours.Matrix = f.u16()
-				m.Colours.Limited = f.u8()&0x80 == 0
 			}
 		}
 		m.Orientation = after(m.Orientation, turn)

@@ -2,18 +2,13 @@ package heif
 
 import "encoding/binary"
 
-const matrix601 = 6
-
-// Prepare changes the bytes of the file so that decoders read what is wanted: the colours without alpha,
-// or alpha alone.
+// Prepare changes the bytes of an AVIF so that the decoder reads what is wanted: the colours without
+// alpha, or alpha alone.
 func (m *Image) Prepare(b []byte, alpha bool) {
 	put := func(at int64, value []byte) {
 		if at >= 0 && at+int64(len(value)) <= int64(len(b)) {
 			copy(b[at:], value)
 		}
-	}
-	if m.Codec == "heic" { // the decoder refuses some other brands
-		put(m.brand, []byte("heic"))
 	}
 	if !alpha { // otherwise colours are multiplied by alpha
 		for _, at := range m.items.links {
@@ -36,13 +31,20 @@ func (m *Image) shown(alpha bool) int {
 }
 
 // ModuleMemory returns how many bytes the decoder may use. It needs the file, two copies of the picture
-// and, for AVIF, colours of up to 16 bits.
+// as RGBA, and the planes of the picture and of one tile.
 func (m *Image) ModuleMemory() int64 {
-	each := int64(16)
+	fixed, pixels := 32<<20+m.size, int64(m.Width)*int64(m.Height)
 	if m.Codec == "avif" {
-		each = 32
+		return fixed + 32*pixels
 	}
-	return 32<<20 + m.size + each*int64(m.Width)*int64(m.Height)
+	planes := int64(8) // bytes a pixel
+	for _, it := range m.items.all {
+		if b := it.trait("hvcC"); len(b) > 17 && b[17]&7 > 0 { // bits of luma beyond 8
+			planes = 16
+		}
+	}
+	tiles := int64(max(1, len(m.items.all[m.items.main].tiles)))
+	return fixed + 8*pixels + planes*(pixels+pixels/tiles)
 }
 
 // Seconds returns how long decoding may take on one processor.

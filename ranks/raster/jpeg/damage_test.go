@@ -166,3 +166,17 @@ func TestSameNumbers(t *testing.T) {
 		}
 	}
 }
+
+// A cut within a long code makes a coefficient so large that the transform overflows.
+func TestCutWithinACode(t *testing.T) {
+	t.Parallel()
+	scenes := rapid.Custom(func(r *rapid.T) *picture { return scene(r, 3, 32, 3) })
+	for seed := range 3 {
+		whole := run(t, scenes.Example(seed).pnm(), "cjpeg")
+		for at := bytes.Index(whole, []byte{0xff, markerSOS}) + 14; at < len(whole); at++ {
+			if file := whole[:at+1]; whole[at] >= 0xf0 {
+				same(t, fmt.Sprint("seed ", seed, ", byte ", at), mustDecode(t, file), djpegDamaged(t, file))
+			}
+		}
+	}
+}

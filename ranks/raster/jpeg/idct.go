@@ -105,7 +105,7 @@ func idcts(dst []byte, stride int, blocks []int16, only []bool, q *[64]int16) {
 	}
 }
 
-// idctLarge is idct for a block whose DC coefficient may be too large, in a damaged file. If only the
+// idctLarge is idct for a block whose coefficients may be too large, in a damaged file. If only the
 // first row has coefficients, numbers wrap and do not saturate.
 func idctLarge(dst []byte, stride int, b, q *[64]int16) {
 	for _, v := range b[8:] {

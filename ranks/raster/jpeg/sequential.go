@@ -118,6 +118,7 @@ type sequential struct {
 	chunks [4]chunk
 	coefs  []int16
 	only   []bool
+	ranOut bool // the data ended within the chunk, so its last coefficient may be too large
 }
 
 // chunk says where the coefficients of a component are stored.
@@ -211,6 +212,7 @@ func (d *sequential) decode(band int, skip bool) error {
 
 // read decodes the next n MCUs of a chunk.
 func (d *sequential) read(n int, skip bool) error {
+	d.ranOut = false
 	for i := range n {
 		if err := d.next(); err != nil {
 			if err != errEmpty {
@@ -243,6 +245,7 @@ func (d *sequential) read(n int, skip bool) error {
 			}
 		}
 		if d.overrun() {
+			d.ranOut = true
 			if err := d.runOut(); err != nil {
 				return err
 			}
@@ -292,6 +295,13 @@ func (d *sequential) transformChunk(l *plane, c chunk, band, x, n int) {
 			continue
 		}
 		at := c.at + y*c.across
-		l.transform(l.start(band*l.rows+l.side*y)+l.side*x*l.h, d.coefs[64*at:], d.only[at:at+n*l.h])
+		to := l.start(band*l.rows+l.side*y) + l.side*x*l.h
+		if d.ranOut && l.side == 8 {
+			for i := range n * l.h {
+				idctLarge(l.samples[to+8*i:], l.stride, (*[64]int16)(d.coefs[64*(at+i):]), &l.quant)
+			}
+			continue
+		}
+		l.transform(to, d.coefs[64*at:], d.only[at:at+n*l.h])
 	}
 }

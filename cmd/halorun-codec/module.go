@@ -53,7 +53,8 @@ func start(packed []byte, memory int64) (*module, error) {
 	if _, err := wasi_snapshot_preview1.Instantiate(ctx, rt); err != nil {
 		return nil, err
 	}
-	m, err := rt.Instantiate(ctx, code)
+	// _initialize runs the constructors of C++. Without them, libheif ignores the matrix of a bitstream.
+	m, err := rt.InstantiateWithConfig(ctx, code, wazero.NewModuleConfig().WithStartFunctions("_initialize"))
 	return &module{ctx, m}, err
 }
 

@@ -9,7 +9,7 @@ trap 'rm -r "$tmp"' EXIT
 vips crop picture.png "$tmp/odd.png" 20 20 37 29
 vips colourspace picture.png "$tmp/deep.png" rgb16
 heif-enc picture.png -o halfchroma.heic
-heif-enc --matrix_coefficients=1 --full_range_flag=0 "$tmp/odd.png" -o limited.heic
+heif-enc -p x265:colormatrix=bt709 -p x265:range=limited "$tmp/odd.png" -o limited.heic
 heif-enc -b 10 -p chroma=444 "$tmp/deep.png" -o deep.heic
 for name in halfchroma limited deep; do
 	vips msb $name.heic "$tmp/bytes.v"

@@ -157,6 +157,9 @@ func (o *runOptions) check(c *cli.Context) error {
 		return usageError{err}
 	}
 	if err := o.checkOps(); err != nil {
+		if c.IsSet("strip") && (o.Input == raster.StripPlace || slices.Contains(o.Ops, raster.StripPlace)) {
+			return usage("--strip takes its value after an equals sign: --strip=gps")
+		}
 		return err
 	}
 	err := o.parseJob(c)

@@ -205,7 +205,9 @@ func (k *jobRecord) earlierJob() (*jobs.Job, error) {
 		i = slices.IndexFunc(all, same)
 	}
 	if i < 0 {
-		k.warnf("no checkpoint found for this job; starting from the beginning")
+		if k.Many == nil || !k.Many.Update { // an update continues in any case
+			k.warnf("no checkpoint found for this job; starting from the beginning")
+		}
 		return nil, nil
 	}
 	return all[i], nil

@@ -44,3 +44,19 @@ func TestTurns(t *testing.T) {
 		}
 	}
 }
+
+// Display P3 is known by its codes, unless a profile says more.
+func TestColourCodes(t *testing.T) {
+	colr := func(data string) box { return box{kind: "colr", data: []byte(data)} }
+	p3, srgb := colr("nclx\x00\x0c\x00\x0d\x00\x06\x80"), colr("nclx\x00\x01\x00\x0d\x00\x06\x80")
+	for _, c := range []struct {
+		traits []box
+		want   string
+	}{{[]box{p3}, "\x0c\x0d\x00\x01"}, {[]box{srgb}, ""}, {[]box{p3, colr("profile data")}, ""}} {
+		var m Image
+		m.readColours(c.traits)
+		if got := m.Meta.ColourChunk("cICP"); string(got) != c.want {
+			t.Errorf("%v: %q, want %q", c.traits, got, c.want)
+		}
+	}
+}

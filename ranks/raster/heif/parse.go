@@ -208,13 +208,26 @@ func (m *Image) crop(f *fields) {
 	}
 }
 
-// readMeta reads the metadata of the main item.
-func (m *Image) readMeta(main *item) error {
-	for _, p := range main.traits {
-		if kind, profile := string(p.data[:min(4, len(p.data))]), p.data; p.kind == "colr" && (kind == "prof" || kind == "rICC") {
-			m.Meta.ICC = bytes.Clone(profile[4:])
+// readColours reads the profile. Without one, codes of H.273 may name other colours than those of sRGB.
+func (m *Image) readColours(traits []box) {
+	const unspecified = 2 // lower codes are those of sRGB, or reserved
+	for _, p := range traits {
+		if p.kind != "colr" || len(p.data) < 8 {
+			continue
+		}
+		switch kind, primaries, transfer := string(p.data[:4]), p.data[5], p.data[7]; {
+		case kind == "prof" || kind == "rICC":
+			m.Meta.ICC, m.Meta.Colours = bytes.Clone(p.data[4:]), nil
+			return
+		case kind == "nclx" && primaries > unspecified:
+			m.Meta.Colours = []metadata.Chunk{{Kind: "cICP", Data: []byte{primaries, transfer, 0, 1}}}
 		}
 	}
+}
+
+// readMeta reads the metadata of the main item.
+func (m *Image) readMeta(main *item) error {
+	m.readColours(main.traits)
 	for _, it := range m.items.all {
 		to, most := &m.Meta.EXIF, uint64(metadata.MaxEXIF)
 		switch {

@@ -19,7 +19,7 @@ func (l layout) supported(o Options) error {
 	case l.logLuv && o.Scale != nil:
 		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case schemes[l.compression].expansion == 0:
-		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, LogLuv and fax; convert the file with tiffcp -c lzw", compressionName(l.compression))
+		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, LogLuv and fax; convert the file with gdal_translate, vips or tiffcp -c lzw", compressionName(l.compression))
 	case l.around == 0 || l.compression == compressLERC && (l.bits%8 != 0 || l.bits == 64 && l.format != sampleFloat):
 		return fmt.Errorf("unsupported TIFF with LERC of %d bits; supported: 8, 16 and 32 bits and floating point, also with deflate or zstd; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.bits)
 	case isFax(l.compression) && (l.bits != 1 || l.samples != 1 && !l.planar):

@@ -25,7 +25,8 @@ type agentProcess struct {
 	links   links
 	done    chan struct{} // closed when its stream has ended
 
-	loggedIn  bool // ssh has connected and logged in
+	loggedIn  bool   // ssh has connected and logged in
+	onLogin   func() // is called then; nil without ssh
 	machine   control.Machine
 	connected time.Duration // how long it took to start
 	sent      int           // bytes of the program that was sent to the host

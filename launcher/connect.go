@@ -19,14 +19,15 @@ import (
 
 // launch starts the agents of a job.
 type launch struct {
-	config   *Config
-	spawner  *spawner
-	binaries *binaries
-	reporter *reporter
-	names    machineNames
-	kexes
-	connecting chan struct{} // limits how many connections are being opened from here
-	events     chan event    // from all agents
+	config      *Config
+	spawner     *spawner
+	binaries    *binaries
+	reporter    *reporter
+	names       machineNames
+	logins      logins
+	sshDefaults func() sshSettings
+	connecting  chan struct{} // limits how many connections are being opened from here
+	events      chan event    // from all agents
 }
 
 // connection is an attempt to start an agent on a host.
@@ -130,7 +131,7 @@ func (l *launch) remote(ctx context.Context, h hostfiles.Host, parent *connectio
 			return nil, context.Cause(ctx)
 		}
 		if via := parent.agent; via != nil {
-			a, err := l.reach(ctx, h, nil, func(args []string) (program, error) {
+			a, err := l.login(ctx, h, nil, func(args []string) (program, error) {
 				p, err := via.relayed.start(via.conn, args)
 				if err != nil {
 					return nil, &sshError{host: h, stderr: []string{err.Error()}}
@@ -151,12 +152,15 @@ func (l *launch) remote(ctx context.Context, h hostfiles.Host, parent *connectio
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	return l.reach(ctx, h, l.kexOption(ctx, h), func(args []string) (program, error) {
+	return l.login(ctx, h, l.config.settingsFor(ctx, destinationArgs(h)...), func(args []string) (program, error) {
 		path, err := exec.LookPath(args[0])
 		if err != nil {
 			return nil, fmt.Errorf("%w; install it, or choose another program with option ssh", err)
 		}
-		return startProgram(l.spawner, newCommand(path, args, syscall.SIGTERM), nil)
+		// BatchMode does not hold for jump hosts. Without a terminal, ssh fails instead of asking.
+		cmd := newCommand(path, args, syscall.SIGTERM)
+		cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = false, true
+		return startProgram(l.spawner, cmd, nil)
 	})
 }
 
@@ -167,10 +171,13 @@ func (l *launch) notice(ctx context.Context, format string, args ...any) {
 	}
 }
 
-// reach starts an agent over ssh. start runs the ssh command with the given options. If the program
-// on the host fails, reach tries again, verifies the program's checksum, and replaces a damaged
-// program.
-func (l *launch) reach(ctx context.Context, h hostfiles.Host, options []string, start func(args []string) (program, error)) (*agentProcess, error) {
+// starter runs an ssh command, on this or another host.
+type starter func(args []string) (program, error)
+
+// reach starts an agent over ssh with the given options, and calls onLogin when ssh has logged in. If
+// the program on the host fails, reach tries again, verifies the program's checksum, and replaces a
+// damaged program.
+func (l *launch) reach(ctx context.Context, h hostfiles.Host, options []string, start starter, onLogin func()) (*agentProcess, error) {
 	var first error
 	config := *l.config
 	for verify := false; ; {
@@ -182,7 +189,7 @@ func (l *launch) reach(ctx context.Context, h hostfiles.Host, options []string, 
 		if err != nil {
 			return nil, &HostError{Host: h.Name, Err: err}
 		}
-		a, err := l.handshake(ctx, &agentProcess{host: h, label: h.Name, program: p})
+		a, err := l.handshake(ctx, &agentProcess{host: h, label: h.Name, program: p, onLogin: onLogin})
 		var ended *agentEnded
 		switch {
 		case err == nil && verify && a.sent > 0:
@@ -296,8 +303,9 @@ func (l *launch) readHello(a *agentProcess, progress func()) error {
 			}
 			a.machine = h.Machine
 			return nil
-		case line == "login":
+		case line == "login" && a.onLogin != nil:
 			a.loggedIn = true
+			a.onLogin()
 		case line == "staging failed":
 			return errCache
 		case words[0] == "staging" && len(words) == 4:

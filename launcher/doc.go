@@ -14,6 +14,8 @@
 //
 //	connect.go   which host connects to which; one attempt, its deadline, the agent's Hello
 //	ssh.go       ssh's arguments
+//	sshconfig.go what ssh's configuration says about a host
+//	jump.go      many logins through one jump host
 //	sshreason.go why ssh failed, and what users can do
 //	stage.go     the script that a host's shell runs; sending the program to a host that lacks it
 //	relay.go     ssh that an agent runs for the launcher

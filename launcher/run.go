@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -224,6 +225,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	l := &launch{
 		config: &c, spawner: newSpawner(), binaries: findBinaries(c.executable()), reporter: newReporter(),
 		connecting: make(chan struct{}, c.Fanout), events: make(chan event, 4*len(c.Hosts)+64),
+		sshDefaults: sync.OnceValue(func() sshSettings { return c.askSSH(ctx, "-F", "none", "--", "host") }),
 	}
 	defer l.spawner.close()
 	crew, result, err := l.startAgents(ctx, name)

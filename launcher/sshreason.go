@@ -1,9 +1,11 @@
 package launcher
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -37,7 +39,7 @@ var complaints = []struct{ says, try string }{
 const (
 	noAnswer    = "no answer within"
 	keyUnknown  = "host key is known for"
-	unknownKey  = "the host's key is unknown; run 'ssh {dest}' once, or 'ssh-keyscan {keyscan} >> ~/.ssh/known_hosts'"
+	unknownKey  = "the key of {known} is unknown; run 'ssh {dest}' once, or 'ssh-keyscan {keyscan} >> ~/.ssh/known_hosts'"
 	timedOut    = "check that the host is up and its ssh port is open: 'ssh {dest}' (on Azure: a network security group rule for port 22)"
 	unreachable = "check that the host is up and its network can be reached: 'ping {host}'"
 	refused     = "sshd on the host refused the connection; see 'ssh -v {dest}', or lower option fanout if many hosts share a jump host"
@@ -46,16 +48,37 @@ const (
 
 // sshError is a failure of ssh itself.
 type sshError struct {
-	host   hostfiles.Host
-	stderr []string
+	host     hostfiles.Host
+	stderr   []string
+	jump     bool        // host is a jump host
+	settings sshSettings // of host, if they are known
 }
 
 // SSHError returns an error with what ssh said, in one line.
-func SSHError(h hostfiles.Host, said string) error { return &sshError{h, strings.Split(said, "\n")} }
+func SSHError(h hostfiles.Host, said string) error {
+	return &sshError{host: h, stderr: strings.Split(said, "\n")}
+}
 
 func (e *sshError) Error() string {
 	reason, try := e.reason()
+	if e.jump {
+		return fmt.Sprintf("ssh to jump host %s: %s; %s", e.host.Name, reason, e.fill(try))
+	}
 	return fmt.Sprintf("ssh: %s; %s", reason, e.fill(try))
+}
+
+// isRefusal reports whether an sshd closed the connection without a reason, as it does when too many
+// logins are under way.
+func (e *sshError) isRefusal() bool {
+	return len(e.stderr) > 0 && !slices.ContainsFunc(e.stderr, func(line string) bool { return !saysClosed(line) })
+}
+
+// closedProxies returns how many jump hosts before the host the failure happened.
+func (e *sshError) closedProxies() int {
+	said := strings.Join(e.stderr, "\n")
+	closed := max(strings.Count(said, "exchange_identification"), strings.Count(said, "closed by UNKNOWN")) // versions differ
+	// A jump host that cannot reach the next host is not to blame.
+	return closed - strings.Count(said, "stdio forwarding failed")
 }
 
 // reason returns the line that says why ssh failed, and what to try.
@@ -97,7 +120,7 @@ func tidy(line string) string {
 
 // fill puts the host into an advice.
 func (e *sshError) fill(try string) string {
-	h := e.host
+	h, address := e.host, e.settings.address(e.host)
 	// The unknown key may be that of a jump host, written as NAME or [NAME]:PORT.
 	if _, after, ok := strings.Cut(strings.Join(e.stderr, "\n"), keyUnknown+" "); ok {
 		name, _, _ := strings.Cut(after, " ")
@@ -106,18 +129,18 @@ func (e *sshError) fill(try string) string {
 			name = inner
 			port, _ = strconv.Atoi(number) // 0 if it is no number
 		}
-		if name != h.Name {
+		if name != address.Name && name != e.settings["hostkeyalias"] {
 			h = hostfiles.Host{Name: name, Port: port, Origin: h.Origin}
+			address = h
 		}
+		address.Port = cmp.Or(port, address.Port)
 	}
-	origin, known, keyscan := h.Origin, h.Name, h.Name
-	if origin == "" {
-		origin = "the list of hosts"
+	origin, known, keyscan := cmp.Or(h.Origin, "the list of hosts"), address.Name, address.Name
+	if port := address.Port; port != 0 && port != 22 {
+		known, keyscan = fmt.Sprintf(`"[%s]:%d"`, known, port), fmt.Sprintf("-p %d %s", port, keyscan)
 	}
-	if h.Port != 0 && h.Port != 22 {
-		known, keyscan = fmt.Sprintf(`"[%s]:%d"`, h.Name, h.Port), fmt.Sprintf("-p %d %s", h.Port, h.Name)
-	}
-	return strings.NewReplacer("{host}", h.Name, "{dest}", destination(h), "{origin}", origin, "{known}", known, "{keyscan}", keyscan).Replace(try)
+	known = cmp.Or(e.settings["hostkeyalias"], known)
+	return strings.NewReplacer("{host}", address.Name, "{dest}", destination(h), "{origin}", origin, "{known}", known, "{keyscan}", keyscan).Replace(try)
 }
 
 // destination returns a host as users type it after ssh.

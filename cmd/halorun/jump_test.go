@@ -1,0 +1,31 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+)
+
+// Many hosts can be reached through one jump host whose sshd has Debian's limits, and errors name the
+// host that causes them.
+func TestClusterJumpHost(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 3)
+	l.SSHD("h2", "MaxStartups 10:30:100", "Port 22", "Port 2222")
+	l.write(l.shared("in.pgm"), []byte("P5 2 1 255\nab"), 0o644)
+	job := func(hosts, settings string) []string {
+		config := fmt.Sprintf("%s\nHost hidden*\n HostName h3\n ProxyJump hop\nHost hop\n HostName h2\n Port 2222\n%s", settings, l.read("h1", l.shared("ssh_config")))
+		l.write(l.shared("jump_config"), []byte(config), 0o600)
+		return []string{"run", "--ssh", "ssh -F " + l.shared("jump_config"), "--launch-timeout", "30s", "--heartbeat-timeout", "30s", "--host", hosts, l.shared("in.pgm"), l.shared("out.pgm"), "invert"}
+	}
+	l.must("h1", job("hidden[1-20]", "")...)
+	if log := l.read("h1", l.shared("h2/sshd.log")); bytes.Contains(log, []byte("MaxStartups")) {
+		t.Errorf("sshd has refused connections: %s", log)
+	}
+	for _, checking := range []string{"yes", "ask"} {
+		unknown := "\n UserKnownHostsFile /dev/null\n StrictHostKeyChecking " + checking
+		l.fails(exitStart, "h1", job("hidden1", "Host hop"+unknown), "jump host hop", "[h2]:2222", "ssh-keyscan -p 2222 h2")
+		l.fails(exitStart, "h1", job("hidden1", "Host hidden1"+unknown), "ssh hidden1", "ssh-keyscan h3")
+	}
+	l.fails(exitStart, "h1", job("hidden1", "Host hidden1\n Port 23"), "hidden1: ssh: ", "Connection refused")
+}

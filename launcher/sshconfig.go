@@ -1,0 +1,64 @@
+package launcher
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"halorun/hostfiles"
+)
+
+// sshSettings are the settings that ssh uses for a host, by their names in lower case. They are empty
+// if ssh is not OpenSSH's.
+type sshSettings map[string]string
+
+// settingsFor returns the settings for the host that args name.
+func (c *Config) settingsFor(ctx context.Context, args ...string) sshSettings {
+	return c.askSSH(ctx, slices.Concat(c.SSH[1:], c.SSHArgs, args)...)
+}
+
+func (c *Config) askSSH(ctx context.Context, args ...string) sshSettings {
+	if filepath.Base(c.SSH[0]) != "ssh" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, c.SSH[0], append([]string{"-G"}, args...)...)
+	cmd.WaitDelay = time.Second
+	out, _ := cmd.Output() // without output there are no settings
+	s := make(sshSettings)
+	for line := range strings.Lines(string(out)) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		s[name] = value
+	}
+	return s
+}
+
+// address returns h with the name and port to which ssh connects.
+func (s sshSettings) address(h hostfiles.Host) hostfiles.Host {
+	port, _ := strconv.Atoi(s["port"]) // 0 if it is unknown
+	h.Name, h.Port = cmp.Or(s["hostname"], h.Name), cmp.Or(port, h.Port)
+	return h
+}
+
+// quickKex is a key exchange that takes a tenth of the processor time of OpenSSH's default, which
+// also resists future quantum computers. Key exchange is most of the work of a machine that
+// connects to many hosts.
+const quickKex = "curve25519-sha256"
+
+// kexOption returns the option that makes ssh prefer quickKex. It returns none if the key exchanges
+// are not those of ssh's defaults, because somebody has chosen them.
+func (s sshSettings) kexOption(defaults sshSettings) []string {
+	list := strings.Split(s["kexalgorithms"], ",")
+	i := slices.Index(list, quickKex)
+	if i < 0 || s["kexalgorithms"] != defaults["kexalgorithms"] {
+		return nil
+	}
+	return []string{"-o", fmt.Sprintf("KexAlgorithms=%s,%s", quickKex, strings.Join(slices.Delete(list, i, i+1), ","))}
+}

@@ -78,6 +78,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/colour":                        {},
 	"halorun/internal/spelling":                      {},
 	"halorun/internal/version":                       {},
+	"halorun/internal/testaz":                        {},
 	"halorun/internal/testfacts":                     {},
 	"halorun/internal/testsample":                    {},
 }

@@ -116,7 +116,6 @@ func TestPrints(t *testing.T) {
 func TestPages(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 3)
-	l.write(filepath.Join(filepath.Dir(l.exe), "az"), []byte(az), 0o755)
 	files := fixtures(t)
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil || pages == nil {
@@ -124,8 +123,8 @@ func TestPages(t *testing.T) {
 	}
 	for _, path := range pages {
 		page := strings.TrimSuffix(filepath.Base(path), ".md")
-		if page == "serve" {
-			continue // TestServePage needs no cluster
+		if page == "serve" || page == "azure" {
+			continue // TestServePage needs no cluster, and TestPagesOnAzure has its own
 		}
 		all := sessions(t, path)
 		if page != "guide" { // whose sections are independent of each other
@@ -224,13 +223,3 @@ func fixtures(t *testing.T) string {
 	}
 	return dir
 }
-
-// az replaces the Azure CLI. It accepts the commands of the page about Azure, and prints the
-// cluster's addresses.
-const az = `#!/bin/sh
-case "$1 $2" in
-"vm list-ip-addresses") printf '10.77.0.%s\n' 1 2 3 ;;
-"group create" | "group delete" | "ppg create" | "vm create" | "network vnet" | "network nsg") ;;
-*) echo "az: unknown: $*" >&2; exit 2 ;;
-esac
-`

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// newAzureLab returns a cluster for some Azure machines. h1 is the user's machine and has the
+// stand-in for az. Azure's addresses begin with h4; these hosts accept only the keys given to az.
+func newAzureLab(t *testing.T, machines int) *lab {
+	t.Helper()
+	const first = 4
+	l := newLab(t, first-1+machines)
+	build := exec.Command("go", "build", "-o", l.shared("testaz"), "halorun/internal/testaz")
+	build.Dir = sourceDir
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	// follow replaces azureuser by root, a name that Azure refuses.
+	writeProgram(t, l.shared("az"), fmt.Appendf(nil, "#!/bin/bash\nAZURE_CONFIG_DIR=%s exec %s \"${@/#root/azureuser}\"\n",
+		l.shared("azure"), l.shared("testaz")))
+	for i := range machines {
+		host := fmt.Sprint("h", first+i)
+		l.Run(host, "rm", "/root/.ssh/config")
+		l.SSHD(host, "AuthorizedKeysFile "+l.shared("azure/"+l.Address(host)+".keys"),
+			"Subsystem sftp internal-sftp", "KexAlgorithms curve25519-sha256")
+	}
+	l.Run("h1", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519")
+	// The first machine's public address leads to its host.
+	l.write(l.Path("h1", "/root/.ssh/config"), []byte("Host 203.0.113.4\nHostName "+l.Address("h4")+"\n"), 0o600)
+	return l
+}
+
+// TestPagesOnAzure follows docs/azure.md, and runs the commands in the sample hostfiles.
+func TestPagesOnAzure(t *testing.T) {
+	t.Parallel()
+	l := newAzureLab(t, 4)
+	files := fixtures(t)
+	program, err := builtProgram()
+	if err == nil {
+		err = os.CopyFS(filepath.Join(files, "bin"), os.DirFS(filepath.Dir(program)))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	sections := sessions(t, "../../docs/azure.md")
+	for i, s := range sections {
+		if s.section == "Add a scale set" {
+			sections[i].steps = append(s.steps,
+				step{command: sampleCommand(t, "azure-4vms.txt") + " | wc -l", want: []string{"4"}},
+				step{command: sampleCommand(t, "azure-scaleset.txt"), want: []string{"10.77.0.7 slots=4 user=azureuser"}})
+		}
+	}
+	follow(t, l, whole(sections), files)
+	if left, _ := filepath.Glob(l.shared("azure/*.keys")); left != nil {
+		t.Errorf("machines are left: %q", left)
+	}
+}
+
+// sampleCommand returns the first az command in the comments of a sample hostfile.
+func sampleCommand(t *testing.T, name string) string {
+	t.Helper()
+	b, err := os.ReadFile("../../hostfiles/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(b), "#   az ")
+	args, _, _ := strings.Cut(rest, "\n")
+	return "az " + strings.ReplaceAll(args, "GROUP", "halorun")
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+type command struct {
+	required, optional string // names of flags
+	run                func(request) (answer any, err error)
+}
+
+const (
+	named         = "resource-group name "
+	modelRequired = named + "image vnet-name subnet admin-username ssh-key-values "
+	modelOptional = "ppg nsg accelerated-networking os-disk-size-gb storage-sku priority eviction-policy "
+)
+
+// commands requires some flags that az does not, where az would choose a size or create a network.
+var commands = map[string]command{
+	"group create":               {"name location", "", createGroup},
+	"group delete":               {"name yes", "no-wait", deleteGroup},
+	"ppg create":                 {named, "", createPlacement},
+	"network vnet create":        {named + "address-prefixes subnet-name subnet-prefixes", "", createNetwork},
+	"network vnet subnet update": {named + "vnet-name network-security-group", "", updateSubnet},
+	"network nsg create":         {named, "", createSecurityGroup},
+	"network nsg rule create":    {named + "nsg-name priority", "access protocol destination-port-ranges source-address-prefixes", createRule},
+	"vm create":                  {modelRequired + "size", modelOptional + "public-ip-address private-ip-address", createMachine},
+	"vm show":                    {named, "show-details", showMachine},
+	"vm list":                    {"resource-group", "show-details", listMachines},
+	"vm deallocate":              {named, "no-wait", deallocateMachine},
+	"vmss create":                {modelRequired + "vm-sku", modelOptional + "orchestration-mode instance-count load-balancer", createSet},
+	"vmss scale":                 {named + "new-capacity", "no-wait", scaleSet},
+	"vmss delete-instances":      {named + "instance-ids", "no-wait", deleteInstances},
+	"vmss nic list":              {"resource-group vmss-name", "", listInterfaces},
+}
+
+var (
+	shortFlags = map[string]string{"-g": "--resource-group", "-n": "--name", "-o": "--output", "-d": "--show-details"}
+	switches   = []string{"yes", "no-wait", "show-details"}
+	lists      = []string{"ssh-key-values", "instance-ids", "destination-port-ranges"}
+	choices    = map[string][]string{
+		"output":                 {"json", "tsv", "none"},
+		"access":                 {"Allow", "Deny"},
+		"protocol":               {"Tcp", "Udp", "Icmp", "*"},
+		"accelerated-networking": {"true", "false"},
+		"storage-sku":            {"Premium_LRS", "StandardSSD_LRS", "Standard_LRS"},
+		"eviction-policy":        {"Deallocate", "Delete"},
+		"orchestration-mode":     {"Flexible", "Uniform"},
+	}
+)
+
+type flags map[string][]string
+
+func (f flags) has(name string) bool     { return f[name] != nil }
+func (f flags) value(name string) string { return strings.Join(f[name], " ") }
+
+func (f flags) number(name string, fallback, least, most int) (int, error) {
+	if !f.has(name) {
+		return fallback, nil
+	}
+	n, err := strconv.Atoi(f.value(name))
+	if err != nil || n < least || n > most {
+		return 0, fmt.Errorf("--%s %s: use %d to %d", name, f.value(name), least, most)
+	}
+	return n, nil
+}
+
+func parse(args []string) (command, flags, error) {
+	given, last := flags{}, ""
+	for _, arg := range args {
+		if name, ok := strings.CutPrefix(cmp.Or(shortFlags[arg], arg), "--"); ok {
+			given[name], last = []string{}, name
+		} else {
+			given[last] = append(given[last], arg)
+		}
+	}
+	cmd, ok := commands[given.value("")]
+	if !ok {
+		return cmd, nil, fmt.Errorf("%w: unknown command %q", errUsage, given.value(""))
+	}
+	delete(given, "")
+	for name := range strings.FieldsSeq(cmd.required) {
+		if !given.has(name) {
+			return cmd, nil, fmt.Errorf("%w: --%s is required", errUsage, name)
+		}
+	}
+	known := strings.Fields(cmd.required + " " + cmd.optional + " query output")
+	for name, values := range given {
+		switch {
+		case !slices.Contains(known, name):
+			return cmd, nil, fmt.Errorf("%w: unknown flag --%s", errUsage, name)
+		case slices.Contains(switches, name) != (len(values) == 0),
+			len(values) > 1 && !slices.Contains(lists, name),
+			choices[name] != nil && !slices.Contains(choices[name], values[0]):
+			return cmd, nil, fmt.Errorf("%w: --%s does not take %q", errUsage, name, values)
+		}
+	}
+	return cmd, given, nil
+}

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"net/netip"
+)
+
+// group is a resource group.
+type group struct {
+	Placements []string
+	Subnets    map[string]netip.Prefix   // by NETWORK/SUBNET
+	Priorities map[string]map[string]int // by security group and rule
+	Sets       map[string]*set
+	Machines   []*machine
+}
+
+type request struct {
+	flags
+	*group // of --resource-group
+	groups map[string]*group
+}
+
+// missing returns the error for a flag that names no resource.
+func (r request) missing(flag string) error {
+	return fmt.Errorf("%w --%s %s", errNotFound, flag, r.value(flag))
+}
+
+func createGroup(r request) (any, error) {
+	if r.groups[r.value("name")] == nil {
+		r.groups[r.value("name")] = &group{
+			Subnets: map[string]netip.Prefix{}, Priorities: map[string]map[string]int{}, Sets: map[string]*set{},
+		}
+	}
+	return object{"name": r.value("name")}, nil
+}
+
+func deleteGroup(r request) (any, error) {
+	if r.groups[r.value("name")] == nil {
+		return nil, r.missing("name")
+	}
+	delete(r.groups, r.value("name"))
+	return nil, nil
+}
+
+func createPlacement(r request) (any, error) {
+	r.Placements = append(r.Placements, r.value("name"))
+	return object{"name": r.value("name")}, nil
+}

@@ -21,7 +21,7 @@ func ParseQuality(s string) (int, error) {
 	if s == keepQuality {
 		return KeepQuality, nil
 	}
-	q, err := strconv.ParseInt(s, 0, 32)
+	q, err := strconv.ParseInt(option.Decimal(s), 0, 32)
 	if err != nil || q < 1 || q > 100 {
 		return 0, option.Errorf("quality", " %.20q: use 1 to 100, or keep", s)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/option"
 	"halorun/internal/spelling"
 )
 
@@ -163,7 +164,7 @@ func (f Flag) Check(text string) error {
 		}
 		return nil
 	case Whole:
-		_, err = strconv.ParseInt(text, 0, 64)
+		_, err = strconv.ParseInt(option.Decimal(text), 0, 64)
 	case Real:
 		_, err = strconv.ParseFloat(text, 64)
 	case Time:

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"halorun/internal/option"
 )
 
 // Limits are the allowed values of a flag, wherever the value comes from. The JSON schema of job
@@ -98,7 +100,7 @@ func (l *Limits) allow(kind Kind, text string) bool {
 	var n int64
 	switch kind {
 	case Whole:
-		n, _ = strconv.ParseInt(text, 0, 64)
+		n, _ = strconv.ParseInt(option.Decimal(text), 0, 64)
 	case Time:
 		d, _ := time.ParseDuration(text)
 		n = int64(d)

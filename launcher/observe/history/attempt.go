@@ -62,11 +62,8 @@ func (a *Attempt) Last() time.Time {
 // searched returns the text of the attempt that a search looks into, besides its entries.
 func (a *Attempt) searched() string {
 	fields := append([]string{a.Run, a.Job, a.User, a.Machine, a.Version, a.Dir, a.Input, a.Output, a.Error}, a.Command...)
-	return foldCase(strings.Join(append(append(fields, a.Ops...), a.Hosts...), "\n"))
+	return strings.ToLower(strings.Join(append(append(fields, a.Ops...), a.Hosts...), "\n"))
 }
-
-// foldCase returns text for comparisons that ignore case.
-func foldCase(s string) string { return strings.ToLower(s) }
 
 // Entry is an event, a message or a printed line of an attempt.
 type Entry struct {

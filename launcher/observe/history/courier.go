@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/launcher/observe"
 )
 
 const (
@@ -226,8 +227,9 @@ func (c *courier) close() {
 // History is a store into which the waiting spools have been delivered.
 type History struct {
 	Store
-	target  Target
-	courier *courier
+	target   Target
+	courier  *courier
+	readOnly bool // the store has refused a change
 }
 
 // Use opens the history, delivers the waiting spools, and calls f. If the database is damaged, Use
@@ -253,7 +255,7 @@ func Use(ctx context.Context, t Target, warn func(string), f func(*History) erro
 			err = f(h)
 		}
 		h.courier.close()
-		s.Close()
+		h.Close()
 		if again || !isCorrupt(err) {
 			return err
 		}
@@ -264,6 +266,15 @@ func Use(ctx context.Context, t Target, warn func(string), f func(*History) erro
 // Refresh delivers new lines and updates the state of killed jobs. Use has reported unreadable
 // spools already.
 func (h *History) Refresh(ctx context.Context) error {
+	if s, ok := h.Store.(*sqlStore); ok && s.readOnly {
+		// Only a new connection is sure to see what other machines have written.
+		fresh, err := Open(ctx, h.target, nil)
+		if err != nil {
+			return err
+		}
+		h.Store = fresh
+		return s.Close()
+	}
 	_, err := h.refresh(ctx)
 	return err
 }
@@ -274,6 +285,7 @@ func (h *History) refresh(ctx context.Context) (left, err error) {
 	if errors.As(err, new(spoolError)) {
 		left = err
 	} else if err != nil {
+		h.readOnly = isForbidden(err)
 		return nil, h.target.about(err)
 	}
 	since := began
@@ -283,5 +295,29 @@ func (h *History) refresh(ctx context.Context) (left, err error) {
 	if err := h.MarkKilled(ctx, since, living); !isForbidden(err) {
 		return left, h.target.about(err)
 	}
-	return left, nil // the database is read-only for this user
+	h.readOnly = true
+	return left, nil
+}
+
+// Attempts is like that of the Store. A read-only store cannot mark silent attempts as killed, so
+// they are marked in the result.
+func (h *History) Attempts(ctx context.Context, q Query) ([]*Attempt, error) {
+	if !h.readOnly {
+		return h.Store.Attempts(ctx, q)
+	}
+	wider := q
+	if len(q.States) > 0 {
+		wider.States, wider.Limit = slices.Concat(q.States, observe.Alive()), 0
+	}
+	all, err := h.Store.Attempts(ctx, wider)
+	var wanted []*Attempt
+	for _, a := range all {
+		if a.Running() && time.Since(a.Seen) >= silence {
+			a.State = Killed
+		}
+		if (len(q.States) == 0 || slices.Contains(q.States, a.State)) && (q.Limit == 0 || len(wanted) < q.Limit) {
+			wanted = append(wanted, a)
+		}
+	}
+	return wanted, err
 }

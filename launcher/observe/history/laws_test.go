@@ -40,6 +40,7 @@ func laws(t *testing.T, open func(t testing.TB) Store) {
 	t.Run("entries", func(t *testing.T) { testEntries(t, open(t)) })
 	t.Run("more is known", func(t *testing.T) { testMoreIsKnown(t, open(t)) })
 	t.Run("remove the latest", func(t *testing.T) { testRemoveLatest(t, open(t)) })
+	t.Run("any case", func(t *testing.T) { testAnyCase(t, open(t)) })
 	t.Run("bury", func(t *testing.T) { testBury(t, open(t)) })
 	t.Run("size", func(t *testing.T) { testSize(t, open(t)) })
 }
@@ -326,5 +327,22 @@ func testSize(t *testing.T, s Store) {
 	}
 	if again := size(); again > empty+8<<10 {
 		t.Errorf("%d bytes when empty, %d after removing everything", empty, again)
+	}
+}
+
+func testAnyCase(t *testing.T, s Store) {
+	const text = "Ärger ΟΔΟΣ Фото Straße İzmir"
+	details, log := attempt("details", "details", 0, observe.Done), attempt("log", "log", 1, observe.Done)
+	details.Input = text
+	if err := errors.Join(s.Add(t.Context(), details, nil), s.Add(t.Context(), log, []Entry{{Seq: 1, Time: begin, Text: text}})); err != nil {
+		t.Fatal(err)
+	}
+	for part, want := range map[string]int{"äRGER": 2, "οδος": 2, "фОТО": 2, "STRASSE": 2, "straße": 2, "izmir": 2, "örger": 0} {
+		if got, err := s.Attempts(t.Context(), Query{Text: part}); err != nil || len(got) != want {
+			t.Errorf("%s: %d attempts, want %d; %v", part, len(got), want, err)
+		}
+	}
+	if err := s.Remove(t.Context(), []string{"details", "log"}); err != nil {
+		t.Fatal(err)
 	}
 }

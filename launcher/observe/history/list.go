@@ -157,7 +157,7 @@ func (w Wanted) wants(r Row, inHistory bool) bool {
 	case !w.Since.IsZero() && r.Begun.Before(w.Since), !w.Until.IsZero() && !r.Begun.Before(w.Until):
 		return false
 	}
-	return inHistory || w.Text == "" || strings.Contains(r.searched(), foldCase(w.Text))
+	return inHistory || w.Text == "" || strings.Contains(foldCase(r.searched()), foldCase(w.Text))
 }
 
 // Job returns all attempts at a job, latest first. The ID may be that of the job or of one of its

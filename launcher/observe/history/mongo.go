@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -224,7 +223,7 @@ func (s *mongoStore) filter(ctx context.Context, q Query) (bson.D, error) {
 	}
 	if q.Text != "" {
 		runs := []string{}
-		said := s.entries.Distinct(ctx, "run", bson.D{{Key: "text", Value: bson.Regex{Pattern: regexp.QuoteMeta(q.Text), Options: "i"}}})
+		said := s.entries.Distinct(ctx, "run", bson.D{{Key: "text", Value: bson.Regex{Pattern: anyCase(q.Text)}}})
 		if err := said.Err(); err != nil {
 			return nil, err
 		}
@@ -232,7 +231,7 @@ func (s *mongoStore) filter(ctx context.Context, q Query) (bson.D, error) {
 			return nil, err
 		}
 		and("$or", bson.A{
-			bson.D{{Key: "searched", Value: bson.Regex{Pattern: regexp.QuoteMeta(foldCase(q.Text))}}},
+			bson.D{{Key: "searched", Value: bson.Regex{Pattern: anyCase(q.Text)}}},
 			bson.D{{Key: "_id", Value: bson.D{{Key: "$in", Value: runs}}}},
 		})
 	}

@@ -31,7 +31,7 @@ func openPostgres(ctx context.Context, uri string) (*sqlStore, error) {
 	db.SetMaxOpenConns(1)
 	s := &sqlStore{db: db, dialect: dialect{
 		// PostgreSQL's autovacuum does it
-		find: "strpos", size: "SELECT coalesce(sum(bytes), 0)::bigint FROM halorun_attempts", vacuum: "SELECT 1",
+		contains: containsInPostgres, size: "SELECT coalesce(sum(bytes), 0)::bigint FROM halorun_attempts", vacuum: "SELECT 1",
 	}}
 	if err := inTransaction(ctx, db, func(tx *sql.Tx) error { return s.prepareServer(ctx, tx) }); err != nil {
 		db.Close()

@@ -96,15 +96,17 @@ type spoolReader struct {
 	offset  int64 // of the next line
 	attempt attemptBuilder
 	here    string // name of this machine
+	noLocks bool   // the file system has none
 	// State of the launcher before the latest lines were read.
 	locked bool
+	gone   bool      // its process ID is unused on this machine; checked only without locks
 	seen   time.Time // last time at which the launcher was known to be alive
 }
 
 // lives reports whether the launcher was alive before the latest lines were read. A launcher on
 // another machine counts as dead after a long silence.
 func (u *spoolReader) lives() bool {
-	return u.locked || u.attempt.Machine != u.here && time.Since(u.seen) < silence
+	return u.locked || (u.attempt.Machine != u.here || u.noLocks && !u.gone) && time.Since(u.seen) < silence
 }
 
 func openSpool(dir, run string) (*spoolReader, error) {
@@ -112,12 +114,12 @@ func openSpool(dir, run string) (*spoolReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	u := &spoolReader{file: f}
+	u := &spoolReader{file: f, noLocks: files.LacksLocks(f.Name())}
 	u.here, _ = os.Hostname()
 	return u, nil
 }
 
-// next reads a batch of complete lines. more reports whether further lines are there.
+// next reads a batch of complete lines. more reports whether it must be called again.
 func (u *spoolReader) next() (entries []Entry, more bool, err error) {
 	const batch = 1 << 20
 	if u.locked, u.seen = files.IsLocked(u.file), time.Now(); !u.locked {
@@ -127,12 +129,15 @@ func (u *spoolReader) next() (entries []Entry, more bool, err error) {
 		}
 		u.seen = st.ModTime()
 	}
+	pid := u.attempt.PID
+	u.gone = u.noLocks && pid > 0 && errors.Is(unix.Kill(pid, 0), unix.ESRCH)
 	r := bufio.NewReaderSize(io.NewSectionReader(u.file, u.offset, 1<<62), 64<<10)
 	for read := 0; read < batch; {
 		b, err := readLine(r)
 		if errors.Is(err, io.EOF) {
 			// the last line is incomplete: it is still being written, or its launcher was killed
-			return entries, false, nil
+			unchecked := u.noLocks && pid != u.attempt.PID // these lines have named the process
+			return entries, unchecked, nil
 		}
 		if err != nil {
 			return entries, false, fmt.Errorf("%s: %w", u.file.Name(), err)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"os"
 	"path/filepath"
 	"time"
@@ -78,12 +77,8 @@ func tryOpen(ctx context.Context, t Target) (*sqlStore, error) {
 	}
 	// Create the file here, since SQLite gives its other files the same permissions.
 	f, err := os.OpenFile(t.path, os.O_RDWR|os.O_CREATE|unix.O_NONBLOCK, 0o600)
-	how, readOnly := "synchronous(NORMAL)&_txlock=immediate", isForbidden(err)
+	readOnly := isForbidden(err)
 	if readOnly {
-		how = "query_only(1)&mode=ro"
-		if st, err := os.Stat(t.path + "-wal"); err != nil || st.Size() == 0 {
-			how += "&immutable=1" // otherwise SQLite would create files next to the database
-		}
 		f, err = os.OpenFile(t.path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	}
 	if err != nil {
@@ -97,14 +92,14 @@ func tryOpen(ctx context.Context, t Target) (*sqlStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	name := (&url.URL{Scheme: "file", Path: t.path, RawQuery: fmt.Sprintf("_pragma=busy_timeout(%d)&_pragma=%s", busyTime.Milliseconds(), how)}).String()
-	db, err := sql.Open("sqlite", name)
+	noLocks := files.LacksLocks(t.path)
+	db, err := connectSQLite(ctx, t.path, readOnly, noLocks)
 	if err != nil {
 		return nil, err
 	}
 	db.SetMaxOpenConns(1)
-	s := &sqlStore{db: db, path: t.path, file: st, dialect: dialect{
-		find: "instr", vacuum: "VACUUM",
+	s := &sqlStore{db: db, path: t.path, file: st, readOnly: readOnly, dialect: dialect{
+		contains: containsInSQLite, vacuum: "VACUUM",
 		size: "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size",
 	}}
 	if err := inTransaction(ctx, db, func(tx *sql.Tx) error { return s.prepare(ctx, tx) }); err != nil {
@@ -115,8 +110,8 @@ func tryOpen(ctx context.Context, t Target) (*sqlStore, error) {
 		return s, nil
 	}
 	journal := "WAL"
-	if remote(t.path) {
-		journal = "TRUNCATE" // WAL needs shared memory, which does not work across machines
+	if noLocks || remote(t.path) {
+		journal = "TRUNCATE" // WAL needs shared memory, which needs locks and a single machine
 	}
 	// The change needs exclusive access. If other processes use the database, the mode is set
 	// already or will be set next time.
@@ -193,20 +188,23 @@ func isForbidden(err error) bool {
 
 // isOurs reports whether a file, however damaged, begins like our databases.
 func isOurs(path string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
+	head := header(path)
+	return bytes.HasPrefix(head[:], []byte("SQLite format 3\x00")) && binary.BigEndian.Uint32(head[68:]) == appID
+}
+
+// header returns the first bytes of a database. Bytes that cannot be read are 0.
+func header(path string) (head [72]byte) {
+	if f, err := os.Open(path); err == nil {
+		_, _ = f.ReadAt(head[:], 0)
+		f.Close()
 	}
-	defer f.Close()
-	head := make([]byte, 72)
-	_, err = f.ReadAt(head, 0)
-	return err == nil && bytes.HasPrefix(head, []byte("SQLite format 3\x00")) && binary.BigEndian.Uint32(head[68:]) == appID
+	return head
 }
 
 // setAside renames a damaged database, unless another process has just done so. The lock file
 // stays, since other processes may wait for its lock.
 func setAside(ctx context.Context, t Target) (aside string, moved bool, err error) {
-	lock, err := os.OpenFile(t.path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	lock, err := os.OpenFile(t.path+".repair", os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", false, err
 	}

@@ -321,6 +321,47 @@ func TestReadOnlyDisk(t *testing.T) {
 	}
 }
 
+func TestReadOnlySeesChanges(t *testing.T) {
+	for _, journal := range []string{"WAL", "TRUNCATE"} {
+		target, view := fileIn(t, "h.db"), t.TempDir()
+		write := func(state string) {
+			s := opened(t, target).(*sqlStore)
+			_, err := s.db.Exec("PRAGMA journal_mode = " + journal)
+			live, silent := attempt("r", "r", 0, state), attempt("s", "s", 0, observe.Alive()[0])
+			live.Seen, silent.Seen = time.Now(), time.Now().Add(-time.Hour)
+			if err := errors.Join(err, s.Add(t.Context(), live, nil), s.Add(t.Context(), silent, nil), s.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write(observe.Alive()[0])
+		if err := unix.Mount(filepath.Dir(target.path), view, "", unix.MS_BIND, ""); err != nil {
+			t.Skip("a file system can only be mounted by root: ", err)
+		}
+		t.Cleanup(func() { _ = unix.Unmount(view, unix.MNT_DETACH) })
+		if err := unix.Mount("", view, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
+			t.Fatal(err)
+		}
+		err := Use(t.Context(), Target{kind: "sqlite", path: filepath.Join(view, "h.db")}, func(text string) { t.Error(text) }, func(h *History) error {
+			if got, err := h.Attempts(t.Context(), Query{States: []string{Killed}}); err != nil || len(got) != 1 || got[0].Run != "s" {
+				t.Errorf("%s: killed: %s, %v", journal, texted(got), err)
+			}
+			for _, running := range []bool{true, false} {
+				if got, err := h.Attempts(t.Context(), Query{IDs: []string{"r"}}); err != nil || len(got) != 1 || got[0].Running() != running {
+					t.Errorf("%s: %s, %v; want running: %v", journal, texted(got), err, running)
+				}
+				write(observe.Done)
+				if err := h.Refresh(t.Context()); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(journal, err)
+		}
+	}
+}
+
 // copyFiles copies the files of a folder into its new subfolder "copy".
 func copyFiles(dir string) error {
 	if err := os.Mkdir(filepath.Join(dir, "copy"), 0o700); err != nil {

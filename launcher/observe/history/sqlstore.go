@@ -19,8 +19,9 @@ import (
 type sqlStore struct {
 	db *sql.DB
 	dialect
-	path string      // of SQLite's file
-	file os.FileInfo // of SQLite's file when it was opened
+	path     string      // of SQLite's file
+	file     os.FileInfo // of SQLite's file when it was opened
+	readOnly bool        // SQLite's file cannot be written
 }
 
 // replaced reports whether SQLite's file was deleted or replaced.
@@ -34,9 +35,10 @@ func (s *sqlStore) replaced() bool {
 
 // dialect holds the SQL in which the databases differ.
 type dialect struct {
-	find   string // function (text, part) that is above 0 if the text contains the part
-	size   string // query for the size in bytes
-	vacuum string
+	// contains returns the term that a column contains a text, ignoring case.
+	contains func(c *condition, column, text string) string
+	size     string // query for the size in bytes
+	vacuum   string
 }
 
 // tables returns the schema. Times are milliseconds since 1970; lists are JSON.
@@ -190,8 +192,7 @@ func (s *sqlStore) Attempts(ctx context.Context, q Query) ([]*Attempt, error) {
 		c.and("begun < " + c.value(millis(q.Until)))
 	}
 	if q.Text != "" {
-		c.and("(" + s.find + "(searched, " + c.value(foldCase(q.Text)) + ") > 0 OR run IN (SELECT run FROM halorun_entries WHERE " +
-			s.find + "(lower(text), lower(" + c.value(q.Text) + ")) > 0))")
+		c.and("(" + s.contains(c, "searched", q.Text) + " OR run IN (SELECT run FROM halorun_entries WHERE " + s.contains(c, "text", q.Text) + "))")
 	}
 	query := "SELECT " + columns + ", ''"
 	if q.Reports {

@@ -13,9 +13,10 @@ import (
 
 // life is what other servers see of the server that uses a folder.
 type life struct {
-	number int // of the newest journal; 0 if there is none
-	beat   time.Time
-	locked bool
+	number  int // of the newest journal; 0 if there is none
+	beat    time.Time
+	locked  bool
+	noLocks bool // the file system has none, so only silence shows the end of a server
 }
 
 func look(dir string) (l life, err error) {
@@ -37,7 +38,7 @@ func look(dir string) (l life, err error) {
 	defer f.Close()
 	st, err := f.Stat()
 	if err == nil {
-		l.beat, l.locked = st.ModTime(), files.IsLocked(f)
+		l.beat, l.locked, l.noLocks = st.ModTime(), files.IsLocked(f), files.LacksLocks(f.Name())
 	}
 	return l, err
 }
@@ -57,7 +58,7 @@ func Wait(ctx context.Context, dir string, heartbeat time.Duration) (*Store, err
 		if now != last {
 			last, since = now, time.Now()
 		}
-		if !now.locked || time.Since(since) > heartbeat {
+		if !now.locked && !now.noLocks || time.Since(since) > heartbeat {
 			s, err := take(dir, nil)
 			if !errors.Is(err, ErrReplaced) { // otherwise another standby was faster
 				return s, err
@@ -70,6 +71,13 @@ func Wait(ctx context.Context, dir string, heartbeat time.Duration) (*Store, err
 		case <-time.After(heartbeat / 8):
 		}
 	}
+}
+
+// LacksLocks reports whether the folder has no file locks. Open then takes the folder over from a
+// running server.
+func (s *Store) LacksLocks() bool {
+	l, _ := look(s.dir)
+	return l.noLocks
 }
 
 // Beat shows other servers that this one is alive. It returns ErrReplaced after a takeover.

@@ -20,6 +20,18 @@ func (h Host) String() string {
 	return h.User + "@" + h.Name
 }
 
+// Line returns the host as a line of a hostfile.
+func (h Host) Line() string {
+	line := fmt.Sprintf("%s slots=%d", h, h.Slots)
+	if h.MaxSlots > 0 {
+		line += fmt.Sprintf(" max_slots=%d", h.MaxSlots)
+	}
+	if h.Port > 0 {
+		line += fmt.Sprintf(" port=%d", h.Port)
+	}
+	return line
+}
+
 // Slots returns the sum of the hosts' slots.
 func Slots(hosts []Host) int {
 	n := 0

@@ -23,7 +23,21 @@ const (
 )
 
 // Read reads a hostfile. Errors name the file, and the line if possible.
-func Read(path string) ([]Host, error) {
+func Read(path string) ([]Host, error) { return new(Parser).Read(path) }
+
+// Parse reads a hostfile. Errors refer to it by the given name.
+func Parse(r io.Reader, name string) ([]Host, error) { return new(Parser).Parse(r, name) }
+
+// ParseList parses the hosts of a command line, such as a:2,b:2 or vm[1-4].
+func ParseList(list string) ([]Host, error) { return new(Parser).ParseList(list) }
+
+// Parser reads hosts, and notes what is valid but may be a mistake.
+type Parser struct {
+	Notice string // about the first number of slots that looks like a port, or ""
+}
+
+// Read is like the function Read.
+func (p *Parser) Read(path string) ([]Host, error) {
 	f, err := os.Open(path)
 	if err == nil {
 		defer f.Close()
@@ -39,25 +53,25 @@ func Read(path string) ([]Host, error) {
 		}
 		return nil, fmt.Errorf("hostfile %s: %w", path, err)
 	}
-	return Parse(f, path)
+	return p.Parse(f, path)
 }
 
-// Parse reads a hostfile. Errors refer to it by the given name.
-func Parse(r io.Reader, name string) ([]Host, error) {
+// Parse is like the function Parse.
+func (p *Parser) Parse(r io.Reader, name string) ([]Host, error) {
 	var hosts collection
 	limited := &io.LimitedReader{R: r, N: maxFile + 1}
 	lines := bufio.NewScanner(plaintext.NewReader(limited))
 	lines.Buffer(nil, maxLine)
 	for n := 1; lines.Scan(); n++ {
 		at := fmt.Sprintf("%s:%d", name, n)
-		if err := hosts.line(joinCells(lines.Text()), at); err != nil {
+		if err := p.line(&hosts, joinCells(lines.Text()), at); err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}
 	}
 	err := lines.Err()
 	switch {
 	case errors.Is(err, bufio.ErrTooLong):
-		return nil, fmt.Errorf("hostfile %s: a line has more than %d bytes; is this a hostfile?", name, maxLine)
+		return nil, fmt.Errorf("hostfile %s: a line has more than %d bytes; a hostfile has one host a line", name, maxLine)
 	case err != nil:
 		return nil, fmt.Errorf("hostfile %s: %w", name, err)
 	case limited.N <= 0:
@@ -75,8 +89,8 @@ func joinCells(line string) string {
 	return strings.Join(cells, " ")
 }
 
-// ParseList parses the hosts of a command line, such as a:2,b:2 or vm[1-4].
-func ParseList(list string) ([]Host, error) {
+// ParseList is like the function ParseList.
+func (p *Parser) ParseList(list string) ([]Host, error) {
 	const origin = "--host"
 	var hosts collection
 	items := splitOutside(list)
@@ -90,7 +104,7 @@ func ParseList(list string) ([]Host, error) {
 		if strings.ContainsFunc(item, unicode.IsSpace) {
 			return nil, fmt.Errorf("%s %q: %q contains a space; separate hosts by commas", origin, list, item)
 		}
-		if err := hosts.line(item, origin); err != nil {
+		if err := p.line(&hosts, item, origin); err != nil {
 			return nil, fmt.Errorf("%s %q: %w", origin, list, err)
 		}
 	}
@@ -118,7 +132,7 @@ func splitOutside(list string) []string {
 }
 
 // line adds the hosts of a line, if there are any.
-func (c *collection) line(line, origin string) error {
+func (p *Parser) line(c *collection, line, origin string) error {
 	line, _, _ = strings.Cut(line, "#")
 	words := strings.Fields(line)
 	if len(words) == 0 {
@@ -150,8 +164,14 @@ func (c *collection) line(line, origin string) error {
 	if h.MaxSlots > 0 && h.Slots > h.MaxSlots {
 		return fmt.Errorf("max_slots=%d is less than the %d slots", h.MaxSlots, h.Slots)
 	}
+	if counted && h.Port == 0 && looksLikePort(h.Slots) && p.Notice == "" {
+		p.Notice = fmt.Sprintf("%s: %s means %d slots, not port %[3]d; in a hostfile, write port=%[3]d or slots=%[3]d after the name", origin, words[0], h.Slots)
+	}
 	return c.add(names, h)
 }
+
+// looksLikePort reports whether a number is more likely a port of ssh than a number of cores.
+func looksLikePort(n int) bool { return n == 22 || n == 222 || n == 443 || n == 1022 || n >= 2000 }
 
 type setting struct{ key, value string }
 
@@ -165,7 +185,7 @@ func pairs(words []string) ([]setting, error) {
 	for word := range strings.FieldsSeq(text) {
 		key, value, ok := strings.Cut(word, "=")
 		if !ok {
-			return nil, fmt.Errorf("unknown setting %q; write one host on each line, and use %s", word, knownKeys)
+			return nil, fmt.Errorf("unknown setting %q; write one host a line, and use %s", word, knownKeys)
 		}
 		all = append(all, setting{key, value})
 	}

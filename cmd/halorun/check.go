@@ -97,6 +97,7 @@ func checkHosts(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	o.printNotice(newCommandLog(c.Bool("quiet"), false))
 	if len(o.hosts) == 0 {
 		return usage("hosts check: name the hosts with --hostfile FILE or --host LIST")
 	}

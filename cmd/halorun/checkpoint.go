@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/hostfiles"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
@@ -27,7 +28,7 @@ func checkpointFlags() []cli.Flag {
 }
 
 // parseCheckpoint parses checkpointFlags.
-func parseCheckpoint(c *cli.Context) (o job.Checkpoint, err error) {
+func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, err error) {
 	switch mode := c.String("checkpoint"); mode {
 	case "auto":
 		o.Mode = ranks.CheckpointAuto
@@ -51,6 +52,9 @@ func parseCheckpoint(c *cli.Context) (o job.Checkpoint, err error) {
 	}
 	o.Resume, o.ID, o.Flags = c.Bool("resume"), c.String("resume-job"), flagsOf(c)
 	maps.DeleteFunc(o.Flags, isSecret) // the flags are stored with the job
+	if c.IsSet("hostfile") {
+		o.Hosts = hostsToKeep(hosts)
+	}
 	if o.Resume && o.Mode == ranks.CheckpointOff {
 		return o, usage("--resume needs checkpoints; omit --checkpoint off")
 	}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -51,6 +53,14 @@ type hostOptions struct {
 	source        string           // where the list of hosts comes from
 	mapBy         hostfiles.MapBy
 	oversubscribe bool
+	notice        string // for the user, or ""
+}
+
+// printNotice prints the notice about the hosts, if there is one.
+func (o *hostOptions) printNotice(log *slog.Logger) {
+	if o.notice != "" {
+		log.Warn(oneLine(o.notice))
+	}
 }
 
 func parseHosts(c *cli.Context) (hostOptions, error) {
@@ -61,16 +71,23 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 			return o, usageError{err}
 		}
 	}
+	var parser hostfiles.Parser
+	kept := jobWithKeptHosts(c.Context)
 	switch file, list := c.String("hostfile"), c.String("host"); {
 	case c.IsSet("hostfile") && c.IsSet("host"):
 		return o, usage("--hostfile and --host: use only one of them")
+	case kept != nil:
+		o.source = "hosts of job " + kept.ID
+		o.notice = "hostfile " + file + " cannot be read again; using the hosts that were kept with the job"
+		o.hosts, err = parser.Parse(strings.NewReader(strings.Join(kept.Hosts, "\n")), o.source)
 	case c.IsSet("hostfile"):
 		o.source = file
-		o.hosts, err = hostfiles.Read(file)
+		o.hosts, err = parser.Read(file)
 	case c.IsSet("host"):
 		o.source = "--host"
-		o.hosts, err = hostfiles.ParseList(list)
+		o.hosts, err = parser.ParseList(list)
 	}
+	o.notice = cmp.Or(o.notice, parser.Notice)
 	if err != nil {
 		return o, usageError{err}
 	}

@@ -61,6 +61,7 @@ func showHosts(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	o.printNotice(newCommandLog(c.Bool("quiet"), false))
 	if o.np == 0 && len(o.hosts) == 0 {
 		o.np = cores()
 	}

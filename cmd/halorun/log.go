@@ -99,3 +99,14 @@ func logFileTo(w io.Writer, format string) slog.Handler {
 	}
 	return slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})
 }
+
+// printNotices prints where a valid command line may not do what the user expects.
+func (o *runOptions) printNotices() {
+	if o.mistake != nil {
+		return
+	}
+	o.hostOptions.printNotice(o.Log)
+	if o.Checkpoint.Resume && o.Checkpoint.Root == "" {
+		o.Log.Warn("cannot resume: this user has no home folder, so the job runs without checkpoints; set HOME or --checkpoint-dir")
+	}
+}

@@ -36,7 +36,11 @@ func resumeCommand() *cli.Command {
 					args = slices.Insert(args, 2, "--"+asked)
 				}
 			}
-			return c.App.RunContext(c.Context, args)
+			ctx := c.Context
+			if !c.IsSet("host") && !c.IsSet("hostfile") {
+				ctx = withKeptHosts(ctx, j)
+			}
+			return c.App.RunContext(ctx, args)
 		},
 	}
 }

@@ -285,7 +285,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := o.checkLaunch(c); err != nil {
 		return err
 	}
-	o.Checkpoint, err = parseCheckpoint(c)
+	o.Checkpoint, err = parseCheckpoint(c, o.hosts)
 	return err
 }
 
@@ -365,6 +365,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	o.watch(report)
 	defer func() { err = o.reporter.end(o.Board, report, err) }()
 	recorder := o.record()
+	o.printNotices()
 	ctx, signals, stop := watchSignals(ctx, o.timeout, o.Log, o.reporter.console)
 	defer stop()
 	o.Suspend, o.Checkpoint.Settings = signals.suspend, settingsOf

@@ -95,6 +95,7 @@ type server struct {
 	standby bool
 	config  serve.Config
 	pool    pool.Config
+	hosts   hostOptions
 	log     *slog.Logger
 }
 
@@ -209,6 +210,7 @@ func (s *server) parseRanks(c *cli.Context) error {
 		return err
 	}
 	s.pool = pool.Config{Launch: o.Launch, Network: o.Network, Threads: c.Int("threads"), Scratch: c.String("scratch-dir")}
+	s.hosts = o.hostOptions
 	s.pool.Launch.RestartWindow = time.Hour
 	if text := c.String("memory"); text != "" {
 		limit, err := parseSize("memory", text)
@@ -228,6 +230,7 @@ func (s *server) run(ctx context.Context) error {
 	ignoreClosedPipes()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	s.hosts.printNotice(s.log)
 	var listener net.Listener
 	var err error
 	if !s.standby {
@@ -243,6 +246,9 @@ func (s *server) run(ctx context.Context) error {
 		return err
 	}
 	defer s.config.Store.Close()
+	if s.config.Store.LacksLocks() {
+		s.log.Warn(oneLine(s.dir + " has no file locks: a second server without --standby is not refused, but replaces this one"))
+	}
 	if s.standby {
 		if listener, err = s.listen(ctx); err != nil {
 			return err

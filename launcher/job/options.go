@@ -76,6 +76,7 @@ type Checkpoint struct {
 	Full   bool   // compare all of INPUT, not only parts
 
 	Flags map[string][]string // stored with the job for 'halorun resume'
+	Hosts []string            // as in jobs.Job
 	// Settings returns the settings for Flags. It is needed for jobs of an earlier version, which
 	// stored only Flags.
 	Settings func(flags map[string][]string) map[string]string

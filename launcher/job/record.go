@@ -106,7 +106,7 @@ func (k *jobRecord) run() {
 func (k *jobRecord) lock() error {
 	runs := make(chan bool, 1)
 	k.do(func() bool {
-		free, err := k.disk.lock(k.Checkpoint.Root, k.job.ID)
+		free, err := k.takeLock()
 		runs <- errors.Is(err, jobs.ErrRuns)
 		switch {
 		case errors.Is(err, jobs.ErrRuns):
@@ -127,13 +127,22 @@ func (k *jobRecord) lock() error {
 	return nil
 }
 
+// takeLock locks the job's folder, or says that this is impossible. Only steps may call it.
+func (k *jobRecord) takeLock() (free func(), err error) {
+	root := k.Checkpoint.Root
+	if free, err = k.disk.lock(root, k.job.ID); err == nil && jobs.LacksLock(root, k.job.ID) {
+		k.warnf("%s has no file locks: checkpoints work, but nothing prevents resuming or removing this job while it runs", root)
+	}
+	return free, err
+}
+
 // save writes the current description. Only steps may call it.
 func (k *jobRecord) save() {
 	if phase := k.phase.Load(); phase == stale || phase == abandoned {
 		return
 	}
 	if k.free == nil {
-		free, err := k.disk.lock(k.Checkpoint.Root, k.job.ID)
+		free, err := k.takeLock()
 		if err != nil {
 			k.stopSaving(err)
 			return

@@ -65,7 +65,7 @@ func (r *run) initRecord(k *jobRecord) error {
 		}
 		r.report.Job = k.job.ID
 	}
-	k.job.Flags, k.job.Settings = r.Checkpoint.Flags, r.Settings()
+	k.job.Flags, k.job.Hosts, k.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
 	go jobs.Prune(r.Checkpoint.Root, k.job.ID, time.Now())
 	return nil
 }

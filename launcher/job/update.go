@@ -11,6 +11,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/version"
 	"halorun/launcher/jobs"
+	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -52,9 +53,12 @@ func (f *manyRun) openUpdates() (*os.File, error) {
 	if err != nil {
 		return nil, failed(name, err)
 	}
-	if err := files.Lock(journal); errors.Is(err, files.ErrLocked) { // some file systems have no locks
+	if err := files.Lock(journal); errors.Is(err, files.ErrLocked) {
 		journal.Close()
 		return nil, mistake("update", "another job updates %s: %w", f.Output, jobs.ErrRuns)
+	}
+	if files.LacksLocks(name) {
+		f.Log.Warn(messages.OneLine(f.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
 	}
 	return journal, nil
 }

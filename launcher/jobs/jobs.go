@@ -15,6 +15,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -46,6 +47,8 @@ type Job struct {
 	// Settings are the options that affect OUTPUT. Jobs of version 4260c46 have none.
 	Settings  map[string]string `json:"settings,omitempty"`
 	Revisions map[string]int    `json:"revisions,omitempty"` // as in ranks.Revisions
+	// Hosts are the hosts of the hostfile, one line each, in case it cannot be read again.
+	Hosts []string `json:"hosts,omitempty"`
 }
 
 // Root returns the default folder of this user's jobs on this host.
@@ -53,11 +56,25 @@ func Root() (string, error) {
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "halorun", "jobs"), nil
 	}
-	home, err := os.UserHomeDir()
+	home, err := homeFolder()
 	if err != nil {
 		return "", fmt.Errorf("no folder for checkpoints: %w; set option checkpoint-dir", err)
 	}
 	return filepath.Join(home, ".local", "state", "halorun", "jobs"), nil
+}
+
+// homeFolder returns HOME. Services often start without it; then the user database is asked.
+func homeFolder() (string, error) {
+	home, err := os.UserHomeDir()
+	if err == nil {
+		return home, nil
+	}
+	if u, unknown := user.Current(); unknown == nil {
+		if st, missing := os.Stat(u.HomeDir); missing == nil && st.IsDir() {
+			return u.HomeDir, nil
+		}
+	}
+	return "", err
 }
 
 const file = "job.json"
@@ -150,6 +167,9 @@ func Lock(root, id string) (unlock func(), err error) {
 		return func() { f.Close() }, nil
 	}
 }
+
+// LacksLock reports whether a successful Lock had no effect, because the file system has no locks.
+func LacksLock(root, id string) bool { return files.LacksLocks(filepath.Join(root, id, lockFile)) }
 
 // inPlace reports whether an open file is still the one at its path.
 func inPlace(f *os.File) bool {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"reflect"
 	"testing"
@@ -221,5 +222,20 @@ func TestSweep(t *testing.T) {
 	}
 	if err := errors.Join(os.Remove(filepath.Join(dir, "mine")), jobs.Sweep(dir)); err != nil || exists(dir) {
 		t.Errorf("%v, or the folder is left", err)
+	}
+}
+
+func TestRootWithoutHome(t *testing.T) {
+	t.Setenv("HOME", "")
+	t.Setenv("XDG_STATE_HOME", "")
+	u, err := user.Current()
+	if err == nil {
+		_, err = os.Stat(u.HomeDir)
+	}
+	if err != nil {
+		t.Skip("this user has no home folder: ", err)
+	}
+	if root, err := jobs.Root(); err != nil || root != filepath.Join(u.HomeDir, ".local/state/halorun/jobs") {
+		t.Error(root, err)
 	}
 }

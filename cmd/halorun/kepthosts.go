@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"halorun/hostfiles"
+	"halorun/launcher/jobs"
+)
+
+// hostsToKeep returns the hosts as they are stored with a job. Hosts after the first maxRanks never
+// get a rank.
+func hostsToKeep(hosts []hostfiles.Host) (lines []string) {
+	for _, h := range hosts[:min(len(hosts), maxRanks)] {
+		lines = append(lines, h.Line())
+	}
+	return lines
+}
+
+type keptHostsKey struct{}
+
+// withKeptHosts returns a context in which the hosts stored with j replace its hostfile, if the
+// hostfile cannot be read again.
+func withKeptHosts(ctx context.Context, j *jobs.Job) context.Context {
+	if file := j.Flags["hostfile"]; len(file) == 0 || len(j.Hosts) == 0 || canReadAgain(file[0]) {
+		return ctx
+	}
+	return context.WithValue(ctx, keptHostsKey{}, j)
+}
+
+// jobWithKeptHosts returns the job of withKeptHosts, or nil.
+func jobWithKeptHosts(ctx context.Context) *jobs.Job {
+	j, _ := ctx.Value(keptHostsKey{}).(*jobs.Job)
+	return j
+}
+
+// canReadAgain reports whether an absolute path that an earlier process has read names a regular
+// file. The name of a file descriptor means another file in each process.
+func canReadAgain(path string) bool {
+	if path == "/dev/stdin" || strings.HasPrefix(path, "/dev/fd/") || strings.HasPrefix(path, "/proc/") {
+		return false
+	}
+	st, err := os.Stat(path)
+	return err == nil && st.Mode().IsRegular()
+}

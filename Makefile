@@ -1,4 +1,4 @@
-# make build | install PREFIX=… DESTDIR=… | dist | lint
+# make build | install PREFIX=… DESTDIR=… | dist | packages | lint
 #      test | test-program | test-packages | test-kernels | test-long | soak SECONDS=…
 #      bench | bench-peers | bench-kernels
 
@@ -9,10 +9,11 @@ FLAGS := -trimpath -tags=urfave_cli_no_docs,nodynamic
 export GOFLAGS := $(strip $(filter-out $(FLAGS),$(shell $(GO) env GOFLAGS)) $(FLAGS))
 export CGO_ENABLED := 0
 
+RELEASE := $(shell sed -n 's/^const Release = "\(.*\)"$$/\1/p' internal/version/version.go)
 COMMIT  := $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X halorun/internal/version.commit=$(COMMIT)
 # The last line of the ranks' program names its build (internal/version).
-MARK    := halorun build $(shell sed -n 's/^const Release = "\(.*\)"$$/\1/p' internal/version/version.go)+$(COMMIT)
+MARK    := halorun build $(RELEASE)+$(COMMIT)
 
 BIN     ?= bin/halorun
 
@@ -30,7 +31,7 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 # axe-core checks that people with disabilities can use the web page.
 AXE := 4.14.1
 
-.PHONY: build install uninstall dist lint generated tools cross clean \
+.PHONY: build install uninstall dist packages lint generated tools cross clean \
 	test test-program test-packages test-kernels test-long soak bench bench-peers bench-kernels
 
 # halorun; halorun-rank, the small program of its ranks; halorun-codec, which decodes HEIC and AVIF.
@@ -46,9 +47,9 @@ PREFIX  ?= /usr/local
 DESTDIR ?=
 TO      := $(DESTDIR)$(PREFIX)
 install: build
-	install -D -m 755 $(BIN) "$(TO)"/bin/halorun
-	install -m 755 $(BIN)-rank "$(TO)"/bin/halorun-rank
-	install -m 755 $(BIN)-codec "$(TO)"/bin/halorun-codec
+	install -D -m 755 $(BIN)$(SUFFIX) "$(TO)"/bin/halorun
+	install -m 755 $(BIN)-rank$(SUFFIX) "$(TO)"/bin/halorun-rank
+	install -m 755 $(BIN)-codec$(SUFFIX) "$(TO)"/bin/halorun-codec
 	install -d "$(TO)"/share/man/man1 "$(TO)"/share/bash-completion/completions \
 		"$(TO)"/share/zsh/site-functions "$(TO)"/share/fish/vendor_completions.d
 	$(abspath $(BIN)) man > "$(TO)"/share/man/man1/halorun.1
@@ -62,9 +63,33 @@ uninstall:
 		share/fish/vendor_completions.d/halorun.fish
 
 # Programs for all architectures, in one folder, so that a job can send each host its own.
+ARCHS ?= amd64 arm64
 dist: build
-	for arch in amd64 arm64; do \
+	for arch in $(ARCHS); do \
 		$(MAKE) build GOOS=linux GOARCH=$$arch BIN=bin/halorun SUFFIX=-linux-$$arch || exit 1; \
+	done
+
+# What 'make install' installs, a systemd unit and the licence, as packages in the folder PACKAGES.
+PACKAGES    ?= bin
+FORMATS     ?= deb rpm
+COMPRESSION ?= gzip
+MAINTAINER  ?= Halorun maintainers
+REVISION    ?= $(shell git rev-list --count HEAD 2>/dev/null || echo 1)
+packages: build
+	set -e; umask 022; mkdir -p "$(PACKAGES)"; roots=$$(mktemp -d); trap 'rm -r "$$roots"' EXIT; \
+	for arch in $(ARCHS); do \
+		root=$$roots/$$arch; suffix=; \
+		if [ $$arch != $$($(GO) env GOHOSTARCH) ]; then \
+			suffix=-linux-$$arch; $(MAKE) build GOARCH=$$arch SUFFIX=$$suffix; \
+		fi; \
+		$(MAKE) -o build install DESTDIR="$$root" PREFIX=/usr SUFFIX=$$suffix; \
+		gzip -9n "$$root"/usr/share/man/man1/halorun.1; \
+		install -D -m 644 packaging/halorun.service "$$root"/usr/lib/systemd/system/halorun.service; \
+		install -D -m 644 LICENSE "$$root"/usr/share/doc/halorun/copyright; \
+		for format in $(FORMATS); do \
+			$(GO) -C packaging run . -format $$format -arch $$arch -version $(RELEASE) -revision $(REVISION) \
+				-maintainer "$(MAINTAINER)" -compression $(COMPRESSION) -root "$$root" -out "$$(realpath "$(PACKAGES)")"; \
+		done; \
 	done
 
 # 'make lint' runs 'go vet'. Results are not cached, since each run tests other random samples.

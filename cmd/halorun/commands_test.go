@@ -112,8 +112,12 @@ func plainText(s string) string {
 
 // 'make install' installs all files in the right places.
 func TestInstall(t *testing.T) {
+	program, err := builtProgram()
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir := t.TempDir()
-	cmd := exec.Command("make", "-C", "../..", "-s", "install", "DESTDIR="+dir, "PREFIX=/usr", "BIN="+filepath.Join(dir, "built"))
+	cmd := exec.Command("make", "-C", "../..", "-s", "-o", "build", "install", "DESTDIR="+dir, "PREFIX=/usr", "BIN="+program)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -52,9 +52,6 @@ func (o *runOptions) readJob(c *cli.Context) error {
 	}
 	if c.NArg() < 3 {
 		o.Ops = file.Ops
-		if err := file.CheckOps(); err != nil {
-			return usageError{err}
-		}
 	}
 	o.args = 3
 	for i, given := range []bool{o.Input != "", o.Output != "", len(o.Ops) > 0} {
@@ -65,6 +62,11 @@ func (o *runOptions) readJob(c *cli.Context) error {
 	typed, origins := cmdline.Typed(c), originsOf(c)
 	for _, v := range file.Flags {
 		if err := origins.Set(c, v.Flag, typed, file.Where(v.Flag.Name), v.Values); err != nil {
+			return usageError{err}
+		}
+	}
+	if c.NArg() < 3 { // after the flags, which say where a mistake is reported
+		if err := file.CheckOps(); err != nil {
 			return usageError{err}
 		}
 	}

@@ -10,10 +10,31 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/launcher/observe/monitor"
+	"halorun/ranks"
 )
 
-func metricsFlag() cli.Flag {
-	return &cli.StringFlag{Name: "metrics", Usage: "serve /metrics (Prometheus) and /healthz on `ADDR`; :9090: only this machine, 0.0.0.0:9090: all networks"}
+func metricsFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "metrics", Usage: "serve /metrics (Prometheus) and /healthz on `ADDR`; :9090: only this machine, 0.0.0.0:9090: all networks"},
+		&cli.StringFlag{Name: "metrics-file", Usage: "write the metrics and the job's end to `FILE`, such as nightly.prom, for node_exporter's textfile collector"},
+	}
+}
+
+// startMetricsFile starts to write --metrics-file. It returns nil if no file is wanted.
+func (o *runOptions) startMetricsFile() (*monitor.Textfile, error) {
+	if o.metricsFile == "" {
+		return nil, nil
+	}
+	file, err := monitor.StartTextfile(o.metricsFile, o.Board)
+	return file, o.metricsFileError(err)
+}
+
+// metricsFileError names the file in err, which may be nil.
+func (o *runOptions) metricsFileError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("--metrics-file: %w", &ranks.OutputError{Name: o.metricsFile, Err: err})
 }
 
 // parseMetrics parses --metrics.

@@ -16,9 +16,33 @@ import (
 	"halorun/ranks/raster"
 )
 
-// checkLogPaths returns an error if a report or log would overwrite a file that the job reads or
-// writes, or a picture.
+// logPathFlags lists the flags that name a report or log.
+var logPathFlags = []string{"report", "log-file", "pictures-log"}
+
+// checkLogPaths returns an error if the path of a report or log is wrong.
 func (o *runOptions) checkLogPaths(c *cli.Context) error {
+	return o.checkWritten(c, logPathFlags, nil)
+}
+
+// checkMetricsPath returns an error if the path of --metrics-file is wrong. It is checked alone, so
+// that the file can show a job that failed because of another path.
+func (o *runOptions) checkMetricsPath(c *cli.Context) error {
+	name := c.String("metrics-file")
+	if name == "" {
+		return nil
+	}
+	if err := o.checkWritten(c, []string{"metrics-file"}, append([]string{"log-db"}, logPathFlags...)); err != nil {
+		return err
+	}
+	if name == "-" || !locate(name, nil).regular() {
+		return usage("--metrics-file %s is not a regular file; name a file such as nightly.prom", name)
+	}
+	return nil
+}
+
+// checkWritten returns an error if the file of one of the flags would overwrite a file that the job
+// reads or writes, the file of one of otherFlags, or a picture.
+func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) error {
 	type file struct {
 		what string
 		location
@@ -26,7 +50,7 @@ func (o *runOptions) checkLogPaths(c *cli.Context) error {
 	taken := []file{
 		{"INPUT", locate(o.Input, os.Stdin)}, {"INPUT's list", locate(strings.TrimPrefix(o.Input, "@"), os.Stdin)}, {"OUTPUT", locate(o.Output, os.Stdout)},
 	}
-	for _, flag := range []string{"hostfile", "job"} {
+	for _, flag := range append([]string{"hostfile", "job"}, otherFlags...) {
 		if c.String(flag) != "" {
 			taken = append(taken, file{"--" + flag, locate(c.String(flag), os.Stdin)})
 		}
@@ -37,7 +61,7 @@ func (o *runOptions) checkLogPaths(c *cli.Context) error {
 			taken = append(taken, file{"the kernel", locate(kernel, nil)})
 		}
 	}
-	for _, flag := range []string{"report", "log-file", "pictures-log"} {
+	for _, flag := range flags {
 		name := c.String(flag)
 		if name == "" {
 			continue

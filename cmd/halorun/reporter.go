@@ -112,9 +112,27 @@ func (s *reporter) line(rank int, host, stream, line, tagged string) error {
 	return err
 }
 
+// alert prints an error that does not change the exit status, even with --quiet. err may be nil.
+func (s *reporter) alert(err error) {
+	if err == nil {
+		return
+	}
+	text := oneLine(err.Error())
+	s.notices.Error(text)
+	if s.file != nil {
+		slog.New(logFileTo(s.file, s.format)).Error(text)
+	}
+}
+
+// closeDisplay stops showing progress, so that another program can write to stderr.
+func (s *reporter) closeDisplay() {
+	s.display.Close()
+	s.display = nil
+}
+
 // end stops the progress display and prints err if it must be JSON. Otherwise main prints it.
 func (s *reporter) end(b *observe.Board, r *job.Report, err error) error {
-	s.display.Close()
+	s.closeDisplay()
 	if s.file != nil {
 		if err != nil {
 			slog.New(logFileTo(s.file, s.format)).Error(message(err), "exit_status", job.Status(err))

@@ -56,8 +56,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "dry-run", Usage: "only print which rank would compute which rows on which host"},
 			&cli.BoolFlag{Name: "json", Usage: "print the result of --dry-run as JSON"},
 			progressFlag(),
-			metricsFlag(),
-		}, logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), []cli.Flag{
+		}, metricsFlags(), onEndFlags(), logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 5 * time.Second, Usage: "give up a host or rank after `D` of silence, at least 300ms"}, 300*time.Millisecond),
 			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 3, Usage: "replace each rank at most `N` times; 0: stop at the first loss"}, "the number of restarts", 0, cmdline.NoLimit),
@@ -106,6 +105,8 @@ type runOptions struct {
 	userLog      *slog.Logger // prints messages without recording them on the board
 	reporter     *reporter
 	metrics      string // address, or "" for none
+	metricsFile  string
+	onEnd        onEnd
 	history      historyOptions
 	mistake      error // the first mistake in the command line
 }
@@ -125,6 +126,16 @@ func parseRun(c *cli.Context) *runOptions {
 		if err := o.checkLogPaths(c); err != nil {
 			o.mistake, noLogFile = reportError{err}, true
 		}
+	}
+	if !c.Bool("print-job") {
+		err := o.checkMetricsPath(c)
+		mistake = cmp.Or(mistake, err)
+		if err == nil && !o.dryRun {
+			o.metricsFile = c.String("metrics-file")
+		}
+	}
+	if !o.dryRun {
+		o.onEnd = parseOnEnd(c)
 	}
 	var wrong error
 	o.reporter, o.Log, wrong = newReporter(c, noLogFile)
@@ -369,7 +380,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	ctx, signals, stop := watchSignals(ctx, o.timeout, o.Log, o.reporter.console)
 	defer stop()
 	o.Suspend, o.Checkpoint.Settings = signals.suspend, settingsOf
-	if err = o.mistake; err == nil && o.dryRun {
+	metricsFile, err := o.startMetricsFile()
+	if err = cmp.Or(o.mistake, err); err == nil && o.dryRun {
 		err = o.printPlan(ctx)
 	} else if err == nil {
 		replaced := progress.IsTerminal(os.Stderr) && o.replacedPicture()
@@ -404,8 +416,11 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	} else if reportErr != nil {
 		o.Log.Error(reportErr.Error())
 	}
-	o.Board.Finish(report.Ended())
+	end := report.Ended()
+	o.Board.Finish(end)
+	o.reporter.alert(o.metricsFileError(metricsFile.Close()))
 	recorder.Close()
+	o.reporter.alert(o.onEnd.run(end.Report, o.reporter))
 	if report.Resumable && someFailed && !failed.Final {
 		err = fmt.Errorf("%w; after a repair, continue with '%s'", err, o.resumption(report))
 	}

@@ -29,16 +29,24 @@ func watchSignals(ctx context.Context, timeout time.Duration, log *slog.Logger, 
 	ctx, cancel := context.WithCancelCause(ctx)
 	s := &signals{log: log, console: console, suspend: make(chan func()), running: make(chan bool)}
 	ends, stops := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	// In scripts, shells make background jobs ignore SIGINT, so that ^C on the terminal does not
-	// stop them. A SIGINT that is sent to this process on purpose must still stop it.
-	signal.Notify(ends, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT)
-	notifyUnlessIgnored(ends, syscall.SIGHUP) // nohup ignores it
+	signal.Notify(ends, endSignals()...)
 	notifyUnlessIgnored(stops, syscall.SIGTSTP)
 	go s.watch(ctx, cancel, timeout, ends, stops)
 	return ctx, s, func() {
 		signal.Stop(stops)
 		cancel(nil)
 	}
+}
+
+// endSignals returns the signals that stop a job.
+func endSignals() []os.Signal {
+	// In scripts, shells make background jobs ignore SIGINT, so that ^C on the terminal does not
+	// stop them. A SIGINT that is sent to this process on purpose must still stop it.
+	all := []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		all = append(all, syscall.SIGHUP)
+	}
+	return all
 }
 
 // ignoreClosedPipes lets a job continue when the reader of stderr has closed it. Writing to a

@@ -3,6 +3,7 @@ package monitor
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +28,8 @@ type sample struct {
 	value  float64
 }
 
+func one(x float64, labels ...string) []sample { return []sample{{labels, x}} }
+
 // Kinds of metrics.
 const (
 	gauge   = "gauge"
@@ -35,7 +38,12 @@ const (
 
 // writeMetrics writes the metrics of a job.
 func writeMetrics(w io.Writer, s *observe.Status, st *progress.Standing) error {
-	for _, f := range append(jobFamilies(s, st), rankFamilies(s, st)...) {
+	return writeFamilies(w, append(jobFamilies(s, st), rankFamilies(s, st)...))
+}
+
+// writeFamilies writes metrics, and adds the common labels to each sample.
+func writeFamilies(w io.Writer, all []family, common ...string) error {
+	for _, f := range all {
 		if len(f.samples) == 0 {
 			continue
 		}
@@ -44,8 +52,8 @@ func writeMetrics(w io.Writer, s *observe.Status, st *progress.Standing) error {
 		for _, x := range f.samples {
 			b.WriteString(f.name)
 			var labels []string
-			for i := 0; i+1 < len(x.labels); i += 2 {
-				labels = append(labels, x.labels[i]+`="`+escape(x.labels[i+1])+`"`)
+			for pair := range slices.Chunk(slices.Concat(x.labels, common), 2) {
+				labels = append(labels, pair[0]+`="`+escape(pair[1])+`"`)
 			}
 			if len(labels) > 0 {
 				b.WriteString("{" + strings.Join(labels, ",") + "}")
@@ -65,7 +73,6 @@ func escape(s string) string {
 }
 
 func jobFamilies(s *observe.Status, st *progress.Standing) []family {
-	one := func(x float64, labels ...string) []sample { return []sample{{labels, x}} }
 	state := family{"halorun_job_state", gauge, "1 for the current state of the job, 0 for all other states.", nil}
 	for _, name := range observe.States() {
 		x := 0.0

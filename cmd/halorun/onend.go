@@ -1,0 +1,107 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+)
+
+const defaultOnEndTimeout = time.Minute
+
+func onEndFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "on-end", Usage: "when the job has ended, also if it failed, run `COMMAND` in a shell with the JSON report on its stdin"},
+		cmdline.AtLeast(&cli.DurationFlag{Name: "on-end-timeout", Value: defaultOnEndTimeout, Usage: "kill the command of --on-end after `D`"}, 1),
+	}
+}
+
+// onEnd holds the values of onEndFlags.
+type onEnd struct {
+	command string
+	timeout time.Duration
+}
+
+func parseOnEnd(c *cli.Context) onEnd {
+	e := onEnd{c.String("on-end"), c.Duration("on-end-timeout")}
+	if e.timeout <= 0 { // a mistake, of which the command is told like any other
+		e.timeout = defaultOnEndTimeout
+	}
+	return e
+}
+
+// run runs the command, if there is one. All its output goes to stderr, since stdout may be OUTPUT.
+func (e onEnd) run(report []byte, s *reporter) error {
+	if e.command == "" {
+		return nil
+	}
+	s.closeDisplay()
+	ctx, cancel := context.WithTimeoutCause(context.Background(), e.timeout, fmt.Errorf("timed out after %v (--on-end-timeout)", e.timeout))
+	defer cancel()
+	ctx, stop := signal.NotifyContext(ctx, endSignals()...)
+	defer stop()
+
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", e.command)
+	cmd.Stdin = bytes.NewReader(slices.Concat(report, []byte("\n")))
+	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
+	if s.stream != nil || s.format == logJSON {
+		lines := &lineLogger{log: s.notices}
+		defer lines.flush()
+		cmd.Stdout, cmd.Stderr = lines, lines
+	}
+	// A job that the command starts must not run the command again, or replace this job's metrics.
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		name, _, _ := strings.Cut(v, "=")
+		return name == cmdline.Variable("on-end") || name == cmdline.Variable("metrics-file")
+	})
+	// In a session of its own, the command can be killed together with its children.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = time.Second // a child in the background may keep the pipes open
+	switch err := cmd.Run(); {
+	case err == nil, errors.Is(err, exec.ErrWaitDelay):
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("the command of --on-end was killed: %w", context.Cause(ctx))
+	default:
+		return fmt.Errorf("the command of --on-end failed: %w", err)
+	}
+}
+
+// maxLoggedLine is the number of bytes after which a lineLogger splits a line.
+const maxLoggedLine = 1 << 20
+
+// lineLogger turns each line into a message, so that stderr holds only JSON.
+type lineLogger struct {
+	log  *slog.Logger
+	line []byte
+}
+
+func (l *lineLogger) Write(b []byte) (int, error) {
+	for part := range bytes.Lines(b) {
+		text, complete := bytes.CutSuffix(part, []byte("\n"))
+		if l.line = append(l.line, text...); complete || len(l.line) >= maxLoggedLine {
+			l.flush()
+		}
+	}
+	return len(b), nil
+}
+
+func (l *lineLogger) flush() {
+	if len(l.line) > 0 {
+		l.log.Info("--on-end: " + string(l.line))
+		l.line = l.line[:0]
+	}
+}

@@ -100,7 +100,7 @@ func logFileTo(w io.Writer, format string) slog.Handler {
 	return slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})
 }
 
-// printNotices prints where a valid command line may not do what the user expects.
+// printNotices warns if a valid command line may not do what the user expects.
 func (o *runOptions) printNotices() {
 	if o.mistake != nil {
 		return

@@ -36,7 +36,7 @@ type onEnd struct {
 
 func parseOnEnd(c *cli.Context) onEnd {
 	e := onEnd{c.String("on-end"), c.Duration("on-end-timeout")}
-	if e.timeout <= 0 { // a mistake, of which the command is told like any other
+	if e.timeout <= 0 { // invalid, but the command must still run to report that mistake
 		e.timeout = defaultOnEndTimeout
 	}
 	return e

@@ -122,12 +122,10 @@ func parseRun(c *cli.Context) *runOptions {
 	}
 	// Check the paths of the report and the log first, because both describe all other mistakes.
 	noLogFile := c.Bool("print-job")
-	if !noLogFile {
+	if !c.Bool("print-job") {
 		if err := o.checkLogPaths(c); err != nil {
 			o.mistake, noLogFile = reportError{err}, true
 		}
-	}
-	if !c.Bool("print-job") {
 		err := o.checkMetricsPath(c)
 		mistake = cmp.Or(mistake, err)
 		if err == nil && !o.dryRun {

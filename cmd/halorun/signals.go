@@ -30,7 +30,9 @@ func watchSignals(ctx context.Context, timeout time.Duration, log *slog.Logger, 
 	s := &signals{log: log, console: console, suspend: make(chan func()), running: make(chan bool)}
 	ends, stops := make(chan os.Signal, 1), make(chan os.Signal, 1)
 	signal.Notify(ends, endSignals()...)
-	notifyUnlessIgnored(stops, syscall.SIGTSTP)
+	if !signal.Ignored(syscall.SIGTSTP) {
+		signal.Notify(stops, syscall.SIGTSTP)
+	}
 	go s.watch(ctx, cancel, timeout, ends, stops)
 	return ctx, s, func() {
 		signal.Stop(stops)
@@ -52,12 +54,6 @@ func endSignals() []os.Signal {
 // ignoreClosedPipes lets a job continue when the reader of stderr has closed it. Writing to a
 // closed stdout still returns an error.
 func ignoreClosedPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
-
-func notifyUnlessIgnored(c chan<- os.Signal, s os.Signal) {
-	if !signal.Ignored(s) {
-		signal.Notify(c, s)
-	}
-}
 
 func (s *signals) watch(ctx context.Context, cancel context.CancelCauseFunc, timeout time.Duration, ends, stops chan os.Signal) {
 	limit := newLimit(timeout)

@@ -6,8 +6,8 @@ import (
 	"halorun/ranks/raster/icc"
 )
 
-// toSRGB returns the conversion of the picture's colours, or nil if there is nothing to convert. Of
-// several descriptions of the colours, the one counts that the PNG specification prefers.
+// toSRGB returns the conversion of the picture's colours, or nil if there is nothing to convert. If a
+// file describes its colours in several ways, their priority is that of the PNG specification.
 func (in *Info) toSRGB() (c *icc.Conversion, err error) {
 	m := in.Meta
 	codes := m.ColourChunk("cICP")

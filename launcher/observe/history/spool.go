@@ -103,8 +103,8 @@ type spoolReader struct {
 	seen   time.Time // last time at which the launcher was known to be alive
 }
 
-// lives reports whether the launcher was alive before the latest lines were read. A launcher on
-// another machine counts as dead after a long silence.
+// lives reports whether the launcher was alive before the latest lines were read. A launcher whose
+// lock cannot be seen counts as dead after a long silence.
 func (u *spoolReader) lives() bool {
 	return u.locked || (u.attempt.Machine != u.here || u.noLocks && !u.gone) && time.Since(u.seen) < silence
 }

@@ -35,7 +35,7 @@ func (s *sqlStore) replaced() bool {
 
 // dialect holds the SQL in which the databases differ.
 type dialect struct {
-	// contains returns the term that a column contains a text, ignoring case.
+	// contains returns SQL that is true if the column contains the text, ignoring case.
 	contains func(c *condition, column, text string) string
 	size     string // query for the size in bytes
 	vacuum   string

@@ -213,7 +213,7 @@ func (p *profile) xyz(name string) (v [3]float64, err error) {
 
 // curve returns the linear light of each sample.
 func (p *profile) curve(name string) (all [256]float32, err error) {
-	f, err := function(p.tags[name])
+	f, err := readCurve(p.tags[name])
 	if err != nil {
 		return all, err
 	}
@@ -235,7 +235,7 @@ func unit(v float64) float64 {
 	return 0
 }
 
-func function(b []byte) (func(float64) float64, error) {
+func readCurve(b []byte) (func(float64) float64, error) {
 	if len(b) < 12 {
 		return nil, errDamaged
 	}
@@ -259,16 +259,16 @@ func function(b []byte) (func(float64) float64, error) {
 	return nil, errDamaged
 }
 
-// counts are the numbers of parameters of each kind of parametric curve.
-var counts = [...]int{1, 3, 4, 5, 7}
+// parameterCounts has the number of parameters of each kind of parametric curve.
+var parameterCounts = [...]int{1, 3, 4, 5, 7}
 
 // parametric returns one of five functions (ICC.1:2010, 10.16): a power, and a line below it.
 func parametric(kind int, b []byte) (func(float64) float64, error) {
-	if kind >= len(counts) || len(b) < 4*counts[kind] {
+	if kind >= len(parameterCounts) || len(b) < 4*parameterCounts[kind] {
 		return nil, errDamaged
 	}
 	v := [7]float64{1: 1} // g a b c d e f
-	for i := range counts[kind] {
+	for i := range parameterCounts[kind] {
 		v[i] = fixed(b[4*i:])
 	}
 	g, a, offset, slope, from, above, below := v[0], v[1], v[2], v[3], v[4], v[5], v[6]

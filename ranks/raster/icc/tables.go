@@ -1,6 +1,9 @@
 package icc
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // fractions are numbers from 0 to 1, each of size bytes.
 type fractions struct {
@@ -103,12 +106,12 @@ func aToBCurves(b []byte) stage {
 	var f [3]func(float64) float64
 	for i := range f {
 		var err error
-		if f[i], err = function(b); err != nil {
+		if f[i], err = readCurve(b); err != nil {
 			return nil
 		}
 		n := 2 * int(binary.BigEndian.Uint32(b[8:]))
 		if string(b[:4]) == "para" {
-			n = 4 * counts[b[9]]
+			n = 4 * parameterCounts[b[9]]
 		}
 		b = b[min(12+(n+3)&^3, len(b)):]
 	}
@@ -201,10 +204,8 @@ func (g *grid) at(rgb [3]byte) (light [3]float32) {
 // readTables reads a profile with tables instead of a matrix, as scanners write.
 func (c *Conversion) readTables(p *profile) error {
 	stages := append(p.stages(), toSRGB.times)
-	for _, s := range stages {
-		if s == nil {
-			return errDamaged
-		}
+	if slices.ContainsFunc(stages, func(s stage) bool { return s == nil }) {
+		return errDamaged
 	}
 	const n = gridPoints
 	c.grid = new(grid)

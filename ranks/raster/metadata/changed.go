@@ -19,7 +19,7 @@ var statistics = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?s)<Item\b[^>]*\bname="STATISTICS_[^>]*>.*?</Item>\s*`)
 })
 
-// WithoutStatistics returns the metadata of some of the picture's samples, with its own copy of Geo.
+// WithoutStatistics returns the metadata without GDAL's statistics, and with its own copy of Geo.
 func (m Metadata) WithoutStatistics() Metadata {
 	m.Geo = slices.Clone(m.Geo)
 	for i, t := range m.Geo {
@@ -53,7 +53,7 @@ func (m Metadata) Changed() (changed Metadata, notices []string) {
 // a gain map or a film.
 func (m Metadata) Alone() Metadata {
 	if len(m.XMP) > 0 {
-		m.XMP = without(m.XMP, among(m.XMP, companions))
+		m.XMP = without(m.XMP, matchProperties(m.XMP, companions))
 	}
 	return m.withoutImageJ("images", "channels", "slices", "frames", "hyperstack", "loop")
 }

@@ -53,7 +53,7 @@ func TestAloneXMP(t *testing.T) {
 			t.Errorf("%s: %t in %s", text, !want, got)
 		}
 	}
-	if plain := `<a b="c"/>`; string(without([]byte(plain), among([]byte(plain), companions))) != plain {
+	if plain := `<a b="c"/>`; string(without([]byte(plain), matchProperties([]byte(plain), companions))) != plain {
 		t.Error("ordinary XMP has changed")
 	}
 }

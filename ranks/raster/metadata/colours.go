@@ -40,6 +40,6 @@ func (m Metadata) InSRGB() Metadata {
 		copy(e.value(tagExifIFD, tagInteropIFD, tagInteropIndex), indexSRGB)
 		m.EXIF = e.b
 	}
-	m.XMP = without(m.XMP, among(m.XMP, colourSpaces))
+	m.XMP = without(m.XMP, matchProperties(m.XMP, colourSpaces))
 	return m
 }

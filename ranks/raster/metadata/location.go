@@ -16,7 +16,7 @@ func (m Metadata) WithoutPlace() (_ Metadata, notices []string) {
 	if !wellFormed(m.XMP) {
 		m.XMP, notices = nil, []string{"XMP dropped: it is damaged, so the place cannot be removed from it"}
 	}
-	standard := among(m.XMP, locations) // never nil: the prefix exif needs no declaration
+	standard := matchProperties(m.XMP, locations) // never nil: the prefix exif needs no declaration
 	m.XMP = without(m.XMP, func(n xml.Name) bool { return standard(n) || n.Space != "xmlns" && namesPlace(n.Local) })
 	m.IPTC = iptcWithoutPlace(m.IPTC)
 	m.Texts = slices.DeleteFunc(slices.Clone(m.Texts), func(t Text) bool { return namesPlace(t.Keyword) })

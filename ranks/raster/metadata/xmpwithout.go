@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// companions are properties about other pictures in the same file: a gain map or a film. They are
-// given as in among.
+// companions are properties about other pictures in the same file: a gain map or a film. Like the
+// next two tables, it is an argument of matchProperties.
 var companions = map[string][]string{
 	"http://ns.adobe.com/hdr-gain-map/1.0/":           {""},
 	"http://ns.apple.com/HDRGainMap/1.0/":             {""},
@@ -20,7 +20,7 @@ var companions = map[string][]string{
 	"http://ns.adobe.com/xmp/note/":                   {"HasExtendedXMP"},
 }
 
-// locations are properties about the place where the picture was taken, as in among.
+// locations are properties about the place where the picture was taken.
 var locations = map[string][]string{
 	exifNamespace:                                 {"GPS"},
 	"http://ns.adobe.com/photoshop/1.0/":          {"City", "State", "Country"},
@@ -28,14 +28,13 @@ var locations = map[string][]string{
 	"http://iptc.org/std/Iptc4xmpExt/2008-02-29/": {"Location"},
 }
 
-// colourSpaces are properties that name the picture's colour space, as in among.
+// colourSpaces are properties that name the picture's colour space.
 var colourSpaces = map[string][]string{exifNamespace: {"ColorSpace"}, "http://ns.adobe.com/photoshop/1.0/": {"ICCProfile"}}
 
-// among returns a function that reports whether a name in an XMP packet is one of some properties.
-// begins has the beginnings of their names by namespace. If that is all names, the declaration of the
-// namespace counts, too: some programs only search for its text. The result is nil if the packet
-// cannot have such properties.
-func among(xmp []byte, begins map[string][]string) func(xml.Name) bool {
+// matchProperties returns a function that matches names in an XMP packet. begins has the beginnings
+// of the names by namespace. An empty beginning also matches the declaration of the namespace, since
+// some programs only search for its text. The result is nil if no name in the packet can match.
+func matchProperties(xmp []byte, begins map[string][]string) func(xml.Name) bool {
 	gone := make(map[string][]string) // by prefix
 	for namespace, names := range begins {
 		for prefix := range prefixesOf(xmp, namespace) {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"halorun/comm"
 	"halorun/comm/commtest"
@@ -44,4 +46,32 @@ func TestAcceptOutlastsLackOfDescriptors(t *testing.T) {
 	if left := transport.failures.Load(); left >= 0 {
 		t.Errorf("%d failures were not met", left+1)
 	}
+}
+
+// slowDialer is a transport that counts connections and delays their handshakes.
+type slowDialer struct {
+	commtest.Memory
+	dials atomic.Int32
+}
+
+func (s *slowDialer) Dial(ctx context.Context, addr string) (comm.Link, error) {
+	s.dials.Add(1)
+	c, err := s.Memory.Dial(ctx, addr)
+	time.Sleep(time.Second) // in synctest's fake time
+	return c, err
+}
+
+// TestRanksDoNotDisplaceEachOther checks that no handshake is ended when more ranks dial at once
+// than the limit for unknown peers allows.
+func TestRanksDoNotDisplaceEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 70
+		transport := new(slowDialer)
+		config := func(c *comm.Config) { c.Transport, c.NoEncrypt = transport, true }
+		commtest.Run(t, size, commtest.Options{Config: config},
+			func(ctx context.Context, w *comm.World) error { return w.Barrier(ctx) })
+		if got, want := transport.dials.Load(), int32(size*(size-1)/2); got != want {
+			t.Errorf("%d connections, want %d: one for each pair of ranks", got, want)
+		}
+	})
 }

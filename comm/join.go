@@ -25,12 +25,12 @@ type Bootstrap interface {
 
 const (
 	maxAddr = 4096 // bytes
-	// maxHandshakes limits the number of connections that have not proved the key yet. A new
-	// connection beyond the limit ends the oldest one, so that slow unknown peers cannot block a
-	// rank.
-	maxHandshakes = 64
-	dialAttempts  = 5
-	dialsAtOnce   = 32
+	// spareHandshakes is the number of pending handshakes that a listener allows in addition to
+	// those of all ranks. A new connection beyond the limit ends the oldest one, so that slow
+	// unknown peers cannot block a rank.
+	spareHandshakes = 64
+	dialAttempts    = 5
+	dialsAtOnce     = 32
 )
 
 func addrKey(epoch uint32, rank int) string {
@@ -310,20 +310,23 @@ func (r *reception) run(ctx context.Context, ln Listener) error {
 	stop := context.AfterFunc(ctx, r.close)
 	defer stop()
 	// Handshakes that are still pending at this point are from unknown peers.
-	return r.result(ctx, accept(ctx, ln, r.admit))
+	return r.result(ctx, r.world.accept(ctx, ln, r.admit))
 }
 
 // accept calls admit for each connection until the listener is closed. Then it cancels the contexts
 // of pending calls, waits for these calls, and returns the listener's error. If there are too many
 // pending calls, it cancels the oldest. A call may continue after its context ends.
-func accept(ctx context.Context, ln Listener, admit func(ctx context.Context, c Link)) error {
+func (w *World) accept(ctx context.Context, ln Listener, admit func(ctx context.Context, c Link)) error {
 	var handshakes sync.WaitGroup
 	defer handshakes.Wait()
 	open, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	var pending [maxHandshakes]context.CancelFunc
-	for i := 0; ; i = (i + 1) % maxHandshakes {
+	// All other ranks may dial all addresses at once. They must not displace each other: a dialer
+	// that has finished its side of the handshake does not dial again.
+	addresses := 1 + strings.Count(ln.Addr(), ",")
+	pending := make([]context.CancelFunc, (w.cfg.Size-1)*addresses+spareHandshakes)
+	for i := 0; ; i = (i + 1) % len(pending) {
 		c, err := ln.Accept()
 		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ECONNABORTED) {
 			// Unknown peers may have used up all file descriptors. End the oldest handshake, then

@@ -52,7 +52,7 @@ func Probe(ctx context.Context, cfg Config) ([]Way, error) {
 	serving, stop := context.WithCancel(ctx)
 	var server sync.WaitGroup
 	server.Go(func() {
-		_ = accept(serving, ln, func(ctx context.Context, c Link) { w.serveProbe(ctx, serving, c) }) // returns when ln is closed
+		_ = w.accept(serving, ln, func(ctx context.Context, c Link) { w.serveProbe(ctx, serving, c) }) // returns when ln is closed
 	})
 	defer server.Wait()
 	defer ln.Close()

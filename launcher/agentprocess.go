@@ -16,6 +16,7 @@ type agentProcess struct {
 	host    hostfiles.Host
 	label   string // the host's name for ranks and messages
 	local   bool   // on this machine, without ssh
+	offered bool   // it has connected to the launcher, without ssh
 	program program
 	conn    *control.Conn
 	in      *inbox

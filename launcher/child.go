@@ -138,6 +138,8 @@ func (a *agent) listen(c *child) {
 			continue
 		case *control.Progress:
 			m.Member = c.member
+		case *control.Drained:
+			m.Member = c.member
 		case *control.Stuck:
 			m.Member = c.member
 		case *control.Attached:

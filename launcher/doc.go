@@ -34,7 +34,8 @@
 //
 // The members of a job at one time form an epoch. When a member is lost, the launcher tells the
 // other members (Gone), starts a replacement, and begins the next epoch (Start) with a new key.
-// Ranks learn of both through their Membership. See job.go.
+// Ranks learn of both through their Membership. See job.go. A Fleet adds and removes hosts; their
+// epochs are planned, and break no call (changes.go).
 //
 // A Link connects each rank with the launcher's caller, over the same streams (link.go). It outlasts
 // epochs, and ends with the process of the rank.

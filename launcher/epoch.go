@@ -14,6 +14,7 @@ const firstEpoch = 1
 
 // begin starts an epoch with the members in the seats and a new key, and tells the agents.
 func (j *job) begin(ctx context.Context) {
+	planned := j.epoch >= firstEpoch && !j.broken
 	j.epoch++
 	if h := j.headSeat; j.epoch > firstEpoch && h.member.first == j.epoch {
 		j.headLost()
@@ -23,11 +24,11 @@ func (j *job) begin(ctx context.Context) {
 	j.stuck.reset()
 	j.current = nil
 	var hosts []string
-	size, head := 0, 0
-	for _, s := range j.seats { // a head that is not a rank comes last
+	size, head, leaving := 0, 0, 0
+	for _, s := range j.seatsInOrder() {
 		m := s.member
-		if m == nil {
-			continue
+		if m.leaving {
+			leaving++
 		}
 		m.atFence, m.joined, m.finished, m.exited = false, false, false, false
 		m.numbers = append(m.numbers, len(j.current))
@@ -44,7 +45,7 @@ func (j *job) begin(ctx context.Context) {
 	rand.Read(key) // never fails
 	for _, a := range j.agents {
 		s := &control.Start{
-			Job: c.Job, Epoch: j.epoch, Hosts: hosts, Size: size, Head: head, Shrink: j.shrink,
+			Job: c.Job, Epoch: j.epoch, Hosts: hosts, Size: size, Head: head, Shrink: j.shrink, Leaving: leaving, Planned: planned,
 			Threads: c.Threads, Key: key, Spec: c.Spec, Args: c.RankArgs, Env: c.Env, Dir: c.Dir, Bind: c.Bind,
 		}
 		for _, m := range j.current {
@@ -55,9 +56,31 @@ func (j *job) begin(ctx context.Context) {
 				s.Ranks = append(s.Ranks, control.Assigned{Rank: m.number(), Member: m.id})
 			}
 		}
-		a.out.post(s)
+		// Drained members take part in the previous epoch until all have changed over.
+		if len(s.Ranks) > 0 || j.departures[a] == nil {
+			a.out.post(s)
+		}
 	}
 	j.starting.Reset(j.startTime())
+	j.publish()
+}
+
+// seatsInOrder returns the seats with members: ranks that stay, ranks that leave, and a head that is
+// not a rank.
+func (j *job) seatsInOrder() []*seat {
+	var staying, leaving, head []*seat
+	for _, s := range j.seats {
+		switch {
+		case s.member == nil:
+		case s.Rank == HeadRank:
+			head = append(head, s)
+		case s.member.leaving:
+			leaving = append(leaving, s)
+		default:
+			staying = append(staying, s)
+		}
+	}
+	return slices.Concat(staying, leaving, head)
 }
 
 // headLost calls Config.HeadLost once the old head's process has ended. Its agent may have ended
@@ -89,6 +112,19 @@ func (j *job) lose(ctx context.Context, m *member, err error) {
 	}
 	if m.first > j.epoch {
 		s.member = nil // its process has not been started
+		return
+	}
+	if s.arrival != nil {
+		j.refuse(ctx, s.arrival, err)
+		return
+	}
+	if m.leaving || j.departures[m.agent] != nil && j.hasRanksBesides(m.agent) {
+		j.drop(s)
+		j.breakEpoch(m, howOf(err))
+		if !m.drained {
+			s.lost = &loss{at: time.Now(), member: m.id, host: s.Host, err: err}
+			j.reportLoss(ctx, s, RankDropped, "the other ranks compute what it has not handed over")
+		}
 		return
 	}
 	if j.config.MaxRestarts == 0 || j.restarts(s) >= j.config.MaxRestarts && !j.excused(m.id) {

@@ -17,14 +17,16 @@ import (
 //	epoch.go    the members of an epoch, and their loss
 //	replace.go  replacements for lost ranks, and their hosts
 //	stuck.go    ranks that cannot reach each other
+//	changes.go  hosts that join (arrive.go) and leave (depart.go) on purpose
 type job struct {
 	*launch
 	*crew
 	result *Result
 
-	seats   []*seat
-	members map[uint32]*member // all that ever existed, by ID
-	nextID  uint32
+	seats    []*seat
+	members  map[uint32]*member // all that ever existed, by ID
+	nextID   uint32
+	nextRank int
 
 	epoch   uint32
 	current []*member         // the members of this epoch, by rank number
@@ -47,6 +49,7 @@ type job struct {
 
 	replacing
 	stuck
+	changes
 	reaping sync.WaitGroup // of lost agents and unfinished connections
 	serving sync.WaitGroup // the calls of Config.Serve
 
@@ -56,7 +59,7 @@ type job struct {
 // seat is a rank of the job, or its source and sink. Its member changes when a process is replaced.
 type seat struct {
 	*RankResult
-	home    int       // index of its first host in Config.Hosts; -1 for a head that is not a rank
+	arrival *arrival  // until its first member has joined a running job
 	member  *member   // nil while the seat is vacant
 	dropped bool      // permanently: other ranks do its work
 	lost    *loss     // a loss from which the job has not recovered yet
@@ -74,6 +77,7 @@ type member struct {
 	link    *Link  // nil without Config.Serve
 
 	attached, atFence, joined, finished, exited bool
+	leaving, drained                            bool // it must hand over its work; it has done so
 }
 
 // number returns the member's rank number in its latest epoch.
@@ -84,6 +88,7 @@ func (m *member) number() int { return m.numbers[len(m.numbers)-1] }
 func newJob(l *launch, c *crew, result *Result) *job {
 	j := &job{launch: l, crew: c, result: result, members: make(map[uint32]*member)}
 	j.replacing.init(c.failed)
+	j.changes = changes{connected: make(chan connected), departures: make(map[*agentProcess]*departure), left: make(map[int]bool)}
 	for _, h := range l.config.Placement {
 		host, a := l.config.Hosts[h].Name, c.of[h]
 		switch {
@@ -92,19 +97,32 @@ func newJob(l *launch, c *crew, result *Result) *job {
 		case l.config.SkipUnreachable:
 			continue
 		}
-		s := &seat{home: h, RankResult: &RankResult{Rank: len(j.seats), Host: host, Threads: l.config.Threads}}
-		j.seats = append(j.seats, s)
-		j.fill(s, a)
+		j.newSeat(a, host)
 	}
 	if c.head == nil {
 		return j
 	}
 	if j.findHeadSeat() == nil {
-		s := &seat{home: -1, RankResult: &RankResult{Rank: HeadRank, Host: c.head.label}}
+		s := &seat{RankResult: &RankResult{Rank: HeadRank, Host: c.head.label}}
 		j.seats = append(j.seats, s)
 		j.fill(s, c.head)
 	}
 	return j
+}
+
+// newSeat adds a rank, whose member a will start.
+func (j *job) newSeat(a *agentProcess, host string) *seat {
+	s := &seat{RankResult: &RankResult{Rank: j.nextRank, Host: host, Threads: j.config.Threads}}
+	j.nextRank++
+	j.seats = append(j.seats, s)
+	j.fill(s, a)
+	return s
+}
+
+// drop gives up the seat of a member that was arriving or leaving. Its work is not to blame.
+func (j *job) drop(s *seat) {
+	j.vacate(s, errStopped)
+	s.dropped = true
 }
 
 // vacate removes the member, which is lost because of err, from its seat.
@@ -173,6 +191,12 @@ func (j *job) follow(ctx context.Context) error {
 			j.awaitResume(ctx)
 		case w := <-j.reachResults:
 			j.hostReached(ctx, w)
+		case o := <-j.nextOrder():
+			j.obey(ctx, o)
+		case c := <-j.connected:
+			j.hostConnected(ctx, c)
+		case <-j.others:
+			j.others = nil
 		case <-j.verdict:
 			j.resolveStuck(ctx)
 		case e := <-j.events:
@@ -194,6 +218,7 @@ func (j *job) advance(ctx context.Context) (ended bool, err error) {
 	if j.failure == nil && j.broken {
 		j.replaceRanks(ctx)
 	}
+	j.changeIfDue(ctx)
 	size := len(j.current)
 	if j.atFence == size {
 		j.toAgents(&control.Table{Epoch: j.epoch, Values: j.put})
@@ -254,6 +279,7 @@ func (j *job) finish(ctx context.Context) {
 		}
 	}
 	waitBriefly(&j.serving)
+	j.endChanges()
 	j.summarize()
 	j.reporter.close(ctx, limit)
 }
@@ -348,6 +374,7 @@ func (j *job) failUnattached(ctx context.Context) {
 }
 
 func (j *job) event(ctx context.Context, e Event) {
+	j.publish()
 	j.result.Events = append(j.result.Events, e)
 	if j.config.Events != nil {
 		j.reporter.report(ctx, func() { j.config.Events(e) })

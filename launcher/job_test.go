@@ -38,7 +38,7 @@ type step struct {
 
 // newTestJob returns a job with n ranks on one agent, and that agent.
 func newTestJob(n int) (*job, *agentProcess) {
-	c := &Config{Hosts: []hostfiles.Host{{Name: "h"}}, Placement: make([]int, n), Heartbeat: time.Second}
+	c := &Config{Fleet: NewFleet(), Hosts: []hostfiles.Host{{Name: "h"}}, Placement: make([]int, n), Heartbeat: time.Second}
 	conn := control.NewConn(&nowhere{}, &nowhere{})
 	a := &agentProcess{label: "h", local: true, conn: conn, in: newInbox(conn), out: newOutbox(conn), program: ended{}, done: make(chan struct{})}
 	close(a.done)

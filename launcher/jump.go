@@ -100,8 +100,7 @@ func (l *launch) login(ctx context.Context, h hostfiles.Host, s sshSettings, sta
 	}
 }
 
-// locate tells an error which host on the way has caused it, and that host's address. Each ssh after
-// the one that failed only says that its connection was closed.
+// locate sets the host and the settings of an error. If a jump host has failed, they are its own.
 func (l *launch) locate(ctx context.Context, e *sshError, s sshSettings) {
 	var before []hostfiles.Host
 	for range e.closedProxies() {

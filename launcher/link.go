@@ -167,3 +167,13 @@ func (l *links) close(member uint32, err error) {
 		delete(l.of, member)
 	}
 }
+
+// closeAll ends the links to all members.
+func (l *links) closeAll(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, link := range l.of {
+		link.close(err)
+	}
+	clear(l.of)
+}

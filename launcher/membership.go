@@ -16,17 +16,21 @@ import (
 // Its methods are safe for concurrent use.
 type Membership struct {
 	Epoch      uint32
-	Rank, Size int // Size includes a head that does not compute
-	Ranks      int // how many compute: ranks 0 to Ranks-1
-	Head       int // the rank that reads INPUT and writes OUTPUT
+	Rank, Size int  // Size includes a head that does not compute
+	Ranks      int  // how many compute: ranks 0 to Ranks-1
+	Leaving    int  // how many of those, the last ones, get no work and hand over theirs
+	Planned    bool // no rank is lost, so the context of the previous epoch has not ended
+	Head       int  // the rank that reads INPUT and writes OUTPUT
 	Host       string
 	Hosts      []string // the host of each rank
 	Key        []byte   // the epoch's secret key
 	Shrink     int      // how often to halve the height of tiles, to save memory
 
-	conn   *control.Conn
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	conn    *control.Conn
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	latest  context.Context
+	outdate context.CancelFunc
 
 	mu      sync.Mutex
 	put     map[string][]byte // since the last fence
@@ -36,15 +40,22 @@ type Membership struct {
 	nextSet chan struct{}     // closed when next is set
 }
 
-func newMembership(ctx context.Context, conn *control.Conn, w *control.Welcome) (*Membership, error) {
+// newMembership returns the membership after before, which may be nil.
+func newMembership(ctx context.Context, conn *control.Conn, w *control.Welcome, before *Membership) (*Membership, error) {
 	if w.Rank < 0 || w.Rank >= len(w.Hosts) {
 		return nil, fmt.Errorf("invalid rank %d of %d", w.Rank, len(w.Hosts))
 	}
 	m := &Membership{
 		Epoch: w.Epoch, Rank: w.Rank, Size: len(w.Hosts), Ranks: w.Size, Head: w.Head, Host: w.Hosts[w.Rank], Hosts: w.Hosts, Key: w.Key,
+		Leaving: w.Leaving, Planned: w.Planned,
 		Shrink: w.Shrink, conn: conn, put: make(map[string][]byte), table: make(map[string][]byte), nextSet: make(chan struct{}),
 	}
-	m.ctx, m.cancel = context.WithCancelCause(ctx)
+	if w.Planned && before != nil {
+		m.ctx, m.cancel = before.ctx, before.cancel
+	} else {
+		m.ctx, m.cancel = context.WithCancelCause(ctx)
+	}
+	m.latest, m.outdate = context.WithCancel(m.ctx)
 	return m, nil
 }
 
@@ -61,15 +72,22 @@ func (e *Gone) Error() string {
 	return fmt.Sprintf("rank %d is lost: it %s", e.Rank, e.Why)
 }
 
-// Context ends with the epoch. Its cause is then a *Gone, or the cause of the Rank's context.
+// Context ends when a rank of this or a later epoch is lost. Its cause is then a *Gone, or the cause
+// of the Rank's context.
 func (m *Membership) Context() context.Context { return m.ctx }
+
+// Latest ends with Context, or when a planned epoch follows. No fence of m completes after that.
+func (m *Membership) Latest() context.Context { return m.latest }
 
 // setNext makes next the membership after m.
 func (m *Membership) setNext(next *Membership) {
 	m.mu.Lock()
 	m.next = next
 	m.mu.Unlock()
-	m.cancel(&Gone{Rank: -1, Why: "another epoch has begun"})
+	if !next.Planned {
+		m.cancel(&Gone{Rank: -1, Why: "another epoch has begun"})
+	}
+	m.outdate()
 	close(m.nextSet)
 }
 

@@ -29,6 +29,14 @@ func (j *job) handle(ctx context.Context, e event) error {
 		return j.withMember(e, m.Member, func(r *member) { j.printed(ctx, r, m) })
 	case *control.Progress:
 		return j.withMember(e, m.Member, func(r *member) { j.progressed(r, m.Result) })
+	case *control.Drained:
+		return j.withMember(e, m.Member, func(r *member) {
+			r.drained, r.seat.MaxRSSBytes = true, m.MaxRSSBytes
+			j.progressed(r, m.Result)
+		})
+	case *control.Interruption:
+		j.interrupted(ctx, e.from, m.Why)
+		return nil
 	case *control.Stuck:
 		return j.withCurrentMember(e, m.Member, m.Epoch, func(r *member) { j.addComplaint(r, m) })
 	case *control.Finished:
@@ -187,6 +195,9 @@ func (j *job) notStarted(ctx context.Context, m *member, err error) {
 func (j *job) failed(ctx context.Context, r *member, err error, consequence bool) {
 	switch {
 	case j.stopping || j.released || j.failure != nil:
+		return
+	case r.seat.arrival != nil:
+		j.refuse(ctx, r.seat.arrival, err)
 		return
 	case !consequence:
 		j.failure = err

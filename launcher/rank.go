@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/machine"
 	"halorun/launcher/control"
 )
 
@@ -90,7 +91,7 @@ func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, erro
 	ctx, cancel := context.WithCancelCause(ctx)
 	var first *Membership
 	if err == nil {
-		first, err = newMembership(ctx, conn, w)
+		first, err = newMembership(ctx, conn, w, nil)
 	}
 	if err != nil {
 		cancel(err)
@@ -185,7 +186,7 @@ func (r *Rank) latest() *Membership {
 
 // enterEpoch makes this rank a member of the next epoch.
 func (r *Rank) enterEpoch(w *control.Welcome) {
-	next, err := newMembership(r.ctx, r.conn, w)
+	next, err := newMembership(r.ctx, r.conn, w, r.latest())
 	if err != nil {
 		r.conn.Close()
 		return
@@ -205,6 +206,11 @@ func (r *Rank) rankLost(g *control.Gone) {
 
 // Progress sends the launcher the result that this rank would have if it ended now.
 func (r *Rank) Progress(result []byte) error { return r.conn.Send(&control.Progress{Result: result}) }
+
+// Drained tells the launcher that this rank, which leaves, has handed over its work.
+func (r *Rank) Drained(result []byte) error {
+	return r.conn.Send(&control.Drained{Result: result, MaxRSSBytes: machine.MaxRSS()})
+}
 
 // OnPause sets a function that is called with true before this process is stopped, and with false
 // after it continues. The function must return quickly.

@@ -241,6 +241,13 @@ func (r *relayed) handle(m control.Message) {
 	}
 }
 
+// inUse reports whether connections to other hosts pass through the agent.
+func (r *relayed) inUse() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.programs) > 0
+}
+
 // agentLost ends all programs, because their agent is gone.
 func (r *relayed) agentLost() {
 	r.mu.Lock()

@@ -14,9 +14,9 @@ import (
 // replacing is the state needed to replace lost members.
 type replacing struct {
 	headSeat      *seat                  // has INPUT and OUTPUT open, so it stays on this machine
-	evicted       map[*agentProcess]bool // other hosts cannot reach its ranks
+	evicted       map[*agentProcess]bool // gets no lost ranks: other hosts may not reach it
 	unstarted     map[*agentProcess]int  // how many members failed to start there in a row
-	down          []bool                 // by index of Config.Hosts: lost or unusable
+	down          []bool                 // by index of hosts: lost or unusable
 	trying        map[int]bool           // hosts that are being connected to, and thisHost
 	localFailures int                    // how often in a row the local agent failed to start
 	reachResults  chan reachResult
@@ -24,7 +24,7 @@ type replacing struct {
 
 // reachResult is the outcome of an attempt to reach a host.
 type reachResult struct {
-	host  int // index of Config.Hosts, or thisHost
+	host  int // index of hosts, or thisHost
 	agent *agentProcess
 	err   error
 }
@@ -34,15 +34,17 @@ const thisHost = -1
 func (r *replacing) init(down []bool) {
 	r.evicted, r.unstarted = make(map[*agentProcess]bool), make(map[*agentProcess]int)
 	r.down, r.trying = slices.Clone(down), make(map[int]bool)
-	r.reachResults = make(chan reachResult, len(down)+1) // so that no sender blocks
+	r.reachResults = make(chan reachResult, MaxRanks+1) // so that no sender blocks
 }
 
 // errExited is why a member is lost whose process ended after its work, before another epoch began.
 var errExited = errors.New("its process has ended")
 
 // isUnfit reports whether a host should get ranks only if no other host is left, because members do
-// not start there.
-func (r *replacing) isUnfit(a *agentProcess) bool { return r.evicted[a] || r.unstarted[a] > 1 }
+// not start or stay there.
+func (j *job) isUnfit(a *agentProcess) bool {
+	return j.evicted[a] || j.departures[a] != nil || j.unstarted[a] > 1
+}
 
 // agentGone handles the loss of an agent and all its ranks. why is set if the agent sent an invalid
 // message.
@@ -62,13 +64,18 @@ func (j *job) agentGone(ctx context.Context, a *agentProcess, why error) {
 	for h, of := range j.of {
 		if of == a {
 			j.of[h] = nil
-			j.down[h] = a.silent.Load() || why != nil
+			j.down[h] = a.silent.Load() || why != nil || a.offered || j.departures[a] != nil
 		}
 	}
 	if a == j.head {
 		j.head = nil
 	}
 	delete(j.pauseWaiting(), a)
+	expected := j.departures[a] != nil
+	if i := slices.IndexFunc(j.arrivals, func(o *arrival) bool { return o.agent == a }); i >= 0 {
+		expected = expected || j.arrivals[i].fresh
+		j.refuse(ctx, j.arrivals[i], err)
+	}
 	lost := false
 	for _, s := range j.seats {
 		if s.member != nil && s.member.agent == a {
@@ -81,6 +88,9 @@ func (j *job) agentGone(ctx context.Context, a *agentProcess, why error) {
 			m.exited = true
 			j.exited++
 		}
+	}
+	if expected {
+		return
 	}
 	if !lost && !j.stopping && !j.released && j.failure == nil {
 		// A spare host, or a host whose ranks have moved to other hosts.
@@ -192,7 +202,7 @@ func (j *job) replaceRanks(ctx context.Context) {
 
 // hasOtherRanks reports whether there are running ranks besides s.
 func (j *job) hasOtherRanks(s *seat) bool {
-	return slices.ContainsFunc(j.seats, func(o *seat) bool { return o != s && o.Rank != HeadRank && o.member != nil })
+	return slices.ContainsFunc(j.seats, func(o *seat) bool { return o != s && j.stays(o) })
 }
 
 // reportLoss sends one event about a seat's loss and what the launcher did about it.
@@ -221,8 +231,8 @@ func (j *job) place(s *seat) (*agentProcess, int) {
 	if slices.Contains(j.agents, before) && !j.isUnfit(before) {
 		return before, noHost
 	}
-	for h, host := range j.config.Hosts {
-		if j.of[h] == nil && !j.down[h] && !j.isUnfit(before) && host == before.host {
+	for h, host := range j.hosts {
+		if j.of[h] == nil && !j.down[h] && !j.isUnfit(before) && SameHost(host, before.host) {
 			return nil, h
 		}
 	}
@@ -230,7 +240,7 @@ func (j *job) place(s *seat) (*agentProcess, int) {
 	if isFree {
 		return best, noHost
 	}
-	for h := range j.config.Hosts {
+	for h := range j.hosts {
 		if j.of[h] == nil && !j.down[h] && !j.isLocal[h] {
 			return nil, h
 		}
@@ -250,7 +260,7 @@ func (j *job) leastLoaded() (best *agentProcess, isFree bool) {
 	slots, spare := make(map[*agentProcess]int), make(map[*agentProcess]bool)
 	for h, a := range j.of {
 		if a != nil {
-			slots[a] += max(1, j.config.Hosts[h].Slots)
+			slots[a] += max(1, j.hosts[h].Slots)
 			spare[a] = slices.Contains(j.config.Spares, h)
 		}
 	}
@@ -291,12 +301,13 @@ func (j *job) reach(ctx context.Context, host int) {
 		return
 	}
 	j.trying[host] = true
+	hosts := slices.Clone(j.hosts)
 	j.reaping.Go(func() {
 		var w reachResult
 		if host == thisHost {
 			w.agent, w.err = j.launch.local(ctx, j.here)
 		} else {
-			w.agent, w.err = j.launch.remote(ctx, j.config.Hosts[host], nil)
+			w.agent, w.err = j.launch.remote(ctx, hosts[host], nil)
 		}
 		w.host = host
 		j.reachResults <- w
@@ -306,9 +317,8 @@ func (j *job) reach(ctx context.Context, host int) {
 // hostReached handles the outcome of an attempt to reach a host.
 func (j *job) hostReached(ctx context.Context, w reachResult) {
 	delete(j.trying, w.host)
-	if w.err == nil && w.agent.hasEnded() {
-		w.err = j.lostAgent(w.agent, nil)
-		j.reap(w.agent)
+	if w.err == nil {
+		w.err = j.checkAlive(w.agent)
 	}
 	switch {
 	case w.host == thisHost && w.err != nil:
@@ -330,18 +340,26 @@ func (j *job) hostReached(ctx context.Context, w reachResult) {
 	case w.err != nil:
 		j.down[w.host] = true
 		j.event(ctx, Event{
-			Time: time.Now(), Kind: HostUnreached, Cause: NotStarted, Rank: AgentRank, Host: j.config.Hosts[w.host].Name,
+			Time: time.Now(), Kind: HostUnreached, Cause: NotStarted, Rank: AgentRank, Host: j.hosts[w.host].Name,
 			What: w.err.Error(), Action: "trying another host",
 		})
 	default:
-		j.of[w.host] = w.agent
-		j.relabel(w.agent)
-		j.agents = append(slices.Clone(j.agents), w.agent)
+		j.adopt(w.host, w.agent)
 	}
 }
 
-// relabel gives a new agent the label of other agents on the same machine.
-func (j *job) relabel(a *agentProcess) {
+// checkAlive returns an error if a new agent has already ended.
+func (j *job) checkAlive(a *agentProcess) error {
+	if !a.hasEnded() {
+		return nil
+	}
+	defer j.reap(a)
+	return j.lostAgent(a, nil)
+}
+
+// adopt makes a the agent of a host. It gets the label of other agents on the same machine.
+func (j *job) adopt(host int, a *agentProcess) {
+	j.of[host], j.agents = a, append(slices.Clone(j.agents), a)
 	for _, o := range j.agents {
 		if o.machine.ID == a.machine.ID {
 			a.label = o.label

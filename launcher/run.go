@@ -56,6 +56,7 @@ type Config struct {
 	RestartWindow   time.Duration // only restarts within this time count for MaxRestarts; 0: all
 	Shrink          bool          // continue without lost ranks instead of replacing them
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
+	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 
 	// Lines gets every line that a rank prints, without its newline; stream is stdout or stderr. A
 	// line of more than 64 KiB arrives in pieces. Events gets events as they happen, and Notices
@@ -101,6 +102,9 @@ func (c *Config) setDefaults() {
 	if c.Heartbeat == 0 {
 		c.Heartbeat = 5 * time.Second
 	}
+	if c.Fleet == nil {
+		c.Fleet = NewFleet()
+	}
 	if len(c.SSH) == 0 {
 		c.SSH = []string{"ssh"}
 	}
@@ -121,6 +125,11 @@ const (
 	RankDropped   Kind = "dropped"   // the remaining ranks do the work of a lost rank
 	AgentLost     Kind = "lost"      // a host without ranks is lost
 	HostUnreached Kind = "unreached" // a host that was to take over ranks; another attempt follows
+	HostArriving  Kind = "arriving"
+	HostJoined    Kind = "joined"
+	HostRefused   Kind = "refused" // a host that was arriving has failed
+	HostDraining  Kind = "draining"
+	HostLeft      Kind = "left"
 	JobFailed     Kind = "failed"
 	JobSuspended  Kind = "suspended"
 	JobResumed    Kind = "resumed"
@@ -194,6 +203,15 @@ type HostResult struct {
 	ClockSkew time.Duration // the host's clock minus ours
 }
 
+// newHostResult describes an attempt to reach a host. a may be nil.
+func newHostResult(h hostfiles.Host, a *agentProcess, err error) HostResult {
+	r := HostResult{Host: h, Err: err}
+	if a != nil {
+		r.Connected, r.Sent, r.Name, r.Arch, r.Version = a.connected, a.sent, a.machine.Name, a.machine.Arch, a.machine.Version
+	}
+	return r
+}
+
 const (
 	// causeTime is how long an error that another failure may have caused waits for that failure.
 	causeTime = 300 * time.Millisecond
@@ -222,6 +240,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	if err != nil {
 		return &Result{}, &StartError{Rank: AgentRank, Host: name, Err: err}
 	}
+	c.Fleet.restore(ctx, &c)
 	l := &launch{
 		config: &c, spawner: newSpawner(), binaries: findBinaries(c.executable()), reporter: newReporter(),
 		connecting: make(chan struct{}, c.Fanout), events: make(chan event, 4*len(c.Hosts)+64),
@@ -239,12 +258,13 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 
 // crew are the agents of a job.
 type crew struct {
+	hosts  []hostfiles.Host // Config.Hosts, and those that were added
 	agents []*agentProcess
-	of     []*agentProcess // by index of Config.Hosts; nil for hosts that were not reached
+	of     []*agentProcess // by index of hosts; nil for hosts that were not reached
 	head   *agentProcess   // the agent on this machine; nil while it is being replaced
 
-	isLocal   []bool         // by index of Config.Hosts: the host is this machine
-	failed    []bool         // by index of Config.Hosts: the host was not reached
+	isLocal   []bool         // by index of hosts: the host is this machine
+	failed    []bool         // by index of hosts: the host was not reached
 	here      hostfiles.Host // this machine
 	hereLabel string
 }
@@ -274,12 +294,12 @@ func (l *launch) startAgents(ctx context.Context, name string) (*crew, *Result, 
 		}
 	}
 	agents, errs := l.connect(ctx, hosts)
-	cr, result := &crew{of: make([]*agentProcess, len(c.Hosts)), failed: make([]bool, len(c.Hosts)), head: agents[0]}, &Result{}
+	cr, result := &crew{hosts: slices.Clone(c.Hosts), of: make([]*agentProcess, len(c.Hosts)), failed: make([]bool, len(c.Hosts)), head: agents[0]}, &Result{}
 	for i, a := range agents {
-		r := HostResult{Host: hosts[i], Local: i == 0, Err: errs[i]}
+		r := newHostResult(hosts[i], a, errs[i])
+		r.Local = i == 0
 		if a != nil {
 			cr.agents = append(cr.agents, a)
-			r.Connected, r.Sent, r.Name, r.Arch, r.Version = a.connected, a.sent, a.machine.Name, a.machine.Arch, a.machine.Version
 		}
 		result.Hosts = append(result.Hosts, r)
 	}

@@ -73,7 +73,8 @@ func (e *sshError) isRefusal() bool {
 	return len(e.stderr) > 0 && !slices.ContainsFunc(e.stderr, func(line string) bool { return !saysClosed(line) })
 }
 
-// closedProxies returns how many jump hosts before the host the failure happened.
+// closedProxies returns how many ssh processes lost their proxy: 0 if the host itself failed, 1 if the
+// last jump host did, and so on.
 func (e *sshError) closedProxies() int {
 	said := strings.Join(e.stderr, "\n")
 	closed := max(strings.Count(said, "exchange_identification"), strings.Count(said, "closed by UNKNOWN")) // versions differ

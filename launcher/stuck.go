@@ -57,6 +57,12 @@ func (j *job) resolveStuck(ctx context.Context) {
 	first := j.relevantComplaints()[0]
 	s := first.by.seat
 	failed := &RankFailed{Rank: s.Rank, Host: s.Host, Status: first.message.Status, Message: first.message.Message}
+	for _, m := range []*member{first.by, first.about} {
+		if m != nil && m.seat.arrival != nil {
+			j.refuse(ctx, m.seat.arrival, failed)
+			return
+		}
+	}
 	if j.config.MaxRestarts == 0 || first.about == nil || j.epoch == firstEpoch && j.joined < len(j.current) {
 		// The ranks have never been connected: users must correct the network first.
 		j.failed(ctx, first.by, failed, false)

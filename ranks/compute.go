@@ -27,13 +27,15 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 			pipeline := kernels.NewPipeline(st, func(y int, dst [][]byte) error { return reader.rows(ctx, y, dst) })
 			rows := newRows(plan.maxHeight(runs), st.Out.RowBytes())
 			for _, tile := range plan.sortedTiles([][]kernels.Rows{runs}) {
-				if ctx.Err() != nil {
-					return context.Cause(ctx)
+				if err := r.job.Gate.enter(ctx); err != nil {
+					return err
 				}
 				r.probe.at(from.step, stage)
 				began := time.Now()
 				reader.waited = 0
-				if err := pipeline.Run(tile, rows[:tile.Len()]); err != nil {
+				err := pipeline.Run(tile, rows[:tile.Len()])
+				r.job.Gate.leave()
+				if err != nil {
 					return fmt.Errorf("compute rows %v of stage %d: %w", tile, stage, err)
 				}
 				r.meter.add(from.kind, reader.waited)
@@ -48,7 +50,6 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				}
 				r.recordComputed(stage, tile)
 				r.probe.at("compute", stage)
-				var err error
 				if rows, err = take(lane, tile, rows); err != nil {
 					return err
 				}
@@ -67,18 +68,7 @@ func (r *Rank) decide(ctx context.Context, stage int, from supply) (kernels.Deci
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	r.compute(gctx, g, stage, from, func(_ int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
-		stop := r.meter.time(compute)
-		for y := tile.Lo; y < tile.Hi; y++ {
-			if err := decision.Put(y, rows[y-tile.Lo]); err != nil {
-				stop()
-				return nil, err
-			}
-		}
-		stop()
-		r.add(&decision.have, tile)
-		r.checkpoints.store(stage, tile, rows[:tile.Len()])
-		r.checkpoints.commit(nil)
-		return rows, nil
+		return rows, r.putTile(decision, stage, tile, rows[:tile.Len()])
 	})
 	if err := g.Wait(); err != nil {
 		return nil, err
@@ -93,18 +83,48 @@ func (r *Rank) decide(ctx context.Context, stage int, from supply) (kernels.Deci
 	return decision, nil
 }
 
-// prepareDecision returns a new decision for a stage, filled with the rows that this rank already
-// has.
+// putTile adds a tile to a decision and to the ledger.
+func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]byte) error {
+	stop := r.meter.time(compute)
+	err := putRows(tile.Lo, rows, d.Put)
+	stop()
+	if err != nil {
+		return err
+	}
+	r.add(&d.have, tile)
+	r.checkpoints.store(stage, tile, rows)
+	r.checkpoints.commit(nil)
+	return nil
+}
+
+func putRows(y int, rows [][]byte, put func(y int, row []byte) error) error {
+	for i, row := range rows {
+		if err := put(y+i, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepareDecision returns the decision of a stage in this epoch. A new one is filled with the rows that
+// this rank already has.
 func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 	st, plan := r.picture.stages[stage], r.plan.Stages[stage]
-	held := plan.heldBy(r.world.Rank())
 	before := r.decisions[stage]
+	if before != nil && before.epoch == r.world.Epoch() {
+		return before, nil
+	}
 	d, err := newStageDecision(st, plan.rowsOf(r.world.Rank(), r.plan.Lanes), r.room(stage, before.bytes()))
 	if err != nil {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}
-	for _, run := range held {
-		if err := r.refill(d, before, stage, run); err != nil {
+	d.epoch = r.world.Epoch()
+	var moved rowSet
+	for _, m := range plan.Moves {
+		moved = moved.with(m.Rows)
+	}
+	for _, run := range rowSet(plan.heldBy(r.world.Rank())).without(moved) {
+		if err := r.readHeld(stage, run, d.Put); err != nil {
 			d.close()
 			return nil, err
 		}
@@ -117,15 +137,15 @@ func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 	return d, nil
 }
 
-// refill copies rows that this rank has into d, from the previous decision or from the ledger.
-func (r *Rank) refill(d, before *stageDecision, stage int, run kernels.Rows) error {
-	if before != nil && before.have.within(run).len() == run.Len() {
+// readHeld passes rows that this rank has to put, from the stage's decision or from the ledger.
+func (r *Rank) readHeld(stage int, run kernels.Rows, put func(y int, row []byte) error) error {
+	if d := r.decisions[stage]; d != nil && d.have.within(run).len() == run.Len() {
 		row := make([]byte, r.picture.stages[stage].Out.RowBytes())
 		for y := run.Lo; y < run.Hi; y++ {
-			if err := before.Local(y, row); err != nil {
+			if err := d.Local(y, row); err != nil {
 				return err
 			}
-			if err := d.Put(y, row); err != nil {
+			if err := put(y, row); err != nil {
 				return err
 			}
 		}
@@ -135,10 +155,5 @@ func (r *Rank) refill(d, before *stageDecision, stage int, run kernels.Rows) err
 	if err != nil {
 		return err
 	}
-	for i, row := range rows {
-		if err := d.Put(run.Lo+i, row); err != nil {
-			return err
-		}
-	}
-	return nil
+	return putRows(run.Lo, rows, put)
 }

@@ -33,6 +33,9 @@
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.
 //
+// When members join or leave on purpose, an epoch ends between two tiles (gate.go). Those that leave
+// take part in one more epoch, in which they give their results to the others (handover.go).
+//
 // The bytes of OUTPUT depend only on the picture, the chain and the output's options. They do not
 // depend on the number of ranks or lanes, on the tile height, or on which ranks read and write.
 package ranks

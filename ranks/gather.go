@@ -20,7 +20,7 @@ type owned struct {
 
 // gather starts the transfer of the stage's tiles from the lanes to the sink, and returns the
 // consumer for the lanes. A rank that writes OUTPUT itself sends the head only the rows that touch
-// a shared block. The other ranks send all their rows, tile by tile, so at most two tiles per lane
+// a shared block. The other ranks send all their rows, tile by tile, so at most three tiles per lane
 // wait in memory.
 func (r *Rank) gather(ctx context.Context, g *errgroup.Group, stage int) consumer {
 	if r.encoder != nil {
@@ -218,7 +218,8 @@ type outlet struct {
 	held  func(kernels.Rows) ([][]byte, error)
 	lane  map[int]int // lane of a part, by its first row
 	parts []chan [][]byte
-	last  []computedTile // by lane: the previous tile, which may still be in transit
+	last  []computedTile // by lane: the previous tile, which the mover is sending
+	sent  []computedTile // by lane: the tile before it, which may still be in transit
 	stuck []computedTile // by lane: the tile that could not be sent before the epoch ended
 }
 
@@ -229,7 +230,8 @@ type computedTile struct {
 }
 
 func newOutlet(ctx context.Context, lanes int, held func(kernels.Rows) ([][]byte, error)) *outlet {
-	o := &outlet{ctx: ctx, held: held, lane: make(map[int]int), last: make([]computedTile, lanes), stuck: make([]computedTile, lanes)}
+	o := &outlet{ctx: ctx, held: held, lane: make(map[int]int),
+		last: make([]computedTile, lanes), sent: make([]computedTile, lanes), stuck: make([]computedTile, lanes)}
 	for range lanes {
 		o.parts = append(o.parts, make(chan [][]byte))
 	}
@@ -243,14 +245,13 @@ func (o *outlet) expect(parts []laneTile) {
 	}
 }
 
-// send passes the parts of a tile to the mover. When it returns, the last part may still be in
-// transit, but the mover has finished the lane's previous tile. send returns the memory of that
-// previous tile, or of k if there are no parts.
+// send passes the parts of a tile to the mover. When it returns, the sink has asked for the lane's
+// previous tile, and so has written the one before that. send returns the memory of that written tile,
+// or of k if there are no parts.
 func (o *outlet) send(lane int, k computedTile, parts [][][]byte) ([][]byte, error) {
 	if len(parts) == 0 {
 		return k.rows, nil
 	}
-	last := &o.last[lane]
 	for _, part := range parts {
 		select {
 		case o.parts[lane] <- part:
@@ -259,16 +260,16 @@ func (o *outlet) send(lane int, k computedTile, parts [][][]byte) ([][]byte, err
 			return nil, context.Cause(o.ctx)
 		}
 	}
-	next := last.rows
+	next := o.sent[lane].rows
 	if next == nil {
 		next = newRows(len(k.rows), len(k.rows[0]))
 	}
-	*last = k
+	o.sent[lane], o.last[lane] = o.last[lane], k
 	return next, nil
 }
 
 // unsent returns the tiles that the sink may not have received. The lanes must have ended.
-func (o *outlet) unsent() []computedTile { return slices.Concat(o.last, o.stuck) }
+func (o *outlet) unsent() []computedTile { return slices.Concat(o.sent, o.last, o.stuck) }
 
 // lend returns a part to the mover as soon as a lane sends it. The mover asks for the next part
 // only after it has finished the previous one.

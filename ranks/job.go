@@ -25,6 +25,11 @@ type Job struct {
 	// and decides the plan. It is one of the ranks, or an additional member after them if that
 	// machine does not compute.
 	Head int `json:"head"`
+	// Leaving is how many of the Ranks, the last ones, get no rows and hand over those that they have.
+	// Each of them then calls Drained.
+	Leaving int    `json:"-"`
+	Drained func() `json:"-"`
+	Gate    *Gate  `json:"-"` // of this member; may be nil
 
 	Input   File           `json:"input"`
 	InputID *InputID       `json:"input_id"` // INPUT when the job began; nil to skip the check

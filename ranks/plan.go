@@ -34,6 +34,8 @@ type StagePlan struct {
 	// and Held together contain each row of the result once, except the rows of the last stage that
 	// are in OUTPUT.
 	Held [][]kernels.Rows `json:"held"`
+	// Moves lists the rows in Held that their member must first get from one that leaves.
+	Moves []Move `json:"moves"`
 }
 
 // tileBytes is the default size of a tile's result: large enough for fast writes and messages,
@@ -43,6 +45,7 @@ const tileBytes = 1 << 20
 // division holds the parameters for dividing the work.
 type division struct {
 	ranks, lanes     int
+	leaving          int                 // members after the ranks that hand over their rows
 	tileRows         int                 // 0: automatic
 	shrink           int                 // number of times to halve the tile height
 	first            int                 // first stage to compute
@@ -56,7 +59,7 @@ type division struct {
 // direct reports whether rows of OUTPUT can be written in any order.
 func (j Job) division(p *Picture, size int, encoder raster.Encoder, direct bool) division {
 	return division{
-		first: p.first, ranks: j.ranks(size), lanes: j.lanes(), tileRows: j.TileRows, shrink: j.Shrink,
+		first: p.first, ranks: j.ranks(size) - j.Leaving, leaving: j.Leaving, lanes: j.lanes(), tileRows: j.TileRows, shrink: j.Shrink,
 		segment: segmentRows(encoder), sequentialInput: !p.Direct, sequentialOutput: !direct,
 		limit: func(stage int) int {
 			return j.mostTileRows(p, p.stages[stage], encoder != nil && stage == len(p.stages)-1, size)
@@ -106,8 +109,9 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		if p.Complete || i < d.first {
 			need = nil
 		}
-		var held [][]kernels.Rows
+		var held, former [][]kernels.Rows
 		if prior.held != nil {
+			former = prior.runs[i]
 			held, need = assign(prior.held[i], need)
 		}
 		if i > 0 && !s.Computes() && held == nil && p.Stages[i-1].Held == nil && len(prior.done) == 0 {
@@ -119,11 +123,12 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		if inTurn(i) {
 			p.Stages = append(p.Stages, cyclicPlan(i, s, d, need))
 		} else {
-			p.Stages = append(p.Stages, bandedPlan(i, s, d, need))
+			p.Stages = append(p.Stages, bandedPlan(i, s, d, need, former))
 		}
 		plan := &p.Stages[i]
 		plan.Runs = append(plan.Runs, make([][]kernels.Rows, len(readers)*d.lanes-len(plan.Runs))...)
 		plan.Held = held
+		plan.handOver(d.ranks, d.leaving)
 	}
 	return p
 }
@@ -164,13 +169,33 @@ func autoRows(s kernels.Stage) int {
 	return max(1, bytes/s.Out.RowBytes())
 }
 
-func bandedPlan(stage int, s kernels.Stage, d division, need rowSet) StagePlan {
+// bandedPlan gives all lanes equal shares. A lane continues its former runs as far as its share goes, so
+// new lanes get the far ends of the longest runs.
+func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]kernels.Rows) StagePlan {
 	height, lanes := max(1, need.len()), d.ranks*d.lanes
 	tileRows := d.rows(stage, min(autoRows(s), (height+lanes-1)/lanes))
 	p := StagePlan{TileRows: tileRows, Runs: make([][]kernels.Rows, lanes)}
 	tiles := cut(need, tileRows)
+	share := func(l int) int { return (l+1)*len(tiles)/lanes - l*len(tiles)/lanes }
+	taken := make([]bool, len(tiles))
+	take := func(l, from, end int) int {
+		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < share(l); from++ {
+			if !taken[from] {
+				taken[from], p.Runs[l] = true, append(p.Runs[l], tiles[from])
+			}
+		}
+		return from
+	}
+	for l, runs := range former[:min(len(former), lanes)] {
+		for _, run := range runs {
+			first, _ := slices.BinarySearchFunc(tiles, run.Lo, func(t kernels.Rows, lo int) int { return t.Lo - lo })
+			take(l, first, run.Hi)
+		}
+	}
+	next := 0
 	for l := range p.Runs {
-		p.Runs[l] = union(tiles[l*len(tiles)/lanes : (l+1)*len(tiles)/lanes])
+		next = take(l, next, s.Out.Height)
+		p.Runs[l] = union(p.Runs[l])
 	}
 	return p
 }

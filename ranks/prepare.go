@@ -68,7 +68,7 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 	r.probe.planned(r.plan)
 	r.limitWrites()
 	r.dropUnplanned()
-	return nil
+	return r.handOver(ctx)
 }
 
 // prepareInput gives all ranks the description of INPUT.

@@ -13,13 +13,15 @@ const firstEpoch = 1
 // progress is the state of the stages' results at the start of an epoch.
 type progress struct {
 	held [][][]kernels.Rows // by stage and member: rows that the member has, in any order
+	runs [][][]kernels.Rows // by stage and lane: the runs of the previous plan
 	done rowSet             // rows that are in OUTPUT
 }
 
 // claim is what a member has at the start of an epoch.
 type claim struct {
-	Held     [][]kernels.Rows // by stage
-	Written  rowSet           // as in results
+	Held     [][]kernels.Rows   // by stage
+	Runs     [][][]kernels.Rows // by stage and lane, in the previous plan
+	Written  rowSet             // as in results
 	Partly   rowSet
 	Shared   rowSet
 	Complete bool
@@ -51,9 +53,14 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 	if err != nil || !r.isHead() {
 		return prior, err
 	}
-	prior.held = make([][][]kernels.Rows, stages)
+	prior.held, prior.runs = make([][][]kernels.Rows, stages), make([][][]kernels.Rows, stages)
 	for i := range prior.held {
 		for m, c := range claims {
+			lanes := make([][]kernels.Rows, r.job.lanes())
+			if i < len(c.Runs) {
+				copy(lanes, c.Runs[i])
+			}
+			prior.runs[i] = append(prior.runs[i], lanes...)
 			var held []kernels.Rows
 			if i < len(c.Held) {
 				held = c.Held[i]
@@ -106,7 +113,7 @@ func (r *Rank) direct() bool {
 func (r *Rank) claim() claim {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := claim{Written: r.written, Partly: r.partly, Shared: r.shared, Complete: r.complete}
+	c := claim{Runs: r.runs, Written: r.written, Partly: r.partly, Shared: r.shared, Complete: r.complete}
 	c.ledgerView = r.viewLedger()
 	c.Held = make([][]kernels.Rows, len(r.decisions))
 	for i, d := range r.decisions {
@@ -134,12 +141,14 @@ func (r *Rank) dropUnplanned() {
 		r.written = union(r.plan.Done)
 	}
 	for tile := range r.kept {
-		if len(within(r.plan.Stages[last].heldBy(r.world.Rank()), tile)) == 0 {
+		if !r.isLeaving() && len(within(r.plan.Stages[last].heldBy(r.world.Rank()), tile)) == 0 {
 			delete(r.kept, tile)
 		}
 	}
 	r.meter.plan(r.picture, r.plan, r.world.Epoch())
+	r.runs = nil
 	for i, s := range r.plan.Stages {
+		r.runs = append(r.runs, s.lanesOf(r.world.Rank(), r.plan.Lanes))
 		if !r.picture.stages[i].Computes() {
 			continue
 		}
@@ -155,7 +164,8 @@ func (r *Rank) heldRows(rows kernels.Rows) ([][]byte, error) {
 	defer r.mu.Unlock()
 	for tile, kept := range r.kept {
 		if tile.Lo <= rows.Lo && rows.Hi <= tile.Hi {
-			return kept[rows.Lo-tile.Lo : rows.Hi-tile.Lo], nil
+			all, err := kept()
+			return all[rows.Lo-tile.Lo : rows.Hi-tile.Lo], err
 		}
 	}
 	return r.restore(len(r.plan.Stages)-1, rows)

@@ -4,24 +4,31 @@ import (
 	"sync"
 
 	"halorun/kernels"
+	"halorun/ranks/raster/scratch"
 )
 
 // results are the parts of the stages' results that a rank has. Its lanes add to them.
 type results struct {
 	mu        sync.Mutex
 	decisions []*stageDecision          // by stage
-	kept      map[kernels.Rows][][]byte // tiles of the last stage not yet sent to the sink
+	kept      map[kernels.Rows]keptTile // tiles of the last stage not yet sent to the sink
+	aside     *scratch.File             // has those of them that other members handed over
 	written   rowSet                    // rows of OUTPUT written, or received as the sink
 	partly    rowSet                    // rows of OUTPUT written except for the head's bytes
 	shared    rowSet                    // on the head: rows whose remaining bytes it has written
 	computed  map[int]rowSet            // by stage
+	runs      [][][]kernels.Rows        // by stage and lane, in the latest plan
 	complete  bool                      // this rank has finished a sequential OUTPUT
 }
+
+// keptTile returns the rows of a tile.
+type keptTile func() ([][]byte, error)
 
 // stageDecision is a stage's decision and the rows that it contains.
 type stageDecision struct {
 	kernels.Decision
-	have rowSet
+	have  rowSet
+	epoch uint32 // for whose plan it was made
 }
 
 func newStageDecision(st kernels.Stage, rows rowSet, room kernels.Room) (*stageDecision, error) {
@@ -45,7 +52,7 @@ func (s *stageDecision) close() {
 }
 
 func newResults() results {
-	return results{kept: make(map[kernels.Rows][][]byte), computed: make(map[int]rowSet)}
+	return results{kept: make(map[kernels.Rows]keptTile), computed: make(map[int]rowSet)}
 }
 
 func (s *results) add(set *rowSet, r kernels.Rows) {
@@ -58,7 +65,7 @@ func (s *results) add(set *rowSet, r kernels.Rows) {
 func (s *results) keep(tiles []computedTile) {
 	for _, k := range tiles {
 		if k.rows != nil {
-			s.kept[k.tile] = k.rows[:k.tile.Len()]
+			s.kept[k.tile] = func() ([][]byte, error) { return k.rows[:k.tile.Len()], nil }
 		}
 	}
 }

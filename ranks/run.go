@@ -78,7 +78,9 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 func (r *Rank) isHead() bool { return r.world.Rank() == r.job.Head }
 
 func (r *Rank) run(ctx context.Context, key []byte) error {
-	if err := r.prepare(ctx, key); err != nil {
+	err := r.prepare(ctx, key)
+	r.job.Gate.leave()
+	if err != nil {
 		return err
 	}
 	if !r.started {
@@ -108,9 +110,7 @@ func (r *Rank) deliver(ctx context.Context, stage int, rows supply) error {
 	take := r.gather(ctx, g, stage)
 	r.compute(ctx, g, stage, rows, take)
 	err := g.Wait()
-	if err != nil {
-		r.keep(r.out.unsent()) // for the next epoch
-	}
+	r.keep(r.out.unsent()) // the epoch may end before the sink has written them
 	return err
 }
 
@@ -123,6 +123,7 @@ func (r *Rank) tag() comm.Tag {
 // Close closes all files.
 func (r *Rank) Close() {
 	r.checkpoints.close()
+	r.aside.Close()
 	for _, d := range r.decisions {
 		d.close()
 	}

@@ -16,8 +16,8 @@ func parseInjections(texts []string) ([]member.Injection, error) {
 		in := member.Injection{Rank: member.AnyRank, Epoch: 1, Stage: member.AnyStage}
 		what, rest, _ := strings.Cut(text, ":")
 		in.What = what
-		if !slices.Contains([]string{"kill", "stop", "cut", "diskfull", "eio", "corrupt"}, what) {
-			return nil, usage("--inject %q: use kill, stop, cut, diskfull, eio or corrupt", text)
+		if !slices.Contains([]string{"kill", "stop", "cut", "diskfull", "eio", "corrupt", member.Slow}, what) {
+			return nil, usage("--inject %q: use kill, stop, cut, diskfull, eio, corrupt or slow", text)
 		}
 		if member.DiskErrors[what] != 0 {
 			in.At = "checkpoint"

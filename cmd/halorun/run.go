@@ -29,8 +29,7 @@ import (
 	"halorun/ranks/raster"
 )
 
-// maxRanks prevents a typing mistake from filling the machine with processes.
-const maxRanks = 4096
+const maxRanks = launcher.MaxRanks
 
 // absolute describes the value of a flag for a folder that must have the same path on all hosts.
 const absolute = "an absolute path, because it is used on every host"

@@ -40,11 +40,13 @@ type Pong struct {
 type Start struct {
 	Job     string     `json:"job"`
 	Epoch   uint32     `json:"epoch"`
-	Hosts   []string   `json:"hosts"`  // of all members, by number
-	Size    int        `json:"size"`   // how many members compute: numbers 0 to Size-1
-	Head    int        `json:"head"`   // the member that reads INPUT and writes OUTPUT
-	Ranks   []Assigned `json:"ranks"`  // the members on this agent's host
-	Shrink  int        `json:"shrink"` // how often to halve the height of tiles, to save memory
+	Hosts   []string   `json:"hosts"`   // of all members, by number
+	Size    int        `json:"size"`    // how many members compute: numbers 0 to Size-1
+	Head    int        `json:"head"`    // the member that reads INPUT and writes OUTPUT
+	Leaving int        `json:"leaving"` // how many of the last numbers below Size hand over their work
+	Planned bool       `json:"planned"` // no member is lost: the previous epoch lasts until all change over
+	Ranks   []Assigned `json:"ranks"`   // the members on this agent's host
+	Shrink  int        `json:"shrink"`  // how often to halve the height of tiles, to save memory
 	Threads int        `json:"threads"`
 	Key     []byte     `json:"key"`
 	Spec    []byte     `json:"spec"` // describes the job; only ranks interpret it
@@ -73,10 +75,12 @@ type Welcome struct {
 	Epoch   uint32   `json:"epoch"`
 	Rank    int      `json:"rank"`
 	Member  uint32   `json:"member"`
-	Hosts   []string `json:"hosts"` // of all members, by number
-	Size    int      `json:"size"`  // as in Start
-	Head    int      `json:"head"`  // as in Start
-	Files   int      `json:"files"` // how many open files the rank inherits, from descriptor 4 on
+	Hosts   []string `json:"hosts"`   // of all members, by number
+	Size    int      `json:"size"`    // as in Start
+	Head    int      `json:"head"`    // as in Start
+	Leaving int      `json:"leaving"` // as in Start
+	Planned bool     `json:"planned"` // as in Start
+	Files   int      `json:"files"`   // how many open files the rank inherits, from descriptor 4 on
 	Threads int      `json:"threads"`
 	Key     []byte   `json:"key"`
 	Spec    []byte   `json:"spec"`
@@ -106,6 +110,18 @@ type Stuck struct {
 type Progress struct {
 	Member uint32 `json:"member"`
 	Result []byte `json:"result"`
+}
+
+// Drained says that a member who leaves has handed over its work.
+type Drained struct {
+	Member      uint32 `json:"member"`
+	Result      []byte `json:"result"`
+	MaxRSSBytes int64  `json:"max_rss_bytes"`
+}
+
+// Interruption says that an agent's host will soon be taken away.
+type Interruption struct {
+	Why string `json:"why"`
 }
 
 // Release allows ranks to exit, because all of them have finished.
@@ -257,36 +273,40 @@ var made = [...]func() Message{
 	26: func() Message { return new(Release) },
 	27: func() Message { return new(Data) },
 	28: func() Message { return new(Credit) },
+	29: func() Message { return new(Drained) },
+	30: func() Message { return new(Interruption) },
 }
 
-func (*Hello) kind() byte     { return 1 }
-func (*Start) kind() byte     { return 2 }
-func (*Started) kind() byte   { return 3 }
-func (*Welcome) kind() byte   { return 4 }
-func (*Attached) kind() byte  { return 5 }
-func (*Fence) kind() byte     { return 6 }
-func (*Table) kind() byte     { return 7 }
-func (*Line) kind() byte      { return 8 }
-func (*Finished) kind() byte  { return 9 }
-func (*Exited) kind() byte    { return 10 }
-func (*Stop) kind() byte      { return 11 }
-func (*Ping) kind() byte      { return 12 }
-func (*Pong) kind() byte      { return 13 }
-func (*Joined) kind() byte    { return 14 }
-func (*Suspend) kind() byte   { return 15 }
-func (*Suspended) kind() byte { return 16 }
-func (*Resume) kind() byte    { return 17 }
-func (*Open) kind() byte      { return 18 }
-func (*Input) kind() byte     { return 19 }
-func (*Output) kind() byte    { return 20 }
-func (*Kill) kind() byte      { return 21 }
-func (*Ended) kind() byte     { return 22 }
-func (*Gone) kind() byte      { return 23 }
-func (*Stuck) kind() byte     { return 24 }
-func (*Progress) kind() byte  { return 25 }
-func (*Release) kind() byte   { return 26 }
-func (*Data) kind() byte      { return 27 }
-func (*Credit) kind() byte    { return 28 }
+func (*Hello) kind() byte        { return 1 }
+func (*Start) kind() byte        { return 2 }
+func (*Started) kind() byte      { return 3 }
+func (*Welcome) kind() byte      { return 4 }
+func (*Attached) kind() byte     { return 5 }
+func (*Fence) kind() byte        { return 6 }
+func (*Table) kind() byte        { return 7 }
+func (*Line) kind() byte         { return 8 }
+func (*Finished) kind() byte     { return 9 }
+func (*Exited) kind() byte       { return 10 }
+func (*Stop) kind() byte         { return 11 }
+func (*Ping) kind() byte         { return 12 }
+func (*Pong) kind() byte         { return 13 }
+func (*Joined) kind() byte       { return 14 }
+func (*Suspend) kind() byte      { return 15 }
+func (*Suspended) kind() byte    { return 16 }
+func (*Resume) kind() byte       { return 17 }
+func (*Open) kind() byte         { return 18 }
+func (*Input) kind() byte        { return 19 }
+func (*Output) kind() byte       { return 20 }
+func (*Kill) kind() byte         { return 21 }
+func (*Ended) kind() byte        { return 22 }
+func (*Gone) kind() byte         { return 23 }
+func (*Stuck) kind() byte        { return 24 }
+func (*Progress) kind() byte     { return 25 }
+func (*Release) kind() byte      { return 26 }
+func (*Data) kind() byte         { return 27 }
+func (*Credit) kind() byte       { return 28 }
+func (*Drained) kind() byte      { return 29 }
+func (*Interruption) kind() byte { return 30 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

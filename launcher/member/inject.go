@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -25,6 +26,13 @@ type Injection struct {
 	Stage int    `json:"stage"` // AnyStage means every stage
 	Tile  int    `json:"tile"`  // how often the rank has been there before in this epoch
 }
+
+// Slow is no failure: a rank pauses at each visit of the step, so that a job lasts without keeping the
+// processors busy.
+const (
+	Slow      = "slow"
+	slowPause = 20 * time.Millisecond
+)
 
 // AnyEpoch means every epoch.
 const AnyEpoch = 0
@@ -74,6 +82,9 @@ func (i *injector) enter(epoch *launcher.Membership) {
 
 // at injects the failures that are due at a step of a stage.
 func (i *injector) at(step string, stage int) {
+	if slices.ContainsFunc(i.todo, func(in Injection) bool { return in.What == Slow && in.At == step }) {
+		time.Sleep(slowPause)
+	}
 	for _, in := range i.due(step, stage) {
 		switch in.What {
 		case "kill":

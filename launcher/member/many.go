@@ -17,7 +17,7 @@ func runMany(self *launcher.Rank, inject *injector, r *program) error {
 	var failure error
 	for epoch := self.Membership; ; {
 		inject.enter(epoch)
-		e, err := newEpoch(self, epoch, r.spec)
+		e, err := newEpoch(self, epoch, r)
 		if err == nil {
 			err = errors.Join(r.many.Enter(self.Context(), self.Link(), e), epoch.Joined())
 		}
@@ -39,7 +39,7 @@ func runMany(self *launcher.Rank, inject *injector, r *program) error {
 			if err := epoch.Done(result); err != nil && epoch.Context().Err() == nil {
 				return err
 			}
-		case <-epoch.Context().Done():
+		case <-epoch.Latest().Done():
 		}
 		if epoch, err = epoch.Next(self); err != nil {
 			<-ended
@@ -49,13 +49,16 @@ func runMany(self *launcher.Rank, inject *injector, r *program) error {
 }
 
 // newEpoch returns what large pictures need of an epoch.
-func newEpoch(self *launcher.Rank, epoch *launcher.Membership, spec Spec) (folder.Epoch, error) {
-	config, err := spec.Network.config(self, epoch)
+func newEpoch(self *launcher.Rank, epoch *launcher.Membership, r *program) (folder.Epoch, error) {
+	config, err := r.spec.Network.config(self, epoch)
 	return folder.Epoch{
 		Context: epoch.Context(), Number: epoch.Epoch, Member: self.Member, Rank: epoch.Rank, Host: epoch.Host, Size: epoch.Size, Ranks: epoch.Ranks, Head: epoch.Head,
-		Shrink: epoch.Shrink, Key: epoch.Key,
+		Shrink: epoch.Shrink, Key: epoch.Key, Latest: epoch.Latest(), Leaving: epoch.Leaving, Drained: func() { tellDrained(self, r) },
 		Join: func(ctx context.Context) (*comm.World, error) {
-			w, err := comm.Join(ctx, config)
+			joining, cancel := context.WithCancel(ctx)
+			defer cancel()
+			defer context.AfterFunc(epoch.Latest(), cancel)()
+			w, err := comm.Join(joining, config)
 			if err != nil {
 				return nil, err
 			}

@@ -1,13 +1,10 @@
 package member
 
 import (
-	"context"
 	"os"
 	"runtime/debug"
 	"time"
 
-	"halorun/comm"
-	"halorun/launcher"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -50,16 +47,6 @@ func (p *program) Close() {
 	} else {
 		p.one.Close()
 	}
-}
-
-// run does this rank's share of one picture in an epoch.
-func (p *program) run(ctx context.Context, self *launcher.Rank, epoch *launcher.Membership, world *comm.World) error {
-	job := p.spec.Job
-	job.Head, job.Ranks, job.Shrink = epoch.Head, epoch.Ranks, epoch.Shrink
-	if self.Files == 0 {
-		job = job.Elsewhere()
-	}
-	return p.one.Run(ctx, world, epoch.Key, job)
 }
 
 // limitMemory sets the garbage collector's memory limit for this process; 0 means no limit.

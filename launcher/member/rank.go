@@ -49,46 +49,14 @@ func rankMain(ctx context.Context, began time.Time) error {
 	if r.many != nil {
 		return runMany(self, inject, r)
 	}
-	for epoch := self.Membership; ; {
-		inject.enter(epoch)
-		world, err := runEpoch(self, epoch, spec, r)
-		result, _ := json.Marshal(r.result())
-		var lost *comm.RankError
-		switch {
-		case err == nil:
-			err = epoch.Done(result)
-		case epoch.Context().Err() != nil && self.Context().Err() == nil:
-			// The launcher already knows that the epoch is over.
-		case errors.As(err, &lost):
-			status := launcher.StatusRanks
-			if lost.Op == comm.JoinWith {
-				status = launcher.StatusStart
-			}
-			err = epoch.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, lost.Error())
-		case errors.Is(err, ranks.ErrNotRestored):
-			return err // a new process will replace this one
-		default:
-			return epoch.Fail(status(err), Cause(err).Error(), result, isConsequence(err))
-		}
-		if err != nil && epoch.Context().Err() == nil {
-			return err
-		}
-		// Keep the connections until the next epoch: other ranks may still read what this rank has
-		// sent, and would report a broken connection as its failure.
-		next, err := epoch.Next(self)
-		if errors.Is(err, launcher.ErrReleased) && spec.Job.Checkpoint.Mode != ranks.CheckpointOff {
-			r.Close()
-			_ = jobs.Sweep(spec.Job.Checkpoint.Dir) // Prune removes what is left
-			return nil
-		}
-		if err != nil {
-			return nil // the launcher has ended the job
-		}
-		if world != nil {
-			world.Abandon()
-		}
-		epoch = next
+	switch err := runOne(self, inject, r); {
+	case errors.Is(err, launcher.ErrReleased) && spec.Job.Checkpoint.Mode != ranks.CheckpointOff:
+		r.Close()
+		_ = jobs.Sweep(spec.Job.Checkpoint.Dir) // Prune removes what is left
+	case err != errReported && self.Context().Err() == nil:
+		return err
 	}
+	return nil
 }
 
 // progressTime is how often a rank reports its progress. progressEach lengthens that interval for
@@ -118,35 +86,15 @@ func tellProgress(self *launcher.Rank, r *program) {
 	_ = self.Progress(result) // an error means that the agent is gone
 }
 
+func tellDrained(self *launcher.Rank, r *program) {
+	result, _ := json.Marshal(r.result())
+	_ = self.Drained(result) // an error means that the agent is gone
+}
+
 // joinFailed is the error of a rank that could not connect to the other ranks.
 type joinFailed struct{ error }
 
 func (e joinFailed) Unwrap() error { return e.error }
-
-// runEpoch does a rank's work in an epoch. The caller must leave the world, which may be nil.
-func runEpoch(self *launcher.Rank, epoch *launcher.Membership, spec Spec, r *program) (*comm.World, error) {
-	config, err := spec.Network.config(self, epoch)
-	if err != nil {
-		return nil, err
-	}
-	ctx := epoch.Context()
-	world, err := comm.Join(ctx, config)
-	if err != nil {
-		return nil, joinFailed{err}
-	}
-	// If a rank is lost, calls that wait for any rank end at once.
-	context.AfterFunc(ctx, func() {
-		var gone *launcher.Gone
-		if errors.As(context.Cause(ctx), &gone) {
-			world.Lose(max(gone.Rank, 0), gone)
-		}
-	})
-	self.OnPause(world.Suspend)
-	if err := epoch.Joined(); err != nil {
-		return world, err
-	}
-	return world, r.run(ctx, self, epoch, world)
-}
 
 // status returns the exit status that a rank asks for after err.
 func status(err error) int {

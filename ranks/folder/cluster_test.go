@@ -321,7 +321,7 @@ func (a *attempt) beginEpoch() {
 	for rank, p := range a.seats {
 		joined := 0
 		p.enter <- folder.Epoch{
-			Context: ctx, Number: number, Member: p.id, Rank: rank, Host: hosts[rank], Size: n, Ranks: a.setup.size, Head: a.setup.head, Key: key,
+			Context: ctx, Latest: ctx, Number: number, Member: p.id, Rank: rank, Host: hosts[rank], Size: n, Ranks: a.setup.size, Head: a.setup.head, Key: key,
 			Join: func(ctx context.Context) (*comm.World, error) {
 				joined++
 				mu.Lock()

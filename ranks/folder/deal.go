@@ -24,6 +24,10 @@ func (d *Dispatcher) deal() {
 	if d.failure != nil || d.ended {
 		return
 	}
+	if d.paused != nil && !slices.Contains(d.large, d.paused.ticket) {
+		d.discardPaused()
+	}
+	d.drain()
 	for len(d.requests) > 0 && (d.dealAlone() || d.dealNext()) {
 	}
 	d.dealLarge()

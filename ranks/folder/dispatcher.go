@@ -42,6 +42,7 @@ type Dispatcher struct {
 	failure  error
 	failed   chan struct{} // closed when failure is set
 	together *together     // the large picture at work, or nil
+	paused   *together     // one of large whose members keep their tiles for the next epoch, or nil
 	gone     uint32        // the latest epoch that has ended
 	blame    blame
 	outputs  sync.WaitGroup // outputs of large pictures that are being created or committed

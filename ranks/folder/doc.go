@@ -21,11 +21,12 @@
 //
 // # Large pictures
 //
-// The header of a picture shows whether it is large: it has more than Job.Large pixels and there is
-// more than one lane, or it needs more memory than Job.Memory. A lane returns a large picture to the
+// The header of a picture shows whether it is large: it has more than Job.Large pixels, or it
+// needs more memory than Job.Memory. A lane returns a large picture to the
 // Dispatcher, with the description of a job for this picture alone. The members of an epoch then
 // connect in a world made for this picture, and compute it with the program of package ranks
-// (large.go, together.go). If a member is lost meanwhile, the picture begins again in the next epoch.
+// (large.go, together.go). If members are lost, join or leave meanwhile, the others keep their tiles and
+// continue in the next epoch (change.go).
 //
 // When the list has ended, large pictures come last, one after the other, and get all lanes. While
 // the list is open, a large picture starts at once. It then gets all lanes of each rank but one, and

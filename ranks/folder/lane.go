@@ -121,6 +121,9 @@ const readAhead = 32 << 20
 func (l *lane) compute(ctx context.Context) error {
 	defer close(l.computed)
 	for w := range l.opened {
+		if l.epochs.get().isLeaving() {
+			w.err = errReturned
+		}
 		if w.err == nil && w.large == nil {
 			w.err = w.within(l.Member.compute)
 			for i := 0; w.err != nil && isTransient(w.err) && i < len(retryPauses) && w.ctx.Err() == nil; i++ {
@@ -213,6 +216,9 @@ func (l *lane) put(ctx context.Context) (err error) {
 func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 	defer l.forget(w)
 	defer w.drop()
+	if w.err == errReturned {
+		return nil, send(ctx, l.link, &report{Kind: tellReturn, N: w.N})
+	}
 	if w.err == nil && w.large != nil {
 		return nil, send(ctx, l.link, &report{Kind: tellLarge, Lane: l.number, Large: w.large})
 	}

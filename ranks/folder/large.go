@@ -61,7 +61,7 @@ func (m *Member) runLarge(ctx context.Context, l *largeJob, over <-chan *order) 
 			v = m.verdict(l, p.err)
 			v.Damage = damage
 			v.Echo = v.Echo || p.err != nil && mine.Err() != nil
-			v.Gone = v.Echo && epoch.Context.Err() != nil
+			v.Gone = v.Echo && epoch.Latest.Err() != nil
 		}
 		_ = send(ctx, m.link, &report{Kind: tellVerdict, Verdict: &v}) // an error means that the link has ended
 		done <- p
@@ -82,8 +82,33 @@ func (m *Member) runLarge(ctx context.Context, l *largeJob, over <-chan *order) 
 	if p.world != nil {
 		p.world.Abandon()
 	}
-	if o.Keep && epoch.Rank == epoch.Head {
-		m.meter.pictures.Add(1)
+}
+
+// yield lets the lanes finish their present tiles of a large picture, and tells the Dispatcher.
+func (m *Member) yield(ctx context.Context, gate *ranks.Gate) {
+	gate.Close(ctx)
+	_ = send(ctx, m.link, &report{Kind: tellYielded}) // an error means that the link has ended
+}
+
+// share returns what this member has of the present large picture.
+func (m *Member) share() *ranks.Rank {
+	m.meter.mu.Lock()
+	defer m.meter.mu.Unlock()
+	if m.meter.share == nil {
+		m.meter.share = ranks.New(time.Now(), m.probe)
+	}
+	return m.meter.share
+}
+
+// forgetLarge drops what this member has of a large picture.
+func (m *Member) forgetLarge() {
+	m.meter.mu.Lock()
+	r := m.meter.share
+	m.meter.addShare(&m.meter.large)
+	m.meter.share = nil
+	m.meter.mu.Unlock()
+	if r != nil {
+		r.Close()
 	}
 }
 
@@ -97,7 +122,8 @@ func (m *Member) runPart(alive, ctx context.Context, epoch *Epoch, l *largeJob) 
 		return nil, 0, fmt.Errorf("connect all ranks for a large picture: %w", err)
 	}
 	job := l.Job
-	job.Ranks, job.Head, job.Shrink = epoch.Ranks, epoch.Head, epoch.Shrink
+	job.Ranks, job.Head, job.Leaving, job.Shrink = epoch.Ranks, epoch.Head, epoch.Leaving, epoch.Shrink
+	job.Drained = func() { _ = send(ctx, m.link, &report{Kind: tellHanded}) } // after an error, the next epoch tells it
 	if l.Share {
 		job.Threads = max(1, job.Threads-1)
 		half := m.job.Memory / 2
@@ -107,16 +133,9 @@ func (m *Member) runPart(alive, ctx context.Context, epoch *Epoch, l *largeJob) 
 		defer m.memory.Release(half)
 	}
 	m.atPicture(l.Entry)
-	r := ranks.New(time.Now(), m.probe)
-	defer r.Close()
+	r := m.share()
 	defer m.follow(ctx, l.Entry, r)()
 	err = r.Run(ctx, world, epoch.Key, job)
-	report := r.Report()
-	report.Seconds.Start = 0
-	m.meter.mu.Lock()
-	m.meter.large.Add(report)
-	m.meter.large.Transport = report.Transport
-	m.meter.mu.Unlock()
 	return world, r.Result().Damage, err
 }
 

@@ -124,8 +124,10 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 // listen follows the Dispatcher's orders until there are no more pictures.
 func (m *Member) listen(ctx context.Context) error {
 	var large sync.WaitGroup
+	defer m.forgetLarge()
 	defer large.Wait()
 	var over chan *order // to the large picture at work
+	var gate *ranks.Gate // of that picture
 	for {
 		b, err := m.link.Recv(ctx)
 		if err != nil {
@@ -156,10 +158,20 @@ func (m *Member) listen(ctx context.Context) error {
 			m.cancel(o.N)
 		case orderLarge:
 			next := make(chan *order, 1)
-			over = next
+			over, gate = next, ranks.NewGate()
+			o.Large.Job.Gate = gate
 			large.Go(func() { m.runLarge(ctx, o.Large, next) })
 		case orderOver:
 			over <- &o
+		case orderYield:
+			go m.yield(ctx, gate)
+		case orderForget:
+			m.forgetLarge()
+			if e := m.epochs.get(); o.Keep && e.Rank == e.Head {
+				m.meter.pictures.Add(1)
+			}
+		case orderLeave:
+			m.epochs.get().Drained()
 		case orderPing:
 			if err := send(ctx, m.link, &report{Kind: tellPong, N: o.N}); err != nil {
 				return cause(ctx, err)
@@ -257,7 +269,8 @@ type meter struct {
 	sent, received atomic.Int64 // bytes over the link
 
 	mu    sync.Mutex
-	large ranks.Report // of large pictures
+	large ranks.Report // of large pictures that are over
+	share *ranks.Rank  // has this member's tiles of the large picture that is not over, or nil
 }
 
 // metered is a Link whose bytes are counted.
@@ -295,5 +308,15 @@ func (m *meter) report() ranks.Report {
 		},
 	}
 	r.Add(&m.large)
+	m.addShare(&r)
 	return r
+}
+
+// addShare adds the work on the present large picture to a report. m.mu must be held.
+func (m *meter) addShare(to *ranks.Report) {
+	if m.share != nil {
+		r := m.share.Report()
+		r.Seconds.Start, to.Transport = 0, r.Transport
+		to.Add(r)
+	}
 }

@@ -134,8 +134,10 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		w.need += w.size
 	}
 	pixels := int64(w.picture.Input.Width) * int64(w.picture.Input.Height)
-	if pixels > m.job.Large && !m.isAlone() || w.need > m.job.Memory {
+	if w.need > m.job.Memory {
 		w.large, err = m.newLargeJob(w)
+	} else if pixels > m.job.Large {
+		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this lane computes it
 	}
 	return err
 }

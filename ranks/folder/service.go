@@ -32,6 +32,8 @@ type service struct {
 	perLane map[int]int       // how many pictures each lane has
 	freed   map[int]time.Time // when each lane has finished its last picture
 	alone   bool              // it has a suspect, and gets no other picture meanwhile
+	holds   bool              // it may have tiles of a large picture
+	drained bool              // it has got orderLeave
 
 	outbox  *backlog.Backlog[order]
 	sending sync.WaitGroup
@@ -132,6 +134,17 @@ func (s *service) handle(r *report) error {
 			t.job = r.Large
 			s.again(t)
 		}
+	case tellReturn:
+		if t := s.has[r.N]; t != nil {
+			s.release(t)
+			s.again(t)
+		}
+	case tellYielded:
+		if g := s.together; g != nil && g.yielded != nil {
+			g.yielded[s] = true
+		}
+	case tellHanded:
+		s.holds = false
 	case tellVerdict:
 		if s.together != nil {
 			s.together.hear(s, r.Verdict)

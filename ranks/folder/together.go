@@ -21,6 +21,7 @@ type together struct {
 	members    []*service
 	parts      map[*service]float64 // what each member has done of the picture
 	waits      map[*service]bool    // members whose verdict is missing
+	yielded    map[*service]bool    // members that begin no more tiles; nil before orderYield
 	begun      bool                 // the members know of the picture
 	told       bool                 // they know that it is over
 	sum        verdict              // the first failure, or one that only follows from another
@@ -28,9 +29,9 @@ type together struct {
 	lost       bool                 // a member was lost
 }
 
-// dealLarge begins the next large picture if the members are ready for it. d.mu must be held.
+// dealLarge begins or continues a large picture if the members are ready for it. d.mu must be held.
 func (d *Dispatcher) dealLarge() {
-	if d.together != nil || len(d.large) == 0 || d.complete && !d.settled() {
+	if d.together == nil && d.paused == nil && (len(d.large) == 0 || d.complete && !d.settled()) {
 		return
 	}
 	// All members of the latest epoch must be there.
@@ -50,21 +51,36 @@ func (d *Dispatcher) dealLarge() {
 	if epoch.Epoch <= d.gone || len(waits) != epoch.Size {
 		return
 	}
-	first := slices.MinFunc(d.large, func(a, b *ticket) int { return a.N - b.N })
-	d.large = without(d.large, first)
-	g := &together{ticket: first, dispatcher: d, began: time.Now(), epoch: epoch.Epoch, members: members, parts: make(map[*service]float64), waits: waits}
-	d.together, g.part = g, 0
-	job := *first.job
-	job.Epoch, job.Share = epoch.Epoch, !d.complete
+	if g := d.together; g != nil {
+		if g.epoch < epoch.Epoch {
+			g.yield()
+		}
+		return
+	}
+	g := &together{dispatcher: d, began: time.Now(), epoch: epoch.Epoch, members: members, parts: make(map[*service]float64), waits: waits}
+	if p := d.paused; p != nil {
+		g.ticket, g.out, g.began, g.parts, g.damage = p.ticket, p.out, p.began, p.parts, p.damage
+	} else {
+		g.ticket = slices.MinFunc(d.large, func(a, b *ticket) int { return a.N - b.N })
+		g.part = 0
+	}
+	for _, s := range members {
+		s.holds = s.holds || !s.place.Leaving
+	}
+	d.large, d.together, d.paused = without(d.large, g.ticket), g, nil
+	job := *g.job
+	job.Epoch, job.Share = epoch.Epoch, !d.complete || !d.settled()
 	d.outputs.Go(func() { g.start(&job) })
 }
 
-// start creates the output and tells the members to begin.
+// start creates the output if necessary, and tells the members to begin.
 func (g *together) start(job *largeJob) {
 	d := g.dispatcher
-	out, err := d.store.prepare(g.Entry)
-	if err == nil && job.Bytes > 0 {
-		err = reserve(out.Path(), job.Bytes)
+	out, err := g.out, error(nil)
+	if out == nil {
+		if out, err = d.store.prepare(g.Entry); err == nil && job.Bytes > 0 {
+			err = reserve(out.Path(), job.Bytes)
+		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -124,7 +140,7 @@ func (g *together) hear(s *service, v *verdict) {
 	if v.Failed != nil && (g.sum.Failed == nil || g.sum.Echo && !v.Echo) {
 		g.sum = *v
 	}
-	if v.Failed != nil && !v.Echo {
+	if v.Failed != nil && !v.Echo || v.Gone {
 		g.over(order{Kind: orderOver})
 	}
 	if len(g.waits) == 0 {
@@ -163,13 +179,14 @@ func (g *together) end() {
 	}
 	g.over(order{Kind: orderOver, Keep: g.sum.Failed == nil && !g.lost, Stuck: broken})
 	if !g.cancelled && !g.lost && g.sum.Failed == nil {
+		d.forgetLarge(true)
 		d.outputs.Go(g.commit)
 		return
 	}
-	if g.out != nil {
-		g.out.abort()
+	d.together, d.paused = nil, g
+	if !g.lost && d.gone < g.epoch { // only a later epoch can continue it
+		d.discardPaused()
 	}
-	d.together = nil
 	switch {
 	case g.sum.Fatal:
 		d.fail(&ranks.OutputError{Name: d.job.Output, Err: errors.New(g.sum.Failed.Reason)})

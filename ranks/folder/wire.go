@@ -31,6 +31,9 @@ const (
 	tellEnd     = "end"     // says how pictures ended
 	tellLarge   = "large"   // returns a large picture
 	tellVerdict = "verdict" // says how this member's part of a large picture ended
+	tellReturn  = "return"  // returns a picture that this member has not begun, because it leaves
+	tellYielded = "yielded" // answers orderYield
+	tellHanded  = "handed"  // this member has handed over its tiles of a large picture
 	tellPong    = "pong"    // answers orderPing
 	tellPart    = "part"    // says how much of a picture this member has done
 )
@@ -38,7 +41,7 @@ const (
 type report struct {
 	Kind    string    `json:"kind"`
 	Lane    int       `json:"lane,omitempty"`
-	N       int       `json:"n,omitempty"`     // with tellPong: as in orderPing; with tellPart: the picture
+	N       int       `json:"n,omitempty"`     // with tellPong: as in orderPing; otherwise the picture
 	Part    float64   `json:"part,omitempty"`  // with tellPart: from 0 to 1
 	Lanes   int       `json:"lanes,omitempty"` // with tellReady: how many ask for pictures
 	Entry   *Entry    `json:"entry,omitempty"`
@@ -56,7 +59,10 @@ const (
 	orderAnswer  = "answer"  // answers a lane's question
 	orderCancel  = "cancel"  // ends one picture
 	orderLarge   = "large"   // begins a large picture
-	orderOver    = "over"    // ends it
+	orderYield   = "yield"   // lets the member begin no more tiles of it
+	orderOver    = "over"    // ends the work on it in this epoch
+	orderForget  = "forget"  // says that it will not be continued
+	orderLeave   = "leave"   // says that a member who leaves is drained
 	orderFail    = "fail"    // ends the job with an error
 	orderEnd     = "end"     // there are no more pictures
 	orderPing    = "ping"    // asks whether the member is alive
@@ -76,7 +82,7 @@ type order struct {
 	File     announcement     `json:"file,omitzero"`      // answers askBytes and askCodec
 
 	Large  *largeJob `json:"large,omitempty"`
-	Keep   bool      `json:"keep,omitempty"`   // with orderOver: the large picture is done
+	Keep   bool      `json:"keep,omitempty"`   // with orderOver and orderForget: the large picture is done
 	Stuck  bool      `json:"stuck,omitempty"`  // with orderOver: only broken connections stopped it
 	Reason string    `json:"reason,omitempty"` // with orderFail
 }
@@ -91,11 +97,12 @@ type announcement struct {
 
 // place is a member's place in an epoch.
 type place struct {
-	Epoch uint32 `json:"epoch"`
-	Size  int    `json:"size"`  // how many members the epoch has
-	Ranks int    `json:"ranks"` // how many of them compute
-	Rank  int    `json:"rank"`
-	Host  string `json:"host"`
+	Epoch   uint32 `json:"epoch"`
+	Size    int    `json:"size"`  // how many members the epoch has
+	Ranks   int    `json:"ranks"` // how many of them compute
+	Rank    int    `json:"rank"`
+	Host    string `json:"host"`
+	Leaving bool   `json:"leaving"`
 }
 
 // largeJob is a large picture and the job in which all members compute it.

@@ -1,0 +1,152 @@
+package ranks_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"halorun/comm"
+	"halorun/comm/commtest"
+	"halorun/internal/testsample"
+	"halorun/ranks"
+)
+
+// changing is a job whose members join and leave. The first member is the head.
+type changing struct {
+	job     ranks.Job
+	private bool // only the head can open the files
+	members []*ranks.Rank
+	all     []*ranks.Rank // also those that have left
+	epoch   uint32
+	steps   atomic.Int64  // until the change is due
+	due     chan struct{} // closed then
+}
+
+func (c *changing) join(n int) {
+	for range n {
+		r := ranks.New(time.Now(), ranks.Probe{Block: 256, At: func(string, int) {
+			if c.steps.Add(-1) == 0 {
+				close(c.due)
+			}
+		}})
+		c.members, c.all = append(c.members, r), append(c.all, r)
+	}
+}
+
+// runEpoch runs an epoch for some steps, or to its end for 0. The last members leave.
+func (c *changing) runEpoch(t *testing.T, steps int64, leaving int) {
+	c.epoch++
+	c.due = make(chan struct{})
+	c.steps.Store(steps)
+	n := len(c.members)
+	var hosts []string
+	for _, m := range c.members {
+		hosts = append(hosts, fmt.Sprintf("%p", m))
+	}
+	var closed, ended sync.WaitGroup
+	closed.Add(n)
+	ended.Add(n)
+	var drained atomic.Int64
+	errs := commtest.Each(n, commtest.Options{Memory: true, Config: func(w *comm.Config) {
+		w.Host, w.Hosts, w.Epoch, w.Member = hosts[w.Rank], hosts, c.epoch, uint32(slices.Index(c.all, c.members[w.Rank]))
+	}}, func(ctx context.Context, w *comm.World) error {
+		ctx, cancel := context.WithCancel(ctx)
+		job := c.job
+		job.Ranks, job.Leaving, job.Gate, job.Drained = n, leaving, ranks.NewGate(), func() { drained.Add(1) }
+		if c.private && w.Rank() > 0 {
+			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
+		}
+		var err error
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			err = c.members[w.Rank()].Run(ctx, w, []byte("a key for all ranks of the test."), job)
+		}()
+		select {
+		case <-c.due:
+		case <-done:
+		}
+		job.Gate.Close(ctx)
+		closed.Done()
+		closed.Wait()
+		cancel()
+		<-done
+		ended.Done()
+		ended.Wait()
+		w.Abandon()
+		if err != nil && steps == 0 {
+			t.Error(err)
+		}
+		return nil
+	})
+	if drained.Load() != int64(leaving) {
+		t.Fatalf("%d of %d members are drained: %v", drained.Load(), leaving, errs)
+	}
+	c.members = c.members[:n-leaving]
+}
+
+// newChanging returns a job with an empty OUTPUT and without members.
+func newChanging(t *testing.T, job ranks.Job) *changing {
+	out := filepath.Join(t.TempDir(), "out")
+	if err := os.WriteFile(out, nil, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	job.Output, job.Read.MaxPixels, job.Quality = ranks.File{Name: out, Path: out}, 1<<30, 90
+	c := &changing{job: job}
+	t.Cleanup(func() {
+		for _, r := range c.all {
+			r.Close()
+		}
+	})
+	return c
+}
+
+// The law of planned changes: the bytes are those of a single rank, and each row is computed once.
+func TestChangesCostNothing(t *testing.T) {
+	t.Parallel()
+	cases := uint64(12)
+	switch {
+	case testsample.Long():
+		cases = 3000
+	case testing.Short():
+		cases = 3
+	}
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 67, 190, 3, 4)
+	first := testsample.Seed(t)
+	for seed := first; seed < first+cases; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 78))
+			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]}
+			want := run(t, job, setup{size: 1})
+			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
+			job.Checkpoint = ranks.Checkpoint{Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
+			c := newChanging(t, job)
+			c.private = rng.IntN(2) == 0
+			c.join(1)
+			for range 6 {
+				c.join(rng.IntN(3))
+				others := c.members[1:]
+				rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+				c.runEpoch(t, 1+rng.Int64N(1<<rng.IntN(8)), rng.IntN(min(3, len(c.members))))
+			}
+			c.runEpoch(t, 0, 0)
+			var computed, redone int64
+			for _, r := range c.all {
+				computed, redone = computed+r.Result().Computed, redone+r.Report().TilesRedone
+			}
+			got, err := os.ReadFile(c.job.Output.Path)
+			if rows := c.all[0].Result().All; err != nil || !bytes.Equal(got, want) || computed != rows || redone > 0 {
+				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone; %v", job, bytes.Equal(got, want), computed, rows, redone, err)
+			}
+		})
+	}
+}

@@ -44,7 +44,7 @@ func newTestJob(n int) (*job, *agentProcess) {
 	close(a.done)
 	close(a.in.messages)
 	l := &launch{config: c, events: make(chan event)}
-	return newJob(l, &crew{agents: []*agentProcess{a}, of: []*agentProcess{a}, failed: []bool{false}, head: a}, &Result{}), a
+	return newJob(l, &crew{hosts: c.Hosts, isLocal: []bool{true}, agents: []*agentProcess{a}, of: []*agentProcess{a}, failed: []bool{false}, head: a}, &Result{}), a
 }
 
 // sendAll sends the job an agent's messages.

@@ -55,7 +55,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "dry-run", Usage: "only print which rank would compute which rows on which host"},
 			&cli.BoolFlag{Name: "json", Usage: "print the result of --dry-run as JSON"},
 			progressFlag(),
-		}, metricsFlags(), onEndFlags(), logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), []cli.Flag{
+		}, metricsFlags(), onEndFlags(), logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 5 * time.Second, Usage: "give up a host or rank after `D` of silence, at least 300ms"}, 300*time.Millisecond),
 			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 3, Usage: "replace each rank at most `N` times; 0: stop at the first loss"}, "the number of restarts", 0, cmdline.NoLimit),
@@ -97,17 +97,18 @@ type runOptions struct {
 	job.Options
 	args int // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
 	hostOptions
-	report       string // file name
-	timeout      time.Duration
-	dryRun, json bool
-	answer       io.Writer    // where the result of --dry-run goes
-	userLog      *slog.Logger // prints messages without recording them on the board
-	reporter     *reporter
-	metrics      string // address, or "" for none
-	metricsFile  string
-	onEnd        onEnd
-	history      historyOptions
-	mistake      error // the first mistake in the command line
+	fleetStarters []fleetStarter
+	report        string // file name
+	timeout       time.Duration
+	dryRun, json  bool
+	answer        io.Writer    // where the result of --dry-run goes
+	userLog       *slog.Logger // prints messages without recording them on the board
+	reporter      *reporter
+	metrics       string // address, or "" for none
+	metricsFile   string
+	onEnd         onEnd
+	history       historyOptions
+	mistake       error // the first mistake in the command line
 }
 
 func parseRun(c *cli.Context) *runOptions {
@@ -172,6 +173,9 @@ func (o *runOptions) check(c *cli.Context) error {
 	}
 	err := o.parseJob(c)
 	if err != nil {
+		return err
+	}
+	if err := o.parseFleet(c); err != nil {
 		return err
 	}
 	if err := o.parseMetrics(c); err != nil {
@@ -384,7 +388,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		replaced := progress.IsTerminal(os.Stderr) && o.replacedPicture()
 		var stop func()
 		if stop, err = o.serve(); err == nil {
-			signals.runSuspendable(ctx, func() { report, err = job.Run(ctx, o.Options) })
+			signals.runSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, report) })
 			err = asUsageError(err)
 			stop()
 			if replaced && err == nil {

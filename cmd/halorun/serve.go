@@ -47,7 +47,7 @@ func serveCommand() *cli.Command {
 			&cli.StringFlag{Name: "tls-key", Usage: "private key of the certificate, in `FILE` (PEM)"},
 		}, serveLimitFlags(), hostFlags(), []cli.Flag{
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "compute `T` pictures at a time in each rank"}, "the number of threads per rank", 1, maxRanks),
-		}, memoryFlags(), connectFlags(), []cli.Flag{
+		}, memoryFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 10 * time.Second, Usage: "give up a host, rank or other server after `D` of silence, at least 300ms"}, 300*time.Millisecond),
 			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 60, Usage: "replace each rank at most `N` times an hour, and then start all ranks again"}, "the number of restarts", 0, cmdline.NoLimit),
@@ -90,13 +90,14 @@ func serveLimitFlags() []cli.Flag {
 
 // server holds the parsed command line of halorun serve.
 type server struct {
-	address string
-	dir     string
-	standby bool
-	config  serve.Config
-	pool    pool.Config
-	hosts   hostOptions
-	log     *slog.Logger
+	address       string
+	dir           string
+	standby       bool
+	config        serve.Config
+	pool          pool.Config
+	hosts         hostOptions
+	fleetStarters []fleetStarter
+	log           *slog.Logger
 }
 
 func parseServer(c *cli.Context) (*server, error) {
@@ -209,8 +210,11 @@ func (s *server) parseRanks(c *cli.Context) error {
 	if err := o.checkLaunch(c); err != nil {
 		return err
 	}
+	if err := o.parseFleet(c); err != nil {
+		return err
+	}
 	s.pool = pool.Config{Launch: o.Launch, Network: o.Network, Threads: c.Int("threads"), Scratch: c.String("scratch-dir")}
-	s.hosts = o.hostOptions
+	s.hosts, s.fleetStarters = o.hostOptions, o.fleetStarters
 	s.pool.Launch.RestartWindow = time.Hour
 	if text := c.String("memory"); text != "" {
 		limit, err := parseSize("memory", text)
@@ -256,6 +260,15 @@ func (s *server) run(ctx context.Context) error {
 		defer listener.Close()
 	}
 	s.pool.Dir, s.pool.Temp = s.dir, s.config.Store.Work("ranks-")
+	owner := &fleetOwner{
+		fleet: s.pool.Launch.Fleet,
+		log:   s.log,
+	}
+	stopFleet, err := owner.start(ctx, s.fleetStarters)
+	defer stopFleet()
+	if err != nil {
+		return err
+	}
 	ranks, err := pool.Start(ctx, s.pool)
 	if err != nil {
 		return startError{err}

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/launcher"
+	"halorun/launcher/job"
+)
+
+// fleetParts are the ways in which hosts join and leave a job or a server.
+var fleetParts = []fleetPart{}
+
+// fleetPart is one of those ways.
+type fleetPart struct {
+	flags func() []cli.Flag
+	// parse returns nil if the flags do not ask for this part. It may change o.Launch.
+	parse func(c *cli.Context, o *runOptions) (fleetStarter, error)
+}
+
+// fleetStarter starts a part before the ranks start. stop is called after they have ended.
+type fleetStarter func(ctx context.Context, owner *fleetOwner) (stop func(), err error)
+
+// fleetOwner is the job or the server whose hosts change.
+type fleetOwner struct {
+	fleet *launcher.Fleet
+	log   *slog.Logger
+}
+
+func fleetFlags() (flags []cli.Flag) {
+	for _, part := range fleetParts {
+		flags = append(flags, part.flags()...)
+	}
+	return flags
+}
+
+// parseFleet parses fleetFlags, after the other flags about hosts.
+func (o *runOptions) parseFleet(c *cli.Context) error {
+	o.Launch.Fleet = launcher.NewFleet()
+	for _, part := range fleetParts {
+		start, err := part.parse(c, o)
+		if err != nil {
+			return err
+		}
+		if start != nil {
+			o.fleetStarters = append(o.fleetStarters, start)
+		}
+	}
+	return nil
+}
+
+// start starts the parts. stop must be called, also after an error.
+func (owner *fleetOwner) start(ctx context.Context, starters []fleetStarter) (stop func(), err error) {
+	var stops []func()
+	stop = func() {
+		owner.fleet.Close()
+		for _, stop := range slices.Backward(stops) {
+			stop()
+		}
+	}
+	for _, start := range starters {
+		stopOne, err := start(ctx, owner)
+		if err != nil {
+			return stop, err
+		}
+		stops = append(stops, stopOne)
+	}
+	return stop, nil
+}
+
+// runWithFleet runs the job while its hosts may change. If it does not start, its report stays that
+// of a job that has not begun.
+func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job.Report, error) {
+	owner := &fleetOwner{
+		fleet: o.Launch.Fleet,
+		log:   o.Log,
+	}
+	stop, err := owner.start(ctx, o.fleetStarters)
+	defer stop()
+	if err != nil {
+		return report, err
+	}
+	return job.Run(ctx, o.Options)
+}

@@ -291,3 +291,11 @@ func TestPlaceErrors(t *testing.T) {
 		t.Error("no error for core")
 	}
 }
+
+// The commas in Hydra's list of cores do not separate cells.
+func TestBindingWithCores(t *testing.T) {
+	hosts, err := Parse(strings.NewReader("h2:2 binding=user:0,1+2 user=me\n"), "f")
+	if err != nil || len(hosts) != 1 || hosts[0].Slots != 2 || hosts[0].User != "me" {
+		t.Errorf("%+v, %v", hosts, err)
+	}
+}

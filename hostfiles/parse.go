@@ -85,6 +85,9 @@ func (p *Parser) Parse(r io.Reader, name string) ([]Host, error) {
 // joinCells replaces the marks that a spreadsheet puts around and between its cells by blanks.
 func joinCells(line string) string {
 	line, _, _ = strings.Cut(line, "#")
+	if before, after, ok := strings.Cut(line, "binding=user:"); ok { // its commas separate cores
+		line = before + "binding=user " + strings.TrimLeft(after, "0123456789,+-")
+	}
 	cells := splitOutside(strings.NewReplacer(`"`, " ", ";", ",").Replace(line))
 	return strings.Join(cells, " ")
 }

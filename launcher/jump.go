@@ -78,7 +78,7 @@ func (l *launch) login(ctx context.Context, h hostfiles.Host, s sshSettings, sta
 		if err != nil {
 			return nil, err
 		}
-		a, err := l.reach(ctx, h, s.kexOption(l.sshDefaults()), start, loggedIn)
+		a, err := l.reach(ctx, h, append(s.kexOption(l.sshDefaults()), s.sessionOptions()...), start, loggedIn)
 		loggedIn()
 		failed, ok := errors.AsType[*sshError](err)
 		if !ok {

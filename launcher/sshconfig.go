@@ -47,6 +47,17 @@ func (s sshSettings) address(h hostfiles.Host) hostfiles.Host {
 	return h
 }
 
+// sessionOptions undo settings for tunnels, with which no agent could run. They are passed only if
+// necessary, because ssh before 8.7 refuses them.
+func (s sshSettings) sessionOptions() (options []string) {
+	for name, want := range map[string]string{"stdinnull": "no", "sessiontype": "default", "forkafterauthentication": "no"} {
+		if cmp.Or(s[name], want) != want {
+			options = append(options, "-o", name+"="+want)
+		}
+	}
+	return options
+}
+
 // quickKex is a key exchange that takes a tenth of the processor time of OpenSSH's default, which
 // also resists future quantum computers. Key exchange is most of the work of a machine that
 // connects to many hosts.

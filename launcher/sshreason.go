@@ -42,7 +42,7 @@ const (
 	unknownKey  = "the key of {known} is unknown; run 'ssh {dest}' once, or 'ssh-keyscan {keyscan} >> ~/.ssh/known_hosts'"
 	timedOut    = "check that the host is up and its ssh port is open: 'ssh {dest}' (on Azure: a network security group rule for port 22)"
 	unreachable = "check that the host is up and its network can be reached: 'ping {host}'"
-	refused     = "sshd on the host refused the connection; see 'ssh -v {dest}', or lower option fanout if many hosts share a jump host"
+	refused     = "sshd or a proxy closed the connection; see 'ssh -v {dest}', or lower option fanout if a jump host allows only few logins at a time"
 	otherwise   = "try 'ssh -o BatchMode=yes {dest} true'"
 )
 

@@ -18,7 +18,7 @@ func TestClusterJumpHost(t *testing.T) {
 		l.write(l.shared("jump_config"), []byte(config), 0o600)
 		return []string{"run", "--ssh", "ssh -F " + l.shared("jump_config"), "--launch-timeout", "30s", "--heartbeat-timeout", "30s", "--host", hosts, l.shared("in.pgm"), l.shared("out.pgm"), "invert"}
 	}
-	l.must("h1", job("hidden[1-20]", "")...)
+	l.must("h1", job("hidden[1-20]", "Host hidden2\n StdinNull yes\n SessionType none")...)
 	if log := l.read("h1", l.shared("h2/sshd.log")); bytes.Contains(log, []byte("MaxStartups")) {
 		t.Errorf("sshd has refused connections: %s", log)
 	}

@@ -81,6 +81,7 @@ func (r *run) runAlone(ctx context.Context, p *picture) (*launcher.Result, error
 		}
 	}
 	done, _ := json.Marshal(last.result)
+	r.Board.Progress(0, 0, host, done)
 	result.Ranks = []launcher.RankResult{{Host: host, PID: os.Getpid(), Threads: job.Threads, MaxRSSBytes: machine.MaxRSS(), Result: done}}
 	return result, member.Cause(last.err)
 }

@@ -17,6 +17,8 @@ import (
 var noTables = map[string]string{
 	"resume":        "prints nothing",
 	"serve":         "prints only messages",
+	"hosts add":     "prints nothing",
+	"hosts remove":  "prints nothing",
 	"schema":        "prints JSON anyway",
 	"bench figures": "prints JSON anyway",
 	"completion":    "prints a script",

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -56,8 +55,8 @@ func completeOps(_ *cmdline.Line, typed string) (all []cmdline.Candidate) {
 	return all
 }
 
-// completeJobs offers resumable jobs to 'halorun resume', and the latest jobs of the history to
-// other commands.
+// completeJobs offers resumable jobs to 'halorun resume', running ones to 'halorun hosts', and the
+// latest jobs of the history to other commands.
 func completeJobs(line *cmdline.Line, typed string) (all []cmdline.Candidate) {
 	given := func(flag string) string { return cmp.Or(line.Flag(flag), os.Getenv(cmdline.Variable(flag))) }
 	root := given("checkpoint-dir")
@@ -71,15 +70,17 @@ func completeJobs(line *cmdline.Line, typed string) (all []cmdline.Candidate) {
 	ctx, cancel := context.WithTimeout(context.Background(), completeTimeout)
 	defer cancel()
 	list := func(h *history.History) (err error) {
-		rows, err = history.List(ctx, h, root, history.Wanted{Limit: defaultListed, Resumable: line.Command.Name == "resume"})
+		rows, err = history.List(ctx, h, root, history.Wanted{Limit: defaultListed, Resumable: line.Command.Name == "resume"}, nil)
 		return err
 	}
-	if line.Command.Name == "resume" || useCompleted(ctx, given("log-db"), list) != nil {
+	if line.Command.Name == "add" || line.Command.Name == "remove" {
+		rows = runningJobs(ctx)
+	} else if line.Command.Name == "resume" || useCompleted(ctx, given("log-db"), list) != nil {
 		_ = list(nil) // without a history, offer the resumable jobs
 	}
 	for _, r := range rows {
 		if strings.HasPrefix(r.Job, typed) {
-			all = append(all, cmdline.Candidate{Word: r.Job, Doc: oneLine(fmt.Sprintf("%s: %s to %s, %s", r.State, r.Input, r.Output, chainText(r.Ops, " ")))})
+			all = append(all, cmdline.Candidate{Word: r.Job, Doc: oneLine(r.State + ": " + summary(r))})
 		}
 	}
 	return all

@@ -9,10 +9,13 @@ import (
 
 	"halorun/launcher"
 	"halorun/launcher/job"
+	"halorun/launcher/orders"
 )
 
 // fleetParts are the ways in which hosts join and leave a job or a server.
-var fleetParts = []fleetPart{}
+var fleetParts = []fleetPart{
+	ordersPart,
+}
 
 // fleetPart is one of those ways.
 type fleetPart struct {
@@ -26,6 +29,7 @@ type fleetStarter func(ctx context.Context, owner *fleetOwner) (stop func(), err
 
 // fleetOwner is the job or the server whose hosts change.
 type fleetOwner struct {
+	about func() orders.About
 	fleet *launcher.Fleet
 	log   *slog.Logger
 }
@@ -75,6 +79,7 @@ func (owner *fleetOwner) start(ctx context.Context, starters []fleetStarter) (st
 // of a job that has not begun.
 func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job.Report, error) {
 	owner := &fleetOwner{
+		about: func() orders.About { return orders.About{Job: o.Board.Snapshot().Job} },
 		fleet: o.Launch.Fleet,
 		log:   o.Log,
 	}

@@ -15,7 +15,7 @@ import (
 func hostsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "hosts",
-		Usage: "show or check the hosts for jobs",
+		Usage: "show or check the hosts for jobs, or change those of a running job",
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "show which rank would run on which host",
@@ -23,12 +23,12 @@ func hostsCommand() *cli.Command {
 				OnUsageError: onUsageError,
 				Action:       showHosts,
 			},
-			checkCommand(),
+			checkCommand(), addHostsCommand(), removeHostsCommand(),
 		},
 		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
-				return usage("unknown command hosts %q; use hosts show or hosts check", c.Args().First())
+				return usage("unknown command hosts %q; use hosts show, hosts check, hosts add or hosts remove", c.Args().First())
 			}
 			return cli.ShowSubcommandHelp(c)
 		},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/history"
+	"halorun/launcher/orders"
 )
 
 // defaultRoot is the default folder of resumable jobs, as help texts show it.
@@ -30,7 +32,7 @@ func jobsCommand() *cli.Command {
 	states := append(history.States(), history.Stopped, history.Resumable)
 	return &cli.Command{
 		Name: "jobs", Usage: "list jobs, show the details of one, or delete old ones", ArgsUsage: "[JOB...]",
-		Description: "Lists the jobs of this user on this machine, latest first. 'halorun resume JOB' continues a resumable job.",
+		Description: "Lists the jobs and running servers of this user on this machine, latest first. 'halorun resume JOB' continues a resumable job.",
 		Flags: []cli.Flag{
 			cmdline.AnyOf(&cli.StringFlag{Name: "state", DefaultText: "all", Usage: "only jobs in a state of `LIST`: " + strings.Join(states, ", ")}, states...),
 			&cli.StringFlag{Name: "since", Usage: "only jobs started since `TIME`: 2h or 7d (ago), 2026-11-01 or 2026-11-01T15:04"},
@@ -85,7 +87,7 @@ func listJobs(c *cli.Context) error {
 	var rows []history.Row
 	w.Resumable = c.IsSet("checkpoint-dir") && !fromVariable(c, "checkpoint-dir")
 	list := func(h *history.History) (err error) {
-		rows, err = history.List(c.Context, h, root, w)
+		rows, err = history.List(c.Context, h, root, w, runningJobs(c.Context))
 		return err
 	}
 	lost := useHistory(c, list)
@@ -112,6 +114,16 @@ func listJobs(c *cli.Context) error {
 		err = printJobs(c.App.Writer, rows)
 	}
 	return cmp.Or(err, lost)
+}
+
+// runningJobs returns the jobs and servers that take orders.
+func runningJobs(ctx context.Context) (rows []history.Row) {
+	for _, p := range orders.Running(ctx) {
+		row := history.RunningRow(p.Job, p.PID)
+		row.DataDir = p.DataDir
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // parseWanted parses the flags that select jobs.
@@ -199,16 +211,28 @@ func printJobs(w io.Writer, rows []history.Row) error {
 	}
 	t := readable.Table{Header: []string{"JOB", "BEGUN", "TIME", "STATE", "INPUT, OUTPUT AND OPERATIONS"}}
 	for _, r := range rows {
-		what := filepath.Base(r.Input) + " → " + filepath.Base(r.Output)
-		if len(r.Ops) > 0 {
-			what += ": " + chainText(r.Ops, " ")
-		}
+		what := summary(r)
 		if r.Ledger != nil && !r.Running() {
 			what += fmt.Sprintf("; resumable, %s done", donePercent(r))
 		}
 		t.Add(r.Job, r.Begun.Local().Format("2006-01-02 15:04"), elapsed(r.Attempt), r.State, oneLine(what))
 	}
 	return t.Write(w)
+}
+
+// summary says what a job or a server does.
+func summary(r history.Row) string {
+	switch {
+	case r.DataDir != "":
+		return "server with data in " + r.DataDir
+	case r.Running() && r.Version == "":
+		return "no answer; it may be suspended"
+	}
+	what := filepath.Base(r.Input) + " → " + filepath.Base(r.Output)
+	if len(r.Ops) > 0 {
+		what += ": " + chainText(r.Ops, " ")
+	}
+	return what
 }
 
 func formatTime(t time.Time) string { return t.Local().Format(time.DateTime) }

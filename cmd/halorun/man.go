@@ -51,7 +51,7 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "~/.local/state/halorun/jobs", Meaning: "resumable jobs"},
 			{What: "~/.local/state/halorun/history.db", Meaning: "the history of all jobs"},
 			{What: "~/.local/state/halorun/spool", Meaning: "entries that are not in the history yet"},
-			{What: "~/.local/state/halorun/run", Meaning: "sockets of running jobs, for halorun top"},
+			{What: "~/.local/state/halorun/run", Meaning: "sockets of running jobs and servers, for halorun top, jobs and hosts"},
 			{What: "~/.cache/halorun", Meaning: "on other hosts: the copy of halorun"},
 			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished picture"},
 			{What: "OUTPUT/failed.tsv", Meaning: "with many pictures: those that failed, and why"},

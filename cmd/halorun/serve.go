@@ -17,6 +17,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/launcher/job"
+	"halorun/launcher/orders"
 
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/monitor"
@@ -260,7 +262,9 @@ func (s *server) run(ctx context.Context) error {
 		defer listener.Close()
 	}
 	s.pool.Dir, s.pool.Temp = s.dir, s.config.Store.Work("ranks-")
+	about := orders.About{Job: thisProcess(job.NewID()), DataDir: s.dir}
 	owner := &fleetOwner{
+		about: func() orders.About { return about },
 		fleet: s.pool.Launch.Fleet,
 		log:   s.log,
 	}
@@ -278,7 +282,7 @@ func (s *server) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.log.Info(s.welcome(listener.Addr().String()))
+	s.log.Info(s.welcome(listener.Addr().String()) + "; its job ID is " + about.ID)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

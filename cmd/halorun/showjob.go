@@ -44,7 +44,7 @@ func showJob(c *cli.Context) error {
 		if len(shown.Attempts) > 0 {
 			shown.Job = shown.Attempts[0].Job
 		}
-		rows, err := history.List(c.Context, h, root, history.Wanted{IDs: []string{shown.Job}})
+		rows, err := history.List(c.Context, h, root, history.Wanted{IDs: []string{shown.Job}}, runningJobs(c.Context))
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func showJob(c *cli.Context) error {
 		row := rows[0]
 		shown.State, shown.Ledger, shown.Resumable = row.State, row.Ledger, row.Ledger != nil
 		if len(shown.Attempts) == 0 {
-			shown.Attempts = []*history.Attempt{row.Attempt} // the history lacks the job, but it is resumable
+			shown.Attempts = []*history.Attempt{row.Attempt} // the history lacks the job, but it is running or resumable
 		}
 		if _, err := h.Each(c.Context, shown.Attempts[0].Run, 0, func(e *history.Entry) error {
 			if e.Kind == observe.Happens {

@@ -13,13 +13,16 @@ import (
 	"halorun/launcher/observe/messages"
 )
 
+// thisProcess describes a job or a server that this process begins now.
+func thisProcess(id string) observe.Job {
+	dir, _ := os.Getwd()
+	return observe.Job{ID: id, Run: id, Command: history.RedactArgs(os.Args), Dir: dir, Version: version.Build(), Began: time.Now()}
+}
+
 // watch creates the job's board, which records all messages, including those that are not printed.
 func (o *runOptions) watch(report *job.Report) {
-	dir, _ := os.Getwd()
-	about := observe.Job{
-		ID: report.Job, Run: report.Job, Command: history.RedactArgs(os.Args), Dir: dir, Version: version.Build(), Began: time.Now(),
-		Input: o.Input, Output: o.Output, Ops: o.Ops, Size: report.Size,
-	}
+	about := thisProcess(report.Job)
+	about.Input, about.Output, about.Ops, about.Size = o.Input, o.Output, o.Ops, report.Size
 	if o.Checkpoint.ID != "" {
 		about.ID = o.Checkpoint.ID // the job that is resumed
 	}

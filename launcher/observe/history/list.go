@@ -21,7 +21,18 @@ const (
 // Row is a job in a list: its latest attempt, and its entry in the ledger.
 type Row struct {
 	*Attempt
-	Ledger *jobs.Job // nil if the job cannot be resumed
+	Ledger  *jobs.Job // nil if the job cannot be resumed
+	DataDir string    // of a server; "" for a job
+}
+
+// RunningRow returns the row of a job that this user runs on this machine.
+func RunningRow(j observe.Job, pid int) Row {
+	here := newOrigin()
+	return Row{Attempt: &Attempt{
+		Run: j.Run, Job: j.ID, State: observe.Running, Begun: j.Began, Seen: time.Now(), User: here.User, Machine: here.Machine, PID: pid,
+		Version: j.Version, Command: j.Command, Dir: j.Dir, Input: j.Input, Output: j.Output, Ranks: j.Size,
+		Ops: append([]string{}, j.Ops...), Hosts: append([]string{}, j.Hosts...),
+	}}
 }
 
 // MarshalJSON merges the attempt and the ledger's entry into one object. Fields of the ledger
@@ -29,8 +40,9 @@ type Row struct {
 func (r Row) MarshalJSON() ([]byte, error) {
 	all := make(map[string]json.RawMessage)
 	parts := []any{r.Attempt, struct {
-		Resumable bool `json:"resumable"`
-	}{r.Ledger != nil}}
+		Resumable bool   `json:"resumable"`
+		DataDir   string `json:"data_dir,omitempty"`
+	}{r.Ledger != nil, r.DataDir}}
 	if r.Ledger != nil {
 		parts = append(parts, r.Ledger)
 	}
@@ -62,8 +74,8 @@ func (w Wanted) IsAll() bool {
 }
 
 // List returns the jobs of the history and the ledger, latest first. The ledger decides which jobs
-// can be resumed. If the history is unavailable, h is nil.
-func List(ctx context.Context, h *History, root string, w Wanted) ([]Row, error) {
+// can be resumed. If the history is unavailable, h is nil. Running jobs that are in neither are added.
+func List(ctx context.Context, h *History, root string, w Wanted, running []Row) ([]Row, error) {
 	ledger, err := jobs.List(root)
 	if err != nil {
 		return nil, err
@@ -89,6 +101,11 @@ func List(ctx context.Context, h *History, root string, w Wanted) ([]Row, error)
 	for _, j := range ledger {
 		if !found[j.ID] {
 			rows = append(rows, merged(root, nil, j))
+		}
+	}
+	for _, r := range running {
+		if !slices.ContainsFunc(rows, func(o Row) bool { return o.Job == r.Job || o.Run == r.Run }) {
+			rows = append(rows, r)
 		}
 	}
 	rows = slices.DeleteFunc(rows, func(r Row) bool { return !w.wants(r, found[r.Job]) })
@@ -132,7 +149,7 @@ func (h *History) listed(ctx context.Context, w Wanted, ledger []*jobs.Job) ([]*
 // merged combines a job of the history with one of the ledger; one of them may be nil.
 func merged(root string, a *Attempt, j *jobs.Job) Row {
 	if j == nil {
-		return Row{a, nil}
+		return Row{Attempt: a}
 	}
 	if a == nil {
 		a = &Attempt{
@@ -142,7 +159,7 @@ func merged(root string, a *Attempt, j *jobs.Job) Row {
 	if jobs.Runs(root, j.ID) {
 		a.State = observe.Running
 	}
-	return Row{a, j}
+	return Row{Attempt: a, Ledger: j}
 }
 
 // wants reports whether a row is selected. The history has searched its rows for Text already.

@@ -8,15 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/launcher/observe"
+	"halorun/launcher/sockets"
 )
 
 // askTime limits the wait for an answer of a job.
@@ -34,18 +32,8 @@ type client struct {
 	answers *bufio.Scanner
 }
 
-// dial connects to a socket, and removes it if no process listens there.
-func dial(ctx context.Context, path string) (net.Conn, error) {
-	d := net.Dialer{Timeout: askTime}
-	c, err := d.DialContext(ctx, "unix", path)
-	if errors.Is(err, unix.ECONNREFUSED) {
-		_ = os.Remove(path) // fails if another process has removed it
-	}
-	return c, err
-}
-
 func newClient(ctx context.Context, path string) (*client, error) {
-	conn, err := dial(ctx, path)
+	conn, err := sockets.Dial(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +76,7 @@ type known struct {
 // Look returns the running jobs, latest first. A name selects jobs by the beginning of their job ID
 // or run ID.
 func (l *Local) Look(ctx context.Context, name string) ([]*observe.Status, error) {
-	paths := sockets()
+	paths := sockets.Status.Paths()
 	if l.known == nil {
 		l.known = make(map[string]*known)
 	}

@@ -5,10 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +15,7 @@ import (
 
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/sockets"
 )
 
 const (
@@ -55,7 +54,7 @@ func Serve(b *observe.Board, failed func(error)) *Server {
 		case <-ctx.Done():
 			return
 		}
-		l, path, err := listen(b.Snapshot().Run)
+		l, path, err := sockets.Status.Listen(b.Snapshot().Run)
 		if err == nil {
 			err = s.serve(ctx, l, path)
 		}
@@ -84,7 +83,7 @@ func (s *Server) Close() {
 // serve answers clients until ctx ends, and then removes the socket.
 func (s *Server) serve(ctx context.Context, l net.Listener, path string) error {
 	defer os.Remove(path)
-	s.done.Go(func() { sweep(ctx) })
+	s.done.Go(func() { sockets.Status.Sweep(ctx) })
 	return s.accept(ctx, l)
 }
 
@@ -156,43 +155,6 @@ func (s *Server) talk(c net.Conn) {
 		_ = c.SetWriteDeadline(time.Now().Add(answerTime))
 		if _, err := c.Write(append(answer, '\n')); err != nil {
 			return
-		}
-	}
-}
-
-// listen opens a job's socket in the first folder where that works.
-func listen(run string) (l net.Listener, path string, err error) {
-	for _, dir := range folders() {
-		path = filepath.Join(dir, run+suffix)
-		new := filepath.Join(dir, "."+run+suffix)
-		if len(new) > maxPath {
-			err = errors.Join(err, fmt.Errorf("%s is longer than %d bytes, the limit for a socket", new, maxPath))
-			continue
-		}
-		if failed := private(dir); failed != nil {
-			err = errors.Join(err, failed)
-			continue
-		}
-		l, failed := net.Listen("unix", new)
-		if failed == nil {
-			// the socket is renamed; under its first name it would be taken for that of a dead job
-			l.(*net.UnixListener).SetUnlinkOnClose(false)
-			if failed = errors.Join(os.Chmod(new, 0o600), os.Rename(new, path)); failed == nil {
-				return l, path, nil
-			}
-			l.Close()
-			os.Remove(new)
-		}
-		err = errors.Join(err, failed)
-	}
-	return nil, "", err
-}
-
-// sweep removes the sockets of killed jobs.
-func sweep(ctx context.Context) {
-	for _, path := range sockets() {
-		if c, err := dial(ctx, path); err == nil {
-			c.Close()
 		}
 	}
 }

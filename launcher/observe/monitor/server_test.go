@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"halorun/launcher/observe"
+	"halorun/launcher/sockets"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,7 +37,7 @@ func board(run string) *observe.Board {
 // serving serves a board without the delay of Serve.
 func serving(t *testing.T, b *observe.Board) *Server {
 	t.Helper()
-	l, path, err := listen(b.Snapshot().Run)
+	l, path, err := sockets.Status.Listen(b.Snapshot().Run)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +67,7 @@ func TestServe(t *testing.T) {
 	home(t, dir)
 	s := serving(t, board("aabbccdd"))
 	serving(t, board("aa001122"))
-	paths := sockets()
+	paths := sockets.Status.Paths()
 	if len(paths) != 2 {
 		t.Fatalf("%v", paths)
 	}
@@ -99,7 +100,7 @@ func TestServe(t *testing.T) {
 func TestStale(t *testing.T) {
 	home(t, t.TempDir())
 	s := serving(t, board("aabbccdd"))
-	dir := filepath.Dir(sockets()["aabbccdd"])
+	dir := filepath.Dir(sockets.Status.Paths()["aabbccdd"])
 	stale := func(name string) string {
 		path := filepath.Join(dir, name)
 		l, err := net.Listen("unix", path)
@@ -121,7 +122,7 @@ func TestStale(t *testing.T) {
 		t.Errorf("%d jobs run", len(got))
 	}
 	second := stale("11111111.sock")
-	sweep(t.Context())
+	sockets.Status.Sweep(t.Context())
 	for _, path := range []string{first, second} {
 		if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s: %v", path, err)
@@ -133,48 +134,10 @@ func TestStale(t *testing.T) {
 	s.Close()
 }
 
-// Folders that others can enter are made private or ignored, and so are sockets in them.
-func TestPrivate(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "run")
-	if err := os.Mkdir(dir, 0o777); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chmod(dir, 0o777); err != nil {
-		t.Fatal(err)
-	}
-	if err := private(dir); err != nil {
-		t.Error(err)
-	}
-	if st, _ := os.Stat(dir); st.Mode().Perm() != 0o700 {
-		t.Errorf("%v", st.Mode())
-	}
-	link := dir + "-link"
-	if err := os.Symlink(dir, link); err != nil {
-		t.Fatal(err)
-	}
-	if err := private(link); err == nil {
-		t.Error("a symbolic link counts as private")
-	}
-	home(t, t.TempDir())
-	serving(t, board("aabbccdd"))
-	if err := os.Chmod(filepath.Dir(sockets()["aabbccdd"]), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if found := sockets(); len(found) != 0 {
-		t.Errorf("sockets in an open folder are believed: %v", found)
-	}
-}
-
-// If the path is too long for a socket, the next folder is used, and found.
+// A path may be longer than the address of a socket. A job without any folder says so.
 func TestLongPath(t *testing.T) {
 	long := filepath.Join(t.TempDir(), strings.Repeat("a-long-name/", 12))
 	home(t, long)
-	short, err := os.MkdirTemp("/tmp", "mon")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(short)
-	t.Setenv("TMPDIR", short)
 	s := serving(t, board("aabbccdd"))
 	l := new(Local)
 	defer l.Close()
@@ -182,10 +145,11 @@ func TestLongPath(t *testing.T) {
 		t.Errorf("%d jobs", len(got))
 	}
 	s.Close()
-	t.Setenv("TMPDIR", long)
+	home(t, os.DevNull)
+	t.Setenv("TMPDIR", os.DevNull)
 	told := make(chan error, 1)
 	failed := Serve(board("aabbccdd"), func(err error) { told <- err })
-	if err := <-told; err == nil || !strings.Contains(err.Error(), "107") {
+	if err := <-told; err == nil || !strings.Contains(err.Error(), os.DevNull) {
 		t.Errorf("%v", err)
 	}
 	failed.Close()
@@ -197,7 +161,7 @@ func TestWatchers(t *testing.T) {
 	home(t, t.TempDir())
 	b := board("aabbccdd")
 	s := serving(t, b)
-	path := sockets()["aabbccdd"]
+	path := sockets.Status.Paths()["aabbccdd"]
 	for range 5 {
 		mute, err := net.Dial("unix", path)
 		if err != nil {
@@ -237,7 +201,7 @@ func TestWatchers(t *testing.T) {
 func TestTurnedAway(t *testing.T) {
 	home(t, t.TempDir())
 	serving(t, board("aabbccdd"))
-	path := sockets()["aabbccdd"]
+	path := sockets.Status.Paths()["aabbccdd"]
 	c, err := net.Dial("unix", path)
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package monitor
+package sockets
 
 import (
 	"errors"
@@ -6,22 +6,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"halorun/launcher/jobs"
 )
 
-// maxPath is the longest path of a Unix socket: the size of sun_path without its zero byte.
-const maxPath = 107
-
-const suffix = ".sock"
-
 // folders returns the possible folders for sockets, in order of preference. The first is next to
 // the resumable jobs, with a subfolder for each host, since hosts may share a home folder. The
-// second, in the folder for temporary files, is for paths that are too long and users without a
-// home folder.
+// second, in the folder for temporary files, is for users whose home folder is missing or cannot
+// hold sockets.
 func folders() []string {
 	var all []string
 	if root, err := jobs.Root(); err == nil {
@@ -62,21 +56,4 @@ func isPrivate(dir string) error {
 		return fmt.Errorf("%s: %w", dir, errOpen)
 	}
 	return nil
-}
-
-// sockets returns the sockets of this user's jobs on this host, by run.
-func sockets() map[string]string {
-	found := make(map[string]string)
-	for _, dir := range folders() {
-		if isPrivate(dir) != nil {
-			continue // another user could have put sockets there
-		}
-		entries, _ := os.ReadDir(dir)
-		for _, e := range entries {
-			if run, ok := strings.CutSuffix(e.Name(), suffix); ok && e.Type() == fs.ModeSocket && !strings.HasPrefix(run, ".") {
-				found[run] = filepath.Join(dir, e.Name())
-			}
-		}
-	}
-	return found
 }

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/hostfiles"
+	"halorun/launcher/orders"
+)
+
+// ordersPart takes the orders of 'halorun hosts add' and 'halorun hosts remove'.
+var ordersPart = fleetPart{
+	flags: func() []cli.Flag { return nil },
+	parse: func(*cli.Context, *runOptions) (fleetStarter, error) { return takeOrders, nil },
+}
+
+// ordersAge is the age at which a job opens its socket, so that small jobs do not pay for it.
+const ordersAge = 100 * time.Millisecond
+
+func takeOrders(_ context.Context, owner *fleetOwner) (stop func(), err error) {
+	open := func(report func(string, ...any)) (stop func()) {
+		stop, err := orders.Serve(owner.fleet, owner.about)
+		if err != nil {
+			report("'halorun hosts' cannot add or remove hosts: " + oneLine(err.Error()))
+			return func() {}
+		}
+		return stop
+	}
+	if owner.about().DataDir != "" {
+		return open(owner.log.Warn), nil
+	}
+	opened := make(chan func(), 1)
+	timer := time.AfterFunc(ordersAge, func() { opened <- open(owner.log.Debug) })
+	return func() {
+		if !timer.Stop() {
+			(<-opened)()
+		}
+	}, nil
+}
+
+func addHostsCommand() *cli.Command {
+	return orderCommand("add", "add hosts to a running job or server",
+		"Starts a rank for each free slot of the hosts, and waits until they work. HOST is written as for --host: vm5:2, vm5,vm6 or vm[5-8]:2.")
+}
+
+func removeHostsCommand() *cli.Command {
+	return orderCommand("remove", "drain hosts and remove them from a running job or server",
+		"Waits until the hosts have handed over their work. The head and the last host cannot be removed.")
+}
+
+func orderCommand(name, usage, description string) *cli.Command {
+	return &cli.Command{
+		Name: name, Usage: usage, ArgsUsage: "JOB HOST...", HideHelpCommand: true,
+		Description: description + " JOB is an ID that 'halorun jobs' lists, or its first characters.",
+		Flags: []cli.Flag{
+			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop waiting after `D`; the change goes on"}, 1),
+		},
+		OnUsageError: onUsageError, Action: sendOrder,
+	}
+}
+
+// parseOrder parses the arguments after JOB.
+func parseOrder(c *cli.Context) (o orders.Order, err error) {
+	command := "hosts " + c.Command.Name
+	if c.NArg() < 2 || c.Args().First() == "" {
+		return o, usage("name a job and hosts: halorun %s JOB HOST...; 'halorun jobs' lists the IDs", command)
+	}
+	lists := c.Args().Tail()
+	for i := range lists {
+		lists[i] = strings.TrimSuffix(lists[i], ",")
+	}
+	var parser hostfiles.Parser
+	reword := strings.NewReplacer("--host", command).Replace
+	if o.Hosts, err = parser.ParseList(strings.Join(lists, ",")); err != nil {
+		return o, usage("%s", reword(err.Error()))
+	}
+	if slots := hostfiles.Slots(o.Hosts); slots > maxRanks {
+		return o, usage("%s: %d slots; the limit is %d ranks", command, slots, maxRanks)
+	}
+	if parser.Notice != "" {
+		newCommandLog(c.Bool("quiet"), false).Warn(oneLine(reword(parser.Notice)))
+	}
+	for i := range o.Hosts {
+		o.Hosts[i].Origin = command
+	}
+	o.Remove = c.Command.Name == "remove"
+	return o, nil
+}
+
+func sendOrder(c *cli.Context) error {
+	order, err := parseOrder(c)
+	if err != nil {
+		return err
+	}
+	id, timeout := c.Args().First(), c.Duration("timeout")
+	ctx, cancel := context.WithTimeoutCause(c.Context, timeout, timeoutError{timeout})
+	defer cancel()
+	p, err := orders.Find(ctx, id)
+	if isA[timeoutError](err) {
+		return err
+	} else if err != nil {
+		return usage("job %q: %w; 'halorun jobs' lists the IDs", id, err)
+	}
+	if err = p.Send(ctx, order); err == nil {
+		return nil
+	}
+	err = fmt.Errorf("job %s: %w", p.ID, err)
+	switch refusal, ok := errors.AsType[*orders.Refusal](err); {
+	case ok && refusal.Reason == orders.Mistake:
+		return usageError{err}
+	case ok && refusal.Reason == orders.HostFailed:
+		return startError{err}
+	}
+	return err
+}

@@ -101,7 +101,7 @@ var forTests = map[string][]string{
 
 	"halorun/launcher/observe": {"halorun/ranks", "halorun/ranks/folder"},
 
-	"halorun/launcher/observe/monitor":  {"halorun/launcher/observe/progress/terminaltest"},
+	"halorun/launcher/observe/monitor":  {"halorun/launcher/observe/progress/terminaltest", "halorun/hostfiles"},
 	"halorun/launcher/observe/progress": {"halorun/launcher/observe/progress/terminaltest"},
 }
 

@@ -24,6 +24,11 @@ const (
 	StateLost     HostState = "lost"
 )
 
+// HostStates returns all states of a host.
+func HostStates() []HostState {
+	return []HostState{StateArriving, StateWorking, StateIdle, StateDraining, StateLeft, StateLost}
+}
+
 // HostStatus describes a host that has or had a part in a job.
 type HostStatus struct {
 	hostfiles.Host
@@ -31,6 +36,8 @@ type HostStatus struct {
 	Since time.Time `json:"since"`
 	Ranks []int     `json:"ranks"` // that run there now, numbered as in events and reports
 	Head  bool      `json:"head"`  // it is this machine
+	// Drained are the ranks that have ended there because the host was leaving.
+	Drained []int `json:"-"`
 
 	offered bool // it has connected to this machine, and ssh may not reach it
 }
@@ -136,6 +143,12 @@ func (f *Fleet) update(s HostStatus) {
 	}
 	if f.hosts[i].State == s.State {
 		s.Since = f.hosts[i].Since
+	}
+	s.Drained = slices.Clip(f.hosts[i].Drained)
+	for _, rank := range f.hosts[i].Ranks {
+		if f.hosts[i].State == StateDraining && !slices.Contains(s.Ranks, rank) {
+			s.Drained = append(s.Drained, rank)
+		}
 	}
 	f.hosts[i] = s
 }

@@ -155,6 +155,11 @@ func (e Event) String() string {
 	return text
 }
 
+// Planned reports whether the event is a step of a host that joins or leaves on purpose.
+func (e Event) Planned() bool {
+	return e.Kind == HostArriving || e.Kind == HostJoined || e.Kind == HostDraining || e.Kind == HostLeft
+}
+
 // Result says how the job ended, as far as that is known.
 type Result struct {
 	Epochs, Restarts int

@@ -462,10 +462,12 @@ func (o *runOptions) writeReport(ctx context.Context, report *job.Report, err er
 	return nil
 }
 
-// event prints one line about a lost rank and how it is replaced.
+// event prints one line about a change of hosts, or a lost rank and how it is replaced.
 func (o *runOptions) event(e launcher.Event) {
 	o.reporter.event(e)
-	if e.Kind != launcher.JobFailed && e.Action != "" { // a failed job's error is printed at its end
+	if e.Planned() {
+		o.userLog.Info(oneLine(e.String()))
+	} else if e.Kind != launcher.JobFailed && e.Action != "" { // a failed job's error is printed at its end
 		o.userLog.Warn(oneLine(e.String()))
 	}
 }

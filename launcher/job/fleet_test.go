@@ -141,6 +141,9 @@ func TestRefusedChanges(t *testing.T) {
 		var states string
 		for _, h := range fleet.Hosts() {
 			states += fmt.Sprint(h.Name, " ", h.State, " ", len(h.Ranks), ",")
+			if (len(h.Drained) == 1) != (h.State == launcher.StateLeft) {
+				t.Errorf("drained ranks: %+v", h)
+			}
 		}
 		if want := "first working 2,down lost 0,good-down left 0,broken lost 0,good-broken working 1,"; states != want {
 			t.Errorf("%s, want %s", states, want)

@@ -25,6 +25,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		lines.line(rank, host, stream, line)
 	}
 	c.Events = r.event
+	if c.Fleet != nil {
+		r.Board.FollowHosts(c.Fleet.Hosts)
+	}
 	c.Notices = func(text string) { r.Log.Info(text) }
 	configure(&c)
 	r.ranksBegin()

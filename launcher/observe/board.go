@@ -79,7 +79,7 @@ type End struct {
 	Report     json.RawMessage `json:"report"` // as --report writes it
 }
 
-// Status is the state of a job at one time.
+// Status is the state of a job at one time. Its Size and Hosts follow hosts that join and leave.
 type Status struct {
 	Job
 	Time  time.Time `json:"time"`
@@ -91,6 +91,8 @@ type Status struct {
 	Pictures   *Pictures       `json:"pictures,omitempty"`
 	Ranks      []Rank          `json:"ranks"` // the current member of each rank, in rank order
 	Lost       []Rank          `json:"lost"`  // the last reports of members that were replaced
+	Left       []Rank          `json:"left"`  // the last reports of ranks whose hosts were drained
+	Fleet      []Host          `json:"fleet"`
 	Events     int             `json:"events"`
 	Last       *launcher.Event `json:"last_event"`
 	End        *End            `json:"end,omitempty"`
@@ -128,6 +130,8 @@ type Board struct {
 	ranks    map[int]Rank
 	lost     map[uint32]Rank
 	watchers map[*Subscription]bool
+	hosts    func() []launcher.HostStatus // nil until ranks are launched
+	changed  bool                         // a host has begun to join or leave
 }
 
 // NewBoard returns the board of a job that is starting.
@@ -188,6 +192,7 @@ func (b *Board) Event(e launcher.Event) {
 	defer b.mu.Unlock()
 	b.status.Events++
 	b.status.Last = &e
+	b.changed = b.changed || e.Planned()
 	b.publish(Item{Time: e.Time, Kind: Happens, Event: &e})
 }
 
@@ -226,6 +231,7 @@ func (b *Board) Snapshot() Status {
 	for _, n := range slices.Sorted(maps.Keys(b.lost)) {
 		s.Lost = append(s.Lost, b.lost[n])
 	}
+	b.addHosts(&s)
 	return s
 }
 

@@ -3,7 +3,9 @@ package serve
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -74,6 +76,14 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) error {
 		{"requests_busy", "gauge", "Requests with pictures that are being answered.", busy.requests},
 	} {
 		fmt.Fprintf(&b, "# HELP halorun_serve_%s %s\n# TYPE halorun_serve_%s %s\nhalorun_serve_%s %d\n", m.name, m.help, m.name, m.kind, m.name, m.value)
+	}
+	hosts := make(map[string]int)
+	for _, h := range s.Ranks.Hosts() {
+		hosts[h.State]++
+	}
+	b.WriteString("# HELP halorun_serve_hosts Number of hosts in each state.\n# TYPE halorun_serve_hosts gauge\n")
+	for _, state := range slices.Sorted(maps.Keys(hosts)) {
+		fmt.Fprintf(&b, "halorun_serve_hosts{state=%q} %d\n", state, hosts[state])
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = w.Write([]byte(b.String())) // fails only if the client has gone

@@ -20,6 +20,16 @@ type Ranks interface {
 	Ping(ctx context.Context) error
 	// Status returns what each rank does, by rank. Ranks that have never been ready are missing.
 	Status() []Rank
+	// Hosts returns the hosts that have or had a part in the server.
+	Hosts() []Host
+}
+
+// Host says what a host does. Clients see it.
+type Host struct {
+	Name  string    `json:"host"`
+	State string    `json:"state"` // a launcher.HostState
+	Since time.Time `json:"since"`
+	Ranks int       `json:"ranks"`
 }
 
 // Rank says what a rank does.

@@ -76,6 +76,10 @@ func (r *inProcess) Stop() {
 
 func (r *inProcess) Ping(context.Context) error { return nil }
 
+func (r *inProcess) Hosts() []Host {
+	return []Host{{Name: "here", State: "draining", Ranks: 1}, {Name: "next", State: "arriving"}}
+}
+
 func (r *inProcess) Status() []Rank {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 
 // systemView is what clients see of the servers and their ranks.
 type systemView struct {
+	Hosts   []Host       `json:"hosts"`
 	Ranks   []rankView   `json:"ranks"`
 	Waiting int          `json:"waiting"` // pictures of jobs that no rank has begun
 	Servers []serverView `json:"servers"` // this one comes first
@@ -56,6 +57,7 @@ func (s *Server) system(w http.ResponseWriter, r *http.Request) error {
 	_, all := s.Store.Usage("")
 	host, _ := os.Hostname()
 	v := systemView{Ranks: []rankView{}, Servers: []serverView{{host, os.Getpid(), "active", s.began}}, Recent: s.converted.list()}
+	v.Hosts = append([]Host{}, s.Ranks.Hosts()...)
 	for _, p := range s.Store.Latest(maxRecent) {
 		v.Recent = append(v.Recent, endedView{p.Name, p.Client, p.State, p.End.Time, p.End.Error})
 	}

@@ -38,6 +38,7 @@ func TestSystem(t *testing.T) {
 	}
 	s.token = adasToken
 	if v := s.system(); v.Waiting != 0 || len(v.Recent) != 0 || len(v.Ranks) != 2 || v.Ranks[0].State != "ready" || v.Ranks[1].State != "lost" ||
+		!slices.Equal(v.Hosts, s.ranks.Hosts()) ||
 		len(v.Servers) != 1 || v.Servers[0].PID != os.Getpid() || v.Servers[0].Role != "active" {
 		t.Errorf("at the beginning: %+v", v)
 	}

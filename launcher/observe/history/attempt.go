@@ -151,6 +151,9 @@ func (f *attemptBuilder) add(l *line, bytes int) *Entry {
 		}
 		f.Events++
 		e.Level, e.Rank, e.Host, e.Text = slog.LevelWarn, &i.Event.Rank, plainText(i.Event.Host), brief(messages.OneLine(i.Event.String()))
+		if i.Event.Planned() {
+			e.Level, e.Rank = slog.LevelInfo, nil
+		}
 	case observe.Says:
 	case observe.Prints:
 		if i.Where == "stderr" {

@@ -86,9 +86,10 @@ func jobFamilies(s *observe.Status, st *progress.Standing) []family {
 		state,
 		{"halorun_job_start_time_seconds", gauge, "Start time of the job, in seconds since 1970.", one(seconds(s.Began))},
 		{"halorun_job_ranks", gauge, "Number of ranks.", one(float64(s.Size))},
-		{"halorun_job_events_total", counter, "Events such as lost ranks and suspensions.", one(float64(s.Events))},
+		{"halorun_job_events_total", counter, "Events such as lost ranks, changes of hosts and suspensions.", one(float64(s.Events))},
 		{"halorun_job_input_pixels", gauge, "Pixels of INPUT; 0 for a batch of pictures.", one(float64(s.Picture.Width) * float64(s.Picture.Height))},
 	}
+	all = append(all, hostFamilies(s.Fleet)...)
 	if st.Fraction >= 0 {
 		all = append(all, family{"halorun_job_progress_ratio", gauge, "Finished part of the job, from 0 to 1.", one(st.Fraction)})
 	}
@@ -103,7 +104,30 @@ func jobFamilies(s *observe.Status, st *progress.Standing) []family {
 	for _, r := range st.Ranks {
 		epoch = max(epoch, r.Epoch)
 	}
-	return append(all, family{"halorun_job_epoch", gauge, "Epoch of the ranks; it rises when a rank is lost.", one(float64(epoch))})
+	return append(all, family{"halorun_job_epoch", gauge, "Epoch of the ranks; it rises when a rank is lost, joins or leaves.", one(float64(epoch))})
+}
+
+// hostFamilies returns the metrics of hosts.
+func hostFamilies(hosts []observe.Host) []family {
+	if len(hosts) == 0 {
+		return nil
+	}
+	counts := family{"halorun_job_hosts", gauge, "Number of hosts in each state.", nil}
+	states := family{"halorun_host_state", gauge, "1 for the current state of the host.", nil}
+	for _, state := range launcher.HostStates() {
+		var names []string
+		for _, h := range hosts {
+			if h.State == state {
+				names = append(names, h.Name)
+			}
+		}
+		counts.samples = append(counts.samples, one(float64(len(names)), "state", string(state))...)
+		slices.Sort(names)
+		for _, name := range slices.Compact(names) { // hosts may differ only in user or port
+			states.samples = append(states.samples, one(1, "host", name, "state", string(state))...)
+		}
+	}
+	return []family{counts, states}
 }
 
 // steps returns the names of the steps in a rank's seconds.

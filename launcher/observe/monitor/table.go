@@ -58,6 +58,9 @@ func (s *Snapshot) list(columns int) []string {
 			left = clock(st.Left)
 		}
 		notes = append(notes, wrap(j.ID+": "+strings.Join(j.Ops, " "), columns)...)
+		if changes := st.Changes(); changes != "" {
+			notes = append(notes, wrap(j.ID+": "+changes, columns)...)
+		}
 		if j.Last != nil {
 			notes = append(notes, wrap(j.ID+": "+eventText(j.Last), columns)...)
 		}
@@ -87,6 +90,9 @@ func (j *Job) lines(columns, rows int) []string {
 		wrap(fmt.Sprintf("%s -> %s, %s", j.Input, j.Output, strings.Join(j.Ops, " ")), columns),
 		[]string{st.Bar(columns)},
 	)
+	if changes := st.Changes(); changes != "" {
+		lines = append(lines, wrap(changes, columns)...)
+	}
 	epoch := uint32(0)
 	for _, r := range st.Ranks {
 		epoch = max(epoch, r.Epoch)
@@ -96,11 +102,12 @@ func (j *Job) lines(columns, rows int) []string {
 		event += "; last: " + eventText(j.Last)
 	}
 	lines = append(append(lines, wrap(event, columns)...), "")
-	return append(lines, ranksTable(st).fit(columns, rows-len(lines))...)
+	return append(lines, ranksTable(st, j.Left).fit(columns, rows-len(lines))...)
 }
 
-// ranksTable returns a table with a row for each rank, and one with their sums.
-func ranksTable(st *progress.Standing) table {
+// ranksTable returns a table with a row for each rank, and one with their sums. The sum of the
+// work includes the ranks that have left.
+func ranksTable(st *progress.Standing, left []observe.Rank) table {
 	work, rate := "TILES", "MP/S" // megapixels a second
 	if st.Pictures != nil {
 		work, rate = "DONE", "DONE/S"
@@ -114,12 +121,19 @@ func ranksTable(st *progress.Standing) table {
 		if st.Pictures != nil {
 			n, done = r.Rates.Pictures, r.Part.Pictures
 		}
-		t.rows = append(t.rows, row(launcher.RankName(r.Rank.Rank), r.Host, state(r), done, n, &r.Rates, r.ResidentBytes))
+		t.rows = append(t.rows, row(launcher.RankName(r.Rank.Rank), r.Host, state(r, st.Fleet), done, n, &r.Rates, r.ResidentBytes))
 		sum.Add(r.Rates)
 		all += done
 		resident += r.ResidentBytes
 	}
-	if len(st.Ranks) > 1 {
+	for _, r := range left {
+		if st.Pictures != nil {
+			all += r.Part().Pictures
+		} else {
+			all += r.Part().Tiles
+		}
+	}
+	if len(st.Ranks)+len(left) > 1 {
 		n := sum.Megapixels
 		if st.Pictures != nil {
 			n = sum.Pictures
@@ -136,13 +150,18 @@ func row(rank, host, state string, done int64, rate float64, r *progress.Rates, 
 	}
 }
 
-// state returns whether a rank runs, is silent or is lost.
-func state(r *progress.Rank) string {
+// state returns whether a rank runs, arrives, drains, is silent or is lost.
+func state(r *progress.Rank, hosts []observe.Host) string {
 	switch {
 	case r.Gone:
 		return "lost"
 	case r.Silent > 2*time.Second:
 		return "silent " + clock(r.Silent)
+	}
+	for _, h := range hosts {
+		if h.State != launcher.StateWorking && slices.Contains(h.Ranks, r.Rank.Rank) {
+			return string(h.State)
+		}
 	}
 	return observe.Running
 }

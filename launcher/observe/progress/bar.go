@@ -85,6 +85,9 @@ func (st *Standing) hostLines(columns, rows int) []string {
 	if more := len(st.Hosts) - shown; more > 0 {
 		lines = append(lines, fmt.Sprintf("  and %d more hosts", more))
 	}
+	if changes := st.Changes(); changes != "" {
+		lines = append(lines, runewidth.Truncate("  "+changes, min(columns, widest), "~"))
+	}
 	return lines
 }
 

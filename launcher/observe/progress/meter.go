@@ -21,6 +21,7 @@ type Standing struct {
 	PicturesPerSecond float64
 	Ranks             []Rank // in rank order
 	Hosts             []Host // in rank order; the head's host is first
+	Fleet             []observe.Host
 }
 
 // Rank is the state of a rank.
@@ -57,6 +58,8 @@ const (
 	// samples.
 	spacing    = time.Second
 	remembered = 4
+	// carried is the part of the window that is kept when the number of ranks changes.
+	carried = time.Second
 	// almost is the largest fraction before OUTPUT is in place.
 	almost = 0.999
 )
@@ -65,6 +68,7 @@ const (
 type Meter struct {
 	shown   float64 // the largest fraction so far
 	epoch   uint32
+	size    int      // number of ranks
 	moments []moment // within the window
 	details []detail
 	gap     time.Duration // shortest time between two snapshots
@@ -87,7 +91,7 @@ type detail struct {
 // Take returns the progress. Call it with successive snapshots of one job.
 func (m *Meter) Take(s *observe.Status) Standing {
 	st := Standing{
-		Time: s.Time, State: s.State, Elapsed: max(0, s.Time.Sub(s.Began)), Fraction: -1, Left: -1, Pictures: s.Pictures,
+		Time: s.Time, State: s.State, Elapsed: max(0, s.Time.Sub(s.Began)), Fraction: -1, Left: -1, Pictures: s.Pictures, Fleet: s.Fleet,
 		Megapixels: float64(s.Picture.Width) * float64(s.Picture.Height) / 1e6,
 	}
 	if s.End != nil {
@@ -107,12 +111,17 @@ func (m *Meter) Take(s *observe.Status) Standing {
 	} else if rows, done, epoch, ok := rowsOf(s, st.Ranks); ok {
 		all, now.rows = rows, done
 		st.Fraction = done / rows
-		if epoch != m.epoch {
+		planned := m.epoch > 0 && s.Last != nil && s.Last.Planned()
+		if epoch != m.epoch && !planned {
 			m.moments = nil // rows were lost with a rank; without this the speed would be negative
-			m.epoch = epoch
 		}
+		m.epoch = epoch
 	}
 	m.remember(now)
+	if s.Size != m.size {
+		m.size = s.Size
+		m.forget(now.at.Add(-carried))
+	}
 	m.rate(&st, now, all, unwritten(s, st.Ranks, all))
 	m.countDown(&st, s)
 	m.share(&st, s, all)
@@ -149,16 +158,22 @@ func ranksOf(s *observe.Status) []Rank {
 	return all
 }
 
-// rowsOf returns the number of rows of all stages together, and how many of them are finished in
-// the latest epoch.
-func rowsOf(s *observe.Status, ranks []Rank) (all, done float64, epoch uint32, ok bool) {
-	parts := make([]observe.Part, 0, len(ranks)+len(s.Lost))
+// partsOf returns the results of present and former ranks.
+func partsOf(ranks []Rank, former []observe.Rank) []observe.Part {
+	parts := make([]observe.Part, 0, len(ranks)+len(former))
 	for _, r := range ranks {
 		parts = append(parts, r.Part)
 	}
-	for i := range s.Lost {
-		parts = append(parts, s.Lost[i].Part())
+	for i := range former {
+		parts = append(parts, former[i].Part())
 	}
+	return parts
+}
+
+// rowsOf returns the number of rows of all stages together, and how many of them are finished in
+// the latest epoch.
+func rowsOf(s *observe.Status, ranks []Rank) (all, done float64, epoch uint32, ok bool) {
+	parts := partsOf(ranks, s.Lost)
 	for _, p := range parts {
 		if p.All > 0 {
 			epoch = max(epoch, p.Epoch)
@@ -180,7 +195,7 @@ func rowsOf(s *observe.Status, ranks []Rank) (all, done float64, epoch uint32, o
 func unwritten(s *observe.Status, ranks []Rank, all float64) float64 {
 	var computed, gathered int64 // rows of OUTPUT
 	var writing, busy float64    // seconds
-	for _, r := range ranks {
+	for _, r := range partsOf(ranks, s.Left) {
 		computed += r.Rows - r.TilesRestored*r.TileRows
 		for _, tiles := range r.Taken {
 			gathered += tiles * r.TileRows
@@ -227,7 +242,12 @@ func (m *Meter) remember(now moment) {
 		}
 	}
 	m.moments = append(m.moments, now)
-	for len(m.moments) > 2 && now.at.Sub(m.moments[1].at) >= window {
+	m.forget(now.at.Add(-window))
+}
+
+// forget drops the moments that the speed since a time does not need.
+func (m *Meter) forget(since time.Time) {
+	for len(m.moments) > 2 && !m.moments[1].at.After(since) {
 		m.moments = m.moments[1:]
 	}
 }

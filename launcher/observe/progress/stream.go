@@ -80,15 +80,18 @@ type progressLine struct {
 	head
 	which
 	Report
+	Size  int            `json:"size"`
+	Fleet []observe.Host `json:"fleet"`
 }
 
 type eventLine struct {
 	head
-	Member uint32 `json:"member"`
-	Rank   int    `json:"rank"`
-	Host   string `json:"host"`
-	What   string `json:"what"`
-	Action string `json:"action"`
+	Member uint32        `json:"member"`
+	Rank   int           `json:"rank"`
+	Host   string        `json:"host"`
+	What   string        `json:"what"`
+	Action string        `json:"action"`
+	Event  launcher.Kind `json:"event"`
 }
 
 type logLine struct {
@@ -116,7 +119,7 @@ type endLine struct {
 
 // Event writes what happened to a rank.
 func (s *Stream) Event(e launcher.Event) {
-	s.put(eventLine{head{e.Time, observe.Happens}, e.Member, e.Rank, e.Host, e.What, e.Action})
+	s.put(eventLine{head{e.Time, observe.Happens}, e.Member, e.Rank, e.Host, e.What, e.Action, e.Kind})
 }
 
 // Log writes a message to the user.
@@ -155,7 +158,7 @@ func (s *Stream) Follow(b *observe.Board) *Teller {
 		for Wait(ctx, streamEvery) {
 			status := b.Snapshot()
 			st := m.Take(&status)
-			s.put(progressLine{head{st.Time, progress}, which{status.ID, status.Run}, st.Report()})
+			s.put(progressLine{head{st.Time, progress}, which{status.ID, status.Run}, st.Report(), status.Size, status.Fleet})
 		}
 	})
 }

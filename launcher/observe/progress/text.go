@@ -102,5 +102,8 @@ func (st *Standing) Sentence() string {
 	} else if left != "" {
 		text += "; " + left
 	}
+	if changes := st.Changes(); changes != "" {
+		text += " (" + changes + ")"
+	}
 	return text
 }

@@ -23,11 +23,23 @@ const table = (caption, head, rows) => element("div", { class: "table", tabindex
 
 const nameOf = (p) => p.name || "another user's picture";
 
-function show({ ranks, waiting, servers, recent }) {
-  const hosts = new Set(ranks.map((r) => r.host)).size;
+const states = { arriving: "arriving: getting ready", draining: "draining: handing over its work", idle: "idle: connected, but not in use" };
+const mostGone = 10; // a server that grows and shrinks collects many
+
+function shownHosts(hosts) {
+  const gone = (h) => h.state === "left" || h.state === "lost";
+  const latest = hosts.filter(gone).sort((a, b) => Date.parse(b.since) - Date.parse(a.since));
+  return [...hosts.filter((h) => !gone(h)), ...latest.slice(0, mostGone)];
+}
+
+function show({ hosts, ranks, waiting, servers, recent }) {
+  const machines = hosts.filter((h) => h.ranks > 0).length;
   const focused = [...byId("status").children].indexOf(document.activeElement);
   byId("status").replaceChildren(
-    element("p", {}, `${count(ranks.length, "process", "processes")} on ${count(hosts, "machine")}. ${count(waiting, "picture")} in the queue.`),
+    element("p", {}, `${count(ranks.length, "process", "processes")} on ${count(machines, "machine")}. ${count(waiting, "picture")} in the queue.`),
+    table("Machines", ["Machine", "State", "Processes", "Since"], shownHosts(hosts).map((h) => [
+      h.host, states[h.state] ?? h.state, String(h.ranks), timeText(h.since),
+    ])),
     table("Processes that compute", ["Number", "Machine", "State", "Now"], ranks.map((r) => [
       String(r.rank), r.host, r.state,
       r.pictures.map((p) => `${nameOf(p)}, ${p.part ? `${Math.floor(100 * p.part)} %` : `${p.seconds.toFixed(0)} s`}`).join("; ") || "—",

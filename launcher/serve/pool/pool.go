@@ -57,6 +57,9 @@ type Pool struct {
 func Start(ctx context.Context, c Config) (*Pool, error) {
 	p := &Pool{Config: c, ended: make(chan struct{})}
 	p.Threads = max(1, p.Threads)
+	if p.Launch.Fleet == nil {
+		p.Launch.Fleet = launcher.NewFleet()
+	}
 	if p.Memory == 0 {
 		p.Memory = folder.DefaultMemory
 	}
@@ -150,7 +153,9 @@ func (p *Pool) run(d *folder.Dispatcher, job *folder.Job) error {
 	c.Serve = func(member uint32, link *launcher.Link) { d.Serve(member, link) }
 	c.Lines = func(rank int, host, _, line string) { p.Log.Warn(line, "rank", rank, "host", host) }
 	c.Events = func(e launcher.Event) {
-		if e.Action != "" {
+		if e.Planned() {
+			p.Log.Info(e.String())
+		} else if e.Action != "" {
 			p.Log.Warn(e.String())
 		}
 	}
@@ -223,6 +228,14 @@ func (p *Pool) Status() (all []serve.Rank) {
 			one.Pictures = append(one.Pictures, serve.Working{Picture: w.Of.(*serve.Picture), Since: w.Since, Part: w.Part})
 		}
 		all = append(all, one)
+	}
+	return all
+}
+
+// Hosts implements serve.Ranks.
+func (p *Pool) Hosts() (all []serve.Host) {
+	for _, h := range p.Launch.Fleet.Hosts() {
+		all = append(all, serve.Host{Name: h.Name, State: string(h.State), Since: h.Since.UTC(), Ranks: len(h.Ranks)})
 	}
 	return all
 }

@@ -70,6 +70,7 @@ func (r *Runner) timed(ctx context.Context, ranks int, in input, out string) (Ru
 			continue // its time is meaningless
 		}
 		run := runOf(report)
+		run.fileBytes = fileBytes(in.name, out)
 		if run.Checksum, err = checksum(ctx, out); err != nil {
 			return Run{}, nil, err
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/bench"
+	"halorun/bench/prices"
 	"halorun/internal/readable"
 	"halorun/launcher/job"
 )
@@ -28,6 +29,7 @@ type Plan struct {
 	Weak      bool
 	Repeat    int
 	Model     bool
+	Prices    []prices.Size // for which the model forecasts costs
 	// measured between hosts; if empty, the model measures links within this machine
 	Pairs []Pair
 	Out   string       // folder for the results

@@ -32,6 +32,7 @@ type Model struct {
 	Mean     float64    `json:"mean_error"`
 	Fastest  int        `json:"fastest"` // number of ranks with the largest speed-up
 	Assuming []string   `json:"assuming"`
+	Costs    []Cost     `json:"costs,omitempty"`
 
 	threads, hostCores int
 	unit               float64 // pixels of a picture with w = 1
@@ -123,6 +124,13 @@ func (p *Plan) model(ctx context.Context, w *workFolder, s *Study) error {
 		network = fitNetwork(links)
 	}
 	s.Model = fitModel(s, empty, network)
+	if len(p.Prices) > 0 {
+		disk, err := w.diskSpeed()
+		if err != nil {
+			return fmt.Errorf("measure the disk for the costs: %w", err)
+		}
+		s.Model.price(s, p.Prices, disk)
+	}
 	return nil
 }
 

@@ -51,6 +51,9 @@ type Picture struct {
 
 func (p Picture) pixels() float64 { return float64(p.Width) * float64(p.Height) }
 
+// bytes returns the size of the decoded picture.
+func (p Picture) bytes() float64 { return p.pixels() * float64(p.Channels*max(1, p.Depth/8)) }
+
 // Point holds the measurements for one number of ranks.
 type Point struct {
 	Place
@@ -99,6 +102,7 @@ type Run struct {
 
 	steps, slowest Steps
 	mostBytes      int64
+	fileBytes      int64 // of INPUT and OUTPUT
 }
 
 // Spread is a median with the minimum and maximum.

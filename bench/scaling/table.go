@@ -100,6 +100,9 @@ func (s *Study) tables() []Table {
 	all := []Table{s.gains(), s.split()}
 	if s.Model != nil {
 		all = append(all, s.Model.forecast(), s.Model.forecastParts(), s.Model.terms())
+		if len(s.Model.Costs) > 0 {
+			all = append(all, s.Model.costs())
+		}
 	}
 	return all
 }

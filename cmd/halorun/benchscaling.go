@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	measure "halorun/bench"
+	"halorun/bench/prices"
 	"halorun/bench/scaling"
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/version"
@@ -45,6 +46,7 @@ func benchScalingCommand() *cli.Command {
 			&cli.BoolFlag{Name: "weak", Usage: "weak scaling: N ranks get a picture N times as high"},
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 5, Usage: "take the median of `N` runs"}, "the number of runs", 1, maxRepeat),
 			&cli.BoolFlag{Name: "model", Usage: "add a forecast for up to 1024 ranks"},
+			&cli.StringFlag{Name: "prices", Usage: "forecast minutes and money on 1, 4, 16 and 64 machines; each line of `FILE` has a size, its price an hour, and optionally cores and Gbit/s; implies --model"},
 			&cli.StringFlag{Name: "out", Value: "scaling", Usage: "write the results, and temporary pictures, to the folder `DIR`"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop after `D`, such as 10m"}, 1),
 			&cli.BoolFlag{Name: "json", Usage: "print scaling.json instead of tables"},
@@ -131,6 +133,12 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 	if _, err := kernels.Parse(ops); err != nil {
 		return nil, usageError{err}
 	}
+	if c.IsSet("prices") {
+		p.Model = true
+		if p.Prices, err = prices.Read(c.String("prices")); err != nil {
+			return nil, usage("--prices %q: %v", c.String("prices"), err)
+		}
+	}
 	o := new(runOptions)
 	if err := o.parseJob(c); err != nil {
 		return nil, err
@@ -213,7 +221,7 @@ func scalingFormat(p *scaling.Plan, format string) error {
 // jobArguments returns the flags that apply to the jobs, as text.
 func jobArguments(c *cli.Context) (flags []string) {
 	set := flagsOf(c)
-	for _, own := range []string{"ranks", "weak", "repeat", "model", "out", "timeout", "quiet", "format"} {
+	for _, own := range []string{"ranks", "weak", "repeat", "model", "prices", "out", "timeout", "quiet", "format"} {
 		delete(set, own)
 	}
 	for _, name := range slices.Sorted(maps.Keys(set)) {

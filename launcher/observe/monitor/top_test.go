@@ -106,7 +106,7 @@ func TestSnapshotNames(t *testing.T) {
 	if err := json.Unmarshal(b, &all); err != nil {
 		t.Fatal(err)
 	}
-	want := "began command dir events hosts input job last_event lost ops output picture progress ranks run size state time version"
+	want := "began command dir events fleet hosts input job last_event left lost ops output picture progress ranks run size state time version"
 	if got := strings.Join(slices.Sorted(maps.Keys(all.Jobs[0])), " "); got != want {
 		t.Errorf("%s", got)
 	}

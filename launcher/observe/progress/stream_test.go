@@ -25,15 +25,15 @@ func TestStreamNames(t *testing.T) {
 	s.Event(launcher.Event{Rank: 1, What: "was killed"})
 	s.Log(began, slog.LevelWarn, "careful")
 	s.Line(launcher.HeadRank, "h", "stdout", "text \xff")
-	s.put(progressLine{head{began, progress}, which{"j", "r"}, (&Standing{Fraction: -1, Left: -1}).Report()})
+	s.put(progressLine{head{began, progress}, which{"j", "r"}, (&Standing{Fraction: -1, Left: -1}).Report(), 1, nil})
 	teller.Close()
 	s.End(job, observe.End{State: observe.Failed, ExitStatus: 3, Error: "no"}, time.Second)
 	want := []string{
 		"begin: hosts input job kind ops output run size time version",
-		"event: action host kind member rank time what",
+		"event: action event host kind member rank time what",
 		"log: kind level text time",
 		"line: host kind rank stream text time",
-		"progress: elapsed_seconds fraction job kind megapixels megapixels_per_second pictures pictures_per_second remaining_seconds run state time",
+		"progress: elapsed_seconds fleet fraction job kind megapixels megapixels_per_second pictures pictures_per_second remaining_seconds run size state time",
 		"end: elapsed_seconds error exit_status job kind run state time",
 	}
 	for i, line := range strings.Split(strings.TrimSpace(out.String()), "\n") {

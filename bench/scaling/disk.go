@@ -1,0 +1,34 @@
+package scaling
+
+import (
+	"crypto/rand"
+	"os"
+	"time"
+)
+
+// diskSpeed returns how many bytes a second reach the disk of the work folder.
+func (w *workFolder) diskSpeed() (float64, error) {
+	f, err := os.Create(w.file("disk"))
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	data := make([]byte, 32<<20)
+	rand.Read(data) // some file systems compress
+	began := time.Now()
+	if _, err := f.Write(data); err != nil {
+		return 0, err
+	}
+	err = f.Sync()
+	return float64(len(data)) / time.Since(began).Seconds(), err
+}
+
+// fileBytes returns the total size of the files that exist.
+func fileBytes(names ...string) (sum int64) {
+	for _, name := range names {
+		if st, err := os.Stat(name); err == nil {
+			sum += st.Size()
+		}
+	}
+	return sum
+}

@@ -38,6 +38,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/serve/pool":              {"halorun/launcher", "halorun/launcher/member", "halorun/launcher/serve", "halorun/ranks/folder"},
 	"halorun/launcher/serve/store":             {"halorun/ranks/journal"},
 	"halorun/launcher/sockets":                 {"halorun/launcher/jobs"},
+	"halorun/launcher/hostwatch":               {"halorun/hostfiles", "halorun/launcher"},
 	"halorun/launcher/orders":                  {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/observe", "halorun/launcher/sockets"},
 	"halorun/launcher/testcluster":             {},
 	"halorun/cmd/halorun/cmdline":              {},

@@ -15,6 +15,7 @@ import (
 // fleetParts are the ways in which hosts join and leave a job or a server.
 var fleetParts = []fleetPart{
 	ordersPart,
+	hostfilePart,
 }
 
 // fleetPart is one of those ways.

@@ -110,6 +110,7 @@ func TestPrintJob(t *testing.T) {
 		}
 		for _, o := range []*runOptions{want, got} {
 			o.Log, o.answer, o.reporter = slog.Default(), nil, nil
+			o.Launch.Fleet, o.fleetStarters = nil, nil
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("%q: %+v became %+v by\n%s", args, want, got, printed)

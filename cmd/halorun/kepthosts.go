@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 
 	"halorun/hostfiles"
@@ -21,12 +22,23 @@ func hostsToKeep(hosts []hostfiles.Host) (lines []string) {
 type keptHostsKey struct{}
 
 // withKeptHosts returns a context in which the hosts stored with j replace its hostfile, if the
-// hostfile cannot be read again.
+// hostfile cannot be read again, or is watched and was left in a state that the job would ignore.
 func withKeptHosts(ctx context.Context, j *jobs.Job) context.Context {
-	if file := j.Flags["hostfile"]; len(file) == 0 || len(j.Hosts) == 0 || canReadAgain(file[0]) {
+	_, invalid := watchedEdit(j)
+	if file := j.Flags["hostfile"]; len(file) == 0 || len(j.Hosts) == 0 || canReadAgain(file[0]) && !invalid {
 		return ctx
 	}
 	return context.WithValue(ctx, keptHostsKey{}, j)
+}
+
+// watchedEdit reports whether the hostfile that a job has watched now lists other hosts, or is invalid.
+func watchedEdit(j *jobs.Job) (changed, invalid bool) {
+	file := j.Flags["hostfile"]
+	if !slices.Contains(j.Flags["watch-hostfile"], "true") || len(file) == 0 || !canReadAgain(file[0]) {
+		return false, false
+	}
+	hosts, err := hostfiles.Read(file[0])
+	return err == nil && !slices.Equal(hostsToKeep(hosts), j.Hosts), err != nil
 }
 
 // jobWithKeptHosts returns the job of withKeptHosts, or nil.

@@ -56,6 +56,9 @@ func resumed(j *jobs.Job, given map[string][]string) []string {
 			delete(flags, name)
 		}
 	}
+	if changed, _ := watchedEdit(j); changed {
+		delete(flags, "np") // it was chosen for other hosts
+	}
 	maps.Copy(flags, given)
 	args := []string{"halorun", "run", "--resume", "--resume-job=" + j.ID}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {

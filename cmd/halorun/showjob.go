@@ -115,9 +115,13 @@ func printJob(w io.Writer, s *shownJob, row history.Row) error {
 		line("folder", "%s", a.Dir)
 		line("by", "%s on %s, process %d, version %s", a.User, a.Machine, a.PID, a.Version)
 	}
-	line("input", "%s%s", a.Input, pictureText(a.Picture))
-	line("output", "%s", a.Output)
-	line("operations", "%s", chainText(a.Ops, " "))
+	if row.DataDir != "" {
+		line("data folder", "%s", row.DataDir)
+	} else {
+		line("input", "%s%s", a.Input, pictureText(a.Picture))
+		line("output", "%s", a.Output)
+		line("operations", "%s", chainText(a.Ops, " "))
+	}
 	if a.Ranks > 0 {
 		line("ranks", "%d on %s", a.Ranks, strings.Join(a.Hosts, ", "))
 	}

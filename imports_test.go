@@ -20,6 +20,7 @@ var mayImport = map[string][]string{
 	"halorun/hostfiles":                 {},
 	"halorun/launcher":                  {"halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/jobs"},
 	"halorun/launcher/control":          {},
+	"halorun/launcher/grow":             {"halorun/hostfiles", "halorun/launcher"},
 	"halorun/launcher/jobs":             {},
 	"halorun/launcher/observe/messages": {"halorun/launcher/observe"},
 	"halorun/launcher/observe/monitor":  {"halorun/launcher", "halorun/launcher/sockets", "halorun/launcher/observe/progress", "halorun/launcher/observe"},

@@ -27,7 +27,8 @@ func newAzureLab(t *testing.T, machines int) *lab {
 		host := fmt.Sprint("h", first+i)
 		l.Run(host, "rm", "/root/.ssh/config")
 		l.SSHD(host, "AuthorizedKeysFile "+l.shared("azure/"+l.Address(host)+".keys"),
-			"Subsystem sftp internal-sftp", "KexAlgorithms curve25519-sha256")
+			"Subsystem sftp internal-sftp", "KexAlgorithms curve25519-sha256",
+			"SetEnv PATH="+filepath.Dir(l.shared("az"))+":/usr/bin:/bin") // the head needs az, too
 	}
 	l.Run("h1", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519")
 	// The first machine's public address leads to its host.

@@ -9,11 +9,13 @@ import (
 
 	"halorun/launcher"
 	"halorun/launcher/job"
+	"halorun/launcher/observe/progress"
 	"halorun/launcher/orders"
 )
 
 // fleetParts are the ways in which hosts join and leave a job or a server.
 var fleetParts = []fleetPart{
+	growPart, // stops last, since that may take minutes
 	ordersPart,
 	hostfilePart,
 }
@@ -33,6 +35,8 @@ type fleetOwner struct {
 	about func() orders.About
 	fleet *launcher.Fleet
 	log   *slog.Logger
+
+	pixels func() (done, waiting float64)
 }
 
 func fleetFlags() (flags []cli.Flag) {
@@ -83,6 +87,8 @@ func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job
 		about: func() orders.About { return orders.About{Job: o.Board.Snapshot().Job} },
 		fleet: o.Launch.Fleet,
 		log:   o.Log,
+
+		pixels: func() (done, waiting float64) { return progress.Pixels(o.Board) },
 	}
 	stop, err := owner.start(ctx, o.fleetStarters)
 	defer stop()

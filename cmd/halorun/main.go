@@ -12,6 +12,7 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/machine"
 	"halorun/internal/version"
+	"halorun/launcher/grow"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 )
@@ -25,6 +26,9 @@ func main() {
 	}
 	if len(os.Args) > 1 && os.Args[1] == completeName {
 		os.Exit(status(completeMain(os.Args[2:])))
+	}
+	if len(os.Args) > 1 && os.Args[1] == grow.WatcherName {
+		os.Exit(status(grow.Watch(os.Args[2:])))
 	}
 	if len(os.Args) > 1 && slices.Contains(workingCommands, os.Args[1]) {
 		if err := machine.CheckThreads(machine.RuntimeThreads); err != nil {

@@ -82,6 +82,9 @@ func flagsOf(c *cli.Context) map[string][]string {
 			continue
 		}
 		flags[name] = valuesOf(c, name)
+		if name == "provider" {
+			flags[name] = []string{absoluteProvider(flags[name][0])}
+		}
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}

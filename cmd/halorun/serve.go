@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -268,6 +269,13 @@ func (s *server) run(ctx context.Context) error {
 		fleet: s.pool.Launch.Fleet,
 		log:   s.log,
 	}
+	var started atomic.Pointer[serve.Server]
+	owner.pixels = func() (done, waiting float64) {
+		if server := started.Load(); server != nil {
+			return server.Pixels()
+		}
+		return 0, 0
+	}
 	stopFleet, err := owner.start(ctx, s.fleetStarters)
 	defer stopFleet()
 	if err != nil {
@@ -283,6 +291,7 @@ func (s *server) run(ctx context.Context) error {
 		return err
 	}
 	s.log.Info(s.welcome(listener.Addr().String()) + "; its job ID is " + about.ID)
+	started.Store(server)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

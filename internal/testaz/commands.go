@@ -22,6 +22,9 @@ const (
 // commands requires some flags that az does not, where az would choose a size or create a network.
 var commands = map[string]command{
 	"group create":               {"name location", "", createGroup},
+	"login":                      {"identity", "", login},
+	"group show":                 {"name", "", showGroup},
+	"vm identity assign":         {named + "role scope", "", assignIdentity},
 	"group delete":               {"name yes", "no-wait", deleteGroup},
 	"ppg create":                 {named, "", createPlacement},
 	"network vnet create":        {named + "address-prefixes subnet-name subnet-prefixes", "", createNetwork},
@@ -40,7 +43,7 @@ var commands = map[string]command{
 
 var (
 	shortFlags = map[string]string{"-g": "--resource-group", "-n": "--name", "-o": "--output", "-d": "--show-details"}
-	switches   = []string{"yes", "no-wait", "show-details"}
+	switches   = []string{"yes", "no-wait", "show-details", "identity"}
 	lists      = []string{"ssh-key-values", "instance-ids", "destination-port-ranges"}
 	choices    = map[string][]string{
 		"output":                 {"json", "tsv", "none"},

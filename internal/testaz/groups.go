@@ -34,6 +34,15 @@ func createGroup(r request) (any, error) {
 	return object{"name": r.value("name")}, nil
 }
 
+func groupID(name string) string { return "/subscriptions/0/resourceGroups/" + name }
+
+func showGroup(r request) (any, error) {
+	if r.groups[r.value("name")] == nil {
+		return nil, r.missing("name")
+	}
+	return object{"id": groupID(r.value("name"))}, nil
+}
+
 func deleteGroup(r request) (any, error) {
 	if r.groups[r.value("name")] == nil {
 		return nil, r.missing("name")

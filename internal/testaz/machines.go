@@ -32,7 +32,7 @@ type machine struct {
 	Name, ComputerName     string
 	Address, PublicAddress string
 	Set, InstanceID        string // empty outside scale sets
-	Deallocated            bool
+	Deallocated, Identity  bool
 }
 
 func (r request) readModel(size string) (model, error) {

@@ -183,6 +183,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		f.dispatcher = folder.NewDispatcher(f.folderJob(), log)
+		f.Board.CountPixelsWith(f.dispatcher.Pixels)
 	}
 	if err != nil && !isA[*ranks.OutputError](err) {
 		err = failed(err)

@@ -96,6 +96,8 @@ type Status struct {
 	Events     int             `json:"events"`
 	Last       *launcher.Event `json:"last_event"`
 	End        *End            `json:"end,omitempty"`
+	// Pixels counts the pixels of a batch when it is called. It is nil for one picture.
+	Pixels func() (done, waiting float64) `json:"-"`
 }
 
 // Kinds of items.
@@ -184,6 +186,13 @@ func (b *Board) CountPictures(p Pictures) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.status.Pictures = &p
+}
+
+// CountPixelsWith sets Status.Pixels.
+func (b *Board) CountPixelsWith(count func() (done, waiting float64)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.status.Pixels = count
 }
 
 // Event records what happened to a rank.

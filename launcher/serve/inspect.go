@@ -83,7 +83,10 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 
 // picture returns the order for the ranks.
 func (o *order) picture(e estimate) Picture {
-	return Picture{Ops: o.Ops, Read: o.Read, Format: e.format, Quality: o.Quality, Compression: e.compression, Level: e.level}
+	return Picture{
+		Ops: o.Ops, Read: o.Read, Format: e.format, Quality: o.Quality, Compression: e.compression, Level: e.level,
+		pixels: int64(e.input.Width) * int64(e.input.Height),
+	}
 }
 
 func (o *order) chain() (kernels.Chain, error) {

@@ -54,7 +54,9 @@ func (s *Server) compute(ctx context.Context, p Picture) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })()
+	end := s.volume.begin(p.pixels)
 	err := s.Ranks.Do(ctx, p)
+	end(err)
 	if wrong := new(PictureError); errors.As(err, &wrong) {
 		return problemf(http.StatusUnprocessableEntity, "%v", wrong)
 	}

@@ -64,6 +64,8 @@ type Picture struct {
 	Level         int
 
 	Time time.Duration // most time for computing it
+
+	pixels int64 // of the input
 }
 
 // PictureError says why a picture cannot be computed. Clients see it.

@@ -50,6 +50,7 @@ type Server struct {
 	uploaded  *uploadList
 	copies    *preview.Copies // of uploads
 	counts    counts
+	volume    volume
 	converted converted
 	began     time.Time
 

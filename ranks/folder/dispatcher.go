@@ -27,6 +27,7 @@ type Dispatcher struct {
 	mu       sync.Mutex
 	lastN    int
 	queue    queue
+	volume   volume
 	suspects []*ticket // each waits for a rank without other pictures
 	large    []*ticket // large pictures that wait
 	dealt    int       // number of pictures that lanes have
@@ -63,6 +64,7 @@ type ticket struct {
 	turn      int // lanes take their pictures in ascending order
 	given     time.Time
 	part      float64 // that is done, from 0 to 1
+	pixels    int64   // 0 until a part is reported
 }
 
 // NewDispatcher returns a Dispatcher for members with the same job. It records finished pictures in
@@ -81,6 +83,7 @@ func (d *Dispatcher) Add(entries ...*Entry) {
 	defer d.mu.Unlock()
 	for _, e := range entries {
 		d.add(&ticket{Entry: e})
+		d.volume.open += e.Size
 	}
 	d.deal()
 }
@@ -276,6 +279,8 @@ func (d *Dispatcher) conclude(t *ticket, r *Record) {
 	d.record.add(r)
 	if t.done != nil {
 		t.done(r)
+	} else {
+		d.volume.end(t.Entry, r)
 	}
 	if r.State == Failed && d.job.FailFast {
 		d.fail(&Failure{*r})

@@ -133,7 +133,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.remote {
 		w.need += w.size
 	}
-	pixels := int64(w.picture.Input.Width) * int64(w.picture.Input.Height)
+	pixels := w.pixels()
 	if w.need > m.job.Memory {
 		w.large, err = m.newLargeJob(w)
 	} else if pixels > m.job.Large {
@@ -288,7 +288,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 		}, func(y int, rows [][]byte) error {
 			m.at("compute")
 			return written(func() error { return to.WriteRows(y, rows) })
-		}, m.progress(ctx, w.Entry))
+		}, m.progress(ctx, w.Entry, w.pixels()))
 	}
 	w.damage = w.reader.Damage()
 	if err == nil {

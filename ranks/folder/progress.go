@@ -13,12 +13,12 @@ import (
 const progressEvery = 500 * time.Millisecond
 
 // progress returns a function that tells the Dispatcher how much of a picture is done.
-func (m *Member) progress(ctx context.Context, e *Entry) func(part float64) {
+func (m *Member) progress(ctx context.Context, e *Entry, pixels int64) func(part float64) {
 	last := time.Now()
 	return func(part float64) {
 		if now := time.Now(); now.Sub(last) >= progressEvery {
 			last = now
-			m.tellPart(ctx, e, part)
+			m.tellPart(ctx, e, part, pixels)
 		}
 	}
 }
@@ -33,7 +33,7 @@ func (m *Member) follow(ctx context.Context, e *Entry, r *ranks.Rank) (stop func
 		for {
 			select {
 			case <-tick.C:
-				m.tellPart(ctx, e, r.Part())
+				m.tellPart(ctx, e, r.Part(), 0) // the Dispatcher knows its size
 			case <-ended:
 				return
 			}
@@ -45,7 +45,7 @@ func (m *Member) follow(ctx context.Context, e *Entry, r *ranks.Rank) (stop func
 	}
 }
 
-func (m *Member) tellPart(ctx context.Context, e *Entry, part float64) {
+func (m *Member) tellPart(ctx context.Context, e *Entry, part float64, pixels int64) {
 	// An error means that the picture or the link has ended.
-	_ = send(ctx, m.link, &report{Kind: tellPart, N: e.N, Part: part})
+	_ = send(ctx, m.link, &report{Kind: tellPart, N: e.N, Part: part, Pixels: pixels})
 }

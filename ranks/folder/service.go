@@ -100,7 +100,7 @@ func (s *service) handle(r *report) error {
 		s.finish(r.Ends...)
 		return nil
 	case tellPart:
-		s.progress(r.N, r.Part)
+		s.progress(r.N, r.Part, r.Pixels)
 		return nil
 	}
 	s.mu.Lock()

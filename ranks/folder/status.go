@@ -73,11 +73,11 @@ func (d *Dispatcher) seat(p place) {
 }
 
 // progress stores how much the member has done of a picture.
-func (s *service) progress(n int, part float64) {
+func (s *service) progress(n int, part float64, pixels int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t := s.has[n]; t != nil {
-		t.part = min(part, 1)
+		t.part, t.pixels = min(part, 1), pixels
 	}
 	if g := s.together; g != nil && g.N == n && g.waits[s] {
 		g.parts[s] = part

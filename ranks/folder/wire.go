@@ -43,6 +43,7 @@ type report struct {
 	Lane    int       `json:"lane,omitempty"`
 	N       int       `json:"n,omitempty"`     // with tellPong: as in orderPing; otherwise the picture
 	Part    float64   `json:"part,omitempty"`  // with tellPart: from 0 to 1
+	Pixels  int64     `json:"area,omitempty"`  // with tellPart: of the input
 	Lanes   int       `json:"lanes,omitempty"` // with tellReady: how many ask for pictures
 	Entry   *Entry    `json:"entry,omitempty"`
 	Arch    string    `json:"arch,omitempty"`   // with askCodec: the member's processor

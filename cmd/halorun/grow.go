@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/launcher/grow"
+	"halorun/launcher/jobs"
+)
+
+const providerKind = "command:"
+
+var growPart = fleetPart{flags: growFlags, parse: parseGrow}
+
+func growFlags() []cli.Flag {
+	return []cli.Flag{
+		cmdline.Matching(&cli.StringFlag{Name: "grow", Usage: "get `MIN:MAX` more hosts from --provider, depending on the work that waits"},
+			"MIN:MAX, such as 0:20", `^[0-9]+:[0-9]+$`),
+		cmdline.AtLeast(&cli.DurationFlag{Name: "grow-idle", Value: time.Minute, Usage: "give back the hosts above MIN after `D` without work"}, 1),
+		cmdline.Matching(&cli.StringFlag{Name: "provider", Usage: "create and delete the hosts of --grow with `command:SCRIPT`"},
+			"command:SCRIPT, such as command:./machines", `^command:.`),
+		cmdline.AtLeast(&cli.DurationFlag{Name: "provider-timeout", Value: 10 * time.Minute, Usage: "give up a call of --provider, or a host of it that does not join, after `D`"}, 1),
+	}
+}
+
+func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
+	bounds, provider := c.String("grow"), c.String("provider")
+	printed := c.Bool("print-job") // the job file may be incomplete and may run on another machine
+	if bounds == "" {
+		if cmdline.Typed(c)("provider") && !printed {
+			return nil, usage("--provider needs --grow MIN:MAX, such as --grow 0:20")
+		}
+		return nil, nil
+	}
+	first, second, _ := strings.Cut(bounds, ":")
+	least, err1 := strconv.Atoi(first)
+	most, err2 := strconv.Atoi(second)
+	switch {
+	case err1 != nil || err2 != nil || least > most || most > maxRanks:
+		return nil, usage("--grow %s: MIN must be at most MAX, and MAX at most %d", bounds, maxRanks)
+	case printed:
+		return nil, nil
+	case provider == "":
+		return nil, usage("--grow needs --provider command:SCRIPT, which creates and deletes the machines")
+	}
+	script, err := findScript(provider)
+	if err != nil {
+		return nil, usage("--provider %s: %w; name an executable file without arguments, such as command:./machines", provider, err)
+	}
+	dir, _ := os.Getwd()
+	config := grow.Config{
+		Limits: grow.Limits{Min: least, Max: most, Idle: c.Duration("grow-idle")},
+		Script: grow.Script{Path: script, Dir: dir, Timeout: c.Duration("provider-timeout")},
+	}
+	return func(_ context.Context, owner *fleetOwner) (func(), error) {
+		root, err := jobs.Root()
+		if err != nil {
+			return nil, usage("--grow: no folder is known for the note of requested machines; set XDG_STATE_HOME")
+		}
+		config.Notes = filepath.Join(filepath.Dir(root), "machines")
+		config.Fleet, config.Pixels, config.Log = owner.fleet, owner.pixels, owner.log
+		stop, err := grow.Start(config)
+		if err != nil {
+			return nil, startError{fmt.Errorf("--grow: %w", err)}
+		}
+		return stop, nil
+	}, nil
+}
+
+// findScript returns the absolute path of the script in a value of --provider.
+func findScript(provider string) (string, error) {
+	path, err := exec.LookPath(strings.TrimPrefix(provider, providerKind))
+	if err != nil {
+		return "", errors.Unwrap(err)
+	}
+	return filepath.Abs(path)
+}
+
+// absoluteProvider returns a value of --provider that holds in any working directory.
+func absoluteProvider(provider string) string {
+	if path, err := findScript(provider); err == nil {
+		return providerKind + path
+	}
+	return provider
+}

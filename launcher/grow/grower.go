@@ -1,0 +1,310 @@
+package grow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/internal/readable"
+	"halorun/launcher"
+)
+
+const (
+	checkEvery = 500 * time.Millisecond
+	listEvery  = time.Minute      // between calls while nothing changes
+	maxPause   = 15 * time.Second // between attempts
+	returnTime = 20 * time.Second // for a lost host to answer again
+)
+
+// Fleet is the part of launcher.Fleet that growing needs.
+type Fleet interface {
+	Add(context.Context, ...hostfiles.Host) error
+	Remove(context.Context, ...hostfiles.Host) error
+	Hosts() []launcher.HostStatus
+}
+
+// Config says how a job or a server grows. All fields are required.
+type Config struct {
+	Limits
+	Script Script
+	Notes  string // folder
+	Fleet  Fleet
+	Pixels func() (done, waiting float64)
+	Log    *slog.Logger
+}
+
+// Start grows and shrinks the fleet until stop is called, which gives all machines back.
+func Start(c Config) (stop func(), err error) {
+	a, err := openAccount(c.Notes, c.Script)
+	if err != nil {
+		return nil, fmt.Errorf("keep a note of requested machines: %w; set XDG_STATE_HOME to a writable folder", err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer a.close()
+		if err := a.acquire(ctx, c.Log); err != nil {
+			if !errors.Is(err, context.Canceled) {
+				c.Log.Error("no machines can be requested: " + err.Error())
+			}
+			return
+		}
+		boot := a.loadBoot()
+		g := &grower{Config: c, request: a.request, policy: policy{Limits: c.Limits, boot: boot}}
+		if g.run(ctx); g.policy.boot != boot {
+			a.saveBoot(g.policy.boot)
+		}
+		if g.asked > 0 {
+			c.Log.Info("giving back " + readable.Count(g.asked, "machine"))
+		}
+		if err := a.release(); err != nil {
+			c.Log.Error(err.Error())
+		}
+	})
+	return func() { cancel(); running.Wait() }, nil
+}
+
+// phase is the progress of a machine. It never goes back from draining.
+type phase int
+
+const (
+	working phase = iota
+	joining
+	draining
+	drained // the provider may delete it
+)
+
+// machine is a host that the provider has printed.
+type machine struct {
+	hostfiles.Host
+	phase    phase
+	listed   bool      // in the latest answer
+	ordered  bool      // the Fleet has not answered yet
+	deadline time.Time // for joining
+	retry    backoff
+}
+
+// backoff spaces attempts. The zero value is due.
+type backoff struct {
+	next  time.Time
+	pause time.Duration
+}
+
+func (b *backoff) due() bool { return !time.Now().Before(b.next) }
+
+func (b *backoff) delay() {
+	b.pause = min(max(time.Second, b.pause*3/2), maxPause)
+	b.next = time.Now().Add(b.pause)
+}
+
+// grower makes the machines follow the policy. Only the goroutine of run uses its fields.
+type grower struct {
+	Config
+	request provider
+	policy  policy
+
+	machines []*machine
+	asked    int       // in the latest call
+	booting  time.Time // when the machines that are missing were requested, or zero
+	answered time.Time
+	calling  bool
+	failure  string // of the latest call
+	retry    backoff
+
+	tasks   sync.WaitGroup
+	results chan func()
+}
+
+func (g *grower) run(ctx context.Context) {
+	g.results = make(chan func())
+	defer g.tasks.Wait()
+	tick := time.NewTicker(checkEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case apply := <-g.results:
+			apply()
+		case <-tick.C:
+			g.check()
+		}
+		g.dropSurplus()
+		for _, m := range g.machines {
+			g.order(ctx, m)
+		}
+		g.call(ctx)
+	}
+}
+
+// background runs a slow task, and then lets run call the function that the task returns.
+func (g *grower) background(ctx context.Context, task func() func()) {
+	g.tasks.Go(func() {
+		if apply := task(); ctx.Err() == nil {
+			select {
+			case g.results <- apply:
+			case <-ctx.Done():
+			}
+		}
+	})
+}
+
+func (g *grower) count(p phase) (n int) {
+	for _, m := range g.machines {
+		if m.phase == p {
+			n++
+		}
+	}
+	return n
+}
+
+func stateOf(h hostfiles.Host, all []launcher.HostStatus) launcher.HostState {
+	if i := slices.IndexFunc(all, func(s launcher.HostStatus) bool { return launcher.SameHost(s.Host, h) }); i >= 0 {
+		return all[i].State
+	}
+	return ""
+}
+
+// check notices which machines are gone, and asks the policy.
+func (g *grower) check() {
+	hosts, c := g.Fleet.Hosts(), check{at: time.Now()}
+	if len(hosts) == 0 {
+		return // a job that cannot start needs no machines
+	}
+	for _, m := range g.machines {
+		switch state := stateOf(m.Host, hosts); {
+		case m.phase == working && (state == launcher.StateLost || state == launcher.StateIdle):
+			m.phase, m.deadline = joining, c.at.Add(returnTime)
+		case m.phase == joining && !m.ordered && c.at.After(m.deadline):
+			g.Log.Warn("host " + m.Name + " has not joined in time; giving it back")
+			fallthrough
+		case m.phase == working && state == launcher.StateLeft:
+			m.phase, m.retry, g.booting = draining, backoff{}, time.Time{}
+			g.policy.lose()
+		}
+	}
+	for _, s := range hosts {
+		if s.State == launcher.StateWorking {
+			c.hosts, c.ranks = c.hosts+1, c.ranks+len(s.Ranks)
+		}
+	}
+	c.done, c.waiting = g.Pixels()
+	if c.machines = g.count(working); c.machines >= g.asked && !g.booting.IsZero() {
+		g.policy.boot, g.booting = c.at.Sub(g.booting), time.Time{}
+	}
+	before := g.policy.ceiling
+	if g.policy.decide(c); g.policy.ceiling > before {
+		g.Log.Info(fmt.Sprintf("growing stops at %s: the last step brought less than half of its share; the head's disk or network may be the limit",
+			readable.Count(g.policy.ceiling, "machine")))
+	}
+}
+
+// dropSurplus keeps the machines that have worked longest.
+func (g *grower) dropSurplus() {
+	g.machines = slices.DeleteFunc(g.machines, func(m *machine) bool { return m.phase == drained && !m.listed })
+	slices.SortStableFunc(g.machines, func(a, b *machine) int { return int(a.phase - b.phase) })
+	for _, m := range g.machines[min(g.policy.wanted, len(g.machines)):] {
+		if m.phase < draining {
+			m.phase, m.retry = draining, backoff{}
+		}
+	}
+}
+
+// order asks the Fleet for the change that a machine waits for. The job's events report failures.
+func (g *grower) order(ctx context.Context, m *machine) {
+	from := m.phase
+	if m.ordered || !m.retry.due() || from == working || from == drained {
+		return
+	}
+	change, needless, to := g.Fleet.Add, launcher.ErrWorking, working
+	if from == draining {
+		change, needless, to = g.Fleet.Remove, launcher.ErrNoPart, drained
+	}
+	m.ordered = true
+	g.background(ctx, func() func() {
+		err := change(ctx, m.Host)
+		return func() {
+			m.ordered = false
+			switch {
+			case m.phase != from:
+			case err == nil, errors.Is(err, needless), errors.Is(err, launcher.ErrHead):
+				m.phase, m.retry = to, backoff{}
+			default:
+				m.retry.delay()
+			}
+		}
+	})
+}
+
+// call asks the provider, if that is due.
+func (g *grower) call(ctx context.Context) {
+	var remove []*machine
+	var names []string
+	needed := 0 // with a lower number, the provider would delete a host that is not drained
+	for _, m := range g.machines {
+		switch {
+		case m.phase == drained:
+			remove, names = append(remove, m), append(names, m.Name)
+		case m.phase == draining && m.ordered:
+			return // one call for all
+		case m.listed:
+			needed++
+		}
+	}
+	wanted := max(g.policy.wanted, min(needed, g.asked))
+	settled := g.failure == "" && remove == nil && g.count(working) == wanted
+	switch {
+	case g.calling:
+		return
+	case wanted != g.asked:
+		g.Log.Info(fmt.Sprintf("asking the provider for %s instead of %d", readable.Count(wanted, "machine"), g.asked))
+		g.retry, g.booting = backoff{}, time.Time{}
+		if wanted > g.asked {
+			g.booting = time.Now()
+		}
+	case !g.retry.due(), settled && (wanted == 0 || time.Since(g.answered) < listEvery):
+		return
+	case g.failure != "" && !g.booting.IsZero() && needed < wanted:
+		g.booting = time.Now() // an outage of the provider is not boot time
+	}
+	g.asked, g.calling = wanted, true
+	g.background(ctx, func() func() {
+		hosts, err := g.request(ctx, wanted, names)
+		return func() { g.answer(hosts, remove, err) }
+	})
+}
+
+// answer handles the end of a call. A failed call changes nothing.
+func (g *grower) answer(hosts []hostfiles.Host, removed []*machine, err error) {
+	g.calling, g.answered = false, time.Now()
+	g.retry.delay()
+	if err != nil {
+		if err.Error() != g.failure {
+			g.Log.Warn(err.Error() + "; trying again")
+		}
+		g.failure = err.Error()
+		return
+	}
+	g.failure = ""
+	// If such a name is printed again, it may belong to a new machine.
+	g.machines = slices.DeleteFunc(g.machines, func(m *machine) bool { return slices.Contains(removed, m) })
+	for _, m := range g.machines {
+		before := len(hosts)
+		hosts = slices.DeleteFunc(hosts, func(h hostfiles.Host) bool { return launcher.SameHost(h, m.Host) })
+		if m.listed = len(hosts) < before; !m.listed {
+			m.phase = max(m.phase, draining)
+		}
+	}
+	all := g.Fleet.Hosts()
+	for _, h := range hosts {
+		// Hosts that the job has in another way are not ours to remove.
+		if state := stateOf(h, all); state == "" || state == launcher.StateLeft || state == launcher.StateLost {
+			g.machines = append(g.machines, &machine{Host: h, phase: joining, listed: true, deadline: time.Now().Add(g.Script.Timeout)})
+		}
+	}
+}

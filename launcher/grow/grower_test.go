@@ -1,0 +1,196 @@
+package grow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/launcher"
+)
+
+// cloud stands in for a provider that remembers its machines, and for a job on them. Each host
+// computes one pixel a second.
+type cloud struct {
+	min    int
+	pixels float64
+	boot   time.Duration
+	limit  int  // of the head, in pixels a second; 0 for none
+	late   bool // hosts are printed only when they have booted
+	failAt int  // 2n: call n fails before it acts; 2n+1: afterwards
+
+	t        *testing.T
+	mu       sync.Mutex
+	machines []string
+	ready    map[string]time.Time
+	states   map[string]launcher.HostState
+	calls    []int
+	done     float64
+}
+
+func (c *cloud) request(_ context.Context, wanted int, remove []string) (hosts []hostfiles.Host, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.calls = append(c.calls, wanted); c.failAt == 2*len(c.calls) {
+		return nil, errors.New("refused")
+	}
+	c.machines = slices.DeleteFunc(c.machines, func(name string) bool { return slices.Contains(remove, name) })
+	for len(c.machines) < wanted {
+		name := fmt.Sprint("vm", len(c.ready))
+		c.machines, c.ready[name] = append(c.machines, name), time.Now().Add(c.boot)
+	}
+	c.machines = c.machines[len(c.machines)-wanted:]
+	for name, state := range c.states {
+		if state == launcher.StateWorking && name != "head" && !slices.Contains(c.machines, name) {
+			c.t.Errorf("%s was deleted while it worked", name)
+		}
+	}
+	if c.failAt == 2*len(c.calls)+1 {
+		return nil, errors.New("no answer")
+	}
+	for _, name := range c.machines {
+		if !c.late || time.Now().After(c.ready[name]) {
+			hosts = append(hosts, hostfiles.Host{Name: name})
+		}
+	}
+	return hosts, nil
+}
+
+func (c *cloud) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+func (c *cloud) Add(_ context.Context, h ...hostfiles.Host) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Contains(c.machines, h[0].Name) || time.Now().Before(c.ready[h[0].Name]) {
+		return errors.New("connection refused")
+	}
+	c.states[h[0].Name] = launcher.StateWorking
+	return nil
+}
+
+func (c *cloud) Remove(_ context.Context, h ...hostfiles.Host) error {
+	time.Sleep(2 * time.Second)
+	c.locked(func() { c.states[h[0].Name] = launcher.StateLeft })
+	return nil
+}
+
+func (c *cloud) Hosts() (all []launcher.HostStatus) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, state := range c.states {
+		all = append(all, launcher.HostStatus{Host: hostfiles.Host{Name: name}, State: state, Ranks: []int{0}})
+	}
+	return all
+}
+
+func (c *cloud) working() int {
+	return len(slices.DeleteFunc(c.Hosts(), func(s launcher.HostStatus) bool { return s.State != launcher.StateWorking }))
+}
+
+func (c *cloud) compute() (done, waiting float64) {
+	rate := c.working()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.limit > 0 {
+		rate = min(rate, c.limit)
+	}
+	c.done = min(c.pixels, c.done+float64(rate)*checkEvery.Seconds())
+	return c.done, c.pixels - c.done
+}
+
+// expect runs a job during meanwhile, and checks which numbers it asks for and that nothing is left.
+func (c *cloud) expect(t *testing.T, meanwhile func(), want ...int) {
+	synctest.Test(t, func(t *testing.T) {
+		c.t, c.ready, c.states = t, map[string]time.Time{}, map[string]launcher.HostState{"head": launcher.StateWorking}
+		g := &grower{
+			Config:  Config{Script: Script{Timeout: 5 * time.Minute}, Fleet: c, Pixels: c.compute, Log: slog.New(slog.DiscardHandler)},
+			request: c.request, policy: policy{Limits: Limits{c.min, 10, time.Minute}},
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() { meanwhile(); cancel() }()
+		g.run(ctx)
+		clear(c.states)
+		if err := requestNone(c.request); err != nil || len(c.machines) > 0 {
+			t.Errorf("failure %d: %v are left: %v", c.failAt, c.machines, err)
+		}
+		if got := slices.Compact(slices.Clone(c.calls)); !slices.Equal(got, want) {
+			t.Errorf("failure %d: asked for %v, want %v", c.failAt, got, want)
+		}
+	})
+}
+
+func tenMinutes() { time.Sleep(10 * time.Minute) }
+
+func TestSteps(t *testing.T) {
+	for name, test := range map[string]struct {
+		*cloud
+		want []int
+	}{
+		"short job":     {&cloud{pixels: 10}, []int{0}},
+		"half a minute": {&cloud{pixels: 30, boot: 3 * time.Second}, []int{1, 0}},
+		"long job":      {&cloud{pixels: 1e6, boot: time.Minute}, []int{1, 2, 4, 8, 10, 0}},
+		"printed late":  {&cloud{pixels: 1e6, boot: time.Minute, late: true}, []int{1, 2, 4, 8, 10, 0}},
+		"slow boot":     {&cloud{pixels: 280, boot: time.Minute}, []int{1, 0}},
+		"slow head":     {&cloud{pixels: 1e6, limit: 6}, []int{1, 2, 4, 8, 0}},
+		"never printed": {&cloud{pixels: 1e6, boot: time.Hour, late: true}, []int{1, 0}},
+		"never answers": {&cloud{pixels: 310, boot: time.Hour}, []int{1, 0}},
+		"no work":       {&cloud{min: 3}, []int{3, 0}},
+	} {
+		t.Run(name, func(t *testing.T) { test.expect(t, tenMinutes, test.want...) })
+	}
+}
+
+func TestEveryCallFails(t *testing.T) {
+	for failAt, calls := 1, 1; failAt/2 <= calls; failAt++ {
+		c := &cloud{min: 2, pixels: 1000, boot: 3 * time.Second, failAt: failAt}
+		c.expect(t, func() { time.Sleep(4 * time.Minute) }, 2, 4, 8, 10, 2, 0)
+		calls = len(c.calls)
+	}
+}
+
+func TestLightLoad(t *testing.T) {
+	c := &cloud{min: 2, pixels: 500}
+	c.expect(t, func() {
+		for range 30 {
+			time.Sleep(30 * time.Second)
+			c.locked(func() { c.pixels++ })
+		}
+	}, 2, 4, 8, 10, 5, 2, 0)
+}
+
+func TestMachinesAreReplaced(t *testing.T) {
+	c := &cloud{min: 3}
+	c.expect(t, func() {
+		time.Sleep(time.Minute)
+		c.locked(func() {
+			c.states["vm0"], c.machines = launcher.StateLost, c.machines[1:]
+			c.states["vm1"], c.ready["vm1"] = launcher.StateLost, time.Now().Add(time.Hour)
+			c.states["vm2"] = launcher.StateLeft
+		})
+		time.Sleep(time.Minute)
+		working := c.working()
+		c.locked(func() {
+			if working != 4 || !slices.Equal(c.machines, []string{"vm3", "vm4", "vm5"}) {
+				t.Errorf("machines %v, states %v", c.machines, c.states)
+			}
+		})
+	}, 3, 0)
+}
+
+func TestMachinesThatStay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if requestNone(func(context.Context, int, []string) ([]hostfiles.Host, error) { return make([]hostfiles.Host, 1), nil }) == nil {
+			t.Error("no error")
+		}
+	})
+}

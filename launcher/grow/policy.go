@@ -1,0 +1,135 @@
+package grow
+
+import (
+	"cmp"
+	"time"
+)
+
+const (
+	assumedBoot    = 5 * time.Second // short, since only a request can measure the real time
+	measureTime    = 3 * time.Second // the least time over which throughput is measured
+	verdictTime    = 8 * time.Second // the same before a step counts as useless
+	memoryTime     = 30 * time.Second
+	suspendedTime  = 10 * checkEvery // a longer gap between checks means that the job was stopped
+	agreeingChecks = 3
+	trickleIdles   = 3 // how many idle times a light load must last
+)
+
+// Limits are the user's bounds for the number of machines.
+type Limits struct {
+	Min, Max int
+	Idle     time.Duration // how long machines are kept without work
+}
+
+// check is the state of a job at one time.
+type check struct {
+	at            time.Time
+	done, waiting float64 // pixels
+	hosts, ranks  int     // that work, including the given ones
+	machines      int     // of the provider that work
+}
+
+// policy decides how many machines are wanted.
+type policy struct {
+	Limits
+	wanted  int
+	boot    time.Duration // 0 until it is measured
+	ceiling int           // more machines are useless; 0 if unknown
+
+	last     check
+	progress []check // those with more pixels done than before, since the ranks have changed
+	step     *step   // the latest one, until it is judged
+
+	active       time.Time // when there was work
+	empty        int       // checks in a row at which nothing waited
+	period       time.Time // since when checks and busy are counted
+	checks, busy int
+}
+
+// step is the state before more machines were requested.
+type step struct {
+	ranks int
+	rate  float64
+}
+
+// decide updates wanted.
+func (p *policy) decide(c check) {
+	p.measure(c)
+	p.wanted = max(p.wanted, p.Min)
+	if c.waiting > 0 && c.machines == p.wanted {
+		p.grow(c)
+	}
+	p.shrink(c.at)
+}
+
+func (p *policy) measure(c check) {
+	switch {
+	case c.waiting == 0, c.ranks != p.last.ranks, c.done < p.last.done, c.at.Sub(p.last.at) > suspendedTime:
+		p.progress = nil
+	case c.done > p.last.done:
+		p.progress = append(p.progress, c)
+		for len(p.progress) > agreeingChecks && c.at.Sub(p.progress[1].at) > memoryTime {
+			p.progress = p.progress[1:]
+		}
+	}
+	if c.waiting > 0 || c.done != p.last.done {
+		p.active = c.at
+	}
+	p.last, p.checks, p.empty = c, p.checks+1, p.empty+1
+	if c.waiting > 0 {
+		p.busy, p.empty = p.busy+1, 0
+	} else {
+		p.step = nil // later work may have other operations
+	}
+}
+
+// throughput returns the pixels a second, and over which time they were measured. That time begins and
+// ends with progress, so that slow tiles do not distort the result.
+func (p *policy) throughput() (rate float64, over time.Duration) {
+	if len(p.progress) < agreeingChecks {
+		return 0, 0
+	}
+	first, last := p.progress[0], p.progress[len(p.progress)-1]
+	over = last.at.Sub(first.at)
+	return (last.done - first.done) / over.Seconds(), over
+}
+
+func (p *policy) grow(c check) {
+	rate, over := p.throughput()
+	if over < measureTime {
+		return
+	}
+	if s := p.step; s != nil && c.ranks > s.ranks {
+		if share := s.rate * float64(c.ranks-s.ranks) / float64(s.ranks); rate-s.rate < share/2 {
+			if over < verdictTime {
+				return
+			}
+			p.ceiling = p.wanted
+		}
+	}
+	p.step = nil
+	next := min(cmp.Or(2*p.wanted, c.hosts), cmp.Or(p.ceiling, p.Max))
+	if next > p.wanted && c.waiting/rate > 2*cmp.Or(p.boot, assumedBoot).Seconds() {
+		p.wanted, p.step = next, &step{c.ranks, rate}
+		p.period, p.checks, p.busy = c.at, 0, 0
+	}
+}
+
+func (p *policy) shrink(now time.Time) {
+	if p.empty < agreeingChecks {
+		return
+	}
+	if now.Sub(p.active) >= p.Idle {
+		p.wanted, p.ceiling = p.Min, 0
+	}
+	// A picture now and then must not keep all machines.
+	if now.Sub(p.period)/trickleIdles >= p.Idle {
+		if 4*p.busy < p.checks {
+			p.wanted, p.ceiling = max(p.Min, p.wanted/2), 0
+		}
+		p.period, p.checks, p.busy = now, 0, 0
+	}
+}
+
+// lose gives up a machine. Above Min, it is replaced only if growing still pays.
+func (p *policy) lose() { p.wanted = max(p.Min, p.wanted-1) }

@@ -1,0 +1,16 @@
+package progress
+
+import "halorun/launcher/observe"
+
+// Pixels returns how many pixels of a job's input are done, and how many wait.
+func Pixels(b *observe.Board) (done, waiting float64) {
+	s := b.Snapshot()
+	if s.Pixels != nil {
+		return s.Pixels()
+	}
+	pixels := float64(s.Picture.Width) * float64(s.Picture.Height)
+	if all, rows, _, ok := rowsOf(&s, ranksOf(&s)); ok {
+		done = pixels * (rows / all)
+	}
+	return done, pixels - done
+}

@@ -1,0 +1,47 @@
+package folder
+
+import "math"
+
+// volume sums up the pictures of Dispatcher.Add.
+type volume struct {
+	open          int64 // bytes of those that have not ended
+	bytes, pixels int64 // of those that are done
+}
+
+func (v *volume) end(e *Entry, r *Record) {
+	v.open -= e.Size
+	if r.State == Done {
+		v.bytes, v.pixels = v.bytes+e.Size, v.pixels+r.pixels()
+	}
+}
+
+func (r *Record) pixels() int64 { return int64(r.Width) * int64(r.Height) }
+
+func (w *work) pixels() int64 { return int64(w.picture.Input.Width) * int64(w.picture.Input.Height) }
+
+// Pixels returns how many pixels of the pictures of Add are done, and how many wait. Files whose
+// headers are unread count with the pixels per byte of the others.
+func (d *Dispatcher) Pixels() (done, waiting float64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	v := d.volume
+	done = float64(v.pixels)
+	begun := func(t *ticket, pixels int64, part float64) {
+		if pixels > 0 && !t.finished {
+			v = volume{v.open - t.Size, v.bytes + t.Size, v.pixels + pixels}
+			done, waiting = done+part*float64(pixels), waiting+(1-part)*float64(pixels)
+		}
+	}
+	for _, s := range d.services {
+		for _, t := range s.has {
+			begun(t, t.pixels, t.part)
+		}
+	}
+	for _, t := range d.large {
+		begun(t, t.job.Record.pixels(), 0)
+	}
+	if g := d.together; g != nil {
+		begun(g.ticket, g.ticket.job.Record.pixels(), g.part)
+	}
+	return math.Round(done), waiting + float64(v.open)*float64(v.pixels+1)/float64(v.bytes+1)
+}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/keytls"
 )
 
 // Bootstrap is how ranks find each other, with the operations put, fence and get of PMI. After
@@ -68,7 +70,7 @@ func Join(ctx context.Context, cfg Config) (*World, error) {
 func newWorld(cfg Config) *World {
 	return &World{
 		cfg: cfg, links: make([]*link, cfg.Size),
-		certificate: sync.OnceValues(func() (tls.Certificate, error) { return certificate(cfg.Key) }),
+		certificate: sync.OnceValues(func() (tls.Certificate, error) { return keytls.Certificate(cfg.Key) }),
 	}
 }
 

@@ -2,66 +2,20 @@ package comm
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"crypto/ed25519"
-	"crypto/hkdf"
-	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/hex"
-	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"sync"
 	"time"
+
+	"halorun/internal/keytls"
 )
 
 // Links between hosts use TLS 1.3 (RFC 8446), after both ends have proved that they have the key.
 // So unknown peers never reach the TLS code. There is a single certificate for the job. All ranks
 // derive it from the job's key, and accept no other. The negotiated protocol (ALPN, RFC 7301)
 // contains the transcript of the handshake, which binds the encrypted link to these two ranks.
-
-// certificate derives the job's certificate. The result is the same on all ranks.
-func certificate(key []byte) (tls.Certificate, error) {
-	seed, err := hkdf.Key(sha256.New, key, nil, "halorun tls", ed25519.SeedSize)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	private := ed25519.NewKeyFromSeed(seed)
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0)}
-	der, err := x509.CreateCertificate(nil, template, template, private.Public(), private)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, nil
-}
-
-func tlsConfig(own tls.Certificate, t transcript) *tls.Config {
-	protocol := "halorun " + hex.EncodeToString(t[:])
-	public := own.PrivateKey.(ed25519.PrivateKey).Public().(ed25519.PublicKey)
-	return &tls.Config{
-		Certificates:       []tls.Certificate{own},
-		MinVersion:         tls.VersionTLS13,
-		CurvePreferences:   []tls.CurveID{tls.X25519}, // the fastest: a mesh of ranks needs many handshakes, and the key is already proved
-		NextProtos:         []string{protocol},
-		ClientAuth:         tls.RequireAnyClientCert,
-		InsecureSkipVerify: true, // there is no certificate authority and no host name; VerifyConnection accepts only the job's key
-		VerifyConnection: func(s tls.ConnectionState) error {
-			peer, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
-			switch {
-			case !ok || !bytes.Equal(peer, public):
-				return errors.New("the peer's certificate does not belong to this job")
-			case s.NegotiatedProtocol != protocol:
-				return errors.New("the encrypted connection belongs to another handshake")
-			}
-			return nil
-		},
-		SessionTicketsDisabled:      true,
-		DynamicRecordSizingDisabled: true,
-	}
-}
 
 // encrypt returns an encrypted link on top of l. Both ends must call it after the handshake with
 // this transcript.
@@ -71,7 +25,7 @@ func (w *World) encrypt(ctx context.Context, l Link, t transcript, dialed bool) 
 		return nil, err
 	}
 	raw := &rawConn{Link: l, in: bufio.NewReaderSize(l, tlsBuffer), ctx: context.Background()}
-	config := tlsConfig(own, t)
+	config := keytls.Config(own, t)
 	link := &tlsLink{Link: l, raw: raw, plain: make([]byte, 0, tlsBuffer)}
 	if dialed {
 		link.conn = tls.Client(raw, config)

@@ -45,13 +45,8 @@ func Agent(ctx context.Context, version string) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 
 	a := newAgent(conn, newSpawner(), self)
-	a.parentDeath = syscall.SIGKILL
 	defer a.spawner.close()
-	a.patience.Store(int64(firstWord))
-	go a.in.watch(&a.patience, a.ended, func() {
-		a.silence.Store(a.patience.Load())
-		conn.Close()
-	})
+	a.watchLauncher(firstWord)
 	if program, err := os.Readlink(self); err == nil {
 		go tidyCache(program)
 	}
@@ -62,6 +57,17 @@ func Agent(ctx context.Context, version string) error {
 		return fmt.Errorf("agent: %w", err)
 	}
 	return nil
+}
+
+// watchLauncher makes sure that the ranks end if this process dies, or if a launcher in another process
+// is silent. first is how long its first message may take.
+func (a *agent) watchLauncher(first time.Duration) {
+	a.parentDeath = syscall.SIGKILL
+	a.patience.Store(int64(first))
+	go a.in.watch(&a.patience, a.ended, func() {
+		a.silence.Store(a.patience.Load())
+		a.launcher.Close()
+	})
 }
 
 // newAgent returns an agent whose ranks run executable.
@@ -124,6 +130,8 @@ type agent struct {
 	silence  atomic.Int64 // how long it had been silent when this agent gave it up, in ns; or 0
 	limit    atomic.Int64 // how long a rank may be silent, in ns
 	spawner  *spawner
+	begun    atomic.Bool // the launcher has announced an epoch
+	refused  string      // as in control.Stop
 
 	executable  string         // the program of the ranks
 	parentDeath syscall.Signal // that the kernel sends to ranks when this process dies
@@ -143,6 +151,8 @@ type agent struct {
 
 // handleMessages handles the launcher's messages until all processes have ended after a Stop.
 func (a *agent) handleMessages() error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
 	stopping := false
 	for {
 		var m control.Message
@@ -165,6 +175,9 @@ func (a *agent) handleMessages() error {
 		case *control.Ping:
 			a.ping(m)
 		case *control.Start:
+			if !a.begun.Swap(true) && m.NoticeURL != "" {
+				go a.watchNotices(ctx, m.NoticeURL)
+			}
 			a.start(m)
 		case *control.Table, *control.Gone, *control.Release:
 			a.toRanks(m)
@@ -180,7 +193,7 @@ func (a *agent) handleMessages() error {
 			a.relays.handle(m)
 		case *control.Stop:
 			if !stopping {
-				stopping = true
+				stopping, a.refused = true, m.Refused
 				go func() {
 					defer close(a.ended)
 					a.endRanks(stopGrace)

@@ -9,6 +9,7 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/readable"
+	"halorun/launcher/control"
 )
 
 // MaxRanks prevents a typing mistake from filling machines with processes.
@@ -65,13 +66,16 @@ func (j *job) add(ctx context.Context, h hostfiles.Host, here bool, conn net.Con
 	if len(j.current)+h.Slots > MaxRanks {
 		return fmt.Errorf("%d slots are too many; the limit is %d ranks", h.Slots, MaxRanks)
 	}
+	if conn != nil {
+		h.Name = j.freeName(h.Name)
+	}
 	i := j.indexOf(h, here)
 	agent := j.of[i]
 	a := &arrival{host: i, agent: agent, fresh: agent == nil, ranks: h.Slots - len(j.seatsOf(agent)), answer: answer}
 	switch {
 	case j.arrivalOf(i) != nil || j.departures[agent] != nil:
 		return ErrChanging
-	case a.ranks <= 0 || agent != nil && conn != nil:
+	case a.ranks <= 0:
 		return ErrWorking
 	}
 	j.arrivals, j.hosts[i].Slots = append(j.arrivals, a), h.Slots
@@ -86,7 +90,7 @@ func (j *job) add(ctx context.Context, h hostfiles.Host, here bool, conn net.Con
 		if conn == nil {
 			c.agent, c.err = j.remote(ctx, h, nil)
 		} else {
-			c.agent, c.err = j.handshake(ctx, &agentProcess{host: h, label: h.Name, offered: true, loggedIn: true, program: offeredAgent{conn}})
+			c.agent, c.err = j.acceptOffer(ctx, h, conn)
 		}
 		select {
 		case j.connected <- c:
@@ -160,6 +164,9 @@ func (j *job) refuse(ctx context.Context, a *arrival, err error) {
 		j.drop(s)
 	}
 	if a.fresh && a.agent != nil {
+		if a.agent.offered {
+			a.agent.out.post(&control.Stop{Refused: err.Error()})
+		}
 		j.dismiss(a.agent)
 	}
 	h := j.hosts[a.host]

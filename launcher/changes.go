@@ -41,6 +41,9 @@ func (j *job) obey(ctx context.Context, o order) {
 			err = j.add(ctx, h, o.here[i], o.conn, answer)
 		}
 		if err != nil {
+			if o.conn != nil {
+				go declineOffer(o.conn, err)
+			}
 			answer(err)
 		}
 	}

@@ -44,27 +44,6 @@ func (j *job) remove(ctx context.Context, h hostfiles.Host, here bool, answer fu
 	return nil
 }
 
-// interrupted drains a host that will soon be taken away. A spare host takes its place; without one,
-// this machine does if no other has ranks.
-func (j *job) interrupted(ctx context.Context, a *agentProcess, why string) {
-	if j.stopping || a.local || !slices.Contains(j.of, a) || j.departures[a] != nil {
-		return
-	}
-	j.depart(ctx, a, "got an interruption notice ("+why+")")
-	if len(j.seatsOf(a)) == 0 || j.head == nil {
-		return
-	}
-	ignore := func(error) {} // events report failures
-	for _, i := range j.config.Spares {
-		if j.of[i] != nil && j.add(ctx, j.hosts[i], j.isLocal[i], nil, ignore) == nil {
-			return
-		}
-	}
-	if !j.hasRanksBesides(a) {
-		ignore(j.add(ctx, j.here, true, nil, ignore))
-	}
-}
-
 // depart returns the departure of an agent's host, which it begins if necessary.
 func (j *job) depart(ctx context.Context, a *agentProcess, why string) *departure {
 	if j.departures[a] == nil {

@@ -46,7 +46,7 @@ func (j *job) begin(ctx context.Context) {
 	for _, a := range j.agents {
 		s := &control.Start{
 			Job: c.Job, Epoch: j.epoch, Hosts: hosts, Size: size, Head: head, Shrink: j.shrink, Leaving: leaving, Planned: planned,
-			Threads: c.Threads, Key: key, Spec: c.Spec, Args: c.RankArgs, Env: c.Env, Dir: c.Dir, Bind: c.Bind,
+			Threads: c.Threads, Key: key, Spec: c.Spec, Args: c.RankArgs, Env: c.Env, Dir: c.Dir, Bind: c.Bind, NoticeURL: c.NoticeURL,
 		}
 		for _, m := range j.current {
 			if m.agent == a {

@@ -37,6 +37,9 @@ func (j *job) handle(ctx context.Context, e event) error {
 	case *control.Interruption:
 		j.interrupted(ctx, e.from, m.Why)
 		return nil
+	case *control.Warning:
+		j.notice(ctx, "host %s: %s", e.from.host.Name, m.Text)
+		return nil
 	case *control.Stuck:
 		return j.withCurrentMember(e, m.Member, m.Epoch, func(r *member) { j.addComplaint(r, m) })
 	case *control.Finished:

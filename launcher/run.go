@@ -58,6 +58,11 @@ type Config struct {
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 
+	// NoticeURL is where all hosts ask for interruption notices, or "". A notice drains its host. For this
+	// machine, HeadInterrupted is called instead; it must not block.
+	NoticeURL       string
+	HeadInterrupted func(why string)
+
 	// Lines gets every line that a rank prints, without its newline; stream is stdout or stderr. A
 	// line of more than 64 KiB arrives in pieces. Events gets events as they happen, and Notices
 	// gets other messages for users. One goroutine makes all these calls, one at a time. A call

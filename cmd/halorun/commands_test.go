@@ -17,6 +17,7 @@ import (
 var noTables = map[string]string{
 	"resume":        "prints nothing",
 	"serve":         "prints only messages",
+	"join":          "prints only messages",
 	"hosts add":     "prints nothing",
 	"hosts remove":  "prints nothing",
 	"schema":        "prints JSON anyway",

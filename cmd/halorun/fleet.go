@@ -16,6 +16,8 @@ import (
 // fleetParts are the ways in which hosts join and leave a job or a server.
 var fleetParts = []fleetPart{
 	growPart, // stops last, since that may take minutes
+	{joinListenFlags, parseJoinListen},
+	{noticeFlags, parseNotice},
 	ordersPart,
 	hostfilePart,
 }

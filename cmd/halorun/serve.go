@@ -281,6 +281,10 @@ func (s *server) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.pool.Launch.HeadInterrupted = func(why string) {
+		s.log.Warn(oneLine("shutting down because this machine " + why))
+		stop()
+	}
 	ranks, err := pool.Start(ctx, s.pool)
 	if err != nil {
 		return startError{err}

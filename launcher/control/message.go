@@ -54,6 +54,8 @@ type Start struct {
 	Env     []string   `json:"env"`  // NAME=VALUE; added to the agent's environment
 	Dir     string     `json:"dir"`  // working folder of the ranks; "" is that of the agent
 	Bind    bool       `json:"bind"` // bind each rank to its own cores
+
+	NoticeURL string `json:"notice_url"` // where the agent asks for interruption notices, or ""
 }
 
 // Assigned says which member has which rank number.
@@ -121,7 +123,12 @@ type Drained struct {
 
 // Interruption says that an agent's host will soon be taken away.
 type Interruption struct {
-	Why string `json:"why"`
+	Why string `json:"why"` // the rest of a sentence that begins with the host
+}
+
+// Warning is an agent's message for users.
+type Warning struct {
+	Text string `json:"text"`
 }
 
 // Release allows ranks to exit, because all of them have finished.
@@ -241,7 +248,9 @@ type Credit struct {
 }
 
 // Stop tells a rank to end, and an agent to end its ranks and itself.
-type Stop struct{}
+type Stop struct {
+	Refused string `json:"refused,omitempty"` // why an offered host cannot join
+}
 
 // made creates an empty message of each kind.
 var made = [...]func() Message{
@@ -275,6 +284,7 @@ var made = [...]func() Message{
 	28: func() Message { return new(Credit) },
 	29: func() Message { return new(Drained) },
 	30: func() Message { return new(Interruption) },
+	31: func() Message { return new(Warning) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -307,6 +317,7 @@ func (*Data) kind() byte         { return 27 }
 func (*Credit) kind() byte       { return 28 }
 func (*Drained) kind() byte      { return 29 }
 func (*Interruption) kind() byte { return 30 }
+func (*Warning) kind() byte      { return 31 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

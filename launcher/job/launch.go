@@ -29,6 +29,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		r.Board.FollowHosts(c.Fleet.Hosts)
 	}
 	c.Notices = func(text string) { r.Log.Info(text) }
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	c.HeadInterrupted = func(why string) { stop(interrupted{why}) }
 	configure(&c)
 	r.ranksBegin()
 	result, err = launcher.Run(ctx, c)

@@ -72,6 +72,12 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	if f.streams || f.queued > 0 {
 		err = f.runRanks(ctx)
 	}
+	if isA[interrupted](err) && f.record != nil {
+		f.dispatcher.Sync()
+		if err := f.dispatcher.JournalError(); err != nil {
+			f.record.warnUnsynced(err)
+		}
+	}
 	return f.finish(ctx, err)
 }
 

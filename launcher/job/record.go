@@ -285,8 +285,11 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		return true
 	})
 	k.mu.Lock()
-	resumable = err != nil && (k.phase.Load() == upToDate || k.phase.Load() == stale) && (k.hasResults || k.found)
+	resumable = err != nil && (k.phase.Load() == upToDate || k.phase.Load() == stale) && (k.hasResults || k.found || isA[interrupted](err))
 	k.mu.Unlock()
+	if resumable && isA[interrupted](err) {
+		k.sync()
+	}
 	k.do(func() bool {
 		if !resumable {
 			// After an error, jobs.Prune removes the rest later.

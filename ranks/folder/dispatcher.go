@@ -314,6 +314,14 @@ func (d *Dispatcher) Excused(member uint32) bool {
 // JournalError returns the error that stopped the journal, or nil.
 func (d *Dispatcher) JournalError() error { return d.record.failed() }
 
+// Sync writes the finished outputs and the journal to the disk. JournalError reports a failure.
+func (d *Dispatcher) Sync() {
+	d.outputs.Wait()
+	if d.record.log != nil {
+		d.record.check(d.record.syncAll())
+	}
+}
+
 // Close waits for running commits and removes incomplete outputs.
 func (d *Dispatcher) Close() {
 	d.outputs.Wait()

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/launcher/notice"
+	"halorun/ranks"
+)
+
+// noticeSyncs is the interval of checkpoints that leaves little to write when a notice comes.
+const noticeSyncs = 5 * time.Second
+
+func noticeFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "notice-url", Usage: "each host asks `URL` every second for interruption notices (Azure's Scheduled Events), and is drained if one names it"},
+	}
+}
+
+func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
+	url := c.String("notice-url")
+	if url == "" {
+		return nil, nil
+	}
+	if _, err := notice.ParseURL(url); err != nil {
+		return nil, usage("--notice-url: %v", err)
+	}
+	o.Launch.NoticeURL, o.Alone = url, false
+	// Ranks do not keep the tiles that they have delivered, so they cannot record them after a notice.
+	if o.Checkpoint.Mode == ranks.CheckpointAuto {
+		o.Checkpoint.Mode, o.Checkpoint.Every = ranks.CheckpointEvery, noticeSyncs
+	}
+	return nil, nil
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// cloudOf answers a machine with the given name. Its events evict the machine that evicted returns.
+func cloudOf(name string, evicted func() any) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/name") {
+			fmt.Fprint(w, name)
+		} else {
+			fmt.Fprintf(w, `{"Events": [{"EventType": "Preempt", "Resources": [%q]}]}`, evicted())
+		}
+	}
+}
+
+// evictWhen returns the URL of a cloud that evicts this machine when due reports true.
+func evictWhen(t *testing.T, due func() bool) string {
+	s := httptest.NewServer(cloudOf("true", func() any { return fmt.Sprint(due()) }))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestNoticeOnHead(t *testing.T) {
+	t.Parallel()
+	for format, atOnce := range map[string]bool{"jpg": false, "tif": true} {
+		f := newFaultyJob(t, format)
+		in := picture(16, 8000, 3)
+		f.in, f.want = filepath.Join(f.dir, "in.ppm"), runs(t, in, format, "blur")
+		if err := os.WriteFile(f.in, in, 0o666); err != nil {
+			t.Fatal(err)
+		}
+		url := evictWhen(t, func() bool {
+			segments, _ := filepath.Glob(f.ledger() + "/*/*.seg")
+			return atOnce || len(segments) > 0
+		})
+		status, r := f.command("run", f.in, f.out, "blur", "--report", "r.json", "--checkpoint-dir", f.ledger(),
+			"-n", "1", "--tile-rows", "2", "--inject", "slow:at=compute", "--notice-url", url)
+		if f.mustMention("halorun resume", r.Job, "Preempt"); status != 143 {
+			t.Fatalf("status %d", status)
+		}
+		status, r = f.command("resume", "--checkpoint-dir", f.ledger(), "--notice-url", "", r.Job)
+		if f.mustBeDone(status); !atOnce && restored(r) == 0 {
+			t.Error("no tile was restored")
+		}
+	}
+}
+
+func TestNoticeEndsServer(t *testing.T) {
+	t.Parallel()
+	var due atomic.Bool
+	server := followCommand(t, launchServer(t, t.TempDir(), "-n", "1", "--notice-url", evictWhen(t, due.Load)).cmd)
+	server.await("http://", "")
+	due.Store(true)
+	server.await("Preempt", "")
+	server.mustExit(0)
+}
+
+// serveInside answers requests at an address in the network of a host.
+func (l *lab) serveInside(host, address string, h http.Handler) {
+	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", l.Pids(host)[0]))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	defer network.Close()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	defer home.Close()
+	opened := make(chan net.Listener)
+	go func() {
+		runtime.LockOSThread()
+		var listener net.Listener
+		if err = unix.Setns(int(network.Fd()), unix.CLONE_NEWNET); err == nil {
+			listener, err = net.Listen("tcp", address)
+			// The thread must go on: its end would signal the processes that it has started.
+			if unix.Setns(int(home.Fd()), unix.CLONE_NEWNET) == nil {
+				runtime.UnlockOSThread()
+			}
+		}
+		opened <- listener
+	}()
+	s := &httptest.Server{Listener: <-opened, Config: &http.Server{Handler: h}}
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	s.Start()
+	l.t.Cleanup(s.Close)
+}
+
+// The spare takes over from an evicted host, and the head from the last one.
+func TestClusterNotices(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 3)
+	var evicted atomic.Value
+	evicted.Store("vm-h2")
+	for _, h := range []string{"h1", "h2", "h3"} {
+		l.serveInside(h, "127.0.0.1:8099", cloudOf("vm-"+h, evicted.Load))
+	}
+	job, finish := startSlowJob(t, l, "--host", "h2", "--spare", "h3:2", "--notice-url", "http://127.0.0.1:8099/")
+	job.await("h3", "joined")
+	job.await("h2", "left")
+	evicted.Store("vm-h3")
+	job.await("h3", "left")
+	finish()
+}

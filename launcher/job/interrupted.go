@@ -1,0 +1,45 @@
+package job
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"halorun/launcher/observe"
+)
+
+// interrupted ends a job whose head will soon be taken away.
+type interrupted struct{ why string }
+
+func (e interrupted) Error() string { return "stopped because this machine " + e.why }
+
+// ExitStatus is that of SIGTERM, with which the machine's shutdown would end the job.
+func (interrupted) ExitStatus() int { return 128 + int(syscall.SIGTERM) }
+
+func (interrupted) State() string { return observe.Interrupted }
+
+// sync writes the temporary OUTPUT and this machine's checkpoints to the disk. It has no deadline,
+// because the end of the machine is one.
+func (k *jobRecord) sync() {
+	paths := []string{k.Checkpoint.Root}
+	_ = filepath.WalkDir(filepath.Join(k.Checkpoint.Root, k.job.ID), func(path string, _ fs.DirEntry, _ error) error {
+		paths = append(paths, path) // errors come again when it is opened
+		return nil
+	})
+	for _, path := range k.job.Remove {
+		paths = append(paths, filepath.Dir(path), path)
+	}
+	for _, path := range paths {
+		f, err := os.Open(path)
+		if err == nil {
+			err = errors.Join(f.Sync(), f.Close())
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			k.warnUnsynced(err)
+		}
+	}
+}
+
+func (k *jobRecord) warnUnsynced(err error) { k.warnf("the latest checkpoints may be lost: %v", err) }

@@ -1,0 +1,220 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"halorun/internal/testsample"
+)
+
+// runningJob is a job on the head h1.
+type runningJob struct {
+	*lab
+	id     string
+	done   chan struct{}
+	err    error
+	stderr bytes.Buffer
+}
+
+// begin starts a job that writes the report r.json, and waits until it takes orders.
+func (l *lab) begin(args ...string) *runningJob {
+	j := &runningJob{lab: l, done: make(chan struct{})}
+	cmd := l.Command("h1", l.exe, append([]string{"run", "--no-history", "--progress", "none", "--timeout", "15m", "--report", l.shared("r.json")}, args...)...)
+	cmd.Stderr = &j.stderr
+	go func() {
+		defer close(j.done)
+		j.err = cmd.Run()
+	}()
+	for j.id == "" {
+		if j.hasEnded() {
+			l.t.Fatalf("%v: %s", j.err, &j.stderr)
+		}
+		var jobs []struct{ Job string }
+		if json.Unmarshal([]byte(l.halorun("h1", "jobs", "--json", "--state", "running").stdout), &jobs) == nil && len(jobs) > 0 {
+			j.id = jobs[0].Job
+		}
+	}
+	return j
+}
+
+func (j *runningJob) hasEnded() bool {
+	select {
+	case <-j.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// end waits for the job, which must succeed.
+func (j *runningJob) end() report {
+	if <-j.done; j.err != nil {
+		j.t.Fatalf("%v: %s", j.err, &j.stderr)
+	}
+	return j.report()
+}
+
+// churn changes the hosts of a job at random.
+type churn struct {
+	*runningJob
+	rng     *rand.Rand
+	evicted *atomic.Value   // the name of the host that has a notice
+	faulty  map[string]bool // hosts that have had a fault; nil if there must be none
+	counts  map[string]int
+}
+
+// step makes one change.
+func (c *churn) step() {
+	host := fmt.Sprint("h", 2+c.rng.IntN(4))
+	order := func(what, host string) {
+		// After a fault, ranks may be anywhere.
+		if e := c.halorun("h1", "hosts", what, c.id, host); e.status != 0 && len(c.faulty) == 0 && !within(5*time.Second, c.hasEnded) {
+			c.t.Fatalf("%s %s: %+v", what, host, e)
+		} else if e.status == 0 {
+			c.counts[what]++
+		}
+	}
+	gone := func() {
+		if !within(30*time.Second, func() bool { return len(c.processes(host)) == 0 }) {
+			c.t.Fatalf("%s still has %v", host, c.processes(host))
+		}
+	}
+	switch ranks, kind := c.ranks(host), c.rng.IntN(10); {
+	case len(ranks) == 0:
+		order("add", fmt.Sprint(host, ":", 1+kind%2))
+	case kind < 3:
+		c.evicted.Store(host)
+		gone()
+		c.evicted.Store("")
+		c.counts["evict"]++
+	case kind < 7 || c.faulty == nil:
+		order("remove", host)
+		gone()
+	case kind < 9:
+		c.faulty[host] = true
+		_ = syscall.Kill(ranks[0], syscall.SIGKILL) // it may just have ended
+		c.counts["kill"]++
+	default:
+		c.faulty[host] = true
+		c.PowerOff(host)
+		c.PowerOn(host)
+		c.counts["power off"]++
+	}
+}
+
+func (c *churn) total() (n int) {
+	for _, count := range c.counts {
+		n += count
+	}
+	return n
+}
+
+// A job ends with the same bytes while hosts join, leave, are evicted and fail. Only faults cost tiles.
+// HALORUN_TEST_LONG makes it 100 changes in each job.
+func TestClusterChanges(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 5)
+	var evicted atomic.Value
+	evicted.Store("")
+	for i := range 5 {
+		go http.Serve(l.Listen(fmt.Sprint("h", i+1), "127.0.0.1:8000"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/events" {
+				http.NotFound(w, r)
+				return
+			}
+			fmt.Fprintf(w, `{"Events": [{"EventType": "Preempt", "Resources": [%q]}]}`, evicted.Load())
+		}))
+	}
+	changes, tiles := 8, 400
+	if testsample.Long() {
+		changes, tiles = 100, 9000
+	}
+	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	for _, faulty := range []map[string]bool{nil, {}} {
+		dir, format := []string{l.Dir, "/tmp"}[rng.IntN(2)], []string{"ppm", "tif"}[rng.IntN(2)]
+		l.Run("h1", "mkdir", "-p", dir+"/in", dir+"/out")
+		in, out := dir+"/in/a.ppm", dir+"/out/a."+format
+		l.write(l.Path("h1", in), picture(200, 8*tiles, 3), 0o644)
+		l.must("h1", append([]string{"run", in, l.shared("want." + format)}, faultyOps...)...)
+		args := []string{in, out}
+		if rng.IntN(2) == 0 {
+			args = []string{"--split-pixels", "1", "--format", format, filepath.Dir(in), filepath.Dir(out)}
+		}
+		c := &churn{rng: rng, evicted: &evicted, faulty: faulty, counts: make(map[string]int), runningJob: l.begin(slices.Concat(args, faultyOps, []string{
+			"--host", "h1", "--tile-rows", "8", "--inject", "slow:at=compute", "--max-restarts", "100", "--notice-url", "http://127.0.0.1:8000/events",
+			"--on-failure", []string{"replace", "shrink"}[rng.IntN(2)], "--checkpoint", []string{"off", "auto", "1"}[rng.IntN(3)],
+		})...)}
+		for c.total() < changes && !c.hasEnded() {
+			c.step()
+		}
+		l.halorun("h1", "hosts", "add", c.id, "h1:8") // only so that the job ends sooner
+		r := c.end()
+		var redone int64
+		for _, rank := range r.Ranks {
+			if redone += rank.TilesRedone; rank.TilesRedone > 0 && rank.Restarts == 0 && !faulty[rank.Host] || rank.Restarts > 0 && len(faulty) == 0 {
+				t.Errorf("without a fault: %+v", rank)
+			}
+		}
+		t.Logf("%v: %v in %d epochs; %d restarts, %d tiles redone", args, c.counts, r.Epochs, r.Restarts, redone)
+		if !bytes.Equal(l.read("h1", out), l.read("h1", l.shared("want."+format))) || c.total() == 0 {
+			t.Errorf("other bytes, or no change: %s", &c.stderr)
+		}
+		l.remove("h1", out)
+		l.mustBeClean("h1", "h2", "h3", "h4", "h5")
+	}
+}
+
+// halfCore limits a host to half the time of one core.
+func (l *lab) halfCore(host string) {
+	root, file, value := "/sys/fs/cgroup/cpu", "cpu.cfs_quota_us", "50000"
+	if _, err := os.Stat(root); err != nil { // version 2
+		root, file, value = "/sys/fs/cgroup", "cpu.max", "50000 100000"
+	}
+	dir, err := os.MkdirTemp(root, "halorun-")
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	l.write(dir+"/"+file, []byte(value), 0)
+	for _, pid := range l.Pids(host) {
+		l.write(dir+"/cgroup.procs", []byte(strconv.Itoa(pid)), 0)
+	}
+	l.t.Cleanup(func() {
+		l.PowerOff(host)
+		within(5*time.Second, func() bool { return os.Remove(dir) == nil })
+	})
+}
+
+// BenchmarkJoin runs a job on two hosts of half a core each: once as it is, and once with two more
+// hosts from its middle on.
+func BenchmarkJoin(b *testing.B) {
+	l := newInstalledLab(b, 5)
+	for _, host := range strings.Fields("h2 h3 h4 h5") {
+		l.halfCore(host)
+	}
+	l.write(l.shared("in.ppm"), picture(6000, 6000, 3), 0o644)
+	args := []string{"--host", "h2,h3", l.shared("in.ppm"), l.shared("out.ppm"), "bilateral:d=25"}
+	for b.Loop() {
+		without := l.begin(args...).end().WallSeconds
+		j := l.begin(args...)
+		time.Sleep(time.Duration(without / 2 * float64(time.Second)))
+		added := l.halorun("h1", "hosts", "add", j.id, "h4", "h5")
+		if added.status != 0 {
+			b.Fatalf("%+v", added)
+		}
+		b.ReportMetric(j.end().WallSeconds, "s/with")
+		b.ReportMetric(without, "s/without")
+		b.ReportMetric(added.took.Seconds(), "s/add")
+	}
+}

@@ -129,13 +129,7 @@ func TestClusterChanges(t *testing.T) {
 	var evicted atomic.Value
 	evicted.Store("")
 	for i := range 5 {
-		go http.Serve(l.Listen(fmt.Sprint("h", i+1), "127.0.0.1:8000"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/events" {
-				http.NotFound(w, r)
-				return
-			}
-			fmt.Fprintf(w, `{"Events": [{"EventType": "Preempt", "Resources": [%q]}]}`, evicted.Load())
-		}))
+		go http.Serve(l.Listen(fmt.Sprint("h", i+1), "127.0.0.1:8000"), cloudOf("", evicted.Load))
 	}
 	changes, tiles := 8, 400
 	if testsample.Long() {

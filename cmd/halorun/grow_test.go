@@ -23,7 +23,7 @@ grep -h "$0" "$XDG_STATE_HOME"/halorun/machines/*.json | grep -q "\"wanted\":$1,
 seq -f 'vm%g port=1' "$1" | tee have
 echo "$1" >> calls
 `))
-	writeProgram(t, s.path("ssh"), []byte("#!/bin/sh\nfor last; do :; done; exec sh -c \"$last\"\n"))
+	writeProgram(t, s.path("ssh"), []byte(pretendedSSH))
 	t.Cleanup(func() {
 		if left := s.read("have"); len(left) > 0 {
 			t.Errorf("machines are left: %q", left)

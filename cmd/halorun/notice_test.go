@@ -2,26 +2,26 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"golang.org/x/sys/unix"
 )
 
-// cloudOf answers a machine with the given name. Its events evict the machine that evicted returns.
+// cloudOf answers a machine with the given name; for "" it knows no name. Its events evict the machine
+// that evicted returns.
 func cloudOf(name string, evicted func() any) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/name") {
-			fmt.Fprint(w, name)
-		} else {
+		switch {
+		case !strings.HasSuffix(r.URL.Path, "/name"):
 			fmt.Fprintf(w, `{"Events": [{"EventType": "Preempt", "Resources": [%q]}]}`, evicted())
+		case name == "":
+			http.NotFound(w, r)
+		default:
+			fmt.Fprint(w, name)
 		}
 	}
 }
@@ -68,39 +68,6 @@ func TestNoticeEndsServer(t *testing.T) {
 	server.mustExit(0)
 }
 
-// serveInside answers requests at an address in the network of a host.
-func (l *lab) serveInside(host, address string, h http.Handler) {
-	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", l.Pids(host)[0]))
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	defer network.Close()
-	home, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	defer home.Close()
-	opened := make(chan net.Listener)
-	go func() {
-		runtime.LockOSThread()
-		var listener net.Listener
-		if err = unix.Setns(int(network.Fd()), unix.CLONE_NEWNET); err == nil {
-			listener, err = net.Listen("tcp", address)
-			// The thread must go on: its end would signal the processes that it has started.
-			if unix.Setns(int(home.Fd()), unix.CLONE_NEWNET) == nil {
-				runtime.UnlockOSThread()
-			}
-		}
-		opened <- listener
-	}()
-	s := &httptest.Server{Listener: <-opened, Config: &http.Server{Handler: h}}
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	s.Start()
-	l.t.Cleanup(s.Close)
-}
-
 // The spare takes over from an evicted host, and the head from the last one.
 func TestClusterNotices(t *testing.T) {
 	t.Parallel()
@@ -108,7 +75,7 @@ func TestClusterNotices(t *testing.T) {
 	var evicted atomic.Value
 	evicted.Store("vm-h2")
 	for _, h := range []string{"h1", "h2", "h3"} {
-		l.serveInside(h, "127.0.0.1:8099", cloudOf("vm-"+h, evicted.Load))
+		go http.Serve(l.Listen(h, "127.0.0.1:8099"), cloudOf("vm-"+h, evicted.Load))
 	}
 	job, finish := startSlowJob(t, l, "--host", "h2", "--spare", "h3:2", "--notice-url", "http://127.0.0.1:8099/")
 	job.await("h3", "joined")

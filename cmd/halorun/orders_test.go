@@ -9,8 +9,11 @@ import (
 	"testing"
 )
 
-// orderedJob is a job or a server with its own state folder, whose hosts are pretended on this
-// machine. The host "down" cannot be reached, and "mute" never answers.
+// pretendedSSH starts hosts on this machine. The host "down" cannot be reached, and "mute" never answers.
+const pretendedSSH = `#!/bin/sh
+for a; do h=$last last=$a; done; case $h in *down) exit 255;; *mute) exec cat 3>&1 >asked;; esac; exec sh -c "$last"`
+
+// orderedJob is a job or a server with its own state folder and pretendedSSH.
 type orderedJob struct {
 	t       *testing.T
 	dir, id string
@@ -19,7 +22,7 @@ type orderedJob struct {
 
 func newOrderedJob(t *testing.T) *orderedJob {
 	j := &orderedJob{t: t, dir: t.TempDir()}
-	j.write("ssh", `for a; do h=$last last=$a; done; case $h in *down) exit 255;; *mute) exec cat 3>&1 >asked;; esac; exec sh -c "$last"`)
+	j.write("ssh", pretendedSSH)
 	j.write("in.ppm", string(ppm(4, 20000, 1)))
 	return j
 }

@@ -80,7 +80,11 @@ func (j *job) add(ctx context.Context, h hostfiles.Host, here bool, conn net.Con
 	}
 	j.arrivals, j.hosts[i].Slots = append(j.arrivals, a), h.Slots
 	delete(j.left, i)
-	j.hostEvent(ctx, HostArriving, h, "is arriving", "")
+	if j.unreached[i] == "" {
+		j.hostEvent(ctx, HostArriving, h, "is arriving", "")
+	} else {
+		j.publish()
+	}
 	if !a.fresh {
 		return nil
 	}
@@ -109,11 +113,20 @@ func (j *job) hostConnected(ctx context.Context, c connected) {
 	if c.err == nil {
 		c.err = j.checkAlive(c.agent)
 	}
+	// A host that still boots is tried many times. Only a new reason is reported.
+	if c.err != nil && c.err.Error() == j.unreached[a.host] {
+		j.endArrival(a)
+		j.publish()
+		a.answer(c.err)
+		return
+	}
 	j.result.Hosts = append(j.result.Hosts, newHostResult(j.hosts[a.host], c.agent, c.err))
 	if c.err != nil {
+		j.unreached[a.host] = c.err.Error()
 		j.refuse(ctx, a, c.err)
 		return
 	}
+	delete(j.unreached, a.host)
 	a.agent, j.evicted[c.agent] = c.agent, true
 	j.adopt(a.host, c.agent)
 	if j.others == nil {
@@ -122,17 +135,17 @@ func (j *job) hostConnected(ctx context.Context, c connected) {
 }
 
 // seatArrivals makes seats for the connected hosts, and reports whether there are any.
-func (j *job) seatArrivals() (any bool) {
+func (j *job) seatArrivals() (seated bool) {
 	if j.others != nil && slices.ContainsFunc(j.arrivals, func(a *arrival) bool { return a.agent == nil }) {
 		return false
 	}
 	for _, a := range j.arrivals {
 		for a.agent != nil && len(a.seats) < a.ranks {
 			s := j.newSeat(a.agent, a.agent.label)
-			s.arrival, a.seats, any = a, append(a.seats, s), true
+			s.arrival, a.seats, seated = a, append(a.seats, s), true
 		}
 	}
-	return any
+	return seated
 }
 
 // completeArrivals handles the hosts whose ranks have joined.

@@ -19,7 +19,13 @@ type changes struct {
 	connected  chan connected
 	others     <-chan time.Time // fires when connected arrivals have waited long enough for the others
 	departures map[*agentProcess]*departure
-	left       map[int]bool // by index of hosts
+	left       map[int]bool   // by index of hosts
+	unreached  map[int]string // by index of hosts: why the latest attempt to connect failed
+}
+
+func (c *changes) init() {
+	c.connected, c.departures = make(chan connected), make(map[*agentProcess]*departure)
+	c.left, c.unreached = make(map[int]bool), make(map[int]string)
 }
 
 // nextOrder returns the channel of orders. They wait while the job recovers from a loss.

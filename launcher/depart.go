@@ -33,6 +33,7 @@ func (j *job) remove(ctx context.Context, h hostfiles.Host, here bool, answer fu
 		return ErrChanging
 	case j.of[i] == nil: // it is lost, or was never used
 		j.down[i], j.left[i] = true, true
+		delete(j.unreached, i)
 		j.publish()
 		answer(nil)
 		return nil

@@ -88,7 +88,7 @@ func (m *member) number() int { return m.numbers[len(m.numbers)-1] }
 func newJob(l *launch, c *crew, result *Result) *job {
 	j := &job{launch: l, crew: c, result: result, members: make(map[uint32]*member)}
 	j.replacing.init(c.failed)
-	j.changes = changes{connected: make(chan connected), departures: make(map[*agentProcess]*departure), left: make(map[int]bool)}
+	j.changes.init()
 	for _, h := range l.config.Placement {
 		host, a := l.config.Hosts[h].Name, c.of[h]
 		switch {

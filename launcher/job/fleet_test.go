@@ -135,6 +135,9 @@ func TestRefusedChanges(t *testing.T) {
 				t.Errorf("%s: %v", name, e)
 			}
 		}
+		if fleet.Add(ctx, host("down", 2)) == nil {
+			t.Error("the second attempt has no error")
+		}
 		if err := errors.Join(fleet.Add(ctx, host("first", 2)), fleet.Remove(ctx, host("good-down", 0))); err != nil {
 			t.Error(err)
 		}
@@ -153,5 +156,14 @@ func TestRefusedChanges(t *testing.T) {
 	fleet.Close()
 	if <-ctx.Done(); !errors.Is(err, context.Canceled) || report.Restarts > 0 {
 		t.Errorf("%v: %+v", err, report)
+	}
+	events := 0
+	for _, e := range report.Events {
+		if e.Host == "down" {
+			events++
+		}
+	}
+	if events != 2 {
+		t.Errorf("want one arrival and one refusal of the host that is down: %+v", report.Events)
 	}
 }

@@ -73,7 +73,7 @@ func (j *job) add(ctx context.Context, h hostfiles.Host, here bool, conn net.Con
 	agent := j.of[i]
 	a := &arrival{host: i, agent: agent, fresh: agent == nil, ranks: h.Slots - len(j.seatsOf(agent)), answer: answer}
 	switch {
-	case j.arrivalOf(i) != nil || j.departures[agent] != nil:
+	case j.arrivalOf(i) != nil || j.isDeparting(i):
 		return ErrChanging
 	case a.ranks <= 0:
 		return ErrWorking
@@ -177,6 +177,7 @@ func (j *job) refuse(ctx context.Context, a *arrival, err error) {
 		j.drop(s)
 	}
 	if a.fresh && a.agent != nil {
+		j.down[a.host] = true // also if its agent is already lost
 		if a.agent.offered {
 			a.agent.out.post(&control.Stop{Refused: err.Error()})
 		}

@@ -70,7 +70,8 @@ func (j *job) changeIfDue(ctx context.Context) {
 	}
 	j.completeArrivals(ctx)
 	j.completeDepartures(ctx)
-	if j.finished == len(j.current) {
+	// A process that has finished and exited cannot join another epoch.
+	if j.finished == len(j.current) || j.exited > 0 {
 		return
 	}
 	if arrived, departed := j.seatArrivals(), j.advanceDepartures(); arrived || departed {
@@ -121,7 +122,7 @@ func (j *job) publish() {
 			s.State = StateDraining
 		case j.left[i]:
 			s.State = StateLeft
-		case a == nil && j.down[i]:
+		case a == nil && (j.down[i] || j.hadAgent[i]):
 			s.State = StateLost
 		case a == nil:
 			continue

@@ -54,6 +54,16 @@ func (j *job) depart(ctx context.Context, a *agentProcess, why string) *departur
 	return j.departures[a]
 }
 
+// isDeparting reports whether the departure of a host is incomplete. Its agent may already be lost.
+func (j *job) isDeparting(host int) bool {
+	for a := range j.departures {
+		if a == j.of[host] || SameHost(a.host, j.hosts[host]) {
+			return true
+		}
+	}
+	return false
+}
+
 // stays reports whether a seat has a rank on which the job can count.
 func (j *job) stays(s *seat) bool {
 	return s.member != nil && s.Rank != HeadRank && s.arrival == nil && j.departures[s.member.agent] == nil

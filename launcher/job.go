@@ -218,14 +218,13 @@ func (j *job) advance(ctx context.Context) (ended bool, err error) {
 	if j.failure == nil && j.broken {
 		j.replaceRanks(ctx)
 	}
-	j.changeIfDue(ctx)
-	size := len(j.current)
-	if j.atFence == size {
+	if j.atFence == len(j.current) {
 		j.toAgents(&control.Table{Epoch: j.epoch, Values: j.put})
 		j.resetFence()
 	}
 	j.pauseIfDue(ctx)
-	switch {
+	j.changeIfDue(ctx) // also those that have waited for the end of a suspension
+	switch size := len(j.current); {
 	case j.failure != nil:
 		return true, j.failure
 	case j.broken:

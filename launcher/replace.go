@@ -17,6 +17,7 @@ type replacing struct {
 	evicted       map[*agentProcess]bool // gets no lost ranks: other hosts may not reach it
 	unstarted     map[*agentProcess]int  // how many members failed to start there in a row
 	down          []bool                 // by index of hosts: lost or unusable
+	hadAgent      map[int]bool           // by index of hosts: an agent was lost there
 	trying        map[int]bool           // hosts that are being connected to, and thisHost
 	localFailures int                    // how often in a row the local agent failed to start
 	reachResults  chan reachResult
@@ -33,7 +34,7 @@ const thisHost = -1
 
 func (r *replacing) init(down []bool) {
 	r.evicted, r.unstarted = make(map[*agentProcess]bool), make(map[*agentProcess]int)
-	r.down, r.trying = slices.Clone(down), make(map[int]bool)
+	r.down, r.hadAgent, r.trying = slices.Clone(down), make(map[int]bool), make(map[int]bool)
 	r.reachResults = make(chan reachResult, MaxRanks+1) // so that no sender blocks
 }
 
@@ -63,7 +64,7 @@ func (j *job) agentGone(ctx context.Context, a *agentProcess, why error) {
 	j.reap(a)
 	for h, of := range j.of {
 		if of == a {
-			j.of[h] = nil
+			j.of[h], j.hadAgent[h] = nil, true
 			j.down[h] = a.silent.Load() || why != nil || a.offered || j.departures[a] != nil
 		}
 	}
@@ -150,7 +151,11 @@ func (j *job) howLost(a *agentProcess, why error) (cause Cause, how string) {
 func (j *job) replaceRanks(ctx context.Context) {
 	for _, s := range j.seats {
 		// A process that has finished and exited has lost its data.
-		if s.member != nil && s.member.exited {
+		switch {
+		case s.member == nil || !s.member.exited:
+		case s.arrival != nil:
+			j.refuse(ctx, s.arrival, errExited)
+		default:
 			j.vacate(s, errExited)
 		}
 	}

@@ -63,7 +63,11 @@ func (j *job) indexOf(h hostfiles.Host, here bool) int {
 // add begins the arrival of a host. conn leads to its agent, or is nil for ssh.
 func (j *job) add(ctx context.Context, h hostfiles.Host, here bool, conn net.Conn, answer func(error)) error {
 	h.Slots = max(1, h.Slots)
-	if len(j.current)+h.Slots > MaxRanks {
+	ranks := len(j.current) + h.Slots
+	for _, a := range j.arrivals {
+		ranks += a.ranks - len(a.seats)
+	}
+	if ranks > MaxRanks {
 		return fmt.Errorf("%d slots are too many; the limit is %d ranks", h.Slots, MaxRanks)
 	}
 	if conn != nil {

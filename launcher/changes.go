@@ -2,7 +2,9 @@ package launcher
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"halorun/hostfiles"
@@ -18,6 +20,7 @@ type changes struct {
 	arrivals   []*arrival
 	connected  chan connected
 	others     <-chan time.Time // fires when connected arrivals have waited long enough for the others
+	hurry      <-chan time.Time // fires when a host with a notice can wait no longer for ranks to connect
 	departures map[*agentProcess]*departure
 	left       map[int]bool   // by index of hosts
 	unreached  map[int]string // by index of hosts: why the latest attempt to connect failed
@@ -59,6 +62,9 @@ func (j *job) obey(ctx context.Context, o order) {
 func hostError(h hostfiles.Host, err error) error {
 	if _, named := err.(*HostError); named || err == nil {
 		return err
+	}
+	if died, ok := err.(*RankDied); ok && died.Rank == AgentRank {
+		err = errors.New("it " + strings.TrimSuffix(died.How, "."))
 	}
 	return &HostError{Host: h.Name, Err: err}
 }

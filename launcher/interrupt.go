@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"halorun/launcher/control"
 	"halorun/launcher/notice"
@@ -36,9 +37,23 @@ func (j *job) interrupted(ctx context.Context, a *agentProcess, why string) {
 	}
 	if j.of[host] != nil {
 		j.depart(ctx, a, why)
+		j.hurry = time.After(hurryTime)
 	}
 	if needed && j.head != nil {
 		j.takeOver(ctx, a)
+	}
+}
+
+// hurryTime is how long a host with a notice waits for new ranks that are connecting.
+const hurryTime = 2 * time.Second
+
+// makeWay refuses the hosts whose ranks keep the next epoch waiting because they cannot connect, as
+// behind a firewall. Ranks pass one fence before they connect, and one after.
+func (j *job) makeWay(ctx context.Context) {
+	for _, a := range slices.Clone(j.arrivals) {
+		if a.seats != nil && j.fences == 1 && j.joined == 0 {
+			j.refuse(ctx, a, errors.New("its ranks had not connected when another host had to leave; add it again"))
+		}
 	}
 }
 

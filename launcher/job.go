@@ -31,6 +31,7 @@ type job struct {
 	epoch   uint32
 	current []*member         // the members of this epoch, by rank number
 	put     map[string][]byte // by the ranks that wait at the fence
+	fences  int               // that the ranks have passed in this epoch
 	broken  bool              // a rank of this epoch is lost
 	// How many members of this epoch have reached each step.
 	atFence, joined, finished, exited int
@@ -195,6 +196,8 @@ func (j *job) follow(ctx context.Context) error {
 			j.obey(ctx, o)
 		case c := <-j.connected:
 			j.hostConnected(ctx, c)
+		case <-j.hurry:
+			j.makeWay(ctx)
 		case <-j.others:
 			j.others = nil
 		case <-j.verdict:

@@ -2,6 +2,7 @@ package launcher
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -59,7 +60,7 @@ func (j *job) resolveStuck(ctx context.Context) {
 	failed := &RankFailed{Rank: s.Rank, Host: s.Host, Status: first.message.Status, Message: first.message.Message}
 	for _, m := range []*member{first.by, first.about} {
 		if m != nil && m.seat.arrival != nil {
-			j.refuse(ctx, m.seat.arrival, failed)
+			j.refuse(ctx, m.seat.arrival, errors.New(failed.Message))
 			return
 		}
 	}

@@ -61,6 +61,7 @@ func (c *changing) runEpoch(t *testing.T, steps int64, leaving int) {
 		ctx, cancel := context.WithCancel(ctx)
 		job := c.job
 		job.Ranks, job.Leaving, job.Gate, job.Drained = n, leaving, ranks.NewGate(), func() { drained.Add(1) }
+		job.Checkpoint.Dir = filepath.Join(job.Checkpoint.Dir, fmt.Sprint(w.Member()))
 		if c.private && w.Rank() > 0 {
 			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 		}
@@ -148,5 +149,27 @@ func TestChangesCostNothing(t *testing.T) {
 				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone; %v", job, bytes.Equal(got, want), computed, rows, redone, err)
 			}
 		})
+	}
+}
+
+// A job that is resumed on the head alone still has the tiles of a host that had left.
+func TestResumeAfterLeaving(t *testing.T) {
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 67, 640, 3, 4)
+	for format, lost := range map[string]int64{"jpeg": 0, "ppm": 16} { // a tile that two hosts write has no record
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"invert"}, Format: format}
+		want := run(t, job, setup{size: 1})
+		job.TileRows, job.Checkpoint = 16, ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: time.Hour, Dir: t.TempDir(), Name: "a"}
+		c := newChanging(t, job)
+		c.join(2)
+		c.runEpoch(t, 0, 0)
+		c.runEpoch(t, 0, 1)
+		resumed := newChanging(t, job)
+		resumed.job.Output, resumed.job.Checkpoint.Name, resumed.job.Checkpoint.Resume = c.job.Output, "b", true
+		resumed.join(1)
+		resumed.runEpoch(t, 0, 0)
+		if got, err := os.ReadFile(c.job.Output.Path); !bytes.Equal(got, want) || resumed.all[0].Result().Computed > lost {
+			t.Errorf("%s: %v, %+v", format, err, resumed.all[0].Result())
+		}
 	}
 }

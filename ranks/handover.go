@@ -59,6 +59,9 @@ func (r *Rank) handOver(ctx context.Context) error {
 			}
 		}
 	}
+	if err := r.handOverLedger(ctx); err != nil {
+		return fmt.Errorf("hand over checkpoints: %w", err)
+	}
 	if err := r.world.Barrier(ctx); err != nil {
 		return fmt.Errorf("wait until all rows are handed over: %w", err)
 	}

@@ -59,6 +59,9 @@ func resumed(j *jobs.Job, given map[string][]string) []string {
 	if changed, _ := watchedEdit(j); changed {
 		delete(flags, "np") // it was chosen for other hosts
 	}
+	if flags["notice-url"] != nil && flags["skip-unreachable"] == nil {
+		flags["skip-unreachable"] = []string{"true"} // hosts may have been taken away
+	}
 	maps.Copy(flags, given)
 	args := []string{"halorun", "run", "--resume", "--resume-job=" + j.ID}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {

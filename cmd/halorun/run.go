@@ -407,6 +407,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		when := ""
 		if job.Status(err) == exitInput {
 			when = ", once INPUT is readable and unchanged"
+		} else if isA[*launcher.HostError](err) {
+			when = "; if hosts are gone, add --skip-unreachable, or name others with --host"
 		}
 		o.Log.Warn(fmt.Sprintf("continue this job with '%s'%s", o.resumption(report), when))
 	}
@@ -468,7 +470,7 @@ func (o *runOptions) event(e launcher.Event) {
 	if e.Planned() {
 		o.userLog.Info(oneLine(e.String()))
 	} else if e.Kind != launcher.JobFailed && e.Action != "" { // a failed job's error is printed at its end
-		o.userLog.Warn(oneLine(e.String()))
+		o.userLog.Warn(nameFlags(oneLine(e.String())))
 	}
 }
 

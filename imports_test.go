@@ -57,6 +57,8 @@ var mayImport = map[string][]string{
 	"halorun/bench/scaling":                    {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/job", "halorun/launcher/jobs", "halorun/bench", "halorun/bench/plots", "halorun/bench/prices", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/raster"},
 	"halorun/ranks":                            {"halorun/comm", "halorun/kernels", "halorun/ranks/ledger", "halorun/ranks/raster", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
 	"halorun/ranks/folder":                     {"halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/raster/metadata"},
+	"halorun/kernels/features":                 {"halorun/kernels/simd"},
+	"halorun/ranks/find":                       {"halorun/kernels/features"},
 	"halorun/ranks/journal":                    {},
 	"halorun/ranks/ledger":                     {},
 	"halorun/ranks/raster":                     {"halorun/ranks/raster/alpha", "halorun/ranks/raster/codec", "halorun/ranks/raster/gif", "halorun/ranks/raster/heif", "halorun/ranks/raster/icc", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata", "halorun/ranks/raster/png", "halorun/ranks/raster/scratch", "halorun/ranks/raster/tiff", "halorun/ranks/raster/webp"},
@@ -88,6 +90,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/version":                       {},
 	"halorun/internal/testaz":                        {},
 	"halorun/internal/testfacts":                     {},
+	"halorun/internal/testscene":                     {},
 	"halorun/internal/testsample":                    {},
 }
 

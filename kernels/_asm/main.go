@@ -38,6 +38,9 @@ var families = map[string]map[string]func(){
 		"unsharp":   unsharp,
 		"weigh":     weigh,
 	},
+	"kernels/features": {
+		"vector": featureVectors,
+	},
 	"ranks/raster/png": {
 		"adler":    pngAdler,
 		"filter":   pngFilter,

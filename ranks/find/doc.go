@@ -1,0 +1,19 @@
+// Package find compares pictures by their features.
+//
+//	gradients ─► forms ───────────────┬─► topics ─► 128 bytes: such pictures ─┐
+//	colours ──────────────────────────┤                                       ├─ Code
+//	keypoints ─► words ─► weights ────┴─► topics ─►  72 bytes: this picture ──┘
+//	    └──────────────────────────────────────────► Detail, read for the best 50 only
+//
+// A Model has the vocabulary, the weights and the topics. It is learned from a sample of the pictures
+// themselves. A Collection answers questions: it scans all Codes, checks the geometry of the likely
+// copies (geometry.go), and orders the rest by their neighbours (search.go).
+//
+// # Laws
+//
+// A Model and its Codes depend on the set of pictures alone, not on their names, their order, or the
+// number of ranks and threads. Features and terms are bytes, sums over pictures are integers, ties go
+// to the lower index, and random numbers have fixed seeds.
+//
+// A shorter answer is the beginning of a longer one. No picture, however empty, gives a NaN.
+package find

@@ -1,0 +1,153 @@
+package find
+
+import (
+	"cmp"
+	"runtime"
+	"slices"
+
+	"gonum.org/v1/gonum/floats"
+
+	"halorun/kernels/features"
+)
+
+// Collection is a list of pictures that can be searched. Its methods are safe for concurrent use.
+type Collection struct {
+	Model *Model
+	Codes []int8 // CodeBytes for each picture
+	// Detail returns the detail of picture n. Several goroutines may call it.
+	Detail func(n int) (features.Detail, error)
+}
+
+// Len returns the number of pictures.
+func (c *Collection) Len() int { return len(c.Codes) / CodeBytes }
+
+func (c *Collection) code(n int) []int8 { return c.Codes[n*CodeBytes:][:CodeBytes] }
+
+// Match is a picture that was found.
+type Match struct {
+	N     int     // its position in the Collection
+	Score float64 // from 0 to 1; above CopyScore for a copy
+}
+
+// CopyScore is the highest score of a picture that is only similar.
+const CopyScore = 0.9
+
+const (
+	checked   = 50  // pictures whose Detail a query reads
+	shortlist = 400 // pictures that a query compares with each other
+)
+
+// Search returns up to top pictures, the best first: copies of the query, and then similar pictures. If
+// similar is false, even the best one is no more similar than pictures are by chance.
+func (c *Collection) Search(query *features.Features, top int) (matches []Match, similar bool, err error) {
+	code := c.Model.Code(query)
+	kinds, likely := c.scan(code, max(top, shortlist))
+	if matches, err = c.copies(&query.Detail, likely); err != nil || len(kinds) == 0 {
+		return nil, false, err
+	}
+	copies := len(matches)
+	for _, m := range c.byNeighbours(code, kinds) {
+		if !slices.ContainsFunc(matches[:copies], func(copy Match) bool { return copy.N == m.N }) {
+			matches = append(matches, Match{m.N, CopyScore * min(max(m.Score, 0), 1)})
+		}
+	}
+	return matches[:min(len(matches), max(top, 0))], copies > 0 || kinds[0].cosine() > byChance(query), nil
+}
+
+// byChance returns the cosine that a picture reaches with unrelated ones. It is high for a picture that
+// is blank or the same everywhere, like noise, since that resembles many backgrounds.
+func byChance(f *features.Features) float64 {
+	const side, parts = features.MiniatureSide, 4
+	var means [parts * parts]float64
+	for i, v := range f.Miniature {
+		means[i/side*parts/side*parts+i%side*parts/side] += float64(v) * parts * parts / (side * side)
+	}
+	if len(f.Keypoints) < 8 || floats.Max(means[:])-floats.Min(means[:]) < 24 {
+		return 0.9
+	}
+	return 0.3
+}
+
+// scan returns the k pictures of the nearest kinds, and the most likely copies.
+func (c *Collection) scan(code []int8, k int) (kinds, copies []hit) {
+	parts := make([][2]*best, min(runtime.GOMAXPROCS(0), 1+c.Len()>>14))
+	each(len(parts), func(i int) {
+		parts[i] = [2]*best{newBest(k), newBest(shortlist)}
+		scan(code, c.Codes, i*c.Len()/len(parts), (i+1)*c.Len()/len(parts), parts[i][0], parts[i][1])
+	})
+	all := parts[0]
+	for _, part := range parts[1:] {
+		for i, b := range part {
+			all[i].hits = append(all[i].hits, b.hits...)
+		}
+	}
+	return all[0].sorted(), all[1].sorted()
+}
+
+// copies checks the most likely copies of a picture. Each copy makes the pictures near it more likely.
+func (c *Collection) copies(query *features.Detail, likely []hit) (found []Match, err error) {
+	for range min(checked, len(likely)) {
+		n := likely[0].n
+		likely = likely[1:]
+		detail, err := c.Detail(n)
+		if err != nil {
+			return nil, err
+		}
+		same := sameness(&detail, query)
+		if same == 0 {
+			continue
+		}
+		found = append(found, Match{n, CopyScore + (1-CopyScore)*same})
+		for i, h := range likely {
+			var dot [1]int32
+			features.Dots(dot[:], c.code(n), c.code(h.n), 0)
+			likely[i].dot += dot[0] / 2
+		}
+		slices.SortFunc(likely, compareHits)
+	}
+	slices.SortFunc(found, compareMatches)
+	return found, nil
+}
+
+func compareMatches(a, b Match) int { return cmp.Or(cmp.Compare(b.Score, a.Score), a.N-b.N) }
+
+// byNeighbours orders the first hits again, after the query and each of them have been moved towards
+// their neighbours: pictures of a kind share neighbours even where they differ. Scores are cosines.
+func (c *Collection) byNeighbours(code []int8, hits []hit) []Match {
+	near := &columns{rows: kindBytes}
+	for _, h := range hits[:min(len(hits), shortlist)] {
+		near.values = append(near.values, c.code(h.n)[:kindBytes]...)
+	}
+	_, n := near.Dims()
+	query, matches := towardsNeighbours(code[:kindBytes], near), make([]Match, n, len(hits))
+	for i := range matches {
+		matches[i] = Match{hits[i].n, floats.Dot(query, towardsNeighbours(near.column(i), near))}
+	}
+	slices.SortFunc(matches, compareMatches)
+	for _, h := range hits[n:] {
+		matches = append(matches, Match{h.n, min(h.cosine(), matches[n-1].Score)})
+	}
+	return matches
+}
+
+// towardsNeighbours returns the direction of a kind plus its nearest others. Copies add nothing new, and
+// are left out.
+func towardsNeighbours(kind []int8, others *columns) []float64 {
+	const neighbours, pull, same = 6, 0.6, 0.9
+	_, n := others.Dims()
+	dots, nearest, sum := make([]int32, n), newBest(neighbours), floatsOf(kind)
+	features.Dots(dots, kind, others.values, others.rows)
+	for i, dot := range dots {
+		if dot > same*codeUnit*codeUnit {
+			dots[i] = 0
+		}
+	}
+	nearest.add(0, dots)
+	for _, h := range nearest.sorted() {
+		weight := pull * max(0, h.cosine())
+		for i, v := range others.column(h.n) {
+			sum[i] += weight * float64(v)
+		}
+	}
+	return withLength(sum, 1)
+}

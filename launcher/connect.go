@@ -95,7 +95,7 @@ func (l *launch) connect(ctx context.Context, hosts []hostfiles.Host) ([]*agentP
 // machine connects directly. Every host has up to Fanout children, and hosts are numbered level by
 // level.
 func (l *launch) parent(connections []*connection, i int) *connection {
-	if i < l.config.Fanout {
+	if i < l.config.Fanout || l.config.NoticeURL != "" { // an evicted host must not take others with it
 		return nil
 	}
 	return connections[i/l.config.Fanout-1]

@@ -170,6 +170,32 @@ func TestClusterChanges(t *testing.T) {
 	}
 }
 
+// A new host behind a firewall does not join, and does not keep an evicted host waiting.
+func TestClusterEvictionComesFirst(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 3)
+	var evicted atomic.Value
+	evicted.Store("")
+	go http.Serve(l.Listen("h2", "127.0.0.1:8000"), cloudOf("", evicted.Load))
+	l.Drop("h1", "h3")
+	in := picture(16, 600, 3)
+	l.write(l.shared("in.ppm"), in, 0o644)
+	j := l.begin(l.shared("in.ppm"), l.shared("out.ppm"), "invert", "--host", "h1,h2", "--tile-rows", "1", "--inject", "slow:at=compute",
+		"--max-restarts", "0", "--heartbeat-timeout", "1m", "--notice-url", "http://127.0.0.1:8000/events")
+	added := make(chan ended, 1)
+	go func() { added <- l.halorun("h1", "hosts", "add", j.id, "h3") }()
+	if !within(time.Minute, func() bool { return len(l.Listening("h1")) > 1 && len(l.ranks("h3")) > 0 }) {
+		t.Fatalf("%+v", <-added)
+	}
+	evicted.Store("h2")
+	if e := <-added; e.status != exitStart { // the ranks would try to connect for longer than this command may take
+		t.Errorf("%+v", e)
+	}
+	if r := j.end(); r.Ranks[0].TilesRedone+r.Ranks[1].TilesRedone > 0 || !bytes.Equal(l.read("h1", l.shared("out.ppm")), runs(t, in, "ppm", "invert")) {
+		t.Errorf("other bytes, or tiles were computed again: %+v", r)
+	}
+}
+
 // halfCore limits a host to half the time of one core.
 func (l *lab) halfCore(host string) {
 	root, file, value := "/sys/fs/cgroup/cpu", "cpu.cfs_quota_us", "50000"

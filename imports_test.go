@@ -55,10 +55,12 @@ var mayImport = map[string][]string{
 	"halorun/bench/plots":                      {},
 	"halorun/bench/prices":                     {},
 	"halorun/bench/scaling":                    {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/job", "halorun/launcher/jobs", "halorun/bench", "halorun/bench/plots", "halorun/bench/prices", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/raster"},
-	"halorun/ranks":                            {"halorun/comm", "halorun/kernels", "halorun/ranks/ledger", "halorun/ranks/raster", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
+	"halorun/ranks":                            {"halorun/comm", "halorun/kernels", "halorun/kernels/features", "halorun/ranks/ledger", "halorun/ranks/raster", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
 	"halorun/ranks/folder":                     {"halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/raster/metadata"},
 	"halorun/kernels/features":                 {"halorun/kernels/simd"},
 	"halorun/ranks/find":                       {"halorun/kernels/features"},
+	"halorun/ranks/find/index":                 {"halorun/kernels/features", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/folder", "halorun/ranks/raster"},
+	"halorun/ranks/find/index/indextest":       {"halorun/kernels/features", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster"},
 	"halorun/ranks/journal":                    {},
 	"halorun/ranks/ledger":                     {},
 	"halorun/ranks/raster":                     {"halorun/ranks/raster/alpha", "halorun/ranks/raster/codec", "halorun/ranks/raster/gif", "halorun/ranks/raster/heif", "halorun/ranks/raster/icc", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata", "halorun/ranks/raster/png", "halorun/ranks/raster/scratch", "halorun/ranks/raster/tiff", "halorun/ranks/raster/webp"},
@@ -107,6 +109,8 @@ var forTests = map[string][]string{
 	"halorun/launcher/serve":       {"halorun/comm"},
 
 	"halorun/ranks/folder": {"halorun/comm/commtest"},
+
+	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 
 	"halorun/launcher/observe": {"halorun/ranks", "halorun/ranks/folder"},
 

@@ -1,0 +1,82 @@
+// Package index reads and writes the file in which pictures are searched.
+//
+//	version, header, model, names, codes, checksum     read by Open
+//	detail, stamp, checksum                            for each picture; read on demand
+//
+// docs/index.md describes the parts. A file is never changed, only replaced, so an open Index stays
+// valid. Its bytes do not depend on the order of the pictures or on the number of threads.
+package index
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"hash/crc32"
+	"unsafe"
+
+	"halorun/kernels/features"
+	"halorun/ranks/find"
+)
+
+const (
+	magic   = "halorun index "
+	version = "1"
+
+	maxHeader   = 64 << 10 // bytes
+	stampBytes  = 16
+	recordBytes = features.DetailBytes + stampBytes + crc32.Size
+)
+
+// Stamp changes when a picture must be described again.
+type Stamp [stampBytes]byte
+
+// header is the second line of the file.
+type header struct {
+	Features   string `json:"features"`
+	Model      string `json:"model"`
+	Vocabulary string `json:"vocabulary"`
+	Learned    int    `json:"learned"`
+	Pictures   int64  `json:"pictures"`
+	Folder     string `json:"folder"`
+	Relative   string `json:"relative"` // Folder, from the folder of the index
+	ModelBytes int64  `json:"model_bytes"`
+	NameBytes  int64  `json:"name_bytes"`
+}
+
+// bodyBytes returns the size of all between the header and the first record.
+func (h *header) bodyBytes() int64 {
+	return h.ModelBytes + h.NameBytes + h.Pictures*find.CodeBytes + crc32.Size
+}
+
+// describes reports whether exactly size bytes must follow the header.
+func (h *header) describes(size int64) bool {
+	return min(h.ModelBytes, h.NameBytes, h.Pictures) >= 0 && max(h.ModelBytes, h.NameBytes) <= size && h.Pictures <= size/recordBytes &&
+		h.bodyBytes()+h.Pictures*recordBytes == size
+}
+
+func vocabularyOf(model []byte) string {
+	sum := sha256.Sum256(model)
+	return hex.EncodeToString(sum[:8])
+}
+
+// checksum continues the CRC-32C sum with b.
+func checksum(sum uint32, b []byte) uint32 {
+	return crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b)
+}
+
+// isSealed reports whether b ends with the checksum of its other bytes.
+func isSealed(sum uint32, b []byte) bool {
+	end := len(b) - crc32.Size
+	return checksum(sum, b[:end]) == binary.LittleEndian.Uint32(b[end:])
+}
+
+// seal replaces the end of b by the checksum of its other bytes.
+func seal(sum uint32, b []byte) {
+	end := len(b) - crc32.Size
+	binary.LittleEndian.PutUint32(b[end:], checksum(sum, b[:end]))
+}
+
+// signed returns the same memory as codes. Those of a million pictures are too many to copy.
+func signed(b []byte) []int8 {
+	return unsafe.Slice((*int8)(unsafe.Pointer(unsafe.SliceData(b))), len(b))
+}

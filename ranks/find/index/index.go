@@ -1,0 +1,156 @@
+package index
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"halorun/internal/files"
+	"halorun/kernels/features"
+	"halorun/ranks/find"
+	"halorun/ranks/raster"
+)
+
+// The reasons why a file is refused. They come within a *raster.InputError.
+var (
+	ErrNotIndex = errors.New("not an index of pictures; make one with 'halorun index FOLDER INDEX'")
+	ErrVersion  = errors.New("make it again with 'halorun index FOLDER INDEX'")
+	ErrDamaged  = errors.New("the index is damaged or incomplete; make it again with 'halorun index FOLDER INDEX'")
+)
+
+// Index is an open index, with its pictures sorted by name. It is safe for concurrent use.
+type Index struct {
+	find.Collection
+	Folder  string // the absolute path at which the indexed folder is now
+	Learned int    // how many pictures the index had when its Model was learned
+
+	file    *os.File
+	names   []byte // each ends with a zero byte
+	starts  []int  // of each name, and the end of the last
+	records int64  // offset of the first
+}
+
+// Open reads an index, apart from the details. Errors are of type *raster.InputError.
+func Open(path string) (*Index, error) {
+	f, st, err := files.OpenRegular(path, os.O_RDONLY)
+	if err != nil {
+		if st, _ := os.Stat(path); st != nil && !st.Mode().IsRegular() {
+			err = ErrNotIndex
+		}
+		return nil, &raster.InputError{Name: path, Err: err}
+	}
+	x := &Index{file: f}
+	x.Detail = x.detail
+	h, err := x.read(st.Size())
+	if err != nil {
+		f.Close()
+		return nil, &raster.InputError{Name: path, Err: err}
+	}
+	x.Folder, x.Learned = x.locate(path, h), h.Learned
+	return x, nil
+}
+
+// parseHeader returns the header at the beginning of a file, and the offset of its end.
+func parseHeader(b []byte) (h header, end int, err error) {
+	b, ok := bytes.CutPrefix(b, []byte(magic))
+	lines := bytes.SplitN(b, []byte("\n"), 3)
+	other := func(what, has, want string) error {
+		return fmt.Errorf("the index has %s %.60q, but this Halorun needs %q; %w", what, has, want, ErrVersion)
+	}
+	switch {
+	case !ok || len(bytes.Trim(lines[0], "0123456789")) > 0: // a script may begin with the same words
+		return h, 0, ErrNotIndex
+	case len(lines) > 1 && string(lines[0]) != version:
+		return h, 0, other("version", string(lines[0]), version)
+	case len(lines) < 3 || json.Unmarshal(lines[1], &h) != nil:
+		return h, 0, ErrDamaged
+	case h.Features != features.Name:
+		return h, 0, other("the features", h.Features, features.Name)
+	case h.Model != find.ModelName:
+		return h, 0, other("the model", h.Model, find.ModelName)
+	}
+	return h, len(magic) + len(b) - len(lines[2]), nil
+}
+
+func (x *Index) read(size int64) (*header, error) {
+	head := make([]byte, min(size, maxHeader))
+	if err := x.readAt(head, 0); err != nil {
+		return nil, err
+	}
+	h, end, err := parseHeader(head)
+	if err != nil {
+		return nil, err
+	}
+	if !h.describes(size - int64(end)) {
+		return nil, ErrDamaged
+	}
+	body := make([]byte, h.bodyBytes())
+	if err := x.readAt(body, int64(end)); err != nil {
+		return nil, err
+	}
+	model, rest := body[:h.ModelBytes], body[h.ModelBytes:]
+	x.names, x.Codes = rest[:h.NameBytes], signed(rest[h.NameBytes:][:h.Pictures*find.CodeBytes])
+	if !isSealed(checksum(0, head[:end]), body) || vocabularyOf(model) != h.Vocabulary || bytes.Count(x.names, []byte{0}) != x.Len() {
+		return nil, ErrDamaged
+	}
+	if x.Model, err = find.DecodeModel(model); err != nil {
+		return nil, ErrDamaged
+	}
+	x.records, x.starts = int64(end+len(body)), make([]int, x.Len()+1)
+	for n := range x.Len() {
+		x.starts[n+1] = x.starts[n] + bytes.IndexByte(x.names[x.starts[n]:], 0) + 1
+	}
+	return &h, nil
+}
+
+func (x *Index) readAt(b []byte, at int64) error {
+	_, err := x.file.ReadAt(b, at)
+	if err == io.EOF {
+		return ErrDamaged
+	}
+	return err
+}
+
+// Close closes the file. Details can no longer be read.
+func (x *Index) Close() error { return x.file.Close() }
+
+// Name returns the path of picture n, relative to Folder.
+func (x *Index) Name(n int) string { return string(x.names[x.starts[n] : x.starts[n+1]-1]) }
+
+// Path returns the absolute path of picture n.
+func (x *Index) Path(n int) string { return filepath.Join(x.Folder, x.Name(n)) }
+
+// Stamp reads the stamp with which picture n was written.
+func (x *Index) Stamp(n int) (Stamp, error) {
+	b, err := x.record(n)
+	return Stamp(b[features.DetailBytes:]), err
+}
+
+func (x *Index) detail(n int) (d features.Detail, err error) {
+	b, err := x.record(n)
+	if err != nil {
+		return d, err
+	}
+	if d, err = features.DecodeDetail(b[:features.DetailBytes]); err != nil {
+		err = &raster.InputError{Name: x.file.Name(), Err: ErrDamaged}
+	}
+	return d, err
+}
+
+// record reads the record of picture n. Its checksum starts from n, so that a record in the wrong place
+// is noticed.
+func (x *Index) record(n int) ([]byte, error) {
+	b := make([]byte, recordBytes)
+	err := x.readAt(b, x.records+int64(n)*recordBytes)
+	if err == nil && !isSealed(uint32(n), b) {
+		err = ErrDamaged
+	}
+	if err != nil {
+		err = &raster.InputError{Name: x.file.Name(), Err: err}
+	}
+	return b, err
+}

@@ -1,0 +1,46 @@
+// Package indextest writes indexes for tests, without ranks.
+package indextest
+
+import (
+	"crypto/sha256"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"halorun/kernels/features"
+	"halorun/ranks/find/index"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+)
+
+// Write indexes the pictures in dir and its subfolders, and creates or replaces the file at path.
+func Write(t testing.TB, dir, path string) {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir, err := filepath.Abs(dir)
+	check(err)
+	content := index.Content{Folder: dir}
+	_, err = folder.Walk(dir, "", func(path, name string) error {
+		f, err := os.Open(path)
+		check(err)
+		defer f.Close()
+		described, err := index.Describe(t.Context(), f, name, raster.Options{})
+		check(err)
+		hash := sha256.Sum256(described.Encode())
+		content.Pictures = append(content.Pictures, index.Picture{
+			Path: path, Hash: hash[:], Features: func() (*features.Features, error) { return described, nil },
+		})
+		return nil
+	}, func(_ string, err error) error { return err })
+	check(err)
+	f, err := os.Create(path + ".tmp")
+	check(err)
+	defer f.Close()
+	check(content.Write(t.Context(), f, path))
+	check(os.Rename(f.Name(), path))
+}

@@ -18,7 +18,7 @@ import (
 )
 
 // workingCommands start threads, and so must first check that they may.
-var workingCommands = []string{"run", "resume", "serve", "join", "bench"}
+var workingCommands = []string{"run", "resume", "serve", "join", "bench", "find", "label"}
 
 func main() {
 	if do := member.Main(os.Args); do != nil {
@@ -53,7 +53,8 @@ func main() {
 // that small jobs start sooner.
 func newApp(args ...string) *cli.App {
 	commands := []func() *cli.Command{
-		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
+		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, findCommand, labelCommand,
+		opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
 	}
 	if len(args) > 0 && args[0] == "run" {
 		commands = commands[:1]

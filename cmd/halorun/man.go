@@ -61,6 +61,7 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "cat a.png | halorun run - - gray --format png > b.png", Meaning: "Convert a picture to grey in a pipeline"},
 			{What: "halorun run --hostfile hosts.txt in.tif out.tif blur edges", Meaning: "Run on many hosts"},
 			{What: "halorun run --print-job -n 8 in.tif out.tif blur > job.yaml\nhalorun run --job job.yaml", Meaning: "Save a job to a file and run it"},
+			{What: "halorun index photos/ photos.index\nhalorun find photos.index query.jpg", Meaning: "Find copies of a picture, and similar pictures"},
 		},
 		SeeAlso: "ssh(1), mpirun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",
 	}

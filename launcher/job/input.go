@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"halorun/internal/files"
@@ -45,6 +46,19 @@ func (in *inherited) close() {
 	for _, f := range in.owned {
 		f.Close()
 	}
+}
+
+// OpenInput opens a file or a stream for random access, as a job opens INPUT. It also returns the
+// name for messages.
+func OpenInput(ctx context.Context, name string, stdin *os.File) (*os.File, string, error) {
+	var in inherited
+	defer in.close()
+	file, err := in.input(ctx, name, stdin)
+	if err == nil {
+		err = in.open(file)
+	}
+	in.owned = slices.DeleteFunc(in.owned, func(f *os.File) bool { return f == in.source })
+	return in.source, file.Name, err
 }
 
 // ownFile reports whether a path may name an open file of this process, such as /dev/stdin.

@@ -232,7 +232,7 @@ func (c *Completer) placeholder(line *Line, name, before, typed string) ([]Candi
 			return nil, filesDirective + "\t" + before + "@"
 		}
 		return nil, filesDirective + "\t" + before
-	case "OUTPUT", "FILE", "PROGRAM", "OLD", "NEW":
+	case "OUTPUT", "FILE", "PROGRAM", "OLD", "NEW", "INDEX", "QUERY", "LABELS":
 		return nil, filesDirective + "\t" + before
 	case "DIR":
 		return nil, foldersDirective + "\t" + before

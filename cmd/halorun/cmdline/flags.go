@@ -237,7 +237,7 @@ func Nearest(name string, among []string) string {
 
 // conflicts lists groups of flags that contradict each other. A typed flag overrides the others of
 // its group if these come from a variable or a job file.
-var conflicts = [][]string{{"host", "hostfile"}, {"quiet", "verbose"}}
+var conflicts = [][]string{{"host", "hostfile"}, {"quiet", "verbose"}, {"json", "html"}}
 
 // conflicting returns the flags that the given flag overrides.
 func conflicting(name string) []string {

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"errors"
+	"log/slog"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
+
+	"halorun/launcher/job"
+	"halorun/launcher/observe/progress"
+	"halorun/ranks/find/index"
+	"halorun/ranks/raster"
+)
+
+// askedIndex is the INDEX of halorun find and halorun label.
+type askedIndex struct {
+	*index.Index
+	log     *slog.Logger
+	working []string // the working folder, with and without symbolic links
+}
+
+func openAskedIndex(c *cli.Context) (*askedIndex, error) {
+	if slices.Contains(c.Args().Slice(), "") {
+		return nil, usage("names of files must not be empty: %s %s", c.Command.HelpName, c.Command.ArgsUsage)
+	}
+	opened, err := index.Open(c.Args().First())
+	if err != nil {
+		return nil, err
+	}
+	x := &askedIndex{Index: opened, log: newCommandLog(c.Bool("quiet"), false)}
+	for _, get := range []func() (string, error){os.Getwd, unix.Getwd} {
+		if dir, err := get(); err == nil {
+			x.working = append(x.working, dir)
+		}
+	}
+	return x, nil
+}
+
+// shown returns the path of picture n: relative if it is within the working folder, else absolute.
+func (x *askedIndex) shown(n int) string {
+	path := x.Path(n)
+	for _, dir := range x.working {
+		if within, ok := strings.CutPrefix(path, dir+"/"); ok {
+			if strings.IndexAny(within, `-@"=+ `) == 0 { // would be taken for a flag, a list, a quote or a formula
+				return "./" + within
+			}
+			return within
+		}
+	}
+	return path
+}
+
+// openArgument opens the file that argument i names, or stdin for -. name is for messages.
+func openArgument(c *cli.Context, i int) (f *os.File, name string, err error) {
+	name = c.Args().Get(i)
+	if name == "-" && progress.IsTerminal(os.Stdin) {
+		return nil, "", usage("- is stdin, which is a terminal: redirect it, or name a file")
+	}
+	if st, err := os.Stat(name); name != "-" && err == nil && st.IsDir() {
+		return nil, "", &raster.InputError{Name: name, Err: errors.New("is a folder; name a file")}
+	}
+	return job.OpenInput(c.Context, name, os.Stdin)
+}
+
+// shareDigits is the number of decimals of scores and of how sure a guess is, in all formats.
+const shareDigits = 4
+
+func roundShare(x float64) float64 {
+	return math.Round(x*math.Pow10(shareDigits)) / math.Pow10(shareDigits)
+}
+
+func formatShare(x float64) string { return strconv.FormatFloat(x, 'f', shareDigits, 64) }

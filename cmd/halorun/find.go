@@ -1,0 +1,174 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/ranks"
+	"halorun/ranks/find"
+	"halorun/ranks/find/index"
+	"halorun/ranks/find/labels"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+)
+
+// queryReadFlags are the readFlags that matter for a QUERY.
+var queryReadFlags = []string{"geometry", "bands", "scale", "strict", "max-pixels"}
+
+func findCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "find",
+		Usage:     "find copies of a picture and similar pictures in an index",
+		ArgsUsage: "INDEX [QUERY]",
+		Description: "Example: halorun find --top 20 photos.index query.jpg\n\n" +
+			"'halorun index' makes INDEX. QUERY is a picture, or - for stdin; it is read like an INPUT of 'halorun run'. Prints pictures and their scores from 0 to 1, " +
+			fmt.Sprintf("the best first. Copies score above %v. If nothing is similar, there are no results and the exit status is 0.", find.CopyScore),
+		Flags: append([]cli.Flag{
+			cmdline.Within(&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` pictures"}, "the number of pictures", 1, cmdline.NoLimit),
+			&cli.Float64Flag{Name: "min-score", DefaultText: "all, unless nothing is similar", Usage: "list the pictures that score at least `S`, from 0 to 1"},
+			&cli.BoolFlag{Name: "duplicates", Usage: "list the groups of near copies in INDEX; takes no QUERY"},
+			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			&cli.BoolFlag{Name: "html", Usage: "print a web page that contains thumbnails"},
+			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
+		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(queryReadFlags, f.Names()[0]) })...),
+		OnUsageError: onUsageError,
+		Action:       findPictures,
+	}
+}
+
+func checkFind(c *cli.Context) error {
+	switch least := c.Float64("min-score"); {
+	case c.Bool("json") && c.Bool("html"):
+		return usage("--json and --html contradict each other; choose one")
+	case !(least >= 0 && least <= 1):
+		return usage("--min-score %v: use a number from 0 to 1", least)
+	case c.Bool("duplicates") && c.NArg() != 1:
+		return usage("--duplicates takes an index and no QUERY: halorun find --duplicates INDEX")
+	case !c.Bool("duplicates") && c.NArg() != 2:
+		return usage("find takes an index and one picture: halorun find INDEX QUERY, or halorun find --duplicates INDEX")
+	}
+	for _, flag := range []string{"top", "min-score"} {
+		if c.Bool("duplicates") && c.IsSet(flag) && !fromVariable(c, flag) {
+			return usage("--%s works only with a QUERY; --duplicates lists all groups", flag)
+		}
+	}
+	return nil
+}
+
+// finder answers one call of halorun find.
+type finder struct {
+	*askedIndex
+	c    *cli.Context
+	read raster.Options
+}
+
+func findPictures(c *cli.Context) error {
+	if err := checkFind(c); err != nil {
+		return err
+	}
+	read, err := parseRead(c)
+	if err != nil {
+		return err
+	}
+	read.Memory, read.Scratch = folder.DefaultMemory, func() (*os.File, error) { return ranks.ScratchFile("") }
+	x, err := openAskedIndex(c)
+	if err != nil {
+		return err
+	}
+	defer x.Close()
+	f := finder{x, c, read}
+	if c.Bool("duplicates") {
+		return f.printDuplicates()
+	}
+	return f.printMatches()
+}
+
+// search returns the matches that the flags ask for. Scores are rounded first, so that a printed score
+// works as --min-score.
+func (f finder) search(query *os.File, name string) ([]find.Match, error) {
+	described, err := index.Describe(f.c.Context, query, name, f.read)
+	if err != nil {
+		return nil, err
+	}
+	matches, similar, err := f.Search(described, min(f.c.Int("top"), f.Len()))
+	if err != nil || !similar && !f.c.IsSet("min-score") {
+		return nil, err
+	}
+	for i := range matches {
+		matches[i].Score = roundShare(matches[i].Score)
+	}
+	least := f.c.Float64("min-score")
+	return slices.DeleteFunc(matches, func(m find.Match) bool { return m.Score < least }), nil
+}
+
+type foundPicture struct {
+	Picture string  `json:"picture"`
+	Score   float64 `json:"score"`
+}
+
+func (f finder) printMatches() error {
+	query, name, err := openArgument(f.c, 1)
+	if err != nil {
+		return err
+	}
+	defer query.Close()
+	matches, err := f.search(query, name)
+	if err != nil {
+		return err
+	}
+	if len(matches) == 0 {
+		f.log.Info("nothing similar; --min-score 0 lists the nearest pictures")
+	}
+	if f.c.Bool("html") {
+		return f.printMatchSheet(query, name, matches)
+	}
+	found := make([]foundPicture, len(matches))
+	for i, m := range matches {
+		found[i] = foundPicture{f.shown(m.N), m.Score}
+	}
+	if f.c.Bool("json") {
+		return printJSON(f.c.App.Writer, found)
+	}
+	w := bufio.NewWriter(f.c.App.Writer)
+	for _, p := range found {
+		fmt.Fprintf(w, "%s\t%s\n", labels.Cell(p.Picture), formatShare(p.Score))
+	}
+	return w.Flush()
+}
+
+func (f finder) printDuplicates() error {
+	groups, err := f.Duplicates(f.c.Context)
+	if err != nil {
+		return err
+	}
+	if len(groups) == 0 {
+		f.log.Info("no duplicates")
+	}
+	if f.c.Bool("html") {
+		return f.printGroupSheet(groups)
+	}
+	names := make([][]string, len(groups))
+	for i, group := range groups {
+		for _, n := range group {
+			names[i] = append(names[i], f.shown(n))
+		}
+	}
+	if f.c.Bool("json") {
+		return printJSON(f.c.App.Writer, names)
+	}
+	w := bufio.NewWriter(f.c.App.Writer)
+	for i, group := range names {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		for _, name := range group {
+			fmt.Fprintln(w, labels.Cell(name))
+		}
+	}
+	return w.Flush()
+}

@@ -1,0 +1,168 @@
+package main
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/internal/testscene"
+	"halorun/ranks/find"
+	"halorun/ranks/find/index/indextest"
+)
+
+// album is a folder with the index x of the pictures photos/KIND-N.ppm, and of oddCopy.
+type album string
+
+// oddCopy is a changed copy of photos/0-0.ppm.
+const oddCopy = "photos/<script>\"&\t\x1b.ppm"
+
+func (a album) put(t *testing.T, name string, content []byte) {
+	t.Helper()
+	path := filepath.Join(string(a), name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, content, 0o666)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// ask runs a command in the folder, and checks its exit status and the facts on stderr.
+func (a album) ask(t *testing.T, line, stdin string, status int, facts ...string) string {
+	t.Helper()
+	c := halorun(t, strings.Fields(line)...)
+	c.Dir, c.Stdin = string(a), strings.NewReader(stdin)
+	out, err := c.Output()
+	said := fmt.Sprint(c.Stderr)
+	if c.ProcessState.ExitCode() != status || slices.ContainsFunc(facts, func(fact string) bool { return !strings.Contains(said, fact) }) {
+		t.Fatalf("%s: %v, want status %d and %q", line, err, status, facts)
+	}
+	return string(out)
+}
+
+func askList[T any](t *testing.T, a album, line, stdin string, facts ...string) (list []T) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(a.ask(t, line+" --json", stdin, 0, facts...)), &list); err != nil || list == nil {
+		t.Fatalf("%s: no list: %v", line, err)
+	}
+	return list
+}
+
+func TestFindAndLabel(t *testing.T) {
+	t.Parallel()
+	a := album(t.TempDir())
+	for i := range 18 {
+		a.put(t, fmt.Sprintf("photos/%d-%d.ppm", i/6, i%6), testscene.New(i/6, i%6).PPM())
+	}
+	a.put(t, oddCopy, testscene.New(0, 0).Changed(1.1, 0.2).PPM())
+	indextest.Write(t, string(a)+"/photos", string(a)+"/x")
+	t.Run("matches", a.testMatches)
+	t.Run("duplicates", a.testDuplicates)
+	t.Run("labels", a.testLabels)
+	t.Run("mistakes", a.testMistakes)
+	t.Run("sheets", a.testSheets) // last, since it deletes a picture
+}
+
+func (a album) testMatches(t *testing.T) {
+	query := string(testscene.New(0, 0).PPM())
+	found := askList[foundPicture](t, a, "find --top 4 x -", query)
+	if len(found) != 4 || found[0].Picture != "photos/0-0.ppm" || found[1].Picture != oddCopy || found[1].Score <= find.CopyScore {
+		t.Fatal(found)
+	}
+	text := a.ask(t, "find x photos/0-0.ppm --min-score "+formatShare(found[1].Score), "", 0)
+	if strings.Count(text, "\n") != 2 || strings.Count(text, "\t") != 2 || strings.Contains(text, "\x1b") {
+		t.Errorf("%q", text)
+	}
+	elsewhere := askList[foundPicture](t, album(t.TempDir()), "find "+string(a)+"/x -", query)
+	if _, err := os.Stat(elsewhere[0].Picture); err != nil {
+		t.Error(err)
+	}
+	const blank = "P5 1 1 255\nx"
+	if found := askList[foundPicture](t, a, "find x -", blank, "--min-score"); len(found) != 0 {
+		t.Error(found)
+	}
+	if found := askList[foundPicture](t, a, "find --min-score 0 --top 999999999999 x -", blank); len(found) != 19 {
+		t.Error(found)
+	}
+}
+
+func (a album) testDuplicates(t *testing.T) {
+	if groups := askList[[]string](t, a, "find --duplicates x", ""); len(groups) != 1 || !slices.Equal(groups[0], []string{"photos/0-0.ppm", oddCopy}) {
+		t.Errorf("%q", groups)
+	}
+	if text := a.ask(t, "find --duplicates x", "", 0); strings.Count(text, "\n") != 2 {
+		t.Errorf("%q", text)
+	}
+}
+
+func (a album) testLabels(t *testing.T) {
+	table := "picture,kind\ngone.ppm,0\n"
+	for i := range 9 {
+		table += fmt.Sprintf("../photos/%d-%d.ppm,%[1]d\n", i/3, i%3)
+	}
+	a.put(t, "tables/some.csv", []byte(table))
+	guesses := askList[guessedKind](t, a, "label x tables/some.csv", "", "some.csv", "line 2", "gone.ppm")
+	if len(guesses) != 10 || slices.ContainsFunc(guesses, func(g guessedKind) bool {
+		return g.Picture != oddCopy && !strings.HasPrefix(g.Picture, "photos/"+g.Kind) || g.Sure <= 0 || g.Sure > 1
+	}) {
+		t.Error(guesses)
+	}
+	if rest := askList[guessedKind](t, a, "label x -", a.ask(t, "label x tables/some.csv", "", 0)); len(rest) != 9 {
+		t.Error(rest)
+	}
+}
+
+func (a album) testMistakes(t *testing.T) {
+	for line, fact := range map[string]string{
+		"find x": "QUERY", "find --duplicates x -": "QUERY", "find --duplicates --top 3 x": "--top", "find --top 0 x -": "--top",
+		"find --min-score NaN x -": "--min-score", "find --json --html x -": "--html", "label x": "LABELS",
+	} {
+		a.ask(t, line, "", exitUsage, fact)
+	}
+	for line, fact := range map[string]string{
+		"find gone -": "gone", "find photos/0-0.ppm x": "0-0.ppm", "find x -": "stdin", "find x photos": "photos",
+		"find --max-pixels 9 x photos/0-0.ppm": "--max-pixels", "label x gone": "gone", "label x -": "stdin",
+	} {
+		a.ask(t, line, "0-0.ppm\tonly\n", exitInput, fact)
+	}
+}
+
+func thumbnailsOfSheet(t *testing.T, page string) (sizes []image.Point) {
+	t.Helper()
+	if strings.Contains(page, "<script") {
+		t.Error("a name became HTML")
+	}
+	for _, m := range regexp.MustCompile(`src="(?:data:image/jpeg;base64,)?([^"]*)"`).FindAllStringSubmatch(page, -1) {
+		picture, err := jpeg.Decode(base64.NewDecoder(base64.StdEncoding, strings.NewReader(m[1])))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sizes = append(sizes, picture.Bounds().Size())
+	}
+	return sizes
+}
+
+func (a album) testSheets(t *testing.T) {
+	var wide bytes.Buffer
+	if err := jpeg.Encode(&wide, image.NewGray(image.Rect(0, 0, 512, 256)), nil); err != nil {
+		t.Fatal(err)
+	}
+	const orientation6 = "\xff\xd8\xff\xe1\x00\x22Exif\x00\x00MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
+	sizes := thumbnailsOfSheet(t, a.ask(t, "find --html --min-score 0 x -", orientation6+wide.String()[2:], 0))
+	if len(sizes) != 20 || sizes[0] != image.Pt(128, 256) {
+		t.Error(sizes)
+	}
+	if err := os.Remove(string(a) + "/photos/0-0.ppm"); err != nil {
+		t.Fatal(err)
+	}
+	if page := a.ask(t, "find --html --duplicates x", "", 0, "0-0.ppm"); len(thumbnailsOfSheet(t, page)) != 1 || !strings.Contains(page, "0-0.ppm") {
+		t.Error("the page must name both pictures and show one")
+	}
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/internal/readable"
+	"halorun/ranks/find"
+	"halorun/ranks/find/labels"
+	"halorun/ranks/raster"
+)
+
+func labelCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "label",
+		Usage:     "guess the kinds of indexed pictures from some labelled ones",
+		ArgsUsage: "INDEX LABELS",
+		Description: "Example: halorun label photos.index labels.tsv\n\n" +
+			"Each line of LABELS has a picture, a tab and its kind; CSV works too, and - is stdin. Names are absolute, or relative to the " +
+			"working folder, the folder of LABELS or the indexed folder. Prints each other picture, its kind, and how sure that is, from 0 to 1.",
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},
+		},
+		OnUsageError: onUsageError,
+		Action:       labelPictures,
+	}
+}
+
+type guessedKind struct {
+	Picture string  `json:"picture"`
+	Kind    string  `json:"kind"`
+	Sure    float64 `json:"sure"`
+}
+
+func labelPictures(c *cli.Context) error {
+	if c.NArg() != 2 {
+		return usage("label takes an index and a table: halorun label INDEX LABELS")
+	}
+	x, err := openAskedIndex(c)
+	if err != nil {
+		return err
+	}
+	defer x.Close()
+	f, name, err := openArgument(c, 1)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	known, err := x.readLabels(f, name)
+	if err != nil {
+		return &raster.InputError{Name: name, Err: err}
+	}
+	guesses, err := x.Label(known)
+	if errors.Is(err, find.ErrOneKind) {
+		return &raster.InputError{Name: name, Err: fmt.Errorf("only one kind; %w", err)}
+	}
+	if err != nil {
+		return err
+	}
+	if len(guesses) == 0 {
+		x.log.Info("all pictures are labelled already")
+	}
+	all := make([]guessedKind, len(guesses))
+	for i, g := range guesses {
+		all[i] = guessedKind{x.shown(g.N), g.Kind, roundShare(g.Sure)}
+	}
+	if c.Bool("json") {
+		return printJSON(c.App.Writer, all)
+	}
+	w := bufio.NewWriter(c.App.Writer)
+	for _, g := range all {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", labels.Cell(g.Picture), labels.Cell(g.Kind), formatShare(g.Sure))
+	}
+	return w.Flush()
+}
+
+// readLabels returns the kinds in a table, and prints its first warnings.
+func (x *askedIndex) readLabels(r io.ReaderAt, name string) (map[int]string, error) {
+	const mostWarnings = 20
+	text, err := io.ReadAll(io.NewSectionReader(r, 0, math.MaxInt64))
+	if err != nil {
+		return nil, err
+	}
+	table, err := labels.Parse(text, filepath.Dir(name), x)
+	if err != nil {
+		return nil, err
+	}
+	warnings := table.Warnings
+	if more := len(warnings) - mostWarnings; more > 0 {
+		warnings = append(warnings[:mostWarnings], readable.Count(more, "more warning"))
+	}
+	for _, w := range warnings {
+		x.log.Warn("warning: " + name + ": " + w)
+	}
+	return table.Kinds, nil
+}

@@ -1,0 +1,65 @@
+// Package labels reads tables that say of which kind some pictures are, as people and spreadsheets
+// write them.
+package labels
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// Labels is the content of a table.
+type Labels struct {
+	Kinds    map[int]string // by the picture's position
+	Warnings []string       // each begins with its line
+}
+
+// Parse reads a table. Its names are absolute, or relative to the working folder, to the table's
+// folder or to the indexed folder. Pictures that are not indexed are only warned of, so that a table
+// stays usable when pictures are deleted.
+func Parse(text []byte, folder string, pictures Pictures) (*Labels, error) {
+	names := newNames(pictures, folder)
+	rows, err := readRows(text, names.has)
+	if err != nil {
+		return nil, err
+	}
+	names.preferFolderOf(rows)
+	l := &Labels{Kinds: map[int]string{}}
+	lines, spellings, begun := map[int]int{}, map[string]string{}, false
+	for _, r := range rows {
+		n, indexed := names.find(r.picture)
+		kind := norm.NFC.String(strings.Join(strings.Fields(r.kind), " "))
+		begun = begun || indexed || filepath.Ext(r.picture) != ""
+		switch {
+		case !begun, !indexed && strings.HasPrefix(r.picture, "#"): // a title or a comment
+		case !indexed && r.single:
+			l.warn(r, "%q is not a picture and a kind with a tab between them", r.picture)
+		case !indexed:
+			l.warn(r, "%q is not in the index", r.picture)
+		case kind == "": // yet to be labelled
+		case lines[n] > 0 && l.Kinds[n] != kind:
+			return nil, fmt.Errorf("line %d: %q is %q here, but %q in line %d; keep one kind", r.line, r.picture, kind, l.Kinds[n], lines[n])
+		default:
+			l.Kinds[n], lines[n] = kind, r.line
+			lower := strings.ToLower(kind)
+			if other, ok := spellings[lower]; ok && other != kind {
+				l.warn(r, "%q and %q count as two kinds", kind, other)
+			}
+			spellings[lower] = kind
+		}
+	}
+	switch {
+	case len(l.Kinds) > 0:
+		return l, nil
+	case len(l.Warnings) > 0:
+		return nil, fmt.Errorf("no indexed picture has a label: %s", l.Warnings[0])
+	}
+	return nil, errors.New("no indexed picture has a label; write a picture, a tab and its kind in each line")
+}
+
+func (l *Labels) warn(r row, format string, args ...any) {
+	l.Warnings = append(l.Warnings, fmt.Sprintf("line %d: ", r.line)+fmt.Sprintf(format, args...))
+}

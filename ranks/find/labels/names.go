@@ -1,0 +1,112 @@
+package labels
+
+import (
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/text/unicode/norm"
+)
+
+// Pictures are the pictures of an index.
+type Pictures interface {
+	Len() int
+	Path(n int) string // absolute
+	Name(n int) string // relative to the indexed folder
+}
+
+// Cell returns a name as a cell of a table, which Parse reads back. A name that would break the table
+// or control a terminal gets quotes and escapes.
+func Cell(name string) string {
+	if utf8.ValidString(name) && !strings.ContainsFunc(name, unicode.IsControl) {
+		return name
+	}
+	quoted := strconv.Quote(name)
+	return `"` + strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `\x22`) + `"`
+}
+
+// indexedFolder stands for the folder to which Pictures.Name is relative.
+const indexedFolder = ""
+
+// names finds pictures by the names that people give them.
+type names struct {
+	positions map[string]int    // by real path and by name
+	folders   []string          // in which relative names are tried
+	resolved  map[string]string // folders without symbolic links
+}
+
+func newNames(pictures Pictures, folder string) *names {
+	s := &names{positions: map[string]int{}, folders: []string{".", folder, indexedFolder}, resolved: map[string]string{}}
+	for n := range pictures.Len() {
+		s.positions[pictures.Name(n)], s.positions[s.realPath(pictures.Path(n))] = n, n
+	}
+	return s
+}
+
+// realPath returns an absolute path without links to folders. A link to a picture stays, since it is
+// indexed under its own name.
+func (s *names) realPath(path string) string {
+	folder, file := filepath.Split(path)
+	resolved, ok := s.resolved[folder]
+	if !ok {
+		if resolved = folder; !filepath.IsAbs(folder) {
+			working, _ := unix.Getwd() // without one, relative paths name no picture
+			resolved = working + "/" + folder
+		}
+		if target, err := filepath.EvalSymlinks(resolved); err == nil {
+			resolved = target
+		}
+		s.resolved[folder] = resolved
+	}
+	return filepath.Join(resolved, file)
+}
+
+// preferFolderOf settles names that exist in several folders: the folder that explains most rows wins.
+func (s *names) preferFolderOf(rows []row) {
+	found := map[string]int{}
+	for _, folder := range s.folders {
+		found[folder] = 0
+		for _, r := range rows {
+			if _, ok := s.findIn(folder, r.picture); ok {
+				found[folder]++
+			}
+		}
+	}
+	slices.SortStableFunc(s.folders, func(a, b string) int { return found[b] - found[a] })
+}
+
+func (s *names) has(name string) bool {
+	_, ok := s.find(name)
+	return ok
+}
+
+func (s *names) find(name string) (n int, ok bool) {
+	for _, folder := range s.folders {
+		if n, ok = s.findIn(folder, name); ok {
+			break
+		}
+	}
+	return n, ok
+}
+
+// findIn tries a name as it is, as Cell writes it, and as Windows and macOS write it.
+func (s *names) findIn(folder, name string) (n int, ok bool) {
+	unescaped, _ := strconv.Unquote(`"` + name + `"`)
+	tidy := strings.ReplaceAll(strings.TrimSpace(name), `\`, "/")
+	for _, path := range slices.Compact([]string{name, unescaped, tidy, norm.NFC.String(tidy), norm.NFD.String(tidy)}) {
+		switch {
+		case filepath.IsAbs(path):
+			path = s.realPath(path)
+		case folder != indexedFolder:
+			path = s.realPath(folder + "/" + path)
+		}
+		if n, ok = s.positions[filepath.Clean(path)]; ok {
+			break
+		}
+	}
+	return n, ok
+}

@@ -22,7 +22,7 @@ func (j *job) begin(ctx context.Context) {
 	j.broken, j.atFence, j.joined, j.finished, j.exited = false, 0, 0, 0, 0
 	j.consequence, j.causeTimeout, j.put = nil, nil, make(map[string][]byte)
 	j.stuck.reset()
-	j.current, j.fences, j.hurry = nil, 0, nil
+	j.current, j.linked, j.hurry = nil, false, nil
 	var hosts []string
 	size, head, leaving := 0, 0, 0
 	for _, s := range j.seatsInOrder() {

@@ -48,10 +48,10 @@ func (j *job) interrupted(ctx context.Context, a *agentProcess, why string) {
 const hurryTime = 2 * time.Second
 
 // makeWay refuses the hosts whose ranks keep the next epoch waiting because they cannot connect, as
-// behind a firewall. Ranks pass one fence before they connect, and one after.
+// behind a firewall.
 func (j *job) makeWay(ctx context.Context) {
 	for _, a := range slices.Clone(j.arrivals) {
-		if a.seats != nil && j.fences == 1 && j.joined == 0 {
+		if a.seats != nil && !j.linked {
 			j.refuse(ctx, a, errors.New("its ranks had not connected when another host had to leave; add it again"))
 		}
 	}

@@ -31,7 +31,7 @@ type job struct {
 	epoch   uint32
 	current []*member         // the members of this epoch, by rank number
 	put     map[string][]byte // by the ranks that wait at the fence
-	fences  int               // that the ranks have passed in this epoch
+	linked  bool              // all ranks of a planned epoch are connected to each other
 	broken  bool              // a rank of this epoch is lost
 	// How many members of this epoch have reached each step.
 	atFence, joined, finished, exited int

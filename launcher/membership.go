@@ -143,6 +143,14 @@ func (m *Membership) Fence(ctx context.Context) error {
 	}
 }
 
+// linkedKey marks the fence of Linked.
+const linkedKey = "launcher.linked"
+
+// Linked is the Fence for a rank of a planned epoch that is connected to all others.
+func (m *Membership) Linked(ctx context.Context) error {
+	return errors.Join(m.Put(ctx, linkedKey, []byte{1}), m.Fence(ctx))
+}
+
 var errAtFence = errors.New("this rank still waits at an earlier fence")
 
 func (m *Membership) enterFence() (complete <-chan struct{}, err error) {

@@ -98,7 +98,7 @@ func (j *job) cameToFence(r *member, m *control.Fence) {
 
 // resetFence prepares the next fence.
 func (j *job) resetFence() {
-	j.fences++
+	j.linked = j.linked || j.put[linkedKey] != nil
 	j.atFence, j.put = 0, make(map[string][]byte)
 	for _, m := range j.current {
 		m.atFence = false

@@ -61,7 +61,7 @@ func changeOver(self *launcher.Rank, epoch *launcher.Membership, spec Spec, befo
 		return nil, joinFailed{err}
 	}
 	if epoch.Planned {
-		err = epoch.Fence(ctx)
+		err = epoch.Linked(ctx)
 		if before != nil {
 			before.gate.Close(ctx)
 		}

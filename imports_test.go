@@ -32,6 +32,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/job": {
 		"halorun/comm", "halorun/hostfiles", "halorun/kernels", "halorun/launcher", "halorun/launcher/jobs", "halorun/launcher/member", "halorun/launcher/observe",
 		"halorun/launcher/observe/messages", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/raster",
+		"halorun/kernels/features", "halorun/ranks/find", "halorun/ranks/find/index",
 	},
 	"halorun/launcher/member":                  {"halorun/comm", "halorun/launcher", "halorun/launcher/jobs", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/raster"},
 	"halorun/launcher/serve":                   {"halorun/kernels", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/ranks", "halorun/ranks/raster"},

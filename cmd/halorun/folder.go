@@ -86,6 +86,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	m := &job.Many{
 		End: '\n', Pages: pages, File: !many, Name: c.String("output-name"), Update: c.Bool("update"), FailFast: c.Bool("fail-fast"), Log: c.String("pictures-log"), Split: c.Int64("split-pixels"),
+		Index: o.index,
 	}
 	o.Many = m
 	var err error

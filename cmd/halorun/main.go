@@ -18,7 +18,7 @@ import (
 )
 
 // workingCommands start threads, and so must first check that they may.
-var workingCommands = []string{"run", "resume", "serve", "join", "bench", "find", "label"}
+var workingCommands = []string{"run", "resume", "index", "serve", "join", "bench", "find", "label"}
 
 func main() {
 	if do := member.Main(os.Args); do != nil {
@@ -53,7 +53,7 @@ func main() {
 // that small jobs start sooner.
 func newApp(args ...string) *cli.App {
 	commands := []func() *cli.Command{
-		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, findCommand, labelCommand,
+		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, indexCommand, findCommand, labelCommand,
 		opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
 	}
 	if len(args) > 0 && args[0] == "run" {

@@ -16,10 +16,10 @@ import (
 	"halorun/launcher/observe/progress"
 )
 
-// printAsJSON prints an error of run or resume as JSON if the command line or environment asks for
+// printAsJSON prints an error of run, resume or index as JSON if the command line or environment asks for
 // JSON. It is for errors found before the job has its own output.
 func printAsJSON(args []string, err error) error {
-	if err == nil || isA[printedError](err) || isA[*job.Unread](err) || len(args) < 2 || !slices.Contains([]string{"run", "resume"}, args[1]) {
+	if err == nil || isA[printedError](err) || isA[*job.Unread](err) || len(args) < 2 || !slices.Contains([]string{"run", "resume", "index"}, args[1]) {
 		return err
 	}
 	asked := flagLookup(args)

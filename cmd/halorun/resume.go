@@ -63,7 +63,11 @@ func resumed(j *jobs.Job, given map[string][]string) []string {
 		flags["skip-unreachable"] = []string{"true"} // hosts may have been taken away
 	}
 	maps.Copy(flags, given)
-	args := []string{"halorun", "run", "--resume", "--resume-job=" + j.ID}
+	command := "run"
+	if j.Index {
+		command = "index"
+	}
+	args := []string{"halorun", command, "--resume", "--resume-job=" + j.ID}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
 		for _, value := range flags[name] {
 			args = append(args, "--"+name+"="+value)

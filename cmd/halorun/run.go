@@ -92,10 +92,11 @@ func writeFlags() []cli.Flag {
 	}
 }
 
-// runOptions holds the parsed command line of halorun run.
+// runOptions holds the parsed command line of halorun run or halorun index.
 type runOptions struct {
 	job.Options
-	args int // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
+	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
+	index bool // the command is halorun index
 	hostOptions
 	fleetStarters []fleetStarter
 	report        string // file name
@@ -118,7 +119,8 @@ func parseRun(c *cli.Context) *runOptions {
 		Options: job.Options{
 			Input: o.Input, Output: o.Output, Stdin: os.Stdin, Stdout: os.Stdout, Ops: o.Ops, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
 		},
-		args: o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
+		index: c.Command.Name == "index",
+		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
 	}
 	// Check the paths of the report and the log first, because both describe all other mistakes.
 	noLogFile := c.Bool("print-job")
@@ -149,6 +151,11 @@ func parseRun(c *cli.Context) *runOptions {
 
 // check returns an error if the options are wrong.
 func (o *runOptions) check(c *cli.Context) error {
+	if o.index {
+		if err := o.checkIndexArgs(); err != nil {
+			return err
+		}
+	}
 	printed := c.Bool("print-job") // the job file may be incomplete and may run on another machine
 	switch {
 	case o.args < 2 && !printed:
@@ -194,6 +201,9 @@ func (o *runOptions) check(c *cli.Context) error {
 	}
 	if printed {
 		return o.checkPrinted()
+	}
+	if o.index {
+		return nil // the job checks INDEX when it has the lock
 	}
 	if err := o.checkOutput(c.Bool("overwrite")); err != nil {
 		return cmp.Or(o.checkMatches(), err)
@@ -283,7 +293,7 @@ func (o *runOptions) checkExisting() error {
 func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Threads, o.TileRows, o.Fsync, o.Scratch = c.Int("threads"), c.Int("tile-rows"), c.Bool("fsync"), c.String("scratch-dir")
 	o.Format, o.Compression = c.String("format"), c.String("compression")
-	if o.Quality, err = raster.ParseQuality(c.String("quality")); err != nil {
+	if o.Quality, err = raster.ParseQuality(c.String("quality")); err != nil && !o.index {
 		return usageError{err}
 	}
 	if o.Read, err = parseRead(c); err != nil {
@@ -400,7 +410,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		err = cause
 	}
 	failed, someFailed := errors.AsType[*job.PicturesFailed](err)
-	if p := report.Pictures; p != nil && o.reporter.mode == progress.Bar && !someFailed && (err != nil || p.Failed == 0) {
+	if p := report.Pictures; p != nil && !o.index && o.reporter.mode == progress.Bar && !someFailed && (err != nil || p.Failed == 0) {
 		o.Log.Info(doneText(p, time.Since(began), o.Output))
 	}
 	if report.Resumable && !someFailed {

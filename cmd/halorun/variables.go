@@ -27,7 +27,7 @@ func withVariables(app *cli.App) {
 				switch name {
 				case "resume":
 					return slices.Contains(resumeVariables, flag)
-				case "run":
+				case "run", "index":
 					return !c.IsSet("resume-job") // a resumed job keeps its own flags
 				}
 				return true
@@ -37,7 +37,7 @@ func withVariables(app *cli.App) {
 				return usageError{err}
 			}
 			c.Context = context.WithValue(c.Context, originsKey{}, origins)
-			if name != "run" && name != "resume" { // these check the limits later, so that the job's report has the error
+			if name != "run" && name != "resume" && name != "index" { // these check the limits later, so that the job's report has the error
 				if err := cmdline.CheckLimits(c); err != nil {
 					return explain(c, usageError{err})
 				}

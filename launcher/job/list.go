@@ -30,7 +30,7 @@ func (f *manyRun) find(found folder.Find, unreadable func(path string, err error
 	case m.File:
 		return found(f.Input, filepath.Base(f.Input))
 	case m.List == "-":
-		return wrong(folder.Read(f.Stdin, m.End, m.Dir, correct, found))
+		return wrong(folder.Read(f.stdin, m.End, m.Dir, correct, found))
 	case m.List != "":
 		list, err := os.Open(m.List)
 		if err != nil {
@@ -58,15 +58,22 @@ func (f *manyRun) find(found folder.Find, unreadable func(path string, err error
 	return wrong(err)
 }
 
+// foundPicture has the arguments of a folder.Find.
+type foundPicture struct{ path, name string }
+
 // findAll is like find, but first finds all pictures, so that it can name their outputs well.
 func (f *manyRun) findAll(l *folder.Lister, found folder.Find, unreadable func(path string, err error) error) error {
-	type picture struct{ path, name string }
-	var all []picture
+	var all []foundPicture
 	if err := f.find(func(path, name string) error {
-		all = append(all, picture{path, name})
+		all = append(all, foundPicture{path, name})
 		return nil
 	}, unreadable); err != nil {
 		return err
+	}
+	if f.index != nil {
+		if err := f.index.survey(all); err != nil {
+			return err
+		}
 	}
 	for in, r := range f.earlier {
 		l.Keep(in.In, in.Page, r.Out)
@@ -86,7 +93,7 @@ func (f *manyRun) findAll(l *folder.Lister, found folder.Find, unreadable func(p
 // while ranks work, and cancels them if it fails.
 func (f *manyRun) list(ctx context.Context, cancel context.CancelCauseFunc) error {
 	l := &listing{manyRun: f, Lister: f.lister(), ctx: ctx}
-	if f.streams = f.Many.List == "-"; f.streams {
+	if f.streams {
 		go func() {
 			err := f.find(l.add, l.unreadable)
 			if err == nil {
@@ -143,6 +150,11 @@ func (l *listing) add(path, name string) error {
 
 // finished returns the record of a picture that need not be computed again, or nil.
 func (f *manyRun) finished(e *folder.Entry) *folder.Record {
+	if f.index != nil && f.index.update != nil {
+		if r := f.index.update.current(e); r != nil {
+			return r
+		}
+	}
 	if r := f.earlier.Of(e); r.Counts(e, f.into) && f.isCurrent(r) {
 		return r
 	}

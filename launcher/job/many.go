@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -27,7 +28,10 @@ import (
 type manyRun struct {
 	*run
 	chain       kernels.Chain
-	into        string          // the folder OUTPUT, as an absolute path
+	output      string          // OUTPUT, as an absolute path
+	into        string          // the folder for the outputs of pictures: output, or the work folder of an index
+	index       *indexing       // nil unless Many.Index
+	stdin       io.Reader       // has the list, if its name is -
 	names       *folder.Pattern // the pattern for names of outputs
 	format      string          // of all outputs; "" if each name decides
 	compression string
@@ -52,10 +56,26 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if x := f.index; x != nil {
+		if err := x.lock(); err != nil {
+			return err
+		}
+		defer x.unlock()
+		defer x.closeOld()
+		if err := x.prepare(ctx); err != nil {
+			return err
+		}
+	}
 	if err := f.openManyRecord(); err != nil {
 		return err
 	}
-	defer func() { r.report.Resumable = f.record.end(err) }()
+	defer func() {
+		if f.index != nil && f.index.over {
+			f.record.end(nil)
+		} else {
+			r.report.Resumable = f.record.end(err)
+		}
+	}()
 	r.Board.Describe(r.report.Job, observe.Picture{}, kernels.Record(r.report.Ops))
 	defer f.close()
 	if err := f.open(ctx); err != nil {
@@ -83,8 +103,15 @@ func (r *run) pictures(ctx context.Context) (err error) {
 
 // newMany checks the Options, without opening any picture.
 func (r *run) newMany() (*manyRun, error) {
-	f := &manyRun{run: r}
+	f := &manyRun{run: r, stdin: r.Stdin}
 	var err error
+	if f.output, err = filepath.Abs(r.Output); err != nil {
+		return nil, err
+	}
+	if r.Many.Index {
+		f.index, err = f.newIndexing()
+		return f, err
+	}
 	if len(r.Ops) > 0 {
 		if f.chain, err = kernels.Parse(r.Ops); err != nil {
 			return nil, &OptionError{Err: err}
@@ -97,8 +124,8 @@ func (r *run) newMany() (*manyRun, error) {
 	if f.names, err = r.Many.pattern(f.format); err != nil {
 		return nil, err
 	}
-	f.into, err = filepath.Abs(r.Output)
-	return f, err
+	f.into, f.streams = f.output, r.Many.List == "-"
+	return f, nil
 }
 
 // identify sets the job's ID, which depends on INPUT, OUTPUT, operations and settings. It returns INPUT
@@ -131,7 +158,8 @@ func (f *manyRun) openManyRecord() error {
 	}
 	k := f.newRecord()
 	k.job = &jobs.Job{
-		ID: f.report.Job, Begun: time.Now(), Version: version.Build(), Ops: f.report.Ops, Input: input, Output: f.into, Ledger: f.id[:],
+		ID: f.report.Job, Begun: time.Now(), Version: version.Build(), Ops: f.report.Ops, Input: input, Output: f.output, Ledger: f.id[:],
+		Index: f.Many.Index,
 	}
 	if err := f.initRecord(k); err != nil {
 		return err
@@ -151,7 +179,11 @@ const journalName = "pictures.seg"
 func (f *manyRun) open(ctx context.Context) (err error) {
 	f.temp = filepath.Join(f.into, folder.TempName(f.report.Job))
 	jobs.RemoveTemporary(f.temp)
-	f.record.begin([]string{f.temp})
+	remove := []string{f.temp}
+	if f.index != nil {
+		remove = append(remove, f.into)
+	}
+	f.record.begin(remove)
 	if f.Many.Update {
 		if f.journal, err = f.openUpdates(); err != nil {
 			return err
@@ -222,12 +254,16 @@ func (f *manyRun) close() {
 
 // folderJob returns the job for the dispatcher and the ranks.
 func (f *manyRun) folderJob() folder.Job {
-	return folder.Job{
+	j := folder.Job{
 		Output: f.into, Temp: f.temp, TileRows: f.TileRows,
 		Task:    folder.Task{Read: f.Read, Ops: f.report.Ops, Format: f.format, Quality: f.Quality, Compression: f.compression, Level: f.level},
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
 		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Mode: f.record.checkpoint("").Mode, Every: f.Checkpoint.Every,
 	}
+	if f.index != nil {
+		j.Task, j.Update = f.index.task, true // the checksums of outputs choose the sample for the model
+	}
+	return j
 }
 
 func (f *manyRun) runRanks(ctx context.Context) error {
@@ -236,15 +272,20 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 		c.Remove = []string{f.temp}
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
 		c.Serve = func(member uint32, link *launcher.Link) { f.dispatcher.Serve(member, link) }
-		c.Commit = func() error {
-			f.Board.Commit()
-			if f.injected("rename") {
-				_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
-			}
-			return context.Cause(ctx)
+		if f.index == nil {
+			c.Commit = func() error { return f.commit(ctx) }
 		}
 	})
 	return err
+}
+
+// commit is the last moment at which the job can be stopped.
+func (f *manyRun) commit(ctx context.Context) error {
+	f.Board.Commit()
+	if f.injected("rename") {
+		_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
+	}
+	return context.Cause(ctx)
 }
 
 // pictureMemory returns how much of a process's memory may be used for pictures.
@@ -287,6 +328,12 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 	f.logNotices()
 	f.tellForeign()
 	f.report.Pictures = f.sum()
+	if f.index != nil {
+		if err != nil {
+			return err
+		}
+		return f.index.complete(ctx)
+	}
 	list, listErr := f.writeFailed()
 	if err == nil {
 		err = listErr

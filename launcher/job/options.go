@@ -167,6 +167,8 @@ type Many struct {
 	File  bool   // INPUT is a single file with several pages
 	// Update leaves out the pictures that have not changed since an earlier job with Update.
 	Update bool
+	// Index makes OUTPUT one file, an index of the pictures. The job has no operations.
+	Index bool
 
 	Name     string // pattern for names of outputs; see folder.ParsePattern
 	FailFast bool   // end the job when the first picture fails

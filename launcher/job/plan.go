@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"halorun/launcher/observe/messages"
@@ -69,6 +70,12 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 // plan lists the pictures to be done and the names of their outputs.
 func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 	p := &ManyPlan{Ops: f.report.Ops, Size: len(f.Launch.Placement), Outputs: []PlannedPicture{}}
+	if f.index != nil {
+		defer f.index.closeOld()
+		if err := f.index.prepare(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if f.Many.Update {
 		if err := f.readUpdates(); err != nil {
 			return nil, err
@@ -76,7 +83,7 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 	}
 	lister := f.lister()
 	find := f.find
-	if f.Many.List != "-" {
+	if !f.streams {
 		find = func(found folder.Find, unreadable func(string, error) error) error {
 			return f.findAll(lister, found, unreadable)
 		}
@@ -100,6 +107,9 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 		p.Bytes += entries[0].Size
 		for _, e := range entries {
 			p.Pictures++
+			if f.index != nil {
+				e.Out = filepath.Base(f.Output)
+			}
 			p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size})
 		}
 		return nil

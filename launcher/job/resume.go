@@ -180,7 +180,7 @@ func (k *jobRecord) warnf(format string, args ...any) {
 // earlierJob returns the job to continue, or nil if there is none.
 func (k *jobRecord) earlierJob() (*jobs.Job, error) {
 	same := func(j *jobs.Job) bool {
-		return j.Input == k.job.Input && j.Output == k.job.Output && slices.Equal(normalised(j.Ops), k.job.Ops)
+		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index && slices.Equal(normalised(j.Ops), k.job.Ops)
 	}
 	root := k.Checkpoint.Root
 	if id := k.Checkpoint.ID; id != "" {

@@ -26,7 +26,8 @@ import (
 type tally struct {
 	log      *slog.Logger
 	words    func(string) string
-	into     string // the folder OUTPUT
+	into     string    // the folder OUTPUT
+	index    *indexing // gets all records; may be nil
 	details  io.WriteCloser
 	stop     func()       // closes details even if a write blocks
 	listed   atomic.Int64 // how many pictures so far
@@ -64,7 +65,7 @@ type PicturesReport struct {
 // newTally returns a tally that reads the journal from begins, where this attempt starts.
 func (f *manyRun) newTally(ctx context.Context, begins int64) (*tally, error) {
 	t := &tally{
-		log: f.Log, words: f.Words, into: f.into, reader: journal.NewReaderAt(f.journal, f.id, begins),
+		log: f.Log, words: f.Words, into: f.into, index: f.index, reader: journal.NewReaderAt(f.journal, f.id, begins),
 	}
 	if name := f.Many.Log; name != "" {
 		details, stop, err := files.Create(ctx, name)
@@ -166,10 +167,15 @@ type PictureLine struct {
 // detail collects a picture's notices and writes its line of Many.Log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
 	t.notices.add(r)
+	out := r.Out
+	if t.index != nil {
+		t.index.collect(r)
+		out = filepath.Base(t.index.Output)
+	}
 	if t.details == nil || t.lost != nil {
 		return
 	}
-	b, err := json.Marshal(PictureLine{r.In, r.Page, r.Out, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, r.Notices})
+	b, err := json.Marshal(PictureLine{r.In, r.Page, out, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, r.Notices})
 	if err == nil {
 		_, err = t.details.Write(append(b, '\n'))
 	}

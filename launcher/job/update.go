@@ -58,7 +58,11 @@ func (f *manyRun) openUpdates() (*os.File, error) {
 		return nil, mistake("update", "another job updates %s: %w", f.Output, jobs.ErrRuns)
 	}
 	if files.LacksLocks(name) {
-		f.Log.Warn(messages.OneLine(f.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
+		f.warnNoLocks()
 	}
 	return journal, nil
+}
+
+func (f *manyRun) warnNoLocks() {
+	f.Log.Warn(messages.OneLine(f.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
 }

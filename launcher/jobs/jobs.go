@@ -49,6 +49,8 @@ type Job struct {
 	Revisions map[string]int    `json:"revisions,omitempty"` // as in ranks.Revisions
 	// Hosts are the hosts of the hostfile, one line each, in case it cannot be read again.
 	Hosts []string `json:"hosts,omitempty"`
+	// Index says that Output is an index of the pictures.
+	Index bool `json:"index,omitempty"`
 }
 
 // Root returns the default folder of this user's jobs on this host.
@@ -234,6 +236,12 @@ func RemoveTemporary(path string) {
 	}
 	st, err := os.Lstat(path)
 	if err != nil || !st.IsDir() {
+		return
+	}
+	if isWork(path) {
+		if w, err := OpenWork(path); err == nil {
+			w.Remove()
+		}
 		return
 	}
 	entries, _ := os.ReadDir(path)

@@ -49,6 +49,9 @@ type Task struct {
 	Quality     int            `json:"quality"`
 	Compression string         `json:"compression"` // as in ranks.Job
 	Level       int            `json:"level"`
+	// Features says that the output has the features of the result; see ranks.FeatureJob. One lane computes
+	// such a picture, however large it is.
+	Features bool `json:"features,omitempty"`
 }
 
 // Defaults and minimum for pictures that one lane computes alone.

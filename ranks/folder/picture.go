@@ -134,7 +134,11 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		w.need += w.size
 	}
 	pixels := w.pixels()
-	if w.need > m.job.Memory {
+	if m.job.task(w.Entry).Features {
+		if m.job.Limit > 0 && chain.memory > m.job.Memory {
+			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (chain.memory+ranks.ProgramBytes)>>20+1)}
+		}
+	} else if w.need > m.job.Memory {
 		w.large, err = m.newLargeJob(w)
 	} else if pixels > m.job.Large {
 		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this lane computes it
@@ -237,6 +241,21 @@ func (p *pictures) describe(t *Task, ops []string, out string, in *raster.Reader
 	return &description{&own, nil, one.memory}, nil
 }
 
+// writer writes the rows of a result to its output.
+type writer interface {
+	Begin() error
+	WriteRows(y int, rows [][]byte) error
+	Finish() error
+	Abort()
+}
+
+func (t *Task) writer(f *os.File, out raster.Output) writer {
+	if t.Features {
+		return &ranks.FeatureWriter{To: f, Shape: out}
+	}
+	return raster.NewWriter(f, out, false)
+}
+
 // compute writes the picture's output under a temporary name.
 func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	defer func() {
@@ -258,8 +277,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	if w.out, err = m.store.create(w.Entry); err != nil {
 		return &ranks.OutputError{Name: w.Out, Err: err}
 	}
-	out := w.picture.Output
-	to := raster.NewWriter(w.out.file, out, false)
+	to := m.job.task(w.Entry).writer(w.out.file, w.picture.Output)
 	defer to.Abort()
 	began := time.Now()
 	var reading, writing time.Duration

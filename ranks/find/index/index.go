@@ -54,6 +54,21 @@ func Open(path string) (*Index, error) {
 	return x, nil
 }
 
+// Is reports whether a file is an index, even a damaged one or one of another version.
+func Is(path string) (bool, error) {
+	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
+		return false, err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	head, err := io.ReadAll(io.LimitReader(f, maxHeader))
+	_, _, wrong := parseHeader(head)
+	return wrong != ErrNotIndex, err
+}
+
 // parseHeader returns the header at the beginning of a file, and the offset of its end.
 func parseHeader(b []byte) (h header, end int, err error) {
 	b, ok := bytes.CutPrefix(b, []byte(magic))

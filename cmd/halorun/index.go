@@ -1,0 +1,60 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// notForIndex lists the flags of run that index lacks: it writes no pictures, and must read them as
+// queries are read.
+var notForIndex = []string{
+	"job", "print-job", "tile-rows", "format", "quality", "compression", "overwrite", "fsync", "output-name", "split-pixels",
+	"geometry", "page", "bands", "scale", "keep-alpha", "background", "strip", "profile",
+}
+
+func indexCommand() *cli.Command {
+	own := map[string]cli.Flag{
+		"update":         &cli.BoolFlag{Name: "update", Usage: "read only new and changed pictures, and drop missing ones from INDEX"},
+		"allow-failures": &cli.StringFlag{Name: "allow-failures", Value: "100%", Usage: "exit status 0 if at most `N` or N% of the pictures fail"},
+		"dry-run":        &cli.BoolFlag{Name: "dry-run", Usage: "only print the hosts, and the pictures that would be read"},
+	}
+	var flags []cli.Flag
+	for _, f := range runCommand().Flags {
+		if name := f.Names()[0]; own[name] != nil {
+			flags = append(flags, own[name])
+		} else if !slices.Contains(notForIndex, name) {
+			flags = append(flags, f)
+		}
+	}
+	return &cli.Command{
+		Name: "index", Usage: "make or update an index in which pictures can be found", ArgsUsage: "INPUT INDEX",
+		Description: "INPUT is a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
+			"The file INDEX appears or is replaced only when it is complete; 'halorun find' and 'halorun label' read it. " +
+			"A picture that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
+		Flags: flags, OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error { return parseRun(c).run(c.Context) },
+	}
+}
+
+// checkIndexArgs returns an error if the arguments of halorun index are wrong.
+func (o *runOptions) checkIndexArgs() error {
+	switch {
+	case o.args < 2:
+		return usage("%s is missing: halorun index [flags] INPUT INDEX", []string{"INPUT", "INDEX"}[o.args])
+	case o.args > 2:
+		return usage("too many arguments: halorun index [flags] INPUT INDEX; if the shell has expanded a pattern, quote the pattern")
+	case o.Input == "" || o.Output == "":
+		return usage("INPUT and INDEX must not be empty")
+	case o.Output == "-" || strings.HasSuffix(o.Output, "/"):
+		return usage("INDEX %s is not a file; name one, such as photos.index", o.Output)
+	}
+	if err := o.checkInput(); err != nil {
+		return err
+	}
+	if !manyPictures(o.Input) {
+		return usage("INPUT %s is a single file; name a folder, a quoted pattern such as '*.jpg', or @FILE for a list", o.Input)
+	}
+	return checkFolder("INDEX", o.Output)
+}

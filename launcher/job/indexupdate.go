@@ -1,0 +1,149 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"halorun/internal/files"
+	"halorun/ranks"
+	"halorun/ranks/find"
+	"halorun/ranks/find/index"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+)
+
+// indexUpdate decides what a new index takes over from the old one.
+type indexUpdate struct {
+	*indexing
+	old     *index.Index
+	numbers map[string]int  // of the old pictures, by path
+	fates   []fate          // by number
+	closed  map[string]bool // folders that cannot be read
+	again   bool            // all pictures are described, so that the model can be learned again
+}
+
+// fate is what becomes of a picture of the old index.
+type fate byte
+
+const (
+	dropped fate = iota
+	unchanged
+	described
+	unavailable // it exists, but cannot be read at present
+)
+
+// maxGrowth is by which factor an index may outgrow a small sample.
+const maxGrowth = 3
+
+// outgrows reports whether so many pictures need a new model.
+func (u *indexUpdate) outgrows(pictures int) bool {
+	return u.old.Learned < find.SampleSize && pictures > maxGrowth*u.old.Learned
+}
+
+// match relates the old pictures to those that were found. It refuses an index of other pictures, all of
+// which would be dropped.
+func (u *indexUpdate) match(all []foundPicture) error {
+	was, is := u.old.Folder, u.content.Folder
+	same := index.SameFolder(was, is)
+	if _, err := os.Stat(was); same || errors.Is(err, fs.ErrNotExist) {
+		u.old.Folder = is
+	}
+	u.numbers, u.fates = make(map[string]int, u.old.Len()), make([]fate, u.old.Len())
+	inside := true
+	for n := range u.old.Len() {
+		path := u.old.Path(n)
+		u.numbers[path], inside = n, inside && isBelow(path, is)
+	}
+	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
+	related := inside || u.Many.List != ""
+	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
+		e, err := folder.NewEntry(p.path)
+		return err == nil && u.current(&e) != nil
+	})) {
+		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)
+	}
+	u.again = u.outgrows(len(all))
+	return nil
+}
+
+// current returns a record without an output if the old index has the picture as it is now. Otherwise
+// it returns nil.
+func (u *indexUpdate) current(e *folder.Entry) *folder.Record {
+	n, known := u.numbers[e.In]
+	if !known || u.again {
+		return nil
+	}
+	f, _, err := files.OpenRegular(e.In, os.O_RDONLY)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	r := &folder.Record{
+		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.chain, u.format),
+	}
+	if r.Sample, err = folder.Sample(f); err != nil {
+		return nil
+	}
+	if stamp, err := u.old.Stamp(n); err != nil || stamp != u.stamp(r) {
+		return nil
+	}
+	return r
+}
+
+// note takes the record of a picture that has ended, or of a folder that cannot be read.
+func (u *indexUpdate) note(r *folder.Record) {
+	n, known := u.numbers[r.In]
+	switch failed := r.State == folder.Failed; {
+	case failed && r.Out == "":
+		if path, err := filepath.Abs(r.In); err == nil {
+			u.closed[path] = true
+		}
+	case !known:
+	case failed:
+		if _, err := os.Stat(r.In); r.Kind != folder.BadData && !errors.Is(err, fs.ErrNotExist) {
+			u.fates[n] = unavailable
+		}
+	case r.Out == "":
+		u.fates[n] = unchanged
+	default:
+		u.fates[n] = described
+	}
+}
+
+// isClosed reports whether path lies in a folder that cannot be read.
+func (u *indexUpdate) isClosed(path string) bool {
+	for path != "/" && !u.closed[path] {
+		path = filepath.Dir(path)
+	}
+	return u.closed[path]
+}
+
+// merge adds the old pictures that stay to the content, and chooses the model. It returns the changes
+// in words.
+func (u *indexUpdate) merge() string {
+	c := &u.content
+	fresh, counts := len(c.Pictures), make(map[fate]int)
+	for n, fate := range u.fates {
+		if fate == dropped && u.isClosed(u.old.Path(n)) {
+			fate = unavailable
+		}
+		if fate == unchanged || fate == unavailable {
+			c.Pictures = append(c.Pictures, index.Picture{Path: u.old.Path(n), N: n})
+		}
+		counts[fate]++
+	}
+	if fresh == len(c.Pictures) && u.outgrows(fresh) {
+		u.Log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d pictures", u.old.Learned, fresh))
+	} else {
+		c.Old = u.old
+	}
+	text := fmt.Sprintf("%d new, %d read again, %d dropped", fresh-counts[described], counts[described], counts[dropped])
+	if n := counts[unavailable]; n > 0 {
+		text += fmt.Sprintf(", %d unreadable but kept", n)
+	}
+	return text
+}

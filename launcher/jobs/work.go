@@ -1,0 +1,84 @@
+package jobs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"halorun/internal/files"
+)
+
+// workLock is the name of the lock in a Work folder.
+const workLock = "lock"
+
+// Work is a temporary folder that jobs use one after the other. RemoveTemporary leaves it alone while
+// a job has it open.
+type Work struct {
+	Fresh      bool // no earlier job has left it
+	LacksLocks bool // other jobs are not kept out
+	path       string
+	lock       *os.File
+}
+
+// OpenWork creates or continues a folder. It returns ErrRuns if another job has it open.
+func OpenWork(path string) (*Work, error) {
+	err := os.Mkdir(path, 0o777)
+	if st, _ := os.Lstat(path); err != nil && (st == nil || !st.IsDir()) {
+		return nil, err
+	}
+	w, name := &Work{Fresh: err == nil, path: path}, filepath.Join(path, workLock)
+	if w.lock, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o666); err == nil {
+		if err = w.take(); err != nil {
+			w.Close()
+		}
+	}
+	if errors.Is(err, files.ErrLocked) || errors.Is(err, fs.ErrNotExist) { // the other job may be removing the folder
+		return nil, ErrRuns
+	} else if err != nil {
+		return nil, err
+	}
+	w.LacksLocks = files.LacksLocks(name)
+	return w, nil
+}
+
+// take takes the lock, which counts only if its file has not been removed meanwhile.
+func (w *Work) take() error {
+	if err := files.Lock(w.lock); err != nil {
+		return err
+	}
+	mine, err := w.lock.Stat()
+	if err != nil {
+		return err
+	}
+	named, err := os.Stat(w.lock.Name())
+	if err == nil && !os.SameFile(mine, named) {
+		return files.ErrLocked
+	}
+	return err
+}
+
+// Close leaves the folder to the next job.
+func (w *Work) Close() { w.lock.Close() }
+
+// Remove removes and closes the folder. The next job removes what stays after an error.
+func (w *Work) Remove() {
+	entries, _ := os.ReadDir(w.path)
+	for _, e := range entries {
+		if path := filepath.Join(w.path, e.Name()); e.IsDir() {
+			RemoveTemporary(path)
+		} else if e.Name() != workLock {
+			_ = os.Remove(path)
+		}
+	}
+	_ = os.Remove(w.lock.Name())
+	w.Close() // NFS keeps open files in their folder
+	_ = os.Remove(w.path)
+}
+
+// isWork reports whether path is a Work folder.
+func isWork(path string) bool {
+	_, err := os.Lstat(filepath.Join(path, workLock))
+	return err == nil
+}

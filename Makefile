@@ -1,5 +1,5 @@
 # make build | install PREFIX=… DESTDIR=… | dist | packages | lint
-#      test | test-program | test-packages | test-kernels | test-long | soak SECONDS=…
+#      test | test-program | test-packages | test-kernels | test-nlp | test-long | soak SECONDS=…
 #      bench | bench-peers | bench-kernels
 
 GO      ?= go
@@ -32,7 +32,7 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 AXE := 4.14.1
 
 .PHONY: build install uninstall dist packages lint generated tools cross clean \
-	test test-program test-packages test-kernels test-long soak bench bench-peers bench-kernels
+	test test-program test-packages test-kernels test-nlp test-long soak bench bench-peers bench-kernels
 
 # halorun; halorun-rank, the small program of its ranks; halorun-codec, which decodes HEIC and AVIF.
 build:
@@ -113,7 +113,11 @@ test-program:
 test-packages:
 	CGO_ENABLED=1 $(TEST) -race -short $(RACING)
 	$(TEST) $(OTHERS)
-	$(MAKE) test-kernels
+	$(MAKE) test-nlp test-kernels
+
+# The adapter is a module of its own. A workspace replaces the package that it adapts by a stand-in.
+test-nlp:
+	GOWORK="$(CURDIR)/ranks/find/nlp/testdata/standin.work" $(TEST) -vet=all ./ranks/find/nlp
 
 # The operations and the codecs: all tests with this machine's best instruction set; a sample with
 # each other set, on an old processor and on arm64. The sample has only tests that depend on the

@@ -49,7 +49,7 @@ var mayImport = map[string][]string{
 	"halorun/cmd/halorun/cmdline/jobfile":      {"halorun/cmd/halorun/cmdline", "halorun/kernels"},
 	"halorun/comm":                             {},
 	"halorun/comm/commtest":                    {"halorun/comm"},
-	"halorun/kernels":                          {"halorun/kernels/simd", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/png"}, // for overlays
+	"halorun/kernels":                          {"halorun/kernels/features", "halorun/kernels/simd", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/png"}, // codecs for overlays
 	"halorun/kernels/simd/simdtest":            {},
 	"halorun/kernels/simd":                     {},
 	"halorun/bench":                            {"halorun/kernels", "halorun/ranks/raster"},

@@ -73,6 +73,9 @@ func openCVHas(chain kernels.Chain) error {
 		if call.Def.Name == "autocontrast" && call.Args.Float("cutoff") != 0 {
 			return needs{"autocontrast with a cutoff"}
 		}
+		if call.Def.Name == "keypoints" {
+			return needs{"keypoints like Halorun's"} // its ORB finds other corners
+		}
 	}
 	return nil
 }

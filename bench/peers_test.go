@@ -282,7 +282,7 @@ func TestPeersInput(t *testing.T) {
 	}
 }
 
-// Each peer supports or rejects every operation, and OpenCV supports all.
+// Each peer supports or rejects every operation.
 func TestEveryOperationIsKnown(t *testing.T) {
 	known, err := peerPrograms.ReadFile("peers/operations.py")
 	if err != nil {
@@ -301,7 +301,7 @@ func TestEveryOperationIsKnown(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.Contains(string(known), fmt.Sprintf("%q:", d.Name)) {
+		if openCVHas(chain) == nil && !strings.Contains(string(known), fmt.Sprintf("%q:", d.Name)) {
 			t.Errorf("peers/operations.py does not know %s", d.Name)
 		}
 		if _, err := forVips(job.calls); err == nil {

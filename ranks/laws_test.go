@@ -116,6 +116,7 @@ var chains = [][]string{
 	{"edges:low=20,high=60", "blur:size=9", "heatmap"}, // a halo between stages
 	{"sharpen", "sketch", "heatmap"},
 	{"edges", "edges:low=1,high=2"}, // two decisions
+	{"keypoints", "blur:size=3"},
 	{"gray"},
 	{"red", "hsv"},
 	{"brightness-contrast", "blur:size=7,sigma=1.5", "gray"},

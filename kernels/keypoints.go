@@ -1,0 +1,169 @@
+package kernels
+
+import (
+	"iter"
+	"slices"
+	"sync"
+
+	"halorun/kernels/features"
+)
+
+var _ = register(Definition{
+	Name: "keypoints", Order: 53, Label: "Keypoints", Group: groupEdges, Border: BorderNone, Global: true,
+	Doc: "draws the corners by which copies of a picture are found, as green circles with their direction; the result is RGB",
+	Params: []Param{
+		{Name: "count", Label: "Number", Kind: KindInt, Default: 50, Min: 1, Max: 255, Usual: Range{1, 100}, Step: 1, Doc: "largest number of keypoints; the strongest are drawn"},
+	},
+	Build: func(a Args, channels int) ([]Op, error) {
+		return inColour(channels, keypoints{count: a.Int("count")}), nil
+	},
+})
+
+// keypoints is a Global on RGB. The ranks add up a small grey copy of the picture. Each finds the
+// same keypoints in the copy, and draws them on its own rows.
+type keypoints struct {
+	keep
+	count int
+}
+
+// samples implements sampler. The grey copy and the marks have no vector instructions.
+func (keypoints) samples() int { return 8 }
+
+// Decide implements Global.
+func (k keypoints) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+	rows, err := k.keep.Decide(in, runs, room)
+	if err != nil {
+		return nil, err
+	}
+	return &keypointsDecision{Decision: rows, count: k.count, grey: newGreyCopy(in)}, nil
+}
+
+// Reference implements Op.
+func (k keypoints) Reference(in Planes) Planes {
+	h, w := in[0].Dims()
+	g, pixel := newGreyCopy(Shape{w, h, 3}), make([]byte, 3)
+	for y := range h {
+		for x := range w {
+			in.pixel(x, y, pixel)
+			grey := int64(features.Grey(pixel[0], pixel[1], pixel[2]))
+			for row, down := range cellsOf(y, h, g.height) {
+				for column, across := range cellsOf(x, w, g.width) {
+					g.sums[row*g.width+column] += grey * down * across
+				}
+			}
+		}
+	}
+	return newMarks(g.keypoints(k.count), g.in).reference(in)
+}
+
+type keypointsDecision struct {
+	Decision // keeps the rows without marks
+	count    int
+	marks    marks
+
+	mu   sync.Mutex
+	grey greyCopy // of this rank's rows
+}
+
+// Put implements Decision.
+func (d *keypointsDecision) Put(y int, row []byte) error {
+	g := &d.grey
+	across := g.across(row)
+	d.mu.Lock()
+	for to, share := range cellsOf(y, g.in.Height, g.height) {
+		for x, sum := range across[:g.width] {
+			g.sums[to*g.width+x] += share * sum
+		}
+	}
+	d.mu.Unlock()
+	return d.Decision.Put(y, row)
+}
+
+// Resolve implements Decision.
+func (d *keypointsDecision) Resolve(peers Peers) error {
+	whole := d.grey
+	whole.sums = slices.Clone(whole.sums)
+	if err := peers.Sum(whole.sums); err != nil {
+		return err
+	}
+	d.marks = newMarks(whole.keypoints(d.count), whole.in)
+	return nil
+}
+
+// Row implements Decision.
+func (d *keypointsDecision) Row(y int, dst []byte) error {
+	if err := d.Decision.Row(y, dst); err != nil {
+		return err
+	}
+	d.marks.draw(y, dst)
+	return nil
+}
+
+// greyCopy is an RGB picture in grey, reduced to at most features.Side. Its cells are exact sums over
+// areas, so the order of rows does not matter.
+type greyCopy struct {
+	in            Shape
+	width, height int
+	sums          []int64 // the mean of each cell × the number of the picture's pixels
+}
+
+func newGreyCopy(in Shape) greyCopy {
+	w, h := features.Fit(in.Width, in.Height, min(features.Side, max(in.Width, in.Height)))
+	return greyCopy{in, w, h, make([]int64, w*h)}
+}
+
+// cellsOf yields the cells that pixel i overlaps along a side, and its share in each. The shares in
+// one cell add up to pixels.
+func cellsOf(i, pixels, cells int) iter.Seq2[int, int64] {
+	return func(yield func(int, int64) bool) {
+		pixel := Rows{i * cells, (i + 1) * cells}
+		for c := pixel.Lo / pixels; c*pixels < pixel.Hi; c++ {
+			if !yield(c, int64(pixel.Intersect(Rows{c * pixels, (c + 1) * pixels}).Len())) {
+				return
+			}
+		}
+	}
+}
+
+// across returns the sums of one row, with the shares of cellsOf.
+func (g *greyCopy) across(row []byte) (sums [features.Side]int64) {
+	from, used := 0, 0 // the cell's first pixel, and the part of its grey that the previous cell has
+	for c := range g.width {
+		end := (c + 1) * g.in.Width
+		to, sum, part := end/g.width, 0, 0
+		for p := row[3*from : 3*to]; len(p) >= 3; p = p[3:] {
+			sum += int(features.Grey(p[0], p[1], p[2]))
+		}
+		if p := row[3*to:]; len(p) >= 3 {
+			part = end % g.width * int(features.Grey(p[0], p[1], p[2]))
+		}
+		sums[c] = int64(sum*g.width - used + part)
+		from, used = to, part
+	}
+	return sums
+}
+
+// keypoints returns up to count keypoints of a complete copy.
+func (g *greyCopy) keypoints(count int) []features.Keypoint {
+	means, pixels := make([]byte, len(g.sums)), int64(g.in.Width)*int64(g.in.Height)
+	for i, sum := range g.sums {
+		means[i] = byte((sum + pixels/2) / pixels)
+	}
+	all := distinct(features.Keypoints(features.Plane{Width: g.width, Height: g.height, Samples: means}))
+	return all[:min(len(all), count)]
+}
+
+// distinct drops keypoints that are close to an earlier one. A strong corner is found in many sizes,
+// whose marks would hide each other.
+func distinct(all []features.Keypoint) (points []features.Keypoint) {
+	for _, p := range all {
+		near := func(q features.Keypoint) bool {
+			dx, dy, r := int(p.X)-int(q.X), int(p.Y)-int(q.Y), markScale*max(p.Radius(), q.Radius())
+			return float64(dx*dx+dy*dy) < r*r
+		}
+		if !slices.ContainsFunc(points, near) {
+			points = append(points, p)
+		}
+	}
+	return points
+}

@@ -35,7 +35,7 @@ var mayImport = map[string][]string{
 		"halorun/kernels/features", "halorun/ranks/find", "halorun/ranks/find/index",
 	},
 	"halorun/launcher/member":                  {"halorun/comm", "halorun/launcher", "halorun/launcher/jobs", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/raster"},
-	"halorun/launcher/serve":                   {"halorun/kernels", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/ranks", "halorun/ranks/raster"},
+	"halorun/launcher/serve":                   {"halorun/kernels", "halorun/kernels/features", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/raster"},
 	"halorun/launcher/serve/page":              {},
 	"halorun/launcher/serve/examples":          {"halorun/kernels"},
 	"halorun/launcher/serve/preview":           {"halorun/kernels", "halorun/ranks/raster", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/png"},
@@ -109,7 +109,7 @@ var forTests = map[string][]string{
 	"halorun/ranks/raster/scratch": {"halorun/ranks/raster/scratch/scratchtest"},
 	"halorun/comm":                 {"halorun/comm/commtest"},
 	"halorun/ranks":                {"halorun/comm/commtest"},
-	"halorun/launcher/serve":       {"halorun/comm"},
+	"halorun/launcher/serve":       {"halorun/comm", "halorun/ranks/find/index/indextest"},
 
 	"halorun/ranks/folder": {"halorun/comm/commtest"},
 

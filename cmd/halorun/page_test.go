@@ -68,6 +68,7 @@ func TestPage(t *testing.T) {
 	b.await(previewed)
 	b.save("page")
 	b.accessible("preview")
+	b.await(`document.querySelector("#find").hidden`) // without an index
 	b.press("Size and shape")
 	b.press("Crop")
 	b.press("Zoom in")
@@ -115,10 +116,10 @@ func TestPage(t *testing.T) {
 	b.downloads(pictures[0], "edges")
 }
 
-// TestPageWithKeyboard converts a picture on a phone's screen with the keyboard alone.
+// TestPageWithKeyboard finds and converts a picture on a phone's screen with the keyboard alone.
 func TestPageWithKeyboard(t *testing.T) {
 	t.Parallel()
-	s := serves(t, t.TempDir())
+	s := serves(t, t.TempDir(), "--index", indexForPage(t))
 	b := browse(t, s.url, 390, 844)
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
 	pictures := testPictures(t, "camera.png")
@@ -128,6 +129,7 @@ func TestPageWithKeyboard(t *testing.T) {
 	if wide := evaluate[int](b, "document.documentElement.scrollWidth"); wide > 390 {
 		t.Errorf("the page is %d pixels wide on a screen of 390", wide)
 	}
+	b.findsCopy("camera.png")
 	b.tabTo("Invert colours")
 	b.do(chromedp.KeyEvent(kb.Enter))
 	b.await(`document.querySelector("#steps h3")`)
@@ -159,7 +161,7 @@ func TestPageCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	pictures := []string{write(logo, b.Bytes()), write(bad, []byte("no picture"))}
-	s := serves(t, t.TempDir())
+	s := serves(t, t.TempDir(), "--index", indexForPage(t))
 	p := browse(t, s.url, 1280, 800)
 	p.await(`document.querySelector("#welcome")?.offsetParent`)
 	p.do(chromedp.SetUploadFiles(pictureInput, pictures, chromedp.NodeReady))
@@ -169,6 +171,7 @@ func TestPageCommands(t *testing.T) {
 	p.await(previewed)
 	p.await(`document.querySelector("#uploads .error")?.textContent.startsWith("unsupported format")`)
 	commands := evaluate[[]string](p, `[...document.querySelectorAll("#commands pre")].map(e => e.textContent)`)
+	p.findsNothing(bad)
 	p.press("Convert 1 picture")
 	p.await(finished)
 	answer, err := http.Get(s.url + evaluate[string](p, `document.querySelector(".items a").getAttribute("href")`))

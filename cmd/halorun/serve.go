@@ -41,6 +41,7 @@ func serveCommand() *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:8080", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
 			&cli.StringFlag{Name: "data-dir", DefaultText: "~/.local/state/halorun/serve", Usage: "keep accepted pictures and their results in `DIR`"},
+			&cli.StringFlag{Name: "index", Usage: "let all clients search and download the pictures of the index `FILE`, which may be updated at any time"},
 			&cli.BoolFlag{Name: "standby", Usage: "if another server uses the data folder, wait until it ends or is silent, and take over"},
 			&cli.StringFlag{Name: "token-file", Usage: "let in only the clients in `FILE`, which has a line NAME TOKEN for each"},
 			&cli.BoolFlag{Name: "allow-anyone", Usage: "let everybody in who can reach the server"},
@@ -66,6 +67,12 @@ func serveCommand() *cli.Command {
 			s, err := parseServer(c)
 			if err != nil {
 				return err
+			}
+			if name := c.String("index"); name != "" {
+				if s.config.Index, err = serve.OpenIndex(name, s.log); err != nil {
+					return startError{fmt.Errorf("--index: %v", err)}
+				}
+				defer s.config.Index.Close()
 			}
 			return s.run(c.Context)
 		},

@@ -511,6 +511,7 @@ func TestServeCannotStart(t *testing.T) {
 	}
 	cannotServe(t, "--listen "+port, "--listen", port, "--data-dir", dir)
 	cannotServe(t, "--data-dir: open "+file, "--listen", "127.0.0.1:0", "--data-dir", file)
+	cannotServe(t, "--index: "+file, "--listen", "127.0.0.1:0", "--data-dir", dir, "--index", file)
 }
 
 // cannotServe checks that a server with the flags does not start, and says why in a line with the

@@ -11,25 +11,16 @@ import (
 // convert answers with the result of the picture in the request.
 func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	client, id := clientOf(r.Context()), newID()
-	size := expected(r)
 	s.counts.converts.Add(1)
-	release, err := s.admission.admit(client, amount{requests: 1, bytes: size})
+	release, err := s.admitBody(r)
 	if err != nil {
 		return err
 	}
 	defer release()
-	if err := s.Limits.room(s.Store.Dir(), size); err != nil {
-		return err
-	}
 	input, output := s.Store.Work(id+".in"), s.Store.Work(id+".out")
 	defer os.Remove(output)
 	defer os.Remove(input)
-	v, pictures, err := s.receive(w, r, func(i int) string {
-		if i > 0 {
-			return "" // cannot be created; see below
-		}
-		return input
-	})
+	v, pictures, err := s.receive(w, r, firstOnly(input))
 	if len(pictures) > 1 || err == nil && len(pictures) != 1 {
 		return problemf(http.StatusBadRequest, "send one picture; /v1/jobs takes many")
 	}
@@ -66,23 +57,9 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 		defer f.Close()
 		return s.send(w, r, f, in.name, e.format)
 	}
-	releaseWork, err := s.admission.admit(client, amount{work: e.work, memory: e.memory})
-	if err != nil {
-		return err
-	}
-	defer releaseWork()
 	p := o.picture(e)
 	p.Client, p.Preview, p.Name, p.Input, p.Output = client, preview, in.name, input, output
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the client waits for the ranks
-	if !s.feeder.enter() {
-		return ErrLater
-	}
-	err = s.compute(r.Context(), p)
-	s.feeder.leave()
-	if !preview && r.Context().Err() == nil {
-		s.converted.add(client, in.name, err)
-	}
-	if err != nil {
+	if err := s.computeNow(w, r, p, e); err != nil {
 		return err
 	}
 	f, err := os.Open(output)
@@ -91,6 +68,25 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer f.Close()
 	return s.send(w, r, f, in.name, e.format)
+}
+
+// computeNow has ranks compute a picture while its client waits.
+func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e estimate) error {
+	release, err := s.admission.admit(p.Client, amount{work: e.work, memory: e.memory})
+	if err != nil {
+		return err
+	}
+	defer release()
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the client waits for the ranks
+	if !s.feeder.enter() {
+		return ErrLater
+	}
+	defer s.feeder.leave()
+	err = s.compute(r.Context(), p)
+	if !p.Preview && r.Context().Err() == nil {
+		s.converted.add(p.Client, p.Name, err)
+	}
+	return err
 }
 
 func tooMuchWork() error {

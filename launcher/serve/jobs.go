@@ -25,16 +25,12 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 	if !utf8.ValidString(j.Key) { // the journal would change it, and not know it again
 		j.Key = strconv.Quote(j.Key)
 	}
-	size := expected(r)
-	release, err := s.admission.admit(j.Client, amount{requests: 1, bytes: size})
+	release, err := s.admitBody(r)
 	if err != nil {
 		return err
 	}
 	defer release()
-	if err := s.Limits.room(s.Store.Dir(), size); err != nil {
-		return err
-	}
-	if err := s.keep(j, 1, size); err != nil {
+	if err := s.keep(j, 1, expected(r)); err != nil {
 		return err
 	}
 	inputs, accepted := 0, false

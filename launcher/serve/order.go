@@ -30,7 +30,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 	o = order{Ops: []string{}, Quality: defaultQuality, Read: raster.Options{MaxPixels: limits.Pixels}}
 	for name, values := range v {
 		if len(values) > 1 && name != "op" {
-			return o, problemf(http.StatusBadRequest, "parameter %s is given %d times", name, len(values))
+			return o, repeatedParameter(name, values)
 		}
 		value := values[0]
 		switch name {
@@ -75,7 +75,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 				o.Read.Alpha = raster.AlphaKeep
 			}
 		default:
-			err = problemf(http.StatusBadRequest, "unknown parameter %.40q; see /v1/openapi.json", name)
+			err = unknownParameter(name)
 		}
 		if err != nil {
 			return o, mistake(err)
@@ -99,6 +99,14 @@ func (o *order) parseOps(ops []string, limits Limits) error {
 	}
 	o.Ops = chain.Strings()
 	return nil
+}
+
+func repeatedParameter(name string, values []string) error {
+	return problemf(http.StatusBadRequest, "parameter %s is given %d times", name, len(values))
+}
+
+func unknownParameter(name string) error {
+	return problemf(http.StatusBadRequest, "unknown parameter %.40q; see /v1/openapi.json", name)
 }
 
 func parseBool(name, value string) (bool, error) {

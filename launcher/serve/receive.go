@@ -23,6 +23,29 @@ type received struct {
 	sum   []byte // SHA-256
 }
 
+// admitBody reserves what the body of a request takes until release is called, or returns a problem.
+func (s *Server) admitBody(r *http.Request) (release func(), err error) {
+	size := expected(r)
+	if release, err = s.admission.admit(clientOf(r.Context()), amount{requests: 1, bytes: size}); err != nil {
+		return nil, err
+	}
+	if err := s.Limits.room(s.Store.Dir(), size); err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// firstOnly makes receive write the first picture to path, and fail at the second one.
+func firstOnly(path string) func(i int) string {
+	return func(i int) string {
+		if i > 0 {
+			return "" // cannot be created
+		}
+		return path
+	}
+}
+
 // receive reads the body of a request: a picture, or a form with parameters and any number of
 // pictures. Parameters may also stand in the address. Picture i is written to pathOf(i).
 func (s *Server) receive(w http.ResponseWriter, r *http.Request, pathOf func(i int) string) (v url.Values, all []received, err error) {

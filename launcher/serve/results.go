@@ -54,8 +54,13 @@ func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err
 // mediaTypes are the types of the formats that browsers know.
 var mediaTypes = map[string]string{"jpeg": "image/jpeg", "png": "image/png", "tiff": "image/tiff"}
 
-// send answers with a file, or with the ranges that the client asks for.
+// send answers with a result of the picture with the given name.
 func (s *Server) send(w http.ResponseWriter, r *http.Request, f *os.File, name, format string) error {
+	return s.sendAs(w, r, f, resultName(name, format), format)
+}
+
+// sendAs answers with a file, or with the ranges that the client asks for.
+func (s *Server) sendAs(w http.ResponseWriter, r *http.Request, f *os.File, name, format string) error {
 	st, err := f.Stat()
 	if err != nil {
 		return err
@@ -65,7 +70,7 @@ func (s *Server) send(w http.ResponseWriter, r *http.Request, f *os.File, name, 
 		kind = "application/octet-stream"
 	}
 	w.Header().Set("Content-Type", kind)
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": resultName(name, format)}))
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	s.Limits.pace(w).writing(st.Size())
 	answer := &foreign{ResponseWriter: w}
 	http.ServeContent(answer, r, "", time.Time{}, f)

@@ -33,6 +33,10 @@ func (s *Server) routes(uploads http.Handler) map[string]http.Handler {
 		"POST /v1/jobs/{job}/pictures/{picture}/link":     answer(s.link),
 		"DELETE /v1/jobs/{job}/pictures/{picture}/link":   answer(s.unlink),
 
+		"POST /v1/find":           answer(s.find),
+		"GET /v1/index/picture":   answer(s.indexedPicture),
+		"GET /v1/index/thumbnail": answer(s.indexedThumbnail),
+
 		"GET /v1/uploads":                    answer(s.listUploads),
 		"POST /v1/uploads":                   uploads,
 		"OPTIONS /v1/uploads":                uploads,

@@ -25,6 +25,7 @@ type Config struct {
 	Ranks  Ranks
 	Store  *store.Store
 	Limits Limits
+	Index  *Index   // nil: there are no pictures to search
 	Tokens Tokens   // empty: everybody may use the server
 	Names  []string // under which clients know the server, besides localhost and its addresses
 	// BasePath is the path below which a proxy shows the server, such as /pictures. Requests may have

@@ -39,9 +39,9 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) error {
 
 const maxLogin = 64 << 10 // bytes
 
-// session answers with the client that is logged in.
+// session answers with the client that is logged in, and what the page may offer.
 func (s *Server) session(w http.ResponseWriter, r *http.Request) error {
-	return writeJSON(w, http.StatusOK, map[string]any{"client": clientOf(r.Context()), "tokens": len(s.Tokens) > 0})
+	return writeJSON(w, http.StatusOK, map[string]any{"client": clientOf(r.Context()), "tokens": len(s.Tokens) > 0, "index": s.Index != nil})
 }
 
 // logOut deletes the cookie.

@@ -35,7 +35,7 @@ func TestSession(t *testing.T) {
 		t.Errorf("cookies %+v, %+v", ada, bob)
 	}
 	cookie := func(c *http.Cookie) []string { return []string{"Cookie", c.Name + "=" + c.Value} }
-	s.do("GET", "/v1/session", nil, cookie(ada)...).want(t, 200, `"client":"ada","tokens":true`)
+	s.do("GET", "/v1/session", nil, cookie(ada)...).want(t, 200, `"client":"ada"`, `"tokens":true`)
 	s.do("GET", "/v1/jobs", nil, append(cookie(bob), "Authorization", "Basic eA==")...).want(t, 200) // for a proxy
 	if gone := s.do("DELETE", "/v1/session", nil).want(t, 204).Cookies(); len(gone) != 1 || gone[0].MaxAge >= 0 || gone[0].Path != ada.Path {
 		t.Errorf("logging out sets %v", gone)
@@ -52,7 +52,7 @@ func TestSession(t *testing.T) {
 	s.end()
 
 	s = start(t, dir, nil)
-	s.do("GET", "/v1/session", nil).want(t, 200, `"client":"anyone","tokens":false`)
+	s.do("GET", "/v1/session", nil).want(t, 200, `"client":"anyone"`, `"tokens":false`)
 	if c := s.do("POST", "/v1/session", []byte(`{}`)).want(t, 204).Cookies(); len(c) > 0 {
 		t.Errorf("without tokens: %v", c)
 	}

@@ -13,13 +13,16 @@ import (
 
 const thumbnailSide = 192 // pixels
 
+const unchanging = "private, max-age=86400"
+
 // uploadThumbnail answers with a small copy of an upload.
 func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	info, err := s.finished(r.Context(), r.PathValue("upload"), http.StatusNotFound)
 	if err != nil {
 		return err
 	}
-	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey])
+	w.Header().Set("Cache-Control", unchanging)
+	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey], 0)
 }
 
 // resultThumbnail answers with a small copy of a result.
@@ -29,11 +32,12 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	p := j.Pictures[i]
-	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name)
+	w.Header().Set("Cache-Control", unchanging)
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, 0)
 }
 
-// thumbnail answers with a small copy of the picture at path, whose content never changes.
-func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string) error {
+// thumbnail answers with a small copy of the picture at path. page is as in raster.Options.
+func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, page int) error {
 	client := clientOf(r.Context())
 	release, err := s.admission.admit(client, amount{requests: 1})
 	if err != nil {
@@ -45,7 +49,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	defer os.Remove(output)
 	if err := s.compute(r.Context(), Picture{
 		Client: client, Preview: true, Name: name, Input: path, Output: output,
-		Read: raster.Options{MaxPixels: s.Limits.Pixels, Strip: true, Background: &white},
+		Read: raster.Options{MaxPixels: s.Limits.Pixels, Page: page, Strip: true, Background: &white},
 		Ops:  []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80,
 	}); err != nil {
 		return err
@@ -55,6 +59,5 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 		return err
 	}
 	defer f.Close()
-	w.Header().Set("Cache-Control", "private, max-age=86400")
 	return s.send(w, r, f, name, "jpeg")
 }

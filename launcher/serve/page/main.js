@@ -13,6 +13,7 @@ import { loadResults } from "./results.js";
 import { showSaved } from "./saved.js";
 import { logIn, session } from "./session.js";
 import { keep, loadSettings, setting } from "./settings.js";
+import { offerSimilar } from "./similar.js";
 import { addControls, addStep, onSteps, setSteps, show as showSteps, steps } from "./steps.js";
 import { watchSystem } from "./system.js";
 import { preview, refresh, showViewer } from "./viewer.js";
@@ -50,6 +51,7 @@ function picturesChanged() {
     showSection();
   }
   showConvert();
+  if (session.index) offerSimilar(current);
   orderChanged();
 }
 

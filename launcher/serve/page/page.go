@@ -3,6 +3,7 @@
 // Each module has one job. main.js starts and connects them:
 //
 //	intake (files) ─► pictures ─► picture ─► upload
+//	                     ├──► similar
 //	                     └──► viewer ─► pane (before, after)
 //	cards ─► steps ─► controls
 //	           └──► order ─► viewer, commands, results ─► job ─► result

@@ -16,7 +16,7 @@ func resumeCommand() *cli.Command {
 	run := runCommand()
 	return &cli.Command{
 		Name: "resume", Usage: "continue an unfinished job", ArgsUsage: "JOB",
-		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed; those that are not given keep the job's values.",
+		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or for an index those of 'halorun index'; those that are not given keep the job's values.",
 		Flags:       run.Flags[len(jobFileFlags()):], OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {

@@ -202,7 +202,7 @@ func (x *indexing) complete(ctx context.Context) error {
 	x.over = true
 	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "picture"), changes)))
 	if !x.Many.Allowed.covers(failed, all) {
-		return &PicturesFailed{Failed: failed, All: all, List: "the lines above", Final: true}
+		return fmt.Errorf("%d of %d pictures failed, such as %s; %s has the others", failed, all, x.failures[0].in, x.Output)
 	} else if failed > 0 {
 		x.Log.Warn(fmt.Sprintf("skipped %d of %d pictures, which could not be read", failed, all))
 	}

@@ -1,0 +1,217 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/internal/testscene"
+	"halorun/launcher/job"
+	"halorun/launcher/jobs"
+	"halorun/ranks/find"
+	"halorun/ranks/find/index"
+	"halorun/ranks/raster"
+)
+
+// indexLab is a working folder with pictures in photos. Their index is called x.
+type indexLab struct {
+	*testing.T
+	dir string
+}
+
+func newIndexLab(t *testing.T, pictures int) indexLab {
+	l := indexLab{t, t.TempDir()}
+	for n := range pictures {
+		l.draw(fmt.Sprintf("photos/%d.ppm", n), n)
+	}
+	return l
+}
+
+func (l indexLab) check(err error) {
+	l.Helper()
+	if err != nil {
+		l.Fatal(err)
+	}
+}
+
+func (l indexLab) path(name string) string { return filepath.Join(l.dir, name) }
+
+func (l indexLab) write(name string, b []byte) {
+	l.check(os.MkdirAll(filepath.Dir(l.path(name)), 0o777))
+	l.check(os.WriteFile(l.path(name), b, 0o666))
+}
+
+func (l indexLab) draw(name string, n int) { l.write(name, testscene.New(n%3, n).PPM()) }
+
+func (l indexLab) read(name string) []byte {
+	b, err := os.ReadFile(l.path(name))
+	l.check(err)
+	return b
+}
+
+// run runs a command that must end with the given status, and returns its messages.
+func (l indexLab) run(status int, line string) string {
+	l.Helper()
+	c := halorun(l.T, strings.Fields(line)...)
+	c.Dir, c.Env = l.dir, append(os.Environ(), "XDG_STATE_HOME="+l.path("state"), "HALORUN_REPORT="+l.path("report"))
+	if err := c.Run(); c.ProcessState.ExitCode() != status {
+		l.Fatalf("%s: %v, want status %d", line, err, status)
+	}
+	return fmt.Sprint(c.Stderr)
+}
+
+// expect checks the latest report and the names in the index, which it returns.
+func (l indexLab) expect(counts job.PicturesReport, names string) *index.Index {
+	l.Helper()
+	var report struct{ Pictures job.PicturesReport }
+	l.check(json.Unmarshal(l.read("report"), &report))
+	x, err := index.Open(l.path("x"))
+	l.check(err)
+	l.Cleanup(func() { x.Close() })
+	var got []string
+	for n := range x.Len() {
+		got = append(got, strings.TrimSuffix(x.Name(n), ".ppm"))
+	}
+	if report.Pictures != counts || strings.Join(got, " ") != names || len(l.hidden()) > 0 {
+		l.Fatalf("%+v, pictures %v, hidden files %v", report.Pictures, got, l.hidden())
+	}
+	return x
+}
+
+func (l indexLab) hidden() []string {
+	names, _ := filepath.Glob(l.path(".*"))
+	return names
+}
+
+// kill kills a job just before it replaces the index, and returns its ID.
+func (l indexLab) kill() string {
+	l.run(-1, "index --inject kill:at=rename photos x")
+	all, err := jobs.List(l.path("state/halorun/jobs"))
+	if len(all) != 1 {
+		l.Fatalf("%d resumable jobs: %v", len(all), err)
+	}
+	return all[0].ID
+}
+
+func TestIndexSameBytes(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 3)
+	l.run(0, "run photos/0.ppm photos/large.jpg resize:width=1300")
+	l.write("list", []byte("photos/2.ppm\nphotos/large.jpg\nphotos/1.ppm\nphotos/0.ppm\nphotos/1.ppm\n"))
+	l.run(0, "index -n 1 photos x")
+	x := l.expect(job.PicturesReport{Done: 4}, "0 1 2 large.jpg")
+	for _, args := range []string{"-n 3 --threads 2 photos/*", "-n 2 --inject kill:rank=0,at=write @list"} {
+		if l.run(0, "index "+args+" y"); !bytes.Equal(l.read("x"), l.read("y")) {
+			t.Errorf("%s: other bytes", args)
+		}
+	}
+	f, err := os.Open(x.Path(3))
+	l.check(err)
+	defer f.Close()
+	query, err := index.Describe(t.Context(), f, "query", raster.Options{})
+	l.check(err)
+	detail, err := x.Detail(3)
+	if err != nil || !bytes.Equal(detail.EncodeDetail(), query.EncodeDetail()) || !slices.Equal(x.Model.Code(query), x.Codes[3*find.CodeBytes:]) {
+		t.Errorf("a query differs from the indexed picture: %v", err)
+	}
+}
+
+func TestIndexKilled(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 2)
+	l.run(0, "index photos x")
+	old := l.read("x")
+	l.draw("photos/2.ppm", 2)
+	id := l.kill()
+	other, err := jobs.OpenWork(l.hidden()[0])
+	l.check(err)
+	l.run(exitUsage, "index photos x")
+	jobs.RemoveTemporary(l.hidden()[0]) // must spare a folder that is in use
+	other.Close()
+	l.run(exitFailed, "index --checkpoint off --inject diskfull:at=write photos x")
+	if !bytes.Equal(l.read("x"), old) {
+		t.Error("the old index has changed")
+	}
+	l.run(0, "resume "+id)
+	l.expect(job.PicturesReport{Resumed: 3}, "0 1 2")
+	if l.run(0, "index photos y"); !bytes.Equal(l.read("x"), l.read("y")) {
+		t.Error("the resumed job gives other bytes")
+	}
+	if l.run(0, "jobs --remove "+l.kill()); len(l.hidden()) > 0 {
+		t.Errorf("left behind: %v", l.hidden())
+	}
+}
+
+func TestIndexUpdate(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 2)
+	l.run(0, "index --update photos x")
+	first := l.expect(job.PicturesReport{Done: 2}, "0 1")
+	l.check(os.Remove(l.path("photos/0.ppm")))
+	l.draw("photos/a/2.ppm", 2)
+	l.run(0, "index --update photos x")
+	x := l.expect(job.PicturesReport{Done: 1, Resumed: 1}, "1 a/2")
+	if !bytes.Equal(x.Model.Encode(), first.Model.Encode()) || !slices.Equal(x.Codes[:find.CodeBytes], first.Codes[find.CodeBytes:]) {
+		t.Error("the model or a code has changed")
+	}
+	l.draw("photos/1.ppm", 9)
+	l.check(os.Rename(l.path("photos"), l.path("renamed")))
+	l.run(0, "index --update renamed x")
+	l.expect(job.PicturesReport{Done: 1, Resumed: 1}, "1 a/2")
+
+	l.check(os.Remove(l.path("renamed/1.ppm")))
+	l.check(os.Symlink("1.ppm", l.path("renamed/1.ppm"))) // unreadable even for root
+	l.run(0, "index --update renamed x")
+	l.expect(job.PicturesReport{Failed: 1, Resumed: 1}, "1 a/2")
+
+	l.check(os.Remove(l.path("renamed/1.ppm")))
+	for n := range 6 {
+		l.draw(fmt.Sprintf("renamed/%d.ppm", n), n)
+	}
+	l.run(0, "index --update renamed x")
+	if l.run(0, "index renamed y"); !bytes.Equal(l.read("x"), l.read("y")) {
+		t.Error("a grown index differs from a new one")
+	}
+}
+
+func TestIndexMistakes(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 1)
+	l.write("photos/bad/torn.png", []byte("no picture"))
+	if said := l.run(0, "index photos x"); !strings.Contains(said, "torn.png") {
+		t.Error("the bad picture is not named")
+	}
+	l.expect(job.PicturesReport{Done: 1, Failed: 1}, "0")
+	old := l.read("x")
+	l.draw("other/0.ppm", 1)
+	l.write("empty/text", []byte("text"))
+	l.write("cut", old[:1000])
+	for args, status := range map[string]int{
+		"photos": exitUsage, "photos x y": exitUsage, "photos -": exitUsage, "photos other": exitUsage, "photos no/x": exitUsage,
+		"photos/0.ppm x": exitUsage, "photos empty/text": exitUsage, "--update other x": exitUsage, "--update photos cut": exitInput,
+		"--update empty x": exitInput, "--update missing x": exitInput, "photos/bad x": exitInput,
+		"--allow-failures 0 photos x": exitFailed, "--dry-run other x": 0,
+	} {
+		if l.run(status, "index "+args); !bytes.Equal(l.read("x"), old) || len(l.hidden()) > 0 {
+			t.Fatalf("%s has changed the index, or left %v", args, l.hidden())
+		}
+	}
+}
+
+func TestClusterIndex(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2)
+	for n := range 4 {
+		l.write(l.Path("h1", fmt.Sprintf("/tmp/%d.ppm", n)), testscene.New(n, n).PPM(), 0o644)
+	}
+	l.must("h1", "index", "--quiet", "-n", "1", "/tmp/*.ppm", "/tmp/x")
+	l.must("h1", "index", "--quiet", "--host", "h2:2", "/tmp/*.ppm", "/tmp/y")
+	if !bytes.Equal(l.read("h1", "/tmp/x"), l.read("h1", "/tmp/y")) {
+		t.Error("another host gives other bytes")
+	}
+}

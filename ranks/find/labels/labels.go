@@ -40,6 +40,8 @@ func Parse(text []byte, folder string, pictures Pictures) (*Labels, error) {
 		case !indexed:
 			l.warn(r, "%q is not in the index", r.picture)
 		case kind == "": // yet to be labelled
+		case strings.LastIndex(kind, `"`) == 0:
+			return nil, fmt.Errorf("line %d: the quote before the kind is not closed; write the kind in one line", r.line)
 		case lines[n] > 0 && l.Kinds[n] != kind:
 			return nil, fmt.Errorf("line %d: %q is %q here, but %q in line %d; keep one kind", r.line, r.picture, kind, l.Kinds[n], lines[n])
 		default:

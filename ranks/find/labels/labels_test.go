@@ -73,6 +73,7 @@ func TestMistakes(t *testing.T) {
 	for text, facts := range map[string][]string{
 		"a.jpg\tcat\n\nphotos/a.jpg\tdog": {"line 3", "line 1", "cat", "dog"},
 		"a.jpg cat":                       {"line 1", "tab"},
+		"a.jpg,\"big\ncat\"":              {"line 1", "quote"},
 		"\nz.jpg\tcat":                    {"line 2", "z.jpg"},
 		"":                                {"tab"},
 		"PK\x03\x04\x14\x00":              {"CSV"},

@@ -88,22 +88,17 @@ func findPictures(c *cli.Context) error {
 	return f.printMatches()
 }
 
-// search returns the matches that the flags ask for. Scores are rounded first, so that a printed score
-// works as --min-score.
+// search returns the matches that the flags ask for.
 func (f finder) search(query *os.File, name string) ([]find.Match, error) {
 	described, err := index.Describe(f.c.Context, query, name, f.read)
 	if err != nil {
 		return nil, err
 	}
-	matches, similar, err := f.Search(described, min(f.c.Int("top"), f.Len()))
-	if err != nil || !similar && !f.c.IsSet("min-score") {
-		return nil, err
+	least := float64(find.IfSimilar)
+	if f.c.IsSet("min-score") {
+		least = f.c.Float64("min-score")
 	}
-	for i := range matches {
-		matches[i].Score = roundShare(matches[i].Score)
-	}
-	least := f.c.Float64("min-score")
-	return slices.DeleteFunc(matches, func(m find.Match) bool { return m.Score < least }), nil
+	return f.Search(described, f.c.Int("top"), least)
 }
 
 type foundPicture struct {

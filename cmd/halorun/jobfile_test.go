@@ -254,6 +254,8 @@ func TestLimits(t *testing.T) {
 	texts := map[string][2][]string{ // valid values, invalid values
 		"timeout": {{"1ns"}, {"0s", "-1s"}}, "heartbeat-timeout": {{"300ms"}, {"299ms", "0s"}}, "launch-timeout": {{"100ms"}, {"99ms"}},
 		"wdir": {{"/"}, {"rel"}}, "scratch-dir": {{"/a b"}, {"./a"}}, "remote-path": {{"/opt/h"}, {"h", "/a`b", "/a\nb", "/a$b", "/a\\b"}}, "page": {{"1", "all"}, {"0", "ALL", "1.5"}},
+		"on-end-timeout": {{"1ns"}, {"0s"}}, "grow-idle": {{"1ns"}, {"0s"}}, "provider-timeout": {{"1ns"}, {"0s"}},
+		"grow": {{"0:1"}, {"3", "a:b"}}, "provider": {{"command:./x"}, {"./x"}},
 		"quality": {{"1", "100", "keep"}, {"0", "101", "high", "9.5"}},
 		"memory":  {{"64MiB", "64mb", "100000000"}, {"1e9", "x", "64 MiB"}},
 	}
@@ -295,7 +297,7 @@ func TestLimits(t *testing.T) {
 			}
 		}
 	}
-	if limited != 16 {
+	if limited != 21 {
 		t.Errorf("%d flags have limits", limited)
 	}
 }

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"fmt"
-	"math"
 	"net/http"
 	"net/url"
 	"os"
@@ -27,7 +26,6 @@ const (
 type question struct {
 	top      int
 	minScore float64
-	anyway   bool // answer even if nothing is similar
 	read     raster.Options
 }
 
@@ -98,7 +96,7 @@ func (s *Server) receiveQuery(w http.ResponseWriter, r *http.Request, path strin
 }
 
 func parseQuestion(v url.Values, limits Limits) (q question, err error) {
-	q.top = defaultTop
+	q.top, q.minScore = defaultTop, find.IfSimilar
 	reading := url.Values{}
 	for name, values := range v {
 		if len(values) > 1 {
@@ -113,7 +111,6 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 			if q.minScore, err = strconv.ParseFloat(value, 64); err != nil || !(q.minScore >= 0 && q.minScore <= 1) {
 				return q, mistake(option.Errorf(name, " %.20q: use a number from 0 to 1", value))
 			}
-			q.anyway = true
 		case "page", "bands", "scale", "geometry", "strict":
 			reading[name] = values
 		default:
@@ -156,20 +153,14 @@ func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name s
 func (s *Server) search(query *features.Features, q question) ([]matchView, error) {
 	x, release := s.Index.use()
 	defer release()
-	matches, similar, err := x.Search(query, q.top)
+	matches, err := x.Search(query, q.top, q.minScore)
 	views := []matchView{}
-	if err != nil || !similar && !q.anyway {
-		return views, err
-	}
 	for _, m := range matches {
-		// Scores have four decimals, like those of 'halorun find'.
-		if score := math.Round(m.Score*1e4) / 1e4; score >= q.minScore {
-			name := x.Name(m.N)
-			views = append(views, matchView{
-				Picture: name, Score: score, Copy: m.Score > find.CopyScore,
-				Thumbnail: s.indexedPath("thumbnail", name), Original: s.indexedPath("picture", name),
-			})
-		}
+		name := x.Name(m.N)
+		views = append(views, matchView{
+			Picture: name, Score: m.Score, Copy: m.Score > find.CopyScore,
+			Thumbnail: s.indexedPath("thumbnail", name), Original: s.indexedPath("picture", name),
+		})
 	}
-	return views, nil
+	return views, err
 }

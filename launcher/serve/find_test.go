@@ -111,7 +111,7 @@ func TestFind(t *testing.T) {
 			defer f.Close()
 			described, err := index.Describe(t.Context(), f, name, raster.Options{})
 			must(t, err)
-			want, err := s.search(described, question{top: defaultTop, anyway: true})
+			want, err := s.search(described, question{top: defaultTop})
 			if got := s.matches("min-score=0", file); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s: %v, want %v, %v", format, got, want, err)
 			}

@@ -8,6 +8,8 @@ import (
 
 	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/features"
 )
 
 // columns is a matrix of bytes, stored column by column.
@@ -56,6 +58,12 @@ func fill(bytes []int8, v []float64) (unit float64) {
 	unit = max(floats.Max(v), -floats.Min(v), tiny) / 127
 	round(bytes, v, 1/unit)
 	return unit
+}
+
+func dot(a, b []int8) float64 {
+	var product [1]int32
+	features.Dots(product[:], a, b, 0)
+	return float64(product[0])
 }
 
 // tiny is a length below which a vector has no direction.

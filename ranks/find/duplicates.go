@@ -35,6 +35,9 @@ func (c *Collection) Duplicates(ctx context.Context) ([][]int, error) {
 	return groups.lists(), nil
 }
 
+// leastSameness is more than a search asks for, because one wrong pair joins two groups.
+const leastSameness = 0.75
+
 // joinCopies puts a picture into one group with those of the hits that are copies of it.
 func (c *Collection) joinCopies(g *groups, n int, hits []hit) error {
 	own, err := c.Detail(n)
@@ -46,7 +49,7 @@ func (c *Collection) joinCopies(g *groups, n int, hits []hit) error {
 		if err != nil {
 			return err
 		}
-		if sameness(&other, &own) > 0 {
+		if sameness(&other, &own) > leastSameness {
 			g.join(n, h.n)
 		}
 	}

@@ -55,14 +55,14 @@ func TestSearch(t *testing.T) {
 	for kind, change := range [][2]float64{{1, 0}, {1.4, 0}, {0.9, 0.3}, {0.75, math.Pi / 2}, {1, math.Pi}} {
 		reads = 0
 		copied := extract(testscene.New(kind, 0).Changed(change[0], change[1]))
-		all, similar, err := c.Search(copied, math.MaxInt)
+		all, similar, err := c.search(copied, math.MaxInt)
 		if err != nil || !similar || len(all) != c.Len() || reads > 50 || all[0].N != kind*perKind || all[0].Score <= CopyScore || all[1].Score > CopyScore {
 			t.Errorf("%v: %v after %d reads, %v", change, all[:3], reads, err)
 		}
-		if few, _, _ := c.Search(copied, 7); !slices.Equal(few, all[:7]) || !slices.IsSortedFunc(few, compareMatches) {
+		if few, _, _ := c.search(copied, 7); !slices.Equal(few, all[:7]) || !slices.IsSortedFunc(few, compareMatches) {
 			t.Errorf("%v does not begin %v, or is not sorted", few, all)
 		}
-		found, similar, _ := c.Search(extract(testscene.New(kind, 99)), 3)
+		found, similar, _ := c.search(extract(testscene.New(kind, 99)), 3)
 		if !similar || slices.ContainsFunc(found, func(m Match) bool { return m.N/perKind != kind || m.Score > CopyScore }) {
 			t.Errorf("kind %d: %v", kind, found)
 		}
@@ -75,11 +75,11 @@ func TestNothingSimilar(t *testing.T) {
 	rand.NewChaCha8([32]byte{}).Read(samples)
 	for _, odd := range []*features.Features{features.Extract(1, 1, 1, []byte{200}), features.Extract(100, 100, 1, samples)} {
 		for _, n := range []int{0, 1, 2, 12} {
-			all, similar, err := collect(t, scenes(n)).Search(odd, 20)
+			all, similar, err := collect(t, scenes(n)).search(odd, 20)
 			if err != nil || similar || slices.ContainsFunc(all, func(m Match) bool { return math.IsNaN(m.Score) }) {
 				t.Errorf("%d pictures: %v, %v", n, all, err)
 			}
-			if all, similar, _ = collect(t, append(scenes(n), odd)).Search(odd, 1); !similar || all[0] != (Match{n, 1}) {
+			if all, similar, _ = collect(t, append(scenes(n), odd)).search(odd, 1); !similar || all[0] != (Match{n, 1}) {
 				t.Errorf("%d pictures and itself: %v", n, all)
 			}
 		}
@@ -192,7 +192,7 @@ func TestScanIsExact(t *testing.T) {
 func BenchmarkMillion(b *testing.B) {
 	c, query := synthetic(b, 1e6), scenes(1)[0]
 	for b.Loop() {
-		if _, _, err := c.Search(query, 20); err != nil {
+		if _, err := c.Search(query, 20, IfSimilar); err != nil {
 			b.Fatal(err)
 		}
 	}

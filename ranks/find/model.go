@@ -122,23 +122,33 @@ func (p *projection) centre(terms []int8) {
 	}
 }
 
-// project sets code to the topics of the terms, which it changes.
-func (p *projection) project(code, terms []int8) {
+// project sets code to the topics of the terms, which it changes. It returns how much of their length
+// the topics explain, from 0 to 1.
+func (p *projection) project(code, terms []int8) (explained float64) {
 	p.centre(terms)
 	dots := make([]int32, len(code))
 	features.Dots(dots, terms, p.directions.values, len(terms))
 	topics := floatsOf(dots)
+	for t, v := range topics {
+		explained += v * v / max(1, dot(p.directions.column(t), p.directions.column(t)))
+	}
 	floats.Mul(topics, p.units)
 	round(code, withLength(topics, codeUnit), 1)
+	return math.Sqrt(explained / max(1, dot(terms, terms)))
 }
 
 // Code returns the CodeBytes bytes by which a picture is found.
 func (m *Model) Code(f *features.Features) []int8 {
+	code, _ := m.code(f)
+	return code
+}
+
+// code also returns how much of the picture's kind the Model explains.
+func (m *Model) code(f *features.Features) (code []int8, explained float64) {
 	code, kind, copy := make([]int8, CodeBytes), make([]int8, kindTerms), make([]int8, copyTerms)
 	m.terms(kind, copy, f, m.words.count(f))
-	m.kind.project(code[:kindBytes], kind)
 	m.copy.project(code[kindBytes:], copy)
-	return code
+	return code, m.kind.project(code[:kindBytes], kind)
 }
 
 // parts returns all that a Model has learned.

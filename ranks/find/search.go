@@ -2,6 +2,7 @@ package find
 
 import (
 	"cmp"
+	"math"
 	"runtime"
 	"slices"
 
@@ -37,12 +38,27 @@ const (
 	shortlist = 400 // pictures that a query compares with each other
 )
 
-// Search returns up to top pictures, the best first: copies of the query, and then similar pictures. If
-// similar is false, even the best one is no more similar than pictures are by chance.
-func (c *Collection) Search(query *features.Features, top int) (matches []Match, similar bool, err error) {
-	code := c.Model.Code(query)
+// IfSimilar is a least score with which Search returns nothing if even the best picture is no more similar
+// than by chance.
+const IfSimilar = -1
+
+// Search returns up to top pictures with at least a score, the best first: copies of the query, and then
+// similar pictures. Scores have four decimals, so that a printed one works as the least score.
+func (c *Collection) Search(query *features.Features, top int, least float64) ([]Match, error) {
+	matches, similar, err := c.search(query, top)
+	if err != nil || !similar && least == IfSimilar {
+		return nil, err
+	}
+	for i := range matches {
+		matches[i].Score = math.Round(matches[i].Score*1e4) / 1e4
+	}
+	return slices.DeleteFunc(matches, func(m Match) bool { return m.Score < least }), nil
+}
+
+func (c *Collection) search(query *features.Features, top int) (matches []Match, similar bool, err error) {
+	code, explained := c.Model.code(query)
 	kinds, likely := c.scan(code, max(top, shortlist))
-	if matches, err = c.copies(&query.Detail, likely); err != nil || len(kinds) == 0 {
+	if matches, err = c.copies(&query.Detail, code, likely); err != nil || len(kinds) == 0 {
 		return nil, false, err
 	}
 	copies := len(matches)
@@ -51,12 +67,13 @@ func (c *Collection) Search(query *features.Features, top int) (matches []Match,
 			matches = append(matches, Match{m.N, CopyScore * min(max(m.Score, 0), 1)})
 		}
 	}
-	return matches[:min(len(matches), max(top, 0))], copies > 0 || kinds[0].cosine() > byChance(query), nil
+	return matches[:min(len(matches), max(top, 0))], copies > 0 || kinds[0].cosine() > byChance(query, explained), nil
 }
 
 // byChance returns the cosine that a picture reaches with unrelated ones. It is high for a picture that
 // is blank or the same everywhere, like noise, since that resembles many backgrounds.
-func byChance(f *features.Features) float64 {
+// It is also high if the topics explain little of the picture, as in a small collection.
+func byChance(f *features.Features, explained float64) float64 {
 	const side, parts = features.MiniatureSide, 4
 	var means [parts * parts]float64
 	for i, v := range f.Miniature {
@@ -65,7 +82,7 @@ func byChance(f *features.Features) float64 {
 	if len(f.Keypoints) < 8 || floats.Max(means[:])-floats.Min(means[:]) < 24 {
 		return 0.9
 	}
-	return 0.3
+	return max(0.3, 0.1/max(explained, tiny))
 }
 
 // scan returns the k pictures of the nearest kinds, and the most likely copies.
@@ -85,7 +102,7 @@ func (c *Collection) scan(code []int8, k int) (kinds, copies []hit) {
 }
 
 // copies checks the most likely copies of a picture. Each copy makes the pictures near it more likely.
-func (c *Collection) copies(query *features.Detail, likely []hit) (found []Match, err error) {
+func (c *Collection) copies(query *features.Detail, code []int8, likely []hit) (found []Match, err error) {
 	for range min(checked, len(likely)) {
 		n := likely[0].n
 		likely = likely[1:]
@@ -97,11 +114,12 @@ func (c *Collection) copies(query *features.Detail, likely []hit) (found []Match
 		if same == 0 {
 			continue
 		}
+		// The Codes also know the colours.
+		apart := dot(code, code) + dot(c.code(n), c.code(n)) - 2*dot(code, c.code(n))
+		same *= 1 - 0.03*apart/(codeUnit*codeUnit)
 		found = append(found, Match{n, CopyScore + (1-CopyScore)*same})
 		for i, h := range likely {
-			var dot [1]int32
-			features.Dots(dot[:], c.code(n), c.code(h.n), 0)
-			likely[i].dot += dot[0] / 2
+			likely[i].dot += int32(dot(c.code(n), c.code(h.n))) / 2
 		}
 		slices.SortFunc(likely, compareHits)
 	}

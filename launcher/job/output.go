@@ -3,12 +3,14 @@ package job
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"syscall"
 
 	"halorun/internal/files"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
+	"halorun/ranks/raster"
 )
 
 // output is OUTPUT while the job runs.
@@ -28,7 +30,11 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	var err error
 	resumed := false
 	if left := record.leftover(); left != "" {
-		if pending, err = files.ResumePending(r.Output, left); err != nil {
+		if pending, err = files.ResumePending(r.Output, left); err == nil && isDamaged(left) {
+			r.Log.Warn(fmt.Sprintf("the disk has damaged the unfinished %s; writing it again", r.Output))
+			err = syscall.EIO
+		}
+		if err != nil {
 			pending = nil // the leftover file cannot be used
 			jobs.RemoveTemporary(left)
 		}
@@ -132,4 +138,15 @@ func (o *output) commit(ctx context.Context, durable bool) error {
 		return &ranks.OutputError{Name: o.Name, Err: err}
 	}
 	return nil
+}
+
+// isDamaged reports whether a sample of a file cannot be read. A disk that loses writes may lose the list
+// of a file's blocks, too.
+func isDamaged(path string) bool {
+	f, err := os.Open(path)
+	if err == nil {
+		defer f.Close()
+		_, err = raster.Identify(f, nil)
+	}
+	return errors.Is(err, syscall.EIO)
 }

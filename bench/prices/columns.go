@@ -28,14 +28,18 @@ type header struct {
 	separator rune
 }
 
+// misleading removes the words that contain a keyword of kindOf by chance. Keywords need not be whole
+// words, because of headings such as "numberOfCores".
+var misleading = strings.NewReplacer("score", "", "today", "", "central", "")
+
 // kindOf returns what a heading announces.
 func kindOf(heading string) kind {
-	heading = strings.ToLower(heading)
+	heading = misleading.Replace(strings.ToLower(heading))
 	has := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(heading, w) })
 	}
 	switch {
-	case has("month", "year", "day", "minute", "cent", "mem", "iops"):
+	case has("month", "year", "day", "hours", "minute", "cent", "mem", "iops"):
 		return ""
 	case has("currency"):
 		return currency

@@ -14,6 +14,8 @@ func TestForms(t *testing.T) {
 			"D4 v5 0.192 4 12.5", "D4 v5  0,192  4 cores 12,500 Mbit/s # spot", "D4 v5,0.192,4,12500", "D4 v5;4;0,192;12,5;",
 			"D4 v5\t0.192\t4\t1562.5 MB/s", "size  price per hour  cores  network (Gbps)\n\"D4 v5\" 0.192 4 12.5",
 			"Prices 2026\n\nvCPUs,Name,Memory,Price a month,Price,network_mbps\n4,D4 v5,16,140,\"0,192\",12500\n,,,",
+			"size,hours,score,price,cores,network\nD4 v5,730,900,0.192,4,12.5",
+			"size,price today (Central US),cores,network\nD4 v5,0.192,4,12.5",
 			"# size network cores price\nD4 v5\t12.5\t4\t0.192",
 			"| size | price | cores | network |\n|---|---|---|---|\n| D4 v5 | 0.192 | 4 | 12.5 |",
 		},

@@ -64,7 +64,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/find/index/indextest":       {"halorun/kernels/features", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster"},
 	"halorun/ranks/journal":                    {},
 	"halorun/ranks/find/labels":                {},
-	"halorun/ranks/find/sheet":                 {"halorun/ranks", "halorun/ranks/raster"},
+	"halorun/ranks/find/sheet":                 {"halorun/ranks"},
 	"halorun/ranks/ledger":                     {},
 	"halorun/ranks/raster":                     {"halorun/ranks/raster/alpha", "halorun/ranks/raster/codec", "halorun/ranks/raster/gif", "halorun/ranks/raster/heif", "halorun/ranks/raster/icc", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata", "halorun/ranks/raster/png", "halorun/ranks/raster/scratch", "halorun/ranks/raster/tiff", "halorun/ranks/raster/webp"},
 	"halorun/ranks/raster/alpha":               {},

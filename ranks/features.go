@@ -2,47 +2,41 @@ package ranks
 
 import (
 	"fmt"
-	"io"
 
 	"halorun/internal/colour"
 	"halorun/kernels/features"
 	"halorun/ranks/raster"
 )
 
-// FeatureJob returns the job that reduces a picture for a FeatureWriter. Indexed pictures and queries
-// must be reduced in the same way.
+// FeatureJob returns the job whose result is a Reduced. Indexed pictures and queries must be reduced
+// in the same way.
 func FeatureJob(o raster.Options) Job {
 	o.Page, o.Strip = max(1, o.Page), true
 	o.Alpha, o.Background = "", &colour.RGB{255, 255, 255}
 	return Job{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}
 }
 
-// FeatureWriter is like a raster.Writer, but writes the encoded features of the picture.
-type FeatureWriter struct {
-	To      io.Writer
-	Shape   raster.Output
-	samples []byte
+// Reduced is a picture as an index sees it: small, upright and on white.
+type Reduced struct {
+	Width, Height int
+	Channels      int // 1 or 3
+	Samples       []byte
 }
 
-// Begin must be called first.
-func (w *FeatureWriter) Begin() error {
-	w.samples = make([]byte, w.Shape.Width*w.Shape.Height*w.Shape.Channels)
-	return nil
+// NewReduced returns room for the result of a FeatureJob.
+func NewReduced(o raster.Output) *Reduced {
+	return &Reduced{o.Width, o.Height, o.Channels, make([]byte, o.Width*o.Height*o.Channels)}
 }
 
 // WriteRows takes the rows from y on.
-func (w *FeatureWriter) WriteRows(y int, rows [][]byte) error {
+func (r *Reduced) WriteRows(y int, rows [][]byte) error {
 	for i, row := range rows {
-		copy(w.samples[(y+i)*w.Shape.Width*w.Shape.Channels:], row)
+		copy(r.Samples[(y+i)*r.Width*r.Channels:], row)
 	}
 	return nil
 }
 
-// Finish writes the features.
-func (w *FeatureWriter) Finish() error {
-	_, err := w.To.Write(features.Extract(w.Shape.Width, w.Shape.Height, w.Shape.Channels, w.samples).Encode())
-	return err
+// Features describes the picture.
+func (r *Reduced) Features() *features.Features {
+	return features.Extract(r.Width, r.Height, r.Channels, r.Samples)
 }
-
-// Abort drops the rows.
-func (w *FeatureWriter) Abort() { w.samples = nil }

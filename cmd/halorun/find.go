@@ -3,17 +3,14 @@ package main
 import (
 	"bufio"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
-	"halorun/ranks/folder"
 	"halorun/ranks/raster"
 )
 
@@ -75,7 +72,6 @@ func findPictures(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	read.Memory, read.Scratch = folder.DefaultMemory, func() (*os.File, error) { return ranks.ScratchFile("") }
 	x, err := openAskedIndex(c)
 	if err != nil {
 		return err
@@ -88,31 +84,25 @@ func findPictures(c *cli.Context) error {
 	return f.printMatches()
 }
 
-// search returns the matches that the flags ask for.
-func (f finder) search(query *os.File, name string) ([]find.Match, error) {
-	described, err := index.Describe(f.c.Context, query, name, f.read)
-	if err != nil {
-		return nil, err
-	}
-	least := float64(find.IfSimilar)
-	if f.c.IsSet("min-score") {
-		least = f.c.Float64("min-score")
-	}
-	return f.Search(described, f.c.Int("top"), least)
-}
-
 type foundPicture struct {
 	Picture string  `json:"picture"`
 	Score   float64 `json:"score"`
 }
 
 func (f finder) printMatches() error {
-	query, name, err := openArgument(f.c, 1)
+	file, name, err := openArgument(f.c, 1)
 	if err != nil {
 		return err
 	}
-	defer query.Close()
-	matches, err := f.search(query, name)
+	query, err := index.Reduce(f.c.Context, file, name, f.read)
+	if err != nil {
+		return err
+	}
+	least := float64(find.IfSimilar)
+	if f.c.IsSet("min-score") {
+		least = f.c.Float64("min-score")
+	}
+	matches, err := f.Search(query.Features(), f.c.Int("top"), least)
 	if err != nil {
 		return err
 	}

@@ -159,6 +159,11 @@ func (a album) testSheets(t *testing.T) {
 	if len(sizes) != 20 || sizes[0] != image.Pt(128, 256) {
 		t.Error(sizes)
 	}
+	const thumbnails = "find --html --min-score 0 x photos/0-0.ppm"
+	plain := a.ask(t, thumbnails, "", 0)
+	if last := plain[strings.LastIndex(plain, "<img"):strings.LastIndex(plain, "<figcaption")]; !strings.Contains(a.ask(t, thumbnails+" --bands 1", "", 0), last) {
+		t.Error("a flag for QUERY changes the thumbnail of an indexed picture")
+	}
 	if err := os.Remove(string(a) + "/photos/0-0.ppm"); err != nil {
 		t.Fatal(err)
 	}

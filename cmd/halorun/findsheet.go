@@ -6,17 +6,17 @@ import (
 	"slices"
 
 	"halorun/internal/files"
+	"halorun/ranks"
 	"halorun/ranks/find"
+	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/find/sheet"
 	"halorun/ranks/raster"
 )
 
-// printMatchSheet prints the page of find --html. It closes query.
-func (f finder) printMatchSheet(query *os.File, name string, matches []find.Match) error {
-	asked := sheet.Picture{Name: labels.Cell(name), Thumbnail: func() []byte {
-		return f.orWarn(sheet.Thumbnail(f.c.Context, query, name, f.read))
-	}}
+// printMatchSheet prints the page of find --html.
+func (f finder) printMatchSheet(query *ranks.Reduced, name string, matches []find.Match) error {
+	asked := sheet.Picture{Name: labels.Cell(name), Thumbnail: func() *ranks.Reduced { return query }}
 	var copies, similar []sheet.Picture
 	for _, m := range matches {
 		if p := f.sheetPicture(m.N, formatShare(m.Score)); m.Score > find.CopyScore {
@@ -51,24 +51,20 @@ func (f finder) printGroupSheet(groups [][]int) error {
 
 func (f finder) sheetPicture(n int, score string) sheet.Picture {
 	name := labels.Cell(f.shown(n))
-	return sheet.Picture{Name: name, Score: score, Thumbnail: func() []byte {
-		file, _, err := files.OpenRegular(f.Path(n), os.O_RDONLY)
-		if err != nil {
-			return f.orWarn(nil, &raster.InputError{Name: name, Err: err})
+	return sheet.Picture{Name: name, Score: score, Thumbnail: func() *ranks.Reduced {
+		small, err := f.reduceIndexed(f.Path(n), name)
+		if err != nil { // pictures may have gone after they were indexed
+			f.log.Warn("warning: no thumbnail: " + message(err))
 		}
-		read := f.read
-		if raster.IsPicture(f.Path(n)) {
-			read.Geometry = nil // only QUERY is raw
-		}
-		return f.orWarn(sheet.Thumbnail(f.c.Context, file, name, read))
+		return small
 	}}
 }
 
-// orWarn turns an error into a warning, since pictures may have gone after they were indexed.
-func (f finder) orWarn(thumbnail []byte, err error) []byte {
+func (f finder) reduceIndexed(path, name string) (*ranks.Reduced, error) {
+	file, _, err := files.OpenRegular(path, os.O_RDONLY)
 	if err != nil {
-		f.log.Warn("warning: no thumbnail: " + message(err))
-		return nil
+		return nil, &raster.InputError{Name: name, Err: err}
 	}
-	return thumbnail
+	// The other flags describe QUERY alone.
+	return index.Reduce(f.c.Context, file, name, raster.Options{MaxPixels: f.read.MaxPixels})
 }

@@ -15,7 +15,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
-	"halorun/ranks/raster"
+	"halorun/ranks/find/index/indextest"
 )
 
 // indexLab is a working folder with pictures in photos. Their index is called x.
@@ -110,11 +110,7 @@ func TestIndexSameBytes(t *testing.T) {
 			t.Errorf("%s: other bytes", args)
 		}
 	}
-	f, err := os.Open(x.Path(3))
-	l.check(err)
-	defer f.Close()
-	query, err := index.Describe(t.Context(), f, "query", raster.Options{})
-	l.check(err)
+	query := indextest.Describe(t, x.Path(3))
 	detail, err := x.Detail(3)
 	if err != nil || !bytes.Equal(detail.EncodeDetail(), query.EncodeDetail()) || !slices.Equal(x.Model.Code(query), x.Codes[3*find.CodeBytes:]) {
 		t.Errorf("a query differs from the indexed picture: %v", err)

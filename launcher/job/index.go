@@ -26,8 +26,8 @@ import (
 	"halorun/ranks/raster"
 )
 
-// indexing is the part of a job with Many.Index that other jobs with many pictures lack. Ranks write
-// the features of each picture to a work folder, and the launcher makes the index of them.
+// indexing is a job with Many.Index. Ranks write the features of each picture to a work folder, and the
+// launcher makes the index from them.
 type indexing struct {
 	*manyRun
 	task    folder.Task

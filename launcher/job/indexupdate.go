@@ -36,7 +36,7 @@ const (
 	unavailable // it exists, but cannot be read at present
 )
 
-// maxGrowth is by which factor an index may outgrow a small sample.
+// maxGrowth is the factor by which an index may outgrow a small sample.
 const maxGrowth = 3
 
 // outgrows reports whether so many pictures need a new model.

@@ -65,7 +65,8 @@ func Await(ctx context.Context, address string, warn func(error)) (string, error
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	var names func() []string
-	for limit, failures := firstAnswerTime, maxFailures; ; {
+	limit, failures := firstAnswerTime, maxFailures // a wrong address is reported at once
+	for {
 		events, err := askEvents(ctx, u, limit)
 		if err == nil {
 			limit, failures = answerTime, 0

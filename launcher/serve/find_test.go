@@ -13,9 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/testscene"
-	"halorun/ranks/find/index"
 	"halorun/ranks/find/index/indextest"
-	"halorun/ranks/raster"
 )
 
 const oddName = "sub/a b&c+%#?ä.ppm"
@@ -106,12 +104,7 @@ func TestFind(t *testing.T) {
 		for format, op := range map[string]string{"jpeg": "resize:width=1203,height=811", "png": "gray"} {
 			file, name := expectedResult(t, query, format, op), filepath.Join(t.TempDir(), "query")
 			must(t, os.WriteFile(name, file, 0o600))
-			f, err := os.Open(name)
-			must(t, err)
-			defer f.Close()
-			described, err := index.Describe(t.Context(), f, name, raster.Options{})
-			must(t, err)
-			want, err := s.search(described, question{top: defaultTop})
+			want, err := s.search(indextest.Describe(t, name), question{top: defaultTop})
 			if got := s.matches("min-score=0", file); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s: %v, want %v, %v", format, got, want, err)
 			}

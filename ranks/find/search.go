@@ -38,12 +38,12 @@ const (
 	shortlist = 400 // pictures that a query compares with each other
 )
 
-// IfSimilar is a least score with which Search returns nothing if even the best picture is no more similar
-// than by chance.
+// IfSimilar can replace the least score. Search then returns pictures of any score, or none if even the
+// best one is no more similar than by chance.
 const IfSimilar = -1
 
-// Search returns up to top pictures with at least a score, the best first: copies of the query, and then
-// similar pictures. Scores have four decimals, so that a printed one works as the least score.
+// Search returns up to top pictures whose scores reach least, the best first: copies of the query, and
+// then similar pictures. Scores have four decimals, so that a printed one works as the least score.
 func (c *Collection) Search(query *features.Features, top int, least float64) ([]Match, error) {
 	matches, similar, err := c.search(query, top)
 	if err != nil || !similar && least == IfSimilar {

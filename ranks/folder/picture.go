@@ -241,21 +241,6 @@ func (p *pictures) describe(t *Task, ops []string, out string, in *raster.Reader
 	return &description{&own, nil, one.memory}, nil
 }
 
-// writer writes the rows of a result to its output.
-type writer interface {
-	Begin() error
-	WriteRows(y int, rows [][]byte) error
-	Finish() error
-	Abort()
-}
-
-func (t *Task) writer(f *os.File, out raster.Output) writer {
-	if t.Features {
-		return &ranks.FeatureWriter{To: f, Shape: out}
-	}
-	return raster.NewWriter(f, out, false)
-}
-
 // compute writes the picture's output under a temporary name.
 func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	defer func() {

@@ -4,7 +4,6 @@ package sheet
 import (
 	"bufio"
 	_ "embed"
-	"encoding/base64"
 	"fmt"
 	"html"
 	"io"
@@ -12,6 +11,8 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+
+	"halorun/ranks"
 )
 
 // Section is a heading and any number of pictures.
@@ -23,8 +24,8 @@ type Section struct {
 // Picture is a thumbnail with a caption.
 type Picture struct {
 	Name, Score string
-	// Thumbnail returns a JPEG, or nil if the picture is unavailable. Several run at the same time.
-	Thumbnail func() []byte
+	// Thumbnail returns nil if the picture is unavailable. Several run at the same time.
+	Thumbnail func() *ranks.Reduced
 }
 
 //go:embed sheet.css
@@ -79,8 +80,8 @@ func figures(pictures []Picture) []string {
 
 func (p Picture) figure() string {
 	name, image := html.EscapeString(p.Name), `<div class="missing">unavailable</div>`
-	if jpeg := p.Thumbnail(); jpeg != nil {
-		image = fmt.Sprintf(`<img alt="%s" src="data:image/jpeg;base64,%s">`, name, base64.StdEncoding.EncodeToString(jpeg))
+	if small := p.Thumbnail(); small != nil {
+		image = fmt.Sprintf(`<img alt="%s" src="%s">`, name, dataURL(small))
 	}
 	return fmt.Sprintf("<figure>%s<figcaption><b>%s</b> <bdi>%s</bdi></figcaption></figure>\n", image, html.EscapeString(p.Score), name)
 }

@@ -13,6 +13,20 @@ import (
 	"halorun/ranks/raster"
 )
 
+// Describe returns the features that the picture at path has as a query.
+func Describe(t testing.TB, path string) *features.Features {
+	t.Helper()
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	small, err := index.Reduce(t.Context(), f, path, raster.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return small.Features()
+}
+
 // Write indexes the pictures in dir and its subfolders, and creates or replaces the file at path.
 func Write(t testing.TB, dir, path string) {
 	t.Helper()
@@ -25,12 +39,8 @@ func Write(t testing.TB, dir, path string) {
 	dir, err := filepath.Abs(dir)
 	check(err)
 	content := index.Content{Folder: dir}
-	_, err = folder.Walk(dir, "", func(path, name string) error {
-		f, err := os.Open(path)
-		check(err)
-		defer f.Close()
-		described, err := index.Describe(t.Context(), f, name, raster.Options{})
-		check(err)
+	_, err = folder.Walk(dir, "", func(path, _ string) error {
+		described := Describe(t, path)
 		hash := sha256.Sum256(described.Encode())
 		content.Pictures = append(content.Pictures, index.Picture{
 			Path: path, Hash: hash[:], Features: func() (*features.Features, error) { return described, nil },

@@ -11,9 +11,10 @@
 //
 // # Laws
 //
-// A Model and its Codes depend on the set of pictures alone, not on their names, their order, or the
+// A Model and its Codes depend on the set of pictures, not on their names, their order, or the
 // number of ranks and threads. Features and terms are bytes, sums over pictures are integers, ties go
-// to the lower index, and random numbers have fixed seeds.
+// to the lower index, and random numbers have fixed seeds. Another kind of processor may round
+// differently.
 //
 // A shorter answer is the beginning of a longer one. No picture, however empty, gives a NaN.
 package find

@@ -2,6 +2,8 @@ package ranks
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"halorun/internal/colour"
 	"halorun/kernels/features"
@@ -14,6 +16,20 @@ func FeatureJob(o raster.Options) Job {
 	o.Page, o.Strip = max(1, o.Page), true
 	o.Alpha, o.Background = "", &colour.RGB{255, 255, 255}
 	return Job{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}
+}
+
+// FeatureNotices returns the notices about an input that matter for its features: those about lost
+// samples. Features never have metadata, and always describe the first frame, upright.
+func FeatureNotices(all []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(text string) bool {
+		switch first, _, _ := strings.Cut(text, " "); first {
+		case "orientation", "animation":
+			return true
+		case "band", "spot":
+			return false
+		}
+		return strings.Contains(text, " dropped: ")
+	})
 }
 
 // Reduced is a picture as an index sees it: small, upright and on white.

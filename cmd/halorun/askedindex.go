@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,6 +55,37 @@ func (x *askedIndex) shown(n int) string {
 		}
 	}
 	return path
+}
+
+// exists reports whether picture n may still be where the index has it.
+func (x *askedIndex) exists(n int) bool {
+	_, err := os.Stat(x.Path(n))
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+func (x *askedIndex) warnMoved() {
+	x.log.Warn(oneLine("warning: all results are missing from " + x.Folder + "; run 'halorun index --update FOLDER INDEX' with their present folder"))
+}
+
+// withoutLinks keeps one name for each file of a group, if possible not a symbolic link. A user who
+// took a link for a copy might delete the only file.
+func (x *askedIndex) withoutLinks(group []int) (kept []int) {
+	places := make(map[string]int) // in kept, by target
+	for _, n := range group {
+		path := x.Path(n)
+		target, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			target = path
+		}
+		if i, seen := places[target]; !seen {
+			places[target] = len(kept)
+			kept = append(kept, n)
+		} else if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() {
+			kept[i] = n
+		}
+	}
+	slices.Sort(kept)
+	return kept
 }
 
 // openArgument opens the file that argument i names, or stdin for -. name is for messages.

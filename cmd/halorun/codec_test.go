@@ -83,4 +83,8 @@ func TestCodec(t *testing.T) {
 			t.Errorf("%v: %v: %s", args, err, said)
 		}
 	}
+	_, _ = run(alone, "--update", "in", "later", "invert") // fails as above
+	if said, err := run(program, "--update", "in", "later", "invert"); err != nil {
+		t.Errorf("pictures are not tried again with halorun-codec: %v: %s", err, said)
+	}
 }

@@ -31,6 +31,7 @@ func findCommand() *cli.Command {
 			&cli.BoolFlag{Name: "duplicates", Usage: "list the groups of near copies in INDEX; takes no QUERY"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 			&cli.BoolFlag{Name: "html", Usage: "print a web page that contains thumbnails"},
+			&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "read page or frame `N` of QUERY, from 1"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(queryReadFlags, f.Names()[0]) })...),
 		OnUsageError: onUsageError,
@@ -42,6 +43,8 @@ func checkFind(c *cli.Context) error {
 	switch least := c.Float64("min-score"); {
 	case c.Bool("json") && c.Bool("html"):
 		return usage("--json and --html contradict each other; choose one")
+	case c.String("page") == allPages:
+		return usage("--page all: a QUERY is one page; use its number, counted from 1")
 	case !(least >= 0 && least <= 1):
 		return usage("--min-score %v: use a number from 0 to 1", least)
 	case c.Bool("duplicates") && c.NArg() != 1:
@@ -94,7 +97,7 @@ func (f finder) printMatches() error {
 	if err != nil {
 		return err
 	}
-	query, err := index.Reduce(f.c.Context, file, name, f.read)
+	query, err := index.Reduce(f.c.Context, file, name, f.Samples.ForQuery(file, f.read))
 	if err != nil {
 		return err
 	}
@@ -108,6 +111,8 @@ func (f finder) printMatches() error {
 	}
 	if len(matches) == 0 {
 		f.log.Info("nothing similar; --min-score 0 lists the nearest pictures")
+	} else if !slices.ContainsFunc(matches, func(m find.Match) bool { return f.exists(m.N) }) {
+		f.warnMoved()
 	}
 	if f.c.Bool("html") {
 		return f.printMatchSheet(query, name, matches)
@@ -131,8 +136,14 @@ func (f finder) printDuplicates() error {
 	if err != nil {
 		return err
 	}
+	for i := range groups {
+		groups[i] = f.withoutLinks(groups[i])
+	}
+	groups = slices.DeleteFunc(groups, func(group []int) bool { return len(group) < 2 })
 	if len(groups) == 0 {
 		f.log.Info("no duplicates")
+	} else if !slices.ContainsFunc(slices.Concat(groups...), f.exists) {
+		f.warnMoved()
 	}
 	if f.c.Bool("html") {
 		return f.printGroupSheet(groups)

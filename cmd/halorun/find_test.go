@@ -149,12 +149,14 @@ func thumbnailsOfSheet(t *testing.T, page string) (sizes []image.Point) {
 	return sizes
 }
 
+// orientation6 begins a JPEG that must be turned.
+const orientation6 = "\xff\xd8\xff\xe1\x00\x22Exif\x00\x00MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
+
 func (a album) testSheets(t *testing.T) {
 	var wide bytes.Buffer
 	if err := jpeg.Encode(&wide, image.NewGray(image.Rect(0, 0, 512, 256)), nil); err != nil {
 		t.Fatal(err)
 	}
-	const orientation6 = "\xff\xd8\xff\xe1\x00\x22Exif\x00\x00MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
 	sizes := thumbnailsOfSheet(t, a.ask(t, "find --html --min-score 0 x -", orientation6+wide.String()[2:], 0))
 	if len(sizes) != 20 || sizes[0] != image.Pt(128, 256) {
 		t.Error(sizes)
@@ -170,4 +172,24 @@ func (a album) testSheets(t *testing.T) {
 	if page := a.ask(t, "find --html --duplicates x", "", 0, "0-0.ppm"); len(thumbnailsOfSheet(t, page)) != 1 || !strings.Contains(page, "0-0.ppm") {
 		t.Error("the page must name both pictures and show one")
 	}
+}
+
+func TestFindLinksAndHints(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 2)
+	a := album(l.dir)
+	l.draw("photos/copy.ppm", 0)
+	l.check(os.Symlink("0.ppm", l.path("photos/0-link.ppm")))
+	l.check(os.Symlink("1.ppm", l.path("photos/link.ppm")))
+	indextest.Write(t, l.path("photos"), l.path("x"))
+	if got := a.ask(t, "find --duplicates x", "", 0); got != "photos/0.ppm\nphotos/copy.ppm\n" {
+		t.Errorf("%q", got)
+	}
+	l.check(os.Rename(l.path("photos"), l.path("moved")))
+	a.ask(t, "find x moved/1.ppm", "", 0, "--update")
+	a.ask(t, "find --duplicates x", "", 0, "--update")
+	b := l.read("x")
+	b[len(b)-1]++
+	l.write("x", b)
+	a.ask(t, "find x moved/1.ppm", "", exitInput, "--update")
 }

@@ -88,6 +88,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		End: '\n', Pages: pages, File: !many, Name: c.String("output-name"), Update: c.Bool("update"), FailFast: c.Bool("fail-fast"), Log: c.String("pictures-log"), Split: c.Int64("split-pixels"),
 		Index: o.index,
 	}
+	if o.index && c.Bool("quiet") { // an index has no failed.tsv
+		m.Skipped = func(line string) { o.reporter.notices.Error(line) }
+	}
 	o.Many = m
 	var err error
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {

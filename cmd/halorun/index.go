@@ -11,13 +11,14 @@ import (
 // queries are read.
 var notForIndex = []string{
 	"job", "print-job", "tile-rows", "format", "quality", "compression", "overwrite", "fsync", "output-name", "split-pixels",
-	"geometry", "page", "bands", "scale", "keep-alpha", "background", "strip", "profile",
+	"geometry", "page", "keep-alpha", "background", "strip", "profile",
 }
 
 func indexCommand() *cli.Command {
 	own := map[string]cli.Flag{
 		"update":         &cli.BoolFlag{Name: "update", Usage: "read only new and changed pictures, and drop missing ones from INDEX"},
 		"allow-failures": &cli.StringFlag{Name: "allow-failures", Value: "100%", Usage: "exit status 0 if at most `N` or N% of the pictures fail"},
+		"quiet":          &cli.BoolFlag{Name: "quiet", Usage: "print only errors and skipped pictures"},
 		"dry-run":        &cli.BoolFlag{Name: "dry-run", Usage: "only print the hosts, and the pictures that would be read"},
 	}
 	var flags []cli.Flag

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -179,7 +180,7 @@ func TestIndexMistakes(t *testing.T) {
 	t.Parallel()
 	l := newIndexLab(t, 1)
 	l.write("photos/bad/torn.png", []byte("no picture"))
-	if said := l.run(0, "index photos x"); !strings.Contains(said, "torn.png") {
+	if said := l.run(0, "index --quiet photos x"); strings.Count(said, "torn.png") != 1 {
 		t.Error("the bad picture is not named")
 	}
 	l.expect(job.PicturesReport{Done: 1, Failed: 1}, "0")
@@ -196,6 +197,68 @@ func TestIndexMistakes(t *testing.T) {
 		if l.run(status, "index "+args); !bytes.Equal(l.read("x"), old) || len(l.hidden()) > 0 {
 			t.Fatalf("%s has changed the index, or left %v", args, l.hidden())
 		}
+	}
+}
+
+func TestIndexScale(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 1)
+	a := album(l.dir)
+	deep := func(n int) { // 12 bits in 16
+		head, samples, _ := bytes.Cut(testscene.New(n, n).PPM(), []byte("255\n"))
+		b := fmt.Appendf(nil, "%s65535\n", head)
+		for _, v := range samples {
+			b = append(b, v>>4, v<<4)
+		}
+		l.write(fmt.Sprintf("deep/%d.ppm", n), b)
+	}
+	deep(0)
+	deep(1)
+	l.run(0, "index --scale 0,4080 --bands 1,2,3 deep x")
+	deep(2)
+	l.run(-1, "index --update --inject kill:at=rename deep x")
+	l.run(0, "index --update --resume deep x")
+	l.run(0, "index --update --scale 0,4080 deep x")
+	x := l.expect(job.PicturesReport{Resumed: 3}, "0 1 2")
+	l.draw("2.ppm", 2)
+	if !slices.Equal(x.Model.Code(indextest.Describe(t, l.path("2.ppm"))), x.Codes[2*find.CodeBytes:]) {
+		t.Error("the update has not used the scale")
+	}
+	a.ask(t, "index --update --scale 0,1 deep x", "", exitUsage, "--scale", "0,4080")
+	l.run(0, "run 2.ppm 2.png")
+	want := a.ask(t, "find --min-score 0 x 2.png", "", 0)
+	for query, same := range map[string]bool{"2.ppm": true, "--page 1 deep/2.ppm": true, "--scale 0,99 deep/2.ppm": false} {
+		if got := a.ask(t, "find --min-score 0 x "+query, "", 0); (got == want) != same {
+			t.Errorf("%s: %q, and the PNG: %q", query, got, want)
+		}
+	}
+	page := a.ask(t, "find --html x 2.png", "", 0)
+	if query := regexp.MustCompile(`base64,[^"]+`).FindString(page); strings.Count(page, query) != 2 {
+		t.Error("the thumbnail of the copy differs from that of the query")
+	}
+	a.ask(t, "find --page 2 x 2.png", "", exitInput, "--page")
+	a.ask(t, "find --page all x 2.png", "", exitUsage, "--page")
+}
+
+func TestIndexDoesNotGrowByBadFiles(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 1)
+	for n := range 3 {
+		l.write(fmt.Sprintf("photos/%d.png", n), []byte("no picture"))
+	}
+	l.run(0, "index photos x")
+	l.run(0, "index --update photos x")
+	l.expect(job.PicturesReport{Resumed: 1, Failed: 3}, "0")
+}
+
+func TestIndexNotices(t *testing.T) {
+	t.Parallel()
+	l := newIndexLab(t, 1)
+	l.run(0, "run photos/0.ppm a.jpg")
+	l.write("photos/turned.jpg", append([]byte(orientation6), l.read("a.jpg")[2:]...))
+	l.write("photos/deep.pgm", []byte("P5 1 1 65535\nxx"))
+	if said := l.run(0, "index photos x"); strings.Contains(said, "turned.jpg") || !strings.Contains(said, "deep.pgm") {
+		t.Error(said)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,7 +49,10 @@ func (f *manyRun) newIndexing() (*indexing, error) {
 	if f.chain, err = kernels.Parse(j.Ops); err == nil {
 		f.names, err = folder.ParsePattern("{name}", j.Format)
 	}
-	return &indexing{manyRun: f, task: folder.Task{Read: j.Read, Ops: j.Ops, Format: j.Format, Features: true}}, err
+	return &indexing{
+		manyRun: f, task: folder.Task{Read: j.Read, Ops: j.Ops, Format: j.Format, Features: true},
+		content: index.Content{Samples: index.Samples{Bands: f.Read.Bands, Scale: f.Read.Scale}},
+	}, err
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -89,6 +93,9 @@ func (x *indexing) prepare(ctx context.Context) error {
 	if x.Many.Update {
 		if old, err := index.Open(x.Output); err == nil {
 			x.update = &indexUpdate{indexing: x, old: old, closed: make(map[string]bool)}
+			if err := x.update.adoptSamples(); err != nil {
+				return err
+			}
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -154,10 +161,21 @@ func (x *indexing) survey(all []foundPicture) (err error) {
 // isBelow reports whether path lies within dir. Both are absolute and clean.
 func isBelow(path, dir string) bool { return dir == "/" || strings.HasPrefix(path, dir+"/") }
 
+// settings returns the job's Settings, with those that an update takes from the old index.
+func (x *indexing) settings() map[string]string {
+	all := x.Settings()
+	maps.Copy(all, sampleSettings(x.content.Samples))
+	return all
+}
+
+func sampleSettings(s index.Samples) map[string]string {
+	return (&Options{Read: s.Fill(raster.Options{})}).Settings()
+}
+
 // stamp returns a checksum of all that decides whether a picture is computed again: see
 // folder.Record.Counts and isCurrent.
 func (x *indexing) stamp(r *folder.Record) index.Stamp {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %x %v %q", r.Size, r.ModTime, r.Sample, r.Revisions, x.Settings()))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %x %v %q", r.Size, r.ModTime, r.Sample, r.Revisions, x.settings()))
 	return index.Stamp(sum[:])
 }
 
@@ -189,6 +207,7 @@ func (x *indexing) complete(ctx context.Context) error {
 		x.over = x.work.Fresh
 		return &raster.InputError{Name: x.Input, Err: fmt.Errorf("no picture could be read; %s was not written", x.Output)}
 	}
+	x.content.Skipped = failed
 	changes := ""
 	if x.update != nil {
 		changes = ": " + x.update.merge()
@@ -205,6 +224,11 @@ func (x *indexing) complete(ctx context.Context) error {
 		return fmt.Errorf("%d of %d pictures failed, such as %s; %s has the others", failed, all, x.failures[0].in, x.Output)
 	} else if failed > 0 {
 		x.Log.Warn(fmt.Sprintf("skipped %d of %d pictures, which could not be read", failed, all))
+		if x.Many.Skipped != nil {
+			for _, f := range x.failures {
+				x.Many.Skipped(f.line())
+			}
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,6 +45,23 @@ func (u *indexUpdate) outgrows(pictures int) bool {
 	return u.old.Learned < find.SampleSize && pictures > maxGrowth*u.old.Learned
 }
 
+// adoptSamples makes ranks read new pictures as the old ones were read. It refuses other options.
+func (u *indexUpdate) adoptSamples() error {
+	old, given := sampleSettings(u.old.Samples), sampleSettings(u.content.Samples)
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if given[name] == old[name] {
+			continue
+		}
+		made := "without option " + name
+		if old[name] != "" {
+			made = "with option " + name + "=" + old[name]
+		}
+		return mistake("", "%s was made %s; omit option %s, or replace the index by omitting option update", u.Output, made, name)
+	}
+	u.content.Samples, u.task.Read = u.old.Samples, u.old.Samples.Fill(u.task.Read)
+	return nil
+}
+
 // match relates the old pictures to those that were found. It refuses an index of other pictures, all of
 // which would be dropped.
 func (u *indexUpdate) match(all []foundPicture) error {
@@ -66,7 +84,7 @@ func (u *indexUpdate) match(all []foundPicture) error {
 	})) {
 		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)
 	}
-	u.again = u.outgrows(len(all))
+	u.again = u.outgrows(len(all) - u.old.Skipped) // bad files usually stay bad
 	return nil
 }
 
@@ -143,6 +161,7 @@ func (u *indexUpdate) merge() string {
 	}
 	text := fmt.Sprintf("%d new, %d read again, %d dropped", fresh-counts[described], counts[described], counts[dropped])
 	if n := counts[unavailable]; n > 0 {
+		c.Skipped = max(0, c.Skipped-n)
 		text += fmt.Sprintf(", %d unreadable but kept", n)
 	}
 	return text

@@ -142,6 +142,9 @@ func (f *manyRun) identify() (input string, err error) {
 		}
 	}
 	facts := f.Settings()
+	if f.index != nil {
+		facts = f.index.settings()
+	}
 	facts["input"], facts["output"], facts["ops"] = input, f.into, fmt.Sprintf("%q", f.report.Ops)
 	f.id = identityOf(facts)
 	return input, nil

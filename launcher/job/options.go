@@ -175,6 +175,9 @@ type Many struct {
 	Allowed  Allowance
 	Log      string // file that gets a line of JSON for each picture
 	Split    int64  // all ranks share a picture with more pixels than this
+
+	// Skipped, if set, gets a line about each failed picture of an index whose job succeeds.
+	Skipped func(line string)
 }
 
 // Allowance is how many pictures may fail without failing the job. The larger of the two limits

@@ -118,8 +118,10 @@ func (t *tally) failed(r *folder.Record) {
 	if r.Paged {
 		t.final++
 	}
-	t.log.Error(messages.OneLine(fmt.Sprintf("%s: %s", f.in, f.reason)))
+	t.log.Error(f.line())
 }
+
+func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason) }
 
 // fail adds the failure of a picture that no rank will get.
 func (t *tally) fail(e *folder.Entry, reason string) {

@@ -125,7 +125,12 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 // featuresOf has ranks reduce the picture at path as they do for an index, and describes the result.
 // index.Reduce would decode a client's picture in the server's own process.
 func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*features.Features, error) {
-	job := ranks.FeatureJob(read)
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	job := ranks.FeatureJob(s.Index.samples().ForQuery(f, read))
 	o := order{Ops: job.Ops, Read: job.Read, Format: job.Format, Quality: defaultQuality}
 	e, err := o.inspect(r.Context(), path, name, nil)
 	if err != nil {

@@ -13,7 +13,9 @@ import (
 	"testing"
 
 	"halorun/internal/testscene"
+	"halorun/ranks/find/index"
 	"halorun/ranks/find/index/indextest"
+	"halorun/ranks/raster"
 )
 
 const oddName = "sub/a b&c+%#?ä.ppm"
@@ -187,4 +189,22 @@ func TestFindAfterUpdate(t *testing.T) {
 
 	must(t, os.WriteFile(dir+"/2.ppm", []byte("no longer a picture"), 0o600))
 	s.do("GET", "/v1/index/picture?name=2.ppm", nil).want(t, 404)
+}
+
+func TestFindWithBands(t *testing.T) {
+	t.Parallel()
+	dir, path := t.TempDir(), filepath.Join(t.TempDir(), "index")
+	five := []byte("P7\nWIDTH 2\nHEIGHT 1\nDEPTH 5\nMAXVAL 255\nENDHDR\n0123456789")
+	must(t, os.WriteFile(dir+"/a.pam", five, 0o600))
+	indextest.WriteWith(t, dir, path, index.Samples{Bands: []int{5}, Scale: &raster.Scale{Max: 99}})
+	s := searching(t, path, nil)
+	s.matches("", picture(t, 1))
+	found := s.matches("min-score=0", five)[0]
+	s.do("GET", found.Thumbnail, nil).want(t, 200)
+	for kind, begin := range map[string]string{"image/gif": "GIF89a", "image/webp": "RIFF0000WEBPVP8 "} {
+		must(t, os.WriteFile(dir+"/a.pam", []byte(begin), 0o600))
+		if got := s.do("GET", found.Original, nil).want(t, 200).Header.Get("Content-Type"); got != kind {
+			t.Errorf("%s is sent as %s", kind, got)
+		}
+	}
 }

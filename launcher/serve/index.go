@@ -96,3 +96,9 @@ func (x *Index) pathOf(name string) (path string, ok bool) {
 	}
 	return current.Path(n), true
 }
+
+func (x *Index) samples() index.Samples {
+	current, release := x.use()
+	defer release()
+	return current.Samples
+}

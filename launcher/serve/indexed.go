@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -74,9 +75,14 @@ func (s *Server) indexedThumbnail(w http.ResponseWriter, r *http.Request) error 
 		return err
 	}
 	defer p.file.Close()
+	read := s.Index.samples().Fill(raster.Options{Page: 1}) // an index describes the first page
+	if read.Bands != nil || read.Scale != nil {             // a later index may have others
+		p.etag = fmt.Sprintf(`"%x"`, sha256.Sum256(fmt.Append(nil, p.etag, read.Bands, read.Scale)))
+		w.Header().Set("ETag", p.etag)
+	}
 	if has(r.Header.Get("If-None-Match"), p.etag) {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return s.thumbnail(w, r, p.file.Name(), p.name, 1) // an index describes the first page
+	return s.thumbnail(w, r, p.file.Name(), p.name, read)
 }

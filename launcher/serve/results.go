@@ -52,7 +52,10 @@ func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err
 }
 
 // mediaTypes are the types of the formats that browsers know.
-var mediaTypes = map[string]string{"jpeg": "image/jpeg", "png": "image/png", "tiff": "image/tiff"}
+var mediaTypes = map[string]string{
+	"jpeg": "image/jpeg", "png": "image/png", "tiff": "image/tiff", "webp": "image/webp", "gif": "image/gif",
+	"bmp": "image/bmp", "avif": "image/avif", "heic": "image/heic",
+}
 
 // send answers with a result of the picture with the given name.
 func (s *Server) send(w http.ResponseWriter, r *http.Request, f *os.File, name, format string) error {

@@ -22,7 +22,7 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey], 0)
+	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey], raster.Options{})
 }
 
 // resultThumbnail answers with a small copy of a result.
@@ -33,24 +33,23 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}
 	p := j.Pictures[i]
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, 0)
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{})
 }
 
-// thumbnail answers with a small copy of the picture at path. page is as in raster.Options.
-func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, page int) error {
+// thumbnail answers with a small copy of the picture at path. read chooses its page and samples.
+func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) error {
 	client := clientOf(r.Context())
 	release, err := s.admission.admit(client, amount{requests: 1})
 	if err != nil {
 		return err
 	}
 	defer release()
-	white := colour.RGB{255, 255, 255}
+	read.MaxPixels, read.Strip, read.Background = s.Limits.Pixels, true, &colour.RGB{255, 255, 255}
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
 	if err := s.compute(r.Context(), Picture{
-		Client: client, Preview: true, Name: name, Input: path, Output: output,
-		Read: raster.Options{MaxPixels: s.Limits.Pixels, Page: page, Strip: true, Background: &white},
-		Ops:  []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80,
+		Client: client, Preview: true, Name: name, Input: path, Output: output, Read: read,
+		Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80,
 	}); err != nil {
 		return err
 	}

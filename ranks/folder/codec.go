@@ -70,7 +70,7 @@ func (s *service) sendCodec(r *report) {
 		if r.Arch != runtime.GOARCH {
 			why = fmt.Sprintf("this format needs %s for %s; 'make dist' builds it", path, r.Arch)
 		}
-		s.post(order{Kind: orderAnswer, Lane: r.Lane, File: announcement{Error: why, Kind: BadData}})
+		s.post(order{Kind: orderAnswer, Lane: r.Lane, File: announcement{Error: why, Kind: IOError}})
 		return
 	}
 	s.sendBytes(r.Lane, r.Entry, path)

@@ -12,6 +12,7 @@ import (
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/codec"
 )
 
 // transient lists the errors that may disappear on a retry.
@@ -61,6 +62,9 @@ func failed(e *Entry, err error) *Record {
 	var errno syscall.Errno
 	var out *ranks.OutputError
 	if errors.As(err, &errno) || errors.As(err, &out) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || isTransient(err) {
+		r.Kind = IOError
+	}
+	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) {
 		r.Kind = IOError
 	}
 	if stopsAllOutputs(err) {

@@ -135,6 +135,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	pixels := w.pixels()
 	if m.job.task(w.Entry).Features {
+		w.picture.Input.Notices = ranks.FeatureNotices(w.picture.Input.Notices)
 		if m.job.Limit > 0 && chain.memory > m.job.Memory {
 			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (chain.memory+ranks.ProgramBytes)>>20+1)}
 		}

@@ -41,6 +41,8 @@ type header struct {
 	Relative   string `json:"relative"` // Folder, from the folder of the index
 	ModelBytes int64  `json:"model_bytes"`
 	NameBytes  int64  `json:"name_bytes"`
+	Skipped    int    `json:"skipped,omitempty"`
+	Samples
 }
 
 // bodyBytes returns the size of all between the header and the first record.

@@ -20,6 +20,7 @@ var (
 	ErrNotIndex = errors.New("not an index of pictures; make one with 'halorun index FOLDER INDEX'")
 	ErrVersion  = errors.New("make it again with 'halorun index FOLDER INDEX'")
 	ErrDamaged  = errors.New("the index is damaged or incomplete; make it again with 'halorun index FOLDER INDEX'")
+	ErrRecord   = errors.New("the record of a picture is damaged; repair it with 'halorun index --update FOLDER INDEX'")
 )
 
 // Index is an open index, with its pictures sorted by name. It is safe for concurrent use.
@@ -27,6 +28,8 @@ type Index struct {
 	find.Collection
 	Folder  string // the absolute path at which the indexed folder is now
 	Learned int    // how many pictures the index had when its Model was learned
+	Skipped int    // how many unreadable files were left out
+	Samples Samples
 
 	file    *os.File
 	names   []byte // each ends with a zero byte
@@ -50,7 +53,7 @@ func Open(path string) (*Index, error) {
 		f.Close()
 		return nil, &raster.InputError{Name: path, Err: err}
 	}
-	x.Folder, x.Learned = x.locate(path, h), h.Learned
+	x.Folder, x.Learned, x.Skipped, x.Samples = x.locate(path, h), h.Learned, h.Skipped, h.Samples
 	return x, nil
 }
 
@@ -162,7 +165,7 @@ func (x *Index) record(n int) ([]byte, error) {
 	b := make([]byte, recordBytes)
 	err := x.readAt(b, x.records+int64(n)*recordBytes)
 	if err == nil && !isSealed(uint32(n), b) {
-		err = ErrDamaged
+		err = ErrRecord
 	}
 	if err != nil {
 		err = &raster.InputError{Name: x.file.Name(), Err: err}

@@ -32,6 +32,8 @@ type Content struct {
 	Folder   string // absolute
 	Pictures []Picture
 	Old      *Index // whose Model is kept; if nil, a Model is learned from the Pictures
+	Skipped  int    // how many unreadable files were left out
+	Samples  Samples
 }
 
 // batch is how many pictures a thread codes and writes at a time.
@@ -120,6 +122,7 @@ func (c *Content) front(path string, model []byte, learned int) (front []byte, c
 	h := header{
 		Features: features.Name, Model: find.ModelName, Vocabulary: vocabularyOf(model), Learned: learned,
 		Pictures: int64(len(c.Pictures)), Folder: c.Folder, ModelBytes: int64(len(model)), NameBytes: int64(len(names)),
+		Skipped: c.Skipped, Samples: c.Samples,
 	}
 	if h.Relative, err = relative(path, c.Folder); err != nil {
 		return nil, nil, err

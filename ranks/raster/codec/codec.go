@@ -58,6 +58,9 @@ const Name = "halorun-codec"
 // ErrMissing says that the program is missing.
 var ErrMissing = errors.New("this format needs the program " + Name + " beside halorun; 'make install' puts it there")
 
+// ErrVersion follows the path of a program that has another Version.
+var ErrVersion = errors.New("is of another version; 'make install' replaces it")
+
 // Path returns where the program must lie for a processor, such as arm64: in the folder of this
 // program, and with the same ending.
 func Path(arch string) (string, error) {
@@ -111,7 +114,7 @@ func Run(from *os.File, to *scratch.File, do string, args ...string) error {
 	line, _, _ := strings.Cut(said.String(), "\n")
 	switch {
 	case status.ExitStatus() == StatusOther:
-		return fmt.Errorf("%s is of another version; 'make install' replaces it", path)
+		return fmt.Errorf("%s %w", path, ErrVersion)
 	case status.ExitStatus() == StatusFull:
 		return to.Unwritten(errors.New(line))
 	case status.ExitStatus() == StatusRefused && line != "":

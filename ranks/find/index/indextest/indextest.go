@@ -16,11 +16,16 @@ import (
 // Describe returns the features that the picture at path has as a query.
 func Describe(t testing.TB, path string) *features.Features {
 	t.Helper()
+	return describe(t, path, index.Samples{})
+}
+
+func describe(t testing.TB, path string, samples index.Samples) *features.Features {
+	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	small, err := index.Reduce(t.Context(), f, path, raster.Options{})
+	small, err := index.Reduce(t.Context(), f, path, samples.Fill(raster.Options{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,6 +35,12 @@ func Describe(t testing.TB, path string) *features.Features {
 // Write indexes the pictures in dir and its subfolders, and creates or replaces the file at path.
 func Write(t testing.TB, dir, path string) {
 	t.Helper()
+	WriteWith(t, dir, path, index.Samples{})
+}
+
+// WriteWith is like Write, with bands or a scale.
+func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
+	t.Helper()
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -38,9 +49,9 @@ func Write(t testing.TB, dir, path string) {
 	}
 	dir, err := filepath.Abs(dir)
 	check(err)
-	content := index.Content{Folder: dir}
+	content := index.Content{Folder: dir, Samples: samples}
 	_, err = folder.Walk(dir, "", func(path, _ string) error {
-		described := Describe(t, path)
+		described := describe(t, path, samples)
 		hash := sha256.Sum256(described.Encode())
 		content.Pictures = append(content.Pictures, index.Picture{
 			Path: path, Hash: hash[:], Features: func() (*features.Features, error) { return described, nil },

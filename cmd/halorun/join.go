@@ -137,7 +137,7 @@ func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile strin
 				p.Name = "joined" // users could not name it in a command
 			}
 			if owner.fleet.Offer(context.WithoutCancel(ctx), hostfiles.Host{Name: p.Name, Slots: p.Slots, Origin: "halorun join"}, conn) != nil {
-				time.Sleep(refusalTime)
+				time.Sleep(refusalTime) // lets the host read the reason
 				conn.Close()
 			}
 		},

@@ -261,7 +261,7 @@ func (f *manyRun) folderJob() folder.Job {
 		Output: f.into, Temp: f.temp, TileRows: f.TileRows,
 		Task:    folder.Task{Read: f.Read, Ops: f.report.Ops, Format: f.format, Quality: f.Quality, Compression: f.compression, Level: f.level},
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
-		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Mode: f.record.checkpoint("").Mode, Every: f.Checkpoint.Every,
+		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Mode: f.record.checkpoint("").Mode, Every: f.Checkpoint.Every,
 	}
 	if f.index != nil {
 		j.Task, j.Update = f.index.task, true // the checksums of outputs choose the sample for the model

@@ -10,13 +10,18 @@ import (
 // crashes its decoder. If the rank had several pictures, the cause is unknown. All of them become
 // suspects, and each is computed by a rank that has no other picture. If that rank is lost too, the
 // suspect fails.
+//
+// A large picture has all ranks for a long time, so it also meets losses that it has not caused. It fails
+// only if the same host loses ranks again and again.
 
 // suspicion is the evidence against an unfinished picture.
 type suspicion struct {
-	deaths   int      // number of times that a rank was lost while it had the picture
-	lost     []uint32 // the members lost
-	together bool     // all ranks had the picture, the last time
-	how      string   // how the last one was lost
+	deaths int      // number of times that a rank was lost while it had the picture
+	lost   []uint32 // the members lost
+	// strikes counts for a large picture, by host, the epochs in which the host lost a rank. It begins
+	// again when an epoch ends without a loss.
+	strikes map[string]int
+	how     string // how the last one was lost
 }
 
 // blame decides whether lost ranks count against the limit for restarts.
@@ -30,25 +35,41 @@ type blame struct {
 const maxInRow = 16
 
 // suspect adds the loss of a member to the evidence against a picture that it had. d.mu must be held.
-func (d *Dispatcher) suspect(t *ticket, together bool, member uint32, how error) {
+func (d *Dispatcher) suspect(t *ticket, member uint32, how error) {
 	t.deaths++
-	t.lost, t.suspicion.together, t.how = append(t.lost, member), together, strings.TrimSpace(how.Error())
-	if t.deaths > 1 {
+	t.lost, t.how = append(t.lost, member), strings.TrimSpace(how.Error())
+	if t.deaths == 2 {
 		d.blame.inRow++
+	}
+	if t.deaths > 1 {
 		for _, m := range t.lost {
 			d.blame.excused[m] = true
 		}
 	}
 }
 
-// guilty reports whether the picture has ended enough ranks to be given up; patience 0 means never.
-// A picture for all ranks gets one more chance: if it took too much memory, its next tiles are half
-// as high.
-func (s *suspicion) guilty(patience int) bool {
-	if s.together {
-		patience++
+// strike adds an epoch of a large picture in which these hosts have lost ranks.
+func (s *suspicion) strike(hosts map[string]bool) {
+	if len(hosts) == 0 || s.strikes == nil {
+		s.strikes = make(map[string]int)
 	}
-	return patience > 1 && s.deaths >= patience
+	for host := range hosts {
+		s.strikes[host]++
+	}
+}
+
+// guilty reports whether the picture has ended enough ranks to be given up. A large picture gets at least
+// one more chance: if it took too much memory, its next tiles are half as high.
+func (s *suspicion) guilty(j *Job) bool {
+	if s.strikes == nil {
+		return j.Patience > 1 && s.deaths >= j.Patience
+	}
+	for _, n := range s.strikes {
+		if j.Patience > 0 && n >= max(j.Patience+1, j.Restarts) {
+			return true
+		}
+	}
+	return false
 }
 
 // record returns the record of a picture that is guilty.

@@ -240,7 +240,7 @@ func (d *Dispatcher) lose(s *service, err error) {
 	for _, t := range s.tickets() {
 		d.release(t)
 		if died {
-			d.suspect(t, false, s.member, err)
+			d.suspect(t, s.member, err)
 		}
 		d.again(t)
 	}
@@ -254,7 +254,7 @@ func (d *Dispatcher) lose(s *service, err error) {
 func (d *Dispatcher) again(t *ticket) {
 	switch {
 	case t.cancelled:
-	case t.guilty(d.job.Patience):
+	case t.guilty(d.job):
 		d.conclude(t, t.record(t.Entry))
 	case d.stopped != nil:
 		d.drop(t)

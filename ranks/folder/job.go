@@ -28,6 +28,8 @@ type Job struct {
 	// Patience is the number of lost ranks after which a picture fails, if its rank had no other
 	// picture the last time. Below 2, no picture fails for this reason.
 	Patience int `json:"patience"`
+	// Restarts is how often a rank may be replaced. A large picture may meet as many losses on a host.
+	Restarts int `json:"restarts"`
 
 	// Update says that later jobs with other operations may replace the outputs. So records then have a
 	// checksum of each output.

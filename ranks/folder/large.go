@@ -60,7 +60,9 @@ func (m *Member) runLarge(ctx context.Context, l *largeJob, over <-chan *order) 
 			stop()
 			v = m.verdict(l, p.err)
 			v.Damage = damage
-			v.Echo = v.Echo || p.err != nil && mine.Err() != nil
+			// The epoch ends a moment before mine does. A later epoch ends only the attempt to connect.
+			ended := mine.Err() != nil || epoch.Context.Err() != nil || p.world == nil && epoch.Latest.Err() != nil
+			v.Echo = v.Echo || p.err != nil && ended
 			v.Gone = v.Echo && epoch.Latest.Err() != nil
 		}
 		_ = send(ctx, m.link, &report{Kind: tellVerdict, Verdict: &v}) // an error means that the link has ended

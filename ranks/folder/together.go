@@ -27,6 +27,7 @@ type together struct {
 	sum        verdict              // the first failure, or one that only follows from another
 	damage     raster.Damage        // of the input
 	lost       bool                 // a member was lost
+	struck     map[string]bool      // the hosts of members that died
 }
 
 // dealLarge begins or continues a large picture if the members are ready for it. d.mu must be held.
@@ -57,7 +58,7 @@ func (d *Dispatcher) dealLarge() {
 		}
 		return
 	}
-	g := &together{dispatcher: d, began: time.Now(), epoch: epoch.Epoch, members: members, parts: make(map[*service]float64), waits: waits}
+	g := &together{dispatcher: d, began: time.Now(), epoch: epoch.Epoch, members: members, parts: make(map[*service]float64), waits: waits, struck: make(map[string]bool)}
 	if p := d.paused; p != nil {
 		g.ticket, g.out, g.began, g.parts, g.damage = p.ticket, p.out, p.began, p.parts, p.damage
 	} else {
@@ -156,7 +157,8 @@ func (g *together) lose(s *service, died bool, how error) {
 	delete(g.waits, s)
 	g.lost = true
 	if died {
-		g.dispatcher.suspect(g.ticket, true, s.member, how)
+		g.struck[s.place.Host] = true
+		g.dispatcher.suspect(g.ticket, s.member, how)
 	}
 	g.over(order{Kind: orderOver})
 	if len(g.waits) == 0 && g.begun {
@@ -184,6 +186,9 @@ func (g *together) end() {
 		return
 	}
 	d.together, d.paused = nil, g
+	if g.lost || g.yielded != nil {
+		g.strike(g.struck)
+	}
 	if !g.lost && d.gone < g.epoch { // only a later epoch can continue it
 		d.discardPaused()
 	}

@@ -24,6 +24,13 @@ func Lock(f *os.File) error {
 	return err
 }
 
+// Unlock releases the lock of a file and closes it. Closing alone is not enough while a child process
+// that is being started still shares the file.
+func Unlock(f *os.File) {
+	_ = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK}) // fails only without locks
+	f.Close()
+}
+
 // LacksLocks reports whether a file is on a file system without locks, such as Lustre without the
 // option flock or NFS without its lock service. It locks the first byte for reading for a moment,
 // which IsLocked does not see, but which makes a Lock at that moment fail.

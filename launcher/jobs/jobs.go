@@ -166,7 +166,7 @@ func Lock(root, id string) (unlock func(), err error) {
 			f.Close()
 			return nil, err
 		}
-		return func() { f.Close() }, nil
+		return func() { files.Unlock(f) }, nil
 	}
 }
 

@@ -10,19 +10,13 @@ import (
 // fax, each of 65,536 pixels. Package tiff checks the size of each strip more closely.
 const tiffExpansion = 8 * 65536
 
-// tiffCache is the most memory for decoded strips and tiles, which are kept for readers of
-// neighbouring rows.
-const tiffCache = 32 << 20
-
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	want := tiff.Options{Page: o.Page, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict}
 	if o.Scale != nil {
 		want.Scale = &tiff.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}
-	if o.Memory > 0 {
-		want.Cache = max(1, min(tiffCache, o.Memory/2))
-	}
+	want.Cache = o.Memory
 	m, err := tiff.Parse(src, src.Size(), want)
 	if err != nil {
 		return nil, err
@@ -37,7 +31,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	}
 	if m.Random() {
 		h.random = m.ReadRows
-		h.takes.memory += min(tiffCache, int64(m.Width)*int64(m.Height)*int64(m.Channels))
+		h.takes.memory += min(32<<20, int64(m.Width)*int64(m.Height)*int64(m.Channels))
 	}
 	if n := m.Memory(); n > uncheckedBytes {
 		h.need = need{n, n}

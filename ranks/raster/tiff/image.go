@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"sync"
 
 	"halorun/ranks/raster/metadata"
@@ -45,8 +46,12 @@ const (
 // wholeBytes is the largest size of a cell that is decoded completely, with its pixels.
 const wholeBytes = 24 << 20
 
-// cacheBytes is the default of Options.Cache.
-const cacheBytes = 32 << 20
+// The cache holds cacheBands rows of cells for each processor, and at least cacheBytes. With less than
+// one row of cells for each reader, every few rows would decode it again.
+const (
+	cacheBands = 2
+	cacheBytes = 32 << 20
+)
 
 // Parse reads the directory of a picture, but not the samples. size is the size of the file. Parse
 // allocates memory for the directory only after checking its size, and for the tables of blocks
@@ -141,8 +146,8 @@ func (d *directory) image(o Options) (*Image, error) {
 		return nil, fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",
 			m.blocks.across, m.blocks.blockW, m.blocks.blockH)
 	}
-	if m.limit == 0 {
-		m.limit = cacheBytes
+	if enough := max(cacheBytes, int64(cacheBands*runtime.NumCPU())*m.bandBytes()); m.limit == 0 || m.limit > enough {
+		m.limit = enough
 	}
 	switch {
 	case o.Scale != nil || l.photometric == colourMap:

@@ -23,7 +23,7 @@ type Options struct {
 	// Strict refuses damaged JPEG data, which is otherwise read as libtiff reads it.
 	Strict bool
 	// Cache is the most bytes of decoded strips and tiles that ReadRows keeps for later calls. 0
-	// means 32 MiB.
+	// means no limit.
 	Cache int64
 }
 

@@ -59,7 +59,7 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices []string) {
 			*part = doubles(t)
 			continue
 		}
-		if t.Number == tagGeoKeys && pixelIsPoint(t) {
+		if t.Number == tagGeoKeys && geoKey(t, keyRaster) == rasterIsPoint {
 			onRaster = p.ofCentres()
 		}
 		placed = append(placed, t)
@@ -79,23 +79,6 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices []string) {
 	}
 	slices.SortFunc(placed, func(a, b Tag) int { return cmp.Compare(a.Number, b.Number) })
 	return placed, notices
-}
-
-// pixelIsPoint reports whether the directory of keys has GTRasterTypeGeoKey (1025) with the value
-// RasterPixelIsPoint (2). Tiepoints and matrices then count from the centre of the first pixel.
-func pixelIsPoint(keys Tag) bool {
-	if keys.Type != typeShort {
-		return false
-	}
-	// Keys have four numbers: the key, the tag of its value or 0, a count, and the value. The
-	// header has four numbers, too.
-	for b := keys.Data; len(b) >= 16; b = b[8:] {
-		key := b[8:]
-		if le := binary.LittleEndian; le.Uint16(key) == 1025 && le.Uint16(key[2:]) == 0 {
-			return le.Uint16(key[6:]) == 2
-		}
-	}
-	return false
 }
 
 // place changes all values but the RPC coefficients. It returns false if they cannot follow.

@@ -27,7 +27,7 @@ func located(tags []Tag, x, y float64) (float64, float64) {
 	for _, t := range tags {
 		all[t.Number] = t
 	}
-	if pixelIsPoint(all[tagGeoKeys]) {
+	if geoKey(all[tagGeoKeys], keyRaster) == rasterIsPoint {
 		x, y = x-0.5, y-0.5
 	}
 	scale, tie, m := doubles(all[tagPixelScale]), doubles(all[tagTiepoints]), doubles(all[tagTransformation])

@@ -17,6 +17,9 @@ type Metadata struct {
 	IPTC       []byte      `json:"iptc,omitempty"`
 	Texts      []Text      `json:"texts,omitempty"`
 	Colours    []Chunk     `json:"colours,omitempty"` // what a PNG says about its colours instead of a profile
+
+	// Microscopic says that Resolution is the scale of a slide, although no description says so.
+	Microscopic bool `json:"microscopic,omitempty"`
 }
 
 // Bytes returns the size of the metadata in memory.

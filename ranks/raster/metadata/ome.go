@@ -24,7 +24,7 @@ func placedOME(description []byte, p Placement, width, height int) (placed []byt
 		if e.name.Local != "Pixels" {
 			continue
 		}
-		wider, higher, rectangles := p.stretch(pixelOf(e, description).aspect())
+		wider, higher, rectangles := p.stretch(pixelOf(e, description).aspect(), skew)
 		for _, a := range e.attributes {
 			name, isPhysical := strings.CutPrefix(a.name.Local, "PhysicalSize")
 			switch {

@@ -83,7 +83,7 @@ const skew = 1e-6
 // whose width and height must have been exchanged if p transposes. aspect is the height of an
 // input's pixel divided by its width, or NaN if unknown. ok is false if the result's pixels are not
 // rectangles on the input.
-func (p Placement) stretch(aspect float64) (wider, higher float64, ok bool) {
+func (p Placement) stretch(aspect, maxSkew float64) (wider, higher float64, ok bool) {
 	switch {
 	case p.axes():
 		wider, higher = math.Abs(p[0]), math.Abs(p[4])
@@ -94,7 +94,7 @@ func (p Placement) stretch(aspect float64) (wider, higher float64, ok bool) {
 		down := [2]float64{p[1], p[4] * aspect}
 		wider, higher = length(across), length(down)
 		cosine := sum(across[0], down[0], across[1], down[1], 0) / wider / higher
-		if higher /= aspect; !(math.Abs(cosine) < skew) {
+		if higher /= aspect; !(math.Abs(cosine) < maxSkew) {
 			return 0, 0, false
 		}
 	}

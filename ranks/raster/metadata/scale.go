@@ -24,10 +24,18 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 		}
 		placed = d.placed(p)
 	case isOME(old):
-		m.placeResolution(p, m.Resolution != nil && firstPixel(old).repeatedBy(*m.Resolution))
+		m.placeResolution(p, m.Microscopic || m.Resolution != nil && firstPixel(old).repeatedBy(*m.Resolution))
 		placed, ok = placedOME(old, p, width, height)
+	case isSlide(old):
+		m.Microscopic = true
+		ok = m.placeResolution(p, true)
+		e.setText(f, AperioSlide(old).Moved(m.Resolution.Microns()).Description())
+		if m.EXIF = e.b; m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
+			m.EXIF = m.Resolution.into(m.EXIF)
+		}
+		return ok
 	default:
-		return m.placeResolution(p, false)
+		return m.placeResolution(p, m.Microscopic)
 	}
 	if !bytes.Equal(placed, old) {
 		e.setText(f, placed)
@@ -44,7 +52,11 @@ func (m *Metadata) placeResolution(p Placement, physical bool) (ok bool) {
 		return true
 	}
 	r := *m.Resolution
-	wider, higher, ok := p.stretch(r.X / r.Y)
+	maxSkew := skew
+	if m.Microscopic {
+		maxSkew = nearlySquare
+	}
+	wider, higher, ok := p.stretch(r.X/r.Y, maxSkew)
 	if p.transposes() {
 		r.X, r.Y = r.Y, r.X
 	}

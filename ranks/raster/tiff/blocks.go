@@ -12,8 +12,9 @@ type blocks struct {
 	width, height int // of the picture
 	blockW        int // in pixels
 	blockH        int
-	across, down  int // number of cells
-	planes        int // 1 if the samples of a pixel are stored together
+	across, down  int      // number of cells
+	listed        [2]int64 // cells across and down in the tables, which may include padding
+	planes        int      // 1 if the samples of a pixel are stored together
 	tiled         bool
 	rowBytes      int64 // of one row of a block
 	offsets       *table
@@ -47,21 +48,36 @@ func (b *blocks) stored(row int) int {
 	return b.rows(row)
 }
 
-// layOut reads how the picture is divided into blocks. bits is the size of a pixel in a block.
-func (d *directory) layOut(width, height, planes, bits int) (*blocks, error) {
+func checkSize(width, height int) error {
 	if width < 1 || height < 1 {
-		return nil, fmt.Errorf("its header says %d×%d pixels", width, height)
+		return fmt.Errorf("its header says %d×%d pixels", width, height)
 	}
 	if max(width, height) > maxSide {
-		return nil, fmt.Errorf("its header says %d×%d pixels; the maximum per side is %d", width, height, maxSide)
+		return fmt.Errorf("its header says %d×%d pixels; the maximum per side is %d", width, height, maxSide)
 	}
-	b := &blocks{width: width, height: height, planes: planes, size: d.size}
-	b.blockW, b.blockH = width, int(min(d.number(tagRowsPerStrip, math.MaxUint32), uint64(height)))
-	// As in libtiff, the size of tiles alone makes tiles. Old programs store their places in the
-	// tags of strips.
-	if b.tiled = d.has(tagTileWidth) || d.has(tagTileHeight); b.tiled {
-		b.blockW, b.blockH = int(min(d.number(tagTileWidth, 0), maxSide)), int(min(d.number(tagTileHeight, 0), maxSide))
+	return nil
+}
+
+// blockSize returns the size of the strips or tiles of a picture.
+func (d *directory) blockSize(width, height int) (int, int) {
+	switch {
+	case d.tiled():
+		return int(min(d.number(tagTileWidth, 0), maxSide)), int(min(d.number(tagTileHeight, 0), maxSide))
+	case d.has(tagNDPI) && d.entries[tagStripOffsets].count == 1:
+		return width, height
 	}
+	return width, int(min(d.number(tagRowsPerStrip, math.MaxUint32), uint64(height)))
+}
+
+// layOut reads how the picture is divided into blocks. bits is the size of a pixel in a block.
+func (d level) layOut(planes, bits int) (*blocks, error) {
+	if err := checkSize(d.stored[0], d.stored[1]); err != nil {
+		return nil, err
+	}
+	width, height := d.shown[0], d.shown[1]
+	b := &blocks{width: width, height: height, planes: planes, size: d.size, tiled: d.tiled()}
+	b.blockW, b.blockH = d.blockSize(width, height)
+	// Old programs store the places of tiles in the tags of strips.
 	offsets, sizes := uint16(tagStripOffsets), uint16(tagStripByteCounts)
 	if d.has(tagTileOffsets) {
 		offsets = tagTileOffsets
@@ -76,6 +92,7 @@ func (d *directory) layOut(width, height, planes, bits int) (*blocks, error) {
 		return nil, fmt.Errorf("its strips or tiles have %d×%d pixels", b.blockW, b.blockH)
 	}
 	b.across, b.down = (width-1)/b.blockW+1, (height-1)/b.blockH+1
+	b.listed = [2]int64{int64((d.stored[0]-1)/b.blockW + 1), int64((d.stored[1]-1)/b.blockH + 1)}
 	b.rowBytes = (int64(b.blockW)*int64(bits) + 7) / 8
 	var err error
 	if b.offsets, err = d.table(offsets); err != nil {
@@ -114,15 +131,15 @@ func (b *blocks) check(expansion int64) error {
 	if b.rowBytes > maxRowBytes {
 		return fmt.Errorf("a row of its strips or tiles has %d bytes; the maximum is %d", b.rowBytes, maxRowBytes)
 	}
-	count := b.cells() * int64(b.planes)
-	if b.offsets == nil || b.offsets.count < count {
+	count, ok := product(b.listed[0]*b.listed[1], int64(b.planes))
+	if !ok || b.offsets == nil || b.offsets.count < count {
 		have := int64(0)
 		if b.offsets != nil {
 			have = b.offsets.count
 		}
 		return fmt.Errorf("it has %d offsets for %d strips or tiles", have, count)
 	}
-	return b.checkPlaces(count, total)
+	return b.checkPlaces(b.cells()*int64(b.planes), total)
 }
 
 // checkPlaces checks that all blocks lie inside the file. Blocks may share bytes, but reading all
@@ -154,6 +171,8 @@ func (b *blocks) place(i int64) (at, n int64, err error) {
 	if b.only[1] > 0 {
 		return b.only[0], b.only[1], nil
 	}
+	plane, row, column := i/b.cells(), i%b.cells()/int64(b.across), i%int64(b.across)
+	i = (plane*b.listed[1]+row)*b.listed[0] + column
 	from, err := b.offsets.get(i)
 	switch {
 	case err != nil:
@@ -161,8 +180,7 @@ func (b *blocks) place(i int64) (at, n int64, err error) {
 	case from > math.MaxInt64:
 		return 0, 0, fmt.Errorf("%w: strip or tile %d begins at byte %d", errShort, i, from)
 	case !b.packed:
-		row := int(i % b.cells() / int64(b.across))
-		return int64(from), int64(b.stored(row)) * b.rowBytes, nil
+		return int64(from), int64(b.stored(int(row))) * b.rowBytes, nil
 	case from == 0:
 		return 0, 0, nil // the header is there, so the block is missing
 	}

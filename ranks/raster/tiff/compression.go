@@ -23,6 +23,8 @@ const (
 	compressWebP       = 50001
 )
 
+const jpeg2000 = "JPEG 2000"
+
 // schemes describes the compressions.
 var schemes = map[uint64]struct {
 	name      string
@@ -45,7 +47,10 @@ var schemes = map[uint64]struct {
 	compressLERC:       {"LERC", 1 << 20, false}, // a constant tile has no data
 	compressZstd:       {"zstd", 32768, true},    // 4 bytes can encode a block of 128 KiB
 	compressWebP:       {"WebP", 1 << 20, false}, // a picture of one colour has almost no data
-	34712:              {name: "JPEG 2000"},
+	34712:              {name: jpeg2000},
+	33003:              {name: jpeg2000}, // of Aperio, with YCbCr
+	33004:              {name: jpeg2000}, // of libvips
+	33005:              {name: jpeg2000}, // of Aperio, with RGB
 	50002:              {name: "JPEG XL"},
 }
 

@@ -16,6 +16,7 @@ type file struct {
 	size  int64
 	order binary.ByteOrder
 	big   bool
+	wide  bool   // an NDPI whose offsets have 64 bits
 	first uint64 // offset of the first directory
 }
 
@@ -50,7 +51,7 @@ func openFile(src io.ReaderAt, size int64) (*file, error) {
 	default:
 		f.big, f.first = true, f.order.Uint64(b[8:])
 	}
-	return f, nil
+	return f.widened(b[:]), nil
 }
 
 // shortRead returns the error of a read that returned too few bytes.
@@ -67,12 +68,15 @@ func (f *file) shape() (count, entry, next int64) {
 	if f.big {
 		return 8, 20, 8
 	}
+	if f.wide {
+		return 2, 12, 8
+	}
 	return 2, 12, 4
 }
 
-// offset reads an offset, or a count of the same size.
+// offset reads an offset.
 func (f *file) offset(b []byte) uint64 {
-	if f.big {
+	if f.big || f.wide {
 		return f.order.Uint64(b)
 	}
 	return uint64(f.order.Uint32(b))
@@ -101,6 +105,8 @@ func (f *file) entryCount(near *window, at uint64) (int64, error) {
 // directory describes a picture.
 type directory struct {
 	*file
+	at      uint64 // its offset
+	count   int64  // of entries in the file
 	entries map[uint16]entry
 	err     error // the first error of number and list
 }
@@ -110,6 +116,8 @@ type entry struct {
 	count uint64
 	value [8]byte // the values, or their offset
 	at    int64   // offset of value in the file
+
+	widened bool // value has 64 bits, although the file is not a BigTIFF
 }
 
 // directoryAt reads the directory at an offset.
@@ -118,15 +126,19 @@ func (f *file) directoryAt(at uint64) (*directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	head, size, _ := f.shape()
-	if from := int64(at) + head; count*size > f.size-from {
+	head, size, tail := f.shape()
+	n := count * size
+	if f.wide {
+		n += tail + 4*count // the upper halves of the values follow the link
+	}
+	if from := int64(at) + head; n > f.size-from {
 		return nil, io.ErrUnexpectedEOF
 	}
-	b := make([]byte, count*size)
+	b := make([]byte, n)
 	if err := f.readAt(b, int64(at)+head); err != nil {
 		return nil, err
 	}
-	d := &directory{file: f, entries: make(map[uint16]entry, count)}
+	d := &directory{file: f, at: at, count: count, entries: make(map[uint16]entry, count)}
 	for i := int64(0); i < count; i++ {
 		raw := b[i*size : (i+1)*size]
 		tag := f.order.Uint16(raw)
@@ -134,8 +146,11 @@ func (f *file) directoryAt(at uint64) (*directory, error) {
 			continue // libtiff also keeps the first entry
 		}
 		width := (size - 4) / 2
-		e := entry{kind: f.order.Uint16(raw[2:]), count: f.offset(raw[4:]), at: int64(at) + head + i*size + 4 + width}
+		e := entry{kind: f.order.Uint16(raw[2:]), count: whole(f.order, raw[4:], int(width)), at: int64(at) + head + i*size + 4 + width}
 		copy(e.value[:], raw[4+width:])
+		if f.wide {
+			e.widen(b[count*size+tail+4*i:])
+		}
 		d.entries[tag] = e
 	}
 	return d, nil
@@ -151,7 +166,7 @@ func (d *directory) has(tag uint16) bool {
 func (d *directory) place(e entry) (at, n int64, err error) {
 	size := uint64(sizeOfType(e.kind))
 	room := uint64(4)
-	if d.big {
+	if d.big || e.widened {
 		room = 8
 	}
 	switch {

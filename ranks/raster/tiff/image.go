@@ -1,7 +1,6 @@
 package tiff
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -21,6 +20,12 @@ type Image struct {
 	Compression   string // a name for people
 	Meta          metadata.Metadata
 	Notices       []string // for the user: what was changed or dropped
+
+	// Levels has the width and height of the page and of its reduced copies, the largest first. Meta
+	// describes the page, whichever level is read.
+	Levels [][2]int
+	// Downsample is the width and height of a pixel, in pixels of the page.
+	Downsample [2]float64
 
 	file    *file
 	blocks  *blocks
@@ -64,29 +69,30 @@ func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
 	if err != nil {
 		return nil, damaged(err)
 	}
-	at, err := f.page(o.Page)
-	if err != nil {
-		if errors.As(err, new(*PagesError)) || errors.As(err, new(*missingPageError)) {
-			return nil, err // the file is not damaged
-		}
-		return nil, damaged(err)
-	}
-	d, err := f.directoryAt(at)
-	if err != nil {
-		return nil, damaged(err)
-	}
-	m, err := d.image(o)
+	p, err := f.pyramid(o.Page)
 	if err != nil {
 		return nil, err
 	}
-	if notice := f.endNotice(at); notice != "" {
+	m, err := p.image(o)
+	if err != nil {
+		return nil, err
+	}
+	m.Meta, m.Orientation = p.metadata(&m.Notices)
+	if notice := f.endNotice(p.levels[0].at); notice != "" {
 		m.Notices = append(m.Notices, notice)
 	}
 	return m, nil
 }
 
-func (d *directory) image(o Options) (*Image, error) {
+func (p *pyramid) image(o Options) (*Image, error) {
+	d, sizes, err := p.choose(o)
+	if err != nil {
+		return nil, err
+	}
 	l := d.layout()
+	for _, tag := range []uint16{tagWidth, tagHeight, tagOrientation} {
+		d.number(tag, 0) // reports the damage that the search for levels ignores
+	}
 	if d.err != nil {
 		return nil, damaged(d.err)
 	}
@@ -94,21 +100,14 @@ func (d *directory) image(o Options) (*Image, error) {
 		return nil, err
 	}
 	m := &Image{
-		Width: int(min(d.number(tagWidth, 0), 1<<40)), Height: int(min(d.number(tagHeight, 0), 1<<40)),
-		Depth: l.bits, Orientation: 1, Big: d.big, Compression: schemes[l.compression].name, file: d.file, limit: o.Cache,
-	}
-	if v := d.number(tagOrientation, 1); v >= 1 && v <= 8 {
-		m.Orientation = int(v)
-	}
-	if d.err != nil {
-		return nil, damaged(d.err)
+		Width: d.shown[0], Height: d.shown[1], Levels: sizes, Downsample: d.downsample, Notices: p.notices,
+		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file, limit: o.Cache,
 	}
 	planes, inBlock := 1, l.samples
 	if l.planar {
 		planes, inBlock = l.samples, 1
 	}
-	var err error
-	if m.blocks, err = d.layOut(m.Width, m.Height, planes, inBlock*l.bits); err != nil {
+	if m.blocks, err = d.layOut(planes, inBlock*l.bits); err != nil {
 		return nil, damaged(err)
 	}
 	expansion := schemes[l.compression].expansion
@@ -160,10 +159,6 @@ func (d *directory) image(o Options) (*Image, error) {
 	}
 	if m.convert.notice != "" {
 		m.Notices = append(m.Notices, m.convert.notice)
-	}
-	m.Meta = d.metadata(&m.Notices)
-	if _, ok := d.entries[tagOrientation]; !ok {
-		m.Orientation = m.Meta.Orientation()
 	}
 	return m, nil
 }

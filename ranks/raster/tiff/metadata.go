@@ -16,10 +16,10 @@ var geoTags = []uint16{tagPixelScale, tagTiepoint, tagTransformation, tagGeoKeys
 // pixels change.
 var describing = []uint16{tagDocumentName, tagDescription, tagMake, tagModel, tagSoftware, tagDateTime, tagArtist, tagHostComputer, tagCopyright}
 
-// metadata reads the metadata in the directory. Damaged and oversized parts are dropped with a
-// notice.
-func (d *directory) metadata(notices *[]string) metadata.Metadata {
-	var m metadata.Metadata
+// metadata reads the metadata and the orientation of the page. Damaged and oversized parts are
+// dropped with a notice.
+func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation int) {
+	d := p.levels[0]
 	tag := func(number uint16, name string) (metadata.Tag, bool) {
 		t, ok, err := d.tag(number)
 		if err != nil {
@@ -44,8 +44,17 @@ func (d *directory) metadata(notices *[]string) metadata.Metadata {
 		}
 	}
 	m.Resolution = d.resolution()
+	m.Microscopic = (d.tiled() || len(p.levels) > 1) && microscopic(m.Resolution)
 	root := node{}
+	if p.scanner != "" {
+		text := append(p.slide.Description(), 0)
+		root.tags = []metadata.Tag{{Number: tagDescription, Type: typeASCII, Count: uint64(len(text)), Data: text}}
+		m.Resolution = p.slide.Resolution()
+	}
 	for _, number := range describing {
+		if p.misleading(number, m.Microscopic) {
+			continue
+		}
 		if t, ok := tag(number, fmt.Sprintf("tag %d", number)); ok {
 			root.tags = append(root.tags, t)
 		}
@@ -63,7 +72,10 @@ func (d *directory) metadata(notices *[]string) metadata.Metadata {
 	if len(root.tags)+len(root.subs) > 0 {
 		m.EXIF = root.file(false)
 	}
-	return m
+	if d.has(tagOrientation) {
+		return m, metadata.ValidOrientation(int(d.peek(tagOrientation, 1)))
+	}
+	return m, m.Orientation()
 }
 
 func damagedTag(err error) error {

@@ -10,8 +10,12 @@ import (
 
 // Options say what to read from a file, and how.
 type Options struct {
-	// Page is the number of the page, from 1. 0 means that the file must have only one page.
+	// Page is the number of the page, from 1. 0 means that the file must be a slide or have only
+	// one page.
 	Page int
+	// Level chooses among the page and its reduced copies. It gets Image.Levels and returns an index.
+	// nil chooses the page itself.
+	Level func(sizes [][2]int) (int, error)
 	// Bands are the one or three samples of a pixel that become grey, or red, green and blue. The
 	// first sample is 1.
 	Bands []int

@@ -1,0 +1,177 @@
+package metadata
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"html"
+	"strings"
+)
+
+// PixelSize is the width and height of a pixel in the world, or on paper.
+type PixelSize struct {
+	X      float64 `json:"x"`
+	Y      float64 `json:"y"`
+	Unit   string  `json:"unit"`   // such as µm, m or degree; "" if the file does not say
+	Source string  `json:"source"` // geotiff, ome, imagej, slide or resolution
+}
+
+// PixelSize returns the size of a pixel, or nil if the metadata does not say it.
+func (m Metadata) PixelSize() *PixelSize {
+	if g := m.Georeferencing(); g != nil && g.Transform != nil {
+		t := g.Transform
+		if x, y := length([2]float64{t[1], t[4]}), length([2]float64{t[2], t[5]}); finite(x, y) {
+			return &PixelSize{x, y, m.geoUnit(), "geotiff"}
+		}
+	}
+	description, r := m.description(), m.ExactResolution()
+	if isOME(description) {
+		if s := firstPixel(description).size("ome"); s != nil {
+			return s
+		}
+	}
+	if d := readImageJ(description); isImageJ(description) && d.scaled() && r.Valid() {
+		return pixel{1 / r.X, 1 / r.Y, d.value("unit"), cmp.Or(d.value("yunit"), d.value("unit"))}.size("imagej")
+	}
+	microns, source := r.Microns(), "resolution"
+	if m.Microscopic || isSlide(description) {
+		source = "slide"
+	}
+	return pixel{microns[0], microns[1], "µm", "µm"}.size(source)
+}
+
+// IsOME reports whether the description is OME-XML.
+func (m Metadata) IsOME() bool { return isOME(m.description()) }
+
+func (m Metadata) description() (text []byte) {
+	if e, err := openEXIF(m.EXIF); err == nil {
+		_, text = e.description()
+	}
+	return text
+}
+
+// size returns both sides in one unit, or nil if a side is unknown.
+func (s pixel) size(source string) *PixelSize {
+	unitX, unitY := unitName(s.unitX), unitName(s.unitY)
+	if unitX != unitY {
+		s.y *= micrometres[unitY] / micrometres[unitX]
+	}
+	x, y := number([]byte(decimal(s.x))), number([]byte(decimal(s.y)))
+	if x == 0 || y == 0 {
+		return nil
+	}
+	return &PixelSize{x, y, unitX, source}
+}
+
+// unitName gives microns one spelling.
+func unitName(unit string) string {
+	switch unit = html.UnescapeString(unit); unit {
+	case "um", "micron", "microns", `\u00B5m`, "\xb5m", "\u03bcm":
+		return "µm"
+	}
+	return unit
+}
+
+// Georeferencing says where on Earth a picture lies.
+type Georeferencing struct {
+	CRS string `json:"crs,omitempty"` // such as EPSG:32633, or "user-defined"
+	// Transform is GDAL's geotransform t. The top left corner of pixel (x, y) lies at
+	// (t[0] + x·t[1] + y·t[2], t[3] + x·t[4] + y·t[5]).
+	Transform     []float64 `json:"geotransform,omitempty"`
+	ControlPoints int       `json:"control_points,omitempty"`
+	RPC           bool      `json:"rpc,omitempty"`
+	NoData        string    `json:"nodata,omitempty"` // a text, because JSON has no NaN
+}
+
+// Keys of GeoTIFF, and some of their values.
+const (
+	keyModel         = 1024
+	keyRaster        = 1025
+	keyGeographicCRS = 2048
+	keyAngularUnit   = 2054
+	keyProjectedCRS  = 3072
+	keyLinearUnit    = 3076
+
+	modelGeographic = 2
+	rasterIsPoint   = 2 // tiepoints and matrices count from the centre of the first pixel
+	userDefined     = 32767
+)
+
+// Georeferencing returns what the GeoTIFF tags say, or nil if they say nothing.
+func (m Metadata) Georeferencing() *Georeferencing {
+	var g georeference
+	for number, part := range g.tags() {
+		*part = doubles(m.geoTag(number))
+	}
+	out := &Georeferencing{CRS: m.crs(), RPC: len(g.rpc) == rpcCount, NoData: strings.Trim(string(m.geoTag(tagGDALNoData).Data), "\x00 ")}
+	if len(g.scale) >= 2 && g.scale[0] != 0 && g.scale[1] != 0 && len(g.tiepoints) >= 6 {
+		g.matrix = g.asMatrix()
+	}
+	if t := g.matrix; len(t) != 16 {
+		out.ControlPoints = len(g.tiepoints) / 6
+	} else {
+		if geoKey(m.geoTag(tagGeoKeys), keyRaster) == rasterIsPoint {
+			t = times(t, Placement{1, 0, -0.5, 0, 1, -0.5})
+		}
+		if finite(t[:8]...) {
+			out.Transform = []float64{t[3], t[0], t[1], t[7], t[4], t[5]}
+		}
+	}
+	if out.CRS+out.NoData == "" && out.Transform == nil && out.ControlPoints == 0 && !out.RPC {
+		return nil
+	}
+	return out
+}
+
+func (m Metadata) crs() string {
+	keys := m.geoTag(tagGeoKeys)
+	model, code := geoKey(keys, keyModel), geoKey(keys, keyProjectedCRS)
+	if model == modelGeographic || model == 0 && code == 0 {
+		code = geoKey(keys, keyGeographicCRS)
+	}
+	switch {
+	case code > 0 && code < userDefined:
+		return fmt.Sprint("EPSG:", code)
+	case code > 0 || model > 0:
+		return "user-defined"
+	}
+	return ""
+}
+
+// geoUnit returns the unit of positions. A file need not repeat the unit of its EPSG code; of those
+// units, only the most common are known here.
+func (m Metadata) geoUnit() string {
+	const metre, degree = 9001, 9102
+	keys := m.geoTag(tagGeoKeys)
+	unit := geoKey(keys, keyLinearUnit)
+	switch code := geoKey(keys, keyProjectedCRS); {
+	case geoKey(keys, keyModel) == modelGeographic:
+		unit = cmp.Or(geoKey(keys, keyAngularUnit), degree)
+	case code == 3857, code > 32600 && code <= 32660, code > 32700 && code <= 32760: // web maps and UTM
+		unit = cmp.Or(unit, metre)
+	}
+	return map[uint16]string{metre: "m", 9002: "ft", 9003: "US survey ft", 9036: "km", 9101: "radian", degree: "degree", 9105: "grad", 9122: "degree"}[unit]
+}
+
+// geoTag returns a tag of Geo. A missing tag has no data.
+func (m Metadata) geoTag(number uint16) Tag {
+	for _, t := range m.Geo {
+		if t.Number == number {
+			return t
+		}
+	}
+	return Tag{}
+}
+
+// geoKey returns the value of a key in the directory of keys, or 0.
+func geoKey(keys Tag, number uint16) uint16 {
+	// Keys have four numbers: the key, the tag of its value or 0, a count, and the value. The
+	// header has four numbers, too.
+	for b := keys.Data; keys.Type == typeShort && len(b) >= 16; b = b[8:] {
+		key := b[8:]
+		if le := binary.LittleEndian; le.Uint16(key) == number && le.Uint16(key[2:]) == 0 {
+			return le.Uint16(key[6:])
+		}
+	}
+	return 0
+}

@@ -21,7 +21,7 @@ func readFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "keep-alpha", Usage: "keep alpha, which PNG, TIFF, PAM, .npy and .raw can hold"},
 		&cli.StringFlag{Name: "background", DefaultText: "drop alpha", Usage: "show `COLOUR` behind transparent parts, unless alpha is kept: white, ff8000 or 255,128,0"},
 		&cli.BoolFlag{Name: "strict", Usage: "refuse a damaged JPEG instead of reading what is left of it"},
-		cmdline.SwitchOr("strip", "do not copy metadata: colour profile, EXIF, XMP, resolution, GeoTIFF, captions, comments; --strip=gps: leave out only the place", raster.StripPlace),
+		cmdline.SwitchOr("strip", "do not copy metadata: colour profile, EXIF, XMP, resolution, GeoTIFF, captions, comments; --strip=gps: leave out only the place and what may hide it, such as maker notes", raster.StripPlace),
 		cmdline.OneOf(&cli.StringFlag{Name: "profile", DefaultText: "keep", Usage: "`srgb`: convert the colours, as of phones' Display P3, to sRGB; keep: copy the profile"}, raster.ProfileSRGB, "keep"),
 		cmdline.Positive(&cli.Int64Flag{Name: "max-pixels", Value: job.DefaultMaxPixels, Usage: "refuse an INPUT or a result of more than `P` pixels"}, "the number of pixels"),
 	}

@@ -7,68 +7,116 @@ import (
 	"strings"
 )
 
-// WithoutPlace returns the metadata without the place where the picture was taken.
+// WithoutPlace returns the metadata without the place where the picture was taken, and without the
+// parts that cannot be searched for it. The notice names the parts that held more than the place.
 func (m Metadata) WithoutPlace() (_ Metadata, notices []string) {
-	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {
-		e.removePlace()
-		m.EXIF = e.b
-	}
-	if !wellFormed(m.XMP) {
-		m.XMP, notices = nil, []string{"XMP dropped: it is damaged, so the place cannot be removed from it"}
-	}
-	standard := matchProperties(m.XMP, locations) // never nil: the prefix exif needs no declaration
-	m.XMP = without(m.XMP, func(n xml.Name) bool { return standard(n) || n.Space != "xmlns" && namesPlace(n.Local) })
-	m.IPTC = iptcWithoutPlace(m.IPTC)
-	m.Texts = slices.DeleteFunc(slices.Clone(m.Texts), func(t Text) bool { return namesPlace(t.Keyword) })
-	if len(m.Texts) == 0 {
-		m.Texts = nil
+	var f placeFilter
+	m.EXIF, m.XMP, m.IPTC = f.exif(m.EXIF), f.markup(m.XMP, "XMP"), f.iptc(m.IPTC)
+	m.Texts, m.Geo = f.texts(m.Texts), f.geo(m.Geo)
+	if len(f.lost) > 0 {
+		notices = []string{enumerate(f.lost) + " dropped: the place may be stored there"}
 	}
 	return m, notices
 }
 
-// namesPlace reports whether a property or keyword is about the place. Makers of drones and of photo
-// managers have their own; DJI writes "Longtitude".
-func namesPlace(name string) bool {
-	name = strings.ToLower(name)
-	has := func(part string) bool { return strings.Contains(name, part) }
-	return slices.ContainsFunc([]string{"gps", "latitude", "longitude", "longtitude", "altitude", "lrftarget"}, has) ||
-		slices.Contains([]string{"location", "shotlocation", "city", "country"}, name)
+// placeFilter has a method for each container of metadata. The method returns what may stay.
+type placeFilter struct {
+	lost []string // for the notice
 }
 
-// removePlace removes the directory of GPS data, and its entry.
-func (e *exif) removePlace() {
-	first := e.first()
-	fields, next, ok := e.directory(first)
-	i := slices.IndexFunc(fields, func(f field) bool { return f.tag == tagGPSIFD })
-	if !ok || i < 0 {
-		return
+func (f *placeFilter) lose(what string) {
+	if !slices.Contains(f.lost, what) {
+		f.lost = append(f.lost, what)
 	}
-	var gone []extent
-	gps := e.number(fields[i], 0)
-	if values, _, ok := e.directory(gps); ok {
-		gone = e.extents(gps, values)
+}
+
+// drops reports whether a text must be left out, and notes the loss.
+func (f *placeFilter) drops(text []byte) bool {
+	switch {
+	case hasCoordinates(text):
+		f.lose("text with coordinates")
+	case isEncoded(text):
+		f.lose("embedded data")
+	default:
+		return false
 	}
-	end := uint64(len(e.b))
-	if next > 0 {
-		end = next + 4
-	} else {
-		end = min(end, first+2+uint64(len(fields))*fieldBytes)
+	return true
+}
+
+// text filters a comment or description, which may be XML.
+func (f *placeFilter) text(text []byte) []byte {
+	if bytes.HasPrefix(skipSpace(text), []byte("<")) && wellFormed(text) {
+		return f.markup(text, "XML")
 	}
-	at := fields[i].at
-	copy(e.b[at:end], e.b[at+fieldBytes:end])
-	clear(e.b[end-fieldBytes : end])
-	e.order.PutUint16(e.b[first:], uint16(len(fields)-1))
-	e.b = e.without(gone, e.used(first))
+	if f.drops(text) {
+		return nil
+	}
+	return text
+}
+
+func (f *placeFilter) texts(texts []Text) (kept []Text) {
+	for _, t := range texts {
+		if strings.HasPrefix(t.Keyword, "Raw profile") { // of a kind that the PNG reader does not know
+			f.lose("embedded data")
+		} else if !namesPlace(t.Keyword) && !f.drops([]byte(t.Keyword)) {
+			if text := f.text([]byte(t.Text)); text != nil {
+				kept = append(kept, Text{t.Keyword, string(text)})
+			}
+		}
+	}
+	return kept
+}
+
+// references undoes the escapes of XML that occur in coordinates and in Base64.
+var references = strings.NewReplacer("&#xA;", "\n", "&#xa;", "\n", "&#10;", "\n", "&#xD;", "\r", "&#13;", "\r",
+	"&quot;", `"`, "&#34;", `"`, "&apos;", "'", "&#39;", "'", "&lt;", "<", "&gt;", ">", "&#176;", "°", "&#xB0;", "°", "&amp;", "&")
+
+// markup filters XML. Names count in any namespace, because makers of drones and of photo managers
+// have their own.
+func (f *placeFilter) markup(text []byte, what string) []byte {
+	if !wellFormed(text) {
+		f.lose("damaged " + what)
+		return nil
+	}
+	return without(text, func(n xml.Name, value []byte) bool {
+		if n.Space == "xmlns" || n.Local == "xmlns" {
+			return false
+		}
+		return namesPlace(n.Local) || placePrefixes[n.Space] || f.drops([]byte(references.Replace(string(value))))
+	})
+}
+
+// geo keeps only GDAL's tags. GDAL copies the EXIF of a photograph into its XML.
+func (f *placeFilter) geo(tags []Tag) (kept []Tag) {
+	for _, t := range tags {
+		if isGeoTIFF(t) {
+			f.lose("GeoTIFF tags")
+			continue
+		}
+		if t.Data = f.text(t.Data); len(t.Data) > 0 && TypeSize(t.Type) == 1 {
+			t.Count = uint64(len(t.Data))
+			kept = append(kept, t)
+		}
+	}
+	return kept
 }
 
 // iptcPlaces are the datasets of record 2 that name places: codes and names of the content's location,
 // city, part of a city, province, and country.
 var iptcPlaces = []byte{26, 27, 90, 92, 95, 100, 101}
 
-// iptcWithoutPlace leaves out datasets, and the damaged rest in which places cannot be found.
-func iptcWithoutPlace(b []byte) (kept []byte) {
+// iptc also leaves out a damaged rest, in which places cannot be found.
+func (f *placeFilter) iptc(b []byte) (kept []byte) {
 	for n := datasetBytes(b); n > 0; n = datasetBytes(b) {
-		if b[1] != 2 || !slices.Contains(iptcPlaces, b[2]) {
+		record, number, value := b[1], b[2], b[5:n]
+		if b[3] >= 0x80 { // the length has more bytes
+			value = value[b[4]:]
+		}
+		switch {
+		case record == 2 && slices.Contains(iptcPlaces, number):
+		case record > 2 || record == 2 && number >= 200 && number <= 202: // objects and previews
+			f.lose("embedded data")
+		case !f.drops(value):
 			kept = append(kept, b[:n]...)
 		}
 		b = b[n:]

@@ -57,13 +57,20 @@ func tokens(text []byte) iter.Seq2[extent, xml.Token] {
 	}
 }
 
-// wellFormed reports whether tokens reaches all tags of a text.
+// wellFormed reports whether tokens reaches all of a text but its padding, and all elements end.
 func wellFormed(text []byte) bool {
-	end := uint64(0)
-	for at := range tokens(text) {
-		end = at.to
+	end, depth := uint64(0), 0
+	for at, t := range tokens(text) {
+		switch end = at.to; t.(type) {
+		case xml.StartElement:
+			depth++
+		case xml.EndElement:
+			if depth--; depth < 0 {
+				return false
+			}
+		}
 	}
-	return bytes.IndexByte(text[end:], '<') < 0
+	return depth == 0 && len(bytes.Trim(text[end:], " \t\r\n\x00")) == 0
 }
 
 // oneByteEach replaces what is not ASCII, so that texts in any encoding are read and the decoder's

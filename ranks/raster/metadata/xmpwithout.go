@@ -7,7 +7,7 @@ import (
 )
 
 // companions are properties about other pictures in the same file: a gain map or a film. Like the
-// next two tables, it is an argument of matchProperties.
+// next table, it is an argument of matchProperties.
 var companions = map[string][]string{
 	"http://ns.adobe.com/hdr-gain-map/1.0/":           {""},
 	"http://ns.apple.com/HDRGainMap/1.0/":             {""},
@@ -20,21 +20,13 @@ var companions = map[string][]string{
 	"http://ns.adobe.com/xmp/note/":                   {"HasExtendedXMP"},
 }
 
-// locations are properties about the place where the picture was taken.
-var locations = map[string][]string{
-	exifNamespace:                                 {"GPS"},
-	"http://ns.adobe.com/photoshop/1.0/":          {"City", "State", "Country"},
-	"http://iptc.org/std/Iptc4xmpCore/1.0/xmlns/": {"Location", "CountryCode"},
-	"http://iptc.org/std/Iptc4xmpExt/2008-02-29/": {"Location"},
-}
-
 // colourSpaces are properties that name the picture's colour space.
 var colourSpaces = map[string][]string{exifNamespace: {"ColorSpace"}, "http://ns.adobe.com/photoshop/1.0/": {"ICCProfile"}}
 
 // matchProperties returns a function that matches names in an XMP packet. begins has the beginnings
 // of the names by namespace. An empty beginning also matches the declaration of the namespace, since
 // some programs only search for its text. The result is nil if no name in the packet can match.
-func matchProperties(xmp []byte, begins map[string][]string) func(xml.Name) bool {
+func matchProperties(xmp []byte, begins map[string][]string) chooser {
 	gone := make(map[string][]string) // by prefix
 	for namespace, names := range begins {
 		for prefix := range prefixesOf(xmp, namespace) {
@@ -44,7 +36,7 @@ func matchProperties(xmp []byte, begins map[string][]string) func(xml.Name) bool
 	if len(gone) == 0 {
 		return nil
 	}
-	return func(n xml.Name) bool {
+	return func(n xml.Name, _ []byte) bool {
 		if n.Space == "xmlns" {
 			return slices.Contains(gone[n.Local], "")
 		}
@@ -52,33 +44,54 @@ func matchProperties(xmp []byte, begins map[string][]string) func(xml.Name) bool
 	}
 }
 
-// without returns XML without the elements and attributes that gone chooses.
-func without(text []byte, gone func(xml.Name) bool) []byte {
+// chooser chooses parts of XML. It gets an attribute's name and value, an element's name without a
+// value, and texts and comments without a name.
+type chooser func(name xml.Name, value []byte) bool
+
+// keyAttributes hold the real name of an element in GDAL's and OME's lists: <Item name="…">.
+var keyAttributes = []string{"name", "key", "K"}
+
+// without returns XML without the parts that gone chooses. A text takes its element with it.
+func without(text []byte, gone chooser) []byte {
 	if gone == nil {
 		return text
 	}
 	var edits []edit
-	depth, begin := 0, uint64(0) // of the element that is left out
+	var open []uint64 // where the elements around a token begin
+	dropped := 0      // length of open at the element that is left out
 	for at, t := range tokens(text) {
 		switch t := t.(type) {
 		case xml.StartElement:
-			if depth > 0 || gone(t.Name) {
-				if depth++; depth == 1 {
-					begin = at.from
-				}
+			if open = append(open, at.from); dropped > 0 {
+				continue
+			}
+			if gone(t.Name, nil) || slices.ContainsFunc(t.Attr, func(a xml.Attr) bool {
+				return slices.Contains(keyAttributes, fullName(a.Name)) && gone(xml.Name{Local: a.Value}, nil)
+			}) {
+				dropped = len(open)
 				continue
 			}
 			for _, a := range attributesIn(text, int(at.from), t) {
-				if gone(a.name) {
+				if gone(a.name, a.text.in(text)) {
 					edits = append(edits, edit{extent{a.named.from, a.text.to + 1}, ""})
 				}
 			}
 		case xml.EndElement:
-			if depth == 0 {
+			if dropped > 0 && dropped == len(open) {
+				begin := open[dropped-1]
+				for len(edits) > 0 && edits[len(edits)-1].from >= begin {
+					edits = edits[:len(edits)-1]
+				}
+				edits, dropped = append(edits, edit{extent{begin, at.to}, ""}), 0
+			}
+			open = open[:max(len(open)-1, 0)]
+		default:
+			if dropped > 0 || !gone(xml.Name{}, at.in(text)) {
 				continue
 			}
-			if depth--; depth == 0 {
-				edits = append(edits, edit{extent{begin, at.to}, ""})
+			edits = append(edits, edit{at, ""})
+			if _, isText := t.(xml.CharData); isText {
+				dropped = len(open)
 			}
 		}
 	}

@@ -6,7 +6,7 @@ GO      ?= go
 
 # Linters, tests and builds share the build cache only if their flags are the same.
 FLAGS := -trimpath -tags=urfave_cli_no_docs,nodynamic
-export GOFLAGS := $(strip $(filter-out $(FLAGS),$(shell $(GO) env GOFLAGS)) $(FLAGS))
+export GOFLAGS := $(strip $(filter-out $(FLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) $(FLAGS))
 export CGO_ENABLED := 0
 
 RELEASE := $(shell sed -n 's/^const Release = "\(.*\)"$$/\1/p' internal/version/version.go)
@@ -34,19 +34,34 @@ AXE := 4.14.1
 .PHONY: build install uninstall dist packages lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-long soak bench bench-peers bench-kernels
 
+# A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
+SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
+	\( -name testdata -o -name '[._]*' -o -name '*_test.go' -o -name '*.md' \) -prune -o -type f -exec cksum {} + | \
+	LC_ALL=C sort -u | cksum
+CURRENT  = $(shell test -x $(BIN)-rank$(SUFFIX) -a -x $(BIN)-codec$(SUFFIX) && $(abspath $(BIN)) man >/dev/null 2>&1 && \
+	test "$$($(SOURCES))" = "$$(cat $(BIN)$(SUFFIX).sources 2>/dev/null)" && echo yes)
+OBSTACLE = $(shell if ! command -v $(GO) >/dev/null; then echo '$(GO) is not in PATH'; \
+	elif git rev-parse 2>&1 | grep -q safe.directory; then echo 'git does not trust this folder'; fi)
+
 # halorun; halorun-rank, the small program of its ranks; halorun-codec, which decodes HEIC and AVIF.
 build:
+	$(if $(OBSTACLE),$(error cannot build a current $(BIN): $(OBSTACLE); run 'make build' with Go, as the owner of this folder))
+	@mkdir -p $(dir $(BIN)) && rm -f $(BIN)$(SUFFIX).sources && $(SOURCES) > $(BIN)$(SUFFIX).building
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)$(SUFFIX) ./cmd/halorun
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)-rank$(SUFFIX) ./cmd/halorun-rank
 	$(GO) build -ldflags '-s -w' -o $(BIN)-codec$(SUFFIX) ./cmd/halorun-codec
 	tail -c 99 $(BIN)-rank$(SUFFIX) | grep -aqF '$(MARK)' || echo '$(MARK)' >> $(BIN)-rank$(SUFFIX)
+	@mv $(BIN)$(SUFFIX).building $(BIN)$(SUFFIX).sources
 
 # The program, its man page and the completions of three shells, each in the folder where it is
-# looked up.
+# looked up. A current build is installed as it is.
 PREFIX  ?= /usr/local
 DESTDIR ?=
 TO      := $(DESTDIR)$(PREFIX)
-install: build
+ifneq ($(filter install,$(MAKECMDGOALS)),)
+install: $(if $(CURRENT),$(if $(filter build clean,$(MAKECMDGOALS)),build),build)
+endif
+install:
 	install -D -m 755 $(BIN)$(SUFFIX) "$(TO)"/bin/halorun
 	install -m 755 $(BIN)-rank$(SUFFIX) "$(TO)"/bin/halorun-rank
 	install -m 755 $(BIN)-codec$(SUFFIX) "$(TO)"/bin/halorun-codec

@@ -113,6 +113,36 @@ func plainText(s string) string {
 	return string(plain)
 }
 
+// 'make install' needs Go only if the build is missing or stale, and then says so in one line.
+func TestInstallWithoutGo(t *testing.T) {
+	dir := t.TempDir()
+	shell := func(command string) (string, error) {
+		cmd := exec.Command("sh", "-ec", command)
+		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "SOURCE=" + sourceDir}
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	const checkout = `cp "$SOURCE"/../../Makefile .; mkdir -p cmd internal/version; touch go.mod go.sum internal/version/version.go
+		echo 'test $1 = env || cp /bin/true $5' > compiler; chmod +x compiler`
+	const build = "make build GO=./compiler;"
+	for _, step := range []struct {
+		command string
+		current bool
+	}{
+		{checkout, false}, {build, true}, {"touch edges.png cmd/a_test.go", true}, {"echo new > cmd/page.js", false},
+		{"make install GO=./compiler DESTDIR=root", true}, {"rm cmd/page.js", false}, {build + "rm bin/halorun-codec", false},
+	} {
+		if out, err := shell(step.command); err != nil {
+			t.Fatalf("%s: %v: %s", step.command, err, out)
+		}
+		out, err := shell("make -s install GO=missing-go DESTDIR=root")
+		refused := err != nil && strings.Count(out, "\n") == 1 && strings.Contains(out, "make build")
+		if step.current && (err != nil || out != "") || !step.current && !refused {
+			t.Errorf("after %s: %v: %s", step.command, err, out)
+		}
+	}
+}
+
 // 'make install' installs all files in the right places.
 func TestInstall(t *testing.T) {
 	program, err := builtProgram()

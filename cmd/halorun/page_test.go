@@ -203,6 +203,37 @@ func TestPageCommands(t *testing.T) {
 	}
 }
 
+// The page continues an upload only with the same file, and uploads that wait survive an outage.
+func TestPageResumes(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	b := browse(t, serves(t, dir, "-n", "1").url, 1280, 800)
+	b.await(`document.querySelector("#welcome")?.offsetParent`)
+	ids := evaluate[[]string](b, `(async () => {
+		const { loadPictures, pictures, take } = await import("./page/pictures.js");
+		const tus = { "Tus-Resumable": "1.0.0" }, online = fetch, ids = [];
+		for (const name of ["same.pgm", "other.pgm"]) {
+			const answer = await fetch("v1/uploads", { method: "POST", body: "P5 4 1 255 ab", headers: { ...tus, "Upload-Length": 15,
+				"Upload-Metadata": "filename " + btoa(name), "Content-Type": "application/offset+octet-stream" } });
+			ids.push(answer.headers.get("Location").split("/").pop());
+		}
+		await loadPictures();
+		const until = async (test) => { while (!test()) await new Promise((wake) => setTimeout(wake, 10)); };
+		window.fetch = () => Promise.reject(new TypeError("offline"));
+		take(Object.entries({ same: "abcd", other: "axyz", third: "3333", fourth: "4444" }).map(([name, row]) => new File(["P5 4 1 255 " + row], name + ".pgm")));
+		await until(() => pictures.slice(0, 3).every((p) => p.paused || p.error));
+		window.fetch = online;
+		dispatchEvent(new Event("online"));
+		await until(() => pictures.every((p) => !p.file));
+		return [...ids, ...pictures.map((p) => p.id ?? "none")];
+	})()`)
+	for i, want := range []string{"abcd", "ab", "abcd", "axyz", "3333", "4444"} {
+		if got, err := os.ReadFile(filepath.Join(dir, "uploads", ids[i])); string(got) != "P5 4 1 255 "+want {
+			t.Errorf("upload %d: %q, %v; want the row %q", i, got, err, want)
+		}
+	}
+}
+
 // noise returns a picture with transparent parts that cannot be compressed.
 func noise(width, height int) image.Image {
 	m := image.NewNRGBA(image.Rect(0, 0, width, height))

@@ -162,8 +162,8 @@ func (o *ownedUploads) GetUpload(ctx context.Context, id string) (handler.Upload
 	return u, err
 }
 
-// finished returns a complete upload of the client. missing is the status if there is none.
-func (s *Server) finished(ctx context.Context, id string, missing int) (info handler.FileInfo, err error) {
+// upload returns an upload of the client. missing is the status if there is none.
+func (s *Server) upload(ctx context.Context, id string, missing int) (info handler.FileInfo, err error) {
 	kept := ownedUploads{filestore.New(s.Store.Uploads()), s.uploaded}
 	u, err := kept.GetUpload(ctx, id)
 	if errors.Is(err, handler.ErrNotFound) {
@@ -172,7 +172,12 @@ func (s *Server) finished(ctx context.Context, id string, missing int) (info han
 	if err != nil {
 		return info, err
 	}
-	info, err = u.GetInfo(ctx)
+	return u.GetInfo(ctx)
+}
+
+// finished is like upload, but returns a problem unless the upload is complete.
+func (s *Server) finished(ctx context.Context, id string, missing int) (handler.FileInfo, error) {
+	info, err := s.upload(ctx, id, missing)
 	if err == nil && (info.SizeIsDeferred || info.Offset != info.Size) {
 		err = problemf(http.StatusConflict, "upload %s is not complete: the server has %d of %d bytes", id, info.Offset, info.Size)
 	}

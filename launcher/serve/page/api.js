@@ -9,6 +9,9 @@ export class Problem extends Error {
   }
 }
 
+// isOutage reports whether a status means that the server is unreachable, directly or through a proxy.
+export const isOutage = (status) => [0, 408, 502, 503, 504].includes(status);
+
 let loggedOut = () => {};
 
 // onLogout sets what happens when the server does not know the user any more.
@@ -30,7 +33,7 @@ export async function request(method, path, options = {}) {
 async function problemOf(answer) {
   const { detail } = await answer.json().catch(() => ({}));
   if (answer.status === 401) loggedOut();
-  return new Problem(answer.status, detail ?? answer.statusText, Number(answer.headers.get("Retry-After")) || 0);
+  return new Problem(answer.status, detail ?? answer.statusText, Number(answer.headers.get("Retry-After")) || (isOutage(answer.status) ? 2 : 0));
 }
 
 export const getJSON = async (path, options) => (await request("GET", path, options)).json();

@@ -1,7 +1,7 @@
 // One of the user's pictures: its upload, and its line in the list.
 import { request } from "./api.js";
 import { element } from "./dom.js";
-import { create, send } from "./upload.js";
+import { send } from "./upload.js";
 import { reason, sizeText } from "./words.js";
 
 export class Picture {
@@ -22,7 +22,7 @@ export class Picture {
   get selected() { return this.box.checked; }
   set selected(on) { this.box.checked = on; }
 
-  // continues reports whether the file is the one whose upload was interrupted.
+  // continues reports whether the file may be the one whose upload was interrupted. send compares the bytes.
   continues(file) {
     return !this.complete && !this.file && this.name === file.name && this.bytes === file.size;
   }
@@ -32,8 +32,7 @@ export class Picture {
     this.stop = new AbortController();
     delete this.error;
     try {
-      this.id ??= await create(this.file);
-      await send(this.id, this.file, (received, paused) => {
+      await send(this, this.file, (received, paused) => {
         this.paused = paused;
         this.receive(received ?? this.received);
       }, this.stop.signal);
@@ -41,6 +40,7 @@ export class Picture {
       if (error.name !== "AbortError") this.error = error.message;
     }
     delete this.file;
+    delete this.paused;
     this.update();
   }
 

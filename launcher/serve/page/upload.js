@@ -1,5 +1,5 @@
 // Uploads of files in parts (tus 1.0). A lost connection only pauses an upload.
-import { request } from "./api.js";
+import { getJSON, isOutage, request } from "./api.js";
 
 const version = { "Tus-Resumable": "1.0.0" };
 const pauses = [1, 2, 4, 8, 15]; // seconds before new attempts
@@ -7,36 +7,81 @@ const pauses = [1, 2, 4, 8, 15]; // seconds before new attempts
 const base64 = (text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
 
 // create announces a file, and returns the ID of its upload.
-export async function create(file) {
+async function create(file) {
   const answer = await request("POST", "v1/uploads", {
     headers: { ...version, "Upload-Length": file.size, "Upload-Metadata": `filename ${base64(file.name)}` },
   });
   return answer.headers.get("Location").split("/").pop();
 }
 
-// send sends the part of a file that the server does not have. progress gets the bytes that have arrived,
-// and whether the upload is paused.
-export async function send(id, file, progress, signal) {
-  const path = `v1/uploads/${id}`;
+// send sends the part of a file that the server does not have. It sets upload.id to a new upload if there is
+// none, or if the server has bytes of another file. progress gets the bytes that have arrived, and whether
+// the upload is paused.
+export async function send(upload, file, progress, signal) {
+  let same = 0; // bytes of the upload that are known to be those of the file
   for (let attempt = 0; ;) {
     try {
+      upload.id ??= await create(file);
+      const path = `v1/uploads/${upload.id}`;
       const head = await request("HEAD", path, { headers: version, signal });
       const from = Number(head.headers.get("Upload-Offset"));
+      if (!await matches(path, file, same, from, signal)) {
+        delete upload.id; // that upload stays for its own file
+        same = 0;
+        progress(0, false);
+        continue;
+      }
+      same = from;
       progress(from, false);
       if (from === file.size) return;
-      await sendFrom(path, file, from, (sent) => {
+      same = await sendFrom(path, file, from, (sent) => {
         attempt = 0;
         progress(sent, false);
       }, signal);
     } catch (error) {
-      if (signal.aborted || error.status >= 400 && error.status < 500 && ![408, 409, 423, 429].includes(error.status)) throw error;
+      const passes = isOutage(error.status) || upload.id && (error.status >= 500 || [409, 423, 429].includes(error.status));
+      if (signal.aborted || !passes) throw error;
+      await read(file, 0, 1); // to XMLHttpRequest, a changed file looks like a lost connection
       progress(undefined, true);
       await pause(pauses[Math.min(attempt++, pauses.length - 1)], signal);
     }
   }
 }
 
-// sendFrom uses XMLHttpRequest, because fetch does not say how much it has sent.
+const stretch = 16 << 20; // bytes that are compared at a time
+
+// matches reports whether the upload and the file have the same bytes between two offsets. Names, sizes and
+// times do not tell scans apart.
+async function matches(path, file, from, end, signal) {
+  for (; from < end; from += stretch) {
+    const to = Math.min(from + stretch, end);
+    const [theirs, ours] = await Promise.all([getJSON(`${path}/checksum?from=${from}&to=${to}`, { signal }), read(file, from, to).then(crc32)]);
+    if (theirs.crc32 !== ours) return false;
+  }
+  return true;
+}
+
+async function read(file, from, to) {
+  try {
+    return new Uint8Array(await file.slice(from, to).arrayBuffer());
+  } catch {
+    throw new Error("The file has changed or cannot be read; choose it again.");
+  }
+}
+
+const crcTable = Int32Array.from({ length: 256 }, (_, crc) => {
+  for (let bit = 0; bit < 8; bit++) crc = crc >>> 1 ^ (crc & 1) * 0xedb88320;
+  return crc;
+});
+
+// Browsers offer their own digests only with HTTPS.
+function crc32(bytes) {
+  let crc = -1;
+  for (let i = 0; i < bytes.length; i++) crc = crc >>> 8 ^ crcTable[(crc ^ bytes[i]) & 255];
+  return ~crc >>> 0;
+}
+
+// sendFrom returns the new offset. It uses XMLHttpRequest, because fetch does not say how much it has sent.
 function sendFrom(path, file, from, sent, signal) {
   return new Promise((resolve, reject) => {
     const r = new XMLHttpRequest();
@@ -45,7 +90,7 @@ function sendFrom(path, file, from, sent, signal) {
     for (const [name, value] of Object.entries(headers)) r.setRequestHeader(name, value);
     const failed = () => reject(Object.assign(new Error(detailOf(r)), { status: r.status }));
     r.upload.onprogress = (e) => sent(from + e.loaded);
-    r.onload = () => (r.status < 300 ? resolve() : failed());
+    r.onload = () => (r.status < 300 ? resolve(Number(r.getResponseHeader("Upload-Offset"))) : failed());
     r.onerror = failed;
     r.onabort = () => reject(new DOMException("cancelled", "AbortError"));
     signal.addEventListener("abort", () => r.abort(), { once: true });

@@ -93,7 +93,7 @@ func serveLimitFlags() []cli.Flag {
 		cmdline.Within(&cli.IntFlag{Name: "max-pictures", Value: l.ClientPictures, Usage: "keep at most `N` pictures for a client"}, "the number of pictures", 1, cmdline.NoLimit),
 		size("max-stored", "1TiB", "keep at most `SIZE` of pictures and results for a client"),
 		cmdline.Within(&cli.IntFlag{Name: "max-queue", Value: l.Queue, Usage: "let at most `N` pictures of all clients wait"}, "the number of pictures", 1, cmdline.NoLimit),
-		size("min-free", "1GiB", "accept nothing more when the disk has less than `SIZE` left"),
+		size("min-free", "1GiB", "accept no pictures and keep no results that leave less than `SIZE` of the disk free"),
 		cmdline.AtLeast(&cli.DurationFlag{Name: "keep", Value: l.Keep, Usage: "delete results `D` after the last picture of their job has ended"}, time.Second),
 	}
 }

@@ -82,7 +82,12 @@ func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e
 		return ErrLater
 	}
 	defer s.feeder.leave()
-	err = s.compute(r.Context(), p)
+	if err := s.room(e.least); err != nil {
+		return err
+	}
+	ctx, stop := s.watchDisk(r.Context(), e, 0)
+	defer stop()
+	err = s.compute(ctx, p)
 	if !p.Preview && r.Context().Err() == nil {
 		s.converted.add(p.Client, p.Name, err)
 	}

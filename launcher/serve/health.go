@@ -36,7 +36,7 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) error {
 
 // ready fails if the server accepts no more pictures.
 func (s *Server) ready(w http.ResponseWriter, _ *http.Request) error {
-	if err := s.Limits.room(s.Store.Dir(), 0); err != nil {
+	if err := s.room(0); err != nil {
 		return unavailable(err)
 	}
 	if err := s.Limits.keep(s.Store, "", 1, 0); err != nil {

@@ -26,6 +26,8 @@ type estimate struct {
 	// Work as in ranks.Picture, and the bytes of memory that one rank needs. Both are too low for
 	// operations such as trim, whose result only a rank can foresee.
 	work, memory int64
+	// Bytes of the result without compression, and the bytes that its file has at least.
+	samples, least int64
 
 	compression string // as in raster.Output, like level
 	level       int
@@ -77,6 +79,10 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
 	e.work, e.memory = p.Work(), p.AloneMemory()
+	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.Channels)
+	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
+		e.least = size
+	}
 	e.etag, err = o.etag(sum, e.format, ranks.RevisionsOf(in, chain, e.format))
 	return e, err
 }

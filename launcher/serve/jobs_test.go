@@ -260,6 +260,28 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
+// A client keeps exactly as many results as fit into its limit, even if they end at the same time.
+func TestResultsCountAsStored(t *testing.T) {
+	for _, format := range []string{"ppm", "png"} {
+		in := picture(t, 1)
+		size := int64(len(expectedResult(t, in, format, "resize:width=500")))
+		s := start(t, t.TempDir(), func(c *Config) { c.Limits.ClientBytes = 4*size - 1 })
+		gate := make(chan struct{})
+		s.ranks.before = func(context.Context, Picture) error { <-gate; return nil }
+		jobs, done := make([]jobView, 6), 0
+		for i := range jobs {
+			s.do("POST", "/v1/jobs?op=resize:width=500&format="+format, in).want(t, 202).json(t, &jobs[i])
+		}
+		close(gate)
+		for _, j := range jobs {
+			done += s.waitFor(j.ID).Done
+		}
+		if kept, err := os.ReadDir(s.Store.Result("")); done != 3 || len(kept) != 3 {
+			t.Errorf("%s: %d pictures are done, with %d files, want 3: %v", format, done, len(kept), err)
+		}
+	}
+}
+
 // TestDeleteRunningJob checks that deleting a job cancels its pictures and no others, and leaves no
 // files.
 func TestDeleteRunningJob(t *testing.T) {

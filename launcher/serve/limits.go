@@ -5,8 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/launcher/serve/store"
 )
 
@@ -102,18 +100,6 @@ func (a *admission) admit(client string, want amount) (release func(), err error
 			delete(a.client, client)
 		}
 	}), nil
-}
-
-// room returns a problem unless the disk has room for more bytes.
-func (l Limits) room(dir string, bytes int64) error {
-	var fs unix.Statfs_t
-	if err := unix.Statfs(dir, &fs); err != nil {
-		return err
-	}
-	if free := int64(min(fs.Bavail, 1<<40)) * fs.Bsize; fs.Blocks > 0 && free-bytes < l.Free {
-		return exceeded(http.StatusInsufficientStorage, "disk", time.Minute, "the server's disk is full; try again later")
-	}
-	return nil
 }
 
 // keep returns a problem unless the server may keep more pictures of a client.

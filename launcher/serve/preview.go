@@ -81,7 +81,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	defer cancel()
 	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key)}, func(ctx context.Context, path string) error {
 		const channels = 4
-		if err := s.Limits.room(s.Store.Dir(), int64(u.input.Width)*int64(u.input.Height)*channels); err != nil {
+		if err := s.room(int64(u.input.Width) * int64(u.input.Height) * channels); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)

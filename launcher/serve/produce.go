@@ -7,14 +7,13 @@ import (
 	"net/http"
 	"os"
 
-	"golang.org/x/sys/unix"
-
+	"halorun/internal/files"
 	"halorun/launcher/serve/store"
 )
 
 // produce makes the result of a picture and describes it. The error is a problem if the picture has
-// failed for good.
-func (s *Server) produce(ctx context.Context, j *store.Job, picture int) (end store.End, err error) {
+// failed for good. need is as in computeResult.
+func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *int64) (end store.End, err error) {
 	var o order
 	if err := json.Unmarshal(j.Order, &o); err != nil {
 		return end, err
@@ -36,7 +35,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int) (end st
 	if made := s.Store.Made(j.Client, e.etag); made == "" || os.Link(made, output) != nil {
 		p := o.picture(e)
 		p.Client, p.Job, p.Number, p.Name, p.Input, p.Output = j.Client, j.ID, picture, in.Name, input, output
-		if err := s.compute(ctx, p); err != nil {
+		if err := s.computeResult(ctx, j, p, e, need); err != nil {
 			_ = os.Remove(output)
 			return end, err
 		}
@@ -46,6 +45,31 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int) (end st
 		return end, err
 	}
 	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag}, nil
+}
+
+// computeResult computes a picture of a job without taking the space of Limits.Free. need is the size of
+// the result as far as earlier tries have shown it, so that the next try waits until it can succeed.
+func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e estimate, need *int64) error {
+	release, err := s.promiseStored(ctx, j, p.Number, e.least) // so that no rank works in vain
+	if err != nil {
+		return err
+	}
+	release()
+	freed := occupied(p.Input) // the result replaces the input
+	if release, err = s.promiseDisk(ctx, j, p.Number, max(*need, e.least, 1)-freed); err != nil {
+		return err
+	}
+	defer release()
+	spare := s.spare()
+	ctx, stop := s.watchDisk(ctx, e, min(0, spare)-freed)
+	defer stop()
+	err = s.compute(ctx, p)
+	if size := occupied(p.Output); err == nil && size > freed {
+		*need, err = size, s.room(-freed)
+	} else if isDiskFull(err) {
+		*need = min(e.samples, max(0, spare)+freed+1)
+	}
+	return err
 }
 
 // compute has ranks compute a picture. The error is a problem if the picture is to blame.
@@ -60,6 +84,9 @@ func (s *Server) compute(ctx context.Context, p Picture) error {
 	if wrong := new(PictureError); errors.As(err, &wrong) {
 		return problemf(http.StatusUnprocessableEntity, "%v", wrong)
 	}
+	if err != nil && isDiskFull(context.Cause(ctx)) {
+		return ErrDiskFull
+	}
 	if err != nil && ctx.Err() != nil {
 		return ErrLater
 	}
@@ -70,5 +97,5 @@ func (s *Server) compute(ctx context.Context, p Picture) error {
 func passes(err error) bool { return errors.Is(err, ErrLater) || isDiskFull(err) }
 
 func isDiskFull(err error) bool {
-	return errors.Is(err, ErrDiskFull) || errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)
+	return errors.Is(err, ErrDiskFull) || files.IsFull(err)
 }

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"errors"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -46,26 +47,29 @@ func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
 	if !s.Store.Waits(j.ID, picture) {
 		return // it was cancelled or deleted
 	}
+	var need int64
 	for try := 1; ctx.Err() == nil; try++ {
-		state := store.Done
-		end, err := s.produce(ctx, j, picture)
+		end, err := s.produce(ctx, j, picture, &need)
+		if err == nil {
+			if err = s.record(ctx, j, picture, store.Done, end); err == nil {
+				return
+			}
+		}
 		var wrong *problem
 		if errors.As(err, &wrong) {
-			state, end, err = store.Failed, store.End{Error: wrong.Detail}, nil
+			end, err = store.End{Error: wrong.Detail}, nil
 		}
 		if ctx.Err() != nil || err != nil && s.feeder.isClosed() {
 			return // it stays in the queue, unless the job was deleted
 		}
-		if err != nil && try >= maxTries && !passes(err) {
+		if err != nil && try >= maxTries && !passes(err) && end.Result == "" {
 			s.Log.Error("a picture has failed", "job", j.ID, "picture", picture, "error", err)
-			state, end, err = store.Failed, store.End{Error: j.Pictures[picture].Name + ": the server could not read or write this picture"}, nil
+			end, err = store.End{Error: j.Pictures[picture].Name + ": the server could not read or write this picture"}, nil
 		}
 		if err == nil {
-			end.Time = time.Now().UTC()
-			err = s.Store.Finish(j.ID, picture, state, end)
+			err = s.record(ctx, j, picture, store.Failed, end)
 		}
 		if err == nil {
-			s.counts.pictures(state).Add(1)
 			return
 		}
 		s.Log.Warn("a picture waits", "job", j.ID, "picture", picture, "error", err)
@@ -76,4 +80,19 @@ func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// record ends a picture. The error is a problem if the client may not keep the result.
+func (s *Server) record(ctx context.Context, j *store.Job, picture int, state store.State, end store.End) error {
+	release, err := s.promiseStored(ctx, j, picture, end.Bytes)
+	if err != nil {
+		_ = os.Remove(s.Store.Result(end.Result)) // otherwise the next server removes it
+		return err
+	}
+	defer release()
+	end.Time = time.Now().UTC()
+	if err = s.Store.Finish(j.ID, picture, state, end); err == nil {
+		s.counts.pictures(state).Add(1)
+	}
+	return err
 }

@@ -29,7 +29,7 @@ func (s *Server) admitBody(r *http.Request) (release func(), err error) {
 	if release, err = s.admission.admit(clientOf(r.Context()), amount{requests: 1, bytes: size}); err != nil {
 		return nil, err
 	}
-	if err := s.Limits.room(s.Store.Dir(), size); err != nil {
+	if err := s.room(size); err != nil {
 		release()
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (s *Server) receive(w http.ResponseWriter, r *http.Request, pathOf func(i i
 	if v, err = queryOf(r); err != nil {
 		return nil, nil, err
 	}
-	body := &paced{Reader: r.Body, pace: s.Limits.pace(w), room: func(n int64) error { return s.Limits.room(s.Store.Dir(), n) }}
+	body := &paced{Reader: r.Body, pace: s.Limits.pace(w), room: s.room}
 	defer body.received()
 	kind, attributes, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if kind == "multipart/form-data" {
@@ -99,7 +99,7 @@ func (s *Server) receiveForm(w http.ResponseWriter, form *multipart.Reader, v ur
 		if errors.Is(err, io.EOF) {
 			return v, all, nil
 		}
-		if wrong := new(problem); errors.As(err, &wrong) || errors.Is(err, os.ErrDeadlineExceeded) {
+		if wrong := new(problem); errors.As(err, &wrong) || isDiskFull(err) || errors.Is(err, os.ErrDeadlineExceeded) {
 			return nil, all, err
 		}
 		if err != nil {

@@ -52,6 +52,7 @@ type Server struct {
 	copies    *preview.Copies // of uploads
 	counts    counts
 	volume    volume
+	promises  promises
 	converted converted
 	began     time.Time
 
@@ -68,6 +69,7 @@ func New(c Config) (*Server, error) {
 	s := &Server{Config: c, began: time.Now().UTC(), guard: newGuard(c.Tokens, c.Names), admission: &admission{limits: c.Limits, client: make(map[string]amount)}}
 	s.running.cancel = make(map[string]context.CancelFunc)
 	s.ctx, s.stop = context.WithCancelCause(context.Background())
+	s.promises.bytes = make(map[string]int64)
 	s.feeder = newFeeder()
 	s.copies = preview.New(preview.Config{Path: func() string { return c.Store.Work("preview-" + newID()) }, Bytes: c.Limits.Previews, Idle: previewIdle})
 	uploads, err := s.uploads()

@@ -54,7 +54,7 @@ func (s *Server) uploads() (http.Handler, error) {
 			now := time.Now().UTC()
 			c.MetaData = handler.MetaData{nameKey: cleanName(e.Upload.MetaData[nameKey]), ownerKey: owner, createdKey: now.Format(time.RFC3339Nano)}
 			pictures, bytes := s.uploaded.usage(owner)
-			if err = s.Limits.room(s.Store.Dir(), e.Upload.Size); err == nil {
+			if err = s.room(e.Upload.Size); err == nil {
 				err = s.Limits.keep(s.Store, owner, pictures+1, bytes+e.Upload.Size)
 			}
 			if err == nil {

@@ -201,7 +201,7 @@ func (p *pending) forget() {
 }
 
 // mark describes a file in Job.Temp. Members that can read this file share the Dispatcher's output
-// folder.
+// folder. A mark without a name describes that folder itself, and only to members on the same machine.
 type mark struct {
 	Name    string
 	Content []byte
@@ -213,11 +213,14 @@ type mark struct {
 // makeMark writes the mark.
 func makeMark(j *Job) (mark, error) {
 	k := mark{Name: "mark-0", Content: randomBytes(32), Boot: machine.Boot()}
-	if err := os.Mkdir(j.Temp, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
-		return k, err
-	}
 	path := filepath.Join(j.Temp, k.Name)
-	if err := os.WriteFile(path, k.Content, 0o666); err != nil {
+	err := os.Mkdir(j.Temp, 0o777)
+	if err == nil || errors.Is(err, fs.ErrExist) {
+		err = os.WriteFile(path, k.Content, 0o666)
+	}
+	if j.Serves && files.IsFull(err) { // a server must start, so that its clients can delete results
+		k.Name, path = "", j.Output
+	} else if err != nil {
 		return k, err
 	}
 	st, err := os.Stat(path)
@@ -229,6 +232,10 @@ func makeMark(j *Job) (mark, error) {
 
 // canWrite reports whether this member can write the Dispatcher's output folder.
 func (m *Member) canWrite(k mark) bool {
+	if k.Name == "" {
+		st, err := os.Stat(m.job.Output)
+		return err == nil && k.Boot == m.boot && deviceOf(st) == k.Device && inodeOf(st) == k.Inode && unix.Access(m.job.Output, unix.W_OK|unix.X_OK) == nil
+	}
 	f, st, err := files.OpenRegular(filepath.Join(m.job.Temp, k.Name), os.O_RDONLY)
 	if err != nil {
 		return false

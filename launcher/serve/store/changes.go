@@ -116,6 +116,7 @@ func (s *Store) Cancel(job string, end End) error {
 func (s *Store) DeletePicture(job string, picture int) error {
 	deleted := Picture{State: Deleted, End: &End{Time: time.Now().UTC()}}
 	return s.commit(&change{
+		frees: true,
 		prepare: func() ([][]byte, error) {
 			p := s.picture(job, picture)
 			if p == nil {
@@ -137,6 +138,7 @@ func (s *Store) DeletePicture(job string, picture int) error {
 // Delete deletes a job with its files. The caller then stops what still computes its pictures.
 func (s *Store) Delete(job string) error {
 	return s.commit(&change{
+		frees: true,
 		prepare: func() ([][]byte, error) {
 			if s.jobs[job] == nil {
 				return nil, nil

@@ -1,12 +1,18 @@
 package store
 
-import "os"
+import (
+	"os"
+	"slices"
+
+	"halorun/internal/files"
+)
 
 // change is a change of the store. Its functions are called with Store.mu held.
 type change struct {
 	prepare func() ([][]byte, error) // returns the records; none if there is nothing to do
 	apply   func()                   // changes the memory after the records are on the disk
 	undo    func()                   // after prepare has succeeded and writing has failed; may be nil
+	frees   bool                     // it deletes files, so it is applied even if the disk has no room for its records
 
 	ended bool
 	err   error
@@ -35,9 +41,10 @@ func (s *Store) commit(c *change) error {
 func (s *Store) commitAll(all []*change) {
 	err := s.write(s.prepare(all))
 	s.apply(all, err)
-	if err == nil && s.log.Bytes() >= s.compact {
-		// The changes are on the disk in any case. After an error the next one begins a new journal.
-		s.failed = s.begin(nil) != nil
+	freed := files.IsFull(err) && slices.ContainsFunc(all, func(c *change) bool { return c.frees })
+	if freed || err == nil && s.log.Bytes() >= s.compact {
+		// The changes are applied in any case. After an error the next one begins a new journal.
+		s.failed = s.begin() != nil
 	}
 }
 
@@ -60,7 +67,7 @@ func (s *Store) apply(all []*change, err error) {
 		c.ended = true
 		switch {
 		case c.err != nil:
-		case err == nil:
+		case err == nil, c.frees && files.IsFull(err):
 			c.apply()
 		default:
 			if c.err = err; c.undo != nil {
@@ -81,7 +88,7 @@ func (s *Store) write(records [][]byte) error {
 	}
 	if s.failed {
 		// A journal accepts nothing after an error, such as a full disk.
-		if err := s.begin(nil); err != nil {
+		if err := s.begin(); err != nil {
 			return err
 		}
 	}

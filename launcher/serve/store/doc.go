@@ -23,4 +23,7 @@
 // The former server learns this by itself, even if it was only suspended: after each write it checks
 // that its journal is the newest, and only then says that the write has succeeded. So the new server
 // has read every record for which the former server has reported success.
+//
+// On a full disk the copy of step 2 waits for the first write that finds room. Until then the older
+// journals stay, and jobs can only be read and deleted.
 package store

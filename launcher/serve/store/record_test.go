@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,7 +12,8 @@ func TestOlderJournal(t *testing.T) {
 	dir := t.TempDir()
 	b, err := os.ReadFile("testdata/journal-1")
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "journal-1"), b, 0o600)
+		err = errors.Join(os.WriteFile(filepath.Join(dir, "journal-1"), b, 0o600),
+			os.Mkdir(filepath.Join(dir, results), 0o700), os.WriteFile(filepath.Join(dir, results, "first.0-1"), nil, 0o600))
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -9,11 +9,12 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/files"
 	"halorun/ranks/journal"
 )
 
-// Store is the data folder of the server that writes it. It is safe for concurrent use. After an
-// error of the journal or a takeover, nothing more can be written.
+// Store is the data folder of the server that writes it. It is safe for concurrent use. After a
+// takeover, nothing more can be written.
 type Store struct {
 	dir string
 
@@ -26,6 +27,7 @@ type Store struct {
 	log     *journal.Log
 	compact int64 // size at which the journal is compacted
 	failed  bool  // the last write to the journal has failed
+	blank   bool  // the journal is empty, and older ones have the records
 	closed  bool
 
 	// mu guards the fields below. number, jobs and kept change only while writing is held, too, so either
@@ -88,10 +90,18 @@ func take(dir string, step func()) (*Store, error) {
 	if len(all) > 0 {
 		s.number = all[len(all)-1]
 	}
-	if err := s.begin(func() (err error) {
+	if err = s.claimNext(); files.IsFull(err) && s.lockNewest() {
+		err = nil
+	}
+	if err == nil {
+		s.pause()
 		s.jobs, s.kept, err = replay(dir, all)
-		return err
-	}); err != nil {
+	}
+	if err == nil {
+		s.dropMissing()
+		err = s.begin()
+	}
+	if s.failed = s.jobs != nil && files.IsFull(err); err != nil && !s.failed {
 		s.file.Close()
 		return nil, err
 	}
@@ -101,18 +111,42 @@ func take(dir string, step func()) (*Store, error) {
 	return s, s.sweep()
 }
 
-// begin continues with the next journal: it claims the number, loads jobs and settings unless load is
-// nil, copies them, and deletes the older journals. After an error it can be called again. s.writing must
-// be held.
-func (s *Store) begin(load func() error) error {
-	if err := s.claimNext(); err != nil {
-		return err
+// lockNewest reports whether it could lock the journal of a server that has ended. That keeps other
+// servers out while the disk has no room even for an empty journal.
+func (s *Store) lockNewest() bool {
+	var err error
+	s.file, err = os.OpenFile(filepath.Join(s.dir, journalName(s.number)), os.O_RDWR, 0)
+	return err == nil && !files.LacksLocks(s.file.Name()) && files.Lock(s.file) == nil
+}
+
+// dropMissing deletes pictures whose results are missing. They were deleted while the disk had no room
+// for the record.
+func (s *Store) dropMissing() {
+	for id, j := range s.jobs {
+		for i, p := range j.Pictures {
+			if p.State != Done {
+				continue
+			}
+			if _, err := os.Lstat(s.Result(p.End.Result)); errors.Is(err, os.ErrNotExist) {
+				j.Pictures[i] = Picture{State: Deleted, End: &End{Time: p.End.Time}}
+			}
+		}
+		if j.allDeleted() {
+			delete(s.jobs, id)
+		}
 	}
-	s.pause()
+}
+
+// begin continues with an empty journal: it copies jobs and settings into it, and deletes the older
+// journals. After an error it can be called again. s.writing must be held.
+func (s *Store) begin() error {
+	if !s.blank {
+		if err := s.claimNext(); err != nil {
+			return err
+		}
+		s.pause()
+	}
 	log, err := journal.Open(s.file, journalID(s.number))
-	if err == nil && load != nil {
-		err = load()
-	}
 	for _, id := range slices.Sorted(maps.Keys(s.jobs)) {
 		if err == nil {
 			err = log.Append(recordsOf(s.jobs[id])...)
@@ -128,6 +162,7 @@ func (s *Store) begin(load func() error) error {
 	if err == nil {
 		err = log.Sync()
 	}
+	s.blank = files.IsFull(err) && s.file.Truncate(0) == nil // an incomplete copy only takes space
 	if err != nil {
 		return fmt.Errorf("write the journal: %w", err)
 	}
@@ -156,7 +191,7 @@ func (s *Store) claimNext() error {
 		return err
 	}
 	s.file.Close() // an error does not matter: what was written is on the disk
-	s.number, s.file = s.number+1, f
+	s.number, s.file, s.blank = s.number+1, f, true
 	return nil
 }
 

@@ -326,7 +326,7 @@ func TestSuspendedClaim(t *testing.T) {
 		}
 		defer last.Close()
 	}
-	if err := first.begin(nil); !errors.Is(err, ErrReplaced) {
+	if err := first.begin(); !errors.Is(err, ErrReplaced) {
 		t.Errorf("the suspended server: %v", err)
 	}
 	if err := last.Beat(); err != nil {
@@ -356,7 +356,7 @@ func TestFailedClaim(t *testing.T) {
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: enough, Max: before.Max}); err != nil {
 		t.Fatal(err)
 	}
-	err = s.begin(nil)
+	err = s.begin()
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &before); err != nil {
 		t.Fatal(err)
 	}

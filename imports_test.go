@@ -72,10 +72,11 @@ var mayImport = map[string][]string{
 	"halorun/ranks/raster/heif":                {"halorun/ranks/raster/metadata"},
 	"halorun/ranks/raster/gif":                 {"halorun/ranks/raster/alpha", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
 	"halorun/ranks/raster/icc":                 {},
+	"halorun/ranks/raster/inflate":             {"halorun/kernels/simd"},
 	"halorun/ranks/raster/jpeg":                {"halorun/kernels/simd", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
 	"halorun/ranks/raster/metadata":            {},
-	"halorun/ranks/raster/png":                 {"halorun/kernels/simd", "halorun/ranks/raster/alpha", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
-	"halorun/ranks/raster/tiff":                {"halorun/ranks/raster/webp", "halorun/ranks/raster/alpha", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata"},
+	"halorun/ranks/raster/png":                 {"halorun/kernels/simd", "halorun/ranks/raster/alpha", "halorun/ranks/raster/inflate", "halorun/ranks/raster/metadata", "halorun/ranks/raster/scratch"},
+	"halorun/ranks/raster/tiff":                {"halorun/ranks/raster/webp", "halorun/ranks/raster/alpha", "halorun/ranks/raster/inflate", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata"},
 	"halorun/ranks/raster/webp":                {"halorun/ranks/raster/alpha", "halorun/ranks/raster/metadata"},
 	"halorun/ranks/raster/scratch":             {},
 	"halorun/ranks/raster/scratch/scratchtest": {},
@@ -104,6 +105,7 @@ var forTests = map[string][]string{
 	"halorun/cmd/halorun-codec":    {"halorun/ranks/raster", "halorun/ranks/raster/metadata"},
 	"halorun/kernels":              {"halorun/kernels/simd/simdtest"},
 	"halorun/ranks/raster":         {"halorun/ranks/raster/scratch/scratchtest"},
+	"halorun/ranks/raster/inflate": {"halorun/kernels/simd/simdtest"},
 	"halorun/ranks/raster/jpeg":    {"halorun/kernels/simd/simdtest", "halorun/ranks/raster/scratch/scratchtest"},
 	"halorun/ranks/raster/png":     {"halorun/kernels/simd/simdtest", "halorun/ranks/raster/scratch/scratchtest"},
 	"halorun/ranks/raster/scratch": {"halorun/ranks/raster/scratch/scratchtest"},
@@ -161,7 +163,7 @@ func TestImports(t *testing.T) {
 // start of every process of a job, so databases, plots and command lines do not belong there.
 var inRanks = []string{
 	"github.com/cespare/xxhash/v2", "github.com/google/renameio/v2", "github.com/klauspost/compress", "github.com/klauspost/cpuid/v2", "github.com/ulikunitz/xz", "github.com/zeebo/xxh3",
-	"golang.org/x/image/colornames", "golang.org/x/image/tiff/lzw", "golang.org/x/image/vp8", "golang.org/x/image/vp8l", "golang.org/x/sync", "golang.org/x/sys", "gonum.org/v1/gonum",
+	"golang.org/x/image/colornames", "golang.org/x/image/vp8", "golang.org/x/image/vp8l", "golang.org/x/sync", "golang.org/x/sys", "gonum.org/v1/gonum",
 }
 
 // linked returns the packages of a program that are not in the standard library.

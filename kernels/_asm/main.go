@@ -41,8 +41,11 @@ var families = map[string]map[string]func(){
 	"kernels/features": {
 		"vector": featureVectors,
 	},
+	"ranks/raster/inflate": {
+		"adler": inflateAdler,
+		"bulk":  inflateBulk,
+	},
 	"ranks/raster/png": {
-		"adler":    pngAdler,
 		"filter":   pngFilter,
 		"unfilter": pngUnfilter,
 	},

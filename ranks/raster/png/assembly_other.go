@@ -5,7 +5,6 @@
 package png
 
 // These are never called here.
-func adlerAVX2(p *byte, n int, sums *[2]uint32)                               { panic("not amd64") }
 func filterSumsAVX2(row *byte, above *byte, size int, n int, sums *[5]uint64) { panic("not amd64") }
 func filterSubAVX2(dst *byte, row *byte, above *byte, size int, n int)        { panic("not amd64") }
 func filterUpAVX2(dst *byte, row *byte, above *byte, size int, n int)         { panic("not amd64") }

@@ -174,11 +174,8 @@ func BenchmarkDecode(b *testing.B) {
 			}
 			b.SetBytes(int64(m.Width * m.Height * m.Channels))
 			f := newInflater(m.src, m.data, m.size)
-			if err := f.begin(); err != nil {
-				b.Fatal(err)
-			}
 			for err == nil {
-				_, err = io.ReadFull(f.flate, buffer)
+				_, err = io.ReadFull(&f.flate, buffer)
 			}
 			f.close()
 		}

@@ -7,7 +7,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/klauspost/compress/flate"
+	"halorun/ranks/raster/inflate"
 )
 
 // dataReader reads the data of consecutive IDAT chunks and verifies their checksums.
@@ -77,20 +77,13 @@ func (d *dataReader) take(n int) ([]byte, error) {
 // inflater decompresses the picture data.
 type inflater struct {
 	data  dataReader
-	bytes *bufio.Reader // buffers data
-	flate io.ReadCloser
+	flate inflate.Reader
 }
 
-const (
-	fileBuffer = 128 << 10
-	dataBuffer = 32 << 10
-)
+const fileBuffer = 128 << 10
 
 var inflaters = sync.Pool{New: func() any {
-	f := &inflater{bytes: bufio.NewReaderSize(nil, dataBuffer)}
-	f.data.file = bufio.NewReaderSize(nil, fileBuffer)
-	f.flate = flate.NewReader(f.bytes)
-	return f
+	return &inflater{data: dataReader{file: bufio.NewReaderSize(nil, fileBuffer)}}
 }}
 
 // newInflater returns an inflater for the IDAT chunks that begin at byte at. The caller must call
@@ -99,7 +92,7 @@ func newInflater(src io.ReaderAt, at, size int64) *inflater {
 	f := inflaters.Get().(*inflater)
 	f.data = dataReader{file: f.data.file, at: at}
 	f.data.file.Reset(io.NewSectionReader(src, at, size-at))
-	f.bytes.Reset(&f.data)
+	f.flate.Reset(&f.data)
 	return f
 }
 
@@ -108,40 +101,15 @@ func (f *inflater) close() {
 	inflaters.Put(f)
 }
 
-// begin reads the header of the zlib stream.
-func (f *inflater) begin() error {
-	b, err := f.bytes.Peek(2)
-	if err != nil {
+// end checks the data after the last row. If more data follows the rows, the checksum also covers
+// that data and is not verified.
+func (f *inflater) end() error {
+	switch _, err := f.flate.Read(make([]byte, 1)); err {
+	case nil, io.EOF:
+	case io.ErrUnexpectedEOF:
+		return Damage("its picture data ends before its checksum")
+	default:
 		return inflateError(err)
-	}
-	switch {
-	case b[0]&0xf != 8 || b[0]>>4 > 7 || binary.BigEndian.Uint16(b)%31 != 0:
-		return damagef("its picture data is not a zlib stream; it begins with %q", b)
-	case b[1]&0x20 != 0:
-		return Damage("its picture data needs a preset dictionary, which PNG does not allow")
-	}
-	_, _ = f.bytes.Discard(2) // cannot fail after Peek
-	return f.flate.(flate.Resetter).Reset(f.bytes, nil)
-}
-
-// end checks the data after the last row. sum is the Adler-32 checksum of all rows. If more data
-// follows the rows, the checksum also covers that data and is not verified.
-func (f *inflater) end(sum uint32) error {
-	var b [1]byte
-	_, err := io.ReadFull(f.flate, b[:])
-	if err != nil && err != io.EOF {
-		return inflateError(err)
-	}
-	if err == io.EOF {
-		b, err := f.bytes.Peek(4)
-		switch {
-		case err == io.EOF:
-			return Damage("its picture data ends before its checksum")
-		case err != nil:
-			return inflateError(err)
-		case binary.BigEndian.Uint32(b) != sum:
-			return errSum
-		}
 	}
 	if _, err := io.Copy(io.Discard, &f.data); err != nil {
 		return inflateError(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
+	"halorun/ranks/raster/inflate"
 	"halorun/ranks/raster/metadata"
 )
 
@@ -134,7 +135,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	for part := range slices.Chunk(data, maxChunk) {
 		dst = appendChunk(dst, "IDAT", part)
 	}
-	dst = binary.BigEndian.AppendUint32(dst, adler(1, raw))
+	dst = binary.BigEndian.AppendUint32(dst, inflate.Adler(1, raw))
 	return binary.BigEndian.AppendUint64(dst, uint64(len(raw))), nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+
+	"halorun/ranks/raster/inflate"
 )
 
 // Damage says what is wrong with a file.
@@ -38,6 +40,14 @@ func inflateError(err error) error {
 		return err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return errRows
+	case err == inflate.ErrChecksum:
+		return errSum
+	case err == inflate.ErrHeader:
+		return Damage("its picture data is not a zlib stream")
+	case err == inflate.ErrDictionary:
+		return Damage("its picture data needs a preset dictionary, which PNG does not allow")
+	case err == inflate.ErrCode:
+		return Damage("its picture data has an invalid code")
 	}
 	return damagef("its picture data: %v", err)
 }

@@ -85,7 +85,7 @@ func TestBadFiles(t *testing.T) {
 		"interlace":            {header(12, 2), "2"},
 		"no data":              {fileOf(h, "IEND", ""), ""},
 		"empty data":           {fileOf(h, "IDAT", "", "IEND", ""), "4×3 0"},
-		"no zlib":              {fileOf(h, "IDAT", "no zlib stream", "IEND", ""), `"no"`},
+		"no zlib":              {fileOf(h, "IDAT", "no zlib stream", "IEND", ""), "zlib"},
 		"one byte of zlib":     {fileOf(h, "IDAT", "\x78", "IEND", ""), errRows.Error()},
 		"dictionary":           {fileOf(h, "IDAT", "\x78\xbb"+data[2:], "IEND", ""), ""},
 		"deflate":              {fileOf(h, "IDAT", "\x78\x9c\xff\xff", "IEND", ""), ""},

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 
+	"halorun/ranks/raster/inflate"
 	"halorun/ranks/raster/scratch"
 )
 
@@ -108,7 +109,7 @@ func (m *Image) Least() int64 { return m.streamBytes() + min(m.evenBytes(), m.sp
 
 // streamBytes returns about how many bytes a Stream takes for decompression.
 func (m *Image) streamBytes() int64 {
-	n := int64(fileBuffer + dataBuffer + 128<<10)
+	n := int64(fileBuffer + inflate.ReaderBytes)
 	largest := m.passes()
 	row := 1 + m.rowBytes(largest[len(largest)-1].width)
 	return n + blocks*int64(max(row, blockBytes))
@@ -120,19 +121,9 @@ func (s *Stream) inflate() {
 	s.full <- &block{err: s.inflateAll()} // never blocks: full has room for all blocks
 }
 
-func (s *Stream) inflateAll() (err error) {
-	defer func() {
-		// A hostile file may trigger a bug of the library.
-		if e := recover(); e != nil {
-			err = damagef("its picture data: %v", e)
-		}
-	}()
+func (s *Stream) inflateAll() error {
 	f := newInflater(s.m.src, s.m.data, s.m.size)
 	defer f.close()
-	if err := f.begin(); err != nil {
-		return err
-	}
-	sum := uint32(1)
 	for i, p := range s.passes {
 		row := 1 + s.m.rowBytes(p.width)
 		for left := p.height; left > 0; {
@@ -148,9 +139,8 @@ func (s *Stream) inflateAll() (err error) {
 			} else {
 				b.bytes = b.bytes[:n]
 			}
-			n, err := io.ReadFull(f.flate, b.bytes)
+			n, err := io.ReadFull(&f.flate, b.bytes)
 			b.pass, b.row, b.rows = i, row, n/row
-			sum = adler(sum, b.bytes[:n])
 			s.full <- b // never blocks
 			if err != nil {
 				return inflateError(err)
@@ -158,7 +148,7 @@ func (s *Stream) inflateAll() (err error) {
 			left -= rows
 		}
 	}
-	if err := f.end(sum); err != nil {
+	if err := f.end(); err != nil {
 		return err
 	}
 	return io.EOF

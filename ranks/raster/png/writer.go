@@ -9,6 +9,7 @@ import (
 
 	"github.com/klauspost/compress/zlib"
 
+	"halorun/ranks/raster/inflate"
 	"halorun/ranks/raster/metadata"
 )
 
@@ -35,7 +36,7 @@ func (w *Writer) WriteSegment(segment []byte) error {
 		return fmt.Errorf("unexpected PNG segment at row %d", w.y)
 	}
 	chunks, sum := segment[:len(segment)-sumBytes], segment[len(segment)-sumBytes:]
-	w.sum = adlerJoin(w.sum, binary.BigEndian.Uint32(sum), int64(binary.BigEndian.Uint64(sum[4:])))
+	w.sum = inflate.JoinAdler(w.sum, binary.BigEndian.Uint32(sum), int64(binary.BigEndian.Uint64(sum[4:])))
 	w.y += w.e.rows
 	_, err := w.w.Write(chunks)
 	return err

@@ -30,8 +30,8 @@ func benchPicture(b *testing.B) (Output, [][]byte) {
 	return o, rows
 }
 
-// BenchmarkDecode reads a picture in strips of half a megabyte. Our own decoders of LZW and deflate
-// read such strips; "library" reads the same file with the decoders that are used for large strips.
+// BenchmarkDecode reads a picture in strips of half a megabyte. "rows" reads the same file as
+// large strips are read.
 func BenchmarkDecode(b *testing.B) {
 	o, rows := benchPicture(b)
 	for _, c := range []Compression{None, PackBits, LZW, Deflate, Zstd} {
@@ -51,7 +51,7 @@ func BenchmarkDecode(b *testing.B) {
 		if c != LZW && c != Deflate {
 			continue
 		}
-		b.Run(string(c)+"-library", func(b *testing.B) {
+		b.Run(string(c)+"-rows", func(b *testing.B) {
 			b.SetBytes(int64(o.Width * o.Height * o.Channels))
 			b.ReportAllocs()
 			for b.Loop() {

@@ -6,9 +6,9 @@ import (
 	"io"
 	"math"
 
-	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/image/tiff/lzw"
+
+	"halorun/ranks/raster/inflate"
 )
 
 // maxStreamWindow is the largest window of a zstd stream that is accepted when blocks are decoded
@@ -28,7 +28,7 @@ type cursor struct {
 
 // cursorBytes returns about how much memory a cursor takes.
 func (m *Image) cursorBytes() int64 {
-	decoder := int64(100 << 10)
+	decoder := int64(inflate.ReaderBytes - bufferBytes) // LZW takes less
 	switch m.unpack.compression {
 	case compressLogLuv:
 		decoder = 4 * int64(m.blocks.blockW)
@@ -101,23 +101,18 @@ func (m *Image) rows(block *io.SectionReader, row int) (r io.Reader, done func()
 	return j, j.close, nil
 }
 
-// stream returns a reader that decompresses a block. done frees the decoder, and may be nil. The
-// decoders are those of libraries: ours need the whole block in memory, because they refer to
-// earlier decoded data.
+// stream returns a reader that decompresses a block. done frees the decoder, and may be nil.
 func (u *unpacker) stream(src io.Reader) (r io.Reader, done func(), err error) {
 	if u.reversed {
 		src = reversedReader{src}
+	}
+	if u.compression == compressLZW {
+		return newLZWReader().begin(make([]byte, 0, bufferBytes), src), nil, nil
 	}
 	b := bufio.NewReaderSize(src, bufferBytes)
 	switch u.compression {
 	case compressNone:
 		return b, nil, nil
-	case compressLZW:
-		if begin, _ := b.Peek(2); len(begin) == 2 && begin[0] == 0 && begin[1]&1 != 0 {
-			return nil, nil, errors.New("unsupported old LZW data in large strips; make the strips smaller with tiffcp -r 16")
-		}
-		l := lzw.NewReader(b, lzw.MSB, 8)
-		return l, func() { l.Close() }, nil
 	case compressFaxRuns, compressFaxWords, compressFax3, compressFax4:
 		return newFaxReader(u.fax, u.blockW, nil, b), nil, nil
 	case compressLZMA:
@@ -134,11 +129,7 @@ func (u *unpacker) stream(src io.Reader) (r io.Reader, done func(), err error) {
 		}
 		return z, z.Close, nil
 	}
-	z, err := zlib.NewReader(b)
-	if err != nil {
-		return nil, nil, err
-	}
-	return z, func() { z.Close() }, nil
+	return inflate.NewReader(src), nil, nil
 }
 
 // row decodes the next row into raw.

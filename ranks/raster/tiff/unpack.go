@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
+
+	"halorun/ranks/raster/inflate"
 )
 
 // unpacker decompresses blocks.
@@ -33,8 +35,8 @@ type unpackScratch struct {
 	units   []byte // of subsampled YCbCr
 	raw     []byte // decoded blocks of a cell
 	row     []byte // buffer for the samples of a row
-	inflate *inflater
-	strings *[lzwCodes]lzwString
+	inflate *inflate.Decoder
+	lzw     *lzwReader
 	planes  [][]byte
 }
 
@@ -144,10 +146,11 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 		}
 		return nil
 	case compressLZW:
-		if s.strings == nil {
-			s.strings = new([lzwCodes]lzwString)
+		if s.lzw == nil {
+			s.lzw = newLZWReader()
 		}
-		return unpackLZW(dst[:n], packed, s.strings)
+		_, err := s.lzw.begin(packed, nil).Read(dst[:n])
+		return err
 	case compressPackBits:
 		return unpackBits(dst[:n], packed)
 	case compressLERC:
@@ -175,9 +178,9 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 		return err
 	}
 	if s.inflate == nil {
-		s.inflate = new(inflater)
+		s.inflate = new(inflate.Decoder)
 	}
-	return s.inflate.inflate(dst[:n], packed)
+	return s.inflate.Decode(dst[:n], packed)
 }
 
 // readEachRow fills dst from a decoder that delivers one row in each call.

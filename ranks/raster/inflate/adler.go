@@ -1,17 +1,16 @@
-package png
+package inflate
 
 const adlerMod = 65521
 
-// adler continues an Adler-32 checksum with b. The checksum of no bytes is 1.
-func adler(sum uint32, b []byte) uint32 {
+// Adler continues an Adler-32 checksum with b. The checksum of no bytes is 1.
+func Adler(sum uint32, b []byte) uint32 {
 	const block = 5536 // bytes; the sums of more could exceed 32 bits
 	sums := [2]uint32{sum & 0xffff, sum >> 16}
-	quick := fast()
 	for len(b) > 0 {
 		n := min(block, len(b))
 		part := b[:n]
 		b = b[n:]
-		if quick && n >= 32 {
+		if vectors && n >= 32 {
 			adlerAVX2(&part[0], n&^31, &sums)
 			part = part[n&^31:]
 		}
@@ -32,9 +31,9 @@ func adler(sum uint32, b []byte) uint32 {
 	return sums[1]<<16 | sums[0]
 }
 
-// adlerJoin returns the Adler-32 checksum of two parts joined. a and b are the checksums of the
+// JoinAdler returns the Adler-32 checksum of two parts joined. a and b are the checksums of the
 // parts, and n is the length of the second part.
-func adlerJoin(a, b uint32, n int64) uint32 {
+func JoinAdler(a, b uint32, n int64) uint32 {
 	a1, a2, b1, b2 := int64(a&0xffff), int64(a>>16), int64(b&0xffff), int64(b>>16)
 	low := (a1 + b1 - 1 + adlerMod) % adlerMod
 	// Each byte of the second part adds the low sum of the first part to the high sum. The checksum

@@ -3,6 +3,7 @@ package kernels
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 var _ = register(Definition{
@@ -69,4 +70,26 @@ func (c crop) Apply(dst, src [][]byte, _ Rows) {
 // Reference implements Op.
 func (c crop) Reference(in Planes) Planes {
 	return picked(in, c.OutShape(c.in), func(y, x int) (int, int) { return y + c.Rows.Lo, x + c.Columns.Lo })
+}
+
+// Narrowed returns the columns of its input that the stage uses, and the same stage for an input that has
+// only these columns. They are all columns unless the stage begins with crop.
+func (s Stage) Narrowed() (Stage, Rows) {
+	columns := Rows{Hi: s.In.Width}
+	s.Steps = slices.Clone(s.Steps)
+	n := 0
+	for ; n < len(s.Steps) && s.Rearrange == nil; n++ {
+		c, ok := s.Steps[n].Op.(crop)
+		if !ok {
+			break
+		}
+		columns = c.Columns.shifted(columns.Lo)
+	}
+	s.In.Width = columns.Len()
+	for i := range n {
+		step := &s.Steps[i]
+		step.In.Width, step.Out.Width = s.In.Width, s.In.Width
+		step.Op = crop{Area{step.Op.(crop).Rows, Rows{Hi: s.In.Width}}, step.In}
+	}
+	return s, columns
 }

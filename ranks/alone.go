@@ -3,15 +3,25 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"io/fs"
 
 	"halorun/kernels"
+	"halorun/ranks/raster"
+	"halorun/ranks/raster/bands"
 )
 
-// Alone computes the picture's result in the calling goroutine, without other ranks. read supplies
-// the rows of the input. put receives the rows of the result, tile by tile from top to bottom, and
+// Alone computes the picture's result in the calling goroutine, without other ranks. in is
+// the input. put receives the rows of the result, tile by tile from top to bottom, and
 // must not keep them. progress often gets the part that is done, from 0 to 1; it may be nil. Several
 // goroutines may use a Picture at the same time.
-func (p *Picture) Alone(ctx context.Context, read kernels.Reader, put func(y int, rows [][]byte) error, progress func(part float64)) error {
+func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64)) error {
+	read := func(y int, dst [][]byte) error { return in.ReadPart(p.columns.Lo, y, dst) }
+	if first := p.stages[0]; p.Blocks.Any() {
+		wanted := []bands.Span{first.InRows(kernels.Rows{Hi: first.Out.Height})}
+		cache := in.Cache(wanted, p.columns, 0)
+		defer cache.Close(fs.ErrClosed)
+		read = cache.Reader(wanted)
+	}
 	var area kernels.AreaReader
 	done, all := 0, rowsOf(p.stages)
 	for i, stage := range p.stages {

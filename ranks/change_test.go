@@ -32,7 +32,7 @@ type changing struct {
 
 func (c *changing) join(n int) {
 	for range n {
-		r := ranks.New(time.Now(), ranks.Probe{Block: 256, At: func(string, int) {
+		r := ranks.New(time.Now(), ranks.Probe{Turn: 1, Block: 256, At: func(string, int) {
 			if c.steps.Add(-1) == 0 {
 				close(c.due)
 			}
@@ -122,10 +122,12 @@ func TestChangesCostNothing(t *testing.T) {
 	}
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 67, 190, 3, 4)
+	inputs := []string{in, inBlocks(t, in, "-t -w 32 -l 16")}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 78))
+			in := inputs[seed%2]
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]}
 			want := run(t, job, setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))

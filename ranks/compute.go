@@ -24,7 +24,7 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 		}
 		g.Go(func() error {
 			reader := &readers[lane]
-			pipeline := kernels.NewPipeline(st, func(y int, dst [][]byte) error { return reader.rows(ctx, y, dst) })
+			pipeline := kernels.NewPipeline(st, reader.rows)
 			rows := newRows(plan.maxHeight(runs), st.Out.RowBytes())
 			for _, tile := range plan.sortedTiles([][]kernels.Rows{runs}) {
 				if err := r.job.Gate.enter(ctx); err != nil {

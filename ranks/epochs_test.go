@@ -169,12 +169,13 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	gray := filepath.Join(t.TempDir(), "in.pgm")
 	picture(t, gray, 50, 80, 1, 4)
 	var mu sync.Mutex
+	tiled := inBlocks(t, in, "-t -w 32 -l 16")
 	wants := make(map[string][]byte)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 77))
-			path := []string{in, gray}[rng.IntN(2)]
+			path := []string{in, gray, tiled}[rng.IntN(3)]
 			job := ranks.Job{
 				Input: ranks.File{Name: path, Path: path}, Ops: chains[rng.IntN(len(chains))],
 				Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)],

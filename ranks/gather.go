@@ -23,8 +23,8 @@ type owned struct {
 // a shared block. The other ranks send all their rows, tile by tile, so at most three tiles per lane
 // wait in memory.
 func (r *Rank) gather(ctx context.Context, g *errgroup.Group, stage int) consumer {
-	if r.encoder != nil {
-		return r.gatherSegments(ctx, g, stage)
+	if !r.direct() {
+		return r.gatherInOrder(ctx, g, stage)
 	}
 	self, shared := r.world.Rank(), touched(r.plan.Shared, r.picture.Output)
 	out := newOutlet(ctx, r.plan.Lanes, r.heldRows)
@@ -70,9 +70,6 @@ func (r *Rank) partsForHead(rank int, tile kernels.Rows, shared []kernels.Rows) 
 // fetches it.
 func (r *Rank) allPartsForHead(stage, rank int, shared []kernels.Rows) []laneTile {
 	tiles := r.plan.Stages[stage].tilesInTurn(rank, r.plan.Lanes)
-	if !r.plan.Writers[r.job.Head] { // the sink needs rows in order
-		slices.SortFunc(tiles, func(a, b laneTile) int { return a.tile.Lo - b.tile.Lo })
-	}
 	var parts []laneTile
 	for _, t := range tiles {
 		if t.lane == heldLane { // no lane writes it, so the head writes all of it
@@ -109,9 +106,6 @@ func (r *Rank) newConsumer(stage int, shared []kernels.Rows, out *outlet) consum
 			if err := r.writeOwn(stage, tile, rows[:tile.Len()], handed); err != nil {
 				return nil, err
 			}
-		} else if !r.direct() {
-			r.checkpoints.store(stage, tile, rows[:tile.Len()])
-			r.checkpoints.commit(nil)
 		}
 		r.probe.at("gather", stage)
 		defer r.meter.time(gather)()
@@ -156,13 +150,8 @@ func (r *Rank) recordWritten(tile kernels.Rows, handed []kernels.Rows) {
 	}
 }
 
-// receive starts the sink: in order if OUTPUT needs that, otherwise for all ranks at the same time.
+// receive starts the sink, for all ranks at the same time.
 func (r *Rank) receive(ctx context.Context, g *errgroup.Group, movers []*comm.Mover, order []owned) {
-	if !r.sink.Direct() {
-		slices.SortFunc(order, func(a, b owned) int { return a.tile.Lo - b.tile.Lo })
-		g.Go(func() error { return r.drain(ctx, movers, order) })
-		return
-	}
 	for len(order) > 0 {
 		n := slices.IndexFunc(order, func(o owned) bool { return o.rank != order[0].rank })
 		if n < 0 {
@@ -203,7 +192,7 @@ func (r *Rank) drain(ctx context.Context, movers []*comm.Mover, order []owned) e
 		if !o.held {
 			r.meter.countTaken(r.world.Epoch(), o.rank)
 		}
-		if taken == &r.written && r.sink.Direct() {
+		if taken == &r.written {
 			if err := r.recordInPlace(len(r.plan.Stages)-1, o.tile, rows[:o.tile.Len()]); err != nil {
 				return err
 			}

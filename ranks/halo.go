@@ -23,12 +23,16 @@ func (r *Rank) halo(stage int, d kernels.Decision) supply {
 		}
 		return nil
 	}
+	owned := make([]rowSet, r.world.Size())
+	for rank := range owned {
+		owned[rank] = plan.rowsOf(rank, r.plan.Lanes)
+	}
 	return supply{
-		owned: func(rank int) rowSet { return plan.rowsOf(rank, r.plan.Lanes) },
-		read:  func(_ context.Context, y int, dst [][]byte) error { return read(y, dst) },
+		owned: owned,
+		read:  func(int) kernels.Reader { return read },
 		have:  plan.placements(r.plan.Lanes, rowBytes),
 		kind:  halo, step: "halo",
-		lend: func(_ context.Context, y int, dst [][]byte) error {
+		lend: func(y int, dst [][]byte) error {
 			defer r.meter.time(compute)()
 			return read(y, dst)
 		},

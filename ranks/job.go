@@ -136,18 +136,21 @@ type Picture struct {
 	stages    []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
-	first int
-	moves bool // all samples of the result are samples of the input
+	first    int
+	columns  kernels.Rows       // of INPUT, that the first stage reads
+	narrowed bool               // they are not all columns
+	place    metadata.Placement // how the result lies on the input
+	moves    bool               // all samples of the result are samples of the input
 	raster.Reading
 }
 
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
 func (p *Picture) Carry(info raster.Info) (notices []string) {
-	return p.Output.Carry(info, p.Placement(), !p.moves)
+	return p.Output.Carry(info, p.place, !p.moves)
 }
 
-// Placement says how the result lies on the input.
-func (p *Picture) Placement() metadata.Placement {
+// placement says how the result of the stages lies on the input.
+func (p *Picture) placement() metadata.Placement {
 	place := metadata.Placement(kernels.PlacementOf(p.stages))
 	read := p.stages[0].In // smaller than the input if the decoder has shrunk it
 	for i := range 3 {
@@ -248,7 +251,11 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if reading.Areas && j.Memory == 0 && stages[0].OnlyKeeps() {
 		p.first = 1
 	}
-	p.moves = chain.Moves()
+	p.moves, p.place, p.columns = chain.Moves(), p.placement(), kernels.Rows{Hi: in.Width}
+	if reading.Parts {
+		stages[0], p.columns = stages[0].Narrowed()
+		p.narrowed = p.columns.Len() < in.Width
+	}
 	p.Input.Notices = append(slices.Clip(p.Input.Notices), p.Carry(info)...)
 	p.Ops, p.Revisions = chain.Strings(), RevisionsOf(info.Format, chain, j.Format)
 	return p, p.Output.Check()

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -43,10 +44,12 @@ func picture(t testing.TB, path string, width, height, channels int, seed uint64
 // setup is one way to run a job. It must not change the bytes of OUTPUT.
 type setup struct {
 	size, threads, tileRows int
-	head                    int  // if equal to size, the head does not compute
-	private                 bool // only the head can open the files
-	hosts                   int  // number of hosts; 0: one per member
-	tight                   bool // little memory, so that data goes to scratch files
+	head                    int           // if equal to size, the head does not compute
+	private                 bool          // only the head can open the files
+	hosts                   int           // number of hosts; 0: one per member
+	tight                   bool          // little memory, so that data goes to scratch files
+	stream                  bool          // OUTPUT is written in order, as a pipe is
+	decoded                 *atomic.Int64 // gets the decoded pixels of all members, unless nil
 }
 
 // member is the part of a setup that differs between members.
@@ -64,7 +67,7 @@ func run(t testing.TB, job ranks.Job, s setup) []byte {
 		if s.hosts > 0 {
 			host %= s.hosts
 		}
-		return member{host: fmt.Sprint(host), job: func(job ranks.Job) ranks.Job {
+		return member{host: fmt.Sprint(host), probe: ranks.Probe{Turn: 1}, job: func(job ranks.Job) ranks.Job {
 			if s.private && m != s.head {
 				job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 			}
@@ -87,6 +90,12 @@ func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byt
 	if err := os.WriteFile(out, nil, 0o666); err != nil {
 		t.Fatal(err)
 	}
+	if s.stream {
+		var err error
+		if job.Output.FD, err = syscall.Open(out, syscall.O_WRONLY|syscall.O_CLOEXEC, 0); err != nil { // the head closes it
+			t.Fatal(err)
+		}
+	}
 	job.Ranks, job.Head = s.size, s.head
 	key := []byte("a key for all ranks of the test.")
 	var all []member
@@ -98,7 +107,10 @@ func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byt
 	options := commtest.Options{Memory: true, Config: func(c *comm.Config) { c.Host, c.Hosts = hosts[c.Rank], hosts }}
 	commtest.Run(t, len(all), options, func(ctx context.Context, w *comm.World) error {
 		self := all[w.Rank()]
-		_, err := ranks.RunProbed(ctx, w, key, self.job(job), time.Now(), self.probe)
+		report, err := ranks.RunProbed(ctx, w, key, self.job(job), time.Now(), self.probe)
+		if s.decoded != nil {
+			s.decoded.Add(report.DecodedPixels)
+		}
 		return err
 	})
 	b, err := os.ReadFile(out)

@@ -11,7 +11,7 @@ import (
 //
 //	program │ messages │ by lane: windows, received rows │ tiles │ decoder, rows ahead │ decisions
 //
-// The decoder gets a quarter of the total, or its minimum if that is more. Rows decoded ahead get
+// The decoder gets a quarter of the total, or what FitMemory gives it. Rows decoded ahead get
 // an eighth. Program, messages and lanes get what they need. Of the rest, tiles get at most half,
 // and decisions get the remainder.
 const (
@@ -116,7 +116,15 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 func (j *Job) FitMemory(p *Picture, size int) error {
 	j.Decoder = p.Least
 	least := j.MinMemory(p, size)
-	if j.Memory == 0 || j.Memory >= least {
+	if j.Memory == 0 {
+		return nil
+	}
+	if j.Memory >= least {
+		// Rows of blocks that fit into two thirds of the spare memory need not go through the scratch file.
+		band := int64(p.Blocks.Height) * int64(p.stages[0].In.RowBytes())
+		if each, spare := band+band/8+p.Least, (j.Memory-least)*2/3; band > 0 {
+			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
+		}
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
@@ -151,6 +159,32 @@ func (r *Rank) room(stage int, before int64) kernels.Room {
 	share := max(0, bytes/max(1, stages)-before) >> min(r.job.Shrink, 30)
 	return kernels.Room{Bytes: share, Scratch: func() (kernels.Scratch, error) { return scratch.New(r.job.scratch) }}
 }
+
+// cacheBytes returns the memory for decoded rows of INPUT.
+func (r *Rank) cacheBytes() int64 {
+	decoder, ahead := r.job.decoding()
+	switch {
+	case r.picture.Direct && r.job.Memory == 0:
+		return r.memory()
+	case r.picture.Direct:
+		return max(1, decoder)
+	}
+	// Twice the rows that the lanes use at a time keeps all lanes busy. More would cost time for
+	// new memory.
+	st, plan := r.picture.stages[0], r.plan.Stages[0]
+	var wanted int64
+	for _, runs := range plan.Runs {
+		if len(runs) > 0 {
+			tile := kernels.Rows{Hi: plan.maxHeight(runs)}
+			wanted += 2 * (int64(st.InRows(tile).Len())*int64(st.In.RowBytes()) + 2*max(chunkBytes, int64(st.In.RowBytes())))
+		}
+	}
+	return max(1, min(ahead, max(leastAhead, wanted)))
+}
+
+// earlyBytes returns the memory for segments that reach the sink early. It is part of the garbage
+// collector's reserve.
+func (r *Rank) earlyBytes() int64 { return r.memory() / 32 }
 
 // memory returns the number of bytes that this process may use: Job.Memory, or an equal share of
 // half of the host's available memory.

@@ -7,6 +7,7 @@ import (
 	"halorun/comm"
 	"halorun/kernels"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/bands"
 )
 
 // Plan defines the work of all members in an epoch. The head decides it, and all members follow it.
@@ -36,6 +37,8 @@ type StagePlan struct {
 	Held [][]kernels.Rows `json:"held"`
 	// Moves lists the rows in Held that their member must first get from one that leaves.
 	Moves []Move `json:"moves"`
+	// Ahead is by how many rows a tile may be early when an OUTPUT that is written in order takes it.
+	Ahead int `json:"ahead"`
 }
 
 // tileBytes is the default size of a tile's result: large enough for fast writes and messages,
@@ -51,6 +54,8 @@ type division struct {
 	first            int                 // first stage to compute
 	segment          int                 // rows per segment of OUTPUT, or 0
 	limit            func(stage int) int // largest tile height that fits into memory
+	blocks           bands.Grid          // of INPUT
+	turn             int                 // replaces turnBytes
 	sequentialInput  bool                // INPUT is decoded from top to bottom
 	sequentialOutput bool                // OUTPUT is written from top to bottom
 }
@@ -60,7 +65,7 @@ type division struct {
 func (j Job) division(p *Picture, size int, encoder raster.Encoder, direct bool) division {
 	return division{
 		first: p.first, ranks: j.ranks(size) - j.Leaving, leaving: j.Leaving, lanes: j.lanes(), tileRows: j.TileRows, shrink: j.Shrink,
-		segment: segmentRows(encoder), sequentialInput: !p.Direct, sequentialOutput: !direct,
+		segment: segmentRows(encoder), blocks: p.Blocks, sequentialInput: !p.Direct, sequentialOutput: !direct,
 		limit: func(stage int) int {
 			return j.mostTileRows(p, p.stages[stage], encoder != nil && stage == len(p.stages)-1, size)
 		},
@@ -84,7 +89,8 @@ func (d division) rows(stage, auto int) int {
 //
 // If rows can be read and written in any order, each lane gets one contiguous band, which needs the
 // fewest halo rows. If INPUT or OUTPUT is sequential, tiles are dealt to the lanes cyclically.
-// Otherwise some lanes would wait until half of the picture is decoded or written.
+// Otherwise some lanes would wait until half of the picture is decoded or written. In both cases
+// runs begin where rows of INPUT's blocks do.
 func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d division) Plan {
 	p := Plan{Readers: readers, Writers: writers, Lanes: d.lanes, Done: prior.done}
 	last := len(stages) - 1
@@ -120,9 +126,12 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 			p.Stages = append(p.Stages, same)
 			continue
 		}
-		if inTurn(i) {
+		switch {
+		case inTurn(i) && i == 0 && d.blocks.Any():
+			p.Stages = append(p.Stages, blockwisePlan(s, d, need))
+		case inTurn(i):
 			p.Stages = append(p.Stages, cyclicPlan(i, s, d, need))
-		} else {
+		default:
 			p.Stages = append(p.Stages, bandedPlan(i, s, d, need, former))
 		}
 		plan := &p.Stages[i]
@@ -167,52 +176,6 @@ func autoRows(s kernels.Stage) int {
 		bytes = localBytes
 	}
 	return max(1, bytes/s.Out.RowBytes())
-}
-
-// bandedPlan gives all lanes equal shares. A lane continues its former runs as far as its share goes, so
-// new lanes get the far ends of the longest runs.
-func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]kernels.Rows) StagePlan {
-	height, lanes := max(1, need.len()), d.ranks*d.lanes
-	tileRows := d.rows(stage, min(autoRows(s), (height+lanes-1)/lanes))
-	p := StagePlan{TileRows: tileRows, Runs: make([][]kernels.Rows, lanes)}
-	tiles := cut(need, tileRows)
-	share := func(l int) int { return (l+1)*len(tiles)/lanes - l*len(tiles)/lanes }
-	taken := make([]bool, len(tiles))
-	take := func(l, from, end int) int {
-		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < share(l); from++ {
-			if !taken[from] {
-				taken[from], p.Runs[l] = true, append(p.Runs[l], tiles[from])
-			}
-		}
-		return from
-	}
-	for l, runs := range former[:min(len(former), lanes)] {
-		for _, run := range runs {
-			first, _ := slices.BinarySearchFunc(tiles, run.Lo, func(t kernels.Rows, lo int) int { return t.Lo - lo })
-			take(l, first, run.Hi)
-		}
-	}
-	next := 0
-	for l := range p.Runs {
-		next = take(l, next, s.Out.Height)
-		p.Runs[l] = union(p.Runs[l])
-	}
-	return p
-}
-
-func cyclicPlan(stage int, s kernels.Stage, d division, need rowSet) StagePlan {
-	height, lanes := max(1, need.len()), d.ranks*d.lanes
-	// Each tile computes and receives its halo again, so a tile should be several times as high as
-	// its halo.
-	halo := s.InRows(kernels.Rows{Lo: s.Out.Height / 2, Hi: s.Out.Height/2 + 1}).Len() - 1
-	tileRows := d.rows(stage, min(max(autoRows(s), 4*halo), (height+lanes-1)/lanes))
-	p := StagePlan{TileRows: tileRows, Runs: make([][]kernels.Rows, lanes)}
-	for i, tile := range cut(need, tileRows) {
-		rank, lane := i%d.ranks, i/d.ranks%d.lanes
-		l := rank*d.lanes + lane
-		p.Runs[l] = append(p.Runs[l], tile)
-	}
-	return p
 }
 
 // sortedRuns returns the runs of all lanes and the held rows, from top to bottom.

@@ -50,6 +50,9 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 		mine = access{Reads: r.joinSource(input, key), Writes: r.joinSink(output, key)}
 	}
 	r.reads, r.writes = mine.Reads, mine.Writes
+	if r.reads {
+		r.meter.input.Store(r.source.Reader)
+	}
 	answers, err := allgather(ctx, r.world, mine)
 	if err != nil {
 		return fmt.Errorf("collect the file access of all ranks: %w", err)
@@ -59,7 +62,9 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 		for i, a := range answers {
 			readers[i], writers[i] = a.Reads, a.Writes
 		}
-		r.plan = decide(r.picture.stages, readers, writers, prior, r.job.division(r.picture, r.world.Size(), r.encoder, output.File != nil))
+		d := r.job.division(r.picture, r.world.Size(), r.encoder, output.File != nil)
+		d.turn = r.probe.Turn
+		r.plan = decide(r.picture.stages, readers, writers, prior, d)
 		r.plan.Shared = r.plan.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
 	}
 	if err := broadcast(ctx, r.world, r.job.Head, &r.plan); err != nil {

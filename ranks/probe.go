@@ -5,6 +5,7 @@ import "halorun/ranks/raster"
 // Probe lets tests observe a rank and inject faults. The zero value does nothing.
 type Probe struct {
 	Block   int64                        // replaces blockBytes
+	Turn    int                          // replaces turnBytes
 	Plan    func(Plan)                   // receives the plan
 	Wrote   func(e raster.Extent)        // called before rows are written, if OUTPUT is direct
 	At      func(step string, stage int) // called at each step for each tile

@@ -42,7 +42,7 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 // of their own rows.
 func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan StagePlan, s supply) []laneReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
-	hasAll := func(rank int) bool { return s.owned(rank).len() == source.Height }
+	hasAll := func(rank int) bool { return s.owned[rank].len() == source.Height }
 	var lent rowBuffers
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		defer r.meter.time(compute)()
@@ -83,7 +83,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			}
 		}
 		read, mine := st.Rearranged(area), chunksOf(r.world.Rank())
-		readers[lane] = laneReader{supply: s, sent: fetchAhead(ctx, g, mine, st.In.RowBytes(), func(i int, rows [][]byte) error {
+		readers[lane] = laneReader{supply: s, sent: fetchChunks(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
 			return read(mine[i].Lo, rows)
 		})}
 	}

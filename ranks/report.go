@@ -34,6 +34,7 @@ type Report struct {
 	Tiles         int64   `json:"tiles"`          // computed
 	TilesRestored int64   `json:"tiles_restored"` // restored from the ledger
 	TilesRedone   int64   `json:"tiles_redone"`   // computed, lost and computed again
+	DecodedPixels int64   `json:"decoded_pixels"` // of INPUT, including repetitions
 	BytesSent     int64   `json:"bytes_sent"`
 	BytesReceived int64   `json:"bytes_received"`
 	Seconds       Seconds `json:"seconds"`
@@ -93,7 +94,10 @@ func (r *Rank) Result() *Result {
 			res.Checkpoint = *why
 		}
 	}
-	res.Rows, res.Damage = r.meter.rows.Load(), r.damage()
+	res.Rows = r.meter.rows.Load()
+	if in := r.meter.input.Load(); in != nil {
+		res.Damage = in.Damage()
+	}
 	r.meter.mu.Lock()
 	defer r.meter.mu.Unlock()
 	m := r.meter
@@ -103,14 +107,12 @@ func (r *Rank) Result() *Result {
 	return res
 }
 
-// damage returns the worst damage in what this rank has read of INPUT.
-func (r *Rank) damage() raster.Damage { return raster.Damage(r.meter.damage.Load()) }
-
 // Add adds the report of a lost member of the same rank.
 func (r *Report) Add(lost *Report) {
 	r.Tiles += lost.Tiles
 	r.TilesRestored += lost.TilesRestored
 	r.TilesRedone += lost.TilesRedone
+	r.DecodedPixels += lost.DecodedPixels
 	r.BytesSent += lost.BytesSent
 	r.BytesReceived += lost.BytesReceived
 	s, l := &r.Seconds, &lost.Seconds
@@ -126,10 +128,10 @@ func (r *Report) Add(lost *Report) {
 type meter struct {
 	spent                   [activities]atomic.Int64
 	tiles, restored, redone atomic.Int64
-	rows                    atomic.Int64 // of OUTPUT
-	computed                atomic.Int64 // rows of all stages
-	passed                  atomic.Int64 // rows of all stages, including those that only copy
-	damage                  atomic.Int32 // a raster.Damage, of INPUT
+	rows                    atomic.Int64                  // of OUTPUT
+	computed                atomic.Int64                  // rows of all stages
+	passed                  atomic.Int64                  // rows of all stages, including those that only copy
+	input                   atomic.Pointer[raster.Reader] // nil unless this rank reads INPUT
 
 	mu      sync.Mutex
 	traffic Traffic
@@ -222,10 +224,14 @@ func (r *Rank) Report() *Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stats := m.traffic.Stats()
+	var decoded int64
+	if in := m.input.Load(); in != nil {
+		decoded = in.Decoded()
+	}
 	return &Report{
 		KernelPath: kernels.Path(), Transport: m.traffic.Transport,
 		Tiles: m.tiles.Load(), TilesRestored: m.restored.Load(), TilesRedone: m.redone.Load(),
-		BytesSent: stats.Sent, BytesReceived: stats.Received,
+		DecodedPixels: decoded, BytesSent: stats.Sent, BytesReceived: stats.Received,
 		Seconds: Seconds{
 			Start: sec(start), Read: sec(read), Scatter: sec(scatter), Halo: sec(halo), Compute: sec(compute),
 			Checkpoint: sec(checkpoint), Gather: sec(gather), Write: sec(write),

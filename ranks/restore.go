@@ -271,12 +271,21 @@ func (r *Rank) recordInputSums(all []ledgerContent) {
 // groupBytes is the approximate size of the rows of INPUT that share a checksum.
 const groupBytes = 4 << 10
 
-// readInput reads rows of INPUT. It returns an error if they differ from an earlier read.
-func (r *Rank) readInput(y int, dst [][]byte) error {
-	if err := r.source.ReadRows(y, dst); err != nil {
-		return err
+// narrowedGroups is the number of the first group if only some columns are read. The ledger may also have
+// checksums of whole rows.
+const narrowedGroups = 1 << 40
+
+// checked returns a reader of INPUT that fails if rows differ from an earlier read.
+func (r *Rank) checked(read kernels.Reader) kernels.Reader {
+	return func(y int, dst [][]byte) error {
+		if err := read(y, dst); err != nil {
+			return err
+		}
+		return r.checkInput(y, dst)
 	}
-	r.meter.damage.Store(int32(r.source.Damage()))
+}
+
+func (r *Rank) checkInput(y int, dst [][]byte) error {
 	writing := !r.checkpoints.inactive() && r.source.Direct()
 	if len(r.inputSums) == 0 && !writing {
 		return nil
@@ -286,19 +295,23 @@ func (r *Rank) readInput(y int, dst [][]byte) error {
 	height := r.picture.stages[0].In.Height
 	first := (y + group - 1) / group
 	var sums []uint64
+	var base int64
+	if r.picture.narrowed {
+		base = narrowedGroups
+	}
 	for g := first; g*group < y+len(dst); g++ {
 		end := min((g+1)*group, height)
 		if end > y+len(dst) {
 			break
 		}
 		sum := ledger.Sum(dst[g*group-y : end-y])
-		if before, ok := r.inputSums[int64(g)]; ok && before != sum {
+		if before, ok := r.inputSums[base+int64(g)]; ok && before != sum {
 			return &raster.InputError{Name: r.job.Input.Name, Err: fmt.Errorf("rows %d to %d: %w", g*group, end-1, ErrInputChanged)}
 		}
 		sums = append(sums, sum)
 	}
 	if writing && len(sums) > 0 {
-		r.checkpoints.record(func(w *ledger.Writer) error { return w.AddInput(int64(first), sums) })
+		r.checkpoints.record(func(w *ledger.Writer) error { return w.AddInput(base+int64(first), sums) })
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	defer out.Close()
 	w := raster.NewWriter(out, p.Output, false)
 	if err = w.Begin(); err == nil {
-		if err = p.Alone(t.Context(), in.ReadRows, w.WriteRows, nil); err == nil {
+		if err = p.Alone(t.Context(), in, w.WriteRows, nil); err == nil {
 			err = w.Finish()
 		}
 	}

@@ -135,6 +135,7 @@ func (r *Rank) Close() {
 	}
 	if r.sink != nil {
 		r.sink.Abort()
+		r.sink.order.heap.Close()
 		r.sink.file.Close()
 	}
 }

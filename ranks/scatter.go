@@ -2,46 +2,78 @@ package ranks
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
 	"halorun/kernels"
+	"halorun/ranks/raster/bands"
 )
 
-// scatter returns the supply for the first stage. Ranks that can read INPUT do so. The source sends
-// the other ranks the rows of their tiles together with the halo, because that costs less than
-// waiting for a neighbour.
+// scatter returns the supply for the first stage. Ranks that can read INPUT do so, and the source sends
+// the other ranks their rows. If INPUT has blocks, one member decodes each row of blocks, and sends its
+// neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter() supply {
-	in := r.picture.stages[0].In
-	s := supply{
-		have: []comm.Placed{{Rank: r.job.Head, Rect: rect(kernels.Rows{Hi: in.Height}, in.RowBytes())}},
-		owned: func(rank int) rowSet {
-			if r.plan.Readers[rank] {
-				return rowSet{{Hi: in.Height}}
+	p := r.picture
+	in := p.stages[0].In
+	all := kernels.Rows{Hi: in.Height}
+	s := supply{owned: make([]rowSet, r.world.Size()), kind: scatter, step: "scatter"}
+	if p.Blocks.Any() {
+		s.owned, s.asks = r.plan.decoders(p, r.job.Head), r.plan.Readers
+		for m, runs := range s.owned {
+			for _, rows := range runs {
+				s.have = append(s.have, comm.Placed{Rank: m, Rect: rect(rows, in.RowBytes())})
 			}
-			return nil
-		},
-		kind: scatter, step: "scatter",
+		}
+	} else {
+		s.have = []comm.Placed{{Rank: r.job.Head, Rect: rect(all, in.RowBytes())}}
+		for m, reads := range r.plan.Readers {
+			if reads {
+				s.owned[m] = rowSet{all}
+			}
+		}
 	}
 	if !r.reads {
 		return s
 	}
 	s.kind, s.step = read, "read"
-	s.read = func(_ context.Context, y int, dst [][]byte) error { return r.readInput(y, dst) }
-	if !r.source.Direct() {
-		r.decodeAhead(&s)
-		return s
+	take := func(y int, dst [][]byte) error { return r.source.ReadPart(p.columns.Lo, y, dst) }
+	s.read = func(int) kernels.Reader { return r.checked(take) }
+	if p.Blocks.Any() || !p.Direct {
+		take = r.cache(&s).Take
 	}
-	if r.picture.Areas {
+	if p.Areas {
 		s.area = r.readArea
 	}
-	s.lend = func(_ context.Context, y int, dst [][]byte) error {
+	s.lend = func(y int, dst [][]byte) error {
 		r.probe.at("scatter", 0)
 		defer r.meter.time(read)()
-		return r.readInput(y, dst)
+		return r.checked(take)(y, dst)
 	}
 	return s
+}
+
+// decoders returns by member the rows of INPUT that it decodes: whole rows of blocks. If several runs need
+// a row of blocks, the lowest one gets it, because that run begins with it while the others end with it.
+// The head decodes what no reader needs.
+func (p Plan) decoders(picture *Picture, head int) []rowSet {
+	st, of := picture.stages[0], make([]rowSet, len(p.Readers))
+	end := st.In.Height
+	for _, run := range slices.Backward(p.Stages[0].sortedRuns(p.Lanes)) {
+		need := st.InRows(run.tile)
+		rows := kernels.Rows(picture.Blocks.Around(need)).Clamp(end)
+		if !run.held && p.Readers[run.rank] && need.Len() > 0 && rows.Len() > 0 {
+			of[run.rank] = append(of[run.rank], rows)
+			of[head] = append(of[head], kernels.Rows{Lo: rows.Hi, Hi: end})
+			end = rows.Lo
+		}
+	}
+	of[head] = append(of[head], kernels.Rows{Hi: end})
+	for m := range of {
+		of[m] = union(of[m])
+	}
+	return of
 }
 
 // readArea reads an area of INPUT.
@@ -49,33 +81,23 @@ func (r *Rank) readArea(a kernels.Area, dst [][]byte) error {
 	return r.source.ReadArea(a.Rows.Lo, a.Columns.Lo*r.picture.stages[0].In.Channels, dst)
 }
 
-// decodeAhead makes s supply the rows of an INPUT that is decoded from top to bottom.
-func (r *Rank) decodeAhead(s *supply) {
-	st, plan := r.picture.stages[0], r.plan.Stages[0]
-	var lanes [][]kernels.Rows
-	for _, runs := range plan.Runs {
-		lanes = append(lanes, chunks(st, runs, nil, st.In.Height))
-	}
-	_, room := r.job.decoding()
-	// Twice the rows that the lanes use at a time keeps all lanes busy. More would cost time for
-	// new memory.
-	var wanted int64
-	for _, runs := range plan.Runs {
-		if len(runs) > 0 {
-			tile := kernels.Rows{Hi: plan.maxHeight(runs)}
-			wanted += 2 * (int64(st.InRows(tile).Len())*int64(st.In.RowBytes()) + 2*max(chunkBytes, int64(st.In.RowBytes())))
+// cache makes the lanes read through a cache, which keeps each row that this member decodes until all lanes
+// of all ranks have taken it.
+func (r *Rank) cache(s *supply) *bands.Cache {
+	st, plan, self := r.picture.stages[0], r.plan.Stages[0], r.world.Rank()
+	wanted := make([][]bands.Span, len(plan.Runs))
+	for l, runs := range plan.Runs {
+		for _, rows := range rowSet(chunks(st, runs, nil, st.In.Height)).and(s.owned[self]) {
+			wanted[l] = append(wanted[l], rows)
 		}
 	}
-	room = min(room, max(leastAhead, wanted))
-	a := newReadAhead(r.readInput, st.In, lanes, room, r.job.scratch)
+	c := r.source.Cache(slices.Concat(wanted...), r.picture.columns, r.cacheBytes())
 	s.begin = func(ctx context.Context, g *errgroup.Group) {
-		context.AfterFunc(ctx, a.close)
-		g.Go(func() error { return a.run(ctx) })
+		context.AfterFunc(ctx, func() { c.Close(context.Cause(ctx)) })
+		if !r.picture.Direct {
+			g.Go(c.Ahead())
+		}
 	}
-	s.read = func(ctx context.Context, y int, dst [][]byte) error { return a.take(ctx, y, dst) }
-	s.lend = func(ctx context.Context, y int, dst [][]byte) error {
-		r.probe.at("scatter", 0)
-		defer r.meter.time(read)()
-		return a.take(ctx, y, dst)
-	}
+	s.read = func(lane int) kernels.Reader { return r.checked(c.Reader(wanted[self*r.plan.Lanes+lane])) }
+	return c
 }

@@ -1,8 +1,8 @@
 package ranks
 
 import (
+	"cmp"
 	"context"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -11,44 +11,33 @@ import (
 	"halorun/ranks/raster"
 )
 
-// gatherSegments is gather for a compressed OUTPUT. The lanes encode their tiles, which consist of
-// whole segments, and the sink joins the segments in order.
-func (r *Rank) gatherSegments(ctx context.Context, g *errgroup.Group, stage int) consumer {
-	plan, self := r.plan.Stages[stage], r.world.Rank()
-	out := newOutlet(ctx, r.plan.Lanes, nil)
+// gatherInOrder is gather for an OUTPUT that is written from top to bottom. The lanes encode their tiles,
+// which consist of whole segments, and the sink joins the segments. An uncompressed tile is one segment.
+func (r *Rank) gatherInOrder(ctx context.Context, g *errgroup.Group, stage int) consumer {
+	plan, out := r.plan.Stages[stage], newOutlet(ctx, r.plan.Lanes, nil)
 	r.out = out
-	tag := r.tag()
-	inOrder := func(rank int) []laneTile {
-		tiles := plan.tilesInTurn(rank, r.plan.Lanes)
-		slices.SortFunc(tiles, func(a, b laneTile) int { return a.tile.Lo - b.tile.Lo })
-		return tiles
-	}
-	mine := inOrder(self)
-	if r.isHead() {
-		var order []owned
-		for q := range r.plan.Writers {
-			for _, t := range inOrder(q) {
-				order = append(order, owned{t.tile, q, t.lane == heldLane})
+	var feeds []*feed
+	for lane := heldLane; lane < r.plan.Lanes; lane++ {
+		tag := r.tag()
+		for rank := range r.world.Size() {
+			if rank != r.world.Rank() && !r.isHead() {
+				continue
 			}
+			f := &feed{rank: rank, lane: lane, tag: tag, tiles: plan.heldBy(rank)}
+			if lane != heldLane {
+				f.tiles = cut(plan.lanesOf(rank, r.plan.Lanes)[lane], plan.TileRows)
+			}
+			feeds = append(feeds, f)
 		}
-		slices.SortFunc(order, func(a, b owned) int { return a.tile.Lo - b.tile.Lo })
-		g.Go(func() error { return r.writeSegments(ctx, tag, order, mine, out) })
-	} else {
-		g.Go(func() error {
-			var again segments
-			for _, t := range mine {
-				segs, err := r.segmentsOf(out, t, &again)
-				if err != nil {
-					return err
-				}
-				for _, s := range segs {
-					if err := r.world.SendAsked(ctx, r.job.Head, tag, s); err != nil {
-						return err
-					}
-				}
-			}
-			return nil
-		})
+	}
+	move := r.sendFeed
+	if r.isHead() {
+		r.sink.order.expect(feeds, plan.Ahead, r.earlyBytes())
+		buffers := new(rowBuffers)
+		move = func(ctx context.Context, f *feed) error { return r.writeFeed(ctx, f, buffers) }
+	}
+	for _, f := range feeds {
+		g.Go(func() error { return move(ctx, f) })
 	}
 	// While the segments of one tile are in transit, the next tile is encoded.
 	buffers := make([][2]segments, r.plan.Lanes)
@@ -66,6 +55,15 @@ func (r *Rank) gatherSegments(ctx context.Context, g *errgroup.Group, stage int)
 	}
 }
 
+// feed is the way of a lane's tiles to the sink.
+type feed struct {
+	rank, lane int
+	tag        comm.Tag
+	tiles      []kernels.Rows
+	due        chan struct{} // on the head: has a value for each tile that the sink would take now
+	held       segments      // for heldLane
+}
+
 // segmentRows returns the rows per segment, or 0 without an encoder.
 func segmentRows(e raster.Encoder) int {
 	if e == nil {
@@ -74,25 +72,31 @@ func segmentRows(e raster.Encoder) int {
 	return e.SegmentRows()
 }
 
+// segmentsIn returns the rows of each segment of a tile.
+func (r *Rank) segmentsIn(tile kernels.Rows) []kernels.Rows {
+	return cut(rowSet{tile}, cmp.Or(segmentRows(r.encoder), tile.Len()))
+}
+
 // segments holds the segments of a tile. Its memory is used again for later tiles.
 type segments struct {
 	all  []byte
 	each [][]byte
 }
 
-// encode encodes the segments of a tile.
-func (r *Rank) encode(s *segments, tile kernels.Rows, rows [][]byte) error {
+// encode encodes the segments of a tile, whose rows are adjacent in memory.
+func (r *Rank) encode(s *segments, tile kernels.Rows, rows [][]byte) (err error) {
 	defer r.meter.time(write)()
 	s.all, s.each = s.all[:0], s.each[:0]
+	if r.encoder == nil {
+		s.each = append(s.each, rows[0][:tile.Len()*len(rows[0])])
+		return nil
+	}
 	var ends []int
-	for y := tile.Lo; y < tile.Hi; {
-		n := r.picture.Output.SegmentAt(r.encoder, y)
-		var err error
-		if s.all, err = r.encoder.Encode(s.all, y, rows[y-tile.Lo:y-tile.Lo+n]); err != nil {
+	for _, part := range r.segmentsIn(tile) {
+		if s.all, err = r.encoder.Encode(s.all, part.Lo, rows[part.Lo-tile.Lo:part.Hi-tile.Lo]); err != nil {
 			return &OutputError{r.job.Output.Name, err}
 		}
 		ends = append(ends, len(s.all))
-		y += n
 	}
 	from := 0
 	for _, to := range ends {
@@ -102,76 +106,96 @@ func (r *Rank) encode(s *segments, tile kernels.Rows, rows [][]byte) error {
 	return nil
 }
 
-// segmentsOf waits for the segments of one of this rank's tiles.
-func (r *Rank) segmentsOf(out *outlet, t laneTile, again *segments) ([][]byte, error) {
-	if t.lane == heldLane {
-		rows, err := r.heldRows(t.tile)
-		if err != nil {
-			return nil, err
+// segmentsOf waits for the segments of the next tile in one of this rank's feeds.
+func (r *Rank) segmentsOf(ctx context.Context, f *feed, tile kernels.Rows) ([][]byte, error) {
+	if f.lane == heldLane {
+		rows, err := r.heldRows(tile)
+		if err == nil {
+			err = r.encode(&f.held, tile, rows)
 		}
-		err = r.encode(again, t.tile, rows)
-		return again.each, err
+		return f.held.each, err
 	}
 	select {
-	case segs := <-out.parts[t.lane]:
+	case segs := <-r.out.parts[f.lane]:
 		return segs, nil
-	case <-out.ctx.Done():
-		return nil, context.Cause(out.ctx)
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
 	}
 }
 
-// writeSegments writes all tiles in the given order. mine are this rank's own tiles.
-func (r *Rank) writeSegments(ctx context.Context, tag comm.Tag, order []owned, mine []laneTile, out *outlet) error {
-	w := r.sink.Writer.(*raster.SegmentWriter)
-	var buffer []byte
-	var again segments
-	for _, o := range order {
-		var segs [][]byte
-		if o.rank == r.world.Rank() {
-			stop := r.meter.time(gather)
-			var err error
-			segs, err = r.segmentsOf(out, mine[0], &again)
-			stop()
-			if err != nil {
-				return err
-			}
-			mine = mine[1:]
+// sendFeed sends the head each segment when it asks for it.
+func (r *Rank) sendFeed(ctx context.Context, f *feed) error {
+	for _, tile := range f.tiles {
+		segs, err := r.segmentsOf(ctx, f, tile)
+		for i := 0; err == nil && i < len(segs); i++ {
+			err = r.world.SendAsked(ctx, r.job.Head, f.tag, segs[i])
 		}
-		for y := o.tile.Lo; y < o.tile.Hi; {
-			rows := kernels.Rows{Lo: y, Hi: y + r.picture.Output.SegmentAt(r.encoder, y)}
-			var segment []byte
-			if segs != nil {
-				segment, segs = segs[0], segs[1:]
-			} else {
-				if buffer == nil {
-					buffer = make([]byte, r.encoder.Bound())
-				}
-				stop := r.meter.time(gather)
-				n, err := r.world.Recv(ctx, o.rank, tag, buffer)
-				stop()
-				if err != nil {
-					return err
-				}
-				segment = buffer[:n]
-			}
-			r.probe.at("write", len(r.plan.Stages)-1)
-			if err := r.writeSegment(w, y, segment); err != nil {
-				return err
-			}
-			r.add(&r.written, rows)
-			y = rows.Hi
-		}
-		if !o.held {
-			r.meter.countTaken(r.world.Epoch(), o.rank)
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (r *Rank) writeSegment(w *raster.SegmentWriter, y int, segment []byte) error {
-	defer r.meter.time(write)()
-	if err := r.probe.fault("write"); err != nil {
-		return r.sink.failed(err)
+// writeFeed gives the sink each tile when it is due.
+func (r *Rank) writeFeed(ctx context.Context, f *feed, buffers *rowBuffers) error {
+	for _, tile := range f.tiles {
+		select {
+		case <-f.due:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if err := r.writeTile(ctx, f, tile, buffers); err != nil {
+			return err
+		}
+		if f.lane != heldLane {
+			r.meter.countTaken(r.world.Epoch(), f.rank)
+		}
 	}
-	return r.sink.failed(w.WriteSegment(y, segment))
+	return nil
+}
+
+func (r *Rank) writeTile(ctx context.Context, f *feed, tile kernels.Rows, buffers *rowBuffers) error {
+	parts := r.segmentsIn(tile)
+	if f.rank == r.world.Rank() {
+		segs, err := r.segmentsOf(ctx, f, tile)
+		for i := 0; err == nil && i < len(parts); i++ {
+			err = r.writeSegment(parts[i], segs[i])
+		}
+		return err
+	}
+	bound := tile.Len() * r.picture.Output.Width * r.picture.Output.Channels
+	if r.encoder != nil {
+		bound = r.encoder.Bound()
+	}
+	buffer := buffers.get(1, bound)
+	defer buffers.put(buffer)
+	for _, rows := range parts {
+		n, err := r.world.Recv(ctx, f.rank, f.tag, buffer[0])
+		if err == nil {
+			err = r.writeSegment(rows, buffer[0][:n])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Rank) writeSegment(rows kernels.Rows, segment []byte) error {
+	r.probe.at("write", len(r.plan.Stages)-1)
+	err := r.sink.order.put(rows, segment, func(rows kernels.Rows, segment []byte) error {
+		defer r.meter.time(write)()
+		if err := r.probe.fault("write"); err != nil {
+			return err
+		}
+		if w, ok := r.sink.Writer.(*raster.SegmentWriter); ok {
+			return w.WriteSegment(rows.Lo, segment)
+		}
+		return r.sink.WriteRows(rows.Lo, rowsIn(segment, rows.Len(), len(segment)/rows.Len()))
+	})
+	if err == nil {
+		r.add(&r.written, rows)
+	}
+	return r.sink.failed(err)
 }

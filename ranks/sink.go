@@ -10,6 +10,7 @@ import (
 
 	"halorun/kernels"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/scratch"
 )
 
 // sink writes rows of OUTPUT.
@@ -21,6 +22,7 @@ type sink struct {
 	shared raster.Writer
 	file   *os.File
 	name   string
+	order  *order // for an OUTPUT that is written from top to bottom
 }
 
 // OutputError means that OUTPUT could not be written.
@@ -55,7 +57,8 @@ func (j Job) openSink(o raster.Output, flag int) (*sink, error) {
 		return nil, &OutputError{j.Output.Name, err}
 	}
 	w := raster.NewWriter(f, o, j.Output.FD > 0)
-	return &sink{Writer: w, all: w, file: f, name: j.Output.Name}, nil
+	in := &order{early: make(map[int]earlySegment), heap: scratch.Heap{Make: j.scratch}}
+	return &sink{Writer: w, all: w, file: f, name: j.Output.Name, order: in}, nil
 }
 
 // openOutput opens OUTPUT on the head if necessary, and begins writing it.
@@ -178,6 +181,7 @@ func (r *Rank) finish() error {
 	defer r.meter.time(write)()
 	s := r.sink
 	r.sink = nil
+	s.order.heap.Close()
 	if r.isHead() {
 		if err := s.Finish(); err != nil {
 			s.file.Close()

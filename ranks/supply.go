@@ -15,15 +15,18 @@ import (
 
 // supply describes how lanes get the rows of a stage's input.
 type supply struct {
-	have []comm.Placed                                        // location of all rows
-	lend func(ctx context.Context, y int, dst [][]byte) error // reads rows for other ranks
+	have []comm.Placed  // location of all rows
+	lend kernels.Reader // reads rows for other ranks
 	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
 	area  kernels.AreaReader
-	owned func(rank int) rowSet                                // rows that a rank gets with read
-	read  func(ctx context.Context, y int, dst [][]byte) error // reads rows that this rank owns
-	begin func(context.Context, *errgroup.Group)               // called first, unless nil
-	kind  activity                                             // category of the waiting time
-	step  string                                               // name of that category for a Probe
+	owned []rowSet                      // by rank: the rows that it gets with read
+	read  func(lane int) kernels.Reader // nil if this rank owns no rows
+	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole row
+	// of blocks, which would then fill the lender's memory. It is nil if lending is cheap.
+	asks  []bool
+	begin func(context.Context, *errgroup.Group) // called first, unless nil
+	kind  activity                               // category of the waiting time
+	step  string                                 // name of that category for a Probe
 }
 
 // chunkBytes is the size of the messages that carry rows to a lane. Very short rows may make
@@ -46,14 +49,11 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, stage int, s 
 	rowBytes := st.In.RowBytes()
 	chunkRows := min(max(1, chunkBytes/rowBytes), mostChunkRows, st.In.Height)
 	var lent rowBuffers
-	lend := func(ctx context.Context, q comm.Rect) ([][]byte, error) {
+	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		dst := lent.get(int(q.Y1-q.Y0), rowBytes)
-		return dst, s.lend(ctx, int(q.Y0), dst)
+		return dst, s.lend(int(q.Y0), dst)
 	}
-	self, own := r.world.Rank(), make([]rowSet, r.world.Size())
-	for rank := range own {
-		own[rank] = s.owned(rank)
-	}
+	self, own := r.world.Rank(), s.owned
 	readers := make([]laneReader, r.plan.Lanes)
 	for lane := range readers {
 		flow := comm.Flow{Have: s.have}
@@ -67,11 +67,14 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, stage int, s 
 			}
 		}
 		mover := r.world.NewMover(r.tag(), flow, lend)
-		mover.Done = lent.put
+		mover.Done, mover.Ask = lent.put, s.asks != nil
 		g.Go(func() error { return mover.Serve(ctx) })
-		readers[lane] = laneReader{supply: s, own: own[self], sent: fetchAhead(ctx, g, mine, rowBytes, func(i int, rows [][]byte) error {
+		readers[lane] = laneReader{supply: s, own: own[self], sent: fetchChunks(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
 			return mover.Fetch(ctx, i, rows)
 		})}
+		if s.read != nil {
+			readers[lane].mine = s.read(lane)
+		}
 	}
 	return readers
 }
@@ -79,13 +82,13 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, stage int, s 
 // laneReader supplies a lane with rows: from its own rank or from messages.
 type laneReader struct {
 	supply
-	own    rowSet
-	sent   kernels.Reader
-	waited time.Duration // time spent waiting for rows
+	own        rowSet
+	mine, sent kernels.Reader
+	waited     time.Duration // time spent waiting for rows
 }
 
 // rows fills dst with the rows from y on.
-func (l *laneReader) rows(ctx context.Context, y int, dst [][]byte) error {
+func (l *laneReader) rows(y int, dst [][]byte) error {
 	for len(dst) > 0 {
 		began, n, mine := time.Now(), len(dst), false
 		if part := l.own.within(kernels.Rows{Lo: y, Hi: y + n}); len(part) > 0 {
@@ -95,7 +98,7 @@ func (l *laneReader) rows(ctx context.Context, y int, dst [][]byte) error {
 		}
 		var err error
 		if mine {
-			err = l.read(ctx, y, dst[:n])
+			err = l.mine(y, dst[:n])
 		} else {
 			err = l.sent(y, dst[:n])
 		}
@@ -125,8 +128,9 @@ func chunks(s kernels.Stage, runs []kernels.Rows, own rowSet, n int) []kernels.R
 	return cs
 }
 
-// fetchAhead gets the chunks one ahead of the lane that reads them. fetch fills the rows of chunk i.
-func fetchAhead(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowBytes int, fetch func(i int, rows [][]byte) error) kernels.Reader {
+// fetchChunks gets the chunks for the lane that reads them, one ahead of it or on demand. fetch fills the
+// rows of chunk i.
+func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
 	type chunk struct {
 		at   kernels.Rows
 		rows [][]byte
@@ -136,7 +140,8 @@ func fetchAhead(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowBy
 	for _, c := range cs {
 		highest = max(highest, c.Len())
 	}
-	for range cap(free) {
+	current := chunk{rows: newRows(highest, rowBytes)}
+	if ahead {
 		free <- newRows(highest, rowBytes)
 	}
 	var failed error // written before ready is closed
@@ -160,7 +165,6 @@ func fetchAhead(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowBy
 		}
 		return nil
 	})
-	var current chunk
 	return func(y int, dst [][]byte) error {
 		for len(dst) > 0 {
 			if y >= current.at.Hi || y < current.at.Lo {

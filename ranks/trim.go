@@ -22,7 +22,7 @@ func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, not
 		if err != nil {
 			return nil, nil, err
 		}
-		if err := before.Alone(ctx, in.ReadRows, func(y int, rows [][]byte) error {
+		if err := before.Alone(ctx, in, func(y int, rows [][]byte) error {
 			remains.Add(y, rows, before.Output.Channels, before.Output.Alpha)
 			return nil
 		}, nil); err != nil {

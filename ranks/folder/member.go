@@ -263,7 +263,7 @@ func (m *Member) Report() *ranks.Report { return &m.Result().Report }
 // meter adds up times. It is safe for concurrent use.
 type meter struct {
 	started, wait, read, compute, gather, write atomic.Int64
-	pictures                                    atomic.Int64
+	pictures, decoded                           atomic.Int64
 	once                                        sync.Once
 
 	sent, received atomic.Int64 // bytes over the link
@@ -302,7 +302,7 @@ func (m *meter) report() ranks.Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r := ranks.Report{
-		KernelPath: kernelPath(), Transport: m.large.Transport, BytesSent: m.sent.Load(), BytesReceived: m.received.Load(),
+		KernelPath: kernelPath(), Transport: m.large.Transport, DecodedPixels: m.decoded.Load(), BytesSent: m.sent.Load(), BytesReceived: m.received.Load(),
 		Seconds: ranks.Seconds{
 			Start: sec(&m.started), Scatter: sec(&m.wait), Read: sec(&m.read), Compute: sec(&m.compute), Gather: sec(&m.gather), Write: sec(&m.write),
 		},

@@ -187,7 +187,7 @@ type shape struct {
 	width, height, channels, depth int
 	full                           [2]int
 	codec                          string
-	direct                         bool
+	reading                        raster.Reading
 
 	ops, format, compression string
 	quality, level           int
@@ -209,7 +209,7 @@ func (p *pictures) describe(t *Task, ops []string, out string, in *raster.Reader
 	}
 	info := in.Info()
 	key := shape{
-		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, codec: info.Codec, direct: in.Direct(),
+		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), format: format, compression: t.Compression, quality: t.Quality, level: t.Level, maxPixels: t.Read.MaxPixels,
 	}
 	p.mu.Lock()
@@ -266,30 +266,22 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	to := m.job.task(w.Entry).writer(w.out.file, w.picture.Output)
 	defer to.Abort()
 	began := time.Now()
-	var reading, writing time.Duration
-	timed := func(sum *time.Duration, do func() error) error {
-		began := time.Now()
-		err := do()
-		*sum += time.Since(began)
-		return err
-	}
+	var writing time.Duration
 	written := func(do func() error) error {
-		return timed(&writing, func() error {
-			err := m.fault("write")
-			if err == nil {
-				err = do()
-			}
-			if err != nil {
-				return &ranks.OutputError{Name: w.Out, Err: err}
-			}
-			return nil
-		})
+		defer func(began time.Time) { writing += time.Since(began) }(time.Now())
+		err := m.fault("write")
+		if err == nil {
+			err = do()
+		}
+		if err != nil {
+			return &ranks.OutputError{Name: w.Out, Err: err}
+		}
+		return nil
 	}
+	before := w.reader.Spent()
 	err = written(to.Begin)
 	if err == nil {
-		err = w.picture.Alone(ctx, func(y int, dst [][]byte) error {
-			return timed(&reading, func() error { return w.reader.ReadRows(y, dst) })
-		}, func(y int, rows [][]byte) error {
+		err = w.picture.Alone(ctx, w.reader, func(y int, rows [][]byte) error {
 			m.at("compute")
 			return written(func() error { return to.WriteRows(y, rows) })
 		}, m.progress(ctx, w.Entry, w.pixels()))
@@ -298,6 +290,8 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	if err == nil {
 		err = written(to.Finish)
 	}
+	reading := w.reader.Spent() - before
+	m.meter.decoded.Add(w.reader.Decoded())
 	m.meter.read.Add(int64(reading))
 	m.meter.write.Add(int64(writing))
 	m.meter.compute.Add(int64(time.Since(began) - reading - writing))

@@ -59,5 +59,6 @@ func (r *Reader) ReadArea(y, x int, dst [][]byte) (err error) {
 	for i, part := range dst {
 		copy(part, r.mapped.bytes[r.access.place.offset(y+i)+int64(x):])
 	}
+	r.count(dst)
 	return nil
 }

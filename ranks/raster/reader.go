@@ -7,7 +7,10 @@ import (
 	"math/bits"
 	"os"
 	"sync"
+	"sync/atomic"
+	"time"
 
+	"halorun/ranks/raster/bands"
 	"halorun/ranks/raster/heif"
 	"halorun/ranks/raster/icc"
 	"halorun/ranks/raster/jpeg"
@@ -50,15 +53,17 @@ type Stream interface {
 
 // Reader reads the rows of a picture. ReadRows may be called by several goroutines.
 type Reader struct {
-	name   string
-	file   *os.File
-	info   Info
-	access access
-	budget budget
-	memory need // that decoding needs
-	mapped mapping
-	damage func() Damage   // nil: damaged files are refused
-	colour *icc.Conversion // to sRGB; nil: none
+	name          string
+	file          *os.File
+	info          Info
+	access        access
+	budget        budget
+	memory        need // that decoding needs
+	mapped        mapping
+	damage        func() Damage   // nil: damaged files are refused
+	decoded       func() int64    // as in header
+	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
+	colour        *icc.Conversion // to sRGB; nil: none
 
 	mu     sync.Mutex // protects the fields below, which only streams use
 	stream Stream     // nil before the first read
@@ -68,19 +73,23 @@ type Reader struct {
 
 // access holds the ways to read the rows of a picture. The first one that is set is used.
 type access struct {
-	place  *storedRows                     // rows are stored uncompressed
+	place  *storedRows // rows are stored uncompressed
+	blocks *blocks
 	random func(y int, dst [][]byte) error // decodes any rows, in several goroutines
 	stream func(budget) (Stream, error)    // decodes from top to bottom
 }
 
 // direct reports whether rows can be read in any order.
-func (a access) direct() bool { return a.place != nil || a.random != nil }
+func (a access) direct() bool {
+	return a.place != nil || a.random != nil || a.blocks != nil && !a.blocks.inOrder
+}
 
 // header is the result of parsing the header of a file.
 type header struct {
 	Info
 	access
 	damage      func() Damage // nil: damaged files are refused
+	decoded     func() int64  // counts pixels; nil: only those that are read are decoded
 	orientation int           // as in EXIF, 1 to 8
 	pages       bool          // the file may have several pages
 	// expansion is the largest number of pixels that one byte of the file can hold; 0 if the codec
@@ -135,7 +144,7 @@ func open(f *os.File, o Options) (*Reader, error) {
 		return nil, err
 	}
 	o.explainAlpha(h.Notices)
-	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage}
+	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded}
 	var takes need
 	r.access, takes = h.orient(&Reader{file: f, info: h.Info, access: h.access})
 	if err := takes.check(r.budget, h.Width, h.Height); err != nil {
@@ -279,16 +288,35 @@ func (r *Reader) Memory() int64 { return r.memory.memory }
 
 // Reading describes how the rows of a picture are read, for planning.
 type Reading struct {
-	Direct bool  // same as Reader.Direct
-	Areas  bool  // ReadArea works
-	Least  int64 // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
+	Direct bool       // same as Reader.Direct
+	Areas  bool       // ReadArea works
+	Parts  bool       // ReadPart works for any columns
+	Blocks bands.Grid // if there are any, rows should be read through a Cache
+	Least  int64      // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
 }
 
 // Reading returns how the rows are read.
 func (r *Reader) Reading() Reading {
-	place := r.access.place
-	return Reading{Direct: r.Direct(), Areas: place != nil && place.convert == nil && r.colour == nil, Least: r.memory.leastMemory}
+	how := Reading{Direct: r.Direct(), Least: r.memory.leastMemory}
+	if p := r.access.place; p != nil {
+		how.Areas = p.convert == nil && r.colour == nil
+		how.Parts = p.rowBytes >= wideRow && (p.convert == nil || p.convert.pixels == 1)
+	} else if b := r.access.blocks; b != nil {
+		how.Parts, how.Blocks = true, b.Grid
+	}
+	return how
 }
+
+// Decoded returns how many pixels have been decoded or read so far, including repetitions.
+func (r *Reader) Decoded() int64 {
+	if r.decoded != nil {
+		return r.decoded()
+	}
+	return r.pixels.Load()
+}
+
+// Spent returns the time that reading has taken so far, summed over all goroutines.
+func (r *Reader) Spent() time.Duration { return time.Duration(r.spent.Load()) }
 
 // Info returns the description of the picture.
 func (r *Reader) Info() Info { return r.info }
@@ -299,9 +327,18 @@ func (r *Reader) Direct() bool { return r.access.direct() }
 
 // ReadRows reads len(dst) rows, beginning with row y, into slices of Width·Channels bytes each.
 // Errors are of type *InputError, except those of a scratch file.
-func (r *Reader) ReadRows(y int, dst [][]byte) error {
-	err := r.readRows(y, dst)
+func (r *Reader) ReadRows(y int, dst [][]byte) error { return r.ReadPart(0, y, dst) }
+
+// ReadPart is ReadRows for the columns from x on that fit into the slices. They must be all columns unless
+// Reading says otherwise.
+func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
+	if len(dst) == 0 {
+		return nil
+	}
+	defer func(began time.Time) { r.spent.Add(int64(time.Since(began))) }(time.Now())
+	err := r.readPart(x, y, dst)
 	if err == nil {
+		r.count(dst)
 		for i := 0; r.colour != nil && i < len(dst); i++ {
 			r.colour.Apply(dst[i], r.info.Channels)
 		}
@@ -316,20 +353,29 @@ func (r *Reader) ReadRows(y int, dst [][]byte) error {
 	return &InputError{r.name, err}
 }
 
-func (r *Reader) readRows(y int, dst [][]byte) (err error) {
-	switch {
-	case r.access.place != nil:
-		return r.access.place.read(r.file, y, dst)
-	case r.access.random != nil:
-		return r.access.random(y, dst)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (r *Reader) count(rows [][]byte) {
+	r.pixels.Add(int64(len(rows) * len(rows[0]) / r.info.Channels))
+}
+
+func (r *Reader) readPart(x, y int, dst [][]byte) (err error) {
 	defer func() {
 		// A library's decoder may panic on a hostile file.
 		if e := recover(); e != nil {
 			err = fmt.Errorf("%v", e)
 		}
+	}()
+	switch {
+	case r.access.place != nil:
+		return r.access.place.columns(x, len(dst[0])/r.info.Channels, r.info.Width).read(r.file, y, dst)
+	case r.access.blocks != nil:
+		return r.access.blocks.read(x, y, dst)
+	case r.access.random != nil:
+		return r.access.random(y, dst)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	err = io.ErrUnexpectedEOF // stays after a panic
+	defer func() {
 		if err != nil {
 			r.rewind()
 		}
@@ -338,11 +384,13 @@ func (r *Reader) readRows(y int, dst [][]byte) (err error) {
 		r.rewind()
 	}
 	if r.stream == nil {
-		if r.stream, err = r.access.stream(r.budget); err != nil {
-			r.stream = nil
+		stream, err := r.access.stream(r.budget)
+		if err != nil {
 			return err
 		}
+		r.stream = stream
 	}
+	r.pixels.Add(int64(y-r.next) * int64(r.info.Width))
 	for ; r.next < y; r.next++ {
 		if r.skip == nil {
 			r.skip = make([]byte, r.info.Width*r.info.Channels)

@@ -16,6 +16,19 @@ type storedRows struct {
 	convert  *conversion // from stored rows to rows of the picture; nil: none is needed
 }
 
+// wideRow is the size of a row from which a system call for each part costs little.
+const wideRow = 16 << 10
+
+// columns locates n columns from x on, in a picture of the given width. Pixels must have whole bytes
+// unless these are all columns.
+func (p *storedRows) columns(x, n, width int) *storedRows {
+	if n == width {
+		return p
+	}
+	size := p.rowBytes / width
+	return &storedRows{rowBytes: n * size, offset: func(y int) int64 { return p.offset(y) + int64(x*size) }, convert: p.convert}
+}
+
 // read fills dst with rows, beginning with row y.
 func (p *storedRows) read(f *os.File, y int, dst [][]byte) error {
 	if p.convert != nil {

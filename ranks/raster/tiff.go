@@ -16,27 +16,22 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	if o.Scale != nil {
 		want.Scale = &tiff.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}
-	want.Cache = o.Memory
 	m, err := tiff.Parse(src, src.Size(), want)
 	if err != nil {
 		return nil, err
 	}
-	h := &header{orientation: m.Orientation, expansion: tiffExpansion, pages: true, damage: m.Damage, takes: need{m.Memory(), m.Memory()}}
+	h := &header{orientation: m.Orientation, expansion: tiffExpansion, pages: true, damage: m.Damage}
 	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Format: "tiff", Codec: "halorun/tiff",
 		Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
 	rowBytes, offset, open := m.Place()
 	if open {
-		h.place, h.takes = &storedRows{rowBytes: rowBytes, offset: offset}, need{}
+		h.place = &storedRows{rowBytes: rowBytes, offset: offset}
 		return h, nil
 	}
-	if m.Random() {
-		h.random = m.ReadRows
-		h.takes.memory += min(32<<20, int64(m.Width)*int64(m.Height)*int64(m.Channels))
-	}
-	if n := m.Memory(); n > uncheckedBytes {
-		h.need = need{n, n}
-	}
-	h.stream = func(budget) (Stream, error) { return m.Stream() }
+	b := &blocks{read: m.ReadArea, work: m.Memory(), inOrder: !m.Random()}
+	b.Width, b.Height = m.Block()
+	h.setBlocks(b)
+	h.decoded = m.Decoded
 	return h, nil
 }
 

@@ -33,8 +33,10 @@ func (h *header) orient(from *Reader) (access, need) {
 	case orientation <= 1:
 		return a, stream
 	case transposes(orientation):
+	case a.direct() && a.blocks != nil:
+		return access{blocks: a.blocks.mirrored(from, orientation)}, need{}
 	case a.direct():
-		return access{random: func(y int, dst [][]byte) error { return from.readMirrored(orientation, y, dst) }}, need{}
+		return access{random: func(y int, dst [][]byte) error { return from.readMirrored(orientation, 0, y, dst) }}, need{}
 	case orientation == 2:
 		return access{stream: func(r budget) (Stream, error) {
 			s, err := a.stream(r)
@@ -52,7 +54,10 @@ func (h *header) orient(from *Reader) (access, need) {
 
 // readMirrored reads rows of a picture of orientation 2 to 4 whose stored rows can be read in any
 // order.
-func (r *Reader) readMirrored(orientation, y int, dst [][]byte) error {
+func (r *Reader) readMirrored(orientation, x, y int, dst [][]byte) error {
+	if mirrors(orientation) {
+		x = r.info.Width - x - len(dst[0])/r.info.Channels
+	}
 	if orientation > 2 {
 		y = r.info.Height - y - len(dst)
 		upward := make([][]byte, len(dst))
@@ -61,7 +66,7 @@ func (r *Reader) readMirrored(orientation, y int, dst [][]byte) error {
 		}
 		dst = upward
 	}
-	if err := r.readRows(y, dst); err != nil {
+	if err := r.readPart(x, y, dst); err != nil {
 		return err
 	}
 	if mirrors(orientation) {
@@ -252,7 +257,7 @@ func (s *turned) readStrips() error {
 			for i := range some {
 				lines[i] = to[i*n : (i+1)*n]
 			}
-			if err := s.from.readRows(y+at, lines[:some]); err != nil {
+			if err := s.from.readPart(0, y+at, lines[:some]); err != nil {
 				return err
 			}
 			if group != nil {

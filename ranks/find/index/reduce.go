@@ -29,7 +29,7 @@ func Reduce(ctx context.Context, f *os.File, name string, o raster.Options) (*ra
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
 	small := ranks.NewReduced(picture.Output)
-	if err := picture.Alone(ctx, in.ReadRows, small.WriteRows, nil); err != nil {
+	if err := picture.Alone(ctx, in, small.WriteRows, nil); err != nil {
 		if input, ok := errors.AsType[*raster.InputError](err); ok {
 			err = input // without the rows that were computed
 		}

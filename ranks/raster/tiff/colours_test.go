@@ -30,13 +30,8 @@ func units(rows [][]byte, across, down int) []byte {
 func streamed(t testing.TB, m *Image) [][]byte {
 	t.Helper()
 	m.mode = modeRows
-	s, err := m.Stream()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
 	rows := rowsOf(m, m.Height)
-	if err := s.ReadRows(rows); err != nil {
+	if err := m.ReadRows(0, rows); err != nil {
 		t.Fatal(err)
 	}
 	return rows

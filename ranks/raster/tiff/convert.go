@@ -2,6 +2,7 @@ package tiff
 
 import (
 	"fmt"
+	"slices"
 
 	"halorun/ranks/raster/metadata"
 )
@@ -102,6 +103,11 @@ func (d *directory) converter(l layout, o Options, width int) (*converter, error
 		c.copies = c.copies && s.first == i
 	}
 	return c, nil
+}
+
+// uses reports whether the pixels depend on a plane.
+func (c *converter) uses(plane int) bool {
+	return c.mixer != nil && c.mixer.alpha.plane == plane || slices.ContainsFunc(c.sources, func(s source) bool { return s.plane == plane })
 }
 
 // readPalette reads a palette and reduces it to 8 bits. Its values should have 16 bits. If all of

@@ -1,8 +1,7 @@
 // Package tiff reads and writes TIFF and BigTIFF files.
 //
 //	Parse ──► Image: Place    locates uncompressed rows in the file
-//	                 ReadRows reads any rows; decodes the strips and tiles that contain them
-//	                 Stream   reads all rows from top to bottom
+//	                 ReadArea reads any area; decodes the strips and tiles under it
 //
 //	Output ──► Layout     a header for uncompressed rows, which any process may write
 //	           NewEncoder Encode: encodes a segment (a strip) anywhere

@@ -123,13 +123,19 @@ func read(b []byte, o Options) error {
 	if m.Memory() < 0 {
 		panic("negative memory")
 	}
-	row := rowsOf(m, 1)
-	for y := range m.Height {
+	row, step := rowsOf(m, 1), blockRows(m)
+	for y := 0; y < m.Height; y += step {
 		if err := m.ReadRows(y, row); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// blockRows returns how many rows are decoded when one is read.
+func blockRows(m *Image) int {
+	_, height := m.Block()
+	return max(1, height)
 }
 
 // jpegStrip returns a TIFF of 9×6 pixels in one JPEG strip, which change may modify.
@@ -358,7 +364,7 @@ func TestCostOfHostileFiles(t *testing.T) {
 				}
 				row := make([][]byte, 1)
 				row[0] = make([]byte, min(m.Width*m.Channels, 64<<20))
-				for y := range min(m.Height, 3000) {
+				for y := 0; y < min(m.Height, 3000); y += blockRows(m) {
 					if err := m.ReadRows(y, row); err != nil {
 						return err
 					}
@@ -513,17 +519,10 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		s, err := m.Stream()
-		if err != nil {
-			t.Fatal(err)
+		row := rowsOf(m, 1)
+		if err := m.ReadRows(m.Height/2, row); err != nil || !bytes.Equal(row[0], got[m.Height/2]) {
+			t.Fatalf("the middle row differs if it is read alone: %v", err)
 		}
-		for y := range got {
-			row := rowsOf(m, 1)
-			if err := s.ReadRows(row); err != nil || !bytes.Equal(row[0], got[y]) {
-				t.Fatalf("row %d of a stream: %v", y, err)
-			}
-		}
-		s.Close()
 		// The metadata survives writing and reading.
 		o2 := Output{Width: 1, Height: 1, Channels: 1, Meta: m.Meta}
 		again, err := parse(lay(o2, [][]byte{{1}}), Options{})

@@ -3,8 +3,8 @@ package tiff
 import (
 	"fmt"
 	"io"
-	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"halorun/ranks/raster/metadata"
 )
@@ -32,11 +32,13 @@ type Image struct {
 	unpack  *unpacker
 	convert *converter
 	mode    mode
-	limit   int64 // of the cache, in bytes
-	open    bool  // rows are stored as they are delivered
+	open    bool // rows are stored as they are delivered
 
-	once   sync.Once
-	shared *reader // used by ReadRows
+	decoded atomic.Int64 // pixels
+
+	mu      sync.Mutex      // protects the fields below, which only modeRows uses
+	cursors map[int]*cursor // by column of cells
+	row     int             // their row of cells
 }
 
 // mode says how strips and tiles are decoded.
@@ -50,13 +52,6 @@ const (
 
 // wholeBytes is the largest size of a cell that is decoded completely, with its pixels.
 const wholeBytes = 24 << 20
-
-// The cache holds cacheBands rows of cells for each processor, and at least cacheBytes. With less than
-// one row of cells for each reader, every few rows would decode it again.
-const (
-	cacheBands = 2
-	cacheBytes = 32 << 20
-)
 
 // Parse reads the directory of a picture, but not the samples. size is the size of the file. Parse
 // allocates memory for the directory only after checking its size, and for the tables of blocks
@@ -101,7 +96,7 @@ func (p *pyramid) image(o Options) (*Image, error) {
 	}
 	m := &Image{
 		Width: d.shown[0], Height: d.shown[1], Levels: sizes, Downsample: d.downsample, Notices: p.notices,
-		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file, limit: o.Cache,
+		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file,
 	}
 	planes, inBlock := 1, l.samples
 	if l.planar {
@@ -144,9 +139,6 @@ func (p *pyramid) image(o Options) (*Image, error) {
 	if m.mode == modeRows && m.rowsMemory() > rowsBytes {
 		return nil, fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",
 			m.blocks.across, m.blocks.blockW, m.blocks.blockH)
-	}
-	if enough := max(cacheBytes, int64(cacheBands*runtime.NumCPU())*m.bandBytes()); m.limit == 0 || m.limit > enough {
-		m.limit = enough
 	}
 	switch {
 	case o.Scale != nil || l.photometric == colourMap:

@@ -26,9 +26,6 @@ type Options struct {
 	Alpha alpha.Use
 	// Strict refuses damaged JPEG data, which is otherwise read as libtiff reads it.
 	Strict bool
-	// Cache is the most bytes of decoded strips and tiles that ReadRows keeps for later calls. 0
-	// means no limit.
-	Cache int64
 }
 
 // Scale maps samples linearly to 8 bits. Min and lower values become 0, Max and higher values

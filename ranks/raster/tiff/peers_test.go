@@ -175,17 +175,7 @@ func equalJPEG(t *testing.T, what, path string, program ...string) {
 	if err := equalRows(got, opened(t, path, m.Channels, program...)); err != nil {
 		t.Errorf("%s by %s: %v", what, program[0], err)
 	}
-	m.mode = modeRows
-	s, err := m.Stream()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	rows := rowsOf(m, m.Height)
-	if err := s.ReadRows(rows); err != nil {
-		t.Fatal(err)
-	}
-	if err := equalRows(rows, got); err != nil {
+	if err := equalRows(streamed(t, m), got); err != nil {
 		t.Errorf("%s, row by row: %v", what, err)
 	}
 	if m.Damage() != jpeg.Undamaged {

@@ -4,122 +4,129 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"slices"
 )
 
-// reader decodes rows, and caches what the next calls may need.
-type reader struct {
-	*Image
-	cache *cache
-
-	mu      sync.Mutex // protects the fields below
-	cursors []*cursor  // one for each column of a row of cells; may be nil
-	row     int        // the row of cells of the cursors
-}
-
-func (m *Image) newReader(limit int64) *reader { return &reader{Image: m, cache: newCache(limit)} }
-
-// Random reports whether ReadRows takes time only for the rows that it delivers. If not, large
-// strips are decoded from their first row on, so rows should be read from top to bottom, by one
-// goroutine.
+// Random reports whether ReadArea takes time only for the blocks that it touches. If not, large blocks
+// are decoded from their first row on, so rows should be read from top to bottom.
 func (m *Image) Random() bool { return m.mode != modeRows }
 
-// ReadRows reads rows into dst, beginning with row y. Each row has Width·Channels bytes: 8-bit
-// samples of grey, or of red, green and blue.
-func (m *Image) ReadRows(y int, dst [][]byte) error {
-	m.once.Do(func() { m.shared = m.newReader(m.limit) })
-	return m.shared.readRows(y, dst)
+// rawRows is how many rows of an uncompressed tile are worth a system call.
+const rawRows = 32
+
+// Block returns the size of the areas that should be read at once, or zeros if single rows are as fast.
+func (m *Image) Block() (width, height int) {
+	switch b := m.blocks; {
+	case m.mode == modeWhole:
+		return b.blockW, b.blockH
+	case m.mode == modeRaw && b.across > 1:
+		return b.blockW, min(b.blockH, rawRows)
+	}
+	return 0, 0
 }
 
-func (r *reader) readRows(y int, dst [][]byte) error {
-	if y < 0 || len(dst) > r.Height-y {
-		return fmt.Errorf("rows %d to %d do not exist; the TIFF has %d rows", y, y+len(dst)-1, r.Height)
+// Decoded returns how many pixels of the picture have been decoded, including repetitions.
+func (m *Image) Decoded() int64 { return m.decoded.Load() }
+
+// ReadRows reads whole rows into dst, beginning with row y.
+func (m *Image) ReadRows(y int, dst [][]byte) error { return m.ReadArea(0, y, dst) }
+
+// ReadArea reads the area whose top left pixel is at x and y. The rows of dst have the same length, and
+// Channels bytes for each pixel. Each call decodes the blocks under its area, and keeps none of them.
+func (m *Image) ReadArea(x, y int, dst [][]byte) error {
+	if len(dst) == 0 {
+		return nil
 	}
+	b, end := m.blocks, x+len(dst[0])/m.Channels
+	if y < 0 || len(dst) > m.Height-y || x < 0 || end > m.Width {
+		return fmt.Errorf("%d×%d pixels at %d,%d lie outside the TIFF, which has %d×%d", end-x, len(dst), x, y, m.Width, m.Height)
+	}
+	read := m.readWhole
+	switch m.mode {
+	case modeRaw:
+		read = m.readRaw
+	case modeRows:
+		read = m.readForward
+	}
+	s := m.unpack.pool.Get().(*unpackScratch)
+	defer m.unpack.pool.Put(s)
 	for len(dst) > 0 {
-		row := y / r.blocks.blockH
-		from := y - row*r.blocks.blockH
-		n := min(len(dst), r.blocks.rows(row)-from)
-		if err := r.band(row, from, dst[:n]); err != nil {
-			return damaged(err)
+		p := cellPart{row: y / b.blockH, top: y % b.blockH}
+		p.dst = dst[:min(len(dst), b.rows(p.row)-p.top)]
+		for at := x; at < end; at += p.width {
+			p.column, p.left, p.at = at/b.blockW, at%b.blockW, (at-x)*m.Channels
+			p.width = min(b.blockW-p.left, end-at)
+			if err := read(p, s); err != nil {
+				return damaged(fmt.Errorf("strip or tile %d: %w", b.block(p.row, p.column, 0), err))
+			}
 		}
-		y, dst = y+n, dst[n:]
+		y, dst = y+len(p.dst), dst[len(p.dst):]
 	}
 	return nil
 }
 
-// band reads rows that lie in one row of cells.
-func (r *reader) band(row, from int, dst [][]byte) error {
-	if r.mode == modeRows {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.row != row {
-			r.rewind()
-			r.row = row
-		}
-	}
-	s := r.unpack.pool.Get().(*unpackScratch)
-	defer r.unpack.pool.Put(s)
-	for column := range r.blocks.across {
-		var err error
-		switch r.mode {
-		case modeRaw:
-			err = r.raw(row, column, from, dst, s)
-		case modeWhole:
-			err = r.cell(row, column, from, dst, s)
-		default:
-			err = r.readForward(row, column, from, dst, s)
-		}
-		if err != nil {
-			return fmt.Errorf("strip or tile %d: %w", r.blocks.block(row, column, 0), err)
-		}
-	}
-	return nil
+// cellPart is the part of an area that lies in one cell.
+type cellPart struct {
+	row, column      int // of the cell
+	top, left, width int // in pixels, within the cell
+	dst              [][]byte
+	at               int // the part's first byte in the rows of dst
 }
 
-// part returns the part of a row of the picture that a column of cells covers.
-func (r *reader) part(dst []byte, column int) []byte {
-	at := column * r.blocks.blockW * r.Channels
-	return dst[at : at+r.blocks.columns(column)*r.Channels]
+// deliver converts a row of a cell, given plane by plane, to row y of the part.
+func (m *Image) deliver(p cellPart, y int, planes [][]byte, s *unpackScratch) {
+	dst, skipped := p.dst[y][p.at:][:p.width*m.Channels], p.left*m.Channels
+	if m.convert.copies {
+		copy(dst, planes[0][skipped:])
+		return
+	}
+	n := m.convert.scratchBytes(p.left + p.width)
+	if s.row = sized(s.row, n+skipped+len(dst)); skipped == 0 {
+		m.convert.row(dst, planes, p.width, s.row[:n])
+		return
+	}
+	// Pixels need not begin at whole bytes, so the conversion begins at the cell's edge.
+	m.convert.row(s.row[n:], planes, p.left+p.width, s.row[:n])
+	copy(dst, s.row[n+skipped:])
+}
+
+// deliverAll converts all rows of a part. They begin at row first of s.raw, which holds one plane after
+// the other.
+func (m *Image) deliverAll(p cellPart, first int, s *unpackScratch) {
+	rowBytes, planeBytes := int(m.blocks.rowBytes), len(s.raw)/m.blocks.planes
+	for y := range p.dst {
+		s.planes = s.planes[:0]
+		for plane := range m.blocks.planes {
+			s.planes = append(s.planes, s.raw[plane*planeBytes+(first+y)*rowBytes:][:rowBytes])
+		}
+		m.deliver(p, y, s.planes, s)
+	}
 }
 
 // rawBytes is how much uncompressed data is read at once.
 const rawBytes = 256 << 10
 
-// raw reads rows of uncompressed blocks.
-func (r *reader) raw(row, column, from int, dst [][]byte, s *unpackScratch) error {
-	b := r.blocks
-	at := make([]int64, b.planes)
-	for p := range at {
-		var err error
-		if at[p], _, err = b.place(b.block(row, column, p)); err != nil {
-			return err
-		}
-		at[p] += int64(from) * b.rowBytes
-	}
-	once := max(1, rawBytes/int(b.rowBytes))
-	for len(dst) > 0 {
-		rows := min(len(dst), once)
-		if r.open && rows == 1 {
-			if err := r.readAt(dst[0][:b.rowBytes], at[0]); err != nil {
-				return err
-			}
-			at[0] += b.rowBytes
-			dst = dst[1:]
-			continue
-		}
-		size := rows * int(b.rowBytes)
+// readRaw reads a part of uncompressed blocks.
+func (m *Image) readRaw(p cellPart, s *unpackScratch) error {
+	b := m.blocks
+	m.decoded.Add(int64(p.width) * int64(len(p.dst)))
+	for p.dst = range slices.Chunk(p.dst, max(1, rawBytes/int(b.rowBytes))) {
+		size := len(p.dst) * int(b.rowBytes)
 		s.raw = sized(s.raw, size*b.planes)
-		for p := range at {
-			if err := r.readAt(s.raw[p*size:(p+1)*size], at[p]); err != nil {
+		for plane := range b.planes {
+			at, _, err := b.place(b.block(p.row, p.column, plane))
+			if err == nil {
+				err = m.readAt(s.raw[plane*size:][:size], at+int64(p.top)*b.rowBytes)
+			}
+			if err != nil {
 				return err
 			}
-			at[p] += int64(size)
 		}
-		if r.unpack.reversed {
+		if m.unpack.reversed {
 			reverseBits(s.raw)
 		}
-		r.convertRows(column, rows, s, func(y int) []byte { return r.part(dst[y], column) })
-		dst = dst[rows:]
+		m.deliverAll(p, 0, s)
+		p.top += len(p.dst)
 	}
 	return nil
 }
@@ -133,41 +140,36 @@ func (m *Image) readAt(b []byte, at int64) error {
 	return err
 }
 
-// cell reads rows of a cell that is decoded completely.
-func (r *reader) cell(row, column, from int, dst [][]byte, s *unpackScratch) error {
-	number := r.blocks.block(row, column, 0)
-	rows, width := r.blocks.rows(row), r.blocks.columns(column)*r.Channels
-	if len(dst) == rows && !r.cache.has(number) {
-		if whole, ok := contiguous(dst); ok && r.plain(row, column) && r.blocks.across == 1 {
-			return r.unpack.block(whole, r.blocks, number, row, rows, s)
+// readWhole reads a part of a cell that is decoded completely.
+func (m *Image) readWhole(p cellPart, s *unpackScratch) error {
+	b := m.blocks
+	full, rows := b.stored(p.row)*int(b.rowBytes), b.rows(p.row)
+	m.decoded.Add(int64(b.columns(p.column)) * int64(rows))
+	if m.convert.copies && p.width == b.blockW && len(p.dst) == b.stored(p.row) {
+		if whole, ok := contiguous(p.dst, int(b.rowBytes)); ok {
+			return m.unpack.block(whole, b, b.block(p.row, p.column, 0), p.row, rows, s)
 		}
-		return r.decode(row, column, s, func(y int) []byte { return r.part(dst[y], column) })
 	}
-	return r.cache.use(number, rows*width, from+len(dst) < rows, func(pixels []byte) error {
-		if r.plain(row, column) {
-			return r.unpack.block(pixels, r.blocks, number, row, rows, s)
+	s.raw = sized(s.raw, b.planes*full)
+	for plane := range b.planes {
+		if !m.convert.uses(plane) {
+			continue
 		}
-		return r.decode(row, column, s, func(y int) []byte { return pixels[y*width : (y+1)*width] })
-	}, func(pixels []byte) {
-		for i, d := range dst {
-			copy(r.part(d, column), pixels[(from+i)*width:(from+i+1)*width])
+		if err := m.unpack.block(s.raw[plane*full:][:full:full], b, b.block(p.row, p.column, plane), p.row, rows, s); err != nil {
+			return err
 		}
-	})
+	}
+	m.deliverAll(p, p.top, s)
+	return nil
 }
 
-// plain reports whether a cell has a single block that contains exactly its pixels.
-func (r *reader) plain(row, column int) bool {
-	return r.convert.copies && r.blocks.stored(row) == r.blocks.rows(row) && r.blocks.blockW == r.blocks.columns(column)
-}
-
-// contiguous returns the rows as one slice if they follow each other in memory.
-func contiguous(rows [][]byte) ([]byte, bool) {
-	n := len(rows[0])
+// contiguous returns the rows as one slice if they have n bytes each and follow each other in memory.
+func contiguous(rows [][]byte, n int) ([]byte, bool) {
 	total := n * len(rows)
 	if total > cap(rows[0]) {
 		return nil, false
 	}
-	whole := rows[0][:total]
+	whole := rows[0][:total:total]
 	for y, r := range rows {
 		if len(r) != n || &r[0] != &whole[y*n] {
 			return nil, false
@@ -176,120 +178,39 @@ func contiguous(rows [][]byte) ([]byte, bool) {
 	return whole, true
 }
 
-// decode decodes a cell into rows.
-func (r *reader) decode(row, column int, s *unpackScratch, dst func(y int) []byte) error {
-	b := r.blocks
-	full, rows := b.stored(row)*int(b.rowBytes), b.rows(row)
-	s.raw = sized(s.raw, b.planes*full)
-	for p := range b.planes {
-		if err := r.unpack.block(s.raw[p*full:(p+1)*full:(p+1)*full], b, b.block(row, column, p), row, rows, s); err != nil {
-			return err
+// readForward reads a part of a cell that is decoded row by row. It continues the previous call if that
+// has ended above the part.
+func (m *Image) readForward(p cellPart, s *unpackScratch) (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := m.cursors[p.column]
+	if m.cursors == nil || m.row != p.row || c != nil && c.next > p.top {
+		for _, c := range m.cursors {
+			c.done()
 		}
+		m.cursors, m.row, c = make(map[int]*cursor), p.row, nil
 	}
-	r.convertRows(column, rows, s, dst)
-	return nil
-}
-
-// convertRows converts the first rows in s.raw, which holds one plane after the other.
-func (r *reader) convertRows(column, rows int, s *unpackScratch, dst func(y int) []byte) {
-	b := r.blocks
-	n, planeBytes := b.columns(column), len(s.raw)/b.planes
-	s.row = sized(s.row, r.convert.scratchBytes(n))
-	for y := range rows {
-		s.planes = s.planes[:0]
-		for p := range b.planes {
-			s.planes = append(s.planes, s.raw[p*planeBytes+y*int(b.rowBytes):][:b.rowBytes])
-		}
-		r.convert.row(dst(y), s.planes, n, s.row)
-	}
-}
-
-// readForward reads rows of a cell that is decoded row by row.
-func (r *reader) readForward(row, column, from int, dst [][]byte, s *unpackScratch) (err error) {
-	if r.cursors == nil {
-		r.cursors = make([]*cursor, r.blocks.across)
-	}
-	c := r.cursors[column]
-	if c != nil && c.next > from {
-		c.done()
-		c = nil
-	}
-	r.cursors[column] = nil
 	if c == nil {
-		if c, err = r.newCursor(row, column); err != nil {
+		if c, err = m.newCursor(p.row, p.column); err != nil {
 			return err
 		}
+		m.cursors[p.column] = c
 	}
-	n := r.blocks.columns(column)
-	for c.next < from {
-		if err := c.row(r.unpack, s); err != nil {
-			c.done()
-			return err
+	end := p.top + len(p.dst)
+	m.decoded.Add(int64(m.blocks.columns(p.column)) * int64(end-c.next))
+	for err == nil && c.next < end {
+		if err = c.row(m.unpack, s); err == nil && c.next > p.top {
+			m.deliver(p, c.next-1-p.top, c.raw, s)
 		}
 	}
-	for _, d := range dst {
-		if err := c.row(r.unpack, s); err != nil {
-			c.done()
-			return err
-		}
-		s.row = sized(s.row, max(len(s.row), r.convert.scratchBytes(n)))
-		r.convert.row(r.part(d, column), c.raw, n, s.row)
-	}
-	if c.next == r.blocks.rows(row) {
+	if err != nil || end == m.blocks.rows(p.row) {
 		c.done()
-		c = nil
+		delete(m.cursors, p.column)
 	}
-	r.cursors[column] = c
-	return nil
+	return err
 }
 
-// rewind closes the cursors.
-func (r *reader) rewind() {
-	for i, c := range r.cursors {
-		if c != nil {
-			c.done()
-			r.cursors[i] = nil
-		}
-	}
-}
-
-// Stream reads all rows from top to bottom.
-type Stream struct {
-	reader *reader
-	next   int
-}
-
-// Stream returns a reader of all rows. It decodes each strip and tile once, and takes about Memory
-// bytes.
-func (m *Image) Stream() (*Stream, error) {
-	return &Stream{reader: m.newReader(m.bandBytes())}, nil
-}
-
-// ReadRows reads the next rows into dst, into slices of Width·Channels bytes each.
-func (s *Stream) ReadRows(dst [][]byte) error {
-	if err := s.reader.readRows(s.next, dst); err != nil {
-		return err
-	}
-	s.next += len(dst)
-	return nil
-}
-
-// Close frees the memory of the stream.
-func (s *Stream) Close() error {
-	s.reader.mu.Lock()
-	defer s.reader.mu.Unlock()
-	s.reader.rewind()
-	s.reader.cache = newCache(0)
-	return nil
-}
-
-// bandBytes returns the size of the pixels in a row of cells.
-func (m *Image) bandBytes() int64 {
-	return int64(m.Width) * int64(m.Channels) * int64(min(m.blocks.blockH, m.Height))
-}
-
-// Memory returns about how many bytes a Stream takes: the pixels of a row of tiles, and a block
-// before and after it is decoded.
+// Memory returns about how many bytes a call of ReadArea takes: a block before and after it is decoded.
 func (m *Image) Memory() int64 {
 	scratch := int64(m.convert.scratchBytes(m.blocks.columns(0)))
 	switch m.mode {
@@ -308,5 +229,5 @@ func (m *Image) Memory() int64 {
 	if m.unpack.compression == compressWebP {
 		cell *= 4
 	}
-	return scratch + m.bandBytes() + 2*cell
+	return scratch + 2*cell
 }

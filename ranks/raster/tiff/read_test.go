@@ -121,36 +121,22 @@ func TestReadsEveryKind(t *testing.T) {
 			if err != nil {
 				t.Fatalf("whole: %v", err)
 			}
-			m.shared = m.newReader(int64(rapid.SampledFrom([]int{0, 500, 1 << 20}).Draw(t, "cache")))
-			for range 5 {
-				y := rapid.IntRange(0, m.Height-1).Draw(t, "y")
-				rows := rowsOf(m, rapid.IntRange(1, m.Height-y).Draw(t, "n"))
-				if err = m.ReadRows(y, rows); err == nil {
-					err = equalRows(rows, want[y:y+len(rows)])
+			for range 8 {
+				x, y := rapid.IntRange(0, m.Width-1).Draw(t, "x"), rapid.IntRange(0, m.Height-1).Draw(t, "y")
+				n := rapid.IntRange(1, m.Width-x).Draw(t, "width") * m.Channels
+				var rows, area [][]byte
+				for _, row := range want[y:rapid.IntRange(y+1, m.Height).Draw(t, "end")] {
+					rows, area = append(rows, make([]byte, n)), append(area, row[x*m.Channels:][:n])
+				}
+				if err = m.ReadArea(x, y, rows); err == nil {
+					err = equalRows(rows, area)
 				}
 				if err != nil {
-					t.Fatalf("rows from %d on: %v", y, err)
+					t.Fatalf("area at %d,%d: %v", x, y, err)
 				}
 			}
-			s, err := m.Stream()
-			if err != nil {
-				t.Fatal(err)
-			}
-			for y := 0; y < m.Height; {
-				rows := rowsOf(m, rapid.IntRange(1, m.Height-y).Draw(t, "rows"))
-				if err = s.ReadRows(rows); err == nil {
-					err = equalRows(rows, want[y:y+len(rows)])
-				}
-				if err != nil {
-					t.Fatalf("stream at %d: %v", y, err)
-				}
-				y += len(rows)
-			}
-			if err := s.ReadRows(rowsOf(m, 1)); err == nil {
-				t.Fatal("the stream delivers more rows than the picture has")
-			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
+			if m.ReadRows(m.Height, rowsOf(m, 1)) == nil {
+				t.Fatal("a row below the picture was read")
 			}
 			checkPlace(t, m, file, want)
 		}
@@ -205,7 +191,7 @@ func TestConcurrentReads(t *testing.T) {
 	p.sample = func(x, y, s int) uint64 { return hash(x, y, s, 8) }
 	want, file := p.pixels(p.eight), p.file()
 	for _, mode := range []mode{modeWhole, modeRows} {
-		m, err := parse(file, Options{Cache: 100_000})
+		m, err := parse(file, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -227,9 +213,6 @@ func TestConcurrentReads(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if c := m.shared.cache; c.wait.bytes+c.done.bytes > c.limit*9/8+8*64*32*3 || mode == modeRows && c.wait.bytes+c.done.bytes != 0 {
-			t.Errorf("the cache holds %d and %d bytes of %d", c.wait.bytes, c.done.bytes, c.limit)
-		}
 	}
 }
 
@@ -264,38 +247,17 @@ func countBlocks(p *picture, read func(m *Image) error) (int, error) {
 	return r.n, err
 }
 
-// Reading from top to bottom decodes each tile once if a row of tiles fits into the cache. A stream
-// always does.
-func TestEachTileOnce(t *testing.T) {
+// Only the tiles under an area are read, and Decoded counts their pixels.
+func TestTilesUnderArea(t *testing.T) {
 	p := &picture{width: 1000, height: 256, samples: 3, bits: 8, photometric: 2, tileW: 64, tileH: 64}
 	p.sample = func(x, y, s int) uint64 { return 0 }
-	by3 := func(read func(y int, rows [][]byte) error) func(m *Image) error {
-		return func(m *Image) error {
-			for y := 0; y < m.Height; y += 3 {
-				if err := read(y, rowsOf(m, min(3, m.Height-y))); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-	}
-	tests := map[string]func(m *Image) error{
-		"regions": func(m *Image) error { return by3(m.ReadRows)(m) },
-		"stream": func(m *Image) error {
-			s, err := m.Stream()
-			if err != nil {
-				return err
-			}
-			return by3(func(_ int, rows [][]byte) error { return s.ReadRows(rows) })(m)
-		},
-	}
-	for name, read := range tests {
-		if n, err := countBlocks(p, read); err != nil || n != 16*4 {
-			t.Errorf("%s: %d tiles were decoded, not 64; %v", name, n, err)
-		}
-	}
-	if n, err := countBlocks(p, func(m *Image) error { return m.ReadRows(100, rowsOf(m, 20)) }); err != nil || n != 16 {
-		t.Errorf("%d tiles were decoded for 20 rows, not 16; %v", n, err)
+	var pixels int64
+	n, err := countBlocks(p, func(m *Image) error {
+		defer func() { pixels = m.Decoded() }()
+		return m.ReadArea(127, 63, [][]byte{make([]byte, 3*66), make([]byte, 3*66)})
+	})
+	if err != nil || n != 6 || pixels != 6*64*64 {
+		t.Errorf("%d tiles of %d pixels were decoded, not 6; %v", n, pixels, err)
 	}
 }
 

@@ -1,0 +1,273 @@
+package bands
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"sort"
+	"sync"
+
+	"halorun/ranks/raster/scratch"
+)
+
+// Cache decodes bands and keeps their rows. It is safe for concurrent use.
+type Cache struct {
+	src                Source
+	rowBytes, slabRows int
+	pieces             []Span // columns
+
+	mu      sync.Mutex
+	changed sync.Cond
+	bands   []band
+	idle    []*worker
+	free    [][]byte // memory of slabs
+	room    int      // how many more slabs may be allocated
+	heap    scratch.Heap
+	ahead   bool // only Ahead decodes
+	urgent  int  // the row before which readers wait for Ahead
+	err     error
+}
+
+type band struct {
+	Span
+	slabs        []slab
+	wanted       int // sum of its slabs
+	begun, ended int // numbers of pieces
+	spilled      bool
+	at           int64 // in the scratch file, where piece follows piece
+}
+
+type slab struct {
+	wanted int // rows still to be taken, by all readers
+	bytes  []byte
+}
+
+// worker is the permission and the memory to decode a piece.
+type worker struct {
+	rows  [][]byte
+	piece []byte
+}
+
+// New returns a Cache that uses about the given memory, and at least src.Least. A row can be taken as
+// many times as it occurs in wanted. If create is nil, all bands stay in memory.
+func New(src Source, wanted []Span, memory int64, create scratch.Maker) *Cache {
+	c := &Cache{src: src, rowBytes: src.rowBytes(), slabRows: src.slabRows(), bands: src.bands(wanted), heap: scratch.Heap{Make: create}}
+	c.changed.L, c.pieces = &c.mu, cut(src.Columns, src.pieceWidth(), src.Left)
+	for range max(1, min(int64(runtime.GOMAXPROCS(0)), memory/2/src.Least())) {
+		c.idle, memory = append(c.idle, new(worker)), memory-src.Least()
+	}
+	c.room = int(max(1, memory/int64(c.slabRows*c.rowBytes)))
+	for _, rows := range wanted {
+		c.want(rows, 1)
+	}
+	return c
+}
+
+// locate returns the band and the slab of the first of some rows, and where the rows leave that slab. The
+// band is nil if the row was never wanted.
+func (c *Cache) locate(rows Span) (b *band, s *slab, end int) {
+	i := sort.Search(len(c.bands), func(i int) bool { return c.bands[i].Hi > rows.Lo })
+	if i == len(c.bands) || c.bands[i].Lo > rows.Lo {
+		return nil, nil, rows.Hi
+	}
+	b = &c.bands[i]
+	k := (rows.Lo - b.Lo) / c.slabRows
+	return b, &b.slabs[k], min(rows.Hi, b.Hi, b.Lo+(k+1)*c.slabRows)
+}
+
+// want changes how often rows are wanted. c.mu must be held, as for the other unexported methods.
+func (c *Cache) want(rows Span, times int) {
+	for rows.Lo < rows.Hi {
+		b, s, end := c.locate(rows)
+		n := times * (end - rows.Lo)
+		b.wanted, s.wanted, rows.Lo = b.wanted+n, s.wanted+n, end
+		c.release(b, s)
+	}
+}
+
+func (c *Cache) decoded(b *band) bool { return b.ended == len(c.pieces) }
+
+// release frees a slab and its band if they are no longer wanted.
+func (c *Cache) release(b *band, s *slab) {
+	switch {
+	case !c.decoded(b):
+	case s.wanted == 0 && s.bytes != nil:
+		c.free, s.bytes = append(c.free, s.bytes), nil
+		c.changed.Broadcast()
+	case b.wanted == 0 && b.spilled:
+		c.heap.Free(b.at, c.src.BandBytes())
+		b.spilled = false
+	}
+}
+
+// Take copies the rows from y on to dst.
+func (c *Cache) Take(y int, dst [][]byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(dst) > 0 && c.err == nil {
+		b, s, end := c.locate(Span{y, y + len(dst)})
+		switch {
+		case b == nil || s.wanted < end-y:
+			return fmt.Errorf("row %d was requested more often than planned", y)
+		case c.decoded(b):
+			c.unlocked(func() error { return c.copyRows(b, s, y-b.Lo, dst[:end-y]) })
+			c.want(Span{y, end}, -1)
+			y, dst = end, dst[end-y:]
+		case !c.ahead && b.begun < len(c.pieces) && len(c.idle) > 0:
+			c.decodePiece(b)
+		case c.ahead && c.urgent < b.Hi:
+			c.urgent = b.Hi
+			c.changed.Broadcast()
+		default:
+			c.changed.Wait()
+		}
+	}
+	return c.err
+}
+
+// Reader returns Take for a reader that wants the given sorted rows, reads from top to bottom, and may
+// leave some out.
+func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
+	next := 0
+	return func(y int, dst [][]byte) error {
+		c.mu.Lock()
+		for ; len(wanted) > 0; wanted = wanted[1:] {
+			if c.want(Span{max(next, wanted[0].Lo), min(y, wanted[0].Hi)}, -1); y < wanted[0].Hi {
+				break
+			}
+		}
+		c.mu.Unlock()
+		next = y + len(dst)
+		return c.Take(y, dst)
+	}
+}
+
+// Ahead is for a source that can only be read from top to bottom. It must be called before Take. The
+// function that it returns decodes all bands in order, as far ahead of the readers as there is room.
+func (c *Cache) Ahead() func() error {
+	c.ahead = true
+	return func() error {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for i := range c.bands {
+			for b := &c.bands[i]; c.err == nil && !c.decoded(b); {
+				if c.fits(b) || b.Lo < c.urgent {
+					c.decodePiece(b)
+				} else {
+					c.changed.Wait()
+				}
+			}
+		}
+		return c.err
+	}
+}
+
+// Close removes the scratch file. Calls that run or follow return why, which must not be nil.
+func (c *Cache) Close(why error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.fail(why)
+	c.heap.Close()
+}
+
+func (c *Cache) fail(err error) {
+	if c.err == nil && err != nil {
+		c.err = err
+		c.changed.Broadcast()
+	}
+}
+
+// unlocked lets other goroutines use the Cache while do runs.
+func (c *Cache) unlocked(do func() error) {
+	var err error
+	c.mu.Unlock()
+	defer func() {
+		c.mu.Lock()
+		c.fail(err)
+	}()
+	err = do()
+}
+
+func (c *Cache) fits(b *band) bool { return len(b.slabs) <= len(c.free)+c.room }
+
+// place gives a band memory, or room in the scratch file.
+func (c *Cache) place(b *band) (err error) {
+	if b.spilled = !c.fits(b) && c.heap.Make != nil; b.spilled {
+		b.at, err = c.heap.Alloc(c.src.BandBytes())
+		return err
+	}
+	if n := len(b.slabs) - len(c.free); n > 0 {
+		size := c.slabRows * c.rowBytes
+		c.free, c.room = slices.AppendSeq(c.free, slices.Chunk(make([]byte, n*size), size)), c.room-n
+	}
+	rest := len(c.free) - len(b.slabs)
+	for i := range b.slabs {
+		b.slabs[i].bytes = c.free[rest+i]
+	}
+	c.free = c.free[:rest]
+	return nil
+}
+
+// decodePiece decodes the next piece of a band. A worker must be idle.
+func (c *Cache) decodePiece(b *band) {
+	if b.begun == 0 {
+		if c.fail(c.place(b)); c.err != nil {
+			return
+		}
+	}
+	w, piece := c.idle[len(c.idle)-1], c.pieces[b.begun]
+	c.idle, b.begun = c.idle[:len(c.idle)-1], b.begun+1
+	c.unlocked(func() error { return c.decode(w, b, piece) })
+	c.idle, b.ended = append(c.idle, w), b.ended+1
+	for i := range b.slabs {
+		c.release(b, &b.slabs[i])
+	}
+	c.changed.Broadcast()
+}
+
+// inRow returns the first byte of a piece in a row, and the number of its bytes.
+func (c *Cache) inRow(piece Span) (at, n int) {
+	return (piece.Lo - c.src.Columns.Lo) * c.src.PixelBytes, (piece.Hi - piece.Lo) * c.src.PixelBytes
+}
+
+// decode runs unlocked.
+func (c *Cache) decode(w *worker, b *band, piece Span) error {
+	at, n := c.inRow(piece)
+	height := b.Hi - b.Lo
+	if b.spilled {
+		w.piece = slices.Grow(w.piece[:0], height*n)[:height*n]
+	}
+	w.rows = w.rows[:0]
+	for y := range height {
+		if b.spilled {
+			w.rows = append(w.rows, w.piece[y*n:][:n])
+		} else {
+			w.rows = append(w.rows, b.slabs[y/c.slabRows].bytes[y%c.slabRows*c.rowBytes+at:][:n])
+		}
+	}
+	err := c.src.Read(piece.Lo, b.Lo, w.rows)
+	if err == nil && b.spilled {
+		_, err = c.heap.WriteAt(w.piece, b.at+int64(at)*int64(height))
+	}
+	return err
+}
+
+// copyRows copies rows of one slab, from row y of its band on. It runs unlocked.
+func (c *Cache) copyRows(b *band, s *slab, y int, dst [][]byte) error {
+	if !b.spilled {
+		from := s.bytes[y%c.slabRows*c.rowBytes:]
+		for i, row := range dst {
+			copy(row, from[i*c.rowBytes:][:c.rowBytes])
+		}
+		return nil
+	}
+	for _, piece := range c.pieces {
+		at, n := c.inRow(piece)
+		for i, row := range dst {
+			if _, err := c.heap.ReadAt(row[at:at+n], b.at+int64(at)*int64(b.Hi-b.Lo)+int64(y+i)*int64(n)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,119 @@
+package bands
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+	"pgregory.net/rapid"
+)
+
+func pixel(x, y int) byte { return byte(x + 29*y) }
+
+// TestLaws checks the laws of the package, for readers at any distance from each other.
+func TestLaws(t *testing.T) {
+	dir := t.TempDir()
+	rapid.Check(t, func(t *rapid.T) {
+		draw := func(least, most int) int { return rapid.IntRange(least, most).Draw(t, "n") }
+		// Large pixels give few of them several slabs and pieces.
+		src := Source{PixelBytes: 1 << (3 * draw(2, 5)), Columns: Span{draw(0, 5), draw(6, 24)}}
+		if draw(0, 3) > 0 {
+			src.Grid = Grid{Width: draw(1, 9), Height: draw(1, 12)}
+			src.Left, src.Top = draw(0, src.Width-1), draw(0, src.Height-1)
+		}
+		block := func(x, y int) [2]int {
+			return [2]int{(x + src.Left) / max(1, src.Width), (y + src.Top) / max(1, src.Height)}
+		}
+		readers, needed := make([][]Span, draw(1, 3)), make(map[int]bool)
+		for i := range readers {
+			for y := draw(0, 9); y < 20; y += draw(0, 14) {
+				rows := Span{y, y + draw(1, 6)}
+				for readers[i] = append(readers[i], rows); y < rows.Hi; y++ {
+					needed[block(0, y)[1]] = true
+				}
+			}
+		}
+		var mu sync.Mutex
+		decoded, calls, next := make(map[[2]int]int), 0, 0
+		src.Read = func(left, top int, dst [][]byte) error {
+			mu.Lock()
+			defer mu.Unlock()
+			calls++
+			for y, row := range dst {
+				for x := range len(row) / src.PixelBytes {
+					b := block(left+x, top+y)
+					if cmp.Or(decoded[b], calls) != calls || !needed[b[1]] || !src.Any() && top < next {
+						return fmt.Errorf("block %v is decoded again, out of order or without need", b)
+					}
+					decoded[b], row[x*src.PixelBytes] = calls, pixel(left+x, top+y)
+				}
+			}
+			next = top + len(dst)
+			return nil
+		}
+		c := New(src, slices.Concat(readers...), int64(draw(0, 4))*src.BandBytes(), func() (*os.File, error) {
+			f, err := os.CreateTemp(dir, "")
+			if err == nil {
+				err = os.Remove(f.Name())
+			}
+			return f, err
+		})
+		defer c.Close(os.ErrClosed)
+		room, step := c.room, draw(1, 3)
+		var g errgroup.Group
+		if !src.Any() {
+			g.Go(c.Ahead())
+		}
+		for _, wanted := range readers {
+			g.Go(func() error {
+				read, all := c.Reader(wanted), slices.Collect(slices.Chunk(make([]byte, 6*c.rowBytes), c.rowBytes))
+				for _, rows := range wanted {
+					rows.Lo = min(rows.Lo+step-1, rows.Hi-1) // some are left out
+					dst := all[:rows.Hi-rows.Lo]
+					if err := read(rows.Lo, dst); err != nil {
+						return err
+					}
+					for y, row := range dst {
+						for x := range len(row) / src.PixelBytes {
+							if row[x*src.PixelBytes] != pixel(src.Columns.Lo+x, rows.Lo+y) {
+								return fmt.Errorf("row %d is wrong", rows.Lo+y)
+							}
+						}
+					}
+				}
+				return nil
+			})
+		}
+		if err := g.Wait(); err != nil {
+			t.Fatal(err)
+		}
+		if c.room < 0 || len(c.free)+c.room != room || slices.ContainsFunc(c.bands, func(b band) bool { return b.spilled }) {
+			t.Errorf("%d of %d slabs were allocated, %d were freed, or a band is still in the file", room-c.room, room, len(c.free))
+		}
+		if c.Take(readers[0][0].Lo, [][]byte{nil}) == nil {
+			t.Error("a row was given more often than planned")
+		}
+	})
+}
+
+// Readers that wait for rows get the decoder's error, or the reason for closing.
+func TestWaitingEnds(t *testing.T) {
+	bad := errors.New("bad")
+	src := Source{PixelBytes: 1, Columns: Span{0, 9}, Read: func(int, int, [][]byte) error { return bad }}
+	for _, closes := range []bool{false, true} {
+		c := New(src, []Span{{0, 1}}, 0, nil)
+		if decode := c.Ahead(); closes {
+			go c.Close(bad)
+		} else {
+			go decode()
+		}
+		if err := c.Take(0, [][]byte{make([]byte, 9)}); err != bad {
+			t.Error(err)
+		}
+	}
+}

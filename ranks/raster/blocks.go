@@ -1,0 +1,75 @@
+package raster
+
+import (
+	"cmp"
+	"io/fs"
+
+	"halorun/ranks/raster/bands"
+)
+
+// blocks is the access to a picture that is decoded in strips or tiles.
+type blocks struct {
+	bands.Grid                                    // zero if single rows cost no more than whole blocks
+	read       func(x, y int, dst [][]byte) error // decodes the blocks under an area
+	work       int64                              // memory of a call of read
+	inOrder    bool                               // rows should be read from top to bottom
+}
+
+// source describes all columns of a picture to a cache.
+func (b *blocks) source(in Info) bands.Source {
+	return bands.Source{Grid: b.Grid, Columns: bands.Span{Hi: in.Width}, PixelBytes: in.Channels, Read: b.read, Work: b.work}
+}
+
+// setBlocks completes the header of a picture that is decoded in blocks.
+func (h *header) setBlocks(b *blocks) {
+	src, all := b.source(h.Info), []bands.Span{{Hi: h.Height}}
+	h.blocks, h.takes = b, need{b.work, b.work}
+	if b.Any() {
+		h.takes = need{src.Least() + src.BandBytes(), src.Least()}
+	}
+	if b.Any() || b.work > uncheckedBytes {
+		h.need = h.takes
+	}
+	h.stream = func(r budget) (Stream, error) {
+		return &blockStream{cache: bands.New(src, all, r.memory, r.scratch)}, nil
+	}
+}
+
+// blockStream delivers all rows of blocks.
+type blockStream struct {
+	cache *bands.Cache
+	next  int
+}
+
+func (s *blockStream) ReadRows(dst [][]byte) error {
+	s.next += len(dst)
+	return s.cache.Take(s.next-len(dst), dst)
+}
+
+func (s *blockStream) Close() error {
+	s.cache.Close(fs.ErrClosed)
+	return nil
+}
+
+// mirrored returns the blocks of the upright picture, for the orientations 2 to 4.
+func (b blocks) mirrored(from *Reader, orientation int) *blocks {
+	b.read = func(x, y int, dst [][]byte) error { return from.readMirrored(orientation, x, y, dst) }
+	if b.Any() && mirrors(orientation) {
+		b.Left = (b.Width - from.info.Width%b.Width) % b.Width
+	}
+	if b.Any() && orientation > 2 {
+		b.Top = (b.Height - from.info.Height%b.Height) % b.Height
+	}
+	return &b
+}
+
+// Cache returns a cache for the given rows and columns, which decodes each block once. It takes the given
+// memory, or Options.Memory for 0. The columns must be as for ReadPart.
+func (r *Reader) Cache(wanted []bands.Span, columns bands.Span, memory int64) *bands.Cache {
+	src := bands.Source{PixelBytes: r.info.Channels}
+	if b := r.access.blocks; b != nil && b.Any() {
+		src = b.source(r.info)
+	}
+	src.Columns, src.Read = columns, r.ReadPart
+	return bands.New(src, wanted, cmp.Or(memory, r.budget.memory), r.budget.scratch)
+}

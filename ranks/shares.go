@@ -1,0 +1,122 @@
+package ranks
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"halorun/kernels"
+)
+
+// This file divides the rows of one stage among the lanes.
+
+// bandedPlan gives all lanes equal shares. A lane continues its former runs as far as its share goes, so
+// new lanes get the far ends of the longest runs.
+func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]kernels.Rows) StagePlan {
+	lanes := d.ranks * d.lanes
+	p, tiles := d.tiles(stage, autoRows(s), need)
+	borders := shares(0, len(tiles), lanes, d.blockStarts(stage, s, tiles))
+	taken := make([]bool, len(tiles))
+	take := func(l, from, end int) int {
+		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
+			if !taken[from] {
+				taken[from], p.Runs[l] = true, append(p.Runs[l], tiles[from])
+			}
+		}
+		return from
+	}
+	for l, runs := range former[:min(len(former), lanes)] {
+		for _, run := range runs {
+			first, _ := slices.BinarySearchFunc(tiles, run.Lo, func(t kernels.Rows, lo int) int { return t.Lo - lo })
+			take(l, first, run.Hi)
+		}
+	}
+	next := 0
+	for l := range p.Runs {
+		next = take(l, next, s.Out.Height)
+		p.Runs[l] = union(p.Runs[l])
+	}
+	return p
+}
+
+// cyclicPlan deals tiles to the lanes in turn.
+func cyclicPlan(stage int, s kernels.Stage, d division, need rowSet) StagePlan {
+	// Each tile computes and receives its halo again, so a tile should be several times as high as
+	// its halo.
+	p, tiles := d.tiles(stage, max(autoRows(s), 4*haloOf(s)), need)
+	for i, tile := range tiles {
+		l := i%d.ranks*d.lanes + i/d.ranks%d.lanes
+		p.Runs[l] = append(p.Runs[l], tile)
+	}
+	return p
+}
+
+// turnBytes is the least input of a lane's turn in blockwisePlan. Each turn ends with a message.
+const turnBytes = 16 << 20
+
+// blockwisePlan deals runs of whole rows of blocks to the lanes in turn, for the first stage. What is left
+// after the last full round is shared equally.
+func blockwisePlan(s kernels.Stage, d division, need rowSet) StagePlan {
+	lanes := d.ranks * d.lanes
+	p, tiles := d.tiles(0, autoRows(s), need)
+	starts, least := d.blockStarts(0, s, tiles), max(8*haloOf(s), cmp.Or(d.turn, turnBytes)/s.In.RowBytes())
+	turns := []int{0}
+	for _, i := range starts {
+		if first := turns[len(turns)-1]; i > first && s.InRows(kernels.Rows{Lo: tiles[first].Lo, Hi: tiles[i-1].Hi}).Len() >= least {
+			turns = append(turns, i)
+		}
+	}
+	full := (len(turns) - 1) / lanes * lanes
+	turns = append(turns[:full], shares(turns[full], len(tiles), lanes, starts)...)
+	for i, end := range turns[1:] {
+		p.Runs[i%lanes] = append(p.Runs[i%lanes], union(tiles[turns[i]:end])...)
+		p.Ahead = max(p.Ahead, 2*lanes*(end-turns[i])*p.TileRows)
+	}
+	return p
+}
+
+// haloOf returns how many more rows than one a stage reads for a row of its result.
+func haloOf(s kernels.Stage) int {
+	return s.InRows(kernels.Rows{Lo: s.Out.Height / 2, Hi: s.Out.Height/2 + 1}).Len() - 1
+}
+
+// tiles returns a plan without runs, and its tiles. auto is their default height.
+func (d division) tiles(stage, auto int, need rowSet) (StagePlan, []kernels.Rows) {
+	lanes := d.ranks * d.lanes
+	rows := d.rows(stage, min(auto, (max(1, need.len())+lanes-1)/lanes))
+	return StagePlan{TileRows: rows, Runs: make([][]kernels.Rows, lanes)}, cut(need, rows)
+}
+
+// blockStarts returns the numbers of the tiles whose input begins in another row of INPUT's blocks than
+// that of the tile before, and then len(tiles). A run that begins there needs no rows from above.
+func (d division) blockStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (starts []int) {
+	if stage > 0 || !d.blocks.Any() {
+		return nil
+	}
+	above := math.MinInt
+	for i, tile := range tiles {
+		if top := d.blocks.Around(s.InRows(tile)).Lo; top > above {
+			starts, above = append(starts, i), top
+		}
+	}
+	return append(starts, len(tiles))
+}
+
+// shares returns the n+1 borders that divide the tiles from first to end-1 equally. A border moves to the
+// nearest of starts if that changes a lane's work by at most a sixteenth. So with eight rows of blocks a
+// lane, all runs consist of whole ones; with fewer, all lanes still have work, and more rows are sent.
+func shares(first, end, n int, starts []int) []int {
+	borders := make([]int, n+1)
+	for i := range borders {
+		at := first + i*(end-first)/n
+		borders[i] = at
+		k, _ := slices.BinarySearch(starts, at)
+		limit := (end/n + 15) / 16
+		for _, start := range starts[max(0, k-1):min(k+1, len(starts))] {
+			if distance := max(start-at, at-start); distance <= limit && end >= 8*n {
+				borders[i], limit = start, distance
+			}
+		}
+	}
+	return borders
+}

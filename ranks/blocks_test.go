@@ -117,8 +117,7 @@ func TestOneWriterABlock(t *testing.T) {
 		picture(t, in, rapid.IntRange(1, 70).Draw(rt, "width"), rapid.IntRange(1, 60).Draw(rt, "height"),
 			rapid.SampledFrom([]int{1, 3}).Draw(rt, "channels"), rapid.Uint64().Draw(rt, "seed"))
 		job := ranks.Job{
-			Input: ranks.File{Name: in, Path: in}, Format: rapid.SampledFrom([]string{"ppm", "tiff", "pnm"}).Draw(rt, "format"),
-			Ops: rapid.SampledFrom([][]string{{"invert"}, {"blur:size=3", "gray"}, {"edges:low=20,high=60"}}).Draw(rt, "ops"),
+			Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Format: rapid.SampledFrom([]string{"ppm", "tiff", "pnm"}).Draw(rt, "format"), Ops: rapid.SampledFrom([][]string{{"invert"}, {"blur:size=3", "gray"}, {"edges:low=20,high=60"}}).Draw(rt, "ops")},
 		}
 		size := rapid.IntRange(1, 6).Draw(rt, "size")
 		l := layout{
@@ -149,7 +148,7 @@ func TestOneWriterARealBlock(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 1501, 1107, 3, 1)
 	for _, format := range []string{"ppm", "tiff"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"invert"}, Format: format}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: format}}
 		want := run(t, job, setup{size: 1})
 		for _, l := range []layout{
 			{setup: setup{size: 3, tileRows: 100}, hosts: []string{"a", "b", "a"}, lacks: make([]bool, 3)},

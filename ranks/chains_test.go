@@ -64,7 +64,7 @@ func TestAnyChain(t *testing.T) {
 		height, channels := rapid.IntRange(1, 70).Draw(r, "height"), rapid.SampledFrom([]int{1, 3}).Draw(r, "channels")
 		in := filepath.Join(dir, "in.ppm")
 		picture(t, in, width, height, channels, rapid.Uint64().Draw(r, "seed"))
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: ops, Format: rapid.SampledFrom([]string{"ppm", "png"}).Draw(r, "format")}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: rapid.SampledFrom([]string{"ppm", "png"}).Draw(r, "format")}}
 		want := run(t, job, setup{size: 1})
 		n := rapid.IntRange(1, 8).Draw(r, "n")
 		s := setup{
@@ -84,11 +84,11 @@ func TestThumbnail(t *testing.T) {
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
 	picture(t, ppm, 803, 601, 3, 9)
-	if err := os.WriteFile(in, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Ops: []string{"invert"}, Format: "jpeg"}, setup{size: 1}), 0o666); err != nil {
+	if err := os.WriteFile(in, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	for op, size := range map[string]string{"thumbnail:fit=100x100": "100 75", "thumbnail:fill=64x32": "64 32", "thumbnail:fit=900x900": "803 601"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{op, "rotate:angle=180"}, Format: "ppm"}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{op, "rotate:angle=180"}, Format: "ppm"}}
 		want := run(t, job, setup{size: 1})
 		if !bytes.HasPrefix(want, []byte("P6\n"+size+"\n")) {
 			t.Errorf("%s: %q, want %s", op, want[:12], size)

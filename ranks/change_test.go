@@ -128,7 +128,7 @@ func TestChangesCostNothing(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 78))
 			in := inputs[seed%2]
-			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]}
+			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]}}
 			want := run(t, job, setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
 			job.Checkpoint = ranks.Checkpoint{Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
@@ -159,7 +159,7 @@ func TestResumeAfterLeaving(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 67, 640, 3, 4)
 	for format, lost := range map[string]int64{"jpeg": 0, "ppm": 16} { // a tile that two hosts write has no record
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"invert"}, Format: format}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: format}}
 		want := run(t, job, setup{size: 1})
 		job.TileRows, job.Checkpoint = 16, ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: time.Hour, Dir: t.TempDir(), Name: "a"}
 		c := newChanging(t, job)

@@ -65,7 +65,7 @@ func TestEachBlockOnce(t *testing.T) {
 			return int64(min(side, (at+n+block-1)/block*block) - at/block*block)
 		}
 		for range cases {
-			job := ranks.Job{Input: ranks.File{Path: ppm}, Format: []string{"png", "jpeg", "ppm"}[rng.IntN(3)]}
+			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: ranks.Recipe{Format: []string{"png", "jpeg", "ppm"}[rng.IntN(3)]}}
 			job.Read.Strip = true
 			ops, needed := chains[rng.IntN(len(chains))], int64(width*height)
 			if rng.IntN(3) == 0 {
@@ -93,7 +93,7 @@ func TestEachBlockOnce(t *testing.T) {
 func TestCropOfWideRows(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 6000, 30, 3, 3)
-	job := ranks.Job{Input: ranks.File{Path: in}, Format: "ppm"}
+	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Format: "ppm"}}
 	job.Ops = []string{"invert", "crop:x=5007,y=5,width=20,height=10"}
 	want := run(t, job, setup{size: 1})
 	job.Ops = []string{"crop:x=5000,y=2", "crop:x=7,y=3,width=20,height=10", "invert"}

@@ -55,7 +55,7 @@ func TestFilesElsewhere(t *testing.T) {
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
 	picture(t, in, 45, 70, 3, 3)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"blur:size=3"}, Format: "ppm", Output: ranks.File{Name: "out"}}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"blur:size=3"}, Format: "ppm"}, Output: ranks.File{Name: "out"}}
 	want := run(t, job, setup{size: 1})
 
 	inputs, sameInput := places(t, in)
@@ -110,7 +110,7 @@ func TestInheritedElsewhere(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 45, 31, 3, 3)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"edges"}, Format: "ppm"}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"edges"}, Format: "ppm"}}
 	want := run(t, job, setup{size: 1})
 	for _, head := range []int{0, 2, 3} {
 		var plan ranks.Plan
@@ -151,7 +151,7 @@ func TestInheritedElsewhere(t *testing.T) {
 	if _, err := os.Stdout.Stat(); err != nil {
 		t.Errorf("standard output was closed: %v", err)
 	}
-	if errs := fails(t, ranks.Job{Input: ranks.File{Name: "in.png", FD: 1}, Ops: []string{"gray"}, Format: "ppm"}.Elsewhere()); !testfacts.States(errs[0], "in.png") {
+	if errs := fails(t, ranks.Job{Input: ranks.File{Name: "in.png", FD: 1}, Recipe: ranks.Recipe{Ops: []string{"gray"}, Format: "ppm"}}.Elsewhere()); !testfacts.States(errs[0], "in.png") {
 		t.Error(errs[0])
 	}
 }

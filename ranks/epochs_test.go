@@ -177,8 +177,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 77))
 			path := []string{in, gray, tiled}[rng.IntN(3)]
 			job := ranks.Job{
-				Input: ranks.File{Name: path, Path: path}, Ops: chains[rng.IntN(len(chains))],
-				Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)],
+				Input: ranks.File{Name: path, Path: path}, Recipe: ranks.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]},
 			}
 			key := fmt.Sprint(path, job.Ops, job.Format)
 			mu.Lock()

@@ -15,7 +15,7 @@ import (
 func FeatureJob(o raster.Options) Job {
 	o.Page, o.Strip = max(1, o.Page), true
 	o.Alpha, o.Background = "", &colour.RGB{255, 255, 255}
-	return Job{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}
+	return Job{Recipe: Recipe{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}}
 }
 
 // FeatureNotices returns the notices about an input that matter for its features: those about lost

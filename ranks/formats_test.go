@@ -71,7 +71,7 @@ func TestFormats(t *testing.T) {
 				t.Parallel()
 				var want []byte
 				for in, options := range all {
-					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: ops, Format: format, Read: options}
+					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format, Read: options}}
 					for _, s := range setups {
 						got := run(t, job, s)
 						if want == nil {

@@ -31,16 +31,10 @@ type Job struct {
 	Drained func() `json:"-"`
 	Gate    *Gate  `json:"-"` // of this member; may be nil
 
-	Input   File           `json:"input"`
-	InputID *InputID       `json:"input_id"` // INPUT when the job began; nil to skip the check
-	Read    raster.Options `json:"read"`     // options for reading INPUT
-	Ops     []string       `json:"ops"`
-	Output  File           `json:"output"`
-
-	Format      string `json:"format"`      // of the output, as in package raster
-	Quality     int    `json:"quality"`     // of a JPEG
-	Compression string `json:"compression"` // as in raster.Output, like Level
-	Level       int    `json:"level"`
+	Input   File     `json:"input"`
+	InputID *InputID `json:"input_id"` // INPUT when the job began; nil to skip the check
+	Output  File     `json:"output"`
+	Recipe           // with a Format
 
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
 	Threads  int `json:"threads"`   // lanes per rank
@@ -243,10 +237,12 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		stages = append(stages, kernels.Stage{In: last.Out, Out: last.Out})
 	}
 	info.Width, info.Height = full.Width, full.Height
-	p := &Picture{Input: info, stages: stages, Reading: reading, Output: raster.Output{
-		Width: last.Out.Width, Height: last.Out.Height, Channels: last.Out.Channels, Alpha: info.Alpha, Format: j.Format, Quality: j.Quality,
-		Compression: j.Compression, Level: j.Level, Scratch: j.scratch,
-	}}
+	out, err := j.output()
+	if err != nil {
+		return nil, err
+	}
+	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha, j.scratch
+	p := &Picture{Input: info, stages: stages, Reading: reading, Output: out}
 	// The pages of INPUT count as memory of the process.
 	if reading.Areas && j.Memory == 0 && stages[0].OnlyKeeps() {
 		p.first = 1

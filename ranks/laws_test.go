@@ -168,7 +168,7 @@ func TestSameBytes(t *testing.T) {
 		i, j, p, ops := o.picture, o.chain, pictures[o.picture], chains[o.chain]
 		t.Run(fmt.Sprintf("%dx%dx%d/%s/%s", p.width, p.height, p.channels, o.format, ops), func(t *testing.T) {
 			t.Parallel()
-			job := ranks.Job{Input: ranks.File{Name: paths[i], Path: paths[i]}, Ops: ops, Format: o.format}
+			job := ranks.Job{Input: ranks.File{Name: paths[i], Path: paths[i]}, Recipe: ranks.Recipe{Ops: ops, Format: o.format}}
 			want := run(t, job, setup{size: 1})
 			// Vary sizes and tile heights with the chain, so that all pairs occur. A long run
 			// checks every pair with every chain.
@@ -200,7 +200,7 @@ func TestAnyHead(t *testing.T) {
 		for _, ops := range [][]string{{"blur:size=5"}, {"edges:low=20,high=60", "blur:size=3"}} {
 			t.Run(fmt.Sprintf("%s/%s", format, ops), func(t *testing.T) {
 				t.Parallel()
-				job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: ops, Format: format}
+				job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format}}
 				want := run(t, job, setup{size: 1})
 				for n := 1; n <= 5; n++ {
 					for head := range n + 1 {
@@ -232,16 +232,16 @@ func TestInputsGiveTheSameBytes(t *testing.T) {
 	dir := t.TempDir()
 	ppm := filepath.Join(dir, "in.ppm")
 	picture(t, ppm, 67, 90, 3, 9)
-	plain := ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Ops: []string{"blur:size=1"}}
+	plain := ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Ops: []string{"blur:size=1"}}}
 	ops := []string{"blur:size=9", "edges", "blur:size=5"}
-	want := run(t, ranks.Job{Input: plain.Input, Ops: ops, Format: "ppm"}, setup{size: 1})
+	want := run(t, ranks.Job{Input: plain.Input, Recipe: ranks.Recipe{Ops: ops, Format: "ppm"}}, setup{size: 1})
 	for _, format := range []string{"png", "tiff"} {
 		plain.Format = format
 		in := filepath.Join(dir, "in."+format)
 		if err := os.WriteFile(in, run(t, plain, setup{size: 1}), 0o666); err != nil {
 			t.Fatal(err)
 		}
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: ops, Format: "ppm"}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: "ppm"}}
 		for _, s := range []setup{{size: 1}, {size: 3, tight: true}, {size: 4, tileRows: 1, private: true}, {size: 2, threads: 3, tileRows: 7}} {
 			if !bytes.Equal(run(t, job, s), want) {
 				t.Errorf("%s, %+v: the file differs", format, s)
@@ -255,7 +255,7 @@ func TestScratchIsClosed(t *testing.T) {
 	dir := t.TempDir()
 	in, scratch := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "scratch")
 	picture(t, in, 300, 200, 3, 7)
-	png := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"invert"}, Format: "png"}, setup{size: 1})
+	png := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "png"}}, setup{size: 1})
 	if err := errors.Join(os.WriteFile(in, png, 0o666), os.Mkdir(scratch, 0o777)); err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +272,7 @@ func TestScratchIsClosed(t *testing.T) {
 		}
 		return open
 	}
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"edges", "equalize", "blur:size=5"}, Format: "ppm", Scratch: scratch}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"edges", "equalize", "blur:size=5"}, Format: "ppm"}, Scratch: scratch}
 	var saw atomic.Bool
 	s := setup{size: 3, tight: true}
 	runWorld(t, job, s, func(m int) member {
@@ -296,7 +296,7 @@ func TestApart(t *testing.T) {
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
 	picture(t, ppm, 67, 190, 3, 9)
-	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Ops: []string{"blur:size=1"}, Format: "jpeg"}, setup{size: 1})
+	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Ops: []string{"blur:size=1"}, Format: "jpeg"}}, setup{size: 1})
 	// Without a restart interval (DRI), decoding must start at the top.
 	jpegtran := exec.Command("jpegtran", "-optimize", "-outfile", in)
 	jpegtran.Stdin = bytes.NewReader(jpeg)
@@ -304,7 +304,7 @@ func TestApart(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for _, format := range []string{"ppm", "jpeg"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}}
 		want := run(t, job, setup{size: 1})
 		job.Read.Apart = true
 		for _, s := range []setup{{size: 1}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true}, {size: 2, threads: 4, tileRows: 16}} {

@@ -89,12 +89,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 		t.Fatal(err)
 	}
 	defer in.Close()
-	job := ranks.Job{Ops: []string{op}, Format: format, Quality: 95, Output: ranks.File{Name: "out"}}
-	if compression != "" {
-		if job.Compression, job.Level, err = raster.ParseCompression(format, compression); err != nil {
-			t.Fatal(err)
-		}
-	}
+	job := ranks.Job{Recipe: ranks.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
 	if job.Ops, _, err = ranks.Trimmed(t.Context(), job.Ops, in); err != nil {
 		t.Fatal(err)
 	}

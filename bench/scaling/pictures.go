@@ -13,6 +13,7 @@ import (
 	"halorun/internal/files"
 	"halorun/launcher"
 	"halorun/launcher/job"
+	"halorun/ranks"
 	"halorun/ranks/raster"
 )
 
@@ -108,7 +109,7 @@ func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 	one := w.file("one.pnm")
 	convert := func(in, out string, read raster.Options) error {
 		_, err := p.Jobs.Run(ctx, job.Options{
-			Input: in, Output: out, Ops: []string{same}, Read: read, Launch: launcher.Config{Size: 1}, Alone: true, Suspend: p.Jobs.Options.Suspend,
+			Input: in, Output: out, Recipe: ranks.Recipe{Ops: []string{same}, Read: read}, Launch: launcher.Config{Size: 1}, Alone: true, Suspend: p.Jobs.Options.Suspend,
 		})
 		return err
 	}

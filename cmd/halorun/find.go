@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
@@ -71,8 +72,8 @@ func findPictures(c *cli.Context) error {
 	if err := checkFind(c); err != nil {
 		return err
 	}
-	read, err := parseRead(c)
-	if err != nil {
+	var recipe ranks.Recipe
+	if err := parseRecipe(c, &recipe); err != nil {
 		return err
 	}
 	x, err := openAskedIndex(c)
@@ -80,7 +81,7 @@ func findPictures(c *cli.Context) error {
 		return err
 	}
 	defer x.Close()
-	f := finder{x, c, read}
+	f := finder{x, c, recipe.Read}
 	if c.Bool("duplicates") {
 		return f.printDuplicates()
 	}

@@ -4,14 +4,18 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/ranks"
+
 	"github.com/urfave/cli/v2"
 )
 
-// notForIndex lists the flags of run that index lacks: it writes no pictures, and must read them as
-// queries are read.
-var notForIndex = []string{
-	"job", "print-job", "tile-rows", "format", "quality", "compression", "overwrite", "fsync", "output-name", "split-pixels",
-	"geometry", "page", "keep-alpha", "background", "strip", "profile",
+// forIndex reports whether index has a flag of run. It writes no pictures, and must read them as queries
+// are read.
+func forIndex(name string) bool {
+	if ranks.SettingNamed(name) != nil {
+		return name == "bands" || name == "scale" || name == "strict"
+	}
+	return !slices.Contains([]string{"job", "print-job", "tile-rows", "overwrite", "fsync", "output-name", "split-pixels"}, name)
 }
 
 func indexCommand() *cli.Command {
@@ -25,7 +29,7 @@ func indexCommand() *cli.Command {
 	for _, f := range runCommand().Flags {
 		if name := f.Names()[0]; own[name] != nil {
 			flags = append(flags, own[name])
-		} else if !slices.Contains(notForIndex, name) {
+		} else if forIndex(name) {
 			flags = append(flags, f)
 		}
 	}

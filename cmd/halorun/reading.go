@@ -1,12 +1,11 @@
 package main
 
 import (
-	"strconv"
-
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/launcher/job"
+	"halorun/ranks"
 	"halorun/ranks/raster"
 )
 
@@ -27,50 +26,22 @@ func readFlags() []cli.Flag {
 	}
 }
 
-// parseRead returns the values of readFlags.
-func parseRead(c *cli.Context) (o raster.Options, err error) {
-	o.MaxPixels, o.Strict = c.Int64("max-pixels"), c.Bool("strict")
-	o.SetStrip(c.String("strip"))
-	o.SRGB = c.String("profile") == raster.ProfileSRGB
-	if c.IsSet("geometry") {
-		o.Geometry, err = raster.ParseGeometry(c.String("geometry"))
+// parseRecipe puts the values of readFlags and writeFlags into r, as far as the command has these flags.
+func parseRecipe(c *cli.Context, r *ranks.Recipe) error {
+	r.Read.MaxPixels = c.Int64("max-pixels")
+	for _, s := range ranks.Settings {
+		text := c.String(s.Name)
+		if !c.IsSet(s.Name) || s.Name == "page" && text == allPages || s.Name == "format" && text == "" {
+			continue
+		}
+		if err := s.Parse(r, text); err != nil {
+			return usageError{err}
+		}
 	}
-	if err == nil && c.IsSet("bands") {
-		o.Bands, err = raster.ParseBands(c.String("bands"))
-	}
-	if err == nil && c.IsSet("scale") {
-		o.Scale, err = raster.ParseScale(c.String("scale"))
-	}
-	if err == nil && c.IsSet("background") {
-		o.Background, err = raster.ParseBackground(c.String("background"))
-	}
-	if err != nil {
-		return o, usageError{err}
-	}
-	if c.Bool("keep-alpha") {
-		o.Alpha = raster.AlphaKeep
-	}
-	if c.IsSet("page") {
-		o.Page, err = parsePage(c.String("page"))
-	}
-	return o, err
+	return nil
 }
 
 // allPages is the value of --page that writes each page to a picture of its own.
 const allPages = "all"
 
 const pageForm = "the number of a page, counted from 1, or all"
-
-// maxPage is more pages than any TIFF is expected to have.
-const maxPage = 1 << 24
-
-func parsePage(s string) (int, error) {
-	if s == allPages {
-		return 0, nil
-	}
-	n, err := strconv.Atoi(s)
-	if err != nil || n < 1 || n > maxPage {
-		return 0, usage("--page %q: use %s", s, pageForm)
-	}
-	return n, nil
-}

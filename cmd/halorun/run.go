@@ -85,7 +85,7 @@ func writeFlags() []cli.Flag {
 	return []cli.Flag{
 		cmdline.AnyOf(&cli.StringFlag{Name: "format", DefaultText: "from its name", Usage: "`FORMAT` of OUTPUT: png, jpg, tif, webp, bmp, gif, ppm, pgm, pnm, pam, npy, raw, rgb, gray"},
 			"png", "jpg", "tif", "webp", "bmp", "gif", "ppm", "pgm", "pnm", "pam", "npy", "raw", "rgb", "gray"),
-		cmdline.AnyOf(&cli.StringFlag{Name: "quality", Value: strconv.Itoa(job.DefaultQuality), Usage: "quality `Q` of a JPEG or WebP, 1 to 100; keep: that of INPUT if it is a JPEG"}, "keep").
+		cmdline.AnyOf(&cli.StringFlag{Name: "quality", Value: strconv.Itoa(raster.DefaultQuality), Usage: "quality `Q` of a JPEG or WebP, 1 to 100; keep: that of INPUT if it is a JPEG"}, "keep").
 			Matching("a quality from 1 to 100, or keep", `^(keep|0*([1-9][0-9]?|100))$`).UpTo(100),
 		cmdline.AnyOf(&cli.StringFlag{Name: "compression", DefaultText: "PNG: fast; TIFF: none; WebP: lossy", Usage: "compression `C` of OUTPUT; PNG: 0 to 9; TIFF: none, lzw, packbits, deflate[:LEVEL], zstd[:LEVEL]; WebP: lossless"},
 			"0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "none", "lzw", "packbits", "deflate", "zstd", "lossless"),
@@ -117,7 +117,7 @@ func parseRun(c *cli.Context) *runOptions {
 	mistake := o.readJob(c)
 	*o = runOptions{
 		Options: job.Options{
-			Input: o.Input, Output: o.Output, Stdin: os.Stdin, Stdout: os.Stdout, Ops: o.Ops, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
+			Input: o.Input, Output: o.Output, Stdin: os.Stdin, Stdout: os.Stdout, Recipe: o.Recipe, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
 		},
 		index: c.Command.Name == "index",
 		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
@@ -292,11 +292,7 @@ func (o *runOptions) checkExisting() error {
 // too.
 func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Threads, o.TileRows, o.Fsync, o.Scratch = c.Int("threads"), c.Int("tile-rows"), c.Bool("fsync"), c.String("scratch-dir")
-	o.Format, o.Compression = c.String("format"), c.String("compression")
-	if o.Quality, err = raster.ParseQuality(c.String("quality")); err != nil && !o.index {
-		return usageError{err}
-	}
-	if o.Read, err = parseRead(c); err != nil {
+	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
 	if c.IsSet("memory") {

@@ -3,7 +3,10 @@
 // NAME=VALUE". The package that shows the message replaces this by the name that the user knows.
 package option
 
-import "fmt"
+import (
+	"fmt"
+	"strconv"
+)
 
 // Error is an error in the value of an option.
 type Error struct {
@@ -19,3 +22,12 @@ func Errorf(name, format string, args ...any) error {
 func (e *Error) Error() string { return e.err.Error() }
 
 func (e *Error) Unwrap() error { return e.err }
+
+// ParseBool parses the value of an option that is true or false.
+func ParseBool(name, value string) (bool, error) {
+	b, err := strconv.ParseBool(value)
+	if err != nil {
+		err = Errorf(name, " %.20q: use true or false", value)
+	}
+	return b, err
+}

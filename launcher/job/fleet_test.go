@@ -19,6 +19,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
+	"halorun/ranks"
 )
 
 // host returns a host that pretend starts on this machine. With a port, its name is not looked up.
@@ -83,8 +84,7 @@ func TestHostsComeAndGo(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, i))
 			o := job.Options{
-				Input: in, TileRows: 16, Threads: 1 + rng.IntN(2), Format: []string{"ppm", "jpg"}[i%2], Launch: launcher.Config{Size: 1},
-				Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)],
+				Input: in, TileRows: 16, Threads: 1 + rng.IntN(2), Recipe: ranks.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Config{Size: 1},
 			}
 			if i >= 2 {
 				o.Input, o.Many = filepath.Dir(in), &job.Many{Split: 10000}
@@ -118,7 +118,7 @@ func TestHostsComeAndGo(t *testing.T) {
 // A change that is impossible is refused with its reason, and the job goes on.
 func TestRefusedChanges(t *testing.T) {
 	t.Parallel()
-	o := job.Options{Input: picture(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Ops: []string{"invert"}}
+	o := job.Options{Input: picture(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Recipe: ranks.Recipe{Ops: []string{"invert"}}}
 	fleet := pretend(t, &o)
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {
@@ -175,7 +175,7 @@ func TestRefusedChanges(t *testing.T) {
 func TestKilledHostIsLost(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	o := job.Options{Input: picture(t, 64, 20000), Output: dir + "/out.ppm", TileRows: 1, Ops: []string{"invert"}}
+	o := job.Options{Input: picture(t, 64, 20000), Output: dir + "/out.ppm", TileRows: 1, Recipe: ranks.Recipe{Ops: []string{"invert"}}}
 	fleet := pretend(t, &o)
 	o.Launch.Shrink, o.Launch.MaxRestarts = true, 1
 	o.Launch.SSH[2] = `case "$*" in *exec*) echo $$ >` + dir + "/pid;; esac; " + o.Launch.SSH[2]

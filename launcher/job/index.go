@@ -31,7 +31,6 @@ import (
 // launcher makes the index from them.
 type indexing struct {
 	*manyRun
-	task    folder.Task
 	work    *jobs.Work
 	content index.Content
 	update  *indexUpdate // nil unless an existing index is updated
@@ -45,14 +44,11 @@ func (f *manyRun) newIndexing() (*indexing, error) {
 		return nil, &ranks.OutputError{Name: f.Output, Err: err}
 	}
 	j := ranks.FeatureJob(f.Read)
-	f.format, f.into = j.Format, filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
+	f.recipe, f.into = j.Recipe, filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
 	if f.chain, err = kernels.Parse(j.Ops); err == nil {
 		f.names, err = folder.ParsePattern("{name}", j.Format)
 	}
-	return &indexing{
-		manyRun: f, task: folder.Task{Read: j.Read, Ops: j.Ops, Format: j.Format, Features: true},
-		content: index.Content{Samples: index.Samples{Bands: f.Read.Bands, Scale: f.Read.Scale}},
-	}, err
+	return &indexing{manyRun: f, content: index.Content{Samples: index.Samples{Bands: f.Read.Bands, Scale: f.Read.Scale}}}, err
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -169,7 +165,7 @@ func (x *indexing) settings() map[string]string {
 }
 
 func sampleSettings(s index.Samples) map[string]string {
-	return (&Options{Read: s.Fill(raster.Options{})}).Settings()
+	return ranks.Recipe{Read: s.Fill(raster.Options{})}.Settings()
 }
 
 // stamp returns a checksum of all that decides whether a picture is computed again: see

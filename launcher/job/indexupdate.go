@@ -58,7 +58,7 @@ func (u *indexUpdate) adoptSamples() error {
 		}
 		return mistake("", "%s was made %s; omit option %s, or replace the index by omitting option update", u.Output, made, name)
 	}
-	u.content.Samples, u.task.Read = u.old.Samples, u.old.Samples.Fill(u.task.Read)
+	u.content.Samples, u.recipe.Read = u.old.Samples, u.old.Samples.Fill(u.recipe.Read)
 	return nil
 }
 
@@ -101,7 +101,7 @@ func (u *indexUpdate) current(e *folder.Entry) *folder.Record {
 	}
 	defer f.Close()
 	r := &folder.Record{
-		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.chain, u.format),
+		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.chain, u.recipe.Format),
 	}
 	if r.Sample, err = folder.Sample(f); err != nil {
 		return nil

@@ -21,17 +21,15 @@ func (p *picture) close() { p.files.close() }
 
 // inspect opens INPUT, reads its header, and checks the Options against it.
 func (r *run) inspect(ctx context.Context) (*picture, error) {
-	p := &picture{job: ranks.Job{
-		Ops: r.Ops, Quality: r.Quality, TileRows: r.TileRows, Threads: r.Threads, Read: r.Read, Fsync: r.Fsync, Memory: r.Memory, Scratch: r.Scratch,
-	}}
+	recipe, err := r.withFormat()
+	p := &picture{job: ranks.Job{Recipe: recipe, TileRows: r.TileRows, Threads: r.Threads, Fsync: r.Fsync, Memory: r.Memory, Scratch: r.Scratch}}
+	if err != nil {
+		return p, err
+	}
 	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
 	// ranks than processors.
 	n := len(r.Launch.Placement)
 	p.job.Read.Apart = r.here() && n > 1 && n <= 4*machine.CPUs() && r.Threads <= 4
-	var err error
-	if p.job.Format, p.job.Compression, p.job.Level, err = r.formatOfOne(); err != nil {
-		return p, err
-	}
 	if p.job.Input, err = p.files.input(ctx, r.Input, r.Stdin); err != nil {
 		return p, err
 	}

@@ -192,7 +192,7 @@ func (f *manyRun) isCurrent(r *folder.Record) bool {
 	if r.State == folder.Failed {
 		return true
 	}
-	format := f.format
+	format := f.recipe.Format
 	if format == "" {
 		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written
 	}

@@ -27,26 +27,24 @@ import (
 // manyRun is a running job with many pictures.
 type manyRun struct {
 	*run
-	chain       kernels.Chain
-	output      string          // OUTPUT, as an absolute path
-	into        string          // the folder for the outputs of pictures: output, or the work folder of an index
-	index       *indexing       // nil unless Many.Index
-	stdin       io.Reader       // has the list, if its name is -
-	names       *folder.Pattern // the pattern for names of outputs
-	format      string          // of all outputs; "" if each name decides
-	compression string
-	level       int
-	id          journal.ID
-	temp        string // folder for temporary files
-	record      *jobRecord
-	journal     *os.File
-	dispatcher  *folder.Dispatcher
-	queued      int // pictures that this attempt has to do, so far
-	earlier     folder.Earlier
-	foreign     folder.Foreign
-	streams     bool     // the list is still being read while ranks work
-	outdated    int      // pictures that an earlier version finished with different results
-	changed     []string // the operations and formats that changed; see ranks.Revisions
+	chain      kernels.Chain
+	output     string          // OUTPUT, as an absolute path
+	into       string          // the folder for the outputs of pictures: output, or the work folder of an index
+	index      *indexing       // nil unless Many.Index
+	stdin      io.Reader       // has the list, if its name is -
+	names      *folder.Pattern // the pattern for names of outputs
+	recipe     ranks.Recipe    // for the ranks
+	id         journal.ID
+	temp       string // folder for temporary files
+	record     *jobRecord
+	journal    *os.File
+	dispatcher *folder.Dispatcher
+	queued     int // pictures that this attempt has to do, so far
+	earlier    folder.Earlier
+	foreign    folder.Foreign
+	streams    bool     // the list is still being read while ranks work
+	outdated   int      // pictures that an earlier version finished with different results
+	changed    []string // the operations and formats that changed; see ranks.Revisions
 	*tally
 }
 
@@ -118,10 +116,11 @@ func (r *run) newMany() (*manyRun, error) {
 		}
 	}
 	r.report.Ops = f.chain.Strings()
-	if f.format, f.compression, f.level, err = r.formatOfMany(); err != nil {
+	if f.recipe, err = r.withFormat(); err != nil {
 		return nil, err
 	}
-	if f.names, err = r.Many.pattern(f.format); err != nil {
+	f.recipe.Ops = r.report.Ops
+	if f.names, err = r.Many.pattern(f.recipe.Format); err != nil {
 		return nil, err
 	}
 	f.into, f.streams = f.output, r.Many.List == "-"
@@ -141,12 +140,12 @@ func (f *manyRun) identify() (input string, err error) {
 			input = "@" + abs
 		}
 	}
-	facts := f.Settings()
+	recipe, facts := f.Recipe, f.Settings()
 	if f.index != nil {
 		facts = f.index.settings()
 	}
-	facts["input"], facts["output"], facts["ops"] = input, f.into, fmt.Sprintf("%q", f.report.Ops)
-	f.id = identityOf(facts)
+	recipe.Ops, facts["input"], facts["output"] = f.report.Ops, input, f.into
+	f.id = recipe.Key(facts)
 	return input, nil
 }
 
@@ -258,13 +257,12 @@ func (f *manyRun) close() {
 // folderJob returns the job for the dispatcher and the ranks.
 func (f *manyRun) folderJob() folder.Job {
 	j := folder.Job{
-		Output: f.into, Temp: f.temp, TileRows: f.TileRows,
-		Task:    folder.Task{Read: f.Read, Ops: f.report.Ops, Format: f.format, Quality: f.Quality, Compression: f.compression, Level: f.level},
+		Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe,
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
 		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Mode: f.record.checkpoint("").Mode, Every: f.Checkpoint.Every,
 	}
 	if f.index != nil {
-		j.Task, j.Update = f.index.task, true // the checksums of outputs choose the sample for the model
+		j.Features, j.Update = true, true // the checksums of outputs choose the sample for the model
 	}
 	return j
 }

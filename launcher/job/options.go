@@ -2,11 +2,8 @@ package job
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"halorun/hostfiles"
@@ -14,11 +11,11 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
+	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
 )
 
-// Options describe a job, and who gets its output and messages. Input, Output and Ops are required.
+// Options describe a job, and who gets its output and messages. Input and Output are required.
 // Without Launch.Hosts, the job uses Launch.Size ranks on this machine, or one for each core.
 type Options struct {
 	ID string // of this attempt: eight hexadecimal digits; "" creates one
@@ -27,14 +24,10 @@ type Options struct {
 	// a pattern such as 'photos/*.jpg', or @ and the name of a list.
 	Input, Output string
 	Stdin, Stdout *os.File
-	Ops           []string // none: OUTPUT is INPUT in another format
-	Many          *Many    // set if INPUT is many pictures and OUTPUT is a folder
+	Many          *Many // set if INPUT is many pictures and OUTPUT is a folder
 
-	Read        raster.Options
-	Format      string // of OUTPUT; "" means by its name
-	Quality     int    // of a JPEG, as in raster.Output; 0 is DefaultQuality
-	Compression string // "" means the format's default
-	Fsync       bool   // wait until OUTPUT is on the disk
+	ranks.Recipe      // without a Format, the name of OUTPUT decides
+	Fsync        bool // wait until OUTPUT is on the disk
 
 	// Launch says where ranks run, how hosts are reached, and what happens if one is lost. This
 	// package sets the other fields.
@@ -82,19 +75,12 @@ type Checkpoint struct {
 	Settings func(flags map[string][]string) map[string]string
 }
 
-const (
-	// DefaultQuality is the default quality of a JPEG.
-	DefaultQuality = raster.DefaultQuality
-	// DefaultMaxPixels limits the size of pictures.
-	DefaultMaxPixels = 1 << 36
-)
+// DefaultMaxPixels limits the size of pictures.
+const DefaultMaxPixels = 1 << 36
 
 func (o *Options) setDefaults() {
 	if o.ID == "" {
 		o.ID = NewID()
-	}
-	if o.Quality == 0 {
-		o.Quality = DefaultQuality
 	}
 	if o.Read.MaxPixels == 0 {
 		o.Read.MaxPixels = DefaultMaxPixels
@@ -121,39 +107,15 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Settings returns the options that affect the bytes or names of outputs, apart from INPUT and the
-// operations. Each value has one spelling, and defaults are left out. A job can only be resumed
-// with the same settings.
+// Settings returns the settings of the Recipe, and the options that affect the names of outputs. A job
+// can only be resumed with the same settings.
 func (o *Options) Settings() map[string]string {
-	settings := make(map[string]string)
-	add := func(name, value string, given bool) {
-		if given {
-			settings[name] = value
-		}
+	settings := o.Recipe.Settings()
+	if o.Many != nil && o.Many.Pages {
+		settings["page"] = "all"
 	}
-	format, _ := raster.FormatOf("x." + o.Format)
-	add("format", format, o.Format != "")
-	add("quality", raster.FormatQuality(o.Quality), o.Quality != 0 && o.Quality != DefaultQuality)
-	add("compression", o.Compression, o.Compression != "")
-	r := o.Read
-	if g := r.Geometry; g != nil {
-		add("geometry", fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset), true)
-	}
-	add("page", strconv.Itoa(r.Page), r.Page != 0)
-	add("bands", strings.Trim(strings.ReplaceAll(fmt.Sprint(r.Bands), " ", ","), "[]"), len(r.Bands) > 0)
-	if r.Scale != nil {
-		add("scale", fmt.Sprintf("%v,%v", r.Scale.Min, r.Scale.Max), true)
-	}
-	add("strict", "true", r.Strict)
-	add("strip", r.StripText(), r.StripText() != "")
-	add("profile", raster.ProfileSRGB, r.SRGB)
-	add("keep-alpha", "true", r.Alpha == raster.AlphaKeep)
-	if r.Background != nil {
-		add("background", r.Background.String(), true)
-	}
-	if m := o.Many; m != nil {
-		add("page", "all", m.Pages)
-		add("output-name", m.Name, m.Name != "")
+	if o.Many != nil && o.Many.Name != "" {
+		settings["output-name"] = o.Many.Name
 	}
 	return settings
 }

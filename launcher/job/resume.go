@@ -2,7 +2,6 @@ package job
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -79,12 +78,13 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 		Revisions: maps.Clone(p.Revisions),
 	}
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1
-	facts := r.Settings()
-	facts["size"], facts["sample"], facts["ops"] = fmt.Sprint(j.Size), hex.EncodeToString(j.Sample), fmt.Sprintf("%q", j.Ops)
+	facts := map[string]string{"size": fmt.Sprint(j.Size), "sample": hex.EncodeToString(j.Sample)}
 	for what, revision := range j.Revisions {
 		facts["revision of "+what] = strconv.Itoa(revision)
 	}
-	identity := identityOf(facts)
+	recipe := r.Recipe // as given: a format that the name decides is not in the key
+	recipe.Ops = p.Ops
+	identity := recipe.Key(facts)
 	j.Ledger = identity[:]
 	var err error
 	if j.Input, err = filepath.Abs(r.Input); err != nil {
@@ -99,16 +99,6 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 		}
 	}
 	return j, nil
-}
-
-// identityOf returns a job's identity, which its ledger and journal contain: a checksum of names
-// and values. Facts that an earlier version did not know are left out at their default.
-func identityOf(facts map[string]string) [32]byte {
-	var list strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(facts)) {
-		fmt.Fprintf(&list, "%q: %q\n", name, facts[name])
-	}
-	return sha256.Sum256([]byte(list.String()))
 }
 
 // smallInput is the size up to which a file always gets a full checksum.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"halorun/internal/option"
 )
 
 // convert answers with the result of the picture in the request.
@@ -29,7 +31,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	}
 	preview := false
 	if v.Has("preview") {
-		if preview, err = parseBool("preview", v.Get("preview")); err != nil {
+		if preview, err = option.ParseBool("preview", v.Get("preview")); err != nil {
 			return mistake(err)
 		}
 		v.Del("preview")

@@ -130,8 +130,7 @@ func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name s
 		return nil, err
 	}
 	defer f.Close()
-	job := ranks.FeatureJob(s.Index.samples().ForQuery(f, read))
-	o := order{Ops: job.Ops, Read: job.Read, Format: job.Format, Quality: defaultQuality}
+	o := order{ranks.FeatureJob(s.Index.samples().ForQuery(f, read)).Recipe}
 	e, err := o.inspect(r.Context(), path, name, nil)
 	if err != nil {
 		return nil, err

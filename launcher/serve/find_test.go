@@ -77,7 +77,7 @@ func TestFind(t *testing.T) {
 		body, kind := form(t, [][2]string{{"top", "3"}}, query)
 		upload := "top=3&upload=" + s.upload("q.ppm", query, len(query))
 		for i, got := range [][]matchView{
-			s.matches("", body, "Content-Type", kind), s.matches(upload, nil), s.matches(upload, nil), s.matches("min-score="+number(all[2].Score), query),
+			s.matches("", body, "Content-Type", kind), s.matches(upload, nil), s.matches(upload, nil), s.matches("min-score="+fmt.Sprint(all[2].Score), query),
 		} {
 			if !slices.Equal(got, all[:3]) {
 				t.Errorf("request %d: %v", i, got)

@@ -29,9 +29,6 @@ type estimate struct {
 	// Bytes of the result without compression, and the bytes that its file has at least.
 	samples, least int64
 
-	compression string // as in raster.Output, like level
-	level       int
-
 	input, result size // result is that before trim
 }
 
@@ -54,18 +51,15 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 	if e.format == "" {
 		e.format = raster.DefaultFormat(in)
 	}
-	if e.compression, e.level, err = o.compression(e.format); err != nil {
-		return e, mistake(err)
-	}
 	chain, err := o.chain()
 	if err != nil {
 		return e, err
 	}
 	job := ranks.Job{
-		Input: ranks.File{Name: name}, Output: ranks.File{Name: name}, Read: o.Read, Ops: light(chain),
-		Format: e.format, Quality: o.Quality, Compression: e.compression, Level: e.level,
+		Input: ranks.File{Name: name}, Output: ranks.File{Name: name}, Recipe: o.Recipe,
 		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
+	job.Ops, job.Format = light(chain), e.format
 	p, err := job.Inspect(ctx, f)
 	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
 		return e, exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, o.Read.MaxPixels)
@@ -89,10 +83,9 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 
 // picture returns the order for the ranks.
 func (o *order) picture(e estimate) Picture {
-	return Picture{
-		Ops: o.Ops, Read: o.Read, Format: e.format, Quality: o.Quality, Compression: e.compression, Level: e.level,
-		pixels: int64(e.input.Width) * int64(e.input.Height),
-	}
+	p := Picture{Recipe: o.Recipe, pixels: int64(e.input.Width) * int64(e.input.Height)}
+	p.Format = e.format
+	return p
 }
 
 func (o *order) chain() (kernels.Chain, error) {

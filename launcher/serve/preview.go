@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 	"halorun/internal/option"
 	"halorun/kernels"
 	"halorun/launcher/serve/preview"
+	"halorun/ranks"
 	"halorun/ranks/raster"
 )
 
@@ -67,19 +67,15 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 // open returns the decoded picture until release is called.
 func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
 	client, read := clientOf(ctx), u.order.Read
-	read.MaxPixels = 0 // does not change the copy
 	if u.from == "jpeg" {
-		read.Alpha, read.Background = "", nil // nor do these without alpha
+		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
-	key, err := json.Marshal(read)
-	if err != nil {
-		return nil, nil, err
-	}
+	key := ranks.Recipe{Read: read}.Key(nil)
 	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)
 	late.retry = time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, previewWait, late)
 	defer cancel()
-	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key)}, func(ctx context.Context, path string) error {
+	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) error {
 		const channels = 4
 		if err := s.room(int64(u.input.Width) * int64(u.input.Height) * channels); err != nil {
 			return err
@@ -87,8 +83,8 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)
 		defer cancel()
 		return s.Ranks.Do(ctx, Picture{
-			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Ops: []string{}, Read: u.order.Read, Format: "pam",
-			Quality: defaultQuality, Time: s.Limits.Time,
+			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: ranks.Recipe{Read: u.order.Read, Format: "pam"},
+			Time: s.Limits.Time,
 		})
 	})
 	return p, release, unreadable(err)

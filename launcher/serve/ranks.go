@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"halorun/ranks/raster"
+	"halorun/ranks"
 )
 
 // Ranks compute pictures.
@@ -56,12 +56,7 @@ type Picture struct {
 
 	Name          string // of the input, for messages
 	Input, Output string // paths; Output does not exist yet
-	Ops           []string
-	Read          raster.Options
-	Format        string // as in raster.Output, like the next three
-	Quality       int
-	Compression   string
-	Level         int
+	ranks.Recipe         // with a Format
 
 	Time time.Duration // most time for computing it
 

@@ -104,8 +104,7 @@ func (r *inProcess) progress(name string, part float64) {
 // compute makes a picture with one rank, as 'halorun run -n 1' does.
 func compute(ctx context.Context, p Picture) error {
 	job := ranks.Job{
-		Input: ranks.File{Name: p.Name, Path: p.Input}, Output: ranks.File{Name: p.Name, Path: p.Output}, Read: p.Read, Ops: p.Ops,
-		Format: p.Format, Quality: p.Quality, Compression: p.Compression, Level: p.Level,
+		Input: ranks.File{Name: p.Name, Path: p.Input}, Output: ranks.File{Name: p.Name, Path: p.Output}, Recipe: p.Recipe,
 	}
 	in, err := os.Open(p.Input)
 	if err != nil {
@@ -325,7 +324,7 @@ func expectedResult(t testing.TB, in []byte, format string, ops ...string) []byt
 	if err := os.WriteFile(dir+"/in", in, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Ops: ops, Format: format, Quality: defaultQuality}
+	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: ranks.Recipe{Ops: ops, Format: format}}
 	p.Read.MaxPixels = 1 << 36
 	if err := compute(t.Context(), p); err != nil {
 		t.Fatal(err)

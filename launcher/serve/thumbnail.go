@@ -8,6 +8,7 @@ import (
 	"github.com/tus/tusd/v2/pkg/filestore"
 
 	"halorun/internal/colour"
+	"halorun/ranks"
 	"halorun/ranks/raster"
 )
 
@@ -48,8 +49,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
 	if err := s.compute(r.Context(), Picture{
-		Client: client, Preview: true, Name: name, Input: path, Output: output, Read: read,
-		Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80,
+		Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: ranks.Recipe{Read: read, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80},
 	}); err != nil {
 		return err
 	}

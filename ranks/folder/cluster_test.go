@@ -129,7 +129,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 	a := &attempt{t: t, photos: p, setup: s, results: make(chan result), steps: func(int) int64 { return 0 }}
 	a.job = folder.Job{
 		Output: out, Temp: filepath.Join(out, folder.TempName("12345678")),
-		Task:    folder.Task{Read: raster.Options{MaxPixels: 1 << 30}, Ops: p.ops, Quality: 90},
+		Recipe:  ranks.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: p.ops, Quality: 90},
 		Threads: s.threads, Large: s.large, Memory: folder.DefaultMemory, Mode: ranks.CheckpointEvery, Every: time.Hour,
 	}
 	if change != nil {
@@ -161,7 +161,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 			a.resumed++
 			return nil
 		}
-		es[0].Task = p.tasks[name]
+		es[0].Recipe = p.tasks[name]
 		a.dispatcher.Add(es...)
 		return nil
 	}, nil)

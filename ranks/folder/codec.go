@@ -17,11 +17,7 @@ import (
 // fetchCodec makes sure that this host has the program which some formats need. If it is missing, the
 // Dispatcher sends it. It then stays beside this program for later jobs.
 func (l *lane) fetchCodec(ctx context.Context, w *work) error {
-	out := l.job.task(w.Entry).Format
-	if out == "" {
-		out, _ = raster.FormatOf(w.Out) // describe reports an error
-	}
-	if !codec.Needed(raster.FormatIn(w.file, l.job.task(w.Entry).Read), out) {
+	if r := l.job.recipe(w.Entry); !codec.Needed(raster.FormatIn(w.file, r.Read), r.Format) {
 		return nil
 	}
 	l.codec.Lock() // only one lane fetches it

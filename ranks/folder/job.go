@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"os"
 	"time"
 
@@ -10,13 +11,17 @@ import (
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
 type Job struct {
-	Output   string `json:"output"` // absolute path of the output folder
-	Temp     string `json:"temp"`   // folder for incomplete outputs, within Output
-	Task            // of each picture without its own
+	Output   string `json:"output"`    // absolute path of the output folder
+	Temp     string `json:"temp"`      // folder for incomplete outputs, within Output
 	TileRows int    `json:"tile_rows"` // for large pictures
 	Threads  int    `json:"threads"`   // lanes per rank
 	Shrink   int    `json:"shrink"`
 	Fsync    bool   `json:"fsync"`
+
+	ranks.Recipe // of each picture without its own; without a Format, the name of the output decides
+	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes
+	// such a picture, however large it is.
+	Features bool `json:"features,omitempty"`
 
 	Large  int64 `json:"large"`  // pixels above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
@@ -43,19 +48,6 @@ type Job struct {
 	Every time.Duration `json:"every"` // interval in mode ranks.CheckpointEvery
 }
 
-// Task says what to do with a picture.
-type Task struct {
-	Read        raster.Options `json:"read"`
-	Ops         []string       `json:"ops"`
-	Format      string         `json:"format"` // if empty, the extension of the output decides
-	Quality     int            `json:"quality"`
-	Compression string         `json:"compression"` // as in ranks.Job
-	Level       int            `json:"level"`
-	// Features says that the output has the features of the result; see ranks.FeatureJob. One lane computes
-	// such a picture, however large it is.
-	Features bool `json:"features,omitempty"`
-}
-
 // Defaults and minimum for pictures that one lane computes alone.
 const (
 	DefaultLarge  = 64 << 20  // pixels
@@ -71,22 +63,19 @@ func (j *Job) lanes() int { return max(1, j.Threads) }
 // durable reports whether an output must be on the disk before it is recorded as done.
 func (j *Job) durable() bool { return j.Fsync || j.Mode == ranks.CheckpointAll }
 
-// task returns what to do with a picture.
-func (j *Job) task(e *Entry) *Task {
-	if e.Task != nil {
-		return e.Task
+// recipe returns what to do with a picture.
+func (j *Job) recipe(e *Entry) ranks.Recipe {
+	r := *cmp.Or(e.Recipe, &j.Recipe)
+	if r.Format == "" {
+		r.Format, _ = raster.FormatOf(e.Out) // describe reports an error
 	}
-	return &j.Task
+	return r
 }
 
 // reading returns the options for reading a picture.
 func (j *Job) reading(e *Entry) raster.Options {
-	t := j.task(e)
-	format := t.Format
-	if format == "" {
-		format, _ = raster.FormatOf(e.Out) // describe reports an error
-	}
-	o := ranks.Shrinking(t.Read.For(format), t.Ops)
+	r := j.recipe(e)
+	o := ranks.Shrinking(r.Read.For(r.Format), r.Ops)
 	o.Memory, o.Scratch = j.Memory, func() (*os.File, error) { return ranks.ScratchFile(j.Scratch) }
 	if e.Page > 0 {
 		o.Page = e.Page
@@ -104,7 +93,8 @@ type Entry struct {
 	ModTime int64  `json:"mod_time"` // ns
 	Device  uint64 `json:"device"`
 	Inode   uint64 `json:"inode"`
-	Task    *Task  `json:"task,omitempty"` // nil: as in Job
+
+	Recipe *ranks.Recipe `json:"recipe,omitempty"` // nil: as in Job
 	// Time limits how long a rank may compute the picture; 0 means no limit.
 	Time time.Duration `json:"time,omitempty"`
 

@@ -13,10 +13,10 @@ import (
 
 // newLargeJob returns the job in which all members compute a large picture.
 func (m *Member) newLargeJob(w *work) (*largeJob, error) {
-	j, t, out, size := m.job, m.job.task(w.Entry), w.picture.Output, m.epochs.get().Size
+	j, r, out, size := m.job, m.job.recipe(w.Entry), w.picture.Output, m.epochs.get().Size
+	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
-		Input: ranks.File{Path: w.In}, Read: j.reading(w.Entry), Ops: w.picture.Ops, Output: ranks.File{Name: w.Out},
-		Format: out.Format, Quality: t.Quality, Compression: t.Compression, Level: t.Level,
+		Input: ranks.File{Path: w.In}, Output: ranks.File{Name: w.Out}, Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	l.Record.Rank = m.rank()

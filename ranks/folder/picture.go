@@ -120,11 +120,12 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
 		return err
 	}
-	ops, notices, err := ranks.Trimmed(ctx, m.job.task(w.Entry).Ops, w.reader)
+	recipe := m.job.recipe(w.Entry)
+	ops, notices, err := ranks.Trimmed(ctx, recipe.Ops, w.reader)
 	if err != nil {
 		return err
 	}
-	chain, err := m.pictures.describe(m.job.task(w.Entry), ops, w.Out, w.reader)
+	chain, err := m.pictures.describe(recipe, ops, w.Out, w.reader)
 	if err != nil {
 		return err
 	}
@@ -134,7 +135,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		w.need += w.size
 	}
 	pixels := w.pixels()
-	if m.job.task(w.Entry).Features {
+	if m.job.Features {
 		w.picture.Input.Notices = ranks.FeatureNotices(w.picture.Input.Notices)
 		if m.job.Limit > 0 && chain.memory > m.job.Memory {
 			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (chain.memory+ranks.ProgramBytes)>>20+1)}
@@ -169,7 +170,7 @@ func sampleOf(path string) ([]byte, error) {
 	return Sample(f)
 }
 
-// pictures caches descriptions of the chain by its task and the shape of the picture, since most
+// pictures caches descriptions of the chain by its recipe and the shape of the picture, since most
 // pictures of a folder have one of a few shapes.
 type pictures struct {
 	mu    sync.Mutex
@@ -189,37 +190,33 @@ type shape struct {
 	codec                          string
 	reading                        raster.Reading
 
-	ops, format, compression string
-	quality, level           int
-	maxPixels                int64
+	ops       string // apart from the key, since they may hold megabytes of an overlay
+	settings  [32]byte
+	maxPixels int64
 }
 
 // maxShapes limits the size of the cache.
 const maxShapes = 64
 
-// describe returns the description of a task for a picture. ops are the task's operations after
+// describe returns the description of a recipe for a picture. ops are its operations after
 // ranks.Trimmed.
-func (p *pictures) describe(t *Task, ops []string, out string, in *raster.Reader) (*description, error) {
-	format := t.Format
-	if format == "" {
-		var err error
-		if format, err = raster.FormatOf(out); err != nil {
-			return nil, err
-		}
+func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster.Reader) (*description, error) {
+	if r.Format == "" {
+		_, err := raster.FormatOf(out)
+		return nil, err
 	}
+	r.Ops = nil
 	info := in.Info()
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, codec: info.Codec, reading: in.Reading(),
-		ops: strings.Join(ops, "\x00"), format: format, compression: t.Compression, quality: t.Quality, level: t.Level, maxPixels: t.Read.MaxPixels,
+		ops: strings.Join(ops, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels,
 	}
 	p.mu.Lock()
 	one := p.known[key]
 	p.mu.Unlock()
 	if one == nil {
-		job := ranks.Job{
-			Ops: ops, Read: raster.Options{MaxPixels: t.Read.MaxPixels}, Format: format, Quality: t.Quality, Compression: t.Compression, Level: t.Level,
-			Output: ranks.File{Name: "a " + format},
-		}
+		r.Ops = ops
+		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}}
 		bare := info
 		bare.Notices, bare.Meta = nil, raster.Info{}.Meta
 		made, err := job.Describe(bare, in.Reading())
@@ -263,7 +260,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	if w.out, err = m.store.create(w.Entry); err != nil {
 		return &ranks.OutputError{Name: w.Out, Err: err}
 	}
-	to := m.job.task(w.Entry).writer(w.out.file, w.picture.Output)
+	to := m.job.writer(w.out.file, w.picture.Output)
 	defer to.Abort()
 	began := time.Now()
 	var writing time.Duration

@@ -15,8 +15,8 @@ type writer interface {
 	Abort()
 }
 
-func (t *Task) writer(f *os.File, out raster.Output) writer {
-	if t.Features {
+func (j *Job) writer(f *os.File, out raster.Output) writer {
+	if j.Features {
 		return featureWriter{ranks.NewReduced(out), f}
 	}
 	return raster.NewWriter(f, out, false)

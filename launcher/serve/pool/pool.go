@@ -180,9 +180,7 @@ func (p *Pool) Do(ctx context.Context, picture serve.Picture) error {
 		return err
 	}
 	e.Client, e.Preview, e.Time, e.Of = picture.Client, picture.Preview, picture.Time, &picture
-	e.Task = &folder.Task{
-		Read: picture.Read, Ops: picture.Ops, Format: picture.Format, Quality: picture.Quality, Compression: picture.Compression, Level: picture.Level,
-	}
+	e.Recipe = &picture.Recipe
 	r, err := p.current().Do(ctx, e)
 	switch {
 	case err != nil && ctx.Err() != nil:

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/ranks"
+)
+
+// Each setting is a flag and a documented parameter of the server. No flag for reading or writing is
+// without a setting, which would ignore it.
+func TestSettingsHaveFlags(t *testing.T) {
+	api, err := os.ReadFile(sourceDir + "/../../launcher/serve/openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range ranks.Settings {
+		if !isRunFlag(s.Name) || !strings.Contains(string(api), `"#/components/parameters/`+s.Name+`"`) {
+			t.Errorf("setting %s needs a flag, and a parameter in openapi.json", s.Name)
+		}
+	}
+	for _, f := range slices.Concat(readFlags(), writeFlags()) {
+		if name := f.Names()[0]; name != "max-pixels" && ranks.SettingNamed(name) == nil {
+			t.Errorf("--%s is not in ranks.Settings", name)
+		}
+	}
+}

@@ -1,0 +1,182 @@
+package ranks
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/colour"
+	"halorun/internal/option"
+	"halorun/ranks/raster"
+)
+
+// Recipe says what to do with a picture: how to read it, the chain, and how to write the result. The
+// zero value of each field is its default.
+//
+// Servers store the JSON and compare its checksums, so a new field needs omitempty.
+type Recipe struct {
+	Ops         []string       `json:"ops"`
+	Read        raster.Options `json:"read"`
+	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
+	Quality     int            `json:"quality"`
+	Compression string         `json:"compression,omitempty"` // as raster.ParseCompression takes it
+}
+
+// Setting is a part of a Recipe that can change the bytes of the result. Its name is that of a flag, a
+// key of job files and a parameter of the server.
+type Setting struct {
+	Name  string
+	Parse func(r *Recipe, text string) error
+	// Text returns the one spelling of the value, or "" for the default. Stored keys depend on it.
+	Text func(r *Recipe) string
+}
+
+// Settings lists all settings. It must not be modified.
+var Settings = []Setting{
+	field("format", func(r *Recipe) *string { return &r.Format }, parseFormat, func(s string) string {
+		format, _ := parseFormat(s)
+		return format
+	}),
+	field("quality", func(r *Recipe) *int { return &r.Quality }, raster.ParseQuality, func(q int) string {
+		if q == raster.DefaultQuality {
+			return ""
+		}
+		return raster.FormatQuality(q)
+	}),
+	{
+		"compression",
+		func(r *Recipe, s string) error { r.Compression = s; return nil }, // Check knows the format
+		func(r *Recipe) string { return r.Compression },
+	},
+	field("geometry", func(r *Recipe) **raster.Geometry { return &r.Read.Geometry }, raster.ParseGeometry, func(g *raster.Geometry) string {
+		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
+	}),
+	field("page", func(r *Recipe) *int { return &r.Read.Page }, parsePage, strconv.Itoa),
+	{
+		"bands",
+		func(r *Recipe, s string) (err error) { r.Read.Bands, err = raster.ParseBands(s); return err },
+		func(r *Recipe) string {
+			return strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Read.Bands), "[]"), " ", ",")
+		},
+	},
+	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, func(s *raster.Scale) string {
+		return fmt.Sprintf("%v,%v", s.Min, s.Max)
+	}),
+	field("background", func(r *Recipe) **colour.RGB { return &r.Read.Background }, raster.ParseBackground, (*colour.RGB).String),
+	{"strip", parseStrip, func(r *Recipe) string { return r.Read.StripText() }},
+	field("profile", func(r *Recipe) *bool { return &r.Read.SRGB }, parseProfile, func(bool) string { return raster.ProfileSRGB }),
+	toggle("strict", func(r *Recipe) *bool { return &r.Read.Strict }, true),
+	toggle("keep-alpha", func(r *Recipe) *string { return &r.Read.Alpha }, raster.AlphaKeep),
+}
+
+// field returns the Setting of one field. text is never called with the zero value.
+func field[T comparable](name string, at func(*Recipe) *T, parse func(string) (T, error), text func(T) string) Setting {
+	return Setting{name, func(r *Recipe, s string) (err error) {
+		*at(r), err = parse(s)
+		return err
+	}, func(r *Recipe) string {
+		if *at(r) == *new(T) {
+			return ""
+		}
+		return text(*at(r))
+	}}
+}
+
+// toggle returns the Setting of a field that has the value on for true, and is zero for false.
+func toggle[T comparable](name string, at func(*Recipe) *T, on T) Setting {
+	return field(name, at, func(s string) (value T, err error) {
+		set, err := option.ParseBool(name, s)
+		if set {
+			value = on
+		}
+		return value, err
+	}, func(T) string { return "true" })
+}
+
+func parseFormat(s string) (string, error) {
+	format, err := raster.FormatOf("x." + s)
+	if err != nil || strings.Contains(s, "/") {
+		return "", option.Errorf("format", " %.20q: use png, jpg, tif or the ending of another file name that Halorun writes", s)
+	}
+	return format, nil
+}
+
+func parsePage(s string) (int, error) {
+	const most = 1 << 24 // more pages than any TIFF is expected to have
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 1 || n > most {
+		return 0, option.Errorf("page", " %.20q: use the number of a page, counted from 1", s)
+	}
+	return n, nil
+}
+
+func parseStrip(r *Recipe, s string) error {
+	if all, err := strconv.ParseBool(s); err == nil {
+		s = strconv.FormatBool(all)
+	} else if s != raster.StripPlace {
+		return option.Errorf("strip", " %.20q: use true, false or gps", s)
+	}
+	r.Read.SetStrip(s)
+	return nil
+}
+
+func parseProfile(s string) (srgb bool, err error) {
+	if s != raster.ProfileSRGB && s != "keep" {
+		err = option.Errorf("profile", " %.20q: use srgb or keep", s)
+	}
+	return s == raster.ProfileSRGB, err
+}
+
+// SettingNamed returns the setting with the given name, or nil.
+func SettingNamed(name string) *Setting {
+	if i := slices.IndexFunc(Settings, func(s Setting) bool { return s.Name == name }); i >= 0 {
+		return &Settings[i]
+	}
+	return nil
+}
+
+// Settings returns the texts of all settings that differ from their defaults, by name.
+func (r Recipe) Settings() map[string]string {
+	all := make(map[string]string)
+	for _, s := range Settings {
+		if text := s.Text(&r); text != "" {
+			all[s.Name] = text
+		}
+	}
+	return all
+}
+
+// Key returns a checksum of the settings, of the chain as it is spelled, and of further facts by name.
+// Defaults are left out, so a new setting changes no stored key.
+func (r Recipe) Key(facts map[string]string) [32]byte {
+	all := r.Settings()
+	all["ops"] = fmt.Sprintf("%q", r.Ops)
+	maps.Copy(all, facts)
+	var list []byte
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list = fmt.Appendf(list, "%q: %q\n", name, all[name])
+	}
+	return sha256.Sum256(list)
+}
+
+// Check returns an error if a format is chosen and the other settings do not suit it.
+func (r Recipe) Check() error {
+	if r.Format == "" {
+		return nil
+	}
+	_, err := r.output()
+	return cmp.Or(err, r.Read.CheckAlpha(r.Format))
+}
+
+// output returns how results are written, without their shape.
+func (r Recipe) output() (o raster.Output, err error) {
+	o.Format, o.Quality = r.Format, cmp.Or(r.Quality, raster.DefaultQuality)
+	if r.Compression != "" {
+		o.Compression, o.Level, err = raster.ParseCompression(r.Format, r.Compression)
+	}
+	return o, err
+}

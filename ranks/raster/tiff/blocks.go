@@ -22,6 +22,9 @@ type blocks struct {
 	packed        bool     // the size of a block does not follow from its pixels
 	size          int64    // of the file
 	only          [2]int64 // offset and size of the only block, if other tags than usual say them
+	sparse        bool     // a length of 0 marks a block as not stored
+	leftOut       int64    // number of such blocks
+	lengths       bool     // at least one block has a length
 }
 
 // maxSide is the most pixels per side.
@@ -125,8 +128,10 @@ const sharedExpansion = 4096
 // most expansion bytes.
 func (b *blocks) check(expansion int64) error {
 	total, ok := b.bytes()
-	if !ok || total/max(expansion, sharedExpansion) > b.size {
-		return fmt.Errorf("its header says %d×%d pixels, which do not fit into its %d bytes; if the file is sparse, fill it with gdal_translate", b.width, b.height, b.size)
+	tooLarge := fmt.Errorf("its header says %d×%d pixels, which do not fit into its %d bytes; if the file is sparse, fill it with gdal_translate", b.width, b.height, b.size)
+	expansion = max(expansion, sharedExpansion)
+	if !ok || !b.sparse && total/expansion > b.size {
+		return tooLarge
 	}
 	if b.rowBytes > maxRowBytes {
 		return fmt.Errorf("a row of its strips or tiles has %d bytes; the maximum is %d", b.rowBytes, maxRowBytes)
@@ -139,7 +144,19 @@ func (b *blocks) check(expansion int64) error {
 		}
 		return fmt.Errorf("it has %d offsets for %d strips or tiles", have, count)
 	}
-	return b.checkPlaces(b.cells()*int64(b.planes), total)
+	for i := int64(0); b.sizes != nil && i < b.sizes.count && !b.lengths; i++ {
+		n, err := b.sizes.get(i)
+		if b.lengths = n > 0; err != nil {
+			return err
+		}
+	}
+	if err := b.checkPlaces(b.cells()*int64(b.planes), total); err != nil {
+		return err
+	}
+	if (total-b.leftOut*min(b.rowBytes*int64(b.blockH), maxUnstored))/expansion > b.size {
+		return tooLarge
+	}
+	return nil
 }
 
 // checkPlaces checks that all blocks lie inside the file. Blocks may share bytes, but reading all
@@ -154,7 +171,7 @@ func (b *blocks) checkPlaces(count, pixelBytes int64) error {
 		case err != nil:
 			return err
 		case n == 0:
-			return fmt.Errorf("strip or tile %d of %d is missing; if the file is sparse, fill it with gdal_translate", i, count)
+			b.leftOut++
 		case n > b.size-at:
 			return fmt.Errorf("%w: strip or tile %d of %d lies beyond its %d bytes", errShort, i, count, b.size)
 		}
@@ -166,7 +183,7 @@ func (b *blocks) checkPlaces(count, pixelBytes int64) error {
 }
 
 // place returns the offset and size of a block. check has made sure that the block lies inside the
-// file.
+// file. The size of a block that is not stored is 0.
 func (b *blocks) place(i int64) (at, n int64, err error) {
 	if b.only[1] > 0 {
 		return b.only[0], b.only[1], nil
@@ -174,26 +191,35 @@ func (b *blocks) place(i int64) (at, n int64, err error) {
 	plane, row, column := i/b.cells(), i%b.cells()/int64(b.across), i%int64(b.across)
 	i = (plane*b.listed[1]+row)*b.listed[0] + column
 	from, err := b.offsets.get(i)
+	size, listed := uint64(0), b.sizes != nil && i < b.sizes.count
+	if listed && err == nil {
+		size, err = b.sizes.get(i)
+	}
+	empty := listed && size == 0 && (from == 0 || b.lengths) // some programs give all blocks the length 0
 	switch {
 	case err != nil:
 		return 0, 0, err
+	case empty && b.sparse:
+		return 0, 0, nil
+	case from == 0 || empty && b.beginsAt(i+1, from): // the header or the next block is there
+		return 0, 0, fmt.Errorf("strip or tile %d of %d is missing; if the file is sparse, fill it with gdal_translate", i, b.offsets.count)
 	case from > math.MaxInt64:
 		return 0, 0, fmt.Errorf("%w: strip or tile %d begins at byte %d", errShort, i, from)
 	case !b.packed:
 		return int64(from), int64(b.stored(int(row))) * b.rowBytes, nil
-	case from == 0:
-		return 0, 0, nil // the header is there, so the block is missing
-	}
-	size := uint64(0)
-	if b.sizes != nil && i < b.sizes.count {
-		if size, err = b.sizes.get(i); err != nil {
-			return 0, 0, err
-		}
-	}
-	if size == 0 { // some programs do not say it
+	case size == 0:
 		return b.upToNext(i, int64(from))
 	}
 	return int64(from), int64(min(size, math.MaxInt64)), nil
+}
+
+// beginsAt reports whether entry i of the table of offsets exists and has this offset.
+func (b *blocks) beginsAt(i int64, offset uint64) bool {
+	if i >= b.offsets.count {
+		return false
+	}
+	at, err := b.offsets.get(i)
+	return err == nil && at == offset
 }
 
 // upToNext returns the place of a block of unknown size. It ends at the latest where the next block

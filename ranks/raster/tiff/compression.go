@@ -23,7 +23,12 @@ const (
 	compressWebP       = 50001
 )
 
-const jpeg2000 = "JPEG 2000"
+// JPEG 2000, which is not read.
+const (
+	jpeg2000            = "JPEG 2000"
+	compressAperioYCbCr = 33003
+	compressAperioRGB   = 33005
+)
 
 // schemes describes the compressions.
 var schemes = map[uint64]struct {
@@ -31,27 +36,27 @@ var schemes = map[uint64]struct {
 	expansion int64 // the most bytes that one byte can decode to; 0: unsupported
 	predicted bool  // libtiff ignores the predictor of the other compressions
 }{
-	compressNone:       {"none", 1, false},
-	compressFaxRuns:    {"CCITT RLE", faxExpansion, false},
-	compressFaxWords:   {"CCITT RLE", faxExpansion, false},
-	compressFax3:       {"CCITT T.4", faxExpansion, false},
-	compressFax4:       {"CCITT T.6", faxExpansion, false},
-	compressLZW:        {"LZW", 4096, true},
-	compressOldJPEG:    {"old JPEG", 512 * 4, false},
-	compressJPEG:       {"JPEG", 512 * 4, false}, // one bit per block of 64 samples, which 2×2 subsampling enlarges
-	compressDeflate:    {"deflate", 1032, true},
-	compressOldDeflate: {"deflate", 1032, true},
-	compressPackBits:   {"PackBits", 64, false},
-	compressLogLuv:     {"SGI LogLuv", 64, false},
-	compressLZMA:       {"LZMA", 1 << 14, true},
-	compressLERC:       {"LERC", 1 << 20, false}, // a constant tile has no data
-	compressZstd:       {"zstd", 32768, true},    // 4 bytes can encode a block of 128 KiB
-	compressWebP:       {"WebP", 1 << 20, false}, // a picture of one colour has almost no data
-	34712:              {name: jpeg2000},
-	33003:              {name: jpeg2000}, // of Aperio, with YCbCr
-	33004:              {name: jpeg2000}, // of libvips
-	33005:              {name: jpeg2000}, // of Aperio, with RGB
-	50002:              {name: "JPEG XL"},
+	compressNone:        {"none", 1, false},
+	compressFaxRuns:     {"CCITT RLE", faxExpansion, false},
+	compressFaxWords:    {"CCITT RLE", faxExpansion, false},
+	compressFax3:        {"CCITT T.4", faxExpansion, false},
+	compressFax4:        {"CCITT T.6", faxExpansion, false},
+	compressLZW:         {"LZW", 4096, true},
+	compressOldJPEG:     {"old JPEG", 512 * 4, false},
+	compressJPEG:        {"JPEG", 512 * 4, false}, // one bit per block of 64 samples, which 2×2 subsampling enlarges
+	compressDeflate:     {"deflate", 1032, true},
+	compressOldDeflate:  {"deflate", 1032, true},
+	compressPackBits:    {"PackBits", 64, false},
+	compressLogLuv:      {"SGI LogLuv", 64, false},
+	compressLZMA:        {"LZMA", 1 << 14, true},
+	compressLERC:        {"LERC", 1 << 20, false}, // a constant tile has no data
+	compressZstd:        {"zstd", 32768, true},    // 4 bytes can encode a block of 128 KiB
+	compressWebP:        {"WebP", 1 << 20, false}, // a picture of one colour has almost no data
+	34712:               {name: jpeg2000},
+	compressAperioYCbCr: {name: jpeg2000},
+	33004:               {name: jpeg2000}, // of libvips
+	compressAperioRGB:   {name: jpeg2000},
+	50002:               {name: "JPEG XL"},
 }
 
 // isJPEG reports whether strips and tiles are JPEG streams, or parts of them.

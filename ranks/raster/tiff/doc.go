@@ -3,6 +3,8 @@
 //	Parse ──► Image: Place    locates uncompressed rows in the file
 //	                 ReadArea reads any area; decodes the strips and tiles under it
 //
+//	Describe ──► what the headers say, also about pictures that Parse refuses
+//
 //	Output ──► Layout     a header for uncompressed rows, which any process may write
 //	           NewEncoder Encode: encodes a segment (a strip) anywhere
 //	                      NewWriter: writes the segments in order
@@ -25,5 +27,5 @@
 //
 // Sources: TIFF 6.0 (Adobe, 1992); TIFF Technical Notes 1 to 3; the BigTIFF design (libtiff, 2007);
 // ITU-T T.4 and T.6 (fax); LERC Byte Stream Specification (Esri); GeoTIFF 1.1 (OGC 19-008r4); Exif
-// 2.32 (CIPA DC-008).
+// 2.32 (CIPA DC-008); OpenSlide's notes on the formats of slide scanners.
 package tiff

@@ -31,6 +31,7 @@ type Image struct {
 	blocks  *blocks
 	unpack  *unpacker
 	convert *converter
+	blank   *blank // nil unless Sparse
 	mode    mode
 	open    bool // rows are stored as they are delivered
 
@@ -110,6 +111,8 @@ func (p *pyramid) image(o Options) (*Image, error) {
 	if l.chroma.some() {
 		expansion *= 3 // a pixel of three samples may be stored as little more than one
 	}
+	background := p.background(l)
+	m.blocks.sparse = background != nil
 	if err := m.blocks.check(expansion); err != nil {
 		return nil, damaged(err)
 	}
@@ -123,6 +126,9 @@ func (p *pyramid) image(o Options) (*Image, error) {
 		return nil, damaged(err)
 	}
 	m.Channels, m.Alpha = m.convert.channels, m.convert.mixer != nil && m.convert.mixer.Keep
+	if m.Sparse() {
+		m.blank = m.newBlank(background)
+	}
 	if m.unpack, err = d.unpacker(l, inBlock, m.blocks.blockW, expansion, o.Strict); err != nil {
 		return nil, damaged(err)
 	}
@@ -163,6 +169,8 @@ func (m *Image) chooseMode(l layout) mode {
 	case l.compression == compressNone && !l.chroma.some():
 		return modeRaw
 	case cell <= wholeBytes || l.compression == compressLERC || l.compression == compressWebP || int64(m.blocks.blockH) == 1:
+		return modeWhole
+	case l.planar && m.Sparse(): // a cursor needs all planes
 		return modeWhole
 	}
 	return modeRows

@@ -5,7 +5,7 @@ import "errors"
 // Place locates rows that are stored as they are delivered. Row y has rowBytes bytes at offset(y).
 // ok is false if the rows are stored differently.
 func (m *Image) Place() (rowBytes int, offset func(y int) int64, ok bool) {
-	if !m.open {
+	if !m.open || m.Sparse() {
 		return 0, nil, false
 	}
 	b := m.blocks

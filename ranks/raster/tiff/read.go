@@ -56,7 +56,9 @@ func (m *Image) ReadArea(x, y int, dst [][]byte) error {
 		for at := x; at < end; at += p.width {
 			p.column, p.left, p.at = at/b.blockW, at%b.blockW, (at-x)*m.Channels
 			p.width = min(b.blockW-p.left, end-at)
-			if err := read(p, s); err != nil {
+			if b.emptyCell(p.row, p.column) {
+				m.fillEmpty(p)
+			} else if err := read(p, s); err != nil {
 				return damaged(fmt.Errorf("strip or tile %d: %w", b.block(p.row, p.column, 0), err))
 			}
 		}
@@ -114,16 +116,20 @@ func (m *Image) readRaw(p cellPart, s *unpackScratch) error {
 		size := len(p.dst) * int(b.rowBytes)
 		s.raw = sized(s.raw, size*b.planes)
 		for plane := range b.planes {
+			raw := s.raw[plane*size:][:size]
+			if m.fillUnstored(raw, p.row, p.column, plane) {
+				continue
+			}
 			at, _, err := b.place(b.block(p.row, p.column, plane))
 			if err == nil {
-				err = m.readAt(s.raw[plane*size:][:size], at+int64(p.top)*b.rowBytes)
+				err = m.readAt(raw, at+int64(p.top)*b.rowBytes)
 			}
 			if err != nil {
 				return err
 			}
-		}
-		if m.unpack.reversed {
-			reverseBits(s.raw)
+			if m.unpack.reversed {
+				reverseBits(raw)
+			}
 		}
 		m.deliverAll(p, 0, s)
 		p.top += len(p.dst)
@@ -152,7 +158,7 @@ func (m *Image) readWhole(p cellPart, s *unpackScratch) error {
 	}
 	s.raw = sized(s.raw, b.planes*full)
 	for plane := range b.planes {
-		if !m.convert.uses(plane) {
+		if !m.convert.uses(plane) || m.fillUnstored(s.raw[plane*full:][:full], p.row, p.column, plane) {
 			continue
 		}
 		if err := m.unpack.block(s.raw[plane*full:][:full:full], b, b.block(p.row, p.column, plane), p.row, rows, s); err != nil {

@@ -142,17 +142,19 @@ func (p *pyramid) misleading(tag uint16, microscopic bool) bool {
 	return false
 }
 
-// convertSlide is the advice for slides that only OpenSlide reads. It delivers alpha, which saving
-// as JPEG drops.
-const convertSlide = "convert it with: vips openslideload SLIDE 'new.tif[tile,pyramid,bigtiff,compression=jpeg,Q=90,background=255]'"
+// convertSlide is the advice for slides that a loader of libvips reads. OpenSlide delivers alpha,
+// which saving as JPEG drops.
+const convertSlide = "convert it with: vips %s SLIDE 'new.tif[tile,pyramid,bigtiff,compression=jpeg,Q=90,background=255]'"
 
 // supported returns an error for a level of a slide that needs another program.
 func (p *pyramid) supported(l level) error {
-	switch {
-	case p.scanner == aperio && schemes[l.peek(tagCompression, 0)].name == jpeg2000:
-		return fmt.Errorf("unsupported slide with JPEG 2000; %s", convertSlide)
+	switch c := l.peek(tagCompression, 0); {
+	case p.scanner == aperio && (c == compressAperioYCbCr || c == compressAperioRGB):
+		return fmt.Errorf("unsupported slide with JPEG 2000; "+convertSlide, "openslideload")
+	case l.tiled() && c >= compressAperioYCbCr && c <= compressAperioRGB:
+		return fmt.Errorf("unsupported TIFF with JPEG 2000; "+convertSlide, "tiffload")
 	case p.scanner == hamamatsu && max(l.shown[0], l.shown[1]) > maxJPEGSide && l.jpegPixels() != l.shown:
-		return fmt.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; %s", l.shown[0], l.shown[1], maxJPEGSide, convertSlide)
+		return fmt.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; "+convertSlide, l.shown[0], l.shown[1], maxJPEGSide, "openslideload")
 	}
 	return nil
 }

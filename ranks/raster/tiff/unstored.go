@@ -1,0 +1,124 @@
+package tiff
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxUnstored is the largest decoded size of a block that may be left out. Without a limit, a few
+// bytes could stand for a picture of any size.
+const maxUnstored = 1 << 28
+
+// background returns the samples of a pixel in a block that is not stored, or nil if this kind of
+// file must store all blocks.
+func (p *pyramid) background(l layout) []uint64 {
+	page := p.levels[0]
+	all := func(v uint64) []uint64 { return slices.Repeat([]uint64{v}, l.samples) }
+	colour := l.photometric == colourRGB || l.photometric == colourYCbCr
+	var pixel []uint64
+	switch {
+	case page.geo() || page.isCOG():
+		pixel = all(l.sample(strings.TrimSpace(string(page.text(tagGDALNoData, headBytes)))))
+	case !page.tiled() || l.format != sampleUnsigned:
+		return nil
+	case p.scanner == qptiff && !colour: // fluorescence
+		pixel = all(0)
+	case colour && (len(p.levels) > 1 || microscopic(page.resolution())), p.scanner != "" && (colour || l.photometric == blackIsZero):
+		pixel = all(math.MaxUint64)
+	default:
+		return nil
+	}
+	if l.photometric == colourYCbCr && l.compression != compressJPEG { // JPEG decodes to RGB
+		pixel[1], pixel[2] = 128, 128
+	}
+	return pixel
+}
+
+// sample returns the bits of the sample that is nearest to a number, or 0 if the text is none.
+func (l layout) sample(text string) uint64 {
+	v, _ := strconv.ParseFloat(text, 64)
+	// These functions return the nearest value that fits, and 0 for NaN.
+	digits := strconv.FormatFloat(math.Round(v), 'f', 0, 64)
+	signed, _ := strconv.ParseInt(digits, 10, l.bits)
+	unsigned, _ := strconv.ParseUint(digits, 10, l.bits)
+	switch {
+	case l.format == sampleUnsigned:
+		return unsigned
+	case l.format == sampleSigned:
+		return uint64(signed)
+	case l.bits == 32:
+		return uint64(math.Float32bits(float32(v)))
+	}
+	return math.Float64bits(v)
+}
+
+// blank is the content of blocks that are not stored.
+type blank struct {
+	planes [][]byte // 8 decoded pixels of each plane, which fill whole bytes
+	pixel  []byte   // as it is delivered
+}
+
+func (m *Image) newBlank(background []uint64) *blank {
+	b, bits := &blank{pixel: make([]byte, m.Channels)}, m.Depth
+	for samples := range slices.Chunk(background, len(background)/m.blocks.planes) {
+		plane := make([]byte, len(samples)*bits)
+		for i := range 8 * len(plane) {
+			plane[i/8] |= byte(samples[i/bits%len(samples)]>>(bits-1-i%bits)&1) << (7 - i%8)
+		}
+		if bits%8 == 0 && m.file.order == binary.LittleEndian {
+			reverseNumbers(plane, bits/8)
+		}
+		b.planes = append(b.planes, plane)
+	}
+	m.convert.row(b.pixel, b.planes, 1, make([]byte, m.convert.scratchBytes(1)))
+	return b
+}
+
+// unstored reports whether the file has left out a block. Errors are left to the code that reads it.
+func (b *blocks) unstored(row, column, plane int) bool {
+	if b.leftOut == 0 {
+		return false
+	}
+	_, n, err := b.place(b.block(row, column, plane))
+	return n == 0 && err == nil
+}
+
+// emptyCell reports whether the file has left out all blocks of a cell.
+func (b *blocks) emptyCell(row, column int) bool {
+	for plane := range b.planes {
+		if !b.unstored(row, column, plane) {
+			return false
+		}
+	}
+	return true
+}
+
+// fillEmpty delivers a part of an empty cell.
+func (m *Image) fillEmpty(p cellPart) {
+	for _, row := range p.dst {
+		fillWith(row[p.at:][:p.width*m.Channels], m.blank.pixel)
+	}
+}
+
+// fillUnstored fills decoded rows of a block if it is not stored, and reports whether it did.
+func (m *Image) fillUnstored(dst []byte, row, column, plane int) bool {
+	if !m.blocks.unstored(row, column, plane) {
+		return false
+	}
+	for r := range slices.Chunk(dst, int(m.blocks.rowBytes)) {
+		fillWith(r, m.blank.planes[plane])
+	}
+	return true
+}
+
+func fillWith(dst, pattern []byte) {
+	for n := copy(dst, pattern); n < len(dst); n *= 2 {
+		copy(dst[n:], dst[:n])
+	}
+}
+
+// Sparse reports whether the file leaves out blocks, so that its size says little about its pixels.
+func (m *Image) Sparse() bool { return m.blocks.leftOut > 0 }

@@ -66,7 +66,7 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 			return nil, damaged(err)
 		}
 		if p.scanner == "" {
-			all = f.directories(f.linked(at, true))
+			all = f.overviews(at)
 		}
 	}
 	if p.scanner != "" {
@@ -74,6 +74,17 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	}
 	p.addLevels(page, append(p.copies(page, all), page.subIFDs()...))
 	return p, nil
+}
+
+// overviews returns the directories from a page up to the next one. gdaladdo appends the overviews
+// of the first page after the last page, so those that may be such overviews are left out.
+func (f *file) overviews(page uint64) []*directory {
+	all := f.directories(f.linked(page, true))
+	first := f.directories(f.linked(f.first, true))
+	if page == f.first || len(first) != 1 || !first[0].page() {
+		return all
+	}
+	return slices.DeleteFunc(all, func(d *directory) bool { return d.tiled() && d.reduces(first[0]) && d.proportional(first[0]) })
 }
 
 // linked returns the offsets of a directory and of those after it, up to a damaged link. With

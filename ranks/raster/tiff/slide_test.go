@@ -111,6 +111,7 @@ func slideCases() map[string]slideCase {
 		"two pages":    {parts: two},
 		"first page":   {two, 1, []int{0, 1}, 0},
 		"second page":  {two, 2, []int{2, 3}, 0},
+		"appended":     {[]part{two[0], two[2], two[1]}, 2, []int{1}, 0},
 		"other shape":  {parts: []part{inTiles(80, 48), inTiles(32, 32)}},
 		"document":     {parts: []part{inStrip(80, 48), inStrip(40, 24)}},
 	}

@@ -49,6 +49,9 @@ var families = map[string]map[string]func(){
 		"filter":   pngFilter,
 		"unfilter": pngUnfilter,
 	},
+	"ranks/raster/tiff": {
+		"predictor": tiffPredictor,
+	},
 	"ranks/raster/jpeg": {
 		"colour":   jpegColour,
 		"fdct":     jpegFDCT,

@@ -1,6 +1,17 @@
 package tiff
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+
+	"halorun/kernels/simd"
+)
+
+// vectors reports whether the AVX2 routines are used. Results do not depend on it.
+var vectors = func() bool {
+	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
+	return path >= simd.AVX2
+}()
 
 // unpredict undoes a predictor in a row. Samples have size bytes, and step samples make a pixel.
 // The floating-point predictor (TIFF Technical Note 3) groups the bytes of a row by significance,
@@ -9,26 +20,22 @@ func unpredict(row []byte, predictor uint64, size, step int, order binary.ByteOr
 	switch {
 	case predictor == 3:
 		sum8(row, step)
-		n := len(row) / size
 		copy(scratch, row)
-		for i := range n {
-			for b := range size {
-				v := scratch[b*n+i]
-				if order == binary.LittleEndian {
-					row[i*size+size-1-b] = v
-				} else {
-					row[i*size+b] = v
-				}
-			}
-		}
+		ungroup(row, scratch, size, order == binary.LittleEndian)
 	case predictor != 2:
 	case size == 1:
 		sum8(row, step)
 	case size == 2:
+		if order == binary.LittleEndian {
+			row = sumBlocks(sums16AVX2, row, 2*step)
+		}
 		for i := 2 * step; i+1 < len(row); i += 2 {
 			order.PutUint16(row[i:], order.Uint16(row[i:])+order.Uint16(row[i-2*step:]))
 		}
 	case size == 4:
+		if order == binary.LittleEndian {
+			row = sumBlocks(sums32AVX2, row, 4*step)
+		}
 		for i := 4 * step; i+3 < len(row); i += 4 {
 			order.PutUint32(row[i:], order.Uint32(row[i:])+order.Uint32(row[i-4*step:]))
 		}
@@ -39,16 +46,52 @@ func unpredict(row []byte, predictor uint64, size, step int, order binary.ByteOr
 	}
 }
 
+// ungroup joins the bytes of each sample, which are grouped by significance.
+func ungroup(row, groups []byte, size int, littleEndian bool) {
+	n := len(row) / size
+	if size == 4 {
+		a, b, c, d := groups[:n], groups[n:][:n], groups[2*n:][:n], groups[3*n:][:n]
+		for i := range a {
+			v := uint32(a[i])<<24 | uint32(b[i])<<16 | uint32(c[i])<<8 | uint32(d[i])
+			if !littleEndian {
+				v = bits.ReverseBytes32(v)
+			}
+			binary.LittleEndian.PutUint32(row[4*i:4*i+4], v)
+		}
+		return
+	}
+	for b := range size {
+		at := b
+		if littleEndian {
+			at = size - 1 - b
+		}
+		for i, v := range groups[b*n:][:n] {
+			row[i*size+at] = v
+		}
+	}
+}
+
+// sumBlocks undoes the differences in as much of a row as a vector routine can. It returns the rest,
+// which begins with pixel finished bytes.
+func sumBlocks(sums func(row *byte, blocks, pixel int), row []byte, pixel int) []byte {
+	if !vectors || pixel < 1 || pixel > 16 || len(row) < 16 {
+		return row
+	}
+	sums(&row[0], len(row)/16, pixel)
+	return row[len(row)&^15-pixel:]
+}
+
 // sum8 adds to each byte the one that is step bytes before it.
 func sum8(row []byte, step int) {
-	switch step {
-	case 1:
+	row = sumBlocks(sums8AVX2, row, step)
+	switch {
+	case step == 1:
 		var a byte
 		for i, v := range row {
 			a += v
 			row[i] = a
 		}
-	case 3:
+	case step == 3 && len(row)%3 == 0:
 		var a, b, c byte
 		for len(row) >= 3 {
 			a += row[0]
@@ -57,7 +100,7 @@ func sum8(row []byte, step int) {
 			row[0], row[1], row[2] = a, b, c
 			row = row[3:]
 		}
-	case 4:
+	case step == 4:
 		sum8by4(row)
 	default:
 		for i := step; i < len(row); i++ {
@@ -86,6 +129,10 @@ func sum8by4(row []byte) {
 func predict(dst, row []byte, step int) {
 	step = min(step, len(row))
 	copy(dst[:step], row)
+	if n := len(row) - step; vectors && n >= 32 {
+		differencesAVX2(&dst[step:len(row)][0], &row[step], &row[0], n)
+		return
+	}
 	const low = 0x7f7f7f7f7f7f7f7f
 	i := step
 	for ; i+8 <= len(row); i += 8 {

@@ -67,12 +67,14 @@ func words(v VecVirtual, upper bool) VecVirtual {
 
 func jpegColour() {
 	jpegConvert()
+	jpegInterleave()
 	jpegSplit()
 	jpegShrink()
 }
 
 // jpegConvert generates the conversion from YCbCr to RGB. It multiplies only by the fractions of
-// the constants: 1.402 = 1 + 26345/65536, 1.772 = 2 − 14942/65536.
+// the constants: 1.402 = 1 + 13173/32768, 1.772 = 1 + 25297/32768. For all 256 values, the
+// rounded products equal those of libjpeg.
 func jpegConvert() {
 	w := avx2
 	w.routine("convert", "(dst, y, cb, cr *byte, n int)", "writes the RGB of n ≥ 32 pixels of YCbCr.")
@@ -80,11 +82,9 @@ func jpegConvert() {
 	ys, cbs, crs := param("y", 1), param("cb", 1), param("cr", 1)
 	n := arg("n")
 	fraction := func(v VecVirtual, c int) VecVirtual {
-		twice := sumWords(v, v)
-		VPMULHW(pairOf(c, c), twice, twice)
-		VPADDW(pairOf(1, 1), twice, twice)
-		VPSRAW(Imm(1), twice, twice)
-		return twice
+		p := YMM()
+		VPMULHRSW(pairOf(c, c), v, p)
+		return p
 	}
 	loop(n, 32, func() {
 		y, cb, cr := w.load(ys.at(0)), w.load(cbs.at(0)), w.load(crs.at(0))
@@ -94,11 +94,10 @@ func jpegConvert() {
 			luma, b, r := words(y, upper), words(cb, upper), words(cr, upper)
 			VPSUBW(pairOf(128, 128), b, b)
 			VPSUBW(pairOf(128, 128), r, r)
-			red := fraction(r, 26345)
+			red := fraction(r, 13173)
 			VPADDW(r, red, red)
 			VPADDW(luma, red, red)
-			blue := fraction(b, -14942)
-			VPADDW(b, blue, blue)
+			blue := fraction(b, 25297)
 			VPADDW(b, blue, blue)
 			VPADDW(luma, blue, blue)
 			var halves [2]VecVirtual
@@ -120,6 +119,15 @@ func jpegConvert() {
 		}
 		w.pixels(rgb, dst)
 	}, dst, ys, cbs, crs)
+}
+
+func jpegInterleave() {
+	w := avx2
+	w.routine("interleave", "(dst, red, green, blue *byte, n int)", "joins three planes to n ≥ 32 pixels.")
+	dst, r, g, b := param("dst", 3), param("red", 1), param("green", 1), param("blue", 1)
+	loop(arg("n"), 32, func() {
+		w.pixels([3]VecVirtual{w.load(r.at(0)), w.load(g.at(0)), w.load(b.at(0))}, dst)
+	}, dst, r, g, b)
 }
 
 // jpegSplit generates the conversion from RGB to YCbCr.

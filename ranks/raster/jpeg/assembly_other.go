@@ -5,9 +5,10 @@
 package jpeg
 
 // These are never called here.
-func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)  { panic("not amd64") }
-func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)    { panic("not amd64") }
-func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int) { panic("not amd64") }
+func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)           { panic("not amd64") }
+func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int) { panic("not amd64") }
+func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)             { panic("not amd64") }
+func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)          { panic("not amd64") }
 func fdctPairAVX2(blocks *int16, zeros *[4]uint32, src *byte, stride int, divisors *[3][64]uint16) {
 	panic("not amd64")
 }

@@ -34,7 +34,7 @@ type buffered struct {
 
 // newBuffered stores the coefficients in memory if file is nil, and otherwise in a scratch file.
 func newBuffered(m *Image, memory int64, file scratch.Maker) (*buffered, error) {
-	b := &buffered{planes: newPlanes(m), in: input{src: m.src, size: m.size}, tables: m.tables}
+	b := &buffered{planes: newPlanes(m, nil), in: input{src: m.src, size: m.size}, tables: m.tables}
 	b.source, b.tolerance = newSource(m.src, m.size), &m.tolerance
 	most := 0
 	for i := range m.frame.comps {

@@ -22,8 +22,8 @@ func clamp(v int32) byte {
 	return byte(v)
 }
 
-// interleave joins three planes to pixels.
-func interleave(dst, r, g, b []byte) {
+// interleaveGo joins three planes to pixels.
+func interleaveGo(dst, r, g, b []byte) {
 	n := len(dst) / 3
 	r, g, b = r[:n], g[:n], b[:n]
 	for x, v := range r {

@@ -9,6 +9,11 @@ package jpeg
 //go:noescape
 func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)
 
+// interleaveAVX2 joins three planes to n ≥ 32 pixels.
+//
+//go:noescape
+func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int)
+
 // splitAVX2 writes the YCbCr of n ≥ 32 pixels of RGB.
 //
 //go:noescape

@@ -57,10 +57,12 @@ type huffman struct {
 	limit   [18]uint32 // for each length, the limit of the next 16 bits for such codes
 	delta   [17]int32  // for each length, index of a symbol minus its code
 	symbols [256]uint8
-	pairs   *pairs // only for acTable
-	lenient bool   // reads invalid codes as libjpeg does
-	wrong   bool   // there was an invalid code
-	skips   *skips // filled by the first call of skipAC
+	pairs   *pairs      // only for acTable
+	lenient bool        // reads invalid codes as libjpeg does
+	wrong   bool        // there was an invalid code
+	skips   *skips      // filled by the first call of skipAC
+	spec    huffmanSpec // from which the tables were built
+	means   meaning
 }
 
 const (
@@ -85,6 +87,10 @@ const (
 func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 	if !s.defined {
 		return damaged("a Huffman table is missing")
+	}
+	if h.spec == *s && h.means == means && h.lenient == lenient {
+		h.wrong = false
+		return nil
 	}
 	*h = huffman{symbols: s.symbols, pairs: h.pairs, lenient: lenient}
 	for i := range h.fast {
@@ -114,6 +120,7 @@ func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 	if means == acTable {
 		h.pair()
 	}
+	h.spec, h.means = *s, means
 	return nil
 }
 

@@ -22,7 +22,7 @@ func (in *input) bytes(at int64, n int) ([]byte, error) {
 	if at < 0 || at+int64(n) > in.size {
 		return nil, errShort
 	}
-	want := int(min(int64(max(n, 4096)), in.size-at))
+	want := int(min(max(int64(n), min(at+512, 4096)), in.size-at)) // most headers are short
 	if cap(in.near) < want {
 		in.near = make([]byte, want)
 	}

@@ -28,9 +28,10 @@ type planes struct {
 	rows     int  // of the picture, per row of MCUs
 }
 
-func newPlanes(m *Image) *planes {
+// newPlanes takes over the memory of unused planes.
+func newPlanes(m *Image, unused []plane) *planes {
 	f := m.frame
-	p := &planes{m: m, rows: f.side * f.v}
+	p := &planes{m: m, rows: f.side * f.v, comps: make([]plane, 0, len(f.comps))}
 	for i := range f.comps {
 		p.vertical = p.vertical || methodOf(&f.comps[i], f).vertical()
 	}
@@ -42,9 +43,12 @@ func newPlanes(m *Image) *planes {
 			l.ring = 2
 		}
 		l.stride = l.size(f)
-		l.samples = make([]byte, l.ring*l.rows*l.stride)
+		if i < len(unused) {
+			l.samples, l.line = unused[i].samples, unused[i].line
+		}
+		l.samples = zeroed(l.samples, l.ring*l.rows*l.stride)
 		if l.method != whole {
-			l.line = make([]byte, lineSize(f))
+			l.line = zeroed(l.line, lineSize(f))
 		}
 		p.comps = append(p.comps, l)
 	}
@@ -59,7 +63,11 @@ func lineSize(f *frame) int { return f.side*f.mcusX*f.h + 2*margin }
 
 // start returns the index of row y in samples.
 func (l *plane) start(y int) int {
-	return (y/l.rows%l.ring*l.rows+y%l.rows)*l.stride + margin
+	n := l.ring * l.rows
+	if n&(n-1) == 0 { // nearly always; a division is slow for the short rows of tiles
+		return y&(n-1)*l.stride + margin
+	}
+	return y%n*l.stride + margin
 }
 
 // row returns row y from its first sample on. Outside the component it returns the nearest row.
@@ -106,7 +114,7 @@ func (p *planes) widen(band int) {
 func (l *plane) full(y, width int) []byte {
 	// Interpolation uses the row above for the upper half of a sample, and the row below for the
 	// lower half.
-	near, half := y/l.vx, y%l.vx
+	near, half := y>>1, y&1
 	switch l.method {
 	case whole:
 		return l.row(y)
@@ -119,7 +127,7 @@ func (l *plane) full(y, width int) []byte {
 		far := l.start(min(max(near-1+2*half, 0), l.height-1))
 		upsampleBoth(l.line, l.samples, at, far, l.width)
 	case repeated:
-		if l.hx == 1 {
+		if near = y / l.vx; l.hx == 1 {
 			return l.row(near)
 		}
 		repeat(l.line[:width], l.row(near), l.hx)

@@ -1,5 +1,7 @@
 package jpeg
 
+import "sync"
+
 // chunkMCUs is how many MCUs are decoded before they are transformed.
 const chunkMCUs = 16
 
@@ -127,33 +129,39 @@ type chunk struct {
 	across int // blocks per row
 }
 
+// closedDecoders keeps buffers and Huffman tables for the next picture. A slide has thousands of
+// small ones, all with the same tables.
+var closedDecoders = sync.Pool{New: func() any {
+	return &sequential{entropy: entropy{source: newSource(nil, 0)}, planes: new(planes)}
+}}
+
+// zeroed returns n zeros, in the memory of s if it has room.
+func zeroed[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
+
 func newSequential(m *Image) (*sequential, error) {
-	d := &sequential{planes: newPlanes(m)}
-	d.source, d.tolerance = newSource(m.src, m.size), &m.tolerance
+	d := closedDecoders.Get().(*sequential)
+	*d.source = source{src: m.src, size: m.size, room: d.room, buf: d.buf}
+	d.entropy = entropy{source: d.source, tolerance: &m.tolerance}
+	d.planes, d.mcu = newPlanes(m, d.comps), d.mcu[:0]
+	for i := range d.tables {
+		d.tables[i].wrong = false
+	}
 	blocks := 0
-	var built [8]bool
 	for i, ci := range m.first.comps {
 		l := &d.comps[ci]
 		if err := l.latch(&m.tables); err != nil {
 			return nil, err
 		}
 		dc, ac := m.first.dc[i], m.first.ac[i]
-		if m.frame.arithmetic {
-			built[dc], built[4+ac] = true, true
-		}
-		if !built[dc] {
+		if !m.frame.arithmetic {
 			if err := d.tables[dc].build(m.tables.huffman(0, dc, true), dcTable, m.lenient()); err != nil {
 				return nil, err
 			}
-			built[dc] = true
-		}
-		if !built[4+ac] {
 			if err := d.tables[4+ac].build(m.tables.huffman(1, ac, true), acTable, m.lenient()); err != nil {
 				return nil, err
 			}
-			built[4+ac] = true
 		}
-		c := chunk{at: blocks, across: chunkMCUs * l.h}
+		c := chunk{at: blocks, across: min(chunkMCUs, m.first.mcusX) * l.h}
 		for y := range l.v {
 			for x := range l.h {
 				d.mcu = append(d.mcu, blockPlace{at: c.at + y*c.across + x, step: l.h, comp: i, mean: l.side == 1, dc: &d.tables[dc], ac: &d.tables[4+ac]})
@@ -162,7 +170,7 @@ func newSequential(m *Image) (*sequential, error) {
 		blocks += c.across * l.v
 		d.chunks[i] = c
 	}
-	d.coefs, d.only = make([]int16, 64*(blocks+1)), make([]bool, blocks)
+	d.coefs, d.only = zeroed(d.coefs, 64*(blocks+1)), zeroed(d.only, blocks)
 	if m.frame.arithmetic {
 		d.arithmetic = &arithmetic{source: d.source, rules: m.tables.conditioning()}
 	}
@@ -285,8 +293,7 @@ func (e *entropy) checkEnd() error {
 	return nil
 }
 
-// close does nothing: there is no scratch file.
-func (d *sequential) close() {}
+func (d *sequential) close() { closedDecoders.Put(d) }
 
 // transformChunk converts a chunk of a component to samples.
 func (d *sequential) transformChunk(l *plane, c chunk, band, x, n int) {

@@ -69,6 +69,16 @@ func convert(dst, ys, cbs, crs []byte) {
 	convertAVX2(&dst[0], &ys[0], &cbs[0], &crs[0], n)
 }
 
+func interleave(dst, r, g, b []byte) {
+	n := len(dst) / 3
+	if !vectors || n < 32 {
+		interleaveGo(dst, r, g, b)
+		return
+	}
+	_, _, _ = r[n-1], g[n-1], b[n-1]
+	interleaveAVX2(&dst[0], &r[0], &g[0], &b[0], n)
+}
+
 func split(ys, cbs, crs, src []byte) {
 	n := len(src) / 3
 	if !vectors || n < 32 {

@@ -84,6 +84,9 @@ func (s *Stream) seek(y int) {
 
 // decode decodes the rows of MCUs that row y needs.
 func (s *Stream) decode(y int) error {
+	if y+s.planes.m.frame.v < s.band*s.planes.rows { // saves the divisions in bands
+		return nil
+	}
 	_, to := s.planes.bands(y, y+1)
 	for ; s.band < to; s.band++ {
 		if err := s.decoder.decode(s.band, s.band < s.first); err != nil {

@@ -35,6 +35,11 @@ func TestVectors(t *testing.T) {
 			if !bytes.Equal(dst, want) {
 				t.Fatalf("convert of %d differs", n)
 			}
+			interleave(dst, planes[0], planes[1], planes[2])
+			interleaveGo(want, planes[0], planes[1], planes[2])
+			if !bytes.Equal(dst, want) {
+				t.Fatalf("interleave of %d differs", n)
+			}
 			simdtest.Fill(rng, dst)
 			split(planes[0], planes[1], planes[2], dst)
 			var split [3][]byte

@@ -9,27 +9,36 @@ import (
 // index holds the offsets of the data after restart markers, as far as they have been searched for.
 type index struct {
 	mu      sync.Mutex
-	starts  []int64 // offset of each interval
+	starts  []int64 // offset of each period
 	at      int64   // where to continue the search
 	err     error
 	buf     []byte
-	readers sync.Pool // of *sequential
+	markers int // how many were found
 }
 
-// find returns the offset of the data of an interval.
-func (x *index) find(m *Image, interval int) (int64, error) {
+// period returns after how many rows of MCUs, and how many restart intervals, both end together.
+func (s *scan) period() (bands, intervals int) {
+	common, rest := s.restart, s.mcusX
+	for rest > 0 {
+		common, rest = rest, common%rest
+	}
+	return s.restart / common, s.mcusX / common
+}
+
+// find returns the offset of the data of a period.
+func (x *index) find(m *Image, period int) (int64, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.starts == nil {
 		x.starts, x.at = []int64{m.first.data}, m.first.data
 	}
-	for len(x.starts) <= interval && x.err == nil {
+	for len(x.starts) <= period && x.err == nil {
 		x.err = x.look(m)
 	}
-	if len(x.starts) <= interval {
+	if len(x.starts) <= period {
 		return 0, x.err
 	}
-	return x.starts[interval], nil
+	return x.starts[period], nil
 }
 
 // look searches the next part of the file for markers.
@@ -45,6 +54,7 @@ func (x *index) look(m *Image) error {
 	} else {
 		b = b[:n]
 	}
+	_, intervals := m.first.period()
 	at := 0
 	for {
 		n := bytes.IndexByte(b[at:], 0xff)
@@ -61,11 +71,13 @@ func (x *index) look(m *Image) error {
 			at += 2
 		case marker == 0xff:
 			at++
-		case marker == markerRST0+byte(len(x.starts)-1)&7:
+		case marker == markerRST0+byte(x.markers)&7:
 			at += 2
-			x.starts = append(x.starts, x.at+int64(at))
+			if x.markers++; x.markers%intervals == 0 {
+				x.starts = append(x.starts, x.at+int64(at))
+			}
 		default:
-			return damaged("found marker %#x instead of restart marker %#x", marker, markerRST0+(len(x.starts)-1)&7)
+			return damaged("found marker %#x instead of restart marker %#x", marker, markerRST0+x.markers&7)
 		}
 	}
 }

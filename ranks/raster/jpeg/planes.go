@@ -8,16 +8,15 @@ const margin = 32
 // above and below.
 type plane struct {
 	*component
-	method   method
-	hx, vx   int // size of the picture divided by that of the component
-	rows     int // of samples, per row of MCUs
-	ring     int // number of rows of MCUs in samples
-	stride   int
-	samples  []byte
-	line     []byte // buffer for a row at the width of the picture
-	quant    [64]int16
-	latched  bool
-	from, to int // the rows of samples that are needed
+	method  method
+	hx, vx  int // size of the picture divided by that of the component
+	rows    int // of samples, per row of MCUs
+	ring    int // number of rows of MCUs in samples
+	stride  int
+	samples []byte
+	line    []byte // buffer for a row at the width of the picture
+	quant   [64]int16
+	latched bool
 }
 
 // planes converts the samples of the components to rows of the picture.
@@ -37,7 +36,7 @@ func newPlanes(m *Image, unused []plane) *planes {
 	}
 	for i := range f.comps {
 		c := &f.comps[i]
-		l := plane{component: c, method: methodOf(c, f), rows: c.side * c.v, ring: 1, to: c.height}
+		l := plane{component: c, method: methodOf(c, f), rows: c.side * c.v, ring: 1}
 		l.hx, l.vx = f.times(c)
 		if p.vertical {
 			l.ring = 2
@@ -73,19 +72,8 @@ func (l *plane) start(y int) int {
 // row returns row y from its first sample on. Outside the component it returns the nearest row.
 func (l *plane) row(y int) []byte { return l.samples[l.start(min(max(y, 0), l.height-1)):] }
 
-// want says that rows y0 to y1-1 of the picture will be read.
-func (p *planes) want(y0, y1 int) {
-	for i := range p.comps {
-		l := &p.comps[i]
-		l.from, l.to = y0/l.vx, ceil(y1, l.vx)
-		if l.method.vertical() {
-			l.from, l.to = l.from-1, l.to+1
-		}
-	}
-}
-
-// wants reports whether any row of a row of blocks is needed.
-func (l *plane) wants(blocks int) bool { return l.side*blocks < l.to && l.side*(blocks+1) > l.from }
+// wants reports whether a row of blocks has samples of the picture.
+func (l *plane) wants(blocks int) bool { return l.side*blocks < l.height }
 
 // bands returns the rows of MCUs that the rows y0 to y1-1 need.
 func (p *planes) bands(y0, y1 int) (from, to int) {

@@ -96,7 +96,7 @@ func TestReadOn(t *testing.T) {
 			}
 			at[caller] = y + n
 		}
-		if n := len(m.idle.streams); n > maxIdle {
+		if n := len(m.idle.streams); n > maxIdleRandom || n > maxIdle && !m.Random() {
 			r.Fatalf("%d streams are kept", n)
 		}
 		if err := m.ReadRows(m.Height-1, newPicture(m.Width, 2, m.Channels).rows()); err == nil {
@@ -128,13 +128,36 @@ func TestReadOnOnce(t *testing.T) {
 	}
 }
 
-// counter counts how often the data is read from its beginning.
+// With restart markers at any interval, a reader of the lower half begins at a marker, and then
+// continues from its own rows.
+func TestReadFromMarker(t *testing.T) {
+	for _, interval := range []string{"1", "10", "1B", "5B"} {
+		file := run(t, newPicture(200, 800, 3).pnm(), "cjpeg", "-restart", interval)
+		counted := &counter{Reader: bytes.NewReader(file)}
+		m, err := Parse(counted, int64(len(file)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		counted.begun, counted.reads = 0, 0
+		for y := 400; y < m.Height; y += 4 {
+			if err := m.ReadRows(y, newPicture(200, 4, 3).rows()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if counted.begun != 1 || counted.reads != 2 { // one read searches for the markers
+			t.Errorf("interval %s: %d reads, %d from the top", interval, counted.reads, counted.begun)
+		}
+	}
+}
+
+// counter counts how often the data is read, and how often from its beginning.
 type counter struct {
 	*bytes.Reader
-	begun int
+	reads, begun int
 }
 
 func (c *counter) ReadAt(b []byte, at int64) (int, error) {
+	c.reads++
 	if len(b) > 100 && at < 1000 {
 		c.begun++
 	}
@@ -157,6 +180,8 @@ func TestMemory(t *testing.T) {
 		row := newPicture(m.Width, 1, 3).rows()
 		takes := func(memory int64) int64 {
 			var before, after runtime.MemStats
+			runtime.GC() // two collections empty closedDecoders
+			runtime.GC()
 			runtime.ReadMemStats(&before)
 			s, err := m.StreamIn(memory, files.Make)
 			if err != nil {

@@ -46,6 +46,15 @@ func (l *idle) put(s *Stream, most int) {
 	l.streams = append(l.streams, s)
 }
 
+func (l *idle) closeOldest() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.streams) > 0 {
+		l.streams[0].Close()
+		l.streams = slices.Delete(l.streams, 0, 1)
+	}
+}
+
 // Random reports whether ReadRows takes time only for the rows that it delivers. That is so if
 // there are restart markers between rows of MCUs. ReadRows searches the file for these markers,
 // without decoding the data between them. After a missing marker it decodes all rows from the top.
@@ -58,61 +67,60 @@ func (m *Image) Random() bool {
 func (m *Image) Sequential() bool { return !m.Keeps() }
 
 // ReadRows reads len(dst) rows of Width·Channels bytes each, beginning with row y. It is safe for
-// concurrent use. Unless Random, it continues from the rows of an earlier call if possible, and
-// also decodes the rows in between. Otherwise it decodes all rows from the top.
+// concurrent use. It decodes from the nearest place above: the rows of an earlier call, a restart
+// marker between rows of MCUs, or the top.
 func (m *Image) ReadRows(y int, dst [][]byte) error {
 	if len(dst) == 0 {
 		return nil
 	}
-	if !m.Random() {
-		return m.readOn(y, dst)
-	}
-	d, _ := m.index.readers.Get().(*sequential)
-	if d == nil {
-		var err error
-		if d, err = newSequential(m); err != nil {
-			return err
-		}
-	}
-	defer m.index.readers.Put(d)
-	d.want(y, y+len(dst))
-	s := &Stream{planes: d.planes, decoder: d, y: y}
-	first, _ := d.bands(y, y+1)
-	rows := m.tables.restart / m.first.mcusX
-	interval := first / rows
-	s.band = interval * rows
-	start, err := m.index.find(m, interval)
-	if m.lenient() && isDamage(err) {
-		return m.readOn(y, dst) // the faults above determine what is here
-	}
-	if err != nil {
-		return err
-	}
-	d.entropy.start(m.first, start, interval)
-	s.first = first
-	return s.ReadRows(dst)
-}
-
-// readOn reads rows with a kept stream, or with a new one if no kept stream can reach them.
-func (m *Image) readOn(y int, dst [][]byte) error {
-	var s *Stream
-	if !m.Keeps() { // otherwise streams are too large to keep
-		s = m.idle.take(y)
-	}
-	if s == nil {
+	s := m.idle.take(y)
+	fresh := s == nil
+	if fresh {
 		var err error
 		if s, err = m.Stream(); err != nil {
 			return err
 		}
 	}
 	s.seek(y)
+	if m.Keeps() { // the stream is too large to keep
+		return s.ReadRows(dst)
+	}
+	if err := s.jump(); err != nil {
+		return err
+	}
+	if fresh && s.band > 0 && s.band == s.first { // new streams cost nothing here, so they should not pile up
+		m.idle.closeOldest()
+	}
 	if err := s.ReadRows(dst); err != nil {
 		return err
 	}
 	if m.Random() {
 		m.idle.put(s, maxIdleRandom)
-	} else if !m.Keeps() {
+	} else {
 		m.idle.put(s, maxIdle)
 	}
 	return nil
+}
+
+// jump moves a sequential stream to the last restart marker before the rows that it needs, if that
+// marker is ahead.
+func (s *Stream) jump() error {
+	m := s.planes.m
+	if m.first.restart == 0 {
+		return nil
+	}
+	bands, intervals := m.first.period()
+	n := s.first / bands
+	if n*bands <= s.band {
+		return nil
+	}
+	start, err := m.index.find(m, n)
+	if isDamage(err) {
+		return nil // the faults above determine what is here
+	}
+	if err == nil {
+		s.band = n * bands
+		s.decoder.(*sequential).entropy.start(m.first, start, n*intervals)
+	}
+	return err
 }

@@ -212,10 +212,15 @@ func (d *sequential) decode(band int, skip bool) error {
 	if !skip {
 		d.widen(band)
 	}
-	if err := d.checkCodes(); err != nil || band < d.scan.mcusY-1 {
+	switch err := d.checkCodes(); {
+	case err != nil:
 		return err
+	case band == d.scan.mcusY-1:
+		return d.checkEnd()
+	case d.scan.restart > 0 && d.togo == 0:
+		return d.toMarker() // the reader of the next rows may begin after the marker
 	}
-	return d.checkEnd()
+	return nil
 }
 
 // read decodes the next n MCUs of a chunk.

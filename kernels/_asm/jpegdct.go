@@ -336,3 +336,21 @@ func jpegFDCT() {
 	}
 	end()
 }
+
+func jpegNonzero() {
+	w := avx2
+	w.routine("nonzero", "(block *[64]int16) (mask uint64)", "returns a bit for each coefficient that is not zero.")
+	block, zero, halves := param("block", 0), w.zero(), [2]GPVirtual{GP64(), GP64()}
+	for i, half := range halves {
+		v := w.load(block.at(64 * i))
+		VPACKSSWB(block.at(64*i+32), v, v)
+		VPERMQ(Imm(0b11_01_10_00), v, v)
+		VPCMPEQB(zero, v, v)
+		VPMOVMSKB(v, half.As32())
+	}
+	SHLQ(Imm(32), halves[1])
+	ORQ(halves[1], halves[0])
+	NOTQ(halves[0])
+	Store(halves[0], ReturnIndex(0))
+	end()
+}

@@ -50,12 +50,14 @@ var families = map[string]map[string]func(){
 		"unfilter": pngUnfilter,
 	},
 	"ranks/raster/tiff": {
+		"unlzw":     tiffLZW,
 		"predictor": tiffPredictor,
 	},
 	"ranks/raster/jpeg": {
 		"colour":   jpegColour,
 		"fdct":     jpegFDCT,
 		"idct":     jpegIDCT,
+		"nonzero":  jpegNonzero,
 		"reduced":  jpegReduced,
 		"upsample": jpegUpsample,
 	},

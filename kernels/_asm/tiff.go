@@ -55,3 +55,80 @@ func tiffSums(bits int, add func(...Op)) {
 	})
 	end()
 }
+
+func tiffLZW() {
+	tiffCutCodes()
+	tiffExpandShort()
+}
+
+// tiffCutCodes generates the cutting of LZW codes. Eight codes fill whole bytes, so all groups need
+// the same shuffle and the same shifts.
+func tiffCutCodes() {
+	w := avx2
+	w.routine("cutCodes", "(codes *uint16, in *byte, bit, width, groups uint)",
+		"cuts groups of 8 codes that begin at a bit below 8. It reads 16 bytes for each group.")
+	codes, in, width := arg("codes"), arg("in"), arg("width")
+	left, right, shuffle, v, upper := YMM(), w.lanes(32, width), YMM(), YMM(), XMM()
+	VPMULLD(table("lzwLanes", dwords(0, 1, 2, 3, 4, 5, 6, 7)), right, left)
+	VPADDD(w.lanes(32, arg("bit")), left, left)
+	VPSRLD(Imm(3), left, shuffle)
+	VPMULLD(dwordOf(0x01010101), shuffle, shuffle)
+	VPADDD(dwordOf(0x00010203), shuffle, shuffle)
+	VPAND(dwordOf(7), left, left)
+	VPSUBD(right, w.number(32), right)
+	each("group", arg("groups"), func() {
+		VBROADCASTI128(Mem{Base: in}, v)
+		VPSHUFB(shuffle, v, v)
+		VPSLLVD(left, v, v)
+		VPSRLVD(right, v, v)
+		VEXTRACTI128(Imm(1), v, upper)
+		VPACKUSDW(upper, v.AsX(), upper)
+		VMOVDQU(upper, Mem{Base: codes})
+		ADDQ(width, in)
+		advance(16, codes)
+	})
+	end()
+}
+
+func tiffExpandShort() {
+	avx2.routine("expandShort", "(dst *byte, tails *uint64, lengths, codes *uint16, n int, next uint) (i, at int)",
+		"is expandShort for n ≥ 1 codes. dst has room for n words, and the tables for n entries after next.")
+	dst, tails, lengths, codes, stop, next := arg("dst"), arg("tails"), arg("lengths"), arg("codes"), arg("n"), arg("next")
+	tail, shift, code, length := GP64(), GP64(), GP64(), GP64()
+	newest := Mem{Base: tails, Index: next, Scale: 8}
+	ADDQ(next, stop)
+	SUBQ(next, codes) // next also serves as the index of the code
+	SUBQ(next, codes)
+	MOVQ(newest, tail)
+	MOVWLZX(Mem{Base: lengths, Index: next, Scale: 2}, shift.As32())
+	DECL(shift.As32())
+	SHLL(Imm(3), shift.As32())
+	Label("code")
+	MOVWLZX(Mem{Base: codes, Index: next, Scale: 2}, code.As32())
+	CMPQ(code, next)
+	JCC(LabelRef("done"))
+	MOVWLZX(Mem{Base: lengths, Index: code, Scale: 2}, length.As32())
+	CMPQ(length, Imm(8))
+	JCC(LabelRef("done"))
+	word, first := Mem{Base: tails, Index: code, Scale: 8}, GP64()
+	MOVBLZX(word, first.As32())
+	SHLXQ(shift, first, first)
+	ORQ(tail, first)
+	MOVQ(word, tail)
+	MOVQ(first, newest)
+	MOVQ(tail, Mem{Base: dst})
+	ADDQ(length, dst)
+	RORXQ(Imm(61), length, shift)
+	INCL(length.As32())
+	INCQ(next)
+	MOVW(length.As16(), Mem{Base: lengths, Index: next, Scale: 2})
+	CMPQ(next, stop)
+	JCS(LabelRef("code"))
+	Label("done")
+	MOVQ(tail, newest)
+	SUBQ(arg("next"), next)
+	SUBQ(arg("dst"), dst)
+	Store(next, ReturnIndex(0))
+	Store(dst, ReturnIndex(1))
+	RET()
+}

@@ -13,6 +13,7 @@ func fdctPairAVX2(blocks *int16, zeros *[4]uint32, src *byte, stride int, diviso
 	panic("not amd64")
 }
 func idctPairAVX2(dst *byte, stride int, blocks *int16, quant *int16)  { panic("not amd64") }
+func nonzeroAVX2(block *[64]int16) (mask uint64)                       { panic("not amd64") }
 func idct4PairAVX2(dst *byte, stride int, blocks *int16, quant *int16) { panic("not amd64") }
 func idct2PairAVX2(dst *byte, stride int, blocks *int16, quant *int16) { panic("not amd64") }
 func upsampleWiderAVX2(dst *byte, src *byte, blocks int)               { panic("not amd64") }

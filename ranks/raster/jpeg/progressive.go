@@ -1,5 +1,7 @@
 package jpeg
 
+import "math/bits"
+
 // firstDC decodes the upper bits of the DC coefficient of a block (T.81, G.1.2.1).
 func (e *entropy) firstDC(b *[64]int16, h *huffman, prior *int32, low uint) bool {
 	if e.n < 32 {
@@ -65,7 +67,7 @@ func (e *entropy) firstAC(b *[64]int16, h *huffman, s *scan) bool {
 // coefficients that become 1 or −1.
 func (e *entropy) refineAC(b *[64]int16, h *huffman, s *scan) bool {
 	one := int16(1) << s.low
-	k := s.first
+	k, known := s.first, nonzero(b)&(2<<s.last-1)
 	for e.eobs == 0 && k <= s.last {
 		symbol, ok := e.symbol(h)
 		if !ok {
@@ -80,7 +82,13 @@ func (e *entropy) refineAC(b *[64]int16, h *huffman, s *scan) bool {
 			e.eobs = 1<<run + int(e.bits(uint(run)))
 			break
 		}
-		k = e.refine(b, k, s.last, run, one)
+		ahead := ^uint64(0) << k
+		zeros := ahead &^ known
+		for range run {
+			zeros &= zeros - 1
+		}
+		k = min(bits.TrailingZeros64(zeros), s.last+1)
+		e.refine(b, known&ahead&(1<<k-1), one)
 		if value != 0 {
 			b[zigzag[uint8(k)]&63] = value
 		}
@@ -88,30 +96,20 @@ func (e *entropy) refineAC(b *[64]int16, h *huffman, s *scan) bool {
 	}
 	if e.eobs > 0 {
 		e.eobs--
-		e.refine(b, k, s.last, 64, one)
+		e.refine(b, known>>k<<k, one)
 	}
 	return true
 }
 
-// refine reads a bit for each nonzero coefficient from k to last. It stops at the zero coefficient
-// that follows the given number of zeros, and returns its index, or last+1 if there is none.
-func (e *entropy) refine(b *[64]int16, k, last, zeros int, one int16) int {
-	for ; k <= last; k++ {
-		c := &b[zigzag[uint8(k)]&63]
-		if *c == 0 {
-			if zeros == 0 {
-				break
-			}
-			zeros--
-			continue
+// refine reads a bit for each coefficient in a mask. The bits are random, so it avoids branches.
+func (e *entropy) refine(b *[64]int16, mask uint64, one int16) {
+	for ; mask != 0; mask &= mask - 1 {
+		if e.n == 0 {
+			e.refill()
 		}
-		if e.bits(1) == 1 && *c&one == 0 {
-			if *c > 0 {
-				*c += one
-			} else {
-				*c -= one
-			}
-		}
+		c := &b[zigzag[bits.TrailingZeros64(mask)]&63]
+		*c += (int16(int64(e.acc)>>63) & one &^ *c) * (*c>>15 | 1)
+		e.acc <<= 1
+		e.n--
 	}
-	return k
 }

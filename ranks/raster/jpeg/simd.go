@@ -79,6 +79,19 @@ func interleave(dst, r, g, b []byte) {
 	interleaveAVX2(&dst[0], &r[0], &g[0], &b[0], n)
 }
 
+// nonzero returns a bit for each coefficient that is not zero, in the order of the file.
+func nonzero(b *[64]int16) (mask uint64) {
+	if !vectors {
+		for k, at := range &order {
+			mask |= (uint64(uint16(b[at&63])) + 0xffff) >> 16 << k
+		}
+		return mask
+	}
+	m, z := nonzeroAVX2(b), &zigzagBits
+	return z[0][byte(m)] | z[1][byte(m>>8)] | z[2][byte(m>>16)] | z[3][byte(m>>24)] |
+		z[4][byte(m>>32)] | z[5][byte(m>>40)] | z[6][byte(m>>48)] | z[7][m>>56]
+}
+
 func split(ys, cbs, crs, src []byte) {
 	n := len(src) / 3
 	if !vectors || n < 32 {

@@ -124,10 +124,15 @@ func (r *lzwReader) cut() error {
 	return nil
 }
 
-// cutCodes fills codes with the numbers that begin at a bit of in.
+// cutCodes fills codes with the numbers that begin at a bit of in. It may use all their capacity.
 func cutCodes(codes []uint16, in []byte, bit, width uint, lowestFirst bool) {
 	width &= 15
 	i, mask := 0, uint16(1)<<width-1
+	if spare := len(in) - int(bit/8) - 16; vectors && !lowestFirst && spare > 0 {
+		groups := min(uint(len(codes)+7)/8, uint(cap(codes))/8, uint(spare)/width)
+		cutCodesAVX2(&codes[0], &in[bit/8], bit%8, width, groups)
+		i, bit = 8*int(groups), bit+8*groups*width
+	}
 	for ; !lowestFirst && i+4 <= len(codes) && bit/8+8 <= uint(len(in)); i, bit = i+4, bit+4*width {
 		d := binary.BigEndian.Uint64(in[bit/8:bit/8+8]) >> ((64 - 4*width - bit%8) & 63)
 		c := d >> width
@@ -184,6 +189,10 @@ func (r *lzwReader) expand(dst []byte, codes []uint16) (at int) {
 // codes. As a function of its own, it keeps all its variables in registers.
 func (r *lzwReader) expandShort(dst []byte, codes []uint16, next uint) (i, at int) {
 	codes = codes[:min(len(codes), len(dst)/8)]
+	if vectors && len(codes) > 0 {
+		_ = r.tails[int(next)+len(codes)]
+		return expandShortAVX2(&dst[0], &r.tails[0], &r.lengths[0], &codes[0], len(codes), next)
+	}
 	tail, length := r.tails[next], uint(r.lengths[next])-1
 	for ; i < len(codes) && next < lzwCodes+lzwBatch; i++ {
 		code := uint(codes[i]) % lzwCodes

@@ -48,6 +48,14 @@ func TestLZWInPieces(t *testing.T) {
 	}
 }
 
+// The other tests of this package run only with the best routines of the processor.
+func TestWithoutVectors(t *testing.T) {
+	defer func(before bool) { vectors = before }(vectors)
+	vectors = false
+	TestLZWInPieces(t)
+	TestHorizontalPredictor(t)
+}
+
 // Any data gives the bytes that golang.org/x/image finds, and then an error.
 func FuzzLZW(f *testing.F) {
 	for _, b := range lzwSamples(1000) {

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	oldlzw "compress/lzw"
 	"io"
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/iotest"
-
-	"golang.org/x/image/tiff/lzw"
 )
 
 // lzwSamples returns data with strings of all lengths.
@@ -56,23 +55,52 @@ func TestWithoutVectors(t *testing.T) {
 	TestHorizontalPredictor(t)
 }
 
-// Any data gives the bytes that golang.org/x/image finds, and then an error.
+// plainLZW decodes as TIFF 6.0 describes it, up to the end or the first damage. golang.org/x/image
+// cannot serve as the model: it never defines code 4095.
+func plainLZW(packed []byte) (out []byte) {
+	table := make([]string, lzwFirst)
+	for code := range lzwClear {
+		table[code] = string([]byte{byte(code)})
+	}
+	for bit, last := 0, ""; ; {
+		code := 0
+		for range min(12, bits.Len(uint(len(table)+1))) {
+			if bit == 8*len(packed) {
+				return out
+			}
+			code, bit = code<<1|int(packed[bit/8]>>(7-bit%8)&1), bit+1
+		}
+		switch {
+		case code == lzwClear:
+			table = table[:lzwFirst]
+		case code == lzwEnd || code > len(table) || code == len(table) && last == "":
+			return out
+		case code == len(table):
+			table = append(table, last+last[:1])
+		case last != "":
+			table = append(table, last+table[code][:1])
+		}
+		last = table[code]
+		out = append(out, last...)
+	}
+}
+
+// Any data gives the bytes of plainLZW, and then an error.
 func FuzzLZW(f *testing.F) {
 	for _, b := range lzwSamples(1000) {
 		f.Add(packLZW(nil, b, new(lzwTable)))
 	}
-	f.Add(slices.Concat(make([]byte, 7000), bytes.Repeat([]byte{0x55}, 900))) // overfills the table
+	f.Add(slices.Concat(make([]byte, 7000), bytes.Repeat([]byte{0x55, 0xff, 0xff}, 300))) // overfills the table
 	r := newLZWReader()
 	f.Fuzz(func(t *testing.T, packed []byte) {
-		const most = 1 << 18
-		want, _ := io.ReadAll(io.LimitReader(lzw.NewReader(bytes.NewReader(packed), lzw.MSB, 8), most))
+		want := plainLZW(packed)
 		got := make([]byte, len(want)+100)
 		n, err := r.begin(packed, nil).Read(got)
-		if r.old || len(want) == most {
+		if r.old {
 			return
 		}
 		if err == nil || !bytes.Equal(got[:n], want) {
-			t.Fatalf("%d bytes, %v; the library has %d", n, err, len(want))
+			t.Fatalf("%d bytes, %v; the model has %d", n, err, len(want))
 		}
 	})
 }

@@ -123,7 +123,7 @@ func (u *unpacker) stream(src io.Reader) (r io.Reader, done func(), err error) {
 	case compressPackBits:
 		return &packBitsReader{src: b}, nil, nil
 	case compressZstd:
-		z, err := zstd.NewReader(b, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxStreamWindow))
+		z, err := newZstdStream(b)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -142,6 +142,10 @@ func (c *cursor) row(u *unpacker, s *unpackScratch) error {
 	}
 	c.next++
 	return nil
+}
+
+func newZstdStream(src io.Reader) (*zstd.Decoder, error) {
+	return zstd.NewReader(src, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxStreamWindow))
 }
 
 // reversedReader reverses the bits of each byte.

@@ -3,6 +3,7 @@ package tiff
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -168,19 +169,31 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 	case compressFaxRuns, compressFaxWords, compressFax3, compressFax4:
 		return readEachRow(newFaxReader(u.fax, u.blockW, packed, nil), dst[:n], (u.blockW+7)/8)
 	case compressZstd:
-		out, err := u.zstd.DecodeAll(packed, dst[:0:len(dst)])
-		if len(out) < n && err == nil {
-			err = io.ErrUnexpectedEOF
-		}
-		if len(out) >= n {
-			err = nil // errors after the wanted bytes do not matter
-		}
-		return err
+		return u.unpackZstd(dst, packed, n)
 	}
 	if s.inflate == nil {
 		s.inflate = new(inflate.Decoder)
 	}
 	return s.inflate.Decode(dst[:n], packed)
+}
+
+// unpackZstd is bytes for zstd. If the data is longer than the block, DecodeAll either returns other
+// memory than dst, or stops too early. A stream then tells that case from damage.
+func (u *unpacker) unpackZstd(dst, packed []byte, n int) error {
+	out, err := u.zstd.DecodeAll(packed, dst[:0:len(dst)])
+	if errors.Is(err, zstd.ErrCRCMismatch) {
+		return err
+	}
+	if copy(dst[:n], out) == n {
+		return nil // errors after the wanted bytes do not matter
+	}
+	z, err := newZstdStream(bytes.NewReader(packed))
+	if err != nil {
+		return err
+	}
+	defer z.Close()
+	_, err = io.ReadFull(z, dst[:n])
+	return err
 }
 
 // readEachRow fills dst from a decoder that delivers one row in each call.

@@ -49,8 +49,9 @@ var mayImport = map[string][]string{
 	"halorun/cmd/halorun/cmdline/jobfile":      {"halorun/cmd/halorun/cmdline", "halorun/kernels"},
 	"halorun/comm":                             {},
 	"halorun/comm/commtest":                    {"halorun/comm"},
-	"halorun/kernels":                          {"halorun/kernels/features", "halorun/kernels/simd", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/png"}, // codecs for overlays
+	"halorun/kernels":                          {"halorun/kernels/features", "halorun/kernels/orient", "halorun/kernels/simd", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/png"}, // codecs for overlays
 	"halorun/kernels/simd/simdtest":            {},
+	"halorun/kernels/orient":                   {"halorun/kernels/simd"},
 	"halorun/kernels/simd":                     {},
 	"halorun/bench":                            {"halorun/kernels", "halorun/ranks/raster"},
 	"halorun/bench/plots":                      {},
@@ -66,7 +67,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/find/labels":                {},
 	"halorun/ranks/find/sheet":                 {"halorun/ranks"},
 	"halorun/ranks/ledger":                     {},
-	"halorun/ranks/raster":                     {"halorun/ranks/raster/alpha", "halorun/ranks/raster/bands", "halorun/ranks/raster/codec", "halorun/ranks/raster/gif", "halorun/ranks/raster/heif", "halorun/ranks/raster/icc", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata", "halorun/ranks/raster/png", "halorun/ranks/raster/scratch", "halorun/ranks/raster/tiff", "halorun/ranks/raster/webp"},
+	"halorun/ranks/raster":                     {"halorun/kernels/orient", "halorun/ranks/raster/alpha", "halorun/ranks/raster/bands", "halorun/ranks/raster/codec", "halorun/ranks/raster/gif", "halorun/ranks/raster/heif", "halorun/ranks/raster/icc", "halorun/ranks/raster/jpeg", "halorun/ranks/raster/metadata", "halorun/ranks/raster/png", "halorun/ranks/raster/scratch", "halorun/ranks/raster/tiff", "halorun/ranks/raster/webp"},
 	"halorun/ranks/raster/bands":               {"halorun/ranks/raster/scratch"},
 	"halorun/ranks/raster/alpha":               {},
 	"halorun/ranks/raster/codec":               {"halorun/ranks/raster/scratch"},

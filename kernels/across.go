@@ -1,6 +1,9 @@
 package kernels
 
-import "math"
+import (
+	"math"
+	"sync"
+)
 
 // A picture is resized in two ops, as OpenCV and Pillow do it: across computes the samples of a row
 // from their neighbours in the row, and down computes rows from its results. So each row is resized
@@ -13,7 +16,7 @@ type across struct {
 	bytes [2]int           // in a sample of the input and of the result
 	used  func(y int) bool // reports whether down needs row y; nil: always
 	row   func(dst, src []byte)
-	table *rowTable // if not nil, it computes rows instead of row
+	table func() *rowTable // if there is a table, it computes rows instead of row
 	// plain returns a sample from its input samples, for Reference.
 	plain func(in []float64, weights []float32) float64
 }
@@ -26,7 +29,10 @@ func (a *across) Border() Border          { return BorderNone }
 func (a *across) Bind(Shape) Applier {
 	applier := &acrossApplier{across: a}
 	if a.table != nil {
-		applier.condensed = make([]byte, a.table.condensed)
+		applier.table = a.table()
+	}
+	if applier.table != nil {
+		applier.condensed = make([]byte, applier.table.condensed)
 	}
 	return applier
 }
@@ -35,6 +41,7 @@ func (a *across) Place() Placement { return Placement{a.scale, 0, a.shift, 0, 1,
 
 type acrossApplier struct {
 	*across
+	table     *rowTable
 	condensed []byte // for the table
 }
 
@@ -79,7 +86,7 @@ func newAcross[T int32 | float32](a *axis, bands int, round func(float32) int32)
 	}
 	return &across{
 		axis: a, bands: bands, bytes: [2]int{1, 4},
-		table: newRowTable(code, w, a.in, bands),
+		table: sync.OnceValue(func() *rowTable { return newRowTable(code, w, a.in, bands) }),
 		row:   func(dst, src []byte) { addUpWhole(typed[T](dst), src, w, bands) },
 		plain: func(in []float64, weights []float32) float64 { return wholeSum(in, weights, round) },
 	}
@@ -106,7 +113,7 @@ func newLinearAcross(a *axis, bands int) *across {
 	w := a.fixed(elevenBits)
 	return &across{
 		axis: a, bands: bands, bytes: [2]int{1, 2},
-		table: newRowTable(rowCodes[path].linear, w, a.in, bands),
+		table: sync.OnceValue(func() *rowTable { return newRowTable(rowCodes[path].linear, w, a.in, bands) }),
 		row:   func(dst, src []byte) { w.linear(typed[int16](dst), src, bands) },
 		plain: func(in []float64, weights []float32) float64 {
 			return math.Floor(wholeSum(in, weights, elevenBits) / 16)
@@ -142,9 +149,9 @@ func (w windows) linear(dst []int16, src []byte, bands int) {
 
 // newFloatAcross returns the op that adds up weighted samples in float32, one after the other.
 func newFloatAcross[T sample](a *axis, bands int) *across {
-	var table *rowTable
+	var table func() *rowTable
 	if sizeOf[T]() == 1 {
-		table = newRowTable(rowCodes[path].floats, a.fixed(bitsOf), a.in, bands)
+		table = sync.OnceValue(func() *rowTable { return newRowTable(rowCodes[path].floats, a.fixed(bitsOf), a.in, bands) })
 	}
 	return &across{
 		table: table,

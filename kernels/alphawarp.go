@@ -20,11 +20,13 @@ func newAlphaWarp(value string, size func(in Shape) (Placement, Shape)) func(in 
 // fillBlock computes a block of the result.
 func (w alphaWarp) fillBlock(dst, src [][]byte, b Block) {
 	n := w.in.Channels
+	steps := w.steps(b.Out.Columns)
 	for i, row := range dst {
-		for x := range b.Out.Columns.Len() {
-			o := w.origin(b.Out.Columns.Lo+x, b.Out.Rows.Lo+i)
+		start := w.start(b.Out.Rows.Lo + i)
+		for x, step := range steps {
+			o := start.plus(step)
 			w.mix(row[x*n:][:n], [4][]byte{
-				w.neighbour(src, b, o.x, o.y), w.neighbour(src, b, o.x+1, o.y), w.neighbour(src, b, o.x, o.y+1), w.neighbour(src, b, o.x+1, o.y+1),
+				w.neighbour(src, &b.In, o.x, o.y), w.neighbour(src, &b.In, o.x+1, o.y), w.neighbour(src, &b.In, o.x, o.y+1), w.neighbour(src, &b.In, o.x+1, o.y+1),
 			}, o.weights())
 		}
 	}

@@ -41,6 +41,12 @@ func acrossMeansAVX512(dst *byte, src *byte, blocks *byte, table *byte, count in
 func acrossCopiesAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
+func addWeighted32AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int) {
+	panic("not amd64")
+}
+func addWeighted64AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int) {
+	panic("not amd64")
+}
 func bilateral1AVX2(dst *byte, middle *byte, first *byte, stride int, taps *byte, count int, colour *float32, blocks int) {
 	panic("not amd64")
 }
@@ -175,10 +181,19 @@ func copyWords(dst *byte, src *byte, offsets *int32, size int, fours int, next i
 func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
+func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
 func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
+func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
 func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
+func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
 func downLinearAVX2(dst *byte, upper *byte, lower *byte, a int, b int, n int) { panic("not amd64") }

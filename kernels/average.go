@@ -1,7 +1,7 @@
 package kernels
 
 import (
-	"math"
+	"unsafe"
 
 	"gonum.org/v1/gonum/mat"
 )
@@ -123,7 +123,15 @@ func (a *average) colour(v float64, own []byte, i int) byte {
 }
 
 // nearest8 rounds v to the nearest sample of 8 bits, and halves up.
-func nearest8(v float64) byte { return byte(min(max(math.Floor(v+0.5), 0), white)) }
+func nearest8(v float64) byte {
+	switch v += 0.5; {
+	case v >= white:
+		return white
+	case v >= 1:
+		return byte(v)
+	}
+	return 0
+}
 
 // floatFilter is a filter for rows of float32. Its weights are the sum of all terms.
 type floatFilter struct{ terms []term }
@@ -140,52 +148,83 @@ func (f floatFilter) samples() int {
 
 // Bind implements Op.
 func (f floatFilter) Bind(in Shape) Applier {
-	reach := len(f.terms[0].row) / 2
-	return &floatFilterApplier{f, in, make([]float64, (in.Width+2*reach)*in.Channels/4), make([]float64, in.RowBytes()/4)}
+	bands, strip := in.Channels/4, min(max(512, 16*f.beside()), in.Width)
+	a := &floatFilterApplier{floatFilter: f, in: in, strip: strip, all: make([]float64, strip*bands)}
+	a.columns = make([]float64, (strip+2*f.beside())*bands)
+	for i := range f.terms[0].row {
+		a.shifted = append(a.shifted, a.columns[i*bands:])
+	}
+	return a
 }
 
 type floatFilterApplier struct {
 	floatFilter
 	in      Shape
-	columns []float64 // sums of a row's columns, with those that the border rule adds on both sides
-	all     []float64 // sums of the terms
+	strip   int         // pixels of a row at a time, so that their input stays in the cache
+	rows    [][]float32 // the input of a strip
+	columns []float64   // sums of a strip's columns, with those that it needs on both sides
+	shifted [][]float64 // columns, for each weight of a row
+	all     []float64   // sums of the terms
 }
 
 // Apply implements Applier.
 func (a *floatFilterApplier) Apply(dst, src [][]byte, _ Rows) {
-	bands, reach := a.in.Channels/4, len(a.terms[0].row)/2
-	inner := a.columns[reach*bands:][:a.in.Width*bands]
-	for y, row := range dst {
-		clear(a.all)
-		for _, t := range a.terms {
-			clear(inner)
-			for i, w := range t.column {
-				if w != 0 {
-					addWeighted(inner, typed[float32](src[y+i]), w)
-				}
-			}
-			for i := range reach {
-				for _, x := range [...]int{i - reach, a.in.Width + i} {
-					copy(a.columns[(x+reach)*bands:][:bands], inner[BorderReflect101.At(x, a.in.Width)*bands:])
-				}
-			}
-			for i, w := range t.row {
-				if w != 0 {
-					addWeighted(a.all, a.columns[i*bands:], w)
-				}
-			}
+	bands := a.in.Channels / 4
+	for lo := 0; lo < a.in.Width; lo += a.strip {
+		strip := Rows{lo, min(lo+a.strip, a.in.Width)}
+		need := strip.Grow(a.beside())
+		a.rows = a.rows[:0]
+		for _, row := range src {
+			a.rows = append(a.rows, typed[float32](row)[max(0, need.Lo)*bands:])
 		}
-		for i, v := range a.all {
-			typed[float32](row)[i] = float32(v)
+		all := a.all[:strip.Len()*bands]
+		for y, row := range dst {
+			clear(all)
+			for _, t := range a.terms {
+				a.sumColumns(need, a.rows[y:], t.column)
+				addWeighted(all, a.shifted, t.row)
+			}
+			out := typed[float32](row)[lo*bands:][:len(all)]
+			for i, v := range all {
+				out[i] = float32(v)
+			}
 		}
 	}
 }
 
-// addWeighted adds w times each value to the sums.
-func addWeighted[T float32 | float64](sums []float64, values []T, w float64) {
-	values = values[:len(sums)]
-	for i, v := range values {
-		sums[i] += float64(w * float64(v))
+// sumColumns adds up the columns need, which may reach out of the picture.
+func (a *floatFilterApplier) sumColumns(need Rows, rows [][]float32, weights []float64) {
+	bands, inside := a.in.Channels/4, need.Clamp(a.in.Width)
+	from := func(x int) []float64 { return a.columns[(x-need.Lo)*bands:] }
+	sums := from(inside.Lo)[:inside.Len()*bands]
+	clear(sums)
+	addWeighted(sums, rows, weights)
+	for _, outside := range [...]Rows{{need.Lo, inside.Lo}, {inside.Hi, need.Hi}} {
+		for x := outside.Lo; x < outside.Hi; x++ {
+			copy(from(x)[:bands], from(BorderReflect101.At(x, a.in.Width)))
+		}
+	}
+}
+
+// addWeighted adds a row for each weight to the sums, in order.
+func addWeighted[T float32 | float64](sums []float64, rows [][]T, weights []float64) {
+	const block = 16
+	done := 0
+	if rows = rows[:len(weights)]; path >= isaAVX2 {
+		add := addWeighted64AVX2
+		if unsafe.Sizeof(T(0)) == 4 {
+			add = addWeighted32AVX2
+		}
+		add(&sums[0], (*byte)(unsafe.Pointer(&rows[0])), &weights[0], len(weights), len(sums)/block)
+		done = len(sums) / block * block
+	}
+	sums = sums[done:]
+	for j, w := range weights {
+		if w != 0 {
+			for i, v := range rows[j][done:][:len(sums)] {
+				sums[i] += float64(w * float64(v))
+			}
+		}
 	}
 }
 

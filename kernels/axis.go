@@ -1,6 +1,9 @@
 package kernels
 
-import "math"
+import (
+	"math"
+	"sync"
+)
 
 // axis describes one side of a resized picture: sample i of the result is a weighted sum of the
 // input's samples first[i], first[i]+1, … Samples outside the input are those of its edge.
@@ -14,6 +17,14 @@ type axis struct {
 	first        []int
 	ends         []int // the weights of sample i are weights[ends[i]:ends[i+1]]
 	weights      []float32
+	prepare      func(i int) // computes the weights of sample i; nil if all are known
+}
+
+// onDemand returns a function that ensures that do has run once for a number below n. The launcher then
+// computes no weights, and each rank only those of its own rows.
+func onDemand(n int, do func(i int)) (ensure func(i int)) {
+	done := make([]sync.Once, n)
+	return func(i int) { done[i].Do(func() { do(i) }) }
 }
 
 func newAxis(in, out int) *axis {
@@ -28,6 +39,9 @@ func (a *axis) add(first int, weights ...float32) {
 
 // of returns the first input sample of sample i, and its weights.
 func (a *axis) of(i int) (first int, weights []float32) {
+	if a.prepare != nil {
+		a.prepare(i)
+	}
 	return a.first[i], a.weights[a.ends[i]:a.ends[i+1]]
 }
 
@@ -39,10 +53,12 @@ func (a *axis) reach(out Rows) Rows {
 	if out.Len() == 0 {
 		return Rows{}
 	}
-	first, _ := a.of(out.Lo)
-	last, weights := a.of(out.Hi - 1)
-	return Rows{a.inside(first), a.inside(last+len(weights)-1) + 1}
+	last := out.Hi - 1
+	return Rows{a.inside(a.first[out.Lo]), a.inside(a.first[last]+a.taps(last)-1) + 1}
 }
+
+// taps returns the number of weights of sample i.
+func (a *axis) taps(i int) int { return a.ends[i+1] - a.ends[i] }
 
 // step returns the number of input samples for each sample of the result.
 func step(in, out int) float64 { return 1 / (float64(out) / float64(in)) }
@@ -134,13 +150,14 @@ func lanczos4Axis(in, out int) *axis {
 func cellAxis(in, out int) *axis {
 	a := newAxis(in, out)
 	f := step(in, out)
+	var w []float32
 	for i := range out {
 		from := float64(float64(i) * f)
 		to := from + f
 		size := min(f, float64(in)-from)
 		last := min(int(math.Floor(to)), in-1)
 		first := min(int(math.Ceil(from)), last)
-		var w []float32
+		w = w[:0]
 		start := first
 		if float64(first)-from > 1e-3 {
 			start--
@@ -180,7 +197,7 @@ type windows struct {
 func (a *axis) fixed(round func(float32) int32) windows {
 	taps := 1
 	for i := range a.out {
-		taps = max(taps, a.ends[i+1]-a.ends[i])
+		taps = max(taps, a.taps(i))
 	}
 	w := windows{taps: min(taps, a.in), first: make([]int32, a.out)}
 	w.weights = make([]int32, w.taps*a.out)
@@ -200,9 +217,12 @@ func elevenBits(w float32) int32 { return int32(math.RoundToEven(float64(w * 204
 
 // whole returns all weights in fixed point.
 func (a *axis) whole(round func(float32) int32) []int32 {
-	whole := make([]int32, len(a.weights))
-	for i, w := range a.weights {
-		whole[i] = round(w)
+	whole := make([]int32, 0, len(a.weights))
+	for i := range a.out {
+		_, weights := a.of(i)
+		for _, w := range weights {
+			whole = append(whole, round(w))
+		}
 	}
 	return whole
 }

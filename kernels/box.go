@@ -73,10 +73,17 @@ func (b boxFilter) Bind(in Shape) Applier {
 		if x >= 0 {
 			x += in.Width
 		}
+		if x >= in.Width-reach && x < reach-1 {
+			continue // the picture is so narrow that the column neither enters nor leaves a square
+		}
 		for channel := range c {
 			a.beyond = append(a.beyond, a.pad+x*c+channel)
 			a.mirrors = append(a.mirrors, a.pad+BorderReflect101.At(x, in.Width)*c+channel)
 		}
+	}
+	a.times = make([]uint32, min(reach+1, in.Width))
+	for x := -reach; x < reach-1; x++ {
+		a.times[BorderReflect101.At(x, in.Width)]++
 	}
 	return a
 }
@@ -90,9 +97,10 @@ type boxApplier struct {
 	// without its lowest input row.
 	columns []uint32
 	next    int
-	beyond  []int  // indices of the columns beyond the picture
-	mirrors []int  // indices of the columns that replace them
-	zeros   []byte // a row of zeros
+	beyond  []int    // indices of the columns beyond the picture
+	mirrors []int    // indices of the columns that replace them
+	times   []uint32 // how often each of the first columns is in the square before a row
+	zeros   []byte   // a row of zeros
 	carry   boxCarry
 }
 
@@ -123,12 +131,14 @@ func (a *boxApplier) along(dst []byte) {
 		a.columns[to] = a.columns[a.mirrors[i]]
 	}
 	carry := &a.carry // starts with the sums for the pixel before the row
-	clear(carry[:])
-	for i, v := range a.columns[:2*a.pad-c] {
-		carry[i%c] += v
-	}
-	for i := c; i < len(carry); i++ {
-		carry[i] = carry[i-c]
+	for channel := range c {
+		sum, columns := uint32(0), a.columns[a.pad+channel:]
+		for x, times := range a.times {
+			sum += times * columns[x*c]
+		}
+		for i := channel; i < len(carry); i += c {
+			carry[i] = sum
+		}
 	}
 	front, back := a.columns[2*a.pad-c:][:n], a.columns[:n]
 	most := boxEighths(n)

@@ -121,7 +121,7 @@ func (d *direct) fromCopies(dst, src [][]byte, parts ...interval) {
 			}
 		}
 		rows := d.copies[at:]
-		if p := parts[0]; len(parts) == 1 && p.hi-p.lo >= tapsBlock {
+		if p := parts[0]; len(parts) == 1 && (p.hi-p.lo >= tapsBlock || d.small == nil) {
 			d.samples(out[p.lo:p.hi], rows, pad)
 			continue
 		}

@@ -1,9 +1,16 @@
 package kernels
 
+import "cmp"
+
 // dotCodes has the routines of AVX-512 that compute means of many neighbours, for each number of
 // bands.
 var dotCodes = map[int]func(dst, src, blocks, table *byte, count, rounds, step, next int){
 	1: acrossDots1AVX512, 3: acrossDots3AVX512, 4: acrossDots4AVX512,
+}
+
+// wordDotCodes is dotCodes for AVX2.
+var wordDotCodes = map[int]func(dst, src, blocks, table *byte, count, rounds, step, next int){
+	1: acrossDots1AVX2, 3: acrossDots3AVX2, 4: acrossDots4AVX2,
 }
 
 const (
@@ -15,17 +22,56 @@ const (
 // newMeanTable returns the table for means of whole windows. If a vector cannot pick the samples of
 // several results, because windows are large, it computes single pixels.
 func newMeanTable(by isa, w windows, in, bands int) *rowTable {
-	t := newRowTable(rowCodes[by].means, w, in, bands)
-	if by != isaAVX512 || t != nil && t.copies == nil || dotCodes[bands] == nil {
-		return t
+	const surelyLarge = 128 // taps
+	var t *rowTable
+	if w.taps < surelyLarge {
+		if t = newRowTable(rowCodes[by].means, w, in, bands); t != nil && t.copies == nil {
+			return t
+		}
 	}
+	var dots *rowTable
+	if by == isaAVX512 {
+		dots = newByteDots(w, in, bands)
+	}
+	if dots == nil && by >= isaAVX2 {
+		dots = newWordDots(w, in, bands)
+	}
+	if dots == nil && t == nil {
+		return newRowTable(rowCodes[by].means, w, in, bands)
+	}
+	return cmp.Or(dots, t)
+}
+
+// newWordDots returns the table for wordDotCodes, or nil.
+func newWordDots(w windows, in, bands int) *rowTable {
+	const taps = 8 // in a round
+	rounds := (w.taps + taps - 1) / taps
+	if rounds*taps > in || wordDotCodes[bands] == nil {
+		return nil
+	}
+	w = w.widened(rounds*taps, in)
+	dots := &rowTable{rowCode: rowCode{run: wordDotCodes[bands]}, rounds: rounds, step: taps * bands, size: 4 * w.taps}
+	dots.blocks, dots.table = make([]rowBlock, len(w.first)), aligned(len(w.first)*dots.size)
+	for i, first := range w.first {
+		dots.blocks[i].source[0], dots.blocks[i].result = first*int32(bands), int32(i*bands)
+	}
+	words := typed[int16](dots.table)
+	for i, weight := range w.weights {
+		at := i/4*8 + i%4
+		words[at], words[at+4] = int16(weight>>8), int16(weight&255)
+	}
+	return dots
+}
+
+// newByteDots returns the table for dotCodes, or nil.
+func newByteDots(w windows, in, bands int) *rowTable {
 	taps := 16 // in a round
 	if bands == 1 {
 		taps = dotVector
 	}
 	rounds := (w.taps + taps - 1) / taps
-	if rounds*taps > in || len(w.first) < dotPixels {
-		return t
+	if rounds*taps > in || len(w.first) < dotPixels || dotCodes[bands] == nil {
+		return nil
 	}
 	w = w.widened(rounds*taps, in)
 	dots := &rowTable{rowCode: rowCode{run: dotCodes[bands]}, rounds: rounds, step: taps * bands}

@@ -284,6 +284,160 @@ DATA halfAVX512<>+62(SB)/1, $0x20
 DATA halfAVX512<>+63(SB)/1, $0x00
 GLOBL halfAVX512<>(SB), RODATA|NOPTR, $64
 
+// func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2
+TEXT ·acrossDots1AVX2(SB), NOSPLIT, $0-64
+	MOVQ    dst+0(FP), AX
+	MOVQ    src+8(FP), CX
+	MOVQ    blocks+16(FP), DX
+	MOVQ    table+24(FP), BX
+	MOVQ    count+32(FP), SI
+	MOVQ    rounds+40(FP), DI
+	MOVQ    step+48(FP), R8
+	VMOVDQU acrossDots1Band0<>+0(SB), Y0
+	VMOVDQU acrossDots1Shifts<>+0(SB), Y1
+	VMOVDQU halfAVX2<>+0(SB), Y2
+	TESTQ   SI, SI
+	JZ      blockDone
+
+block:
+	MOVLQSX (DX), R9
+	ADDQ    CX, R9
+	VPXOR   Y3, Y3, Y3
+	MOVQ    DI, R10
+
+round:
+	VMOVDQU      (BX), Y5
+	VPBROADCASTQ (R9), Y4
+	VPSHUFB      Y0, Y4, Y4
+	VPMADDWD     Y5, Y4, Y4
+	VPADDD       Y4, Y3, Y3
+	ADDQ         $0x00000020, BX
+	ADDQ         R8, R9
+	DECQ         R10
+	JNZ          round
+	VPSLLVD      Y1, Y3, Y3
+	VPHADDD      Y3, Y3, Y4
+	VPHADDD      Y3, Y3, Y3
+	VPHADDD      Y3, Y4, Y4
+	VEXTRACTI128 $0x01, Y4, X3
+	VPADDD       X3, X4, X4
+	VPADDD       X2, X4, X4
+	VPSRAD       $0x16, X4, X4
+	VPACKSSDW    X4, X4, X4
+	VPACKUSWB    X4, X4, X4
+	MOVLQSX      16(DX), R9
+	VPEXTRB      $0x00, X4, (AX)(R9*1)
+	ADDQ         $0x00000020, DX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA acrossDots1Band0<>+0(SB)/1, $0x00
+DATA acrossDots1Band0<>+1(SB)/1, $0x80
+DATA acrossDots1Band0<>+2(SB)/1, $0x01
+DATA acrossDots1Band0<>+3(SB)/1, $0x80
+DATA acrossDots1Band0<>+4(SB)/1, $0x02
+DATA acrossDots1Band0<>+5(SB)/1, $0x80
+DATA acrossDots1Band0<>+6(SB)/1, $0x03
+DATA acrossDots1Band0<>+7(SB)/1, $0x80
+DATA acrossDots1Band0<>+8(SB)/1, $0x00
+DATA acrossDots1Band0<>+9(SB)/1, $0x80
+DATA acrossDots1Band0<>+10(SB)/1, $0x01
+DATA acrossDots1Band0<>+11(SB)/1, $0x80
+DATA acrossDots1Band0<>+12(SB)/1, $0x02
+DATA acrossDots1Band0<>+13(SB)/1, $0x80
+DATA acrossDots1Band0<>+14(SB)/1, $0x03
+DATA acrossDots1Band0<>+15(SB)/1, $0x80
+DATA acrossDots1Band0<>+16(SB)/1, $0x04
+DATA acrossDots1Band0<>+17(SB)/1, $0x80
+DATA acrossDots1Band0<>+18(SB)/1, $0x05
+DATA acrossDots1Band0<>+19(SB)/1, $0x80
+DATA acrossDots1Band0<>+20(SB)/1, $0x06
+DATA acrossDots1Band0<>+21(SB)/1, $0x80
+DATA acrossDots1Band0<>+22(SB)/1, $0x07
+DATA acrossDots1Band0<>+23(SB)/1, $0x80
+DATA acrossDots1Band0<>+24(SB)/1, $0x04
+DATA acrossDots1Band0<>+25(SB)/1, $0x80
+DATA acrossDots1Band0<>+26(SB)/1, $0x05
+DATA acrossDots1Band0<>+27(SB)/1, $0x80
+DATA acrossDots1Band0<>+28(SB)/1, $0x06
+DATA acrossDots1Band0<>+29(SB)/1, $0x80
+DATA acrossDots1Band0<>+30(SB)/1, $0x07
+DATA acrossDots1Band0<>+31(SB)/1, $0x80
+GLOBL acrossDots1Band0<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots1Shifts<>+0(SB)/1, $0x08
+DATA acrossDots1Shifts<>+1(SB)/1, $0x00
+DATA acrossDots1Shifts<>+2(SB)/1, $0x00
+DATA acrossDots1Shifts<>+3(SB)/1, $0x00
+DATA acrossDots1Shifts<>+4(SB)/1, $0x08
+DATA acrossDots1Shifts<>+5(SB)/1, $0x00
+DATA acrossDots1Shifts<>+6(SB)/1, $0x00
+DATA acrossDots1Shifts<>+7(SB)/1, $0x00
+DATA acrossDots1Shifts<>+8(SB)/1, $0x00
+DATA acrossDots1Shifts<>+9(SB)/1, $0x00
+DATA acrossDots1Shifts<>+10(SB)/1, $0x00
+DATA acrossDots1Shifts<>+11(SB)/1, $0x00
+DATA acrossDots1Shifts<>+12(SB)/1, $0x00
+DATA acrossDots1Shifts<>+13(SB)/1, $0x00
+DATA acrossDots1Shifts<>+14(SB)/1, $0x00
+DATA acrossDots1Shifts<>+15(SB)/1, $0x00
+DATA acrossDots1Shifts<>+16(SB)/1, $0x08
+DATA acrossDots1Shifts<>+17(SB)/1, $0x00
+DATA acrossDots1Shifts<>+18(SB)/1, $0x00
+DATA acrossDots1Shifts<>+19(SB)/1, $0x00
+DATA acrossDots1Shifts<>+20(SB)/1, $0x08
+DATA acrossDots1Shifts<>+21(SB)/1, $0x00
+DATA acrossDots1Shifts<>+22(SB)/1, $0x00
+DATA acrossDots1Shifts<>+23(SB)/1, $0x00
+DATA acrossDots1Shifts<>+24(SB)/1, $0x00
+DATA acrossDots1Shifts<>+25(SB)/1, $0x00
+DATA acrossDots1Shifts<>+26(SB)/1, $0x00
+DATA acrossDots1Shifts<>+27(SB)/1, $0x00
+DATA acrossDots1Shifts<>+28(SB)/1, $0x00
+DATA acrossDots1Shifts<>+29(SB)/1, $0x00
+DATA acrossDots1Shifts<>+30(SB)/1, $0x00
+DATA acrossDots1Shifts<>+31(SB)/1, $0x00
+GLOBL acrossDots1Shifts<>(SB), RODATA|NOPTR, $32
+
+DATA halfAVX2<>+0(SB)/1, $0x00
+DATA halfAVX2<>+1(SB)/1, $0x00
+DATA halfAVX2<>+2(SB)/1, $0x20
+DATA halfAVX2<>+3(SB)/1, $0x00
+DATA halfAVX2<>+4(SB)/1, $0x00
+DATA halfAVX2<>+5(SB)/1, $0x00
+DATA halfAVX2<>+6(SB)/1, $0x20
+DATA halfAVX2<>+7(SB)/1, $0x00
+DATA halfAVX2<>+8(SB)/1, $0x00
+DATA halfAVX2<>+9(SB)/1, $0x00
+DATA halfAVX2<>+10(SB)/1, $0x20
+DATA halfAVX2<>+11(SB)/1, $0x00
+DATA halfAVX2<>+12(SB)/1, $0x00
+DATA halfAVX2<>+13(SB)/1, $0x00
+DATA halfAVX2<>+14(SB)/1, $0x20
+DATA halfAVX2<>+15(SB)/1, $0x00
+DATA halfAVX2<>+16(SB)/1, $0x00
+DATA halfAVX2<>+17(SB)/1, $0x00
+DATA halfAVX2<>+18(SB)/1, $0x20
+DATA halfAVX2<>+19(SB)/1, $0x00
+DATA halfAVX2<>+20(SB)/1, $0x00
+DATA halfAVX2<>+21(SB)/1, $0x00
+DATA halfAVX2<>+22(SB)/1, $0x20
+DATA halfAVX2<>+23(SB)/1, $0x00
+DATA halfAVX2<>+24(SB)/1, $0x00
+DATA halfAVX2<>+25(SB)/1, $0x00
+DATA halfAVX2<>+26(SB)/1, $0x20
+DATA halfAVX2<>+27(SB)/1, $0x00
+DATA halfAVX2<>+28(SB)/1, $0x00
+DATA halfAVX2<>+29(SB)/1, $0x00
+DATA halfAVX2<>+30(SB)/1, $0x20
+DATA halfAVX2<>+31(SB)/1, $0x00
+GLOBL halfAVX2<>(SB), RODATA|NOPTR, $32
+
 // func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, AVX512VL
 TEXT ·acrossDots3AVX512(SB), NOSPLIT, $0-64
@@ -498,6 +652,209 @@ DATA acrossDots3Results<>+14(SB)/1, $0x80
 DATA acrossDots3Results<>+15(SB)/1, $0x80
 GLOBL acrossDots3Results<>(SB), RODATA|NOPTR, $16
 
+// func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2
+TEXT ·acrossDots3AVX2(SB), NOSPLIT, $0-64
+	MOVQ    dst+0(FP), AX
+	MOVQ    src+8(FP), CX
+	MOVQ    blocks+16(FP), DX
+	MOVQ    table+24(FP), BX
+	MOVQ    count+32(FP), SI
+	MOVQ    rounds+40(FP), DI
+	MOVQ    step+48(FP), R8
+	VMOVDQU acrossDots3Band0<>+0(SB), Y0
+	VMOVDQU acrossDots3Band1<>+0(SB), Y1
+	VMOVDQU acrossDots3Band2<>+0(SB), Y2
+	VMOVDQU acrossDots3Shifts<>+0(SB), Y3
+	VMOVDQU halfAVX2<>+0(SB), Y4
+	TESTQ   SI, SI
+	JZ      blockDone
+
+block:
+	MOVLQSX (DX), R9
+	ADDQ    CX, R9
+	VPXOR   Y5, Y5, Y5
+	VPXOR   Y6, Y6, Y6
+	VPXOR   Y7, Y7, Y7
+	MOVQ    DI, R10
+
+round:
+	VMOVDQU      (BX), Y9
+	VMOVDQU      (R9), X8
+	VINSERTI128  $0x01, 8(R9), Y8, Y8
+	VPSHUFB      Y0, Y8, Y10
+	VPMADDWD     Y9, Y10, Y10
+	VPADDD       Y10, Y5, Y5
+	VPSHUFB      Y1, Y8, Y10
+	VPMADDWD     Y9, Y10, Y10
+	VPADDD       Y10, Y6, Y6
+	VPSHUFB      Y2, Y8, Y10
+	VPMADDWD     Y9, Y10, Y10
+	VPADDD       Y10, Y7, Y7
+	ADDQ         $0x00000020, BX
+	ADDQ         R8, R9
+	DECQ         R10
+	JNZ          round
+	VPSLLVD      Y3, Y5, Y5
+	VPSLLVD      Y3, Y6, Y6
+	VPSLLVD      Y3, Y7, Y7
+	VPHADDD      Y6, Y5, Y6
+	VPHADDD      Y5, Y7, Y5
+	VPHADDD      Y5, Y6, Y6
+	VEXTRACTI128 $0x01, Y6, X5
+	VPADDD       X5, X6, X6
+	VPADDD       X4, X6, X6
+	VPSRAD       $0x16, X6, X6
+	VPACKSSDW    X6, X6, X6
+	VPACKUSWB    X6, X6, X6
+	MOVLQSX      16(DX), R9
+	VPEXTRB      $0x00, X6, (AX)(R9*1)
+	VPEXTRB      $0x01, X6, 1(AX)(R9*1)
+	VPEXTRB      $0x02, X6, 2(AX)(R9*1)
+	ADDQ         $0x00000020, DX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA acrossDots3Band0<>+0(SB)/1, $0x00
+DATA acrossDots3Band0<>+1(SB)/1, $0x80
+DATA acrossDots3Band0<>+2(SB)/1, $0x03
+DATA acrossDots3Band0<>+3(SB)/1, $0x80
+DATA acrossDots3Band0<>+4(SB)/1, $0x06
+DATA acrossDots3Band0<>+5(SB)/1, $0x80
+DATA acrossDots3Band0<>+6(SB)/1, $0x09
+DATA acrossDots3Band0<>+7(SB)/1, $0x80
+DATA acrossDots3Band0<>+8(SB)/1, $0x00
+DATA acrossDots3Band0<>+9(SB)/1, $0x80
+DATA acrossDots3Band0<>+10(SB)/1, $0x03
+DATA acrossDots3Band0<>+11(SB)/1, $0x80
+DATA acrossDots3Band0<>+12(SB)/1, $0x06
+DATA acrossDots3Band0<>+13(SB)/1, $0x80
+DATA acrossDots3Band0<>+14(SB)/1, $0x09
+DATA acrossDots3Band0<>+15(SB)/1, $0x80
+DATA acrossDots3Band0<>+16(SB)/1, $0x04
+DATA acrossDots3Band0<>+17(SB)/1, $0x80
+DATA acrossDots3Band0<>+18(SB)/1, $0x07
+DATA acrossDots3Band0<>+19(SB)/1, $0x80
+DATA acrossDots3Band0<>+20(SB)/1, $0x0a
+DATA acrossDots3Band0<>+21(SB)/1, $0x80
+DATA acrossDots3Band0<>+22(SB)/1, $0x0d
+DATA acrossDots3Band0<>+23(SB)/1, $0x80
+DATA acrossDots3Band0<>+24(SB)/1, $0x04
+DATA acrossDots3Band0<>+25(SB)/1, $0x80
+DATA acrossDots3Band0<>+26(SB)/1, $0x07
+DATA acrossDots3Band0<>+27(SB)/1, $0x80
+DATA acrossDots3Band0<>+28(SB)/1, $0x0a
+DATA acrossDots3Band0<>+29(SB)/1, $0x80
+DATA acrossDots3Band0<>+30(SB)/1, $0x0d
+DATA acrossDots3Band0<>+31(SB)/1, $0x80
+GLOBL acrossDots3Band0<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots3Band1<>+0(SB)/1, $0x01
+DATA acrossDots3Band1<>+1(SB)/1, $0x80
+DATA acrossDots3Band1<>+2(SB)/1, $0x04
+DATA acrossDots3Band1<>+3(SB)/1, $0x80
+DATA acrossDots3Band1<>+4(SB)/1, $0x07
+DATA acrossDots3Band1<>+5(SB)/1, $0x80
+DATA acrossDots3Band1<>+6(SB)/1, $0x0a
+DATA acrossDots3Band1<>+7(SB)/1, $0x80
+DATA acrossDots3Band1<>+8(SB)/1, $0x01
+DATA acrossDots3Band1<>+9(SB)/1, $0x80
+DATA acrossDots3Band1<>+10(SB)/1, $0x04
+DATA acrossDots3Band1<>+11(SB)/1, $0x80
+DATA acrossDots3Band1<>+12(SB)/1, $0x07
+DATA acrossDots3Band1<>+13(SB)/1, $0x80
+DATA acrossDots3Band1<>+14(SB)/1, $0x0a
+DATA acrossDots3Band1<>+15(SB)/1, $0x80
+DATA acrossDots3Band1<>+16(SB)/1, $0x05
+DATA acrossDots3Band1<>+17(SB)/1, $0x80
+DATA acrossDots3Band1<>+18(SB)/1, $0x08
+DATA acrossDots3Band1<>+19(SB)/1, $0x80
+DATA acrossDots3Band1<>+20(SB)/1, $0x0b
+DATA acrossDots3Band1<>+21(SB)/1, $0x80
+DATA acrossDots3Band1<>+22(SB)/1, $0x0e
+DATA acrossDots3Band1<>+23(SB)/1, $0x80
+DATA acrossDots3Band1<>+24(SB)/1, $0x05
+DATA acrossDots3Band1<>+25(SB)/1, $0x80
+DATA acrossDots3Band1<>+26(SB)/1, $0x08
+DATA acrossDots3Band1<>+27(SB)/1, $0x80
+DATA acrossDots3Band1<>+28(SB)/1, $0x0b
+DATA acrossDots3Band1<>+29(SB)/1, $0x80
+DATA acrossDots3Band1<>+30(SB)/1, $0x0e
+DATA acrossDots3Band1<>+31(SB)/1, $0x80
+GLOBL acrossDots3Band1<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots3Band2<>+0(SB)/1, $0x02
+DATA acrossDots3Band2<>+1(SB)/1, $0x80
+DATA acrossDots3Band2<>+2(SB)/1, $0x05
+DATA acrossDots3Band2<>+3(SB)/1, $0x80
+DATA acrossDots3Band2<>+4(SB)/1, $0x08
+DATA acrossDots3Band2<>+5(SB)/1, $0x80
+DATA acrossDots3Band2<>+6(SB)/1, $0x0b
+DATA acrossDots3Band2<>+7(SB)/1, $0x80
+DATA acrossDots3Band2<>+8(SB)/1, $0x02
+DATA acrossDots3Band2<>+9(SB)/1, $0x80
+DATA acrossDots3Band2<>+10(SB)/1, $0x05
+DATA acrossDots3Band2<>+11(SB)/1, $0x80
+DATA acrossDots3Band2<>+12(SB)/1, $0x08
+DATA acrossDots3Band2<>+13(SB)/1, $0x80
+DATA acrossDots3Band2<>+14(SB)/1, $0x0b
+DATA acrossDots3Band2<>+15(SB)/1, $0x80
+DATA acrossDots3Band2<>+16(SB)/1, $0x06
+DATA acrossDots3Band2<>+17(SB)/1, $0x80
+DATA acrossDots3Band2<>+18(SB)/1, $0x09
+DATA acrossDots3Band2<>+19(SB)/1, $0x80
+DATA acrossDots3Band2<>+20(SB)/1, $0x0c
+DATA acrossDots3Band2<>+21(SB)/1, $0x80
+DATA acrossDots3Band2<>+22(SB)/1, $0x0f
+DATA acrossDots3Band2<>+23(SB)/1, $0x80
+DATA acrossDots3Band2<>+24(SB)/1, $0x06
+DATA acrossDots3Band2<>+25(SB)/1, $0x80
+DATA acrossDots3Band2<>+26(SB)/1, $0x09
+DATA acrossDots3Band2<>+27(SB)/1, $0x80
+DATA acrossDots3Band2<>+28(SB)/1, $0x0c
+DATA acrossDots3Band2<>+29(SB)/1, $0x80
+DATA acrossDots3Band2<>+30(SB)/1, $0x0f
+DATA acrossDots3Band2<>+31(SB)/1, $0x80
+GLOBL acrossDots3Band2<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots3Shifts<>+0(SB)/1, $0x08
+DATA acrossDots3Shifts<>+1(SB)/1, $0x00
+DATA acrossDots3Shifts<>+2(SB)/1, $0x00
+DATA acrossDots3Shifts<>+3(SB)/1, $0x00
+DATA acrossDots3Shifts<>+4(SB)/1, $0x08
+DATA acrossDots3Shifts<>+5(SB)/1, $0x00
+DATA acrossDots3Shifts<>+6(SB)/1, $0x00
+DATA acrossDots3Shifts<>+7(SB)/1, $0x00
+DATA acrossDots3Shifts<>+8(SB)/1, $0x00
+DATA acrossDots3Shifts<>+9(SB)/1, $0x00
+DATA acrossDots3Shifts<>+10(SB)/1, $0x00
+DATA acrossDots3Shifts<>+11(SB)/1, $0x00
+DATA acrossDots3Shifts<>+12(SB)/1, $0x00
+DATA acrossDots3Shifts<>+13(SB)/1, $0x00
+DATA acrossDots3Shifts<>+14(SB)/1, $0x00
+DATA acrossDots3Shifts<>+15(SB)/1, $0x00
+DATA acrossDots3Shifts<>+16(SB)/1, $0x08
+DATA acrossDots3Shifts<>+17(SB)/1, $0x00
+DATA acrossDots3Shifts<>+18(SB)/1, $0x00
+DATA acrossDots3Shifts<>+19(SB)/1, $0x00
+DATA acrossDots3Shifts<>+20(SB)/1, $0x08
+DATA acrossDots3Shifts<>+21(SB)/1, $0x00
+DATA acrossDots3Shifts<>+22(SB)/1, $0x00
+DATA acrossDots3Shifts<>+23(SB)/1, $0x00
+DATA acrossDots3Shifts<>+24(SB)/1, $0x00
+DATA acrossDots3Shifts<>+25(SB)/1, $0x00
+DATA acrossDots3Shifts<>+26(SB)/1, $0x00
+DATA acrossDots3Shifts<>+27(SB)/1, $0x00
+DATA acrossDots3Shifts<>+28(SB)/1, $0x00
+DATA acrossDots3Shifts<>+29(SB)/1, $0x00
+DATA acrossDots3Shifts<>+30(SB)/1, $0x00
+DATA acrossDots3Shifts<>+31(SB)/1, $0x00
+GLOBL acrossDots3Shifts<>(SB), RODATA|NOPTR, $32
+
 // func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, AVX512VL
 TEXT ·acrossDots4AVX512(SB), NOSPLIT, $0-64
@@ -711,3 +1068,247 @@ DATA acrossDots4Results<>+13(SB)/1, $0x07
 DATA acrossDots4Results<>+14(SB)/1, $0x0b
 DATA acrossDots4Results<>+15(SB)/1, $0x0f
 GLOBL acrossDots4Results<>(SB), RODATA|NOPTR, $16
+
+// func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2
+TEXT ·acrossDots4AVX2(SB), NOSPLIT, $0-64
+	MOVQ    dst+0(FP), AX
+	MOVQ    src+8(FP), CX
+	MOVQ    blocks+16(FP), DX
+	MOVQ    table+24(FP), BX
+	MOVQ    count+32(FP), SI
+	MOVQ    rounds+40(FP), DI
+	MOVQ    step+48(FP), R8
+	VMOVDQU acrossDots4Band0<>+0(SB), Y0
+	VMOVDQU acrossDots4Band1<>+0(SB), Y1
+	VMOVDQU acrossDots4Band2<>+0(SB), Y2
+	VMOVDQU acrossDots4Band3<>+0(SB), Y3
+	VMOVDQU acrossDots4Shifts<>+0(SB), Y4
+	VMOVDQU halfAVX2<>+0(SB), Y5
+	TESTQ   SI, SI
+	JZ      blockDone
+
+block:
+	MOVLQSX (DX), R9
+	ADDQ    CX, R9
+	VPXOR   Y6, Y6, Y6
+	VPXOR   Y7, Y7, Y7
+	VPXOR   Y8, Y8, Y8
+	VPXOR   Y9, Y9, Y9
+	MOVQ    DI, R10
+
+round:
+	VMOVDQU      (BX), Y11
+	VMOVDQU      (R9), X10
+	VINSERTI128  $0x01, 16(R9), Y10, Y10
+	VPSHUFB      Y0, Y10, Y12
+	VPMADDWD     Y11, Y12, Y12
+	VPADDD       Y12, Y6, Y6
+	VPSHUFB      Y1, Y10, Y12
+	VPMADDWD     Y11, Y12, Y12
+	VPADDD       Y12, Y7, Y7
+	VPSHUFB      Y2, Y10, Y12
+	VPMADDWD     Y11, Y12, Y12
+	VPADDD       Y12, Y8, Y8
+	VPSHUFB      Y3, Y10, Y12
+	VPMADDWD     Y11, Y12, Y12
+	VPADDD       Y12, Y9, Y9
+	ADDQ         $0x00000020, BX
+	ADDQ         R8, R9
+	DECQ         R10
+	JNZ          round
+	VPSLLVD      Y4, Y6, Y6
+	VPSLLVD      Y4, Y7, Y7
+	VPSLLVD      Y4, Y8, Y8
+	VPSLLVD      Y4, Y9, Y9
+	VPHADDD      Y7, Y6, Y6
+	VPHADDD      Y9, Y8, Y7
+	VPHADDD      Y7, Y6, Y6
+	VEXTRACTI128 $0x01, Y6, X7
+	VPADDD       X7, X6, X6
+	VPADDD       X5, X6, X6
+	VPSRAD       $0x16, X6, X6
+	VPACKSSDW    X6, X6, X6
+	VPACKUSWB    X6, X6, X6
+	MOVLQSX      16(DX), R9
+	VPEXTRB      $0x00, X6, (AX)(R9*1)
+	VPEXTRB      $0x01, X6, 1(AX)(R9*1)
+	VPEXTRB      $0x02, X6, 2(AX)(R9*1)
+	VPEXTRB      $0x03, X6, 3(AX)(R9*1)
+	ADDQ         $0x00000020, DX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA acrossDots4Band0<>+0(SB)/1, $0x00
+DATA acrossDots4Band0<>+1(SB)/1, $0x80
+DATA acrossDots4Band0<>+2(SB)/1, $0x04
+DATA acrossDots4Band0<>+3(SB)/1, $0x80
+DATA acrossDots4Band0<>+4(SB)/1, $0x08
+DATA acrossDots4Band0<>+5(SB)/1, $0x80
+DATA acrossDots4Band0<>+6(SB)/1, $0x0c
+DATA acrossDots4Band0<>+7(SB)/1, $0x80
+DATA acrossDots4Band0<>+8(SB)/1, $0x00
+DATA acrossDots4Band0<>+9(SB)/1, $0x80
+DATA acrossDots4Band0<>+10(SB)/1, $0x04
+DATA acrossDots4Band0<>+11(SB)/1, $0x80
+DATA acrossDots4Band0<>+12(SB)/1, $0x08
+DATA acrossDots4Band0<>+13(SB)/1, $0x80
+DATA acrossDots4Band0<>+14(SB)/1, $0x0c
+DATA acrossDots4Band0<>+15(SB)/1, $0x80
+DATA acrossDots4Band0<>+16(SB)/1, $0x00
+DATA acrossDots4Band0<>+17(SB)/1, $0x80
+DATA acrossDots4Band0<>+18(SB)/1, $0x04
+DATA acrossDots4Band0<>+19(SB)/1, $0x80
+DATA acrossDots4Band0<>+20(SB)/1, $0x08
+DATA acrossDots4Band0<>+21(SB)/1, $0x80
+DATA acrossDots4Band0<>+22(SB)/1, $0x0c
+DATA acrossDots4Band0<>+23(SB)/1, $0x80
+DATA acrossDots4Band0<>+24(SB)/1, $0x00
+DATA acrossDots4Band0<>+25(SB)/1, $0x80
+DATA acrossDots4Band0<>+26(SB)/1, $0x04
+DATA acrossDots4Band0<>+27(SB)/1, $0x80
+DATA acrossDots4Band0<>+28(SB)/1, $0x08
+DATA acrossDots4Band0<>+29(SB)/1, $0x80
+DATA acrossDots4Band0<>+30(SB)/1, $0x0c
+DATA acrossDots4Band0<>+31(SB)/1, $0x80
+GLOBL acrossDots4Band0<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots4Band1<>+0(SB)/1, $0x01
+DATA acrossDots4Band1<>+1(SB)/1, $0x80
+DATA acrossDots4Band1<>+2(SB)/1, $0x05
+DATA acrossDots4Band1<>+3(SB)/1, $0x80
+DATA acrossDots4Band1<>+4(SB)/1, $0x09
+DATA acrossDots4Band1<>+5(SB)/1, $0x80
+DATA acrossDots4Band1<>+6(SB)/1, $0x0d
+DATA acrossDots4Band1<>+7(SB)/1, $0x80
+DATA acrossDots4Band1<>+8(SB)/1, $0x01
+DATA acrossDots4Band1<>+9(SB)/1, $0x80
+DATA acrossDots4Band1<>+10(SB)/1, $0x05
+DATA acrossDots4Band1<>+11(SB)/1, $0x80
+DATA acrossDots4Band1<>+12(SB)/1, $0x09
+DATA acrossDots4Band1<>+13(SB)/1, $0x80
+DATA acrossDots4Band1<>+14(SB)/1, $0x0d
+DATA acrossDots4Band1<>+15(SB)/1, $0x80
+DATA acrossDots4Band1<>+16(SB)/1, $0x01
+DATA acrossDots4Band1<>+17(SB)/1, $0x80
+DATA acrossDots4Band1<>+18(SB)/1, $0x05
+DATA acrossDots4Band1<>+19(SB)/1, $0x80
+DATA acrossDots4Band1<>+20(SB)/1, $0x09
+DATA acrossDots4Band1<>+21(SB)/1, $0x80
+DATA acrossDots4Band1<>+22(SB)/1, $0x0d
+DATA acrossDots4Band1<>+23(SB)/1, $0x80
+DATA acrossDots4Band1<>+24(SB)/1, $0x01
+DATA acrossDots4Band1<>+25(SB)/1, $0x80
+DATA acrossDots4Band1<>+26(SB)/1, $0x05
+DATA acrossDots4Band1<>+27(SB)/1, $0x80
+DATA acrossDots4Band1<>+28(SB)/1, $0x09
+DATA acrossDots4Band1<>+29(SB)/1, $0x80
+DATA acrossDots4Band1<>+30(SB)/1, $0x0d
+DATA acrossDots4Band1<>+31(SB)/1, $0x80
+GLOBL acrossDots4Band1<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots4Band2<>+0(SB)/1, $0x02
+DATA acrossDots4Band2<>+1(SB)/1, $0x80
+DATA acrossDots4Band2<>+2(SB)/1, $0x06
+DATA acrossDots4Band2<>+3(SB)/1, $0x80
+DATA acrossDots4Band2<>+4(SB)/1, $0x0a
+DATA acrossDots4Band2<>+5(SB)/1, $0x80
+DATA acrossDots4Band2<>+6(SB)/1, $0x0e
+DATA acrossDots4Band2<>+7(SB)/1, $0x80
+DATA acrossDots4Band2<>+8(SB)/1, $0x02
+DATA acrossDots4Band2<>+9(SB)/1, $0x80
+DATA acrossDots4Band2<>+10(SB)/1, $0x06
+DATA acrossDots4Band2<>+11(SB)/1, $0x80
+DATA acrossDots4Band2<>+12(SB)/1, $0x0a
+DATA acrossDots4Band2<>+13(SB)/1, $0x80
+DATA acrossDots4Band2<>+14(SB)/1, $0x0e
+DATA acrossDots4Band2<>+15(SB)/1, $0x80
+DATA acrossDots4Band2<>+16(SB)/1, $0x02
+DATA acrossDots4Band2<>+17(SB)/1, $0x80
+DATA acrossDots4Band2<>+18(SB)/1, $0x06
+DATA acrossDots4Band2<>+19(SB)/1, $0x80
+DATA acrossDots4Band2<>+20(SB)/1, $0x0a
+DATA acrossDots4Band2<>+21(SB)/1, $0x80
+DATA acrossDots4Band2<>+22(SB)/1, $0x0e
+DATA acrossDots4Band2<>+23(SB)/1, $0x80
+DATA acrossDots4Band2<>+24(SB)/1, $0x02
+DATA acrossDots4Band2<>+25(SB)/1, $0x80
+DATA acrossDots4Band2<>+26(SB)/1, $0x06
+DATA acrossDots4Band2<>+27(SB)/1, $0x80
+DATA acrossDots4Band2<>+28(SB)/1, $0x0a
+DATA acrossDots4Band2<>+29(SB)/1, $0x80
+DATA acrossDots4Band2<>+30(SB)/1, $0x0e
+DATA acrossDots4Band2<>+31(SB)/1, $0x80
+GLOBL acrossDots4Band2<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots4Band3<>+0(SB)/1, $0x03
+DATA acrossDots4Band3<>+1(SB)/1, $0x80
+DATA acrossDots4Band3<>+2(SB)/1, $0x07
+DATA acrossDots4Band3<>+3(SB)/1, $0x80
+DATA acrossDots4Band3<>+4(SB)/1, $0x0b
+DATA acrossDots4Band3<>+5(SB)/1, $0x80
+DATA acrossDots4Band3<>+6(SB)/1, $0x0f
+DATA acrossDots4Band3<>+7(SB)/1, $0x80
+DATA acrossDots4Band3<>+8(SB)/1, $0x03
+DATA acrossDots4Band3<>+9(SB)/1, $0x80
+DATA acrossDots4Band3<>+10(SB)/1, $0x07
+DATA acrossDots4Band3<>+11(SB)/1, $0x80
+DATA acrossDots4Band3<>+12(SB)/1, $0x0b
+DATA acrossDots4Band3<>+13(SB)/1, $0x80
+DATA acrossDots4Band3<>+14(SB)/1, $0x0f
+DATA acrossDots4Band3<>+15(SB)/1, $0x80
+DATA acrossDots4Band3<>+16(SB)/1, $0x03
+DATA acrossDots4Band3<>+17(SB)/1, $0x80
+DATA acrossDots4Band3<>+18(SB)/1, $0x07
+DATA acrossDots4Band3<>+19(SB)/1, $0x80
+DATA acrossDots4Band3<>+20(SB)/1, $0x0b
+DATA acrossDots4Band3<>+21(SB)/1, $0x80
+DATA acrossDots4Band3<>+22(SB)/1, $0x0f
+DATA acrossDots4Band3<>+23(SB)/1, $0x80
+DATA acrossDots4Band3<>+24(SB)/1, $0x03
+DATA acrossDots4Band3<>+25(SB)/1, $0x80
+DATA acrossDots4Band3<>+26(SB)/1, $0x07
+DATA acrossDots4Band3<>+27(SB)/1, $0x80
+DATA acrossDots4Band3<>+28(SB)/1, $0x0b
+DATA acrossDots4Band3<>+29(SB)/1, $0x80
+DATA acrossDots4Band3<>+30(SB)/1, $0x0f
+DATA acrossDots4Band3<>+31(SB)/1, $0x80
+GLOBL acrossDots4Band3<>(SB), RODATA|NOPTR, $32
+
+DATA acrossDots4Shifts<>+0(SB)/1, $0x08
+DATA acrossDots4Shifts<>+1(SB)/1, $0x00
+DATA acrossDots4Shifts<>+2(SB)/1, $0x00
+DATA acrossDots4Shifts<>+3(SB)/1, $0x00
+DATA acrossDots4Shifts<>+4(SB)/1, $0x08
+DATA acrossDots4Shifts<>+5(SB)/1, $0x00
+DATA acrossDots4Shifts<>+6(SB)/1, $0x00
+DATA acrossDots4Shifts<>+7(SB)/1, $0x00
+DATA acrossDots4Shifts<>+8(SB)/1, $0x00
+DATA acrossDots4Shifts<>+9(SB)/1, $0x00
+DATA acrossDots4Shifts<>+10(SB)/1, $0x00
+DATA acrossDots4Shifts<>+11(SB)/1, $0x00
+DATA acrossDots4Shifts<>+12(SB)/1, $0x00
+DATA acrossDots4Shifts<>+13(SB)/1, $0x00
+DATA acrossDots4Shifts<>+14(SB)/1, $0x00
+DATA acrossDots4Shifts<>+15(SB)/1, $0x00
+DATA acrossDots4Shifts<>+16(SB)/1, $0x08
+DATA acrossDots4Shifts<>+17(SB)/1, $0x00
+DATA acrossDots4Shifts<>+18(SB)/1, $0x00
+DATA acrossDots4Shifts<>+19(SB)/1, $0x00
+DATA acrossDots4Shifts<>+20(SB)/1, $0x08
+DATA acrossDots4Shifts<>+21(SB)/1, $0x00
+DATA acrossDots4Shifts<>+22(SB)/1, $0x00
+DATA acrossDots4Shifts<>+23(SB)/1, $0x00
+DATA acrossDots4Shifts<>+24(SB)/1, $0x00
+DATA acrossDots4Shifts<>+25(SB)/1, $0x00
+DATA acrossDots4Shifts<>+26(SB)/1, $0x00
+DATA acrossDots4Shifts<>+27(SB)/1, $0x00
+DATA acrossDots4Shifts<>+28(SB)/1, $0x00
+DATA acrossDots4Shifts<>+29(SB)/1, $0x00
+DATA acrossDots4Shifts<>+30(SB)/1, $0x00
+DATA acrossDots4Shifts<>+31(SB)/1, $0x00
+GLOBL acrossDots4Shifts<>(SB), RODATA|NOPTR, $32

@@ -1,5 +1,7 @@
 package kernels
 
+import "halorun/kernels/orient"
+
 var _ = register(Definition{
 	Name: "flip", Order: 65, Label: "Mirror", Group: groupSize, Aliases: []string{"mirror"}, Border: BorderNone,
 	Doc: "swaps left and right, or top and bottom (flip)",
@@ -29,7 +31,7 @@ func (m flipped) Place() Placement        { return Placement{-1, 0, float64(m.in
 func (m flipped) Apply(dst, src [][]byte, _ Rows) {
 	for i, row := range dst {
 		copy(row, src[i])
-		reversePixels(row, m.in.Channels)
+		orient.Reverse(row, m.in.Channels)
 	}
 }
 

@@ -73,14 +73,18 @@ func (k *Kept) Row(y int, dst []byte) error {
 // Area fills dst, one slice for each row, with an area of the kept rows.
 func (k *Kept) Area(a Area, dst [][]byte) error {
 	from, to := a.Columns.Lo*k.shape.Channels, a.Columns.Hi*k.shape.Channels
-	for i, part := range dst {
-		if k.file != nil {
-			if err := k.file.read(a.Rows.Lo+i, from, part); err != nil {
-				return err
-			}
-			continue
+	if k.file == nil {
+		at := k.number(a.Rows.Lo) * k.shape.RowBytes() // the rows of an area lie in one run
+		for _, part := range dst {
+			copy(part, k.all[at+from:at+to])
+			at += k.shape.RowBytes()
 		}
-		copy(part, k.row(a.Rows.Lo + i)[from:to])
+		return nil
+	}
+	for i, part := range dst {
+		if err := k.file.read(a.Rows.Lo+i, from, part); err != nil {
+			return err
+		}
 	}
 	return nil
 }

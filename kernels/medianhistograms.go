@@ -17,10 +17,7 @@ type medianHistograms struct {
 	in     Shape
 	pixels int // of a row at a time
 	strips []columnHistograms
-	// kept is true if each strip has its own histograms, which are valid for row next. Otherwise
-	// all strips use the same memory in turn.
-	kept   bool
-	next   int
+	next   int // the row for which the histograms are valid
 	plus   []byte
 	zeros  []byte
 	window windowCounts
@@ -29,7 +26,6 @@ type medianHistograms struct {
 const (
 	medianBins   = 16 // in the coarse histogram, and in each fine one
 	medianPixels = 512
-	medianKept   = 32 << 20 // largest size in bytes of histograms that are kept between calls
 )
 
 // columnHistograms holds the histograms of consecutive columns of one channel, in planes with 16
@@ -61,10 +57,6 @@ func newMedianHistograms(size int, in Shape) *medianHistograms {
 	m := &medianHistograms{size: size, in: in, pixels: min(medianPixels, in.Width), next: -1}
 	columns := m.pixels + size - 1
 	strips := (in.Width + m.pixels - 1) / m.pixels * in.Channels
-	m.kept = strips*columns*(medianBins+1)*medianBins <= medianKept
-	if !m.kept {
-		strips = 1
-	}
 	for range strips {
 		m.strips = append(m.strips, newColumnHistograms(columns))
 	}
@@ -78,15 +70,13 @@ func newMedianHistograms(size int, in Shape) *medianHistograms {
 // Apply implements Applier. The outer loop goes over strips, so that their histograms stay in the
 // cache.
 func (m *medianHistograms) Apply(dst, src [][]byte, out Rows) {
-	goesOn := m.kept && out.Lo == m.next
+	goesOn := out.Lo == m.next
 	m.next = out.Hi
 	i := 0
 	for lo := 0; lo < m.in.Width; lo += m.pixels {
 		for channel := range m.in.Channels {
 			m.strip(&m.strips[i], dst, src, lo, channel, goesOn)
-			if m.kept {
-				i++
-			}
+			i++
 		}
 	}
 }
@@ -186,11 +176,12 @@ func (m *medianHistograms) row(dst []byte, h *columnHistograms, n int) {
 		return
 	}
 	w := &m.window
-	w.coarse = w.none
+	var coarse laneCounts
 	for i := range m.size - 1 {
-		for bin, v := range h.planes[i*medianBins:][:medianBins] {
-			w.coarse[bin] += uint16(v)
-		}
+		coarse.add(at(h.planes, i*medianBins, medianBins))
+	}
+	for bin := range w.coarse {
+		w.coarse[bin] = countBias + uint16(coarse.at(bin))
 	}
 	for i := range w.at {
 		w.at[i] = -1 << 30

@@ -145,7 +145,7 @@ func windowPasses(size, channels int) (passes [][]int) {
 // many rows below.
 func (e *extremes) apply(dst [][]byte, dstFirst int, src [][]byte, srcFirst, lo, hi int) {
 	from, to := max(lo, e.reach), min(hi, e.in.RowBytes()-e.reach)
-	if e.squares == nil || to-from < squaresLeast {
+	if e.squares == nil || to-from < squaresLeast || e.in.RowBytes() <= shortRow {
 		e.inTwoPasses(dst, dstFirst, src, srcFirst, lo, hi)
 		return
 	}

@@ -147,7 +147,7 @@ func (b Border) String() string {
 
 // At maps index i, which may lie outside [0, n), to the index in [0, n) that replaces it.
 func (b Border) At(i, n int) int {
-	if b == BorderReflect101 && n > 1 {
+	if b == BorderReflect101 && n > 1 && uint(i) >= uint(n) {
 		period := 2 * (n - 1)
 		i = ((i % period) + period) % period
 		return min(i, period-i)

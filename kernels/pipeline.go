@@ -42,6 +42,9 @@ func NewPipelineOver(s Stage, lend Lender) *Pipeline {
 func newPipeline(s Stage, last puller) *Pipeline {
 	var final *node
 	for _, step := range s.Steps {
+		if _, copies := step.Op.(keep); copies {
+			continue
+		}
 		in := &window{puller: last, stride: stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
 		final = &node{before: final, in: in, op: step.Op, apply: step.Op.Bind(step.In)}
 		last = puller{height: step.Out.Height, fill: final.fill}
@@ -181,6 +184,11 @@ func (n *node) fill(out Rows, dst [][]byte) error {
 	if err := n.in.hold(need.Clamp(n.in.height)); err != nil {
 		return err
 	}
+	if need.Len() > 0 && need == need.Clamp(n.in.height) {
+		n.src = append(n.src[:0], n.in.rows[:need.Len()]...)
+		n.apply.Apply(dst, n.src, out)
+		return nil
+	}
 	n.src = n.src[:0]
 	border := n.op.Border()
 	for y := need.Lo; y < need.Hi; y++ {
@@ -198,6 +206,7 @@ type window struct {
 	lo       int
 	rows     [][]byte // rows lo, lo+1, …
 	free     [][]byte
+	packed   [][]byte // if rows are short: adjacent rows, of which rows is a part
 }
 
 func (w *window) row(y int) []byte { return w.rows[y-w.lo] }
@@ -222,16 +231,61 @@ func (w *window) hold(want Rows) error {
 		}
 		return nil
 	}
-	w.allocate(missing.Len())
 	first := len(w.rows)
+	if w.packs() {
+		w.extend(want.Len())
+		return w.fill(missing, w.rows[first:])
+	}
+	w.allocate(missing.Len())
 	keep := len(w.free) - missing.Len()
 	w.rows = append(w.rows, w.free[keep:]...)
 	w.free = w.free[:keep]
 	return w.fill(missing, w.rows[first:])
 }
 
+// shortRow is the size in bytes up to which handling a row costs more than copying it.
+const shortRow = 512
+
+// packs reports whether rows lie in order and without gaps, so that many are read or computed at once.
+func (w *window) packs() bool { return w.lend == nil && w.rowBytes <= shortRow }
+
+// extend makes a window that packs hold n rows. At the end of its memory, rows move to the beginning.
+func (w *window) extend(n int) {
+	if n > cap(w.rows) {
+		if 2*n > len(w.packed) {
+			slab := aligned(2 * n * w.rowBytes)
+			w.packed = make([][]byte, 2*n)
+			for i := range w.packed {
+				w.packed[i] = slab[i*w.rowBytes:][:w.rowBytes]
+			}
+		}
+		for i, row := range w.rows {
+			copy(w.packed[i], row)
+		}
+		w.rows = w.packed
+	}
+	w.rows = w.rows[:n]
+}
+
+// joined returns rows of one length as one slice, or nil unless they are short and adjacent in memory.
+func joined(rows [][]byte) []byte {
+	if len(rows) < 2 || len(rows[0]) > shortRow || cap(rows[0]) < len(rows)*len(rows[0]) {
+		return nil
+	}
+	for i, row := range rows {
+		if distance(rows[0], row) != i*len(row) {
+			return nil
+		}
+	}
+	return rows[0][:len(rows)*len(rows[0])]
+}
+
 // drop drops the first n rows.
 func (w *window) drop(n int) {
+	if w.packs() {
+		w.rows = w.rows[n:]
+		return
+	}
 	if w.lend == nil {
 		w.free = append(w.free, w.rows[:n]...)
 	}

@@ -23,6 +23,10 @@ func (p pointwise) Bind(Shape) Applier   { return p }
 
 // Apply implements Applier.
 func (p pointwise) Apply(dst, src [][]byte, _ Rows) {
+	if to, from := joined(dst), joined(src); to != nil && from != nil {
+		p.row(to, from)
+		return
+	}
 	for i, d := range dst {
 		p.row(d, src[i])
 	}

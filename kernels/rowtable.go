@@ -199,7 +199,7 @@ const stripBytes = 16 << 10
 func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, condensed []byte) {
 	strip := max(1, stripBytes/t.size)
 	if t.copies != nil {
-		strip = len(t.blocks)
+		strip = max(strip, 64) // so that each round copies many pixels
 	}
 	first := usedFrom(0, len(dst), y, used)
 	if first < len(dst) {
@@ -207,6 +207,7 @@ func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, cond
 	}
 	for b := 0; b < len(t.blocks); b += strip {
 		count := min(strip, len(t.blocks)-b)
+		lo, hi := t.pixelsOf(b, count)
 		for i := first; i < len(dst); {
 			next := usedFrom(i+1, len(dst), y, used)
 			from, ahead := src[i], 0
@@ -214,13 +215,23 @@ func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, cond
 				ahead = distance(from, src[next])
 			}
 			for r, offsets := range t.copies {
-				copyPixels(condensed[r*t.step:(r+1)*t.step], src[i], offsets, t.unit, ahead)
+				copyPixels(condensed[r*t.step+lo*t.unit:(r+1)*t.step], src[i], offsets[lo:hi], t.unit, ahead)
 				from, ahead = condensed, 0
 			}
 			t.run(&dst[i][0], &from[0], (*byte)(unsafe.Pointer(&t.blocks[b])), &t.table[b*t.size], count, t.rounds, t.step, ahead)
 			i = next
 		}
 	}
+}
+
+// pixelsOf returns the pixels of the result that must be condensed for count blocks from block b on.
+func (t *rowTable) pixelsOf(b, count int) (lo, hi int) {
+	if t.copies == nil {
+		return 0, 0
+	}
+	bands := t.unit / t.kind.taps
+	first, last := int(t.blocks[b].result)/t.kind.bytes, int(t.blocks[b+count-1].result)/t.kind.bytes
+	return first / bands, (last + t.vector/t.kind.lane + bands - 1) / bands
 }
 
 // bitsOf returns a weight of float32 as it is.

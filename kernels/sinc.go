@@ -1,6 +1,9 @@
 package kernels
 
-import "math"
+import (
+	"math"
+	"sync"
+)
 
 // sincResized returns the ops of filter lanczos3. Its window widens when a side shrinks, so that
 // the result does not alias. With 8 bits, the samples are those of Pillow's LANCZOS: first rows are
@@ -47,35 +50,36 @@ func fixedSinc(w float64) float32 { return float32(math.Round(w * (1 << sincBits
 func wholeSinc(w float32) int32 { return int32(w) }
 
 func newSincAcross(a *axis, bands int) *across {
-	w := a.fixed(wholeSinc)
+	w := sync.OnceValue(func() windows { return a.fixed(wholeSinc) })
 	return &across{
 		axis: a, bands: bands, bytes: [2]int{1, 1},
-		table: newMeanTable(path, w, a.in, bands),
-		row:   func(dst, src []byte) { w.means(dst, src, bands) },
+		table: sync.OnceValue(func() *rowTable { return newMeanTable(path, w(), a.in, bands) }),
+		row:   func(dst, src []byte) { w().means(dst, src, bands) },
 		plain: sincMean,
 	}
 }
 
 func newSincDown(a *axis, bands int) *down {
-	whole := a.whole(wholeSinc)
-	var split []int32 // for routines: two numbers for each pair of rows
-	starts := make([]int, a.out)
-	for i := range a.out {
-		starts[i] = len(split)
-		for weights := whole[a.ends[i]:a.ends[i+1]]; len(weights) > 0; weights = weights[min(2, len(weights)):] {
-			second := int32(0)
-			if len(weights) > 1 {
-				second = weights[1]
-			}
-			for _, part := range splitWeights(weights[0], second) {
-				split = append(split, int32(part))
+	whole := make([]int32, len(a.weights))
+	split := make([]int32, len(a.weights)+a.out) // for routines: two numbers for each pair of rows
+	prepare := onDemand(a.out, func(i int) {
+		_, weights := a.of(i)
+		for j, w := range weights {
+			whole[a.ends[i]+j] = wholeSinc(w)
+		}
+		for j := 0; j < len(weights); j += 2 {
+			var pair [2]int32
+			copy(pair[:], whole[a.ends[i]+j:a.ends[i+1]])
+			for k, part := range splitWeights(pair[0], pair[1]) {
+				split[a.ends[i]+i+j+k] = int32(part)
 			}
 		}
-	}
+	})
 	d := &down{axis: a, bands: bands, bytes: 1, routines: downCodes[path]}
 	d.mix = func(dst []byte, src [][]byte, i int) {
+		prepare(i)
 		if code := d.code(len(dst)); code != nil {
-			code.means(&dst[0], slicesOf(src), &split[starts[i]], (len(src)+1)/2, len(dst))
+			code.means(&dst[0], slicesOf(src), &split[a.ends[i]+i], (len(src)+1)/2, len(dst))
 			return
 		}
 		mixWhole[uint8](dst, src, whole[a.ends[i]:a.ends[i+1]])
@@ -122,22 +126,25 @@ func sincAxis(in, out int, convert func(float64) float32) *axis {
 	a := newAxis(in, out)
 	f := float64(in) / float64(out)
 	wide := max(f, 1)
+	centreOf := func(i int) float64 { return float64((float64(i) + 0.5) * f) }
 	for i := range out {
-		centre := float64((float64(i) + 0.5) * f)
-		from := max(int(centre-float64(support*wide)+0.5), 0)
-		to := min(int(centre+float64(support*wide)+0.5), in)
-		exact, sum := make([]float64, to-from), 0.0
+		from := max(int(centreOf(i)-float64(support*wide)+0.5), 0)
+		to := min(int(centreOf(i)+float64(support*wide)+0.5), in)
+		a.first, a.ends = append(a.first, from), append(a.ends, a.ends[i]+to-from)
+	}
+	a.weights = make([]float32, a.ends[out])
+	a.prepare = onDemand(out, func(i int) {
+		centre, from := centreOf(i), a.first[i]
+		exact, sum := make([]float64, a.taps(i)), 0.0
 		for j := range exact {
 			if x := float64((float64(j+from) - centre + 0.5) * (1 / wide)); x >= -support && x < support {
 				exact[j] = float64(sinc(x) * sinc(x/support))
 			}
 			sum += exact[j]
 		}
-		weights := make([]float32, len(exact))
 		for j, w := range exact {
-			weights[j] = convert(w / sum)
+			a.weights[a.ends[i]+j] = convert(w / sum)
 		}
-		a.add(from, weights...)
-	}
+	})
 	return a
 }

@@ -387,8 +387,6 @@ func TestRowsInAnyOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(8, 8))
 	s := Shape{600, 60, 3}
 	rows := noisy(rng, s)
-	forgetful := newMedianHistograms(9, s)
-	forgetful.kept, forgetful.strips = false, forgetful.strips[:1]
 	for _, c := range []struct {
 		name string
 		op   Op
@@ -397,7 +395,6 @@ func TestRowsInAnyOrder(t *testing.T) {
 		{"box", boxFilter{9}, boxFilter{9}.Bind(s)},
 		{"median of 5", medianFilter{5}, medianFilter{5}.Bind(s)},
 		{"median", medianFilter{9}, medianFilter{9}.Bind(s)},
-		{"median that forgets", medianFilter{9}, forgetful},
 		{"tophat", morphologicalDifference{rectangle{9, 9}, nil, []bool{erosion, dilation}}, nil},
 		{"bilateral", newBilateral(3, 75, 75, 3), nil},
 	} {

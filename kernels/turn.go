@@ -1,6 +1,6 @@
 package kernels
 
-import "slices"
+import "halorun/kernels/orient"
 
 // turn is a Rearranged that transposes a picture, or not, and then swaps left and right, top and
 // bottom, or both.
@@ -74,7 +74,7 @@ func (t *turn) areas(out Rows) []Block {
 // copy computes a block of the result.
 func (t *turn) copy(dst, src [][]byte, _ Block) {
 	if t.transposes {
-		transpose(dst, src, t.in.Channels, t.mirrors, t.flips)
+		orient.Transpose(dst, src, t.in.Channels, t.mirrors, t.flips)
 		return
 	}
 	for i, row := range dst {
@@ -84,57 +84,7 @@ func (t *turn) copy(dst, src [][]byte, _ Block) {
 		}
 		copy(row, from)
 		if t.mirrors {
-			reversePixels(row, t.in.Channels)
-		}
-	}
-}
-
-// reversePixels reverses the pixels of a row.
-func reversePixels(row []byte, size int) {
-	for i, j := 0, len(row)-size; i < j; i, j = i+size, j-size {
-		for c := range size {
-			row[i+c], row[j+c] = row[j+c], row[i+c]
-		}
-	}
-}
-
-// transpose makes columns of src the rows of dst, in the opposite order if flips is set. mirrors
-// reverses the rows of dst.
-func transpose(dst, src [][]byte, size int, mirrors, flips bool) {
-	var strip [16][]byte // rows of the input, whose parts then stay in the cache
-	for top := 0; top < len(src); top += len(strip) {
-		rows := strip[:copy(strip[:], src[top:])]
-		x := top
-		if mirrors {
-			slices.Reverse(rows)
-			x = len(src) - top - len(rows)
-		}
-		for y, row := range dst {
-			column := y
-			if flips {
-				column = len(dst) - 1 - y
-			}
-			copyColumn(row[x*size:], rows, column*size, size)
-		}
-	}
-}
-
-// copyColumn copies the pixel at the given byte of each row.
-func copyColumn(dst []byte, rows [][]byte, at, size int) {
-	switch size {
-	case 1:
-		dst = dst[:len(rows)]
-		for i, row := range rows {
-			dst[i] = row[at]
-		}
-	case 3:
-		for _, row := range rows {
-			*(*[3]byte)(dst) = *(*[3]byte)(row[at:])
-			dst = dst[3:]
-		}
-	default:
-		for i, row := range rows {
-			copy(dst[i*size:(i+1)*size], row[at:])
+			orient.Reverse(row, t.in.Channels)
 		}
 	}
 }

@@ -72,6 +72,14 @@ func (w *warp) step(x int) position {
 	return position{fixedPoint(w.inverse[0] * float64(x)), fixedPoint(w.inverse[3] * float64(x))}
 }
 
+func (w *warp) steps(columns Rows) []position {
+	steps := make([]position, columns.Len())
+	for i := range steps {
+		steps[i] = w.step(columns.Lo + i)
+	}
+	return steps
+}
+
 func (p position) plus(step position) origin {
 	x, y := (p.x+step.x)>>5, (p.y+step.y)>>5
 	return origin{x >> 5, y >> 5, x & 31, y & 31}
@@ -135,9 +143,9 @@ func (w *warp) around(out Area) Area {
 }
 
 // neighbour returns the pixel (x, y) of the input, for a block with the rows src.
-func (w *warp) neighbour(src [][]byte, b Block, x, y int) []byte {
-	x, y = x-b.In.Columns.Lo, y-b.In.Rows.Lo
-	if y < 0 || y >= len(src) || x < 0 || x >= b.In.Columns.Len() {
+func (w *warp) neighbour(src [][]byte, in *Area, x, y int) []byte {
+	x, y = x-in.Columns.Lo, y-in.Rows.Lo
+	if y < 0 || y >= len(src) || x < 0 || x >= in.Columns.Len() {
 		return w.pixel
 	}
 	return src[y][x*w.in.Channels:][:w.in.Channels]
@@ -146,27 +154,35 @@ func (w *warp) neighbour(src [][]byte, b Block, x, y int) []byte {
 // fillWarped computes a block of the result.
 func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 	size := w.in.Channels
-	inside := b.In == w.around(b.Out) // so that no pixel outside the picture is needed
-	around := make([]byte, 4*size)    // two pixels above two
-	steps := make([]position, b.Out.Columns.Len())
-	for i := range steps {
-		steps[i] = w.step(b.Out.Columns.Lo + i)
+	if b.In.Empty() && sizeOf[T]() == 1 {
+		for _, row := range dst {
+			for n := copy(row, w.pixel); n < len(row); n *= 2 {
+				copy(row[n:], row[:n])
+			}
+		}
+		return
 	}
+	width := b.In.Columns.Len()
+	around := make([]byte, 4*size) // two pixels above two
+	steps := w.steps(b.Out.Columns)
 	for i, row := range dst {
 		start := w.start(b.Out.Rows.Lo + i)
 		for x, step := range steps {
 			o := start.plus(step)
 			upper, lower := around[:2*size], around[2*size:]
-			if inside {
-				x, y := (o.x-b.In.Columns.Lo)*size, o.y-b.In.Rows.Lo
-				upper, lower = src[y][x:][:2*size], src[y+1][x:][:2*size]
-			} else {
-				copy(upper, w.neighbour(src, b, o.x, o.y))
-				copy(upper[size:], w.neighbour(src, b, o.x+1, o.y))
-				copy(lower, w.neighbour(src, b, o.x, o.y+1))
-				copy(lower[size:], w.neighbour(src, b, o.x+1, o.y+1))
-			}
 			to := row[x*size:][:size]
+			switch x, y := o.x-b.In.Columns.Lo, o.y-b.In.Rows.Lo; {
+			case x >= 0 && y >= 0 && x+1 < width && y+1 < len(src):
+				upper, lower = src[y][x*size:][:2*size], src[y+1][x*size:][:2*size]
+			case sizeOf[T]() == 1 && (x < -1 || y < -1 || x >= width || y >= len(src)):
+				copy(to, w.pixel)
+				continue
+			default:
+				copy(upper, w.neighbour(src, &b.In, o.x, o.y))
+				copy(upper[size:], w.neighbour(src, &b.In, o.x+1, o.y))
+				copy(lower, w.neighbour(src, &b.In, o.x, o.y+1))
+				copy(lower[size:], w.neighbour(src, &b.In, o.x+1, o.y+1))
+			}
 			if sizeOf[T]() == 1 {
 				meanOfBytes(to, upper, lower, o.right, o.down)
 			} else {

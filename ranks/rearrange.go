@@ -37,12 +37,11 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 	return min(max(1, int(j.rearrangedBytes())/in.RowBytes()), most, in.Height)
 }
 
-// openRearranged is openReaders for a stage that rearranges its source. A rank that has the whole
-// source reads areas of it. The other ranks receive the blocks that make up their rows, also those
-// of their own rows.
+// openRearranged is openReaders for a stage that rearranges its source. A rank reads the blocks
+// whose rows it has, and receives the others.
 func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan StagePlan, s supply) []laneReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
-	hasAll := func(rank int) bool { return s.owned[rank].len() == source.Height }
+	has := func(rank int, a kernels.Area) bool { return s.owned[rank].within(a.Rows).len() == a.Rows.Len() }
 	var lent rowBuffers
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		defer r.meter.time(compute)()
@@ -58,12 +57,12 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 		}
 		flow := comm.Flow{Have: s.have}
 		for to := range r.world.Size() {
-			if hasAll(to) {
+			if s.owned[to].len() == source.Height {
 				continue
 			}
 			for _, c := range chunksOf(to) {
 				for _, b := range op.Blocks(c) {
-					if !b.In.Empty() {
+					if !b.In.Empty() && !has(to, b.In) {
 						flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: comm.Rect{
 							Y0: int64(b.In.Rows.Lo), Y1: int64(b.In.Rows.Hi),
 							X0: int64(b.In.Columns.Lo * source.Channels), X1: int64(b.In.Columns.Hi * source.Channels),
@@ -75,12 +74,13 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 		mover := r.world.NewMover(r.tag(), flow, lend)
 		mover.Done = lent.put
 		g.Go(func() error { return mover.Serve(ctx) })
-		area, fetched := s.area, 0
-		if !hasAll(r.world.Rank()) {
-			area = func(_ kernels.Area, dst [][]byte) error {
-				fetched++
-				return mover.Fetch(ctx, fetched-1, dst)
+		fetched := 0
+		area := func(a kernels.Area, dst [][]byte) error {
+			if has(r.world.Rank(), a) {
+				return s.area(a, dst)
 			}
+			fetched++
+			return mover.Fetch(ctx, fetched-1, dst)
 		}
 		read, mine := st.Rearranged(area), chunksOf(r.world.Rank())
 		readers[lane] = laneReader{supply: s, sent: fetchChunks(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {

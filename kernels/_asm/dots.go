@@ -19,6 +19,7 @@ const (
 func dots() {
 	for _, bands := range []int{1, 3, 4} {
 		dotsOf(bands)
+		wordDotsOf(bands)
 	}
 }
 
@@ -103,6 +104,76 @@ func dotsOf(bands int) {
 		to := GP64()
 		MOVLQSX(Mem{Base: blocks, Disp: rowBlockResult}, to)
 		VMOVDQU8(sum.AsX(), written, Mem{Base: dst, Index: to, Scale: 1})
+		advance(rowBlockSize, blocks)
+	})
+	end()
+}
+
+// wordDotsOf generates dots for AVX2. A round has eight neighbours, four in each half of a vector. For
+// each band, a half holds their samples twice: for the upper bits of the weights, and for the lowest 8.
+func wordDotsOf(bands int) {
+	w := avx2
+	name := fmt.Sprint("acrossDots", bands)
+	w.routine(name, "(dst, src, blocks, table *byte, count, rounds, step, next int)",
+		fmt.Sprintf("is like %sAVX512, for blocks of one pixel.", name))
+	dst, src, blocks, weights := arg("dst"), arg("src"), arg("blocks"), arg("table")
+	count, rounds, step := arg("count"), arg("rounds"), arg("step")
+	second := max(0, 8*bands-16) // where the second half is loaded, so that it ends with the round
+	var picks []VecVirtual
+	for band := range bands {
+		picks = append(picks, w.load(table(fmt.Sprint(name, "Band", band), places(32, func(i int) int {
+			if i%2 == 1 {
+				return none
+			}
+			return (i/16*4+i/2%4)*bands + band - i/16*second
+		}))))
+	}
+	shifts := w.load(table(name+"Shifts", places(32, func(i int) int { return [16]int{0: 8, 4: 8}[i%16] })))
+	half := w.load(w.half())
+	each("block", count, func() {
+		from, left, to := GP64(), GP64(), GP64()
+		MOVLQSX(Mem{Base: blocks, Disp: rowBlockSource}, from)
+		ADDQ(src, from)
+		var sums []VecVirtual
+		for range bands {
+			sums = append(sums, w.zero())
+		}
+		MOVQ(rounds, left)
+		repeat("round", left, func() {
+			v, factors := w.vec(), w.load(Mem{Base: weights})
+			if bands == 1 {
+				VPBROADCASTQ(Mem{Base: from}, v)
+			} else {
+				VMOVDQU(Mem{Base: from}, v.AsX())
+				VINSERTI128(Imm(1), Mem{Base: from, Disp: second}, v, v)
+			}
+			for band, sum := range sums {
+				products := w.vec()
+				VPSHUFB(picks[band], v, products)
+				VPMADDWD(factors, products, products)
+				VPADDD(products, sum, sum)
+			}
+			advance(int(w), weights)
+			ADDQ(step, from)
+		})
+		for _, sum := range sums {
+			VPSLLVD(shifts, sum, sum)
+		}
+		all, other := w.vec(), w.vec()
+		VPHADDD(sums[1%bands], sums[0], all)
+		VPHADDD(sums[3%bands], sums[2%bands], other)
+		VPHADDD(other, all, all)
+		VEXTRACTI128(Imm(1), all, other.AsX())
+		pixel := all.AsX()
+		VPADDD(other.AsX(), pixel, pixel)
+		VPADDD(half.AsX(), pixel, pixel)
+		VPSRAD(Imm(meanBits), pixel, pixel)
+		VPACKSSDW(pixel, pixel, pixel)
+		VPACKUSWB(pixel, pixel, pixel)
+		MOVLQSX(Mem{Base: blocks, Disp: rowBlockResult}, to)
+		for band := range bands {
+			VPEXTRB(Imm(uint64(band)), pixel, Mem{Base: dst, Index: to, Scale: 1, Disp: band})
+		}
 		advance(rowBlockSize, blocks)
 	})
 	end()

@@ -18,6 +18,7 @@ import (
 var families = map[string]map[string]func(){
 	"kernels": {
 		"across":    across,
+		"average":   average,
 		"bilateral": bilateral,
 		"binomial":  binomial,
 		"box":       box,
@@ -37,6 +38,9 @@ var families = map[string]map[string]func(){
 		"taps":      taps,
 		"unsharp":   unsharp,
 		"weigh":     weigh,
+	},
+	"kernels/orient": {
+		"transpose": transposing,
 	},
 	"kernels/features": {
 		"vector": featureVectors,

@@ -3,6 +3,7 @@ package raster
 import (
 	"math"
 
+	"halorun/kernels/orient"
 	"halorun/ranks/raster/scratch"
 )
 
@@ -92,24 +93,7 @@ func (s *mirrored) ReadRows(dst [][]byte) error {
 // mirrorRows reverses the pixels of each row.
 func mirrorRows(rows [][]byte, channels int) {
 	for _, row := range rows {
-		if channels == 1 {
-			for i, j := 0, len(row)-1; i < j; i, j = i+1, j-1 {
-				row[i], row[j] = row[j], row[i]
-			}
-			continue
-		}
-		if channels != 3 {
-			for i, j := 0, len(row)-channels; i < j; i, j = i+channels, j-channels {
-				for c := range channels {
-					row[i+c], row[j+c] = row[j+c], row[i+c]
-				}
-			}
-			continue
-		}
-		for i, j := 0, len(row)-3; i < j; i, j = i+3, j-3 {
-			a, b := row[i:i+3], row[j:j+3]
-			a[0], a[1], a[2], b[0], b[1], b[2] = b[0], b[1], b[2], a[0], a[1], a[2]
-		}
+		orient.Reverse(row, channels)
 	}
 }
 
@@ -261,7 +245,7 @@ func (s *turned) readStrips() error {
 				return err
 			}
 			if group != nil {
-				s.transpose(strip, group, rows, at, some)
+				s.transpose(strip, lines[:some], rows, at)
 			}
 			at += some
 		}
@@ -278,42 +262,24 @@ func (s *turned) readStrips() error {
 // bottomFirst reports whether the last stored row becomes the left column.
 func (t *rotation) bottomFirst() bool { return t.orientation == 6 || t.orientation == 7 }
 
-// transpose writes a group of some rows, of which the first is row at of the strip, into the strip,
+// transpose writes a group of rows, of which the first is row at of the strip, into the strip,
 // which is stored by columns and has the given number of rows. If bottomFirst, each column is
 // stored from its last row to its first.
-func (s *turned) transpose(strip, group []byte, rows, at, some int) {
-	n, from := s.width*s.channels, 0
-	step := n
+func (s *turned) transpose(strip []byte, group [][]byte, rows, at int) {
 	if s.bottomFirst() {
-		at, from, step = rows-at-some, (some-1)*n, -n
+		at = rows - at - len(group)
 	}
-	if s.channels == 1 {
-		for x := range s.width {
-			d, at := strip[x*rows+at:][:some], from+x
-			for i := range d {
-				d[i] = group[at]
-				at += step
-			}
+	var columns [1024][]byte
+	var parts [groupRows][]byte
+	for x := 0; x < s.width; x += len(columns) {
+		n := min(len(columns), s.width-x)
+		for i := range n {
+			columns[i] = strip[((x+i)*rows+at)*s.channels:]
 		}
-		return
-	}
-	if c := s.channels; c != 3 {
-		for x := range s.width {
-			d, at := strip[c*(x*rows+at):][:c*some], from+c*x
-			for ; len(d) >= c; d = d[c:] {
-				copy(d[:c], group[at:at+c])
-				at += step
-			}
+		for i, row := range group {
+			parts[i] = row[x*s.channels:]
 		}
-		return
-	}
-	for x := range s.width {
-		d, at := strip[3*(x*rows+at):][:3*some], from+3*x
-		for ; len(d) >= 3; d = d[3:] {
-			g := group[at : at+3]
-			d[0], d[1], d[2] = g[0], g[1], g[2]
-			at += step
-		}
+		orient.Transpose(columns[:n], parts[:len(group)], s.channels, s.bottomFirst(), false)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -328,7 +329,7 @@ func BenchmarkTranspose(b *testing.B) {
 			b.SetBytes(int64(len(strip)))
 			for range b.N {
 				for y := 0; y < height; y += 16 {
-					s.transpose(strip, group, height, y, 16)
+					s.transpose(strip, slices.Collect(slices.Chunk(group, s.width*s.channels)), height, y)
 				}
 			}
 		})

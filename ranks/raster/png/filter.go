@@ -35,7 +35,8 @@ func (f *filterer) apply(dst []byte, filter int, row, above []byte) {
 	n := f.size
 	filterPart(dst, filter, row[:n], above, 0, f.size)
 	if f.fast && above != nil {
-		for len(row)-n >= 32 {
+		for n < len(row) && len(row)-f.size >= 32 {
+			n = min(n, len(row)-32) // the last part may overlap the one before
 			part := min(len(row)-n, maxCallBytes) &^ 31
 			d, r, a := &dst[n], &row[n], &above[n]
 			switch filter {

@@ -1,10 +1,11 @@
 package bench
 
 import (
+	"context"
 	"fmt"
-	"os"
 
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // Difference describes how the pixels of two pictures differ.
@@ -91,7 +92,7 @@ func compareRow(a, b []byte, width, channelsA, channelsB int) (differ, sum, most
 // openPicture opens a picture file. Memory for decoding is not limited, since nothing is measured
 // at that time.
 func openPicture(name string) (*raster.Reader, error) {
-	f, err := os.Open(name)
+	f, err := local.Open(context.Background(), name)
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}

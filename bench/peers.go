@@ -16,6 +16,7 @@ import (
 
 	"halorun/kernels"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // Settings for all programs where a format has several; Halorun's defaults.
@@ -213,7 +214,7 @@ func (r *peersRun) make(ctx context.Context, chain kernels.Chain, size Size) err
 	if err := o.Check(); err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
-	w := raster.NewWriter(f, o, false)
+	w := raster.NewWriter(context.Background(), local.Of(f), o, false)
 	defer w.Abort()
 	if err := w.Begin(); err != nil {
 		return err

@@ -71,11 +71,30 @@ func (c Chain) Shrunk(in Shape) Chain {
 	if c.Shrink(in) == 1 {
 		return c
 	}
-	width, height := thumbnailSize(c[0].Args, in)
+	return c.Pinned(in)
+}
+
+// Resized returns the size to which a leading thumbnail or resize brings a picture of shape in. It is the
+// size of in if the chain begins otherwise.
+func (c Chain) Resized(in Shape) (width, height int) {
+	switch {
+	case len(c) == 0:
+	case c[0].Def.Name == "thumbnail":
+		return thumbnailSize(c[0].Args, in)
+	case c[0].Def.Name == "resize":
+		return resizedSides(c[0].Args, in)
+	}
+	return in.Width, in.Height
+}
+
+// Pinned returns a chain whose result has the size that c gives to a picture of shape in, whichever reduced
+// copy it reads. c must begin with thumbnail or resize.
+func (c Chain) Pinned(in Shape) Chain {
+	width, height := c.Resized(in)
 	args := maps.Clone(c[0].Args)
 	args["width"], args["height"], args["fit"] = value{text: formatNumber(float64(width))}, value{text: formatNumber(float64(height))}, value{}
 	resize := Call{registry["resize"], args}
-	if args.Text("fill") == "" {
+	if args["fill"].text == "" {
 		return append(Chain{resize}, c[1:]...)
 	}
 	return append(Chain{resize}, c...) // thumbnail then only cuts

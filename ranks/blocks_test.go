@@ -15,6 +15,7 @@ import (
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // layout describes the hosts of a world's members and the files that they can open.
@@ -68,7 +69,7 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, plan ranks.P
 	}
 	defer f.Close()
 	job.Read.MaxPixels, job.Quality = 1<<30, 90
-	p, err := job.Inspect(context.Background(), f)
+	p, err := job.Inspect(context.Background(), local.Read(context.Background(), f))
 	if err != nil {
 		return err
 	}

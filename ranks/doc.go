@@ -24,7 +24,7 @@
 // before it keeps the rows, and lanes receive the blocks that make up their rows (rearrange.go).
 //
 // On other hosts, the paths of INPUT and OUTPUT may lead to different files. A member uses a file
-// only if it can prove that this is the head's file: by raster.Identity, and for OUTPUT also by a
+// only if it can prove that this is the head's file: by storage.Identity, and for OUTPUT also by a
 // mark that the head has written into it. Otherwise the source sends the member its rows, and the
 // sink receives them. If members on several hosts write OUTPUT, the head writes the blocks that
 // contain rows of more than one member.

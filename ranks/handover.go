@@ -107,7 +107,7 @@ func (r *Rank) take(ctx context.Context, tag comm.Tag, stage int, m Move) error 
 // putAside keeps a tile of the last stage in a scratch file: a ledger may have more than fit into memory.
 func (r *Rank) putAside(tile kernels.Rows, rows [][]byte) (err error) {
 	if r.aside == nil {
-		if r.aside, err = scratch.New(r.job.scratch); err != nil {
+		if r.aside, err = scratch.New(scratch.In(r.job.Scratch)); err != nil {
 			return err
 		}
 	}

@@ -3,16 +3,19 @@ package ranks
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
 	"slices"
 
-	"halorun/internal/files"
 	"halorun/internal/option"
 	"halorun/kernels"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/metadata"
+	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // Job describes a job on one picture. All members on the head's host get the same Job; members on
@@ -79,16 +82,16 @@ func (j Job) Elsewhere() Job {
 }
 
 // InputID identifies the content of INPUT.
-type InputID struct{ raster.Identity }
+type InputID struct{ storage.Identity }
 
 // IdentifyInput returns the InputID of an open file.
-func IdentifyInput(f *os.File) (*InputID, error) {
-	id, err := raster.Identify(f, []byte("halorun"))
+func IdentifyInput(f storage.File) (*InputID, error) {
+	id, err := storage.Identify(f, []byte("halorun"))
 	return &InputID{id}, err
 }
 
 // Check returns ErrInputChanged if the file differs from the one that id identifies.
-func (id *InputID) Check(f *os.File) error {
+func (id *InputID) Check(f storage.File) error {
 	if id == nil {
 		return nil
 	}
@@ -106,19 +109,37 @@ type File struct {
 	// FD is a file descriptor inherited on the head's host. It is 0 if there is none, and negative
 	// if this process has not inherited it. The descriptor of an output is a stream.
 	FD int `json:"fd"`
+	// Store has the file; nil means the files of this host. The Path of an output is that of its draft.
+	Store storage.Store `json:"-"`
 }
 
 const notInherited = -1
 
-func (f File) open(flag int) (*os.File, error) {
+func (f File) store() storage.Store { return cmp.Or[storage.Store](f.Store, local.Store{}) }
+
+// errNotInherited is the error of a member that cannot open an inherited file.
+var errNotInherited = errors.New("it is open only on the host where Halorun was started")
+
+// open opens the file for reading until ctx ends.
+func (f File) open(ctx context.Context) (storage.File, error) {
 	switch {
 	case f.FD > 0:
-		return os.NewFile(uintptr(f.FD), f.Name), nil
+		return local.Read(ctx, os.NewFile(uintptr(f.FD), f.Name)), nil
 	case f.FD < 0:
-		return nil, fmt.Errorf("%s is open only on the host where Halorun was started", f.Name)
+		return storage.File{}, errNotInherited
 	}
-	file, _, err := files.OpenRegular(f.Path, flag) // the path may lead to anything on this host
-	return file, err
+	return storage.Open(ctx, f.store(), f.Path)
+}
+
+// write opens the file for writing.
+func (f File) write(ctx context.Context) (storage.Writer, error) {
+	switch {
+	case f.FD > 0:
+		return local.Stream(os.NewFile(uintptr(f.FD), f.Name)), nil
+	case f.FD < 0:
+		return nil, errNotInherited
+	}
+	return f.store().Write(ctx, f.Path)
 }
 
 // Picture is what the header of an input tells about a job.
@@ -127,6 +148,7 @@ type Picture struct {
 	Output    raster.Output
 	Ops       []string // normalised
 	Revisions Revisions
+	Reduced   bool // a smaller copy of INPUT is decoded
 	stages    []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
@@ -167,7 +189,7 @@ func addedGray() kernels.Chain {
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
 // wrong, any other error that the options are.
-func (j Job) Inspect(ctx context.Context, f *os.File) (*Picture, error) {
+func (j Job) Inspect(ctx context.Context, f storage.File) (*Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
 		o.Memory = math.MaxInt64 // FitMemory checks the limit later
@@ -204,8 +226,8 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	full := in
 	full.Width, full.Height = info.FullSize()
 	build := func(chain kernels.Chain) ([]kernels.Stage, error) {
-		if info.Full != [2]int{} {
-			chain = chain.Shrunk(full)
+		if full != in {
+			chain = chain.Pinned(full)
 		}
 		return stagesFor(chain, in, info.Alpha)
 	}
@@ -241,8 +263,8 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if err != nil {
 		return nil, err
 	}
-	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha, j.scratch
-	p := &Picture{Input: info, stages: stages, Reading: reading, Output: out}
+	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha, scratch.In(j.Scratch)
+	p := &Picture{Input: info, Reduced: full != in, stages: stages, Reading: reading, Output: out}
 	// The pages of INPUT count as memory of the process.
 	if reading.Areas && j.Memory == 0 && stages[0].OnlyKeeps() {
 		p.first = 1

@@ -157,7 +157,7 @@ func (r *Rank) room(stage int, before int64) kernels.Room {
 		}
 	}
 	share := max(0, bytes/max(1, stages)-before) >> min(r.job.Shrink, 30)
-	return kernels.Room{Bytes: share, Scratch: func() (kernels.Scratch, error) { return scratch.New(r.job.scratch) }}
+	return kernels.Room{Bytes: share, Scratch: func() (kernels.Scratch, error) { return scratch.New(scratch.In(r.job.Scratch)) }}
 }
 
 // cacheBytes returns the memory for decoded rows of INPUT.

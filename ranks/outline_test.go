@@ -11,6 +11,7 @@ import (
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 func inspect(t *testing.T, job ranks.Job) *ranks.Picture {
@@ -20,7 +21,7 @@ func inspect(t *testing.T, job ranks.Job) *ranks.Picture {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	p, err := job.Inspect(t.Context(), f)
+	p, err := job.Inspect(t.Context(), local.Read(t.Context(), f))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,20 +7,21 @@ import (
 
 	"halorun/comm"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // inputOffer is what the head tells the other members about INPUT.
 type inputOffer struct {
 	Info raster.Info
 	raster.Reading
-	File raster.Identity // identifies INPUT, if Direct
+	File storage.Identity // identifies INPUT, if Direct
 }
 
 // outputOffer is what the head tells the other members about OUTPUT.
 type outputOffer struct {
-	File    *raster.Identity // set if several processes may write rows in any order
-	Mark    []byte           // proves to other hosts that it is the same file
-	MarkRow int              // row at which the mark is
+	File    *storage.Identity // set if several processes may write rows in any order
+	Mark    []byte            // proves to other hosts that it is the same file
+	MarkRow int               // row at which the mark is
 }
 
 // access is which of the offered files a member can use directly.

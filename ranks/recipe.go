@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/colour"
 	"halorun/internal/option"
+	"halorun/kernels"
 	"halorun/ranks/raster"
 )
 
@@ -56,6 +57,7 @@ var Settings = []Setting{
 		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
 	}),
 	field("page", func(r *Recipe) *int { return &r.Read.Page }, parsePage, strconv.Itoa),
+	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
 	{
 		"bands",
 		func(r *Recipe, s string) (err error) { r.Read.Bands, err = raster.ParseBands(s); return err },
@@ -100,7 +102,7 @@ func toggle[T comparable](name string, at func(*Recipe) *T, on T) Setting {
 func parseFormat(s string) (string, error) {
 	format, err := raster.FormatOf("x." + s)
 	if err != nil || strings.Contains(s, "/") {
-		return "", option.Errorf("format", " %.20q: use png, jpg, tif or the ending of another file name that Halorun writes", s)
+		return "", option.Errorf("format", " %.20q: use one of %s", s, strings.Join(raster.OutputExtensions(), ", "))
 	}
 	return format, nil
 }
@@ -170,6 +172,24 @@ func (r Recipe) Check() error {
 	}
 	_, err := r.output()
 	return cmp.Or(err, r.Read.CheckAlpha(r.Format))
+}
+
+// Reading returns the options for reading a picture. They let a decoder reduce it if the first operation
+// needs only a small one.
+func (r Recipe) Reading() raster.Options {
+	o := r.Read.For(r.Format)
+	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
+	if err != nil || len(first) == 0 {
+		return o // Describe reports the error
+	}
+	o.Result = func(size [2]int) [2]int {
+		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})
+		return [2]int{width, height}
+	}
+	if first[0].Def.Name == "thumbnail" {
+		o.Shrink = func(width, height int) int { return first.Shrink(kernels.Shape{Width: width, Height: height}) }
+	}
+	return o
 }
 
 // output returns how results are written, without their shape.

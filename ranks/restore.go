@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -238,7 +237,7 @@ func (r *Rank) verifyInPlace(all []ledgerContent, done rowSet) error {
 		return nil
 	}
 	defer r.meter.time(checkpoint)()
-	f, err := r.job.Output.open(os.O_RDONLY)
+	f, err := r.job.Output.open(r.life)
 	if err != nil {
 		return &OutputError{r.job.Output.Name, err}
 	}

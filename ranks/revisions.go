@@ -30,8 +30,8 @@ func RevisionsOf(in string, chain kernels.Chain, out string) Revisions {
 	for _, call := range chain {
 		set(call.Def.Name, call.Def.Revision)
 	}
-	set("reading "+in, raster.ReadRevision(in))
-	set("writing "+out, raster.WriteRevision(out))
+	set("reading "+in, raster.Named(in).Reads.Revision)
+	set("writing "+out, raster.Named(out).Writes.Revision)
 	return r
 }
 

@@ -1,6 +1,7 @@
 package ranks_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 const revisionsFile = "testdata/revisions.tsv"
@@ -45,14 +47,14 @@ func TestRevisions(t *testing.T) {
 		add(d.Name, d.Revision, in, op, "pnm", "")
 	}
 	for _, format := range []string{"gray", "jpeg", "npy", "pam", "pgm", "png", "pnm", "ppm", "raw", "rgb", "tiff"} {
-		add("writing "+format, raster.WriteRevision(format), in, "invert", format, "")
+		add("writing "+format, raster.Named(format).Writes.Revision, in, "invert", format, "")
 	}
 	// Compressors differ in the repetitions they find, and in noise, which has none.
 	for _, c := range [][2]string{{"png", "1"}, {"png", "6"}, {"png", "9"}, {"tiff", "lzw"}, {"tiff", "packbits"}, {"tiff", "deflate"}, {"tiff", "zstd"}} {
-		add("writing "+c[0]+", compression "+c[1], raster.WriteRevision(c[0]), in, "threshold", c[0], c[1])
+		add("writing "+c[0]+", compression "+c[1], raster.Named(c[0]).Writes.Revision, in, "threshold", c[0], c[1])
 	}
 	// All other formats store samples unchanged, and have golden files.
-	add("reading jpeg", raster.ReadRevision("jpeg"), "../testdata/rocket.jpg", "invert", "pnm", "")
+	add("reading jpeg", raster.Named("jpeg").Reads.Revision, "../testdata/rocket.jpg", "invert", "pnm", "")
 
 	if os.Getenv("HALORUN_UPDATE") != "" {
 		if err := os.WriteFile(revisionsFile, []byte(strings.Join(lines, "\n")+"\n"), 0o666); err != nil {
@@ -84,7 +86,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, err := raster.Open(f, path, raster.Options{MaxPixels: 1 << 30})
+	in, err := raster.Open(local.Read(context.Background(), f), path, raster.Options{MaxPixels: 1 << 30})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +104,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	w := raster.NewWriter(out, p.Output, false)
+	w := raster.NewWriter(context.Background(), local.Of(out), p.Output, false)
 	if err = w.Begin(); err == nil {
 		if err = p.Alone(t.Context(), in, w.WriteRows, nil); err == nil {
 			err = w.Finish()

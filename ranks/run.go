@@ -31,6 +31,8 @@ func runProbed(ctx context.Context, w *comm.World, key []byte, job Job, began ti
 // epoch to the next.
 type Rank struct {
 	began       time.Time
+	life        context.Context // of the files, which outlast epochs; Close ends it
+	end         context.CancelFunc
 	meter       *meter
 	probe       Probe
 	started     bool // the first plan has arrived
@@ -56,7 +58,8 @@ type Rank struct {
 
 // New returns a new Rank. The process started at began.
 func New(began time.Time, p Probe) *Rank {
-	return &Rank{began: began, meter: new(meter), probe: p, ledgers: make(map[string]loadedSegment), inputSums: make(map[int64]uint64), results: newResults()}
+	life, end := context.WithCancel(context.Background())
+	return &Rank{began: began, life: life, end: end, meter: new(meter), probe: p, ledgers: make(map[string]loadedSegment), inputSums: make(map[int64]uint64), results: newResults()}
 }
 
 // Reuse gives the rank the Picture of a job that this process has inspected. Otherwise the rank would
@@ -122,6 +125,7 @@ func (r *Rank) tag() comm.Tag {
 
 // Close closes all files.
 func (r *Rank) Close() {
+	defer r.end()
 	r.checkpoints.close()
 	r.aside.Close()
 	for _, d := range r.decisions {

@@ -1,16 +1,16 @@
 package ranks
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/kernels"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
 )
 
 // sink writes rows of OUTPUT.
@@ -20,7 +20,8 @@ type sink struct {
 	// On the head, shared writes rows of ranks that write themselves, but only the bytes in shared
 	// blocks.
 	shared raster.Writer
-	file   *os.File
+	file   storage.Writer
+	sync   func() error // syncs this rank's writes
 	name   string
 	order  *order // for an OUTPUT that is written from top to bottom
 }
@@ -51,14 +52,14 @@ func (e *OutputError) Error() string {
 }
 func (e *OutputError) Unwrap() error { return e.Err }
 
-func (j Job) openSink(o raster.Output, flag int) (*sink, error) {
-	f, err := j.Output.open(flag)
+func (j Job) openSink(ctx context.Context, o raster.Output) (*sink, error) {
+	f, err := j.Output.write(ctx)
 	if err != nil {
 		return nil, &OutputError{j.Output.Name, err}
 	}
-	w := raster.NewWriter(f, o, j.Output.FD > 0)
-	in := &order{early: make(map[int]earlySegment), heap: scratch.Heap{Make: j.scratch}}
-	return &sink{Writer: w, all: w, file: f, name: j.Output.Name, order: in}, nil
+	w := raster.NewWriter(ctx, f, o, j.Output.FD > 0)
+	in := &order{early: make(map[int]earlySegment), heap: scratch.Heap{Make: scratch.In(j.Scratch)}}
+	return &sink{Writer: w, all: w, file: f, name: j.Output.Name, order: in, sync: func() error { return f.Sync(ctx) }}, nil
 }
 
 // openOutput opens OUTPUT on the head if necessary, and begins writing it.
@@ -70,14 +71,14 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 	}
 	fresh := r.sink == nil
 	if fresh {
-		if r.sink, err = r.job.openSink(r.picture.Output, os.O_RDWR); err != nil {
+		if r.sink, err = r.job.openSink(r.life, r.picture.Output); err != nil {
 			return o, err
 		}
 	}
 	s := r.sink
 	if !s.Direct() {
 		if fresh && r.job.Output.FD == 0 {
-			err = s.file.Truncate(0) // a lost rank may have written to it
+			err = s.file.Reset(r.life) // a lost rank may have written to it
 		}
 		if fresh && err == nil {
 			err = s.Begin()
@@ -89,11 +90,16 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 	}
 	if row, ok := r.markRow(done); ok && r.hasRemoteMembers() {
 		o.MarkRow = row
-		if o.Mark, err = r.picture.Output.Mark(s.file, row); err != nil {
+		if o.Mark, err = r.picture.Output.Mark(r.life, s.file, row); err != nil {
 			return o, s.failed(err)
 		}
 	}
-	id, err := raster.Identify(s.file, key)
+	f, err := r.job.Output.open(r.life)
+	if err != nil {
+		return o, s.failed(err)
+	}
+	defer f.Close()
+	id, err := storage.Identify(f, key)
 	if err != nil {
 		return o, s.failed(err)
 	}
@@ -120,9 +126,7 @@ func (r *Rank) joinSink(o outputOffer, key []byte) bool {
 		return false
 	}
 	if r.sink == nil {
-		// Open the file for writing only. If it were also readable, a network file system might
-		// write whole pages and so overwrite newer bytes of other hosts.
-		s, err := r.job.openSink(r.picture.Output, os.O_WRONLY)
+		s, err := r.job.openSink(r.life, r.picture.Output)
 		if err != nil {
 			return false // the rank sends its rows to the sink
 		}
@@ -138,21 +142,16 @@ func (r *Rank) joinSink(o outputOffer, key []byte) bool {
 
 // writesTo reports whether this rank's sink writes to the offered file.
 func (r *Rank) writesTo(o outputOffer, key []byte) bool {
-	f, err := r.job.Output.open(os.O_RDONLY)
+	f, err := r.job.Output.open(r.life)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	read, err := f.Stat()
-	if err != nil {
-		return false
-	}
-	written, err := r.sink.file.Stat()
-	if err != nil || !os.SameFile(read, written) {
-		return false
-	}
-	id, err := raster.Identify(f, key)
+	id, err := storage.Identify(f, key)
 	if err != nil || !id.Same(*o.File) {
+		return false
+	}
+	if written, err := r.sink.file.Stat(r.life); err != nil || written.Device != id.Device || written.Inode != id.Inode {
 		return false
 	}
 	if r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) {
@@ -202,17 +201,6 @@ func (r *Rank) durable(s *sink) error {
 		return err
 	}
 	return s.sync()
-}
-
-// sync syncs this rank's writes. After an error the kernel marks the unwritten pages as clean, so
-// sync also drops them from the cache. Otherwise a reader could take them for written.
-func (s *sink) sync() error {
-	err := s.file.Sync()
-	if raw, rawErr := s.file.SyscallConn(); err != nil && rawErr == nil {
-		// Best effort: if this fails, the pages stay in the cache.
-		_ = raw.Control(func(fd uintptr) { _ = unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED) })
-	}
-	return err
 }
 
 func (s *sink) failed(err error) error {

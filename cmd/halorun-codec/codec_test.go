@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"image/png"
@@ -15,6 +16,7 @@ import (
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
 	"halorun/ranks/raster/metadata"
+	"halorun/ranks/storage/local"
 )
 
 // TestMain lets this program be halorun-codec, which package codec looks for beside it.
@@ -40,7 +42,7 @@ func open(t *testing.T, path string, o raster.Options) (*raster.Reader, error) {
 	}
 	t.Cleanup(func() { f.Close() })
 	o.MaxPixels = 1 << 20
-	return raster.Open(f, "picture", o)
+	return raster.Open(local.Read(context.Background(), f), "picture", o)
 }
 
 // read returns the samples of a picture.
@@ -174,7 +176,7 @@ func TestWebP(t *testing.T) {
 				Meta:    metadata.Metadata{XMP: []byte("<x/>"), Resolution: &metadata.Resolution{X: 72, Y: 72, Unit: metadata.Inch}},
 				Scratch: func() (*os.File, error) { return os.CreateTemp(t.TempDir(), "") },
 			}
-			w := raster.NewWriter(f, o, false)
+			w := raster.NewWriter(context.Background(), local.Of(f), o, false)
 			err = errors.Join(o.Check(), w.Begin())
 			for y := 0; y < height; y += n {
 				var rows [][]byte

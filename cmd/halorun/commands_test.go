@@ -42,7 +42,7 @@ func TestJSON(t *testing.T) {
 	// Arguments that make a command print its table. Commands that are not listed need more than
 	// this machine; for them, the test only checks that --json exists.
 	lines := map[string][]string{
-		"run": {"run --dry-run in.ppm out.ppm gray", "run --dry-run pictures out gray"}, "jobs": {"jobs"}, "ops": {"ops"},
+		"run": {"run --dry-run in.ppm out.ppm gray", "run --dry-run pictures out gray"}, "jobs": {"jobs"}, "ops": {"ops"}, "info": {"info in.ppm"},
 		"hosts show": {"hosts show"}, "jobs prune": {"jobs prune --keep 9"}, "bench kernels": {"bench kernels --size 8x8 --op gray --repeat 1"},
 	}
 	for path, c := range cmdline.Commands(newApp()) {

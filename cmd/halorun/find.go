@@ -13,6 +13,7 @@ import (
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // queryReadFlags are the readFlags that matter for a QUERY.
@@ -98,7 +99,8 @@ func (f finder) printMatches() error {
 	if err != nil {
 		return err
 	}
-	query, err := index.Reduce(f.c.Context, file, name, f.Samples.ForQuery(file, f.read))
+	in := local.Read(f.c.Context, file)
+	query, err := index.Reduce(f.c.Context, in, name, f.Samples.ForQuery(in, f.read))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"halorun/ranks/find/labels"
 	"halorun/ranks/find/sheet"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // printMatchSheet prints the page of find --html.
@@ -66,5 +67,5 @@ func (f finder) reduceIndexed(path, name string) (*ranks.Reduced, error) {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
 	// The other flags describe QUERY alone.
-	return index.Reduce(f.c.Context, file, name, f.Samples.Fill(raster.Options{MaxPixels: f.read.MaxPixels}))
+	return index.Reduce(f.c.Context, local.Read(f.c.Context, file), name, f.Samples.Fill(raster.Options{MaxPixels: f.read.MaxPixels}))
 }

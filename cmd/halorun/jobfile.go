@@ -98,13 +98,13 @@ func (o *runOptions) checkPrinted() error {
 		return asUsageError(o.CheckOutput())
 	}
 	// The format is unknown, so accept the compressions of all formats.
-	var err error
-	for _, format := range []string{"png", "tiff"} {
-		if _, _, err = raster.ParseCompression(format, o.Compression); err == nil || o.Compression == "" {
+	for _, f := range raster.Formats() {
+		if _, _, err := raster.ParseCompression(f.Name, o.Compression); err == nil || o.Compression == "" {
 			return nil
 		}
 	}
-	return usage("--compression %q: use 0 to 9 for a PNG; none, lzw, packbits, deflate[:LEVEL] or zstd[:LEVEL] for a TIFF", o.Compression)
+	syntax, _, _ := compressions()
+	return usage("--compression %q: use one of %s", o.Compression, syntax)
 }
 
 // isSinglePicture reports whether INPUT is a single picture on this machine and OUTPUT is named.

@@ -54,7 +54,7 @@ func main() {
 func newApp(args ...string) *cli.App {
 	commands := []func() *cli.Command{
 		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, indexCommand, findCommand, labelCommand,
-		opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
+		infoCommand, opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
 	}
 	if len(args) > 0 && args[0] == "run" {
 		commands = commands[:1]

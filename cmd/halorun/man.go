@@ -39,7 +39,7 @@ func manPage(app *cli.App) *cmdline.Page {
 		Description: "Halorun applies operations such as filters to pictures, with many processes on one or many machines. It starts identical processes, called ranks as in MPI, splits the picture's " +
 			"rows among them, lets them exchange rows over TCP, and writes one file. That file has the same bytes for any number of ranks. " +
 			"All messages go to stderr. With --quiet, only a failed job prints a message, of one line; index also names the pictures that it skips.",
-		Operations: operationRows(), Resume: resume,
+		Operations: operationRows(), Formats: formatRows(), Resume: resume,
 		Environment: []cmdline.Row{
 			{What: simd.Variable, Meaning: "forces an instruction set: go, neon, avx2 or avx512"},
 			{What: "TMPDIR", Meaning: "folder for temporary copies of pipes, and for data that does not fit into memory"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -78,7 +79,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 				return usage("--%s %s is the same file as %s", flag, name, other.what)
 			}
 		}
-		if raster.IsPicture(name) {
+		if isPicture(name) {
 			return usage("--%s %s is a picture and will not be overwritten; name another file", flag, name)
 		}
 		taken = append(taken, this)
@@ -109,7 +110,7 @@ func (o *runOptions) checkMatches() error {
 		return nil
 	}
 	matches := 0
-	left, err := folder.Glob(o.Input, "", func(string, string) error {
+	left, err := folder.Glob(context.Background(), o.Input, "", func(string, string) error {
 		matches++
 		return nil
 	}, func(string, error) error { return nil })

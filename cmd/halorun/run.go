@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -77,18 +76,6 @@ func runCommand() *cli.Command {
 			}
 			return o.run(c.Context)
 		},
-	}
-}
-
-// writeFlags returns the flags that say how OUTPUT is written.
-func writeFlags() []cli.Flag {
-	return []cli.Flag{
-		cmdline.AnyOf(&cli.StringFlag{Name: "format", DefaultText: "from its name", Usage: "`FORMAT` of OUTPUT: png, jpg, tif, webp, bmp, gif, ppm, pgm, pnm, pam, npy, raw, rgb, gray"},
-			"png", "jpg", "tif", "webp", "bmp", "gif", "ppm", "pgm", "pnm", "pam", "npy", "raw", "rgb", "gray"),
-		cmdline.AnyOf(&cli.StringFlag{Name: "quality", Value: strconv.Itoa(raster.DefaultQuality), Usage: "quality `Q` of a JPEG or WebP, 1 to 100; keep: that of INPUT if it is a JPEG"}, "keep").
-			Matching("a quality from 1 to 100, or keep", `^(keep|0*([1-9][0-9]?|100))$`).UpTo(100),
-		cmdline.AnyOf(&cli.StringFlag{Name: "compression", DefaultText: "PNG: fast; TIFF: none; WebP: lossy", Usage: "compression `C` of OUTPUT; PNG: 0 to 9; TIFF: none, lzw, packbits, deflate[:LEVEL], zstd[:LEVEL]; WebP: lossless"},
-			"0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "none", "lzw", "packbits", "deflate", "zstd", "lossless"),
 	}
 }
 
@@ -260,7 +247,7 @@ func (o *runOptions) likelyPattern() string {
 // replacedPicture reports whether OUTPUT is an existing picture beside INPUT. A shell may then have
 // expanded a pattern that matches two pictures.
 func (o *runOptions) replacedPicture() bool {
-	return o.Many == nil && len(o.Ops) > 0 && o.Input != "-" && o.Output != "-" && filepath.Dir(o.Input) == filepath.Dir(o.Output) && raster.IsPicture(o.Output)
+	return o.Many == nil && len(o.Ops) > 0 && o.Input != "-" && o.Output != "-" && filepath.Dir(o.Input) == filepath.Dir(o.Output) && isPicture(o.Output)
 }
 
 // kindOfPath returns what an unknown operation is if it looks like a path, and otherwise "".

@@ -132,7 +132,7 @@ func (x *indexing) checkReplaceable() error {
 
 // survey finds the folder of all pictures, and gives them absolute paths and the names of their
 // features.
-func (x *indexing) survey(all []foundPicture) (err error) {
+func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 	dir := ""
 	for i, p := range all {
 		if p.path, err = filepath.Abs(p.path); err != nil {
@@ -149,7 +149,7 @@ func (x *indexing) survey(all []foundPicture) (err error) {
 		all[i] = foundPicture{p.path, hashedName(p.path)}
 	}
 	if x.content.Folder = dir; x.update != nil && len(all) > 0 {
-		return x.update.match(all)
+		return x.update.match(ctx, all)
 	}
 	return nil
 }

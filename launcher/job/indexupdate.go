@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,12 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"halorun/internal/files"
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // indexUpdate decides what a new index takes over from the old one.
@@ -64,7 +65,7 @@ func (u *indexUpdate) adoptSamples() error {
 
 // match relates the old pictures to those that were found. It refuses an index of other pictures, all of
 // which would be dropped.
-func (u *indexUpdate) match(all []foundPicture) error {
+func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	was, is := u.old.Folder, u.content.Folder
 	same := index.SameFolder(was, is)
 	if _, err := os.Stat(was); same || errors.Is(err, fs.ErrNotExist) {
@@ -80,7 +81,7 @@ func (u *indexUpdate) match(all []foundPicture) error {
 	related := inside || u.Many.List != ""
 	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
 		e, err := folder.NewEntry(p.path)
-		return err == nil && u.current(&e) != nil
+		return err == nil && u.current(ctx, &e) != nil
 	})) {
 		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)
 	}
@@ -90,12 +91,12 @@ func (u *indexUpdate) match(all []foundPicture) error {
 
 // current returns a record without an output if the old index has the picture as it is now. Otherwise
 // it returns nil.
-func (u *indexUpdate) current(e *folder.Entry) *folder.Record {
+func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Record {
 	n, known := u.numbers[e.In]
 	if !known || u.again {
 		return nil
 	}
-	f, _, err := files.OpenRegular(e.In, os.O_RDONLY)
+	f, err := local.Open(ctx, e.In)
 	if err != nil {
 		return nil
 	}

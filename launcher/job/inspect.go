@@ -1,12 +1,14 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"halorun/internal/machine"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // picture is INPUT with its header, and the job for it.
@@ -37,8 +39,11 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := p.files.open(p.job.Input); err != nil {
 		return p, err
 	}
-	p.Picture, err = p.job.Inspect(ctx, p.files.source)
+	in := local.Read(ctx, p.files.source)
+	p.Picture, err = p.job.Inspect(ctx, in)
 	switch {
+	case ctx.Err() != nil:
+		return p, context.Cause(ctx)
 	case isA[*raster.InputError](err):
 		return p, err
 	case err != nil:
@@ -48,8 +53,8 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, &OptionError{Err: err}
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
-	if p.job.InputID, err = ranks.IdentifyInput(p.files.source); err != nil {
-		return p, &raster.InputError{Name: r.Input, Err: err}
+	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
+		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
 	r.report.describe(p.Picture)
 	for _, n := range p.Input.Notices {

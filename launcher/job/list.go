@@ -17,7 +17,7 @@ import (
 )
 
 // find calls found for each picture of INPUT, and unreadable for each subfolder that cannot be read.
-func (f *manyRun) find(found folder.Find, unreadable func(path string, err error) error) error {
+func (f *manyRun) find(ctx context.Context, found folder.Find, unreadable func(path string, err error) error) error {
 	wrong := func(err error) error {
 		var path *fs.PathError
 		if errors.As(err, &path) {
@@ -46,7 +46,7 @@ func (f *manyRun) find(found folder.Find, unreadable func(path string, err error
 	case folder.IsGlob(f.Input):
 		if st, err := os.Stat(f.Input); err != nil || !st.IsDir() {
 			var err error
-			f.foreign, err = folder.Glob(f.Input, f.into, found, unreadable)
+			f.foreign, err = folder.Glob(ctx, f.Input, f.into, found, unreadable)
 			if errors.Is(err, filepath.ErrBadPattern) {
 				return &OptionError{Err: err}
 			}
@@ -54,7 +54,7 @@ func (f *manyRun) find(found folder.Find, unreadable func(path string, err error
 		}
 	}
 	var err error
-	f.foreign, err = folder.Walk(f.Input, f.into, found, unreadable)
+	f.foreign, err = folder.Walk(ctx, f.Input, f.into, found, unreadable)
 	return wrong(err)
 }
 
@@ -62,16 +62,16 @@ func (f *manyRun) find(found folder.Find, unreadable func(path string, err error
 type foundPicture struct{ path, name string }
 
 // findAll is like find, but first finds all pictures, so that it can name their outputs well.
-func (f *manyRun) findAll(l *folder.Lister, found folder.Find, unreadable func(path string, err error) error) error {
+func (f *manyRun) findAll(ctx context.Context, l *folder.Lister, found folder.Find, unreadable func(path string, err error) error) error {
 	var all []foundPicture
-	if err := f.find(func(path, name string) error {
+	if err := f.find(ctx, func(path, name string) error {
 		all = append(all, foundPicture{path, name})
 		return nil
 	}, unreadable); err != nil {
 		return err
 	}
 	if f.index != nil {
-		if err := f.index.survey(all); err != nil {
+		if err := f.index.survey(ctx, all); err != nil {
 			return err
 		}
 	}
@@ -92,10 +92,10 @@ func (f *manyRun) findAll(l *folder.Lister, found folder.Find, unreadable func(p
 // list queues the pictures to be done. If the list comes from stdin, it continues in the background
 // while ranks work, and cancels them if it fails.
 func (f *manyRun) list(ctx context.Context, cancel context.CancelCauseFunc) error {
-	l := &listing{manyRun: f, Lister: f.lister(), ctx: ctx}
+	l := &listing{manyRun: f, Lister: f.lister(ctx), ctx: ctx}
 	if f.streams {
 		go func() {
-			err := f.find(l.add, l.unreadable)
+			err := f.find(ctx, l.add, l.unreadable)
 			if err == nil {
 				err = l.end()
 			}
@@ -105,7 +105,7 @@ func (f *manyRun) list(ctx context.Context, cancel context.CancelCauseFunc) erro
 		}()
 		return nil
 	}
-	err := f.findAll(l.Lister, l.add, l.unreadable)
+	err := f.findAll(ctx, l.Lister, l.add, l.unreadable)
 	if isA[*folder.Clash](err) {
 		return &OptionError{Err: err}
 	}
@@ -138,7 +138,7 @@ func (l *listing) add(path, name string) error {
 		return nil
 	}
 	for _, e := range entries {
-		if r := l.finished(e); r != nil {
+		if r := l.finished(l.ctx, e); r != nil {
 			l.resume(r)
 			continue
 		}
@@ -149,13 +149,13 @@ func (l *listing) add(path, name string) error {
 }
 
 // finished returns the record of a picture that need not be computed again, or nil.
-func (f *manyRun) finished(e *folder.Entry) *folder.Record {
+func (f *manyRun) finished(ctx context.Context, e *folder.Entry) *folder.Record {
 	if f.index != nil && f.index.update != nil {
-		if r := f.index.update.current(e); r != nil {
+		if r := f.index.update.current(ctx, e); r != nil {
 			return r
 		}
 	}
-	if r := f.earlier.Of(e); r.Counts(e, f.into) && f.isCurrent(r) {
+	if r := f.earlier.Of(e); r.Counts(ctx, e, f.into) && f.isCurrent(ctx, r) {
 		return r
 	}
 	return nil
@@ -188,7 +188,7 @@ func (l *listing) end() error {
 
 // isCurrent reports whether this version of the program would give the same result for a picture
 // that an earlier attempt has finished.
-func (f *manyRun) isCurrent(r *folder.Record) bool {
+func (f *manyRun) isCurrent(ctx context.Context, r *folder.Record) bool {
 	if r.State == folder.Failed {
 		return true
 	}
@@ -196,7 +196,7 @@ func (f *manyRun) isCurrent(r *folder.Record) bool {
 	if format == "" {
 		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written
 	}
-	changed := ranks.RevisionsOf(folder.FormatIn(r.In, f.Read), f.chain, format).Changed(r.Revisions)
+	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.chain, format).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))
@@ -222,14 +222,14 @@ func (f *manyRun) tellForeign() {
 }
 
 // lister returns a Lister for the pictures of INPUT.
-func (f *manyRun) lister() *folder.Lister {
+func (f *manyRun) lister(ctx context.Context) *folder.Lister {
 	l := folder.NewLister(f.into, f.names)
 	if f.Many.Pages {
 		l.Pages = func(path string) (int, error) {
 			if f.Read.Geometry != nil {
 				return 1, nil
 			}
-			return folder.Pages(path)
+			return folder.Pages(ctx, path)
 		}
 	}
 	return l

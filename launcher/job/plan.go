@@ -81,14 +81,14 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 			return nil, err
 		}
 	}
-	lister := f.lister()
+	lister := f.lister(ctx)
 	find := f.find
 	if !f.streams {
-		find = func(found folder.Find, unreadable func(string, error) error) error {
-			return f.findAll(lister, found, unreadable)
+		find = func(ctx context.Context, found folder.Find, unreadable func(string, error) error) error {
+			return f.findAll(ctx, lister, found, unreadable)
 		}
 	}
-	err := find(func(path, name string) error {
+	err := find(ctx, func(path, name string) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -100,7 +100,7 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 		if err != nil {
 			return err
 		}
-		entries = slices.DeleteFunc(entries, func(e *folder.Entry) bool { return f.finished(e) != nil })
+		entries = slices.DeleteFunc(entries, func(e *folder.Entry) bool { return f.finished(ctx, e) != nil })
 		if len(entries) == 0 {
 			return nil
 		}

@@ -12,6 +12,7 @@ import (
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // Run does a job and returns its report, however the job ends. Status returns the exit status for
@@ -82,7 +83,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		if r.injected("rename") {
 			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 		}
-		if err := p.job.InputID.Check(p.files.source); err != nil {
+		if err := p.job.InputID.Check(local.Read(context.WithoutCancel(ctx), p.files.source)); err != nil {
 			return &raster.InputError{Name: r.Input, Err: err}
 		}
 		record.freeze() // ranks will now remove the ledger

@@ -14,6 +14,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // Numbers of pictures in an answer.
@@ -125,7 +126,7 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 // featuresOf has ranks reduce the picture at path as they do for an index, and describes the result.
 // index.Reduce would decode a client's picture in the server's own process.
 func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*features.Features, error) {
-	f, err := os.Open(path)
+	f, err := local.Open(r.Context(), path)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // indexed is an open picture of the index.
@@ -43,7 +44,7 @@ func (s *Server) openIndexed(w http.ResponseWriter, r *http.Request) (*indexed, 
 		s.Log.Warn("a picture of --index is unavailable", "error", err)
 		return nil, gone
 	}
-	p := &indexed{f, cleanName(name), raster.FormatIn(f, raster.Options{}), fileTag(st)}
+	p := &indexed{f, cleanName(name), raster.FormatIn(local.Read(r.Context(), f), raster.Options{}), fileTag(st)}
 	if p.format == "" { // it may have been replaced by a link to any file of this machine
 		f.Close()
 		return nil, gone

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"math"
 	"net/http"
-	"os"
 	"slices"
 
 	"halorun/internal/option"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // estimate is what the header of an input tells about the work on it.
@@ -29,6 +29,7 @@ type estimate struct {
 	// Bytes of the result without compression, and the bytes that its file has at least.
 	samples, least int64
 
+	reduced       bool // ranks decode it at a smaller size
 	input, result size // result is that before trim
 }
 
@@ -41,7 +42,7 @@ type size struct {
 // inspect reads the header of the file at path. name is for messages, and sum is the SHA-256 of the
 // whole file. The error is a problem if the client is to blame.
 func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e estimate, err error) {
-	f, err := os.Open(path)
+	f, err := local.Open(ctx, path)
 	if err != nil {
 		return e, err
 	}
@@ -72,7 +73,7 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 		return e, wrongParameter(status, err)
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
-	e.work, e.memory = p.Work(), p.AloneMemory()
+	e.work, e.memory, e.reduced = p.Work(), p.AloneMemory(), p.Reduced
 	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.Channels)
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
 		e.least = size

@@ -95,7 +95,7 @@ func (o *order) query() string {
 		add("op", op)
 	}
 	texts := o.Settings()
-	texts["format"] = extension(o.Format)
+	texts["format"] = raster.Named(o.Format).Extension()
 	for _, s := range ranks.Settings {
 		add(s.Name, texts[s.Name])
 	}

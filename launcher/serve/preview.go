@@ -67,7 +67,7 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 // open returns the decoded picture until release is called.
 func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
 	client, read := clientOf(ctx), u.order.Read
-	if u.from == "jpeg" {
+	if raster.Named(u.from).Reads.Opaque {
 		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
 	key := ranks.Recipe{Read: read}.Key(nil)
@@ -167,8 +167,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	}
 	h := w.Header()
 	h.Set("Halorun-Preview", "approximate")
-	whole := kernels.Shape{Width: u.input.Width, Height: u.input.Height}
-	if part.Exact && !(u.from == "jpeg" && u.chain.Shrink(whole) > 1) { // which ranks decode at a smaller size
+	if part.Exact && !u.reduced {
 		h.Set("Halorun-Preview", "exact")
 	}
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"mime"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 
 	"halorun/launcher/serve/store"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // result answers with the result of one picture, or a part of it.
@@ -46,15 +48,9 @@ func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err
 		return nil, "", err
 	}
 	if o.Format == "" { // that of the input
-		o.Format = raster.FormatIn(f, raster.Options{})
+		o.Format = raster.FormatIn(local.Read(context.Background(), f), raster.Options{})
 	}
 	return f, o.Format, nil
-}
-
-// mediaTypes are the types of the formats that browsers know.
-var mediaTypes = map[string]string{
-	"jpeg": "image/jpeg", "png": "image/png", "tiff": "image/tiff", "webp": "image/webp", "gif": "image/gif",
-	"bmp": "image/bmp", "avif": "image/avif", "heic": "image/heic",
 }
 
 // send answers with a result of the picture with the given name.
@@ -68,11 +64,7 @@ func (s *Server) sendAs(w http.ResponseWriter, r *http.Request, f *os.File, name
 	if err != nil {
 		return err
 	}
-	kind := mediaTypes[format]
-	if kind == "" {
-		kind = "application/octet-stream"
-	}
-	w.Header().Set("Content-Type", kind)
+	w.Header().Set("Content-Type", cmp.Or(raster.Named(format).MediaType, "application/octet-stream"))
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	s.Limits.pace(w).writing(st.Size())
 	answer := &foreign{ResponseWriter: w}
@@ -89,10 +81,5 @@ func resultName(name, format string) string {
 	if f, err := raster.FormatOf(name); err == nil && f == format {
 		return name
 	}
-	return strings.TrimSuffix(name, end) + "." + extension(format)
-}
-
-// extension returns the common extension of a format's files.
-func extension(format string) string {
-	return cmp.Or(map[string]string{"jpeg": "jpg", "tiff": "tif"}[format], format)
+	return strings.TrimSuffix(name, end) + "." + raster.Named(format).Extension()
 }

@@ -29,6 +29,7 @@ import (
 	"halorun/launcher/serve/store"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // inProcess computes pictures in the process of the test.
@@ -111,7 +112,7 @@ func compute(ctx context.Context, p Picture) error {
 		return err
 	}
 	defer in.Close()
-	inspected, err := job.Inspect(ctx, in)
+	inspected, err := job.Inspect(ctx, local.Read(ctx, in))
 	if err != nil {
 		return err
 	}

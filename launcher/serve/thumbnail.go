@@ -46,6 +46,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	}
 	defer release()
 	read.MaxPixels, read.Strip, read.Background = s.Limits.Pixels, true, &colour.RGB{255, 255, 255}
+	read.Level = raster.AutoLevel
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
 	if err := s.compute(r.Context(), Picture{

@@ -152,12 +152,12 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 		t.Fatal(err)
 	}
 	lister := folder.NewLister(out, pattern)
-	_, err = folder.Walk(p.dir, out, func(path, name string) error {
+	_, err = folder.Walk(t.Context(), p.dir, out, func(path, name string) error {
 		es, err := lister.Add(path, name)
 		if err != nil {
 			return err
 		}
-		if earlier.Of(es[0]).Counts(es[0], out) {
+		if earlier.Of(es[0]).Counts(t.Context(), es[0], out) {
 			a.resumed++
 			return nil
 		}

@@ -12,12 +12,13 @@ import (
 
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
+	"halorun/ranks/storage"
 )
 
 // fetchCodec makes sure that this host has the program which some formats need. If it is missing, the
 // Dispatcher sends it. It then stays beside this program for later jobs.
 func (l *lane) fetchCodec(ctx context.Context, w *work) error {
-	if r := l.job.recipe(w.Entry); !codec.Needed(raster.FormatIn(w.file, r.Read), r.Format) {
+	if r := l.job.recipe(w.Entry); !raster.Named(raster.FormatIn(w.file, r.Read)).Reads.NeedsProgram() && !raster.Named(r.Format).Writes.NeedsProgram() {
 		return nil
 	}
 	l.codec.Lock() // only one lane fetches it
@@ -30,14 +31,14 @@ func (l *lane) fetchCodec(ctx context.Context, w *work) error {
 		return err
 	}
 	defer sent.Close()
-	if err := installCodec(sent); err != nil {
+	if err := installCodec(storage.File{Context: ctx, Object: sent}); err != nil {
 		return &raster.InputError{Name: w.In, Err: fmt.Errorf("%w, but it cannot be stored: %w", codec.ErrMissing, err)}
 	}
 	return nil
 }
 
 // installCodec puts the program beside this one.
-func installCodec(from *os.File) error {
+func installCodec(from io.ReaderAt) error {
 	path, err := codec.Path(runtime.GOARCH)
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 // concurrent use.
 type Dispatcher struct {
 	job    *Job
-	key    []byte // for raster.Identify
+	key    []byte // for storage.Identify
 	store  store
 	record *recorder
 
@@ -336,7 +336,7 @@ func (d *Dispatcher) prepare() error {
 			d.beginErr = &ranks.OutputError{Name: d.job.Output, Err: d.beginErr}
 			return
 		}
-		d.store.begin(d.job, "d", true)
+		d.store.begin(context.Background(), d.job, "d", true)
 	})
 	return d.beginErr
 }

@@ -36,7 +36,7 @@
 // # Files
 //
 // A member on the Dispatcher's host opens the input itself: device and inode prove that it is the
-// same file. On other hosts, raster.Identity does. The remaining members get the file's bytes over
+// same file. On other hosts, storage.Identity does. The remaining members get the file's bytes over
 // their links. In the same way, a member that can write the output folder writes there; a mark in
 // the folder proves that it is the same one. The remaining members send their outputs to the
 // Dispatcher (remote.go, store.go). In both cases the output is written under a temporary name in

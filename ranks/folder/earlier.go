@@ -2,6 +2,7 @@ package folder
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"os"
@@ -75,7 +76,7 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 
 // Counts reports whether the record makes it unnecessary to compute the picture again. The input
 // must be unchanged, and either the output exists or the picture itself is bad.
-func (r *Record) Counts(e *Entry, output string) bool {
+func (r *Record) Counts(ctx context.Context, e *Entry, output string) bool {
 	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.ModTime != e.ModTime || r.State == Failed && r.Kind != BadData {
 		return false
 	}
@@ -85,15 +86,15 @@ func (r *Record) Counts(e *Entry, output string) bool {
 		if err != nil || !st.Mode().IsRegular() || st.Size() != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
 			return false
 		}
-		if r.Written != nil && !hasSample(path, r.Written) {
+		if r.Written != nil && !hasSample(ctx, path, r.Written) {
 			return false
 		}
 	}
-	return hasSample(e.In, r.Sample)
+	return hasSample(ctx, e.In, r.Sample)
 }
 
-func hasSample(path string, want []byte) bool {
-	sample, err := sampleOf(path)
+func hasSample(ctx context.Context, path string, want []byte) bool {
+	sample, err := sampleOf(ctx, path)
 	return err == nil && bytes.Equal(sample, want)
 }
 

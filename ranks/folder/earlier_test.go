@@ -10,6 +10,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/ranks/folder"
 	"halorun/ranks/journal"
+	"halorun/ranks/storage/local"
 )
 
 // Pictures that a released version recorded as done still count, even after a reboot. Failures do
@@ -56,7 +57,7 @@ func TestOutputsAfterABoot(t *testing.T) {
 	opened, err := os.Open(in)
 	must(err)
 	defer opened.Close()
-	sample, err := folder.Sample(opened)
+	sample, err := folder.Sample(local.Read(t.Context(), opened))
 	must(err)
 	const size = 1 << 20
 	e := &folder.Entry{In: in, Out: "x.pgm", Size: 12, ModTime: 5}
@@ -74,12 +75,12 @@ func TestOutputsAfterABoot(t *testing.T) {
 		all, err := folder.ReadEarlier(log, journal.ID{1}, c.boot, "1")
 		must(err)
 		must(os.WriteFile(path, make([]byte, size), 0o666))
-		if got := all.Of(e).Counts(e, out); got != c.whole {
+		if got := all.Of(e).Counts(t.Context(), e, out); got != c.whole {
 			t.Errorf("%s: the whole output counts: %t", c.boot, got)
 		}
 		must(os.Truncate(path, size/2))
 		must(os.Truncate(path, size))
-		if got := all.Of(e).Counts(e, out); got != c.missing {
+		if got := all.Of(e).Counts(t.Context(), e, out); got != c.missing {
 			t.Errorf("%s: half of an output counts: %t", c.boot, got)
 		}
 	}

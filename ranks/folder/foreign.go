@@ -9,11 +9,10 @@ import (
 	"halorun/ranks/raster"
 )
 
-// foreign lists the extensions of pictures in formats of other programs. It may contain formats
-// that package raster reads: isPictureName is asked first.
+// foreign lists the extensions of pictures in formats of other programs.
 var foreign = []string{
-	"ai", "avif", "avifs", "bmp", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "gif", "hdr", "heic", "heics", "heif", "hif", "ico", "j2c", "j2k",
-	"jp2", "jpf", "jpx", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "webp", "wmf", "xbm", "xcf", "xpm",
+	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico", "j2c", "j2k",
+	"jp2", "jpf", "jpx", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
 }
 
 // Foreign counts the pictures of a folder that are left out because of their format, and backup

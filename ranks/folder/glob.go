@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,7 +24,7 @@ func IsGlob(name string) bool { return strings.ContainsAny(name, `*?[`) }
 // wildcard. Brackets also match themselves, since folders have names such as [2024]. It calls
 // unreadable as Walk does, unless there are no matches. It leaves out cameras' raw files and,
 // if the pattern ends in *, what is no picture, and returns them.
-func Glob(pattern, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
+func Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
 	g := &glob{found: make(map[string]bool), closed: make(map[string]error)}
 	if st, err := os.Stat(skip); err == nil {
 		g.skip = st
@@ -57,7 +58,7 @@ func Glob(pattern, skip string, find Find, unreadable func(path string, err erro
 			continue
 		}
 		// Files with only samples, such as .npy, are taken here, but not from folders.
-		if _, err := raster.FormatOf(p); err != nil && strings.HasSuffix(pattern, "*") && !left.takes(p) {
+		if _, err := raster.FormatOf(p); err != nil && strings.HasSuffix(pattern, "*") && !left.takes(ctx, p) {
 			continue
 		}
 		if err := find(p, strings.TrimPrefix(p, base)); err != nil {

@@ -3,10 +3,13 @@ package folder
 import (
 	"cmp"
 	"os"
+	"sync"
 	"time"
 
+	"halorun/internal/machine"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/scratch"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
@@ -55,6 +58,21 @@ const (
 	MinMemory     = 16 << 20  // bytes per rank
 )
 
+// SpareMemory returns what this host can spare for pictures whose codecs need more than DefaultMemory. It
+// is what a job on one picture plans with.
+var SpareMemory = sync.OnceValue(func() int64 {
+	_, available := machine.Memory()
+	return available / 2
+})
+
+// spare returns a rank's share of SpareMemory, or 0 if memory is limited.
+func (j *Job) spare() int64 {
+	if j.Limit > 0 {
+		return 0
+	}
+	return SpareMemory() * int64(j.lanes()) / int64(max(j.lanes(), machine.CPUs()))
+}
+
 // DefaultPatience is the default of Job.Patience.
 const DefaultPatience = 2
 
@@ -74,9 +92,11 @@ func (j *Job) recipe(e *Entry) ranks.Recipe {
 
 // reading returns the options for reading a picture.
 func (j *Job) reading(e *Entry) raster.Options {
-	r := j.recipe(e)
-	o := ranks.Shrinking(r.Read.For(r.Format), r.Ops)
-	o.Memory, o.Scratch = j.Memory, func() (*os.File, error) { return ranks.ScratchFile(j.Scratch) }
+	o := j.recipe(e).Reading()
+	o.Memory, o.Scratch = j.Memory, scratch.In(j.Scratch)
+	if j.Limit == 0 {
+		o.Spare = SpareMemory()
+	}
 	if e.Page > 0 {
 		o.Page = e.Page
 	}

@@ -6,9 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/ranks"
+	"halorun/ranks/storage/local"
 )
 
 // lane is one thread of a rank. It has three goroutines: while one computes a picture, the others
@@ -100,8 +99,9 @@ func (l *lane) open(ctx context.Context, w *work) error {
 		if err := l.openInput(ctx, w); err != nil {
 			return err
 		}
-		// Best effort: if this fails, the file is read later.
-		_ = unix.Fadvise(int(w.file.Fd()), 0, min(w.Size, readAhead), unix.FADV_WILLNEED)
+		if f, ok := w.file.Object.(*local.File); ok {
+			f.ReadAhead(min(w.Size, readAhead))
+		}
 		if err := l.fetchCodec(ctx, w); err != nil {
 			w.close()
 			return err

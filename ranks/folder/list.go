@@ -2,6 +2,7 @@ package folder
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,9 +14,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"halorun/internal/files"
 	"halorun/internal/plaintext"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // Find is called with each picture's path and its name, which is relative to a base folder and uses
@@ -27,16 +28,13 @@ type Find func(path, name string) error
 // hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
 // skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
 // It returns the files that it leaves out because of their format.
-func Walk(dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
+func Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
 	without, err := os.Stat(skip)
 	if err != nil {
 		without = nil
 	}
 	w := &walker{skip: without, find: find, unreadable: unreadable}
-	entries, err := os.ReadDir(dir)
-	if err == nil {
-		err = w.walk(dir, "", entries)
-	}
+	err = w.walk(ctx, dir, "")
 	return w.left, err
 }
 
@@ -47,59 +45,36 @@ type walker struct {
 	left       Foreign
 }
 
-// walk visits the sorted entries of dir, whose name relative to the first folder is below.
-func (w *walker) walk(dir, below string, entries []fs.DirEntry) error {
-	for _, e := range entries {
-		if isTemporary(e.Name()) {
-			continue
-		}
-		path, name := dir+string(filepath.Separator)+e.Name(), below+e.Name()
-		var err error
-		if e.IsDir() {
-			err = w.subfolder(e, path, name)
-		} else if w.isPicture(e, path) {
+// walk visits the entries of dir, whose name relative to the first folder is below.
+func (w *walker) walk(ctx context.Context, dir, below string) error {
+	for e, err := range (local.Store{}).List(ctx, dir) {
+		path, name := dir+string(filepath.Separator)+e.Name, below+e.Name
+		switch {
+		case err != nil && (below == "" || ctx.Err() != nil):
+		case err != nil && slices.Contains(systemFolders, filepath.Base(dir)):
+			return nil
+		case err != nil:
+			return w.unreadable(dir, err)
+		case isTemporary(e.Name):
+		case e.Folder:
+			if st, missing := os.Stat(path); missing != nil || w.skip == nil || !os.SameFile(st, w.skip) {
+				err = w.walk(ctx, path, name+"/")
+			}
+		case w.left.takes(ctx, path):
 			err = w.find(path, name)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return context.Cause(ctx) // otherwise files may have been left out
 }
 
 // systemFolders lists folders that file systems and operating systems reserve for themselves.
 var systemFolders = []string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}
 
-func (w *walker) subfolder(e fs.DirEntry, path, name string) error {
-	if st, err := e.Info(); w.skip != nil && err == nil && os.SameFile(st, w.skip) {
-		return nil
-	}
-	entries, err := os.ReadDir(path)
-	switch {
-	case err == nil:
-		return w.walk(path, name+"/", entries)
-	case slices.Contains(systemFolders, e.Name()):
-		return nil
-	}
-	return w.unreadable(path, err)
-}
-
-// isPicture reports whether a file is to be listed. It counts pictures that are left out.
-func (w *walker) isPicture(e fs.DirEntry, path string) bool {
-	if e.Type()&fs.ModeSymlink != 0 {
-		// A link to a folder might make a loop. A broken link with the name of a picture is
-		// listed, so that it is reported as missing.
-		if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() || err != nil && !isPictureName(path) {
-			return false
-		}
-	} else if !e.Type().IsRegular() {
-		return false
-	}
-	return w.left.takes(path)
-}
-
 // takes reports whether a file is a picture to compute, and counts it if not.
-func (f *Foreign) takes(path string) bool {
+func (f *Foreign) takes(ctx context.Context, path string) bool {
 	switch {
 	case isPictureName(path):
 		return true
@@ -110,7 +85,7 @@ func (f *Foreign) takes(path string) bool {
 		f.add(path)
 		return false
 	}
-	picture, raw := content(path)
+	picture, raw := content(ctx, path)
 	switch {
 	case raw:
 		f.formats.add("camera raw")
@@ -135,11 +110,8 @@ func isTemporary(name string) bool {
 // isPictureName reports whether a name has the extension of a picture that package raster reads.
 // Files with nothing but samples, such as .npy, are often no pictures.
 func isPictureName(name string) bool {
-	if slices.Contains([]string{"pbm", "jpe", "jfif", "btf", "tf8", "webp", "heic", "heif", "hif", "avif"}, extension(name)) {
-		return true // formats that are only read
-	}
-	format, err := raster.FormatOf(name)
-	return err == nil && !slices.Contains([]string{"npy", "raw", "rgb", "gray"}, format)
+	f := raster.ByExtension(name)
+	return f.Name != "" && !f.Data && !f.Ambiguous
 }
 
 // isBackup reports whether a name is that of a picture, followed by what programs add to the names of
@@ -160,8 +132,8 @@ func extension(name string) string {
 
 // content reports whether a file begins like a picture, or is a camera's raw file. Arrays are often no
 // pictures.
-func content(path string) (picture, raw bool) {
-	f, _, err := files.OpenRegular(path, os.O_RDONLY)
+func content(ctx context.Context, path string) (picture, raw bool) {
+	f, err := local.Open(ctx, path)
 	if err != nil {
 		return false, false
 	}
@@ -170,7 +142,7 @@ func content(path string) (picture, raw bool) {
 		return false, true
 	}
 	format := raster.FormatIn(f, raster.Options{})
-	return format != "" && format != "npy", false
+	return format != "" && !raster.Named(format).Data, false
 }
 
 // maxName is the largest size of a name in a list, in bytes.

@@ -180,7 +180,7 @@ func TestGlob(t *testing.T) {
 	}
 	for _, pattern := range patterns {
 		var got []string
-		_, err := folder.Glob(filepath.Join(dir, pattern), filepath.Join(dir, out), func(path, name string) error {
+		_, err := folder.Glob(t.Context(), filepath.Join(dir, pattern), filepath.Join(dir, out), func(path, name string) error {
 			rel, err := filepath.Rel(dir, path)
 			got = append(got, rel)
 			if !strings.HasSuffix(path, name) {
@@ -211,14 +211,14 @@ func TestGlob(t *testing.T) {
 	}
 	// Glob omits OUTPUT; names are relative to the folder before the first wildcard.
 	var names []string
-	_, err := folder.Glob(filepath.Join(dir, "p/**/*.jpg"), filepath.Join(dir, "p/out"), func(_, name string) error {
+	_, err := folder.Glob(t.Context(), filepath.Join(dir, "p/**/*.jpg"), filepath.Join(dir, "p/out"), func(_, name string) error {
 		names = append(names, name)
 		return nil
 	}, nil)
 	if want := []string{"a.jpg", "a[1].jpg", "s/c.jpg", "s/t/d.jpg", "x*y/j.jpg"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%q, %v; want %q", names, err, want)
 	}
-	if _, err := folder.Glob("p/[", "", nil, nil); err == nil {
+	if _, err := folder.Glob(t.Context(), "p/[", "", nil, nil); err == nil {
 		t.Error("a bad pattern was taken")
 	}
 }

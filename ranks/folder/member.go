@@ -24,12 +24,13 @@ type Member struct {
 	meter    meter
 	store    store
 	memory   *semaphore.Weighted
+	spare    *semaphore.Weighted // see Job.spare
 	pictures pictures
 	epochs   epochs
 
 	job   *Job
 	link  Link
-	key   []byte // for raster.Identify
+	key   []byte // for storage.Identify
 	here  bool   // this is the Dispatcher's host
 	lanes []*lane
 	ended chan struct{}   // closed when there are no more pictures
@@ -51,6 +52,7 @@ func New(began time.Time, p ranks.Probe) *Member {
 // large pictures for other hosts.
 func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error {
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
+	m.spare = semaphore.NewWeighted(job.spare())
 	if err := m.meet(ctx, lanes); err != nil {
 		return cause(ctx, err)
 	}
@@ -110,7 +112,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 		return errors.New(o.Reason)
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
-	m.store.begin(m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.canWrite(*o.Mark))
+	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.canWrite(*o.Mark))
 	r := &report{Kind: tellReady}
 	if lanes {
 		r.Lanes = m.job.lanes()

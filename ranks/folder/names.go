@@ -163,13 +163,7 @@ func (p *Pattern) ext(in string) string {
 	if format == "" {
 		format = raster.DefaultFormat(in)
 	}
-	switch format {
-	case "jpeg":
-		return "jpg"
-	case "tiff":
-		return "tif"
-	}
-	return format
+	return raster.Named(format).Extension()
 }
 
 // tempPrefix begins the name of the folder for incomplete outputs.

@@ -3,16 +3,16 @@ package folder
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"halorun/internal/files"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 func kernelPath() string { return kernels.Path() }
@@ -25,7 +25,7 @@ type work struct {
 	last    bool          // of the pictures that were dealt out together
 	took    time.Duration // as far as Entry.Time counts
 	began   time.Time
-	file    *os.File
+	file    storage.File
 	reader  *raster.Reader
 	picture *ranks.Picture
 	size    int64 // of the input when it was opened
@@ -34,6 +34,7 @@ type work struct {
 	damage  raster.Damage // of the input, as far as it was read
 	err     error         // the reason why the picture fails
 	need    int64         // estimated bytes of memory
+	spare   bool          // its codecs take the memory from Job.spare
 	remote  bool          // the input was copied into memory
 	large   *largeJob     // nil unless the picture is large
 	out     *pending
@@ -42,11 +43,11 @@ type work struct {
 func (w *work) close() {
 	if w.reader != nil {
 		w.reader.Close()
-		w.reader, w.file = nil, nil
+		w.reader, w.file = nil, storage.File{}
 	}
-	if w.file != nil {
+	if w.file.Object != nil {
 		w.file.Close()
-		w.file = nil
+		w.file = storage.File{}
 	}
 }
 
@@ -87,8 +88,8 @@ func (w *work) record(state string) *Record {
 }
 
 // Pages returns the number of pages in a picture's file.
-func Pages(path string) (int, error) {
-	f, _, err := files.OpenRegular(path, os.O_RDONLY)
+func Pages(ctx context.Context, path string) (int, error) {
+	f, err := local.Open(ctx, path)
 	if err != nil {
 		return 0, err
 	}
@@ -97,8 +98,8 @@ func Pages(path string) (int, error) {
 }
 
 // FormatIn calls raster.FormatIn for a picture's file.
-func FormatIn(path string, o raster.Options) string {
-	f, _, err := files.OpenRegular(path, os.O_RDONLY)
+func FormatIn(ctx context.Context, path string, o raster.Options) string {
+	f, err := local.Open(ctx, path)
 	if err != nil {
 		return ""
 	}
@@ -109,14 +110,11 @@ func FormatIn(path string, o raster.Options) string {
 // inspect reads the header of the picture, whose file is open, and decides whether the picture is
 // large.
 func (m *Member) inspect(ctx context.Context, w *work) error {
-	st, err := w.file.Stat()
+	id, err := storage.Identify(w.file, sampleKey)
 	if err != nil {
 		return &raster.InputError{Name: w.In, Err: err}
 	}
-	w.size, w.modTime = st.Size(), w.ModTime
-	if w.sample, err = raster.Sample(w.file, w.size, sampleKey); err != nil {
-		return &raster.InputError{Name: w.In, Err: err}
-	}
+	w.size, w.modTime, w.sample = id.Size, w.ModTime, id.Sample
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
 		return err
 	}
@@ -135,12 +133,15 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		w.need += w.size
 	}
 	pixels := w.pixels()
+	// Sharing a picture does not help a codec that needs all of it in one place.
+	codecs := w.picture.Least + w.picture.Output.Beside()
+	w.spare = w.need > m.job.Memory && w.need <= m.job.spare() && codecs > m.job.Memory/2
 	if m.job.Features {
 		w.picture.Input.Notices = ranks.FeatureNotices(w.picture.Input.Notices)
 		if m.job.Limit > 0 && chain.memory > m.job.Memory {
 			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (chain.memory+ranks.ProgramBytes)>>20+1)}
 		}
-	} else if w.need > m.job.Memory {
+	} else if w.need > m.job.Memory && !w.spare {
 		w.large, err = m.newLargeJob(w)
 	} else if pixels > m.job.Large {
 		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this lane computes it
@@ -152,17 +153,14 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 var sampleKey = []byte("halorun")
 
 // Sample returns the checksum for Record.Sample of an open file.
-func Sample(f *os.File) ([]byte, error) {
-	st, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	return raster.Sample(f, st.Size(), sampleKey)
+func Sample(f storage.File) ([]byte, error) {
+	id, err := storage.Identify(f, sampleKey)
+	return id.Sample, err
 }
 
 // sampleOf returns the Sample of the file at path.
-func sampleOf(path string) ([]byte, error) {
-	f, _, err := files.OpenRegular(path, os.O_RDONLY)
+func sampleOf(ctx context.Context, path string) ([]byte, error) {
+	f, err := local.Open(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -251,16 +249,19 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 			w.out = nil
 		}
 	}()
-	need := min(w.need, m.job.Memory)
-	if err := m.memory.Acquire(ctx, need); err != nil {
+	memory, need := m.memory, min(w.need, m.job.Memory)
+	if w.spare {
+		memory, need = m.spare, w.need
+	}
+	if err := memory.Acquire(ctx, need); err != nil {
 		return context.Cause(ctx)
 	}
-	defer m.memory.Release(need)
+	defer memory.Release(need)
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry); err != nil {
 		return &ranks.OutputError{Name: w.Out, Err: err}
 	}
-	to := m.job.writer(w.out.file, w.picture.Output)
+	to := m.job.writer(m.store.ctx, w.out.file, w.picture.Output)
 	defer to.Abort()
 	began := time.Now()
 	var writing time.Duration

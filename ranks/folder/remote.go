@@ -3,55 +3,57 @@ package folder
 import (
 	"context"
 	"fmt"
-	"os"
+	"io"
 
-	"golang.org/x/sys/unix"
-
-	"halorun/internal/files"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // openInput opens a picture's file, or a copy of it from the Dispatcher.
 func (l *lane) openInput(ctx context.Context, w *work) (err error) {
-	if w.file = l.openShared(ctx, w.Entry); w.file != nil {
+	w.file.Context = w.ctx
+	if w.file.Object = l.openShared(ctx, w.Entry); w.file.Object != nil {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	w.file, err = l.fetchFile(ctx, &report{Kind: askBytes, Entry: w.Entry})
+	w.file.Object, err = l.fetchFile(ctx, &report{Kind: askBytes, Entry: w.Entry})
 	w.remote = err == nil
 	return err
 }
 
 // openShared opens the Dispatcher's file if this host has access to the same file. Otherwise it
 // returns nil.
-func (l *lane) openShared(ctx context.Context, e *Entry) *os.File {
-	f, st, err := files.OpenRegular(e.In, os.O_RDONLY)
+func (l *lane) openShared(ctx context.Context, e *Entry) storage.Object {
+	f, err := local.Open(ctx, e.In)
 	if err != nil {
 		return nil // the Dispatcher tells why, or sends the bytes
 	}
-	equal := deviceOf(st) == e.Device && inodeOf(st) == e.Inode
-	if l.here && equal || !l.here && st.Size() == e.Size && st.ModTime().UnixNano() == e.ModTime && l.isSame(ctx, f, e) {
-		return f
+	st, _ := f.Stat() // after an error, it is not the same
+	equal := st.Device == e.Device && st.Inode == e.Inode
+	if l.here && equal || !l.here && st.Size == e.Size && st.ModTime == e.ModTime && l.isSame(ctx, f, e) {
+		return f.Object
 	}
 	f.Close()
 	return nil
 }
 
 // isSame reports whether an open file is the Dispatcher's.
-func (l *lane) isSame(ctx context.Context, f *os.File, e *Entry) bool {
+func (l *lane) isSame(ctx context.Context, f storage.File, e *Entry) bool {
 	o, err := l.ask(ctx, &report{Kind: askProof, Entry: e})
 	if err != nil || o.Identity == nil {
 		return false
 	}
-	mine, err := raster.Identify(f, l.key)
+	mine, err := storage.Identify(f, l.key)
 	return err == nil && mine.Same(*o.Identity)
 }
 
 // copied is a file in memory that the Dispatcher sends.
 type copied struct {
-	file *os.File
+	file io.WriterAt
 	at   int64
 	err  error
 }
@@ -64,13 +66,13 @@ func (c *copied) write(piece []byte) {
 }
 
 // fetchFile copies the file that a question asks for from the Dispatcher into a file in memory.
-func (l *lane) fetchFile(ctx context.Context, question *report) (*os.File, error) {
+func (l *lane) fetchFile(ctx context.Context, question *report) (storage.Object, error) {
 	name := question.Entry.In
-	fd, err := unix.MemfdCreate("input", unix.MFD_CLOEXEC)
+	f, err := scratch.NamedInMemory(name)
 	if err != nil {
-		return nil, fmt.Errorf("create a file in memory: %w", err)
+		return nil, err
 	}
-	c := &copied{file: os.NewFile(uintptr(fd), name)}
+	c := &copied{file: f}
 	l.input.Store(c)
 	defer l.input.Store(nil)
 	o, err := l.ask(ctx, question)
@@ -84,10 +86,10 @@ func (l *lane) fetchFile(ctx context.Context, question *report) (*os.File, error
 		err = &raster.InputError{Name: name, Err: errChanged}
 	}
 	if err != nil {
-		c.file.Close()
+		f.Close()
 		return nil, err
 	}
-	return c.file, nil
+	return local.Of(f), nil
 }
 
 // remoteError is an error that the Dispatcher sent as text.
@@ -97,15 +99,15 @@ func (e *remoteError) Error() string { return e.announcement.Error }
 
 // sendOutput sends an output to the Dispatcher, which commits and records it.
 func (l *lane) sendOutput(ctx context.Context, out *pending, r *Record) error {
-	st, err := out.file.Stat()
+	st, err := out.file.Stat(ctx)
 	if err != nil {
 		return err
 	}
-	r.Bytes, r.Rank = st.Size(), l.rank()
+	r.Bytes, r.Rank = st.Size, l.rank()
 	l.at("gather")
 	if err := send(ctx, l.link, &report{Kind: tellPut, Lane: l.number, Record: r}); err != nil {
 		return err
 	}
 	l.meter.pictures.Add(1)
-	return sendFile(ctx, l.link, l.number, out.file, st.Size())
+	return sendFile(ctx, l.link, l.number, storage.File{Context: ctx, Object: out.file.(storage.Object)}, st.Size)
 }

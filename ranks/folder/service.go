@@ -15,6 +15,8 @@ import (
 	"halorun/internal/files"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // service is the Dispatcher's work for one member.
@@ -170,13 +172,13 @@ func (s *service) finish(ends ...*Record) {
 }
 
 // identify returns the identity of an input, or nil if it cannot be read.
-func (s *service) identify(e *Entry) *raster.Identity {
-	f, _, err := files.OpenRegular(e.In, os.O_RDONLY)
+func (s *service) identify(e *Entry) *storage.Identity {
+	f, err := local.Open(s.ctx, e.In)
 	if err != nil {
 		return nil
 	}
 	defer f.Close()
-	id, err := raster.Identify(f, s.key)
+	id, err := storage.Identify(f, s.key)
 	if err != nil {
 		return nil
 	}
@@ -247,7 +249,7 @@ func (s *service) receive(lane int, piece []byte) error {
 		return fmt.Errorf("lane %d sends a piece of no output", lane)
 	}
 	if f.err == nil {
-		_, f.err = f.out.file.WriteAt(piece, f.at)
+		f.err = f.out.file.WriteAt(s.store.ctx, f.at, piece)
 	}
 	if f.at += int64(len(piece)); f.at < f.record.Bytes {
 		return nil

@@ -3,22 +3,13 @@ package folder
 import (
 	"crypto/rand"
 	"io/fs"
-	"syscall"
+
+	"halorun/ranks/storage/local"
 )
 
-func deviceOf(st fs.FileInfo) uint64 {
-	if sys, ok := st.Sys().(*syscall.Stat_t); ok {
-		return uint64(sys.Dev)
-	}
-	return 0
-}
+func deviceOf(st fs.FileInfo) uint64 { return local.VersionOf(st).Device }
 
-func inodeOf(st fs.FileInfo) uint64 {
-	if sys, ok := st.Sys().(*syscall.Stat_t); ok {
-		return sys.Ino
-	}
-	return 0
-}
+func inodeOf(st fs.FileInfo) uint64 { return local.VersionOf(st).Inode }
 
 func randomBytes(n int) []byte {
 	b := make([]byte, n)

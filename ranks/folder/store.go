@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,11 +13,15 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
+	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // store holds the outputs of a process until they are complete. They are in the output folder or, if
 // the process cannot write there, in memory to be sent to the Dispatcher.
 type store struct {
+	ctx    context.Context // does not end with the job, so that a computed picture is not lost
 	job    *Job
 	writes bool
 	name   string // prefix of this process's temporary files
@@ -29,10 +34,10 @@ type store struct {
 }
 
 // begin prepares the store. No other process may have the same name.
-func (s *store) begin(j *Job, name string, writes bool) {
+func (s *store) begin(ctx context.Context, j *Job, name string, writes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.job, s.writes, s.name = j, writes, name
+	s.ctx, s.job, s.writes, s.name = context.WithoutCancel(ctx), j, writes, name
 	s.folders, s.open = make(map[string]bool), make(map[*pending]bool)
 	if st, err := os.Stat(j.Temp); err == nil {
 		s.device = deviceOf(st)
@@ -54,8 +59,8 @@ func (s *store) clear() {
 
 // pending is an incomplete output.
 type pending struct {
-	*files.Pending // nil if remote
-	file           *os.File
+	storage.Target // nil if remote
+	file           storage.Writer
 	remote         bool // the file is in memory
 	store          *store
 }
@@ -63,48 +68,40 @@ type pending struct {
 // create creates and opens the file for a picture's output.
 func (s *store) create(e *Entry) (*pending, error) {
 	if !s.writes {
-		fd, err := unix.MemfdCreate("output", unix.MFD_CLOEXEC)
+		f, err := scratch.InMemory()
 		if err != nil {
-			return nil, &fs.PathError{Op: "create", Path: "in memory", Err: err}
+			return nil, err
 		}
-		return &pending{file: os.NewFile(uintptr(fd), "output"), remote: true, store: s}, nil
+		return &pending{file: local.Of(f), remote: true, store: s}, nil
 	}
-	p, err := s.prepare(e)
+	p, err := s.prepare(e, 0)
 	if err != nil {
 		return nil, err
 	}
-	if p.file, err = os.OpenFile(p.Path(), os.O_RDWR, 0); err != nil {
+	if p.file, err = (local.Store{}).Write(s.ctx, p.Draft()); err != nil {
 		p.abort()
 		return nil, err
 	}
 	return p, nil
 }
 
-// prepare creates the file for a picture's output in the output folder, without opening it.
-func (s *store) prepare(e *Entry) (*pending, error) {
+// prepare creates the file for a picture's output in the output folder, without opening it. size is as
+// in storage.Options.
+func (s *store) prepare(e *Entry, size int64) (*pending, error) {
 	target := filepath.Join(s.job.Output, filepath.FromSlash(e.Out))
 	renamable, err := s.makeFolder(filepath.Dir(target))
 	if err != nil {
 		return nil, err
 	}
-	var p *files.Pending
+	o := storage.Options{Size: size}
 	if renamable {
-		temp := filepath.Join(s.job.Temp, fmt.Sprintf("%s-%d", s.name, e.N))
-		p, err = files.NewPendingAt(target, temp)
-		if errors.Is(err, fs.ErrExist) { // left by an earlier attempt
-			_ = os.Remove(temp)
-			p, err = files.NewPendingAt(target, temp)
-		}
-	} else {
-		p, err = files.NewPending(target)
+		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf("%s-%d", s.name, e.N))
 	}
+	p, err := local.Store{}.Create(s.ctx, target, o)
 	if err != nil {
 		return nil, err
 	}
-	if !p.Regular() {
-		return nil, fmt.Errorf("%s exists and is not a regular file", e.Out)
-	}
-	pend := &pending{Pending: p, store: s}
+	pend := &pending{Target: p, store: s}
 	s.mu.Lock()
 	s.open[pend] = true
 	s.mu.Unlock()
@@ -142,17 +139,12 @@ func (p *pending) commit(r *Record) (err error) {
 		return err
 	}
 	if job.Update {
-		if r.Written, err = sampleOf(p.Path()); err != nil {
+		if r.Written, err = sampleOf(p.store.ctx, p.Draft()); err != nil {
 			return err
 		}
 	}
-	if err := p.Commit(); err != nil {
+	if err := p.Commit(p.store.ctx, r.Durable); err != nil {
 		return err
-	}
-	if r.Durable {
-		if err := p.Sync(); err != nil {
-			return err
-		}
 	}
 	p.forget()
 	return nil
@@ -160,12 +152,12 @@ func (p *pending) commit(r *Record) (err error) {
 
 // closeFile closes the file and returns its size.
 func (p *pending) closeFile(durable bool) (int64, error) {
-	st, err := os.Stat(p.Path())
+	st, err := os.Stat(p.Draft())
 	if err != nil || p.file == nil {
 		return sizeOf(st), err
 	}
 	if durable {
-		err = p.file.Sync()
+		err = p.file.Sync(p.store.ctx)
 	}
 	err = errors.Join(err, p.file.Close())
 	p.file = nil
@@ -188,8 +180,8 @@ func (p *pending) abort() {
 		p.file.Close()
 		p.file = nil
 	}
-	if p.Pending != nil {
-		p.Abort()
+	if p.Target != nil {
+		p.Abort(p.store.ctx)
 	}
 	p.forget()
 }

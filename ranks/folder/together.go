@@ -2,11 +2,9 @@ package folder
 
 import (
 	"errors"
-	"os"
 	"slices"
 	"time"
 
-	"halorun/internal/files"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
@@ -79,9 +77,7 @@ func (g *together) start(job *largeJob) {
 	d := g.dispatcher
 	out, err := g.out, error(nil)
 	if out == nil {
-		if out, err = d.store.prepare(g.Entry); err == nil && job.Bytes > 0 {
-			err = reserve(out.Path(), job.Bytes)
-		}
+		out, err = d.store.prepare(g.Entry, job.Bytes)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -98,7 +94,7 @@ func (g *together) start(job *largeJob) {
 		g.end()
 		return
 	}
-	job.Job.Output.Path = out.Path()
+	job.Job.Output.Path = out.Draft()
 	for _, s := range g.members {
 		s.post(order{Kind: orderLarge, Large: job})
 	}
@@ -106,14 +102,6 @@ func (g *together) start(job *largeJob) {
 	if g.lost {
 		g.over(order{Kind: orderOver})
 	}
-}
-
-func reserve(path string, size int64) error {
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(files.Reserve(f, size), f.Close())
 }
 
 // over tells the members, once, that the picture is over. They leave its world only then, so that no

@@ -9,6 +9,7 @@ import (
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // Link carries messages between the Dispatcher and a member, in order and without loss while the
@@ -74,13 +75,13 @@ type order struct {
 	Lane int    `json:"lane,omitempty"`
 	N    int    `json:"n,omitempty"` // with orderCancel: the picture; with orderPing: the ping
 
-	Key  []byte `json:"key,omitempty"` // with orderWelcome: for raster.Identify
+	Key  []byte `json:"key,omitempty"` // with orderWelcome: for storage.Identify
 	Mark *mark  `json:"mark,omitempty"`
 
-	Entries  []*Entry         `json:"entries,omitempty"` // answers askNext
-	work     []*work          // on Entries
-	Identity *raster.Identity `json:"identity,omitempty"` // answers askProof
-	File     announcement     `json:"file,omitzero"`      // answers askBytes and askCodec
+	Entries  []*Entry          `json:"entries,omitempty"` // answers askNext
+	work     []*work           // on Entries
+	Identity *storage.Identity `json:"identity,omitempty"` // answers askProof
+	File     announcement      `json:"file,omitzero"`      // answers askBytes and askCodec
 
 	Large  *largeJob `json:"large,omitempty"`
 	Keep   bool      `json:"keep,omitempty"`   // with orderOver and orderForget: the large picture is done

@@ -1,10 +1,12 @@
 package folder
 
 import (
-	"os"
+	"context"
+	"io"
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // writer writes the rows of a result to its output.
@@ -15,17 +17,17 @@ type writer interface {
 	Abort()
 }
 
-func (j *Job) writer(f *os.File, out raster.Output) writer {
+func (j *Job) writer(ctx context.Context, f storage.Writer, out raster.Output) writer {
 	if j.Features {
-		return featureWriter{ranks.NewReduced(out), f}
+		return featureWriter{ranks.NewReduced(out), &storage.Cursor{Context: ctx, Writer: f}}
 	}
-	return raster.NewWriter(f, out, false)
+	return raster.NewWriter(ctx, f, out, false)
 }
 
 // featureWriter collects the rows in memory, and writes their encoded features at the end.
 type featureWriter struct {
 	*ranks.Reduced
-	to *os.File
+	to io.Writer
 }
 
 func (featureWriter) Begin() error { return nil }

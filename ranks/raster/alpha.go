@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"slices"
 	"strings"
 
 	"halorun/internal/colour"
@@ -13,11 +12,11 @@ import (
 // AlphaKeep is the value of Options.Alpha that delivers alpha as the last sample of each pixel.
 const AlphaKeep = "keep"
 
-// alphaFormats are the output formats that hold alpha.
-var alphaFormats = []string{"png", "tiff", "webp", "pam", "npy", "raw"}
+// withAlpha lists the output formats that hold alpha.
+func withAlpha() string { return Titles("or", func(f *Format) bool { return f.Writes.Alpha }) }
 
 // HoldsAlpha reports whether an output format, as in Output.Format, can hold alpha.
-func HoldsAlpha(format string) bool { return slices.Contains(alphaFormats, format) }
+func HoldsAlpha(format string) bool { return Named(format).Writes.Alpha }
 
 // CheckAlpha returns an error if alpha is to be kept, the given output format cannot hold it, and no
 // background replaces it.
@@ -25,7 +24,7 @@ func (o Options) CheckAlpha(format string) error {
 	if o.Alpha != AlphaKeep || o.Background != nil || HoldsAlpha(format) {
 		return nil
 	}
-	return option.Errorf("keep-alpha", ": %s cannot hold alpha; write PNG, TIFF, PAM, .npy or .raw, or add option background=white", metadata.DisplayName(format))
+	return option.Errorf("keep-alpha", ": %s cannot hold alpha; write %s, or add option background=white", Named(format).Title, withAlpha())
 }
 
 // For returns the options for reading a picture that will be written in the given format. Alpha is

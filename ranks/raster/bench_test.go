@@ -1,10 +1,13 @@
 package raster
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"halorun/ranks/storage/local"
 )
 
 // The benchmarks use a picture of 12 megapixels, a usual size for cameras.
@@ -22,7 +25,7 @@ func BenchmarkWrite(b *testing.B) {
 				}
 				defer null.Close()
 				for b.Loop() {
-					w := NewWriter(null, p.output(format), true)
+					w := NewWriter(context.Background(), local.Stream(null), p.output(format), true)
 					if err := w.Begin(); err != nil {
 						b.Fatal(err)
 					}
@@ -56,7 +59,7 @@ func BenchmarkRead(b *testing.B) {
 					if err != nil {
 						b.Fatal(err)
 					}
-					r, err := Open(f, path, roomy)
+					r, err := Open(local.Read(context.Background(), f), path, roomy)
 					if err != nil {
 						b.Fatal(err)
 					}

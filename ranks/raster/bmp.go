@@ -11,6 +11,24 @@ import (
 	"halorun/ranks/raster/metadata"
 )
 
+var _ = register(Format{
+	Name: "bmp", Title: "BMP", Extensions: []string{"bmp"}, MediaType: "image/bmp", order: 60,
+	Reads: Decoding{
+		Code: Code{Codec: "halorun/bmp", Doc: "1 to 32 bits, palettes, run lengths"},
+		recognise: func(b []byte) bool {
+			return hasPrefix(b, "BM") && len(b) > 15 && b[14] >= 12 && b[14] <= 124 && b[15] == 0
+		},
+		parse: parseBMP,
+	},
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/bmp", Doc: "grey or RGB; at most 4 GiB"},
+		Meta:    metadata.Capacity{Resolution: metadata.OwnResolution},
+		check:   checkBMP,
+		encoder: func(o Output) Encoder { return bmpEncoder{o} },
+		joiner:  func(o Output, _ Encoder, to destination) joiner { return plainJoiner{to, bmpEncoder{o}.header()} },
+	},
+})
+
 // Compressions of a BMP.
 const (
 	bmpPlain     = 0
@@ -43,7 +61,7 @@ func parseBMP(src *io.SectionReader, o Options) (*header, error) {
 		return nil, damaged("bmp", err)
 	}
 	m := &bmp{header: new(header)}
-	m.Format, m.Codec, m.orientation, m.Depth = "bmp", "halorun/bmp", 1, 8
+	m.orientation, m.Depth = 1, 8
 	if err := m.parse(b); err != nil {
 		return nil, err
 	}
@@ -117,6 +135,7 @@ func (m *bmp) access(src *io.SectionReader, o Options) error {
 	}
 	convert := m.conversion(o)
 	if coded {
+		m.header.compression = "RLE"
 		m.random = (&runLengths{bmp: m, src: src, convert: convert}).readRows
 		m.takes, m.expansion = need{src.Size(), src.Size()}, runExpansion
 		return nil
@@ -184,6 +203,7 @@ func masked(v, mask uint32) uint32 {
 
 // indexed returns the conversion of pixels that are indices of the palette.
 func (m *bmp) indexed() *conversion {
+	m.samples = Samples{Type: unsigned(m.bits), Bands: 1, Palette: true}
 	grey := true
 	for _, c := range m.palette[:1<<m.bits] {
 		grey = grey && c[0] == c[1] && c[0] == c[2]

@@ -2,7 +2,9 @@ package raster
 
 import (
 	"encoding/binary"
+	"fmt"
 	"io"
+	"math"
 )
 
 // bmpEncoder writes BMPs with a palette of greys, or 24 bits a pixel. Rows go from top to bottom, so
@@ -14,6 +16,13 @@ const bmpSegment = 1 << 20 // bytes
 func (e bmpEncoder) rowBytes() int    { return (e.Width*e.Channels + 3) &^ 3 }
 func (e bmpEncoder) SegmentRows() int { return max(1, min(bmpSegment/e.rowBytes(), e.Height)) }
 func (e bmpEncoder) Bound() int       { return e.SegmentRows() * e.rowBytes() }
+
+func checkBMP(o Output) error {
+	if o.Width > math.MaxInt32/3 || o.Height > (math.MaxUint32-2000)/(bmpEncoder{o}).rowBytes() {
+		return fmt.Errorf("a BMP has at most 4 GiB, and this picture has %d×%d pixels; write TIFF instead", o.Width, o.Height)
+	}
+	return nil
+}
 
 // Encode implements Encoder.
 func (e bmpEncoder) Encode(dst []byte, _ int, rows [][]byte) ([]byte, error) {

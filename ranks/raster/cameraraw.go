@@ -1,14 +1,14 @@
 package raster
 
 import (
+	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"halorun/ranks/raster/tiff"
+	"halorun/ranks/storage"
 )
 
 // cameraRaw lists the extensions of cameras' raw files. Many are TIFFs whose pages are only previews.
@@ -19,11 +19,6 @@ var cameraRaw = []string{
 
 // IsCameraRawName reports whether a name has the extension of a camera's raw file.
 func IsCameraRawName(name string) bool { return slices.Contains(cameraRaw, extension(name)) }
-
-// extension returns the extension of a name in lower case, without its dot.
-func extension(name string) string {
-	return strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
-}
 
 // CameraRawError says that a file has a camera's raw data, which must be developed first.
 type CameraRawError struct {
@@ -39,13 +34,9 @@ func (e *CameraRawError) Error() string {
 }
 
 // IsCameraRaw reports whether Open would refuse a file as a camera's raw file.
-func IsCameraRaw(f *os.File) bool {
-	st, err := f.Stat()
-	begin := make([]byte, 16)
-	if err == nil {
-		_, err = f.ReadAt(begin, 0)
-	}
-	return err == nil && checkCameraRaw(begin, io.NewSectionReader(f, 0, st.Size()), f.Name(), Options{}) != nil
+func IsCameraRaw(f storage.File) bool {
+	_, err := recognise(f, Options{})
+	return errors.As(err, new(*CameraRawError))
 }
 
 // checkCameraRaw returns a *CameraRawError for a camera's raw file. begin has its first 16 bytes.

@@ -1,10 +1,13 @@
 package raster
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"halorun/ranks/storage/local"
 )
 
 // Cameras' raw files are refused by their first bytes, or by the name of a TIFF.
@@ -34,8 +37,8 @@ func TestCameraRaw(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := Open(f, name, Options{MaxPixels: 1 << 20, Page: 1})
-		if raw, ok := errors.AsType[*CameraRawError](err); ok != (c.kind != "") || ok && raw.Kind != c.kind || ok != IsCameraRaw(f) {
+		r, err := Open(local.Read(context.Background(), f), name, Options{MaxPixels: 1 << 20, Page: 1})
+		if raw, ok := errors.AsType[*CameraRawError](err); ok != (c.kind != "") || ok && raw.Kind != c.kind || ok != IsCameraRaw(local.Read(context.Background(), f)) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err == nil {

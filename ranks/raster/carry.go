@@ -49,6 +49,6 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		notices = append(notices, beyond...)
 	}
 	var lost []string
-	o.Meta, lost = metadata.Carried(o.Format, o.colours(), m)
+	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, o.colours(), m)
 	return append(notices, lost...)
 }

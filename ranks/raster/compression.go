@@ -2,86 +2,77 @@ package raster
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"halorun/internal/option"
 )
 
-// levels are the lowest, highest and default level of a compression.
-type levels struct{ least, most, usual int }
+// Compression is a value of option compression.
+type Compression struct {
+	Name               string
+	Least, Most, Usual int  // levels; zeros if there are none
+	Unnamed            bool // users give only the level
+}
 
-// The compressions of PNG and TIFF. Those with zeros have no levels.
-var (
-	pngLevels  = levels{0, 9, 1}
-	tiffLevels = map[string]levels{"none": {}, "lzw": {}, "packbits": {}, "deflate": {1, 9, 6}, "zstd": {1, 22, 3}}
-)
+// String returns the syntax of the value.
+func (c Compression) String() string {
+	switch {
+	case c.Unnamed:
+		return fmt.Sprintf("%d to %d", c.Least, c.Most)
+	case c.Most > 0:
+		return c.Name + "[:LEVEL]"
+	}
+	return c.Name
+}
 
-// ParseCompression parses the value of --compression. For a PNG it is a level; for a TIFF, a
-// compression, with ":LEVEL" after it if the compression has levels; for a WebP, "lossless". Other formats accept only
-// "none".
+// CompressionSyntax lists the values of option compression.
+func (e *Encoding) CompressionSyntax() string {
+	var all []string
+	for _, c := range e.Compressions {
+		all = append(all, c.String())
+	}
+	return enumerate(all, "or")
+}
+
+// ParseCompression parses the value of option compression for an output format.
 func ParseCompression(format, s string) (name string, level int, err error) {
-	switch format {
-	case "png":
-		level, err := strconv.Atoi(s)
-		if err != nil || level < pngLevels.least || level > pngLevels.most {
-			return "", 0, option.Errorf("compression", " %q: for a PNG use 0 (fast, large file) to 9 (slow, small file)", s)
-		}
-		return "deflate", level, nil
-	case "tiff":
-		return parseTIFFCompression(s)
-	case "webp":
-		if s != "lossless" {
-			return "", 0, option.Errorf("compression", " %q: for a WebP use lossless, or option quality", s)
-		}
-		return s, 0, nil
-	case "jpeg":
-		return "", 0, option.Errorf("compression", " does not work with JPEG; change the size of the file with option quality")
-	}
-	if s != "none" {
-		return "", 0, option.Errorf("compression", " %q: .%s files are never compressed; use none or another format", s, format)
-	}
-	return "", 0, nil
-}
-
-func parseTIFFCompression(s string) (name string, level int, err error) {
+	f := Named(format)
 	name, text, given := strings.Cut(s, ":")
-	l, known := tiffLevels[name]
-	switch {
-	case !known:
-		return "", 0, option.Errorf("compression", " %q: for a TIFF use none, lzw, packbits, deflate[:LEVEL] or zstd[:LEVEL]", s)
-	case given && l.most == 0:
-		return "", 0, option.Errorf("compression", " %q: %s has no levels; leave out the colon and what follows it", s, name)
-	case !given:
-		return name, l.usual, nil
+	for _, c := range f.Writes.Compressions {
+		subject := name
+		switch {
+		case c.Unnamed:
+			subject, text = "a "+f.Title, s
+		case c.Name != name:
+			continue
+		case !given:
+			return name, c.Usual, nil
+		case c.Most == 0:
+			return "", 0, option.Errorf("compression", " %q: %s has no levels; leave out the colon and what follows it", s, name)
+		}
+		if level, err = strconv.Atoi(text); err != nil || level < c.Least || level > c.Most {
+			return "", 0, option.Errorf("compression", " %q: for %s use a level from %d (fast, large file) to %d (slow, small file)", s, subject, c.Least, c.Most)
+		}
+		return c.Name, level, nil
 	}
-	if level, err = strconv.Atoi(text); err != nil || level < l.least || level > l.most {
-		return "", 0, option.Errorf("compression", " %q: for %s use a level from %d (fast, large file) to %d (slow, small file)", s, name, l.least, l.most)
+	switch use := f.Writes.CompressionSyntax(); {
+	case use != "" && f.Writes.Quality:
+		err = option.Errorf("compression", " %q: for a %s use %s, or option quality", s, f.Title, use)
+	case use != "":
+		err = option.Errorf("compression", " %q: for a %s use %s", s, f.Title, use)
+	case f.Writes.Quality:
+		err = option.Errorf("compression", " does not work with %s; change the size of the file with option quality", f.Title)
+	case s != "none":
+		err = option.Errorf("compression", " %q: .%s files are never compressed; use none or another format", s, format)
 	}
-	return name, level, nil
+	return "", 0, err
 }
 
-// checkCompression returns an error if the format does not support the compression or its level.
-func (o Output) checkCompression() error {
-	l, known := levels{}, o.Compression == ""
-	switch {
-	case o.Format == "png" && o.Compression == "deflate":
-		l, known = pngLevels, true
-	case o.Format == "webp" && o.Compression == "lossless":
-		known = true
-	case o.Format == "tiff" && o.Compression != "":
-		l, known = tiffLevels[o.Compression]
-	}
-	if !known || o.Level < l.least || o.Level > l.most {
-		return fmt.Errorf("unsupported compression for %s: %q, level %d", o.Format, o.Compression, o.Level)
-	}
-	return nil
-}
-
-// deflateLevel returns the compression level of a PNG.
-func (o Output) deflateLevel() int {
-	if o.Compression == "" {
-		return pngLevels.usual
-	}
-	return o.Level
+// compressionFits reports whether the format has the compression and its level.
+func (o Output) compressionFits() bool {
+	return o.Compression == "" && o.Level == 0 || slices.ContainsFunc(o.writes().Compressions, func(c Compression) bool {
+		return c.Name == o.Compression && c.Least <= o.Level && o.Level <= c.Most
+	})
 }

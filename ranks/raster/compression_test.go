@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster/scratch/scratchtest"
+	"halorun/ranks/storage/local"
 )
 
 // A compressed TIFF reads back as it was written, has the same bytes in a file and in a stream, and
@@ -36,7 +38,7 @@ func TestCompressedTIFF(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			w := NewWriter(f, o, i == 1)
+			w := NewWriter(context.Background(), local.Of(f), o, i == 1)
 			if w.Direct() {
 				t.Errorf("%s: direct", c)
 			}

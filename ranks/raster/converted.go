@@ -1,7 +1,7 @@
 package raster
 
 import (
-	"os"
+	"io"
 	"sync"
 )
 
@@ -21,7 +21,7 @@ var conversionBuffers = sync.Pool{New: func() any { b := make([]byte, conversion
 
 // readConverted fills dst with rows, beginning with row y. It never allocates more than
 // conversionBytes per call, however long a row is.
-func (p *storedRows) readConverted(f *os.File, y int, dst [][]byte) error {
+func (p *storedRows) readConverted(f io.ReaderAt, y int, dst [][]byte) error {
 	c := p.convert
 	held := conversionBuffers.Get().(*[]byte)
 	defer conversionBuffers.Put(held)
@@ -51,7 +51,7 @@ func (p *storedRows) readConverted(f *os.File, y int, dst [][]byte) error {
 }
 
 // wide reads a row that is larger than buf, piece by piece.
-func (c *conversion) wide(f *os.File, row []byte, at int64, rowBytes int, buf []byte) error {
+func (c *conversion) wide(f io.ReaderAt, row []byte, at int64, rowBytes int, buf []byte) error {
 	groups := max(1, len(buf)/c.bytes)
 	if c.bytes > len(buf) { // one pixel has very many samples
 		buf = make([]byte, c.bytes)

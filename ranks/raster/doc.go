@@ -3,9 +3,12 @@
 //	Open ──► Reader: Info, ReadRows in any order
 //	Output, NewWriter ──► Writer: Begin, WriteRows, Finish
 //
+// Each format is one Format value, which its own file registers. Files are objects of package storage.
+//
 // Rows have 8 bits a sample and one channel (grey) or three, interleaved as red, green, blue.
 // Uncompressed formats are Direct: any number of processes read and write rows at their place in
-// the file, in any order. Compressed formats are decoded from top to bottom. They are written in
+// the file, in any order. Strips and tiles are decoded in any order, through a Cache. Other compressed
+// formats are decoded from top to bottom. All are written in
 // segments: any process can encode a segment, and one process writes them in order.
 //
 // The samples are those that OpenCV 4.6 reads with IMREAD_COLOR, except that grey has one channel.

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 
 	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/webp"
 )
 
 // InputError says why a picture cannot be read: the file is missing, is not a picture, is damaged,
@@ -38,12 +37,15 @@ func messagePrefix(name string) string {
 
 func (e *InputError) Unwrap() error { return e.Err }
 
-// damaged says that a file is damaged. Errors of the PNG, JPEG and TIFF decoders already say it.
+// refusal is a decoder's error about a file that is not damaged.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// damaged says that a file is damaged.
 func damaged(format string, err error) error {
 	switch {
-	case errors.As(err, new(*metadata.NoFrameError)), errors.Is(err, webp.ErrLarge):
-		return err
-	case format == "png" || format == "jpeg" || format == "tiff":
+	case errors.As(err, new(*metadata.NoFrameError)), errors.As(err, new(refusal)), Named(format).Reads.explains:
 		return err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("the file is too short")

@@ -2,10 +2,13 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"halorun/ranks/storage/local"
 
 	"pgregory.net/rapid"
 )
@@ -74,7 +77,7 @@ func TestClipped(t *testing.T) {
 			rt.Fatal(err)
 		}
 		defer f.Close()
-		w := Clipped(NewWriter(f, o, false), s.Inside)
+		w := Clipped(NewWriter(context.Background(), local.Of(f), o, false), s.Inside)
 		for y := 0; y < p.height; {
 			n := min(rapid.IntRange(1, 9).Draw(rt, "run"), p.height-y)
 			rows := p.rows(y, y+n)

@@ -1,12 +1,15 @@
 package raster
 
 import (
+	"context"
 	"encoding/json"
 	"image"
 	"image/png"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"halorun/ranks/storage/local"
 )
 
 // fixture names a picture in testdata and the samples that OpenCV 4.6 reads from it; see
@@ -86,7 +89,7 @@ func openFileWith(t testing.TB, path string, o Options) *Reader {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := Open(f, filepath.Base(path), o)
+	r, err := Open(local.Read(context.Background(), f), filepath.Base(path), o)
 	if err != nil {
 		f.Close()
 		t.Fatal(err)

@@ -2,9 +2,34 @@ package raster
 
 import (
 	"io"
+	"math"
 
+	"halorun/ranks/raster/alpha"
 	"halorun/ranks/raster/gif"
 )
+
+var _ = register(Format{
+	Name: "gif", Title: "GIF", Extensions: []string{"gif"}, MediaType: "image/gif", order: 70,
+	Reads: Decoding{
+		Code:      Code{Codec: "halorun/gif", Doc: "the first frame, or that of --page; interlaced, with transparency"},
+		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, pages: gifFrames,
+	},
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole picture best"},
+		MaxSide: math.MaxUint16, encoder: newWholeEncoder,
+		joiner: func(o Output, _ Encoder, to destination) joiner {
+			return gif.NewWriter(gif.Output{Width: o.Width, Height: o.Height, Channels: o.Channels}, to, o.Scratch)
+		},
+	},
+})
+
+func gifFrames(src *io.SectionReader) (int, error) {
+	m, err := gif.Parse(src, src.Size(), 0, alpha.Use{})
+	if err != nil {
+		return 0, damaged("gif", err)
+	}
+	return m.Frames, nil
+}
 
 func parseGIF(src *io.SectionReader, o Options) (*header, error) {
 	m, err := gif.Parse(src, src.Size(), o.Page, o.alpha())
@@ -12,8 +37,9 @@ func parseGIF(src *io.SectionReader, o Options) (*header, error) {
 		return nil, damaged("gif", err)
 	}
 	n := need{m.Memory(), m.Memory()}
-	h := &header{orientation: 1, pages: true, expansion: gifExpansion, takes: n, need: n}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: 8, Format: "gif", Codec: "halorun/gif", Notices: m.Notices, Alpha: m.Alpha}
+	h := &header{orientation: 1, expansion: gifExpansion, takes: n, need: n}
+	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: 8, Notices: m.Notices, Alpha: m.Alpha}
+	h.compression, h.samples = "LZW", Samples{Type: unsigned(8), Bands: 1, Palette: true}
 	h.stream = func(budget) (Stream, error) {
 		row, err := m.Rows()
 		return &rowStream{row: row}, err

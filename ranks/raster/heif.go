@@ -2,11 +2,8 @@ package raster
 
 import (
 	"errors"
-	"fmt"
 	"io"
-	"os"
-
-	"golang.org/x/sys/unix"
+	"strings"
 
 	"halorun/ranks/raster/alpha"
 	"halorun/ranks/raster/codec"
@@ -15,13 +12,26 @@ import (
 	"halorun/ranks/raster/scratch"
 )
 
-// parseHEIF reads the header of a HEIC or AVIF. Another program decodes the pixels.
-func parseHEIF(src *io.SectionReader, o Options) (*header, error) {
-	begin := make([]byte, 12)
-	if _, err := src.ReadAt(begin, 0); err != nil {
-		return nil, err
+var (
+	_ = register(heifFormat("heic", 1, 50, "heif", "hif"))
+	_ = register(heifFormat("avif", 0, 51))
+)
+
+func heifFormat(name string, revision, order int, others ...string) Format {
+	return Format{
+		Name: name, Title: strings.ToUpper(name), Others: append([]string{name}, others...), MediaType: "image/" + name, order: order,
+		Reads: Decoding{
+			Code: Code{Codec: program, Revision: revision, Doc: "8 to 12 bits, with alpha; " +
+				"turned and cropped as the file says, whatever its EXIF says; of a film or burst only the main picture"},
+			Becomes:   "jpeg", // phones write photographs in these formats
+			recognise: func(begin []byte) bool { return heif.Format(begin) == name },
+			parse:     func(src *io.SectionReader, o Options) (*header, error) { return parseHEIF(name, src, o) },
+		},
 	}
-	format := heif.Format(begin)
+}
+
+// parseHEIF reads the header of a HEIC or AVIF. Another program decodes the pixels.
+func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error) {
 	m, err := heif.Parse(src, src.Size())
 	if err != nil {
 		if errors.As(err, new(*heif.UnknownError)) {
@@ -29,11 +39,11 @@ func parseHEIF(src *io.SectionReader, o Options) (*header, error) {
 		}
 		return nil, damaged(format, err)
 	}
-	if _, err := codec.Find(); err != nil {
-		return nil, fmt.Errorf("%s: %w", metadata.DisplayName(format), err)
+	h := &header{orientation: m.Orientation, compression: "HEVC"}
+	if m.Codec == "avif" {
+		h.compression = "AV1"
 	}
-	h := &header{orientation: m.Orientation}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: 3, Depth: m.Depth, Format: format, Codec: codec.Name + "/" + codec.Version, Notices: m.Notices, Meta: m.Meta}
+	h.Info = Info{Width: m.Width, Height: m.Height, Channels: 3, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta}
 	use := alpha.Use{}
 	if m.Alpha {
 		if use = o.alpha(); use.Drops() {
@@ -42,12 +52,11 @@ func parseHEIF(src *io.SectionReader, o Options) (*header, error) {
 			h.Alpha, h.Channels = use.Keep, use.Channels(3)
 		}
 	}
-	file, _, _ := src.Outer()
 	pixels := int64(m.Width) * int64(m.Height) * 4
-	program := codec.ProgramBytes + m.ModuleMemory()
-	h.need = need{program + pixels, program}
+	least := codec.ProgramBytes + m.ModuleMemory()
+	h.need = need{least + pixels, least}
 	h.takes = h.need
-	h.stream = func(b budget) (Stream, error) { return decode(file.(*os.File), m.Width, use, b.scratch) }
+	h.stream = func(b budget) (Stream, error) { return decode(src, m.Width, use, b.scratch) }
 	return h, nil
 }
 
@@ -59,9 +68,17 @@ type decodedRows struct {
 	row  []byte // with alpha, unless that is dropped
 }
 
-func decode(picture *os.File, width int, use alpha.Use, create scratch.Maker) (*decodedRows, error) {
+func decode(src *io.SectionReader, width int, use alpha.Use, create scratch.Maker) (*decodedRows, error) {
 	if create == nil {
-		create = fileInMemory
+		create = scratch.InMemory
+	}
+	picture, err := scratch.New(create) // the program cannot open every store
+	if err != nil {
+		return nil, err
+	}
+	defer picture.Close()
+	if _, err := io.Copy(io.NewOffsetWriter(picture, 0), io.NewSectionReader(src, 0, src.Size())); err != nil {
+		return nil, err
 	}
 	f, err := scratch.New(create)
 	if err != nil {
@@ -71,17 +88,11 @@ func decode(picture *os.File, width int, use alpha.Use, create scratch.Maker) (*
 	if !use.Drops() {
 		do, channels = codec.DecodeAlpha, 4
 	}
-	if err := codec.Run(picture, f, do); err != nil {
+	if err := codec.Run(picture.Descriptor(), f, do); err != nil {
 		f.Close()
 		return nil, err
 	}
 	return &decodedRows{file: f, use: use, row: make([]byte, channels*width)}, nil
-}
-
-// fileInMemory creates a nameless file.
-func fileInMemory() (*os.File, error) {
-	fd, err := unix.MemfdCreate("halorun", unix.MFD_CLOEXEC)
-	return os.NewFile(uintptr(fd), "halorun"), err
 }
 
 // ReadRows implements Stream.

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/testfacts"
+	"halorun/ranks/storage/local"
 )
 
 // readBytes reads a complete picture from a file with the given content.
@@ -29,7 +31,7 @@ func readBytes(t testing.TB, content []byte, l Options) (*pixels, error) {
 	if _, err := f.Write(content); err != nil {
 		t.Fatal(err)
 	}
-	r, err := Open(f, "picture", l)
+	r, err := Open(local.Read(context.Background(), f), "picture", l)
 	if err == nil {
 		defer r.Close()
 		in := r.Info()
@@ -243,7 +245,7 @@ func TestFolderAndMissingFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if _, err := Open(f, "name", roomy); !testfacts.States(err, "name") {
+	if _, err := Open(local.Read(context.Background(), f), "name", roomy); !testfacts.States(err, "name") {
 		t.Error(err)
 	}
 	_, err = os.Open(filepath.Join(t.TempDir(), "absent.png"))

@@ -2,9 +2,30 @@ package raster
 
 import (
 	"io"
+	"math"
 
 	"halorun/ranks/raster/jpeg"
+	"halorun/ranks/raster/metadata"
 )
+
+var _ = register(Format{
+	Name: "jpeg", Title: "JPEG", Extensions: []string{"jpg", "jpeg"}, Others: []string{"jpe", "jfif"}, MediaType: "image/jpeg", order: 20,
+	Reads: Decoding{
+		Code:   Code{Codec: "halorun/jpeg", Doc: "baseline, progressive and arithmetic-coded; grey, YCbCr, RGB, CMYK"},
+		Opaque: true, recognise: beginsWith("\xff\xd8"), parse: parseJPEG, describe: describeJPEG, explains: true,
+	},
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, or as INPUT with --quality keep, or grey"},
+		Purpose: "for photographs", Quality: true, MaxSide: math.MaxUint16,
+		// A segment has 65533 bytes, with a header. An ICC profile may use 255 segments, the others one.
+		Meta: metadata.Capacity{
+			ICC: 255 * (65533 - 14), EXIF: 65533 - 6, XMP: 65533 - 29, IPTC: 65533 - 26,
+			Resolution: metadata.InJFIF, Texts: metadata.Comments,
+		},
+		encoder: jpegEncoder,
+		joiner:  func(_ Output, e Encoder, to destination) joiner { return e.(*jpeg.Encoder).NewWriter(to) },
+	},
+})
 
 // parseJPEG reads the segments up to the first scan.
 func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
@@ -18,17 +39,13 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 		}
 	}
 	h := &header{orientation: m.Orientation, damage: m.Damage}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Format: "jpeg", Codec: "halorun/jpeg",
-		Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
+	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
 	if o.Shrink != nil {
 		// The limits apply to the full size, which determines how long decoding takes.
 		if err := h.check(src.Size(), o); err != nil {
 			return nil, err
 		}
-		h.Full = [2]int{m.Width, m.Height}
-		if transposes(m.Orientation) {
-			h.Full = [2]int{m.Height, m.Width}
-		}
+		h.Full = upright([2]int{m.Width, m.Height}, m.Orientation)
 		if err := m.Shrink(o.Shrink(h.Full[0], h.Full[1])); err != nil {
 			return nil, err
 		}
@@ -41,4 +58,22 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 	h.need = needOf(m)
 	h.stream = func(r budget) (Stream, error) { return m.StreamIn(r.memory, r.scratch) }
 	return h, nil
+}
+
+func describeJPEG(src *io.SectionReader, d *Description) error {
+	frame, err := jpeg.Describe(src, src.Size())
+	d.Level = Level{Width: frame.Width, Height: frame.Height, Compression: frame.Process}
+	d.Samples = Samples{Type: unsigned(frame.Bits), Bands: frame.Components}
+	if m, refused := jpeg.Parse(src, src.Size()); refused == nil {
+		d.Orientation, d.meta = m.Orientation, m.Meta
+	}
+	return err
+}
+
+func jpegEncoder(o Output) Encoder {
+	options := jpeg.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Quality: o.Quality, Meta: o.Meta}
+	if o.Quality == KeepQuality {
+		options.Quality, options.Fineness = DefaultQuality, o.Fineness
+	}
+	return checked(jpeg.NewEncoder(options))
 }

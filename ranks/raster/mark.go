@@ -1,11 +1,12 @@
 package raster
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
-	"os"
+	"io"
 
-	"golang.org/x/sys/unix"
+	"halorun/ranks/storage"
 )
 
 // MarkBytes is the length of a mark.
@@ -17,24 +18,20 @@ const MarkBytes = 16
 // rows overwrite the mark later.
 //
 // Mark returns nil if other hosts should not write to the file.
-func (o Output) Mark(f *os.File, row int) ([]byte, error) {
+func (o Output) Mark(ctx context.Context, f storage.Writer, row int) ([]byte, error) {
 	at := o.markAt(row)
 	if size, known := o.Size(); !known || size-at < MarkBytes {
 		return nil, nil // so few bytes are quickly sent to this host
 	}
-	var fs unix.Statfs_t
-	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {
-		return nil, err
-	}
-	if fs.Type == unix.FUSE_SUPER_MAGIC {
-		return nil, nil // may be an object store, which keeps only the version of the last host that closes the file
+	if !f.Shared() {
+		return nil, nil
 	}
 	mark := make([]byte, MarkBytes)
 	rand.Read(mark) // never fails
-	if _, err := f.WriteAt(mark, at); err != nil {
+	if err := f.WriteAt(ctx, at, mark); err != nil {
 		return nil, err
 	}
-	return mark, f.Sync()
+	return mark, f.Sync(ctx)
 }
 
 func (o Output) markAt(row int) int64 {
@@ -43,7 +40,7 @@ func (o Output) markAt(row int) int64 {
 }
 
 // Marked reports whether f has the given mark at the given row.
-func (o Output) Marked(f *os.File, mark []byte, row int) bool {
+func (o Output) Marked(f io.ReaderAt, mark []byte, row int) bool {
 	b := make([]byte, MarkBytes)
 	_, err := f.ReadAt(b, o.markAt(row))
 	return err == nil && len(mark) == MarkBytes && hmac.Equal(b, mark)

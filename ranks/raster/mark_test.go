@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // newOutput creates an output file as it is before other hosts may write to it.
@@ -20,7 +23,7 @@ func newOutput(t *testing.T, o Output) *os.File {
 	}
 	t.Cleanup(func() { f.Close() })
 	size, _ := o.Size()
-	if err := errors.Join(files.Reserve(f, size), NewWriter(f, o, false).Begin()); err != nil {
+	if err := errors.Join(files.Reserve(f, size), NewWriter(context.Background(), local.Of(f), o, false).Begin()); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -38,21 +41,23 @@ func TestMark(t *testing.T) {
 		if err := errors.Join(os.Chtimes(a.Name(), then, then), os.Chtimes(b.Name(), then, then)); err != nil {
 			t.Fatal(err)
 		}
-		if !identify(t, a.Name(), "key").Same(identify(t, b.Name(), "key").elsewhere()) {
+		here, errA := storage.Identify(local.Read(t.Context(), a), nil)
+		there, errB := storage.Identify(local.Read(t.Context(), b), nil)
+		if there.Boot = "another machine's"; errA != nil || errB != nil || !here.Same(there) {
 			t.Errorf("%v: the files are distinguished without a mark, so marks are unnecessary", o)
 		}
 		before, err := os.ReadFile(a.Name())
 		if err != nil {
 			t.Fatal(err)
 		}
-		mark, err := o.Mark(a, 0)
+		mark, err := o.Mark(t.Context(), local.Of(a), 0)
 		if err != nil || mark == nil {
 			t.Fatalf("%v: mark %x, %v", o, mark, err)
 		}
 		if !o.Marked(a, mark, 0) || o.Marked(b, mark, 0) || o.Marked(a, nil, 0) || o.Marked(b, nil, 0) || o.Marked(b, make([]byte, 1), 0) {
 			t.Errorf("%v: not marked, or both are", o)
 		}
-		if other, err := o.Mark(b, 0); err != nil || bytes.Equal(other, mark) || o.Marked(b, mark, 0) {
+		if other, err := o.Mark(t.Context(), local.Of(b), 0); err != nil || bytes.Equal(other, mark) || o.Marked(b, mark, 0) {
 			t.Errorf("%v: both files have the same mark, %v", o, err)
 		}
 		after, err := os.ReadFile(a.Name())
@@ -74,13 +79,13 @@ func TestNoMark(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		mark, err := o.Mark(f, 0)
+		mark, err := o.Mark(t.Context(), local.Of(f), 0)
 		after, _ := os.ReadFile(f.Name())
 		if mark != nil || err != nil || !bytes.Equal(before, after) {
 			t.Errorf("%v: %x, %v", o, mark, err)
 		}
 	}
-	if mark, err := (Output{Width: 50, Height: 50, Channels: 3, Format: "png"}).Mark(nil, 0); mark != nil || err != nil {
+	if mark, err := (Output{Width: 50, Height: 50, Channels: 3, Format: "png"}).Mark(t.Context(), local.Of(nil), 0); mark != nil || err != nil {
 		t.Errorf("png: %x, %v", mark, err)
 	}
 }

@@ -5,18 +5,51 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 )
+
+var _ = register(Format{
+	Name: "npy", Title: ".npy", Extensions: []string{"npy"}, Data: true, order: 90,
+	Reads: Decoding{
+		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W), (H, W, 1), (H, W, 3), or any number of bands with --bands, " +
+			"also after dimensions of 1; uint8 and bool, and with --scale all other integers and floating point, in either byte order"},
+		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
+	},
+	Writes: Encoding{Code: Code{Codec: "halorun/npy", Doc: "uint8, byte for byte as numpy.save writes it"}, Alpha: true, header: beginNPY},
+})
 
 const npyMagic = "\x93NUMPY"
 
 // npyHeader is the most bytes of a header that are read. NumPy itself accepts 10000.
 const npyHeader = 64 << 10
 
-// parseNPY reads the header of a NumPy array, which is a Python dictionary (numpy.lib.format,
-// versions 1 to 3).
 func parseNPY(src *io.SectionReader, o Options) (*header, error) {
+	a, err := readArray(src)
+	if err != nil {
+		return nil, err
+	}
+	return a.header(src, o, a.body)
+}
+
+func describeNPY(src *io.SectionReader, d *Description) error {
+	a, err := readArray(src)
+	if err != nil {
+		return err
+	}
+	d.Type, d.Planar, d.Compression = a.descr, a.fortran, "none"
+	var k kind
+	if _, err := fmt.Sscanf(strings.TrimLeft(a.descr, "|<>="), "%c%d", &k.letter, &k.bytes); err == nil {
+		d.Type = k.String()
+	}
+	d.Height, d.Width, d.Bands, err = a.picture(false)
+	return err
+}
+
+// readArray reads the header of a NumPy array, which is a Python dictionary (numpy.lib.format,
+// versions 1 to 3).
+func readArray(src *io.SectionReader) (*array, error) {
 	var head [12]byte
 	if _, err := src.ReadAt(head[:10], 0); err != nil {
 		return nil, damaged("npy", err)
@@ -44,7 +77,8 @@ func parseNPY(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil {
 		return nil, damaged("npy", err)
 	}
-	return a.header(src, o, body+n)
+	a.body = body + n
+	return a, nil
 }
 
 // array is the content of a header.
@@ -52,34 +86,27 @@ type array struct {
 	descr   string
 	fortran bool
 	shape   []int
+	body    int64 // where the values begin
 }
 
 // header describes the picture in an array whose values begin at byte body.
 func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, error) {
 	h := new(header)
-	h.Format, h.Codec = "npy", "halorun/npy"
 	f := sampleFormat{scale: o.Scale}
 	if err := f.describe(a.descr); err != nil {
 		return nil, err
 	}
 	h.Depth = 8 * f.kind.bytes
-	a.dropOnes(len(o.Bands) > 0)
-	switch len(a.shape) {
-	case 2:
-		f.samples = 1
-	case 3:
-		f.samples = a.shape[2]
-	default:
-		return nil, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); change the shape with numpy.reshape", shapeText(a.shape))
-	}
-	h.Height, h.Width = a.shape[0], a.shape[1]
+	var err error
+	h.Height, h.Width, f.samples, err = a.picture(len(o.Bands) > 0)
 	switch {
+	case err != nil:
+		return nil, err
 	case h.Height < 1 || h.Width < 1 || f.samples < 1:
 		return nil, fmt.Errorf(".npy shape %s has no pixels", shapeText(a.shape))
 	case f.samples > maxSamples:
 		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", shapeText(a.shape), maxSamples)
 	}
-	var err error
 	if f.pick, err = o.bands(f.samples); err != nil {
 		return nil, fmt.Errorf(".npy shape %s: %w", shapeText(a.shape), err)
 	}
@@ -91,6 +118,15 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 		return nil, damaged("npy", err)
 	}
 	return h, nil
+}
+
+// picture returns the shape as that of a picture. bands is as for dropOnes.
+func (a *array) picture(bands bool) (height, width, samples int, err error) {
+	a.dropOnes(bands)
+	if s := append(slices.Clip(a.shape), 1); len(a.shape) == 2 || len(a.shape) == 3 {
+		return s[0], s[1], s[2], nil
+	}
+	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); change the shape with numpy.reshape", shapeText(a.shape))
 }
 
 // dropOnes drops leading dimensions of 1, such as those of a batch, as long as the rest is a picture.
@@ -263,8 +299,8 @@ func (p *literal) tuple() (ns []int, ok bool) {
 	return ns, true
 }
 
-// npyLayout returns the same header as numpy.save: version 1, padded to a multiple of 64 bytes.
-func (o Output) npyLayout() *layout {
+// beginNPY returns the same header as numpy.save: version 1, padded to a multiple of 64 bytes.
+func beginNPY(o Output) ([]byte, bool) {
 	shape := fmt.Sprintf("(%d, %d)", o.Height, o.Width)
 	if o.Channels > 1 {
 		shape = fmt.Sprintf("(%d, %d, %d)", o.Height, o.Width, o.Channels)
@@ -277,5 +313,5 @@ func (o Output) npyLayout() *layout {
 	header := append([]byte(npyMagic), 1, 0)
 	header = binary.LittleEndian.AppendUint16(header, uint16(total-before))
 	header = fmt.Appendf(header, "%-*s\n", total-before-1, text)
-	return &layout{header, o.Width * o.Channels}
+	return header, true
 }

@@ -4,24 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"halorun/internal/colour"
 	"halorun/internal/option"
+	"halorun/ranks/raster/scratch"
 )
 
-// Options say how a picture is read. MaxPixels, Memory, Scratch and Apart never change the samples;
+// Options say how a picture is read. MaxPixels, Memory, Spare, Scratch and Apart never change the samples;
 // all other options can.
 type Options struct {
 	MaxPixels int64 `json:"max_pixels"`
 	Memory    int64 `json:"memory,omitempty"` // most bytes that decoding may take; 0: no limit
+	// Spare replaces Memory for a picture that needs more even with a scratch file.
+	Spare int64 `json:"-"`
 	// Scratch creates an empty file for reading and writing, which is deleted when it is closed.
 	// Decoding stores there what exceeds Memory. If Scratch is nil, pictures that need more than
 	// Memory are refused.
-	Scratch func() (*os.File, error) `json:"-"`
+	Scratch scratch.Maker `json:"-"`
 
 	// Apart makes a picture Direct if its rows can be skipped quickly. Every process that reads
 	// such a picture then starts at its top, which costs less than receiving rows from another
@@ -30,6 +32,7 @@ type Options struct {
 
 	Geometry *Geometry `json:"geometry,omitempty"` // of a raw picture; nil for all other formats
 	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page
+	Level    int       `json:"level,omitempty"`    // of a pyramid, from 0 for the full size, or AutoLevel
 	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
 	Scale    *Scale    `json:"scale,omitempty"`    // how samples become 8 bits
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
@@ -41,6 +44,8 @@ type Options struct {
 	// 1, 2, 4 or 8. Other formats ignore it. MaxPixels limits the full size.
 	Shrink func(width, height int) int `json:"-"`
 
+	// Result, if set, returns the size to which the job first resizes a picture of the given size.
+	Result func(size [2]int) [2]int `json:"-"`
 	// Alpha is AlphaKeep, or "" to drop alpha. Background is a colour behind the picture, which
 	// replaces alpha unless it is kept; nil for none. Both have no effect on a picture without alpha.
 	Alpha      string      `json:"alpha,omitempty"`
@@ -154,21 +159,14 @@ func ParseScale(s string) (*Scale, error) {
 	return scale, nil
 }
 
-// check returns an error if the options choose bands or a scale, which the given format does not
-// support.
-func (o Options) check(format string) error {
+// check returns an error if the options choose what a format does not have.
+func (o Options) check(f *Format) error {
 	switch {
-	case len(o.Bands) > 0:
-		return option.Errorf("bands", " does not work with %s; it works with TIFF, PGM, PPM, PAM, PFM, .npy and raw pictures", format)
-	case o.Scale != nil && format != "PNG":
-		return option.Errorf("scale", " does not work with %s; it works with PNG, TIFF, PGM, PPM, PAM, PFM, .npy and raw pictures", format)
-	}
-	return nil
-}
-
-// onePage returns an error if the options choose a page other than the first.
-func (o Options) onePage() error {
-	if o.Page > 1 {
+	case len(o.Bands) > 0 && !f.Reads.Bands:
+		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
+	case o.Scale != nil && !f.Reads.Scale:
+		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
+	case o.Page > 1 && f.Reads.pages == nil:
 		return option.Errorf("page", " %d: the file has only one page", o.Page)
 	}
 	return nil

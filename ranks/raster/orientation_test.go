@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"halorun/ranks/raster/metadata"
+	"halorun/ranks/storage/local"
 )
 
 // In every format, the picture is turned once: as EXIF says (in a TIFF, its directory), or else as
@@ -57,7 +59,7 @@ func writePicture(t *testing.T, path, format string, m metadata.Metadata) {
 	p := newPixels(3, 2, 3)
 	o := p.output(format)
 	o.Meta = m
-	w := NewWriter(f, o, false)
+	w := NewWriter(context.Background(), local.Of(f), o, false)
 	if err := errors.Join(w.Begin(), w.WriteRows(0, p.rows(0, 2)), w.Finish(), f.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/testfacts"
+	"halorun/ranks/storage/local"
 )
 
 func TestFormatOf(t *testing.T) {
@@ -98,7 +100,7 @@ func TestFIFOGetsThePicture(t *testing.T) {
 				wrote <- err
 				return
 			}
-			w := NewWriter(f, p.output(format), !pending.Regular())
+			w := NewWriter(context.Background(), local.Stream(f), p.output(format), !pending.Regular())
 			wrote <- errors.Join(w.Begin(), w.WriteRows(0, p.rows(0, p.height)), w.Finish(), f.Close(), pending.Commit())
 		}()
 		got, err := os.ReadFile(path)

@@ -11,6 +11,15 @@ import (
 	"halorun/ranks/raster/metadata"
 )
 
+var _ = register(Format{
+	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, order: 83,
+	Reads: Decoding{
+		Code:  Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, any other with --bands; 8 and 16 bits"},
+		Bands: true, Scale: true, recognise: beginsWith("P7\n"), parse: parsePAM,
+	},
+	Writes: Encoding{Code: Code{Codec: "halorun/pnm", Doc: "GRAYSCALE or RGB"}, Alpha: true, header: beginPAM},
+})
+
 // pamHeader is the most bytes of a header that are read. Only headers with very long comments are
 // longer.
 const pamHeader = 64 << 10
@@ -22,7 +31,7 @@ func parsePAM(src *io.SectionReader, o Options) (*header, error) {
 		return nil, err
 	}
 	h := new(header)
-	h.Format, h.Codec, h.Depth = "pam", "halorun/pnm", 8
+	h.Depth = 8
 	depth, maxval := 0, 0
 	numbers := map[string]*int{"WIDTH": &h.Width, "HEIGHT": &h.Height, "DEPTH": &depth, "MAXVAL": &maxval}
 	limits := map[string]int{"WIDTH": maxSide, "HEIGHT": maxSide, "DEPTH": maxSamples, "MAXVAL": 65535}
@@ -104,11 +113,11 @@ func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, max
 	return h, nil
 }
 
-func (o Output) pamLayout() *layout {
+func beginPAM(o Output) ([]byte, bool) {
 	kind := map[int]string{1: "GRAYSCALE", 3: "RGB"}[o.colours()]
 	if o.Alpha {
 		kind += "_ALPHA"
 	}
 	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL 255\nTUPLTYPE %s\nENDHDR\n", o.Width, o.Height, o.Channels, kind)
-	return &layout{header, o.Width * o.Channels}
+	return header, true
 }

@@ -10,6 +10,15 @@ import (
 	"strings"
 )
 
+var _ = register(Format{
+	Name: "pfm", Title: "PFM", Others: []string{"pfm"}, Ambiguous: true, order: 84,
+	Reads: Decoding{
+		Code:  Code{Codec: "halorun/pnm", Doc: "PF and Pf; the factor in the header, usually 1, is white unless --scale says otherwise"},
+		Bands: true, Scale: true, parse: parsePFM,
+		recognise: func(b []byte) bool { return len(b) > 2 && (hasPrefix(b, "PF") || hasPrefix(b, "Pf")) && isSpace(b[2]) },
+	},
+})
+
 // parsePFM reads the header of a PFM: PF or Pf, width, height, and a factor. The factor is white, and
 // negative if the numbers are little-endian. Rows go from bottom to top.
 func parsePFM(src *io.SectionReader, o Options) (*header, error) {
@@ -19,7 +28,7 @@ func parsePFM(src *io.SectionReader, o Options) (*header, error) {
 		return nil, damaged("pfm", err)
 	}
 	h := new(header)
-	h.Format, h.Codec, h.Depth = "pfm", "halorun/pnm", 32
+	h.Depth = 32
 	if h.Width, err = in.number(); err == nil {
 		h.Height, err = in.number()
 	}

@@ -3,8 +3,28 @@ package raster
 import (
 	"io"
 
+	"halorun/ranks/raster/metadata"
 	"halorun/ranks/raster/png"
 )
+
+var _ = register(Format{
+	Name: "png", Title: "PNG", Extensions: []string{"png"}, MediaType: "image/png", order: 10,
+	Reads: Decoding{
+		Code:  Code{Codec: "halorun/png", Doc: "1 to 16 bits; grey, RGB, palette, with alpha; interlaced"},
+		Scale: true, recognise: beginsWith("\x89PNG\r\n\x1a\n"), parse: parsePNG, explains: true,
+	},
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/png", Doc: "grey or RGB"},
+		Purpose: "without loss", Alpha: true, MaxSide: maxSide,
+		Compressions: []Compression{{Name: "deflate", Most: 9, Unnamed: true}}, Usual: "fast",
+		Meta: metadata.Capacity{
+			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, IPTC: metadata.MaxText / 4,
+			Resolution: metadata.OwnResolution, Colours: true, Texts: metadata.AllTexts,
+		},
+		encoder: pngEncoder,
+		joiner:  func(_ Output, e Encoder, to destination) joiner { return e.(*png.Encoder).NewWriter(to) },
+	},
+})
 
 func parsePNG(src *io.SectionReader, o Options) (*header, error) {
 	m, err := png.ParseWith(src, src.Size(), o.alpha())
@@ -17,8 +37,17 @@ func parsePNG(src *io.SectionReader, o Options) (*header, error) {
 		}
 	}
 	h := &header{orientation: m.Orientation, takes: need{m.Memory(), m.Least()}}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Format: "png", Codec: "halorun/png", Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
+	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
+	h.compression, h.samples = "deflate", Samples{Type: unsigned(m.Depth)}
+	h.samples.Bands, h.samples.Palette = m.Stored()
 	h.need = needOf(m)
 	h.stream = func(r budget) (Stream, error) { return m.StreamIn(r.memory, r.scratch) }
 	return h, nil
+}
+
+func pngEncoder(o Output) Encoder {
+	if o.Compression == "" {
+		o.Level = 1
+	}
+	return checked(png.NewEncoder(png.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Alpha: o.Alpha, Compression: o.Level, Meta: o.Meta}))
 }

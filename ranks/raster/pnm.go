@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,28 @@ import (
 	"halorun/internal/option"
 	"halorun/ranks/raster/metadata"
 )
+
+var (
+	_ = register(Format{Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, order: 80, Writes: pnmEncoding(3, "P6")})
+	_ = register(Format{Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, order: 81, Writes: pnmEncoding(1, "P5")})
+	_ = register(Format{
+		Name: "pnm", Title: "PNM", Extensions: []string{"pnm"}, Others: []string{"pbm"}, order: 82,
+		Reads: Decoding{
+			Code:  Code{Codec: "halorun/pnm", Doc: "PBM, PGM and PPM (P1 to P6); 8 and 16 bits"},
+			Bands: true, Scale: true, parse: parsePNM,
+			recognise: func(b []byte) bool {
+				return len(b) > 2 && b[0] == 'P' && b[1] >= '1' && b[1] <= '6' && (isSpace(b[2]) || b[2] == '#')
+			},
+		},
+		Writes: pnmEncoding(0, "P5 or P6"),
+	})
+)
+
+func pnmEncoding(channels int, doc string) Encoding {
+	return Encoding{Code: Code{Codec: "halorun/pnm", Doc: doc}, Channels: channels, header: func(o Output) ([]byte, bool) {
+		return fmt.Appendf(nil, "P%c\n%d %d\n255\n", map[int]byte{1: '5', 3: '6'}[cmp.Or(channels, o.Channels)], o.Width, o.Height), true
+	}}
+}
 
 func isSpace(b byte) bool { return b == ' ' || b >= '\t' && b <= '\r' }
 
@@ -18,7 +41,7 @@ func parsePNM(src *io.SectionReader, o Options) (*header, error) {
 	// The limit only excludes headers with very long comments.
 	counted := &countingReader{r: bufio.NewReader(io.NewSectionReader(src, 0, min(src.Size(), 1<<20)))}
 	h := &header{orientation: 1, expansion: 1}
-	h.Format, h.Codec, h.Channels, h.Depth = "pnm", "halorun/pnm", 1, 8
+	h.Channels, h.Depth = 1, 8
 	number, maxval, err := h.numbers(counted)
 	if err != nil {
 		return nil, damaged("pnm", err)
@@ -37,7 +60,7 @@ func parsePNM(src *io.SectionReader, o Options) (*header, error) {
 	}
 	switch {
 	case bitmap:
-		if err := o.check("PBM"); err != nil {
+		if err := o.check(&Format{Title: "PBM"}); err != nil {
 			return nil, err
 		}
 	case text && len(o.Bands) > 0:

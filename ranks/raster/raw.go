@@ -7,11 +7,31 @@ import (
 	"halorun/internal/option"
 )
 
+var (
+	_ = register(Format{
+		Name: "raw", Title: ".raw", Extensions: []string{"raw"}, Data: true, order: 100,
+		Reads: Decoding{
+			Code:  Code{Codec: "halorun/raw", Doc: "with --geometry: 8 bits; 1 or 3 channels, others with --bands"},
+			Bands: true, Scale: true, parse: parseRaw,
+		},
+		Writes: rawEncoding(0, "the result's channels"),
+	})
+	_ = register(Format{Name: "rgb", Title: ".rgb", Extensions: []string{"rgb"}, Data: true, order: 101, Writes: rawEncoding(3, "three channels")})
+	_ = register(Format{Name: "gray", Title: ".gray", Extensions: []string{"gray", "grey"}, Data: true, order: 102, Writes: rawEncoding(1, "one channel")})
+)
+
+func rawEncoding(channels int, doc string) Encoding {
+	return Encoding{
+		Code: Code{Codec: "halorun/raw", Doc: "pixels only, with " + doc}, Channels: channels, Alpha: channels == 0,
+		header: func(Output) ([]byte, bool) { return nil, true },
+	}
+}
+
 // parseRaw takes the geometry from the options. It checks only that the file is large enough.
 func parseRaw(src *io.SectionReader, o Options) (*header, error) {
 	g := *o.Geometry
 	h := new(header)
-	h.Format, h.Codec, h.Width, h.Height, h.Depth = "raw", "halorun/raw", g.Width, g.Height, 8
+	h.Width, h.Height, h.Depth = g.Width, g.Height, 8
 	f := sampleFormat{samples: g.Channels, kind: kind{'u', 1}, scale: o.Scale}
 	var err error
 	if f.pick, err = o.bands(g.Channels); err != nil {

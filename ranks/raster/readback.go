@@ -2,14 +2,15 @@ package raster
 
 import (
 	"errors"
-	"os"
+
+	"halorun/ranks/storage"
 )
 
 // ReadBack reads rows that a direct writer has written to f, beginning with row y. It returns them
 // as they were passed to WriteRows.
-func (o Output) ReadBack(f *os.File, y int, dst [][]byte) error {
+func (o Output) ReadBack(f storage.File, y int, dst [][]byte) error {
 	l := o.layout()
-	place := storedRows{rowBytes: l.rowBytes, offset: func(y int) int64 { return int64(len(l.header)) + int64(y)*int64(l.rowBytes) }}
+	place := l.rows()
 	if !o.greyAsRGB() {
 		return place.read(f, y, dst)
 	}
@@ -33,4 +34,4 @@ func (o Output) ReadBack(f *os.File, y int, dst [][]byte) error {
 }
 
 // greyAsRGB reports whether each grey sample is written three times.
-func (o Output) greyAsRGB() bool { return o.Channels == 1 && (o.Format == "ppm" || o.Format == "rgb") }
+func (o Output) greyAsRGB() bool { return o.Channels == 1 && o.writes().Channels == 3 }

@@ -1,31 +1,33 @@
 package raster
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/bits"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"halorun/ranks/raster/bands"
-	"halorun/ranks/raster/heif"
+	"halorun/ranks/raster/codec"
 	"halorun/ranks/raster/icc"
 	"halorun/ranks/raster/jpeg"
 	"halorun/ranks/raster/metadata"
 	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
 )
 
 // Info describes a picture as its header does, after the orientation was applied.
 type Info struct {
 	Width, Height int
-	Full          [2]int   // width and height before Options.Shrink; 0 if it was not set or had no effect
+	Full          [2]int   // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
 	Channels      int      // 1 or 3, as ReadRows delivers them; one more if Alpha
 	Alpha         bool     // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int      // bits per sample in the file
-	Format        string   // png, jpeg, tiff, …; see detectFormat
+	Format        string   // the name of a Format
 	Codec         string   // names the code that reads the file
 	Notices       []string // for the user: what was changed or dropped
 	Meta          metadata.Metadata
@@ -36,7 +38,7 @@ type Info struct {
 	srgb bool // the colours were converted
 }
 
-// FullSize returns the picture's size before Options.Shrink.
+// FullSize returns the picture's size before Options.Shrink or AutoLevel.
 func (in Info) FullSize() (width, height int) {
 	if in.Full != [2]int{} {
 		return in.Full[0], in.Full[1]
@@ -54,12 +56,11 @@ type Stream interface {
 // Reader reads the rows of a picture. ReadRows may be called by several goroutines.
 type Reader struct {
 	name          string
-	file          *os.File
+	file          storage.File
 	info          Info
 	access        access
 	budget        budget
-	memory        need // that decoding needs
-	mapped        mapping
+	memory        need            // that decoding needs
 	damage        func() Damage   // nil: damaged files are refused
 	decoded       func() int64    // as in header
 	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
@@ -91,7 +92,10 @@ type header struct {
 	damage      func() Damage // nil: damaged files are refused
 	decoded     func() int64  // counts pixels; nil: only those that are read are decoded
 	orientation int           // as in EXIF, 1 to 8
-	pages       bool          // the file may have several pages
+	levels      [][2]int      // the stored sizes of the picture and its reduced copies; may be nil
+	downsample  [2]float64    // the size of a pixel, in those of level 0
+	samples     Samples       // for Describe; zero: as they are delivered
+	compression string        // for Describe
 	// expansion is the largest number of pixels that one byte of the file can hold; 0 if the codec
 	// has already compared the size of the picture with that of the file.
 	expansion int64
@@ -99,10 +103,10 @@ type header struct {
 	takes     need // about all memory that decoding takes, also if it is small
 }
 
-// Open reads the header of the picture in f. Error messages call the picture name. Open does not
-// move the position of f. After success, Close closes f; after an error, the caller still has to.
+// Open reads the header of the picture in f. Error messages call the picture name.
+// After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError.
-func Open(f *os.File, name string, o Options) (*Reader, error) {
+func Open(f storage.File, name string, o Options) (*Reader, error) {
 	r, err := open(f, o)
 	if err != nil {
 		return nil, &InputError{name, err}
@@ -111,47 +115,32 @@ func Open(f *os.File, name string, o Options) (*Reader, error) {
 	return r, nil
 }
 
-func open(f *os.File, o Options) (*Reader, error) {
-	st, err := f.Stat()
+func open(f storage.File, o Options) (*Reader, error) {
+	known, err := recognise(f, o)
 	if err != nil {
 		return nil, err
 	}
-	if st.IsDir() {
-		return nil, errors.New("this is a folder, not a picture")
-	}
-	src := io.NewSectionReader(f, 0, st.Size())
-	if st.Size() == 0 {
-		return nil, errors.New("the file is empty")
-	}
-	begin := make([]byte, 16)
-	n, err := src.ReadAt(begin, 0)
-	if err != nil && err != io.EOF {
+	h, err := known.parse(o)
+	if err != nil {
 		return nil, err
 	}
-	if o.Geometry == nil {
-		if err := checkCameraRaw(begin[:n], src, f.Name(), o); err != nil {
-			return nil, err
+	if known.Reads.NeedsProgram() {
+		if _, err := codec.Find(); err != nil {
+			return nil, fmt.Errorf("%s: %w", known.Title, err)
 		}
-	}
-	h, err := parse(begin[:n], src, o)
-	if err != nil {
-		return nil, err
-	}
-	if err := o.onePage(); err != nil && !h.pages {
-		return nil, err
-	}
-	if err := h.check(st.Size(), o); err != nil {
-		return nil, err
 	}
 	o.explainAlpha(h.Notices)
 	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded}
 	var takes need
 	r.access, takes = h.orient(&Reader{file: f, info: h.Info, access: h.access})
+	if takes.leastMemory > r.budget.memory {
+		r.budget.memory = max(r.budget.memory, o.Spare)
+	}
 	if err := takes.check(r.budget, h.Width, h.Height); err != nil {
 		return nil, err
 	}
 	r.memory = need{max(h.takes.memory, takes.memory), max(h.takes.leastMemory, takes.leastMemory)}
-	if h.orientation > 1 && h.Format != "npy" { // the order of an array is not worth a notice
+	if h.orientation > 1 && !known.Data { // the order of an array is not worth a notice
 		r.info.Notices = append(r.info.Notices, fmt.Sprintf("orientation %d applied", h.orientation))
 	}
 	if transposes(h.orientation) {
@@ -163,37 +152,8 @@ func open(f *os.File, o Options) (*Reader, error) {
 		}
 	}
 	r.info.takeMeta(h.Meta, h.orientation, o)
+	r.info.followLevel(h, o)
 	return r, nil
-}
-
-// detectFormat returns the format of a file from its first 16 bytes, as in Info.Format, or "" if it is
-// unknown.
-func detectFormat(begin []byte) string {
-	switch {
-	case hasPrefix(begin, "\x89PNG\r\n\x1a\n"):
-		return "png"
-	case hasPrefix(begin, "\xff\xd8"):
-		return "jpeg"
-	case isTIFF(begin):
-		return "tiff"
-	case len(begin) > 2 && begin[0] == 'P' && begin[1] >= '1' && begin[1] <= '6' && (isSpace(begin[2]) || begin[2] == '#'):
-		return "pnm"
-	case hasPrefix(begin, "P7\n"):
-		return "pam"
-	case hasPrefix(begin, npyMagic):
-		return "npy"
-	case hasPrefix(begin, "GIF87a"), hasPrefix(begin, "GIF89a"):
-		return "gif"
-	case heif.Format(begin) != "":
-		return heif.Format(begin)
-	case len(begin) > 14 && hasPrefix(begin, "RIFF") && string(begin[8:15]) == "WEBPVP8":
-		return "webp"
-	case hasPrefix(begin, "BM") && len(begin) > 15 && begin[14] >= 12 && begin[14] <= 124 && begin[15] == 0:
-		return "bmp"
-	case len(begin) > 2 && (hasPrefix(begin, "PF") || hasPrefix(begin, "Pf")) && isSpace(begin[2]):
-		return "pfm"
-	}
-	return ""
 }
 
 // SizeError says that a picture has more pixels than Options.MaxPixels.
@@ -206,65 +166,18 @@ func (e *SizeError) Error() string {
 	return fmt.Sprintf("the picture has %d×%d pixels, more than option max-pixels=%d allows", e.Width, e.Height, e.Most)
 }
 
-// IsPicture reports whether a regular file begins like a picture that Open reads without
-// Options.Geometry.
-func IsPicture(name string) bool {
-	st, err := os.Stat(name)
-	if err != nil || !st.Mode().IsRegular() {
-		return false
-	}
-	f, err := os.Open(name)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	begin := make([]byte, 16)
-	n, _ := io.ReadFull(f, begin)
-	return detectFormat(begin[:n]) != ""
-}
-
-func parse(begin []byte, src *io.SectionReader, o Options) (*header, error) {
-	if o.Geometry != nil {
-		return parseRaw(src, o)
-	}
-	switch detectFormat(begin) {
-	case "png":
-		return checked(o, "PNG", func(src *io.SectionReader) (*header, error) { return parsePNG(src, o) }, src)
-	case "jpeg":
-		return checked(o, "JPEG", func(src *io.SectionReader) (*header, error) { return parseJPEG(src, o) }, src)
-	case "tiff":
-		return parseTIFF(src, o)
-	case "pnm":
-		return parsePNM(src, o)
-	case "pam":
-		return parsePAM(src, o)
-	case "npy":
-		return parseNPY(src, o)
-	case "pfm":
-		return parsePFM(src, o)
-	case "bmp":
-		return checked(o, "BMP", func(src *io.SectionReader) (*header, error) { return parseBMP(src, o) }, src)
-	case "gif":
-		return checked(o, "GIF", func(src *io.SectionReader) (*header, error) { return parseGIF(src, o) }, src)
-	case "heic", "avif":
-		return checked(o, "HEIC", func(src *io.SectionReader) (*header, error) { return parseHEIF(src, o) }, src)
-	case "webp":
-		return checked(o, "WebP", func(src *io.SectionReader) (*header, error) { return parseWebP(src, o) }, src)
-	}
-	return nil, fmt.Errorf("unsupported format (%s); supported: PNG, JPEG, TIFF, WebP, HEIC, AVIF, BMP, GIF, PNM, PAM, PFM and .npy, and raw pictures with option geometry",
-		describe(begin))
-}
-
-// checked parses a format that supports neither option bands nor option scale.
-func checked(o Options, format string, parse func(*io.SectionReader) (*header, error), src *io.SectionReader) (*header, error) {
-	if err := o.check(format); err != nil {
+// parse reads the header and checks it against the options.
+func (f file) parse(o Options) (*header, error) {
+	if err := o.check(f.Format); err != nil {
 		return nil, err
 	}
-	return parse(src)
-}
-
-func hasPrefix(b []byte, prefix string) bool {
-	return len(b) >= len(prefix) && string(b[:len(prefix)]) == prefix
+	h, err := f.Reads.parse(f.src, o)
+	if err != nil {
+		return nil, err
+	}
+	h.Format, h.Codec = f.Name, f.Reads.Codec
+	_, err = o.level(h.levels, h.orientation)
+	return h, cmp.Or(err, h.check(f.src.Size(), o))
 }
 
 // check compares the size in the header with the limits and with the size of the file, before
@@ -299,7 +212,8 @@ type Reading struct {
 func (r *Reader) Reading() Reading {
 	how := Reading{Direct: r.Direct(), Least: r.memory.leastMemory}
 	if p := r.access.place; p != nil {
-		how.Areas = p.convert == nil && r.colour == nil
+		_, maps := r.file.Object.(storage.Mapper)
+		how.Areas = maps && p.convert == nil && r.colour == nil
 		how.Parts = p.rowBytes >= wideRow && (p.convert == nil || p.convert.pixels == 1)
 	} else if b := r.access.blocks; b != nil {
 		how.Parts, how.Blocks = true, b.Grid
@@ -343,6 +257,9 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 			r.colour.Apply(dst[i], r.info.Channels)
 		}
 		return nil
+	}
+	if ctx := r.file.Context; ctx != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	if full := new(scratch.Error); errors.As(err, &full) {
 		return fmt.Errorf("%s%w", messagePrefix(r.name), full) // the input file is not at fault
@@ -416,5 +333,5 @@ func (r *Reader) Close() error {
 	r.mu.Lock()
 	r.rewind()
 	r.mu.Unlock()
-	return errors.Join(r.mapped.close(), r.file.Close())
+	return r.file.Close()
 }

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"image"
@@ -11,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"halorun/ranks/storage/local"
 
 	"golang.org/x/image/tiff"
 )
@@ -121,7 +124,7 @@ func TestDirectByTwoFiles(t *testing.T) {
 				files[i] = f
 			}
 			o := p.output(format)
-			writers := [2]Writer{NewWriter(files[0], o, false), NewWriter(files[1], o, false)}
+			writers := [2]Writer{NewWriter(t.Context(), local.Of(files[0]), o, false), NewWriter(t.Context(), local.Of(files[1]), o, false)}
 			for i, y := range rand.Perm(p.height) { // Begin comes after the rows
 				if err := writers[i%2].WriteRows(y, p.rows(y, y+1)); err != nil {
 					t.Fatal(err)
@@ -151,7 +154,7 @@ func TestPipe(t *testing.T) {
 		wrote := make(chan error, 1)
 		go func() {
 			defer w.Close()
-			to := NewWriter(w, p.output(format), true)
+			to := NewWriter(context.Background(), local.Stream(w), p.output(format), true)
 			err := to.Begin()
 			for y := 0; y < p.height && err == nil; y += 7 {
 				rows := p.rows(y, min(y+7, p.height))
@@ -188,7 +191,7 @@ func TestStreamAfterOtherBytes(t *testing.T) {
 		if _, err := f.WriteString("before"); err != nil {
 			t.Fatal(err)
 		}
-		w := NewWriter(f, p.output(format), true)
+		w := NewWriter(context.Background(), local.Stream(f), p.output(format), true)
 		if err := errors.Join(w.Begin(), w.WriteRows(0, p.rows(0, p.height)), w.Finish()); err != nil {
 			t.Fatal(err)
 		}

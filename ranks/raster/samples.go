@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -21,6 +22,14 @@ type sampleFormat struct {
 type kind struct {
 	letter byte // u: unsigned integer, i: signed integer, f: floating point
 	bytes  int
+}
+
+// String returns NumPy's name of the type.
+func (k kind) String() string {
+	if name := map[byte]string{'u': "uint", 'i': "int", 'f': "float", 'c': "complex"}[k.letter]; name != "" {
+		return fmt.Sprint(name, 8*k.bytes)
+	}
+	return cmp.Or(map[byte]string{'b': "bool"}[k.letter], "unknown")
 }
 
 func (f sampleFormat) pixelBytes() int { return f.samples * f.kind.bytes }
@@ -244,6 +253,7 @@ func (f sampleFormat) byNumber(at []int) func(dst, src []byte) {
 // in a file of size bytes.
 func (h *header) setRows(f sampleFormat, body, size int64) error {
 	h.Channels, h.orientation, h.expansion = f.channels(), 1, 1
+	h.samples = Samples{Type: f.kind.String(), Bands: f.samples}
 	if h.Width < 1 || h.Height < 1 {
 		return nil // the caller reports this
 	}

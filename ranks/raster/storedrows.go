@@ -3,10 +3,9 @@ package raster
 import (
 	"errors"
 	"io"
-	"os"
 	"slices"
 
-	"golang.org/x/sys/unix"
+	"halorun/ranks/storage"
 )
 
 // storedRows locates the uncompressed rows of a picture in its file.
@@ -30,12 +29,12 @@ func (p *storedRows) columns(x, n, width int) *storedRows {
 }
 
 // read fills dst with rows, beginning with row y.
-func (p *storedRows) read(f *os.File, y int, dst [][]byte) error {
+func (p *storedRows) read(f storage.File, y int, dst [][]byte) error {
 	if p.convert != nil {
 		return p.readConverted(f, y, dst)
 	}
 	return p.adjacent(y, dst, func(rows [][]byte, at int64) error {
-		err := transferRows(rows, at, f.ReadAt, func(iov [][]byte, at int64) (int, error) { return unix.Preadv(int(f.Fd()), iov, at) })
+		_, err := f.Object.ReadAt(f.Context, at, rows...)
 		return truncatedError(err)
 	})
 }
@@ -51,10 +50,8 @@ func truncatedError(err error) error {
 
 // write writes rows at their place, beginning with row y. If clip is not nil, only the extents that
 // it returns are written.
-func (p *storedRows) write(f *os.File, y int, src [][]byte, clip func(Extent) Extents) error {
-	put := func(rows [][]byte, at int64) error {
-		return transferRows(rows, at, f.WriteAt, func(iov [][]byte, at int64) (int, error) { return unix.Pwritev(int(f.Fd()), iov, at) })
-	}
+func (p *storedRows) write(to destination, y int, src [][]byte, clip func(Extent) Extents) error {
+	put := func(rows [][]byte, at int64) error { return to.Writer.WriteAt(to.Context, at, rows...) }
 	if clip == nil {
 		return p.adjacent(y, src, put)
 	}
@@ -90,56 +87,4 @@ func (p *storedRows) adjacent(y int, rows [][]byte, do func([][]byte, int64) err
 		y, rows = y+n, rows[n:]
 	}
 	return nil
-}
-
-// maxVectors is the kernel's limit on the number of buffers per call (IOV_MAX).
-const maxVectors = 1024
-
-// transferRows reads or writes rows that are adjacent in the file. If they are contiguous in
-// memory, too, it uses a single plain call.
-func transferRows(rows [][]byte, at int64, plain func([]byte, int64) (int, error), once func([][]byte, int64) (int, error)) error {
-	if whole, ok := contiguous(rows); ok {
-		_, err := plain(whole, at)
-		return err
-	}
-	iov := append([][]byte(nil), rows...)
-	for len(iov) > 0 {
-		n, err := once(iov[:min(len(iov), maxVectors)], at)
-		switch {
-		case errors.Is(err, unix.EINTR):
-			continue
-		case err != nil:
-			return err
-		case n == 0:
-			return io.EOF
-		}
-		at += int64(n)
-		for n > 0 && n >= len(iov[0]) {
-			n -= len(iov[0])
-			iov = iov[1:]
-		}
-		if n > 0 {
-			iov[0] = iov[0][n:]
-		}
-	}
-	return nil
-}
-
-// contiguous returns the rows as one slice if they follow each other in memory.
-func contiguous(rows [][]byte) ([]byte, bool) {
-	total := 0
-	for _, r := range rows {
-		total += len(r)
-	}
-	if len(rows) == 0 || total > cap(rows[0]) {
-		return nil, false
-	}
-	whole, at := rows[0][:total], 0
-	for _, r := range rows {
-		if len(r) == 0 || &r[0] != &whole[at] {
-			return nil, false
-		}
-		at += len(r)
-	}
-	return whole, true
 }

@@ -3,8 +3,36 @@ package raster
 import (
 	"io"
 
+	"halorun/ranks/raster/metadata"
 	"halorun/ranks/raster/tiff"
 )
+
+var _ = register(Format{
+	Name: "tiff", Title: "TIFF", Extensions: []string{"tif", "tiff"}, Others: []string{"btf", "tf8", "svs", "ndpi", "qptiff"}, MediaType: "image/tiff", order: 30,
+	Reads: Decoding{
+		Code: Code{Codec: "halorun/tiff", Doc: "also BigTIFF and slides; 1 to 16 bits, others with --scale; " +
+			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, others with --bands; strips, tiles, planes; " +
+			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), " +
+			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
+		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, explains: true,
+		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
+	},
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "grey or RGB; BigTIFF from 4 GiB on"},
+		Purpose: "for other programs", Alpha: true, Usual: "none",
+		Compressions: []Compression{
+			{Name: "none"}, {Name: "lzw"}, {Name: "packbits"},
+			{Name: "deflate", Least: 1, Most: 9, Usual: 6}, {Name: "zstd", Least: 1, Most: 22, Usual: 3},
+		},
+		Meta: metadata.Capacity{
+			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Geo: metadata.MaxGeo, IPTC: metadata.MaxEXIF,
+			Resolution: metadata.OwnResolution, Texts: metadata.OneDescription,
+		},
+		check:   func(o Output) error { return o.tiff().Check() },
+		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
+		header:  tiffHeader, joiner: tiffJoiner,
+	},
+})
 
 // tiffExpansion is the largest number of pixels that one byte of a TIFF can hold: eight rows of a
 // fax, each of 65,536 pixels. Package tiff checks the size of each strip more closely.
@@ -12,7 +40,7 @@ const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
-	want := tiff.Options{Page: o.Page, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict}
+	want := tiff.Options{Page: o.Page, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict, Level: o.level}
 	if o.Scale != nil {
 		want.Scale = &tiff.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}
@@ -20,9 +48,15 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &header{orientation: m.Orientation, expansion: tiffExpansion, pages: true, damage: m.Damage}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Format: "tiff", Codec: "halorun/tiff",
-		Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
+	h := &header{orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
+	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
+	if m.Sparse() {
+		h.expansion = 0
+	}
+	h.levels, h.downsample = m.Levels, m.Downsample
+	if o.Level == AutoLevel {
+		h.Full = upright(m.Levels[0], m.Orientation)
+	}
 	rowBytes, offset, open := m.Place()
 	if open {
 		h.place = &storedRows{rowBytes: rowBytes, offset: offset}
@@ -38,4 +72,14 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 // isTIFF reports whether a file begins like a TIFF or BigTIFF.
 func isTIFF(begin []byte) bool {
 	return hasPrefix(begin, "II*\x00") || hasPrefix(begin, "MM\x00*") || hasPrefix(begin, "II+\x00") || hasPrefix(begin, "MM\x00+")
+}
+
+func describeTIFF(src *io.SectionReader, d *Description) error {
+	t, err := tiff.Describe(src, src.Size())
+	if err != nil {
+		return err
+	}
+	d.Kind, d.Pages, d.Levels, d.Orientation, d.meta = t.Kind, t.Pages, t.Levels, t.Orientation, t.Meta
+	d.Samples = Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
+	return nil
 }

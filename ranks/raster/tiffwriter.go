@@ -2,7 +2,6 @@ package raster
 
 import (
 	"io"
-	"os"
 
 	"halorun/ranks/raster/scratch"
 	"halorun/ranks/raster/tiff"
@@ -17,43 +16,38 @@ func (o Output) tiff() tiff.Output {
 	return t
 }
 
-// compressedTIFF reports whether the picture is written as a compressed TIFF.
-func (o Output) compressedTIFF() bool {
-	return o.Format == "tiff" && o.Compression != "" && o.Compression != "none"
+func tiffHeader(o Output) ([]byte, bool) {
+	t := o.tiff()
+	if t.Compression != tiff.None {
+		return nil, false
+	}
+	header, _ := t.Layout()
+	return header, true
 }
 
-// tiffEncoder returns the encoder of a compressed TIFF. Check must have accepted the picture.
-func (o Output) tiffEncoder() *tiff.Encoder {
-	e, err := tiff.NewEncoder(o.tiff())
-	if err != nil {
-		panic(err) // Check would have refused the picture
+// tiffJoiner returns the writer of a compressed TIFF. The header is written last, so a stream receives
+// the whole file at the end.
+func tiffJoiner(o Output, e Encoder, to destination) joiner {
+	if to.stream {
+		return &spooled{encoder: e.(*tiff.Encoder), to: to, make: o.Scratch}
 	}
-	return e
-}
-
-// newTIFFJoiner returns a writer of a compressed TIFF to f. The header is written last, so a stream
-// receives the whole file at the end.
-func newTIFFJoiner(e *tiff.Encoder, f *os.File, stream bool, make scratch.Maker) joiner {
-	if !stream {
-		return e.NewWriter(f)
-	}
-	return &spooled{encoder: e, to: f, make: make}
+	return e.(*tiff.Encoder).NewWriter(to)
 }
 
 // spooled writes a compressed TIFF into a scratch file, and then copies it to a stream.
 type spooled struct {
 	joiner
 	encoder *tiff.Encoder
-	to      *os.File
+	to      io.Writer
 	make    scratch.Maker
-	file    *os.File
+	file    *scratch.File
 }
 
 func (s *spooled) Begin() (err error) {
-	if s.file, err = s.make(); err != nil {
+	if s.file, err = scratch.New(s.make); err != nil {
 		return err
 	}
-	s.joiner = s.encoder.NewWriter(s.file)
+	s.joiner = s.encoder.NewWriter(io.NewOffsetWriter(s.file, 0))
 	return s.joiner.Begin()
 }
 
@@ -62,9 +56,6 @@ func (s *spooled) Finish() error {
 	if err := s.joiner.Finish(); err != nil {
 		return err
 	}
-	if _, err := s.file.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	_, err := io.Copy(s.to, s.file)
+	_, err := io.Copy(s.to, s.file.Descriptor())
 	return err
 }

@@ -19,6 +19,7 @@ import (
 
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster/scratch/scratchtest"
+	"halorun/ranks/storage/local"
 )
 
 // oriented returns the picture turned as an EXIF orientation demands.
@@ -136,7 +137,8 @@ func TestTurned(outer *testing.T) {
 // leastOf returns the least memory that reading a picture takes with a scratch file.
 func leastOf(t *testing.T, content []byte, o Options) int64 {
 	t.Helper()
-	h, err := parse(content[:16], io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), o)
+	f := find(func(f *Format) bool { return f.Reads.recognise != nil && f.Reads.recognise(content) })
+	h, err := f.Reads.parse(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,11 +209,11 @@ func TestMemoryOfTurned(t *testing.T) {
 			t.Errorf("%d scratch files are left", files.Open())
 		}
 	}
-	_, err := Open(openOS(t, path), "large", Options{MaxPixels: 1 << 30, Memory: memory})
+	_, err := Open(local.Read(t.Context(), openOS(t, path)), "large", Options{MaxPixels: 1 << 30, Memory: memory})
 	if !testfacts.States(err, "large", "4000×3000", "12 MiB", "3 MiB", "PPM", "TIFF") {
 		t.Error(err)
 	}
-	_, err = Open(openOS(t, path), "large", Options{MaxPixels: 1 << 30, Memory: 1000, Scratch: files.Make})
+	_, err = Open(local.Read(t.Context(), openOS(t, path)), "large", Options{MaxPixels: 1 << 30, Memory: 1000, Scratch: files.Make})
 	if !testfacts.States(err, "large", "4000×3000", "507406", "1000") {
 		t.Error(err)
 	}

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"image"
@@ -12,6 +13,7 @@ import (
 
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster/metadata"
+	"halorun/ranks/storage/local"
 )
 
 // TestFramesOfWebP compares each frame of an animation with what libwebp draws. Frames cover parts,
@@ -23,14 +25,14 @@ func TestFramesOfWebP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if n, err := Pages(f); n != 5 || err != nil {
+	if n, err := Pages(local.Read(context.Background(), f)); n != 5 || err != nil {
 		t.Fatalf("%d frames, %v", n, err)
 	}
 	for page := range 7 {
 		o := roomy
 		o.Page, o.Alpha = page, AlphaKeep
 		if page == 6 {
-			if _, err := Open(f, "", o); !testfacts.States(err, "6", "5") {
+			if _, err := Open(local.Read(context.Background(), f), "", o); !testfacts.States(err, "6", "5") {
 				t.Error(err)
 			}
 			continue

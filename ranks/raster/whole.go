@@ -4,6 +4,8 @@ package raster
 // written.
 type wholeEncoder struct{ Output }
 
+func newWholeEncoder(o Output) Encoder { return wholeEncoder{o} }
+
 const wholeBytes = 1 << 20 // of a segment
 
 func (e wholeEncoder) rowBytes() int { return e.Width * e.Channels }

@@ -1,15 +1,13 @@
 package raster
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"sync"
 
-	"halorun/ranks/raster/gif"
-	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
 )
 
 // Writer writes a picture. One process calls Begin, and at the end Finish. Between them, rows are
@@ -31,40 +29,27 @@ type Writer interface {
 	Direct() bool
 }
 
-// NewWriter returns a writer of the picture o to f. Output.Check must have accepted o. The writer
-// is direct if the format allows it and f is not a stream. To a stream, such as a pipe, a device or
-// a file that another program opened, it writes the same bytes in order, from the current position
-// of f.
-func NewWriter(f *os.File, o Output, stream bool) Writer {
-	order := inOrder{height: o.Height}
-	switch o.Format {
-	case "png":
-		e := o.pngEncoder()
-		return newSegmentWriter(o, e, e.NewWriter(f))
-	case "jpeg":
-		e := o.jpegEncoder()
-		return newSegmentWriter(o, e, e.NewWriter(f))
-	case "bmp":
-		e := bmpEncoder{o}
-		return newSegmentWriter(o, e, plainJoiner{f, e.header()})
-	case "gif":
-		to := gif.NewWriter(gif.Output{Width: o.Width, Height: o.Height, Channels: o.Channels}, f, o.Scratch)
-		return newSegmentWriter(o, wholeEncoder{o}, to)
-	case "webp":
-		return newSegmentWriter(o, wholeEncoder{o}, &webpWriter{Segments: scratch.Segments{Make: o.Scratch}, Output: o, to: f})
+// destination is where a Writer puts its bytes.
+type destination struct {
+	*storage.Cursor
+	stream bool // takes bytes only in order
+}
+
+// NewWriter returns a writer of the picture o to f, which works until ctx ends. Output.Check must have
+// accepted o. The writer is direct if the format allows it and f is not a stream. To a stream it writes
+// the same bytes in order.
+func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Writer {
+	to := destination{&storage.Cursor{Context: ctx, Writer: f}, stream}
+	if l := o.layout(); l != nil {
+		return &plainWriter{file: to, out: o, layout: l, place: l.rows(), direct: !stream, order: inOrder{height: o.Height}}
 	}
-	if o.compressedTIFF() {
-		e := o.tiffEncoder()
-		return newSegmentWriter(o, e, newTIFFJoiner(e, f, stream, o.Scratch))
-	}
-	l := o.layout()
-	offset := func(y int) int64 { return int64(len(l.header)) + int64(y)*int64(l.rowBytes) }
-	return &plainWriter{file: f, out: o, layout: l, place: storedRows{rowBytes: l.rowBytes, offset: offset}, direct: !stream, order: order}
+	e := o.Encoder()
+	return newSegmentWriter(o, e, o.writes().joiner(o, e, to))
 }
 
 // plainWriter writes uncompressed formats: a header, then the rows.
 type plainWriter struct {
-	file   *os.File
+	file   destination
 	out    Output
 	layout *layout
 	place  storedRows
@@ -84,11 +69,7 @@ func Clipped(w Writer, clip func(Extent) Extents) Writer {
 func (w *plainWriter) Direct() bool { return w.direct }
 
 func (w *plainWriter) Begin() error {
-	if w.direct {
-		_, err := w.file.WriteAt(w.layout.header, 0)
-		return err
-	}
-	_, err := w.file.Write(w.layout.header)
+	_, err := w.file.WriteAt(w.layout.header, 0)
 	return err
 }
 
@@ -99,7 +80,7 @@ func (w *plainWriter) WriteRows(y int, rows [][]byte) error {
 		}
 	}
 	if !w.out.greyAsRGB() {
-		return w.put(y, rows)
+		return w.place.write(w.file, y, rows, w.clip)
 	}
 	held := rgbBuffers.Get().(*[]byte)
 	defer rgbBuffers.Put(held)
@@ -110,20 +91,12 @@ func (w *plainWriter) WriteRows(y int, rows [][]byte) error {
 		for i := range all {
 			all[i] = (*held)[3*w.out.Width*i : 3*w.out.Width*(i+1)]
 		}
-		if err := w.put(y, all); err != nil {
+		if err := w.place.write(w.file, y, all, w.clip); err != nil {
 			return err
 		}
 		y, rows = y+n, rows[n:]
 	}
 	return nil
-}
-
-// put writes rows in the form in which the file stores them.
-func (w *plainWriter) put(y int, rows [][]byte) error {
-	if w.direct {
-		return w.place.write(w.file, y, rows, w.clip)
-	}
-	return writeAll(w.file, rows)
 }
 
 func (w *plainWriter) Finish() error {
@@ -134,19 +107,6 @@ func (w *plainWriter) Finish() error {
 }
 
 func (w *plainWriter) Abort() {}
-
-// writeAll writes rows one after the other, in one call if they are contiguous in memory.
-func writeAll(w io.Writer, rows [][]byte) error {
-	if whole, ok := contiguous(rows); ok {
-		rows = [][]byte{whole}
-	}
-	for _, r := range rows {
-		if _, err := w.Write(r); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // rgbBytes is how many bytes of grey rows are converted to RGB at a time.
 const rgbBytes = 256 << 10

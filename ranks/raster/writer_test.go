@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"image/png"
 	"io"
@@ -11,10 +12,13 @@ import (
 	"slices"
 	"testing"
 
+	ourpng "halorun/ranks/raster/png"
+
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
 	"halorun/internal/testfacts"
+	"halorun/ranks/storage/local"
 )
 
 // draw returns a picture with smooth parts and noise.
@@ -84,7 +88,7 @@ func write(t testing.TB, p *pixels, format string, stream bool, next func() int)
 	if err := o.Check(); err != nil {
 		t.Fatal(err)
 	}
-	w := NewWriter(f, o, stream)
+	w := NewWriter(context.Background(), local.Of(f), o, stream)
 	if err := w.Begin(); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +104,7 @@ func write(t testing.TB, p *pixels, format string, stream bool, next func() int)
 	for i, r := range runs {
 		by := w
 		if w.Direct() && i%2 == 1 {
-			by = NewWriter(f, o, stream) // as another process would do
+			by = NewWriter(context.Background(), local.Of(f), o, stream) // as another process would do
 		}
 		rows := p.rows(r[0], r[1])
 		if i%3 == 0 { // not contiguous
@@ -131,7 +135,7 @@ func atOnce(p *pixels) func() int { return func() int { return p.height } }
 var allFormats = []string{"png", "jpeg", "tiff", "bmp", "gif", "ppm", "pgm", "pnm", "pam", "npy", "raw", "rgb", "gray"}
 
 // ownAlphaFormats are those of them that hold alpha.
-var ownAlphaFormats = slices.DeleteFunc(slices.Clone(alphaFormats), func(f string) bool { return f == "webp" })
+var ownAlphaFormats = slices.DeleteFunc(slices.Clone([]string{"png", "tiff", "webp", "pam", "npy", "raw"}), func(f string) bool { return f == "webp" })
 
 // The bytes of a file depend only on the picture, not on how rows are grouped or written.
 func TestBytesDoNotDependOnGrouping(t *testing.T) {
@@ -223,7 +227,7 @@ func TestWritersWantAllRowsInOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer null.Close()
-		w := NewWriter(null, p.output(format), true)
+		w := NewWriter(context.Background(), local.Stream(null), p.output(format), true)
 		if w.Direct() {
 			t.Errorf("%s: direct to a stream", format)
 		}
@@ -251,7 +255,7 @@ func TestWritersWantAllRowsInOrder(t *testing.T) {
 
 func pngTo(w io.Writer, p *pixels) *SegmentWriter {
 	o := p.output("png")
-	e := o.pngEncoder()
+	e := pngEncoder(o).(*ourpng.Encoder)
 	return newSegmentWriter(o, e, e.NewWriter(w))
 }
 
@@ -298,7 +302,7 @@ func TestFullDisk(t *testing.T) {
 	defer full.Close()
 	p := draw(500, 1500, 3, 1)
 	for _, format := range []string{"png", "jpeg", "tiff", "ppm"} {
-		w := NewWriter(full, p.output(format), true)
+		w := NewWriter(context.Background(), local.Stream(full), p.output(format), true)
 		err := w.Begin()
 		if err == nil {
 			err = w.WriteRows(0, p.rows(0, p.height))

@@ -18,6 +18,7 @@ type Page struct {
 	Date        string // 2006-01-02
 	Description string
 	Operations  []Row
+	Formats     []Row
 	Resume      []string // variables that halorun resume reads
 	Environment []Row    // variables that do not belong to flags
 	Exit        []Row
@@ -85,6 +86,8 @@ func (p *Page) write(w io.Writer, r pageWriter) error {
 	}
 	r.section("OPERATIONS")
 	r.rows(p.Operations)
+	r.section("FORMATS")
+	r.rows(p.Formats)
 	r.section("ENVIRONMENT")
 	r.paragraphs(fmt.Sprintf("A flag that is not given takes its value from its environment variable, unless that is empty: --tile-rows from %s, and so on. "+
 		"For a flag without a value, the variable is true or false. For a flag that can be repeated, each line of the variable is a value. "+

@@ -1,6 +1,12 @@
-// Which files are pictures.
+// The formats, and which files are pictures.
 
-const endings = [".heic", ".heif", ".avif", ".webp", ".tif", ".tiff", ".btf", ".svs", ".ppm", ".pgm", ".pnm", ".pam", ".pfm", ".npy"]; // browsers do not know all of them
+/** @type {{title: string, extensions: string[], purpose: string, alpha: boolean, quality: boolean}[]} */
+const all = [/* the server puts its formats here */];
+
+// offered are the formats of results.
+export const offered = all.filter((format) => format.purpose);
+
+const endings = all.flatMap((format) => format.extensions.map((end) => `.${end}`)); // browsers do not know all of them
 
 // kinds is what a dialog for files offers.
 export const kinds = ["image/*", ...endings].join();

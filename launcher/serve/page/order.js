@@ -2,9 +2,13 @@
 import { byId, element, newId } from "./dom.js";
 import { steps } from "./steps.js";
 import { textOf } from "./operations.js";
+import { offered } from "./formats.js";
 
-const formats = { "": "As before", jpg: "JPEG, for photographs", png: "PNG, without loss", webp: "WebP, small, for web pages", tif: "TIFF, for other programs" };
-const lossless = ["png", "tif"];
+const formats = Object.fromEntries([["", "As before"], ...offered.map((f) => [f.extensions[0], `${f.title}, ${f.purpose}`])]);
+const lossy = offered.filter((f) => f.quality).map((f) => `${f.title}s`).join(" and ");
+
+// chosen returns what the format of the results can do.
+const chosen = () => offered.find((f) => f.extensions[0] === output.format) ?? { alpha: true, quality: true };
 
 const usualQuality = 95;
 
@@ -24,7 +28,7 @@ export function pixelParameters(contentOf) {
 
 // transparency returns the parameters for transparent parts. Formats that cannot hold them get white.
 export function transparency() {
-  const keep = output.alpha && output.format !== "jpg" ? [["keep-alpha", "true"]] : [];
+  const keep = output.alpha && chosen().alpha ? [["keep-alpha", "true"]] : [];
   return [...keep, ["background", "white"]];
 }
 
@@ -32,7 +36,7 @@ export function transparency() {
 export function parameters(contentOf) {
   const all = pixelParameters(contentOf);
   if (output.format) all.push(["format", output.format]);
-  if (output.quality !== usualQuality && !lossless.includes(output.format)) all.push(["quality", String(output.quality)]);
+  if (output.quality !== usualQuality && chosen().quality) all.push(["quality", String(output.quality)]);
   return all;
 }
 
@@ -50,20 +54,20 @@ export function showOutput(changed) {
   const format = control("Format", (id) => [element("select", { id, onchange: (e) => set("format", e.target.value) },
     ...Object.entries(formats).map(([value, label]) => element("option", { value, selected: value === output.format }, label)))]);
   const number = element("output", {}, String(output.quality));
-  const quality = control("Quality of JPEGs and WebPs", (id) => [element("input", {
+  const quality = control(`Quality of ${lossy}`, (id) => [element("input", {
     id, type: "range", min: 1, max: 100, value: output.quality,
     oninput: (e) => {
       number.value = e.target.value;
       set("quality", Number(e.target.value));
     },
   }), number]);
-  quality.suits = () => !lossless.includes(output.format);
+  quality.suits = () => chosen().quality;
   const size = control("Longest side", (id) => [element("input", {
     id, type: "number", min: 1, max: 100000, placeholder: "as before", value: output.side,
     oninput: (e) => { if (e.target.validity.valid) set("side", e.target.value); },
   }), element("span", {}, "pixels")]);
   const alpha = control("Keep transparent parts", (id) => [element("input", { id, type: "checkbox", checked: output.alpha, onchange: (e) => set("alpha", e.target.checked) })]);
-  alpha.suits = () => output.format !== "jpg";
+  alpha.suits = () => chosen().alpha;
   for (const part of [quality, alpha]) part.hidden = !part.suits();
   byId("output").replaceChildren(format, quality, size, alpha);
 }

@@ -14,9 +14,13 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"encoding/json"
 	"net/http"
 	"path"
+	"slices"
 	"time"
+
+	"halorun/ranks/raster"
 )
 
 //go:embed *.html *.css *.js *.svg
@@ -37,6 +41,9 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if err != nil {
 		return false
 	}
+	if name == "formats.js" {
+		b = bytes.Replace(b, []byte("[/* the server puts its formats here */]"), formats(), 1)
+	}
 	sum := sha256.Sum256(b)
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
@@ -46,4 +53,19 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	h.Set("ETag", `"`+hex.EncodeToString(sum[:16])+`"`)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(b))
 	return true
+}
+
+// formats returns the list in formats.js.
+func formats() []byte {
+	var all []map[string]any
+	for _, f := range raster.Formats() {
+		if !f.Headerless() {
+			all = append(all, map[string]any{
+				"title": f.Title, "extensions": slices.Concat(f.Extensions, f.Others),
+				"purpose": f.Writes.Purpose, "alpha": f.Writes.Alpha, "quality": f.Writes.Quality,
+			})
+		}
+	}
+	b, _ := json.Marshal(all) // cannot fail for these types
+	return b
 }

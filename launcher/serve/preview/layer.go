@@ -9,6 +9,7 @@ import (
 
 	"halorun/kernels"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // layer is a copy of a picture at one size: uncompressed rows at the end of a file.
@@ -20,7 +21,7 @@ type layer struct {
 }
 
 // openLayer opens an uncompressed file, and removes its name.
-func openLayer(path string) (*layer, error) {
+func openLayer(ctx context.Context, path string) (*layer, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -29,7 +30,7 @@ func openLayer(path string) (*layer, error) {
 		f.Close()
 		return nil, err
 	}
-	in, err := raster.Open(f, "copy", raster.Options{MaxPixels: 1 << 62, Alpha: raster.AlphaKeep})
+	in, err := raster.Open(local.Read(ctx, f), "copy", raster.Options{MaxPixels: 1 << 62, Alpha: raster.AlphaKeep})
 	if err != nil {
 		f.Close()
 		return nil, err

@@ -21,7 +21,7 @@ const smallest = 1 << 16
 // open returns the picture in an uncompressed file, which it deletes. It creates files whose names
 // begin with path.
 func open(ctx context.Context, path string, threads int) (*Picture, error) {
-	l, err := openLayer(path)
+	l, err := openLayer(ctx, path)
 	if err != nil {
 		return nil, err
 	}

@@ -5,20 +5,21 @@ import (
 	"context"
 	"errors"
 	"math"
-	"os"
 
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/scratch"
+	"halorun/ranks/storage"
 )
 
 // Reduce reads the picture in f exactly as ranks do for an index, with their default limit on memory.
 // It closes f. name is for errors.
-func Reduce(ctx context.Context, f *os.File, name string, o raster.Options) (*ranks.Reduced, error) {
+func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) (*ranks.Reduced, error) {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
-	o.Memory, o.Scratch = folder.DefaultMemory, func() (*os.File, error) { return ranks.ScratchFile("") }
+	o.Memory, o.Spare, o.Scratch = folder.DefaultMemory, folder.SpareMemory(), scratch.In("")
 	job := ranks.FeatureJob(o)
-	in, err := raster.Open(f, name, ranks.Shrinking(job.Read.For(job.Format), job.Ops))
+	in, err := raster.Open(f, name, job.Reading())
 	if err != nil {
 		f.Close()
 		return nil, err

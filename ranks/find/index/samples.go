@@ -3,10 +3,10 @@ package index
 import (
 	"cmp"
 	"math"
-	"os"
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // Samples are the options with which all pictures of an index were read.
@@ -28,7 +28,7 @@ func (s Samples) Fill(o raster.Options) raster.Options {
 
 // ForQuery is like Fill, but adds only what suits the picture in f: bands that it has, and the scale
 // if it has more than 8 bits or is unreadable otherwise. It reads only the header.
-func (s Samples) ForQuery(f *os.File, o raster.Options) raster.Options {
+func (s Samples) ForQuery(f storage.File, o raster.Options) raster.Options {
 	if s.Bands == nil && s.Scale == nil {
 		return o
 	}
@@ -45,7 +45,7 @@ func (s Samples) ForQuery(f *os.File, o raster.Options) raster.Options {
 }
 
 // depth returns the bits per sample of the picture in f, or 0 if it cannot be read with o.
-func depth(f *os.File, o raster.Options) int {
+func depth(f storage.File, o raster.Options) int {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
 	in, err := raster.Open(f, "", ranks.FeatureJob(o).Read) // closing it would close f
 	if err != nil {

@@ -88,9 +88,6 @@ func Find() (string, error) {
 	return path, nil
 }
 
-// Needed reports whether the program is needed to read a format or to write one.
-func Needed(in, out string) bool { return in == "heic" || in == "avif" || out == "webp" }
-
 // Run runs the program, which reads one file and writes another, and waits for it.
 func Run(from *os.File, to *scratch.File, do string, args ...string) error {
 	path, err := Find()

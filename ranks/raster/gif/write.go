@@ -5,7 +5,6 @@ import (
 	"compress/lzw"
 	"encoding/binary"
 	"io"
-	"os"
 
 	"halorun/ranks/raster/scratch"
 )
@@ -23,7 +22,7 @@ type Writer struct {
 }
 
 // NewWriter returns a Writer to a file or stream.
-func NewWriter(o Output, to *os.File, make scratch.Maker) *Writer {
+func NewWriter(o Output, to io.Writer, make scratch.Maker) *Writer {
 	return &Writer{Segments: scratch.Segments{Make: make}, Output: o, to: to}
 }
 

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -14,25 +13,26 @@ const (
 	MaxGeo  = 1 << 20 // all tags together
 )
 
-// capacity is the most bytes of each part that a format can hold; 0 for parts that it cannot hold.
-type capacity struct {
-	icc, exif, xmp, geo, iptc int
-	resolution, colours       bool
-	text                      func(Text) bool // nil: no texts
+// Capacity says which metadata a format can hold.
+type Capacity struct {
+	ICC, EXIF, XMP, Geo, IPTC int // the most bytes
+	Colours                   bool
+	Resolution, Texts         int // one of the values below, or 0
 }
 
-// A JPEG segment has 65533 bytes. An ICC profile may use 255 segments, each with a header of 14
-// bytes. EXIF and XMP use one segment each, with headers of 6 and 29 bytes.
-var capacities = map[string]capacity{
-	"png": {icc: MaxICC, exif: MaxEXIF, xmp: MaxXMP, iptc: MaxText / 4, resolution: true, colours: true, text: func(Text) bool { return true }},
-	"jpeg": {
-		icc: 255 * (65533 - 14), exif: 65533 - 6, xmp: 65533 - 29, resolution: true, iptc: 65533 - 26,
-		text: isComment,
-	},
-	"bmp":  {resolution: true},
-	"webp": {icc: MaxICC, exif: MaxEXIF, xmp: MaxXMP, resolution: true},
-	"tiff": {icc: MaxICC, exif: MaxEXIF, xmp: MaxXMP, geo: MaxGeo, iptc: MaxEXIF, resolution: true, text: isComment},
-}
+// How a format holds the resolution.
+const (
+	OwnResolution = iota + 1
+	InJFIF        // and in EXIF if JFIF's numbers are too coarse
+	InEXIF
+)
+
+// Which texts a format holds.
+const (
+	AllTexts = iota + 1
+	Comments
+	OneDescription // made of the comments
+)
 
 // Limited returns m without parts that are too large or invalid, and notices for the user about
 // them.
@@ -89,16 +89,15 @@ func iccSpace(icc []byte) string {
 }
 
 // Carried returns the parts of m that an output file can hold, and notices for the user about the
-// rest. The format is one of those of raster.Output, and channels is 1 or 3.
-func Carried(format string, channels int, m Metadata) (Metadata, []string) {
-	can := capacities[format]
+// rest. format is its name for people, and channels is 1 or 3.
+func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, []string) {
 	var notices, lost []string
 	part := func(b *[]byte, name string, most int) {
 		switch {
 		case len(*b) == 0 || len(*b) <= most:
 			return
 		case most > 0:
-			notices = append(notices, fmt.Sprintf("%s dropped: it has %d bytes, and %s can hold only %d", name, len(*b), DisplayName(format), most))
+			notices = append(notices, fmt.Sprintf("%s dropped: it has %d bytes, and %s can hold only %d", name, len(*b), format, most))
 		default:
 			lost = append(lost, name)
 		}
@@ -106,44 +105,44 @@ func Carried(format string, channels int, m Metadata) (Metadata, []string) {
 	}
 	if space := iccSpace(m.ICC); len(m.ICC) > 0 && space != spaceOf(channels) {
 		// No notice is needed if a picture was converted to grey: its colour profile cannot apply.
-		if can.icc > 0 && (channels != 1 || space != spaceOf(3)) {
+		if can.ICC > 0 && (channels != 1 || space != spaceOf(3)) {
 			notices = append(notices, fmt.Sprintf("ICC profile dropped: it is for %s, and the result is %s",
 				strings.TrimSpace(space), strings.TrimSpace(spaceOf(channels))))
 		}
 		m.ICC = nil
 	}
-	part(&m.ICC, "ICC profile", can.icc)
-	part(&m.EXIF, "EXIF", can.exif)
-	part(&m.XMP, "XMP", can.xmp)
-	part(&m.IPTC, "IPTC caption", can.iptc)
+	part(&m.ICC, "ICC profile", can.ICC)
+	part(&m.EXIF, "EXIF", can.EXIF)
+	part(&m.XMP, "XMP", can.XMP)
+	part(&m.IPTC, "IPTC caption", can.IPTC)
 	var texts []string
-	m.Texts, texts = carriedTexts(m.Texts, can.text)
+	m.Texts, texts = carriedTexts(m.Texts, func(t Text) bool { return can.Texts == AllTexts || can.Texts != 0 && isComment(t) })
 	lost = append(lost, texts...)
-	if format == "tiff" && len(m.Texts) > 0 {
+	if can.Texts == OneDescription && len(m.Texts) > 0 {
 		m.Texts, texts = m.asDescription()
 		notices = append(notices, texts...)
 	}
-	if r := m.Resolution; r.Valid() && (format == "webp" || format == "jpeg" && !r.fitsJFIF()) {
-		if exif := r.into(m.EXIF); len(exif) <= can.exif {
+	if r := m.Resolution; r.Valid() && (can.Resolution == InEXIF || can.Resolution == InJFIF && !r.fitsJFIF()) {
+		if exif := r.into(m.EXIF); len(exif) <= can.EXIF {
 			m.EXIF = exif
 		}
 	}
-	if !can.colours {
+	if !can.Colours {
 		lost = append(lost, unusualColours(m.Colours)...)
 		m.Colours = nil
 	}
-	if len(m.Geo) > 0 && can.geo == 0 {
+	if len(m.Geo) > 0 && can.Geo == 0 {
 		lost = append(lost, geoNames(m.Geo)...)
 		m.Geo = nil
 	}
-	if r := m.Resolution; r != nil && !can.resolution {
+	if r := m.Resolution; r != nil && can.Resolution == 0 {
 		if r.Unit != NoUnit || r.X != r.Y { // otherwise it says nothing
 			lost = append(lost, "resolution")
 		}
 		m.Resolution = nil
 	}
 	if len(lost) > 0 {
-		notices = append(notices, fmt.Sprintf("%s dropped: %s cannot hold them", enumerate(lost), DisplayName(format)))
+		notices = append(notices, fmt.Sprintf("%s dropped: %s cannot hold them", enumerate(lost), format))
 	}
 	return m, notices
 }
@@ -154,17 +153,6 @@ func spaceOf(channels int) string {
 		return "GRAY"
 	}
 	return "RGB "
-}
-
-// DisplayName returns the name of a format for messages.
-func DisplayName(format string) string {
-	if slices.Contains([]string{"raw", "rgb", "gray", "npy"}, format) {
-		return "." + format
-	}
-	if format == "webp" {
-		return "WebP"
-	}
-	return strings.ToUpper(format)
 }
 
 // enumerate joins words for a sentence: "a, b and c".

@@ -152,3 +152,8 @@ func (m *Image) pixelDeliverer() func(dst, row []byte) {
 		}
 	}
 }
+
+// Stored returns the number of samples of a pixel in the file, and whether they are indices of a palette.
+func (m *Image) Stored() (samples int, indices bool) {
+	return map[byte]int{grey: 1, palette: 1, greyAlpha: 2, rgb: 3, rgbAlpha: 4}[m.colour], m.colour == palette
+}

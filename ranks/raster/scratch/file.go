@@ -1,6 +1,7 @@
 package scratch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,35 @@ import (
 
 // Maker creates an empty file for reading and writing, which is deleted when it is closed.
 type Maker = func() (*os.File, error)
+
+// In returns a Maker of files in dir. If dir is empty, it uses the host's folder for temporary files.
+func In(dir string) Maker {
+	return func() (*os.File, error) {
+		dir := cmp.Or(dir, os.Getenv("TMPDIR"))
+		if dir == "" {
+			if st, err := os.Stat("/var/tmp"); err == nil && st.IsDir() {
+				dir = "/var/tmp" // unlike /tmp, never in memory
+			}
+		}
+		f, err := os.CreateTemp(dir, "halorun-*")
+		if err != nil {
+			return nil, err
+		}
+		return f, os.Remove(f.Name())
+	}
+}
+
+// InMemory is a Maker of files in memory.
+func InMemory() (*os.File, error) { return NamedInMemory("in memory") }
+
+// NamedInMemory creates a file in memory that reports the given name.
+func NamedInMemory(name string) (*os.File, error) {
+	fd, err := unix.MemfdCreate("halorun", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, &fs.PathError{Op: "create", Path: "a file in memory", Err: err}
+	}
+	return os.NewFile(uintptr(fd), name), nil
+}
 
 // File is a scratch file. Its errors are of type *Error.
 type File struct{ file *os.File }

@@ -69,19 +69,21 @@ func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := p.image(o)
+	var notices []string
+	meta, orientation := p.metadata(&notices)
+	m, err := p.image(o, orientation)
 	if err != nil {
 		return nil, err
 	}
-	m.Meta, m.Orientation = p.metadata(&m.Notices)
+	m.Meta, m.Orientation, m.Notices = meta, orientation, append(m.Notices, notices...)
 	if notice := f.endNotice(p.levels[0].at); notice != "" {
 		m.Notices = append(m.Notices, notice)
 	}
 	return m, nil
 }
 
-func (p *pyramid) image(o Options) (*Image, error) {
-	d, sizes, err := p.choose(o)
+func (p *pyramid) image(o Options, orientation int) (*Image, error) {
+	d, sizes, err := p.choose(o, orientation)
 	if err != nil {
 		return nil, err
 	}

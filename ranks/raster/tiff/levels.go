@@ -183,13 +183,13 @@ func (p *pyramid) addPadded(others []*directory) {
 }
 
 // choose returns the level that the options ask for, and the sizes of all levels.
-func (p *pyramid) choose(o Options) (l level, sizes [][2]int, err error) {
+func (p *pyramid) choose(o Options, orientation int) (l level, sizes [][2]int, err error) {
 	for _, l := range p.levels {
 		sizes = append(sizes, l.shown)
 	}
 	n := 0
 	if o.Level != nil {
-		if n, err = o.Level(sizes); err != nil {
+		if n, err = o.Level(sizes, orientation); err != nil {
 			return l, nil, err
 		}
 	}

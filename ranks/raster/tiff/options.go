@@ -15,7 +15,7 @@ type Options struct {
 	Page int
 	// Level chooses among the page and its reduced copies. It gets Image.Levels and returns an index.
 	// nil chooses the page itself.
-	Level func(sizes [][2]int) (int, error)
+	Level func(sizes [][2]int, orientation int) (int, error)
 	// Bands are the one or three samples of a pixel that become grey, or red, green and blue. The
 	// first sample is 1.
 	Bands []int

@@ -62,7 +62,9 @@ func linkedParts(parts ...part) []byte {
 	return b
 }
 
-func atLevel(n int) func([][2]int) (int, error) { return func([][2]int) (int, error) { return n, nil } }
+func atLevel(n int) func([][2]int, int) (int, error) {
+	return func([][2]int, int) (int, error) { return n, nil }
+}
 
 type slideCase struct {
 	parts   []part

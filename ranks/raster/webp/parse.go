@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"halorun/ranks/raster/alpha"
 	"halorun/ranks/raster/metadata"
@@ -273,3 +274,6 @@ func (m *Image) bitstream(f *frame, c chunk) error {
 	f.transparent = f.opacity.kind != ""
 	return nil
 }
+
+// Compression names the coding of the first frame: VP8, or VP8L if it is lossless.
+func (m *Image) Compression() string { return strings.TrimSpace(m.frames[0].pixels.kind) }

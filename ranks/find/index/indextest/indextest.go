@@ -11,6 +11,7 @@ import (
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // Describe returns the features that the picture at path has as a query.
@@ -25,7 +26,7 @@ func describe(t testing.TB, path string, samples index.Samples) *features.Featur
 	if err != nil {
 		t.Fatal(err)
 	}
-	small, err := index.Reduce(t.Context(), f, path, samples.Fill(raster.Options{}))
+	small, err := index.Reduce(t.Context(), local.Read(t.Context(), f), path, samples.Fill(raster.Options{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 	dir, err := filepath.Abs(dir)
 	check(err)
 	content := index.Content{Folder: dir, Samples: samples}
-	_, err = folder.Walk(dir, "", func(path, _ string) error {
+	_, err = folder.Walk(t.Context(), dir, "", func(path, _ string) error {
 		described := describe(t, path, samples)
 		hash := sha256.Sum256(described.Encode())
 		content.Pictures = append(content.Pictures, index.Picture{

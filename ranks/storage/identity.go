@@ -1,27 +1,20 @@
-package raster
+package storage
 
 import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
 	"io"
-	"os"
-	"syscall"
-
-	"halorun/internal/machine"
 )
 
 // Identity identifies a file, so that another process can check that it opened the same one,
 // perhaps under another name. Both files must have the same size and the same sampled content. On
 // one machine they must also have the same device and inode; on different machines, the same
-// modification time. Copies that agree in all of these are equally good to read. For files that are
-// written, see [Output.Mark].
+// modification time. Copies that agree in all of these are equally good to read.
 type Identity struct {
-	Boot          string // ID of the machine's current boot
-	Device, Inode uint64
-	Size          int64
-	ModTime       int64  // nanoseconds since 1970
-	Sample        []byte // HMAC-SHA256 of the sampled blocks
+	Version
+	Size   int64
+	Sample []byte // HMAC-SHA256 of the sampled blocks
 }
 
 const (
@@ -30,22 +23,15 @@ const (
 )
 
 // Identify returns the identity of f. The secret key chooses which blocks are sampled.
-func Identify(f *os.File, key []byte) (Identity, error) {
-	st, err := f.Stat()
+func Identify(f File, key []byte) (Identity, error) {
+	info, err := f.Stat()
 	if err != nil {
 		return Identity{}, err
 	}
-	id := Identity{Size: st.Size(), ModTime: st.ModTime().UnixNano()}
-	if sys, ok := st.Sys().(*syscall.Stat_t); ok {
-		id.Device, id.Inode = uint64(sys.Dev), sys.Ino
-	}
-	id.Boot = machine.Boot()
-	id.Sample, err = sample(f, st.Size(), key)
+	id := Identity{Version: info.Version, Size: info.Size}
+	id.Sample, err = sample(f, info.Size, key)
 	return id, err
 }
-
-// Sample returns the same as Identify does in Identity.Sample, for a file of the given size.
-func Sample(f io.ReaderAt, size int64, key []byte) ([]byte, error) { return sample(f, size, key) }
 
 func sample(f io.ReaderAt, size int64, key []byte) ([]byte, error) {
 	mac := hmac.New(sha256.New, key)

@@ -1,4 +1,4 @@
-package raster
+package storage_test
 
 import (
 	"bytes"
@@ -8,16 +8,19 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
-func identify(t *testing.T, path, key string) Identity {
+func identify(t *testing.T, path, key string) storage.Identity {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	id, err := Identify(f, []byte(key))
+	id, err := storage.Identify(local.Read(t.Context(), f), []byte(key))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +28,7 @@ func identify(t *testing.T, path, key string) Identity {
 }
 
 // elsewhere returns the identity that another machine would find.
-func (id Identity) elsewhere() Identity {
+func elsewhere(id storage.Identity) storage.Identity {
 	id.Boot, id.Device, id.Inode = "another machine's", id.Device+1, id.Inode+1
 	return id
 }
@@ -51,15 +54,15 @@ func TestIdentity(t *testing.T) {
 		if a.Same(id) != want.here || id.Same(a) != want.here {
 			t.Errorf("%s on the same machine: not %t", n, want.here)
 		}
-		if a.Same(id.elsewhere()) != want.elsewhere || id.elsewhere().Same(a) != want.elsewhere {
+		if a.Same(elsewhere(id)) != want.elsewhere || elsewhere(id).Same(a) != want.elsewhere {
 			t.Errorf("%s on another machine: not %t", n, want.elsewhere)
 		}
 	}
-	if a.Same(identify(t, name("a"), "another key").elsewhere()) {
+	if a.Same(elsewhere(identify(t, name("a"), "another key"))) {
 		t.Error("the identity does not depend on the key")
 	}
 	for _, n := range []string{"empty", "small"} {
-		if id := identify(t, name(n), "key"); !id.Same(id.elsewhere()) {
+		if id := identify(t, name(n), "key"); !id.Same(elsewhere(id)) {
 			t.Errorf("%s is not the same elsewhere", n)
 		}
 	}
@@ -67,8 +70,8 @@ func TestIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var back Identity
-	if err := json.Unmarshal(b, &back); err != nil || !back.Same(a) || !back.elsewhere().Same(a) {
+	var back storage.Identity
+	if err := json.Unmarshal(b, &back); err != nil || !back.Same(a) || !elsewhere(back).Same(a) {
 		t.Errorf("lost in JSON: %v", err)
 	}
 }
@@ -83,7 +86,7 @@ func TestIdentityByTime(t *testing.T) {
 	if err := os.Chtimes(path, time.Unix(5, 0), time.Unix(5, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if before.Same(identify(t, path, "key").elsewhere()) {
+	if before.Same(elsewhere(identify(t, path, "key"))) {
 		t.Error("the identity does not depend on the time")
 	}
 }
@@ -93,9 +96,9 @@ func TestIdentityByTime(t *testing.T) {
 func TestIdentityByContent(t *testing.T) {
 	then := time.Unix(1000, 0)
 	path := filepath.Join(t.TempDir(), "a")
-	for _, size := range []int{1, 100, sampleBytes, sampleBytes + 1, sampleBlocks * sampleBytes} {
+	for _, size := range []int{1, 100, 4096, 4096 + 1, 32 * 4096} {
 		data := bytes.Repeat([]byte{7}, size)
-		var before Identity
+		var before storage.Identity
 		for i, at := range []int{-1, 0, size / 2, size - 1} {
 			b := bytes.Clone(data)
 			if at >= 0 {

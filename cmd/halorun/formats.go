@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+)
+
+// writeFlags returns the flags that say how OUTPUT is written.
+func writeFlags() []cli.Flag {
+	extensions, lossy := raster.OutputExtensions(), raster.Titles("or", func(f *raster.Format) bool { return f.Writes.Quality })
+	syntax, usual, values := compressions()
+	return []cli.Flag{
+		cmdline.AnyOf(&cli.StringFlag{Name: "format", DefaultText: "from its name", Usage: "`FORMAT` of OUTPUT: " + strings.Join(extensions, ", ")}, extensions...),
+		cmdline.AnyOf(&cli.StringFlag{Name: "quality", Value: strconv.Itoa(raster.DefaultQuality), Usage: "quality `Q` of a " + lossy + ", 1 to 100; keep: that of INPUT if it is a JPEG"}, "keep").
+			Matching("a quality from 1 to 100, or keep", `^(keep|0*([1-9][0-9]?|100))$`).UpTo(100),
+		cmdline.AnyOf(&cli.StringFlag{Name: "compression", DefaultText: usual, Usage: "compression `C` of OUTPUT; " + syntax}, values...),
+	}
+}
+
+// compressions describes the values of --compression and their defaults, and lists those to complete.
+func compressions() (syntax, usual string, values []string) {
+	var syntaxes, usuals []string
+	for _, f := range raster.Formats() {
+		if len(f.Writes.Compressions) > 0 {
+			syntaxes, usuals = append(syntaxes, f.Title+": "+f.Writes.CompressionSyntax()), append(usuals, f.Title+": "+f.Writes.Usual)
+		}
+		for _, c := range f.Writes.Compressions {
+			if !c.Unnamed {
+				values = append(values, c.Name)
+			}
+			for level := c.Least; c.Unnamed && level <= c.Most; level++ {
+				values = append(values, strconv.Itoa(level))
+			}
+		}
+	}
+	return strings.Join(syntaxes, "; "), strings.Join(usuals, "; "), values
+}
+
+// formatRows describes all formats for the manual.
+func formatRows() (rows []cmdline.Row) {
+	for _, f := range raster.Formats() {
+		w := f.Writes
+		writes := w.Doc + when(w.Alpha, "; also with alpha") + when(len(w.Compressions) > 0, "; --compression "+w.CompressionSyntax()) +
+			when(w.MaxSide > 0, fmt.Sprintf("; at most %d pixels a side", w.MaxSide))
+		rows = append(rows, cmdline.Row{
+			What:    "." + strings.Join(slices.Concat(f.Extensions, f.Others), ", ."),
+			Meaning: f.Title + when(f.Reads.Doc != "", ". Read: "+f.Reads.Doc) + when(w.Doc != "", ". Written: "+writes),
+		})
+	}
+	return rows
+}
+
+// isPicture reports whether a regular file begins like a picture.
+func isPicture(path string) bool {
+	return folder.FormatIn(context.Background(), path, raster.Options{}) != ""
+}

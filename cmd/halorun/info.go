@@ -1,0 +1,112 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/internal/readable"
+	"halorun/launcher/job"
+	"halorun/ranks/raster"
+	"halorun/ranks/raster/metadata"
+	"halorun/ranks/storage/local"
+)
+
+func infoCommand() *cli.Command {
+	return &cli.Command{
+		Name: "info", Usage: "describe pictures by their headers", ArgsUsage: "FILE...",
+		Description: "Prints format, size, sample type, bands, pages, levels, blocks, compression, pixel size and georeferencing, " +
+			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin.",
+		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"}},
+		OnUsageError: onUsageError, Action: describeFiles,
+	}
+}
+
+// describedFile has either a Description or an Error.
+type describedFile struct {
+	File string `json:"file"`
+	*raster.Description
+	Error string `json:"error,omitempty"`
+}
+
+// describeFiles goes on after a bad file, and then ends with its exit status.
+func describeFiles(c *cli.Context) (failure error) {
+	if !c.Args().Present() {
+		return usage("FILE is missing: halorun info FILE...")
+	}
+	var all []describedFile
+	for _, name := range c.Args().Slice() {
+		d := describedFile{File: name}
+		f, called, err := job.OpenInput(c.Context, name, os.Stdin)
+		if err == nil {
+			d.Description, err = raster.Describe(local.Read(c.Context, f), called)
+			f.Close()
+		}
+		if err != nil {
+			status(err)
+			d.Error, failure = message(err), printedError{err}
+		} else if !c.Bool("json") {
+			d.print(c.App.Writer)
+		}
+		all = append(all, d)
+	}
+	if c.Bool("json") {
+		e := json.NewEncoder(c.App.Writer)
+		e.SetIndent("", "  ")
+		return cmp.Or(e.Encode(all), failure)
+	}
+	return failure
+}
+
+func (d describedFile) print(w io.Writer) {
+	line := func(name string, parts ...string) {
+		parts = slices.DeleteFunc(parts, func(s string) bool { return s == "" })
+		fmt.Fprintf(w, "  %-15s %s\n", name, oneLine(cmp.Or(strings.Join(parts, ", "), "none")))
+	}
+	fmt.Fprintln(w, oneLine(d.File))
+	line("format", raster.Named(d.Format).Title, d.Kind, readable.Bytes(float64(d.Bytes)))
+	line("size", fmt.Sprintf("%d × %d", d.Width, d.Height), when(d.Orientation > 1, fmt.Sprint("after orientation ", d.Orientation)))
+	line("sample type", d.Type)
+	line("bands", strconv.Itoa(d.Bands), when(d.Alpha, "with alpha"), when(d.Palette, "with a palette"), when(d.Planar, "in separate planes"))
+	line("pages", strconv.Itoa(d.Pages))
+	line("levels", strconv.Itoa(len(d.Levels)))
+	for i, l := range d.Levels[1:] {
+		line(fmt.Sprint("  level ", i+1), fmt.Sprintf("%d × %d", l.Width, l.Height), blocksOf(l), when(l.Compression != d.Compression, l.Compression))
+	}
+	line("blocks", blocksOf(d.Level))
+	line("compression", d.Compression)
+	size := "unknown"
+	if p := d.PixelSize; p != nil {
+		size = strings.TrimSpace(fmt.Sprintf("%.6g × %.6g %s", p.X, p.Y, p.Unit))
+	}
+	line("pixel size", size)
+	g, corner := cmp.Or(d.Georeferencing, new(metadata.Georeferencing)), ""
+	if t := g.Transform; t != nil {
+		corner = fmt.Sprintf("origin (%.12g, %.12g)%s", t[0], t[3], when(t[2] != 0 || t[4] != 0, ", rotated"))
+	}
+	line("georeferencing", g.CRS, corner, when(g.ControlPoints > 0, readable.Count(g.ControlPoints, "control point")), when(g.RPC, "RPC"))
+	if g.NoData != "" {
+		line("nodata", g.NoData)
+	}
+}
+
+func blocksOf(l raster.Level) string {
+	if l.Tiled {
+		return fmt.Sprintf("tiles of %d × %d", l.BlockWidth, l.BlockHeight)
+	}
+	return when(l.BlockHeight > 0, "strips of "+readable.Count(l.BlockHeight, "row"))
+}
+
+func when(condition bool, text string) string {
+	if condition {
+		return text
+	}
+	return ""
+}

@@ -1,0 +1,94 @@
+package raster
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"halorun/ranks/raster/metadata"
+	"halorun/ranks/raster/tiff"
+	"halorun/ranks/storage"
+)
+
+// Description is what the headers of a file say about its picture, or about the first of its pages. Sizes
+// are those of the upright picture.
+type Description struct {
+	Format string `json:"format"`
+	Kind   string `json:"kind,omitempty"` // such as Aperio or COG
+	Bytes  int64  `json:"bytes"`
+	Level
+	Samples
+	Pages          int                      `json:"pages"`
+	Levels         []Level                  `json:"levels"`      // from level 0 on
+	Orientation    int                      `json:"orientation"` // as in EXIF
+	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
+	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
+
+	meta metadata.Metadata
+}
+
+// Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a block is 0.
+type Level = tiff.Level
+
+// Samples describes a pixel as the file stores it.
+type Samples struct {
+	Type    string `json:"sample_type"` // such as uint8, uint12 or float32
+	Bands   int    `json:"bands"`       // including alpha
+	Alpha   bool   `json:"alpha"`
+	Palette bool   `json:"palette"`
+	Planar  bool   `json:"planar"`
+}
+
+func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
+
+// Describe reads only headers. It also describes samples that Open refuses. Errors are of type *InputError.
+func Describe(in storage.File, name string) (*Description, error) {
+	d := &Description{Pages: 1}
+	f, err := recognise(in, Options{})
+	switch {
+	case err != nil:
+	case f.Reads.describe != nil:
+		err = f.Reads.describe(f.src, d)
+	default:
+		err = d.parse(f)
+	}
+	if err != nil {
+		return nil, &InputError{name, err}
+	}
+	d.Format, d.Bytes, d.Orientation = f.Name, f.src.Size(), max(1, d.Orientation)
+	if d.Levels == nil {
+		d.Levels = []Level{d.Level}
+	}
+	for i := range d.Levels {
+		if l := &d.Levels[i]; transposes(d.Orientation) {
+			l.Width, l.Height = l.Height, l.Width
+		}
+	}
+	d.meta.Resolution = d.meta.ExactResolution()
+	d.Level, d.PixelSize, d.Georeferencing = d.Levels[0], d.meta.PixelSize(), d.meta.Georeferencing()
+	if p := d.PixelSize; p != nil && transposes(d.Orientation) {
+		p.X, p.Y = p.Y, p.X
+	}
+	return d, nil
+}
+
+// parse describes a picture by the header that Open uses.
+func (d *Description) parse(f file) error {
+	o := Options{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}
+	h, err := f.parse(o)
+	if o.Bands = []int{1}; err != nil && f.Reads.Bands {
+		if one, refused := f.parse(o); refused == nil {
+			h, err = one, nil
+		}
+	}
+	if err != nil {
+		return err
+	}
+	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.compression, "none")}
+	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.Channels})
+	d.Alpha, d.Orientation, d.meta = h.Alpha, h.orientation, h.Meta
+	if f.Reads.pages != nil {
+		d.Pages, err = f.Reads.pages(f.src)
+	}
+	return err
+}

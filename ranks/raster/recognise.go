@@ -1,0 +1,79 @@
+package raster
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"halorun/ranks/raster/tiff"
+	"halorun/ranks/storage"
+)
+
+// beginBytes is how many bytes of a file tell its format.
+const beginBytes = 16
+
+// file is a picture's file whose format is known.
+type file struct {
+	*Format
+	src *io.SectionReader
+}
+
+// recognise returns the format in which a file is read with the given options.
+func recognise(in storage.File, o Options) (file, error) {
+	info, err := in.Stat()
+	if err != nil {
+		return file{}, err
+	}
+	if info.Size == 0 {
+		return file{}, errors.New("the file is empty")
+	}
+	src := io.NewSectionReader(in, 0, info.Size)
+	if o.Geometry != nil {
+		return file{Named("raw"), src}, nil
+	}
+	begin := make([]byte, min(beginBytes, info.Size))
+	if _, err := src.ReadAt(begin, 0); err != nil {
+		return file{}, truncatedError(err)
+	}
+	if err := checkCameraRaw(begin, src, info.Name, o); err != nil {
+		return file{}, err
+	}
+	readable := func(f *Format) bool { return f.Reads.recognise != nil }
+	f := find(func(f *Format) bool { return readable(f) && f.Reads.recognise(begin) })
+	if f.Name == "" {
+		return file{}, fmt.Errorf("unsupported format (%s); supported: %s, and raw pictures with option geometry", describe(begin), Titles("and", readable))
+	}
+	return file{f, src}, nil
+}
+
+// beginsWith returns a function that recognises a format by any of its first bytes.
+func beginsWith(prefixes ...string) func([]byte) bool {
+	return func(begin []byte) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return hasPrefix(begin, p) })
+	}
+}
+
+func hasPrefix(b []byte, prefix string) bool { return bytes.HasPrefix(b, []byte(prefix)) }
+
+// FormatIn returns the format in which Open would read a file, as in Info.Format, or "" if there is none.
+func FormatIn(in storage.File, o Options) string {
+	f, err := recognise(in, o)
+	if err != nil {
+		return ""
+	}
+	return f.Name
+}
+
+// PagesError says that a file has several pages, but no page was chosen.
+type PagesError = tiff.PagesError
+
+// Pages returns the number of pages or frames that Options.Page can choose from.
+func Pages(in storage.File) (int, error) {
+	f, err := recognise(in, Options{Bands: []int{1}}) // with bands, some raw files are read as TIFFs
+	if err != nil || f.Reads.pages == nil {
+		return 1, nil // Open reports the error
+	}
+	return f.Reads.pages(f.src)
+}

@@ -1,0 +1,31 @@
+package raster
+
+import "io"
+
+// This file adds a format, and nothing else knows about it: "TOY", the width, the height and the channels
+// in a byte each, and then the rows. TestToyJob uses it.
+var _ = register(Format{
+	Name: "toy", Title: "Toy", Extensions: []string{"toy"}, order: 999,
+	Reads: Decoding{
+		Code:      Code{Codec: "toy", Doc: "all"},
+		recognise: beginsWith("TOY"),
+		parse: func(src *io.SectionReader, o Options) (*header, error) {
+			var b [6]byte
+			if _, err := src.ReadAt(b[:], 0); err != nil {
+				return nil, damaged("toy", err)
+			}
+			pick, err := o.bands(int(b[5]))
+			if err != nil {
+				return nil, err
+			}
+			h := &header{Info: Info{Width: int(b[3]), Height: int(b[4]), Depth: 8}}
+			return h, h.setRows(sampleFormat{samples: len(pick), kind: kind{'u', 1}, pick: pick}, int64(len(b)), src.Size())
+		},
+	},
+	Writes: Encoding{
+		Code: Code{Codec: "toy", Doc: "all"}, MaxSide: 255,
+		header: func(o Output) ([]byte, bool) {
+			return append([]byte("TOY"), byte(o.Width), byte(o.Height), byte(o.Channels)), true
+		},
+	},
+})

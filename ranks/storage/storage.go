@@ -1,0 +1,91 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+)
+
+// Store is a place where objects lie. Names have slashes between folders.
+type Store interface {
+	// Open opens an object or a draft for reading.
+	Open(ctx context.Context, name string) (Object, error)
+	// Create begins an object that will replace the one with the given name, if there is one.
+	Create(ctx context.Context, name string, o Options) (Target, error)
+	// Write opens the draft of a target.
+	Write(ctx context.Context, draft string) (Writer, error)
+	// List yields what lies directly in a folder. An error is its last value.
+	List(ctx context.Context, folder string) iter.Seq2[Entry, error]
+}
+
+// Object is an open object.
+type Object interface {
+	Stat(ctx context.Context) (Info, error)
+	// ReadAt fills the buffers, one after the other, with the bytes from at on. If the object ends before
+	// they are full, the error is io.EOF.
+	ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error)
+	io.Closer
+}
+
+// Mapper is an Object that can be put into the address space, until it is closed. Reading the memory is a
+// fault where ReadAt would fail.
+type Mapper interface {
+	Map() ([]byte, error)
+}
+
+// Info describes an object.
+type Info struct {
+	Name string
+	Size int64
+	Version
+}
+
+// Version distinguishes the objects that have had a name. A store sets the fields that it knows.
+type Version struct {
+	Boot          string // ID of the machine's current boot, within which Device is valid
+	Device, Inode uint64
+	ModTime       int64 // nanoseconds since 1970
+}
+
+// Options are those of a new Target.
+type Options struct {
+	Size    int64  // of the complete object, whose space is then reserved; 0 if it is unknown
+	Resume  string // the draft of an earlier Target with the same name, to be continued
+	Draft   string // proposes a name for a new draft
+	Private bool   // only this process writes, and the draft may vanish with it
+}
+
+// ErrNoDraft means that Options.Resume does not name a usable draft.
+var ErrNoDraft = errors.New("the unfinished file cannot be continued")
+
+// Target is an object that is being written.
+type Target interface {
+	// Draft returns the name of the unfinished object.
+	Draft() string
+	// Commit gives the object its name. All writers must be closed. If durable is set and they were synced,
+	// the object survives a crash.
+	Commit(ctx context.Context, durable bool) error
+	// Abort removes the draft, unless it was committed.
+	Abort(ctx context.Context)
+}
+
+// Writer writes parts of a draft. It is safe for concurrent use.
+type Writer interface {
+	Stat(ctx context.Context) (Info, error)
+	// WriteAt writes the buffers, one after the other, from byte at on.
+	WriteAt(ctx context.Context, at int64, bufs ...[]byte) error
+	// Reset drops all parts, also those of other writers.
+	Reset(ctx context.Context) error
+	// Sync makes this writer's parts durable, and visible on other hosts.
+	Sync(ctx context.Context) error
+	// Shared reports whether writers on several hosts keep each other's parts.
+	Shared() bool
+	io.Closer
+}
+
+// Entry is an object or a folder in a listing.
+type Entry struct {
+	Name   string // within the listed folder
+	Folder bool
+}

@@ -1,5 +1,7 @@
 package kernels
 
+import "slices"
+
 // Pipeline computes the result of a stage a few rows at a time, so that rows stay in the
 // processor's cache from the first op to the last. Each op has a window of its latest input rows.
 // If rows are requested in order and without gaps, each row is computed only once.
@@ -41,12 +43,12 @@ func NewPipelineOver(s Stage, lend Lender) *Pipeline {
 
 func newPipeline(s Stage, last puller) *Pipeline {
 	var final *node
-	for _, step := range s.Steps {
+	for i, step := range s.Steps {
 		if _, copies := step.Op.(keep); copies {
 			continue
 		}
 		in := &window{puller: last, stride: stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
-		final = &node{before: final, in: in, op: step.Op, apply: step.Op.Bind(step.In)}
+		final = &node{before: final, in: in, op: step.Op, apply: step.Op.Bind(step.In), most: s.mostRows(i)}
 		last = puller{height: step.Out.Height, fill: final.fill}
 	}
 	return &Pipeline{last: last, final: final, block: blockOf(s)}
@@ -69,7 +71,7 @@ func (s Stage) Memory() int64 {
 	block := blockOf(s)
 	for i := len(s.Steps) - 1; i >= 0; i-- {
 		step := s.Steps[i]
-		block = min(step.reads(block), step.In.Height)
+		block = min(step.reads(min(block, s.mostRows(i))), step.In.Height)
 		rows := block
 		if k, ok := step.Op.(rowKeeper); ok {
 			rows += k.keepsRows()
@@ -116,6 +118,12 @@ func blockOf(s Stage) int {
 		block = max(1, block*block/more)
 	}
 	return block
+}
+
+// mostRows returns how many rows step i computes at a time. A later op may need thousands of them at once,
+// as a thumbnail does, and their input may be much wider.
+func (s Stage) mostRows(i int) int {
+	return max(8, blockOf(s), blockOf(Stage{Steps: s.Steps[:i+1], In: s.In, Out: s.Steps[i].Out}))
 }
 
 // reads returns how many rows of its input the op needs for n rows of its result. Estimates take
@@ -176,10 +184,21 @@ type node struct {
 	in     *window
 	op     Op
 	apply  Applier
+	most   int // rows of a call of apply
 	src    [][]byte
 }
 
 func (n *node) fill(out Rows, dst [][]byte) error {
+	for part := range slices.Chunk(dst, n.most) {
+		if err := n.compute(Rows{out.Lo, out.Lo + len(part)}, part); err != nil {
+			return err
+		}
+		out.Lo += len(part)
+	}
+	return nil
+}
+
+func (n *node) compute(out Rows, dst [][]byte) error {
 	need := n.op.InRows(out)
 	if err := n.in.hold(need.Clamp(n.in.height)); err != nil {
 		return err

@@ -63,3 +63,18 @@ func TestStageWork(t *testing.T) {
 		}
 	}
 }
+
+// A thumbnail of a slide does not hold the thousands of wide rows under one row of its result.
+func TestThumbnailOfSlideMemory(t *testing.T) {
+	chain, err := Parse([]string{"blur:size=5", "thumbnail:fit=400x400"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stages, err := chain.Stages(Shape{200_000, 100_000, 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := stages[0].Memory(); n > 48<<20 {
+		t.Errorf("%d MiB", n>>20)
+	}
+}

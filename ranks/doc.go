@@ -16,6 +16,9 @@
 // source and send their results to the sink. A rank computes on one or more lanes (threads). Each
 // lane processes its own runs of rows from top to bottom.
 //
+// If INPUT has compressed strips or tiles, runs begin where a row of these blocks does (shares.go), and one
+// member decodes each such row (scatter.go).
+//
 // A stage before a global decision (Canny's hysteresis) ends in a kernels.Decision. It holds each
 // rank's rows in a compact form, resolves them with all ranks, and supplies the rows of the next
 // stage.

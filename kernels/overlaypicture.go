@@ -11,8 +11,8 @@ import (
 	_ "image/png"
 	"strings"
 
-	"halorun/ranks/raster/jpeg"
-	"halorun/ranks/raster/png"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/png"
 )
 
 const (

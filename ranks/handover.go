@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"halorun/comm"
+	"halorun/internal/scratch"
 	"halorun/kernels"
-	"halorun/ranks/raster/scratch"
 )
 
 // Move is a run of finished rows that a member who leaves gives to a rank that stays.

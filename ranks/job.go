@@ -9,11 +9,11 @@ import (
 	"os"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
+	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/scratch"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )

@@ -3,8 +3,8 @@ package ranks
 import (
 	"halorun/internal/machine"
 	"halorun/internal/option"
+	"halorun/internal/scratch"
 	"halorun/kernels"
-	"halorun/ranks/raster/scratch"
 )
 
 // A process's memory, limited by Job.Memory, is shared out like this:

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/scratch"
 	"halorun/kernels"
-	"halorun/ranks/raster/scratch"
 )
 
 // order puts the segments of an OUTPUT in order. It keeps those that arrive early, also from one epoch

@@ -3,8 +3,8 @@ package ranks
 import (
 	"sync"
 
+	"halorun/internal/scratch"
 	"halorun/kernels"
-	"halorun/ranks/raster/scratch"
 )
 
 // results are the parts of the stages' results that a rank has. Its lanes add to them.

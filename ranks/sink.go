@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"os"
 
+	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/scratch"
 	"halorun/ranks/storage"
 )
 

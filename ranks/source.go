@@ -3,8 +3,8 @@ package ranks
 import (
 	"context"
 
+	"halorun/internal/scratch"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/scratch"
 	"halorun/ranks/storage"
 )
 

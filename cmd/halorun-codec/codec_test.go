@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
-	"halorun/ranks/raster/metadata"
 	"halorun/ranks/storage/local"
 )
 

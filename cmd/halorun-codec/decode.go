@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"halorun/ranks/raster/heif"
+	"halorun/internal/codec/heif"
 )
 
 // picture delivers rows with red, green and blue.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"halorun/ranks/raster/heif"
+	"halorun/internal/codec/heif"
 )
 
 // decodeHEIC returns a picture that is already cropped and turned.

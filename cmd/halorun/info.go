@@ -12,10 +12,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/readable"
 	"halorun/launcher/job"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/metadata"
 	"halorun/ranks/storage/local"
 )
 

@@ -45,19 +45,19 @@ var families = map[string]map[string]func(){
 	"kernels/features": {
 		"vector": featureVectors,
 	},
-	"ranks/raster/inflate": {
+	"internal/codec/inflate": {
 		"adler": inflateAdler,
 		"bulk":  inflateBulk,
 	},
-	"ranks/raster/png": {
+	"internal/codec/png": {
 		"filter":   pngFilter,
 		"unfilter": pngUnfilter,
 	},
-	"ranks/raster/tiff": {
+	"internal/codec/tiff": {
 		"unlzw":     tiffLZW,
 		"predictor": tiffPredictor,
 	},
-	"ranks/raster/jpeg": {
+	"internal/codec/jpeg": {
 		"colour":   jpegColour,
 		"fdct":     jpegFDCT,
 		"idct":     jpegIDCT,

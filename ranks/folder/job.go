@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/scratch"
 	"halorun/ranks"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/scratch"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.

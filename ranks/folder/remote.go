@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
+	"halorun/internal/scratch"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/scratch"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )

@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
-	"halorun/ranks/raster/scratch"
+	"halorun/internal/scratch"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )

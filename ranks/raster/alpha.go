@@ -3,10 +3,10 @@ package raster
 import (
 	"strings"
 
+	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
 	"halorun/internal/option"
-	"halorun/ranks/raster/alpha"
-	"halorun/ranks/raster/metadata"
 )
 
 // AlphaKeep is the value of Options.Alpha that delivers alpha as the last sample of each pixel.

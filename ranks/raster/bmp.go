@@ -7,8 +7,8 @@ import (
 	"io"
 	"math/bits"
 
-	"halorun/ranks/raster/alpha"
-	"halorun/ranks/raster/metadata"
+	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/metadata"
 )
 
 var _ = register(Format{

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/ranks/raster/scratch"
+	"halorun/internal/scratch"
 )
 
 // budget limits the bytes that decoding may use.

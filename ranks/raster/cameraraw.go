@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/ranks/raster/tiff"
+	"halorun/internal/codec/tiff"
 	"halorun/ranks/storage"
 )
 

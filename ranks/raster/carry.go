@@ -3,7 +3,7 @@ package raster
 import (
 	"slices"
 
-	"halorun/ranks/raster/metadata"
+	"halorun/internal/codec/metadata"
 )
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.

@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster/metadata"
 )
 
 // fullMetadata returns metadata of every kind, for a picture of orientation 6.

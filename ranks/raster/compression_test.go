@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster/scratch/scratchtest"
 	"halorun/ranks/storage/local"
 )
 

@@ -1,6 +1,6 @@
 package raster
 
-import "halorun/ranks/raster/jpeg"
+import "halorun/internal/codec/jpeg"
 
 // Damage says how much is wrong with the data of a picture that is read all the same. A greater value
 // is worse.

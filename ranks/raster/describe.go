@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/tiff"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/tiff"
 	"halorun/ranks/storage"
 )
 

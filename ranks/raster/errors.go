@@ -6,7 +6,7 @@ import (
 	"io"
 	"io/fs"
 
-	"halorun/ranks/raster/metadata"
+	"halorun/internal/codec/metadata"
 )
 
 // InputError says why a picture cannot be read: the file is missing, is not a picture, is damaged,

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/ranks/raster/codec"
-	"halorun/ranks/raster/metadata"
 )
 
 // Format is all that Halorun knows about a file format. The format's own file registers it. Help texts,

@@ -4,8 +4,8 @@ import (
 	"io"
 	"math"
 
-	"halorun/ranks/raster/alpha"
-	"halorun/ranks/raster/gif"
+	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/gif"
 )
 
 var _ = register(Format{

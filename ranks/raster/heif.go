@@ -5,11 +5,11 @@ import (
 	"io"
 	"strings"
 
-	"halorun/ranks/raster/alpha"
+	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/heif"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/scratch"
 	"halorun/ranks/raster/codec"
-	"halorun/ranks/raster/heif"
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/scratch"
 )
 
 var (

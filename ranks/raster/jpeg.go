@@ -4,8 +4,8 @@ import (
 	"io"
 	"math"
 
-	"halorun/ranks/raster/jpeg"
-	"halorun/ranks/raster/metadata"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
 )
 
 var _ = register(Format{

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
-	"halorun/ranks/raster/metadata"
 )
 
 // AutoLevel is the value of Options.Level that chooses the smallest level which is at least twice as large

@@ -10,7 +10,7 @@ import (
 
 	"halorun/internal/colour"
 	"halorun/internal/option"
-	"halorun/ranks/raster/scratch"
+	"halorun/internal/scratch"
 )
 
 // Options say how a picture is read. MaxPixels, Memory, Spare, Scratch and Apart never change the samples;

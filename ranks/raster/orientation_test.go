@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/ranks/raster/metadata"
+	"halorun/internal/codec/metadata"
 	"halorun/ranks/storage/local"
 )
 

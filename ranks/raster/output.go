@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/ranks/raster/jpeg"
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/scratch"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/scratch"
 )
 
 // Output describes a picture to be written, and its format.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/ranks/raster/metadata"
+	"halorun/internal/codec/metadata"
 )
 
 var _ = register(Format{

@@ -1,6 +1,6 @@
 package raster
 
-import "halorun/ranks/raster/alpha"
+import "halorun/internal/codec/alpha"
 
 // alphaSamples says which sample of a pixel is alpha, and what becomes of it. Samples are unsigned
 // and have one or two bytes, the most significant first.

@@ -3,8 +3,8 @@ package raster
 import (
 	"io"
 
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/png"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/png"
 )
 
 var _ = register(Format{

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
-	"halorun/ranks/raster/metadata"
 )
 
 var (

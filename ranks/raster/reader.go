@@ -11,12 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/codec/icc"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/scratch"
 	"halorun/ranks/raster/bands"
 	"halorun/ranks/raster/codec"
-	"halorun/ranks/raster/icc"
-	"halorun/ranks/raster/jpeg"
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/scratch"
 	"halorun/ranks/storage"
 )
 

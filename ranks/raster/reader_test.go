@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster/metadata"
 )
 
 // infoOf returns an Info. Its notices are only the facts that the real notices must state.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"halorun/ranks/raster/tiff"
+	"halorun/internal/codec/tiff"
 	"halorun/ranks/storage"
 )
 

@@ -3,7 +3,7 @@ package raster
 import (
 	"errors"
 
-	"halorun/ranks/raster/icc"
+	"halorun/internal/codec/icc"
 )
 
 // toSRGB returns the conversion of the picture's colours, or nil if there is nothing to convert. If a

@@ -3,8 +3,8 @@ package raster
 import (
 	"io"
 
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/tiff"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/tiff"
 )
 
 var _ = register(Format{

@@ -3,8 +3,8 @@ package raster
 import (
 	"io"
 
-	"halorun/ranks/raster/scratch"
-	"halorun/ranks/raster/tiff"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/scratch"
 )
 
 // tiff returns the picture's description for package tiff.

@@ -3,8 +3,8 @@ package raster
 import (
 	"math"
 
+	"halorun/internal/scratch"
 	"halorun/kernels/orient"
-	"halorun/ranks/raster/scratch"
 )
 
 // The EXIF orientation says how the stored picture must be turned before it is shown:

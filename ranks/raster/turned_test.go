@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster/scratch/scratchtest"
 	"halorun/ranks/storage/local"
 )
 

@@ -5,11 +5,11 @@ import (
 	"io"
 	"strconv"
 
-	"halorun/ranks/raster/alpha"
+	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/webp"
+	"halorun/internal/scratch"
 	"halorun/ranks/raster/codec"
-	"halorun/ranks/raster/metadata"
-	"halorun/ranks/raster/scratch"
-	"halorun/ranks/raster/webp"
 )
 
 var _ = register(Format{

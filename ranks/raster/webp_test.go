@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster/metadata"
 	"halorun/ranks/storage/local"
 )
 

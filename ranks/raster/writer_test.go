@@ -12,7 +12,7 @@ import (
 	"slices"
 	"testing"
 
-	ourpng "halorun/ranks/raster/png"
+	ourpng "halorun/internal/codec/png"
 
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"

@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/ranks/raster/jpeg"
-	"halorun/ranks/raster/png"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/png"
 )
 
 // quality is that of approximate previews.

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"math"
 
+	"halorun/internal/scratch"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
-	"halorun/ranks/raster/scratch"
 	"halorun/ranks/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sort"
 	"sync"
 
-	"halorun/ranks/raster/scratch"
+	"halorun/internal/scratch"
 )
 
 // Cache decodes bands and keeps their rows. It is safe for concurrent use.

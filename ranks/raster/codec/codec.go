@@ -14,7 +14,7 @@ import (
 	"strings"
 	"syscall"
 
-	"halorun/ranks/raster/scratch"
+	"halorun/internal/scratch"
 )
 
 // Version is the first argument of halorun-codec. Raise it with every change of the arguments or of

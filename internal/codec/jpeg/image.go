@@ -1,0 +1,187 @@
+package jpeg
+
+import (
+	"fmt"
+	"io"
+
+	"halorun/internal/codec/metadata"
+)
+
+// Image is a parsed JPEG. Its picture data has not been read.
+type Image struct {
+	Width, Height int
+	Channels      int // 1 for grey, 3 for RGB; ParseAbbreviated may return others
+	Depth         int // bits per sample, always 8
+	Progressive   bool
+	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
+	Meta          metadata.Metadata
+	Notices       []string // for the user: what was dropped
+
+	src    io.ReaderAt
+	size   int64
+	frame  *frame
+	tables tables // as defined before the first scan
+	first  *scan
+	colour colourSpace
+	index  index
+
+	tolerance tolerance
+	idle      idle
+}
+
+// expansion is the largest number of pixels that one byte of a file can hold: one bit per block of
+// 64.
+const expansion = 8 * 64
+
+// maxLost is how many pixels a picture may have whose file is too short for them. They are grey.
+const maxLost = 1 << 26
+
+// colourSpace says what the components are.
+type colourSpace int
+
+const (
+	grey colourSpace = iota
+	yCbCr
+	rgb
+	cmyk // inverted, as Adobe stores it
+	ycck
+	rawComponents // components are delivered unchanged
+)
+
+// Parse parses the header of a file, up to the first scan. It never allocates more than the file
+// holds. Errors say that the file is damaged or unsupported, except for errors of reading src.
+func Parse(src io.ReaderAt, size int64) (*Image, error) {
+	m := &Image{src: src, size: size, Depth: 8}
+	m.tolerance.most = Incomplete
+	if err := m.parse(); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+func (m *Image) parse() error {
+	in := &input{src: m.src, size: m.size}
+	if b, err := in.bytes(0, 2); err != nil {
+		return err
+	} else if b[0] != 0xff || b[1] != markerSOI {
+		return damaged("it does not begin like a JPEG")
+	}
+	meta := collector{adobe: -1}
+	for at := int64(2); ; {
+		marker, next, err := in.marker(at)
+		if err != nil {
+			return err
+		}
+		if hasNoBody(marker) {
+			at = next
+			continue
+		}
+		if marker == markerEOI {
+			return damaged("it has no picture data")
+		}
+		most := 1 << 16
+		if skipped(marker) {
+			most = 0
+		}
+		body, next, err := in.segment(next, most)
+		if err != nil {
+			return err
+		}
+		switch {
+		case isFrame(marker):
+			if m.frame != nil {
+				return damaged("it has a second frame header")
+			}
+			if m.frame, err = readFrame(marker, body); err != nil {
+				return err
+			}
+		case marker == markerSOS:
+			if err := m.readFirstScan(body, next); err != nil {
+				return err
+			}
+			m.finish(meta)
+			if in.junk {
+				return m.tolerance.accept(Untidy, errJunk)
+			}
+			return nil
+		case isApplication(marker), marker == markerCOM:
+			meta.take(marker, body)
+		default:
+			if err := m.tables.define(marker, body); err != nil {
+				return err
+			}
+		}
+		at = next
+	}
+}
+
+// readFirstScan parses the first scan header. data is the offset of the data after it.
+func (m *Image) readFirstScan(body []byte, data int64) error {
+	if m.frame == nil {
+		return damaged("it has no frame header before the picture data")
+	}
+	var err error
+	if m.first, err = readScan(m.frame, body); err != nil {
+		return err
+	}
+	m.first.data, m.first.restart = data, m.tables.restart
+	if pixels := int64(m.frame.width) * int64(m.frame.height); pixels > maxLost && pixels/expansion > m.size {
+		return damaged("its header says %d×%d pixels, which do not fit into its %d bytes", m.frame.width, m.frame.height, m.size)
+	}
+	return nil
+}
+
+// lenient reports whether invalid codes are accepted.
+func (m *Image) lenient() bool { return m.tolerance.most >= Incomplete }
+
+// skipped reports whether the parser ignores the content of a segment.
+func skipped(marker byte) bool {
+	switch marker {
+	case markerAPP0, markerAPP1, markerAPP2, markerAPP13, markerAPP14, markerCOM, markerDQT, markerDHT, markerDAC, markerDRI, markerSOS:
+		return false
+	}
+	return !isFrame(marker)
+}
+
+func (m *Image) finish(meta collector) {
+	m.Width, m.Height, m.Progressive = m.frame.width, m.frame.height, m.frame.progressive
+	m.Channels = 3
+	switch comps := m.frame.comps; len(comps) {
+	case 1:
+		m.Channels, m.colour = 1, grey
+	case 3:
+		m.colour = yCbCr
+		if !meta.jfif && (meta.adobe == 0 || meta.adobe < 0 && comps[0].id == 'R' && comps[1].id == 'G' && comps[2].id == 'B') {
+			m.colour = rgb
+		}
+	case 4:
+		if m.colour = cmyk; meta.adobe > 0 {
+			m.colour = ycck
+		}
+	}
+	icc, bad := meta.profile()
+	if bad {
+		m.Notices = append(m.Notices, "ICC profile dropped: it is incomplete")
+	}
+	if meta.moreXMP {
+		m.Notices = append(m.Notices, "extended XMP dropped: only the first XMP segment is carried")
+	}
+	m.Meta, m.Orientation = meta.meta, meta.meta.Orientation()
+	if m.colour != cmyk && m.colour != ycck { // a profile for CMYK does not hold for RGB
+		m.Meta.ICC = icc
+	} else if len(icc) > 0 {
+		m.Notices = append(m.Notices, "ICC profile dropped: CMYK became RGB without it; 'vips icc_transform' uses it")
+	}
+}
+
+// Shrink makes the picture smaller: both sides become 1/by as long, rounded up. by is 1, 2, 4 or 8.
+// Every pixel is the mean of those that it replaces, with the same rounding as in libjpeg. Shrink
+// must be called before all methods that read rows or return a need of memory.
+func (m *Image) Shrink(by int) error {
+	if by != 1 && by != 2 && by != 4 && by != 8 {
+		return fmt.Errorf("a JPEG can be read at 1/1, 1/2, 1/4 and 1/8 of its size, not at 1/%d", by)
+	}
+	m.frame.scale(8 / by)
+	m.Width, m.Height = ceil(m.frame.width, by), ceil(m.frame.height, by)
+	return nil
+}

@@ -1,0 +1,117 @@
+package jpeg
+
+import (
+	"encoding/binary"
+	"io"
+
+	"halorun/internal/codec/metadata"
+)
+
+// Writer writes a file from its segments.
+type Writer struct {
+	e *Encoder
+	w io.Writer
+}
+
+// NewWriter returns a writer of the file to w.
+func (e *Encoder) NewWriter(w io.Writer) *Writer { return &Writer{e, w} }
+
+// Begin writes the part of the file before the first segment.
+func (w *Writer) Begin() error {
+	_, err := w.w.Write(w.e.header())
+	return err
+}
+
+// WriteSegment writes the next segment, as returned by Encode.
+func (w *Writer) WriteSegment(b []byte) error {
+	_, err := w.w.Write(b)
+	return err
+}
+
+// Finish writes the part of the file after the last segment.
+func (w *Writer) Finish() error {
+	_, err := w.w.Write([]byte{0xff, markerEOI})
+	return err
+}
+
+const maxBody = 65533 // most bytes in the body of a segment
+
+const maxICC = maxBody - len(signatureICC) - 2
+
+func appendSegment(b []byte, marker byte, parts ...[]byte) []byte {
+	n := 2
+	for _, p := range parts {
+		n += len(p)
+	}
+	b = append(b, 0xff, marker, byte(n>>8), byte(n))
+	for _, p := range parts {
+		b = append(b, p...)
+	}
+	return b
+}
+
+// header returns the part of the file before the data of the scan, in the same order as libjpeg.
+func (e *Encoder) header() []byte {
+	b := appendSegment([]byte{0xff, markerSOI}, markerAPP0, []byte(signatureJFIF+"\x01\x01"), density(e.o.Meta.Resolution), []byte{0, 0})
+	b = e.appendMeta(b)
+	tables := min(e.o.Channels, 2)
+	for i := range tables {
+		body := []byte{byte(i)}
+		for _, at := range order {
+			body = append(body, byte(e.quant[i][at]))
+		}
+		b = appendSegment(b, markerDQT, body)
+	}
+	frame := []byte{8, byte(e.o.Height >> 8), byte(e.o.Height), byte(e.o.Width >> 8), byte(e.o.Width), byte(e.o.Channels), 1, byte(e.h<<4 | e.v), 0}
+	scan := []byte{byte(e.o.Channels), 1, 0}
+	for c := 1; c < e.o.Channels; c++ {
+		frame = append(frame, byte(c+1), 0x11, 1)
+		scan = append(scan, byte(c+1), 0x11)
+	}
+	b = appendSegment(b, markerSOF0, frame)
+	for i, specs := range [][2]*huffmanSpec{{&standardDCLuma, &standardACLuma}, {&standardDCChroma, &standardACChroma}}[:tables] {
+		for class, s := range specs {
+			b = appendSegment(b, markerDHT, []byte{byte(class<<4 | i)}, s.counts[:], s.symbols[:s.size()])
+		}
+	}
+	b = appendSegment(b, markerDRI, binary.BigEndian.AppendUint16(nil, uint16(e.mcusX)))
+	return appendSegment(b, markerSOS, scan, []byte{0, 63, 0})
+}
+
+// density returns the unit and the two numbers of a JFIF segment.
+func density(r *metadata.Resolution) []byte {
+	unit, x, y := byte(0), uint16(1), uint16(1)
+	if r != nil {
+		if u, across, down, ok := r.JFIF(); ok {
+			unit, x, y = u, across, down
+		}
+	}
+	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16([]byte{unit}, x), y)
+}
+
+func (e *Encoder) appendMeta(b []byte) []byte {
+	m := &e.o.Meta
+	if len(m.EXIF) > 0 && len(m.EXIF)+len(signatureEXIF) <= maxBody {
+		b = appendSegment(b, markerAPP1, []byte(signatureEXIF), m.EXIF)
+	}
+	if len(m.XMP) > 0 && len(m.XMP)+len(signatureXMP) <= maxBody {
+		b = appendSegment(b, markerAPP1, []byte(signatureXMP), m.XMP)
+	}
+	if n := len(m.IPTC); n > 0 && n <= maxBody-26 {
+		b = appendSegment(b, markerAPP13, []byte(signaturePhotoshop), metadata.PhotoshopIPTC(m.IPTC))
+	}
+	for _, t := range m.Texts {
+		if t.Keyword == metadata.Comment && len(t.Text) <= maxBody {
+			b = appendSegment(b, markerCOM, []byte(t.Text))
+		}
+	}
+	parts := ceil(len(m.ICC), maxICC)
+	if parts > 255 {
+		return b
+	}
+	for i := range parts {
+		part := m.ICC[i*maxICC : min((i+1)*maxICC, len(m.ICC))]
+		b = appendSegment(b, markerAPP2, []byte(signatureICC), []byte{byte(i + 1), byte(parts)}, part)
+	}
+	return b
+}

@@ -1,0 +1,13 @@
+package metadata_test
+
+import (
+	"halorun/internal/codec/metadata"
+	"halorun/ranks/raster"
+)
+
+func init() {
+	metadata.Carried = func(format string, channels int, m metadata.Metadata) (metadata.Metadata, []string) {
+		f := raster.Named(format)
+		return f.Writes.Meta.Carried(f.Title, channels, m)
+	}
+}

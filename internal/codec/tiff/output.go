@@ -1,0 +1,175 @@
+package tiff
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+)
+
+// Output describes a picture to be written. Rows have Width·Channels bytes: 8-bit samples of grey,
+// or of red, green and blue.
+type Output struct {
+	Width, Height int
+	Channels      int  // 1 or 3; one more if Alpha
+	Alpha         bool // the last sample of each pixel is unassociated alpha
+	Compression   Compression
+	// Level is the level of deflate (1 to 9) or zstd (1 to 22, of which the library distinguishes
+	// four). 0 means the default.
+	Level int
+	// Plain turns off the predictor for LZW, deflate and zstd. The predictor stores differences
+	// between neighbours, which usually compress better.
+	Plain bool
+	// Big writes a BigTIFF even if a TIFF would be enough. Files that may reach 4 GiB are always
+	// BigTIFFs.
+	Big  bool
+	Meta metadata.Metadata
+}
+
+// Compression is a compression that can be written.
+type Compression string
+
+// The compressions that can be written.
+const (
+	None     Compression = "none"
+	LZW      Compression = "lzw"
+	Deflate  Compression = "deflate"
+	Zstd     Compression = "zstd"
+	PackBits Compression = "packbits"
+)
+
+var compressionNumbers = map[Compression]uint16{
+	"": compressNone, None: compressNone, LZW: compressLZW, Deflate: compressDeflate, Zstd: compressZstd, PackBits: compressPackBits,
+}
+
+// Check returns an error if the picture cannot be written.
+func (o Output) Check() error {
+	number, ok := compressionNumbers[o.Compression]
+	most := map[Compression]int{Deflate: 9, Zstd: 22}[o.Compression]
+	switch {
+	case !ok:
+		return fmt.Errorf("unsupported TIFF compression %q; supported: none, lzw, deflate, zstd and packbits", o.Compression)
+	case o.Width < 1 || o.Height < 1 || o.colours() != 1 && o.colours() != 3:
+		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; both sides must be at least 1, and the channels 1 or 3", o.Width, o.Height, o.Channels)
+	case o.Width > maxRowBytes/o.Channels || o.Height > maxSide:
+		return fmt.Errorf("cannot write a TIFF of %d×%d pixels; the maximum is %d bytes per row, and %d rows", o.Width, o.Height, maxRowBytes, maxSide)
+	case o.Level < 0 || o.Level > most:
+		return fmt.Errorf("unsupported level %d of TIFF compression %s; supported: 0 to %d", o.Level, o.Compression, most)
+	case number != compressNone && o.segments() > maxSegments:
+		return fmt.Errorf("cannot write a TIFF of %d×%d pixels with compression: it would have too many strips; use compression none", o.Width, o.Height)
+	}
+	return nil
+}
+
+// colours returns the number of channels without alpha.
+func (o Output) colours() int {
+	if o.Alpha {
+		return o.Channels - 1
+	}
+	return o.Channels
+}
+
+// maxSegments limits the tables of strips to 256 MiB.
+const maxSegments = 1 << 24
+
+// pageBytes is the alignment of uncompressed rows, the size of a memory page.
+const pageBytes = 4096
+
+// openStripBytes is about the size of a strip of an uncompressed TIFF.
+const openStripBytes = 64 << 10
+
+// openStrips is the most strips of an uncompressed TIFF. Higher pictures have larger strips.
+const openStrips = 1 << 20
+
+// header returns the part of the file before the pixels: the header, the directory and its values.
+// It is padded to a multiple of align bytes. offsetsAt and sizesAt are the places of the tables of
+// strips, which the caller must fill.
+func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, offsetsAt, sizesAt int) {
+	n := tagsOf(o.Meta, big)
+	le := binary.LittleEndian
+	put := func(number, kind uint16, values ...int) {
+		t := metadata.Tag{Number: number, Type: kind, Count: uint64(len(values))}
+		for _, v := range values {
+			if kind == typeShort {
+				t.Data = le.AppendUint16(t.Data, uint16(v))
+			} else {
+				t.Data = le.AppendUint32(t.Data, uint32(v))
+			}
+		}
+		n.tags = append(n.tags, t)
+	}
+	photometric := blackIsZero
+	if o.colours() == 3 {
+		photometric = colourRGB
+	}
+	put(tagWidth, typeLong, o.Width)
+	put(tagHeight, typeLong, o.Height)
+	put(tagBits, typeShort, slices.Repeat([]int{8}, o.Channels)...)
+	put(tagCompression, typeShort, int(compressionNumbers[o.Compression]))
+	put(tagPhotometric, typeShort, photometric)
+	put(tagOrientation, typeShort, 1)
+	put(tagSamples, typeShort, o.Channels)
+	put(tagRowsPerStrip, typeLong, perStrip)
+	put(tagPlanar, typeShort, 1)
+	if o.Alpha {
+		put(tagExtraSamples, typeShort, 2)
+	}
+	if o.predicted() {
+		put(tagPredictor, typeShort, 2)
+	}
+	kind, size := tableType(big)
+	for _, number := range []uint16{tagStripOffsets, tagStripByteCounts} {
+		n.tags = append(n.tags, metadata.Tag{Number: number, Type: kind, Count: uint64(strips), Data: make([]byte, size*strips)})
+	}
+	b = n.append(begin(big), big, func(number uint16, at int) {
+		switch number {
+		case tagStripOffsets:
+			offsetsAt = at
+		case tagStripByteCounts:
+			sizesAt = at
+		}
+	})
+	return pad(b, (len(b)+align-1)/align*align), offsetsAt, sizesAt
+}
+
+// tableType returns the type of the tables of strips, and the size of their values.
+func tableType(big bool) (kind uint16, size int) {
+	if big {
+		return typeLong8, 8
+	}
+	return typeLong, 4
+}
+
+// putTable writes value i of a table of strips.
+func putTable(b []byte, big bool, i int, v int64) {
+	if big {
+		binary.LittleEndian.PutUint64(b[8*i:], uint64(v))
+	} else {
+		binary.LittleEndian.PutUint32(b[4*i:], uint32(v))
+	}
+}
+
+// Layout returns the layout of an uncompressed file: a header, followed by Height rows of rowBytes
+// bytes each. It ignores Compression.
+func (o Output) Layout() (header []byte, rowBytes int) {
+	o.Compression = None
+	rowBytes = o.Width * o.Channels
+	perStrip := min(max(1, openStripBytes/rowBytes, (o.Height-1)/openStrips+1), o.Height)
+	strips := (o.Height-1)/perStrip + 1
+	data := int64(o.Height) * int64(rowBytes)
+	big := o.Big
+	b, offsets, sizes := o.header(perStrip, strips, big, pageBytes)
+	if !big && data+int64(len(b)) > math.MaxUint32 {
+		big = true
+		b, offsets, sizes = o.header(perStrip, strips, big, pageBytes)
+	}
+	strip := int64(perStrip) * int64(rowBytes)
+	for i := range strips {
+		at := int64(i) * strip
+		putTable(b[offsets:], big, i, int64(len(b))+at)
+		putTable(b[sizes:], big, i, min(strip, data-at))
+	}
+	return b, rowBytes
+}

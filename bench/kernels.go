@@ -1,11 +1,8 @@
 package bench
 
 import (
-	"fmt"
-	"io"
 	"time"
 
-	"halorun/internal/readable"
 	"halorun/kernels"
 )
 
@@ -79,17 +76,4 @@ func Operations() (subjects []Subject, err error) {
 		subjects = append(subjects, Subject{d.Name, chain})
 	}
 	return subjects, nil
-}
-
-// PrintKernels writes the results of Kernels as a table, with the number of runs of each.
-func PrintKernels(w io.Writer, results []Kernel, runs int) error {
-	rows := [][]string{{"MS", "MPIXEL/S", "OPERATION"}}
-	for _, k := range results {
-		rows = append(rows, []string{fmt.Sprintf("%.1f", k.MedianMS), fmt.Sprintf("%.0f", k.MPixelPerS), k.Op})
-	}
-	if len(results) > 0 {
-		k := results[0]
-		PrintText(w, "", "%d×%d RGB, %s, %s, medians of %s", k.Width, k.Height, readable.Count(k.Threads, "thread"), k.Path, readable.Count(runs, "run"))
-	}
-	return PrintTable(w, rows, 2)
 }

@@ -46,11 +46,8 @@ func TestTablesFit(t *testing.T) {
 	if err := d.Print(&b); err != nil {
 		t.Fatal(err)
 	}
-	if err := PrintKernels(&b, []Kernel{{Op: "blur:size=5,sigma=0 edges:low=100,high=200,l2=false sharpen sketch heatmap", Width: 4096, Height: 4096, Threads: 1, MedianMS: 12.34, MPixelPerS: 1359, Path: "avx512"}}, 7); err != nil {
-		t.Fatal(err)
-	}
 	fits(t, b.String())
-	for _, fact := range []string{"avx512 kernels", "1238", "2350", "FAILS", "0.000", "10+10", "14+14", "geometric mean of 4", "12.3", "1359", "heatmap"} {
+	for _, fact := range []string{"avx512 kernels", "1238", "2350", "FAILS", "0.000", "10+10", "14+14", "geometric mean of 4"} {
 		if !strings.Contains(strings.Join(strings.Fields(b.String()), " "), fact) {
 			t.Errorf("%q is missing", fact)
 		}

@@ -25,7 +25,7 @@ func fails(t *testing.T, job ranks.Job) []error {
 	t.Helper()
 	job.Read.MaxPixels = 1 << 30
 	return commtest.Each(3, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		_, err := ranks.Run(ctx, w, []byte("a key for all ranks of the test."), job, time.Now())
+		_, err := ranks.RunProbed(ctx, w, []byte("a key for all ranks of the test."), job, time.Now(), ranks.Probe{})
 		w.Close()
 		return err
 	})

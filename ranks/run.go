@@ -10,23 +10,6 @@ import (
 	"halorun/ranks/raster"
 )
 
-// Run does this rank's part of the job in one epoch. Every member of w calls it with the same job,
-// except that members on other hosts than the head pass the result of [Job.Elsewhere]. The process
-// started at began.
-//
-// The report is never nil. An error that only follows from another rank's failure wraps a
-// *comm.RankError.
-func Run(ctx context.Context, w *comm.World, key []byte, job Job, began time.Time) (*Report, error) {
-	return runProbed(ctx, w, key, job, began, Probe{})
-}
-
-func runProbed(ctx context.Context, w *comm.World, key []byte, job Job, began time.Time, p Probe) (*Report, error) {
-	r := New(began, p)
-	defer r.Close()
-	err := r.Run(ctx, w, key, job)
-	return r.Report(), err
-}
-
 // Rank is one process's part of a job, in all epochs of the process. It keeps its results from one
 // epoch to the next.
 type Rank struct {
@@ -66,8 +49,11 @@ func New(began time.Time, p Probe) *Rank {
 // compute it again, with the weights of resized pictures.
 func (r *Rank) Reuse(p *Picture) { r.picture, r.encoder = p, p.Output.Encoder() }
 
-// Run does this rank's part in the epoch of w, like the function Run. If it fails because another
-// rank is lost, it may be called again with the world of a later epoch.
+// Run does this rank's part in the epoch of w. Every member of w calls it with the same job, except that
+// members on other hosts than the head pass the result of [Job.Elsewhere].
+//
+// An error that only follows from another rank's failure wraps a *comm.RankError. Run may then be called
+// again with the world of a later epoch.
 func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) error {
 	r.meter.enter(w)
 	r.mu.Lock() // Result may run at the same time

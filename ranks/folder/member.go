@@ -259,9 +259,6 @@ func (m *Member) Result() *Result {
 	return &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Pictures: m.meter.pictures.Load()}
 }
 
-// Report returns the part of the Result that all kinds of jobs have.
-func (m *Member) Report() *ranks.Report { return &m.Result().Report }
-
 // meter adds up times. It is safe for concurrent use.
 type meter struct {
 	started, wait, read, compute, gather, write atomic.Int64

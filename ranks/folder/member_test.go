@@ -54,8 +54,9 @@ func alone(t testing.TB, in, format string, ops []string) []byte {
 		Input: ranks.File{Name: in, Path: in}, Output: ranks.File{Name: out, Path: out}, Recipe: ranks.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{MaxPixels: 1 << 30}},
 	}
 	commtest.Run(t, 1, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		_, err := ranks.Run(ctx, w, key, job, time.Now())
-		return err
+		r := ranks.New(time.Now(), ranks.Probe{})
+		defer r.Close()
+		return r.Run(ctx, w, key, job)
 	})
 	b, err := os.ReadFile(out)
 	if err != nil {

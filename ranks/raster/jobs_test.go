@@ -29,8 +29,9 @@ func convert(t *testing.T, s storage.Store, in, out string, r ranks.Recipe) []by
 	r.Read.MaxPixels = 1 << 20
 	job := ranks.Job{Input: ranks.File{Path: in, Store: s}, Output: ranks.File{Path: target.Draft(), Store: s}, Recipe: r, TileRows: 3}
 	commtest.Run(t, 3, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		_, err := ranks.Run(ctx, w, []byte("key"), job, time.Now())
-		return err
+		r := ranks.New(time.Now(), ranks.Probe{})
+		defer r.Close()
+		return r.Run(ctx, w, []byte("key"), job)
 	})
 	if err := target.Commit(t.Context(), false); err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ const (
 // newMeanTable returns the table for means of whole windows. If a vector cannot pick the samples of
 // several results, because windows are large, it computes single pixels.
 func newMeanTable(by isa, w windows, in, bands int) *rowTable {
-	const surelyLarge = 128 // taps
+	const surelyLarge = 32 // taps
 	var t *rowTable
 	if w.taps < surelyLarge {
 		if t = newRowTable(rowCodes[by].means, w, in, bands); t != nil && t.copies == nil {

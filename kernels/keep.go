@@ -81,6 +81,9 @@ func (k *Kept) Area(a Area, dst [][]byte) error {
 		}
 		return nil
 	}
+	if all := joined(dst); all != nil && to-from == k.shape.RowBytes() {
+		return k.file.read(a.Rows.Lo, 0, all)
+	}
 	for i, part := range dst {
 		if err := k.file.read(a.Rows.Lo+i, from, part); err != nil {
 			return err

@@ -33,7 +33,10 @@ func (j Job) rearrangedBytes() int64 {
 
 // rearrangedRows returns the number of rows that a lane rearranges at once.
 func (j Job) rearrangedRows(in kernels.Shape) int {
-	const most = 256 // longer pieces are hardly faster
+	most := 256 // longer pieces are hardly faster in memory
+	if j.Memory > 0 {
+		most = 2048 // each piece of a scratch file takes a system call
+	}
 	return min(max(1, int(j.rearrangedBytes())/in.RowBytes()), most, in.Height)
 }
 

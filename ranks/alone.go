@@ -106,7 +106,7 @@ func rowsOf(stages []kernels.Stage) (n int) {
 func (p *Picture) AloneMemory() int64 {
 	var most, kept int64
 	for _, s := range p.stages {
-		most = max(most, s.Memory()+max(tileBytes, int64(s.Out.RowBytes())))
+		most = max(most, s.Memory()+max(tileBytes, int64(min(autoRows(s), s.Out.Height)*s.Out.RowBytes())))
 		if g := s.Global(); g != nil {
 			kept += g.DecisionBytes(s.Out)
 		}

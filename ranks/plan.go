@@ -175,7 +175,13 @@ func autoRows(s kernels.Stage) int {
 	if s.Global() != nil {
 		bytes = localBytes
 	}
-	return max(1, bytes/s.Out.RowBytes())
+	// Large filters share work between the rows of a tile, so they need several even if rows are long.
+	const smallHalo, enough = 6, 32
+	least := 1
+	if halo := haloOf(s); halo > smallHalo {
+		least = min(2*halo, enough)
+	}
+	return max(least, bytes/s.Out.RowBytes())
 }
 
 // sortedRuns returns the runs of all lanes and the held rows, from top to bottom.

@@ -18,6 +18,17 @@ func newTurn(in Shape, transposes, mirrors, flips bool) *turn {
 	return t
 }
 
+// Turn reports whether the stage begins by transposing its input, and whether it then swaps left and
+// right, or top and bottom.
+func (s Stage) Turn() (transposes, mirrors, flips bool) {
+	if s.Rearrange != nil {
+		if t, ok := s.Rearrange.Op.(*turn); ok {
+			return t.transposes, t.mirrors, t.flips
+		}
+	}
+	return false, false, false
+}
+
 // Place implements Placed.
 func (t *turn) Place() Placement {
 	p := scaled(1, 1)

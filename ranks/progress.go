@@ -145,7 +145,7 @@ func (r *Rank) dropUnplanned() {
 			delete(r.kept, tile)
 		}
 	}
-	r.meter.plan(r.picture, r.plan, r.world.Epoch())
+	r.meter.plan(r.picture, r.firstStage(), r.plan, r.world.Epoch())
 	r.runs = nil
 	for i, s := range r.plan.Stages {
 		r.runs = append(r.runs, s.lanesOf(r.world.Rank(), r.plan.Lanes))

@@ -55,6 +55,10 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 	}
 	readers := make([]laneReader, r.plan.Lanes)
 	for lane := range readers {
+		if s.turned != nil {
+			readers[lane] = laneReader{supply: s, sent: s.turned()}
+			continue
+		}
 		chunksOf := func(rank int) []kernels.Rows {
 			return chunks(st, plan.Runs[rank*r.plan.Lanes+lane], nil, r.job.rearrangedRows(st.In))
 		}

@@ -150,13 +150,13 @@ type meter struct {
 }
 
 // plan stores the numbers of an epoch's plan, and those of the first plan permanently.
-func (m *meter) plan(picture *Picture, p Plan, epoch uint32) {
+func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.epoch, m.all, m.left, m.before, m.whole = epoch, 0, 0, m.computed.Load(), rowsOf(picture.stages[picture.first:])
+	m.epoch, m.all, m.left, m.before, m.whole = epoch, 0, 0, m.computed.Load(), rowsOf(picture.stages[first:])
 	tileRows := 1
 	for i, s := range p.Stages {
-		if stage := picture.stages[i]; i >= picture.first && stage.Computes() {
+		if stage := picture.stages[i]; i >= first && stage.Computes() {
 			m.all += int64(stage.Out.Height)
 			m.left += int64(union(s.Runs...).len())
 			tileRows = s.TileRows

@@ -79,7 +79,7 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 	if !r.plan.Complete {
 		rows := r.scatter()
 		last := len(r.picture.stages) - 1
-		for i := r.picture.first; i < last; i++ {
+		for i := r.firstStage(); i < last; i++ {
 			decision, err := r.decide(ctx, i, rows)
 			if err != nil {
 				return err

@@ -15,6 +15,9 @@ import (
 // the other ranks their rows. If INPUT has blocks, one member decodes each row of blocks, and sends its
 // neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter() supply {
+	if r.readsColumns() {
+		return supply{turned: r.columnReader, kind: read, step: "read"}
+	}
 	p := r.picture
 	in := p.stages[0].In
 	all := kernels.Rows{Hi: in.Height}

@@ -17,6 +17,8 @@ import (
 type supply struct {
 	have []comm.Placed  // location of all rows
 	lend kernels.Reader // reads rows for other ranks
+	// turned, unless nil, returns a lane's reader for rows that are rearranged already.
+	turned func() kernels.Reader
 	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
 	area  kernels.AreaReader
 	owned []rowSet                      // by rank: the rows that it gets with read

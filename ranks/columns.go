@@ -1,0 +1,100 @@
+package ranks
+
+import (
+	"slices"
+
+	"halorun/kernels"
+	"halorun/ranks/raster/bands"
+)
+
+// If a chain begins with a quarter turn of a tiled INPUT, a column of blocks holds whole rows of the turned
+// picture. Lanes then decode their own columns, and ranks neither keep nor exchange the picture.
+
+// firstStage returns the first stage that ranks compute in this epoch.
+func (r *Rank) firstStage() int {
+	if r.readsColumns() {
+		return 1
+	}
+	return r.picture.first
+}
+
+// readsColumns reports whether lanes decode columns of blocks. Neighbouring runs may both decode one. That
+// must cost at most a row of blocks for each border between ranks, and a tenth in all.
+func (r *Rank) readsColumns() bool {
+	p := r.picture
+	if !p.Blocks.Any() || p.narrowed || r.job.Memory > 0 || !p.stages[0].OnlyKeeps() || len(union(r.plan.Stages[0].Held...)) > 0 {
+		return false
+	}
+	in, turned := p.stages[0].In, p.stages[1]
+	if transposes, _, _ := turned.Turn(); !transposes || p.Blocks.Width >= in.Width {
+		return false
+	}
+	repeated, ranks := -in.Width, make(map[int]bool) // columns of pixels
+	for l, runs := range r.plan.Stages[1].Runs {
+		for _, run := range runs {
+			rank := l / r.plan.Lanes
+			if ranks[rank] = true; !r.plan.Readers[rank] {
+				return false
+			}
+			repeated += p.turnedBlocks(turned.InRows(run)).Len()
+		}
+	}
+	return 10*repeated <= in.Width && repeated*in.Height <= (len(ranks)-1)*p.Blocks.Height*in.Width
+}
+
+// turnedBlocks extends rows of the turned picture to whole columns of INPUT's blocks.
+func (p *Picture) turnedBlocks(rows kernels.Rows) kernels.Rows {
+	g, height := bands.Grid{Height: p.Blocks.Width, Top: p.Blocks.Left}, p.stages[1].In.Height
+	if _, _, flips := p.stages[1].Turn(); flips {
+		g.Top = (g.Height - (g.Top+height)%g.Height) % g.Height
+	}
+	return kernels.Rows(g.Around(rows)).Clamp(height)
+}
+
+// columnReader returns a lane's reader for the turned picture. It holds one column of blocks.
+func (r *Rank) columnReader() kernels.Reader {
+	p := r.picture
+	var held kernels.Rows
+	var rows [][]byte
+	var block []byte
+	return func(y int, dst [][]byte) error {
+		if rows == nil {
+			in := p.stages[1].In
+			rows, block = newRows(p.Blocks.Width, in.RowBytes()), make([]byte, p.Blocks.Width*min(p.Blocks.Height, in.Width)*in.Channels)
+		}
+		for _, row := range dst {
+			if y < held.Lo || y >= held.Hi {
+				held = p.turnedBlocks(kernels.Rows{Lo: y, Hi: y + 1})
+				if err := r.readColumn(held, rows[:held.Len()], block); err != nil {
+					return err
+				}
+			}
+			copy(row, rows[y-held.Lo])
+			y++
+		}
+		return nil
+	}
+}
+
+// readColumn fills dst with the rows out of the turned picture. block is memory for one block.
+func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
+	st := r.picture.stages[1]
+	op, in := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
+	_, mirrors, _ := st.Turn()
+	b, parts := op.Blocks(out)[0], slices.Clone(dst)
+	for y := 0; y < in.Height; y = b.In.Rows.Hi {
+		b.In.Rows = kernels.Rows(r.picture.Blocks.Around(kernels.Rows{Lo: y, Hi: y + 1})).Clamp(in.Height)
+		if b.Out.Columns = b.In.Rows; mirrors {
+			b.Out.Columns = kernels.Rows{Lo: in.Height - b.In.Rows.Hi, Hi: in.Height - y}
+		}
+		src := rowsIn(block, b.In.Rows.Len(), out.Len()*in.Channels)
+		if err := r.source.ReadPart(b.In.Columns.Lo, y, src); err != nil {
+			return err
+		}
+		for i, row := range dst {
+			parts[i] = row[b.Out.Columns.Lo*in.Channels : b.Out.Columns.Hi*in.Channels]
+		}
+		op.Fill(parts, src, b)
+	}
+	return nil
+}

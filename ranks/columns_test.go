@@ -1,0 +1,34 @@
+package ranks_test
+
+import (
+	"bytes"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"halorun/ranks"
+)
+
+// Quarter turns of tiles repeat at most a row of blocks for each border between ranks.
+func TestQuarterTurnsOfTiles(t *testing.T) {
+	t.Parallel()
+	const width, height, blockRows = 700, 75, 32
+	ppm := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, ppm, width, height, 3, 3)
+	for orientation, upright := range map[string]string{"1": "crop", "3": "rotate:angle=180"} {
+		in := inBlocks(t, ppm, "-t -w 16 -l 32")
+		tool(t, "tiffset", "-s", "274", orientation, in)
+		for _, ops := range [][]string{{"rotate:angle=90"}, {"rotate:angle=270", "edges"}, {"transpose", "blur:size=5", "rotate"}} {
+			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: ranks.Recipe{Format: "ppm", Ops: append([]string{upright}, ops...)}}
+			want := run(t, job, setup{size: 1})
+			job.Input.Path, job.Ops = in, ops
+			for _, s := range []setup{{size: 1}, {size: 3, head: 3}, {size: 2, threads: 2}, {size: 2, private: true}, {size: 2, stream: true, tileRows: 5}} {
+				s.hosts, s.decoded = 1, new(atomic.Int64)
+				got := run(t, job, s)
+				if most := width * (height + (s.size-1)*blockRows); !bytes.Equal(got, want) || s.decoded.Load() > int64(most) {
+					t.Errorf("orientation %s, %s, %+v: same bytes: %v; %d pixels decoded", orientation, ops, s, bytes.Equal(got, want), s.decoded.Load())
+				}
+			}
+		}
+	}
+}

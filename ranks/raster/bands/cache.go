@@ -255,11 +255,14 @@ func (c *Cache) decode(w *worker, b *band, piece Span) error {
 // copyRows copies rows of one slab, from row y of its band on. It runs unlocked.
 func (c *Cache) copyRows(b *band, s *slab, y int, dst [][]byte) error {
 	if !b.spilled {
-		from := s.bytes[y%c.slabRows*c.rowBytes:]
-		for i, row := range dst {
-			copy(row, from[i*c.rowBytes:][:c.rowBytes])
-		}
+		c.split(dst, s.bytes[y%c.slabRows*c.rowBytes:])
 		return nil
+	}
+	if len(c.pieces) == 1 && len(dst) > 1 { // short rows are not worth a system call each
+		from := make([]byte, len(dst)*c.rowBytes)
+		_, err := c.heap.ReadAt(from, b.at+int64(y)*int64(c.rowBytes))
+		c.split(dst, from)
+		return err
 	}
 	for _, piece := range c.pieces {
 		at, n := c.inRow(piece)
@@ -270,4 +273,10 @@ func (c *Cache) copyRows(b *band, s *slab, y int, dst [][]byte) error {
 		}
 	}
 	return nil
+}
+
+func (c *Cache) split(dst [][]byte, from []byte) {
+	for i, row := range dst {
+		copy(row, from[i*c.rowBytes:][:c.rowBytes])
+	}
 }

@@ -275,6 +275,6 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		p.narrowed = p.columns.Len() < in.Width
 	}
 	p.Input.Notices = append(slices.Clip(p.Input.Notices), p.Carry(info)...)
-	p.Ops, p.Revisions = chain.Strings(), RevisionsOf(info.Format, chain, j.Format)
+	p.Ops, p.Revisions = chain.Strings(), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()
 }

@@ -17,7 +17,7 @@ type Revisions map[string]int
 // format out. The formats are named as in raster.Info and raster.Output. If the output's format
 // supports only grey, operation gray always counts, because the channels of a finished picture are
 // unknown.
-func RevisionsOf(in string, chain kernels.Chain, out string) Revisions {
+func RevisionsOf(in string, read raster.Options, chain kernels.Chain, out string) Revisions {
 	r := make(Revisions)
 	set := func(name string, revision int) {
 		if revision != 0 {
@@ -29,6 +29,9 @@ func RevisionsOf(in string, chain kernels.Chain, out string) Revisions {
 	}
 	for _, call := range chain {
 		set(call.Def.Name, call.Def.Revision)
+	}
+	if read.NoPlace && !read.Strip {
+		set("strip=gps", 1)
 	}
 	set("reading "+in, raster.Named(in).Reads.Revision)
 	set("writing "+out, raster.Named(out).Writes.Revision)

@@ -102,7 +102,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 	}
 	defer f.Close()
 	r := &folder.Record{
-		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.chain, u.recipe.Format),
+		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format),
 	}
 	if r.Sample, err = folder.Sample(f); err != nil {
 		return nil

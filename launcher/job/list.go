@@ -196,7 +196,7 @@ func (f *manyRun) isCurrent(ctx context.Context, r *folder.Record) bool {
 	if format == "" {
 		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written
 	}
-	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.chain, format).Changed(r.Revisions)
+	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.Read, f.chain, format).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))

@@ -30,13 +30,14 @@ const (
 type kind uint32
 
 const (
-	kindEager  kind = iota + 1 // a whole message: size == length
-	kindRTS                    // request to send: a message of size bytes is ready under id
-	kindCTS                    // clear to send: the receiver has a buffer for size bytes of message id
-	kindData                   // length bytes of message id, at offset size
-	kindCredit                 // size bytes of the eager window are free again
-	kindBye                    // the sender has closed its world; no more messages follow
-	kindByeAck                 // everything up to the bye frame has been read
+	kindEager     kind = iota + 1 // a whole message: size == length
+	kindRTS                       // request to send: a message of size bytes is ready under id
+	kindCTS                       // clear to send: the receiver has a buffer for size bytes of message id
+	kindData                      // length bytes of message id, at offset size
+	kindCredit                    // size bytes of the eager window are free again
+	kindBye                       // the sender has closed its world; no more messages follow
+	kindByeAck                    // everything up to the bye frame has been read
+	kindWithdrawn                 // answers a CTS: message id will not be sent
 	kindEnd
 )
 

@@ -287,12 +287,15 @@ func (l *link) handle(h header) error {
 	case kindRTS:
 		return l.takeRTS(h)
 	case kindCTS:
-		// If the Send has given up, it is missing here, and the link has failed.
 		if s := l.sends[h.id]; s != nil {
 			delete(l.sends, h.id)
 			s.size = h.size
 			s.clear <- nil
+		} else if h.size > 0 {
+			l.reply(header{kind: kindWithdrawn, id: h.id})
 		}
+	case kindWithdrawn:
+		return l.takeWithdrawn(h)
 	case kindCredit:
 		l.credit += int(h.size)
 		if l.credit > l.world.cfg.Window {

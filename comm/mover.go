@@ -3,6 +3,7 @@ package comm
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -89,10 +90,16 @@ func (w *World) NewMover(tag Tag, f Flow, lend func(context.Context, Rect) ([][]
 // the first error. Each piece waits for its receiver like a Send. Give ctx a deadline if a receiver
 // may take longer than Config.CallTimeout between two calls of Fetch.
 func (m *Mover) Serve(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
+	g, serving := errgroup.WithContext(ctx)
 	for i := 1; i < m.world.Size(); i++ {
 		to := (m.world.Rank() + i) % m.world.Size()
-		g.Go(func() error { return m.serve(ctx, to) })
+		g.Go(func() error {
+			err := m.serve(serving, to)
+			if errors.Is(err, context.Canceled) && withdrawn(ctx) {
+				return ErrWithdrawn // the first error may become the cause for the other receivers
+			}
+			return err
+		})
 	}
 	return g.Wait()
 }

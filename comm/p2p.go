@@ -1,6 +1,7 @@
 package comm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,10 +140,16 @@ func (w *World) sendrecv(ctx context.Context, to int, sendTag Tag, send [][]byte
 }
 
 // send sends a message over this link.
-func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool) error {
-	if err := ctx.Err(); err != nil {
+func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool) (err error) {
+	if err := ended(ctx); err != nil {
 		return err
 	}
+	transfer, stop := l.world.transferring(ctx)
+	defer func() {
+		if stop(); err == context.Canceled {
+			err = cmp.Or(ctx.Err(), err)
+		}
+	}()
 	size := total(bufs)
 	if size > maxMessage {
 		return fmt.Errorf("message has %d bytes; the limit is %d", size, int64(maxMessage))
@@ -156,13 +163,13 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool) error
 	if !ask && int64(size) <= int64(l.world.cfg.EagerLimit) && cost <= l.credit {
 		l.credit -= cost
 		l.mu.Unlock()
-		return l.sendEager(ctx, tag, bufs, cost)
+		return l.sendEager(transfer, tag, bufs, cost)
 	}
 	l.lastID++
 	s := &announced{id: l.lastID, clear: make(chan error, 1)}
 	l.sends[s.id] = s
 	l.mu.Unlock()
-	return l.sendAnnounced(ctx, tag, bufs, size, s)
+	return l.sendAnnounced(ctx, transfer, tag, bufs, size, s)
 }
 
 func (l *link) sendEager(ctx context.Context, tag Tag, bufs [][]byte, cost int) error {
@@ -176,8 +183,8 @@ func (l *link) sendEager(ctx context.Context, tag Tag, bufs [][]byte, cost int) 
 	return err
 }
 
-func (l *link) sendAnnounced(ctx context.Context, tag Tag, bufs [][]byte, size uint64, s *announced) error {
-	started, err := l.write(ctx, header{kind: kindRTS, tag: tag, id: s.id, size: size}, nil)
+func (l *link) sendAnnounced(ctx, transfer context.Context, tag Tag, bufs [][]byte, size uint64, s *announced) error {
+	started, err := l.write(transfer, header{kind: kindRTS, tag: tag, id: s.id, size: size}, nil)
 	if err != nil {
 		if !started {
 			l.mu.Lock()
@@ -189,8 +196,16 @@ func (l *link) sendAnnounced(ctx context.Context, tag Tag, bufs [][]byte, size u
 	select {
 	case err = <-s.clear:
 	case <-ctx.Done():
-		err = ctx.Err()
-		l.fail(givenUpError(err))
+		if err = ended(ctx); err != ErrWithdrawn {
+			l.fail(givenUpError(err))
+			break
+		}
+		l.mu.Lock()
+		if l.sends[s.id] == nil { // the answer came first
+			err = <-s.clear
+		}
+		delete(l.sends, s.id)
+		l.mu.Unlock()
 	}
 	if err != nil {
 		return err
@@ -205,7 +220,7 @@ func (l *link) sendAnnounced(ctx context.Context, tag Tag, bufs [][]byte, size u
 	for off := uint64(0); off < s.size; {
 		n := min(s.size-off, dataFrame)
 		runs = rest.take(int(n), runs[:0])
-		_, err := l.write(ctx, header{kind: kindData, tag: tag, id: s.id, length: uint32(n), size: off}, runs)
+		_, err := l.write(transfer, header{kind: kindData, tag: tag, id: s.id, length: uint32(n), size: off}, runs)
 		if err != nil {
 			l.fail(givenUpError(err))
 			return err

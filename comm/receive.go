@@ -14,11 +14,12 @@ type receive struct {
 	limit int    // if ≥ 0: allocate place when the size is known, up to this size
 	bytes []byte // the allocated memory
 
-	posted bool   // r is in its box and can be withdrawn
-	want   uint64 // bytes to receive
-	got    uint64 // bytes received so far
-	err    error
-	done   chan struct{} // receives one token when all fields above are final
+	posted   bool   // r is in its box and can be withdrawn
+	unwanted bool   // the caller waits only for a message that is on its way
+	want     uint64 // bytes to receive
+	got      uint64 // bytes received so far
+	err      error
+	done     chan struct{} // receives one token when all fields above are final
 }
 
 func (w *World) newReceive(tag Tag, bufs [][]byte) *receive {
@@ -88,19 +89,33 @@ func (r *receive) adopt(payload []byte) {
 // post matches r with an early message, or queues r. If it returns nil, r.done will receive its
 // token.
 func (l *link) post(ctx context.Context, r *receive) error {
-	if err := ctx.Err(); err != nil {
+	if err := ended(ctx); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.match(r)
+}
+
+// takeEarly removes the oldest early message of a tag, and frees its part of the window. The caller
+// must hold l.mu.
+func (l *link) takeEarly(tag Tag) (early, bool) {
+	m, ok := l.inbox.takeEarly(tag)
+	if ok && !m.announced {
+		l.inbox.held -= headerSize + len(m.payload)
+		l.consumed(headerSize + len(m.payload))
+	}
+	return m, ok
+}
+
+// match is post for a caller that holds l.mu.
+func (l *link) match(r *receive) error {
 	if l.noSend == ErrClosed {
 		return ErrClosed
 	}
-	m, ok := l.inbox.takeEarly(r.tag)
+	m, ok := l.takeEarly(r.tag)
 	switch {
 	case ok && !m.announced:
-		l.inbox.held -= headerSize + len(m.payload)
-		l.consumed(headerSize + len(m.payload))
 		l.mu.Unlock()
 		r.adopt(m.payload)
 		r.complete(nil)
@@ -119,7 +134,7 @@ func (l *link) post(ctx context.Context, r *receive) error {
 }
 
 // wait returns when r is complete. If ctx ends first, it withdraws r. If the message is already on
-// its way, it breaks the link instead.
+// its way, it breaks the link instead, unless the cause is ErrWithdrawn.
 func (l *link) wait(ctx context.Context, r *receive) error {
 	select {
 	case <-r.done:
@@ -136,9 +151,17 @@ func (l *link) wait(ctx context.Context, r *receive) error {
 	if r.posted {
 		l.inbox.withdraw(r)
 		l.mu.Unlock()
-		return ctx.Err()
+		return ended(ctx)
 	}
+	r.unwanted = true
 	l.mu.Unlock()
+	transfer, stop := l.world.transferring(ctx)
+	defer stop()
+	select {
+	case <-r.done:
+		return r.err
+	case <-transfer.Done():
+	}
 	l.fail(givenUpError(ctx.Err()))
 	if <-r.done; r.err != nil {
 		return ctx.Err()
@@ -150,6 +173,7 @@ func (l *link) wait(ctx context.Context, r *receive) error {
 func (l *link) withdraw(r *receive) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	r.unwanted = true
 	if r.posted {
 		l.inbox.withdraw(r)
 		r.complete(context.Canceled)
@@ -183,6 +207,7 @@ func (l *link) takeRTS(h header) error {
 		return fmt.Errorf("%w: more than %d messages announced", errFrame, maxAnnounced)
 	}
 	l.inbox.box(h.tag).early.push(early{id: h.id, size: h.size, announced: true})
+	l.dropRetired(h.tag)
 	return nil
 }
 
@@ -233,6 +258,7 @@ func (l *link) takeEager(h header) error {
 		return nil
 	}
 	l.inbox.box(h.tag).early.push(early{payload: payload})
+	l.dropRetired(h.tag)
 	return nil
 }
 

@@ -104,12 +104,15 @@ func (c *Config) setDefaults() error {
 // Every blocking call ends with its context, or after Config.CallTimeout. If a call ends while its
 // message is being transferred, the link to that peer is closed too, because the rest of the
 // message could no longer be told apart from the frames after it. The peer notices this at once. No
-// call returns while its buffers are still in use.
+// call returns while its buffers are still in use. ErrWithdrawn ends calls and keeps the links.
 type World struct {
 	cfg   Config
 	links []*link // by rank; nil for this rank itself
 
 	certificate func() (tls.Certificate, error) // of the job
+
+	mu      sync.Mutex // no other lock is taken while it is held
+	retired []tagRange
 
 	collectives atomic.Uint32 // number of calls so far
 	receives    sync.Pool     // of *receive

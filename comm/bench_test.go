@@ -51,6 +51,27 @@ func BenchmarkPingPong(b *testing.B) {
 	}
 }
 
+// BenchmarkEncrypted sends messages in one direction, as a head that serves a file does.
+func BenchmarkEncrypted(b *testing.B) {
+	o := commtest.Options{Config: func(c *comm.Config) { c.NoEncrypt = false }}
+	for _, size := range []int{16 << 10, 128 << 10, 1 << 20} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			b.SetBytes(int64(size))
+			commtest.Run(b, 2, o, func(ctx context.Context, w *comm.World) (err error) {
+				buf := make([]byte, size)
+				for i := 0; i < b.N && err == nil; i++ {
+					if w.Rank() == 0 {
+						err = w.Send(ctx, 1, 1, buf)
+					} else {
+						_, err = w.Recv(ctx, 0, 1, buf)
+					}
+				}
+				return err
+			})
+		})
+	}
+}
+
 func BenchmarkHalo(b *testing.B) {
 	for _, size := range []int{64 << 10, 1 << 20} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {

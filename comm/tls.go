@@ -2,6 +2,7 @@ package comm
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -24,9 +25,9 @@ func (w *World) encrypt(ctx context.Context, l Link, t transcript, dialed bool) 
 	if err != nil {
 		return nil, err
 	}
-	raw := &rawConn{Link: l, in: bufio.NewReaderSize(l, tlsBuffer), ctx: context.Background()}
+	raw := &rawConn{Link: l, in: bufio.NewReaderSize(l, tlsBuffer)}
 	config := keytls.Config(own, t)
-	link := &tlsLink{Link: l, raw: raw, plain: make([]byte, 0, tlsBuffer)}
+	link := &tlsLink{Link: l, raw: raw, plain: make([]byte, 0, tlsRecord)}
 	if dialed {
 		link.conn = tls.Client(raw, config)
 	} else {
@@ -41,8 +42,14 @@ func (w *World) encrypt(ctx context.Context, l Link, t transcript, dialed bool) 
 	return link, nil
 }
 
-// tlsBuffer is the number of bytes that are encrypted, sent or received at a time.
-const tlsBuffer = 64 << 10
+const (
+	tlsRecord = 16 << 10  // the most bytes in a record
+	tlsBuffer = 64 << 10  // bytes that are received at a time
+	tlsBatch  = 256 << 10 // bytes that are sent at a time
+)
+
+// batches holds buffers for encrypted bytes, so that idle links need none.
+var batches = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // tlsLink is an encrypted link on top of another link.
 type tlsLink struct {
@@ -56,32 +63,34 @@ func (l *tlsLink) Read(p []byte) (int, error) { return l.conn.Read(p) }
 
 // WriteFrame combines the parts, which may be many short rows, to save records and system calls.
 func (l *tlsLink) WriteFrame(ctx context.Context, parts net.Buffers) error {
-	l.raw.context(ctx)
-	defer l.raw.context(context.Background())
+	batch := 0
 	for _, p := range parts {
 		for len(p) > 0 {
-			n := copy(l.plain[len(l.plain):cap(l.plain)], p)
-			l.plain, p = l.plain[:len(l.plain)+n], p[n:]
-			if len(l.plain) == cap(l.plain) {
-				if err := l.flush(ctx); err != nil {
+			record := p[:min(len(p), tlsRecord-len(l.plain))]
+			p = p[len(record):]
+			if len(record) < tlsRecord { // a whole record needs no copy
+				if l.plain = append(l.plain, record...); len(l.plain) < tlsRecord {
+					continue
+				}
+				record, l.plain = l.plain, l.plain[:0]
+			}
+			if batch == tlsBatch {
+				if err := l.raw.flush(ctx); err != nil {
 					return err
 				}
+				batch = 0
 			}
+			if _, err := l.conn.Write(record); err != nil {
+				return err
+			}
+			batch += tlsRecord
 		}
 	}
-	return l.flush(ctx)
-}
-
-func (l *tlsLink) flush(ctx context.Context) error {
 	_, err := l.conn.Write(l.plain)
-	l.plain = l.plain[:0]
-	if err == nil {
-		err = l.raw.flush()
+	if l.plain = l.plain[:0]; err != nil {
+		return err
 	}
-	if err != nil && ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return err
+	return l.raw.flush(ctx)
 }
 
 // Suspend forwards the call to the underlying link.
@@ -99,34 +108,35 @@ type rawConn struct {
 	in      *bufio.Reader
 	through bool
 
-	mu  sync.Mutex // TLS may also write an alert from the reader's goroutine
-	out []byte
-	ctx context.Context
-}
-
-func (c *rawConn) context(ctx context.Context) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.ctx = ctx
+	mu  sync.Mutex    // TLS may also write an alert from the reader's goroutine
+	out *bytes.Buffer // nil if empty
 }
 
 func (c *rawConn) Read(p []byte) (int, error) { return c.in.Read(p) }
 
 func (c *rawConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
-	c.out = append(c.out, p...)
+	if c.out == nil {
+		c.out = batches.Get().(*bytes.Buffer)
+	}
+	c.out.Write(p)
 	c.mu.Unlock()
 	if c.through {
-		return len(p), c.flush()
+		return len(p), c.flush(context.Background())
 	}
 	return len(p), nil
 }
 
-func (c *rawConn) flush() error {
+func (c *rawConn) flush(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.Link.WriteFrame(c.ctx, net.Buffers{c.out})
-	c.out = c.out[:0]
+	if c.out == nil {
+		return nil
+	}
+	err := c.Link.WriteFrame(ctx, net.Buffers{c.out.Bytes()})
+	c.out.Reset()
+	batches.Put(c.out)
+	c.out = nil
 	return err
 }
 

@@ -61,10 +61,13 @@ func (w *World) checkParts(parts [][]byte) {
 
 // Barrier returns when every rank has called it. It is the dissemination barrier of Hensgen, Finkel
 // and Manber (1988): in round k, each rank signals the rank 2^k positions after it, so that ⌈log₂
-// n⌉ rounds are enough.
+// n⌉ rounds are enough. A sparse world uses its tree.
 func (w *World) Barrier(ctx context.Context) error {
 	return w.collect(ctx, barrier, func(ctx context.Context, tag Tag) error {
 		n := w.Size()
+		if w.cfg.Sparse {
+			return w.exchangeOverTree(ctx, tag, make([][]byte, n))
+		}
 		for d := 1; d < n; d *= 2 {
 			_, err := w.sendrecv(ctx, (w.Rank()+d)%n, tag, nil, (w.Rank()-d+n)%n, tag, nil)
 			if err != nil {
@@ -80,9 +83,7 @@ func (w *World) Barrier(ctx context.Context) error {
 func (w *World) Bcast(ctx context.Context, root int, buf []byte) error {
 	w.checkRoot(root)
 	return w.collect(ctx, bcast, func(ctx context.Context, tag Tag) error {
-		return w.tree(root,
-			func(from int) error { return w.recvWhole(ctx, from, tag, [][]byte{buf}) },
-			func(to int) error { return w.send(ctx, to, tag, [][]byte{buf}) })
+		return w.spread(ctx, root, tag, buf)
 	})
 }
 
@@ -99,30 +100,6 @@ func (w *World) BcastBytes(ctx context.Context, root int, buf []byte, limit int)
 		return nil, err
 	}
 	return buf, nil
-}
-
-// tree performs this rank's part in the binomial tree under root: one receive from its parent, then
-// sends to its children, starting with the largest subtree.
-func (w *World) tree(root int, recv, send func(peer int) error) error {
-	n := w.Size()
-	place := (w.Rank() - root + n) % n
-	d := 1
-	for ; d < n; d *= 2 {
-		if place&d != 0 {
-			if err := recv((place - d + root) % n); err != nil {
-				return err
-			}
-			break
-		}
-	}
-	for d /= 2; d > 0; d /= 2 {
-		if place+d < n {
-			if err := send((place + d + root) % n); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // Scatterv copies parts[i] of the root to mine on rank i. Both must have the same length. parts is
@@ -212,6 +189,9 @@ func (w *World) Allgather(ctx context.Context, mine []byte) ([][]byte, error) {
 // lengths. It is the algorithm of Bruck et al. (1997): in each of ⌈log₂ n⌉ rounds, a rank forwards
 // all parts it has, which are its own part and those of the ranks after it.
 func (w *World) exchangeParts(ctx context.Context, tag Tag, parts [][]byte) error {
+	if w.cfg.Sparse {
+		return w.exchangeOverTree(ctx, tag, parts)
+	}
 	n, rank := w.Size(), w.Rank()
 	for have := 1; have < n; {
 		k := min(have, n-have)

@@ -148,7 +148,8 @@ func TestBreaches(t *testing.T) {
 			}
 			in, say := io.Pipe()
 			w := &World{cfg: cfg, links: make([]*link, 2)}
-			w.links[1] = newLink(w, 1, &scripted{Reader: in})
+			w.links[1] = newLink(w, 1)
+			w.links[1].attach(&scripted{Reader: in})
 			var calls sync.WaitGroup
 			for _, tag := range []Tag{7, 8, 9} {
 				r := w.newReceive(tag, [][]byte{make([]byte, 100)})
@@ -185,7 +186,8 @@ func FuzzReader(f *testing.F) {
 			t.Fatal(err)
 		}
 		w := &World{cfg: cfg, links: make([]*link, 2)}
-		w.links[1] = newLink(w, 1, newScripted(frames(in)))
+		w.links[1] = newLink(w, 1)
+		w.links[1].attach(newScripted(frames(in)))
 		var calls sync.WaitGroup
 		for tag := range Tag(4) {
 			calls.Go(func() { w.Recv(t.Context(), 1, tag, make([]byte, 10)) })

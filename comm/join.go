@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net/netip"
 	"strings"
 	"sync"
 	"syscall"
@@ -41,7 +40,7 @@ func addrKey(epoch uint32, rank int) string {
 
 // Join connects to every other rank of the epoch and returns when all links are established. Each
 // rank dials all lower ranks and accepts all higher ranks. Then it closes its listener. A world of
-// size 1 opens no socket and needs no Bootstrap.
+// size 1 opens no socket and needs no Bootstrap. Config.Sparse leaves most links for later.
 func Join(ctx context.Context, cfg Config) (*World, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, fmt.Errorf("join: %w", err)
@@ -60,21 +59,27 @@ func Join(ctx context.Context, cfg Config) (*World, error) {
 		return nil, fmt.Errorf("join epoch %d as rank %d of %d: %w", cfg.Epoch, cfg.Rank, cfg.Size, err)
 	}
 	for peer, c := range conns {
-		if c != nil {
-			w.links[peer] = newLink(w, peer, c)
+		if peer != cfg.Rank {
+			w.links[peer] = newLink(w, peer)
 		}
+		if c != nil {
+			w.links[peer].attach(c)
+		}
+	}
+	if cfg.Sparse {
+		w.serveNotes()
 	}
 	return w, nil
 }
 
 func newWorld(cfg Config) *World {
 	return &World{
-		cfg: cfg, links: make([]*link, cfg.Size),
+		cfg: cfg, links: make([]*link, cfg.Size), dialing: make(chan struct{}, dialsAtOnce),
 		certificate: sync.OnceValues(func() (tls.Certificate, error) { return keytls.Certificate(cfg.Key) }),
 	}
 }
 
-// connect returns the links to all peers, indexed by rank.
+// connect returns the links to the peers that this rank meets, indexed by rank.
 func (w *World) connect(ctx context.Context) ([]Link, error) {
 	b, rank := w.cfg.Bootstrap, w.cfg.Rank
 	ln, err := w.listen(ctx)
@@ -91,9 +96,11 @@ func (w *World) connect(ctx context.Context) ([]Link, error) {
 	defer late(nil)
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(1 + dialsAtOnce)
-	r := &reception{
-		world: w, conns: make([]Link, w.cfg.Size),
-		missing: w.cfg.Size - 1 - rank, close: closeListener,
+	r := &reception{world: w, conns: make([]Link, w.cfg.Size), close: closeListener}
+	for peer := rank + 1; peer < w.cfg.Size; peer++ {
+		if w.meets(peer) {
+			r.missing++
+		}
 	}
 	// Peers may dial before this rank has left the fence.
 	g.Go(func() error { return r.run(gctx, ln) })
@@ -103,6 +110,9 @@ func (w *World) connect(ctx context.Context) ([]Link, error) {
 	} else {
 		defer time.AfterFunc(w.cfg.JoinTimeout, func() { late(context.DeadlineExceeded) }).Stop()
 		for peer := range dialed {
+			if !w.meets(peer) {
+				continue
+			}
 			g.Go(func() error {
 				c, _, err := w.dial(gctx, peer)
 				dialed[peer] = c
@@ -135,7 +145,7 @@ func (w *World) identity() identity {
 func (w *World) listen(ctx context.Context) (Listener, error) {
 	routed, ok := w.cfg.Transport.(Routed)
 	if !ok || !w.acrossHosts() {
-		return w.cfg.Transport.Listen(ctx)
+		return w.listenWithin(ctx, w.cfg.ConnectTimeout)
 	}
 	mine, err := routed.Candidates()
 	if err != nil {
@@ -147,7 +157,6 @@ func (w *World) listen(ctx context.Context) (Listener, error) {
 	if err := w.cfg.Bootstrap.Fence(ctx); err != nil {
 		return nil, fmt.Errorf("wait for the other hosts' addresses: %w", err)
 	}
-	var peers []netip.Addr
 	seen := map[string]bool{w.Host(w.cfg.Rank): true}
 	for peer := range w.cfg.Size {
 		if seen[w.Host(peer)] {
@@ -162,9 +171,24 @@ func (w *World) listen(ctx context.Context) (Listener, error) {
 		if err != nil {
 			return nil, fmt.Errorf("addresses of host %s: %w", w.Host(peer), err)
 		}
-		peers = append(peers, addrs...)
+		w.others = append(w.others, addrs...)
 	}
-	return routed.ListenFor(ctx, peers)
+	return w.listenWithin(ctx, w.cfg.ConnectTimeout)
+}
+
+// listenWithin opens a listener. A sparse world waits for a free port, which the World of another
+// epoch may use for a moment.
+func (w *World) listenWithin(ctx context.Context, patience time.Duration) (ln Listener, err error) {
+	for ; ; patience -= redialMost {
+		if w.others != nil {
+			ln, err = w.cfg.Transport.(Routed).ListenFor(ctx, w.others)
+		} else {
+			ln, err = w.cfg.Transport.Listen(ctx)
+		}
+		if !w.cfg.Sparse || !errors.Is(err, errNoPort) || patience <= 0 || sleep(ctx, redialMost) != nil {
+			return ln, err
+		}
+	}
 }
 
 func hostKey(epoch uint32, rank int) string {
@@ -178,6 +202,10 @@ func (w *World) dial(ctx context.Context, peer int) (Link, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	return w.dialAt(ctx, peer, addrs)
+}
+
+func (w *World) dialAt(ctx context.Context, peer int, addrs []string) (Link, string, error) {
 	pause := 10 * time.Millisecond
 	for attempt := 1; ; attempt++ {
 		c, addr, err := w.dialAny(ctx, peer, addrs)
@@ -298,6 +326,7 @@ func (w *World) greet(ctx context.Context, peer int, c Link) (Link, error) {
 type reception struct {
 	world *World
 	close func() // closes the listener
+	later bool   // accepts the peers that Join has left out
 
 	mu      sync.Mutex
 	conns   []Link // by rank
@@ -366,7 +395,7 @@ func (r *reception) admit(ctx context.Context, c Link) {
 	rank := 0
 	t, err := acceptHandshake(ctx, c, w.cfg.Key, w.terms(w.cfg.Rank), w.identity(), func(id identity) error {
 		if id.epoch != w.cfg.Epoch || id.size != uint32(w.cfg.Size) ||
-			id.rank <= uint32(w.cfg.Rank) || id.rank >= id.size {
+			id.rank <= uint32(w.cfg.Rank) || id.rank >= id.size || w.meets(int(id.rank)) == r.later {
 			return fmt.Errorf("%w: not a higher rank of this epoch", ErrHandshake)
 		}
 		rank = int(id.rank)
@@ -385,6 +414,10 @@ func (r *reception) admit(ctx context.Context, c Link) {
 		if rank != 0 {
 			r.forget(rank, c)
 		}
+		return
+	}
+	if r.later {
+		w.links[rank].attach(link)
 		return
 	}
 	r.mu.Lock()
@@ -429,7 +462,7 @@ func (r *reception) result(ctx context.Context, err error) error {
 	var missing []int
 	var names []string
 	for rank := r.world.cfg.Rank + 1; rank < r.world.cfg.Size; rank++ {
-		if r.conns[rank] == nil {
+		if r.conns[rank] == nil && r.world.meets(rank) {
 			var b strings.Builder
 			writeRank(&b, rank, r.world.Host(rank))
 			missing, names = append(missing, rank), append(names, b.String())

@@ -22,25 +22,29 @@ import (
 type link struct {
 	world *World
 	peer  int
-	conn  Link
+	conn  Link // nil until up is closed
 	in    *bufio.Reader
 
 	writing chan struct{} // contains a token while a frame is being written
 	header  [headerSize]byte
 	parts   net.Buffers
 
-	flush   chan struct{} // wakes the flusher
-	broken  chan struct{} // closed when the link has failed
+	flush   chan struct{}   // wakes the flusher
+	up      chan struct{}   // closed when the link is connected
+	alive   context.Context // ends when the link has failed
+	end     context.CancelFunc
 	byeRead chan struct{} // closed when the peer has read our bye frame
 	done    sync.WaitGroup
 
 	sent, received atomic.Int64
 
 	mu      sync.Mutex
-	err     error // why the link failed; set before broken is closed
+	err     error // why the link failed; set before alive ends
 	readErr error // why nothing more will be received; set when the reader has stopped
 	noSend  error // why nothing more may be sent
 	bye     bool  // the peer has sent its bye frame
+
+	watched, called, dialed bool // the steps that arrange has started
 
 	credit  int // bytes of the peer's window that this rank may still use
 	owed    int // bytes of this rank's window that are free again, but not yet reported to the peer
@@ -60,21 +64,52 @@ type announced struct {
 // readBuffer is small, because payload bytes that are read into this buffer must be copied again.
 const readBuffer = 4 << 10
 
-func newLink(w *World, peer int, conn Link) *link {
+func newLink(w *World, peer int) *link {
 	l := &link{
-		world: w, peer: peer, conn: conn,
+		world: w, peer: peer,
 		writing: make(chan struct{}, 1),
 		flush:   make(chan struct{}, 1),
-		broken:  make(chan struct{}),
+		up:      make(chan struct{}),
 		byeRead: make(chan struct{}),
 		credit:  w.cfg.Window,
 		sends:   make(map[uint64]*announced),
 	}
-	l.in = bufio.NewReaderSize(countingReader{conn, &l.received}, readBuffer)
+	l.alive, l.end = context.WithCancel(context.Background())
 	l.inbox.init()
+	return l
+}
+
+// attach gives the link its connection, or closes conn if it comes too late.
+func (l *link) attach(conn Link) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.err != nil || l.conn != nil {
+		conn.Close()
+		return
+	}
+	l.conn, l.in = conn, bufio.NewReaderSize(countingReader{conn, &l.received}, readBuffer)
+	if l.world.suspended.Load() {
+		l.suspend(true)
+	}
+	close(l.up)
 	l.done.Go(l.read)
 	l.done.Go(l.flushReplies)
-	return l
+}
+
+func (l *link) connected() bool {
+	select {
+	case <-l.up:
+		return true
+	default:
+		return false
+	}
+}
+
+// suspend tells the connection of a pause. The caller must hold l.mu.
+func (l *link) suspend(on bool) {
+	if c, ok := l.conn.(interface{ Suspend(bool) error }); ok {
+		_ = c.Suspend(on) // fails only if the link is closed
+	}
 }
 
 type countingReader struct {
@@ -92,6 +127,20 @@ func (r countingReader) Read(p []byte) (int, error) {
 func (l *link) fail(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.failLocked(err)
+}
+
+// failUnconnected breaks a link that has no connection. A connection reports its own end, after its
+// last message.
+func (l *link) failUnconnected(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conn == nil {
+		l.failLocked(err)
+	}
+}
+
+func (l *link) failLocked(err error) {
 	if l.err != nil {
 		return
 	}
@@ -100,7 +149,12 @@ func (l *link) fail(err error) {
 		l.noSend = err
 	}
 	l.cancelSends(err)
-	close(l.broken)
+	l.end()
+	if l.conn == nil {
+		l.readErr = err
+		l.inbox.cancelAll(err)
+		return
+	}
 	l.conn.Close()
 }
 
@@ -122,7 +176,7 @@ func (l *link) acquire(ctx context.Context) error {
 	select {
 	case l.writing <- struct{}{}:
 		return nil
-	case <-l.broken:
+	case <-l.alive.Done():
 		return l.err
 	case <-ctx.Done():
 		return ctx.Err()
@@ -193,7 +247,7 @@ func (l *link) flushReplies() {
 	for {
 		select {
 		case <-l.flush:
-		case <-l.broken:
+		case <-l.alive.Done():
 			return
 		}
 		l.mu.Lock()
@@ -222,6 +276,7 @@ func (l *link) consumed(bytes int) {
 
 // close sends the bye frame and waits until the peer has read everything.
 func (l *link) close(ctx context.Context) error {
+	l.failUnconnected(ErrClosed)
 	l.mu.Lock()
 	l.noSend = ErrClosed
 	l.cancelSends(ErrClosed)
@@ -232,7 +287,7 @@ func (l *link) close(ctx context.Context) error {
 	var err error
 	select {
 	case <-l.byeRead:
-	case <-l.broken: // lost earlier; the affected calls have returned an error
+	case <-l.alive.Done(): // lost earlier; the affected calls have returned an error
 	case <-ctx.Done():
 		err = fmt.Errorf("the last messages may be lost: %w", ctx.Err())
 	}

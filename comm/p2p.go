@@ -141,7 +141,7 @@ func (w *World) sendrecv(ctx context.Context, to int, sendTag Tag, send [][]byte
 
 // send sends a message over this link.
 func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool) (err error) {
-	if err := ended(ctx); err != nil {
+	if err := l.connect(ctx); err != nil {
 		return err
 	}
 	transfer, stop := l.world.transferring(ctx)

@@ -92,6 +92,9 @@ func (l *link) post(ctx context.Context, r *receive) error {
 	if err := ended(ctx); err != nil {
 		return err
 	}
+	if !l.connected() {
+		l.arrange(&l.watched, func() { l.tell(noteWatch, "") })
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.match(r)

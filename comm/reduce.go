@@ -38,6 +38,9 @@ func Allreduce[T Number](ctx context.Context, w *World, v []T, op func(a, b T) T
 		if size*w.Size() <= smallReduce {
 			return reduceAll(ctx, w, tag, v, op)
 		}
+		if w.cfg.Sparse {
+			return reduceChain(ctx, w, tag, v, op)
+		}
 		return reduceShares(ctx, w, tag, v, op)
 	})
 }
@@ -86,6 +89,25 @@ func reduceShares[T Number](ctx context.Context, w *World, tag Tag, v []T, op fu
 	values[rank] = mine
 	copy(mine, fold(values, op))
 	return w.exchangeParts(ctx, tag, parts)
+}
+
+// reduceChain passes the result so far from each rank to the next, and spreads that of the last. It
+// needs no links besides those that a sparse world starts with.
+func reduceChain[T Number](ctx context.Context, w *World, tag Tag, v []T, op func(a, b T) T) error {
+	rank, last := w.Rank(), w.Size()-1
+	if rank > 0 {
+		before := make([]T, len(v))
+		if err := w.recvWhole(ctx, rank-1, tag, [][]byte{asBytes(before)}); err != nil {
+			return err
+		}
+		copy(v, fold([][]T{before, v}, op))
+	}
+	if rank < last {
+		if err := w.send(ctx, rank+1, tag, [][]byte{asBytes(v)}); err != nil {
+			return err
+		}
+	}
+	return w.spread(ctx, last, tag, asBytes(v))
 }
 
 // fold combines the values of all ranks in rank order. It overwrites the first.

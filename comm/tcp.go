@@ -79,6 +79,8 @@ func (t TCP) listen(ctx context.Context, addrs []netip.Addr) (Listener, error) {
 	return l, nil
 }
 
+var errNoPort = errors.New("no free port")
+
 // listenOn listens on the first free port of the range.
 func (t TCP) listenOn(ctx context.Context, lc net.ListenConfig, a netip.Addr) (*net.TCPListener, error) {
 	for port := t.Ports.First; ; port++ {
@@ -89,7 +91,7 @@ func (t TCP) listenOn(ctx context.Context, lc net.ListenConfig, a netip.Addr) (*
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return nil, err
 		case port >= t.Ports.Last:
-			return nil, fmt.Errorf("no free port in %v on %v; widen option port-range to at least as many ports as a host has ranks", t.Ports, a)
+			return nil, fmt.Errorf("%w in %v on %v; widen option port-range to at least as many ports as a host has ranks", errNoPort, t.Ports, a)
 		}
 	}
 }

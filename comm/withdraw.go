@@ -48,10 +48,8 @@ func (w *World) Discard(first, last Tag) {
 	w.mu.Lock()
 	w.retired = append(w.retired, tagRange{first, last})
 	w.mu.Unlock()
-	for _, l := range w.links {
-		if l != nil {
-			l.discard()
-		}
+	for l := range w.eachLink {
+		l.discard()
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,8 +22,8 @@ func (t Tag) String() string {
 	return fmt.Sprintf("tag %d", uint32(t))
 }
 
-// Config describes this rank and its world. Size, Epoch, Key, EagerLimit and Window must be the
-// same on all ranks.
+// Config describes this rank and its world. Size, Epoch, Key, Sparse, Hub, EagerLimit and Window
+// must be the same on all ranks.
 type Config struct {
 	Rank, Size    int
 	Member, Epoch uint32
@@ -33,6 +34,12 @@ type Config struct {
 	Hosts []string
 	// NoEncrypt disables encryption between hosts. Both ends still prove that they have the key.
 	NoEncrypt bool
+
+	// Sparse makes Join connect a rank only with the rank Hub, with its neighbours in rank order and
+	// along one tree for collective calls. Any other pair is connected by its first Send, through
+	// the help of the hub, which must not have closed its World by then.
+	Sparse bool
+	Hub    int
 
 	Key       []byte    // the job's secret, at least 16 bytes; not needed if Size is 1
 	Bootstrap Bootstrap // not needed if Size is 1
@@ -67,6 +74,8 @@ func (c *Config) setDefaults() error {
 	switch {
 	case c.Size < 1 || c.Rank < 0 || c.Rank >= c.Size:
 		return fmt.Errorf("invalid rank %d; there are %d ranks", c.Rank, c.Size)
+	case c.Hub < 0 || c.Hub >= c.Size:
+		return fmt.Errorf("invalid hub %d; there are %d ranks", c.Hub, c.Size)
 	case c.Size > 1 && len(c.Key) < minKey:
 		return fmt.Errorf("key has %d bytes; at least %d are required", len(c.Key), minKey)
 	case c.Size > 1 && c.Bootstrap == nil:
@@ -114,6 +123,14 @@ type World struct {
 	mu      sync.Mutex // no other lock is taken while it is held
 	retired []tagRange
 
+	others    []netip.Addr   // of the other hosts, if the transport is Routed
+	arranging sync.WaitGroup // goroutines that connect links after Join
+	dialing   chan struct{}  // has a token for each of them that dials
+	openMu    sync.Mutex
+	opening   *opening // nil while no peer is expected
+	suspended atomic.Bool
+	pauses    atomic.Uint32 // calls of Suspend
+
 	collectives atomic.Uint32 // number of calls so far
 	receives    sync.Pool     // of *receive
 	closeOnce   sync.Once
@@ -136,27 +153,42 @@ func (w *World) Member() uint32 { return w.cfg.Member }
 // is encrypted.
 func (w *World) Transport() string {
 	name := w.cfg.Transport.Name()
-	for _, l := range w.links {
-		if l == nil {
-			continue
-		}
-		if _, encrypted := l.conn.(*tlsLink); encrypted {
-			return name + "+tls"
-		}
+	if w.acrossHosts() && !w.cfg.NoEncrypt {
+		return name + "+tls"
 	}
 	return name
+}
+
+// eachLink yields the links to all peers, connected or not.
+func (w *World) eachLink(yield func(*link) bool) {
+	for _, l := range w.links {
+		if l != nil && !yield(l) {
+			return
+		}
+	}
+}
+
+// Connections returns the number of peers with which this rank is or was connected. The sum over
+// all ranks counts each connection twice.
+func (w *World) Connections() int {
+	n := 0
+	for l := range w.eachLink {
+		if l.connected() {
+			n++
+		}
+	}
+	return n
 }
 
 // Suspend announces that this process and the other ranks are about to be stopped (on) or
 // continued, so that links survive the pause.
 func (w *World) Suspend(on bool) {
-	for _, l := range w.links {
-		if l == nil {
-			continue
-		}
-		if c, ok := l.conn.(interface{ Suspend(bool) error }); ok {
-			_ = c.Suspend(on) // fails only if the link is closed
-		}
+	w.pauses.Add(1)
+	w.suspended.Store(on)
+	for l := range w.eachLink {
+		l.mu.Lock()
+		l.suspend(on)
+		l.mu.Unlock()
 	}
 }
 
@@ -200,16 +232,20 @@ func (w *World) Stats() Stats {
 // confirm within Config.HandshakeTimeout. Links that were lost earlier count as closed.
 func (w *World) Close() error {
 	w.closeOnce.Do(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), w.cfg.HandshakeTimeout)
-		defer cancel()
 		errs := make([]error, len(w.links))
-		var wg sync.WaitGroup
-		for i, l := range w.links {
-			if l != nil {
-				wg.Go(func() { errs[i] = w.wrap("close link to", i, 0, l.close(ctx)) })
+		// The hub comes last, so that its report of this rank's end overtakes no message.
+		for _, hub := range []bool{false, true} {
+			ctx, cancel := context.WithTimeout(context.Background(), w.cfg.HandshakeTimeout)
+			var wg sync.WaitGroup
+			for l := range w.eachLink {
+				if hub == (w.cfg.Sparse && l.peer == w.cfg.Hub) {
+					wg.Go(func() { errs[l.peer] = w.wrap("close link to", l.peer, 0, l.close(ctx)) })
+				}
 			}
+			wg.Wait()
+			cancel()
 		}
-		wg.Wait()
+		w.arranging.Wait()
 		w.closeErr = errors.Join(errs...)
 	})
 	return w.closeErr
@@ -218,11 +254,16 @@ func (w *World) Close() error {
 // Lose ends this World because a rank is lost. Every pending and later call returns a *RankError.
 // Its cause says which rank was lost and why. Lose does not block.
 func (w *World) Lose(rank int, why error) {
-	err := w.wrap("lost", rank, 0, why)
-	for _, l := range w.links {
-		if l != nil {
-			l.fail(err)
-		}
+	w.fail(w.wrap("lost", rank, 0, why))
+}
+
+// fail breaks all links. Those without a connection come first, or they would blame the hub.
+func (w *World) fail(err error) {
+	for l := range w.eachLink {
+		l.failUnconnected(err)
+	}
+	for l := range w.eachLink {
+		l.fail(err)
 	}
 }
 
@@ -231,16 +272,11 @@ func (w *World) Lose(rank int, why error) {
 func (w *World) Abandon() {
 	w.closeOnce.Do(func() {
 		w.closeErr = ErrClosed
-		for _, l := range w.links {
-			if l != nil {
-				l.fail(ErrClosed)
-			}
+		w.fail(ErrClosed)
+		for l := range w.eachLink {
+			l.done.Wait()
 		}
-		for _, l := range w.links {
-			if l != nil {
-				l.done.Wait()
-			}
-		}
+		w.arranging.Wait()
 	})
 }
 

@@ -146,7 +146,7 @@ func (m *Membership) Fence(ctx context.Context) error {
 // linkedKey marks the fence of Linked.
 const linkedKey = "launcher.linked"
 
-// Linked is the Fence for a rank of a planned epoch that is connected to all others.
+// Linked is the Fence for a rank of a planned epoch that is connected to its peers.
 func (m *Membership) Linked(ctx context.Context) error {
 	return errors.Join(m.Put(ctx, linkedKey, []byte{1}), m.Fence(ctx))
 }
@@ -178,7 +178,7 @@ func (m *Membership) Get(_ context.Context, key string) ([]byte, error) {
 	return v, nil
 }
 
-// Joined tells the launcher that this rank is connected to all other ranks of the epoch.
+// Joined tells the launcher that this rank is connected to its peers in the epoch.
 func (m *Membership) Joined() error { return m.conn.Send(&control.Joined{Epoch: m.Epoch}) }
 
 // Stuck tells the launcher that this rank cannot continue without another rank. closed says that

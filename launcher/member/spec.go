@@ -22,6 +22,9 @@ const (
 	// in a stage waits for all ranks that have some. The loss of a rank is noticed at once, through
 	// its connections and by the launcher.
 	callTime = 24 * time.Hour
+	// meshSize is the largest world in which all ranks connect at the start: 16 ranks and a head. That
+	// costs little and finds every blocked pair before any work is done.
+	meshSize = 17
 )
 
 // Spec describes the job to its ranks.
@@ -69,6 +72,7 @@ func (n Network) config(self *launcher.Rank, e *launcher.Membership) (comm.Confi
 	return comm.Config{
 		Rank: e.Rank, Size: e.Size, Member: self.Member, Epoch: e.Epoch, Host: e.Host, Hosts: e.Hosts,
 		Key: e.Key, Bootstrap: e, Transport: transport, CallTimeout: callTime, NoEncrypt: n.NoEncrypt,
+		Sparse: e.Size > meshSize, Hub: e.Head,
 		// A host that is frozen for less than a heartbeat timeout is not lost.
 		ConnectTimeout: max(connectTime, 2*n.Heartbeat),
 		JoinTimeout:    max(joinTime, 3*n.Heartbeat) + time.Duration(e.Size)*50*time.Millisecond,

@@ -4,30 +4,92 @@ import (
 	"bytes"
 	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// Usage is a process's use of its host's resources.
+// Usage is a process's use of its host's resources. Seconds are totals so far.
 type Usage struct {
-	CPUSeconds    float64 `json:"cpu_seconds"`    // total so far
+	AgeSeconds float64 `json:"age_seconds"`
+	CPUSeconds float64 `json:"cpu_seconds"` // including children that have ended, such as codecs
+	// QueuedSeconds is the time in which threads could have run but got no processor, because of other
+	// processes or a quota. It is a sum over threads. StalledSeconds counts only the thread that waited
+	// longest between two calls of OwnUsage.
+	QueuedSeconds  float64 `json:"queued_seconds"`
+	StalledSeconds float64 `json:"stalled_seconds"`
+	// DiskSeconds estimates for how long any thread waited for a disk. Most kernels do not count that,
+	// so each call of OwnUsage takes a sample.
+	DiskSeconds   float64 `json:"disk_seconds"`
 	ResidentBytes int64   `json:"resident_bytes"` // at present
 }
 
+var processBegan = time.Now()
+
+// sampled is the latest result of OwnUsage.
+var sampled struct {
+	sync.Mutex
+	Usage
+	queued map[string]float64 // by thread
+}
+
 // OwnUsage returns the usage of this process. Values that the kernel does not report are zero.
-func OwnUsage() (u Usage) {
-	var spent unix.Rusage
-	if unix.Getrusage(unix.RUSAGE_SELF, &spent) == nil {
-		u.CPUSeconds = time.Duration(spent.Utime.Nano() + spent.Stime.Nano()).Seconds()
+func OwnUsage() Usage {
+	sampled.Lock()
+	defer sampled.Unlock()
+	u := Usage{
+		AgeSeconds: time.Since(processBegan).Seconds(), DiskSeconds: sampled.DiskSeconds,
+		ResidentBytes: secondNumber("/proc/self/statm") * int64(os.Getpagesize()),
 	}
-	statm, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return u
+	for _, who := range []int{unix.RUSAGE_SELF, unix.RUSAGE_CHILDREN} {
+		var spent unix.Rusage
+		if unix.Getrusage(who, &spent) == nil {
+			u.CPUSeconds += time.Duration(spent.Utime.Nano() + spent.Stime.Nano()).Seconds()
+		}
 	}
-	if fields := bytes.Fields(statm); len(fields) > 1 {
-		pages, _ := strconv.ParseInt(string(fields[1]), 10, 64) // the kernel writes a number
-		u.ResidentBytes = pages * int64(os.Getpagesize())
+	threads, _ := os.ReadDir("/proc/self/task")
+	queued, longest := make(map[string]float64), 0.0
+	for _, thread := range threads {
+		dir := "/proc/self/task/" + thread.Name()
+		queued[dir] = time.Duration(secondNumber(dir + "/schedstat")).Seconds()
+		u.QueuedSeconds += queued[dir]
+		longest = max(longest, queued[dir]-sampled.queued[dir])
+		if bytes.Contains(beginningOf(dir+"/stat"), []byte(") D ")) {
+			u.DiskSeconds = sampled.DiskSeconds + u.AgeSeconds - sampled.AgeSeconds
+		}
 	}
+	u.StalledSeconds = sampled.StalledSeconds + longest
+	sampled.Usage, sampled.queued = u, queued
 	return u
+}
+
+// Since returns the usage after an earlier one of the same process.
+func (u Usage) Since(earlier Usage) Usage {
+	u.AgeSeconds -= earlier.AgeSeconds
+	u.CPUSeconds -= earlier.CPUSeconds
+	u.QueuedSeconds -= earlier.QueuedSeconds
+	u.StalledSeconds -= earlier.StalledSeconds
+	u.DiskSeconds -= earlier.DiskSeconds
+	return u
+}
+
+// secondNumber returns the second number in a file of the kernel, or 0.
+func secondNumber(path string) (n int64) {
+	if fields := bytes.Fields(beginningOf(path)); len(fields) > 1 {
+		n, _ = strconv.ParseInt(string(fields[1]), 10, 64)
+	}
+	return n
+}
+
+// beginningOf returns the first bytes of a file, with a third of the system calls of os.ReadFile.
+func beginningOf(path string) []byte {
+	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil
+	}
+	defer unix.Close(fd)
+	b := make([]byte, 64)
+	n, _ := unix.Read(fd, b)
+	return b[:max(0, n)]
 }

@@ -39,11 +39,14 @@ type Report struct {
 	Hosts       []HostReport     `json:"hosts"`
 	Launcher    LauncherReport   `json:"launcher"`
 	Events      []launcher.Event `json:"events"`
+	Verdict
 
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.
 	Resumable bool `json:"-"`
 	began     time.Time
 	words     func(string) string
+	processes []process
+	figures   figures
 }
 
 type PictureReport struct {
@@ -63,6 +66,7 @@ type RankReport struct {
 	Threads      int     `json:"threads"`
 	CPUs         []int   `json:"cpus"` // that it was bound to; null if it was not
 	ranks.Report         // sums over all members that were this rank
+	CPUSeconds   float64 `json:"cpu_seconds"`
 	Pictures     int64   `json:"pictures,omitempty"` // done by this rank, if there are many
 	Restarts     int     `json:"restarts"`
 	LostSeconds  float64 `json:"lost_seconds"` // from each loss until all ranks reconnected
@@ -76,6 +80,7 @@ type HostReport struct {
 	Error          string  `json:"error"`
 	ConnectSeconds float64 `json:"connect_seconds"`
 	SentBytes      int     `json:"sent_bytes"` // of the program, if the host lacked it
+	Load
 }
 
 type LauncherReport struct {
@@ -99,14 +104,19 @@ func (o *Options) NewReport() *Report {
 func (r *Report) describe(p *ranks.Picture) {
 	in, out := p.Input, p.Output
 	r.Ops = p.Ops
+	r.figures.serial, r.figures.whole = !p.Direct, out.Beside() > 0
 	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec}
 	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8, out.Format, out.Codec()}
 }
+
+// Serial reports whether one thread must decode all of INPUT.
+func (r *Report) Serial() bool { return r.figures.serial }
 
 // launched adds the launcher's result.
 func (r *Report) launched(l *launcher.Result) {
 	r.Epochs, r.Restarts = l.Epochs, l.Restarts
 	r.Events = append(r.Events, l.Events...)
+	r.processes = append(r.processes, processesOf(l)...)
 	known := saved(l)
 	for _, rank := range l.Ranks {
 		r.Ranks = append(r.Ranks, newRankReport(&rank, known))
@@ -127,20 +137,8 @@ func (r *Report) launched(l *launcher.Result) {
 
 // damageIn returns the worst damage of INPUT that any rank has found.
 func damageIn(l *launcher.Result) (worst raster.Damage) {
-	look := func(result []byte) {
-		var one ranks.Result
-		_ = json.Unmarshal(result, &one) // a rank that failed early has no result
-		worst = max(worst, one.Damage)
-	}
-	all := l.Ranks
-	if l.Head != nil {
-		all = append(slices.Clip(all), *l.Head)
-	}
-	for _, rank := range all {
-		look(rank.Result)
-		for _, lost := range rank.Lost {
-			look(lost.Result)
-		}
+	for _, p := range processesOf(l) {
+		worst = max(worst, p.Damage)
 	}
 	return worst
 }
@@ -154,7 +152,7 @@ func newRankReport(rank *launcher.RankResult, known *savedTiles) RankReport {
 	_ = json.Unmarshal(rank.Result, &one.Report)
 	var many folder.Result
 	_ = json.Unmarshal(rank.Result, &many)
-	one.Pictures = many.Pictures
+	one.Pictures, one.CPUSeconds = many.Pictures, many.CPUSeconds
 	for _, lost := range rank.Lost {
 		var before ranks.Report
 		_ = json.Unmarshal(lost.Result, &before)
@@ -162,6 +160,7 @@ func newRankReport(rank *launcher.RankResult, known *savedTiles) RankReport {
 		var many folder.Result
 		_ = json.Unmarshal(lost.Result, &many)
 		one.Pictures += many.Pictures
+		one.CPUSeconds += many.CPUSeconds
 		// The tiles of a lost member are computed again, except those that the sink had received or
 		// that other members found in the ledger.
 		saved := known.restored[int(lost.Member)]

@@ -11,6 +11,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
+	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage/local"
 )
@@ -25,10 +26,16 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		do = r.pictures
 	}
 	r.ranksBegin = r.suspendable()
+	usage := watchUsage(ctx)
 	err := do(ctx)
 	r.ranksBegin()
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause
+	}
+	r.report.addLoads(usage())
+	if err == nil || isA[*PicturesFailed](err) {
+		r.report.figures.hosts = r.report.Hosts
+		r.report.Verdict = r.report.figures.verdict()
 	}
 	r.report.End(err)
 	return r.report, err
@@ -44,8 +51,11 @@ type run struct {
 
 // picture does a job with one picture.
 func (r *run) picture(ctx context.Context) error {
+	before := ranks.OwnUsage()
 	p, err := r.inspect(ctx)
 	defer p.close()
+	u := ranks.OwnUsage().Since(before)
+	r.report.figures.opening = u.AgeSeconds - u.CPUSeconds - u.StalledSeconds
 	if err != nil {
 		return err
 	}

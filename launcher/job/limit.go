@@ -1,0 +1,159 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"halorun/internal/readable"
+)
+
+// The limits of a job. Scripts rely on their names.
+const (
+	LimitComputing = "computing"
+	LimitDecoding  = "decoding" // in one place
+	LimitEncoding  = "encoding" // in one place
+	LimitDisk      = "disk"
+	LimitNetwork   = "network"
+	LimitSlowHost  = "slow_host"
+	LimitStart     = "start"
+)
+
+// Verdict says what kept a job from ending sooner.
+type Verdict struct {
+	Limit     string  `json:"limit"`      // "" unless ranks ran to the end
+	LimitHost string  `json:"limit_host"` // "" if the limit is not on one host
+	Waited    float64 `json:"waited"`     // the part of their time that hosts waited, except the busiest
+}
+
+// figures are all that a Verdict depends on.
+type figures struct {
+	hosts   []HostReport // the head comes first
+	serial  bool         // one thread must decode all of INPUT
+	whole   bool         // one thread must encode all of OUTPUT
+	opening float64      // seconds that the launcher waited for INPUT before ranks began
+}
+
+const (
+	muchTime  = 1.0 / 3 // waiting for this part of the time needs an explanation
+	mostTime  = 0.6     // what takes this part of the time is an explanation
+	slowSpeed = 0.7     // of the usual host
+	slowLoss  = 0.05    // the part of all hosts' speed that slow ones must cost, if nobody waits for them
+	// In a shorter job, speeds and waits are mostly chance.
+	leastSeconds = 1
+	// With fewer bytes a second, the head has only coordinated.
+	leastTraffic = 50e3
+)
+
+func (l *Load) seconds() float64 { return l.BusySeconds + l.WaitSeconds }
+
+// part returns seconds as a part of the host's time.
+func (l *Load) part(seconds float64) float64 { return seconds / max(l.seconds(), 1e-9) }
+
+// threadSeconds returns the busy time as a sum over threads.
+func (l *Load) threadSeconds() float64 { return l.BusySeconds * float64(max(1, l.Threads)) }
+
+// verdict names the limit. The network cannot be observed, so it is what remains if all other hosts
+// waited for a head that was held up by nothing else.
+func (f figures) verdict() Verdict {
+	workers := slices.DeleteFunc(slices.Clone(f.hosts), func(h HostReport) bool { return h.Threads == 0 })
+	if len(workers) == 0 {
+		return Verdict{}
+	}
+	head, waited := f.hosts[0], waitedPart(workers)
+	is := func(limit, host string) Verdict { return Verdict{limit, host, waited} }
+	slow, loss := slowest(workers)
+	disk := slices.MaxFunc(f.hosts, func(a, b HostReport) int { return cmp.Compare(a.DiskSeconds, b.DiskSeconds) })
+	blocked := head.steps.Write - head.threadSeconds() // at pipes, which the kernel does not count as disks
+	coding := head.part(head.threadSeconds()-head.steps.Compute) > muchTime && head.part(head.threadSeconds()) > mostTime
+	starved := slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.Threads > 0 }) &&
+		!slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.part(h.BusySeconds) > 1-muchTime })
+	switch {
+	case f.opening > max(leastSeconds, head.seconds()):
+		return is(LimitDisk, head.Host)
+	case waited < muchTime && loss < slowLoss:
+		return is(LimitComputing, "")
+	case waited < muchTime:
+		return is(LimitSlowHost, slow)
+	case head.part(max(head.DiskSeconds, blocked)) > waited*mostTime:
+		return is(LimitDisk, head.Host)
+	case disk.part(disk.DiskSeconds) > mostTime:
+		return is(LimitDisk, disk.Host)
+	case slow != "" && slow != head.Host:
+		return is(LimitSlowHost, slow)
+	case coding && f.whole && head.steps.Write > head.steps.Read:
+		return is(LimitEncoding, head.Host)
+	case coding && f.serial:
+		return is(LimitDecoding, head.Host)
+	case slow != "":
+		return is(LimitSlowHost, slow)
+	case head.seconds() < leastSeconds:
+		return is(LimitStart, "")
+	case starved && head.part(float64(head.BytesSent+head.BytesReceived)) > leastTraffic:
+		return is(LimitNetwork, head.Host)
+	}
+	return is(LimitComputing, "")
+}
+
+// waitedPart returns the part of their time that hosts waited. Of several hosts, the busiest does not
+// count: the others may have waited for it.
+func waitedPart(hosts []HostReport) float64 {
+	hosts = slices.SortedFunc(slices.Values(hosts), func(a, b HostReport) int { return cmp.Compare(a.BusySeconds, b.BusySeconds) })
+	var sum Load
+	for _, h := range hosts[:max(1, len(hosts)-1)] {
+		sum.BusySeconds += h.BusySeconds
+		sum.WaitSeconds += h.WaitSeconds
+	}
+	return sum.part(sum.WaitSeconds)
+}
+
+// slowest returns the slowest of the busy hosts that are much slower than usual, or "", and the part of
+// all hosts' speed that they cost.
+func slowest(hosts []HostReport) (name string, loss float64) {
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h HostReport) bool { return h.Share == 0 || h.BusySeconds == 0 })
+	relative := func(of func(HostReport) float64) func(HostReport) float64 {
+		var all []float64
+		for _, h := range hosts {
+			all = append(all, of(h))
+		}
+		slices.Sort(all)
+		return func(h HostReport) float64 { return of(h) / all[len(all)/2] }
+	}
+	speed := relative(func(h HostReport) float64 { return h.Share / h.threadSeconds() })
+	operations := relative(func(h HostReport) float64 { return h.Share / h.steps.Compute })
+	granted := relative(func(h HostReport) float64 { return h.CPUSeconds / h.threadSeconds() })
+	least := slowSpeed
+	for _, h := range hosts {
+		// Fewer rows a second are no proof: some rows are harder to decode, and the head serves files.
+		proven := granted(h) < slowSpeed || !h.Local && operations(h) < slowSpeed
+		if s := speed(h); s < slowSpeed && proven && h.BusySeconds >= leastSeconds && h.part(h.BusySeconds) > mostTime {
+			if loss += (1 - s) / float64(len(hosts)); s < least {
+				name, least = h.Host, s
+			}
+		}
+	}
+	return name, loss
+}
+
+// Advice returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
+// for a job on one host or of a moment.
+func (r *Report) Advice() string {
+	if r.Waited <= 0.5 || len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds {
+		return ""
+	}
+	head, why := r.Hosts[0], "the work has too few parts for them; use fewer hosts"
+	switch r.Limit {
+	case LimitDecoding:
+		why = "only " + r.LimitHost + " can decode INPUT; convert it to TIFF once, which all hosts can decode"
+	case LimitEncoding:
+		why = "only " + r.LimitHost + " can encode OUTPUT; write TIFF, PNG or JPEG, which all hosts can encode"
+	case LimitDisk:
+		why = "the disk or pipe of " + r.LimitHost + " is the limit; use a faster disk or compressed files"
+	case LimitNetwork:
+		why = fmt.Sprintf("the network of %s is the limit (%s/s); use a shared folder, compressed files or a faster head",
+			r.LimitHost, readable.Bytes(head.part(float64(head.BytesSent+head.BytesReceived))))
+	case LimitSlowHost:
+		why = "host " + r.LimitHost + " is slow; leave it out or give it fewer slots"
+	}
+	return fmt.Sprintf("hosts waited %.0f%% of the time: %s", 100*r.Waited, why)
+}

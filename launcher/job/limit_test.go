@@ -1,0 +1,50 @@
+package job
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"halorun/ranks"
+)
+
+func TestVerdict(t *testing.T) {
+	// Seconds of a job of ten, except for the share of the rows and megabytes.
+	type host struct{ busy, cpu, compute, write, disk, share, mb float64 }
+	working := host{busy: 9.5, cpu: 9.5, compute: 5, share: 0.3}
+	waiting := host{busy: 2, cpu: 2, compute: 1, share: 0.3}
+	sending := host{busy: 3, cpu: 3, compute: 1, share: 0.3, mb: 100}
+	for name, c := range map[string]struct {
+		figures
+		loads     []host
+		limit, on string
+		advises   bool
+	}{
+		"alone":             {figures{}, []host{working}, LimitComputing, "", false},
+		"heavy work on PNG": {figures{serial: true}, []host{working, working}, LimitComputing, "", false},
+		"light work on PNG": {figures{serial: true}, []host{{busy: 10, cpu: 10, compute: 1, share: 0.3, mb: 100}, waiting}, LimitDecoding, "h1", true},
+		"PNG, slow link":    {figures{serial: true}, []host{sending, waiting}, LimitNetwork, "h1", true},
+		"head takes over":   {figures{}, []host{{busy: 10, cpu: 10, compute: 5, share: 0.9, mb: 9}, waiting}, LimitNetwork, "h1", true},
+		"WebP":              {figures{whole: true}, []host{{busy: 10, cpu: 10, write: 9, share: 0.3}, waiting}, LimitEncoding, "h1", true},
+		"disk":              {figures{}, []host{{busy: 2, disk: 8, mb: 100}, waiting}, LimitDisk, "h1", true},
+		"pipe out":          {figures{}, []host{{busy: 2, write: 9, mb: 100}, waiting}, LimitDisk, "h1", true},
+		"pipe in":           {figures{opening: 30}, []host{working, working}, LimitDisk, "h1", false},
+		"quota":             {figures{}, []host{waiting, waiting, {busy: 10, cpu: 2, compute: 5, share: 0.3}}, LimitSlowHost, "h3", true},
+		"old processor":     {figures{}, []host{working, {busy: 10, cpu: 10, compute: 5, share: 0.15}, working}, LimitSlowHost, "h2", false},
+		"rows with detail":  {figures{}, []host{working, {busy: 10, cpu: 10, compute: 2.5, share: 0.15}, working}, LimitComputing, "", false},
+		"head serves":       {figures{}, []host{{busy: 10, cpu: 10, compute: 5, share: 0.1}, working, working}, LimitComputing, "", false},
+		"one picture":       {figures{}, []host{{mb: 100}, working, {}}, LimitComputing, "", true},
+		"no hosts":          {},
+	} {
+		for i, h := range c.loads {
+			c.hosts = append(c.hosts, HostReport{Host: fmt.Sprint("h", i+1), Local: i == 0, Load: Load{
+				Threads: 1, CPUSeconds: h.cpu, BusySeconds: h.busy, WaitSeconds: 10 - h.busy, DiskSeconds: h.disk, BytesSent: int64(h.mb * 1e6),
+				Share: h.share, steps: ranks.Seconds{Compute: h.compute, Write: h.write},
+			}})
+		}
+		r := Report{Hosts: c.hosts, Verdict: c.verdict()}
+		if advice := r.Advice(); r.Limit != c.limit || r.LimitHost != c.on || c.advises != (advice != "" && strings.Contains(advice, c.on)) {
+			t.Errorf("%s: %+v, %q", name, r.Verdict, advice)
+		}
+	}
+}

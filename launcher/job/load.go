@@ -1,0 +1,134 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"halorun/launcher"
+	"halorun/ranks"
+)
+
+// Load is what a host did for a job.
+type Load struct {
+	Threads    int     `json:"threads"`
+	CPUSeconds float64 `json:"cpu_seconds"`
+	// BusySeconds and WaitSeconds are means over the threads. Their sum is the time of the host's ranks.
+	BusySeconds   float64 `json:"busy_seconds"`
+	WaitSeconds   float64 `json:"wait_seconds"`
+	DiskSeconds   float64 `json:"disk_seconds"`
+	BytesSent     int64   `json:"bytes_sent"`
+	BytesReceived int64   `json:"bytes_received"`
+	Share         float64 `json:"share"` // of all computed rows, or of the pixels of many pictures
+
+	steps ranks.Seconds // sums over threads
+}
+
+// process is a member of a job, with its last result.
+type process struct {
+	ranks.Result
+	host    string
+	threads int // 0 for a head that is not a rank
+}
+
+// busy returns for how long the threads ran or wanted to run, as a sum. Steps cannot tell that, since all
+// except computing include waits. The queue also has threads of the runtime, which must not count.
+func (p *process) busy() float64 {
+	return max(p.Seconds.Compute, p.CPUSeconds+min(p.QueuedSeconds, float64(max(1, p.threads))*p.StalledSeconds))
+}
+
+// processesOf returns all members that a job has had.
+func processesOf(l *launcher.Result) (all []process) {
+	lostOn := make(map[uint32]string)
+	for _, e := range l.Events {
+		if e.Kind == launcher.RankReplaced {
+			lostOn[e.Member] = e.Host
+		}
+	}
+	for _, rank := range slices.Concat(l.Ranks, headOf(l)) {
+		add := func(host string, result []byte) {
+			p := process{host: host, threads: rank.Threads}
+			if json.Unmarshal(result, &p.Result) == nil { // a rank that failed early has no result
+				all = append(all, p)
+			}
+		}
+		for _, lost := range rank.Lost {
+			add(cmp.Or(lostOn[lost.Member], rank.Host), lost.Result)
+		}
+		add(rank.Host, rank.Result)
+	}
+	return all
+}
+
+// watchUsage samples the usage of this process until stop is called, which returns it.
+func watchUsage(ctx context.Context) (stop func() ranks.Usage) {
+	before := ranks.OwnUsage()
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		for {
+			select {
+			case <-time.After(250 * time.Millisecond):
+				ranks.OwnUsage()
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return func() ranks.Usage {
+		cancel()
+		return ranks.OwnUsage().Since(before)
+	}
+}
+
+// addLoads sets the loads of the hosts. own is the usage of the launcher, whose children are ssh and the
+// ranks on the head.
+func (r *Report) addLoads(own ranks.Usage) {
+	work := func(p *process) float64 {
+		if r.Pictures != nil {
+			return float64(p.DecodedPixels)
+		}
+		return float64(cmp.Or(p.Computed, p.Rows))
+	}
+	var longest, all float64
+	on := make(map[string][]process)
+	for _, p := range r.processes {
+		longest, all, on[p.host] = max(longest, p.AgeSeconds), all+work(&p), append(on[p.host], p)
+	}
+	longest = min(longest, own.AgeSeconds)
+	for i := range r.Hosts {
+		h := &r.Hosts[i]
+		var sum ranks.Report
+		var busy, present, oldest float64
+		for _, p := range on[h.Host] {
+			if r.Epochs == 1 {
+				p.AgeSeconds = longest // a rank that ends early waits for the others
+			}
+			sum.Add(&p.Report)
+			h.CPUSeconds += p.CPUSeconds
+			h.DiskSeconds = max(h.DiskSeconds, p.DiskSeconds)
+			h.Share += work(&p) / max(1, all)
+			offered := p.AgeSeconds * float64(max(1, p.threads))
+			busy, present, oldest = busy+min(p.busy(), offered), present+offered, max(oldest, p.AgeSeconds)
+			h.Threads += p.threads
+		}
+		if present > 0 {
+			h.BusySeconds = oldest * (busy / present)
+			h.WaitSeconds = oldest - h.BusySeconds
+		}
+		h.BytesSent, h.BytesReceived, h.steps = sum.BytesSent, sum.BytesReceived, sum.Seconds
+		delete(on, h.Host) // a host that came back is listed again
+	}
+	if len(r.Hosts) == 0 {
+		return
+	}
+	head := &r.Hosts[0]
+	head.CPUSeconds, head.DiskSeconds = max(head.CPUSeconds, own.CPUSeconds), max(head.DiskSeconds, own.DiskSeconds, r.figures.opening)
+	if r.Pictures != nil { // the launcher is the other end of each rank's link
+		head.BytesSent, head.BytesReceived = 0, 0
+		for _, h := range r.Hosts[1:] {
+			head.BytesSent, head.BytesReceived = head.BytesSent+h.BytesReceived, head.BytesReceived+h.BytesSent
+		}
+	}
+}

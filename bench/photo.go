@@ -36,10 +36,13 @@ func newPainter(width int) *painter {
 }
 
 // row paints row y in RGB.
-func (p *painter) row(y int, row []byte) {
+func (p *painter) row(y int, row []byte) { p.part(0, y, row[:3*p.width]) }
+
+// part paints row y from column left on.
+func (p *painter) part(left, y int, row []byte) {
 	at := func(i int) int { return p.wave[i&(len(p.wave)-1)] }
-	noise := noiseAfter(3 * uint64(p.width) * uint64(y))
-	for x := range p.width {
+	noise := noiseAfter(3 * (uint64(p.width)*uint64(y) + uint64(left)))
+	for x := left; x < left+len(row)/3; x++ {
 		// A disc in each square of 512 pixels, with its own size and brightness.
 		cx, cy := x&511-256, y&511-256
 		of := uint32(x>>9)*2654435761 ^ uint32(y>>9)*40503
@@ -51,7 +54,7 @@ func (p *painter) row(y int, row []byte) {
 		for c := range 3 {
 			noise = noise*noiseFactor + noiseStep
 			v := base + at(x+y/2+1024*c)/2 + int(noise>>28) - 8
-			row[3*x+c] = byte(min(max(v, 0), 255))
+			row[3*(x-left)+c] = byte(min(max(v, 0), 255))
 		}
 	}
 }

@@ -71,6 +71,9 @@ func (r *Runner) timed(ctx context.Context, ranks int, in input, out string) (Ru
 		}
 		run := runOf(report)
 		run.fileBytes = fileBytes(in.name, out)
+		if report.Serial() {
+			run.rawBytes = pictureOf(report.Input).bytes() - float64(fileBytes(in.name))
+		}
 		if run.Checksum, err = checksum(ctx, out); err != nil {
 			return Run{}, nil, err
 		}

@@ -17,7 +17,7 @@ type Cost struct {
 	Ranks    int     `json:"ranks"`
 	Minutes  float64 `json:"minutes"`
 	Money    float64 `json:"cost"`
-	Limit    string  `json:"limit"` // what takes longest: cores, serial, network, disk or start
+	Limit    string  `json:"limit"` // what takes longest: cores, serial, head, network, disk or start
 }
 
 // usualNetwork is assumed if the speed between hosts is neither given nor measured: 10 Gbit/s.
@@ -48,21 +48,24 @@ func (m *Model) cost(p *Point, size prices.Size, machines int) Cost {
 		w = float64(c.Ranks) / float64(p.Ranks)
 	}
 	start, work := t.Launch+t.Begin+t.Connect+t.Agreement, t.Serial+t.Divided
-	network := w * (p.Input.bytes() + p.Output.bytes()) * (1 - 1/float64(machines)) / size.Network
+	served := w * (float64(p.Runs[0].fileBytes) + p.Runs[0].rawBytes) * (1 - 1/float64(machines))
+	network, head := served/size.Network, max(work+t.Head, served/usualServing/float64(size.Cores))
 	disk := w * float64(p.Runs[0].fileBytes) / size.Disk
-	switch max(start, work, network, disk) {
+	switch max(start, head, network, disk) {
 	case start:
 		c.Limit = "start"
 	case network:
 		c.Limit = "network"
 	case disk:
 		c.Limit = "disk"
-	default:
+	case work:
 		if c.Limit = "cores"; t.Serial > t.Divided {
 			c.Limit = "serial"
 		}
+	default:
+		c.Limit = "head"
 	}
-	c.Minutes = (start + max(work, network, disk)) / 60
+	c.Minutes = (start + max(head, network, disk)) / 60
 	c.Money = c.Minutes / 60 * size.Price * float64(machines)
 	return c
 }

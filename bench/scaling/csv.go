@@ -26,6 +26,7 @@ type Record struct {
 	Imbalance      float64
 	Bytes          int64
 	Checksum       string // several, separated by blanks, if outputs differ
+	Ceiling, Work  float64
 }
 
 const (
@@ -38,7 +39,7 @@ func (s *Study) Records() (all []Record) {
 	for _, p := range s.Points {
 		all = append(all, Record{
 			measured, p.Ranks, s.Threads, p.Cores, p.Oversubscribed, len(p.Runs), p.Input.Width, p.Input.Height, p.Wall, p.Speedup, p.Efficiency,
-			p.Serial, p.MPixelPerS, p.Steps, p.Imbalance, p.Bytes, strings.Join(p.Checksums, " "),
+			p.Serial, p.MPixelPerS, p.Steps, p.Imbalance, p.Bytes, strings.Join(p.Checksums, " "), p.Ceiling, p.Work,
 		})
 	}
 	if s.Model != nil {
@@ -55,7 +56,7 @@ func csvHead() []string {
 	for _, name := range stepNames() {
 		head = append(head, name+"_seconds")
 	}
-	return append(head, "imbalance", "bytes_moved", "checksum")
+	return append(head, "imbalance", "bytes_moved", "checksum", "ceiling", "work")
 }
 
 // cells returns the values in the order of csvHead.
@@ -76,7 +77,7 @@ func (r *Record) cells() []string {
 	for _, s := range r.Steps.list() {
 		line = append(line, cell(*s))
 	}
-	return append(line, cell(r.Imbalance), cell(r.Bytes), r.Checksum)
+	return append(line, cell(r.Imbalance), cell(r.Bytes), r.Checksum, cell(r.Ceiling), cell(r.Work))
 }
 
 // WriteCSV writes records with a header line.

@@ -1,6 +1,10 @@
 package scaling
 
-import "halorun/launcher/job"
+import (
+	"slices"
+
+	"halorun/launcher/job"
+)
 
 func pictureOf(p job.PictureReport) Picture {
 	return Picture{p.Width, p.Height, p.Channels, p.Depth, p.Format, p.Codec}
@@ -38,5 +42,25 @@ func runOf(r *job.Report) (run Run) {
 		run.Bytes += h.BytesSent
 		run.mostBytes = max(run.mostBytes, h.BytesSent+h.BytesReceived)
 	}
+	run.addCPU(r)
 	return run
+}
+
+// addCPU adds the figures about processors. They leave out the launcher and ssh, which empty jobs measure.
+func (run *Run) addCPU(r *job.Report) {
+	all, on := r.Ranks, make(map[string]float64)
+	if r.Head != nil {
+		all = append(slices.Clip(all), *r.Head)
+	}
+	for _, rank := range all {
+		run.CPU, run.mostCPU = run.CPU+rank.CPUSeconds, max(run.mostCPU, rank.CPUSeconds)
+		on[rank.Host] += rank.CPUSeconds
+	}
+	run.Limit = r.Limit
+	for _, h := range r.Hosts {
+		run.busy += h.BusySeconds * float64(max(1, h.Threads))
+		if h.Local {
+			run.disk, run.serving = h.DiskSeconds, max(0, on[h.Host]-h.Share*ratio(run.CPU-on[h.Host], 1-h.Share))
+		}
+	}
 }

@@ -25,6 +25,7 @@ type Plan struct {
 	Cores     int // cores of this machine
 	Input     string
 	Synthetic *bench.Size // used instead of Input, if set
+	Tiled     bool        // Synthetic is a TIFF of JPEG tiles
 	Format    string      // extension of the outputs
 	Weak      bool
 	Repeat    int

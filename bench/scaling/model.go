@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -11,17 +12,21 @@ import (
 
 // Model is a forecast for more ranks than were measured. The time of a job with p ranks is
 //
-//	launch + begin·m + w·(Σ serial + Σ divided/p) + transfer(p)
+//	launch + reach·(hosts−1) + begin·m + max(w·(Σ serial + Σ divided/p) + repeated, head, disk) + transfer(p)
 //		+ agreement·⌈log₂p⌉ + connect·⌈(p−1)/32⌉
 //
 // where m is the number of ranks on the fullest host, and w the size of the picture relative to
 // that of one point. The serial part of a step is the time that its slowest rank needs for any
 // number of ranks: Amdahl's law, with a term for each step.
 type Model struct {
-	Launch  float64 `json:"launch_seconds"`         // time of a job without work
-	Begin   float64 `json:"begin_seconds_per_rank"` // time for each further rank on a host
-	Steps   []Term  `json:"steps"`
-	Network Network `json:"network"`
+	Launch   float64 `json:"launch_seconds"`            // time of a job without work
+	Begin    float64 `json:"begin_seconds_per_rank"`    // time for each further rank on a host
+	Reach    float64 `json:"reach_seconds_per_host"`    // time for each further host
+	Repeated float64 `json:"repeated_seconds_per_rank"` // work that each further rank adds
+	Head     float64 `json:"head_cpu_seconds"`          // time of the head's processor to serve all rows, for w = 1
+	Disk     float64 `json:"head_disk_seconds"`         // time that the head waits for its disk, for w = 1
+	Steps    []Term  `json:"steps"`
+	Network  Network `json:"network"`
 	// Bytes of the rank that sends and receives most: those that grow with the picture, and the
 	// halo rows.
 	Shared   float64    `json:"shared_bytes"`
@@ -35,10 +40,12 @@ type Model struct {
 	Costs    []Cost     `json:"costs,omitempty"`
 
 	threads, hostCores int
+	slots              int     // ranks of a host, if jobs ran on several
 	unit               float64 // pixels of a picture with w = 1
 	base               int
 	weak               bool
-	together           int // number of points with more than one rank
+	spread             bool // jobs ran on several hosts
+	together           int  // number of points with more than one rank
 }
 
 // Term is the time of a step.
@@ -75,10 +82,13 @@ type Parts struct {
 	Divided   float64 `json:"divided"`
 	Transfer  float64 `json:"transfer"`
 	Agreement float64 `json:"agreement"`
+	// Head and Disk are the time by which the head's processor and disk outlast the work.
+	Head float64 `json:"head_cpu"`
+	Disk float64 `json:"head_disk"`
 }
 
 func (p Parts) sum() float64 {
-	return p.Launch + p.Begin + p.Connect + p.Serial + p.Divided + p.Transfer + p.Agreement
+	return p.Launch + p.Begin + p.Connect + p.Serial + p.Divided + p.Transfer + p.Agreement + p.Head + p.Disk
 }
 
 // Residual is the model's error for a measured number of ranks.
@@ -165,6 +175,9 @@ func fitModel(s *Study, empty []Empty, network Network) *Model {
 	for _, h := range s.Hosts {
 		m.hostCores = max(1, h.Cores) // the model assumes hosts like the last one
 	}
+	if last := s.Points[len(s.Points)-1]; last.Hosts > 1 {
+		m.slots = last.Fullest
+	}
 	m.unit = s.Points[0].Input.pixels()
 	if m.weak {
 		m.unit /= float64(s.Base)
@@ -172,6 +185,7 @@ func fitModel(s *Study, empty []Empty, network Network) *Model {
 	m.fitLaunch()
 	m.fitSteps(s)
 	m.fitBytes(s)
+	m.fitHosts(s)
 	for _, p := range s.Points {
 		modelled := m.parts(p.Place).sum()
 		e := Residual{p.Ranks, p.Wall.Median, modelled, modelled/p.Wall.Median - 1}
@@ -199,6 +213,17 @@ func (m *Model) fitLaunch() {
 	var u, v, y []float64
 	for _, e := range m.Empty {
 		u, v, y = append(u, float64(e.Fullest)), append(v, 1), append(y, max(0, e.Wall.Median-m.connect(e.Ranks)-m.agreement(e.Ranks)))
+	}
+	// Among jobs with equally full hosts, the differences are due to the number of hosts.
+	var hosts, times []float64
+	for i, e := range m.Empty {
+		if e.Fullest == m.Empty[len(m.Empty)-1].Fullest {
+			hosts, times = append(hosts, float64(e.Hosts-1)), append(times, y[i])
+		}
+	}
+	m.Reach, _ = fit(hosts, v, times)
+	for i, e := range m.Empty {
+		y[i] = max(0, y[i]-m.Reach*float64(e.Hosts-1))
 	}
 	m.Begin, m.Launch = fit(u, v, y)
 }
@@ -275,7 +300,7 @@ func (m *Model) parts(p Place) Parts {
 		w = n
 	}
 	t := Parts{
-		Launch: m.Launch, Begin: m.Begin * float64(p.Fullest),
+		Launch: m.Launch + m.Reach*float64(p.Hosts-1), Begin: m.Begin * float64(p.Fullest),
 		Connect: m.connect(p.Ranks), Agreement: m.agreement(p.Ranks),
 	}
 	for _, s := range m.Steps {
@@ -287,20 +312,27 @@ func (m *Model) parts(p Place) Parts {
 			t.Transfer = m.Network.seconds(bytes)
 		}
 	}
+	t.Divided += (m.Repeated*(n-1) + m.moving(p, w)) / n * m.crowd(p)
+	work := t.Serial + t.Divided
+	t.Head = max(0, m.moving(p, w)-work)
+	t.Disk = max(0, w*m.Disk-work-t.Head)
+	if m.spread { // the work includes the processors' part of transfers, and the network runs beside them
+		t.Transfer = max(0, t.Transfer-work-t.Head-t.Disk)
+	}
 	return t
 }
 
 // like returns the placement of ranks on hosts like the measured one, or the last of several, with
 // a core for each thread.
 func (m *Model) like(ranks int) Place {
-	full := min(ranks, max(1, m.hostCores/m.threads))
+	full := min(ranks, max(1, m.hostCores/m.threads), cmp.Or(m.slots, ranks))
 	return Place{Ranks: ranks, Cores: ranks * m.threads, Fullest: full, Hosts: (ranks + full - 1) / full}
 }
 
 func (m *Model) assume(s *Study) {
 	say := func(format string, args ...any) { m.Assuming = append(m.Assuming, fmt.Sprintf(format, args...)) }
 	say("each thread has a core, on enough hosts of %s like the measured one", readable.Count(m.hostCores, "core"))
-	say("all hosts are reached at the same time, and storage is fast enough for all ranks")
+	say("the files are where they were in the measured jobs, and as much of them is cached")
 	if m.Network.Kind == "loopback" {
 		say("links between hosts are as fast as the measured ones within this machine; with a slower network, transfer, agreement and connect take proportionally longer")
 	}

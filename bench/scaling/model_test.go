@@ -197,3 +197,30 @@ func TestModelOfEquallyFull(t *testing.T) {
 		t.Error(moved)
 	}
 }
+
+// On several hosts, the model finds the time for each host, the repeated work and the head's part.
+func TestModelOfHosts(t *testing.T) {
+	const stretch, work, repeated, head, reach = 10, 8, 0.1, 0.5, 0.2
+	s := &Study{Threads: 1, Hosts: []Host{{Cores: 1}}}
+	var empty []Empty
+	for _, n := range []float64{1, 2, 4} {
+		place := Place{Ranks: int(n), Cores: int(n), Fullest: 1, Hosts: int(n)}
+		r := Run{Wall: 1, serving: head * (1 - 1/n)}
+		r.CPU = work + repeated*(n-1) + r.serving
+		r.busy, r.mostCPU, r.steps.Compute = stretch*r.CPU, r.CPU/n, 1
+		s.Points = append(s.Points, Point{Place: place, Input: Picture{Width: 1, Height: 1}, Runs: []Run{r}})
+		empty = append(empty, Empty{place, Spread{Median: 1 + reach*(n-1)}})
+	}
+	s.settle()
+	m := fitModel(s, empty, Network{})
+	for _, f := range m.Points {
+		n := float64(f.Ranks)
+		serving := head * (1 - 1/n)
+		if want := 1 + reach*(n-1) + stretch*max(serving, (work+repeated*(n-1)+serving)/n); abs(f.Wall-want) > 1e-6 {
+			t.Errorf("%+v, want %v", f, want)
+		}
+	}
+	if p := s.Points[2]; abs(p.Work-p.CPU/work)+abs(p.Ceiling-4/p.Work) > 1e-9 {
+		t.Errorf("%+v", p)
+	}
+}

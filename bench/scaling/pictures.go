@@ -38,15 +38,18 @@ func (p *Plan) pictures(ctx context.Context, w *workFolder) (all []input, err er
 		}
 		return all, p.stack(ctx, w, all)
 	}
-	sizes := make(map[string]bench.Size)
+	sizes, ext := make(map[string]bench.Size), "ppm"
+	if p.Tiled {
+		ext = "tif"
+	}
 	for i, place := range p.Places {
-		size, name := *p.Synthetic, "input.ppm"
+		size, name := *p.Synthetic, "input."+ext
 		if p.Weak {
 			if place.Ranks > mostSide/size.Height {
 				return nil, tooLarge(place.Ranks, "a picture %d times as high as %s", place.Ranks, p.Input)
 			}
 			size.Height *= place.Ranks
-			name = fmt.Sprintf("input-%d.ppm", place.Ranks)
+			name = fmt.Sprintf("input-%d.%s", place.Ranks, ext)
 		}
 		in := input{w.file(name), true}
 		if err := size.Outline(in.name); err != nil {
@@ -62,7 +65,11 @@ func (p *Plan) pictures(ctx context.Context, w *workFolder) (all []input, err er
 			break // all places share one picture
 		}
 		p.say("painting a picture of %d × %d", sizes[in.name].Width, sizes[in.name].Height)
-		if err := sizes[in.name].Paint(ctx, in.name); err != nil {
+		paint := sizes[in.name].Paint
+		if p.Tiled {
+			paint = sizes[in.name].PaintTiled
+		}
+		if err := paint(ctx, in.name); err != nil {
 			return nil, err
 		}
 	}

@@ -72,12 +72,19 @@ type Point struct {
 	Imbalance float64 `json:"imbalance"`
 	Bytes     int64   `json:"bytes_moved"`
 	MostBytes int64   `json:"most_bytes_of_a_rank"` // of the rank that sent and received most
+	// CPU and MostCPU are medians of the CPU seconds of all ranks, and of the busiest one.
+	CPU     float64 `json:"cpu_seconds"`
+	MostCPU float64 `json:"most_cpu_seconds_of_a_rank"`
+	Ceiling float64 `json:"ceiling"` // the speed-up that MostCPU allows
+	Work    float64 `json:"work"`    // CPU for each pixel, relative to the base
 	// of the outputs; a single one if all are identical
 	Checksums []string `json:"checksums"`
 	WarmUp    *Run     `json:"warm_up,omitempty"` // run before the measured ones
 	Runs      []Run    `json:"runs"`
 	// in weak scaling, a run on the same picture with another number of ranks
 	Check *Run `json:"check,omitempty"`
+
+	typical Run // whose time is closest to the median
 }
 
 // Place describes the placement of a number of ranks.
@@ -99,7 +106,14 @@ type Run struct {
 	Imbalance float64 `json:"imbalance"`
 	Restarts  int     `json:"restarts"`
 	Bytes     int64   `json:"bytes_moved"`
+	CPU       float64 `json:"cpu_seconds"`
+	Limit     string  `json:"limit"` // as in the job's report
 
+	mostCPU        float64
+	busy           float64 // seconds of all threads
+	serving        float64 // CPU seconds of the head beyond those for its own rows
+	disk           float64 // seconds that the head waited for its disk
+	rawBytes       float64 // that decoding INPUT on the head adds to what it sends
 	steps, slowest Steps
 	mostBytes      int64
 	fileBytes      int64 // of INPUT and OUTPUT
@@ -163,9 +177,10 @@ func (s *Study) settle() {
 	s.Base = s.Points[0].Ranks
 	for i := range s.Points {
 		p := &s.Points[i]
-		var imbalances []float64
+		var imbalances, cpu, most []float64
 		for _, r := range p.Runs {
 			imbalances = append(imbalances, r.Imbalance)
+			cpu, most = append(cpu, r.CPU), append(most, r.mostCPU)
 		}
 		p.Wall, p.Imbalance = spreadOf(p.walls()), bench.Median(imbalances)
 		typical := p.Runs[0]
@@ -176,6 +191,10 @@ func (s *Study) settle() {
 		}
 		p.Steps, p.Slowest, p.Bytes, p.MostBytes = typical.steps, typical.slowest, typical.Bytes, typical.mostBytes
 		p.Speedup, p.Efficiency, p.Serial = s.law()(s.Base, p.Ranks, s.Points[0].Wall.Median, p.Wall.Median)
+		p.typical, p.CPU, p.MostCPU = typical, bench.Median(cpu), bench.Median(most)
+		base := &s.Points[0]
+		size := ratio(p.Input.pixels(), base.Input.pixels())
+		p.Ceiling, p.Work = ratio(size*base.MostCPU, p.MostCPU), ratio(p.CPU, size*base.CPU)
 		p.MPixelPerS = p.Input.pixels() / 1e6 / p.Wall.Median
 	}
 	s.compare()

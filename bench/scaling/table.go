@@ -97,7 +97,7 @@ func (s *Study) sameText() string {
 
 // tables returns the tables of the measurements and of the model.
 func (s *Study) tables() []Table {
-	all := []Table{s.gains(), s.split()}
+	all := []Table{s.gains(), s.ceilings(), s.split()}
 	if s.Model != nil {
 		all = append(all, s.Model.forecast(), s.Model.forecastParts(), s.Model.terms())
 		if len(s.Model.Costs) > 0 {
@@ -129,6 +129,18 @@ func (s *Study) gains() Table {
 		t.Notes = append(t.Notes, fmt.Sprintf("speed-up, efficiency and serial fraction are relative to %d ranks", s.Base))
 	}
 	return s.noteCrowded(t)
+}
+
+func (s *Study) ceilings() Table {
+	t := Table{Title: "Ceiling and repeated work", Head: []string{"RANKS", "CPU", "BUSIEST", "CEILING", "REPEATED", "LIMIT"}, Notes: []string{
+		"ceiling: the speed-up that the busiest rank's CPU time allows; repeated work: CPU time beyond that of the first line",
+	}}
+	for _, p := range s.Points {
+		t.Rows = append(t.Rows, []string{
+			fmt.Sprint(p.Ranks), bench.SecondsText(p.CPU), bench.SecondsText(p.MostCPU), fmt.Sprintf("%.2f", p.Ceiling), percent(max(0, p.Work-1)), p.typical.Limit,
+		})
+	}
+	return t
 }
 
 func (s *Study) noteCrowded(t Table) Table {
@@ -167,12 +179,13 @@ func secondsNumber(v float64) string {
 }
 
 func (m *Model) forecast() Table {
-	t := Table{Title: "Forecast", Head: []string{"FORECAST", "WALL", "SPEED-UP", "EFFICIENCY"}}
+	t := Table{Title: "Forecast", Head: []string{"FORECAST", "WALL", "SPEED-UP", "EFFICIENCY", "HEAD CPU", "HEAD DISK"}}
 	if m.weak {
 		t.Head[2] = scaledSpeedup
 	}
 	for _, f := range m.Points {
-		t.Rows = append(t.Rows, []string{fmt.Sprint(f.Ranks), bench.SecondsText(f.Wall), fmt.Sprintf("%.2f", f.Speedup), percent(f.Efficiency)})
+		t.Rows = append(t.Rows, []string{fmt.Sprint(f.Ranks), bench.SecondsText(f.Wall), fmt.Sprintf("%.2f", f.Speedup), percent(f.Efficiency),
+			bench.SecondsText(f.Parts.Head), bench.SecondsText(f.Parts.Disk)})
 	}
 	var errors []string
 	for _, e := range m.Errors {
@@ -227,6 +240,8 @@ func (m *Model) terms() Table {
 		"Amdahl's terms: the serial time does not depend on the number of ranks; the divided time is shared by all ranks"+of,
 		fmt.Sprintf("begin: %s for each rank of a host; network (%s): %s and %s/s, %s", bench.SecondsText(m.Begin), m.Network.Kind,
 			microseconds(m.Network.Latency), readable.Bytes(m.Network.BytesPerSecond), how),
+		fmt.Sprintf("reach: %s for each further host; repeated: %s for each further rank; the head's CPU: %s; its disk: %s",
+			bench.SecondsText(m.Reach), bench.SecondsText(m.Repeated), bench.SecondsText(m.Head), bench.SecondsText(m.Disk)),
 		"moved by the busiest rank: "+moved,
 	)
 	return t

@@ -44,6 +44,7 @@ func benchScalingCommand() *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "ranks", DefaultText: "1, 2, 4 and so on, up to the cores or slots", Usage: "`LIST` of numbers of ranks, such as 1,2,4,8"},
 			&cli.BoolFlag{Name: "weak", Usage: "weak scaling: N ranks get a picture N times as high"},
+			&cli.BoolFlag{Name: "tiled", Usage: "generate a tiled, compressed picture for synthetic:WIDTHxHEIGHT: a TIFF of JPEG tiles, like a slide"},
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 5, Usage: "take the median of `N` runs"}, "the number of runs", 1, maxRepeat),
 			&cli.BoolFlag{Name: "model", Usage: "add a forecast for up to 1024 ranks"},
 			&cli.StringFlag{Name: "prices", Usage: "forecast minutes and money on 1, 4, 16 and 64 machines; each line of `FILE` has a size, its price an hour, and optionally cores and Gbit/s; implies --model"},
@@ -121,7 +122,7 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 	}
 	p = &scaling.Plan{
 		Version: version.Build(), Command: slices.Concat([]string{"halorun"}, os.Args[1:]), Cores: usableCores(), Input: c.Args().First(), Weak: c.Bool("weak"),
-		Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"), Threads: c.Int("threads"),
+		Tiled: c.Bool("tiled"), Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"), Threads: c.Int("threads"),
 	}
 	ops := c.Args().Tail()
 	switch {
@@ -184,6 +185,8 @@ func scalingInput(p *scaling.Plan) error {
 	}
 	st, err := os.Stat(p.Input)
 	switch {
+	case p.Tiled:
+		return usage("--tiled works only with a generated picture; use synthetic:WIDTHxHEIGHT as INPUT")
 	case p.Input == "":
 		return usage("INPUT must not be empty")
 	case p.Input == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir():
@@ -210,6 +213,8 @@ func scalingFormat(p *scaling.Plan, format string) error {
 		if err != nil {
 			return usageError{err}
 		}
+	} else if p.Tiled {
+		p.Format = "tif"
 	} else if ext := strings.TrimPrefix(filepath.Ext(p.Input), "."); p.Synthetic == nil {
 		if _, err := raster.FormatOf("x." + ext); err == nil {
 			p.Format = strings.ToLower(ext)
@@ -221,7 +226,7 @@ func scalingFormat(p *scaling.Plan, format string) error {
 // jobArguments returns the flags that apply to the jobs, as text.
 func jobArguments(c *cli.Context) (flags []string) {
 	set := flagsOf(c)
-	for _, own := range []string{"ranks", "weak", "repeat", "model", "prices", "out", "timeout", "quiet", "format"} {
+	for _, own := range []string{"ranks", "weak", "tiled", "repeat", "model", "prices", "out", "timeout", "quiet", "format"} {
 		delete(set, own)
 	}
 	for _, name := range slices.Sorted(maps.Keys(set)) {

@@ -27,7 +27,7 @@ func TestClusterScaling(t *testing.T) {
 			t.Fatal(err)
 		}
 		most := s.Points[len(s.Points)-1]
-		if !s.Identical || len(s.Hosts) != strings.Count(hosts, ",")+1 || most.Bytes == 0 || most.Hosts != len(s.Hosts) {
+		if !s.Identical || len(s.Hosts) != strings.Count(hosts, ",")+1 || most.Bytes == 0 || most.Ceiling == 0 || most.Runs[0].Limit == "" || most.Hosts != len(s.Hosts) {
 			t.Errorf("%s: %+v", hosts, s)
 		}
 		for _, h := range s.Hosts {

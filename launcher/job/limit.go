@@ -28,10 +28,9 @@ type Verdict struct {
 
 // figures are all that a Verdict depends on.
 type figures struct {
-	hosts   []HostReport // the head comes first
-	serial  bool         // one thread must decode all of INPUT
-	whole   bool         // one thread must encode all of OUTPUT
-	opening float64      // seconds that the launcher waited for INPUT before ranks began
+	hosts  []HostReport // the head comes first
+	serial bool         // one thread must decode all of INPUT
+	whole  bool         // one thread must encode all of OUTPUT
 }
 
 const (
@@ -69,7 +68,7 @@ func (f figures) verdict() Verdict {
 	starved := slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.Threads > 0 }) &&
 		!slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.part(h.BusySeconds) > 1-muchTime })
 	switch {
-	case f.opening > max(leastSeconds, head.seconds()):
+	case head.DiskSeconds > max(leastSeconds, head.seconds()): // mostly before ranks began
 		return is(LimitDisk, head.Host)
 	case waited < muchTime && loss < slowLoss:
 		return is(LimitComputing, "")

@@ -28,7 +28,7 @@ func TestVerdict(t *testing.T) {
 		"WebP":              {figures{whole: true}, []host{{busy: 10, cpu: 10, write: 9, share: 0.3}, waiting}, LimitEncoding, "h1", true},
 		"disk":              {figures{}, []host{{busy: 2, disk: 8, mb: 100}, waiting}, LimitDisk, "h1", true},
 		"pipe out":          {figures{}, []host{{busy: 2, write: 9, mb: 100}, waiting}, LimitDisk, "h1", true},
-		"pipe in":           {figures{opening: 30}, []host{working, working}, LimitDisk, "h1", false},
+		"pipe in":           {figures{}, []host{{busy: 10, disk: 30}, working}, LimitDisk, "h1", false},
 		"quota":             {figures{}, []host{waiting, waiting, {busy: 10, cpu: 2, compute: 5, share: 0.3}}, LimitSlowHost, "h3", true},
 		"old processor":     {figures{}, []host{working, {busy: 10, cpu: 10, compute: 5, share: 0.15}, working}, LimitSlowHost, "h2", false},
 		"rows with detail":  {figures{}, []host{working, {busy: 10, cpu: 10, compute: 2.5, share: 0.15}, working}, LimitComputing, "", false},

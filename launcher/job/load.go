@@ -124,7 +124,7 @@ func (r *Report) addLoads(own ranks.Usage) {
 		return
 	}
 	head := &r.Hosts[0]
-	head.CPUSeconds, head.DiskSeconds = max(head.CPUSeconds, own.CPUSeconds), max(head.DiskSeconds, own.DiskSeconds, r.figures.opening)
+	head.CPUSeconds, head.DiskSeconds = max(head.CPUSeconds, own.CPUSeconds), max(head.DiskSeconds, own.DiskSeconds, r.opening)
 	if r.Pictures != nil { // the launcher is the other end of each rank's link
 		head.BytesSent, head.BytesReceived = 0, 0
 		for _, h := range r.Hosts[1:] {

@@ -46,6 +46,7 @@ type Report struct {
 	began     time.Time
 	words     func(string) string
 	processes []process
+	opening   float64 // seconds that the launcher waited for INPUT, which may be a pipe
 	figures   figures
 }
 

@@ -55,7 +55,7 @@ func (r *run) picture(ctx context.Context) error {
 	p, err := r.inspect(ctx)
 	defer p.close()
 	u := ranks.OwnUsage().Since(before)
-	r.report.figures.opening = u.AgeSeconds - u.CPUSeconds - u.StalledSeconds
+	r.report.opening = u.AgeSeconds - u.CPUSeconds - u.StalledSeconds
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/ranks/raster"
+
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
@@ -31,5 +33,21 @@ func TestOpenAPI(t *testing.T) {
 	slices.Sort(served)
 	if !slices.Equal(described, served) {
 		t.Errorf("described:\n%s\nserved:\n%s", strings.Join(described, "\n"), strings.Join(served, "\n"))
+	}
+}
+
+func TestOpenAPIListsAllFormats(t *testing.T) {
+	doc, err := openapi3.NewLoader().LoadFromData(openAPIText)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want []any
+	for _, f := range raster.Formats() {
+		for _, extension := range f.Extensions {
+			want = append(want, extension)
+		}
+	}
+	if got := doc.Components.Parameters["format"].Value.Schema.Value.Enum; !slices.Equal(got, want) {
+		t.Errorf("parameter format has the values %q, want %q", got, want)
 	}
 }

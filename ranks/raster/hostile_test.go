@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"hash/crc32"
 	"math/rand/v2"
@@ -19,7 +20,8 @@ import (
 	"halorun/ranks/storage/local"
 )
 
-// readBytes reads a complete picture from a file with the given content.
+// readBytes reads a complete picture from a file with the given content. It also checks that
+// Describe agrees with Open.
 func readBytes(t testing.TB, content []byte, l Options) (*pixels, error) {
 	t.Helper()
 	fd, err := unix.MemfdCreate("picture", unix.MFD_CLOEXEC)
@@ -31,7 +33,14 @@ func readBytes(t testing.TB, content []byte, l Options) (*pixels, error) {
 	if _, err := f.Write(content); err != nil {
 		t.Fatal(err)
 	}
-	r, err := Open(local.Read(context.Background(), f), "picture", l)
+	file := local.Read(context.Background(), f)
+	d, err := Describe(file, "picture")
+	if err != nil {
+		checkInputError(t, err)
+	} else if _, err := json.Marshal(d); err != nil {
+		t.Errorf("description %+v: %v", d, err)
+	}
+	r, err := Open(file, "picture", l)
 	if err == nil {
 		defer r.Close()
 		in := r.Info()
@@ -40,14 +49,23 @@ func readBytes(t testing.TB, content []byte, l Options) (*pixels, error) {
 		}
 		p := newPixels(in.Width, in.Height, in.Channels)
 		if err = r.ReadRows(0, p.rows(0, p.height)); err == nil {
+			first := l.Page == 0 && l.Level == 0 && l.Geometry == nil && l.Shrink == nil
+			if first && (d == nil || d.Format != in.Format || d.Width != in.Width || d.Height != in.Height) {
+				t.Errorf("a %s of %d×%d is described as %+v", in.Format, in.Width, in.Height, d)
+			}
 			return p, nil
 		}
 	}
+	checkInputError(t, err)
+	return nil, err
+}
+
+func checkInputError(t testing.TB, err error) {
+	t.Helper()
 	var input *InputError
 	if !errors.As(err, &input) || !strings.HasPrefix(err.Error(), "picture: ") || strings.Contains(err.Error(), "\n") {
 		t.Errorf("error %q", err)
 	}
-	return nil, err
 }
 
 var roomy = Options{MaxPixels: 1 << 36}

@@ -27,5 +27,5 @@ func (h *Heap) Alloc(n int64) (at int64, err error) {
 	return at, err
 }
 
-// Free takes back what Alloc(n) has returned.
+// Free releases the room that Alloc(n) returned.
 func (h *Heap) Free(at, n int64) { h.free[class(n)] = append(h.free[class(n)], at) }

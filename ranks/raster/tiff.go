@@ -70,9 +70,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 }
 
 // isTIFF reports whether a file begins like a TIFF or BigTIFF.
-func isTIFF(begin []byte) bool {
-	return hasPrefix(begin, "II*\x00") || hasPrefix(begin, "MM\x00*") || hasPrefix(begin, "II+\x00") || hasPrefix(begin, "MM\x00+")
-}
+var isTIFF = beginsWith("II*\x00", "MM\x00*", "II+\x00", "MM\x00+")
 
 func describeTIFF(src *io.SectionReader, d *Description) error {
 	t, err := tiff.Describe(src, src.Size())

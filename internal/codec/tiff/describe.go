@@ -15,7 +15,6 @@ type Description struct {
 	// Kind is "Aperio", "Hamamatsu NDPI", "Philips", "QPTIFF", "COG", "GeoTIFF", "OME", "pyramid"
 	// or "".
 	Kind        string
-	Big         bool
 	Level              // level 0
 	Sample      string // such as "uint8", "uint12", "float32" or "complex64"
 	Bands       int    // including alpha
@@ -58,7 +57,7 @@ func Describe(src io.ReaderAt, size int64) (*Description, error) {
 	}
 	kind := map[uint64]string{sampleUnsigned: "uint", sampleSigned: "int", sampleFloat: "float", 5: "complexint", 6: "complex"}[l.format]
 	d := &Description{
-		Big: f.big, Sample: fmt.Sprint(cmp.Or(kind, "unknown"), l.bits), Bands: l.samples,
+		Sample: fmt.Sprint(cmp.Or(kind, "unknown"), l.bits), Bands: l.samples,
 		Alpha: l.alpha(), Palette: l.photometric == colourMap, Planar: l.planar,
 	}
 	d.Meta, d.Orientation = p.metadata(new([]string))

@@ -37,7 +37,7 @@ func (p *pyramid) background(l layout) []uint64 {
 	return pixel
 }
 
-// sample returns the bits of the sample that is nearest to a number, or 0 if the text is none.
+// sample returns the bits of the sample that is nearest to a number, or 0 for any other text.
 func (l layout) sample(text string) uint64 {
 	v, _ := strconv.ParseFloat(text, 64)
 	// These functions return the nearest value that fits, and 0 for NaN.

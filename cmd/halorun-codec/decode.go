@@ -118,12 +118,21 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, er
 	if err != nil {
 		return nil, err
 	}
-	if _, err := call(0, to); err != nil {
-		return nil, err
-	}
+	// The module reports success even if it has decoded no frame. It then leaves the memory as it is.
 	pixels, err := mod.view(to, n)
 	if err != nil {
 		return nil, err
+	}
+	const untouched = "\x9b\x02\xe7\x51 no pixels yet \xd4\x0c\x7f\xa8"
+	marked := copy(pixels, untouched)
+	if _, err := call(0, to); err != nil {
+		return nil, err
+	}
+	if pixels, err = mod.view(to, n); err != nil {
+		return nil, err
+	}
+	if string(pixels[:marked]) == untouched[:marked] {
+		return nil, fmt.Errorf("%w; 'avifdec -c aom' may still make a PNG of it", errDamaged)
 	}
 	c := m.Crop
 	if c.X+c.Width > width || c.Y+c.Height > height {

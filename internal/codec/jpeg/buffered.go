@@ -238,6 +238,7 @@ func (b *buffered) readAfterEnd() error {
 func (b *buffered) skipScan() error {
 	for {
 		if err := b.skip(); err != nil || !isRestart(b.marker) {
+			b.source.pos, b.source.n = b.source.end, 0 // unread bytes would count as damage
 			return err
 		}
 		b.source.restart()

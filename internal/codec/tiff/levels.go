@@ -37,8 +37,12 @@ const (
 func (f *file) pyramid(number int) (*pyramid, error) {
 	at, pageErr := f.page(number)
 	several, _ := errors.AsType[*PagesError](pageErr)
-	if errors.As(pageErr, new(*missingPageError)) {
-		return nil, pageErr // the file is not damaged
+	if missing, ok := errors.AsType[*missingPageError](pageErr); ok {
+		more, i := f.labels(), number-missing.pages-1
+		if i >= len(more) {
+			return nil, pageErr // the file is not damaged
+		}
+		at = more[i].at
 	} else if pageErr != nil && several == nil {
 		return nil, damaged(pageErr)
 	}
@@ -74,6 +78,16 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	}
 	p.addLevels(page, append(p.copies(page, all), page.subIFDs()...))
 	return p, nil
+}
+
+// labels returns the label and macro pictures of a slide that marks them as reduced copies. Their numbers
+// follow those of the pages.
+func (f *file) labels() []*directory {
+	all := f.directories(f.linked(f.first, false))
+	if len(all) == 0 || all[0].scanner() == "" {
+		return nil
+	}
+	return slices.DeleteFunc(all, func(d *directory) bool { return d.page() || d.tiled() })
 }
 
 // overviews returns the directories from a page up to the next one. gdaladdo appends the overviews

@@ -115,7 +115,9 @@ func (e *Error) Error() string {
 	}
 	s = fmt.Sprintf("%s: %s: %v", s, e.What, e.Err)
 	if errors.Is(e.Err, unix.ENOSPC) || errors.Is(e.Err, unix.EDQUOT) || errors.Is(e.Err, unix.EFBIG) {
-		s += "; free space there, or allow more memory"
+		s += "; free space there, allow more memory, or set option scratch-dir"
+	} else if errors.Is(e.Err, fs.ErrNotExist) || errors.Is(e.Err, fs.ErrPermission) {
+		s += "; choose another folder with option scratch-dir"
 	}
 	return s
 }

@@ -3,6 +3,7 @@ package ranks
 import (
 	"halorun/kernels"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // blockBytes is the largest unit in which network file systems cache and write. If two hosts write
@@ -40,7 +41,7 @@ func (p Plan) shared(out raster.Output, head, mark int, host func(int) string, b
 		}
 	}
 	add(0, header) // the head has already written the header
-	marked := raster.Extent{From: header + int64(mark)*rowBytes, To: header + int64(mark)*rowBytes + raster.MarkBytes}
+	marked := raster.Extent{From: header + int64(mark)*rowBytes, To: header + int64(mark)*rowBytes + storage.MarkBytes}
 	if mark == 0 {
 		add(marked.From, marked.To)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
@@ -97,7 +98,7 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, plan ranks.P
 		block = 1 << 20
 	}
 	writer := make(map[int64]int) // by block
-	for _, w := range append(writes, write{l.head, raster.Extent{To: min(header+raster.MarkBytes, int64(size))}}) {
+	for _, w := range append(writes, write{l.head, raster.Extent{To: min(header+storage.MarkBytes, int64(size))}}) {
 		for b := w.From / block; b*block < w.To; b++ {
 			if other, ok := writer[b]; ok && other != w.member && several {
 				return fmt.Errorf("members %d and %d both write to block %d", w.member, other, b)

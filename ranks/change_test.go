@@ -23,6 +23,7 @@ import (
 type changing struct {
 	job     ranks.Job
 	private bool // only the head can open the files
+	eager   bool // as in setup
 	members []*ranks.Rank
 	all     []*ranks.Rank // also those that have left
 	epoch   uint32
@@ -32,7 +33,7 @@ type changing struct {
 
 func (c *changing) join(n int) {
 	for range n {
-		r := ranks.New(time.Now(), ranks.Probe{Turn: 1, Block: 256, At: func(string, int) {
+		r := ranks.New(time.Now(), ranks.Probe{Turn: 1, Gain: gain(c.eager), Block: 256, At: func(string, int) {
 			if c.steps.Add(-1) == 0 {
 				close(c.due)
 			}
@@ -133,7 +134,7 @@ func TestChangesCostNothing(t *testing.T) {
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
 			job.Checkpoint = ranks.Checkpoint{Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
 			c := newChanging(t, job)
-			c.private = rng.IntN(2) == 0
+			c.private, c.eager = rng.IntN(2) == 0, rng.IntN(2) == 0
 			c.join(1)
 			for range 6 {
 				c.join(rng.IntN(3))

@@ -46,6 +46,7 @@ type checkpoints struct {
 	name  string // prefix of the segments' names
 	began time.Time
 	lanes int
+	last  int // the last stage
 	probe Probe
 	meter *meter
 
@@ -71,7 +72,8 @@ func (r *Rank) openCheckpoints() {
 	}
 	b.open = sync.OnceValues(func() (*ledger.Writer, error) {
 		w, err := ledger.Create(c.Dir, b.name, c.ID, ledger.Options{
-			WriteFault: func() error { return b.probe.fault("checkpoint") }, Damage: b.probe.corrupt,
+			WriteFault: func() error { return b.probe.fault("checkpoint") },
+			Damage:     func(stage int) bool { return b.probe.corrupt(min(stage, b.last)) },
 		})
 		b.writer.Store(w)
 		return w, err
@@ -114,13 +116,13 @@ func (b *checkpoints) inPlace(stage int, tile kernels.Rows, rows [][]byte) {
 }
 
 // store stores a tile in the ledger. In mode CheckpointAuto it does so only if that is cheap
-// enough.
-func (b *checkpoints) store(stage int, tile kernels.Rows, rows [][]byte) {
+// enough, or if always is set.
+func (b *checkpoints) store(stage int, tile kernels.Rows, rows [][]byte, always bool) {
 	if b.inactive() {
 		return
 	}
 	n := int64(tile.Len() * len(rows[0]))
-	if b.Mode == CheckpointAuto {
+	if b.Mode == CheckpointAuto && !always {
 		pace := float64(storePace)
 		if bytes := b.bytes.Load(); bytes > 0 {
 			pace = float64(b.spent.Load()) / float64(bytes)
@@ -130,7 +132,7 @@ func (b *checkpoints) store(stage int, tile kernels.Rows, rows [][]byte) {
 			return
 		}
 	}
-	b.probe.at("checkpoint", stage)
+	b.probe.at("checkpoint", min(stage, b.last))
 	began := time.Now()
 	e := entry(stage, tile, rows)
 	b.record(func(w *ledger.Writer) error { return w.Add(e, rows) })

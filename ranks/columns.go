@@ -22,7 +22,7 @@ func (r *Rank) firstStage() int {
 // must cost at most a row of blocks for each border between ranks, and a tenth in all.
 func (r *Rank) readsColumns() bool {
 	p := r.picture
-	if !p.Blocks.Any() || p.narrowed || r.job.Memory > 0 || !p.stages[0].OnlyKeeps() || len(union(r.plan.Stages[0].Held...)) > 0 {
+	if !p.Blocks.Any() || p.narrowed || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.stages[0].OnlyKeeps() || len(union(r.plan.Stages[0].Held...)) > 0 {
 		return false
 	}
 	in, turned := p.stages[0].In, p.stages[1]

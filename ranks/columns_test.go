@@ -3,7 +3,6 @@ package ranks_test
 import (
 	"bytes"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 
 	"halorun/ranks"
@@ -23,10 +22,10 @@ func TestQuarterTurnsOfTiles(t *testing.T) {
 			want := run(t, job, setup{size: 1})
 			job.Input.Path, job.Ops = in, ops
 			for _, s := range []setup{{size: 1}, {size: 3, head: 3}, {size: 2, threads: 2}, {size: 2, private: true}, {size: 2, stream: true, tileRows: 5}} {
-				s.hosts, s.decoded = 1, new(atomic.Int64)
+				s.hosts, s.reports = 1, make([]*ranks.Report, s.members())
 				got := run(t, job, s)
-				if most := width * (height + (s.size-1)*blockRows); !bytes.Equal(got, want) || s.decoded.Load() > int64(most) {
-					t.Errorf("orientation %s, %s, %+v: same bytes: %v; %d pixels decoded", orientation, ops, s, bytes.Equal(got, want), s.decoded.Load())
+				if most := width * (height + (s.size-1)*blockRows); !bytes.Equal(got, want) || s.decoded() > int64(most) {
+					t.Errorf("orientation %s, %s, %+v: same bytes: %v; %d pixels decoded", orientation, ops, s, bytes.Equal(got, want), s.decoded())
 				}
 			}
 		}

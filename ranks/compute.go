@@ -38,7 +38,9 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				if err != nil {
 					return fmt.Errorf("compute rows %v of stage %d: %w", tile, stage, err)
 				}
-				r.meter.add(from.kind, reader.waited)
+				fetched := min(time.Duration(r.fetched.Swap(0)), reader.waited)
+				r.meter.add(scatter, fetched)
+				r.meter.add(from.kind, reader.waited-fetched)
 				r.meter.add(compute, time.Since(began)-reader.waited)
 				r.meter.tiles.Add(1)
 				r.meter.passed.Add(int64(tile.Len()))
@@ -53,34 +55,36 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				if rows, err = take(lane, tile, rows); err != nil {
 					return err
 				}
+				r.round.advance(tile.Len())
 			}
 			return nil
 		})
 	}
 }
 
-// decide computes a stage that ends in a global operation, and resolves its decision with all
-// ranks.
-func (r *Rank) decide(ctx context.Context, stage int, from supply) (kernels.Decision, error) {
+// collect computes a stage that ends in a global operation, and gives the rows to its decision.
+func (r *Rank) collect(ctx context.Context, stage int, from supply) error {
 	decision, err := r.prepareDecision(stage)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	g, gctx := errgroup.WithContext(ctx)
-	r.compute(gctx, g, stage, from, func(_ int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+	g, ctx := errgroup.WithContext(ctx)
+	r.compute(ctx, g, stage, from, func(_ int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		return rows, r.putTile(decision, stage, tile, rows[:tile.Len()])
 	})
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
+	return g.Wait()
+}
+
+// resolve resolves the decision of a stage with all ranks.
+func (r *Rank) resolve(ctx context.Context, stage int) error {
 	p := r.newPeers(ctx, stage)
 	began := time.Now()
-	err = decision.Resolve(p)
+	err := r.decisions[stage].Resolve(p)
 	r.meter.add(compute, time.Since(began)-p.waited)
 	if err != nil {
-		return nil, fmt.Errorf("resolve stage %d with all ranks: %w", stage, err)
+		return fmt.Errorf("resolve stage %d with all ranks: %w", stage, err)
 	}
-	return decision, nil
+	return nil
 }
 
 // putTile adds a tile to a decision and to the ledger.
@@ -92,7 +96,7 @@ func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]
 		return err
 	}
 	r.add(&d.have, tile)
-	r.checkpoints.store(stage, tile, rows)
+	r.checkpoints.store(stage, tile, rows, false)
 	r.checkpoints.commit(nil)
 	return nil
 }
@@ -106,19 +110,19 @@ func putRows(y int, rows [][]byte, put func(y int, row []byte) error) error {
 	return nil
 }
 
-// prepareDecision returns the decision of a stage in this epoch. A new one is filled with the rows that
+// prepareDecision returns the decision of a stage for this plan. A new one is filled with the rows that
 // this rank already has.
 func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 	st, plan := r.picture.stages[stage], r.plan.Stages[stage]
 	before := r.decisions[stage]
-	if before != nil && before.epoch == r.world.Epoch() {
+	if before != nil && before.plan == r.plans {
 		return before, nil
 	}
 	d, err := newStageDecision(st, plan.rowsOf(r.world.Rank(), r.plan.Lanes), r.room(stage, before.bytes()))
 	if err != nil {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}
-	d.epoch = r.world.Epoch()
+	d.plan = r.plans
 	var moved rowSet
 	for _, m := range plan.Moves {
 		moved = moved.with(m.Rows)

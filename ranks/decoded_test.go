@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"halorun/internal/testsample"
@@ -78,12 +77,13 @@ func TestEachBlockOnce(t *testing.T) {
 			want := run(t, job, setup{size: 1})
 			job.Input.Path, job.Ops = in, ops
 			s := setup{
-				size: 1 + rng.IntN(5), threads: 1 + rng.IntN(3), tileRows: []int{0, 3, 20, 100}[rng.IntN(4)], hosts: 1,
-				private: rng.IntN(3) == 0, tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0, decoded: new(atomic.Int64),
+				size: 1 + rng.IntN(5), threads: 1 + rng.IntN(3), tileRows: []int{0, 3, 20, 100}[rng.IntN(4)], hosts: rng.IntN(2),
+				private: rng.IntN(3) == 0, tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0,
 			}
 			s.head = rng.IntN(s.size + 1)
-			if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded.Load() != needed {
-				t.Errorf("%+v, %s to %s, %+v: same bytes: %v; %d pixels decoded, want %d", file, ops, job.Format, s, bytes.Equal(got, want), s.decoded.Load(), needed)
+			s.reports = make([]*ranks.Report, s.members())
+			if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded() != needed {
+				t.Errorf("%+v, %s to %s, %+v: same bytes: %v; %d pixels decoded, want %d", file, ops, job.Format, s, bytes.Equal(got, want), s.decoded(), needed)
 			}
 		}
 	}
@@ -97,8 +97,8 @@ func TestCropOfWideRows(t *testing.T) {
 	job.Ops = []string{"invert", "crop:x=5007,y=5,width=20,height=10"}
 	want := run(t, job, setup{size: 1})
 	job.Ops = []string{"crop:x=5000,y=2", "crop:x=7,y=3,width=20,height=10", "invert"}
-	s := setup{size: 2, decoded: new(atomic.Int64)}
-	if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded.Load() != 200 {
-		t.Errorf("same bytes: %v; %d pixels read", bytes.Equal(got, want), s.decoded.Load())
+	s := setup{size: 2, reports: make([]*ranks.Report, 2)}
+	if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded() != 200 {
+		t.Errorf("same bytes: %v; %d pixels read", bytes.Equal(got, want), s.decoded())
 	}
 }

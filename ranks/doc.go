@@ -32,6 +32,10 @@
 // sink receives them. If members on several hosts write OUTPUT, the head writes the blocks that
 // contain rows of more than one member.
 //
+// Members without INPUT fetch its compressed blocks instead of rows, if it has any (fetch.go). On several
+// hosts, ranks write their own parts of a compressed OUTPUT (parts.go), and idle ranks take over rows
+// (balance.go).
+//
 // When a member is lost, the others keep their results (progress.go). A new member reads from the
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.

@@ -32,7 +32,7 @@ type disaster struct {
 func (d *disaster) startMember(number int) {
 	f := commtest.NewFate()
 	d.fates[number] = f
-	d.members[number] = ranks.New(time.Now().Add(-time.Hour), ranks.Probe{At: func(string, int) { f.Step() }})
+	d.members[number] = ranks.New(time.Now().Add(-time.Hour), ranks.Probe{Block: 256, Turn: 1, Gain: gain(d.eager), At: func(string, int) { f.Step() }})
 }
 
 var errDead = errors.New("this member is dead")
@@ -204,7 +204,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				job.Ranks, job.Head = size, rng.IntN(size+1)
 				job.Memory = []int64{0, 1}[rng.IntN(2)]
 				job.TileRows, job.Threads = []int{0, 1, 2, 7, 30}[rng.IntN(5)], 1+rng.IntN(3)
-				d := &disaster{setup: setup{size: size, head: job.Head, hosts: 1 + rng.IntN(3), private: rng.IntN(3) == 0}, job: job}
+				d := &disaster{setup: setup{size: size, head: job.Head, hosts: 1 + rng.IntN(3), private: rng.IntN(3) == 0, eager: rng.IntN(2) == 0}, job: job}
 				d.members, d.fates = make([]*ranks.Rank, d.setup.members()), make([]*commtest.Fate, d.setup.members())
 				for m := range d.members {
 					d.startMember(m)

@@ -23,6 +23,9 @@ type owned struct {
 // a shared block. The other ranks send all their rows, tile by tile, so at most three tiles per lane
 // wait in memory.
 func (r *Rank) gather(ctx context.Context, g *errgroup.Group, stage int) consumer {
+	if r.plan.InParts {
+		return r.gatherOnShelf(stage)
+	}
 	if !r.direct() {
 		return r.gatherInOrder(ctx, g, stage)
 	}

@@ -41,7 +41,7 @@ func (r *Rank) giveRecords(ctx context.Context, tag comm.Tag, seen []string) err
 			continue
 		}
 		for i, e := range l.Entries() {
-			if e.Stage != len(r.plan.Stages)-1 {
+			if e.Stage < len(r.plan.Stages)-1 {
 				continue
 			}
 			if entries = append(entries, e); e.Stored {

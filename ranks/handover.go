@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"halorun/comm"
@@ -75,7 +76,8 @@ func (r *Rank) handOver(ctx context.Context) error {
 func (r *Rank) give(ctx context.Context, tag comm.Tag, stage int, m Move) (err error) {
 	var rows [][]byte
 	if stage == len(r.plan.Stages)-1 {
-		rows, err = r.heldRows(m.Rows)
+		rows = make([][]byte, 1)
+		rows[0], err = r.heldTile(m.Rows)
 	} else {
 		rows = newRows(m.Len(), r.picture.stages[stage].Out.RowBytes())
 		err = r.readHeld(stage, m.Rows, func(y int, row []byte) error {
@@ -90,6 +92,13 @@ func (r *Rank) give(ctx context.Context, tag comm.Tag, stage int, m Move) (err e
 }
 
 func (r *Rank) take(ctx context.Context, tag comm.Tag, stage int, m Move) error {
+	if stage == len(r.plan.Stages)-1 && r.encoder != nil {
+		e, err := r.world.RecvBytes(ctx, m.From, tag, math.MaxInt)
+		if err != nil {
+			return err
+		}
+		return r.shelve(m.Rows, e)
+	}
 	rows := newRows(m.Len(), r.picture.stages[stage].Out.RowBytes())
 	if _, err := r.world.Recv(ctx, m.From, tag, rows...); err != nil {
 		return err
@@ -135,4 +144,5 @@ func (r *Rank) forget() {
 	}
 	clear(r.decisions)
 	clear(r.kept)
+	r.shelved = nil
 }

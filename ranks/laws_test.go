@@ -2,6 +2,7 @@ package ranks_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,12 +45,13 @@ func picture(t testing.TB, path string, width, height, channels int, seed uint64
 // setup is one way to run a job. It must not change the bytes of OUTPUT.
 type setup struct {
 	size, threads, tileRows int
-	head                    int           // if equal to size, the head does not compute
-	private                 bool          // only the head can open the files
-	hosts                   int           // number of hosts; 0: one per member
-	tight                   bool          // little memory, so that data goes to scratch files
-	stream                  bool          // OUTPUT is written in order, as a pipe is
-	decoded                 *atomic.Int64 // gets the decoded pixels of all members, unless nil
+	head                    int             // if equal to size, the head does not compute
+	private                 bool            // only the head can open the files
+	hosts                   int             // number of hosts; 0: one per member
+	tight                   bool            // little memory, so that data goes to scratch files
+	stream                  bool            // OUTPUT is written in order, as a pipe is
+	eager                   bool            // any idle rank causes a new plan; otherwise none does
+	reports                 []*ranks.Report // gets those of the members, unless nil
 }
 
 // member is the part of a setup that differs between members.
@@ -74,6 +76,21 @@ func run(t testing.TB, job ranks.Job, s setup) []byte {
 			return job
 		}}
 	})
+}
+
+func gain(eager bool) time.Duration {
+	if eager {
+		return -1
+	}
+	return time.Hour
+}
+
+// decoded returns the decoded pixels of all members.
+func (s setup) decoded() (n int64) {
+	for _, r := range s.reports {
+		n += r.DecodedPixels
+	}
+	return n
 }
 
 // members returns the number of members in the setup's world.
@@ -107,9 +124,10 @@ func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byt
 	options := commtest.Options{Memory: true, Config: func(c *comm.Config) { c.Host, c.Hosts = hosts[c.Rank], hosts }}
 	commtest.Run(t, len(all), options, func(ctx context.Context, w *comm.World) error {
 		self := all[w.Rank()]
+		self.probe.Gain = cmp.Or(self.probe.Gain, gain(s.eager))
 		report, err := ranks.RunProbed(ctx, w, key, self.job(job), time.Now(), self.probe)
-		if s.decoded != nil {
-			s.decoded.Add(report.DecodedPixels)
+		if s.reports != nil {
+			s.reports[w.Rank()] = report
 		}
 		return err
 	})
@@ -180,7 +198,7 @@ func TestSameBytes(t *testing.T) {
 					s := setup{
 						size: n, tileRows: tileRows, threads: 1 + (k+j+l)%3, head: (i + 3*j + k) % (n + 1),
 						// Two hosts are rare, because syncing their files takes time.
-						private: (k+j+l)%2 == 0, tight: (k+i)%3 == 0, hosts: 1 + (i+j+k)%5/4,
+						private: (k+j+l)%2 == 0, tight: (k+i)%3 == 0, hosts: 1 + (i+j+k)%5/4, eager: l%2 == 0,
 					}
 					if got := run(t, job, s); !bytes.Equal(got, want) {
 						t.Errorf("%+v: the file differs from that of one rank", s)

@@ -182,9 +182,9 @@ func (r *Rank) cacheBytes() int64 {
 	return max(1, min(ahead, max(leastAhead, wanted)))
 }
 
-// earlyBytes returns the memory for segments that reach the sink early. It is part of the garbage
+// shelfBytes returns the memory for segments that wait for their place. It is part of the garbage
 // collector's reserve.
-func (r *Rank) earlyBytes() int64 { return r.memory() / 32 }
+func (r *Rank) shelfBytes() int64 { return r.memory() / 32 }
 
 // memory returns the number of bytes that this process may use: Job.Memory, or an equal share of
 // half of the host's available memory.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/scratch"
 	"halorun/kernels"
 )
 
@@ -13,20 +12,12 @@ import (
 type order struct {
 	mu     sync.Mutex
 	next   int                  // the first row that is not written
-	early  map[int]earlySegment // by first row
-	bytes  int64                // of early segments in memory
-	room   int64                // their limit
-	heap   scratch.Heap         // has the other early segments
+	early  map[int]kernels.Rows // by first row
+	shelf  *shelf               // has their segments
 	buffer []byte
 
 	ahead   int           // as in StagePlan
 	waiting []waitingTile // from top to bottom
-}
-
-type earlySegment struct {
-	rows     kernels.Rows
-	bytes    []byte // nil if it is in the scratch file
-	at, size int64
 }
 
 // waitingTile is a tile that is not due yet.
@@ -36,8 +27,8 @@ type waitingTile struct {
 }
 
 // expect begins an epoch with the given feeds.
-func (o *order) expect(feeds []*feed, ahead int, room int64) {
-	o.ahead, o.room, o.waiting = ahead, room, nil
+func (o *order) expect(feeds []*feed, ahead int) {
+	o.ahead, o.waiting = ahead, nil
 	for _, f := range feeds {
 		f.due = make(chan struct{}, len(f.tiles))
 		for _, tile := range f.tiles {
@@ -59,39 +50,20 @@ func (o *order) put(rows kernels.Rows, segment []byte, write func(kernels.Rows, 
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if rows.Lo != o.next {
-		return o.keep(rows, segment)
+		o.early[rows.Lo] = rows
+		return o.shelf.put(rows.Lo, segment)
 	}
-	for {
-		if err := write(rows, segment); err != nil {
-			return err
+	err := write(rows, segment)
+	for o.next = rows.Hi; err == nil && o.early[o.next].Len() > 0; o.next = rows.Hi {
+		rows = o.early[o.next]
+		if o.buffer, err = o.shelf.read(o.buffer[:0], rows.Lo, 0); err == nil {
+			err = write(rows, o.buffer)
 		}
-		o.next = rows.Hi
-		e, ok := o.early[o.next]
-		if !ok {
-			o.admit()
-			return nil
-		}
-		delete(o.early, o.next)
-		if rows, segment, o.bytes = e.rows, e.bytes, o.bytes-int64(len(e.bytes)); segment == nil {
-			o.buffer = slices.Grow(o.buffer[:0], int(e.size))
-			segment = o.buffer[:e.size]
-			if _, err := o.heap.ReadAt(segment, e.at); err != nil {
-				return err
-			}
-			o.heap.Free(e.at, e.size)
-		}
-	}
-}
-
-func (o *order) keep(rows kernels.Rows, segment []byte) (err error) {
-	e := earlySegment{rows: rows, size: int64(len(segment))}
-	if o.bytes+e.size <= o.room {
-		e.bytes, o.bytes = slices.Clone(segment), o.bytes+e.size
-	} else if e.at, err = o.heap.Alloc(e.size); err == nil {
-		_, err = o.heap.WriteAt(segment, e.at)
+		delete(o.early, rows.Lo)
+		o.shelf.drop(rows.Lo)
 	}
 	if err == nil {
-		o.early[rows.Lo] = e
+		o.admit()
 	}
 	return err
 }

@@ -25,13 +25,13 @@ type Share struct {
 }
 
 // Outline returns a summary of the plan that the head would decide for j. An unset j.Ranks means
-// one rank. The plan does not depend on where the files are, but on whether Output is a stream (its
-// FD is set).
-func (p *Picture) Outline(j Job) Outline {
+// one rank. It assumes that all hosts can open the files. The plan depends on whether Output is a
+// stream (its FD is set).
+func (p *Picture) Outline(j Job, hosts int) Outline {
 	n := max(1, j.Ranks)
 	encoder := p.Output.Encoder()
 	direct := encoder == nil && j.Output.FD == 0
-	plan := decide(p.stages, make([]bool, n), make([]bool, n), progress{}, j.division(p, n, encoder, direct))
+	plan := decide(p.stages, make([]bool, n), make([]bool, n), progress{}, j.division(p, n, encoder, direct, hosts > 1))
 	o := Outline{Lanes: plan.Lanes}
 	ops := p.stageOps()
 	for i, s := range plan.Stages[p.first:] {

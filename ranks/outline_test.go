@@ -41,7 +41,7 @@ func TestOutline(t *testing.T) {
 				Ranks: 3, Threads: 2, TileRows: 4,
 			}
 			p := inspect(t, job)
-			o := p.Outline(job)
+			o := p.Outline(job, 1)
 			var plan ranks.Plan
 			runWorld(t, job, setup{size: 3, threads: 2, tileRows: 4, head: 3}, func(m int) member {
 				return member{
@@ -105,7 +105,7 @@ func TestOutlineStages(t *testing.T) {
 		}},
 	} {
 		job.Ops = c.ops
-		o := inspect(t, job).Outline(job)
+		o := inspect(t, job).Outline(job, 1)
 		var got [][]string
 		for _, s := range o.Stages {
 			got = append(got, s.Ops)
@@ -115,7 +115,7 @@ func TestOutlineStages(t *testing.T) {
 		}
 	}
 	job.Ops = []string{"gray"}
-	o := inspect(t, job).Outline(job)
+	o := inspect(t, job).Outline(job, 1)
 	o.Stages[0].Ranks = o.Stages[0].Ranks[:2]
 	b, err := json.Marshal(o)
 	const want = `{"lanes":1,"stages":[{"ops":["gray"],"tile_rows":1,"ranks":[{"lo":0,"hi":0,"rows":0,"tiles":0},{"lo":0,"hi":1,"rows":1,"tiles":1}]}]}`
@@ -123,7 +123,7 @@ func TestOutlineStages(t *testing.T) {
 		t.Errorf("%s, %v", b, err)
 	}
 	job.Ranks, job.Output.FD = 2, 5
-	if s := inspect(t, job).Outline(job).Stages[0]; s.Ranks[1].Hi != 7 || s.TileRows != 4 {
+	if s := inspect(t, job).Outline(job, 1).Stages[0]; s.Ranks[1].Hi != 7 || s.TileRows != 4 {
 		t.Errorf("to a stream: %+v", s)
 	}
 }

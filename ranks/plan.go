@@ -16,6 +16,10 @@ type Plan struct {
 	Writers []bool      `json:"writers"` // by member: writes its rows of OUTPUT itself
 	Lanes   int         `json:"lanes"`   // per rank
 	Stages  []StagePlan `json:"stages"`
+	// Fetchers are the Readers that get the compressed bytes of INPUT from the head.
+	Fetchers []int `json:"fetchers"`
+	// InParts means that ranks keep their segments of OUTPUT until all are encoded (parts.go).
+	InParts bool `json:"in_parts"`
 	// Shared lists the parts of OUTPUT that only the head writes, although they contain bytes of
 	// ranks that write themselves.
 	Shared raster.Extents `json:"shared"`
@@ -39,6 +43,10 @@ type StagePlan struct {
 	Moves []Move `json:"moves"`
 	// Ahead is by how many rows a tile may be early when an OUTPUT that is written in order takes it.
 	Ahead int `json:"ahead"`
+	// Balanced means that idle ranks take over rows (balance.go).
+	Balanced bool `json:"balanced"`
+	// BlockRows is about how many rows of the result come from one row of INPUT's blocks, or 0.
+	BlockRows int `json:"block_rows"`
 }
 
 // tileBytes is the default size of a tile's result: large enough for fast writes and messages,
@@ -56,16 +64,20 @@ type division struct {
 	limit            func(stage int) int // largest tile height that fits into memory
 	blocks           bands.Grid          // of INPUT
 	turn             int                 // replaces turnBytes
+	weights          []float64           // by member: the size of its share; nil if all are equal
+	spread, inParts  bool                // there are several hosts; as in Plan
 	sequentialInput  bool                // INPUT is decoded from top to bottom
 	sequentialOutput bool                // OUTPUT is written from top to bottom
 }
 
 // division returns the parameters for a world of the given size. encoder is that of OUTPUT, or nil.
 // direct reports whether rows of OUTPUT can be written in any order.
-func (j Job) division(p *Picture, size int, encoder raster.Encoder, direct bool) division {
+func (j Job) division(p *Picture, size int, encoder raster.Encoder, direct, spread bool) division {
+	inParts := spread && p.Direct && encoder != nil && j.Output.FD == 0 && raster.Named(j.Format).Writes.Parts
 	return division{
+		spread: spread, inParts: inParts,
 		first: p.first, ranks: j.ranks(size) - j.Leaving, leaving: j.Leaving, lanes: j.lanes(), tileRows: j.TileRows, shrink: j.Shrink,
-		segment: segmentRows(encoder), blocks: p.Blocks, sequentialInput: !p.Direct, sequentialOutput: !direct,
+		segment: segmentRows(encoder), blocks: p.Blocks, sequentialInput: !p.Direct, sequentialOutput: !direct && !inParts,
 		limit: func(stage int) int {
 			return j.mostTileRows(p, p.stages[stage], encoder != nil && stage == len(p.stages)-1, size)
 		},
@@ -92,7 +104,7 @@ func (d division) rows(stage, auto int) int {
 // Otherwise some lanes would wait until half of the picture is decoded or written. In both cases
 // runs begin where rows of INPUT's blocks do.
 func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d division) Plan {
-	p := Plan{Readers: readers, Writers: writers, Lanes: d.lanes, Done: prior.done}
+	p := Plan{Readers: readers, Writers: writers, Lanes: d.lanes, Done: prior.done, InParts: d.inParts}
 	last := len(stages) - 1
 	inTurn := func(i int) bool {
 		switch {
@@ -120,9 +132,13 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 			former = prior.runs[i]
 			held, need = assign(prior.held[i], need)
 		}
+		balanced := d.spread && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && !p.Complete
+		if i > d.first && !inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
+			former = p.Stages[i-1].byLane(d.lanes, former)
+		}
 		if i > 0 && !s.Computes() && held == nil && p.Stages[i-1].Held == nil && len(prior.done) == 0 {
 			same := p.Stages[i-1] // nothing to compute, so rows stay on their ranks
-			same.TileRows = d.rows(i, autoRows(s))
+			same.TileRows, same.Balanced = d.rows(i, autoRows(s)), balanced
 			p.Stages = append(p.Stages, same)
 			continue
 		}
@@ -136,7 +152,10 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		}
 		plan := &p.Stages[i]
 		plan.Runs = append(plan.Runs, make([][]kernels.Rows, len(readers)*d.lanes-len(plan.Runs))...)
-		plan.Held = held
+		plan.Held, plan.Balanced = held, balanced
+		if i == 0 {
+			plan.BlockRows = d.blocks.Height * s.Out.Height / max(1, s.InRows(kernels.Rows{Hi: s.Out.Height}).Len())
+		}
 		plan.handOver(d.ranks, d.leaving)
 	}
 	return p
@@ -257,6 +276,18 @@ func (p StagePlan) maxHeight(runs []kernels.Rows) int {
 // lanesOf returns the runs of a rank by lane.
 func (p StagePlan) lanesOf(rank, lanes int) [][]kernels.Rows {
 	return p.Runs[rank*lanes : (rank+1)*lanes]
+}
+
+// byLane returns for each lane the rows that its rank has after this stage, so that the next stage can
+// leave them there. If the stage is over, it returns former.
+func (p StagePlan) byLane(lanes int, former [][]kernels.Rows) (all [][]kernels.Rows) {
+	if len(union(p.Runs...)) == 0 {
+		return former
+	}
+	for m := range len(p.Runs) / lanes {
+		all = append(all, slices.Repeat([][]kernels.Rows{p.rowsOf(m, lanes)}, lanes)...)
+	}
+	return all
 }
 
 // heldBy returns the rows that a member holds.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"halorun/comm"
+	"halorun/internal/scratch"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 )
@@ -20,7 +22,7 @@ type inputOffer struct {
 // outputOffer is what the head tells the other members about OUTPUT.
 type outputOffer struct {
 	File    *storage.Identity // set if several processes may write rows in any order
-	Mark    []byte            // proves to other hosts that it is the same file
+	Mark    storage.Mark      // proves to other hosts that it is the same file
 	MarkRow int               // row at which the mark is
 }
 
@@ -34,6 +36,7 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 	if err := r.job.check(r.world.Size()); err != nil {
 		return err
 	}
+	defer func(began time.Time) { r.planning = time.Since(began) }(time.Now())
 	input, err := r.prepareInput(ctx, key)
 	if err != nil {
 		return err
@@ -51,30 +54,41 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 		mine = access{Reads: r.joinSource(input, key), Writes: r.joinSink(output, key)}
 	}
 	r.reads, r.writes = mine.Reads, mine.Writes
-	if r.reads {
-		r.meter.input.Store(r.source.Reader)
-	}
-	answers, err := allgather(ctx, r.world, mine)
+	answers, err := gatherAt(ctx, r.world, r.job.Head, mine)
 	if err != nil {
 		return fmt.Errorf("collect the file access of all ranks: %w", err)
 	}
 	if r.isHead() {
-		readers, writers := make([]bool, len(answers)), make([]bool, len(answers))
-		for i, a := range answers {
-			readers[i], writers[i] = a.Reads, a.Writes
-		}
-		d := r.job.division(r.picture, r.world.Size(), r.encoder, output.File != nil)
-		d.turn = r.probe.Turn
-		r.plan = decide(r.picture.stages, readers, writers, prior, d)
-		r.plan.Shared = r.plan.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
+		r.plan = r.makePlan(answers, prior, output)
 	}
 	if err := broadcast(ctx, r.world, r.job.Head, &r.plan); err != nil {
 		return fmt.Errorf("broadcast the plan: %w", err)
 	}
+	r.plans++
 	r.probe.planned(r.plan)
 	r.limitWrites()
 	r.dropUnplanned()
 	return r.handOver(ctx)
+}
+
+// makePlan decides the plan on the head.
+func (r *Rank) makePlan(answers []access, prior progress, output outputOffer) Plan {
+	readers, writers := make([]bool, len(answers)), make([]bool, len(answers))
+	for i, a := range answers {
+		readers[i], writers[i] = a.Reads, a.Writes
+	}
+	d := r.job.division(r.picture, r.world.Size(), r.encoder, output.File != nil, r.hasRemoteMembers())
+	if d.turn, d.weights = r.probe.Turn, r.weights; d.weights == nil && d.spread {
+		d.weights = r.picture.servingWeights(readers, r.job.Head, r.inputBytes)
+	}
+	p := decide(r.picture.stages, readers, writers, prior, d)
+	p.Shared = p.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
+	for m, reads := range readers {
+		if !reads && r.picture.Packed && len(union(p.Stages[0].lanesOf(m, p.Lanes)...)) > 0 {
+			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
+		}
+	}
+	return p
 }
 
 // prepareInput gives all ranks the description of INPUT.
@@ -95,6 +109,10 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 	}
 	if r.decisions == nil {
 		r.decisions = make([]*stageDecision, len(r.picture.stages))
+		r.shelf = newShelf(r.shelfBytes(), scratch.In(r.job.Scratch))
+	}
+	if r.inputBytes = o.File.Size; r.checkpoints != nil {
+		r.checkpoints.last = len(r.picture.stages) - 1
 	}
 	return o, nil
 }
@@ -135,11 +153,20 @@ func broadcast[T any](ctx context.Context, w *comm.World, root int, v *T) error 
 
 // allgather returns the values of all ranks, by rank.
 func allgather[T any](ctx context.Context, w *comm.World, mine T) ([]T, error) {
+	return exchange(mine, func(b []byte) ([][]byte, error) { return w.Allgather(ctx, b) })
+}
+
+// gatherAt is allgather for root alone.
+func gatherAt[T any](ctx context.Context, w *comm.World, root int, mine T) ([]T, error) {
+	return exchange(mine, func(b []byte) ([][]byte, error) { return w.GatherBytes(ctx, root, b, maxNotice) })
+}
+
+func exchange[T any](mine T, collective func([]byte) ([][]byte, error)) ([]T, error) {
 	b, err := json.Marshal(mine)
 	if err != nil {
 		return nil, err
 	}
-	parts, err := w.Allgather(ctx, b)
+	parts, err := collective(b)
 	if err != nil {
 		return nil, err
 	}

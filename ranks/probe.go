@@ -1,11 +1,16 @@
 package ranks
 
-import "halorun/ranks/raster"
+import (
+	"time"
+
+	"halorun/ranks/raster"
+)
 
 // Probe lets tests observe a rank and inject faults. The zero value does nothing.
 type Probe struct {
 	Block   int64                        // replaces blockBytes
 	Turn    int                          // replaces turnBytes
+	Gain    time.Duration                // replaces leastGain; if negative, any idle rank causes a new plan
 	Plan    func(Plan)                   // receives the plan
 	Wrote   func(e raster.Extent)        // called before rows are written, if OUTPUT is direct
 	At      func(step string, stage int) // called at each step for each tile

@@ -30,7 +30,7 @@ type claim struct {
 
 // collectProgress collects the results that the members have. Only the head gets them.
 func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) {
-	if r.world.Epoch() == firstEpoch && !r.job.Checkpoint.Resume {
+	if r.world.Epoch() == firstEpoch && r.plans == 0 && !r.job.Checkpoint.Resume {
 		return prior, nil // no member has any results yet
 	}
 	if err := r.syncOutput(); err != nil {
@@ -122,6 +122,9 @@ func (r *Rank) claim() claim {
 		}
 	}
 	last := len(r.decisions) - 1
+	if len(r.shelved) > 0 {
+		c.Held[last] = cut(r.shelved, r.plan.Stages[last].TileRows)
+	}
 	for tile := range r.kept {
 		c.Held[last] = append(c.Held[last], tile)
 	}
@@ -145,7 +148,9 @@ func (r *Rank) dropUnplanned() {
 			delete(r.kept, tile)
 		}
 	}
-	r.meter.plan(r.picture, r.firstStage(), r.plan, r.world.Epoch())
+	if r.round == nil { // later plans of an epoch only move its work
+		r.meter.plan(r.picture, r.firstStage(), r.plan, r.world.Epoch())
+	}
 	r.runs = nil
 	for i, s := range r.plan.Stages {
 		r.runs = append(r.runs, s.lanesOf(r.world.Rank(), r.plan.Lanes))

@@ -95,12 +95,10 @@ func (r *Rank) Result() *Result {
 		}
 	}
 	res.Rows = r.meter.rows.Load()
-	if in := r.meter.input.Load(); in != nil {
-		res.Damage = in.Damage()
-	}
 	r.meter.mu.Lock()
 	defer r.meter.mu.Unlock()
 	m := r.meter
+	_, res.Damage = m.reading()
 	res.Planned, res.TileRows, res.Computed = m.planned, m.tileRows, m.computed.Load()
 	res.All, res.Epoch, res.Left, res.Since = m.all, m.epoch, m.left, res.Computed-m.before
 	res.RestoredOf, res.Taken = maps.Clone(r.meter.restoredOf), maps.Clone(r.meter.taken)
@@ -128,13 +126,16 @@ func (r *Report) Add(lost *Report) {
 type meter struct {
 	spent                   [activities]atomic.Int64
 	tiles, restored, redone atomic.Int64
-	rows                    atomic.Int64                  // of OUTPUT
-	computed                atomic.Int64                  // rows of all stages
-	passed                  atomic.Int64                  // rows of all stages, including those that only copy
-	input                   atomic.Pointer[raster.Reader] // nil unless this rank reads INPUT
+	rows                    atomic.Int64 // of OUTPUT
+	computed                atomic.Int64 // rows of all stages
+	passed                  atomic.Int64 // rows of all stages, including those that only copy
 
 	mu      sync.Mutex
 	traffic Traffic
+
+	input   *raster.Reader // nil unless this rank has INPUT open
+	decoded int64          // pixels, of earlier readers
+	damage  raster.Damage  // that they found
 
 	restoredOf map[int]int64
 	taken      map[string]int64
@@ -194,6 +195,22 @@ func (m *meter) countRestored(member int) {
 	m.restoredOf[member]++
 }
 
+// reading returns the decoded pixels and the worst damage so far. m.mu must be held.
+func (m *meter) reading() (int64, raster.Damage) {
+	if m.input == nil {
+		return m.decoded, m.damage
+	}
+	return m.decoded + m.input.Decoded(), max(m.damage, m.input.Damage())
+}
+
+// read continues with another reader of INPUT, which may be nil.
+func (m *meter) read(in *raster.Reader) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.decoded, m.damage = m.reading()
+	m.input = in
+}
+
 // enter continues with the traffic of another world.
 func (m *meter) enter(w *comm.World) {
 	m.mu.Lock()
@@ -224,10 +241,7 @@ func (r *Rank) Report() *Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stats := m.traffic.Stats()
-	var decoded int64
-	if in := m.input.Load(); in != nil {
-		decoded = in.Decoded()
-	}
+	decoded, _ := m.reading()
 	return &Report{
 		KernelPath: kernels.Path(), Transport: m.traffic.Transport,
 		Tiles: m.tiles.Load(), TilesRestored: m.restored.Load(), TilesRedone: m.redone.Load(),

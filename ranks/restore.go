@@ -121,24 +121,25 @@ func (r *Rank) load(names []string, have []rowSet) ledgerContent {
 	stages := r.picture.stages
 	last := len(stages) - 1
 	found := ledgerContent{Stored: make([][]kernels.Rows, len(stages))}
-	r.storedTiles = make([][]storedTile, len(stages))
+	r.storedTiles = make([][]storedTile, len(stages)+1)
 	for _, name := range names {
 		l, ok := r.segment(name)
 		if !ok {
 			continue // unreadable segments are ignored
 		}
 		for i, e := range l.Entries() {
-			if e.Stage < 0 || e.Stage > last || e.Hi > stages[e.Stage].Out.Height || e.RowBytes != stages[e.Stage].Out.RowBytes() {
+			stage, encoded := min(e.Stage, last), e.Stage == last+1 && r.encoder != nil // see encodeNew
+			if stage < 0 || e.Hi > stages[stage].Out.Height || !encoded && (e.Stage > last || e.RowBytes != stages[stage].Out.RowBytes()) {
 				continue
 			}
 			rows := kernels.Rows{Lo: e.Lo, Hi: e.Hi}
-			if have[e.Stage].within(rows).len() == rows.Len() {
+			if have[stage].within(rows).len() == rows.Len() {
 				continue
 			}
 			switch {
-			case e.Stored && (e.Stage == last || stages[e.Stage].Global() != nil):
+			case e.Stored && (stage == last || stages[stage].Global() != nil):
 				if l.isIntact(i) {
-					found.Stored[e.Stage] = append(found.Stored[e.Stage], rows)
+					found.Stored[stage] = append(found.Stored[stage], rows)
 					r.storedTiles[e.Stage] = append(r.storedTiles[e.Stage], storedTile{rows, l, i})
 				}
 			case !e.Stored && e.Stage == last:
@@ -203,6 +204,15 @@ var ErrNotRestored = errors.New("data in the ledger is damaged")
 
 // restore returns rows of a stage's result from the ledger.
 func (r *Rank) restore(stage int, want kernels.Rows) ([][]byte, error) {
+	top, rows, err := r.restoreTile(stage, want)
+	if err != nil {
+		return nil, err
+	}
+	return rows[want.Lo-top : want.Hi-top], nil
+}
+
+// restoreTile returns a whole tile of the ledger that contains the wanted rows, and its first row.
+func (r *Rank) restoreTile(stage int, want kernels.Rows) (top int, rows [][]byte, err error) {
 	var tiles []storedTile
 	if stage < len(r.storedTiles) {
 		tiles = r.storedTiles[stage]
@@ -212,14 +222,14 @@ func (r *Rank) restore(stage int, want kernels.Rows) ([][]byte, error) {
 		if t.Hi < want.Hi {
 			continue
 		}
-		rows := newRows(t.Len(), r.picture.stages[stage].Out.RowBytes())
+		rows := newRows(t.Len(), t.in.Entries()[t.entry].RowBytes)
 		if t.in.Read(t.entry, rows) != nil {
 			continue // another copy may be intact
 		}
 		r.meter.countRestored(t.in.member)
-		return rows[want.Lo-t.Lo : want.Hi-t.Lo], nil
+		return t.Lo, rows, nil
 	}
-	return nil, fmt.Errorf("restore rows %v of stage %d: %w", want, stage, ErrNotRestored)
+	return 0, nil, fmt.Errorf("restore rows %v of stage %d: %w", want, stage, ErrNotRestored)
 }
 
 // verifyInPlace compares OUTPUT with the ledger. Tiles that match, and are not in done, count as

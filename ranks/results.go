@@ -13,6 +13,8 @@ type results struct {
 	decisions []*stageDecision          // by stage
 	kept      map[kernels.Rows]keptTile // tiles of the last stage not yet sent to the sink
 	aside     *scratch.File             // has those of them that other members handed over
+	shelf     *shelf                    // nil before the first plan
+	shelved   rowSet                    // rows of OUTPUT whose segments are on the shelf
 	written   rowSet                    // rows of OUTPUT written, or received as the sink
 	partly    rowSet                    // rows of OUTPUT written except for the head's bytes
 	shared    rowSet                    // on the head: rows whose remaining bytes it has written
@@ -27,8 +29,8 @@ type keptTile func() ([][]byte, error)
 // stageDecision is a stage's decision and the rows that it contains.
 type stageDecision struct {
 	kernels.Decision
-	have  rowSet
-	epoch uint32 // for whose plan it was made
+	have rowSet
+	plan int // for which it was made; see Rank.plans
 }
 
 func newStageDecision(st kernels.Stage, rows rowSet, room kernels.Room) (*stageDecision, error) {

@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,7 +19,7 @@ type Rank struct {
 	end         context.CancelFunc
 	meter       *meter
 	probe       Probe
-	started     bool // the first plan has arrived
+	plans       int // how many this rank has had
 	source      *source
 	sink        *sink
 	checkpoints *checkpoints             // nil without checkpoints
@@ -28,15 +29,20 @@ type Rank struct {
 	results
 
 	// For the present epoch:
-	world   *comm.World
-	job     Job
-	picture *Picture
-	encoder raster.Encoder // of OUTPUT's segments, or nil
-	plan    Plan
-	reads   bool // this rank reads its rows of INPUT itself
-	writes  bool // this rank writes its rows of OUTPUT itself
-	tags    comm.Tag
-	out     *outlet
+	world      *comm.World
+	job        Job
+	picture    *Picture
+	encoder    raster.Encoder // of OUTPUT's segments, or nil
+	plan       Plan
+	reads      bool // this rank reads its rows of INPUT itself
+	writes     bool // this rank writes its rows of OUTPUT itself
+	tags       comm.Tag
+	out        *outlet
+	round      *round
+	planning   time.Duration // of the latest plan
+	weights    []float64     // on the head: the measured speeds of the members, or nil
+	inputBytes int64
+	fetched    atomic.Int64 // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
 }
 
 // New returns a new Rank. The process started at began.
@@ -57,7 +63,7 @@ func (r *Rank) Reuse(p *Picture) { r.picture, r.encoder = p, p.Output.Encoder() 
 func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) error {
 	r.meter.enter(w)
 	r.mu.Lock() // Result may run at the same time
-	r.world, r.job, r.tags = w, job, 0
+	r.world, r.job, r.tags, r.round, r.weights = w, job, 0, nil, nil
 	r.openCheckpoints()
 	r.mu.Unlock()
 	return r.run(ctx, key)
@@ -72,23 +78,32 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 	if err != nil {
 		return err
 	}
-	if !r.started {
-		r.started = true
+	if r.plans == 1 {
 		r.meter.add(start, time.Since(r.began))
 	}
-	if !r.plan.Complete {
-		rows := r.scatter()
-		last := len(r.picture.stages) - 1
-		for i := r.firstStage(); i < last; i++ {
-			decision, err := r.decide(ctx, i, rows)
-			if err != nil {
-				return err
+	first, last := r.firstStage(), len(r.picture.stages)-1
+	var rows supply
+	for i := first; i <= last && err == nil && !r.plan.Complete; i++ {
+		compute := r.collect
+		if i == last {
+			compute = r.deliver
+		}
+		err = r.balanced(ctx, key, i, func(ctx context.Context) error {
+			if i > first {
+				return compute(ctx, i, rows)
 			}
-			rows = r.halo(i, decision)
+			return r.withInput(ctx, func(ctx context.Context) error { return compute(ctx, i, r.scatter()) })
+		})
+		if err == nil && i < last {
+			err = r.resolve(ctx, i)
+			rows = r.halo(i, r.decisions[i])
 		}
-		if err := r.deliver(ctx, last, rows); err != nil {
-			return err
-		}
+	}
+	if err == nil && r.plan.InParts && !r.plan.Complete {
+		err = r.writeParts(ctx, key)
+	}
+	if err != nil {
+		return err
 	}
 	return r.finish()
 }
@@ -114,6 +129,7 @@ func (r *Rank) Close() {
 	defer r.end()
 	r.checkpoints.close()
 	r.aside.Close()
+	r.shelf.close()
 	for _, d := range r.decisions {
 		d.close()
 	}
@@ -125,7 +141,6 @@ func (r *Rank) Close() {
 	}
 	if r.sink != nil {
 		r.sink.Abort()
-		r.sink.order.heap.Close()
 		r.sink.file.Close()
 	}
 }

@@ -37,7 +37,7 @@ func (r *Rank) scatter() supply {
 			}
 		}
 	}
-	if !r.reads {
+	if !r.plan.Readers[r.world.Rank()] {
 		return s
 	}
 	s.kind, s.step = read, "read"

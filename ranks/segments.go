@@ -1,68 +1,12 @@
 package ranks
 
 import (
-	"cmp"
-	"context"
+	"encoding/binary"
+	"iter"
 
-	"golang.org/x/sync/errgroup"
-
-	"halorun/comm"
 	"halorun/kernels"
 	"halorun/ranks/raster"
 )
-
-// gatherInOrder is gather for an OUTPUT that is written from top to bottom. The lanes encode their tiles,
-// which consist of whole segments, and the sink joins the segments. An uncompressed tile is one segment.
-func (r *Rank) gatherInOrder(ctx context.Context, g *errgroup.Group, stage int) consumer {
-	plan, out := r.plan.Stages[stage], newOutlet(ctx, r.plan.Lanes, nil)
-	r.out = out
-	var feeds []*feed
-	for lane := heldLane; lane < r.plan.Lanes; lane++ {
-		tag := r.tag()
-		for rank := range r.world.Size() {
-			if rank != r.world.Rank() && !r.isHead() {
-				continue
-			}
-			f := &feed{rank: rank, lane: lane, tag: tag, tiles: plan.heldBy(rank)}
-			if lane != heldLane {
-				f.tiles = cut(plan.lanesOf(rank, r.plan.Lanes)[lane], plan.TileRows)
-			}
-			feeds = append(feeds, f)
-		}
-	}
-	move := r.sendFeed
-	if r.isHead() {
-		r.sink.order.expect(feeds, plan.Ahead, r.earlyBytes())
-		buffers := new(rowBuffers)
-		move = func(ctx context.Context, f *feed) error { return r.writeFeed(ctx, f, buffers) }
-	}
-	for _, f := range feeds {
-		g.Go(func() error { return move(ctx, f) })
-	}
-	// While the segments of one tile are in transit, the next tile is encoded.
-	buffers := make([][2]segments, r.plan.Lanes)
-	return func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
-		r.checkpoints.store(stage, tile, rows[:tile.Len()])
-		r.checkpoints.commit(nil)
-		turn := &buffers[lane]
-		turn[0], turn[1] = turn[1], turn[0]
-		if err := r.encode(&turn[0], tile, rows); err != nil {
-			return nil, err
-		}
-		r.probe.at("gather", stage)
-		defer r.meter.time(gather)()
-		return out.send(lane, computedTile{tile, rows}, [][][]byte{turn[0].each})
-	}
-}
-
-// feed is the way of a lane's tiles to the sink.
-type feed struct {
-	rank, lane int
-	tag        comm.Tag
-	tiles      []kernels.Rows
-	due        chan struct{} // on the head: has a value for each tile that the sink would take now
-	held       segments      // for heldLane
-}
 
 // segmentRows returns the rows per segment, or 0 without an encoder.
 func segmentRows(e raster.Encoder) int {
@@ -74,128 +18,110 @@ func segmentRows(e raster.Encoder) int {
 
 // segmentsIn returns the rows of each segment of a tile.
 func (r *Rank) segmentsIn(tile kernels.Rows) []kernels.Rows {
-	return cut(rowSet{tile}, cmp.Or(segmentRows(r.encoder), tile.Len()))
+	return cut(rowSet{tile}, r.encoder.SegmentRows())
 }
 
-// segments holds the segments of a tile. Its memory is used again for later tiles.
-type segments struct {
-	all  []byte
-	each [][]byte
-}
+// encoded holds the segments of a tile, each after its length in 4 bytes. Zeros may follow. Ledgers store
+// this form.
+type encoded []byte
 
-// encode encodes the segments of a tile, whose rows are adjacent in memory.
-func (r *Rank) encode(s *segments, tile kernels.Rows, rows [][]byte) (err error) {
-	defer r.meter.time(write)()
-	s.all, s.each = s.all[:0], s.each[:0]
-	if r.encoder == nil {
-		s.each = append(s.each, rows[0][:tile.Len()*len(rows[0])])
-		return nil
-	}
-	var ends []int
-	for _, part := range r.segmentsIn(tile) {
-		if s.all, err = r.encoder.Encode(s.all, part.Lo, rows[part.Lo-tile.Lo:part.Hi-tile.Lo]); err != nil {
-			return &OutputError{r.job.Output.Name, err}
-		}
-		ends = append(ends, len(s.all))
-	}
-	from := 0
-	for _, to := range ends {
-		s.each = append(s.each, s.all[from:to])
-		from = to
-	}
-	return nil
-}
-
-// segmentsOf waits for the segments of the next tile in one of this rank's feeds.
-func (r *Rank) segmentsOf(ctx context.Context, f *feed, tile kernels.Rows) ([][]byte, error) {
-	if f.lane == heldLane {
-		rows, err := r.heldRows(tile)
-		if err == nil {
-			err = r.encode(&f.held, tile, rows)
-		}
-		return f.held.each, err
-	}
-	select {
-	case segs := <-r.out.parts[f.lane]:
-		return segs, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-}
-
-// sendFeed sends the head each segment when it asks for it.
-func (r *Rank) sendFeed(ctx context.Context, f *feed) error {
-	for _, tile := range f.tiles {
-		segs, err := r.segmentsOf(ctx, f, tile)
-		for i := 0; err == nil && i < len(segs); i++ {
-			err = r.world.SendAsked(ctx, r.job.Head, f.tag, segs[i])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// writeFeed gives the sink each tile when it is due.
-func (r *Rank) writeFeed(ctx context.Context, f *feed, buffers *rowBuffers) error {
-	for _, tile := range f.tiles {
-		select {
-		case <-f.due:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		if err := r.writeTile(ctx, f, tile, buffers); err != nil {
-			return err
-		}
-		if f.lane != heldLane {
-			r.meter.countTaken(r.world.Epoch(), f.rank)
-		}
-	}
-	return nil
-}
-
-func (r *Rank) writeTile(ctx context.Context, f *feed, tile kernels.Rows, buffers *rowBuffers) error {
-	parts := r.segmentsIn(tile)
-	if f.rank == r.world.Rank() {
-		segs, err := r.segmentsOf(ctx, f, tile)
-		for i := 0; err == nil && i < len(parts); i++ {
-			err = r.writeSegment(parts[i], segs[i])
-		}
-		return err
-	}
-	bound := tile.Len() * r.picture.Output.Width * r.picture.Output.Channels
-	if r.encoder != nil {
-		bound = r.encoder.Bound()
-	}
-	buffer := buffers.get(1, bound)
-	defer buffers.put(buffer)
-	for _, rows := range parts {
-		n, err := r.world.Recv(ctx, f.rank, f.tag, buffer[0])
-		if err == nil {
-			err = r.writeSegment(rows, buffer[0][:n])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *Rank) writeSegment(rows kernels.Rows, segment []byte) error {
-	r.probe.at("write", len(r.plan.Stages)-1)
-	err := r.sink.order.put(rows, segment, func(rows kernels.Rows, segment []byte) error {
-		defer r.meter.time(write)()
-		if err := r.probe.fault("write"); err != nil {
-			return err
-		}
-		if w, ok := r.sink.Writer.(*raster.SegmentWriter); ok {
-			return w.WriteSegment(rows.Lo, segment)
-		}
-		return r.sink.WriteRows(rows.Lo, rowsIn(segment, rows.Len(), len(segment)/rows.Len()))
-	})
+// with appends the segment that add appends.
+func (e encoded) with(add func([]byte) ([]byte, error)) (encoded, error) {
+	all, err := add(append(e, 0, 0, 0, 0))
 	if err == nil {
-		r.add(&r.written, rows)
+		binary.LittleEndian.PutUint32(all[len(e):], uint32(len(all)-len(e)-4))
 	}
-	return r.sink.failed(err)
+	return all, err
+}
+
+// cut returns the first segment, and what follows it.
+func (e encoded) cut() (segment []byte, rest encoded) {
+	end := 4 + int(binary.LittleEndian.Uint32(e))
+	return e[4:end], e[end:]
+}
+
+// split yields the segments of a tile. Without an encoder, all its rows are one segment.
+func (r *Rank) split(tile kernels.Rows, e encoded) iter.Seq2[kernels.Rows, []byte] {
+	return func(yield func(kernels.Rows, []byte) bool) {
+		if r.encoder == nil {
+			yield(tile, e)
+			return
+		}
+		var segment []byte
+		for _, rows := range r.segmentsIn(tile) {
+			if segment, e = e.cut(); !yield(rows, segment) {
+				return
+			}
+		}
+	}
+}
+
+// encode encodes a tile, in the memory of e.
+func (r *Rank) encode(e encoded, tile kernels.Rows, rows [][]byte) (_ encoded, err error) {
+	defer r.meter.time(write)()
+	e = e[:0]
+	for _, part := range r.segmentsIn(tile) {
+		if e, err = e.with(func(b []byte) ([]byte, error) {
+			return r.encoder.Encode(b, part.Lo, rows[part.Lo-tile.Lo:part.Hi-tile.Lo])
+		}); err != nil {
+			return nil, &OutputError{r.job.Output.Name, err}
+		}
+	}
+	return e, nil
+}
+
+// encodeNew encodes a tile that was just computed, and records it. The ledger has it as rows of equal
+// length in a stage after the last.
+func (r *Rank) encodeNew(e encoded, tile kernels.Rows, rows [][]byte) (_ encoded, err error) {
+	if e, err = r.encode(e, tile, rows); err != nil || r.checkpoints.inactive() {
+		return e, err
+	}
+	e = append(e, make([]byte, tile.Len()-1)...)
+	r.checkpoints.store(len(r.plan.Stages), tile, rowsIn(e, tile.Len(), len(e)/tile.Len()), r.plan.InParts)
+	r.checkpoints.commit(nil)
+	return e, nil
+}
+
+// heldTile returns a tile of the last stage that this rank holds, in the form that split takes.
+func (r *Rank) heldTile(tile kernels.Rows) (e encoded, err error) {
+	if r.hasShelved(tile) {
+		for _, part := range r.segmentsIn(tile) {
+			if e, err = e.with(func(b []byte) ([]byte, error) { return r.shelf.read(b, part.Lo, 0) }); err != nil {
+				return nil, err
+			}
+		}
+		return e, nil
+	}
+	if top, rows, err := r.restoreTile(len(r.plan.Stages), tile); err == nil {
+		for e = joinRows(rows); top < tile.Lo; top += r.encoder.SegmentRows() {
+			_, e = e.cut()
+		}
+		return e, nil
+	}
+	rows, err := r.heldRows(tile)
+	if err != nil {
+		return nil, err
+	}
+	if r.encoder == nil {
+		return joinRows(rows), nil
+	}
+	return r.encode(nil, tile, rows)
+}
+
+// shelve keeps an encoded tile, also for later epochs.
+func (r *Rank) shelve(tile kernels.Rows, e encoded) error {
+	defer r.meter.time(write)()
+	for rows, segment := range r.split(tile, e) {
+		if err := r.shelf.put(rows.Lo, segment); err != nil {
+			return err
+		}
+	}
+	r.add(&r.shelved, tile)
+	return nil
+}
+
+func (r *Rank) hasShelved(tile kernels.Rows) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.shelved.within(tile).len() == tile.Len()
 }

@@ -10,12 +10,12 @@ import (
 
 // This file divides the rows of one stage among the lanes.
 
-// bandedPlan gives all lanes equal shares. A lane continues its former runs as far as its share goes, so
+// bandedPlan gives each lane its share. A lane continues its former runs as far as its share goes, so
 // new lanes get the far ends of the longest runs.
 func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]kernels.Rows) StagePlan {
 	lanes := d.ranks * d.lanes
 	p, tiles := d.tiles(stage, autoRows(s), need)
-	borders := shares(0, len(tiles), lanes, d.blockStarts(stage, s, tiles))
+	borders := d.shares(0, len(tiles), d.blockStarts(stage, s, tiles))
 	taken := make([]bool, len(tiles))
 	take := func(l, from, end int) int {
 		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
@@ -67,7 +67,7 @@ func blockwisePlan(s kernels.Stage, d division, need rowSet) StagePlan {
 		}
 	}
 	full := (len(turns) - 1) / lanes * lanes
-	turns = append(turns[:full], shares(turns[full], len(tiles), lanes, starts)...)
+	turns = append(turns[:full], d.shares(turns[full], len(tiles), starts)...)
 	for i, end := range turns[1:] {
 		p.Runs[i%lanes] = append(p.Runs[i%lanes], union(tiles[turns[i]:end])...)
 		p.Ahead = max(p.Ahead, 2*lanes*(end-turns[i])*p.TileRows)
@@ -102,13 +102,20 @@ func (d division) blockStarts(stage int, s kernels.Stage, tiles []kernels.Rows) 
 	return append(starts, len(tiles))
 }
 
-// shares returns the n+1 borders that divide the tiles from first to end-1 equally. A border moves to the
-// nearest of starts if that changes a lane's work by at most a sixteenth. So with eight rows of blocks a
+// shares returns the borders that divide the tiles from first to end-1 among the lanes. A border moves to
+// the nearest of starts if that changes a lane's work by at most a sixteenth. So with eight rows of blocks a
 // lane, all runs consist of whole ones; with fewer, all lanes still have work, and more rows are sent.
-func shares(first, end, n int, starts []int) []int {
+func (d division) shares(first, end int, starts []int) []int {
+	n := d.ranks * d.lanes
+	before := make([]float64, n+1) // the weight of the lanes before each border
+	for l := range n {
+		if before[l+1] = before[l] + 1; d.weights != nil {
+			before[l+1] = before[l] + d.weights[l/d.lanes]
+		}
+	}
 	borders := make([]int, n+1)
 	for i := range borders {
-		at := first + i*(end-first)/n
+		at := first + int(before[i]/before[n]*float64(end-first)+1e-6)
 		borders[i] = at
 		k, _ := slices.BinarySearch(starts, at)
 		limit := (end/n + 15) / 16
@@ -119,4 +126,26 @@ func shares(first, end, n int, starts []int) []int {
 		}
 	}
 	return borders
+}
+
+// servingWeights returns the shares of the members if the head passes on INPUT and OUTPUT for those that
+// cannot read INPUT. The costs are rough, in nanoseconds; idle ranks make up for a large error.
+func (p *Picture) servingWeights(readers []bool, head int, inputBytes int64) []float64 {
+	const worked, decoded, encoded, sent, compression = 1.0 / 32, 1, 4, 1, 8
+	in := float64(p.stages[0].In.RowBytes()) * float64(p.stages[0].InRows(kernels.Rows{Hi: p.stages[0].Out.Height}).Len())
+	out := float64(p.Output.Width) * float64(p.Output.Height) * float64(p.Output.Channels)
+	work := worked*float64(p.Work()) + decoded*in
+	if _, plain := p.Output.Size(); !plain {
+		work, out = work+encoded*out, out/compression
+	}
+	if p.Packed {
+		in *= float64(inputBytes) / (float64(p.Input.Width) * float64(p.Input.Height) * float64(p.Input.Channels))
+	}
+	weights := slices.Repeat([]float64{1}, len(readers))
+	for _, reads := range readers {
+		if !reads {
+			weights[head] = max(0.25, weights[head]-sent*(in+out)/work)
+		}
+	}
+	return weights
 }

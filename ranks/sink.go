@@ -1,13 +1,11 @@
 package ranks
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 
-	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
@@ -52,13 +50,14 @@ func (e *OutputError) Error() string {
 }
 func (e *OutputError) Unwrap() error { return e.Err }
 
-func (j Job) openSink(ctx context.Context, o raster.Output) (*sink, error) {
+func (r *Rank) openSink() (*sink, error) {
+	j, ctx, o := r.job, r.life, r.picture.Output
 	f, err := j.Output.write(ctx)
 	if err != nil {
 		return nil, &OutputError{j.Output.Name, err}
 	}
 	w := raster.NewWriter(ctx, f, o, j.Output.FD > 0)
-	in := &order{early: make(map[int]earlySegment), heap: scratch.Heap{Make: scratch.In(j.Scratch)}}
+	in := &order{early: make(map[int]kernels.Rows), shelf: r.shelf}
 	return &sink{Writer: w, all: w, file: f, name: j.Output.Name, order: in, sync: func() error { return f.Sync(ctx) }}, nil
 }
 
@@ -71,7 +70,7 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 	}
 	fresh := r.sink == nil
 	if fresh {
-		if r.sink, err = r.job.openSink(r.life, r.picture.Output); err != nil {
+		if r.sink, err = r.openSink(); err != nil {
 			return o, err
 		}
 	}
@@ -88,23 +87,32 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 	if err := s.all.Begin(); err != nil {
 		return o, s.failed(err)
 	}
-	if row, ok := r.markRow(done); ok && r.hasRemoteMembers() {
-		o.MarkRow = row
-		if o.Mark, err = r.picture.Output.Mark(r.life, s.file, row); err != nil {
-			return o, s.failed(err)
+	row, at := 0, int64(-1)
+	if free, ok := r.markRow(done); ok && r.hasRemoteMembers() {
+		header, rowBytes := r.picture.Output.Layout()
+		row, at = free, header+int64(free)*rowBytes
+	}
+	o, err = r.offerOutput(key, at)
+	o.MarkRow, r.writes = row, true
+	return o, err
+}
+
+// offerOutput describes OUTPUT to the other members. It first marks the file at an offset, unless that is
+// negative.
+func (r *Rank) offerOutput(key []byte, mark int64) (o outputOffer, err error) {
+	if mark >= 0 {
+		if o.Mark, err = storage.NewMark(r.life, r.sink.file, mark); err != nil {
+			return o, r.sink.failed(err)
 		}
 	}
 	f, err := r.job.Output.open(r.life)
 	if err != nil {
-		return o, s.failed(err)
+		return o, r.sink.failed(err)
 	}
 	defer f.Close()
 	id, err := storage.Identify(f, key)
-	if err != nil {
-		return o, s.failed(err)
-	}
-	o.File, r.writes = &id, true
-	return o, nil
+	o.File = &id
+	return o, r.sink.failed(err)
 }
 
 // markRow returns the first row at which there is room for a mark, because these rows are still to
@@ -112,7 +120,7 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 func (r *Rank) markRow(done rowSet) (row int, ok bool) {
 	_, rowBytes := r.picture.Output.Layout()
 	for _, gap := range (rowSet{{Hi: r.picture.Output.Height}}).without(done) {
-		if int64(gap.Len())*rowBytes >= raster.MarkBytes {
+		if int64(gap.Len())*rowBytes >= storage.MarkBytes {
 			return gap.Lo, true
 		}
 	}
@@ -126,7 +134,7 @@ func (r *Rank) joinSink(o outputOffer, key []byte) bool {
 		return false
 	}
 	if r.sink == nil {
-		s, err := r.job.openSink(r.life, r.picture.Output)
+		s, err := r.openSink()
 		if err != nil {
 			return false // the rank sends its rows to the sink
 		}
@@ -159,7 +167,7 @@ func (r *Rank) writesTo(o outputOffer, key []byte) bool {
 	}
 	// A program that mirrors folders may have copied the mark to another host. A shared file system
 	// has the same inode numbers on all hosts, a copy does not.
-	return r.picture.Output.Marked(f, o.Mark, o.MarkRow) && id.Inode == o.File.Inode
+	return o.Mark.IsIn(f) && id.Inode == o.File.Inode
 }
 
 // write writes rows with w, which is one of the sink's writers.
@@ -174,13 +182,16 @@ func (r *Rank) write(w raster.Writer, tile kernels.Rows, rows [][]byte) error {
 // finish ends this rank's writing. OUTPUT is complete when all ranks have finished.
 func (r *Rank) finish() error {
 	r.probe.at("finish", len(r.picture.stages)-1)
+	return r.closeSink()
+}
+
+func (r *Rank) closeSink() error {
 	if r.sink == nil {
 		return nil
 	}
 	defer r.meter.time(write)()
 	s := r.sink
 	r.sink = nil
-	s.order.heap.Close()
 	if r.isHead() {
 		if err := s.Finish(); err != nil {
 			s.file.Close()

@@ -1,6 +1,7 @@
 package ranks
 
 import (
+	"cmp"
 	"context"
 
 	"halorun/internal/scratch"
@@ -40,14 +41,25 @@ func (j Job) readFrom(f storage.File) (*source, error) {
 	return &source{reader, f}, nil
 }
 
+// setSource closes the present source, and continues with s, which may be nil.
+func (r *Rank) setSource(s *source) {
+	if r.source != nil {
+		r.source.Close()
+	}
+	r.source = s
+	r.meter.read(cmp.Or(s, new(source)).Reader)
+}
+
 // openSource opens INPUT on the head.
 func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
 	defer r.meter.time(read)()
 	r.reads = true
 	if r.source == nil {
-		if r.source, err = r.job.openSource(r.life); err != nil {
+		s, err := r.job.openSource(r.life)
+		if err != nil {
 			return o, err
 		}
+		r.setSource(s)
 		if err := r.job.InputID.Check(r.source.file); err != nil {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
@@ -96,6 +108,6 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	if err != nil {
 		return false
 	}
-	r.source = s
+	r.setSource(s)
 	return true
 }

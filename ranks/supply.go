@@ -154,7 +154,7 @@ func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowB
 			select {
 			case rows = <-free:
 			case <-ctx.Done():
-				return ctx.Err()
+				return context.Cause(ctx)
 			}
 			if failed = fetch(i, rows[:c.Len()]); failed != nil {
 				return failed
@@ -162,7 +162,7 @@ func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowB
 			select {
 			case ready <- chunk{c, rows}:
 			case <-ctx.Done():
-				return ctx.Err()
+				return context.Cause(ctx)
 			}
 		}
 		return nil
@@ -230,3 +230,6 @@ func rowsIn(all []byte, n, rowBytes int) [][]byte {
 	}
 	return rows
 }
+
+// joinRows returns the memory of rows from rowsIn.
+func joinRows(rows [][]byte) []byte { return rows[0][:len(rows)*len(rows[0])] }

@@ -133,14 +133,23 @@ func TestClusterChanges(t *testing.T) {
 	}
 	changes, tiles := 8, 400
 	if testsample.Long() {
-		changes, tiles = 100, 9000
+		changes, tiles = 100, 8000
 	}
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
-	for _, faulty := range []map[string]bool{nil, {}} {
+	tiled := rng.IntN(2) // this job has compressed files that only the head can open
+	for job, faulty := range []map[string]bool{nil, {}} {
 		dir, format := []string{l.Dir, "/tmp"}[rng.IntN(2)], []string{"ppm", "tif"}[rng.IntN(2)]
+		if job == tiled {
+			dir, format = "/tmp/tiled", "jpg"
+		}
 		l.Run("h1", "mkdir", "-p", dir+"/in", dir+"/out")
 		in, out := dir+"/in/a.ppm", dir+"/out/a."+format
 		l.write(l.Path("h1", in), picture(200, 8*tiles, 3), 0o644)
+		if job == tiled {
+			l.tile(in, dir+"/in/a.tif")
+			l.remove("h1", in)
+			in = dir + "/in/a.tif"
+		}
 		l.must("h1", append([]string{"run", in, l.shared("want." + format)}, faultyOps...)...)
 		args := []string{in, out}
 		if rng.IntN(2) == 0 {

@@ -55,6 +55,7 @@ func TestSoak(t *testing.T) {
 	}
 	s.write(s.shared("in.ppm"), picture(side, side, 3), 0o644)
 	s.write(s.Path("h1", "/tmp/in.ppm"), s.read("h1", s.shared("in.ppm")), 0o644)
+	s.tile(s.shared("in.ppm"), "/tmp/in.tif")
 	chains := [][]string{
 		{"blur:size=1023", "edges:low=20,high=60", "blur:size=1023"},
 		{"blur:size=501", "blur:size=1023", "sharpen"},
@@ -70,8 +71,11 @@ func TestSoak(t *testing.T) {
 	jobs, resumed, refused := 0, 0, 0
 	for ; !s.over() && !t.Failed(); jobs++ {
 		chain, ext := s.rng.IntN(len(chains)), []string{"ppm", "png", "tif"}[s.rng.IntN(3)]
-		in := []string{s.shared("in.ppm"), "/tmp/in.ppm"}[s.rng.IntN(2)]
+		in := []string{s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif"}[s.rng.IntN(3)]
 		out := []string{s.shared("out." + ext), "/tmp/out." + ext}[s.rng.IntN(2)]
+		if jobs == 0 { // every soak has compressed files that only the head can open
+			in, out, ext = "/tmp/in.tif", "/tmp/out.png", "png"
+		}
 		mode := []string{"auto", "off", "1", "all"}[s.rng.IntN(4)]
 		flags := []string{
 			"-x", "HALORUN_KERNELS=go", "--heartbeat-timeout", "700ms", "--max-restarts", "1000", "--launch-timeout", "2s", "--checkpoint", mode,
@@ -124,6 +128,11 @@ func TestSoak(t *testing.T) {
 	if s.total == 0 {
 		t.Error("nothing happened")
 	}
+}
+
+// tile writes a PPM of the head again as a TIFF with compressed tiles.
+func (l *lab) tile(ppm, tiff string) {
+	l.Run("h1", "gdal_translate", "-q", "-co", "TILED=YES", "-co", "BLOCKXSIZE=64", "-co", "BLOCKYSIZE=32", "-co", "COMPRESS=DEFLATE", ppm, tiff)
 }
 
 // disturbed runs a job under faults, and reports whether its launcher was killed. Faults stop after

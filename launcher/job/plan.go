@@ -64,7 +64,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() {
 		p.job.Output.FD = firstFD // a stream
 	}
-	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.Outline(p.job), Alone: p.alone}, nil
+	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.Outline(p.job, len(r.Launch.Hosts)), Alone: p.alone}, nil
 }
 
 // plan lists the pictures to be done and the names of their outputs.

@@ -12,6 +12,7 @@ type blocks struct {
 	bands.Grid                                    // zero if single rows cost no more than whole blocks
 	read       func(x, y int, dst [][]byte) error // decodes the blocks under an area
 	work       int64                              // memory of a call of read
+	packed     bool                               // they are compressed
 	inOrder    bool                               // rows should be read from top to bottom
 }
 

@@ -24,6 +24,7 @@ var _ = register(Format{
 		Code:    Code{Codec: "halorun/bmp", Doc: "grey or RGB; at most 4 GiB"},
 		Meta:    metadata.Capacity{Resolution: metadata.OwnResolution},
 		check:   checkBMP,
+		Parts:   true,
 		encoder: func(o Output) Encoder { return bmpEncoder{o} },
 		joiner:  func(o Output, _ Encoder, to destination) joiner { return plainJoiner{to, bmpEncoder{o}.header()} },
 	},

@@ -68,6 +68,10 @@ type Encoding struct {
 	Compressions []Compression
 	Usual        string // describes the default compression
 	Meta         metadata.Capacity
+	// Parts means that segments lie in the file as they are, one after the other, so that any process can
+	// write them. Only their last Note bytes do not: these are for the joiner.
+	Parts bool
+	Note  int
 
 	check  func(Output) error // for further limits; may be nil
 	beside func(Output) int64 // see Output.Beside; may be nil

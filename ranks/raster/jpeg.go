@@ -22,6 +22,7 @@ var _ = register(Format{
 			ICC: 255 * (65533 - 14), EXIF: 65533 - 6, XMP: 65533 - 29, IPTC: 65533 - 26,
 			Resolution: metadata.InJFIF, Texts: metadata.Comments,
 		},
+		Parts:   true,
 		encoder: jpegEncoder,
 		joiner:  func(_ Output, e Encoder, to destination) joiner { return e.(*jpeg.Encoder).NewWriter(to) },
 	},

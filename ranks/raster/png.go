@@ -21,8 +21,8 @@ var _ = register(Format{
 			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, IPTC: metadata.MaxText / 4,
 			Resolution: metadata.OwnResolution, Colours: true, Texts: metadata.AllTexts,
 		},
-		encoder: pngEncoder,
-		joiner:  func(_ Output, e Encoder, to destination) joiner { return e.(*png.Encoder).NewWriter(to) },
+		Parts: true, Note: png.TrailerBytes, encoder: pngEncoder,
+		joiner: func(_ Output, e Encoder, to destination) joiner { return e.(*png.Encoder).NewWriter(to) },
 	},
 })
 

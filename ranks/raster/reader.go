@@ -205,6 +205,7 @@ type Reading struct {
 	Areas  bool       // ReadArea works
 	Parts  bool       // ReadPart works for any columns
 	Blocks bands.Grid // if there are any, rows should be read through a Cache
+	Packed bool       // Blocks are compressed
 	Least  int64      // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
 }
 
@@ -216,7 +217,7 @@ func (r *Reader) Reading() Reading {
 		how.Areas = maps && p.convert == nil && r.colour == nil
 		how.Parts = p.rowBytes >= wideRow && (p.convert == nil || p.convert.pixels == 1)
 	} else if b := r.access.blocks; b != nil {
-		how.Parts, how.Blocks = true, b.Grid
+		how.Parts, how.Blocks, how.Packed = true, b.Grid, b.packed && b.Any()
 	}
 	return how
 }

@@ -29,6 +29,7 @@ var _ = register(Format{
 			Resolution: metadata.OwnResolution, Texts: metadata.OneDescription,
 		},
 		check:   func(o Output) error { return o.tiff().Check() },
+		Parts:   true,
 		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
 		header:  tiffHeader, joiner: tiffJoiner,
 	},
@@ -62,7 +63,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 		h.place = &storedRows{rowBytes: rowBytes, offset: offset}
 		return h, nil
 	}
-	b := &blocks{read: m.ReadArea, work: m.Memory(), inOrder: !m.Random()}
+	b := &blocks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
 	b.Width, b.Height = m.Block()
 	h.setBlocks(b)
 	h.decoded = m.Decoded

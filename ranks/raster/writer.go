@@ -44,7 +44,9 @@ func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Wri
 		return &plainWriter{file: to, out: o, layout: l, place: l.rows(), direct: !stream, order: inOrder{height: o.Height}}
 	}
 	e := o.Encoder()
-	return newSegmentWriter(o, e, o.writes().joiner(o, e, to))
+	w := newSegmentWriter(o, e, o.writes().joiner(o, e, to))
+	w.to = to.Cursor
+	return w
 }
 
 // plainWriter writes uncompressed formats: a header, then the rows.

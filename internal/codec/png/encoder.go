@@ -75,9 +75,9 @@ func (p *packed) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// sumBytes is the length of the trailer of a segment: the Adler-32 checksum and the length of the
+// TrailerBytes is the length of the trailer of a segment: the Adler-32 checksum and the length of the
 // uncompressed data. The Writer needs them but does not write them.
-const sumBytes = 12
+const TrailerBytes = 12
 
 // NewEncoder returns an encoder, or an error that says which option is invalid.
 func NewEncoder(o Options) (*Encoder, error) {
@@ -105,7 +105,7 @@ func (e *Encoder) SegmentRows() int { return e.rows }
 // Bound returns the largest possible size of a segment in bytes.
 func (e *Encoder) Bound() int {
 	n := storedBytes(e.rows*(1+e.o.Width*e.o.Channels)) + 2
-	return n + 12*(n/maxChunk+1) + sumBytes
+	return n + 12*(n/maxChunk+1) + TrailerBytes
 }
 
 // Encode appends the segment that begins at row y, a multiple of SegmentRows. The segment consists

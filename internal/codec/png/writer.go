@@ -32,14 +32,22 @@ func (w *Writer) Begin() error {
 
 // WriteSegment writes the next segment, as returned by Encode.
 func (w *Writer) WriteSegment(segment []byte) error {
-	if len(segment) <= sumBytes || w.y >= w.e.o.Height {
+	size := max(0, len(segment)-TrailerBytes)
+	err := w.Skip(size, segment[size:])
+	if err == nil {
+		_, err = w.w.Write(segment[:size])
+	}
+	return err
+}
+
+// Skip counts the next segment without writing it. size bytes of it are in the file, and sum is its trailer.
+func (w *Writer) Skip(size int, sum []byte) error {
+	if size == 0 || w.y >= w.e.o.Height {
 		return fmt.Errorf("unexpected PNG segment at row %d", w.y)
 	}
-	chunks, sum := segment[:len(segment)-sumBytes], segment[len(segment)-sumBytes:]
 	w.sum = inflate.JoinAdler(w.sum, binary.BigEndian.Uint32(sum), int64(binary.BigEndian.Uint64(sum[4:])))
 	w.y += w.e.rows
-	_, err := w.w.Write(chunks)
-	return err
+	return nil
 }
 
 // Finish writes the part of the file after the picture data.

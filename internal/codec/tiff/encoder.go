@@ -188,15 +188,23 @@ func (w *Writer) Begin() error {
 
 // WriteSegment writes the next segment, as returned by Encode.
 func (w *Writer) WriteSegment(b []byte) error {
+	err := w.Skip(len(b), nil)
+	if err == nil {
+		_, err = w.w.Write(b)
+	}
+	return err
+}
+
+// Skip counts the next segment without writing it.
+func (w *Writer) Skip(size int, _ []byte) error {
 	if w.next == w.Segments() {
 		return fmt.Errorf("the TIFF already has all its %d strips", w.next)
 	}
 	putTable(w.head[w.offsets:], w.big, w.next, w.at)
-	putTable(w.head[w.sizes:], w.big, w.next, int64(len(b)))
+	putTable(w.head[w.sizes:], w.big, w.next, int64(size))
 	w.next++
-	w.at += int64(len(b))
-	_, err := w.w.Write(b)
-	return err
+	w.at += int64(size)
+	return nil
 }
 
 // Finish writes the tables of strips.

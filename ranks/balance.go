@@ -1,0 +1,250 @@
+package ranks
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"halorun/comm"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Hosts differ in speed, and rows in cost. So a stage is computed in rounds:
+//
+//	ranks ── pace, now and then ──► head ── finish, or plan again ──► ranks
+//
+// If a rank is idle while another has much left, all withdraw their messages and prepare as for a new
+// epoch. They keep their results, and the new plan shares the rest by their speeds.
+
+// pace is a rank's progress in a stage.
+type pace struct {
+	Done, Left int64         // rows: of all rounds, and of this one
+	Busy       time.Duration // in all rounds
+}
+
+// speed returns rows a second. A rank that has not finished a row yet is about to.
+func (p pace) speed() float64 {
+	return float64(max(1, p.Done)) / max(p.Busy, time.Microsecond).Seconds()
+}
+
+const (
+	// A new plan stops all ranks and repeats some decoding. So it must save a tenth of a stage's time,
+	// leastGain, and planCosts times as long as the last plan took.
+	gainShare = 10
+	planCosts = 3
+	leastGain = 250 * time.Millisecond
+	paceEvery = 100 * time.Millisecond // at least; later a fiftieth of the time so far
+)
+
+// gain returns how much sooner a stage ends if all ranks share what is left, and when it ends otherwise.
+// A rank's last few rows cannot be shared.
+func gain(paces []pace, few int64) (sooner, end time.Duration) {
+	var left, speed, longest float64
+	for _, p := range paces {
+		if p.Busy > 0 {
+			left, speed = left+float64(p.Left), speed+p.speed()
+			// Before its first rows of blocks are done, a rank seems much slower than it is.
+			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
+		}
+	}
+	seconds := func(s float64) time.Duration { return time.Duration(min(s, 1e9) * float64(time.Second)) }
+	return seconds(longest - left/speed), seconds(longest)
+}
+
+// weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
+func weights(paces []pace) []float64 {
+	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
+	for i, p := range paces {
+		if p.Busy > 0 {
+			all[i], sum, n = p.speed(), sum+p.speed(), n+1
+		}
+	}
+	for i := range all {
+		all[i] = cmp.Or(all[i], sum/n)
+	}
+	return all
+}
+
+// round counts a rank's progress while it follows one plan.
+type round struct {
+	mu sync.Mutex
+	pace
+	since time.Time
+	idle  chan struct{} // closed when no row is left
+}
+
+// advance counts finished rows and the time until now.
+func (c *round) advance(rows int) pace {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := time.Now(); c.Left > 0 {
+		c.Done, c.Left, c.Busy, c.since = c.Done+int64(rows), c.Left-int64(rows), c.Busy+now.Sub(c.since), now
+		if c.Left == 0 {
+			close(c.idle)
+		}
+	}
+	return c.pace
+}
+
+// balanced computes a stage. work does this rank's part of the present plan.
+func (r *Rank) balanced(ctx context.Context, key []byte, stage int, work func(context.Context) error) error {
+	began := time.Now()
+	for r.round = new(round); !r.plan.Complete; {
+		plan, mine := r.plan.Stages[stage], r.round.pace
+		mine.Left = int64(union(plan.lanesOf(r.world.Rank(), r.plan.Lanes)...).len())
+		r.round = &round{pace: mine, since: time.Now(), idle: make(chan struct{})}
+		if !plan.Balanced || r.readsColumns() {
+			return work(ctx)
+		}
+		if again, err := r.runRound(ctx, plan, began, work); err != nil || !again {
+			return err
+		}
+		if err := r.prepare(ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runRound runs work, and reports whether the head has ended it for a new plan.
+func (r *Rank) runRound(ctx context.Context, plan StagePlan, began time.Time, work func(context.Context) error) (again bool, err error) {
+	// Ranks that end early have taken different numbers of tags.
+	paceTag, verdictTag, lastTag := r.tag(), r.tag(), r.tags+roundTags
+	g, ctx := errgroup.WithContext(ctx)
+	working, withdraw := context.WithCancelCause(ctx)
+	defer withdraw(nil)
+	g.Go(func() (err error) {
+		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, plan, began); again {
+			withdraw(comm.ErrWithdrawn)
+			r.world.Discard(verdictTag+1, lastTag)
+		}
+		return err
+	})
+	g.Go(func() error { return unlessWithdrawn(working, work(working)) })
+	err = g.Wait()
+	r.tags = lastTag
+	r.meter.add(halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
+	return again, err
+}
+
+// roundTags is more than the tags of a round: one for each member, and a few for each lane.
+const roundTags = 1 << 17
+
+// unlessWithdrawn returns err unless it only says that ctx was withdrawn.
+func unlessWithdrawn(ctx context.Context, err error) error {
+	if context.Cause(ctx) == comm.ErrWithdrawn && (errors.Is(err, comm.ErrWithdrawn) || errors.Is(err, context.Canceled)) {
+		return nil
+	}
+	return err
+}
+
+// rankPace is a message to the head's judge.
+type rankPace struct {
+	rank int
+	pace
+}
+
+// awaitVerdict tells the head this rank's pace until the head says whether to plan again.
+func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, plan StagePlan, began time.Time) (again bool, err error) {
+	g, ctx := errgroup.WithContext(ctx)
+	telling, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	heard := make(chan rankPace)
+	hear := func(rank int, p pace) error {
+		select {
+		case heard <- rankPace{rank, p}:
+			return nil
+		case <-telling.Done():
+			return context.Cause(telling)
+		}
+	}
+	g.Go(func() error { return unlessWithdrawn(telling, r.tellPace(telling, paceTag, hear)) })
+	for m := 0; r.isHead() && m < r.world.Size(); m++ {
+		if m != r.job.Head {
+			g.Go(func() error { return unlessWithdrawn(telling, r.hearPace(telling, paceTag, m, hear)) })
+		}
+	}
+	g.Go(func() (err error) {
+		verdict := []byte{0}
+		if !r.isHead() {
+			_, err = r.world.Recv(ctx, r.job.Head, verdictTag, verdict)
+		} else if r.judge(ctx, heard, plan, began) {
+			verdict[0] = 1
+		}
+		for m := 0; err == nil && r.isHead() && m < r.world.Size(); m++ {
+			if m != r.job.Head {
+				err = r.world.Send(ctx, m, verdictTag, verdict)
+			}
+		}
+		stop(comm.ErrWithdrawn)
+		r.world.Discard(paceTag, paceTag)
+		again = verdict[0] == 1
+		return err
+	})
+	err = g.Wait()
+	return again, err
+}
+
+// tellPace reports this rank's pace until no row is left. On the head it calls hear.
+func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, pace) error) (err error) {
+	for {
+		p := r.round.advance(0)
+		if r.isHead() {
+			err = hear(r.job.Head, p)
+		} else {
+			b, _ := binary.Append(nil, binary.LittleEndian, p) // its size is fixed
+			err = r.world.Send(ctx, r.job.Head, tag, b)
+		}
+		if err != nil || p.Left == 0 {
+			return err
+		}
+		select {
+		case <-time.After(max(paceEvery, p.Busy/50)):
+		case <-r.round.idle:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, pace) error) (err error) {
+	p := pace{Left: 1}
+	for b := make([]byte, binary.Size(p)); err == nil && p.Left > 0; {
+		if _, err = r.world.Recv(ctx, from, tag, b); err == nil {
+			_, _ = binary.Decode(b, binary.LittleEndian, &p) // b has its size
+			err = hear(from, p)
+		}
+	}
+	return err
+}
+
+// judge waits until all ranks are idle, or until a new plan is worth its cost, which it then reports.
+func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan, began time.Time) bool {
+	paces, known := make([]pace, r.world.Size()), make(map[int]bool)
+	least := cmp.Or(r.probe.Gain, max(leastGain, planCosts*r.planning))
+	few := int64(r.plan.Lanes * max(plan.TileRows, plan.BlockRows*3/2)) // a lane would decode these again
+	finished := false                                                   // a rank has done all its rows of this round, so that each round makes progress
+	for busy := len(paces); busy > 0; {
+		select {
+		case p := <-heard:
+			if paces[p.rank], known[p.rank] = p.pace, true; p.Left == 0 {
+				busy, finished = busy-1, finished || len(union(plan.lanesOf(p.rank, r.plan.Lanes)...)) > 0
+			}
+		case <-ctx.Done():
+			return false
+		}
+		if !finished || busy == 0 || len(known) < len(paces) {
+			continue
+		}
+		sooner, end := gain(paces, few)
+		if sooner > max(least, (time.Since(began)+end)/gainShare) || r.probe.Gain < 0 {
+			r.weights = weights(paces)
+			return true
+		}
+	}
+	return false
+}

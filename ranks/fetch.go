@@ -1,0 +1,118 @@
+package ranks
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/comm"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+)
+
+// fetchBytes is the memory of each lane for bytes of INPUT that were fetched ahead.
+const fetchBytes = 4 << 20
+
+// withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
+func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) error {
+	tag := r.tag()
+	if r.isHead() {
+		g, ctx := errgroup.WithContext(ctx)
+		buffers := new(rowBuffers)
+		for _, rank := range r.plan.Fetchers {
+			g.Go(func() error { return r.serveInput(ctx, rank, tag, buffers) })
+		}
+		g.Go(func() error { return work(ctx) })
+		return g.Wait()
+	}
+	if !slices.Contains(r.plan.Fetchers, r.world.Rank()) {
+		return work(ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	remote := &headFile{r: r, tag: tag, fail: cancel}
+	o := storage.ReadAhead(ctx, remote, r.inputBytes, int64(r.plan.Lanes)*fetchBytes)
+	s, err := r.job.readFrom(storage.File{Context: ctx, Object: timed{o, &r.fetched}})
+	if err == nil {
+		r.setSource(s)
+		err = work(ctx)
+		r.setSource(nil)
+	}
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+		return err
+	}
+	return r.world.Send(ctx, r.job.Head, tag) // ends serveInput
+}
+
+// serveInput answers the requests of a rank's headFile.
+func (r *Rank) serveInput(ctx context.Context, rank int, tag comm.Tag, buffers *rowBuffers) error {
+	for request := make([]byte, 12); ; {
+		if n, err := r.world.Recv(ctx, rank, tag, request); err != nil || n == 0 {
+			return err
+		}
+		r.probe.at("scatter", 0)
+		answer := buffers.get(1, int(binary.LittleEndian.Uint32(request[8:])))
+		stop := r.meter.time(read)
+		_, err := r.source.file.ReadAt(answer[0], int64(binary.LittleEndian.Uint64(request)))
+		if stop(); err == io.EOF {
+			err = ErrInputChanged
+		}
+		if err != nil {
+			return &raster.InputError{Name: r.job.Input.Name, Err: err}
+		}
+		if err := r.world.Send(ctx, rank, tag, answer...); err != nil {
+			return err
+		}
+		buffers.put(answer)
+	}
+}
+
+// headFile is the head's INPUT as a storage.Object, for ranges within the file.
+type headFile struct {
+	r    *Rank
+	tag  comm.Tag
+	fail func(error) // ends the work, since a decoder may take a failed read for damage that it can forgive
+	mu   sync.Mutex  // held from a request to its answer
+}
+
+func (f *headFile) Stat(context.Context) (storage.Info, error) {
+	return storage.Info{Size: f.r.inputBytes}, nil
+}
+
+func (f *headFile) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, err error) {
+	size := 0
+	for _, b := range bufs {
+		size += len(b)
+	}
+	request := binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(nil, uint64(at)), uint32(size))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err = f.r.world.Send(ctx, f.r.job.Head, f.tag, request); err == nil {
+		n, err = f.r.world.Recv(ctx, f.r.job.Head, f.tag, bufs...)
+	}
+	if err != nil {
+		f.fail(fmt.Errorf("fetch %d bytes of %s: %w", size, f.r.job.Input.Name, err))
+	}
+	return n, err
+}
+
+func (f *headFile) Close() error { return nil }
+
+// timed adds up the time of an object's reads.
+type timed struct {
+	storage.Object
+	sum *atomic.Int64
+}
+
+func (t timed) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	defer func(began time.Time) { t.sum.Add(int64(time.Since(began))) }(time.Now())
+	return t.Object.ReadAt(ctx, at, bufs...)
+}

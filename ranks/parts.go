@@ -1,0 +1,220 @@
+package ranks
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/comm"
+	"halorun/kernels"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+)
+
+// On several hosts a compressed OUTPUT is written in parts, so that no rank waits for the rows above its
+// own:
+//
+//	encode ──► shelf ──► sizes to the head ──► offsets from the head ──► write, or send to the head
+//
+// The head's writer advances only after all parts are in the file. Until then, a loss repeats these steps.
+
+// gatherOnShelf is gather for such an OUTPUT.
+func (r *Rank) gatherOnShelf(stage int) consumer {
+	r.out = new(outlet)
+	buffers := make([]encoded, r.plan.Lanes)
+	return func(lane int, tile kernels.Rows, rows [][]byte) (_ [][]byte, err error) {
+		if buffers[lane], err = r.encodeNew(buffers[lane], tile, rows); err != nil {
+			return nil, err
+		}
+		r.probe.at("gather", stage)
+		return rows, r.shelve(tile, buffers[lane])
+	}
+}
+
+// part is a run of segments on one member's shelf.
+type part struct {
+	kernels.Rows
+	Sizes []int  // of the segments in the file
+	Notes []byte // of all segments; see raster.Encoding
+}
+
+func (p part) bytes() (n int64) {
+	for _, size := range p.Sizes {
+		n += int64(size)
+	}
+	return n
+}
+
+// places is what the head answers.
+type places struct {
+	At map[int]int64 // the offset of each part, by its first row
+	outputOffer
+}
+
+// writeParts writes the segments of all members.
+func (r *Rank) writeParts(ctx context.Context, key []byte) error {
+	mine, err := r.listParts()
+	if err != nil {
+		return err
+	}
+	stop := r.meter.time(gather)
+	byMember, err := gatherAt(ctx, r.world, r.job.Head, mine)
+	all := slices.SortedFunc(slices.Values(slices.Concat(byMember...)), func(a, b part) int { return a.Lo - b.Lo })
+	var to places
+	if err == nil && r.isHead() {
+		to, err = r.place(all, key)
+	}
+	if err == nil {
+		err = broadcast(ctx, r.world, r.job.Head, &to)
+	}
+	if err == nil {
+		r.writes = r.isHead() || r.joinSink(to.outputOffer, key)
+		err = r.world.Barrier(ctx) // writing changes the file's identity
+	}
+	if stop(); err != nil {
+		return err
+	}
+	tag := r.tag()
+	if r.isHead() {
+		return r.joinParts(ctx, tag, all, mine, to)
+	}
+	if err := r.writeOwnParts(ctx, tag, mine, to); err != nil {
+		return err
+	}
+	if err := r.closeSink(); err != nil {
+		return err
+	}
+	return r.world.Send(ctx, r.job.Head, tag) // ends receiveParts
+}
+
+// listParts puts all of this member's rows on its shelf, and describes them.
+func (r *Rank) listParts() (parts []part, err error) {
+	plan, note := r.plan.Stages[len(r.plan.Stages)-1], raster.Named(r.job.Format).Writes.Note
+	var e encoded
+	for _, tile := range plan.heldBy(r.world.Rank()) {
+		if r.hasShelved(tile) {
+			continue
+		}
+		if e, err = r.heldTile(tile); err == nil {
+			err = r.shelve(tile, e)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	rows := plan.rowsOf(r.world.Rank(), r.plan.Lanes)
+	if r.isHead() { // it may have early segments of an epoch that wrote in order
+		rows = union(rows, r.plan.Done).without(rowSet{{Hi: r.sink.order.next}})
+	}
+	for _, run := range rows {
+		p := part{Rows: run}
+		for _, segment := range r.segmentsIn(run) {
+			size := r.shelf.size(segment.Lo) - note
+			if p.Notes, err = r.shelf.read(p.Notes, segment.Lo, size); err != nil {
+				return nil, err
+			}
+			p.Sizes = append(p.Sizes, size)
+		}
+		parts = append(parts, p)
+	}
+	return parts, nil
+}
+
+// place gives the sorted parts their offsets. It offers OUTPUT if any part may cover a whole block.
+func (r *Rank) place(all []part, key []byte) (to places, err error) {
+	first := r.sink.Writer.(*raster.SegmentWriter).Offset()
+	at, largest := first, int64(0)
+	to.At = make(map[int]int64)
+	for _, p := range all {
+		to.At[p.Lo], at, largest = at, at+p.bytes(), max(largest, p.bytes())
+	}
+	if largest >= max(r.probe.block(), storage.MarkBytes) {
+		to.outputOffer, err = r.offerOutput(key, first)
+	}
+	return to, err
+}
+
+// writeOwnParts writes this member's parts. The head gets the blocks that they share with other parts, and
+// everything if this member cannot open OUTPUT.
+func (r *Rank) writeOwnParts(ctx context.Context, tag comm.Tag, mine []part, to places) (err error) {
+	block := r.probe.block()
+	put := func(at int64, b []byte) error {
+		if r.isHead() || r.writes && int64(len(b)) == block {
+			return r.writeAt(at, b)
+		}
+		defer r.meter.time(gather)()
+		return r.world.Send(ctx, r.job.Head, tag, binary.LittleEndian.AppendUint64(nil, uint64(at)), b)
+	}
+	var b []byte
+	for _, p := range mine {
+		at := to.At[p.Lo]
+		for i, segment := range r.segmentsIn(p.Rows) {
+			if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			end := len(b) + p.Sizes[i]
+			if b, err = r.shelf.read(b, segment.Lo, 0); err != nil {
+				return err
+			}
+			rest := b[:end]
+			for len(rest) > 0 && (segment.Hi == p.Hi || int64(len(rest)) >= block-at%block) {
+				n := min(int64(len(rest)), block-at%block)
+				if err := put(at, rest[:n]); err != nil {
+					return err
+				}
+				at, rest = at+n, rest[n:]
+			}
+			if b = b[:len(rest)]; len(rest) < end {
+				copy(b, rest)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Rank) writeAt(at int64, b []byte) error {
+	defer r.meter.time(write)()
+	if r.probe.Wrote != nil {
+		r.probe.Wrote(raster.Extent{From: at, To: at + int64(len(b))})
+	}
+	if err := r.probe.fault("write"); err != nil {
+		return r.sink.failed(err)
+	}
+	return r.sink.failed(r.sink.file.WriteAt(r.life, at, b))
+}
+
+// joinParts waits on the head until all parts are in the file, and tells the writer of them.
+func (r *Rank) joinParts(ctx context.Context, tag comm.Tag, all, mine []part, to places) error {
+	g, ctx := errgroup.WithContext(ctx)
+	for m := range r.world.Size() {
+		g.Go(func() error {
+			if m == r.job.Head {
+				return r.writeOwnParts(ctx, tag, mine, to)
+			}
+			return r.receiveParts(ctx, tag, m)
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for _, p := range all {
+		if err := r.sink.Writer.(*raster.SegmentWriter).Skip(p.Lo, p.Sizes, p.Notes); err != nil {
+			return r.sink.failed(err)
+		}
+	}
+	return nil
+}
+
+func (r *Rank) receiveParts(ctx context.Context, tag comm.Tag, from int) error {
+	for b := make([]byte, 8+r.probe.block()); ; {
+		n, err := r.world.Recv(ctx, from, tag, b)
+		if err != nil || n == 0 {
+			return err
+		}
+		if err := r.writeAt(int64(binary.LittleEndian.Uint64(b)), b[8:n]); err != nil {
+			return err
+		}
+	}
+}

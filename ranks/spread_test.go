@@ -1,0 +1,83 @@
+package ranks_test
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"halorun/ranks"
+)
+
+// On several hosts, each byte of a compressed OUTPUT is written once, and each block by one member. Ranks
+// that can open it write nearly all their bytes themselves.
+func TestRanksWriteTheirParts(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 700, 1800, 3, 1)
+	for format, compression := range map[string]string{"tiff": "zstd", "png": "", "jpeg": "", "bmp": ""} {
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Format: format, Compression: compression}}
+		l := layout{setup: setup{size: 3, head: 3, threads: 2}, block: 1000, hosts: []string{"a", "b", "c", "d"}, lacks: []bool{false, true, false, false}}
+		got, writes, _ := runLayout(t, job, l)
+		slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.From, b.From) })
+		written := make([]int, 4)
+		for i, w := range writes {
+			written[w.member] += int(w.To - w.From)
+			if i > 0 && (w.From != writes[i-1].To || w.member != writes[i-1].member && w.From%l.block != 0) {
+				t.Fatalf("%s: %+v follows %+v", format, w, writes[i-1])
+			}
+		}
+		if !bytes.Equal(got, run(t, job, setup{size: 1})) || min(written[0], written[2]) < len(got)/5 || written[1] > 0 {
+			t.Errorf("%s: other bytes, or members wrote %v of %d", format, written, len(got))
+		}
+	}
+}
+
+// A head that alone has the files passes them on as they are, and decodes less than the other ranks.
+func TestHeadPassesOnCompressedBytes(t *testing.T) {
+	t.Parallel()
+	const width, height = 256, 8192
+	ppm := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, ppm, width, height, 3, 1)
+	in := inBlocks(t, ppm, "-c jpeg -t -w 64 -l 64")
+	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
+	s := setup{size: 4, private: true, tileRows: 16, reports: make([]*ranks.Report, 4)}
+	got := run(t, job, s)
+	st, err := os.Stat(in)
+	if err != nil || !bytes.Equal(got, run(t, job, setup{size: 1})) {
+		t.Fatal("other bytes", err)
+	}
+	if head := s.reports[0]; head.BytesSent > st.Size() || head.BytesReceived > int64(len(got)) || head.DecodedPixels >= width*height/4 || s.decoded() != width*height {
+		t.Errorf("files of %d and %d bytes, %d pixels decoded; the head: %+v", st.Size(), len(got), s.decoded(), head)
+	}
+}
+
+// Idle ranks take over the rows of a slow one, and no tile is computed twice.
+func TestIdleRanksTakeOver(t *testing.T) {
+	t.Parallel()
+	ppm := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, ppm, 48, 4800, 3, 1)
+	in := inBlocks(t, ppm, "-t -w 16 -l 32")
+	for format, op := range map[string]string{"ppm": "blur:size=5", "jpeg": "edges"} {
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Ops: []string{op}, Format: format}}
+		s := setup{size: 3, tileRows: 16, reports: make([]*ranks.Report, 3)}
+		got := runWorld(t, job, s, func(m int) member {
+			return member{host: fmt.Sprint(m), job: func(j ranks.Job) ranks.Job { return j }, probe: ranks.Probe{Block: 256, Gain: 1, At: func(step string, _ int) {
+				if m == 1 && step == "compute" {
+					time.Sleep(50 * time.Millisecond) // this is the slow host
+				}
+			}}}
+		})
+		var all ranks.Report
+		for _, r := range s.reports {
+			all.Add(r)
+		}
+		if !bytes.Equal(got, run(t, job, setup{size: 1})) || s.reports[1].Tiles >= all.Tiles/3 || all.TilesRedone > 0 {
+			t.Errorf("%s: other bytes, or the slow rank computed %d tiles: %+v", format, s.reports[1].Tiles, all)
+		}
+	}
+}

@@ -102,3 +102,22 @@ func TestCropOfWideRows(t *testing.T) {
 		t.Errorf("same bytes: %v; %d pixels read", bytes.Equal(got, want), s.decoded())
 	}
 }
+
+// Tiles that the file's orientation transposes give the pixels of strips, and a crop decodes only its own.
+func TestTransposedTiles(t *testing.T) {
+	t.Parallel()
+	ppm := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, ppm, 150, 110, 3, 3)
+	tiles, strips := inBlocks(t, ppm, "-t -w 32 -l 16"), inBlocks(t, ppm, "-r 8")
+	for _, orientation := range []string{"5", "6", "7", "8"} {
+		tool(t, "tiffset", "-s", "274", orientation, tiles)
+		tool(t, "tiffset", "-s", "274", orientation, strips)
+		for op, needed := range map[string]int64{"blur:size=5": 150 * 110, "crop:x=50,y=70,width=5,height=5": 32 * 16} {
+			job := ranks.Job{Input: ranks.File{Path: strips}, Recipe: ranks.Recipe{Format: "ppm", Ops: []string{op}}}
+			want, s := run(t, job, setup{size: 1}), setup{size: 3, hosts: 1, reports: make([]*ranks.Report, 3)}
+			if job.Input.Path = tiles; !bytes.Equal(run(t, job, s), want) || s.decoded() != needed {
+				t.Errorf("orientation %s, %s: other bytes, or %d pixels decoded", orientation, op, s.decoded())
+			}
+		}
+	}
+}

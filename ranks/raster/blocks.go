@@ -3,6 +3,7 @@ package raster
 import (
 	"cmp"
 	"io/fs"
+	"slices"
 
 	"halorun/ranks/raster/bands"
 )
@@ -60,6 +61,32 @@ func (b blocks) mirrored(from *Reader, orientation int) *blocks {
 	}
 	if b.Any() && orientation > 2 {
 		b.Top = (b.Height - from.info.Height%b.Height) % b.Height
+	}
+	return &b
+}
+
+// transposed returns the tiles of the upright picture, for the orientations 5 to 8.
+func (b blocks) transposed(from *Reader, orientation int) *blocks {
+	stored, n := b.mirrored(from, [...]int{1, 4, 3, 2}[orientation-transposed]), from.info.Channels
+	b.Grid = bands.Grid{Width: stored.Height, Height: stored.Width, Left: stored.Top, Top: stored.Left}
+	b.read = func(x, y int, dst [][]byte) error {
+		width, stride := len(dst[0])/n, len(dst)*n
+		tile := make([]byte, min(width, b.Width)*stride)
+		for at := 0; at < width; {
+			columns := min(width, stored.Around(bands.Span{Lo: x + at, Hi: x + at + 1}).Hi-x) - at
+			if err := stored.read(y, x+at, slices.Collect(slices.Chunk(tile[:columns*stride], stride))); err != nil {
+				return err
+			}
+			for i, row := range dst {
+				for c := range n {
+					for k := range columns {
+						row[(at+k)*n+c] = tile[k*stride+i*n+c]
+					}
+				}
+			}
+			at += columns
+		}
+		return nil
 	}
 	return &b
 }

@@ -33,6 +33,10 @@ func (h *header) orient(from *Reader) (access, need) {
 	switch a := from.access; {
 	case orientation <= 1:
 		return a, stream
+	case transposes(orientation) && a.blocks != nil && a.blocks.Any() && a.blocks.Width < h.Width:
+		b := a.blocks.transposed(from, orientation)
+		src := b.source(Info{Width: h.Height, Channels: h.Channels})
+		return access{blocks: b}, need{src.Least() + src.BandBytes(), src.Least()}
 	case transposes(orientation):
 	case a.direct() && a.blocks != nil:
 		return access{blocks: a.blocks.mirrored(from, orientation)}, need{}

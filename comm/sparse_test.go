@@ -35,7 +35,9 @@ func TestSparseConnections(t *testing.T) {
 	for _, n := range []int{2, 3, 7, 18, 65, 257} {
 		hub := []int{0, n / 2, n - 1}[n%3]
 		var ends atomic.Int64
-		commtest.Run(t, n, sparse(hub), func(ctx context.Context, w *comm.World) error {
+		// Hundreds of ranks in one process take seconds to close under the race detector.
+		o := commtest.Options{Memory: true, Config: func(c *comm.Config) { c.Sparse, c.Hub, c.HandshakeTimeout = true, hub, time.Minute }}
+		commtest.Run(t, n, o, func(ctx context.Context, w *comm.World) error {
 			mine := []byte{byte(w.Rank())}
 			_, err := w.GatherBytes(ctx, hub, mine, 1)
 			all, gatherErr := w.Allgather(ctx, mine)

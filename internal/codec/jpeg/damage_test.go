@@ -10,9 +10,10 @@ import (
 )
 
 // djpegDamaged is djpeg for damaged files. It returns nil if even djpeg refuses the file.
-func djpegDamaged(t testing.TB, file []byte) *picture {
+func djpegDamaged(t testing.TB, file []byte, env ...string) *picture {
 	t.Helper()
 	c := exec.Command("djpeg", "-pnm")
+	c.Env = append(c.Environ(), env...)
 	c.Stdin = bytes.NewReader(file)
 	out, err := c.Output()
 	if _, ended := err.(*exec.ExitError); err != nil && !ended {

@@ -14,10 +14,6 @@ import (
 	"halorun/comm/commtest"
 )
 
-func sparse(hub int) commtest.Options {
-	return commtest.Options{Memory: true, Config: func(c *comm.Config) { c.Sparse, c.Hub = true, hub }}
-}
-
 // shift sends each rank's number to the rank d positions after it.
 func shift(ctx context.Context, w *comm.World, d int) error {
 	n, got := w.Size(), []byte{0}

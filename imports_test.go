@@ -58,7 +58,7 @@ var mayImport = map[string][]string{
 	"halorun/bench/prices":                 {},
 	"halorun/bench/scaling":                {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/job", "halorun/launcher/jobs", "halorun/bench", "halorun/bench/plots", "halorun/bench/prices", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/raster"},
 	"halorun/ranks":                        {"halorun/comm", "halorun/kernels", "halorun/kernels/features", "halorun/ranks/ledger", "halorun/ranks/raster", "halorun/ranks/raster/bands", "halorun/ranks/storage", "halorun/ranks/storage/local"},
-	"halorun/ranks/folder":                 {"halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
+	"halorun/ranks/folder":                 {"halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
 	"halorun/kernels/features":             {"halorun/kernels/simd"},
 	"halorun/ranks/find":                   {"halorun/kernels/features"},
 	"halorun/ranks/find/index":             {"halorun/kernels/features", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage"},

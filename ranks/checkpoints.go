@@ -19,6 +19,8 @@ type Checkpoint struct {
 	Dir   string        `json:"dir"`   // the job's folder on this host
 	ID    ledger.JobID  `json:"id"`
 	Name  string        `json:"name"` // unique name of this attempt at the job
+	// Prefix begins Name in all attempts, if Dir also has the segments of other pictures.
+	Prefix string `json:"prefix,omitempty"`
 	// Resume means that the job uses the results of earlier attempts.
 	Resume bool `json:"resume"`
 }

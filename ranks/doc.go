@@ -40,7 +40,7 @@
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.
 //
-// When members join or leave on purpose, an epoch ends between two tiles (gate.go). Those that leave
+// When members join or leave on purpose, an epoch ends between two tiles (turns.go). Those that leave
 // take part in one more epoch, in which they give their results to the others (handover.go).
 //
 // The bytes of OUTPUT depend only on the picture, the chain and the output's options. They do not

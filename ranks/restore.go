@@ -58,6 +58,7 @@ func (r *Rank) viewLedger() ledgerView {
 	}
 	s := ledgerView{Writes: r.checkpoints.name + "."}
 	s.Seen, _ = ledger.Segments(r.checkpoints.Dir) // an unreadable folder counts as empty
+	s.Seen = slices.DeleteFunc(s.Seen, func(name string) bool { return !strings.HasPrefix(name, r.checkpoints.Prefix) })
 	for name := range r.ledgers {
 		s.Loaded = append(s.Loaded, name)
 	}

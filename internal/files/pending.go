@@ -143,6 +143,12 @@ func ResumePending(name, temp string) (*Pending, error) {
 	return &Pending{target: target, temp: temp, made: st}, nil
 }
 
+// Temporary returns a path for a temporary file of name that ResumePending accepts.
+func Temporary(name string, id [4]byte) (string, error) {
+	target, err := Target(name)
+	return beside(target) + hex.EncodeToString(id[:]), err
+}
+
 // isTemporary reports whether temp is a name that NewPending could have chosen for target. This
 // check protects other files, because temp may come from an untrusted source.
 func isTemporary(temp, target string) bool {

@@ -37,6 +37,8 @@ type manyRun struct {
 	id         journal.ID
 	temp       string // folder for temporary files
 	record     *jobRecord
+	drafts     *drafts
+	attempt    string
 	journal    *os.File
 	dispatcher *folder.Dispatcher
 	queued     int // pictures that this attempt has to do, so far
@@ -73,6 +75,9 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		} else {
 			r.report.Resumable = f.record.end(err)
 		}
+		if !r.report.Resumable || isA[*PicturesFailed](err) {
+			f.drafts.remove()
+		}
 	}()
 	r.Board.Describe(r.report.Job, observe.Picture{}, kernels.Record(r.report.Ops))
 	defer f.close()
@@ -101,7 +106,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 
 // newMany checks the Options, without opening any picture.
 func (r *run) newMany() (*manyRun, error) {
-	f := &manyRun{run: r, stdin: r.Stdin}
+	f := &manyRun{run: r, stdin: r.Stdin, attempt: NewID()}
 	var err error
 	if f.output, err = filepath.Abs(r.Output); err != nil {
 		return nil, err
@@ -185,7 +190,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	if f.index != nil {
 		remove = append(remove, f.into)
 	}
-	f.record.begin(remove)
+	f.drafts = f.newDrafts(f.record, remove)
 	if f.Many.Update {
 		if f.journal, err = f.openUpdates(); err != nil {
 			return err
@@ -216,13 +221,16 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	log, err := journal.Open(f.journal, f.id)
 	if err == nil {
 		begins := log.Bytes()
-		err = folder.Begin(log, NewID(), boot, version.Build())
+		err = folder.Begin(log, f.attempt, boot, version.Build())
 		if err == nil {
 			f.tally, err = f.newTally(ctx, begins)
 		}
 	}
 	if err == nil {
 		f.dispatcher = folder.NewDispatcher(f.folderJob(), log)
+		if f.record.isSaved() {
+			f.dispatcher.Keeper = f.drafts
+		}
 		f.Board.CountPixelsWith(f.dispatcher.Pixels)
 	}
 	if err != nil && !isA[*ranks.OutputError](err) {
@@ -259,7 +267,7 @@ func (f *manyRun) folderJob() folder.Job {
 	j := folder.Job{
 		Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe,
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
-		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Mode: f.record.checkpoint("").Mode, Every: f.Checkpoint.Every,
+		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Checkpoint: f.record.checkpoint(f.attempt),
 	}
 	if f.index != nil {
 		j.Features, j.Update = true, true // the checksums of outputs choose the sample for the model
@@ -300,6 +308,7 @@ func (o *Options) pictureMemory() int64 {
 // progress evaluates a rank's latest result.
 func (f *manyRun) progress(rank int, member uint32, host string, result []byte) {
 	f.Board.Progress(rank, member, host, result)
+	f.record.progress(member, result)
 	if f.follow() != nil {
 		return // errors of the journal are reported at the end of the job
 	}

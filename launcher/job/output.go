@@ -31,18 +31,7 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	failed := func(err error) error { return &ranks.OutputError{Name: r.Output, Err: err} }
 	o := storage.Options{Resume: record.leftover(), Private: p.alone}
 	o.Size, _ = p.Output.Size()
-	var target storage.Target
-	err := storage.ErrNoDraft
-	if o.Resume != "" && isDamaged(ctx, o.Resume) {
-		r.Log.Warn(fmt.Sprintf("the disk has damaged the unfinished %s; writing it again", r.Output))
-	} else {
-		target, err = local.Store{}.Create(ctx, r.Output, o)
-	}
-	if errors.Is(err, storage.ErrNoDraft) {
-		jobs.RemoveTemporary(o.Resume)
-		o.Resume = ""
-		target, err = local.Store{}.Create(ctx, r.Output, o)
-	}
+	target, err := r.createOutput(ctx, r.Output, o)
 	if errors.Is(err, local.ErrStream) {
 		// Open it here, because it may be a file of this process, such as /dev/stdout.
 		f, err := files.OpenStream(ctx, r.Output, os.O_WRONLY)
@@ -56,6 +45,23 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 		return nil, cmp.Or(context.Cause(ctx), failed(err))
 	}
 	return &output{File: ranks.File{Name: r.Output, Path: target.Draft()}, target: target}, nil
+}
+
+// createOutput continues the draft o.Resume if that is possible, and otherwise creates a new one.
+func (r *run) createOutput(ctx context.Context, path string, o storage.Options) (storage.Target, error) {
+	var target storage.Target
+	err := storage.ErrNoDraft
+	if o.Resume != "" && isDamaged(ctx, o.Resume) {
+		r.Log.Warn(fmt.Sprintf("the disk has damaged the unfinished %s; writing it again", path))
+	} else {
+		target, err = local.Store{}.Create(ctx, path, o)
+	}
+	if errors.Is(err, storage.ErrNoDraft) {
+		jobs.RemoveTemporary(o.Resume)
+		o.Resume = ""
+		target, err = local.Store{}.Create(ctx, path, o)
+	}
+	return target, err
 }
 
 // streamOutput returns an OUTPUT that is written in order to an open file.

@@ -252,7 +252,9 @@ func (k *jobRecord) progress(member uint32, result []byte) {
 func (k *jobRecord) count(member uint32, done, all int64, hasResults bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.rows[member], k.all = done, all
+	if k.Many == nil || all > 0 { // ranks do not know how many pictures are done
+		k.rows[member], k.all = done, all
+	}
 	if hasResults && !k.hasResults {
 		k.hasResults = true
 		k.steps <- func() bool {

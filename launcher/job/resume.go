@@ -93,10 +93,8 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 	if j.Output, err = filepath.Abs(r.Output); err != nil {
 		return nil, err
 	}
-	if r.Checkpoint.Full || j.Size <= smallInput {
-		if j.Full, err = fullSum(p.files.source); err != nil {
-			return nil, &raster.InputError{Name: r.Input, Err: err}
-		}
+	if j.Full, err = r.fullSum(p.files.source, j.Size); err != nil {
+		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
 	return j, nil
 }
@@ -104,7 +102,11 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 // smallInput is the size up to which a file always gets a full checksum.
 const smallInput = 64 << 20
 
-func fullSum(f io.ReaderAt) (string, error) {
+// fullSum returns a checksum of all of an input, or "" if a sample is enough.
+func (r *run) fullSum(f io.ReaderAt, size int64) (string, error) {
+	if !r.Checkpoint.Full && size > smallInput {
+		return "", nil
+	}
 	h := xxh3.New128()
 	if _, err := io.Copy(h, io.NewSectionReader(f, 0, 1<<62)); err != nil {
 		return "", err

@@ -3,9 +3,7 @@ package member
 import (
 	"context"
 	"encoding/json"
-	"errors"
 
-	"halorun/comm"
 	"halorun/launcher"
 	"halorun/ranks/folder"
 )
@@ -15,12 +13,12 @@ import (
 func runMany(self *launcher.Rank, inject *injector, r *program) error {
 	ended := make(chan struct{})
 	var failure error
+	replaced, quit := context.WithCancelCause(context.Background())
+	defer quit(nil)
 	for epoch := self.Membership; ; {
 		inject.enter(epoch)
-		e, err := newEpoch(self, epoch, r)
-		if err == nil {
-			err = errors.Join(r.many.Enter(self.Context(), self.Link(), e), epoch.Joined())
-		}
+		e := folder.Epoch{Epoch: r.epoch(self, epoch, quit), Number: epoch.Epoch, Member: self.Member, Rank: epoch.Rank, Host: epoch.Host, Size: epoch.Size}
+		err := r.many.Enter(self.Context(), self.Link(), e)
 		if err != nil && epoch.Context().Err() == nil {
 			return err
 		}
@@ -39,6 +37,8 @@ func runMany(self *launcher.Rank, inject *injector, r *program) error {
 			if err := epoch.Done(result); err != nil && epoch.Context().Err() == nil {
 				return err
 			}
+		case <-replaced.Done():
+			return context.Cause(replaced)
 		case <-epoch.Latest().Done():
 		}
 		if epoch, err = epoch.Next(self); err != nil {
@@ -46,30 +46,4 @@ func runMany(self *launcher.Rank, inject *injector, r *program) error {
 			return nil // all ranks have finished, or the launcher has ended the job
 		}
 	}
-}
-
-// newEpoch returns what large pictures need of an epoch.
-func newEpoch(self *launcher.Rank, epoch *launcher.Membership, r *program) (folder.Epoch, error) {
-	config, err := r.spec.Network.config(self, epoch)
-	return folder.Epoch{
-		Context: epoch.Context(), Number: epoch.Epoch, Member: self.Member, Rank: epoch.Rank, Host: epoch.Host, Size: epoch.Size, Ranks: epoch.Ranks, Head: epoch.Head,
-		Shrink: epoch.Shrink, Key: epoch.Key, Latest: epoch.Latest(), Leaving: epoch.Leaving, Drained: func() { tellDrained(self, r) },
-		Join: func(ctx context.Context) (*comm.World, error) {
-			joining, cancel := context.WithCancel(ctx)
-			defer cancel()
-			defer context.AfterFunc(epoch.Latest(), cancel)()
-			w, err := comm.Join(joining, config)
-			if err != nil {
-				return nil, err
-			}
-			// If a rank is lost, calls that wait for any rank end at once.
-			context.AfterFunc(ctx, func() { w.Lose(epoch.Rank, context.Cause(ctx)) })
-			self.OnPause(w.Suspend)
-			return w, nil
-		},
-		Stuck: func(lost *comm.RankError) {
-			// An error means that the agent is gone.
-			_ = epoch.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), launcher.StatusRanks, lost.Error())
-		},
-	}, err
 }

@@ -34,8 +34,11 @@ func rankMain(ctx context.Context, began time.Time) error {
 	if err != nil {
 		return err
 	}
-	spec.Job.Checkpoint = localCheckpoint(spec.Job.Checkpoint)
-	if c := spec.Job.Checkpoint; c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
+	c := &spec.Job.Checkpoint
+	if spec.Folder != nil {
+		c = &spec.Folder.Checkpoint
+	}
+	if *c = localCheckpoint(*c); c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
 		// On other hosts the launcher does not remove old jobs, so one rank does.
 		go jobs.Prune(filepath.Dir(c.Dir), filepath.Base(c.Dir), began)
 	}

@@ -130,7 +130,8 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 	a.job = folder.Job{
 		Output: out, Temp: filepath.Join(out, folder.TempName("12345678")),
 		Recipe:  ranks.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: p.ops, Quality: 90},
-		Threads: s.threads, Large: s.large, Memory: folder.DefaultMemory, Mode: ranks.CheckpointEvery, Every: time.Hour,
+		Threads: s.threads, Large: s.large, Memory: folder.DefaultMemory,
+		Checkpoint: ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: time.Hour, Dir: log.Name() + "-ledger", Name: fmt.Sprint(time.Now().UnixNano()), Resume: true},
 	}
 	if change != nil {
 		change(&a.job)
@@ -320,8 +321,13 @@ func (a *attempt) beginEpoch() {
 	boards, memory := make(map[int]*commtest.Bootstrap), new(commtest.Memory)
 	for rank, p := range a.seats {
 		joined := 0
-		p.enter <- folder.Epoch{
-			Context: ctx, Latest: ctx, Number: number, Member: p.id, Rank: rank, Host: hosts[rank], Size: n, Ranks: a.setup.size, Head: a.setup.head, Key: key,
+		p.enter <- folder.Epoch{Number: number, Member: p.id, Rank: rank, Host: hosts[rank], Size: n, Epoch: ranks.Epoch{
+			Context: ctx, Latest: ctx, Ranks: a.setup.size, Head: a.setup.head, Key: key, Joined: func() error { return nil },
+			Lose: func(w *comm.World) {
+				if ctx.Err() != nil {
+					w.Lose(rank, ctx.Err())
+				}
+			},
 			Join: func(ctx context.Context) (*comm.World, error) {
 				joined++
 				mu.Lock()
@@ -333,13 +339,9 @@ func (a *attempt) beginEpoch() {
 					Transport: memory, NoEncrypt: true,
 				}
 				mu.Unlock()
-				w, err := comm.Join(ctx, c)
-				if err == nil {
-					context.AfterFunc(ctx, func() { w.Lose(rank, context.Cause(ctx)) })
-				}
-				return w, err
+				return comm.Join(ctx, c)
 			},
 			Stuck: func(err *comm.RankError) { a.t.Errorf("rank %d of epoch %d is stuck: %v", rank, number, err) },
-		}
+		}}
 	}
 }

@@ -24,14 +24,11 @@ func (d *Dispatcher) deal() {
 	if d.failure != nil || d.ended {
 		return
 	}
-	if d.paused != nil && !slices.Contains(d.large, d.paused.ticket) {
-		d.discardPaused()
-	}
 	d.drain()
 	for len(d.requests) > 0 && (d.dealAlone() || d.dealNext()) {
 	}
 	d.dealLarge()
-	if d.complete && d.settled() && len(d.large) == 0 && d.together == nil {
+	if d.failure == nil && d.complete && d.settled() && len(d.large) == 0 && d.together == nil {
 		d.ended = true
 		d.requests = nil
 		for _, s := range d.services {

@@ -15,6 +15,9 @@ import (
 // Dispatcher deals out pictures to members and records how they end. Its methods are safe for
 // concurrent use.
 type Dispatcher struct {
+	// Keeper may be set before the first call of Serve. Without it, no unfinished output outlasts Close.
+	Keeper Keeper
+
 	job    *Job
 	key    []byte // for storage.Identify
 	store  store
@@ -43,8 +46,6 @@ type Dispatcher struct {
 	failure  error
 	failed   chan struct{} // closed when failure is set
 	together *together     // the large picture at work, or nil
-	paused   *together     // one of large whose members keep their tiles for the next epoch, or nil
-	gone     uint32        // the latest epoch that has ended
 	blame    blame
 	outputs  sync.WaitGroup // outputs of large pictures that are being created or committed
 }
@@ -55,7 +56,6 @@ type ticket struct {
 	window    int           // see queue
 	suspicion               // zero if no rank was lost with it
 	job       *largeJob     // nil unless the picture is large
-	tries     int           // how often broken connections have stopped the large picture
 	done      func(*Record) // may be nil; gets nil if Stop was called before a member began
 	cancelled bool
 	finished  bool
@@ -191,7 +191,7 @@ func (d *Dispatcher) cancel(t *ticket) {
 	case t.by != nil:
 		t.by.post(order{Kind: orderCancel, N: t.N})
 	case d.together != nil && d.together.ticket == t:
-		d.together.over(order{Kind: orderOver})
+		d.forgetLarge(false)
 	case t.job != nil:
 		d.large = without(d.large, t)
 	case t.deaths > 0:
@@ -234,9 +234,6 @@ func (d *Dispatcher) lose(s *service, err error) {
 	delete(d.services, s.member)
 	d.requests = slices.DeleteFunc(d.requests, func(r *request) bool { return r.by == s })
 	died := !errors.Is(err, context.Canceled)
-	if died {
-		d.gone = max(d.gone, s.place.Epoch)
-	}
 	for _, t := range s.tickets() {
 		d.release(t)
 		if died {

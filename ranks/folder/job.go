@@ -47,8 +47,8 @@ type Job struct {
 	// the job.
 	Serves bool `json:"serves"`
 
-	Mode  string        `json:"mode"`  // one of the Checkpoint modes of package ranks
-	Every time.Duration `json:"every"` // interval in mode ranks.CheckpointEvery
+	// Checkpoint is for the journal, and for the tiles of large pictures.
+	ranks.Checkpoint `json:"checkpoint"`
 }
 
 // Defaults and minimum for pictures that one lane computes alone.

@@ -3,12 +3,11 @@ package folder
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/backlog"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // newLargeJob returns the job in which all members compute a large picture.
@@ -35,125 +34,177 @@ type memoryError struct{ error }
 
 func (e *memoryError) Unwrap() error { return e.error }
 
-// runLarge computes this member's part of a large picture until the Dispatcher ends it.
-func (m *Member) runLarge(ctx context.Context, l *largeJob, over <-chan *order) {
-	epoch := m.epochs.get()
-	alive, lost := context.WithCancel(ctx) // ends with the epoch
-	defer lost()
-	mine, cancel := context.WithCancel(alive) // ends with the picture
-	defer cancel()
-	type part struct {
-		world *comm.World
-		err   error
-	}
-	done := make(chan part, 1)
+// portion is what a member has of the present large picture.
+type portion struct {
+	*ranks.Rank
+	turns  ranks.Turns
+	ctx    context.Context // ends with the picture
+	cancel context.CancelFunc
+	prefix string // of its segments in the ledger
+}
+
+// sharing follows a member's orders about large pictures, one after the other. Its methods do not wait for
+// that, because small pictures go on meanwhile.
+type sharing struct {
+	*Member
+	ctx     context.Context
+	cancel  context.CancelFunc
+	steps   *backlog.Backlog[func()]
+	present *portion // nil between pictures
+}
+
+func (m *Member) newSharing(ctx context.Context) *sharing {
+	s := &sharing{Member: m, steps: backlog.New[func()]()}
+	s.ctx, s.cancel = context.WithCancel(ctx)
 	go func() {
-		var p part
-		v := verdict{Failed: failed(l.Entry, errEpoch), Echo: true, Gone: true}
-		if epoch.Number == l.Epoch {
-			stop := context.AfterFunc(epoch.Context, lost)
-			var damage raster.Damage
-			p.err = l.Entry.limit(mine, 0, func(ctx context.Context) (err error) {
-				p.world, damage, err = m.runPart(alive, ctx, &epoch, l)
-				return err
-			})
-			stop()
-			v = m.verdict(l, p.err)
-			v.Damage = damage
-			// The epoch ends a moment before mine does. A later epoch ends only the attempt to connect.
-			ended := mine.Err() != nil || epoch.Context.Err() != nil || p.world == nil && epoch.Latest.Err() != nil
-			v.Echo = v.Echo || p.err != nil && ended
-			v.Gone = v.Echo && epoch.Latest.Err() != nil
+		for step, ok := s.steps.Take(); ok; step, ok = s.steps.Take() {
+			step()
 		}
-		_ = send(ctx, m.link, &report{Kind: tellVerdict, Verdict: &v}) // an error means that the link has ended
-		done <- p
 	}()
-	var o *order
-	select {
-	case o = <-over:
-	case <-ctx.Done():
-		o = new(order)
+	return s
+}
+
+// enter begins a picture, or continues it in another epoch.
+func (s *sharing) enter(l *largeJob) {
+	if s.present == nil {
+		s.present = &portion{Rank: ranks.New(time.Now(), s.probe), prefix: l.Job.Checkpoint.Prefix}
+		s.present.ctx, s.present.cancel = context.WithCancel(s.ctx)
 	}
-	if !o.Keep {
+	p := s.present
+	s.steps.Put(func() { s.turn(p, l) })
+}
+
+// turn starts the work in an epoch, which ends with one verdict. All members must connect, even if the
+// picture is over by then.
+func (s *sharing) turn(p *portion, l *largeJob) {
+	s.meter.setShare(p.Rank)
+	tell := func(r report) { _ = send(s.ctx, s.link, &r) } // an error means that the link has ended
+	epoch := s.epochs.get()
+	if epoch.Number != l.Epoch {
+		tell(report{Kind: tellVerdict, Verdict: &verdict{N: l.Entry.N, Epoch: l.Epoch}})
+		return
+	}
+	e := epoch.Epoch
+	e.Drained = func() { tell(report{Kind: tellHanded}) }
+	e.Stuck = func(lost *comm.RankError) {
+		select {
+		case <-p.ctx.Done():
+		case <-e.Latest.Done():
+		case <-time.After(causeTime):
+			epoch.Stuck(lost)
+		}
+	}
+	conclude := func(err error) {
+		v := verdict{Done: err == nil}
+		if err != nil && p.ctx.Err() == nil && !e.Recovers(err) {
+			v = s.job.verdict(l.Entry, err)
+		}
+		v.N, v.Epoch, v.Damage = l.Entry.N, l.Epoch, p.Result().Damage
+		tell(report{Kind: tellVerdict, Verdict: &v})
+	}
+	joining, joined := either(e.Latest, s.ctx)
+	defer joined()
+	entered := e
+	entered.Latest = joining
+	if err := p.turns.Enter(entered, l.Job, func(ctx context.Context, w *comm.World, job ranks.Job) {
+		ctx, cancel := either(ctx, p.ctx)
+		defer cancel()
+		err := l.Entry.limit(ctx, 0, func(ctx context.Context) error { return s.run(ctx, p, l, w, e.Key, job) })
+		if err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+		conclude(err)
+	}); err != nil {
+		conclude(err)
+	}
+}
+
+// causeTime is how long a member waits before it reports a broken connection. The picture may have failed
+// on the other rank, which is no reason to replace that rank.
+const causeTime = 5 * time.Second
+
+// either returns a context that ends with a or b.
+func either(a, b context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(a)
+	stop := context.AfterFunc(b, cancel)
+	return ctx, func() {
+		stop()
 		cancel()
 	}
-	p := <-done
-	if broken := new(comm.RankError); o.Stuck && errors.As(p.err, &broken) {
-		epoch.Stuck(broken)
-	}
-	if p.world != nil {
-		p.world.Abandon()
-	}
 }
 
-// yield lets the lanes finish their present tiles of a large picture, and tells the Dispatcher.
-func (m *Member) yield(ctx context.Context, gate *ranks.Gate) {
-	gate.Close(ctx)
-	_ = send(ctx, m.link, &report{Kind: tellYielded}) // an error means that the link has ended
-}
-
-// share returns what this member has of the present large picture.
-func (m *Member) share() *ranks.Rank {
-	m.meter.mu.Lock()
-	defer m.meter.mu.Unlock()
-	if m.meter.share == nil {
-		m.meter.share = ranks.New(time.Now(), m.probe)
-	}
-	return m.meter.share
-}
-
-// forgetLarge drops what this member has of a large picture.
-func (m *Member) forgetLarge() {
-	m.meter.mu.Lock()
-	r := m.meter.share
-	m.meter.addShare(&m.meter.large)
-	m.meter.share = nil
-	m.meter.mu.Unlock()
-	if r != nil {
-		r.Close()
-	}
-}
-
-var errEpoch = fmt.Errorf("another epoch has begun: %w", context.Canceled)
-
-// runPart computes this member's part of a large picture in a world made for it, which the caller
-// must abandon. All members must join, even if the picture is over by then.
-func (m *Member) runPart(alive, ctx context.Context, epoch *Epoch, l *largeJob) (world *comm.World, damage raster.Damage, err error) {
-	world, err = epoch.Join(alive)
-	if err != nil {
-		return nil, 0, fmt.Errorf("connect all ranks for a large picture: %w", err)
-	}
-	job := l.Job
-	job.Ranks, job.Head, job.Leaving, job.Shrink = epoch.Ranks, epoch.Head, epoch.Leaving, epoch.Shrink
-	job.Drained = func() { _ = send(ctx, m.link, &report{Kind: tellHanded}) } // after an error, the next epoch tells it
+// run computes this member's part with the lanes and the memory that small pictures leave.
+func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.World, key []byte, job ranks.Job) error {
 	if l.Share {
 		job.Threads = max(1, job.Threads-1)
-		half := m.job.Memory / 2
-		if err := m.memory.Acquire(ctx, half); err != nil {
-			return world, 0, context.Cause(ctx)
+		half := s.job.Memory / 2
+		if err := s.memory.Acquire(ctx, half); err != nil {
+			return context.Cause(ctx)
 		}
-		defer m.memory.Release(half)
+		defer s.memory.Release(half)
 	}
-	m.atPicture(l.Entry)
-	r := m.share()
-	defer m.follow(ctx, l.Entry, r)()
-	err = r.Run(ctx, world, epoch.Key, job)
-	return world, r.Result().Damage, err
+	job.Checkpoint.Dir = s.job.Dir // on this host
+	s.atPicture(l.Entry)
+	defer s.follow(ctx, l.Entry, p.Rank)()
+	return p.Run(ctx, w, key, job)
 }
 
-// verdict returns what the Dispatcher needs to know about the end of this member's part.
-func (m *Member) verdict(l *largeJob, err error) verdict {
-	if err == nil {
-		return verdict{}
+// end ends the work on the present picture. Its ledger stays unless the picture is over.
+func (s *sharing) end(over bool) {
+	p := s.present
+	if s.present = nil; p == nil {
+		return
 	}
-	var lost *comm.RankError
-	var out *ranks.OutputError
-	v := verdict{Failed: failed(l.Entry, err)}
-	switch {
-	case errors.As(err, &out):
-		v.Fatal = m.job.fatal(err) != nil
-	case errors.As(err, &lost), errors.Is(err, context.Canceled):
-		v.Echo = true
+	p.cancel()
+	s.steps.Put(func() {
+		p.turns.End()
+		s.meter.setShare(nil)
+		_ = s.epochs.get().Joined() // see Member.Enter; an error means that the agent is gone
+		if p.Close(); over {
+			s.job.removeLedger(p.prefix)
+		}
+	})
+}
+
+// close ends all work and waits for it.
+func (s *sharing) close() {
+	s.cancel()
+	s.end(false)
+	done := make(chan struct{})
+	s.steps.Put(func() { close(done) })
+	<-done
+	s.steps.Close()
+	select {
+	case <-s.ended:
+		s.job.removeLedger(ledgerPrefix) // of pictures that have changed since an earlier attempt
+	default:
 	}
-	return v
+}
+
+// setShare makes r, which may be nil, the work on the present large picture.
+func (m *meter) setShare(r *ranks.Rank) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.share != r {
+		m.addShare(&m.large)
+		m.share = r
+	}
+}
+
+// shared returns the result of the present large picture so far, or nil.
+func (m *meter) shared() *ranks.Result {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.share == nil {
+		return nil
+	}
+	return m.share.Result()
+}
+
+// verdict returns what the Dispatcher needs to know about the failure of a large picture.
+func (j *Job) verdict(e *Entry, err error) verdict {
+	if errors.Is(err, ranks.ErrInputChanged) {
+		err = errChanged // a later attempt begins again
+	}
+	return verdict{Failed: failed(e, err), Fatal: j.fatal(err) != nil}
 }

@@ -125,11 +125,8 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 
 // listen follows the Dispatcher's orders until there are no more pictures.
 func (m *Member) listen(ctx context.Context) error {
-	var large sync.WaitGroup
-	defer m.forgetLarge()
-	defer large.Wait()
-	var over chan *order // to the large picture at work
-	var gate *ranks.Gate // of that picture
+	large := m.newSharing(ctx)
+	defer large.close()
 	for {
 		b, err := m.link.Recv(ctx)
 		if err != nil {
@@ -159,16 +156,9 @@ func (m *Member) listen(ctx context.Context) error {
 		case orderCancel:
 			m.cancel(o.N)
 		case orderLarge:
-			next := make(chan *order, 1)
-			over, gate = next, ranks.NewGate()
-			o.Large.Job.Gate = gate
-			large.Go(func() { m.runLarge(ctx, o.Large, next) })
-		case orderOver:
-			over <- &o
-		case orderYield:
-			go m.yield(ctx, gate)
+			large.enter(o.Large)
 		case orderForget:
-			m.forgetLarge()
+			large.end(true)
 			if e := m.epochs.get(); o.Keep && e.Rank == e.Head {
 				m.meter.pictures.Add(1)
 			}
@@ -252,11 +242,19 @@ type Result struct {
 	ranks.Usage
 	Epoch    uint32 `json:"epoch"`    // latest epoch
 	Pictures int64  `json:"pictures"` // finished by this member
+
+	// Of the present large picture:
+	Kept       int64  `json:"kept,omitempty"`
+	Checkpoint string `json:"checkpoint,omitempty"`
 }
 
 // Result returns the results so far. It may be called at any time.
 func (m *Member) Result() *Result {
-	return &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Pictures: m.meter.pictures.Load()}
+	r := &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Pictures: m.meter.pictures.Load()}
+	if large := m.meter.shared(); large != nil {
+		r.Kept, r.Checkpoint = large.Kept, large.Checkpoint
+	}
+	return r
 }
 
 // meter adds up times. It is safe for concurrent use.

@@ -141,10 +141,6 @@ func (s *service) handle(r *report) error {
 			s.release(t)
 			s.again(t)
 		}
-	case tellYielded:
-		if g := s.together; g != nil && g.yielded != nil {
-			g.yielded[s] = true
-		}
 	case tellHanded:
 		s.holds = false
 	case tellVerdict:

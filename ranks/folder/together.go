@@ -9,213 +9,176 @@ import (
 	"halorun/ranks/raster"
 )
 
-// together is a large picture that all members of an epoch compute. Dispatcher.mu guards it.
+// together is the large picture that all members compute. Dispatcher.mu guards it.
 type together struct {
 	*ticket
 	dispatcher *Dispatcher
 	began      time.Time
-	epoch      uint32
 	out        *pending
-	members    []*service
 	parts      map[*service]float64 // what each member has done of the picture
-	waits      map[*service]bool    // members whose verdict is missing
-	yielded    map[*service]bool    // members that begin no more tiles; nil before orderYield
-	begun      bool                 // the members know of the picture
-	told       bool                 // they know that it is over
-	sum        verdict              // the first failure, or one that only follows from another
 	damage     raster.Damage        // of the input
-	lost       bool                 // a member was lost
-	struck     map[string]bool      // the hosts of members that died
+	busy       bool                 // the output is being opened or committed
+	failure    *Record              // the first one
+
+	// For the latest epoch whose members were told of the picture:
+	epoch   uint32
+	members []*service
+	waits   map[*service]bool // members whose verdict is missing
+	done    int               // how many have finished their parts
+	struck  map[string]bool   // the hosts of members that died
 }
 
-// dealLarge begins or continues a large picture if the members are ready for it. d.mu must be held.
+// dealLarge takes the next step with large pictures. d.mu must be held.
 func (d *Dispatcher) dealLarge() {
-	if d.together == nil && d.paused == nil && (len(d.large) == 0 || d.complete && !d.settled()) {
+	if g := d.together; g != nil && !g.busy {
+		g.advance()
+	}
+	if d.together != nil || d.failure != nil || len(d.large) == 0 || d.complete && !d.settled() {
 		return
 	}
-	// All members of the latest epoch must be there.
+	t := slices.MinFunc(d.large, func(a, b *ticket) int { return a.N - b.N })
+	g := &together{ticket: t, dispatcher: d, began: time.Now(), parts: make(map[*service]float64), busy: true}
+	d.large, d.together, t.part = without(d.large, t), g, 0
+	d.outputs.Go(g.open)
+}
+
+// latest returns the members of the latest epoch, or nil unless all of them are there.
+func (d *Dispatcher) latest() (members []*service) {
 	var epoch place
 	for _, s := range d.services {
 		if s.place.Epoch > epoch.Epoch {
-			epoch = s.place
+			epoch, members = s.place, nil
 		}
-	}
-	waits, members := make(map[*service]bool), []*service(nil)
-	for _, s := range d.services {
 		if s.place.Epoch == epoch.Epoch {
-			waits[s] = true
 			members = append(members, s)
 		}
 	}
-	if epoch.Epoch <= d.gone || len(waits) != epoch.Size {
-		return
+	if len(members) != epoch.Size {
+		return nil
 	}
-	if g := d.together; g != nil {
-		if g.epoch < epoch.Epoch {
-			g.yield()
-		}
-		return
-	}
-	g := &together{dispatcher: d, began: time.Now(), epoch: epoch.Epoch, members: members, parts: make(map[*service]float64), waits: waits, struck: make(map[string]bool)}
-	if p := d.paused; p != nil {
-		g.ticket, g.out, g.began, g.parts, g.damage = p.ticket, p.out, p.began, p.parts, p.damage
-	} else {
-		g.ticket = slices.MinFunc(d.large, func(a, b *ticket) int { return a.N - b.N })
-		g.part = 0
-	}
-	for _, s := range members {
-		s.holds = s.holds || !s.place.Leaving
-	}
-	d.large, d.together, d.paused = without(d.large, g.ticket), g, nil
-	job := *g.job
-	job.Epoch, job.Share = epoch.Epoch, !d.complete || !d.settled()
-	d.outputs.Go(func() { g.start(&job) })
+	return members
 }
 
-// start creates the output if necessary, and tells the members to begin.
-func (g *together) start(job *largeJob) {
+// open prepares the output and the checkpoints.
+func (g *together) open() {
 	d := g.dispatcher
-	out, err := g.out, error(nil)
-	if out == nil {
-		out, err = d.store.prepare(g.Entry, job.Bytes)
-	}
+	out, err := d.openLarge(d.store.ctx, g.job)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	g.out = out
-	if err != nil {
-		err = &ranks.OutputError{Name: g.Out, Err: err}
-		g.sum = verdict{Failed: failed(g.Entry, err), Fatal: d.job.fatal(err) != nil}
-		clear(g.waits)
+	if g.out, g.busy = out, false; err != nil {
+		g.fail(d.job.verdict(g.Entry, err))
 	}
-	if g.cancelled {
-		clear(g.waits)
-	}
-	if len(g.waits) == 0 {
-		g.end()
-		return
-	}
-	job.Job.Output.Path = out.Draft()
-	for _, s := range g.members {
-		s.post(order{Kind: orderLarge, Large: job})
-	}
-	g.begun = true
-	if g.lost {
-		g.over(order{Kind: orderOver})
+	d.deal()
+}
+
+// advance ends the picture, or tells the members of a new epoch of it.
+func (g *together) advance() {
+	d := g.dispatcher
+	switch {
+	case g.failure != nil || g.cancelled:
+		if len(g.waits) == 0 {
+			g.out.abort()
+			g.conclude(g.failure)
+		}
+	case g.done > 0 && g.done == len(g.members):
+		g.busy = true
+		d.outputs.Go(g.commit)
+	default:
+		// After a loss, the verdicts show who has died.
+		if m := d.latest(); m != nil && m[0].place.Epoch > g.epoch && (m[0].place.Planned || len(g.waits) == 0) {
+			g.enter(m)
+		}
 	}
 }
 
-// over tells the members, once, that the picture is over. They leave its world only then, so that no
-// member takes another's end for a loss.
-func (g *together) over(o order) {
-	if g.told || !g.begun {
+// enter lets the members of an epoch compute the picture, unless it has ended too many ranks.
+func (g *together) enter(members []*service) {
+	d := g.dispatcher
+	if g.strike(g.struck); g.guilty(d.job) {
+		g.fail(verdict{Failed: g.record(g.Entry)})
+		g.advance()
 		return
 	}
-	g.told = true
-	for _, s := range g.members {
-		s.post(o)
+	g.epoch, g.members, g.done = members[0].place.Epoch, members, 0
+	g.waits, g.struck = make(map[*service]bool), make(map[string]bool)
+	job := *g.job
+	job.Epoch, job.Share = g.epoch, !d.complete || !d.settled()
+	for _, s := range members {
+		g.waits[s], s.holds = true, s.holds || !s.place.Leaving
+		s.post(order{Kind: orderLarge, Large: &job})
 	}
 }
 
 // hear handles a member's verdict.
 func (g *together) hear(s *service, v *verdict) {
-	if !g.waits[s] {
+	if !g.waits[s] || v.N != g.N {
 		return
 	}
-	delete(g.waits, s)
-	g.damage = max(g.damage, v.Damage)
-	if v.Gone {
-		g.dispatcher.gone = max(g.dispatcher.gone, g.epoch)
+	if g.damage = max(g.damage, v.Damage); v.Failed != nil {
+		g.fail(*v)
 	}
-	if v.Failed != nil && (g.sum.Failed == nil || g.sum.Echo && !v.Echo) {
-		g.sum = *v
-	}
-	if v.Failed != nil && !v.Echo || v.Gone {
-		g.over(order{Kind: orderOver})
-	}
-	if len(g.waits) == 0 {
-		g.end()
+	if v.Epoch == g.epoch {
+		if delete(g.waits, s); v.Done {
+			g.done++
+		}
 	}
 }
 
 // lose handles the end of a member.
 func (g *together) lose(s *service, died bool, how error) {
-	if !g.waits[s] {
-		return
-	}
-	delete(g.waits, s)
-	g.lost = true
-	if died {
+	if g.waits[s] && died {
 		g.struck[s.place.Host] = true
 		g.dispatcher.suspect(g.ticket, s.member, how)
 	}
-	g.over(order{Kind: orderOver})
-	if len(g.waits) == 0 && g.begun {
-		g.end()
+	delete(g.waits, s)
+}
+
+// fail gives up the picture. If the failure ends the job, the tiles stay for a later attempt.
+func (g *together) fail(v verdict) {
+	if d := g.dispatcher; v.Fatal {
+		d.fail(&ranks.OutputError{Name: d.job.Output, Err: errors.New(v.Failed.Reason)})
+	} else if g.failure == nil {
+		g.failure = v.Failed
+		d.forgetLarge(false)
 	}
 }
 
-// end handles the end of a picture when all verdicts are known.
-func (g *together) end() {
-	d := g.dispatcher
-	broken := g.sum.Failed != nil && g.sum.Echo && !g.lost && d.gone < g.epoch
-	if broken && g.tries < len(retryPauses) {
-		g.tries++
-		broken = false
+// forgetLarge tells the members to drop what they have of a large picture. d.mu must be held.
+func (d *Dispatcher) forgetLarge(done bool) {
+	for _, s := range d.services {
+		s.holds = false
+		s.post(order{Kind: orderForget, Keep: done})
 	}
-	if broken {
-		// The members' connections are broken, but all members live. The launcher decides which one to
-		// replace, and begins another epoch.
-		d.gone = g.epoch
-	}
-	g.over(order{Kind: orderOver, Keep: g.sum.Failed == nil && !g.lost, Stuck: broken})
-	if !g.cancelled && !g.lost && g.sum.Failed == nil {
-		d.forgetLarge(true)
-		d.outputs.Go(g.commit)
-		return
-	}
-	d.together, d.paused = nil, g
-	if g.lost || g.yielded != nil {
-		g.strike(g.struck)
-	}
-	if !g.lost && d.gone < g.epoch { // only a later epoch can continue it
-		d.discardPaused()
-	}
-	switch {
-	case g.sum.Fatal:
-		d.fail(&ranks.OutputError{Name: d.job.Output, Err: errors.New(g.sum.Failed.Reason)})
-	case g.sum.Failed != nil && !g.sum.Echo:
-		g.conclude(g.sum.Failed)
-	default:
-		d.again(g.ticket)
-	}
-	d.deal()
+	d.drain()
 }
 
 // commit gives the output its name and records the picture.
 func (g *together) commit() {
 	d := g.dispatcher
 	r := *g.job.Record
-	err := g.out.commit(&r)
+	err := g.job.checkInput(d.store.ctx)
+	if err == nil {
+		if err = g.out.commit(&r); err != nil {
+			err = &ranks.OutputError{Name: g.Out, Err: err}
+		}
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.together = nil
-	if err != nil {
-		g.out.abort()
-		err = &ranks.OutputError{Name: g.Out, Err: err}
-		if fatal := d.job.fatal(err); fatal != nil {
-			d.fail(fatal)
-		} else {
-			g.conclude(failed(g.Entry, err))
-		}
+	if g.busy = false; err != nil {
+		g.fail(d.job.verdict(g.Entry, err))
 	} else {
 		r.Notices = slices.Concat(r.Notices, raster.DamageNotices(g.damage))
 		g.conclude(&r)
+		d.forgetLarge(true)
 	}
 	d.deal()
 }
 
-// conclude completes and adds the record of the picture.
+// conclude ends the picture, and completes and adds its record.
 func (g *together) conclude(r *Record) {
+	if g.dispatcher.together = nil; g.cancelled {
+		return
+	}
 	from := g.job.Record
 	r.Size, r.Sample, r.Rank, r.Seconds = from.Size, from.Sample, from.Rank, time.Since(g.began).Seconds()
 	g.dispatcher.conclude(g.ticket, r)

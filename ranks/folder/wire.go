@@ -33,7 +33,6 @@ const (
 	tellLarge   = "large"   // returns a large picture
 	tellVerdict = "verdict" // says how this member's part of a large picture ended
 	tellReturn  = "return"  // returns a picture that this member has not begun, because it leaves
-	tellYielded = "yielded" // answers orderYield
 	tellHanded  = "handed"  // this member has handed over its tiles of a large picture
 	tellPong    = "pong"    // answers orderPing
 	tellPart    = "part"    // says how much of a picture this member has done
@@ -60,9 +59,7 @@ const (
 	orderWelcome = "welcome" // the first one
 	orderAnswer  = "answer"  // answers a lane's question
 	orderCancel  = "cancel"  // ends one picture
-	orderLarge   = "large"   // begins a large picture
-	orderYield   = "yield"   // lets the member begin no more tiles of it
-	orderOver    = "over"    // ends the work on it in this epoch
+	orderLarge   = "large"   // begins a large picture, or continues it in another epoch
 	orderForget  = "forget"  // says that it will not be continued
 	orderLeave   = "leave"   // says that a member who leaves is drained
 	orderFail    = "fail"    // ends the job with an error
@@ -84,8 +81,7 @@ type order struct {
 	File     announcement      `json:"file,omitzero"`      // answers askBytes and askCodec
 
 	Large  *largeJob `json:"large,omitempty"`
-	Keep   bool      `json:"keep,omitempty"`   // with orderOver and orderForget: the large picture is done
-	Stuck  bool      `json:"stuck,omitempty"`  // with orderOver: only broken connections stopped it
+	Keep   bool      `json:"keep,omitempty"`   // with orderForget: the large picture is done
 	Reason string    `json:"reason,omitempty"` // with orderFail
 }
 
@@ -105,6 +101,7 @@ type place struct {
 	Rank    int    `json:"rank"`
 	Host    string `json:"host"`
 	Leaving bool   `json:"leaving"`
+	Planned bool   `json:"planned"`
 }
 
 // largeJob is a large picture and the job in which all members compute it.
@@ -118,12 +115,14 @@ type largeJob struct {
 	Record *Record `json:"record"` // of the picture if it is done, except Bytes and Durable
 }
 
-// verdict is the result of a member's part of a large picture.
+// verdict is the result of a member's part of a large picture in an epoch. If it is neither done nor has
+// failed, a later epoch continues it.
 type verdict struct {
-	Failed *Record `json:"failed,omitempty"` // nil: success
-	Echo   bool    `json:"echo,omitempty"`   // the failure only follows from another member's
-	Gone   bool    `json:"gone,omitempty"`   // the epoch has ended
-	Fatal  bool    `json:"fatal,omitempty"`  // the failure ends the job
+	N      int     `json:"n"`
+	Epoch  uint32  `json:"epoch"`
+	Done   bool    `json:"done,omitempty"`
+	Failed *Record `json:"failed,omitempty"`
+	Fatal  bool    `json:"fatal,omitempty"` // the failure ends the job
 
 	Damage raster.Damage `json:"damage,omitempty"` // the worst in what the member has read
 }

@@ -1,0 +1,46 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"halorun/comm"
+	"halorun/launcher"
+	"halorun/ranks"
+)
+
+// epoch returns what the work on a picture needs of an epoch. quit gets an error with which this process
+// must end.
+func (p *program) epoch(self *launcher.Rank, m *launcher.Membership, quit func(error)) ranks.Epoch {
+	return ranks.Epoch{
+		Context: m.Context(), Latest: m.Latest(), Planned: m.Planned, Key: m.Key,
+		Ranks: m.Ranks, Leaving: m.Leaving, Head: m.Head, Shrink: m.Shrink,
+		Linked: m.Linked, Fence: m.Fence, Joined: sync.OnceValue(m.Joined), Quit: quit,
+		Drained: func() { tellDrained(self, p) },
+		Join: func(ctx context.Context) (*comm.World, error) {
+			config, err := p.spec.Network.config(self, m)
+			if err != nil {
+				return nil, err
+			}
+			world, err := comm.Join(ctx, config)
+			if err != nil {
+				return nil, joinFailed{err}
+			}
+			self.OnPause(world.Suspend)
+			return world, nil
+		},
+		Lose: func(world *comm.World) {
+			if gone, ok := errors.AsType[*launcher.Gone](context.Cause(m.Context())); ok {
+				world.Lose(max(gone.Rank, 0), gone)
+			}
+		},
+		Stuck: func(lost *comm.RankError) {
+			status := launcher.StatusRanks
+			if lost.Op == comm.JoinWith && p.many == nil { // a job with many pictures has started long ago
+				status = launcher.StatusStart
+			}
+			_ = m.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, lost.Error()) // an error means that the agent is gone
+		},
+	}
+}

@@ -1,0 +1,104 @@
+package folder
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"halorun/ranks"
+	"halorun/ranks/ledger"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
+)
+
+// Keeper keeps the unfinished outputs of large pictures for later attempts at a job.
+type Keeper interface {
+	// Sum returns a checksum of all of an input, or "" if a sample is enough.
+	Sum(input storage.File, size int64) (string, error)
+	// Draft creates the output at path, or continues the one that an earlier attempt has begun with the
+	// same key.
+	Draft(ctx context.Context, path string, key [32]byte, size int64) (storage.Target, error)
+}
+
+// ledgerPrefix begins the names of the segments of all large pictures.
+const ledgerPrefix = "large-"
+
+// openLarge completes the job for a large picture, and returns its output. The ledger and the draft are
+// named after all that decides the result, so a changed picture finds neither.
+func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, err error) {
+	e, j := l.Entry, &l.Job
+	sum, err := d.identifyLarge(ctx, l)
+	if err != nil {
+		return nil, &raster.InputError{Name: e.In, Err: err}
+	}
+	c := d.job.Checkpoint
+	c.ID = j.Key(map[string]string{
+		"job":       fmt.Sprint(filepath.Base(c.Dir), c.ID),
+		"picture":   fmt.Sprintf("%q %d %q", e.In, e.Page, e.Out),
+		"content":   fmt.Sprint(j.InputID.Size, j.InputID.ModTime, j.InputID.Sample, sum),
+		"revisions": fmt.Sprint(l.Record.Revisions, ledger.Version),
+	})
+	c.Prefix = ledgerPrefix + hex.EncodeToString(c.ID[:8]) + "-"
+	c.Name = c.Prefix + c.Name
+	path := filepath.Join(d.job.Output, filepath.FromSlash(e.Out))
+	if d.Keeper == nil {
+		out, err = d.store.prepare(e, l.Bytes)
+	} else if err = os.MkdirAll(filepath.Dir(path), 0o777); err == nil {
+		out = &pending{store: &d.store}
+		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, l.Bytes)
+	}
+	if err != nil {
+		return nil, &ranks.OutputError{Name: e.Out, Err: err}
+	}
+	j.Checkpoint, j.Output.Path = c, out.Draft()
+	return out, nil
+}
+
+// identifyLarge sets the job's InputID, and returns the result of Keeper.Sum.
+func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string, err error) {
+	f, err := local.Open(ctx, l.Entry.In)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	id, err := ranks.IdentifyInput(f)
+	if err == nil && !bytes.Equal(id.Sample, l.Record.Sample) { // since a lane has read the header
+		err = errChanged
+	}
+	if l.Job.InputID = id; err != nil || d.Keeper == nil {
+		return "", err
+	}
+	return d.Keeper.Sum(f, id.Size)
+}
+
+// checkInput returns an error if the input has changed since openLarge.
+func (l *largeJob) checkInput(ctx context.Context) error {
+	f, err := local.Open(ctx, l.Entry.In)
+	if err != nil {
+		return nil // the ranks have read all of it
+	}
+	defer f.Close()
+	return l.Job.InputID.Check(f)
+}
+
+// removeLedger removes this host's segments whose names begin with prefix. Those that cannot be removed
+// stay until old jobs are pruned.
+func (j *Job) removeLedger(prefix string) {
+	if j.Mode == ranks.CheckpointOff {
+		return
+	}
+	names, _ := ledger.Segments(j.Dir)
+	for _, name := range names {
+		if strings.HasPrefix(name, prefix) {
+			_ = os.Remove(filepath.Join(j.Dir, name))
+		}
+	}
+	if prefix == ledgerPrefix {
+		_ = os.Remove(j.Dir) // fails where the folder has the job's description
+	}
+}

@@ -52,6 +52,7 @@ type setup struct {
 	stream                  bool            // OUTPUT is written in order, as a pipe is
 	eager                   bool            // any idle rank causes a new plan; otherwise none does
 	reports                 []*ranks.Report // gets those of the members, unless nil
+	ends                    *atomic.Int64   // unless nil, ranks connect on demand, and this counts the ends of their connections
 }
 
 // member is the part of a setup that differs between members.
@@ -121,11 +122,16 @@ func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byt
 		all = append(all, of(m))
 		hosts = append(hosts, all[m].host)
 	}
-	options := commtest.Options{Memory: true, Config: func(c *comm.Config) { c.Host, c.Hosts = hosts[c.Rank], hosts }}
+	options := commtest.Options{Memory: true, Config: func(c *comm.Config) {
+		c.Host, c.Hosts, c.Sparse, c.Hub = hosts[c.Rank], hosts, s.ends != nil, s.head
+	}}
 	commtest.Run(t, len(all), options, func(ctx context.Context, w *comm.World) error {
 		self := all[w.Rank()]
 		self.probe.Gain = cmp.Or(self.probe.Gain, gain(s.eager))
 		report, err := ranks.RunProbed(ctx, w, key, self.job(job), time.Now(), self.probe)
+		if s.ends != nil {
+			s.ends.Add(int64(w.Connections()))
+		}
 		if s.reports != nil {
 			s.reports[w.Rank()] = report
 		}

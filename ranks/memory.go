@@ -27,6 +27,8 @@ const (
 	metadataCopies = 6
 	// aheadBytes is the largest size of the rows of INPUT that are decoded ahead.
 	aheadBytes = 64 << 20
+	// largestBlock is the largest strip or tile of INPUT that any rank may decode. Larger ones are streams.
+	largestBlock = 256 << 20
 	// leastDecision is the minimum memory for the decision of a large picture. With less, it would
 	// spend too much time on its scratch file.
 	leastDecision = 4 << 20

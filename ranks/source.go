@@ -3,6 +3,7 @@ package ranks
 import (
 	"cmp"
 	"context"
+	"runtime"
 
 	"halorun/internal/scratch"
 	"halorun/ranks/raster"
@@ -19,6 +20,8 @@ type source struct {
 func (j Job) readOptions() raster.Options {
 	o := j.Reading()
 	o.Memory, _ = j.decoding()
+	// A decoder needs up to eight times a block's size.
+	o.Block = min(largestBlock, cmp.Or(j.Memory/4, o.Memory/int64(runtime.NumCPU()))/8)
 	o.Scratch = scratch.In(j.Scratch)
 	return o
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -79,5 +80,31 @@ func TestIdleRanksTakeOver(t *testing.T) {
 		if !bytes.Equal(got, run(t, job, setup{size: 1})) || s.reports[1].Tiles >= all.Tiles/3 || all.TilesRedone > 0 {
 			t.Errorf("%s: other bytes, or the slow rank computed %d tiles: %+v", format, s.reports[1].Tiles, all)
 		}
+	}
+}
+
+// The connections of a job grow with its ranks, not with their square.
+func TestOnlyRanksThatTalkConnect(t *testing.T) {
+	t.Parallel()
+	ppm := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, ppm, 32, 2560, 3, 1)
+	job := ranks.Job{Input: ranks.File{Path: inBlocks(t, ppm, "-r 8")}, Recipe: ranks.Recipe{Ops: []string{"blur", "edges"}, Format: "jpeg"}}
+	s := setup{size: 40, private: true, ends: new(atomic.Int64)}
+	if !bytes.Equal(run(t, job, s), run(t, job, setup{size: 1})) || int(s.ends.Load())/2 > 4*s.size {
+		t.Errorf("other bytes, or %d ranks have %d connections", s.size, s.ends.Load()/2)
+	}
+}
+
+func TestRanksShareLargeStrips(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("the picture has 52 MB")
+	}
+	const width, height = 13000, 4000
+	in := filepath.Join(t.TempDir(), "in.tif")
+	tool(t, "vips", "black", in+"[compression=packbits,tile-height=1008]", fmt.Sprint(width), fmt.Sprint(height))
+	s := setup{size: 2, reports: make([]*ranks.Report, 2)}
+	run(t, ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, s)
+	if s.decoded() != width*height || s.reports[1].DecodedPixels < width*height/3 {
+		t.Errorf("%d pixels were decoded, %d by the second rank", s.decoded(), s.reports[1].DecodedPixels)
 	}
 }

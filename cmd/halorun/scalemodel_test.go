@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"halorun/bench"
 	"halorun/bench/scaling"
@@ -14,7 +15,7 @@ import (
 // jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
 func BenchmarkScaleModel(b *testing.B) {
 	l := newInstalledLab(b, 16)
-	if err := (bench.Size{Width: 2048, Height: 32768}).PaintTiled(b.Context(), l.Path("h1", "/tmp/in.tif")); err != nil {
+	if err := (bench.Size{Width: 4096, Height: 32768}).PaintTiled(b.Context(), l.Path("h1", "/tmp/in.tif")); err != nil {
 		b.Fatal(err)
 	}
 	var hosts []string
@@ -48,5 +49,29 @@ func BenchmarkScaleModel(b *testing.B) {
 				b.Logf("%d: %+.2v", f.Ranks, f.Parts)
 			}
 		}
+	}
+}
+
+// BenchmarkSlowHost reports how many times as long a job takes if one of four hosts has half the speed. The
+// ideal is 8/7.
+func BenchmarkSlowHost(b *testing.B) {
+	l := newInstalledLab(b, 5)
+	if err := (bench.Size{Width: 8192, Height: 16384}).PaintTiled(b.Context(), l.shared("in.tif")); err != nil {
+		b.Fatal(err)
+	}
+	for i, cores := range []float64{0.2, 0.2, 0.2, 0.2, 0.1} {
+		l.Throttle(fmt.Sprint("h", i+1), cores)
+	}
+	wall := func(hosts, chain string) float64 {
+		began := time.Now()
+		args := append([]string{"run", "--quiet", "--host", hosts, "--compression", "deflate", l.shared("in.tif"), l.shared("out.tif")}, strings.Fields(chain)...)
+		if out, err := l.Throttled("h1", l.exe, args...).CombinedOutput(); err != nil {
+			b.Fatalf("%v: %s", err, out)
+		}
+		return time.Since(began).Seconds()
+	}
+	wall("h1,h2,h3,h4,h5", "crop:x=0,y=0,width=8,height=8") // sends the program
+	for name, chain := range map[string]string{"edges": "blur edges", "sharpen": "sharpen"} {
+		b.ReportMetric(wall("h1,h2,h5,h4", chain)/wall("h1,h2,h3,h4", chain), name)
 	}
 }

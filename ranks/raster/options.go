@@ -13,11 +13,13 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Options say how a picture is read. MaxPixels, Memory, Spare, Scratch and Apart never change the samples;
+// Options say how a picture is read. MaxPixels, Memory, Block, Spare, Scratch and Apart never change the samples;
 // all other options can.
 type Options struct {
 	MaxPixels int64 `json:"max_pixels"`
 	Memory    int64 `json:"memory,omitempty"` // most bytes that decoding may take; 0: no limit
+	// Block is the size in bytes up to which large strips and tiles are decoded at once, and so in any order.
+	Block int64 `json:"-"`
 	// Spare replaces Memory for a picture that needs more even with a scratch file.
 	Spare int64 `json:"-"`
 	// Scratch creates an empty file for reading and writing, which is deleted when it is closed.

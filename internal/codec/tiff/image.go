@@ -54,6 +54,9 @@ const (
 // wholeBytes is the largest size of a cell that is decoded completely, with its pixels.
 const wholeBytes = 24 << 20
 
+// sharedRows is the least number of rows of blocks for Options.Whole. Fewer are hardly worth the memory.
+const sharedRows = 4
+
 // Parse reads the directory of a picture, but not the samples. size is the size of the file. Parse
 // allocates memory for the directory only after checking its size, and for the tables of blocks
 // only if the blocks are not in ascending order.
@@ -143,7 +146,7 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 			m.blocks.only = [2]int64{old.at, old.n}
 		}
 	}
-	m.mode, m.open = m.chooseMode(l), l.compression == compressNone && m.convert.copies && !l.reversed && m.blocks.across == 1 && m.blocks.blockW == m.Width
+	m.mode, m.open = m.chooseMode(l, o.Whole), l.compression == compressNone && m.convert.copies && !l.reversed && m.blocks.across == 1 && m.blocks.blockW == m.Width
 	if m.mode == modeRows && m.rowsMemory() > rowsBytes {
 		return nil, fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",
 			m.blocks.across, m.blocks.blockW, m.blocks.blockH)
@@ -166,11 +169,13 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 // rowsBytes is the most memory for decoding large tiles side by side.
 const rowsBytes = 1 << 30
 
-func (m *Image) chooseMode(l layout) mode {
+func (m *Image) chooseMode(l layout, whole int64) mode {
 	switch cell := m.blocks.cellBytes() + m.pixelBytes(); {
 	case l.compression == compressNone && !l.chroma.some():
 		return modeRaw
 	case cell <= wholeBytes || l.compression == compressLERC || l.compression == compressWebP || int64(m.blocks.blockH) == 1:
+		return modeWhole
+	case cell <= whole && m.blocks.down >= sharedRows:
 		return modeWhole
 	case l.planar && m.Sparse(): // a cursor needs all planes
 		return modeWhole

@@ -26,6 +26,9 @@ type Options struct {
 	Alpha alpha.Use
 	// Strict refuses damaged JPEG data, which is otherwise read as libtiff reads it.
 	Strict bool
+	// Whole raises the limit in bytes up to which a block is decoded at once, so that several readers can share
+	// the rows of blocks. A block counts twice: as stored, and as pixels.
+	Whole int64
 }
 
 // Scale maps samples linearly to 8 bits. Min and lower values become 0, Max and higher values

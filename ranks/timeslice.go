@@ -1,0 +1,56 @@
+package ranks
+
+import (
+	"context"
+	"os"
+	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Processes that share a core take turns of a few milliseconds, and each turn begins with cold caches. An
+// encoder's hash table then costs up to a third more CPU time. Linux 6.12 and later grant longer, rarer
+// turns; older kernels ignore the request.
+const (
+	crowdSample = 200 * time.Millisecond // also about the longest wait for a turn, far below any timeout
+	leastSlice  = 5 * time.Millisecond
+)
+
+// timeSlice returns the turn for a process with this usage, or 0 for the default. On cores of its own it
+// keeps the default, so that its messages do not wait for its lanes.
+func timeSlice(u Usage, lanes int) time.Duration {
+	share := u.CPUSeconds / u.AgeSeconds / float64(lanes)
+	if slice := time.Duration(share * float64(crowdSample)); share < 0.5 && u.QueuedSeconds > u.CPUSeconds && slice >= leastSlice {
+		return slice
+	}
+	return 0
+}
+
+// takeLongTurns gives this process longer turns once its cores are crowded, until ctx ends.
+func takeLongTurns(ctx context.Context, lanes int) {
+	for wait, slice := crowdSample, time.Duration(0); ; wait *= 2 {
+		before := OwnUsage()
+		select {
+		case <-time.After(wait):
+			slice = timeSlice(OwnUsage().Since(before), lanes)
+			setTimeSlice(slice)
+		case <-ctx.Done():
+			if slice > 0 {
+				setTimeSlice(0)
+			}
+			return
+		}
+	}
+}
+
+func setTimeSlice(slice time.Duration) {
+	threads, _ := os.ReadDir("/proc/self/task")
+	for _, thread := range threads {
+		id, _ := strconv.Atoi(thread.Name())
+		if a, err := unix.SchedGetAttr(id, 0); err == nil && a.Policy == unix.SCHED_NORMAL {
+			a.Runtime = uint64(slice)
+			_ = unix.SchedSetAttr(id, a, 0) // only a hint
+		}
+	}
+}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -78,4 +79,26 @@ func TestLargeRemoved(t *testing.T) {
 	if left, _ := os.ReadDir(f.ledger()); status != 0 || len(left)+len(temporaries(t, f.dir)) > 0 {
 		t.Errorf("status %d; left behind: %v, %v", status, left, temporaries(t, f.dir))
 	}
+}
+
+// A large file that only the head has crosses the network once.
+func TestClusterLarge(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 2)
+	content := picture(1000, 1000, 3)
+	l.Run("h1", "mkdir", "/tmp/in")
+	l.write(l.Path("h1", "/tmp/in/a.ppm"), content, 0o644)
+	l.must("h1", "run", "/tmp/in/a.ppm", "/tmp/want.ppm", "edges")
+	l.must("h1", "run", "--host", "h2", "--checkpoint", "60", "--split-pixels", "1", "--report", "/tmp/r.json", "/tmp/in", "/tmp/out", "edges")
+	var r report
+	if err := json.Unmarshal(l.read("h1", "/tmp/r.json"), &r); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.Ranks[0].BytesReceived; got > int64(len(content))*3/2 {
+		t.Errorf("the rank received %d bytes of %d", got, len(content))
+	}
+	if !bytes.Equal(l.read("h1", "/tmp/out/a.ppm"), l.read("h1", "/tmp/want.ppm")) {
+		t.Error("other bytes than alone")
+	}
+	l.mustBeClean("h1", "h2")
 }

@@ -27,7 +27,8 @@
 // connect in a world made for this picture, and compute it with the program of package ranks
 // (large.go, together.go). If members are lost, join or leave meanwhile, the Dispatcher repeats its order
 // in the next epoch, and ranks.Turns changes over as for a single picture. The picture has its own
-// segments in the job's ledger until it is done or has failed (checkpoint.go).
+// segments in the job's ledger until it is done or has failed (checkpoint.go). A lane without the file
+// asks only for its header (peek.go).
 //
 // When the list has ended, large pictures come last, one after the other, and get all lanes. While
 // the list is open, a large picture starts at once. It then gets all lanes of each rank but one, and

@@ -96,7 +96,7 @@ func (l *lane) open(ctx context.Context, w *work) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := l.openInput(ctx, w); err != nil {
+		if err := l.openInput(ctx, w); err != nil || w.large != nil {
 			return err
 		}
 		if f, ok := w.file.Object.(*local.File); ok {

@@ -20,6 +20,9 @@ func (l *lane) openInput(ctx context.Context, w *work) (err error) {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if l.peek(ctx, w) {
+		return nil
+	}
 	w.file.Object, err = l.fetchFile(ctx, &report{Kind: askBytes, Entry: w.Entry})
 	w.remote = err == nil
 	return err

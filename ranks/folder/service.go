@@ -93,6 +93,9 @@ func (s *service) handle(r *report) error {
 	case askBytes:
 		s.sending.Go(func() { s.sendBytes(r.Lane, r.Entry, r.Entry.In) })
 		return nil
+	case askPage:
+		s.sending.Go(func() { s.post(order{Kind: orderAnswer, Lane: r.Lane, Page: s.page(r)}) })
+		return nil
 	case askCodec:
 		s.sending.Go(func() { s.sendCodec(r) })
 		return nil

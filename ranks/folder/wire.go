@@ -27,6 +27,7 @@ const (
 	askNext     = "next"    // asks for the next pictures
 	askProof    = "proof"   // asks for the identity of an input
 	askBytes    = "bytes"   // asks for the bytes of an input
+	askPage     = "page"    // asks for some of them
 	askCodec    = "codec"   // asks for the program that the picture needs
 	tellPut     = "put"     // announces the bytes of an output
 	tellEnd     = "end"     // says how pictures ended
@@ -46,6 +47,7 @@ type report struct {
 	Pixels  int64     `json:"area,omitempty"`  // with tellPart: of the input
 	Lanes   int       `json:"lanes,omitempty"` // with tellReady: how many ask for pictures
 	Entry   *Entry    `json:"entry,omitempty"`
+	At      int64     `json:"at,omitempty"`     // with askPage
 	Arch    string    `json:"arch,omitempty"`   // with askCodec: the member's processor
 	Record  *Record   `json:"record,omitempty"` // with tellPut
 	Ends    []*Record `json:"ends,omitempty"`   // with tellEnd
@@ -77,6 +79,7 @@ type order struct {
 
 	Entries  []*Entry          `json:"entries,omitempty"` // answers askNext
 	work     []*work           // on Entries
+	Page     []byte            `json:"page,omitempty"`     // answers askPage
 	Identity *storage.Identity `json:"identity,omitempty"` // answers askProof
 	File     announcement      `json:"file,omitzero"`      // answers askBytes and askCodec
 

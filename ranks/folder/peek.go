@@ -1,0 +1,132 @@
+package folder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"sync"
+
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
+)
+
+// peek reports whether a picture that only the Dispatcher can open is large. It reads only the header, so
+// that the file does not cross the network twice. After false, the lane copies the file, and then also
+// finds its errors.
+func (l *lane) peek(ctx context.Context, w *work) bool {
+	if l.job.Features || w.Size < max(minPeek, min(l.job.Large/16, l.job.Memory)) {
+		return false
+	}
+	open := func() *distant {
+		far := &distant{lane: l, entry: w.Entry, left: w.Size / 2}
+		w.file = storage.File{Context: w.ctx, Object: far}
+		return far
+	}
+	open()
+	if l.looksLarge(w) {
+		if far := open(); l.inspect(ctx, w) == nil && w.large != nil && far.Close() == nil {
+			return true
+		}
+	}
+	w.close()
+	w.large, w.file.Context = nil, w.ctx
+	return false
+}
+
+// minPeek is the size below which copying a file costs less than asking for parts of it.
+const minPeek = 1 << 20
+
+// looksLarge takes fewer questions than inspect.
+func (l *lane) looksLarge(w *work) bool {
+	o := l.job.reading(w.Entry)
+	if raster.Named(raster.FormatIn(w.file, o)).Reads.NeedsProgram() {
+		return false // that program reads all of the file
+	}
+	r, err := raster.Open(w.file, "", o)
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	return int64(r.Info().Width)*int64(r.Info().Height) > l.job.Large
+}
+
+// pageBytes is the unit in which a distant file is read.
+const pageBytes = 8 << 10
+
+// distant is a file of the Dispatcher, which a lane reads page by page.
+type distant struct {
+	lane  *lane
+	entry *Entry
+
+	mu   sync.Mutex
+	left int64 // bytes that may still be asked for
+	at   int64 // of page
+	page []byte
+	err  error
+}
+
+var errDistant = errors.New("the file cannot be read in parts")
+
+func (d *distant) Stat(context.Context) (storage.Info, error) {
+	return storage.Info{Name: d.entry.In, Size: d.entry.Size}, nil
+}
+
+func (d *distant) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, b := range bufs {
+		for len(b) > 0 {
+			if at < 0 || at >= d.entry.Size {
+				return n, io.EOF
+			}
+			if d.err == nil {
+				d.err = d.turnTo(ctx, at-at%pageBytes)
+			}
+			if d.err != nil {
+				return n, d.err
+			}
+			k := copy(b, d.page[at-d.at:])
+			b, at, n = b[k:], at+int64(k), n+k
+		}
+	}
+	return n, nil
+}
+
+func (d *distant) turnTo(ctx context.Context, at int64) error {
+	if d.page != nil && d.at == at {
+		return nil
+	}
+	o, err := d.lane.ask(ctx, &report{Kind: askPage, Entry: d.entry, At: at})
+	if d.left -= pageBytes; err != nil || d.left < 0 || int64(len(o.Page)) != min(pageBytes, d.entry.Size-at) {
+		return errDistant
+	}
+	d.at, d.page = at, o.Page
+	return nil
+}
+
+// Close returns the error of any read, which a decoder may have taken for damage.
+func (d *distant) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	err := d.err
+	d.err = cmp.Or(err, fs.ErrClosed)
+	return err
+}
+
+// page answers askPage. It returns nil after an error, or if the file's size has changed.
+func (s *service) page(r *report) []byte {
+	f, err := local.Open(s.ctx, r.Entry.In)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	if st, err := f.Stat(); err != nil || st.Size != r.Entry.Size {
+		return nil
+	}
+	b := make([]byte, pageBytes)
+	n, _ := f.ReadAt(b, r.At) // the lane checks the length
+	return b[:n]
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -224,11 +225,15 @@ func (l *launch) handshake(ctx context.Context, a *agentProcess) (*agentProcess,
 		timeout = min(timeout, max(localTime, l.config.Heartbeat))
 	}
 	var late atomic.Bool
-	timer := time.AfterFunc(timeout, func() {
-		late.Store(true)
-		a.program.Kill()
-	})
-	defer timer.Stop()
+	timer := time.NewTimer(timeout)
+	waiting, answered := context.WithCancel(ctx)
+	defer answered()
+	go func() {
+		if expires(waiting, timer, a.program, timeout/4) {
+			late.Store(true)
+			a.program.Kill()
+		}
+	}()
 	defer context.AfterFunc(ctx, a.program.Kill)()
 
 	a.stderr = readStderr(a.program.Stderr())
@@ -280,6 +285,28 @@ func (l *launch) handshake(ctx context.Context, a *agentProcess) (*agentProcess,
 	a.stderr.forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.label, line) })
 	a.begin(l.config, l.events)
 	return a, nil
+}
+
+// expires reports whether a program's timer ends before ctx. The time that the program has waited for a
+// processor here is added, from least on: many key exchanges can overload a small head.
+func expires(ctx context.Context, timer *time.Timer, p program, least time.Duration) bool {
+	for added := time.Duration(0); ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-timer.C:
+		}
+		var ran, queued time.Duration
+		if p, ok := p.(*localProgram); ok {
+			b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", p.cmd.Process.Pid))
+			_, _ = fmt.Sscan(string(b), &ran, &queued) // zero if the kernel does not count
+		}
+		if queued-added < least {
+			return true
+		}
+		timer.Reset(queued - added)
+		added = queued
+	}
 }
 
 // readHello reads up to the agent's Hello. It calls progress whenever the host has taken a part of

@@ -70,6 +70,8 @@ func (f figures) verdict() Verdict {
 	switch {
 	case head.DiskSeconds > max(leastSeconds, head.seconds()): // mostly before ranks began
 		return is(LimitDisk, head.Host)
+	case logins(f.hosts) > max(leastSeconds, head.seconds()):
+		return is(LimitStart, "")
 	case waited < muchTime && loss < slowLoss:
 		return is(LimitComputing, "")
 	case waited < muchTime:
@@ -92,6 +94,16 @@ func (f figures) verdict() Verdict {
 		return is(LimitNetwork, head.Host)
 	}
 	return is(LimitComputing, "")
+}
+
+// logins returns the seconds until all hosts had answered. Sending the program happens once, and does not count.
+func logins(hosts []HostReport) (seconds float64) {
+	for _, h := range hosts {
+		if h.SentBytes == 0 {
+			seconds = max(seconds, h.ConnectSeconds)
+		}
+	}
+	return seconds
 }
 
 // waitedPart returns the part of their time that hosts waited. Of several hosts, the busiest does not
@@ -137,7 +149,12 @@ func slowest(hosts []HostReport) (name string, loss float64) {
 // Advice returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
 // for a job on one host or of a moment.
 func (r *Report) Advice() string {
-	if r.Waited <= 0.5 || len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds {
+	switch {
+	case len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds:
+		return ""
+	case r.Limit == LimitStart:
+		return fmt.Sprintf("logging in to the hosts took %.0f s, longer than the work; use fewer hosts, or a head with more cores", logins(r.Hosts))
+	case r.Waited <= 0.5:
 		return ""
 	}
 	head, why := r.Hosts[0], "the work has too few parts for them; use fewer hosts"

@@ -10,7 +10,7 @@ import (
 
 func TestVerdict(t *testing.T) {
 	// Seconds of a job of ten, except for the share of the rows and megabytes.
-	type host struct{ busy, cpu, compute, write, disk, share, mb float64 }
+	type host struct{ busy, cpu, compute, write, disk, share, mb, login float64 }
 	working := host{busy: 9.5, cpu: 9.5, compute: 5, share: 0.3}
 	waiting := host{busy: 2, cpu: 2, compute: 1, share: 0.3}
 	sending := host{busy: 3, cpu: 3, compute: 1, share: 0.3, mb: 100}
@@ -34,10 +34,11 @@ func TestVerdict(t *testing.T) {
 		"rows with detail":  {figures{}, []host{working, {busy: 10, cpu: 10, compute: 2.5, share: 0.15}, working}, LimitComputing, "", false},
 		"head serves":       {figures{}, []host{{busy: 10, cpu: 10, compute: 5, share: 0.1}, working, working}, LimitComputing, "", false},
 		"one picture":       {figures{}, []host{{mb: 100}, working, {}}, LimitComputing, "", true},
+		"slow logins":       {figures{}, []host{working, {busy: 9, share: 0.3, login: 30}}, LimitStart, "", true},
 		"no hosts":          {},
 	} {
 		for i, h := range c.loads {
-			c.hosts = append(c.hosts, HostReport{Host: fmt.Sprint("h", i+1), Local: i == 0, Load: Load{
+			c.hosts = append(c.hosts, HostReport{Host: fmt.Sprint("h", i+1), Local: i == 0, ConnectSeconds: h.login, Load: Load{
 				Threads: 1, CPUSeconds: h.cpu, BusySeconds: h.busy, WaitSeconds: 10 - h.busy, DiskSeconds: h.disk, BytesSent: int64(h.mb * 1e6),
 				Share: h.share, steps: ranks.Seconds{Compute: h.compute, Write: h.write},
 			}})

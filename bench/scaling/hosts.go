@@ -17,13 +17,14 @@ func (m *Model) fitHosts(s *Study) {
 	// Seconds of a rank for each CPU second: more than 1 under a quota, less with several threads.
 	stretch := base.typical.busy / base.typical.CPU / float64(m.threads) / m.crowd(base.Place)
 	m.Head = stretch * last.typical.serving / size(last) / elsewhere(last.Place)
-	var u, v, y []float64
-	for _, p := range s.Points {
-		n, w := float64(p.Ranks), size(&p)
-		u, v, y = append(u, n-1), append(v, w), append(y, stretch*p.CPU-m.moving(p.Place, w))
-	}
+	// CPU seconds vary too much to tell the repeated work, and many ranks would multiply the error.
+	again := max(0, ratio(last.typical.decoded/size(last), base.typical.decoded/size(base))-1)
+	m.Repeated = again * stretch * base.CPU * size(last) / size(base) / float64(max(1, last.Ranks-base.Ranks))
 	var divided, sum float64
-	m.Repeated, divided = fit(u, v, y)
+	for _, p := range s.Points {
+		w := size(&p)
+		divided += (stretch*p.CPU - m.moving(p.Place, w) - m.Repeated*float64(p.Ranks-1)) / w / float64(len(s.Points))
+	}
 	of := func(t Term) float64 { return *base.Steps.list()[slices.Index(stepNames(), t.Name)] }
 	for _, t := range m.Steps {
 		sum += of(t)

@@ -54,6 +54,7 @@ func (run *Run) addCPU(r *job.Report) {
 	}
 	for _, rank := range all {
 		run.CPU, run.mostCPU = run.CPU+rank.CPUSeconds, max(run.mostCPU, rank.CPUSeconds)
+		run.decoded += float64(rank.DecodedPixels)
 		on[rank.Host] += rank.CPUSeconds
 	}
 	run.Limit = r.Limit

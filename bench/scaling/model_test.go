@@ -205,7 +205,7 @@ func TestModelOfHosts(t *testing.T) {
 	var empty []Empty
 	for _, n := range []float64{1, 2, 4} {
 		place := Place{Ranks: int(n), Cores: int(n), Fullest: 1, Hosts: int(n)}
-		r := Run{Wall: 1, serving: head * (1 - 1/n)}
+		r := Run{Wall: 1, serving: head * (1 - 1/n), decoded: work + repeated*(n-1)}
 		r.CPU = work + repeated*(n-1) + r.serving
 		r.busy, r.mostCPU, r.steps.Compute = stretch*r.CPU, r.CPU/n, 1
 		s.Points = append(s.Points, Point{Place: place, Input: Picture{Width: 1, Height: 1}, Runs: []Run{r}})

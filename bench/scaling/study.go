@@ -109,6 +109,7 @@ type Run struct {
 	CPU       float64 `json:"cpu_seconds"`
 	Limit     string  `json:"limit"` // as in the job's report
 
+	decoded        float64 // pixels
 	mostCPU        float64
 	busy           float64 // seconds of all threads
 	serving        float64 // CPU seconds of the head beyond those for its own rows

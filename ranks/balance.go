@@ -41,12 +41,12 @@ const (
 )
 
 // gain returns how much sooner a stage ends if all ranks share what is left, and when it ends otherwise.
-// A rank's last few rows cannot be shared.
+// A rank's last few rows cannot be shared, and an interrupted rank repeats the work of as many.
 func gain(paces []pace, few int64) (sooner, end time.Duration) {
 	var left, speed, longest float64
 	for _, p := range paces {
 		if p.Busy > 0 {
-			left, speed = left+float64(p.Left), speed+p.speed()
+			left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
 			// Before its first rows of blocks are done, a rank seems much slower than it is.
 			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
 		}
@@ -238,7 +238,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 		case <-ctx.Done():
 			return false
 		}
-		if !finished || busy == 0 || len(known) < len(paces) {
+		if !finished || busy == 0 || len(known) < len(paces) || time.Since(began) < least {
 			continue
 		}
 		sooner, end := gain(paces, few)

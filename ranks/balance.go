@@ -37,7 +37,7 @@ const (
 	gainShare = 10
 	planCosts = 3
 	leastGain = 250 * time.Millisecond
-	paceEvery = 100 * time.Millisecond // at least; later a fiftieth of the time so far
+	paceEvery = 25 * time.Millisecond // for each member, since the head hears all; later a fiftieth of the time so far
 )
 
 // gain returns how much sooner a stage ends if all ranks share what is left, and when it ends otherwise.
@@ -204,7 +204,7 @@ func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, pace) 
 			return err
 		}
 		select {
-		case <-time.After(max(paceEvery, p.Busy/50)):
+		case <-time.After(max(paceEvery*time.Duration(r.world.Size()), p.Busy/50)):
 		case <-r.round.idle:
 		case <-ctx.Done():
 			return context.Cause(ctx)

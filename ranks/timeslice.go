@@ -29,8 +29,8 @@ func timeSlice(u Usage, lanes int) time.Duration {
 
 // takeLongTurns gives this process longer turns once its cores are crowded, until ctx ends.
 func takeLongTurns(ctx context.Context, lanes int) {
-	for wait, slice := crowdSample, time.Duration(0); ; wait *= 2 {
-		before := OwnUsage()
+	before := OwnUsage()
+	for wait, slice := crowdSample, time.Duration(0); ; wait *= 3 {
 		select {
 		case <-time.After(wait):
 			slice = timeSlice(OwnUsage().Since(before), lanes)

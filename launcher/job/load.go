@@ -67,9 +67,9 @@ func watchUsage(ctx context.Context) (stop func() ranks.Usage) {
 	before := ranks.OwnUsage()
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
-		for {
+		for began := time.Now(); ; {
 			select {
-			case <-time.After(250 * time.Millisecond):
+			case <-time.After(250*time.Millisecond + min(time.Since(began)/10, 2*time.Second)):
 				ranks.OwnUsage()
 			case <-ctx.Done():
 				return

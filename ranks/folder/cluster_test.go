@@ -1,6 +1,7 @@
 package folder_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,7 @@ func newLink() (a, b end) {
 
 func (e end) Send(ctx context.Context, b []byte) error {
 	select {
-	case e.out <- b:
+	case e.out <- bytes.Clone(b):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)

@@ -7,16 +7,10 @@ import (
 
 // request is a lane that waits for a picture.
 type request struct {
-	by   *service
-	lane int
+	by       *service
+	lane     int
+	appetite int
 }
-
-// Small pictures are dealt out several at a time while there are many, since a message takes as
-// long as computing 100,000 pixels.
-const (
-	fewPictures = 16
-	fewBytes    = 256 << 10
-)
 
 // deal gives out all pictures that can be given out now. It must be called after every change. d.mu
 // must be held.
@@ -64,8 +58,7 @@ func (d *Dispatcher) isTogether(s *service) bool { return d.together != nil && d
 // dealNext gives the next pictures to the lane that has the fewest, and reports whether it did. A
 // lane gets a picture early only if enough are left for all lanes that have fewer.
 func (d *Dispatcher) dealNext() bool {
-	first := d.queue.first()
-	if first == nil {
+	if d.queue.first() == nil {
 		return false
 	}
 	least := -1
@@ -84,15 +77,7 @@ func (d *Dispatcher) dealNext() bool {
 	for _, s := range d.services {
 		lanes += s.lanes
 	}
-	given := []*ticket{d.queue.take()}
-	for bytes := first.Size; len(given) < fewPictures && d.queue.count >= 4*fewPictures*lanes; {
-		next := d.queue.first()
-		if bytes += next.Size; bytes > fewBytes {
-			break
-		}
-		given = append(given, d.queue.take())
-	}
-	d.give(least, given...)
+	d.give(least, d.queue.takeBatch(d.requests[least].appetite, lanes)...)
 	return true
 }
 

@@ -3,10 +3,12 @@ package folder
 import (
 	"cmp"
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"halorun/ranks"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
@@ -18,8 +20,13 @@ type lane struct {
 	*Member
 	number           int
 	opened, computed chan *work
-	answers          chan *order            // to this lane's questions
-	input            atomic.Pointer[copied] // that the Dispatcher sends, or nil
+	dealt            chan []*work // answers askNext
+	pace             atomic.Int64 // the mean time of its last pictures, in ns
+
+	opening sync.Mutex // compute also opens pictures, when it tries them again
+	proofs  map[*work]*storage.Identity
+	answers chan *order            // to questions about the picture that is being opened
+	input   atomic.Pointer[copied] // that the Dispatcher sends, or nil
 }
 
 // fetch asks for pictures and opens them, one ahead of compute.
@@ -61,12 +68,13 @@ func (l *lane) fetchOne(ctx context.Context, w *work) error {
 
 // next returns the lane's next pictures, or none when the work has ended.
 func (l *lane) next(ctx context.Context) ([]*work, error) {
-	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number}); err != nil {
+	spent := effort{cpuTime() - l.cpuBefore, time.Duration(l.meter.busy.Load())}
+	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number, Appetite: l.appetite(), Effort: spent}); err != nil {
 		return nil, err
 	}
 	select {
-	case o := <-l.answers:
-		return o.work, nil
+	case batch := <-l.dealt:
+		return batch, nil
 	case <-l.ended:
 		return nil, nil
 	case <-ctx.Done():
@@ -92,6 +100,8 @@ func (l *lane) ask(ctx context.Context, question *report) (*order, error) {
 // open opens a picture, reads its header and asks the kernel to read the rest ahead.
 func (l *lane) open(ctx context.Context, w *work) error {
 	return retry(ctx, func() error {
+		l.opening.Lock()
+		defer l.opening.Unlock()
 		w.close()
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -125,7 +135,9 @@ func (l *lane) compute(ctx context.Context) error {
 			w.err = errReturned
 		}
 		if w.err == nil && w.large == nil {
+			began := time.Now()
 			w.err = w.within(l.Member.compute)
+			l.timed(time.Since(began), w.took)
 			for i := 0; w.err != nil && isTransient(w.err) && i < len(retryPauses) && w.ctx.Err() == nil; i++ {
 				select {
 				case <-time.After(retryPauses[i]):
@@ -163,9 +175,6 @@ func (w *work) drop() {
 	}
 }
 
-// reportWithin is how long a finished picture may wait to be reported together with others.
-const reportWithin = 10 * time.Millisecond
-
 // put commits outputs and reports them. Pictures that were dealt out together are also reported
 // together if they are done quickly.
 func (l *lane) put(ctx context.Context) (err error) {
@@ -195,10 +204,10 @@ func (l *lane) put(ctx context.Context) (err error) {
 			if end != nil {
 				ends = append(ends, end)
 			}
-			if w.last {
+			if len(w.later) == 0 || w.err != nil {
 				err = flush()
 			} else if late == nil {
-				late = time.After(reportWithin)
+				late = time.After(l.job.batchTime())
 			}
 			if err != nil {
 				return err

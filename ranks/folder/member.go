@@ -36,6 +36,8 @@ type Member struct {
 	ended chan struct{}   // closed when there are no more pictures
 	quit  <-chan struct{} // closed when this member's work ends for any reason
 
+	cpuBefore time.Duration // of the process, when the member was ready
+
 	codec sync.Mutex // held while the program for some formats is looked for
 
 	mu      sync.Mutex
@@ -113,12 +115,14 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
 	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.canWrite(*o.Mark))
-	r := &report{Kind: tellReady}
+	m.cpuBefore = cpuTime()
+	e := m.epochs.get()
+	r := &report{Kind: tellReady, Head: e.Rank == e.Head}
 	if lanes {
 		r.Lanes = m.job.lanes()
 	}
 	for number := range r.Lanes {
-		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), answers: make(chan *order, 1)})
+		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), answers: make(chan *order, 1)})
 	}
 	return send(ctx, m.link, r)
 }
@@ -151,8 +155,12 @@ func (m *Member) listen(ctx context.Context) error {
 		}
 		switch o.Kind {
 		case orderAnswer:
-			o.work = m.begin(ctx, o.Entries)
-			m.lanes[o.Lane].answers <- &o // never blocks: a lane has one question at a time
+			// This never blocks: a lane has one question of each kind at a time.
+			if l := m.lanes[o.Lane]; len(o.Entries) > 0 {
+				l.dealt <- m.begin(ctx, o.Entries)
+			} else {
+				l.answers <- &o
+			}
 		case orderCancel:
 			m.cancel(o.N)
 		case orderLarge:
@@ -187,8 +195,8 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 		m.working[e.N] = w
 		all = append(all, w)
 	}
-	if len(all) > 0 {
-		all[len(all)-1].last = true
+	for i, w := range all {
+		w.later = all[i+1:]
 	}
 	return all
 }
@@ -264,6 +272,7 @@ type meter struct {
 	once                                        sync.Once
 
 	sent, received atomic.Int64 // bytes over the link
+	busy           atomic.Int64 // as in effort
 
 	mu    sync.Mutex
 	large ranks.Report // of large pictures that are over

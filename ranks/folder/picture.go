@@ -22,7 +22,7 @@ type work struct {
 	*Entry
 	ctx     context.Context // ends with the picture
 	cancel  context.CancelCauseFunc
-	last    bool          // of the pictures that were dealt out together
+	later   []*work       // the rest of its batch
 	took    time.Duration // as far as Entry.Time counts
 	began   time.Time
 	file    storage.File

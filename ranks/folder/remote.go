@@ -14,7 +14,7 @@ import (
 // openInput opens a picture's file, or a copy of it from the Dispatcher.
 func (l *lane) openInput(ctx context.Context, w *work) (err error) {
 	w.file.Context = w.ctx
-	if w.file.Object = l.openShared(ctx, w.Entry); w.file.Object != nil {
+	if w.file.Object = l.openShared(ctx, w); w.file.Object != nil {
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -30,28 +30,40 @@ func (l *lane) openInput(ctx context.Context, w *work) (err error) {
 
 // openShared opens the Dispatcher's file if this host has access to the same file. Otherwise it
 // returns nil.
-func (l *lane) openShared(ctx context.Context, e *Entry) storage.Object {
-	f, err := local.Open(ctx, e.In)
+func (l *lane) openShared(ctx context.Context, w *work) storage.Object {
+	f, err := local.Open(ctx, w.In)
 	if err != nil {
 		return nil // the Dispatcher tells why, or sends the bytes
 	}
 	st, _ := f.Stat() // after an error, it is not the same
-	equal := st.Device == e.Device && st.Inode == e.Inode
-	if l.here && equal || !l.here && st.Size == e.Size && st.ModTime == e.ModTime && l.isSame(ctx, f, e) {
+	equal := st.Device == w.Device && st.Inode == w.Inode
+	if l.here && equal || !l.here && st.Size == w.Size && st.ModTime == w.ModTime && l.isSame(ctx, f, w) {
 		return f.Object
 	}
 	f.Close()
 	return nil
 }
 
-// isSame reports whether an open file is the Dispatcher's.
-func (l *lane) isSame(ctx context.Context, f storage.File, e *Entry) bool {
-	o, err := l.ask(ctx, &report{Kind: askProof, Entry: e})
-	if err != nil || o.Identity == nil {
-		return false
+// isSame reports whether an open file is the Dispatcher's. One question serves the rest of a batch.
+func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
+	if l.proofs[w] == nil {
+		batch, question := append([]*work{w}, w.later...), &report{Kind: askProof}
+		for _, w := range batch {
+			question.Inputs = append(question.Inputs, w.In)
+		}
+		o, err := l.ask(ctx, question)
+		if err != nil || len(o.Proofs) != len(batch) {
+			return false
+		}
+		l.proofs = make(map[*work]*storage.Identity)
+		for i, w := range batch {
+			l.proofs[w] = o.Proofs[i]
+		}
 	}
+	theirs := l.proofs[w]
+	delete(l.proofs, w)
 	mine, err := storage.Identify(f, l.key)
-	return err == nil && mine.Same(*o.Identity)
+	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
 // copied is a file in memory that the Dispatcher sends.

@@ -30,6 +30,7 @@ type service struct {
 	// Guarded by Dispatcher.mu:
 	lanes   int // how many ask for pictures
 	place   place
+	account account
 	has     map[int]*ticket   // pictures that the member has, by number
 	perLane map[int]int       // how many pictures each lane has
 	freed   map[int]time.Time // when each lane has finished its last picture
@@ -88,7 +89,13 @@ func (s *service) run() error {
 func (s *service) handle(r *report) error {
 	switch r.Kind {
 	case askProof:
-		s.sending.Go(func() { s.post(order{Kind: orderAnswer, Lane: r.Lane, Identity: s.identify(r.Entry)}) })
+		s.sending.Go(func() {
+			o := order{Kind: orderAnswer, Lane: r.Lane}
+			for _, path := range r.Inputs {
+				o.Proofs = append(o.Proofs, s.identify(path))
+			}
+			s.post(o)
+		})
 		return nil
 	case askBytes:
 		s.sending.Go(func() { s.sendBytes(r.Lane, r.Entry, r.Entry.In) })
@@ -112,7 +119,7 @@ func (s *service) handle(r *report) error {
 	defer s.mu.Unlock()
 	switch r.Kind {
 	case tellReady:
-		s.lanes = r.Lanes
+		s.lanes, s.account = r.Lanes, account{isHead: r.Head, ready: time.Now(), before: cpuTime()}
 		s.services[s.member] = s
 		if s.failure != nil {
 			s.post(order{Kind: orderFail, Reason: s.failure.Error()})
@@ -132,7 +139,8 @@ func (s *service) handle(r *report) error {
 		s.place = *r.Epoch
 		s.seat(s.place)
 	case askNext:
-		s.requests = append(s.requests, &request{s, r.Lane})
+		s.account.effort = r.Effort
+		s.enqueue(&request{s, r.Lane, r.Appetite})
 	case tellLarge:
 		if t := s.has[r.Large.Entry.N]; t != nil {
 			s.release(t)
@@ -171,8 +179,8 @@ func (s *service) finish(ends ...*Record) {
 }
 
 // identify returns the identity of an input, or nil if it cannot be read.
-func (s *service) identify(e *Entry) *storage.Identity {
-	f, err := local.Open(s.ctx, e.In)
+func (s *service) identify(path string) *storage.Identity {
+	f, err := local.Open(s.ctx, path)
 	if err != nil {
 		return nil
 	}
@@ -204,11 +212,14 @@ func (s *service) sendBytes(lane int, e *Entry, path string) {
 	answer(announcement{Size: st.Size()})
 }
 
+var pieces = sync.Pool{New: func() any { return new([pieceHead + pieceBytes]byte) }}
+
 // sendFile sends the first size bytes of a file in pieces.
 func sendFile(ctx context.Context, to Link, lane int, f io.ReaderAt, size int64) error {
+	buffer := pieces.Get().(*[pieceHead + pieceBytes]byte)
+	defer pieces.Put(buffer)
+	b := appendPiece(buffer[:0], lane)
 	for at := int64(0); at < size; at += pieceBytes {
-		// Links may keep a message until it has been sent.
-		b := appendPiece(make([]byte, 0, pieceHead+pieceBytes), lane)
 		b = b[:pieceHead+min(pieceBytes, size-at)]
 		if _, err := f.ReadAt(b[pieceHead:], at); errors.Is(err, io.EOF) {
 			return errChanged

@@ -14,7 +14,8 @@ import (
 
 // Link carries messages between the Dispatcher and a member, in order and without loss while the
 // member lives. Send may block until the other end has received earlier messages. The error of Recv
-// says how the member was lost; it wraps context.Canceled if the work just ends.
+// says how the member was lost; it wraps context.Canceled if the work just ends. Send does not keep
+// its message, and that of Recv is valid until the next call.
 type Link interface {
 	Send(ctx context.Context, message []byte) error
 	Recv(ctx context.Context) ([]byte, error)
@@ -25,7 +26,7 @@ const (
 	tellReady   = "ready"   // the member has prepared for work
 	tellEpoch   = "epoch"   // the member belongs to an epoch
 	askNext     = "next"    // asks for the next pictures
-	askProof    = "proof"   // asks for the identity of an input
+	askProof    = "proof"   // asks for the identities of inputs
 	askBytes    = "bytes"   // asks for the bytes of an input
 	askPage     = "page"    // asks for some of them
 	askCodec    = "codec"   // asks for the program that the picture needs
@@ -54,6 +55,11 @@ type report struct {
 	Large   *largeJob `json:"large,omitempty"`
 	Epoch   *place    `json:"epoch,omitempty"`
 	Verdict *verdict  `json:"verdict,omitempty"`
+
+	Head     bool     `json:"head,omitempty"`     // with tellReady: the member is Epoch.Head
+	Appetite int      `json:"appetite,omitempty"` // with askNext: the most pictures that the lane wants
+	Effort   effort   `json:"effort,omitzero"`    // with askNext
+	Inputs   []string `json:"inputs,omitempty"`   // with askProof
 }
 
 // Kinds of orders, which the Dispatcher sends to members.
@@ -77,11 +83,10 @@ type order struct {
 	Key  []byte `json:"key,omitempty"` // with orderWelcome: for storage.Identify
 	Mark *mark  `json:"mark,omitempty"`
 
-	Entries  []*Entry          `json:"entries,omitempty"` // answers askNext
-	work     []*work           // on Entries
-	Page     []byte            `json:"page,omitempty"`     // answers askPage
-	Identity *storage.Identity `json:"identity,omitempty"` // answers askProof
-	File     announcement      `json:"file,omitzero"`      // answers askBytes and askCodec
+	Page    []byte              `json:"page,omitempty"`    // answers askPage
+	Entries []*Entry            `json:"entries,omitempty"` // answers askNext
+	Proofs  []*storage.Identity `json:"proofs,omitempty"`  // answers askProof
+	File    announcement        `json:"file,omitzero"`     // answers askBytes and askCodec
 
 	Large  *largeJob `json:"large,omitempty"`
 	Keep   bool      `json:"keep,omitempty"`   // with orderForget: the large picture is done
@@ -131,7 +136,7 @@ type verdict struct {
 }
 
 // pieceBytes is the size of the messages that carry a file.
-const pieceBytes = 64 << 10
+const pieceBytes = 128 << 10
 
 // A message is a JSON object or a piece of a lane's file: a zero byte, the lane in 4 bytes, and data.
 const pieceHead = 5

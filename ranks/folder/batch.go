@@ -1,0 +1,54 @@
+package folder
+
+import "time"
+
+// Small pictures are dealt out and reported in batches, since a message takes as long as computing
+// 100,000 pixels.
+const (
+	batchPictures = 64
+	batchBytes    = 1 << 20
+	batchTime     = 250 * time.Millisecond
+	// serverTime replaces batchTime in a server, where a new client waits for the batches at work.
+	serverTime = 10 * time.Millisecond
+)
+
+// batchTime is how long a lane should take for a batch, and how long a finished picture may wait to
+// be reported together with others.
+func (j *Job) batchTime() time.Duration {
+	if j.Serves {
+		return serverTime
+	}
+	return batchTime
+}
+
+// timed notes how long the lane took to compute a picture, and with opening it.
+func (l *lane) timed(computing, took time.Duration) {
+	l.meter.busy.Add(int64(computing))
+	if pace := time.Duration(l.pace.Load()); pace > 0 {
+		took = (7*pace + took) / 8
+	}
+	l.pace.Store(int64(took))
+}
+
+// appetite returns how many pictures like its last ones the lane computes in the time of a batch.
+func (l *lane) appetite() int {
+	if pace := time.Duration(l.pace.Load()); pace > 0 {
+		return int(l.job.batchTime() / pace)
+	}
+	return 1
+}
+
+// takeBatch removes the next picture and up to appetite-1 more. Batches shrink with the queue, so that
+// all lanes end together.
+func (q *queue) takeBatch(appetite, lanes int) []*ticket {
+	most := min(appetite, batchPictures, q.count/(2*max(1, lanes)))
+	batch := []*ticket{q.take()}
+	for bytes := batch[0].Size; len(batch) < most; {
+		// In a server, each picture may have other operations, so that its size says little.
+		if bytes += q.first().Size; bytes > batchBytes || q.serves && q.count < batchPictures*lanes {
+			break
+		}
+		batch = append(batch, q.take())
+	}
+	return batch
+}

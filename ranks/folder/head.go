@@ -1,0 +1,82 @@
+package folder
+
+import (
+	"syscall"
+	"time"
+)
+
+// The Dispatcher's work counts as work of the lanes on its host, the head. They rest while both
+// together have used more CPU time than lanes get that compute all the time. So a head that serves
+// many files computes little, and one whose network is the limit still computes.
+
+// effort is what a member has spent since it was ready.
+type effort struct {
+	CPU  time.Duration `json:"cpu"`
+	Busy time.Duration `json:"busy"` // in which its lanes computed, added up
+}
+
+// rate returns the part of a core that a lane gets while it computes.
+func (e effort) rate() float64 { return float64(e.CPU) / float64(max(1, e.Busy)) }
+
+// cpuTime returns the CPU time of this process.
+func cpuTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for invalid arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// account is what the Dispatcher knows of a member's time.
+type account struct {
+	effort
+	isHead bool          // the member is Epoch.Head
+	ready  time.Time     // when the member was ready
+	before time.Duration // the Dispatcher's CPU time then
+}
+
+// rest returns how long a member on the head should get no picture. serving is its part of the
+// Dispatcher's CPU time, and others is the sum of the other hosts.
+func rest(own, others effort, serving, elapsed time.Duration, lanes int) time.Duration {
+	rate := max(own.rate(), others.rate())
+	if others.Busy == 0 || rate == 0 {
+		return 0
+	}
+	return time.Duration(float64(own.CPU+serving)/rate/float64(lanes)) - elapsed
+}
+
+// mustRest reports whether the member's lanes rest. They never do in a server, where somebody waits for
+// each picture, or for the last pictures. d.mu must be held.
+func (s *service) mustRest() bool {
+	var others effort
+	onHead, here, all := false, 0, 0
+	for _, o := range s.services {
+		if all += o.lanes; o.place.Host == s.place.Host {
+			onHead, here = onHead || o.account.isHead, here+o.lanes
+		} else {
+			others.CPU, others.Busy = others.CPU+o.account.CPU, others.Busy+o.account.Busy
+		}
+	}
+	if !onHead || here == 0 || here == all || s.job.Serves || s.queue.count <= all || s.place.Leaving {
+		return false
+	}
+	serving := (cpuTime() - s.account.before) * time.Duration(s.lanes) / time.Duration(here)
+	return rest(s.account.effort, others, serving, time.Since(s.account.ready), s.lanes) > 0
+}
+
+// restStep is the time after which a lane that rests is considered again.
+const restStep = 20 * time.Millisecond
+
+// enqueue lets a lane wait for pictures, after its rest. d.mu must be held.
+func (s *service) enqueue(r *request) {
+	if !s.mustRest() {
+		s.requests = append(s.requests, r)
+		return
+	}
+	time.AfterFunc(restStep, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.ctx.Err() == nil {
+			s.enqueue(r)
+			s.deal()
+		}
+	})
+}

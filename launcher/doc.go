@@ -38,7 +38,7 @@
 // epochs are planned, and break no call (changes.go).
 //
 // A Link connects each rank with the launcher's caller, over the same streams (link.go). It outlasts
-// epochs, and ends with the process of the rank.
+// epochs, and ends with the process of the rank. Package direct adds a faster way for its messages.
 //
 // Agents and ranks have their own process groups, so ^C in a terminal reaches only the launcher.
 package launcher

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher"
+	"halorun/launcher/direct"
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
@@ -204,8 +205,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	failed := func(err error) error {
 		return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
 	}
-	// Without a job's folder, the journal is a temporary file, from which the tally learns how
-	// pictures end.
+	// Without a job's folder, the journal is a temporary file.
 	if f.journal == nil {
 		if f.journal, err = os.CreateTemp("", "halorun-"); err == nil {
 			err = os.Remove(f.journal.Name())
@@ -220,10 +220,9 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	}
 	log, err := journal.Open(f.journal, f.id)
 	if err == nil {
-		begins := log.Bytes()
 		err = folder.Begin(log, f.attempt, boot, version.Build())
 		if err == nil {
-			f.tally, err = f.newTally(ctx, begins)
+			f.tally, err = f.newTally(ctx)
 		}
 	}
 	if err == nil {
@@ -280,7 +279,7 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
 		c.Remove = []string{f.temp}
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
-		c.Serve = func(member uint32, link *launcher.Link) { f.dispatcher.Serve(member, link) }
+		c.Serve = func(member uint32, link *launcher.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
 		if f.index == nil {
 			c.Commit = func() error { return f.commit(ctx) }
 		}
@@ -309,8 +308,8 @@ func (o *Options) pictureMemory() int64 {
 func (f *manyRun) progress(rank int, member uint32, host string, result []byte) {
 	f.Board.Progress(rank, member, host, result)
 	f.record.progress(member, result)
-	if f.follow() != nil {
-		return // errors of the journal are reported at the end of the job
+	if f.follow(f.dispatcher) != nil {
+		return // the error is reported at the end of the job
 	}
 	f.countPictures()
 	if err := f.dispatcher.JournalError(); err != nil && f.record != nil {
@@ -328,7 +327,7 @@ func (f *manyRun) countPictures() {
 
 // finish reports how the pictures ended.
 func (f *manyRun) finish(ctx context.Context, err error) error {
-	if follow := f.follow(); follow != nil && err == nil {
+	if follow := f.follow(f.dispatcher); follow != nil && err == nil {
 		err = follow
 	}
 	if cause := context.Cause(ctx); err != nil && cause != nil {

@@ -19,10 +19,9 @@ import (
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
 )
 
-// tally counts how the pictures of a job end. It follows the journal, which the dispatcher writes.
+// tally counts how the pictures of a job end. It follows the records of the dispatcher.
 type tally struct {
 	log      *slog.Logger
 	words    func(string) string
@@ -34,7 +33,6 @@ type tally struct {
 	complete atomic.Bool  // the list is complete
 
 	mu       sync.Mutex
-	reader   *journal.Reader
 	done     int
 	resumed  int
 	failures []failure
@@ -62,10 +60,9 @@ type PicturesReport struct {
 	Resumed int `json:"resumed"` // done by earlier attempts
 }
 
-// newTally returns a tally that reads the journal from begins, where this attempt starts.
-func (f *manyRun) newTally(ctx context.Context, begins int64) (*tally, error) {
+func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
 	t := &tally{
-		log: f.Log, words: f.Words, into: f.into, index: f.index, reader: journal.NewReaderAt(f.journal, f.id, begins),
+		log: f.Log, words: f.Words, into: f.into, index: f.index,
 	}
 	if name := f.Many.Log; name != "" {
 		details, stop, err := files.Create(ctx, name)
@@ -77,18 +74,11 @@ func (f *manyRun) newTally(ctx context.Context, begins int64) (*tally, error) {
 	return t, nil
 }
 
-// follow reads the new records of the journal.
-func (t *tally) follow() error {
+// follow counts the new records of the dispatcher.
+func (t *tally) follow(d *folder.Dispatcher) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for {
-		r, err := folder.Next(t.reader)
-		if err != nil {
-			return fmt.Errorf("read the journal: %w", err)
-		}
-		if r == nil {
-			break
-		}
+	for _, r := range d.Recorded() {
 		t.translate(r)
 		switch r.State {
 		case folder.Done:

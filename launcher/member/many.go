@@ -4,13 +4,20 @@ import (
 	"context"
 	"encoding/json"
 
+	"halorun/comm"
 	"halorun/launcher"
+	"halorun/launcher/direct"
 	"halorun/ranks/folder"
 )
 
 // runMany does the work of a rank on many pictures. It continues while other ranks are lost and
 // replaced; epochs matter only for large pictures.
 func runMany(self *launcher.Rank, inject *injector, r *program) error {
+	world, err := r.spec.Network.config(self, self.Membership)
+	if err != nil {
+		return err
+	}
+	link := direct.ToLauncher(self.Link(), world)
 	ended := make(chan struct{})
 	var failure error
 	replaced, quit := context.WithCancelCause(context.Background())
@@ -18,14 +25,19 @@ func runMany(self *launcher.Rank, inject *injector, r *program) error {
 	for epoch := self.Membership; ; {
 		inject.enter(epoch)
 		e := folder.Epoch{Epoch: r.epoch(self, epoch, quit), Number: epoch.Epoch, Member: self.Member, Rank: epoch.Rank, Host: epoch.Host, Size: epoch.Size}
-		err := r.many.Enter(self.Context(), self.Link(), e)
+		join := e.Join
+		e.Join = func(ctx context.Context) (*comm.World, error) {
+			defer link.SparePort()()
+			return join(ctx)
+		}
+		err := r.many.Enter(self.Context(), link, e)
 		if err != nil && epoch.Context().Err() == nil {
 			return err
 		}
 		if epoch == self.Membership {
 			go func() {
 				defer close(ended)
-				failure = r.many.Run(self.Context(), self.Link(), *r.spec.Folder, epoch.Rank < epoch.Ranks)
+				failure = r.many.Run(self.Context(), link, *r.spec.Folder, epoch.Rank < epoch.Ranks)
 			}()
 		}
 		select {

@@ -72,7 +72,12 @@ const (
 // reportProgress reports this rank's progress regularly, so that the launcher knows it if the rank
 // is lost.
 func reportProgress(self *launcher.Rank, r *program) {
-	tick := time.NewTicker(progressTime + time.Duration(self.Size)*progressEach)
+	every := progressTime + time.Duration(self.Size)*progressEach
+	if r.many != nil && self.Host != self.Hosts[self.Head] {
+		// The launcher counts pictures itself, and a message through ssh costs the head as much as several.
+		every = max(every, min(time.Duration(self.Size)*progressTime/4, 4*progressTime, r.spec.Network.Heartbeat/2))
+	}
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
 		select {

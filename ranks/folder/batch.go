@@ -7,7 +7,9 @@ import "time"
 const (
 	batchPictures = 64
 	batchBytes    = 1 << 20
-	batchTime     = 250 * time.Millisecond
+	batchTime     = time.Second
+	// unreportedCPU bounds the finished work that a lane loses with its rank.
+	unreportedCPU = 50 * time.Millisecond
 	// serverTime replaces batchTime in a server, where a new client waits for the batches at work.
 	serverTime = 10 * time.Millisecond
 )

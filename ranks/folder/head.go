@@ -12,7 +12,14 @@ import (
 // effort is what a member has spent since it was ready.
 type effort struct {
 	CPU  time.Duration `json:"cpu"`
-	Busy time.Duration `json:"busy"` // in which its lanes computed, added up
+	Busy time.Duration `json:"busy"` // in which its lanes had work, added up
+}
+
+// effort counts a lane as busy while it computes or does not wait for the Dispatcher.
+func (m *Member) effort() effort {
+	waited := time.Duration(m.meter.wait.Load() + m.meter.asking.Load())
+	supplied := time.Since(m.ready)*time.Duration(len(m.lanes)) - waited
+	return effort{cpuTime() - m.cpuBefore, max(supplied, time.Duration(m.meter.busy.Load()))}
 }
 
 // rate returns the part of a core that a lane gets while it computes.
@@ -63,7 +70,7 @@ func (s *service) mustRest() bool {
 }
 
 // restStep is the time after which a lane that rests is considered again.
-const restStep = 20 * time.Millisecond
+const restStep = 50 * time.Millisecond
 
 // enqueue lets a lane wait for pictures, after its rest. d.mu must be held.
 func (s *service) enqueue(r *request) {

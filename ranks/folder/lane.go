@@ -68,8 +68,7 @@ func (l *lane) fetchOne(ctx context.Context, w *work) error {
 
 // next returns the lane's next pictures, or none when the work has ended.
 func (l *lane) next(ctx context.Context) ([]*work, error) {
-	spent := effort{cpuTime() - l.cpuBefore, time.Duration(l.meter.busy.Load())}
-	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number, Appetite: l.appetite(), Effort: spent}); err != nil {
+	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number, Appetite: l.appetite(), Effort: l.effort()}); err != nil {
 		return nil, err
 	}
 	select {
@@ -84,6 +83,7 @@ func (l *lane) next(ctx context.Context) ([]*work, error) {
 
 // ask sends a question about a picture and returns the answer.
 func (l *lane) ask(ctx context.Context, question *report) (*order, error) {
+	defer since(&l.meter.asking, time.Now())
 	question.Lane = l.number
 	if err := send(ctx, l.link, question); err != nil {
 		return nil, err
@@ -180,6 +180,7 @@ func (w *work) drop() {
 func (l *lane) put(ctx context.Context) (err error) {
 	var ends []*Record // to be reported
 	var late <-chan time.Time
+	var held time.Duration // the CPU time when late was set
 	flush := func() error {
 		late = nil
 		if len(ends) == 0 {
@@ -204,10 +205,10 @@ func (l *lane) put(ctx context.Context) (err error) {
 			if end != nil {
 				ends = append(ends, end)
 			}
-			if len(w.later) == 0 || w.err != nil {
+			if len(w.later) == 0 || w.err != nil || late != nil && cpuTime()-held > unreportedCPU {
 				err = flush()
 			} else if late == nil {
-				late = time.After(l.job.batchTime())
+				late, held = time.After(l.job.batchTime()), cpuTime()
 			}
 			if err != nil {
 				return err

@@ -36,7 +36,8 @@ type Member struct {
 	ended chan struct{}   // closed when there are no more pictures
 	quit  <-chan struct{} // closed when this member's work ends for any reason
 
-	cpuBefore time.Duration // of the process, when the member was ready
+	ready     time.Time
+	cpuBefore time.Duration // of the process until then
 
 	codec sync.Mutex // held while the program for some formats is looked for
 
@@ -115,7 +116,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
 	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.canWrite(*o.Mark))
-	m.cpuBefore = cpuTime()
+	m.ready, m.cpuBefore = time.Now(), cpuTime()
 	e := m.epochs.get()
 	r := &report{Kind: tellReady, Head: e.Rank == e.Head}
 	if lanes {
@@ -272,7 +273,7 @@ type meter struct {
 	once                                        sync.Once
 
 	sent, received atomic.Int64 // bytes over the link
-	busy           atomic.Int64 // as in effort
+	busy, asking   atomic.Int64 // in which lanes computed, and waited for inputs; in ns
 
 	mu    sync.Mutex
 	large ranks.Report // of large pictures that are over

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -21,6 +22,7 @@ type recorder struct {
 	pacer  *ranks.Pacer // for commits
 	syncs  sync.WaitGroup
 	broken atomic.Pointer[error]
+	fresh  []*Record // for Dispatcher.Recorded
 }
 
 func newRecorder(j *Job, log *journal.Log) *recorder {
@@ -32,6 +34,9 @@ func (c *recorder) add(r *Record) {
 	if c.log == nil {
 		return
 	}
+	own := *r
+	own.Notices = slices.Clone(r.Notices)
+	c.fresh = append(c.fresh, &own)
 	b, err := json.Marshal(r)
 	if err == nil {
 		err = c.log.Append(b)
@@ -44,6 +49,15 @@ func (c *recorder) add(r *Record) {
 	default:
 		c.pacer.Go(func() { c.check(c.syncAll()) })
 	}
+}
+
+// Recorded returns copies of the records for the journal since the last call.
+func (d *Dispatcher) Recorded() []*Record {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	all := d.record.fresh
+	d.record.fresh = nil
+	return all
 }
 
 // check keeps the first error.

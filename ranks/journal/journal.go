@@ -139,9 +139,6 @@ type Reader struct {
 // NewReader returns a Reader that starts at the beginning of f.
 func NewReader(f io.ReaderAt, id ID) *Reader { return &Reader{file: f, id: id} }
 
-// NewReaderAt returns a Reader that starts at an offset which At or Log.Bytes returned.
-func NewReaderAt(f io.ReaderAt, id ID, at int64) *Reader { return &Reader{file: f, id: id, at: at} }
-
 // At returns the offset of the next record, whether or not it has been written yet.
 func (r *Reader) At() int64 { return r.at }
 

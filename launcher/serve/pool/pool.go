@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"halorun/launcher"
+	"halorun/launcher/direct"
 	"halorun/launcher/member"
 	"halorun/launcher/serve"
 	"halorun/ranks/folder"
@@ -150,7 +151,7 @@ func (p *Pool) run(d *folder.Dispatcher, job *folder.Job) error {
 		return err
 	}
 	c.Threads, c.Remove, c.Excused = p.Threads, []string{job.Temp}, d.Excused
-	c.Serve = func(member uint32, link *launcher.Link) { d.Serve(member, link) }
+	c.Serve = func(member uint32, link *launcher.Link) { d.Serve(member, direct.ToRank(link)) }
 	c.Lines = func(rank int, host, _, line string) { p.Log.Warn(line, "rank", rank, "host", host) }
 	c.Events = func(e launcher.Event) {
 		if e.Planned() {

@@ -117,7 +117,9 @@ func (r *Rank) runRound(ctx context.Context, plan StagePlan, began time.Time, wo
 	g, ctx := errgroup.WithContext(ctx)
 	working, withdraw := context.WithCancelCause(ctx)
 	defer withdraw(nil)
-	go takeLongTurns(working, r.plan.Lanes)
+	if r.world.Size()*r.plan.Lanes <= mostCrowd {
+		go takeLongTurns(working, r.plan.Lanes)
+	}
 	g.Go(func() (err error) {
 		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, plan, began); again {
 			withdraw(comm.ErrWithdrawn)

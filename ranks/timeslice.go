@@ -15,6 +15,8 @@ import (
 const (
 	crowdSample = 200 * time.Millisecond // also about the longest wait for a turn, far below any timeout
 	leastSlice  = 5 * time.Millisecond
+	// mostCrowd is the most lanes of a job with long turns. More could delay heartbeats, if all share a core.
+	mostCrowd = 24
 )
 
 // timeSlice returns the turn for a process with this usage, or 0 for the default. On cores of its own it

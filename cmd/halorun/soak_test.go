@@ -45,13 +45,14 @@ func TestSoak(t *testing.T) {
 		lab: newInstalledLab(t, 5), rng: rand.New(rand.NewPCG(testsample.Seed(t), 0)), cut: make(map[string]bool), off: make(map[string]bool),
 		dropped: make(map[string]bool), counts: make(map[string]int), most: 15,
 	}
-	side := 500
+	side, places := 500, []string{"h1,h2,h3:2", "h2,h3,h4", "h1:2,h2:2,h4"}
 	if text := os.Getenv("HALORUN_SOAK_SECONDS"); text != "" {
 		seconds, err := strconv.Atoi(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.most, s.end, side = 0, time.Now().Add(time.Duration(seconds)*time.Second), 1600
+		places = append(places, "h1:6,h2:6,h3:6") // so many ranks connect on demand
 	}
 	s.write(s.shared("in.ppm"), picture(side, side, 3), 0o644)
 	s.write(s.Path("h1", "/tmp/in.ppm"), s.read("h1", s.shared("in.ppm")), 0o644)
@@ -79,7 +80,7 @@ func TestSoak(t *testing.T) {
 		mode := []string{"auto", "off", "1", "all"}[s.rng.IntN(4)]
 		flags := []string{
 			"-x", "HALORUN_KERNELS=go", "--heartbeat-timeout", "700ms", "--max-restarts", "1000", "--launch-timeout", "2s", "--checkpoint", mode,
-			"--tile-rows", strconv.Itoa(8 + s.rng.IntN(40)), "--host", []string{"h1,h2,h3:2", "h2,h3,h4", "h1:2,h2:2,h4"}[s.rng.IntN(3)],
+			"--tile-rows", strconv.Itoa(8 + s.rng.IntN(40)), "--host", places[s.rng.IntN(len(places))],
 		}
 		if s.rng.IntN(3) == 0 {
 			flags = append(flags, "--spare", "h5")

@@ -66,7 +66,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 // each rank, to limit the launcher's work.
 const (
 	progressTime = 200 * time.Millisecond
-	progressEach = time.Millisecond
+	progressEach = 10 * time.Millisecond
 )
 
 // reportProgress reports this rank's progress regularly, so that the launcher knows it if the rank

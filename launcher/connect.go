@@ -158,10 +158,7 @@ func (l *launch) remote(ctx context.Context, h hostfiles.Host, parent *connectio
 		if err != nil {
 			return nil, fmt.Errorf("%w; install it, or choose another program with option ssh", err)
 		}
-		// BatchMode does not hold for jump hosts. Without a terminal, ssh fails instead of asking.
-		cmd := newCommand(path, args, syscall.SIGTERM)
-		cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = false, true
-		return startProgram(l.spawner, cmd, nil)
+		return startProgram(l.spawner, sshCommand(path, args), nil)
 	})
 }
 

@@ -2,6 +2,8 @@ package launcher
 
 import (
 	"cmp"
+	"os"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -61,6 +63,10 @@ func (b *inbox) watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 		if n := b.heard.Load(); n != heard || !b.waiting.Load() || limit.Load() == 0 {
 			silent, heard = 0, n
 			continue
+		}
+		if silent > latest*2/5 { // a heartbeat is overdue
+			load, _ := os.ReadFile("/proc/loadavg")
+			elapsed /= time.Duration(overload(string(load), runtime.NumCPU()))
 		}
 		if silent += elapsed; silent > time.Duration(limit.Load()) {
 			expire()

@@ -124,7 +124,7 @@ func (r *relays) open(m *control.Open) {
 	path, err := exec.LookPath(m.Args[0])
 	p := &relayProcess{input: backlog.New[[]byte]()}
 	if err == nil {
-		p.localProgram, err = startProgram(r.agent.spawner, newCommand(path, m.Args, syscall.SIGTERM), nil)
+		p.localProgram, err = startProgram(r.agent.spawner, sshCommand(path, m.Args), nil)
 	}
 	if err != nil {
 		ended.Error = err.Error()

@@ -2,7 +2,9 @@ package launcher
 
 import (
 	"fmt"
+	"os/exec"
 	"strings"
+	"syscall"
 	"time"
 
 	"halorun/hostfiles"
@@ -28,6 +30,14 @@ func (c *Config) sshArgs(h hostfiles.Host, options []string, commandLine string)
 	}
 	args = append(args, options...)
 	return append(append(args, destinationArgs(h)...), commandLine)
+}
+
+// sshCommand prepares ssh in a session of its own. BatchMode does not hold for jump hosts, and without a
+// terminal ssh fails instead of asking. Linux also shares busy processors by session, so ranks cannot starve it.
+func sshCommand(path string, args []string) *exec.Cmd {
+	cmd := newCommand(path, args, syscall.SIGTERM)
+	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = false, true
+	return cmd
 }
 
 // destinationArgs returns the ssh arguments that name a host.

@@ -187,3 +187,11 @@ func TestAwaitEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestOverload(t *testing.T) {
+	for loadavg, want := range map[string]int{"": 1, "99.00 9.00 1.00 31/900 7\n": 1, "0.10 0.10 0.10 64/900 7\n": 4, "1 1 1 9000/9999 7": 10} {
+		if got := overload(loadavg, 2); got != want {
+			t.Errorf("%q: %d, want %d", loadavg, got, want)
+		}
+	}
+}

@@ -15,6 +15,10 @@
 // by tile (lane.go, picture.go). Meanwhile it opens and reads ahead its next picture, and commits
 // the previous one. No lane waits for the pictures of other lanes.
 //
+// Small pictures are dealt out and reported in batches, which shrink towards the end (batch.go). The
+// Dispatcher's CPU time counts as work of the lanes on its host, which rest for it, except in a server
+// (head.go). Between hosts a Link is a TLS connection, or passes ssh (package launcher/direct).
+//
 // Each member has its own Link to the Dispatcher (wire.go, service.go). Members do not know each
 // other, so a lost member costs only its own pictures: the others go on while the launcher starts a
 // new process. It needs no state: the Dispatcher has all of it.

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// startTime is how long after the start pieces of files wait for the first connection. It is all
-	// that closed ports cost.
+	// startTime is how long pieces of files wait for the first connection. Closed ports cause no
+	// other delay.
 	startTime = 200 * time.Millisecond
 	// silentTime is how long a connection may stay unanswered. Giving it up loses nothing.
 	silentTime = 4 * time.Second

@@ -21,7 +21,7 @@ const (
 
 const (
 	headBytes = 13
-	maxBody   = 16 << 20 // as on the control stream
+	maxBody   = 15 << 20 // with its heads, a frame must fit the 16 MiB of the control stream
 	// Frames from bulk to pooled bytes carry pieces of files. Their memory is used again.
 	bulk, pooled = 64 << 10, 129 << 10
 )

@@ -18,6 +18,7 @@ package direct
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -25,7 +26,8 @@ import (
 	"halorun/comm"
 )
 
-// Control carries messages in order and without loss, as launcher.Link does. Send does not keep them.
+// Control carries messages in order and without loss, as launcher.Link does. Send does not keep a
+// message, and the caller of Recv owns it.
 type Control interface {
 	Send(ctx context.Context, message []byte) error
 	Recv(ctx context.Context) ([]byte, error)
@@ -78,8 +80,11 @@ func newLink(c Control) *Link {
 	return l
 }
 
-// Send sends a copy of a message. It blocks while the other end has too much that nobody received.
+// Send sends a copy of a message. It blocks while the window is full.
 func (l *Link) Send(ctx context.Context, message []byte) error {
+	if len(message) > maxBody {
+		return fmt.Errorf("a message between the launcher and a rank has %d bytes; the limit is %d", len(message), maxBody)
+	}
 	if len(message) >= bulk {
 		<-l.starting.Done()
 	}
@@ -107,7 +112,7 @@ func (l *Link) confirmedBytes() uint64 {
 	return l.confirmed
 }
 
-// write sends data or a confirmation by the best way.
+// write sends data or a confirmation on the connection, or else on the control stream.
 func (l *Link) write(f frame) {
 	l.writing.Lock()
 	defer l.writing.Unlock()

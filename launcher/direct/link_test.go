@@ -164,3 +164,11 @@ func FuzzFrame(f *testing.F) {
 		}
 	})
 }
+
+func TestOversizedMessageIsRefused(t *testing.T) {
+	launcher, rank, _ := ends(t, loopback.Dial)
+	if launcher.Send(t.Context(), make([]byte, maxBody+1)) == nil {
+		t.Fatal("no error")
+	}
+	exchange(t, launcher, rank)
+}

@@ -284,8 +284,8 @@ func (l *launch) handshake(ctx context.Context, a *agentProcess) (*agentProcess,
 	return a, nil
 }
 
-// expires reports whether a program's timer ends before ctx. The time that the program has waited for a
-// processor here is added, from least on: many key exchanges can overload a small head.
+// expires reports whether a program's timer ends before ctx. If the program has waited longer than
+// least for a processor, the timer is extended by that time: many key exchanges can overload a small head.
 func expires(ctx context.Context, timer *time.Timer, p program, least time.Duration) bool {
 	for added := time.Duration(0); ; {
 		select {
@@ -298,7 +298,7 @@ func expires(ctx context.Context, timer *time.Timer, p program, least time.Durat
 			b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", p.cmd.Process.Pid))
 			_, _ = fmt.Sscan(string(b), &ran, &queued) // zero if the kernel does not count
 		}
-		if queued-added < least {
+		if queued-added <= least {
 			return true
 		}
 		timer.Reset(queued - added)

@@ -7,10 +7,10 @@ import (
 
 // fenceTimeout returns after how long a silence a watched process ends itself. It is shorter than
 // limit, after which its watcher declares it dead, so the process has ended before a replacement
-// starts.
+// starts, unless its machine is overloaded.
 func fenceTimeout(limit time.Duration) time.Duration { return limit * 3 / 5 }
 
-// overload returns how many times as slowly silence counts on a machine with this /proc/loadavg. With
+// overload returns the factor by which timeouts grow on a machine with this /proc/loadavg. With
 // hundreds of threads that wait for a processor, a heartbeat can take seconds.
 func overload(loadavg string, cpus int) int {
 	const bearable, most = 8, 10 // threads for each processor; the largest factor

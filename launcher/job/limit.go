@@ -147,7 +147,7 @@ func slowest(hosts []HostReport) (name string, loss float64) {
 }
 
 // Advice returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
-// for a job on one host or of a moment.
+// for a job on one host or shorter than leastSeconds.
 func (r *Report) Advice() string {
 	switch {
 	case len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds:

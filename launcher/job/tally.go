@@ -61,9 +61,7 @@ type PicturesReport struct {
 }
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{
-		log: f.Log, words: f.Words, into: f.into, index: f.index,
-	}
+	t := &tally{log: f.Log, words: f.Words, into: f.into, index: f.index}
 	if name := f.Many.Log; name != "" {
 		details, stop, err := files.Create(ctx, name)
 		if err != nil {

@@ -7,8 +7,7 @@ import (
 	"halorun/ranks"
 )
 
-// Epoch is a member's place among the processes that are alive at the same time. Joined may be called
-// more than once.
+// Epoch adds the member's identity to ranks.Epoch. Joined may be called more than once.
 type Epoch struct {
 	ranks.Epoch
 	Number uint32

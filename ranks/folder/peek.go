@@ -39,7 +39,7 @@ func (l *lane) peek(ctx context.Context, w *work) bool {
 // minPeek is the size below which copying a file costs less than asking for parts of it.
 const minPeek = 1 << 20
 
-// looksLarge takes fewer questions than inspect.
+// looksLarge checks only the number of pixels, which takes fewer requests than inspect.
 func (l *lane) looksLarge(w *work) bool {
 	o := l.job.reading(w.Entry)
 	if raster.Named(raster.FormatIn(w.file, o)).Reads.NeedsProgram() {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The Dispatcher's work counts as work of the lanes on its host, the head. They rest while both
+// The launcher's work counts as work of the lanes on its host, the head. They rest while both
 // together have used more CPU time than lanes get that compute all the time. So a head that serves
 // many files computes little, and one whose network is the limit still computes.
 
@@ -35,9 +35,8 @@ func cpuTime() time.Duration {
 // account is what the Dispatcher knows of a member's time.
 type account struct {
 	effort
-	isHead bool          // the member is Epoch.Head
-	ready  time.Time     // when the member was ready
-	before time.Duration // the Dispatcher's CPU time then
+	isHead bool      // the member is Epoch.Head
+	ready  time.Time // when the member was ready
 }
 
 // rest returns how long a member on the head should get no picture. serving is its part of the
@@ -65,7 +64,7 @@ func (s *service) mustRest() bool {
 	if !onHead || here == 0 || here == all || s.job.Serves || s.queue.count <= all || s.place.Leaving {
 		return false
 	}
-	serving := (cpuTime() - s.account.before) * time.Duration(s.lanes) / time.Duration(here)
+	serving := cpuTime() * time.Duration(s.lanes) / time.Duration(here)
 	return rest(s.account.effort, others, serving, time.Since(s.account.ready), s.lanes) > 0
 }
 

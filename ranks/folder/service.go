@@ -119,7 +119,7 @@ func (s *service) handle(r *report) error {
 	defer s.mu.Unlock()
 	switch r.Kind {
 	case tellReady:
-		s.lanes, s.account = r.Lanes, account{isHead: r.Head, ready: time.Now(), before: cpuTime()}
+		s.lanes, s.account = r.Lanes, account{isHead: r.Head, ready: time.Now()}
 		s.services[s.member] = s
 		if s.failure != nil {
 			s.post(order{Kind: orderFail, Reason: s.failure.Error()})

@@ -29,7 +29,7 @@
 //	rank dies        its agent reports it; the launcher replaces the rank or ends the job
 //	rank hangs       its agent kills it after it was silent for Config.Heartbeat
 //	cable is cut     the launcher gives up the host after a silence of Config.Heartbeat;
-//	                 the agent ends itself and its ranks earlier
+//	                 the agent ends itself and its ranks earlier, unless its host is overloaded
 //	job is stopped   ranks get a moment to report their progress, and are then killed
 //
 // The members of a job at one time form an epoch. When a member is lost, the launcher tells the

@@ -3,6 +3,7 @@ package launcher
 import (
 	"cmp"
 	"os"
+	"path/filepath"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -66,7 +67,8 @@ func (b *inbox) watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 		}
 		if silent > latest*2/5 { // a heartbeat is overdue
 			load, _ := os.ReadFile("/proc/loadavg")
-			elapsed /= time.Duration(overload(string(load), runtime.NumCPU()))
+			cpus, _ := filepath.Glob("/sys/devices/system/cpu/cpu[0-9]*") // a container has only some of them
+			elapsed /= time.Duration(overload(string(load), max(len(cpus), runtime.NumCPU())))
 		}
 		if silent += elapsed; silent > time.Duration(limit.Load()) {
 			expire()

@@ -118,7 +118,7 @@ func (r *Rank) runRound(ctx context.Context, plan StagePlan, began time.Time, wo
 	working, withdraw := context.WithCancelCause(ctx)
 	defer withdraw(nil)
 	if r.world.Size()*r.plan.Lanes <= mostCrowd {
-		go takeLongTurns(working, r.plan.Lanes)
+		go lengthenTimeSlices(working, r.plan.Lanes)
 	}
 	g.Go(func() (err error) {
 		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, plan, began); again {

@@ -79,7 +79,7 @@ func (r *Rank) makePlan(answers []access, prior progress, output outputOffer) Pl
 	}
 	d := r.job.division(r.picture, r.world.Size(), r.encoder, output.File != nil, r.hasRemoteMembers())
 	if d.turn, d.weights = r.probe.Turn, r.weights; d.weights == nil && d.spread {
-		d.weights = r.picture.servingWeights(readers, r.job.Head, r.inputBytes)
+		d.weights = r.picture.servingWeights(readers, r.job.Head, d.lanes, r.inputBytes)
 	}
 	p := decide(r.picture.stages, readers, writers, prior, d)
 	p.Shared = p.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())

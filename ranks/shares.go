@@ -128,9 +128,11 @@ func (d division) shares(first, end int, starts []int) []int {
 	return borders
 }
 
-// servingWeights returns the shares of the members if the head passes on INPUT and OUTPUT for those that
-// cannot read INPUT. The costs are rough, in nanoseconds; idle ranks make up for a large error.
-func (p *Picture) servingWeights(readers []bool, head int, inputBytes int64) []float64 {
+// servingWeights returns the shares of the members. The head watches the other hosts, and passes on INPUT and
+// OUTPUT for those that cannot read INPUT. The costs are rough, in nanoseconds; idle ranks make up for a
+// large error.
+func (p *Picture) servingWeights(readers []bool, head, lanes int, inputBytes int64) []float64 {
+	const watching = 0.03 // of a lane, for each other member: ssh, progress and pace
 	const worked, decoded, encoded, sent, compression = 1.0 / 32, 1, 4, 1, 8
 	in := float64(p.stages[0].In.RowBytes()) * float64(p.stages[0].InRows(kernels.Rows{Hi: p.stages[0].Out.Height}).Len())
 	out := float64(p.Output.Width) * float64(p.Output.Height) * float64(p.Output.Channels)
@@ -142,6 +144,7 @@ func (p *Picture) servingWeights(readers []bool, head int, inputBytes int64) []f
 		in *= float64(inputBytes) / (float64(p.Input.Width) * float64(p.Input.Height) * float64(p.Input.Channels))
 	}
 	weights := slices.Repeat([]float64{1}, len(readers))
+	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(lanes))
 	for _, reads := range readers {
 		if !reads {
 			weights[head] = max(0.25, weights[head]-sent*(in+out)/work)

@@ -29,8 +29,8 @@ func timeSlice(u Usage, lanes int) time.Duration {
 	return 0
 }
 
-// takeLongTurns gives this process longer turns once its cores are crowded, until ctx ends.
-func takeLongTurns(ctx context.Context, lanes int) {
+// lengthenTimeSlices gives this process longer turns once its cores are crowded, until ctx ends.
+func lengthenTimeSlices(ctx context.Context, lanes int) {
 	before := OwnUsage()
 	for wait, slice := crowdSample, time.Duration(0); ; wait *= 3 {
 		select {

@@ -32,18 +32,18 @@ func (l *lane) timed(computing, took time.Duration) {
 	l.pace.Store(int64(took))
 }
 
-// appetite returns how many pictures like its last ones the lane computes in the time of a batch.
-func (l *lane) appetite() int {
+// batchSize returns how many pictures like its last ones the lane computes in the time of a batch.
+func (l *lane) batchSize() int {
 	if pace := time.Duration(l.pace.Load()); pace > 0 {
 		return int(l.job.batchTime() / pace)
 	}
 	return 1
 }
 
-// takeBatch removes the next picture and up to appetite-1 more. Batches shrink with the queue, so that
+// takeBatch removes the next picture and up to batchSize-1 more. Batches shrink with the queue, so that
 // all lanes end together.
-func (q *queue) takeBatch(appetite, lanes int) []*ticket {
-	most := min(appetite, batchPictures, q.count/(2*max(1, lanes)))
+func (q *queue) takeBatch(batchSize, lanes int) []*ticket {
+	most := min(batchSize, batchPictures, q.count/(2*max(1, lanes)))
 	batch := []*ticket{q.take()}
 	for bytes := batch[0].Size; len(batch) < most; {
 		// In a server, each picture may have other operations, so that its size says little.

@@ -8,10 +8,10 @@ import (
 func TestBatches(t *testing.T) {
 	const lanes = 16
 	for name, c := range map[string]struct {
-		pictures, appetite int
-		size               int64
-		serves             bool
-		least, most        int // batches
+		pictures, batchSize int
+		size                int64
+		serves              bool
+		least, most         int // batches
 	}{
 		"tiny":   {5000, 1000, 1000, false, 5000 / batchPictures, 250},
 		"slow":   {500, 0, 1000, false, 500, 500},
@@ -24,7 +24,7 @@ func TestBatches(t *testing.T) {
 			q.add(&ticket{Entry: &Entry{N: n, Size: c.size}})
 		}
 		for ; q.count > 0; batches++ {
-			if n := len(q.takeBatch(c.appetite, lanes)); n > 1 && n*lanes > q.count {
+			if n := len(q.takeBatch(c.batchSize, lanes)); n > 1 && n*lanes > q.count {
 				t.Errorf("%s: a batch of %d leaves %d pictures", name, n, q.count)
 			}
 		}

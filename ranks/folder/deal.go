@@ -7,9 +7,9 @@ import (
 
 // request is a lane that waits for a picture.
 type request struct {
-	by       *service
-	lane     int
-	appetite int
+	by        *service
+	lane      int
+	batchSize int
 }
 
 // deal gives out all pictures that can be given out now. It must be called after every change. d.mu
@@ -77,7 +77,7 @@ func (d *Dispatcher) dealNext() bool {
 	for _, s := range d.services {
 		lanes += s.lanes
 	}
-	d.give(least, d.queue.takeBatch(d.requests[least].appetite, lanes)...)
+	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, lanes)...)
 	return true
 }
 

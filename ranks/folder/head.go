@@ -6,7 +6,7 @@ import (
 )
 
 // The launcher's work counts as work of the lanes on its host, the head. They rest while both
-// together have used more CPU time than lanes get that compute all the time. So a head that serves
+// together have used more CPU time than as many busy lanes would. So a head that serves
 // many files computes little, and one whose network is the limit still computes.
 
 // effort is what a member has spent since it was ready.

@@ -68,7 +68,7 @@ func (l *lane) fetchOne(ctx context.Context, w *work) error {
 
 // next returns the lane's next pictures, or none when the work has ended.
 func (l *lane) next(ctx context.Context) ([]*work, error) {
-	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number, Appetite: l.appetite(), Effort: l.effort()}); err != nil {
+	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number, BatchSize: l.batchSize(), Effort: l.effort()}); err != nil {
 		return nil, err
 	}
 	select {

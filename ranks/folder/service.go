@@ -140,7 +140,7 @@ func (s *service) handle(r *report) error {
 		s.seat(s.place)
 	case askNext:
 		s.account.effort = r.Effort
-		s.enqueue(&request{s, r.Lane, r.Appetite})
+		s.enqueue(&request{s, r.Lane, r.BatchSize})
 	case tellLarge:
 		if t := s.has[r.Large.Entry.N]; t != nil {
 			s.release(t)

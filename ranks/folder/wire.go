@@ -56,10 +56,10 @@ type report struct {
 	Epoch   *place    `json:"epoch,omitempty"`
 	Verdict *verdict  `json:"verdict,omitempty"`
 
-	Head     bool     `json:"head,omitempty"`     // with tellReady: the member is Epoch.Head
-	Appetite int      `json:"appetite,omitempty"` // with askNext: the most pictures that the lane wants
-	Effort   effort   `json:"effort,omitzero"`    // with askNext
-	Inputs   []string `json:"inputs,omitempty"`   // with askProof
+	Head      bool     `json:"head,omitempty"`       // with tellReady: the member is Epoch.Head
+	BatchSize int      `json:"batch_size,omitempty"` // with askNext: the most pictures that the lane wants
+	Effort    effort   `json:"effort,omitzero"`      // with askNext
+	Inputs    []string `json:"inputs,omitempty"`     // with askProof
 }
 
 // Kinds of orders, which the Dispatcher sends to members.

@@ -55,6 +55,20 @@ func gain(paces []pace, few int64) (sooner, end time.Duration) {
 	return seconds(longest - left/speed), seconds(longest)
 }
 
+// ripe reports whether few ranks are about to finish, compared with the idle ones. Their last rows take less
+// time than decoding them again.
+func ripe(paces []pace, few int64) bool {
+	idle, near := 0, 0
+	for _, p := range paces {
+		if p.Left == 0 {
+			idle++
+		} else if p.Left <= min(few, p.Done/4) {
+			near++
+		}
+	}
+	return 2*near < idle
+}
+
 // weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
 func weights(paces []pace) []float64 {
 	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
@@ -244,7 +258,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 			continue
 		}
 		sooner, end := gain(paces, few)
-		if sooner > max(least, (time.Since(began)+end)/gainShare) || r.probe.Gain < 0 {
+		if sooner > max(least, (time.Since(began)+end)/gainShare) && ripe(paces, few) || r.probe.Gain < 0 {
 			r.weights = weights(paces)
 			return true
 		}

@@ -15,8 +15,11 @@ import (
 func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]kernels.Rows) StagePlan {
 	lanes := d.ranks * d.lanes
 	p, tiles := d.tiles(stage, autoRows(s), need)
-	borders := d.shares(0, len(tiles), d.blockStarts(stage, s, tiles))
+	borders := d.shares(0, len(tiles), max(len(tiles), s.Out.Height/p.TileRows), d.blockStarts(stage, s, tiles))
 	taken := make([]bool, len(tiles))
+	if stage == 0 && d.blocks.Any() {
+		former = nil // each plan decodes anew, so only whole rows of blocks save work
+	}
 	take := func(l, from, end int) int {
 		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
 			if !taken[from] {
@@ -67,7 +70,7 @@ func blockwisePlan(s kernels.Stage, d division, need rowSet) StagePlan {
 		}
 	}
 	full := (len(turns) - 1) / lanes * lanes
-	turns = append(turns[:full], d.shares(turns[full], len(tiles), starts)...)
+	turns = append(turns[:full], d.shares(turns[full], len(tiles), len(tiles), starts)...)
 	for i, end := range turns[1:] {
 		p.Runs[i%lanes] = append(p.Runs[i%lanes], union(tiles[turns[i]:end])...)
 		p.Ahead = max(p.Ahead, 2*lanes*(end-turns[i])*p.TileRows)
@@ -103,9 +106,10 @@ func (d division) blockStarts(stage int, s kernels.Stage, tiles []kernels.Rows) 
 }
 
 // shares returns the borders that divide the tiles from first to end-1 among the lanes. A border moves to
-// the nearest of starts if that changes a lane's work by at most a sixteenth. So with eight rows of blocks a
-// lane, all runs consist of whole ones; with fewer, all lanes still have work, and more rows are sent.
-func (d division) shares(first, end int, starts []int) []int {
+// the nearest of starts if that changes a lane's part of all tiles of the stage by at most a sixteenth. So with
+// eight rows of blocks a lane, all runs consist of whole ones; with fewer, all lanes still have work, and more
+// rows are sent.
+func (d division) shares(first, end, all int, starts []int) []int {
 	n := d.ranks * d.lanes
 	before := make([]float64, n+1) // the weight of the lanes before each border
 	for l := range n {
@@ -118,9 +122,9 @@ func (d division) shares(first, end int, starts []int) []int {
 		at := first + int(before[i]/before[n]*float64(end-first)+1e-6)
 		borders[i] = at
 		k, _ := slices.BinarySearch(starts, at)
-		limit := (end/n + 15) / 16
+		limit := (all/n + 15) / 16
 		for _, start := range starts[max(0, k-1):min(k+1, len(starts))] {
-			if distance := max(start-at, at-start); distance <= limit && end >= 8*n {
+			if distance := max(start-at, at-start); distance <= limit && all >= 8*n {
 				borders[i], limit = start, distance
 			}
 		}

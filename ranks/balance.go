@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,8 +23,8 @@ import (
 
 // pace is a rank's progress in a stage.
 type pace struct {
-	Done, Left int64         // rows: of all rounds, and of this one
-	Busy       time.Duration // in all rounds
+	Done, Left    int64         // rows: of all rounds, and of this one
+	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
 }
 
 // speed returns rows a second. A rank that has not finished a row yet is about to.
@@ -69,6 +70,17 @@ func ripe(paces []pace, few int64) bool {
 	return 2*near < idle
 }
 
+// headBound reports whether the ranks wait for a head that has no time to spare. Their speeds then only
+// tell whom it has served first, and a new plan adds to its work.
+func headBound(paces []pace, head int) bool {
+	var all pace
+	for _, p := range paces {
+		all.Done, all.Busy, all.Starved = all.Done+p.Done, all.Busy+p.Busy, all.Starved+p.Starved
+	}
+	fed := slices.ContainsFunc(slices.Delete(slices.Clone(paces), head, head+1), func(p pace) bool { return p.Starved < p.Busy/20 })
+	return !fed && all.Starved > all.Busy/4 && (paces[head].Busy == 0 || paces[head].speed() < 1.5*all.speed())
+}
+
 // weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
 func weights(paces []pace) []float64 {
 	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
@@ -92,12 +104,12 @@ type round struct {
 }
 
 // advance counts finished rows and the time until now.
-func (c *round) advance(rows int) pace {
+func (c *round) advance(rows int, starved time.Duration) pace {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); c.Left > 0 {
 		c.Done, c.Left, c.Busy, c.since = c.Done+int64(rows), c.Left-int64(rows), c.Busy+now.Sub(c.since), now
-		if c.Left == 0 {
+		if c.Starved += starved; c.Left == 0 {
 			close(c.idle)
 		}
 	}
@@ -209,7 +221,7 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, p
 // tellPace reports this rank's pace until no row is left. On the head it calls hear.
 func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, pace) error) (err error) {
 	for {
-		p := r.round.advance(0)
+		p := r.round.advance(0, 0)
 		if r.isHead() {
 			err = hear(r.job.Head, p)
 		} else {
@@ -258,7 +270,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 			continue
 		}
 		sooner, end := gain(paces, few)
-		if sooner > max(least, (time.Since(began)+end)/gainShare) && ripe(paces, few) || r.probe.Gain < 0 {
+		if sooner > max(least, (time.Since(began)+end)/gainShare) && ripe(paces, few) && !headBound(paces, r.job.Head) || r.probe.Gain < 0 {
 			r.weights = weights(paces)
 			return true
 		}

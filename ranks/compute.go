@@ -55,7 +55,7 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				if rows, err = take(lane, tile, rows); err != nil {
 					return err
 				}
-				r.round.advance(tile.Len())
+				r.round.advance(tile.Len(), fetched/time.Duration(r.plan.Lanes))
 			}
 			return nil
 		})

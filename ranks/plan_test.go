@@ -30,7 +30,7 @@ func TestGain(t *testing.T) {
 		t.Errorf("a last tile is shared: %v", sooner)
 	}
 	d := division{ranks: 4, lanes: 1, weights: weights(paces)}
-	if got := d.shares(0, 70, nil); !slices.Equal(got, []int{0, 20, 30, 50, 70}) {
+	if got := d.shares(0, 70, 70, nil); !slices.Equal(got, []int{0, 20, 30, 50, 70}) {
 		t.Error(got)
 	}
 }

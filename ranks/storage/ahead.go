@@ -8,12 +8,13 @@ import (
 )
 
 const (
-	// aheadShare limits what is read in vain: a request has at most this share of the bytes that were read
+	// aheadShare limits what is read in vain: a large request has at most this share of the bytes that were read
 	// in sequence before it, and two requests are ahead.
 	aheadShare = 16
 	mostAhead  = 512 << 10 // bytes of a request
 	leastAhead = 16 << 10  // bytes of a request that is worth the background
-	mostGap    = 1 << 10   // between two reads in sequence
+	smallAhead = 64 << 10
+	mostGap    = 1 << 10 // between two reads in sequence
 	mostRanges = 512
 )
 
@@ -23,6 +24,10 @@ const (
 func ReadAhead(ctx context.Context, o Object, size, room int64) Object {
 	return &ahead{Object: o, ctx: ctx, size: size, room: room}
 }
+
+// aheadOf returns the size of a request after so many bytes in sequence. Small requests cost their server
+// more than their bytes, so they grow faster.
+func aheadOf(sequence int64) int64 { return max(sequence/aheadShare, min(sequence/4, smallAhead)) }
 
 type ahead struct {
 	Object
@@ -74,7 +79,7 @@ func (a *ahead) use(at, n int64) *requested {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := a.request(at, n)
-	if !r.begun && r.sequence/aheadShare >= leastAhead && r.to < a.size {
+	if !r.begun && aheadOf(r.sequence) >= leastAhead && r.to < a.size {
 		a.request(r.to, leastAhead)
 	}
 	r.begun, r.passed = true, r.passed || at+n+mostGap >= r.to
@@ -94,7 +99,7 @@ func (a *ahead) request(at, n int64) *requested {
 			r.sequence = max(r.sequence, o.sequence)
 		}
 	}
-	n = min(max(n, r.sequence/aheadShare), mostAhead, r.to-at)
+	n = min(max(n, aheadOf(r.sequence)), mostAhead, r.to-at)
 	r.to, r.sequence, r.done = at+n, r.sequence+n, make(chan struct{})
 	for a.room -= n; len(a.ranges) > 0 && (a.room < 0 || len(a.ranges) >= mostRanges); {
 		i := max(0, slices.IndexFunc(a.ranges, func(o *requested) bool { return o.passed }))

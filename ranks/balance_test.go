@@ -3,8 +3,8 @@ package ranks
 import "testing"
 
 func TestWhenToPlanAgain(t *testing.T) {
-	idle, slow := pace{Done: 100, Busy: 100}, pace{Done: 50, Left: 50, Busy: 100}
-	near, starved := pace{Done: 95, Left: 5, Busy: 100}, pace{Done: 30, Left: 70, Busy: 100, Starved: 70}
+	idle, slow := pace{Done: 100, Busy: 10e9}, pace{Done: 50, Left: 50, Busy: 10e9}
+	near, starved := pace{Done: 95, Left: 5, Busy: 10e9}, pace{Done: 30, Left: 70, Busy: 10e9, Starved: 7e9}
 	for name, c := range map[string]struct {
 		paces []pace // the head comes first
 		want  bool
@@ -13,7 +13,7 @@ func TestWhenToPlanAgain(t *testing.T) {
 		"others finish soon":   {[]pace{idle, near, near, slow}, false},
 		"one slow link":        {[]pace{idle, idle, starved}, true},
 		"the head's network":   {[]pace{idle, starved, starved, starved}, true},
-		"the head's processor": {[]pace{{Done: 30, Busy: 100}, starved, starved}, false},
+		"the head's processor": {[]pace{{Done: 30, Busy: 10e9}, starved, starved}, false},
 	} {
 		if got := ripe(c.paces, 10) && !headBound(c.paces, 0); got != c.want {
 			t.Errorf("%s: %v", name, got)

@@ -153,8 +153,7 @@ func (r *Rank) runRound(ctx context.Context, plan StagePlan, began time.Time, wo
 		}
 		return err
 	})
-	g.Go(func() error { return unlessWithdrawn(working, work(working)) })
-	err = g.Wait()
+	err = waitWith(g, func() error { return unlessWithdrawn(working, work(working)) })
 	r.tags = lastTag
 	r.meter.add(halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
 	return again, err

@@ -1,6 +1,14 @@
 package ranks
 
-import "testing"
+import (
+	"io"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/comm"
+)
 
 func TestWhenToPlanAgain(t *testing.T) {
 	idle, slow := pace{Done: 100, Busy: 10e9}, pace{Done: 50, Left: 50, Busy: 10e9}
@@ -18,5 +26,17 @@ func TestWhenToPlanAgain(t *testing.T) {
 		if got := ripe(c.paces, 10) && !headBound(c.paces, 0); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
+	}
+}
+
+// A closed pipe or a full disk is not blamed on the rank whose message it has interrupted.
+func TestRootCause(t *testing.T) {
+	g, ctx := errgroup.WithContext(t.Context())
+	g.Go(func() error { return &comm.RankError{Err: comm.ErrGivenUp} })
+	if err := waitWith(g, func() error { <-ctx.Done(); return syscall.EPIPE }); err != syscall.EPIPE {
+		t.Error(err)
+	}
+	if err := rootCause(comm.ErrLost, io.ErrUnexpectedEOF); err != comm.ErrLost {
+		t.Error(err)
 	}
 }

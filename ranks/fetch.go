@@ -1,9 +1,9 @@
 package ranks
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -30,8 +30,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 		for _, rank := range r.plan.Fetchers {
 			g.Go(func() error { return r.serveInput(ctx, rank, tag, buffers) })
 		}
-		g.Go(func() error { return work(ctx) })
-		return g.Wait()
+		return waitWith(g, func() error { return work(ctx) })
 	}
 	if !slices.Contains(r.plan.Fetchers, r.world.Rank()) {
 		return work(ctx)
@@ -46,10 +45,28 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 		err = work(ctx)
 		r.setSource(nil)
 	}
-	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+	if err = rootCause(context.Cause(ctx), err); err != nil {
 		return err
 	}
 	return r.world.Send(ctx, r.job.Head, tag) // ends serveInput
+}
+
+// waitWith runs work in a group that serves it, and waits for the group.
+func waitWith(g *errgroup.Group, work func() error) (err error) {
+	g.Go(func() error {
+		err = work()
+		return err
+	})
+	first := g.Wait()
+	return rootCause(first, err)
+}
+
+// rootCause returns the first error, unless that only says that failing work has abandoned a connection.
+func rootCause(first, work error) error {
+	if first == nil || work != nil && errors.Is(first, comm.ErrGivenUp) && !errors.Is(work, context.Canceled) {
+		return work
+	}
+	return first
 }
 
 // serveInput answers the requests of a rank's headFile.

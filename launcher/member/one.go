@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"halorun/comm"
+	"halorun/internal/scratch"
 	"halorun/launcher"
 	"halorun/ranks"
 )
@@ -60,6 +61,10 @@ func (p *program) conclude(self *launcher.Rank, epoch *launcher.Membership, e ra
 			e.Quit(err)
 		}
 	} else if self.Context().Err() != nil || !e.Recovers(err) {
-		e.Quit(cmp.Or(epoch.Fail(status(err), Cause(err).Error(), result, isConsequence(err)), errReported))
+		text := Cause(err).Error()
+		if errors.As(err, new(*scratch.Error)) && epoch.Host != epoch.Hosts[epoch.Head] {
+			text = "host " + epoch.Host + ": " + text
+		}
+		e.Quit(cmp.Or(epoch.Fail(status(err), text, result, isConsequence(err)), errReported))
 	}
 }

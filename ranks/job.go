@@ -144,12 +144,11 @@ func (f File) write(ctx context.Context) (storage.Writer, error) {
 
 // Picture is what the header of an input tells about a job.
 type Picture struct {
-	Input     raster.Info
-	Output    raster.Output
-	Ops       []string // normalised
-	Revisions Revisions
-	Reduced   bool // a smaller copy of INPUT is decoded
-	stages    []kernels.Stage
+	Input   raster.Info
+	Output  raster.Output
+	Ops     []string // normalised
+	Reduced bool     // a smaller copy of INPUT is decoded
+	stages  []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
 	first    int
@@ -158,6 +157,9 @@ type Picture struct {
 	place    metadata.Placement // how the result lies on the input
 	moves    bool               // all samples of the result are samples of the input
 	raster.Reading
+
+	revisions   Revisions // without corrections
+	corrections []string  // of the operations
 }
 
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
@@ -275,6 +277,6 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		p.narrowed = p.columns.Len() < in.Width
 	}
 	p.Input.Notices = append(slices.Clip(p.Input.Notices), p.Carry(info)...)
-	p.Ops, p.Revisions = chain.Strings(), RevisionsOf(info.Format, j.Read, chain, j.Format)
+	p.Ops, p.revisions = chain.Strings(), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()
 }

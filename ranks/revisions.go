@@ -3,6 +3,7 @@ package ranks
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"halorun/kernels"
 	"halorun/ranks/raster"
@@ -11,7 +12,53 @@ import (
 // Revisions holds the revision numbers of all code that determines an output's bytes: the decoder
 // of INPUT, the operations and the encoder of OUTPUT. A missing number means 0, so records from
 // before a number was introduced stay valid.
+//
+// A raised number discards the finished work of every picture that uses the code. If a change gives
+// other bytes for only some pictures, name a correction instead, such as "alpha of animated AVIF", and
+// add it to exactly those pictures:
+//
+//   - A reader appends it to raster.Info.Corrections while it parses the header.
+//   - For metadata, raster.Output.Carry appends it to Output.Corrections.
+//   - For an operation, Job.Describe calls Picture.Correct. Folders call Describe once for each shape,
+//     without metadata, so call it in Picture.Carry if the correction depends on more.
+//
+// Work whose record lacks a correction of its picture is done again. Users see the names, and records
+// store them, so never change one.
 type Revisions map[string]int
+
+// corrected begins the names of corrections in Revisions.
+const corrected = "corrected "
+
+// Correct adds a correction to the picture. Copies of p do not get it.
+func (p *Picture) Correct(name string) { p.corrections = append(slices.Clip(p.corrections), name) }
+
+// Corrections returns the corrections of the reader, the operations and the metadata.
+func (p *Picture) Corrections() []string {
+	return slices.Concat(p.Input.Corrections, p.corrections, p.Output.Corrections)
+}
+
+// Revisions returns the revisions of the picture, with its corrections.
+func (p *Picture) Revisions() Revisions { return p.revisions.With(p.Corrections()) }
+
+// With returns a copy of r with the corrections added.
+func (r Revisions) With(corrections []string) Revisions {
+	all := make(Revisions)
+	maps.Copy(all, r)
+	for _, name := range corrections {
+		all[corrected+name] = 1
+	}
+	return all
+}
+
+// Corrections returns the corrections in r, in any order.
+func (r Revisions) Corrections() (names []string) {
+	for key := range r {
+		if name, ok := strings.CutPrefix(key, corrected); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
 
 // RevisionsOf returns the revisions for an input of the format in, a chain and an output of the
 // format out. The formats are named as in raster.Info and raster.Output. If the output's format

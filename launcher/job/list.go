@@ -155,7 +155,7 @@ func (f *manyRun) finished(ctx context.Context, e *folder.Entry) *folder.Record 
 			return r
 		}
 	}
-	if r := f.earlier.Of(e); r.Counts(ctx, e, f.into) && f.isCurrent(ctx, r) {
+	if r := f.earlier.Of(e); r.Counts(ctx, e, f.into) && f.isCurrent(ctx, e, r) {
 		return r
 	}
 	return nil
@@ -188,7 +188,7 @@ func (l *listing) end() error {
 
 // isCurrent reports whether this version of the program would give the same result for a picture
 // that an earlier attempt has finished.
-func (f *manyRun) isCurrent(ctx context.Context, r *folder.Record) bool {
+func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Record) bool {
 	if r.State == folder.Failed {
 		return true
 	}
@@ -196,7 +196,11 @@ func (f *manyRun) isCurrent(ctx context.Context, r *folder.Record) bool {
 	if format == "" {
 		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written
 	}
-	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.Read, f.chain, format).Changed(r.Revisions)
+	corrections := r.Revisions.Corrections()
+	if r.Build != folder.Build() {
+		corrections = append(corrections, f.reviser.Corrections(ctx, f.recipe, e)...)
+	}
+	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))

@@ -48,6 +48,7 @@ type manyRun struct {
 	streams    bool     // the list is still being read while ranks work
 	outdated   int      // pictures that an earlier version finished with different results
 	changed    []string // the operations and formats that changed; see ranks.Revisions
+	reviser    folder.Reviser
 	*tally
 }
 

@@ -75,7 +75,7 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: int64(p.Picture.Output.Height),
-		Revisions: maps.Clone(p.Revisions),
+		Revisions: p.Revisions(),
 	}
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1
 	facts := map[string]string{"size": fmt.Sprint(j.Size), "sample": hex.EncodeToString(j.Sample)}

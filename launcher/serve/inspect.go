@@ -78,7 +78,7 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
 		e.least = size
 	}
-	e.etag, err = o.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format))
+	e.etag, err = o.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
 	return e, err
 }
 

@@ -82,7 +82,7 @@ func (w *work) record(state string) *Record {
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
 		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage))
-		r.Revisions = w.picture.Revisions
+		r.Revisions, r.Build = w.picture.Revisions(), Build()
 	}
 	return r
 }

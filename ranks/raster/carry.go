@@ -36,7 +36,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
 // the rest. Places and scales become those of the result, which lies on the input as p says. changed
 // says that it has other samples.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
-	o.Fineness = in.Fineness
+	o.Fineness, o.Corrections = in.Fineness, nil
 	m := in.Meta
 	if changed || in.Recoloured || in.Depth > 8 {
 		m, notices = m.Changed()

@@ -21,6 +21,7 @@ type Output struct {
 	Compression   string         // the name of a Compression; "" for the default
 	Level         int            // of the compression, if it has levels
 	Meta          metadata.Metadata
+	Corrections   []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
 	Scratch       scratch.Maker `json:"-"` // for compressed TIFFs written to a stream; may be nil if there is no stream
 }
 

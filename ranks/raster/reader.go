@@ -33,6 +33,8 @@ type Info struct {
 	Meta          metadata.Metadata
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
 
+	Corrections []string `json:",omitempty"` // of reading; see ranks.Revisions
+
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
 
 	srgb bool // the colours were converted

@@ -3,7 +3,6 @@ package launcher
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,9 +12,7 @@ import (
 
 // watchNotices tells the launcher when the cloud is about to take this host away.
 func (a *agent) watchNotices(ctx context.Context, url string) {
-	kind, err := notice.Await(ctx, url, func(err error) {
-		a.send(&control.Warning{Text: fmt.Sprintf("cannot read interruption notices from %s: %v; still trying", url, err)})
-	})
+	kind, err := notice.Await(ctx, url, func(text string) { a.send(&control.Warning{Text: text}) })
 	if err == nil {
 		a.send(&control.Interruption{Why: "got an interruption notice (" + kind + ")"})
 	}

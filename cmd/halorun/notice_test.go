@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -83,4 +84,20 @@ func TestClusterNotices(t *testing.T) {
 	evicted.Store("vm-h3")
 	job.await("h3", "left")
 	finish()
+}
+
+// A server that gets a notice while it starts ends as it does later.
+func TestNoticeWhileServerStarts(t *testing.T) {
+	t.Parallel()
+	cloud := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/events" {
+			fmt.Fprint(w, `{"Events": [{"EventType": "Preempt", "Resources": ["a"]}]}`)
+		} else {
+			fmt.Fprint(w, "a")
+		}
+	}))
+	defer cloud.Close()
+	server := followCommand(t, exec.Command(testedProgram(t), "serve", "--listen", "127.0.0.1:0", "--data-dir", t.TempDir(), "--notice-url", cloud.URL+"/events"))
+	server.await("notice", "Preempt")
+	server.mustExit(0)
 }

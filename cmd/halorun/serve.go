@@ -294,6 +294,9 @@ func (s *server) run(ctx context.Context) error {
 	}
 	ranks, err := pool.Start(ctx, s.pool)
 	if err != nil {
+		if ctx.Err() != nil {
+			return nil // a signal or a notice came first
+		}
 		return startError{err}
 	}
 	s.config.Ranks = ranks

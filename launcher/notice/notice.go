@@ -25,6 +25,8 @@ const (
 	nameTime = 3 * time.Second
 	// maxFailures is how many requests may fail in a row without a warning, once one has succeeded.
 	maxFailures = 5
+	// lead is how long before its earliest time an event counts. Azure announces some events days ahead.
+	lead = 5 * time.Minute
 )
 
 // ParseURL parses the address of the events.
@@ -37,8 +39,8 @@ func ParseURL(text string) (*url.URL, error) {
 }
 
 type event struct {
-	EventType, EventStatus string
-	Resources              []string
+	EventType, EventStatus, NotBefore string
+	Resources                         []string
 }
 
 // takes reports whether the event takes one of the named machines away. Freeze is only a pause.
@@ -49,13 +51,23 @@ func (e event) takes(names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return hasFold(e.Resources, name) })
 }
 
+// due reports whether it is time to leave. An event without a valid time may begin at once.
+func (e event) due(now time.Time) bool {
+	for _, layout := range []string{"Mon, 2 Jan 2006 15:04:05 MST", time.RFC1123Z, time.RFC3339} {
+		if at, err := time.Parse(layout, e.NotBefore); err == nil {
+			return at.Sub(now) <= lead || strings.EqualFold(e.EventStatus, "Started")
+		}
+	}
+	return true
+}
+
 func hasFold(list []string, s string) bool {
 	return slices.ContainsFunc(list, func(o string) bool { return strings.EqualFold(o, s) })
 }
 
 // Await asks every second until an event takes this machine away, and returns the event's type. It
-// calls warn once for each period without valid answers.
-func Await(ctx context.Context, address string, warn func(error)) (string, error) {
+// calls warn once for each period without valid answers, and for each event that is not due yet.
+func Await(ctx context.Context, address string, warn func(string)) (string, error) {
 	u, err := ParseURL(address)
 	if err != nil {
 		return "", err
@@ -65,20 +77,27 @@ func Await(ctx context.Context, address string, warn func(error)) (string, error
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	var names func() []string
+	var events []event // the last valid answer: events come due while the service is down, too
+	announced := make(map[string]bool)
 	limit, failures := firstAnswerTime, maxFailures // a wrong address is reported at once
 	for {
-		events, err := askEvents(ctx, u, limit)
+		answer, err := askEvents(ctx, u, limit)
 		if err == nil {
-			limit, failures = answerTime, 0
+			events, limit, failures = answer, answerTime, 0
 			if names == nil {
 				names = lookUpNames(ctx, *u)
 			}
 		} else if failures++; failures == maxFailures+1 && ctx.Err() == nil {
-			warn(err)
+			warn(fmt.Sprintf("cannot read interruption notices from %s: %v; still trying", address, err))
 		}
 		for _, e := range events {
-			if e.takes(names()) {
-				return cmp.Or(e.EventType, "unknown type"), nil
+			switch kind := cmp.Or(e.EventType, "unknown type"); {
+			case !e.takes(names()):
+			case e.due(time.Now()):
+				return kind, nil
+			case !announced[e.NotBefore]:
+				announced[e.NotBefore] = true
+				warn(fmt.Sprintf("maintenance (%s) is announced for %s; working until %.0f minutes before", kind, e.NotBefore, lead.Minutes()))
 			}
 		}
 		select {

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -52,6 +53,9 @@ func room(groups []string, all int64) (limit, left int64) {
 	limit, left = all, all
 	for _, dir := range groups {
 		most, used, unused := number(dir+"/memory.max"), number(dir+"/memory.current"), "inactive_file "
+		if high := number(dir + "/memory.high"); high > 0 { // above it, the kernel slows the group to a crawl
+			most = min(high, cmp.Or(most, high))
+		}
 		if used == 0 { // version 1
 			most, used, unused = number(dir+"/memory.limit_in_bytes"), number(dir+"/memory.usage_in_bytes"), "total_inactive_file "
 		}

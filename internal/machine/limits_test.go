@@ -35,6 +35,14 @@ func TestLimits(t *testing.T) {
 	write("two/a/b/memory.current", "700\n")
 	write("two/a/b/memory.stat", "anon 5\ninactive_file 200\n")
 
+	for name, most := range map[string]string{"high": "max", "both": "2000"} {
+		write(name+"/cgroup", "0::/a/"+name+"\n")
+		write(name+"/mountinfo", mount("/", "/two", "cgroup2 cgroup2 rw"))
+		write("two/a/"+name+"/memory.max", most)
+		write("two/a/"+name+"/memory.high", "1000\n")
+		write("two/a/"+name+"/memory.current", "500\n")
+	}
+
 	write("old/cgroup", "4:memory:/docker/1\n1:cpu,cpuacct:/docker/1\n")
 	write("old/mountinfo", mount("/docker/1", "/cpu", "cgroup cgroup rw,cpu,cpuacct")+mount("/docker/1", "/memory", "cgroup cgroup rw,memory"))
 	write("cpu/cpu.cfs_quota_us", "100000\n")
@@ -43,7 +51,7 @@ func TestLimits(t *testing.T) {
 	write("memory/memory.usage_in_bytes", "700\n")
 	write("memory/memory.stat", "inactive_file 100\ntotal_inactive_file 200\n")
 
-	for proc, cpus := range map[string]int{"new": 2, "old": 1, "none": runtime.NumCPU()} {
+	for proc, cpus := range map[string]int{"new": 2, "high": 2, "both": 2, "old": 1, "none": runtime.NumCPU()} {
 		if got := quota(controlGroups(filepath.Join(dir, proc), "cpu")); got != min(cpus, runtime.NumCPU()) {
 			t.Errorf("%s: %d processors, not %d", proc, got, cpus)
 		}

@@ -45,6 +45,9 @@ func TestPagesOnAzure(t *testing.T) {
 	if err == nil {
 		err = os.CopyFS(filepath.Join(files, "bin"), os.DirFS(filepath.Dir(program)))
 	}
+	if err == nil {
+		err = os.CopyFS(filepath.Join(files, "packaging/azure"), os.DirFS("../../packaging/azure"))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

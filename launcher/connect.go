@@ -276,7 +276,7 @@ func (l *launch) handshake(ctx context.Context, a *agentProcess) (*agentProcess,
 		case !a.loggedIn && !a.local: // the login shell has not run our script
 			return nil, &sshError{host: a.host, stderr: append(stderr, a.conn.Skipped()...)}
 		}
-		return nil, &agentEnded{how: howEnded(e.status, e.signal), status: e.status, stderr: stderr}
+		return nil, &agentEnded{how: howEnded(e.status, e.signal), status: e.status, stderr: stderr, sent: !a.local && l.config.RemotePath == ""}
 	}
 	a.connected = time.Since(began)
 	a.stderr.forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.label, line) })

@@ -154,17 +154,29 @@ type agentEnded struct {
 	how    string
 	status int
 	stderr []string
+	sent   bool // the program is one that a launcher has sent
 }
 
-// notExecutable is the exit status of a shell that cannot execute a file.
-const notExecutable = 126
+// Exit statuses of a shell that cannot execute or find a file.
+const notExecutable, notFound = 126, 127
 
 func (e *agentEnded) Error() string {
 	err := withLast(errors.New("the agent "+e.how), e.stderr)
+	if e.lacksLibrary() {
+		return fmt.Sprintf("%v; the program needs a C library (glibc) that this host lacks; 'make build' makes static programs", err)
+	}
 	if !e.damaged() {
 		return fmt.Sprintf("%v; if no program may run there (mounted with noexec), %s", err, elsewhere)
 	}
 	return err.Error()
+}
+
+// lacksLibrary reports whether the dynamic loader has refused the program, or is missing itself. A shell
+// then says that it cannot find the program, although that was sent.
+func (e *agentEnded) lacksLibrary() bool {
+	text := strings.Join(e.stderr, "\n")
+	return e.sent && (e.status == notFound || e.status == notExecutable && strings.Contains(text, "No such file")) ||
+		strings.Contains(text, "GLIBC_") || strings.Contains(text, "loading shared librar")
 }
 
 // damaged reports whether the program there may be damaged. A shell exits with the same status for a damaged

@@ -195,3 +195,16 @@ func TestOverload(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingLibraryIsNamed(t *testing.T) {
+	for e, want := range map[*agentEnded]bool{
+		{status: 1, stderr: []string{"/lib64/libc.so.6: version `GLIBC_2.34' not found"}}: true,
+		{status: notFound, stderr: []string{"sh: halorun: not found"}, sent: true}:        true,
+		{status: notFound, stderr: []string{"sh: /opt/halorun: not found"}}:               false,
+		{status: notExecutable, stderr: []string{"Permission denied"}, sent: true}:        false,
+	} {
+		if strings.Contains(e.Error(), "make build") != want {
+			t.Error(e)
+		}
+	}
+}

@@ -4,9 +4,11 @@ package version
 import (
 	"bytes"
 	"cmp"
+	"debug/buildinfo"
 	"os"
 	"runtime/debug"
 	"strings"
+	"time"
 )
 
 // Release is the version number, according to semver.org.
@@ -26,6 +28,10 @@ func Commit() string {
 	if !ok {
 		return "unknown"
 	}
+	return commitOf(info)
+}
+
+func commitOf(info *debug.BuildInfo) string {
 	settings := make(map[string]string)
 	for _, s := range info.Settings {
 		settings[s.Key] = s.Value
@@ -54,8 +60,20 @@ func Exact() string {
 // another program can identify the build without starting it.
 const Mark = "halorun build "
 
-// IsThis reports whether make has built the program together with this one.
-func IsThis(program *os.File) bool {
+// IsThis reports whether make or 'go install' has built the program together with this one.
+func IsThis(program *os.File) bool { return hasMark(program) || commit == "" && installedWith(program) }
+
+// installedWith reports whether the go command has recorded the same commit in both programs. If that does
+// not identify the source, it must also have written them at about the same time.
+func installedWith(program *os.File) bool {
+	info, err := buildinfo.Read(program)
+	theirs, theirErr := program.Stat()
+	ours, ourErr := os.Stat("/proc/self/exe")
+	return cmp.Or(err, theirErr, ourErr) == nil && commitOf(info) == Commit() &&
+		(Exact() != "" || ours.ModTime().Sub(theirs.ModTime()).Abs() < 5*time.Minute)
+}
+
+func hasMark(program *os.File) bool {
 	line := []byte(Mark + Build() + "\n")
 	st, err := program.Stat()
 	if err != nil || st.Size() < int64(len(line)) {

@@ -34,3 +34,11 @@ func TestBeside(t *testing.T) {
 		}
 	}
 }
+
+// 'go install' leaves no mark. This test's program stands for one that it has built.
+func TestBesideWithoutMark(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Symlink("/proc/self/exe", dir+"/halorun-rank"); err != nil || beside(dir+"/halorun") == "" {
+		t.Error("the program is ignored", err)
+	}
+}

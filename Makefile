@@ -1,11 +1,12 @@
 # make build | install PREFIX=… DESTDIR=… | dist | packages | lint
-#      test | test-program | test-packages | test-kernels | test-nlp | test-long | soak SECONDS=…
+#      test | test-program | test-packages | test-kernels | test-nlp | test-services | test-long | soak SECONDS=…
 #      bench | bench-peers | bench-kernels
 
 GO      ?= go
 
 # Linters, tests and builds share the build cache only if their flags are the same.
-FLAGS := -trimpath -tags=urfave_cli_no_docs,nodynamic
+TAGS  := urfave_cli_no_docs,nodynamic
+FLAGS := -trimpath -tags=$(TAGS)
 export GOFLAGS := $(strip $(filter-out $(FLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) $(FLAGS))
 export CGO_ENABLED := 0
 
@@ -32,13 +33,13 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 AXE := 4.14.1
 
 .PHONY: build install uninstall dist packages lint generated tools cross clean \
-	test test-program test-packages test-kernels test-nlp test-long soak bench bench-peers bench-kernels
+	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-kernels
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
 	\( -name testdata -o -name '[._]*' -o -name '*_test.go' -o -name '*.md' \) -prune -o -type f -exec cksum {} + | \
 	LC_ALL=C sort -u | cksum
-CURRENT  = $(shell test -x $(BIN)-rank$(SUFFIX) -a -x $(BIN)-codec$(SUFFIX) && $(abspath $(BIN)) man >/dev/null 2>&1 && \
+CURRENT  = $(shell test -e $(BIN)$(SUFFIX).notices -a -x $(BIN)-rank$(SUFFIX) -a -x $(BIN)-codec$(SUFFIX) && $(abspath $(BIN)) man >/dev/null 2>&1 && \
 	test "$$($(SOURCES))" = "$$(cat $(BIN)$(SUFFIX).sources 2>/dev/null)" && echo yes)
 OBSTACLE = $(shell if ! command -v $(GO) >/dev/null; then echo '$(GO) is not in PATH'; \
 	elif git rev-parse 2>&1 | grep -q safe.directory; then echo 'git does not trust this folder'; fi)
@@ -51,10 +52,11 @@ build:
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)-rank$(SUFFIX) ./cmd/halorun-rank
 	$(GO) build -ldflags '-s -w' -o $(BIN)-codec$(SUFFIX) ./cmd/halorun-codec
 	tail -c 99 $(BIN)-rank$(SUFFIX) | grep -aqF '$(MARK)' || echo '$(MARK)' >> $(BIN)-rank$(SUFFIX)
+	GO='$(GO)' packaging/notices > $(BIN)$(SUFFIX).notices
 	@mv $(BIN)$(SUFFIX).building $(BIN)$(SUFFIX).sources
 
-# The program, its man page and the completions of three shells, each in the folder where it is
-# looked up. A current build is installed as it is.
+# The programs, their licences and man page, the completions of three shells, and the scripts for Azure.
+# A current build is installed as it is.
 PREFIX  ?= /usr/local
 DESTDIR ?=
 TO      := $(DESTDIR)$(PREFIX)
@@ -65,6 +67,9 @@ install:
 	install -D -m 755 $(BIN)$(SUFFIX) "$(TO)"/bin/halorun
 	install -m 755 $(BIN)-rank$(SUFFIX) "$(TO)"/bin/halorun-rank
 	install -m 755 $(BIN)-codec$(SUFFIX) "$(TO)"/bin/halorun-codec
+	install -D -m 644 LICENSE "$(TO)"/share/doc/halorun/copyright
+	install -m 644 $(BIN)$(SUFFIX).notices "$(TO)"/share/doc/halorun/THIRD-PARTY-NOTICES
+	install -D -m 755 -t "$(TO)"/share/halorun/azure packaging/azure/*
 	install -d "$(TO)"/share/man/man1 "$(TO)"/share/bash-completion/completions \
 		"$(TO)"/share/zsh/site-functions "$(TO)"/share/fish/vendor_completions.d
 	$(abspath $(BIN)) man > "$(TO)"/share/man/man1/halorun.1
@@ -75,7 +80,8 @@ install:
 uninstall:
 	cd "$(TO)" && rm -f bin/halorun bin/halorun-rank bin/halorun-codec share/man/man1/halorun.1 \
 		share/bash-completion/completions/halorun share/zsh/site-functions/_halorun \
-		share/fish/vendor_completions.d/halorun.fish
+		share/fish/vendor_completions.d/halorun.fish share/doc/halorun/copyright share/doc/halorun/THIRD-PARTY-NOTICES \
+		$(patsubst packaging/%,share/halorun/%,$(wildcard packaging/azure/*))
 
 # Programs for all architectures, in one folder, so that a job can send each host its own.
 ARCHS ?= amd64 arm64
@@ -84,7 +90,7 @@ dist: build
 		$(MAKE) build GOOS=linux GOARCH=$$arch BIN=bin/halorun SUFFIX=-linux-$$arch || exit 1; \
 	done
 
-# What 'make install' installs, a systemd unit and the licence, as packages in the folder PACKAGES.
+# What 'make install' installs and a systemd unit, as packages in the folder PACKAGES.
 PACKAGES    ?= bin
 FORMATS     ?= deb rpm
 COMPRESSION ?= gzip
@@ -100,7 +106,6 @@ packages: build
 		$(MAKE) -o build install DESTDIR="$$root" PREFIX=/usr SUFFIX=$$suffix; \
 		gzip -9n "$$root"/usr/share/man/man1/halorun.1; \
 		install -D -m 644 packaging/halorun.service "$$root"/usr/lib/systemd/system/halorun.service; \
-		install -D -m 644 LICENSE "$$root"/usr/share/doc/halorun/copyright; \
 		for format in $(FORMATS); do \
 			$(GO) -C packaging run . -format $$format -arch $$arch -version $(RELEASE) -revision $(REVISION) \
 				-maintainer "$(MAINTAINER)" -compression $(COMPRESSION) -root "$$root" -out "$$(realpath "$(PACKAGES)")"; \
@@ -119,7 +124,21 @@ VECTORS  := $(addprefix halorun/,kernels kernels/features kernels/orient interna
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
 OTHERS    = $(JOBS) $(filter-out halorun/cmd/halorun $(RACING) $(VECTORS),$(shell $(GO) list ./...))
 
-test: tools lint generated cross test-packages test-program
+test: export HALORUN_TEST_SKIPPED = $(CURDIR)/bin/skipped
+test: tools lint generated cross
+	@: > bin/skipped
+	$(MAKE) test-packages test-program
+	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
+	@echo "Not run: make test-services (real servers), make test-long (every case), make soak."
+
+# Tests against real servers, which micromamba installs from conda-forge into the folder SERVICES.
+SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
+SERVED   := -tags=$(TAGS),services ./launcher/observe/history
+test-services:
+	@test -x "$(SERVICES)/bin/mongod" || { command -v micromamba >/dev/null || \
+		{ echo "install micromamba (https://mamba.readthedocs.io), or set SERVICES to a folder with bin/mongod"; exit 1; }; \
+		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
+	PATH="$$PATH:$(SERVICES)/bin" $(TEST) -vet=all -run '^TestService' $(SERVED)
 
 # The tests of the program often wait for real processes, so more of them run than there are processors.
 test-program:

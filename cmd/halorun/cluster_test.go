@@ -32,7 +32,7 @@ type lab struct {
 }
 
 // programs are those that 'make build' builds.
-type programs struct{ whole, ranks, codec []byte }
+type programs struct{ whole, ranks, codec, notices []byte }
 
 // buildPrograms builds the programs once, as users do.
 var buildPrograms = sync.OnceValues(func() (p programs, err error) {
@@ -52,6 +52,9 @@ var buildPrograms = sync.OnceValues(func() (p programs, err error) {
 	}
 	if err == nil {
 		p.codec, err = os.ReadFile(path + "-codec")
+	}
+	if err == nil {
+		p.notices, err = os.ReadFile(path + ".notices")
 	}
 	return p, err
 })

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"debug/buildinfo"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -122,7 +123,8 @@ func TestInstallWithoutGo(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	const checkout = `cp "$SOURCE"/../../Makefile .; mkdir -p cmd internal/version; touch go.mod go.sum internal/version/version.go
+	const checkout = `for f in Makefile LICENSE packaging; do cp -r "$SOURCE"/../../$f .; done; cp /bin/true packaging/notices
+		mkdir -p cmd internal/version; touch go.mod go.sum internal/version/version.go
 		echo 'test $1 = env || cp /bin/true $5' > compiler; chmod +x compiler`
 	const build = "make build GO=./compiler;"
 	for _, step := range []struct {
@@ -157,10 +159,23 @@ func TestInstall(t *testing.T) {
 	for name, holds := range map[string]string{
 		"bin/halorun": "\x7fELF", "share/man/man1/halorun.1": ".TH HALORUN 1", "share/bash-completion/completions/halorun": "complete -o default -F _halorun halorun",
 		"share/zsh/site-functions/_halorun": "#compdef halorun", "share/fish/vendor_completions.d/halorun.fish": "complete -c halorun",
+		"share/halorun/azure/azure-machines": "az vmss scale", "share/doc/halorun/THIRD-PARTY-NOTICES": "strukturag/libde265 v",
 	} {
 		b, err := os.ReadFile(filepath.Join(dir, "usr", name))
 		if err != nil || !strings.Contains(string(b), holds) {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+	notices, _ := os.ReadFile(program + ".notices")
+	for _, suffix := range []string{"", "-rank", "-codec"} {
+		info, err := buildinfo.ReadFile(program + suffix)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range info.Deps {
+			if !strings.Contains(string(notices), m.Path+"@"+m.Version) {
+				t.Errorf("the notices lack %s", m.Path)
+			}
 		}
 	}
 }

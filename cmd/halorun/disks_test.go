@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -19,7 +21,7 @@ func tmpfs(t *testing.T, options string) string {
 	if os.Geteuid() != 0 {
 		// Only a mounted file system can be full or broken, and only root can mount. CI runs as
 		// root.
-		t.Skip("a file system can only be mounted by root")
+		testsample.Skip(t, "a file system can only be mounted by root")
 	}
 	dir := t.TempDir()
 	if err := unix.Mount("halorun-test", dir, "tmpfs", 0, options); err != nil {
@@ -188,7 +190,7 @@ func TestDiskThatLosesWrites(t *testing.T) {
 	if err != nil {
 		// Containers often lack loop devices, even for root. No other available device accepts
 		// writes and loses them later.
-		t.Skipf("no loop devices: %v", err)
+		testsample.Skip(t, "no loop devices: ", err)
 	}
 	device := strings.TrimSpace(string(loop))
 	t.Cleanup(func() { must("/sbin/losetup", "-d", device) })

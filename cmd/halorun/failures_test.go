@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // faultPoint is a step at which a rank can be lost, with its stage and the number of tiles before
@@ -168,12 +170,12 @@ func TestFrozenRank(t *testing.T) {
 	if _, err := os.Stat(root); err != nil || os.Geteuid() != 0 {
 		// A frozen process behaves like one that waits for a dead disk or network file system.
 		// There is no other way to simulate that.
-		t.Skip("only root can freeze processes, and with cgroups of version 1 only so that they cannot be killed")
+		testsample.Skip(t, "only root can freeze processes, and with cgroups of version 1 only so that they cannot be killed")
 	}
 	f := newFaultyJob(t, "ppm")
 	group := filepath.Join(root, fmt.Sprintf("halorun-test-%d", os.Getpid()))
 	if err := os.Mkdir(group, 0o755); err != nil { // a container may see the hierarchy but not change it
-		t.Skipf("no cgroups: %v", err)
+		testsample.Skip(t, "no cgroups: ", err)
 	}
 	write := func(name, text string) {
 		t.Helper()

@@ -66,7 +66,8 @@ var builtProgram = sync.OnceValues(func() (string, error) {
 	// program that is open for writing.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	return path, errors.Join(os.WriteFile(path, built.whole, 0o777), os.WriteFile(path+"-rank", built.ranks, 0o777), os.WriteFile(path+"-codec", built.codec, 0o777))
+	return path, errors.Join(os.WriteFile(path, built.whole, 0o777), os.WriteFile(path+"-rank", built.ranks, 0o777), os.WriteFile(path+"-codec", built.codec, 0o777),
+		os.WriteFile(path+".notices", built.notices, 0o666))
 })
 
 // testedProgram returns the path of the program that most tests start. It is built as users build

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"unsafe"
 
+	"halorun/internal/testsample"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -33,7 +35,7 @@ func refuseLocks(t *testing.T, reason unix.Errno) {
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	if _, _, err := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program))); err != 0 {
-		t.Skip("seccomp is unavailable: ", err)
+		testsample.Skip(t, "seccomp is unavailable: ", err)
 	}
 }
 

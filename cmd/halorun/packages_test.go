@@ -8,13 +8,14 @@ import (
 	"runtime"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/internal/version"
 )
 
 // The .deb installs into an empty root folder, and the README's job needs nothing else there.
 func TestDebInCleanRoot(t *testing.T) {
 	if _, err := exec.LookPath("dpkg"); err != nil || exec.Command("unshare", "--mount", "true").Run() != nil {
-		t.Skip("needs dpkg, and root for a mount namespace")
+		testsample.Skip(t, "needs dpkg, and root for a mount namespace")
 	}
 	t.Parallel()
 	program, err := builtProgram()

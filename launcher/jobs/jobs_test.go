@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/jobs"
 )
 
@@ -233,7 +234,7 @@ func TestRootWithoutHome(t *testing.T) {
 		_, err = os.Stat(u.HomeDir)
 	}
 	if err != nil {
-		t.Skip("this user has no home folder: ", err)
+		testsample.Skip(t, "this user has no home folder: ", err)
 	}
 	if root, err := jobs.Root(); err != nil || root != filepath.Join(u.HomeDir, ".local/state/halorun/jobs") {
 		t.Error(root, err)

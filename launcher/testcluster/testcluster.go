@@ -26,6 +26,8 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/testsample"
+
 	"golang.org/x/sync/errgroup"
 )
 
@@ -56,7 +58,7 @@ type host struct {
 func Up(t testing.TB, n int) *Cluster {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip("only root can create network namespaces") // with network devices; CI runs as root
+		testsample.Skip(t, "only root can create network namespaces") // with network devices; CI runs as root
 	}
 	findSbin()
 	for _, program := range []string{"ip", "sshd", "ssh", "ssh-keygen", "nft", "nsenter", "unshare", "bash"} {

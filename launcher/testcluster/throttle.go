@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"halorun/internal/testsample"
 )
 
 // cpuGroups is the cpu controller of control groups, version 1.
@@ -19,7 +21,7 @@ func (c *Cluster) Throttle(name string, cores float64) {
 	c.t.Helper()
 	dir := c.group(name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
-		c.t.Skipf("cannot limit the processor time of hosts: %v", err)
+		testsample.Skip(c.t, "cannot limit the processor time of hosts: ", err)
 	}
 	set := func(dir, file string, value any) {
 		if err := os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, value), 0); !errors.Is(err, syscall.ESRCH) {

@@ -54,14 +54,16 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	path := s.Store.Made(client, e.etag)
+	path, remarks := s.Store.Made(client, e.etag)
 	if f, err := os.Open(path); err == nil {
 		defer f.Close()
+		setRemarks(w.Header(), remarks)
 		return s.send(w, r, f, in.name, e.format)
 	}
 	p := o.picture(e)
 	p.Client, p.Preview, p.Name, p.Input, p.Output = client, preview, in.name, input, output
-	if err := s.computeNow(w, r, p, e); err != nil {
+	notices, err := s.computeNow(w, r, p, e)
+	if err != nil {
 		return err
 	}
 	f, err := os.Open(output)
@@ -69,31 +71,32 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer f.Close()
+	setRemarks(w.Header(), e.remarks(notices))
 	return s.send(w, r, f, in.name, e.format)
 }
 
 // computeNow has ranks compute a picture while its client waits.
-func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e estimate) error {
+func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e estimate) (notices []string, err error) {
 	release, err := s.admission.admit(p.Client, amount{work: e.work, memory: e.memory})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer release()
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the client waits for the ranks
 	if !s.feeder.enter() {
-		return ErrLater
+		return nil, ErrLater
 	}
 	defer s.feeder.leave()
 	if err := s.room(e.least); err != nil {
-		return err
+		return nil, err
 	}
 	ctx, stop := s.watchDisk(r.Context(), e, 0)
 	defer stop()
-	err = s.compute(ctx, p)
+	notices, err = s.compute(ctx, p)
 	if !p.Preview && r.Context().Err() == nil {
 		s.converted.add(p.Client, p.Name, err)
 	}
-	return err
+	return notices, err
 }
 
 func tooMuchWork() error {

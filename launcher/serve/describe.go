@@ -28,6 +28,9 @@ type pictureView struct {
 	Bytes  int64       `json:"bytes,omitempty"` // of the result
 	Result string      `json:"result,omitempty"`
 	Link   string      `json:"link,omitempty"`
+
+	Notices     []string `json:"notices,omitzero"` // as in store.Remarks, and nil without them
+	HasPosition *bool    `json:"has_position,omitempty"`
 }
 
 // summarise describes a job without its pictures and its order.
@@ -62,6 +65,9 @@ func (s *Server) describePicture(job string, i int, p *store.Picture) pictureVie
 		v.Error, v.Bytes = p.End.Error, p.End.Bytes
 		if p.State == store.Done {
 			v.Result = s.BasePath + "/v1/jobs/" + job + "/pictures/" + strconv.Itoa(i)
+		}
+		if r := p.End.Remarks; r != nil {
+			v.Notices, v.HasPosition = append([]string{}, r.Notices...), &r.Position
 		}
 		if p.Link != "" {
 			v.Link = s.linkPath(p.Link)

@@ -40,7 +40,7 @@ type matchView struct {
 }
 
 func noIndex() error {
-	return problemf(http.StatusNotFound, "the server has no pictures to search; start it with --index FILE")
+	return problemf(http.StatusNotFound, "the server has no pictures to search; ask its operator to add an index")
 }
 
 // find answers with the pictures of the index that are like the one in the request.
@@ -142,7 +142,7 @@ func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name s
 	p := o.picture(e)
 	p.Client, p.Preview, p.Name, p.Input, p.Output = clientOf(r.Context()), true, name, path, s.Store.Work(newID()+".out")
 	defer os.Remove(p.Output)
-	if err := s.computeNow(w, r, p, e); err != nil {
+	if _, err := s.computeNow(w, r, p, e); err != nil {
 		return nil, err
 	}
 	samples, err := os.ReadFile(p.Output)

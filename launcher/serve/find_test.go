@@ -136,7 +136,7 @@ func TestFind(t *testing.T) {
 		plain := start(t, t.TempDir(), nil)
 		for route, method := range map[string]string{"/v1/find": "POST", "/v1/index/picture?name=1.ppm": "GET", "/v1/index/thumbnail?name=1.ppm": "GET"} {
 			s.do(method, route, nil).want(t, 401)
-			plain.do(method, route, nil).want(t, 404, "--index")
+			plain.do(method, route, nil).want(t, 404, "index")
 		}
 	})
 
@@ -176,7 +176,7 @@ func TestFindAfterUpdate(t *testing.T) {
 		}
 	}
 	must(t, os.Remove(dir+"/1.ppm"))
-	s.do("GET", "/v1/index/thumbnail?name=1.ppm", nil).want(t, 404, "1.ppm", "--update")
+	s.do("GET", "/v1/index/thumbnail?name=1.ppm", nil).want(t, 404, "1.ppm", "update")
 	must(t, os.WriteFile(dir+"/z.ppm", added, 0o600))
 	must(t, os.WriteFile(dir+"/z.tif", twoPages(t), 0o600))
 	indextest.Write(t, dir, path)

@@ -38,7 +38,7 @@ func (s *Server) openIndexed(w http.ResponseWriter, r *http.Request) (*indexed, 
 	if !ok {
 		return nil, problemf(http.StatusNotFound, "no such picture in the index: %.200q", name)
 	}
-	gone := problemf(http.StatusNotFound, "%s: the picture is missing or unreadable; run 'halorun index --update'", name)
+	gone := problemf(http.StatusNotFound, "%s: the picture is missing or unreadable; ask the operator to update the index", name)
 	f, st, err := files.OpenRegular(path, os.O_RDONLY)
 	if err != nil {
 		s.Log.Warn("a picture of --index is unavailable", "error", err)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 
 	"halorun/internal/option"
 	"halorun/kernels"
@@ -29,7 +30,7 @@ type estimate struct {
 	// Bytes of the result without compression, and the bytes that its file has at least.
 	samples, least int64
 
-	reduced       bool // ranks decode it at a smaller size
+	picture       *ranks.Picture
 	input, result size // result is that before trim
 }
 
@@ -41,7 +42,12 @@ type size struct {
 
 // inspect reads the header of the file at path. name is for messages, and sum is the SHA-256 of the
 // whole file. The error is a problem if the client is to blame.
-func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e estimate, err error) {
+func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (estimate, error) {
+	return o.inspectOps(ctx, path, name, sum, light)
+}
+
+// inspectOps is like inspect for the operations that ops makes of the chain.
+func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, ops func(kernels.Chain) []string) (e estimate, err error) {
 	f, err := local.Open(ctx, path)
 	if err != nil {
 		return e, err
@@ -57,23 +63,23 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (e e
 		return e, err
 	}
 	job := ranks.Job{
-		Input: ranks.File{Name: name}, Output: ranks.File{Name: name}, Recipe: o.Recipe,
+		Input: ranks.File{Name: name}, Output: ranks.File{Name: "a " + e.format}, Recipe: o.Recipe,
 		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
-	job.Ops, job.Format = light(chain), e.format
+	job.Ops, job.Format = ops(chain), e.format
 	p, err := job.Inspect(ctx, f)
 	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
 		return e, exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, o.Read.MaxPixels)
 	}
 	if err != nil {
-		status := http.StatusBadRequest
 		if wrong := new(raster.InputError); errors.As(err, &wrong) {
-			status = http.StatusUnprocessableEntity
+			reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")
+			return e, problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
 		}
-		return e, wrongParameter(status, err)
+		return e, mistake(err)
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
-	e.work, e.memory, e.reduced = p.Work(), p.AloneMemory(), p.Reduced
+	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
 	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.Channels)
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
 		e.least = size

@@ -4,7 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"context"
-	"fmt"
+	"reflect"
 	"testing"
 )
 
@@ -47,7 +47,7 @@ func TestCancel(t *testing.T) {
 	s = start(t, dir, nil)
 	var restarted jobView
 	s.do("GET", "/v1/jobs/"+j.ID, nil).want(t, 200).json(t, &restarted)
-	if before := fmt.Sprint(j); fmt.Sprint(after) != before || fmt.Sprint(restarted) != before {
+	if !reflect.DeepEqual(after, j) || !reflect.DeepEqual(restarted, j) {
 		t.Errorf("first %+v, then %+v, after a restart %+v", j, after, restarted)
 	}
 	s.do("GET", j.Pictures[0].Result, nil).want(t, 200)

@@ -64,12 +64,7 @@ func mistake(err error) error {
 	if err == nil || errors.As(err, &p) {
 		return err
 	}
-	return wrongParameter(http.StatusBadRequest, err)
-}
-
-// wrongParameter returns a problem that calls options parameters; see package option.
-func wrongParameter(status int, err error) *problem {
-	return problemf(status, "%s", strings.ReplaceAll(err.Error(), "option ", "parameter "))
+	return problemf(http.StatusBadRequest, "%s", forClient(err.Error()))
 }
 
 // storedQuery returns the parameters of a stored order. They are empty if another version of Halorun has

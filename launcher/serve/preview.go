@@ -51,17 +51,30 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, problemf(http.StatusNotFound, "%s was deleted", u.name)
 	}
-	if err != nil {
-		return nil, err
+	return u, err
+}
+
+// settle gives u the chain and the description that ranks would have. Some operations need the decoded
+// picture for this.
+func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
+	if len(light(u.chain)) < len(u.chain) {
+		chain, err := p.Trimmed(ctx, u.chain)
+		if err != nil {
+			return unreadable(err)
+		}
+		u.estimate, err = u.order.inspectOps(ctx, u.path, u.name, nil, func(kernels.Chain) []string { return chain.Strings() })
+		if err != nil {
+			return err
+		}
 	}
 	if raster.GreyOnly(u.format) {
-		gray, err := kernels.Parse([]string{"gray"}) // as ranks do
+		gray, err := kernels.Parse([]string{"gray"})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		u.chain = append(u.chain, gray...)
 	}
-	return u, nil
+	return nil
 }
 
 // open returns the decoded picture until release is called.
@@ -70,34 +83,38 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if raster.Named(u.from).Reads.Opaque {
 		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
+	if !raster.HoldsAlpha(u.format) {
+		read.Alpha = ""
+	}
 	key := ranks.Recipe{Read: read}.Key(nil)
 	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)
 	late.retry = time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, previewWait, late)
 	defer cancel()
-	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) error {
+	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) ([]string, error) {
 		const channels = 4
 		if err := s.room(int64(u.input.Width) * int64(u.input.Height) * channels); err != nil {
-			return err
+			return nil, err
 		}
 		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)
 		defer cancel()
-		return s.Ranks.Do(ctx, Picture{
-			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: ranks.Recipe{Read: u.order.Read, Format: "pam"},
-			Time: s.Limits.Time,
+		copied := order{ranks.Recipe{Read: read, Format: "pam"}}
+		e, err := copied.inspect(ctx, u.path, u.name, nil)
+		if err != nil {
+			return nil, err
+		}
+		notices, err := s.do(ctx, Picture{
+			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})
+		// Those that the header gives are about the copy, not the result.
+		return slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices, n) }), err
 	})
 	return p, release, unreadable(err)
 }
 
-// unreadable returns the problem that a picture cannot be shown, for an error that blames it or the
-// operations.
+// unreadable returns a problem for an error that blames the operations.
 func unreadable(err error) error {
-	picture, chain := new(PictureError), new(preview.ChainError)
-	switch {
-	case errors.As(err, &picture):
-		return problemf(http.StatusUnprocessableEntity, "%s", picture)
-	case errors.As(err, &chain):
+	if chain, ok := errors.AsType[*preview.ChainError](err); ok {
 		return mistake(chain)
 	}
 	return err
@@ -160,16 +177,21 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer done()
-	view.Chain = u.chain
+	if err := u.settle(r.Context(), p); err != nil {
+		return err
+	}
+	view.Chain, view.Output = u.chain, u.picture.Output
 	part, err := s.copies.Compute(r.Context(), p, view)
 	if err != nil {
 		return unreadable(err)
 	}
 	h := w.Header()
 	h.Set("Halorun-Preview", "approximate")
-	if part.Exact && !u.reduced {
+	if part.Exact && !u.picture.Reduced {
 		h.Set("Halorun-Preview", "exact")
 	}
+	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
+	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected, 10))
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
 	h.Set("Halorun-Area", formatRect(part.Area))
 	h.Set("Halorun-Source", formatRect(part.Source))

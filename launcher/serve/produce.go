@@ -32,65 +32,80 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	if err != nil {
 		return end, err
 	}
-	if made := s.Store.Made(j.Client, e.etag); made == "" || os.Link(made, output) != nil {
+	made, remarks := s.Store.Made(j.Client, e.etag)
+	if made == "" || os.Link(made, output) != nil {
 		p := o.picture(e)
 		p.Client, p.Job, p.Number, p.Name, p.Input, p.Output = j.Client, j.ID, picture, in.Name, input, output
-		if err := s.computeResult(ctx, j, p, e, need); err != nil {
+		notices, err := s.computeResult(ctx, j, p, e, need)
+		if err != nil {
 			_ = os.Remove(output)
 			return end, err
 		}
+		remarks = e.remarks(notices)
 	}
 	st, err := os.Stat(output)
 	if err != nil {
 		return end, err
 	}
-	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag}, nil
+	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Remarks: remarks}, nil
 }
 
 // computeResult computes a picture of a job without taking the space of Limits.Free. need is the size of
 // the result as far as earlier tries have shown it, so that the next try waits until it can succeed.
-func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e estimate, need *int64) error {
+func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e estimate, need *int64) (notices []string, err error) {
 	release, err := s.promiseStored(ctx, j, p.Number, e.least) // so that no rank works in vain
 	if err != nil {
-		return err
+		return nil, err
 	}
 	release()
 	freed := occupied(p.Input) // the result replaces the input
 	if release, err = s.promiseDisk(ctx, j, p.Number, max(*need, e.least, 1)-freed); err != nil {
-		return err
+		return nil, err
 	}
 	defer release()
 	spare := s.spare()
 	ctx, stop := s.watchDisk(ctx, e, min(0, spare)-freed)
 	defer stop()
-	err = s.compute(ctx, p)
+	notices, err = s.compute(ctx, p)
 	if size := occupied(p.Output); err == nil && size > freed {
 		*need, err = size, s.room(-freed)
 	} else if isDiskFull(err) {
 		*need = min(e.samples, max(0, spare)+freed+1)
 	}
-	return err
+	return notices, err
 }
 
 // compute has ranks compute a picture. The error is a problem if the picture is to blame.
-func (s *Server) compute(ctx context.Context, p Picture) error {
+func (s *Server) compute(ctx context.Context, p Picture) (notices []string, err error) {
 	p.Time = s.Limits.Time
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })()
 	end := s.volume.begin(p.pixels)
-	err := s.Ranks.Do(ctx, p)
+	notices, err = s.do(ctx, p)
 	end(err)
-	if wrong := new(PictureError); errors.As(err, &wrong) {
-		return problemf(http.StatusUnprocessableEntity, "%v", wrong)
+	if errors.As(err, new(*problem)) {
+		return nil, err
 	}
 	if err != nil && isDiskFull(context.Cause(ctx)) {
-		return ErrDiskFull
+		return nil, ErrDiskFull
 	}
 	if err != nil && ctx.Err() != nil {
-		return ErrLater
+		return nil, ErrLater
 	}
-	return err
+	return notices, err
+}
+
+// do is Ranks.Do without paths in its texts. The error is a problem if the picture is to blame.
+func (s *Server) do(ctx context.Context, p Picture) (notices []string, err error) {
+	all, err := s.Ranks.Do(ctx, p)
+	if wrong, ok := errors.AsType[*PictureError](err); ok {
+		return nil, problemf(http.StatusUnprocessableEntity, "%s: %s", wrong.Name, forClient(p.withoutPaths(wrong.Reason)))
+	}
+	for _, text := range all {
+		notices = append(notices, p.withoutPaths(text))
+	}
+	return notices, err
 }
 
 // passes reports whether the reason for an error will pass, however long it takes.

@@ -13,7 +13,7 @@ type Ranks interface {
 	// Do computes a picture. It returns when the output is complete or has failed. ctx cancels this
 	// picture and nothing else. The error is a *PictureError if the picture is to blame. It wraps
 	// ErrLater or ErrDiskFull if a later attempt may succeed.
-	Do(ctx context.Context, p Picture) error
+	Do(ctx context.Context, p Picture) (notices []string, err error)
 	// Stop makes Do return ErrLater for all pictures that no rank has begun.
 	Stop()
 	// Ping returns an error if the dispatcher or all ranks do not answer before ctx ends.

@@ -35,6 +35,7 @@ func (s *Server) sendResult(w http.ResponseWriter, r *http.Request, j *store.Job
 	}
 	defer f.Close()
 	w.Header().Set("ETag", p.End.ETag)
+	setRemarks(w.Header(), p.End.Remarks)
 	return s.send(w, r, f, p.Name, format)
 }
 

@@ -42,7 +42,7 @@ type inProcess struct {
 	stopped chan struct{} // closed by Stop
 }
 
-func (r *inProcess) Do(ctx context.Context, p Picture) error {
+func (r *inProcess) Do(ctx context.Context, p Picture) ([]string, error) {
 	r.mu.Lock()
 	before := r.before
 	r.did = append(r.did, p)
@@ -56,19 +56,19 @@ func (r *inProcess) Do(ctx context.Context, p Picture) error {
 	}()
 	select {
 	case <-r.stopped:
-		return ErrLater
+		return nil, ErrLater
 	default:
 	}
 	if before != nil {
 		if err := before(ctx, p); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	err := compute(ctx, p)
+	notices, err := compute(ctx, p)
 	if bad := new(raster.InputError); errors.As(err, &bad) {
 		err = &PictureError{p.Name, bad.Err.Error()}
 	}
-	return err
+	return notices, err
 }
 
 func (r *inProcess) Stop() {
@@ -103,32 +103,32 @@ func (r *inProcess) progress(name string, part float64) {
 }
 
 // compute makes a picture with one rank, as 'halorun run -n 1' does.
-func compute(ctx context.Context, p Picture) error {
+func compute(ctx context.Context, p Picture) (notices []string, err error) {
 	job := ranks.Job{
 		Input: ranks.File{Name: p.Name, Path: p.Input}, Output: ranks.File{Name: p.Name, Path: p.Output}, Recipe: p.Recipe,
 	}
 	in, err := os.Open(p.Input)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer in.Close()
 	inspected, err := job.Inspect(ctx, local.Read(ctx, in))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	job.Ops = inspected.Ops // without trim
 	f, err := os.Create(p.Output)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close()
 	world, err := comm.Join(ctx, comm.Config{Size: 1})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	rank := ranks.New(time.Now(), ranks.Probe{})
 	defer rank.Close()
-	return rank.Run(ctx, world, nil, job)
+	return inspected.Input.Notices, rank.Run(ctx, world, nil, job)
 }
 
 // service is a server for a test, and a client that checks each answer against openapi.json.
@@ -327,7 +327,7 @@ func expectedResult(t testing.TB, in []byte, format string, ops ...string) []byt
 	}
 	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: ranks.Recipe{Ops: ops, Format: format}}
 	p.Read.MaxPixels = 1 << 36
-	if err := compute(t.Context(), p); err != nil {
+	if _, err := compute(t.Context(), p); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(dir + "/out")

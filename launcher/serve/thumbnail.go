@@ -49,7 +49,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	read.Level = raster.AutoLevel
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
-	if err := s.compute(r.Context(), Picture{
+	if _, err := s.compute(r.Context(), Picture{
 		Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: ranks.Recipe{Read: read, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80},
 	}); err != nil {
 		return err

@@ -172,30 +172,30 @@ func (p *Pool) current() *folder.Dispatcher {
 }
 
 // Do implements serve.Ranks.
-func (p *Pool) Do(ctx context.Context, picture serve.Picture) error {
+func (p *Pool) Do(ctx context.Context, picture serve.Picture) (notices []string, err error) {
 	e, err := folder.NewEntry(picture.Input)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if e.Out, err = filepath.Rel(p.Dir, picture.Output); err != nil {
-		return err
+		return nil, err
 	}
 	e.Client, e.Preview, e.Time, e.Of = picture.Client, picture.Preview, picture.Time, &picture
 	e.Recipe = &picture.Recipe
 	r, err := p.current().Do(ctx, e)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return err
+		return nil, err
 	case err != nil:
-		return fmt.Errorf("%w: %w", serve.ErrLater, err)
+		return nil, fmt.Errorf("%w: %w", serve.ErrLater, err)
 	case r.State == folder.Done:
-		return nil
+		return r.Notices, nil
 	case r.Kind == folder.DiskFull:
-		return fmt.Errorf("%w: %s", serve.ErrDiskFull, r.Reason)
+		return nil, fmt.Errorf("%w: %s", serve.ErrDiskFull, r.Reason)
 	case r.Kind == folder.IOError:
-		return errors.New(r.Reason)
+		return nil, errors.New(r.Reason)
 	}
-	return &serve.PictureError{Name: picture.Name, Reason: r.Reason}
+	return nil, &serve.PictureError{Name: picture.Name, Reason: r.Reason}
 }
 
 // errStopping is why pictures wait that no rank has begun when the server ends.

@@ -75,9 +75,9 @@ func (p *Picture) choose(plan *plan, n int, area func(kernels.Shape) kernels.Are
 	return c, nil
 }
 
-// guide gives a guess the levels of the whole result on a smaller layer.
-func (p *Picture) guide(ctx context.Context, plan *plan, c choice) error {
-	for i := c.layer + 1; i < len(p.layers); i++ {
+// guide gives guesses on layer n the levels of the whole result on a smaller layer.
+func (p *Picture) guide(ctx context.Context, plan *plan, n int, guesses ...*kernels.Excerpt) error {
+	for i := n + 1; i < len(p.layers); i++ {
 		stages := plan.on(p, i)
 		if stages == nil {
 			continue
@@ -92,7 +92,9 @@ func (p *Picture) guide(ctx context.Context, plan *plan, c choice) error {
 		if _, err := small.Compute(ctx, p.layers[i].read, threads()); err != nil {
 			return err
 		}
-		c.Follow(small)
+		for _, guess := range guesses {
+			guess.Follow(small)
+		}
 		return nil
 	}
 	return nil

@@ -50,9 +50,12 @@ func New(c Config) *Copies {
 	return copies
 }
 
-// Open returns a picture until release is called. decode writes the first copy: an uncompressed file
-// at a path. All requests for the copy wait together, and it is finished even if ctx ends before.
-func (c *Copies) Open(ctx context.Context, key Key, decode func(ctx context.Context, path string) error) (p *Picture, release func(), err error) {
+// Decode writes the first copy of a picture: an uncompressed file at a path.
+type Decode func(ctx context.Context, path string) (notices []string, err error)
+
+// Open returns a picture until release is called. All requests for the copy wait together, and
+// it is finished even if ctx ends before.
+func (c *Copies) Open(ctx context.Context, key Key, decode Decode) (p *Picture, release func(), err error) {
 	c.mu.Lock()
 	one := c.byKey[key]
 	if one == nil {
@@ -78,15 +81,17 @@ func (c *Copies) Open(ctx context.Context, key Key, decode func(ctx context.Cont
 	return one.Picture, release, nil
 }
 
-func (c *Copies) prepare(ctx context.Context, key Key, one *prepared, decode func(ctx context.Context, path string) error) {
+func (c *Copies) prepare(ctx context.Context, key Key, one *prepared, decode Decode) {
 	path := c.Path()
 	defer os.Remove(path) // if anything fails
-	err := decode(ctx, path)
+	notices, err := decode(ctx, path)
 	if err == nil {
 		one.Picture, err = open(ctx, path, threads())
 	}
 	if one.err = err; err != nil {
 		c.forget(func(k Key) bool { return k == key && c.byKey[k] == one }) // the next request tries again
+	} else {
+		one.Notices = notices
 	}
 	close(one.ready)
 	c.release(key, one)

@@ -2,11 +2,14 @@ package preview
 
 import (
 	"bytes"
+	"cmp"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
+	"halorun/ranks/raster"
 )
 
 // quality is that of approximate previews.
@@ -25,18 +28,27 @@ type joiner interface {
 	Finish() error
 }
 
-// encoded returns the part as a file, and its media type: a PNG if it is exact or has alpha, else a
-// JPEG, which is smaller.
+// encoded returns the part as a file, and its media type: a PNG if it is exact or needs one, else a
+// JPEG, which is smaller. The file names its colours as the result does.
 func (p *Part) encoded() (file []byte, mediaType string, err error) {
 	var b bytes.Buffer
-	if p.Exact || p.Alpha {
-		e, err := png.NewEncoder(png.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Alpha: p.Alpha, Compression: 1})
+	colours := p.Shape.Channels
+	if p.Alpha {
+		colours--
+	}
+	meta, _ := raster.Named("png").Writes.Meta.Carried("", colours, metadata.Metadata{ICC: p.meta.ICC, Colours: p.meta.Colours})
+	if p.meta.IsAdobeRGB() {
+		meta.EXIF = p.meta.EXIF
+	}
+	inJPEG, lost := raster.Named("jpeg").Writes.Meta.Carried("", colours, meta)
+	if p.Exact || p.Alpha || len(lost) > 0 {
+		e, err := png.NewEncoder(png.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Alpha: p.Alpha, Compression: 1, Meta: meta})
 		if err == nil {
 			err = p.encode(e, e.NewWriter(&b))
 		}
 		return b.Bytes(), "image/png", err
 	}
-	e, err := jpeg.NewEncoder(jpeg.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Quality: quality})
+	e, err := jpeg.NewEncoder(jpeg.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Quality: cmp.Or(p.quality, quality), Meta: inJPEG})
 	if err == nil {
 		err = p.encode(e, e.NewWriter(&b))
 	}

@@ -10,6 +10,8 @@ import (
 
 // Picture is a picture in several sizes, each half of the one before.
 type Picture struct {
+	Notices []string // of Decode
+
 	layers []*layer
 	plans  plans
 	budget int64 // for a view

@@ -14,6 +14,8 @@ type plan struct {
 	guess  bool          // the chain was found on a smaller layer
 	stages []kernels.Stage
 
+	sizes sync.Map // that expect has found
+
 	mu    sync.Mutex
 	small map[int][]kernels.Stage // for smaller layers; nil if the chain does not fit one
 }

@@ -1,19 +1,23 @@
 package preview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
 
+	"halorun/internal/codec/metadata"
 	"halorun/kernels"
+	"halorun/ranks/raster"
 )
 
 // View says which part of a result to show, and how large.
 type View struct {
-	Chain kernels.Chain
-	Area  Rect    // in pixels of the whole result; empty: all of it
-	Zoom  float64 // pixels on the screen for a pixel of the result
-	Fit   [2]int  // if Zoom is 0: width and height that the view has on the screen; 0: as large as possible
+	Chain  kernels.Chain
+	Output raster.Output // how the result is written; zero: without loss
+	Area   Rect          // in pixels of the whole result; empty: all of it
+	Zoom   float64       // pixels on the screen for a pixel of the result
+	Fit    [2]int        // if Zoom is 0: width and height that the view has on the screen; 0: as large as possible
 }
 
 // Part is a part of a result.
@@ -25,7 +29,11 @@ type Part struct {
 	Alpha        bool
 	Exact        bool // Rows are the same in the whole result
 	Whole        kernels.Shape
-	Area, Source Rect // that Rows show, in pixels of the whole result and of the input
+	Area, Source Rect  // that Rows show, in pixels of the whole result and of the input
+	Expected     int64 // bytes of the whole result
+
+	meta    metadata.Metadata // of the result
+	quality int               // of the result, if File must be a JPEG that shows it
 }
 
 // ChainError says why a chain has no such result.
@@ -45,6 +53,15 @@ func (p *Picture) Result(ctx context.Context, chain kernels.Chain) (kernels.Shap
 	return plan.out(), nil
 }
 
+// Trimmed returns the chain with a crop instead of each trim.
+func (p *Picture) Trimmed(ctx context.Context, chain kernels.Chain) (kernels.Chain, error) {
+	plan, err := p.plan(ctx, chain)
+	if err != nil {
+		return nil, err
+	}
+	return plan.chain, nil
+}
+
 // Part computes a view.
 func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 	plan, err := p.plan(ctx, v.Chain)
@@ -59,12 +76,14 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 	if v.Area.Empty() {
 		return nil, &ChainError{fmt.Errorf("the area lies outside of the result, which has %d×%d pixels", out.Width, out.Height)}
 	}
-	c, err := p.choose(plan, p.layerFor(v), func(small kernels.Shape) kernels.Area { return v.Area.on(out, small) })
+	o := v.Output
+	o.Format, o.Width, o.Height, o.Channels, o.Alpha = cmp.Or(o.Format, "pam"), out.Width, out.Height, out.Channels, p.layers[0].alpha
+	c, err := p.choose(plan, p.layerFor(v), func(small kernels.Shape) kernels.Area { return around(v.Area.on(out, small), small, o) })
 	if err != nil {
 		return nil, err
 	}
 	if c.guess {
-		if err := p.guide(ctx, plan, c); err != nil {
+		if err := p.guide(ctx, plan, c.layer, c.Excerpt); err != nil {
 			return nil, err
 		}
 	}
@@ -75,8 +94,11 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 	shown := v.Area.on(out, c.out)
 	part := &Part{
 		Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: p.layers[0].alpha,
-		Exact: c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out),
+		Exact: c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
 	}
 	part.Source = placed(part.Area, kernels.PlacementOf(plan.stages)).within(p.Shape())
-	return part, nil
+	if part.Expected, err = p.expect(ctx, plan, o, rows); err != nil {
+		return nil, err
+	}
+	return part, part.finish(ctx, o, shown, c.out)
 }

@@ -76,6 +76,14 @@ type End struct {
 	Result string    `json:"result,omitempty"` // name of the file in results
 	Bytes  int64     `json:"bytes,omitempty"`  // of the result
 	ETag   string    `json:"etag,omitempty"`   // identifies the bytes of the result
+
+	Remarks *Remarks `json:"remarks,omitempty"` // nil without a result, or if an older version made it
+}
+
+// Remarks are what a client should know about a result.
+type Remarks struct {
+	Notices  []string `json:"notices,omitempty"`  // what was changed or dropped
+	Position bool     `json:"position,omitempty"` // the metadata hold coordinates
 }
 
 // Finished reports whether all pictures have ended, and when the last one did.

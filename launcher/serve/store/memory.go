@@ -57,8 +57,8 @@ func (s *Store) put(job string, i int, next Picture) bool {
 func (s *Store) index(j *Job, i int) {
 	p := j.Pictures[i]
 	s.count(j.Client, p.usage(), 1)
-	if p.State == Done {
-		s.made[[2]string{j.Client, p.End.ETag}] = p.End.Result
+	if p.State == Done && p.End.Remarks != nil {
+		s.made[[2]string{j.Client, p.End.ETag}] = p.End
 	}
 	if p.Link != "" {
 		s.links[p.Link] = place{j.ID, i}
@@ -74,7 +74,7 @@ func (s *Store) drop(j *Job, i int) {
 		s.remove(inputs, inputName(j.ID, i))
 		return
 	}
-	if tag := [2]string{j.Client, p.End.ETag}; s.made[tag] == p.End.Result {
+	if tag := [2]string{j.Client, p.End.ETag}; s.made[tag] == p.End {
 		delete(s.made, tag)
 	}
 	s.remove(results, p.End.Result)

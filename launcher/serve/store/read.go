@@ -26,13 +26,13 @@ func (s *Store) NewResult(job string, picture int) string {
 func (s *Store) Result(name string) string { return filepath.Join(s.dir, results, name) }
 
 // Made returns the path of a result with the given ETag that was made for the same client, or "".
-func (s *Store) Made(client, etag string) string {
+func (s *Store) Made(client, etag string) (string, *Remarks) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if name := s.made[[2]string{client, etag}]; name != "" {
-		return s.Result(name)
+	if end := s.made[[2]string{client, etag}]; end != nil {
+		return s.Result(end.Result), end.Remarks
 	}
-	return ""
+	return "", nil
 }
 
 // Work returns the path for a file or folder that is deleted when the next server starts, or earlier.

@@ -30,6 +30,9 @@ const maxBatch = 200
 const (
 	// MaxName limits the name of a picture in bytes.
 	MaxName = 255
+	// MaxNotices limits the notices of a picture, in bytes of JSON. They also go into headers, for all
+	// of which nginx has 4 KiB.
+	MaxNotices = 2400
 	// MaxOrder limits an order in bytes.
 	MaxOrder = journal.MaxRecord / 2
 	maxError = 1000 // bytes

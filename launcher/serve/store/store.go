@@ -37,7 +37,7 @@ type Store struct {
 	jobs   map[string]*Job
 	lent   map[string]bool      // IDs of jobs that callers have, too
 	keys   map[[2]string]string // IDs of jobs by client and Idempotency-Key
-	made   map[[2]string]string // names of results by client and ETag
+	made   map[[2]string]*End   // results by client and ETag
 	links  map[string]place     // pictures by the secret of their link
 	usage  map[string]Usage     // by client
 	total  Usage                // of all clients together
@@ -86,7 +86,7 @@ func take(dir string, step func()) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{dir: dir, lent: make(map[string]bool), keys: make(map[[2]string]string), made: make(map[[2]string]string), links: make(map[string]place), usage: make(map[string]Usage), next: make(map[string]*Change), step: step}
+	s := &Store{dir: dir, lent: make(map[string]bool), keys: make(map[[2]string]string), made: make(map[[2]string]*End), links: make(map[string]place), usage: make(map[string]Usage), next: make(map[string]*Change), step: step}
 	if len(all) > 0 {
 		s.number = all[len(all)-1]
 	}

@@ -1,0 +1,114 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"halorun/kernels"
+	"halorun/ranks/raster"
+)
+
+// expect returns the size of the result's file. For a large result in a compressed format it is an
+// estimate from a sample. shown are rows that must do if a sample takes too long.
+func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown [][]byte) (int64, error) {
+	if size, known := o.Size(); known {
+		return size, nil
+	}
+	key := fmt.Sprintln(o.Format, o.Quality, o.Compression, o.Level, o.Meta.Sum())
+	if size, known := plan.sizes.Load(key); known {
+		return size.(int64), nil
+	}
+	rows, err := p.sample(ctx, plan)
+	if err != nil {
+		return 0, err
+	}
+	if rows == nil {
+		rows = shown
+	}
+	size, err := fileSize(ctx, o, rows)
+	if err != nil {
+		return 0, err
+	}
+	if times := float64(o.Width) * float64(o.Height) / float64(len(rows)*len(rows[0])/o.Channels); times != 1 {
+		header, err := fileSize(ctx, o, [][]byte{rows[0][:o.Channels]})
+		if err != nil {
+			return 0, err
+		}
+		size = header + int64(times*float64(max(0, size-header)))
+	}
+	plan.sizes.Store(key, size)
+	return size, nil
+}
+
+func fileSize(ctx context.Context, o raster.Output, rows [][]byte) (int64, error) {
+	f, err := write(ctx, o, rows)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	st, err := f.Stat()
+	if err != nil {
+		return 0, err
+	}
+	return st.Size(), nil
+}
+
+// sample returns the rows of all patches of the result, from the largest layer that is quick enough.
+func (p *Picture) sample(ctx context.Context, plan *plan) (rows [][]byte, err error) {
+	for n, layer := range p.layers {
+		stages := plan.on(p, n)
+		if stages == nil {
+			continue
+		}
+		excerpts := p.quickPatches(stages, kernels.NewExcerpt)
+		if excerpts == nil {
+			if excerpts = p.quickPatches(stages, kernels.NewGuess); excerpts == nil {
+				continue
+			}
+			if err := p.guide(ctx, plan, n, excerpts...); err != nil {
+				return nil, err
+			}
+		}
+		for _, e := range excerpts {
+			patch, err := e.Compute(ctx, layer.read, threads())
+			if err != nil {
+				return nil, err
+			}
+			rows = append(rows, patch...)
+		}
+		break
+	}
+	return rows, nil
+}
+
+// quickPatches returns an excerpt for each patch, or nil if they exceed the budget.
+func (p *Picture) quickPatches(stages []kernels.Stage, excerpt func([]kernels.Stage, kernels.Area) *kernels.Excerpt) (all []*kernels.Excerpt) {
+	var work int64
+	for _, a := range patches(stages[len(stages)-1].Out) {
+		e := excerpt(stages, a)
+		if work += e.Work(); work > p.budget {
+			return nil
+		}
+		all = append(all, e)
+	}
+	return all
+}
+
+// patches returns areas of one size that are spread evenly over a result, or all of a small result.
+// They keep the grid of blocks, because a picture from a JPEG compresses better on its own grid.
+func patches(out kernels.Shape) (all []kernels.Area) {
+	if pixels(whole(out)) <= fewPixels {
+		return []kernels.Area{whole(out)}
+	}
+	const count = 34
+	width, height := min(6*block, out.Width), min(2*block, out.Height)
+	side := func(middle float64, length, most int) kernels.Rows {
+		lo := min(max(0, int(middle*float64(most))-length/2+block/2), most-length) / block * block
+		return kernels.Rows{Lo: lo, Hi: lo + length}
+	}
+	for i := 0.5; i < count; i++ {
+		all = append(all, kernels.Area{Rows: side(i/count, height, out.Height), Columns: side(math.Mod(i*math.Phi, 1), width, out.Width)})
+	}
+	return all
+}

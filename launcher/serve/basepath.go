@@ -34,7 +34,9 @@ func (s *Server) based(next http.Handler) http.Handler {
 	below := http.StripPrefix(s.BasePath, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case r.URL.Path == s.BasePath && r.Method == http.MethodGet: // the page's own paths are relative to this one
+		case r.URL.Path == s.BasePath && r.Method != http.MethodGet && r.Method != http.MethodHead:
+			s.refuse(w, r, wrongMethod(w, r, []string{"GET", "HEAD"}))
+		case r.URL.Path == s.BasePath: // the page's own paths are relative to this one
 			http.Redirect(w, r, s.BasePath+"/", http.StatusPermanentRedirect)
 		case strings.HasPrefix(r.URL.EscapedPath(), s.BasePath+"/"):
 			below.ServeHTTP(w, r)

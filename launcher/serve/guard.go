@@ -36,8 +36,9 @@ func isOpen(r *http.Request) bool {
 
 // check returns the client that sends a request.
 func (g *guard) check(r *http.Request) (client string, err error) {
-	if !g.knows(r.Host) {
-		return "", problemf(http.StatusMisdirectedRequest, "unknown host %.100q; use the server's address, or start it with --public-name", r.Host)
+	// Proxies check the health under their own name for this machine.
+	if r.URL.Path != "/healthz" && r.URL.Path != "/readyz" && !g.knows(r.Host) {
+		return "", problemf(http.StatusMisdirectedRequest, "unknown host %.100q; use the server's address, or ask its operator to add this public name", r.Host)
 	}
 	// A page of another site must not use the server through its reader's browser.
 	if err := g.origin.Check(r); err != nil {

@@ -56,6 +56,8 @@ func TestHostAndOrigin(t *testing.T) {
 			want = 200
 		}
 		s.do("GET", "/v1/jobs", nil, "Host", host).want(t, want)
+		s.do("GET", "/healthz", nil, "Host", host).want(t, 200)
+		s.do("GET", "/readyz", nil, "Host", host).want(t, 200)
 	}
 	for _, c := range []struct {
 		headers []string

@@ -81,7 +81,7 @@ func New(c Config) (*Server, error) {
 		s.mux.Handle(pattern, h)
 	}
 	s.mux.Handle("/", answer(s.unknown))
-	s.handler = s.based(s.guarded(s.mux))
+	s.handler = s.based(s.guarded(overridden(s.mux)))
 	for _, j := range c.Store.Jobs() {
 		s.feed(j)
 	}

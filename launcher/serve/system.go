@@ -27,7 +27,7 @@ type rankView struct {
 }
 
 type workingView struct {
-	Name    string  `json:"name"` // "" if the picture belongs to another client
+	Name    string  `json:"name"` // "", like Client, if the picture belongs to another client
 	Client  string  `json:"client"`
 	Seconds float64 `json:"seconds"`
 	Part    float64 `json:"part"` // as in Working
@@ -66,7 +66,7 @@ func (s *Server) system(w http.ResponseWriter, r *http.Request) error {
 		one := rankView{rank.Number, rank.Host, "ready", []workingView{}}
 		for _, p := range rank.Pictures {
 			one.State = "busy"
-			one.Pictures = append(one.Pictures, workingView{s.visible(client, p.Client, p.Name), p.Client, time.Since(p.Since).Seconds(), p.Part})
+			one.Pictures = append(one.Pictures, workingView{s.visible(client, p.Client, p.Name), s.visible(client, p.Client, p.Client), time.Since(p.Since).Seconds(), p.Part})
 			if p.Job != "" {
 				begun[pictureKey(p.Job, p.Number)] = true
 			}
@@ -85,6 +85,7 @@ func (s *Server) system(w http.ResponseWriter, r *http.Request) error {
 	for i := range v.Recent {
 		p := &v.Recent[i]
 		p.Name, p.Error = s.visible(client, p.Client, p.Name), s.visible(client, p.Client, p.Error)
+		p.Client = s.visible(client, p.Client, p.Client)
 	}
 	return writeJSON(w, http.StatusOK, v)
 }

@@ -49,14 +49,14 @@ func TestSystem(t *testing.T) {
 	<-began
 	<-began
 	s.ranks.progress("0.png", 0.25)
-	for _, c := range []struct{ token, first, mine string }{{adasToken, "0.png", "mine.png"}, {bobsToken, "", ""}} {
+	for _, c := range []struct{ token, first, mine, client string }{{adasToken, "0.png", "mine.png", "ada"}, {bobsToken, "", "", ""}} {
 		s.token = c.token
 		v := s.system()
 		now := v.Ranks[0].Pictures
-		if i := slices.IndexFunc(now, func(p workingView) bool { return p.Part == 0.25 }); v.Waiting != 0 || v.Ranks[0].State != "busy" || len(now) != 2 || i < 0 || now[i].Name != c.first || now[i].Client != "ada" {
+		if i := slices.IndexFunc(now, func(p workingView) bool { return p.Part == 0.25 }); v.Waiting != 0 || v.Ranks[0].State != "busy" || len(now) != 2 || i < 0 || now[i].Name != c.first || now[i].Client != c.client {
 			t.Errorf("%s sees %+v", c.token, v)
 		}
-		if len(v.Recent) != 1 || v.Recent[0].Name != c.mine || v.Recent[0].State != "done" || v.Recent[0].Client != "ada" {
+		if len(v.Recent) != 1 || v.Recent[0].Name != c.mine || v.Recent[0].State != "done" || v.Recent[0].Client != c.client {
 			t.Errorf("%s sees the latest pictures %+v", c.token, v.Recent)
 		}
 	}

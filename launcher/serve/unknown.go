@@ -17,6 +17,10 @@ func (s *Server) unknown(w http.ResponseWriter, r *http.Request) error {
 	if len(allowed) == 0 || slices.Contains(allowed, r.Method) {
 		return problemf(http.StatusNotFound, "no route for %s %.100q; see /v1/openapi.json", r.Method, r.URL.Path)
 	}
+	return wrongMethod(w, r, allowed)
+}
+
+func wrongMethod(w http.ResponseWriter, r *http.Request, allowed []string) *problem {
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
 	return problemf(http.StatusMethodNotAllowed, "%.100q does not take %.20s; use %s", r.URL.Path, r.Method, strings.Join(allowed, ", "))
 }

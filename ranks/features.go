@@ -23,7 +23,7 @@ func FeatureJob(o raster.Options) Job {
 func FeatureNotices(all []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(text string) bool {
 		switch first, _, _ := strings.Cut(text, " "); first {
-		case "orientation", "animation", "option": // the last is a hint at levels
+		case "orientation", "animation", "stack", "channel", "option": // the last is a hint at levels
 			return true
 		case "band", "spot":
 			return false

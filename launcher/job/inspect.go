@@ -56,6 +56,9 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
+	if r.Input != "-" {
+		p.Input.Notices = append(p.Input.Notices, sidecars{read: r.Read}.notices(r.Input)...)
+	}
 	r.report.describe(p.Picture)
 	for _, n := range p.Input.Notices {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))

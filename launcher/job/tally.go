@@ -39,6 +39,7 @@ type tally struct {
 	final    int   // failures that only a job with other options avoids
 	lost     error // a write error of details
 	notices  notices
+	sidecars sidecars
 }
 
 // failure is a picture that failed.
@@ -61,7 +62,10 @@ type PicturesReport struct {
 }
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{log: f.Log, words: f.Words, into: f.into, index: f.index}
+	t := &tally{log: f.Log, words: f.Words, into: f.into, index: f.index, sidecars: sidecars{read: f.Read}}
+	if f.Many.List != "-" { // files that stdin names may arrive after a listing
+		t.sidecars.folders = make(map[string]bool)
+	}
 	if name := f.Many.Log; name != "" {
 		details, stop, err := files.Create(ctx, name)
 		if err != nil {
@@ -81,6 +85,9 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 		switch r.State {
 		case folder.Done:
 			t.done++
+			if t.index == nil {
+				r.Notices = append(r.Notices, t.sidecars.notices(r.In)...)
+			}
 		case folder.Failed:
 			t.failed(r)
 		default:

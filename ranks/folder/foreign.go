@@ -13,12 +13,13 @@ import (
 var foreign = []string{
 	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico", "j2c", "j2k",
 	"jp2", "jpf", "jpx", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
+	"czi", "dcm", "dicom", "ecw", "fts", "fz", "ima", "lif", "mng", "mrc", "mrxs", "nd2", "nii", "nrrd", "ntf", "sid", "vrt",
 }
 
-// Foreign counts the pictures of a folder that are left out because of their format, and backup
-// copies.
+// Foreign counts the pictures of a folder that are left out because of their format, backup
+// copies, and masks and overviews of other pictures.
 type Foreign struct {
-	formats, backups kinds
+	formats, backups, sidecars kinds
 }
 
 // kinds counts files by their kind.
@@ -38,7 +39,7 @@ func (k *kinds) String() string { return strings.Join(k.names, ", ") }
 
 // add counts a file if it is a picture, by its extension.
 func (f *Foreign) add(name string) {
-	if ext := extension(name); slices.Contains(foreign, ext) || raster.IsCameraRawName(name) {
+	if ext := extension(strings.TrimSuffix(name, ".gz")); slices.Contains(foreign, ext) || raster.IsCameraRawName(name) {
 		f.formats.add("." + ext)
 	}
 }
@@ -57,6 +58,9 @@ func (f *Foreign) Lines() (lines []string) {
 	}
 	if n := f.backups.files; n > 0 {
 		lines = append(lines, fmt.Sprintf("%s left out: %s", readable.Count(n, "backup copy", "backup copies"), &f.backups))
+	}
+	if n := f.sidecars.files; n > 0 {
+		lines = append(lines, fmt.Sprintf("%s with masks or overviews left out: %s", readable.Count(n, "file"), &f.sidecars))
 	}
 	return lines
 }

@@ -84,15 +84,31 @@ func (f *Foreign) takes(ctx context.Context, path string) bool {
 	case raster.IsCameraRawName(path):
 		f.add(path)
 		return false
+	case isSidecar(path):
+		f.sidecars.add("." + extension(path))
+		return false
 	}
-	picture, raw := content(ctx, path)
+	format, err := content(ctx, path)
+	other, _ := errors.AsType[*raster.FormatError](err)
 	switch {
-	case raw:
+	case err == nil:
+		return !raster.Named(format).Data // arrays are often no pictures
+	case errors.As(err, new(*raster.CameraRawError)):
 		f.formats.add("camera raw")
-	case !picture:
+	case other == nil || other.Kind == "":
 		f.add(path)
+	case slices.Contains(foreign, extension(path)):
+		f.formats.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
+	default: // DICOM files often have numbers in place of an extension
+		f.formats.add(other.Kind)
 	}
-	return picture
+	return false
+}
+
+// isSidecar reports whether a file has GDAL's mask or overviews of another file. Both are TIFFs.
+func isSidecar(path string) bool {
+	ext := extension(path)
+	return (ext == "msk" || ext == "ovr") && exists(strings.TrimSuffix(path, filepath.Ext(path)))
 }
 
 // isTemporary reports whether a name is that of a hidden, backup or incomplete file.
@@ -130,19 +146,14 @@ func extension(name string) string {
 	return strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
 }
 
-// content reports whether a file begins like a picture, or is a camera's raw file. Arrays are often no
-// pictures.
-func content(ctx context.Context, path string) (picture, raw bool) {
+// content returns the format of a file, as raster.Recognise does.
+func content(ctx context.Context, path string) (string, error) {
 	f, err := local.Open(ctx, path)
 	if err != nil {
-		return false, false
+		return "", err
 	}
 	defer f.Close()
-	if raster.IsCameraRaw(f) {
-		return false, true
-	}
-	format := raster.FormatIn(f, raster.Options{})
-	return format != "" && !raster.Named(format).Data, false
+	return raster.Recognise(f, raster.Options{})
 }
 
 // maxName is the largest size of a name in a list, in bytes.

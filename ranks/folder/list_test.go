@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testfacts"
 	"halorun/ranks/folder"
 )
 
@@ -220,5 +221,21 @@ func TestGlob(t *testing.T) {
 	}
 	if _, err := folder.Glob(t.Context(), "p/[", "", nil, nil); err == nil {
 		t.Error("a bad pattern was taken")
+	}
+}
+
+func TestWalkCountsWhatItLeavesOut(t *testing.T) {
+	dir, dicom := t.TempDir(), strings.Repeat("\x00", 128)+"DICM"
+	for name, content := range map[string]string{
+		"1.2.840": dicom, "a.dcm": "II*\x00" + dicom[4:], "a.fit": "SIMPLE  =", "a.vrt": "<VRTDataset>", "a.txt": "text", "a.tif": "", "a.tif.msk": "II*\x00",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var found []string
+	left, err := folder.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
+	if err != nil || len(found) != 1 || !testfacts.StateEach(left.Lines(), "4 DICOM FITS VRT", "1 .msk") {
+		t.Error(found, left.Lines(), err)
 	}
 }

@@ -1,14 +1,12 @@
 package raster
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/tiff"
-	"halorun/ranks/storage"
 )
 
 // cameraRaw lists the extensions of cameras' raw files. Many are TIFFs whose pages are only previews.
@@ -33,13 +31,7 @@ func (e *CameraRawError) Error() string {
 	return fmt.Sprintf("a camera's raw file%s is not supported; convert it to a TIFF or JPEG first, with darktable-cli, RawTherapee or 'dcraw -T'", kind)
 }
 
-// IsCameraRaw reports whether Open would refuse a file as a camera's raw file.
-func IsCameraRaw(f storage.File) bool {
-	_, err := recognise(f, Options{})
-	return errors.As(err, new(*CameraRawError))
-}
-
-// checkCameraRaw returns a *CameraRawError for a camera's raw file. begin has its first 16 bytes.
+// checkCameraRaw returns a *CameraRawError for a camera's raw file. begin has its first bytes.
 func checkCameraRaw(begin []byte, src *io.SectionReader, name string, o Options) error {
 	kind := ""
 	if IsCameraRawName(name) {

@@ -38,7 +38,7 @@ func TestCameraRaw(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := Open(local.Read(context.Background(), f), name, Options{MaxPixels: 1 << 20, Page: 1})
-		if raw, ok := errors.AsType[*CameraRawError](err); ok != (c.kind != "") || ok && raw.Kind != c.kind || ok != IsCameraRaw(local.Read(context.Background(), f)) {
+		if raw, ok := errors.AsType[*CameraRawError](err); ok != (c.kind != "") || ok && raw.Kind != c.kind {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err == nil {

@@ -2,34 +2,75 @@ package raster
 
 import (
 	"fmt"
+	"io"
 	"path"
-)
+	"strings"
 
-// foreign are the beginnings of files in well-known formats that Halorun does not read, as patterns of
-// package path. A name may say which program converts such files.
-var foreign = []struct{ begin, name string }{
-	{"????JXL *", jpegXL}, {"\u00ff\n*", jpegXL}, {"????jP  *", jpeg2000}, {"\u00ff\u004f\u00ff\u0051*", jpeg2000},
-	{"%PDF*", "PDF"}, {"<svg*", "SVG"},
-}
+	"halorun/internal/codec/tiff"
+)
 
 const (
-	jpegXL   = "JPEG XL; 'djxl' or ImageMagick's 'convert' makes a PNG of it"
-	jpeg2000 = "JPEG 2000; 'opj_decompress' or 'gdal_translate' makes a TIFF of it"
+	byGDAL       = "'gdal_translate' makes a TIFF of it"
+	byBioFormats = "'bfconvert' of Bio-Formats makes a TIFF of it"
+	byMagick     = "ImageMagick's 'convert' makes a PNG of it"
 )
 
-// describe returns the format of a file that begins so, or the beginning itself.
-func describe(begin []byte) string {
-	text := make([]rune, len(begin)) // a character for each byte, because * and ? stand for characters
+// A DICOM file has this mark after 128 bytes that are free for other uses.
+const dicomAt, dicomMark = 128, "DICM"
+
+// foreign lists well-known formats that Halorun does not read. Their beginnings are patterns of package path.
+var foreign = []struct {
+	kind, advice string
+	begins       []string
+}{
+	{"DICOM", "'dcmj2pnm' or " + byMagick, []string{strings.Repeat("?", dicomAt) + dicomMark, "\b\x00[\x00\x05\b\x16]\x00[\x04\nCU][\x00SLI]"}},
+	{"JPEG XL", "'djxl' or " + byMagick, []string{"????JXL ", "\u00ff\n"}},
+	{"JPEG 2000", "'opj_decompress' or " + byGDAL, []string{"????jP  ", "\u00ff\u004f\u00ff\u0051"}},
+	{"FITS", "'vips copy' or " + byGDAL, []string{"SIMPLE  ="}},
+	{"VRT", byGDAL, []string{"<VRTDataset", "[< \t\r\n\u00ef]*<VRTDataset"}},
+	{"NITF", byGDAL, []string{"NITF0"}},
+	{"ERDAS Imagine", byGDAL, []string{"EHFA_HEADER_TAG"}},
+	{"CZI", byBioFormats, []string{"ZISRAWFILE"}},
+	{"ND2", byBioFormats, []string{"\u00da\u00ce\u00be\n"}},
+	{"NRRD", byBioFormats, []string{"NRRD000"}},
+	{"OpenEXR", byMagick, []string{"v?1\x01"}},
+	{"Photoshop", byMagick, []string{"8BPS"}},
+	{"PDF", "'pdftoppm' makes pictures of it", []string{"%PDF"}},
+	{"SVG", "'rsvg-convert' makes a PNG of it", []string{"<svg"}},
+}
+
+// FormatError says that a file is in no format that Halorun reads.
+type FormatError struct {
+	Kind string // such as DICOM; "" if unknown
+	what string
+}
+
+func (e *FormatError) Error() string {
+	return fmt.Sprintf("unsupported format (%s); supported: %s, and raw pictures with option geometry", e.what, Titles("and", recognisable))
+}
+
+// unsupported returns the error for a file that begins so.
+func unsupported(begin []byte) *FormatError {
+	runes := make([]rune, len(begin)) // a character for each byte, because * and ? stand for characters
 	for i, b := range begin {
-		text[i] = rune(b)
-		if b == '/' { // which * does not stand for
-			text[i] = '_'
-		}
+		runes[i] = rune(b)
 	}
+	text := strings.ReplaceAll(string(runes), "/", "_") // which * does not stand for
 	for _, f := range foreign {
-		if matches, _ := path.Match(f.begin, string(text)); matches {
-			return f.name
+		for _, pattern := range f.begins {
+			if matches, _ := path.Match(pattern+"*", text); matches {
+				return &FormatError{f.kind, f.kind + "; " + f.advice}
+			}
 		}
 	}
-	return fmt.Sprintf("the file begins with %q", begin[:min(8, len(begin))])
+	return &FormatError{what: fmt.Sprintf("the file begins with %q", begin[:min(8, len(begin))])}
+}
+
+// disguisedDICOM reports whether a DICOM file only begins like a TIFF. Some files are valid as both.
+func disguisedDICOM(begin []byte, src *io.SectionReader) bool {
+	if !isTIFF(begin) || !hasPrefix(begin[min(dicomAt, len(begin)):], dicomMark) {
+		return false
+	}
+	_, err := tiff.Describe(src, src.Size())
+	return err != nil
 }

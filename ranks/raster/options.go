@@ -169,7 +169,7 @@ func (o Options) check(f *Format) error {
 	case o.Scale != nil && !f.Reads.Scale:
 		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
 	case o.Page > 1 && f.Reads.pages == nil:
-		return option.Errorf("page", " %d: the file has only one page", o.Page)
+		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
 	}
 	return nil
 }

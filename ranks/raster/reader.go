@@ -132,6 +132,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 		}
 	}
 	o.explainAlpha(h.Notices)
+	h.Notices = append(h.Notices, known.appendedNotices(h)...)
 	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded}
 	var takes need
 	r.access, takes = h.orient(&Reader{file: f, info: h.Info, access: h.access})

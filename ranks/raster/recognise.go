@@ -3,7 +3,6 @@ package raster
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
@@ -12,7 +11,7 @@ import (
 )
 
 // beginBytes is how many bytes of a file tell its format.
-const beginBytes = 16
+const beginBytes = 512
 
 // file is a picture's file whose format is known.
 type file struct {
@@ -40,12 +39,26 @@ func recognise(in storage.File, o Options) (file, error) {
 	if err := checkCameraRaw(begin, src, info.Name, o); err != nil {
 		return file{}, err
 	}
-	readable := func(f *Format) bool { return f.Reads.recognise != nil }
-	f := find(func(f *Format) bool { return readable(f) && f.Reads.recognise(begin) })
-	if f.Name == "" {
-		return file{}, fmt.Errorf("unsupported format (%s); supported: %s, and raw pictures with option geometry", describe(begin), Titles("and", readable))
+	f := find(func(f *Format) bool { return recognisable(f) && f.Reads.recognise(begin) })
+	if f.Name == "" || disguisedDICOM(begin, src) {
+		return file{}, unsupported(begin)
 	}
 	return file{f, src}, nil
+}
+
+func recognisable(f *Format) bool { return f.Reads.recognise != nil }
+
+// appendedNotices tells of a picture that follows the rows of the first, as netpbm and NumPy allow.
+func (f file) appendedNotices(h *header) []string {
+	if h.place == nil || f.Reads.pages != nil || !recognisable(f.Format) {
+		return nil
+	}
+	next := make([]byte, 16)
+	n, _ := f.src.ReadAt(next, max(h.place.offset(0), h.place.offset(h.Height-1))+int64(h.place.rowBytes))
+	if !f.Reads.recognise(bytes.TrimLeft(next[:n], " \r\n")) {
+		return nil
+	}
+	return []string{"other pictures dropped: only the first of several pictures or frames was read; split the file first"}
 }
 
 // beginsWith returns a function that recognises a format by any of its first bytes.
@@ -59,11 +72,17 @@ func hasPrefix(b []byte, prefix string) bool { return bytes.HasPrefix(b, []byte(
 
 // FormatIn returns the format in which Open would read a file, as in Info.Format, or "" if there is none.
 func FormatIn(in storage.File, o Options) string {
+	name, _ := Recognise(in, o)
+	return name
+}
+
+// Recognise is FormatIn with the reason why there is no format, such as a *FormatError or *CameraRawError.
+func Recognise(in storage.File, o Options) (string, error) {
 	f, err := recognise(in, o)
 	if err != nil {
-		return ""
+		return "", err
 	}
-	return f.Name
+	return f.Name, nil
 }
 
 // PagesError says that a file has several pages, but no page was chosen.

@@ -16,6 +16,7 @@ type item struct {
 	of      []int // the items that it describes
 	tiles   []int // the items of which it consists
 	isAlpha bool
+	minor   bool // hidden, or a thumbnail
 }
 
 type extent struct{ at, size uint64 }
@@ -72,11 +73,12 @@ func (t *items) parseInfo(b box) error {
 	}
 	for _, e := range entries {
 		f := fields{b: e.data}
-		version, _ := f.version()
+		version, flags := f.version()
 		if e.kind != "infe" || version < 2 {
 			continue
 		}
 		it := t.item(int(f.number(sizes[version > 2])))
+		it.minor = flags&1 != 0
 		f.u16() // protection
 		it.kind = string(f.take(4))
 		_, mime, _ := bytes.Cut(f.b, []byte{0}) // after the name
@@ -170,6 +172,7 @@ func (t *items) parseLinks(b box) error {
 		case "dimg":
 			to = &it.tiles
 		default:
+			it.minor = it.minor || l.kind == "thmb"
 			continue
 		}
 		for range f.u16() {

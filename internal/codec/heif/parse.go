@@ -69,6 +69,7 @@ func Parse(src io.ReaderAt, size int64) (*Image, error) {
 		return nil, err
 	}
 	m.Alpha = m.opacity() != 0
+	m.Notices = append(m.Notices, m.unreadNotices()...)
 	return m, m.readMeta(main)
 }
 

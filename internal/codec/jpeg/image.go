@@ -163,6 +163,7 @@ func (m *Image) finish(meta collector) {
 	if bad {
 		m.Notices = append(m.Notices, "ICC profile dropped: it is incomplete")
 	}
+	m.Notices = append(m.Notices, metadata.UnreadPictures(meta.pictures, "exiftool extracts the views and gain maps of an MPO")...)
 	if meta.moreXMP {
 		m.Notices = append(m.Notices, "extended XMP dropped: only the first XMP segment is carried")
 	}

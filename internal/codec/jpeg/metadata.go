@@ -20,13 +20,14 @@ const (
 
 // collector gathers metadata from the segments.
 type collector struct {
-	meta    metadata.Metadata
-	icc     [][]byte
-	iccBad  bool
-	moreXMP bool
-	jfif    bool
-	blocks  []byte // of Photoshop
-	adobe   int    // colour transform in Adobe's segment; −1: no such segment
+	meta     metadata.Metadata
+	icc      [][]byte
+	iccBad   bool
+	moreXMP  bool
+	jfif     bool
+	pictures int    // in the file; 0 if it does not say
+	blocks   []byte // of Photoshop
+	adobe    int    // colour transform in Adobe's segment; −1: no such segment
 }
 
 // take reads the body of an application segment.
@@ -40,6 +41,9 @@ func (c *collector) take(marker byte, body []byte) {
 	case markerAPP1:
 		c.takeAPP1(body)
 	case markerAPP2:
+		if index, ok := bytes.CutPrefix(body, []byte(signatureMPF)); ok {
+			c.pictures = countPictures(index)
+		}
 		c.takeAPP2(body)
 	case markerCOM:
 		c.meta.AddText(metadata.Text{Keyword: metadata.Comment, Text: metadata.AnyText(bytes.TrimRight(body, "\x00"))})

@@ -20,3 +20,19 @@ func FrameNotices(chosen, frames int, cut bool) (notices []string) {
 	}
 	return notices
 }
+
+// UnreadFrames returns the notice about an animation whose frames cannot be chosen.
+func UnreadFrames(frames int) []string {
+	if frames < 2 {
+		return nil
+	}
+	return []string{fmt.Sprintf("animation of %d frames: only the main picture was read; ffmpeg extracts the frames", frames)}
+}
+
+// UnreadPictures returns the notice about a file of several pictures that cannot be chosen.
+func UnreadPictures(pictures int, advice string) []string {
+	if pictures < 2 {
+		return nil
+	}
+	return []string{fmt.Sprintf("other pictures dropped: only the main one of %d pictures or frames was read; %s", pictures, advice)}
+}

@@ -79,6 +79,7 @@ func ParseWith(src io.ReaderAt, size int64, u alpha.Use) (*Image, error) {
 // parseChunks parses the chunks after the header, up to IEND.
 func (m *Image) parseChunks(w *walker, collected *collector) error {
 	colours, packed, apart := 0, int64(0), false
+	frames := 1 // the main picture may or may not be a part of an animation
 	for {
 		c, err := w.next()
 		if err != nil {
@@ -109,7 +110,12 @@ func (m *Image) parseChunks(w *walker, collected *collector) error {
 				packed += c.n
 			}
 			continue
+		case "fcTL":
+			if m.data > 0 {
+				frames++
+			}
 		case "IEND":
+			m.Notices = append(m.Notices, metadata.UnreadFrames(frames)...)
 			return m.parseEnd(w, c, colours, packed)
 		default:
 			if c.critical() {

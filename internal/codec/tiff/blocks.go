@@ -25,6 +25,7 @@ type blocks struct {
 	sparse        bool     // a length of 0 marks a block as not stored
 	leftOut       int64    // number of such blocks
 	lengths       bool     // at least one block has a length
+	volume        volume
 }
 
 // maxSide is the most pixels per side.
@@ -78,7 +79,7 @@ func (d level) layOut(planes, bits int) (*blocks, error) {
 		return nil, err
 	}
 	width, height := d.shown[0], d.shown[1]
-	b := &blocks{width: width, height: height, planes: planes, size: d.size, tiled: d.tiled()}
+	b := &blocks{width: width, height: height, planes: planes, size: d.size, tiled: d.tiled(), volume: volume{layers: 1, deep: 1}}
 	b.blockW, b.blockH = d.blockSize(width, height)
 	// Old programs store the places of tiles in the tags of strips.
 	offsets, sizes := uint16(tagStripOffsets), uint16(tagStripByteCounts)
@@ -189,7 +190,8 @@ func (b *blocks) place(i int64) (at, n int64, err error) {
 		return b.only[0], b.only[1], nil
 	}
 	plane, row, column := i/b.cells(), i%b.cells()/int64(b.across), i%int64(b.across)
-	i = (plane*b.listed[1]+row)*b.listed[0] + column
+	layer := plane*b.volume.layers + b.volume.chosen/b.volume.deep
+	i = (layer*b.listed[1]+row)*b.listed[0] + column
 	from, err := b.offsets.get(i)
 	size, listed := uint64(0), b.sizes != nil && i < b.sizes.count
 	if listed && err == nil {
@@ -206,6 +208,7 @@ func (b *blocks) place(i int64) (at, n int64, err error) {
 	case from > math.MaxInt64:
 		return 0, 0, fmt.Errorf("%w: strip or tile %d begins at byte %d", errShort, i, from)
 	case !b.packed:
+		from = min(from+uint64(b.volume.chosen%b.volume.deep*b.volume.step), math.MaxInt64)
 		return int64(from), int64(b.stored(int(row))) * b.rowBytes, nil
 	case size == 0:
 		return b.upToNext(i, int64(from))

@@ -460,6 +460,12 @@ func TestFixtures(t *testing.T) {
 
 // Any input leads to an error or to a picture, in limited memory.
 func FuzzRead(f *testing.F) {
+	for _, file := range threeSlices() {
+		f.Add(file, 2, 0, 0.)
+	}
+	for _, c := range unreadCases() {
+		f.Add(c.file, c.o.Page, 0, 0.)
+	}
 	for _, p := range kinds() {
 		p.width, p.height = 17, 9
 		f.Add(p.file(), 0, 0, 0.)

@@ -3,6 +3,7 @@ package tiff
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -20,6 +21,7 @@ type Image struct {
 	Compression   string // a name for people
 	Meta          metadata.Metadata
 	Notices       []string // for the user: what was changed or dropped
+	Corrections   []string // name the reasons why earlier versions delivered other pixels
 
 	// Levels has the width and height of the page and of its reduced copies, the largest first. Meta
 	// describes the page, whichever level is read.
@@ -104,12 +106,18 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 		Width: d.shown[0], Height: d.shown[1], Levels: sizes, Downsample: d.downsample, Notices: p.notices,
 		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file,
 	}
-	planes, inBlock := 1, l.samples
-	if l.planar {
-		planes, inBlock = l.samples, 1
-	}
+	planes, inBlock := l.planes()
 	if m.blocks, err = d.layOut(planes, inBlock*l.bits); err != nil {
 		return nil, damaged(err)
+	}
+	m.blocks.volume = d.volume()
+	m.blocks.volume.chosen = p.slice
+	m.Notices = slices.Concat(m.Notices, p.levels[0].volume().notices(o.Page), p.channelNotices(l, o.Bands))
+	if d.untaggedFax() {
+		m.Corrections = append(m.Corrections, "white of faxes")
+	}
+	if l.planar && m.blocks.volume.layers > 1 {
+		m.Corrections = append(m.Corrections, "planes of volumes")
 	}
 	expansion := schemes[l.compression].expansion
 	m.blocks.packed = l.compression != compressNone || l.chroma.some()

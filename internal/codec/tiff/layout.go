@@ -35,6 +35,9 @@ func (d *directory) layout() layout {
 		reversed:    d.number(tagFillOrder, 1) == 2,
 		sameBits:    true,
 	}
+	if d.untaggedFax() {
+		l.photometric = whiteIsZero
+	}
 	l.fax = faxKind{compression: l.compression, mixed: d.number(tagFaxOptions, 0)&1 != 0}
 	l.cmyk = d.number(tagInkSet, 1) == 1 || d.namesCMYK()
 	if vs := d.list(tagLERC, 16); l.compression == compressLERC && len(vs) > 1 {
@@ -70,6 +73,19 @@ func (d *directory) layout() layout {
 		l.predictor = 1
 	}
 	return l
+}
+
+// untaggedFax reports whether a fax does not say which value is white. Its codes call 0 white.
+func (d *directory) untaggedFax() bool {
+	return !d.has(tagPhotometric) && isFax(d.peek(tagCompression, compressNone))
+}
+
+// planes returns the number of planes, and of a pixel's samples in each.
+func (l layout) planes() (planes, samples int) {
+	if l.planar {
+		return l.samples, 1
+	}
+	return 1, l.samples
 }
 
 // namesCMYK reports whether the names of a picture's inks begin with those of CMYK.

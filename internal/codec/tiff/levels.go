@@ -16,6 +16,7 @@ type pyramid struct {
 	scanner string  // "" if the file is in no scanner's format
 	slide   metadata.Slide
 	notices []string
+	slice   int64 // of a stack with one directory, from 0
 }
 
 // level is a page or one of its reduced copies.
@@ -38,6 +39,15 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	at, pageErr := f.page(number)
 	several, _ := errors.AsType[*PagesError](pageErr)
 	if missing, ok := errors.AsType[*missingPageError](pageErr); ok {
+		if n := f.slicesAsPages(); number <= n {
+			p, err := f.pyramid(1)
+			if err == nil {
+				p.slice, p.levels = int64(number-1), p.levels[:1] // reduced copies show the first slice
+			}
+			return p, err
+		} else if n > 0 {
+			return nil, &missingPageError{number, n}
+		}
 		more, i := f.labels(), number-missing.pages-1
 		if i >= len(more) {
 			return nil, pageErr // the file is not damaged
@@ -76,7 +86,9 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	if p.scanner != "" {
 		p.slide = readSlide(p.scanner, all[0], page)
 	}
-	p.addLevels(page, append(p.copies(page, all), page.subIFDs()...))
+	below := page.subIFDs()
+	p.addLevels(page, append(p.copies(page, all), below...))
+	p.notices = append(p.notices, p.unreadNotices(all, below)...)
 	return p, nil
 }
 

@@ -165,7 +165,7 @@ func (e *PagesError) Count() string {
 
 // Pages returns the number of pages of a file. Directories for reduced versions (NewSubfileType 1)
 // and masks (4) are not counted. If a file has no other directories, the first one counts as a
-// page.
+// page. So does each slice of a stack with one directory.
 func Pages(src io.ReaderAt, size int64) (int, error) {
 	f, err := openFile(src, size)
 	if err != nil {
@@ -182,7 +182,7 @@ func Pages(src io.ReaderAt, size int64) (int, error) {
 		return 0, damaged(err)
 	}
 	if pages == 0 && f.first != 0 {
-		return 1, nil
+		pages = 1
 	}
-	return pages, nil
+	return max(pages, f.slicesAsPages()), nil
 }

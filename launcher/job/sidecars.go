@@ -1,0 +1,72 @@
+package job
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"halorun/ranks/raster"
+)
+
+// sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job reads
+// or writes them. The launcher looks for them, because ranks may see only a copy of a picture.
+type sidecars struct {
+	read raster.Options
+	// folders says for each folder whether it may have sidecars, which spares most pictures the search.
+	// If it is nil, no folder is listed.
+	folders map[string]bool
+}
+
+// notices returns a notice for each sidecar of a picture. They name only extensions, so that a folder's
+// pictures share them.
+func (s sidecars) notices(path string) (notices []string) {
+	if !s.possible(filepath.Dir(path)) {
+		return nil
+	}
+	look := func(what, advice, base string, extensions ...string) {
+		for _, ext := range extensions {
+			if slices.ContainsFunc([]string{base + ext, base + strings.ToUpper(ext)}, func(name string) bool {
+				st, err := os.Stat(name)
+				return err == nil && !st.IsDir() && name != path
+			}) {
+				notices = append(notices, fmt.Sprintf("%s (%s) dropped: files beside a picture are not read; %s", what, ext, advice))
+			}
+		}
+	}
+	look("mask", "gdalwarp -dstalpha makes alpha of a mask", path, ".msk")
+	if s.read.Strip {
+		return notices
+	}
+	const embed = "convert the picture to a GeoTIFF with gdal_translate first"
+	ext := filepath.Ext(path)
+	stem := strings.TrimSuffix(path, ext)
+	if ext = strings.ToLower(ext); len(ext) > 3 {
+		look("world file", embed, stem, ext[:2]+ext[len(ext)-1:]+"w", ext+"w")
+	}
+	look("world file", embed, stem, ".wld")
+	look("coordinate system", embed+", and name the file with -a_srs", stem, ".prj")
+	look("georeferencing", embed, stem, ".tab", ".rpb", "_rpc.txt")
+	look("GDAL's metadata", embed, path, ".aux.xml")
+	return notices
+}
+
+// sidecarEnds has the ends of all names that notices looks for.
+var sidecarEnds = []string{".msk", "w", ".wld", ".prj", ".tab", ".rpb", "_rpc.txt", ".aux.xml"}
+
+func (s sidecars) possible(dir string) bool {
+	if s.folders == nil {
+		return true
+	}
+	some, known := s.folders[dir]
+	if !known {
+		entries, err := os.ReadDir(dir)
+		some = err != nil || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+			name := strings.ToLower(e.Name())
+			return slices.ContainsFunc(sidecarEnds, func(end string) bool { return strings.HasSuffix(name, end) })
+		})
+		s.folders[dir] = some
+	}
+	return some
+}

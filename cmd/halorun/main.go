@@ -15,6 +15,7 @@ import (
 	"halorun/launcher/grow"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
+	"halorun/launcher/observe/history"
 )
 
 // workingCommands start threads, and so must first check that they may.
@@ -29,6 +30,9 @@ func main() {
 	}
 	if len(os.Args) > 1 && os.Args[1] == grow.WatcherName {
 		os.Exit(status(grow.Watch(os.Args[2:])))
+	}
+	if len(os.Args) > 1 && os.Args[1] == history.CourierName {
+		os.Exit(status(history.Deliver(os.Args[2:])))
 	}
 	if len(os.Args) > 1 && slices.Contains(workingCommands, os.Args[1]) {
 		if err := machine.CheckThreads(machine.RuntimeThreads); err != nil {

@@ -28,6 +28,9 @@ const (
 	silence = 2 * time.Minute
 	// maxWaiting is the number of spools that may wait for an unavailable store.
 	maxWaiting = 1000
+	// batchSpools and batchBytes are the sizes at which a batch of lines is sent to the store.
+	batchSpools = 100
+	batchBytes  = 1 << 20
 )
 
 // spoolFolder returns the folder of the spools for this database.
@@ -46,8 +49,18 @@ func (t Target) spoolFolder() (string, error) {
 
 // courier copies the spools of a folder into a store.
 type courier struct {
-	dir  string
-	open map[string]*delivery
+	dir   string
+	open  map[string]*delivery
+	keep  bool // delivered spools are not deleted
+	batch batch
+}
+
+// batch is what a courier has read but not yet sent.
+type batch struct {
+	updates  []Update
+	bytes    int64
+	mistakes []string // attempts to remove from the store
+	ended    []string // attempts whose spools can then be deleted
 }
 
 // delivery is a spool that is being delivered.
@@ -57,38 +70,46 @@ type delivery struct {
 	renewed   time.Time // last update of "seen" in the store
 }
 
-func newCourier(dir string) *courier { return &courier{dir, make(map[string]*delivery)} }
+func newCourier(dir string) *courier { return &courier{dir: dir, open: make(map[string]*delivery)} }
 
 // deliver delivers the new lines of all spools, and returns the attempts whose launchers are alive
 // or may be. If a spool is unreadable, deliver continues with the next one and returns a
-// spoolError. It stops after one spool when until is closed.
+// spoolError. It stops after one batch when until is closed.
 func (c *courier) deliver(ctx context.Context, s Store, until <-chan struct{}) (living []string, err error) {
 	runs, err := spools(c.dir)
 	if err != nil {
 		return nil, spoolError{err}
 	}
-	var left []error
-	for _, run := range runs {
-		lives, err := c.deliverRun(ctx, s, run)
-		if errors.As(err, new(spoolError)) {
-			left = append(left, err)
-			lives = true // unknown
-		} else if err != nil {
+	return c.deliverRuns(ctx, s, runs, until)
+}
+
+// deliverRuns is deliver for the spools of some attempts.
+func (c *courier) deliverRuns(ctx context.Context, s Store, runs []string, until <-chan struct{}) (living []string, err error) {
+	var left error
+	for some := range slices.Chunk(runs, batchSpools) {
+		for _, run := range some {
+			lives, err := c.collect(ctx, s, run)
+			if errors.As(err, new(spoolError)) {
+				left = errors.Join(left, err)
+				lives = true // unknown
+			} else if err != nil {
+				return living, err
+			}
+			if lives {
+				living = append(living, run)
+			}
+		}
+		if err := c.send(ctx, s); err != nil {
 			return living, err
 		}
-		if lives {
-			living = append(living, run)
-		}
+		left = errors.Join(left, c.removeEnded())
 		select {
 		case <-until:
 			return living, nil
 		default:
 		}
 	}
-	if len(left) > 0 {
-		return living, spoolError{errors.Join(left...)}
-	}
-	return living, nil
+	return living, left
 }
 
 // spoolError is an error of a spool, as opposed to one of the store.
@@ -96,24 +117,70 @@ type spoolError struct{ error }
 
 func (e spoolError) Unwrap() error { return e.error }
 
-// deliverRun delivers the new lines of an attempt. It deletes the spool when all lines are
-// delivered and the launcher has ended.
-func (c *courier) deliverRun(ctx context.Context, s Store, run string) (lives bool, err error) {
+// collect adds the new lines of an attempt to the batch, and reports whether its launcher is alive.
+func (c *courier) collect(ctx context.Context, s Store, run string) (lives bool, err error) {
 	u, err := c.spool(run)
 	if u == nil {
 		return false, err
 	}
-	if lives, err = u.deliver(ctx, s, run); err != nil {
-		return false, err
-	}
-	if lives = lives && (u.attempt.Running() || u.attempt.Run == ""); !lives {
-		if err := os.Remove(u.file.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for more := true; more; {
+		var entries []Entry
+		before := *u.spoolReader
+		if entries, more, err = u.next(); err != nil {
+			*u.spoolReader = before
 			return false, spoolError{err}
 		}
+		lives = u.lives()
+		// the first line is missing or damaged
+		if !u.isNews(entries, lives, more) || u.attempt.Run != run {
+			continue
+		}
+		if a := u.attempt.Attempt; a.ExitStatus == usageStatus {
+			c.batch.mistakes = append(c.batch.mistakes, run)
+		} else {
+			c.batch.updates = append(c.batch.updates, Update{&a, entries})
+		}
+		u.delivered = u.attempt.Entries
+		if c.batch.bytes += u.offset - before.offset; more || c.batch.bytes >= batchBytes {
+			if err := c.send(ctx, s); err != nil {
+				return false, err
+			}
+		}
+	}
+	if lives = lives && (u.attempt.Running() || u.attempt.Run == ""); !lives {
+		c.batch.ended = append(c.batch.ended, run)
 		u.close()
 		delete(c.open, run)
 	}
 	return lives, nil
+}
+
+// send delivers the batch. After an error, all deliveries start again.
+func (c *courier) send(ctx context.Context, s Store) (err error) {
+	if len(c.batch.updates) > 0 {
+		err = s.Add(ctx, c.batch.updates...)
+	}
+	if err == nil && len(c.batch.mistakes) > 0 {
+		err = s.Remove(ctx, c.batch.mistakes)
+	}
+	if c.batch = (batch{ended: c.batch.ended}); err != nil {
+		c.forget()
+	}
+	return err
+}
+
+// removeEnded deletes the spools that are completely delivered.
+func (c *courier) removeEnded() (left error) {
+	ended := c.batch.ended
+	if c.batch.ended = nil; c.keep {
+		return nil
+	}
+	for _, run := range ended {
+		if err := os.Remove(filepath.Join(c.dir, run+spoolSuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			left = errors.Join(left, spoolError{err})
+		}
+	}
+	return left
 }
 
 // spool opens the spool of an attempt. It returns nil if another process has delivered and deleted
@@ -132,39 +199,6 @@ func (c *courier) spool(run string) (*delivery, error) {
 	u := &delivery{spoolReader: file}
 	c.open[run] = u
 	return u, nil
-}
-
-// deliver delivers the new lines, and reports whether the launcher is alive. After an error the
-// next call delivers the same lines again.
-func (u *delivery) deliver(ctx context.Context, s Store, run string) (lives bool, err error) {
-	offset, before := u.offset, u.attempt
-	defer func() {
-		if err != nil {
-			u.offset, u.attempt = offset, before
-		}
-	}()
-	for more := true; more; {
-		var entries []Entry
-		if entries, more, err = u.next(); err != nil {
-			return false, spoolError{err}
-		}
-		lives = u.lives()
-		// the first line is missing or damaged
-		if !u.isNews(entries, lives, more) || u.attempt.Run != run {
-			continue
-		}
-		if a := &u.attempt.Attempt; a.ExitStatus == usageStatus {
-			err = s.Remove(ctx, []string{run})
-		} else {
-			err = s.Add(ctx, a, entries)
-		}
-		if err != nil {
-			return false, err
-		}
-		u.delivered = u.attempt.Entries
-		offset, before = u.offset, u.attempt
-	}
-	return lives, nil
 }
 
 // isNews updates the attempt's state and reports whether the store must be updated.
@@ -212,10 +246,11 @@ func (c *courier) limit() {
 	}
 }
 
-// forget starts all deliveries again, for a store that was replaced.
+// forget starts all deliveries again.
 func (c *courier) forget() {
 	c.close()
 	clear(c.open)
+	c.batch = batch{}
 }
 
 func (c *courier) close() {
@@ -229,7 +264,8 @@ type History struct {
 	Store
 	target   Target
 	courier  *courier
-	readOnly bool // the store has refused a change
+	readOnly bool  // the store has refused a change
+	waiting  Store // in memory: the spools that a locked store has not taken; or nil
 }
 
 // Use opens the history, delivers the waiting spools, and calls f. If the database is damaged, Use
@@ -255,6 +291,7 @@ func Use(ctx context.Context, t Target, warn func(string), f func(*History) erro
 			err = f(h)
 		}
 		h.courier.close()
+		h.dropWaiting()
 		h.Close()
 		if again || !isCorrupt(err) {
 			return err
@@ -280,8 +317,16 @@ func (h *History) Refresh(ctx context.Context) error {
 }
 
 func (h *History) refresh(ctx context.Context) (left, err error) {
+	h.dropWaiting()
+	if s, ok := h.Store.(*sqlStore); ok && h.target.IsFile() {
+		s.setBusyTime(readerBusyTime)
+		defer s.setBusyTime(busyTime)
+	}
 	began := time.Now()
 	living, err := h.courier.deliver(ctx, h.Store, nil)
+	if isBusy(err) {
+		living, err = h.readWaiting(ctx)
+	}
 	if errors.As(err, new(spoolError)) {
 		left = err
 	} else if err != nil {
@@ -292,16 +337,16 @@ func (h *History) refresh(ctx context.Context) (left, err error) {
 	if !h.target.own {
 		since = began.Add(-silence)
 	}
-	if err := h.MarkKilled(ctx, since, living); !isForbidden(err) {
+	if err := h.MarkKilled(ctx, since, living); !isForbidden(err) && !isBusy(err) {
 		return left, h.target.about(err)
 	}
 	h.readOnly = true
 	return left, nil
 }
 
-// Attempts is like that of the Store. A read-only store cannot mark silent attempts as killed, so
+// stored returns attempts of the Store. A read-only store cannot mark silent attempts as killed, so
 // they are marked in the result.
-func (h *History) Attempts(ctx context.Context, q Query) ([]*Attempt, error) {
+func (h *History) stored(ctx context.Context, q Query) ([]*Attempt, error) {
 	if !h.readOnly {
 		return h.Store.Attempts(ctx, q)
 	}

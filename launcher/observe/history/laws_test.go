@@ -10,10 +10,12 @@ import (
 	"maps"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"pgregory.net/rapid"
 
@@ -115,7 +117,7 @@ func testQueries(t *rapid.T, s Store) {
 			rapid.SampledFrom(States()).Draw(t, "state"))
 		e := Entry{Seq: 2, Time: begin, Kind: observe.Says, Text: rapid.SampledFrom(texts).Draw(t, "text")}
 		for range rapid.IntRange(1, 2).Draw(t, "times") {
-			if err := s.Add(ctx, a, []Entry{e}); err != nil {
+			if err := s.Add(ctx, Update{a, []Entry{e}}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -190,11 +192,11 @@ func testEntries(t *testing.T, s Store) {
 	a := attempt("entries", "entries", 0, observe.Done)
 	a.Entries = 3000
 	for _, part := range [][]Entry{want[600:], want[:700], nil, want[500:501]} {
-		if err := s.Add(ctx, a, part); err != nil {
+		if err := s.Add(ctx, Update{a, part}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.Add(ctx, attempt("other", "other", 0, observe.Done), []Entry{{Seq: 1, Time: begin, Text: "of another"}}); err != nil {
+	if err := s.Add(ctx, Update{attempt("other", "other", 0, observe.Done), []Entry{{Seq: 1, Time: begin, Text: "of another"}}}); err != nil {
 		t.Fatal(err)
 	}
 	var got []Entry
@@ -218,7 +220,7 @@ func testMoreIsKnown(t *testing.T, s Store) {
 	early, late := attempt("x", "x", 0, observe.Running), attempt("x", "y", 0, observe.Done)
 	late.Entries++
 	for _, a := range []*Attempt{early, late, early} {
-		if err := s.Add(ctx, a, nil); err != nil {
+		if err := s.Add(ctx, Update{a, nil}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -235,7 +237,7 @@ func testMoreIsKnown(t *testing.T, s Store) {
 func testRemoveLatest(t *testing.T, s Store) {
 	ctx := context.Background()
 	for i, run := range []string{"a", "b", "c"} {
-		if err := s.Add(ctx, attempt(run, "job", i, observe.Failed), nil); err != nil {
+		if err := s.Add(ctx, Update{attempt(run, "job", i, observe.Failed), nil}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -259,7 +261,7 @@ func testBury(t *testing.T, s Store) {
 		attempt("e", "e", 0, observe.Running),
 	}
 	for _, a := range all {
-		if err := s.Add(ctx, a, nil); err != nil {
+		if err := s.Add(ctx, Update{a, nil}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -280,7 +282,7 @@ func testBury(t *testing.T, s Store) {
 	if got, want := states(), "killed killed done running running"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if err := s.Add(ctx, all[0], nil); err != nil { // the launcher was unreachable for a while
+	if err := s.Add(ctx, Update{all[0], nil}); err != nil { // the launcher was unreachable for a while
 		t.Fatal(err)
 	}
 	if err := s.MarkKilled(ctx, begin.Add(time.Hour), nil); err != nil {
@@ -289,7 +291,7 @@ func testBury(t *testing.T, s Store) {
 	if got, want := states(), "killed killed done killed killed"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if err := s.Add(ctx, all[0], nil); err != nil {
+	if err := s.Add(ctx, Update{all[0], nil}); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := states(), "running killed done killed killed"; got != want {
@@ -313,7 +315,7 @@ func testSize(t *testing.T, s Store) {
 	empty := size()
 	a := attempt("big", "big", 0, observe.Done)
 	a.Error, a.Bytes = strings.Repeat("x", 100<<10), 100<<10
-	if err := s.Add(ctx, a, nil); err != nil {
+	if err := s.Add(ctx, Update{a, nil}); err != nil {
 		t.Fatal(err)
 	}
 	if full := size(); full < empty+100<<10 {
@@ -334,15 +336,42 @@ func testAnyCase(t *testing.T, s Store) {
 	const text = "Ärger ΟΔΟΣ Фото Straße İzmir"
 	details, log := attempt("details", "details", 0, observe.Done), attempt("log", "log", 1, observe.Done)
 	details.Input = text
-	if err := errors.Join(s.Add(t.Context(), details, nil), s.Add(t.Context(), log, []Entry{{Seq: 1, Time: begin, Text: text}})); err != nil {
+	if err := errors.Join(s.Add(t.Context(), Update{details, nil}), s.Add(t.Context(), Update{log, []Entry{{Seq: 1, Time: begin, Text: text}}})); err != nil {
 		t.Fatal(err)
 	}
-	for part, want := range map[string]int{"äRGER": 2, "οδος": 2, "фОТО": 2, "STRASSE": 2, "straße": 2, "izmir": 2, "örger": 0} {
+	for part, want := range map[string]int{
+		"äRGER": 2, "οδος": 2, "фОТО": 2, "STRASSE": 2, "straße": 2, "izmir": 2, "örger": 0,
+		"STRAẞE": 2, "stras": 2, "se i": 2, "strase": 0, "strasss": 0,
+	} {
 		if got, err := s.Attempts(t.Context(), Query{Text: part}); err != nil || len(got) != want {
 			t.Errorf("%s: %d attempts, want %d; %v", part, len(got), want, err)
 		}
 	}
 	if err := s.Remove(t.Context(), []string{"details", "log"}); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// The pattern for servers finds what SQLite finds.
+func TestPatternAgreesWithFolding(t *testing.T) {
+	agree := func(parts, texts []string) {
+		for _, part := range parts {
+			pattern := regexp.MustCompile(anyCase(part))
+			for _, text := range texts {
+				if want := strings.Contains(foldCase(text), foldCase(part)); pattern.MatchString(text) != want {
+					t.Fatalf("%q in %q: want %v", part, text, want)
+				}
+			}
+		}
+	}
+	words := []string{""}
+	for i := range 121 { // gives all words of up to 5 letters
+		words = append(words, words[i]+"a", words[i]+"S", words[i]+"ß")
+	}
+	agree(words, words)
+	for r := range rune(0x20000) {
+		if forms := slices.Compact([]string{string(r), string(unicode.SimpleFold(r)), foldCase(string(r))}); len(forms) > 1 {
+			agree(forms, forms)
+		}
 	}
 }

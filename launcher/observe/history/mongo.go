@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -85,10 +86,6 @@ func openMongo(ctx context.Context, uri string) (Store, error) {
 	if !parsed.ServerSelectionTimeoutSet {
 		o.SetServerSelectionTimeout(connectTime)
 	}
-	return newMongo(ctx, o, name)
-}
-
-func newMongo(ctx context.Context, o *options.ClientOptions, name string) (Store, error) {
 	client, err := mongo.Connect(o)
 	if err != nil {
 		return nil, err
@@ -148,55 +145,76 @@ func ignoreDuplicates(err error) error {
 	return err
 }
 
-func (s *mongoStore) Add(ctx context.Context, a *Attempt, entries []Entry) error {
-	for len(entries) > 0 {
-		n := min(len(entries), 1000)
-		documents := make([]mongoEntry, n)
-		for i, e := range entries[:n] {
-			documents[i] = mongoEntry{fmt.Sprintf("%s/%d", a.Run, e.Seq), a.Run, e.Seq, e.Time, e.Kind, int(e.Level), e.Rank, e.Host, e.Stream, e.Text}
+func (s *mongoStore) Add(ctx context.Context, updates ...Update) error {
+	var entries []mongoEntry
+	var attempts []mongo.WriteModel
+	var jobs []string
+	for _, u := range updates {
+		a := u.Attempt
+		for _, e := range u.Entries {
+			entries = append(entries, mongoEntry{fmt.Sprintf("%s/%d", a.Run, e.Seq), a.Run, e.Seq, e.Time, e.Kind, int(e.Level), e.Rank, e.Host, e.Stream, e.Text})
 		}
-		if _, err := s.entries.InsertMany(ctx, documents, options.InsertMany().SetOrdered(false)); ignoreDuplicates(err) != nil {
+		d := mongoAttempt{
+			"", a.Job, a.State, a.Begun, a.Ended, a.Seen, a.User, a.Machine, a.PID, a.Version, a.Command, a.Dir, a.Input, a.Output, a.Ops, a.Ranks,
+			a.Hosts, a.Picture.Width, a.Picture.Height, a.Picture.Channels, a.ExitStatus, a.Error, a.Events, a.Entries, a.Dropped, a.Bytes,
+			string(a.Report), a.searched(),
+		}
+		// If the attempt has more entries already, the filter does not match, and the insert fails
+		// since the key exists.
+		older := bson.M{"_id": a.Run, "entries": bson.M{"$lte": a.Entries}}
+		attempts = append(attempts, mongo.NewUpdateOneModel().SetFilter(older).SetUpdate(bson.M{"$set": d}).SetUpsert(true))
+		jobs = append(jobs, a.Job)
+	}
+	for some := range slices.Chunk(entries, 1000) {
+		if _, err := s.entries.InsertMany(ctx, some, options.InsertMany().SetOrdered(false)); ignoreDuplicates(err) != nil {
 			return err
 		}
-		entries = entries[n:]
 	}
-	d := mongoAttempt{
-		"", a.Job, a.State, a.Begun, a.Ended, a.Seen, a.User, a.Machine, a.PID, a.Version, a.Command, a.Dir, a.Input, a.Output, a.Ops, a.Ranks,
-		a.Hosts, a.Picture.Width, a.Picture.Height, a.Picture.Channels, a.ExitStatus, a.Error, a.Events, a.Entries, a.Dropped, a.Bytes,
-		string(a.Report), a.searched(),
+	err := s.change(ctx, attempts)
+	if mongo.IsDuplicateKeyError(err) { // another process may have inserted an older state just now
+		err = s.change(ctx, attempts)
 	}
-	// If the attempt has more entries already, the filter does not match, and the insert fails
-	// since the key exists.
-	_, err := s.attempts.UpdateOne(ctx, bson.D{{Key: "_id", Value: a.Run}, {Key: "entries", Value: bson.D{{Key: "$lte", Value: a.Entries}}}},
-		bson.D{{Key: "$set", Value: d}}, options.UpdateOne().SetUpsert(true))
-	if err := ignoreDuplicates(err); err != nil {
+	if ignoreDuplicates(err) != nil {
 		return err
 	}
-	return s.supersede(ctx, a.Job)
+	return s.supersede(ctx, jobs)
 }
 
-// supersede marks all attempts of a job except the latest as superseded.
-func (s *mongoStore) supersede(ctx context.Context, id string) error {
-	var latest mongoAttempt
-	job := bson.E{Key: "job", Value: id}
-	err := s.attempts.FindOne(ctx, bson.D{job}, options.FindOne().SetSort(latestFirst()).SetProjection(bson.D{{Key: "report", Value: 0}})).Decode(&latest)
-	if errors.Is(err, mongo.ErrNoDocuments) {
-		return nil // another process has removed the job
+// change changes attempts in one round trip. A change that fails does not stop the others.
+func (s *mongoStore) change(ctx context.Context, changes []mongo.WriteModel) (err error) {
+	if len(changes) > 0 {
+		_, err = s.attempts.BulkWrite(ctx, changes, options.BulkWrite().SetOrdered(false))
 	}
+	return err
+}
+
+// supersede marks all attempts of the jobs except the latest ones as superseded.
+func (s *mongoStore) supersede(ctx context.Context, jobs []string) error {
+	if len(jobs) == 0 {
+		return nil
+	}
+	cursor, err := s.attempts.Find(ctx, bson.M{"job": bson.M{"$in": jobs}}, options.Find().SetSort(latestFirst()).SetProjection(bson.M{"job": 1, "superseded": 1}))
 	if err != nil {
 		return err
 	}
-	for _, superseded := range []bool{true, false} {
-		which := "$eq"
-		if superseded {
-			which = "$ne"
-		}
-		if _, err := s.attempts.UpdateMany(ctx, bson.D{job, {Key: "_id", Value: bson.D{{Key: which, Value: latest.Run}}}},
-			bson.D{{Key: "$set", Value: bson.D{{Key: "superseded", Value: superseded}}}}); err != nil {
-			return err
-		}
+	var attempts []bson.M
+	if err := cursor.All(ctx, &attempts); err != nil {
+		return err
 	}
-	return nil
+	var changes []mongo.WriteModel
+	hasLater := make(map[string]bool)
+	for _, a := range attempts {
+		job, _ := a["job"].(string)
+		if a["superseded"] != hasLater[job] {
+			filter := bson.M{"_id": a["_id"], "superseded": a["superseded"]}
+			if hasLater[job] { // holds whatever other processes have added since
+				delete(filter, "superseded")
+			}
+			changes = append(changes, mongo.NewUpdateOneModel().SetFilter(filter).SetUpdate(bson.M{"$set": bson.M{"superseded": hasLater[job]}}))
+		}
+		hasLater[job] = true
+	}
+	return s.change(ctx, changes)
 }
 
 func latestFirst() bson.D { return bson.D{{Key: "begun", Value: -1}, {Key: "_id", Value: -1}} }
@@ -312,31 +330,18 @@ func (s *mongoStore) Remove(ctx context.Context, runs []string) error {
 	if _, err := s.entries.DeleteMany(ctx, bson.D{{Key: "run", Value: in}}); err != nil {
 		return err
 	}
-	jobs, err := s.jobs(ctx, "_id", runs)
-	if err != nil {
-		return err
-	}
-	if _, err := s.attempts.DeleteMany(ctx, bson.D{{Key: "_id", Value: in}}); err != nil || len(jobs) == 0 {
-		return err
-	}
-	if jobs, err = s.jobs(ctx, "job", jobs); err != nil { // jobs that have attempts left
-		return err
-	}
-	for _, job := range jobs {
-		if err := s.supersede(ctx, job); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// jobs returns the jobs of the attempts that have one of the values under a key.
-func (s *mongoStore) jobs(ctx context.Context, key string, values []string) (jobs []string, err error) {
-	found := s.attempts.Distinct(ctx, "job", bson.D{{Key: key, Value: bson.D{{Key: "$in", Value: values}}}})
+	var jobs []string
+	found := s.attempts.Distinct(ctx, "job", bson.M{"_id": in})
 	if err := found.Err(); err != nil {
-		return nil, err
+		return err
 	}
-	return jobs, found.Decode(&jobs)
+	if err := found.Decode(&jobs); err != nil {
+		return err
+	}
+	if _, err := s.attempts.DeleteMany(ctx, bson.M{"_id": in}); err != nil {
+		return err
+	}
+	return s.supersede(ctx, jobs)
 }
 
 func (s *mongoStore) Size(ctx context.Context) (n int64, err error) {

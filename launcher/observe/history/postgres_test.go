@@ -138,6 +138,12 @@ func TestPostgres(t *testing.T) {
 			return Target{kind: "postgres", uri: "postgres://reader:letmesee@" + rest}
 		})
 	})
+	t.Run("distant", func(t *testing.T) {
+		near, open := target("distant"), make(chan struct{})
+		uri, dir, _ := strings.Cut(near.uri, "?host=")
+		proxy := distant(t, "unix", dir+"/.s.PGSQL.5432", 0, open)
+		testDistant(t, near, Target{kind: "postgres", uri: strings.Replace(uri, "@", "@"+proxy, 1)}, open)
+	})
 	t.Run("recorder", func(t *testing.T) { testDelivered(t, target("recorder")) })
 }
 

@@ -46,7 +46,7 @@ func jobsOf(all []*Attempt) (order []*prunable) {
 // resumable jobs stay, since they belong to the ledger.
 func (h *History) Prune(ctx context.Context, l Limits, now time.Time) (p Pruned, err error) {
 	defer func() { err = h.target.about(err) }()
-	all, err := h.Attempts(ctx, Query{})
+	all, err := h.stored(ctx, Query{})
 	if err != nil {
 		return p, err
 	}

@@ -30,12 +30,17 @@ const (
 	retryAfter = 5 * time.Second
 	// endTime limits the wait for a delivery at the end of a job.
 	endTime = 400 * time.Millisecond
+	// slowTime is the wait at the end of a job beyond which a server counts as slow.
+	slowTime = 100 * time.Millisecond
+	// promptTime replaces endTime for short jobs if the server counts as slow.
+	promptTime = 10 * time.Millisecond
 )
 
 // Recorder records a job. It never delays the job, and its errors do not fail the job.
 type Recorder struct {
 	target Target
 	run    string
+	began  time.Time
 	sub    *observe.Subscription
 	tell   func(string)
 	warned sync.Once
@@ -54,7 +59,7 @@ type Recorder struct {
 func Record(b *observe.Board, t Target, warn func(string)) *Recorder {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &Recorder{
-		target: t, run: b.Snapshot().Run, sub: b.Subscribe(queue), tell: warn, cancel: cancel, written: make(chan struct{}), done: make(chan struct{}),
+		began: time.Now(), target: t, run: b.Snapshot().Run, sub: b.Subscribe(queue), tell: warn, cancel: cancel, written: make(chan struct{}), done: make(chan struct{}),
 	}
 	ready := make(chan bool, 1)
 	go r.write(ready)
@@ -62,9 +67,6 @@ func Record(b *observe.Board, t Target, warn func(string)) *Recorder {
 		defer close(r.done)
 		if <-ready {
 			r.deliver(ctx)
-		}
-		if r.temporary != "" {
-			_ = os.RemoveAll(r.temporary)
 		}
 	}()
 	return r
@@ -75,7 +77,8 @@ func (r *Recorder) warn(format string, args ...any) {
 	r.warned.Do(func() { r.tell(fmt.Sprintf(format, args...)) })
 }
 
-// Close waits a short time for the delivery. It does nothing on nil.
+// Close waits a short time for the delivery, and leaves the rest to a courier process. It does
+// nothing on nil.
 func (r *Recorder) Close() {
 	if r == nil {
 		return
@@ -91,15 +94,42 @@ func (r *Recorder) Close() {
 		r.warn("the end of the job is not recorded: writing to %s takes too long", dir)
 		return
 	}
-	select {
-	case <-r.done:
-	case <-timer.C:
-		r.warn("%s has not answered yet; %s", r.target, r.waiting("the record of the job waits for the next job"))
-		return
+	if !r.await(timer) && r.temporary != "" {
+		_ = os.RemoveAll(r.temporary)
 	}
 	if r.dropped > 0 {
 		r.warn("%d lines of the job's history were dropped because there were too many", r.dropped)
 	}
+}
+
+// await waits for the delivery, at most until the timer fires. It reports whether a courier process
+// has taken over.
+func (r *Recorder) await(timer *time.Timer) bool {
+	note, ended := noteOf(r.dir, r.temporary != ""), time.Now()
+	failure, slow := note.read()
+	mayHandOver := !r.target.IsFile() && os.Getpid() != 1 // a container ends with its first process
+	if slow && mayHandOver {
+		// A batch system may kill the courier, so long jobs still deliver their own end.
+		timer.Reset(min(endTime, max(promptTime, ended.Sub(r.began)/10)))
+	}
+	select {
+	case <-r.done:
+		if mayHandOver && (failure != "" || time.Since(ended) > slowTime) {
+			note.write(nil)
+		}
+		return false
+	case <-timer.C:
+	}
+	switch {
+	case !mayHandOver || r.startCourier(note) != nil:
+		r.warn("%s has not answered yet; %s", r.target, r.waiting("the record of the job waits for the next job"))
+		return false
+	case failure != "":
+		r.warn("the previous delivery failed: %s; records wait in %s", failure, r.dir)
+	case !slow:
+		r.warn("%s has not answered yet; the delivery from %s continues in the background", r.target, r.dir)
+	}
+	return true
 }
 
 // waiting explains what happens to lines that are not in the store. The given text is for lines
@@ -120,7 +150,7 @@ func (r *Recorder) newSpool() (s *spool, err error) {
 	if err == nil || r.target.own { // the default database would be in the same unusable folder
 		return s, err
 	}
-	if r.temporary, err = os.MkdirTemp("", "halorun-history-"); err != nil {
+	if r.temporary, err = os.MkdirTemp("", temporaryPrefix); err != nil {
 		return nil, err
 	}
 	r.dir = r.temporary
@@ -290,7 +320,7 @@ func (r *Recorder) deliverOnce(ctx context.Context, c *courier, s *Store, ended 
 // deliverSpools delivers this job's spool, and while the job runs also those of other jobs.
 func (r *Recorder) deliverSpools(ctx context.Context, c *courier, s Store, ended bool) error {
 	if ended {
-		_, err := c.deliverRun(ctx, s, r.run)
+		_, err := c.deliverRuns(ctx, s, []string{r.run}, nil)
 		return err
 	}
 	_, err := c.deliver(ctx, s, r.written)

@@ -306,7 +306,7 @@ func TestUnreadable(t *testing.T) {
 	target := fileIn(t, "h.db")
 	h := &History{Store: opened(t, target), target: target, courier: newCourier(dir)}
 	defer h.courier.close()
-	if err := h.Add(ctx, attempt("a", "a", 0, observe.Running), nil); err != nil {
+	if err := h.Add(ctx, Update{attempt("a", "a", 0, observe.Running), nil}); err != nil {
 		t.Fatal(err)
 	}
 	u, err := openSpool(dir, "a")
@@ -440,21 +440,21 @@ func TestNoHome(t *testing.T) {
 	}
 }
 
-// A short job delivers some of the waiting spools, and its own.
+// A short job delivers one batch of the waiting spools.
 func TestBacklog(t *testing.T) {
-	ctx := context.Background()
-	dir := leftSpools(t, "a", "b", "c")
-	c := newCourier(dir)
+	var runs []string
+	for i := range batchSpools + 2 {
+		runs = append(runs, fmt.Sprint(i))
+	}
+	c := newCourier(leftSpools(t, runs...))
 	defer c.close()
 	over := make(chan struct{})
 	close(over)
-	for left := range 3 {
-		if _, err := c.deliver(ctx, opened(t, fileIn(t, "h.db")), over); err != nil {
-			t.Fatal(err)
-		}
-		if runs, err := spools(dir); err != nil || len(runs) != 2-left {
-			t.Errorf("%q, %v", runs, err)
-		}
+	if _, err := c.deliver(t.Context(), opened(t, fileIn(t, "h.db")), over); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := spools(c.dir); err != nil || len(left) != 2 {
+		t.Errorf("%q, %v", left, err)
 	}
 }
 

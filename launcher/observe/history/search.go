@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"modernc.org/sqlite"
 )
@@ -31,27 +32,49 @@ func containsInPostgres(c *condition, column, text string) string {
 	return column + " ~ " + c.value(anyCase(text))
 }
 
-// anyCase returns a regular expression that finds text in any case. It lists the forms of each
-// letter, because what a server knows about case depends on its locale.
+// anyCase returns a regular expression that matches where foldCase of a string contains foldCase of
+// text. It lists the forms of each letter, because what a server knows about case depends on its locale.
 func anyCase(text string) string {
 	var pattern strings.Builder
-	for _, r := range strings.ReplaceAll(foldCase(text), "ss", "ß") {
-		pattern.WriteString(formsOf(r))
+	for rest := foldCase(text); rest != ""; {
+		r, n := utf8.DecodeRuneInString(rest)
+		if r == 's' {
+			n = len(rest) - len(strings.TrimLeft(rest, "s"))
+			pattern.WriteString(formsOfS(n, pattern.Len() == 0, n == len(rest)))
+		} else {
+			pattern.WriteString(formsOf(r))
+		}
+		rest = rest[n:]
 	}
 	return pattern.String()
+}
+
+// formsOfS returns a regular expression for n letters s, of which any two neighbours may be one ß.
+// The first and the last letter of a text may also be half of a ß.
+func formsOfS(n int, first, last bool) string {
+	switch {
+	case n == 0:
+		return ""
+	case n == 1 && (first || last):
+		return "(?:" + formsOf('s') + "|" + formsOf('ß') + ")"
+	case n == 1:
+		return formsOf('s')
+	}
+	left, right := n/2, n-n/2
+	return "(?:" + formsOfS(left, first, false) + formsOfS(right, false, last) +
+		"|" + formsOfS(left-1, first, false) + formsOf('ß') + formsOfS(right-1, false, last) + ")"
 }
 
 // formsOf returns a regular expression for all cases of a character.
 func formsOf(r rune) string {
 	forms := regexp.QuoteMeta(string(r))
 	for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
-		forms += "|" + string(other)
+		if foldCase(string(other)) == foldCase(string(r)) {
+			forms += "|" + string(other)
+		}
 	}
-	switch r {
-	case 'i':
+	if r == 'i' {
 		forms += "|İ|ı"
-	case 'ß':
-		forms += "|" + formsOf('s') + "{2}"
 	}
 	return "(?:" + forms + ")"
 }

@@ -25,6 +25,8 @@ const (
 
 	spoolSuffix = ".jsonl"
 	newSuffix   = ".new"
+	// temporaryPrefix begins the name of a folder for the spool of a user without a state folder.
+	temporaryPrefix = "halorun-history-"
 )
 
 // spool is the file to which a launcher writes the items of its job.
@@ -121,7 +123,6 @@ func openSpool(dir, run string) (*spoolReader, error) {
 
 // next reads a batch of complete lines. more reports whether it must be called again.
 func (u *spoolReader) next() (entries []Entry, more bool, err error) {
-	const batch = 1 << 20
 	if u.locked, u.seen = files.IsLocked(u.file), time.Now(); !u.locked {
 		st, err := u.file.Stat()
 		if err != nil {
@@ -132,7 +133,7 @@ func (u *spoolReader) next() (entries []Entry, more bool, err error) {
 	pid := u.attempt.PID
 	u.gone = u.noLocks && pid > 0 && errors.Is(unix.Kill(pid, 0), unix.ESRCH)
 	r := bufio.NewReaderSize(io.NewSectionReader(u.file, u.offset, 1<<62), 64<<10)
-	for read := 0; read < batch; {
+	for read := 0; read < batchBytes; {
 		b, err := readLine(r)
 		if errors.Is(err, io.EOF) {
 			// the last line is incomplete: it is still being written, or its launcher was killed

@@ -27,6 +27,8 @@ const (
 	appID = 0x68616c6f
 	// busyTime limits the wait for another process that writes.
 	busyTime = 5 * time.Second
+	// readerBusyTime replaces busyTime while a command that reads the history delivers spools.
+	readerBusyTime = 100 * time.Millisecond
 )
 
 // Default returns this user's default database on this machine, next to the folder of resumable
@@ -102,7 +104,13 @@ func tryOpen(ctx context.Context, t Target) (*sqlStore, error) {
 		contains: containsInSQLite, vacuum: "VACUUM",
 		size: "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size",
 	}}
-	if err := inTransaction(ctx, db, func(tx *sql.Tx) error { return s.prepare(ctx, tx) }); err != nil {
+	// Only a new database needs the transaction, which waits for other writers.
+	var ready bool
+	err = db.QueryRowContext(ctx, "SELECT user_version = $1 AND application_id = $2 FROM pragma_user_version, pragma_application_id", schema, appID).Scan(&ready)
+	if err == nil && !ready {
+		err = inTransaction(ctx, db, func(tx *sql.Tx) error { return s.prepare(ctx, tx) })
+	}
+	if err != nil {
 		db.Close()
 		return nil, err
 	}
@@ -167,6 +175,17 @@ func isCorrupt(err error) bool {
 	}
 	code := e.Code() & 0xff // higher bits hold the extended code
 	return code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB
+}
+
+// isBusy reports whether an error means that another process has locked an SQLite database.
+func isBusy(err error) bool {
+	lite, ok := errors.AsType[*sqlite.Error](err)
+	return ok && lite.Code()&0xff == sqlite3.SQLITE_BUSY
+}
+
+// setBusyTime limits SQLite's wait for other writers.
+func (s *sqlStore) setBusyTime(d time.Duration) {
+	_, _ = s.db.Exec(fmt.Sprint("PRAGMA busy_timeout = ", d.Milliseconds())) // any limit gives right answers
 }
 
 // isForbidden reports whether an error means that writing is not permitted.

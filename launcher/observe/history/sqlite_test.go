@@ -57,7 +57,7 @@ func firstUse(t *testing.T, target Target) {
 				}
 				defer s.Close()
 				run := fmt.Sprintf("first%d", i)
-				if err := s.Add(context.Background(), attempt(run, run, i, observe.Done), []Entry{{Seq: 1, Time: begin, Text: "x"}}); err != nil {
+				if err := s.Add(context.Background(), Update{attempt(run, run, i, observe.Done), []Entry{{Seq: 1, Time: begin, Text: "x"}}}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -89,7 +89,7 @@ func TestNewerSQLite(t *testing.T) {
 func TestPrivate(t *testing.T) {
 	target := fileIn(t, "new/h.db")
 	s := opened(t, target)
-	if err := s.Add(context.Background(), attempt("a", "a", 0, observe.Done), nil); err != nil {
+	if err := s.Add(context.Background(), Update{attempt("a", "a", 0, observe.Done), nil}); err != nil {
 		t.Fatal(err)
 	}
 	n := 0
@@ -122,7 +122,7 @@ func damage(t *testing.T, target Target, how string) {
 	s := opened(t, target)
 	for i := range 200 {
 		run := fmt.Sprintf("run%d", i)
-		if err := s.Add(context.Background(), attempt(run, run, i, observe.Done), []Entry{{Seq: 1, Text: strings.Repeat("x", 500)}}); err != nil {
+		if err := s.Add(context.Background(), Update{attempt(run, run, i, observe.Done), []Entry{{Seq: 1, Text: strings.Repeat("x", 500)}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -156,7 +156,7 @@ func TestDamaged(t *testing.T) {
 				err := Use(context.Background(), target, func(text string) { warnings = append(warnings, text) }, func(h *History) error {
 					_, err := h.Attempts(context.Background(), Query{Text: "x"})
 					if err == nil {
-						err = h.Add(context.Background(), attempt("a", "a", 0, observe.Done), nil)
+						err = h.Add(context.Background(), Update{attempt("a", "a", 0, observe.Done), nil})
 					}
 					return err
 				})
@@ -230,12 +230,12 @@ func TestPrune(t *testing.T) {
 			if i == 4 {
 				a = attempt("j4", "j4", i, observe.Running)
 			}
-			if err := s.Add(ctx, a, []Entry{{Seq: 1, Text: strings.Repeat("x", 100)}}); err != nil {
+			if err := s.Add(ctx, Update{a, []Entry{{Seq: 1, Text: strings.Repeat("x", 100)}}}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		// makes j0 newer than others
-		if err := s.Add(ctx, attempt("again", "j0", 4, observe.Failed), nil); err != nil {
+		if err := s.Add(ctx, Update{attempt("again", "j0", 4, observe.Failed), nil}); err != nil {
 			t.Fatal(err)
 		}
 		h := &History{Store: s, target: target}
@@ -263,7 +263,7 @@ func TestPrune(t *testing.T) {
 func readable(t *testing.T, s Store, forReader func() Target) {
 	t.Helper()
 	ctx := context.Background()
-	if err := s.Add(ctx, attempt("r1", "r1", 0, observe.Running), []Entry{{Seq: 1, Time: begin, Text: "x"}}); err != nil {
+	if err := s.Add(ctx, Update{attempt("r1", "r1", 0, observe.Running), []Entry{{Seq: 1, Time: begin, Text: "x"}}}); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
@@ -329,7 +329,7 @@ func TestReadOnlySeesChanges(t *testing.T) {
 			_, err := s.db.Exec("PRAGMA journal_mode = " + journal)
 			live, silent := attempt("r", "r", 0, state), attempt("s", "s", 0, observe.Alive()[0])
 			live.Seen, silent.Seen = time.Now(), time.Now().Add(-time.Hour)
-			if err := errors.Join(err, s.Add(t.Context(), live, nil), s.Add(t.Context(), silent, nil), s.Close()); err != nil {
+			if err := errors.Join(err, s.Add(t.Context(), Update{live, nil}), s.Add(t.Context(), Update{silent, nil}), s.Close()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -373,4 +373,38 @@ func copyFiles(dir string) error {
 		err = errors.Join(err, readErr, os.WriteFile(filepath.Join(dir, "copy", filepath.Base(f)), b, 0o600))
 	}
 	return err
+}
+
+// Readers get the same answers while another process writes as afterwards.
+func TestReadWhileLocked(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	target, warn := fileIn(t, "h.db"), func(text string) { t.Error(text) }
+	s := opened(t, target).(*sqlStore)
+	if err := s.Add(t.Context(), Update{Attempt: attempt("first", "again", -1, observe.Failed)}, Update{Attempt: attempt("other", "other", 1, observe.Done)}); err != nil {
+		t.Fatal(err)
+	}
+	shortJob(target, "again", warn)
+	read := func() string {
+		var answers []any
+		if err := Use(t.Context(), target, warn, func(h *History) error {
+			for _, q := range []Query{{}, {Latest: true}, {Limit: 2}, {Text: "HELLO"}, {Latest: true, States: []string{observe.Failed}}} {
+				found, err := h.Attempts(t.Context(), q)
+				answers = append(answers, found, err)
+			}
+			entries, err := h.Entries(t.Context(), "again", 0, 9)
+			answers = append(answers, entries)
+			return errors.Join(err, h.Refresh(t.Context()))
+		}); err != nil {
+			t.Fatal(err)
+		}
+		return texted(answers)
+	}
+	writer, err := s.db.Begin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	locked := read()
+	if err, free := writer.Rollback(), read(); err != nil || locked != free || !strings.Contains(free, "hello") {
+		t.Errorf("%s\nwant %s, %v", locked, free, err)
+	}
 }

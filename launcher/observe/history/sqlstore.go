@@ -92,25 +92,25 @@ func inTransaction(ctx context.Context, db *sql.DB, f func(*sql.Tx) error) error
 	return tx.Commit()
 }
 
-func (s *sqlStore) Add(ctx context.Context, a *Attempt, entries []Entry) error {
-	return inTransaction(ctx, s.db, func(tx *sql.Tx) error {
-		for len(entries) > 0 {
-			// nine values each; databases limit the number of placeholders
-			n := min(len(entries), 100)
-			if err := addEntries(ctx, tx, a.Run, entries[:n]); err != nil {
-				return err
-			}
-			entries = entries[n:]
-		}
-		values := []any{
+func (s *sqlStore) Add(ctx context.Context, all ...Update) error {
+	var attempts, entries [][]any
+	for _, u := range all {
+		a := u.Attempt
+		attempts = append(attempts, []any{
 			a.Run, a.Job, a.State, millis(a.Begun), millis(a.Ended), millis(a.Seen), a.User, a.Machine, a.PID, a.Version, list(a.Command), a.Dir,
 			a.Input, a.Output, list(a.Ops), a.Ranks, list(a.Hosts), a.Picture.Width, a.Picture.Height, a.Picture.Channels,
 			a.ExitStatus, a.Error, a.Events, a.Entries, a.Dropped, a.Bytes, string(a.Report), a.searched(),
+		})
+		for _, e := range u.Entries {
+			entries = append(entries, []any{a.Run, e.Seq, millis(e.Time), e.Kind, int64(e.Level), e.Rank, e.Host, e.Stream, e.Text})
 		}
-		query := `INSERT INTO halorun_attempts (` + columns + `, report, searched) VALUES (` + placeholders(1, len(values)) + `)
-			ON CONFLICT (run) DO UPDATE SET ` + updates + ` WHERE excluded.entries >= halorun_attempts.entries`
-		_, err := tx.ExecContext(ctx, query, values...)
-		return err
+	}
+	return inTransaction(ctx, s.db, func(tx *sql.Tx) error {
+		if err := insert(ctx, tx, "halorun_entries (run, seq, time, kind, level, rank, host, stream, text)", entries, "(run, seq) DO NOTHING"); err != nil {
+			return err
+		}
+		return insert(ctx, tx, "halorun_attempts ("+columns+", report, searched)", attempts,
+			"(run) DO UPDATE SET "+updates+" WHERE excluded.entries >= halorun_attempts.entries")
 	})
 }
 
@@ -122,16 +122,20 @@ const updates = `job = excluded.job, state = excluded.state, begun = excluded.be
 	error = excluded.error, events = excluded.events, entries = excluded.entries, dropped = excluded.dropped, bytes = excluded.bytes,
 	report = excluded.report, searched = excluded.searched`
 
-func addEntries(ctx context.Context, tx *sql.Tx, run string, entries []Entry) error {
-	var rows []string
-	var values []any
-	for _, e := range entries {
-		rows = append(rows, "("+placeholders(len(values)+1, 9)+")")
-		values = append(values, run, e.Seq, millis(e.Time), e.Kind, int64(e.Level), e.Rank, e.Host, e.Stream, e.Text)
+func insert(ctx context.Context, tx *sql.Tx, into string, rows [][]any, onConflict string) error {
+	const maxValues = 900 // SQLite's driver takes quadratic time to bind them
+	for len(rows) > 0 {
+		var lists []string
+		var values []any
+		for ; len(rows) > 0 && len(values) < maxValues; rows = rows[1:] {
+			lists = append(lists, "("+placeholders(len(values)+1, len(rows[0]))+")")
+			values = append(values, rows[0]...)
+		}
+		if _, err := tx.ExecContext(ctx, "INSERT INTO "+into+" VALUES "+strings.Join(lists, ", ")+" ON CONFLICT "+onConflict, values...); err != nil {
+			return err
+		}
 	}
-	_, err := tx.ExecContext(ctx, `INSERT INTO halorun_entries (run, seq, time, kind, level, rank, host, stream, text) VALUES `+
-		strings.Join(rows, ", ")+` ON CONFLICT (run, seq) DO NOTHING`, values...)
-	return err
+	return nil
 }
 
 // placeholders returns n placeholders, beginning with number first.
@@ -253,6 +257,11 @@ func (s *sqlStore) MarkKilled(ctx context.Context, since time.Time, except []str
 	c.and("seen < " + c.value(millis(since)))
 	if len(except) > 0 {
 		c.and("NOT " + in(c, "run", except))
+	}
+	// An update waits for other writers even if it changes nothing.
+	var some bool
+	if err := s.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM halorun_attempts"+c.where()+")", c.values...).Scan(&some); err != nil || !some {
+		return err
 	}
 	set := "UPDATE halorun_attempts SET state = " + c.value(Killed)
 	_, err := s.db.ExecContext(ctx, set+c.where(), c.values...)

@@ -14,8 +14,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"go.mongodb.org/mongo-driver/v2/x/mongo/driver/connstring"
-	"modernc.org/sqlite"
-	sqlite3 "modernc.org/sqlite/lib"
 )
 
 // schema is the version of the database schema.
@@ -34,9 +32,10 @@ var ErrForeign = errors.New("not a database of Halorun; left unchanged")
 // Store keeps attempts and their entries. Its methods are safe for concurrent use, and several
 // processes may use one database.
 type Store interface {
-	// Add adds entries and creates or updates their attempt. Existing entries stay as they are, and
-	// so does an attempt that has more entries already.
-	Add(ctx context.Context, a *Attempt, entries []Entry) error
+	// Add adds entries and creates or updates their attempts, which must be distinct. Existing
+	// entries stay as they are, and so does an attempt that has more entries already. The updates
+	// share their round trips to a server.
+	Add(ctx context.Context, updates ...Update) error
 	// Attempts returns the matching attempts, latest first.
 	Attempts(ctx context.Context, q Query) ([]*Attempt, error)
 	// Entries returns at most limit entries of an attempt, in order, after the one with the given
@@ -52,6 +51,12 @@ type Store interface {
 	// Compact frees the space of deleted attempts.
 	Compact(ctx context.Context) error
 	Close() error
+}
+
+// Update is an attempt with its new entries.
+type Update struct {
+	Attempt *Attempt
+	Entries []Entry
 }
 
 // Query selects attempts. Zero fields select everything.
@@ -146,8 +151,8 @@ func (t Target) about(err error) error {
 		return nil
 	}
 	text := err.Error()
-	switch lite := new(sqlite.Error); {
-	case errors.As(err, &lite) && lite.Code()&0xff == sqlite3.SQLITE_BUSY:
+	switch {
+	case isBusy(err):
 		text = fmt.Sprintf("locked by another process for more than %v; try again", busyTime)
 	case strings.Contains(text, topology): // followed by the state of all servers
 		before, after, _ := strings.Cut(text, topology)

@@ -1,0 +1,99 @@
+package history
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"halorun/internal/files"
+	"halorun/launcher/observe"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == CourierName {
+		_ = Deliver(os.Args[2:])
+		return
+	}
+	m.Run()
+}
+
+func shortJob(target Target, run string, warn func(string)) {
+	b := newBoard(run)
+	r := Record(b, target, warn)
+	b.Log(slog.LevelInfo, "hello")
+	b.Finish(observe.End{Time: begin, State: observe.Done})
+	r.Close()
+}
+
+// eventually polls for the work of another process.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatal("timed out waiting for ", what)
+		}
+	}
+}
+
+// distant returns the address of a proxy that delays each request, and passes none until open is closed.
+func distant(t *testing.T, network, server string, delay time.Duration, open <-chan struct{}) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	forward := func(client net.Conn) {
+		defer client.Close()
+		<-open
+		to, err := net.Dial(network, server)
+		if err != nil {
+			return
+		}
+		defer to.Close()
+		go io.Copy(client, to)
+		for b := make([]byte, 1<<20); ; {
+			n, err := client.Read(b)
+			time.Sleep(delay)
+			if _, failed := to.Write(b[:n]); err != nil || failed != nil {
+				return
+			}
+		}
+	}
+	go func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			go forward(client)
+		}
+	}()
+	return l.Addr().String()
+}
+
+// Jobs that end before a server has answered arrive without any further command. far leads to the
+// same database as near, after open is closed.
+func testDistant(t *testing.T, near, far Target, open chan struct{}) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	const jobs = 12
+	var warnings atomic.Int32
+	for i := range jobs {
+		shortJob(far, fmt.Sprint("r", i), func(string) { warnings.Add(1) })
+	}
+	close(open)
+	dir, _ := far.spoolFolder()
+	lock, err := noteOf(dir, false).open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	eventually(t, "the courier", func() bool {
+		left, _ := spools(dir)
+		return len(left) == 0 && !files.IsLocked(lock)
+	})
+	got, err := opened(t, near).Attempts(t.Context(), Query{Latest: true, States: []string{observe.Done}, Text: "hello"})
+	if err != nil || len(got) != jobs || warnings.Load() > 1 {
+		t.Errorf("%d jobs, %d warnings, %v", len(got), warnings.Load(), err)
+	}
+}

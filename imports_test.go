@@ -63,7 +63,7 @@ var mayImport = map[string][]string{
 	"halorun/kernels/features":             {"halorun/kernels/simd"},
 	"halorun/ranks/find":                   {"halorun/kernels/features"},
 	"halorun/ranks/find/index":             {"halorun/kernels/features", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage"},
-	"halorun/ranks/find/index/indextest":   {"halorun/kernels/features", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
+	"halorun/ranks/find/index/indextest":   {"halorun/ranks", "halorun/kernels/features", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/ranks/storage":                {},
 	"halorun/ranks/storage/local":          {"halorun/ranks/storage"},
 	"halorun/ranks/storage/storagetest":    {"halorun/ranks/storage"},

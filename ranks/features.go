@@ -14,8 +14,13 @@ import (
 // in the same way.
 func FeatureJob(o raster.Options) Job {
 	o.Page, o.Strip = max(1, o.Page), true
-	o.Alpha, o.Background = "", &colour.RGB{255, 255, 255}
+	o.Alpha, o.Background = raster.AlphaKeep, &colour.RGB{255, 255, 255}
 	return Job{Recipe: Recipe{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}}
+}
+
+// isFeatureJob reports whether FeatureJob has made the recipe.
+func (r Recipe) isFeatureJob() bool {
+	return r.Format == "raw" && r.Read.Strip && r.Read.Background != nil && slices.Equal(r.Ops, FeatureJob(r.Read).Ops)
 }
 
 // FeatureNotices returns the notices about an input that matter for its features: those about lost
@@ -32,10 +37,10 @@ func FeatureNotices(all []string) []string {
 	})
 }
 
-// Reduced is a picture as an index sees it: small, upright and on white.
+// Reduced is a picture as an index sees it: small and upright.
 type Reduced struct {
 	Width, Height int
-	Channels      int // 1 or 3
+	Channels      int // 1 or 3, and one more with alpha
 	Samples       []byte
 }
 
@@ -54,5 +59,6 @@ func (r *Reduced) WriteRows(y int, rows [][]byte) error {
 
 // Features describes the picture.
 func (r *Reduced) Features() *features.Features {
+	r = r.Opaque()
 	return features.Extract(r.Width, r.Height, r.Channels, r.Samples)
 }

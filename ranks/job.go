@@ -267,6 +267,9 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha, scratch.In(j.Scratch)
 	p := &Picture{Input: info, Reduced: full != in, stages: stages, Reading: reading, Output: out}
+	if info.Alpha && j.isFeatureJob() {
+		p.Correct("ground of transparent pictures")
+	}
 	// The pages of INPUT count as memory of the process.
 	if reading.Areas && j.Memory == 0 && stages[0].OnlyKeeps() {
 		p.first = 1

@@ -67,6 +67,10 @@ func (x *askedIndex) warnMoved() {
 	x.log.Warn(oneLine("warning: all results are missing from " + x.Folder + "; run 'halorun index --update FOLDER INDEX' with their present folder"))
 }
 
+func (x *askedIndex) warnOnWhite() {
+	x.log.Warn("warning: this index cannot compare white shapes on a transparent ground; run 'halorun index --update FOLDER INDEX'")
+}
+
 // withoutLinks keeps one name for each file of a group, if possible not a symbolic link. A user who
 // took a link for a copy might delete the only file.
 func (x *askedIndex) withoutLinks(group []int) (kept []int) {

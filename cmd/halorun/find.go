@@ -108,7 +108,11 @@ func (f finder) printMatches() error {
 	if f.c.IsSet("min-score") {
 		least = f.c.Float64("min-score")
 	}
-	matches, err := f.Search(query.Features(), f.c.Int("top"), least)
+	described, missed := f.Describe(query)
+	if missed {
+		f.warnOnWhite()
+	}
+	matches, err := f.Search(described, f.c.Int("top"), least)
 	if err != nil {
 		return err
 	}
@@ -135,9 +139,12 @@ func (f finder) printMatches() error {
 }
 
 func (f finder) printDuplicates() error {
-	groups, err := f.Duplicates(f.c.Context)
+	groups, missed, err := f.Duplicates(f.c.Context)
 	if err != nil {
 		return err
+	}
+	if missed {
+		f.warnOnWhite()
 	}
 	for i := range groups {
 		groups[i] = f.withoutLinks(groups[i])

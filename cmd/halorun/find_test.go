@@ -193,3 +193,20 @@ func TestFindLinksAndHints(t *testing.T) {
 	l.write("x", b)
 	a.ask(t, "find x moved/1.ppm", "", exitInput, "--update")
 }
+
+// Ranks keep alpha for an index, so that white icons differ.
+func TestFindWhiteIcons(t *testing.T) {
+	t.Parallel()
+	a := album(t.TempDir())
+	for name, stripe := range map[string]int{"a": 4, "b": 256, "c": 4} {
+		icon := []byte("P7\nWIDTH 32\nHEIGHT 32\nDEPTH 2\nMAXVAL 255\nTUPLTYPE GRAYSCALE_ALPHA\nENDHDR\n")
+		for i := range 32 * 32 {
+			icon = append(icon, 255, byte(i/stripe%2*255))
+		}
+		a.put(t, "icons/"+name+".pam", icon)
+	}
+	a.ask(t, "index -n 1 icons x", "", 0)
+	if got := fmt.Sprint(askList[[]string](t, a, "find --duplicates x", "")); got != "[[icons/a.pam icons/c.pam]]" {
+		t.Error(got)
+	}
+}

@@ -85,7 +85,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	})) {
 		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)
 	}
-	u.again = u.outgrows(len(all) - u.old.Skipped) // bad files usually stay bad
+	u.again = u.old.LearnedFromBlanks() || u.outgrows(len(all)-u.old.Skipped) // bad files usually stay bad
 	return nil
 }
 
@@ -158,6 +158,8 @@ func (u *indexUpdate) merge() string {
 	}
 	if fresh == len(c.Pictures) && u.outgrows(fresh) {
 		u.Log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d pictures", u.old.Learned, fresh))
+	} else if fresh == len(c.Pictures) && u.old.LearnedFromBlanks() {
+		u.Log.Info("learning the vocabulary again: most pictures of the old index were blank")
 	} else {
 		c.Old = u.old
 	}

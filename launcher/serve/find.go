@@ -10,7 +10,6 @@ import (
 	"github.com/tus/tusd/v2/pkg/filestore"
 
 	"halorun/internal/option"
-	"halorun/kernels/features"
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/raster"
@@ -63,7 +62,7 @@ func (s *Server) find(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	query, err := s.featuresOf(w, r, input, name, q.read)
+	query, err := s.reduceQuery(w, r, input, name, q.read)
 	if err != nil {
 		return err
 	}
@@ -123,9 +122,9 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 	return q, err
 }
 
-// featuresOf has ranks reduce the picture at path as they do for an index, and describes the result.
+// reduceQuery has ranks reduce the picture at path as they do for an index.
 // index.Reduce would decode a client's picture in the server's own process.
-func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*features.Features, error) {
+func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*ranks.Reduced, error) {
 	f, err := local.Open(r.Context(), path)
 	if err != nil {
 		return nil, err
@@ -150,16 +149,17 @@ func (s *Server) featuresOf(w http.ResponseWriter, r *http.Request, path, name s
 		return nil, err
 	}
 	pixels := e.result.Width * e.result.Height
-	if len(samples) != pixels && len(samples) != 3*pixels {
+	if int64(len(samples)) != e.samples {
 		return nil, fmt.Errorf("reduce %s: %d samples for %d pixels", name, len(samples), pixels)
 	}
-	return features.Extract(e.result.Width, e.result.Height, len(samples)/pixels, samples), nil
+	return &ranks.Reduced{Width: e.result.Width, Height: e.result.Height, Channels: len(samples) / pixels, Samples: samples}, nil
 }
 
-func (s *Server) search(query *features.Features, q question) ([]matchView, error) {
+func (s *Server) search(query *ranks.Reduced, q question) ([]matchView, error) {
 	x, release := s.Index.use()
 	defer release()
-	matches, err := x.Search(query, q.top, q.minScore)
+	described, _ := x.Describe(query)
+	matches, err := x.Search(described, q.top, q.minScore)
 	views := []matchView{}
 	for _, m := range matches {
 		name := x.Name(m.N)

@@ -106,7 +106,7 @@ func TestFind(t *testing.T) {
 		for format, op := range map[string]string{"jpeg": "resize:width=1203,height=811", "png": "gray"} {
 			file, name := expectedResult(t, query, format, op), filepath.Join(t.TempDir(), "query")
 			must(t, os.WriteFile(name, file, 0o600))
-			want, err := s.search(indextest.Describe(t, name), question{top: defaultTop})
+			want, err := s.search(indextest.Reduce(t, name, index.Samples{}), question{top: defaultTop})
 			if got := s.matches("min-score=0", file); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s: %v, want %v, %v", format, got, want, err)
 			}

@@ -31,10 +31,11 @@ type Index struct {
 	Skipped int    // how many unreadable files were left out
 	Samples Samples
 
-	file    *os.File
-	names   []byte // each ends with a zero byte
-	starts  []int  // of each name, and the end of the last
-	records int64  // offset of the first
+	allOnWhite bool // even white shapes were put on white
+	file       *os.File
+	names      []byte // each ends with a zero byte
+	starts     []int  // of each name, and the end of the last
+	records    int64  // offset of the first
 }
 
 // Open reads an index, apart from the details. Errors are of type *raster.InputError.
@@ -54,6 +55,7 @@ func Open(path string) (*Index, error) {
 		return nil, &raster.InputError{Name: path, Err: err}
 	}
 	x.Folder, x.Learned, x.Skipped, x.Samples = x.locate(path, h), h.Learned, h.Skipped, h.Samples
+	x.allOnWhite = !h.Grounds
 	return x, nil
 }
 

@@ -122,7 +122,7 @@ func (c *Content) front(path string, model []byte, learned int) (front []byte, c
 	h := header{
 		Features: features.Name, Model: find.ModelName, Vocabulary: vocabularyOf(model), Learned: learned,
 		Pictures: int64(len(c.Pictures)), Folder: c.Folder, ModelBytes: int64(len(model)), NameBytes: int64(len(names)),
-		Skipped: c.Skipped, Samples: c.Samples,
+		Skipped: c.Skipped, Samples: c.Samples, Grounds: true,
 	}
 	if h.Relative, err = relative(path, c.Folder); err != nil {
 		return nil, nil, err

@@ -12,6 +12,7 @@ import (
 
 // dataURL returns a URL that contains the picture as a JPEG.
 func dataURL(small *ranks.Reduced) string {
+	small = small.Opaque()
 	rgba, step := image.NewRGBA(image.Rect(0, 0, small.Width, small.Height)), small.Channels/3 // 0 for grey
 	for i := range small.Width * small.Height {
 		pixel := small.Samples[i*small.Channels:]

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"halorun/kernels/features"
+	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
@@ -17,10 +18,11 @@ import (
 // Describe returns the features that the picture at path has as a query.
 func Describe(t testing.TB, path string) *features.Features {
 	t.Helper()
-	return describe(t, path, index.Samples{})
+	return Reduce(t, path, index.Samples{}).Features()
 }
 
-func describe(t testing.TB, path string, samples index.Samples) *features.Features {
+// Reduce returns the picture at path as an index sees it.
+func Reduce(t testing.TB, path string, samples index.Samples) *ranks.Reduced {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
@@ -30,7 +32,7 @@ func describe(t testing.TB, path string, samples index.Samples) *features.Featur
 	if err != nil {
 		t.Fatal(err)
 	}
-	return small.Features()
+	return small
 }
 
 // Write indexes the pictures in dir and its subfolders, and creates or replaces the file at path.
@@ -52,7 +54,7 @@ func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 	check(err)
 	content := index.Content{Folder: dir, Samples: samples}
 	_, err = folder.Walk(t.Context(), dir, "", func(path, _ string) error {
-		described := describe(t, path, samples)
+		described := Reduce(t, path, samples).Features()
 		hash := sha256.Sum256(described.Encode())
 		content.Pictures = append(content.Pictures, index.Picture{
 			Path: path, Hash: hash[:], Features: func() (*features.Features, error) { return described, nil },

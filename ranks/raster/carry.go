@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -11,6 +12,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
 	if in.Meta = (metadata.Metadata{}); o.Strip {
 		return
 	}
+	m.Picture = in.picture(m.Picture, o)
 	m.Resolution = m.ExactResolution()
 	m, beyond := m.Limited()
 	if transposes(orientation) || transposes(m.Orientation()) { // the decoder of HEIC turns by itself
@@ -22,14 +24,28 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
 	if o.NoPlace {
 		m, damaged = m.WithoutPlace()
 	}
-	if len(o.Bands) > 0 {
-		m = m.WithoutStatistics()
-	}
 	if in.srgb {
 		m = m.InSRGB()
 	}
 	in.Meta, in.Recoloured = m, in.srgb || o.Scale != nil
 	in.Notices = slices.Concat(in.Notices, beyond, turned, damaged)
+}
+
+// picture returns what is known about the picture as it is read. k is what its decoder knows, if anything.
+func (in *Info) picture(k metadata.Picture, o Options) metadata.Picture {
+	if k.Bands == nil {
+		k = metadata.Stored(in.Channels)
+	}
+	k = k.Picked(in.Channels, o.Bands)
+	k.Width, k.Height = in.FullSize()
+	k.Depth = 8
+	if s := o.Scale; s != nil {
+		k = k.Scaled((s.Max-s.Min)/255, s.Min)
+	}
+	if in.srgb || o.Scale == nil && cmp.Or(in.Depth, k.Depth) != k.Depth {
+		k = k.Computed(metadata.Maps, in.Channels)
+	}
+	return k
 }
 
 // Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user about
@@ -40,15 +56,17 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	m := in.Meta
 	if changed || in.Recoloured || in.Depth > 8 {
 		m, notices = m.Changed()
-	} else if o.Width*o.Height != in.Width*in.Height {
-		m = m.WithoutStatistics()
 	}
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
 		var beyond []string
 		m, beyond = m.Placed(p, o.Width, o.Height)
 		notices = append(notices, beyond...)
 	}
-	var lost []string
+	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
+	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
+	if notices = append(notices, lost...); corrected {
+		o.Corrections = append(o.Corrections, "descriptions")
+	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, o.colours(), m)
 	return append(notices, lost...)
 }

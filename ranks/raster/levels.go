@@ -85,7 +85,8 @@ func (in *Info) followLevel(h *header, o Options) {
 	default:
 		by := upright(h.downsample, h.orientation)
 		var lost []string
-		in.Meta, lost = in.Meta.WithoutStatistics().Placed(metadata.Placement{by[0], 0, 0, 0, by[1], 0}, in.Width, in.Height)
+		in.Meta.Picture.Resampled = true
+		in.Meta, lost = in.Meta.Placed(metadata.Placement{by[0], 0, 0, 0, by[1], 0}, in.Width, in.Height)
 		in.Notices = append(in.Notices, lost...)
 	}
 }

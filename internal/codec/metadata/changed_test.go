@@ -22,16 +22,14 @@ func TestChanged(t *testing.T) {
 		},
 	}
 	got, notices := m.Changed()
+	got, _, _ = got.Described(m, Capacity{EXIF: MaxEXIF, Geo: MaxGeo})
 	if text := string(got.Geo[0].Data); len(got.Geo) != 1 || strings.Contains(text, "STATISTICS") || !strings.Contains(text, other) || got.Geo[0].Count != uint64(len(text)) {
 		t.Errorf("%+v", got.Geo)
 	}
 	if !testfacts.StateEach(notices, "-9999") {
 		t.Errorf("%q", notices)
 	}
-	if text := descriptionIn(t, got.EXIF); text != "ImageJ=1.54f\nimages=5\nslices=5\nunit=um\n" {
-		t.Errorf("%q", text)
-	}
-	if text := descriptionIn(t, m.Alone().EXIF); text != "ImageJ=1.54f\nunit=um\nmin=190.0\nmax=1705.0\n" {
+	if text := descriptionIn(t, got.EXIF); text != "ImageJ=1.54f\nunit=um\n" {
 		t.Errorf("%q", text)
 	}
 	if len(m.Geo) != 2 || !strings.Contains(string(m.Geo[0].Data), "STATISTICS") {

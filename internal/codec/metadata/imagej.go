@@ -61,9 +61,39 @@ func (d imageJ) placed(p Placement) []byte {
 	return []byte(out.String())
 }
 
-// unscaled returns the description without a scale.
-func (d imageJ) unscaled() imageJ {
+// without returns the description without some lines.
+func (d imageJ) without(names ...string) imageJ {
 	return slices.DeleteFunc(slices.Clone(d), func(line string) bool {
-		return strings.HasPrefix(line, "unit=") || strings.HasPrefix(line, "yunit=")
+		name, _, _ := strings.Cut(line, "=")
+		return slices.Contains(names, name)
 	})
+}
+
+// plane returns the description for a page of the stack, from 0, or nil if there is no such page.
+func (d imageJ) plane(page int) []byte {
+	count := func(name string) int { return max(1, countOr(d.value(name), 1)) }
+	if page >= max(count("images"), count("channels")*count("slices")*count("frames")) {
+		return nil
+	}
+	if page%count("channels") > 0 { // the range is that of the first channel
+		d = d.without("min", "max")
+	}
+	z := page / count("channels") % count("slices")
+	if origin, err := strconv.ParseFloat(d.value("zorigin"), 64); err == nil && z > 0 {
+		d = slices.Insert(d.without("zorigin"), 1, "zorigin="+decimal(origin-float64(z))+"\n")
+	}
+	return []byte(strings.Join(d, ""))
+}
+
+// imageJ returns ImageJ's description for k.
+func (k Picture) imageJ(d imageJ, a *account) []byte {
+	d = d.without("images", "channels", "slices", "frames", "hyperstack", "loop")
+	if k.Revalued {
+		d = d.without("min", "max")
+	}
+	if raw := d.without("cf", "c0", "c1", "c2", "c3", "c4", "c5", "vunit", "zeroclip"); !k.sameUnits() && len(raw) < len(d) {
+		a.lose("ImageJ's calibration of values")
+		d, a.corrected = raw, true
+	}
+	return []byte(strings.Join(d, ""))
 }

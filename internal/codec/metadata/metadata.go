@@ -20,6 +20,8 @@ type Metadata struct {
 
 	// Microscopic says that Resolution is the scale of a slide, although no description says so.
 	Microscopic bool `json:"microscopic,omitempty"`
+
+	Picture Picture `json:"picture,omitzero"` // not stored in files
 }
 
 // Bytes returns the size of the metadata in memory.

@@ -21,6 +21,9 @@ func (m Metadata) Upright(orientation int) (Metadata, []string) {
 	if len(m.XMP) > 0 {
 		m.XMP = UprightXMP(m.XMP)
 	}
+	if orientation > 1 {
+		m.turnDescriptions(orientation)
+	}
 	if r := m.Resolution; r != nil && orientation > 4 {
 		m.Resolution = &Resolution{r.Y, r.X, r.Unit}
 	}
@@ -35,6 +38,7 @@ func (m Metadata) Upright(orientation int) (Metadata, []string) {
 // as p says. The notices tell the user what was dropped because it cannot follow.
 func (m Metadata) Placed(p Placement, width, height int) (Metadata, []string) {
 	p = p.tidy()
+	m.Picture = m.Picture.placed(p, width, height)
 	m = m.Sized(width, height, p.transposes())
 	var notices []string
 	if !m.placeScale(p, width, height) {

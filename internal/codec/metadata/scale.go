@@ -1,47 +1,82 @@
 package metadata
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // placeScale changes the resolution and the physical size of pixels, which programs for microscopes
 // store in the description of a TIFF. Descriptions for people stay. ok is false if a physical size
 // was removed, because the new pixels are not rectangles.
-//
-// It changes the EXIF data in place.
 func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
-	var (
-		f           field
-		old, placed []byte
-	)
-	e, err := openEXIF(m.EXIF)
-	if err == nil {
-		f, old = e.description()
+	old := m.scaleInTexts()
+	if old == nil {
+		old = m.description()
 	}
 	switch {
 	case isImageJ(old):
-		d := readImageJ(old)
-		if ok = m.placeResolution(p, d.scaled()); !ok {
-			d = d.unscaled()
-		}
-		placed = d.placed(p)
+		ok = m.placeResolution(p, readImageJ(old).scaled())
 	case isOME(old):
 		m.placeResolution(p, m.Microscopic || m.Resolution != nil && firstPixel(old).repeatedBy(*m.Resolution))
-		placed, ok = placedOME(old, p, width, height)
-	case isSlide(old):
-		m.Microscopic = true
-		ok = m.placeResolution(p, true)
-		e.setText(f, AperioSlide(old).Moved(m.Resolution.Microns()).Description())
-		if m.EXIF = e.b; m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
-			m.EXIF = m.Resolution.into(m.EXIF)
-		}
-		return ok
+		ok = true
 	default:
-		return m.placeResolution(p, m.Microscopic)
+		m.Microscopic = m.Microscopic || isSlide(old)
+		ok = m.placeResolution(p, m.Microscopic)
 	}
-	if !bytes.Equal(placed, old) {
-		e.setText(f, placed)
-		m.EXIF = e.b
+	place := func(text []byte) []byte {
+		switch {
+		case isImageJ(text) && !ok:
+			return readImageJ(text).without("unit", "yunit").placed(p)
+		case isImageJ(text):
+			return readImageJ(text).placed(p)
+		case isOME(text):
+			placed, rectangles := placedOME(text, p, width, height)
+			ok = ok && rectangles
+			return placed
+		case isSlide(text):
+			return AperioSlide(text).Moved(m.Resolution.Microns()).Description()
+		}
+		return text
+	}
+	m.rewriteTexts(place)
+	if !isSlide(m.description()) {
+		m.rewriteEXIF(place)
+		return ok
+	}
+	m.setDescription(place(old))
+	if m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
+		m.EXIF = m.Resolution.into(m.EXIF)
 	}
 	return ok
+}
+
+// hasScale reports whether a description is of a kind that placeScale changes.
+func hasScale(text []byte) bool { return isImageJ(text) || isSlide(text) || isOME(text) }
+
+// scaleInTexts returns such a description from the texts, unless EXIF has one.
+func (m Metadata) scaleInTexts() []byte {
+	for _, t := range m.Texts {
+		if hasScale([]byte(t.Text)) && !hasScale(m.description()) {
+			return []byte(t.Text)
+		}
+	}
+	return nil
+}
+
+// turnDescriptions makes descriptions follow an orientation. m.Picture has the upright size.
+func (m *Metadata) turnDescriptions(orientation int) {
+	k := &m.Picture
+	w, h := float64(k.Width), float64(k.Height)
+	p := [...]Placement{
+		1: Identity, {-1, 0, w, 0, 1, 0}, {-1, 0, w, 0, -1, h}, {1, 0, 0, 0, -1, h},
+		{0, 1, 0, 1, 0, 0}, {0, 1, 0, -1, 0, w}, {0, -1, h, -1, 0, w}, {0, -1, h, 1, 0, 0},
+	}[ValidOrientation(orientation)]
+	*k = k.placed(p, k.Width, k.Height)
+	if turned := *m; !isSlide(m.description()) {
+		turned.placeScale(p, k.Width, k.Height)
+		k.Corrected = k.Corrected || !bytes.Equal(turned.EXIF, m.EXIF) || !slices.Equal(turned.Texts, m.Texts)
+		m.EXIF, m.Texts = turned.EXIF, turned.Texts
+	}
 }
 
 // placeResolution changes a resolution that is physical. Otherwise it is meant for prints, which

@@ -45,14 +45,18 @@ func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation 
 	}
 	m.Resolution = d.resolution()
 	m.Microscopic = (d.tiled() || len(p.levels) > 1) && microscopic(m.Resolution)
-	root := node{}
+	m.Picture = d.picture()
+	description := p.planeDescription(&m, notices)
 	if p.scanner != "" {
-		text := append(p.slide.Description(), 0)
+		description, m.Resolution = p.slide.Description(), p.slide.Resolution()
+	}
+	root := node{}
+	if description != nil {
+		text := append(description, 0)
 		root.tags = []metadata.Tag{{Number: tagDescription, Type: typeASCII, Count: uint64(len(text)), Data: text}}
-		m.Resolution = p.slide.Resolution()
 	}
 	for _, number := range describing {
-		if p.misleading(number, m.Microscopic) {
+		if number == tagDescription && description != nil || p.misleading(number, m.Microscopic) {
 			continue
 		}
 		if t, ok := tag(number, fmt.Sprintf("tag %d", number)); ok {

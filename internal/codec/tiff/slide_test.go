@@ -158,6 +158,7 @@ func TestDescribeWorksWhereParseRefuses(t *testing.T) {
 	b := linkedParts(inTiles(80, 48, kind...), inTiles(80, 48))
 	level := Level{80, 48, true, 16, 16, jpeg2000}
 	want := &Description{Level: level, Sample: "float32", Bands: 3, Pages: 2, Levels: []Level{level}, Orientation: 1}
+	want.Meta.Picture = metadata.Stored(3)
 	if got, err := Describe(bytes.NewReader(b), int64(len(b))); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}

@@ -1,0 +1,150 @@
+package metadata
+
+import (
+	"bytes"
+	"encoding/xml"
+	"html"
+	"slices"
+	"strings"
+)
+
+// account collects what happens while descriptions are written.
+type account struct {
+	lost      []string // for the user
+	corrected bool
+}
+
+func (a *account) lose(what string) {
+	const most = 12
+	if len(a.lost) < most && !slices.Contains(a.lost, what) {
+		a.lost = append(a.lost, what)
+	}
+}
+
+// Described returns the metadata with descriptions that are true of m.Picture, as far as a format can
+// hold them. Those that were true keep their bytes. The notices name what was dropped.
+//
+// read is the metadata before any operation. corrected says that the picture needs a correction (see
+// ranks.Revisions): more has changed than GDAL's statistics and, in EXIF, OME's sizes and ImageJ's
+// counts, range and scale.
+func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected bool, notices []string) {
+	k, a := m.Picture, new(account)
+	write := func(text []byte) []byte { return k.describe(text, a) }
+	if can.EXIF > 0 {
+		a.corrected = k.Corrected
+		m.rewriteEXIF(write)
+	}
+	if can.Texts != 0 {
+		m.rewriteTexts(write)
+		a.corrected = a.corrected || !slices.Equal(m.Texts, read.Texts)
+	}
+	if can.Resolution != 0 && k.Moved && m.Resolution != nil && (k.Corrected || m.scaleInTexts() != nil) {
+		a.corrected = true
+	}
+	if can.XMP > 0 && bytes.Contains(m.XMP, []byte("escription>")) {
+		m.XMP = k.withoutFalseCopies(m.XMP, a)
+	}
+	m.Geo = slices.Clone(m.Geo)
+	for i, t := range m.Geo {
+		if can.Geo > 0 && t.Number == tagGDALMetadata {
+			t.Data = k.gdal(t.Data, a)
+			t.Count = uint64(len(t.Data))
+			m.Geo[i] = t
+		}
+	}
+	if len(a.lost) > 0 {
+		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
+	}
+	m.Picture = Picture{}
+	return m, a.corrected, notices
+}
+
+// describe returns a description that is true of k, or nil. Texts for people stay.
+func (k Picture) describe(old []byte, a *account) (text []byte) {
+	switch {
+	case isImageJ(old):
+		return k.imageJ(readImageJ(old), a)
+	case isOME(old):
+		text = k.ome(old, a)
+	default:
+		text = k.foreign(old, a)
+	}
+	a.corrected = a.corrected || !bytes.Equal(text, old)
+	return text
+}
+
+// withoutFalseCopies leaves out descriptions that programs have copied into XMP, if they are false.
+func (k Picture) withoutFalseCopies(xmp []byte, a *account) []byte {
+	inside := false
+	return without(xmp, func(name xml.Name, value []byte) bool {
+		if value == nil && name.Space != "rdf" {
+			inside = name.Local == "description" || name.Local == "ImageDescription"
+		}
+		if !inside || name.Local != "" {
+			return false
+		}
+		text := []byte(html.UnescapeString(string(value)))
+		if !(k.Moved && hasScale(text)) && bytes.Equal(k.describe(text, new(account)), text) {
+			return false
+		}
+		a.lose("description in XMP")
+		a.corrected = true
+		return true
+	})
+}
+
+// DescribesStack reports whether a description that begins with head may also describe later pages.
+func DescribesStack(head []byte) bool { return isImageJ(head) || isOME(head) }
+
+// OfPlane returns what a description of a whole file says about the first plane of k, or nil if it
+// does not describe that plane.
+func (k Picture) OfPlane(description []byte) []byte {
+	if isImageJ(description) {
+		return readImageJ(description).plane(k.Planes[0])
+	}
+	return omePlane(description, k.Planes[0], k.StoredBands)
+}
+
+// rewriteEXIF changes the description in EXIF. If change returns nil, it is removed.
+func (m *Metadata) rewriteEXIF(change func([]byte) []byte) {
+	old := m.description()
+	if text := change(old); !bytes.Equal(text, old) {
+		m.setDescription(text)
+	}
+}
+
+// setDescription replaces the description that EXIF has, or removes it if the text is nil.
+func (m *Metadata) setDescription(text []byte) {
+	e, err := openEXIF(bytes.Clone(m.EXIF))
+	if err != nil {
+		return
+	}
+	f, _ := e.description()
+	fields, _, _ := e.directory(e.first())
+	table := e.table(e.first(), fields)
+	if e.setText(f, text); text == nil {
+		copy(e.b[f.at:], e.b[f.at+fieldBytes:table.to])
+		clear(e.b[table.to-fieldBytes : table.to])
+		e.order.PutUint16(e.b[table.from:], uint16(len(fields)-1))
+	}
+	m.EXIF = e.b
+}
+
+// rewriteTexts is like rewriteEXIF, for the texts into which programs copy descriptions.
+func (m *Metadata) rewriteTexts(change func([]byte) []byte) {
+	var texts []Text
+	for _, t := range m.Texts {
+		if t.isDescription() {
+			if t.Text = string(change([]byte(t.Text))); t.Text == "" {
+				continue
+			}
+		}
+		texts = append(texts, t)
+	}
+	m.Texts = texts
+}
+
+func (t Text) isDescription() bool {
+	keyword := strings.ToLower(t.Keyword)
+	return t.Text != "" && (strings.HasSuffix(keyword, "comment") || strings.HasSuffix(keyword, "description") || hasScale([]byte(t.Text)))
+}

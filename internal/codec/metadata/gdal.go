@@ -1,0 +1,86 @@
+package metadata
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// gdalItems matches the items of GDAL's XML, each with the space after it.
+var gdalItems = lazyRegexp(`(?s)<Item\b[^>]*?(/>|>.*?</Item>)\s*`)
+
+// Names of items, which GDAL takes from other formats, too.
+var (
+	gdalOfValues = lazyRegexp(`(?i)(^|#)(scale|offset|unittype|units?|scale_factor|add_offset|(valid|actual)_(range|min|max)|_FillValue|missing_value|nodata_values|nbits|default_raster_attribute_table)$`)
+	gdalOfBands  = lazyRegexp(`(?i)^(band_?(\d+|names?)|wavelengths?|fwhm|nodata_values|netcdf_dim_.*)$`)
+)
+
+func lazyRegexp(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+}
+
+// gdal returns GDAL's XML for k. What it says about a band follows that band.
+func (k Picture) gdal(text []byte, a *account) []byte {
+	factors := make(map[[2]string]float64) // by band and role
+	for _, item := range gdalItems().FindAll(text, -1) {
+		if n := parseTree(item); n != nil {
+			if v, err := strconv.ParseFloat(n.content(), 64); err == nil {
+				factors[[2]string{n.get("sample"), n.get("role")}] = v
+			}
+		}
+	}
+	return gdalItems().ReplaceAllFunc(text, func(item []byte) []byte {
+		if (k.Resampled || k.Revalued) && bytes.Contains(item, []byte(`name="STATISTICS_`)) {
+			return nil
+		}
+		n := parseTree(item)
+		if n == nil {
+			return item
+		}
+		items := k.gdalItem(n, factors, a)
+		a.corrected = a.corrected || !bytes.Equal(items, item)
+		return items
+	})
+}
+
+// gdalItem returns the items that replace one.
+func (k Picture) gdalItem(n *node, factors map[[2]string]float64, a *account) (items []byte) {
+	name, role, sample := n.get("name"), n.get("role"), n.get("sample")
+	ofValues := gdalOfValues().MatchString(name) || strings.HasPrefix(name, "STATISTICS_")
+	switch {
+	case role == "colorinterp" && !k.inOrder():
+		return nil
+	case sample != "":
+	case ofValues && !k.sameUnits(), gdalOfBands().MatchString(name) && !k.sameBands(), n.get("domain") == "TILING_SCHEME" && k.Moved:
+		a.lose("GDAL's item " + strconv.Quote(name))
+		return nil
+	default:
+		return n.source
+	}
+	scale, hasScale := factors[[2]string{sample, "scale"}]
+	offset, hasOffset := factors[[2]string{sample, "offset"}]
+	for i, b := range k.Bands {
+		if b.From == mixed && i == 0 {
+			a.lose("GDAL's names and properties of bands")
+		}
+		if b.From == mixed || strconv.Itoa(b.From) != sample {
+			continue
+		}
+		edits := n.set("sample", i)
+		switch {
+		case !ofValues || b.sameUnit():
+		case b.Gain == 0 || !hasScale || !hasOffset || !slices.Contains([]string{"scale", "offset", "unittype"}, role):
+			a.lose("GDAL's scale, offset and unit of samples")
+			continue
+		case role == "scale":
+			edits = append(edits, edit{n.inner, decimal(scale * b.Gain)})
+		case role == "offset":
+			edits = append(edits, edit{n.inner, decimal(float64(scale*b.Offset) + offset)})
+		}
+		items = append(items, edited(n.source, edits)...)
+	}
+	return items
+}

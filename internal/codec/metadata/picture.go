@@ -1,0 +1,116 @@
+package metadata
+
+import "slices"
+
+// Picture is what is known about a picture: how it comes from what its file stores. Readers and
+// operations update it, and Metadata.Described writes descriptions from it.
+type Picture struct {
+	Width, Height int
+	Depth         int    // bits of a sample, which is unsigned
+	Bands         []Band // with alpha
+	Planes        []int  // the directories or slices of a TIFF that were read, from 0
+	StoredBands   int
+
+	Moved     bool // pixels are not where they were stored
+	Shifted   bool // the top left corner or the direction of an axis has changed, too
+	Resampled bool // statistics of the stored samples do not hold
+	Revalued  bool // there are samples that were not stored
+
+	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.
+	Corrected bool
+}
+
+// Band is a band of a Picture. Its sample v stands for the stored value Gain·v + Offset. Gain is 0 if
+// there is no such rule.
+type Band struct {
+	From         int // the stored band, from 0, or mixed
+	Gain, Offset float64
+}
+
+const mixed = -1
+
+func (b Band) sameUnit() bool { return b.Gain == 1 && b.Offset == 0 }
+
+// Effect says what an operation does to samples. Each effect includes those before it.
+type Effect int
+
+// The effects.
+const (
+	KeepsUnits Effect = iota // moves or averages samples
+	Maps                     // gives samples in another unit, band by band
+	Mixes                    // computes bands from other bands
+)
+
+// Stored returns a picture whose bands are as the file stores them.
+func Stored(bands int) Picture {
+	k := Picture{StoredBands: bands, Bands: make([]Band, bands)}
+	for i := range k.Bands {
+		k.Bands[i] = Band{From: i, Gain: 1}
+	}
+	return k
+}
+
+// Picked returns the picture with n bands: those with the numbers, from 1, or else the first ones.
+func (k Picture) Picked(n int, numbers []int) Picture {
+	bands := slices.Repeat([]Band{{From: mixed}}, n)
+	for i := range bands {
+		from := i
+		if i < len(numbers) {
+			from = numbers[i] - 1
+		} else if len(numbers) > 0 || n > len(k.Bands) {
+			break
+		}
+		if from < len(k.Bands) {
+			bands[i] = k.Bands[from]
+		}
+	}
+	k.Bands, k.Resampled = bands, k.Resampled || len(numbers) > 0
+	return k
+}
+
+// Scaled returns the picture whose sample v stands for the sample gain·v + offset of k.
+func (k Picture) Scaled(gain, offset float64) Picture {
+	k.Bands = slices.Clone(k.Bands)
+	for i, b := range k.Bands {
+		if b.Gain, b.Offset = b.Gain*gain, float64(b.Gain*offset)+b.Offset; !finite(b.Gain, b.Offset) {
+			b.Gain, b.Offset = 0, 0
+		}
+		k.Bands[i] = b
+	}
+	return k
+}
+
+// Computed returns the picture after operations that give n bands.
+func (k Picture) Computed(e Effect, n int) Picture {
+	switch {
+	case e == Mixes && n > 1 || n != len(k.Bands):
+		k.Bands = slices.Repeat([]Band{{From: mixed}}, n)
+	case e >= Maps:
+		k = k.Scaled(0, 0)
+	}
+	return k
+}
+
+// placed returns a picture of width × height pixels that lies on k as p says.
+func (k Picture) placed(p Placement, width, height int) Picture {
+	k.Resampled = k.Resampled || width*height != k.Width*k.Height
+	k.Shifted = k.Shifted || p != Placement{p[0], 0, 0, 0, p[4], 0}
+	k.Width, k.Height, k.Moved = width, height, true
+	return k
+}
+
+// inOrder reports whether each band is the stored one of its number. The last ones may be missing.
+func (k Picture) inOrder() bool {
+	for i, b := range k.Bands {
+		if b.From != i {
+			return false
+		}
+	}
+	return true
+}
+
+func (k Picture) sameBands() bool { return k.inOrder() && len(k.Bands) == k.StoredBands }
+
+func (k Picture) sameUnits() bool {
+	return !slices.ContainsFunc(k.Bands, func(b Band) bool { return !b.sameUnit() })
+}

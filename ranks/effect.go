@@ -1,0 +1,28 @@
+package ranks
+
+import (
+	"halorun/internal/codec/metadata"
+	"halorun/kernels"
+)
+
+// effectOf returns what a chain does to the samples of a picture, which may be grey. An operation that
+// is not listed keeps nothing that is known about bands.
+func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
+	effect := metadata.KeepsUnits
+	for _, call := range chain {
+		switch call.Def.Name {
+		case "affine", "border", "crop", "flip", "perspective", "pyrdown", "pyrup", "resize", "rotate", "thumbnail", "transpose", "trim",
+			"bilateral", "blur", "box", "close", "dilate", "erode", "median", "open":
+		case "autocontrast", "blackhat", "brightness-contrast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
+			"overlay", "posterize", "scharr", "sharpen", "sobel", "threshold", "tophat", "unsharp":
+			effect = metadata.Maps
+		case "gray":
+			if !grey {
+				return metadata.Mixes
+			}
+		default:
+			return metadata.Mixes
+		}
+	}
+	return effect
+}

@@ -23,6 +23,7 @@ type jobView struct {
 type pictureView struct {
 	Number int         `json:"number"` // from 0, in the order of the request
 	Name   string      `json:"name"`
+	Upload string      `json:"upload,omitempty"`
 	State  store.State `json:"state"`
 	Error  string      `json:"error,omitempty"`
 	Bytes  int64       `json:"bytes,omitempty"` // of the result
@@ -60,7 +61,7 @@ func (s *Server) describe(j *store.Job) jobView {
 }
 
 func (s *Server) describePicture(job string, i int, p *store.Picture) pictureView {
-	v := pictureView{Number: i, Name: p.Name, State: p.State}
+	v := pictureView{Number: i, Name: p.Name, Upload: p.Upload, State: p.State}
 	if p.End != nil {
 		v.Error, v.Bytes = p.End.Error, p.End.Bytes
 		if p.State == store.Done {

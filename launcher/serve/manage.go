@@ -26,11 +26,20 @@ func (s *Server) getJob(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, s.describe(j))
 }
 
-// listJobs answers with all jobs of the client, without their pictures.
+// listJobs answers with all jobs of the client, or the latest ones, without their pictures.
 func (s *Server) listJobs(w http.ResponseWriter, r *http.Request) error {
+	all := s.Store.JobsOf(clientOf(r.Context()))
+	latest := all
+	if text := r.URL.Query().Get("limit"); text != "" {
+		limit, err := strconv.Atoi(text)
+		if err != nil || limit < 0 {
+			return problemf(http.StatusBadRequest, "parameter limit %.20q: use the number of jobs, such as 20", text)
+		}
+		latest = all[max(0, len(all)-limit):]
+	}
 	list := []jobView{}
 	orders := make(map[string]string) // reading an order takes longer than the rest, and most are equal
-	for _, j := range s.Store.JobsOf(clientOf(r.Context())) {
+	for _, j := range latest {
 		v, known := summarise(j), false
 		if v.Order, known = orders[string(j.Order)]; !known {
 			v.Order = storedQuery(j.Order)
@@ -38,7 +47,7 @@ func (s *Server) listJobs(w http.ResponseWriter, r *http.Request) error {
 		}
 		list = append(list, v)
 	}
-	return writeJSON(w, http.StatusOK, map[string]any{"jobs": list})
+	return writeJSON(w, http.StatusOK, map[string]any{"jobs": list, "total": len(all)})
 }
 
 // deleteJob cancels a job and deletes its pictures and results.
@@ -86,13 +95,16 @@ func (s *Server) donePicture(r *http.Request) (j *store.Job, i int, err error) {
 	return j, i, nil
 }
 
+// cancelled is the error of cancelled pictures. Clients recognise them by it.
+const cancelled = "cancelled"
+
 // cancelJob ends the waiting pictures of a job, and keeps its results.
 func (s *Server) cancelJob(w http.ResponseWriter, r *http.Request) error {
 	j, err := s.job(r)
 	if err != nil {
 		return err
 	}
-	if err := s.Store.Cancel(j.ID, store.End{Time: time.Now().UTC(), Error: "cancelled"}); err != nil {
+	if err := s.Store.Cancel(j.ID, store.End{Time: time.Now().UTC(), Error: cancelled}); err != nil {
 		return err
 	}
 	s.running.end(j.ID)

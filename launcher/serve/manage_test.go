@@ -4,7 +4,9 @@ import (
 	"archive/zip"
 	"bytes"
 	"context"
+	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -89,4 +91,24 @@ func TestDeletePicture(t *testing.T) {
 	}
 	s.do("DELETE", path+"/pictures/2", nil).want(t, 204)
 	s.do("GET", path, nil).want(t, 404)
+}
+
+// With a limit, the list is the end of the whole list.
+func TestListLatestJobs(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	for i := range 3 {
+		s.do("POST", "/v1/jobs", picture(t, i)).want(t, 202)
+	}
+	var all, some struct {
+		Jobs  []struct{ ID string }
+		Total int
+	}
+	s.do("GET", "/v1/jobs", nil).want(t, 200).json(t, &all)
+	for limit := range 5 {
+		s.do("GET", fmt.Sprint("/v1/jobs?limit=", limit), nil).want(t, 200).json(t, &some)
+		if some.Total != 3 || !slices.Equal(some.Jobs, all.Jobs[max(0, 3-limit):]) {
+			t.Errorf("limit %d: %v of %v", limit, some, all)
+		}
+	}
+	s.do("GET", "/v1/jobs?limit=-1", nil).want(t, 400)
 }

@@ -18,9 +18,10 @@ import (
 
 // received is a picture that a client has sent.
 type received struct {
-	name  string // as the client calls it
-	bytes int64
-	sum   []byte // SHA-256
+	name   string // as the client calls it
+	bytes  int64
+	sum    []byte // SHA-256
+	upload string // its ID, if the picture was one
 }
 
 // admitBody reserves what the body of a request takes until release is called, or returns a problem.

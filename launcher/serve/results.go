@@ -66,7 +66,7 @@ func (s *Server) sendAs(w http.ResponseWriter, r *http.Request, f *os.File, name
 		return err
 	}
 	w.Header().Set("Content-Type", cmp.Or(raster.Named(format).MediaType, "application/octet-stream"))
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": path.Base(name)}))
 	s.Limits.pace(w).writing(st.Size())
 	answer := &foreign{ResponseWriter: w}
 	http.ServeContent(answer, r, "", time.Time{}, f)

@@ -84,8 +84,10 @@ func (s *Server) system(w http.ResponseWriter, r *http.Request) error {
 	v.Recent = v.Recent[:min(maxRecent, len(v.Recent))]
 	for i := range v.Recent {
 		p := &v.Recent[i]
-		p.Name, p.Error = s.visible(client, p.Client, p.Name), s.visible(client, p.Client, p.Error)
-		p.Client = s.visible(client, p.Client, p.Client)
+		if p.Error != cancelled {
+			p.Error = s.visible(client, p.Client, p.Error)
+		}
+		p.Name, p.Client = s.visible(client, p.Client, p.Name), s.visible(client, p.Client, p.Client)
 	}
 	return writeJSON(w, http.StatusOK, v)
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 
@@ -22,8 +23,14 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	v := r.URL.Query()
+	maps.DeleteFunc(v, func(name string, _ []string) bool { return name != "page" && name != "bands" && name != "scale" })
+	o, err := parseOrder(v, s.Limits)
+	if err != nil {
+		return err
+	}
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey], raster.Options{})
+	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey], o.Read)
 }
 
 // resultThumbnail answers with a small copy of a result.

@@ -24,9 +24,10 @@ const uploadParam = "upload"
 
 const uploadsPath = "/v1/uploads"
 
-// Keys of an upload's metadata. The client chooses the name.
+// Keys of an upload's metadata. The client chooses the name, and a folder that becomes part of it.
 const (
 	nameKey    = "filename"
+	folderKey  = "folder"
 	ownerKey   = "owner"
 	createdKey = "created"
 )
@@ -52,7 +53,7 @@ func (s *Server) uploads() (http.Handler, error) {
 			c.ID = newID()
 			owner := clientOf(e.Context)
 			now := time.Now().UTC()
-			c.MetaData = handler.MetaData{nameKey: cleanName(e.Upload.MetaData[nameKey]), ownerKey: owner, createdKey: now.Format(time.RFC3339Nano)}
+			c.MetaData = handler.MetaData{nameKey: inFolder(e.Upload.MetaData[folderKey], e.Upload.MetaData[nameKey]), ownerKey: owner, createdKey: now.Format(time.RFC3339Nano)}
 			pictures, bytes := s.uploaded.usage(owner)
 			if err = s.room(e.Upload.Size); err == nil {
 				err = s.Limits.keep(s.Store, owner, pictures+1, bytes+e.Upload.Size)
@@ -201,7 +202,7 @@ func (s *Server) takeUpload(ctx context.Context, id, to string) (one received, e
 	defer f.Close()
 	sum := sha256.New()
 	_, err = io.Copy(sum, f)
-	return received{info.MetaData[nameKey], info.Size, sum.Sum(nil)}, err
+	return received{info.MetaData[nameKey], info.Size, sum.Sum(nil), id}, err
 }
 
 // expireUploads deletes uploads to which nothing was added since the given time.

@@ -6,10 +6,30 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"halorun/launcher/serve/store"
 )
+
+// inFolder returns a clean name after the folders that a client has given it. The path cannot leave the
+// place where a ZIP is unpacked. One that is too long loses its outer folders.
+func inFolder(folder, name string) string {
+	name = cleanName(name)
+	for _, part := range slices.Backward(strings.FieldsFunc(folder, func(r rune) bool { return r == '/' || r == '\\' })) {
+		if strings.Trim(part, ". ") == "" { // Windows ignores spaces at the end
+			continue
+		}
+		if part = strings.ReplaceAll(part, ":", "_"); part != "_" { // C: is a drive
+			part = cleanName(part)
+		}
+		if len(part)+1+len(name) > store.MaxName {
+			break
+		}
+		name = part + "/" + name
+	}
+	return name
+}
 
 // newName returns a name that is not among names, and adds it. A second name.png becomes name-N.png.
 func newName(name string, n int, names map[string]bool) string {
@@ -32,6 +52,11 @@ func (s *Server) zip(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Cache-Control", "no-store")
 	z := zip.NewWriter(w)
 	names := make(map[string]bool)
+	for _, p := range j.Pictures { // no file may have the name of a folder
+		for dir := path.Dir(p.Name); dir != path.Dir(dir); dir = path.Dir(dir) {
+			names[strings.ToLower(dir)] = true
+		}
+	}
 	for i := range j.Pictures {
 		if j.Pictures[i].State != store.Done {
 			continue

@@ -7,43 +7,43 @@ import { steps } from "./steps.js";
 // quoted returns text as a shell reads it.
 const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-// commands returns the command line and the curl call for a picture with the given name.
-function commands(name, tokens) {
+// commands returns the command line and the curl call for a picture.
+function commands({ name, reading }, tokens) {
   const format = output.format || (name.match(/\.(\w+)$/)?.[1] ?? "png");
   return {
-    "Command line": commandLine(name.startsWith("-") ? `./${name}` : name, format),
-    "From a program, over HTTP": curl(name, format, tokens),
+    "Command line": commandLine({ name: name.startsWith("-") ? `./${name}` : name, reading }, format),
+    "From a program, over HTTP": curl({ name, reading }, format, tokens),
   };
 }
 
 // suitable returns the parameters that matter for a picture. A JPEG has no transparent parts.
-const suitable = (name, contentOf) =>
-  parameters(contentOf).filter(([key]) => !/\.jpe?g$/i.test(name) || !["keep-alpha", "background"].includes(key));
+const suitable = (picture, contentOf) =>
+  parameters(picture, contentOf).filter(([key]) => !/\.jpe?g$/i.test(picture.name) || !["keep-alpha", "background"].includes(key));
 
-function commandLine(name, format) {
-  const all = suitable(name, (file) => `@${file}`);
-  const flags = all.filter(([key]) => ["quality", "keep-alpha", "background"].includes(key)).map(([key, value]) => (value === "true" ? `--${key}` : `--${key} ${value}`));
+function commandLine(picture, format) {
+  const all = suitable(picture, (file) => `@${file}`);
+  const flags = all.filter(([key]) => !["op", "format"].includes(key)).map(([key, value]) => (value === "true" ? `--${key}` : `--${key}=${quoted(value)}`));
   const ops = all.filter(([key]) => key === "op").map(([, op]) => quoted(op));
-  return ["halorun run", ...flags, quoted(name), `result.${format}`, ...ops].join(" ");
+  return ["halorun run", ...flags, quoted(picture.name), `result.${format}`, ...ops].join(" ");
 }
 
 // curl sends a form, because a file in an operation may be too long for an argument.
-function curl(name, format, tokens) {
+function curl(picture, format, tokens) {
   const token = tokens ? ["-H 'Authorization: Bearer TOKEN'"] : [];
   const files = steps.flatMap((step) => Object.values(step.files ?? {}));
-  const form = suitable(name, () => "\0").map(([key, value]) => {
+  const form = suitable(picture, () => "\0").map(([key, value]) => {
     const parts = value.split("\0");
     if (parts.length === 1) return `--form-string ${quoted(`${key}=${value}`)}`;
     const texts = parts.map((text) => `printf %s ${quoted(text)}`);
     const content = texts.reduce((before, text) => `${before}; base64 < ${quoted(files.shift())}; ${text}`);
     return `-F ${key}='<'<((${content}) | tr -d '\\n')`;
   });
-  const picture = `-F ${quoted(`picture=@"${name.replaceAll(/["\\]/g, "\\$&")}"`)}`;
-  return ["curl -f", ...token, ...form, picture, quoted(new URL("v1/convert", document.baseURI).href), `> result.${format}`].join(" ");
+  const file = `-F ${quoted(`picture=@"${picture.name.replaceAll(/["\\]/g, "\\$&")}"`)}`;
+  return ["curl -f", ...token, ...form, file, quoted(new URL("v1/convert", document.baseURI).href), `> result.${format}`].join(" ");
 }
 
-export function showCommands(parent, name, tokens) {
-  parent.replaceChildren(...Object.entries(commands(name, tokens)).flatMap(([title, text]) => [
+export function showCommands(parent, picture, tokens) {
+  parent.replaceChildren(...Object.entries(commands(picture, tokens)).flatMap(([title, text]) => [
     element("h3", {}, title),
     element("pre", { tabindex: 0 }, element("code", {}, text)),
     element("button", {

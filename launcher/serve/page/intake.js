@@ -2,6 +2,11 @@
 import { element } from "./dom.js";
 import { kinds } from "./formats.js";
 
+const droppedPaths = new WeakMap(); // by file
+
+// pathOf returns the name of a file with its folders, from the one that the user has chosen.
+export const pathOf = (file) => droppedPaths.get(file) || file.webkitRelativePath || file.name;
+
 // choices returns buttons that let the user choose files. pictures and folder are the texts of two of
 // them.
 export function choices(take, pictures, folder) {
@@ -54,7 +59,11 @@ async function dropped(transfer) {
 }
 
 async function filesIn(entry) {
-  if (entry.isFile) return [await new Promise((resolve, reject) => { entry.file(resolve, reject); })];
+  if (entry.isFile) {
+    const file = await new Promise((resolve, reject) => { entry.file(resolve, reject); });
+    droppedPaths.set(file, entry.fullPath.slice(1));
+    return [file];
+  }
   const reader = entry.createReader();
   const files = [];
   for (;;) { // a reader returns at most 100 entries at a time

@@ -1,10 +1,11 @@
 // One job: its progress, and the results of its pictures.
-import { getJSON, request } from "./api.js";
+import { getJSON, postJob, request } from "./api.js";
 import { element } from "./dom.js";
 import { attempt } from "./notices.js";
 import { known, labelsOf } from "./operations.js";
+import { removePosition } from "./order.js";
 import { Result } from "./result.js";
-import { count, timeText } from "./words.js";
+import { count, noticesText, stateOf, timeText } from "./words.js";
 
 const atFirst = 50; // results; a button shows the others
 const pause = 2000; // milliseconds before a new connection
@@ -23,15 +24,17 @@ export class Job {
     this.cancelButton = button("Cancel", () => this.cancel());
     this.deleteButton = button("Delete all", () => this.delete());
     this.moreButton = button("Show all", () => this.showAll());
+    this.positions = element("span");
+    this.offer = element("p", { class: "notes", hidden: true }, this.positions, button("Remove the position", () => this.removePosition()));
     this.list = element("ul", { class: "items" });
     this.element = element("article", { class: "job" },
       element("h2", {}, title), element("p", { class: "hint" }, timeText(created), ", ", this.text), this.bar,
-      element("div", { class: "choices" }, this.archive, this.cancelButton, this.deleteButton), this.list, this.moreButton);
+      element("div", { class: "choices" }, this.archive, this.cancelButton, this.deleteButton), this.offer, this.list, this.moreButton);
   }
 
   async load() {
     this.take(await getJSON(this.path));
-    if (!this.state.finished) this.follow();
+    if (!this.state.finished && this.element.isConnected) this.follow();
   }
 
   // take shows the job's state.
@@ -61,11 +64,15 @@ export class Job {
 
   update() {
     const { pictures, finished } = this.state;
-    const by = (state) => pictures.filter((p) => p.state === state).length;
-    const [done, failed] = [by("done"), by("failed")];
-    this.text.textContent = stateText(done, failed, pictures.length);
+    const by = (state) => pictures.filter((p) => stateOf(p) === state).length;
+    const done = by("done");
+    const noted = pictures.filter((p) => noticesText(p.notices, p.name).length > 0).length;
+    this.text.textContent = stateText(done, pictures.length, { failed: by("failed"), cancelled: by("cancelled"), "with notices": noted });
+    const placed = pictures.filter((p) => p.has_position).length;
+    this.positions.textContent = `${count(placed, "result holds", "results hold")} a position (GPS). Removing it replaces these results and ends their links. `;
+    this.offer.hidden = placed === 0 || !finished;
     this.bar.max = pictures.length;
-    this.bar.value = [...this.parts.values()].reduce((sum, part) => sum + part, done + failed);
+    this.bar.value = [...this.parts.values()].reduce((sum, part) => sum + part, pictures.length - by("waiting"));
     this.bar.hidden = this.cancelButton.hidden = finished;
     this.deleteButton.hidden = !finished;
     this.archive.hidden = done < 2 || !finished;
@@ -79,7 +86,7 @@ export class Job {
     this.socket.onmessage = ({ data }) => this.hear(JSON.parse(data));
     this.socket.onclose = () => {
       this.socket = undefined;
-      if (!this.state.finished) setTimeout(() => attempt(() => this.load()), pause);
+      if (!this.state.finished && this.element.isConnected) setTimeout(() => attempt(() => this.load()), pause);
     };
   }
 
@@ -100,7 +107,7 @@ export class Job {
   remove(number) {
     this.results.delete(number);
     this.state.pictures = this.state.pictures.filter((p) => p.number !== number);
-    if (this.state.pictures.length === 0) this.gone();
+    if (this.state.pictures.length === 0) this.deleted();
     else this.update();
   }
 
@@ -111,20 +118,31 @@ export class Job {
   async delete() {
     if (this.results.size > 1 && !confirm("Delete all results of this list?")) return;
     await request("DELETE", this.path);
-    this.gone();
+    this.deleted();
   }
 
-  gone() {
-    this.state.finished = true; // ends follow
-    this.element.remove();
+  // removePosition replaces the job. It starts from the uploads, so that nothing is compressed twice.
+  async removePosition() {
+    removePosition();
+    const order = new URLSearchParams(this.state.order);
+    order.set("strip", "gps");
+    const ids = this.state.pictures.filter((p) => p.state === "done").map((p) => p.upload);
+    const kept = new Set((await getJSON("v1/uploads")).uploads.map((u) => u.id));
+    if (!ids.every((id) => kept.has(id))) throw new Error("The server no longer has all originals. Add and convert them again: new results will hold no position.");
+    await postJob(order, ids);
+    await request("DELETE", this.path);
     this.deleted();
+  }
+
+  close() {
+    this.element.remove();
+    this.socket?.close();
   }
 }
 
-function stateText(done, failed, all) {
-  if (done === all) return "done";
-  if (failed === 0) return `${done} of ${all} done`;
-  return `${done} of ${all} done, ${failed} failed`;
+function stateText(done, all, others) {
+  const rest = Object.entries(others).filter(([, n]) => n > 0).map(([state, n]) => `${n} ${state}`);
+  return [done === all ? "done" : `${done} of ${all} done`, ...rest].join(", ");
 }
 
 // labelsOfOrder names the operations in the parameters of a job.

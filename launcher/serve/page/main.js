@@ -1,5 +1,5 @@
 // Starts the page and connects its parts.
-import { request } from "./api.js";
+import { postJob } from "./api.js";
 import { cards } from "./cards.js";
 import { showCommands } from "./commands.js";
 import { cropControls } from "./crop.js";
@@ -7,8 +7,8 @@ import { byId, element, later } from "./dom.js";
 import { choices, takeDropped } from "./intake.js";
 import { attempt } from "./notices.js";
 import { known, loadOperations } from "./operations.js";
-import { operationsText, output, parameters, showOutput } from "./order.js";
-import { current, loadPictures, onPictures, pictures, selected, take } from "./pictures.js";
+import { operationsText, output, parameters, showOutput, showReading } from "./order.js";
+import { current, loadPictures, onPictures, pictures, readings, selected, shareReading, take } from "./pictures.js";
 import { loadResults } from "./results.js";
 import { showSaved } from "./saved.js";
 import { logIn, session } from "./session.js";
@@ -35,11 +35,11 @@ function showSection() {
   refresh();
 }
 
-const keepOrder = later(500, () => attempt(() => keep("order", { steps, output })));
+const keepOrder = later(500, () => attempt(() => keep("order", { steps, output, readings: readings() })));
 
 function orderChanged() {
   preview(current);
-  showCommands(byId("commands").querySelector("div"), current?.name ?? "photo.jpg", session.tokens);
+  showCommands(byId("commands").querySelector("div"), current ?? { name: "photo.jpg", reading: {} }, session.tokens);
   keepOrder();
 }
 
@@ -51,24 +51,27 @@ function picturesChanged() {
     showSection();
   }
   showConvert();
+  showReading(current, shareReading);
   if (session.index) offerSimilar(current);
   orderChanged();
 }
 
+// The button stays the same element, because a field that loses the focus to it may change the pictures.
+const convertButton = element("button", { type: "button", class: "main", onclick: () => attempt(convert) });
+
 function showConvert() {
   const n = selected().length;
-  const text = n === 0 ? "Convert" : `Convert ${count(n, "picture")}`;
-  const button = element("button", { type: "button", class: "main", disabled: n === 0, onclick: () => attempt(convert) }, text);
-  byId("convert").replaceChildren(button);
+  convertButton.textContent = n === 0 ? "Convert" : `Convert ${count(n, "picture")}`;
+  convertButton.disabled = n === 0;
+  if (!convertButton.isConnected) byId("convert").append(convertButton);
 }
 
+// convert starts a job for each group of pictures that are read in the same way.
 async function convert() {
-  const form = new FormData();
-  for (const [name, value] of [...parameters(), ...selected().map((p) => ["upload", p.id])]) form.append(name, value);
-  // If the connection is lost, the same request may arrive twice.
-  const headers = { "Idempotency-Key": crypto.getRandomValues(new Uint32Array(4)).join("-") };
   try {
-    await request("POST", "v1/jobs", { body: form, headers });
+    for (const group of Map.groupBy(selected(), (p) => p.readingQuery).values()) {
+      await postJob(parameters(group[0]), group.map((p) => p.id));
+    }
   } catch (error) {
     if (error.status === 400) await loadPictures(); // one may be gone
     throw new Error(reason(error.message, ...operationsText()));

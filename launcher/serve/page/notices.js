@@ -1,5 +1,6 @@
 // Short messages, which screen readers read aloud.
 import { byId, element } from "./dom.js";
+import { reason } from "./words.js";
 
 const seconds = 8;
 
@@ -15,7 +16,7 @@ export async function attempt(action) {
   try {
     return await action();
   } catch (error) {
-    if (error.name !== "AbortError") notice(error.message);
+    if (error.name !== "AbortError") notice(reason(error.message));
     return undefined;
   }
 }

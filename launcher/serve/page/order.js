@@ -1,8 +1,9 @@
-// What the user orders: the steps, and the format, quality and size of the results.
-import { byId, element, newId } from "./dom.js";
+// What the user orders: how pictures are read, the steps, and the format, quality and size of the results.
+import { byId, element, fill, later, newId } from "./dom.js";
 import { steps } from "./steps.js";
 import { textOf } from "./operations.js";
 import { offered } from "./formats.js";
+import { labels } from "./words.js";
 
 const formats = Object.fromEntries([["", "As before"], ...offered.map((f) => [f.extensions[0], `${f.title}, ${f.purpose}`])]);
 const lossy = offered.filter((f) => f.quality).map((f) => `${f.title}s`).join(" and ");
@@ -12,7 +13,7 @@ const chosen = () => offered.find((f) => f.extensions[0] === output.format) ?? {
 
 const usualQuality = 95;
 
-export const output = { format: "", quality: usualQuality, side: "", alpha: true };
+export const output = { format: "", quality: usualQuality, side: "", alpha: true, srgb: false, strip: false };
 
 // operationsText returns the operations of the order as text, as textOf does. The size comes last.
 export function operationsText(contentOf) {
@@ -21,23 +22,30 @@ export function operationsText(contentOf) {
   return all;
 }
 
-// pixelParameters returns the parameters on which the pixels depend.
-export function pixelParameters(contentOf) {
-  return [...operationsText(contentOf).map((op) => ["op", op]), ...transparency()];
-}
-
 // transparency returns the parameters for transparent parts. Formats that cannot hold them get white.
 export function transparency() {
   const keep = output.alpha && chosen().alpha ? [["keep-alpha", "true"]] : [];
   return [...keep, ["background", "white"]];
 }
 
-// parameters returns the whole order.
-export function parameters(contentOf) {
-  const all = pixelParameters(contentOf);
+// parameters returns the whole order for a picture.
+export function parameters(picture, contentOf) {
+  const all = [...operationsText(contentOf).map((op) => ["op", op]), ...transparency(), ...Object.entries(picture.reading)];
+  if (output.srgb) all.push(["profile", "srgb"]);
+  if (output.strip) all.push(["strip", "gps"]);
   if (output.format) all.push(["format", output.format]);
   if (output.quality !== usualQuality && chosen().quality) all.push(["quality", String(output.quality)]);
   return all;
+}
+
+function control(label, make) {
+  const id = newId("output");
+  return element("div", { class: "control" }, element("label", { for: id }, label), ...make(id));
+}
+
+// removePosition orders results without a position from now on.
+export function removePosition() {
+  if (!output.strip) byId("strip").click();
 }
 
 // showOutput shows the controls for the results. changed is called after each change.
@@ -47,15 +55,13 @@ export function showOutput(changed) {
     for (const part of [quality, alpha]) part.hidden = !part.suits();
     changed();
   };
-  const control = (label, make) => {
-    const id = newId("output");
-    return element("div", { class: "control" }, element("label", { for: id }, label), ...make(id));
-  };
-  const format = control("Format", (id) => [element("select", { id, onchange: (e) => set("format", e.target.value) },
+  const toggle = (key, label) => element("label", { class: "control bool" },
+    element("input", { id: key, type: "checkbox", checked: output[key], onchange: (e) => set(key, e.target.checked) }), label);
+  const format = control(labels.format, (id) => [element("select", { id, onchange: (e) => set("format", e.target.value) },
     ...Object.entries(formats).map(([value, label]) => element("option", { value, selected: value === output.format }, label)))]);
   const number = element("output", {}, String(output.quality));
-  const quality = control(`Quality of ${lossy}`, (id) => [element("input", {
-    id, type: "range", min: 1, max: 100, value: output.quality,
+  const quality = control(labels.quality, (id) => [element("input", {
+    id, type: "range", min: 1, max: 100, value: output.quality, title: `Quality of ${lossy}`,
     oninput: (e) => {
       number.value = e.target.value;
       set("quality", Number(e.target.value));
@@ -66,8 +72,38 @@ export function showOutput(changed) {
     id, type: "number", min: 1, max: 100000, placeholder: "as before", value: output.side,
     oninput: (e) => { if (e.target.validity.valid) set("side", e.target.value); },
   }), element("span", {}, "pixels")]);
-  const alpha = control("Keep transparent parts", (id) => [element("input", { id, type: "checkbox", checked: output.alpha, onchange: (e) => set("alpha", e.target.checked) })]);
+  const alpha = toggle("alpha", labels["keep-alpha"]);
   alpha.suits = () => chosen().alpha;
   for (const part of [quality, alpha]) part.hidden = !part.suits();
-  byId("output").replaceChildren(format, quality, size, alpha);
+  fill(byId("output"), size, alpha, toggle("srgb", labels.profile), toggle("strip", labels.strip));
+  fill(byId("encoding"), format, quality);
+}
+
+const readingFields = {
+  page: { type: "number", min: 1, placeholder: "page or frame, from 1" },
+  bands: { type: "text", placeholder: "such as 1, or 4,3,2" },
+  scale: { type: "text", placeholder: "black,white such as 0,4095" },
+};
+
+let readingShown; // the picture
+
+// showReading shows the controls for reading a picture. They open if it cannot be read without them. share
+// gives their values to other pictures.
+export function showReading(picture, share) {
+  const box = byId("reading");
+  box.hidden = !picture;
+  if (!picture) return;
+  const names = Object.keys(readingFields);
+  if (picture !== readingShown) {
+    readingShown = picture;
+    box.open = box.classList.toggle("needed", names.some((name) => picture.reading[name]));
+    fill(box.querySelector("div"),
+      ...names.map((name) => control(labels[name], (id) => {
+        const apply = () => picture.read({ ...picture.reading, [name]: input.value.trim().replaceAll(/[\s,]+/g, ",") });
+        const input = element("input", { id, name, ...readingFields[name], value: picture.reading[name], oninput: later(500, apply), onchange: apply });
+        return [input];
+      })),
+      element("button", { type: "button", class: "link", onclick: share }, `Use for all ${picture.extension} pictures, not only this one`));
+  }
+  if (names.some((name) => picture.error?.includes(`“${labels[name]}”`))) box.open = box.classList.toggle("needed", true);
 }

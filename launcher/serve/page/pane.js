@@ -30,6 +30,7 @@ export class Pane {
         await this.fetch(path);
       } catch (error) {
         if (error instanceof Problem && error.retry > 0 && !this.next) {
+          this.shown = undefined;
           this.failed(error);
           await new Promise((resolve) => { setTimeout(resolve, error.retry * 1000); });
           this.next ??= path;
@@ -44,19 +45,23 @@ export class Pane {
   }
 
   async fetch(path) {
-    const answer = await ask(path, this.stop.signal);
+    const { signal } = this.stop;
+    const answer = await ask(path, signal);
     const numbers = (name) => (answer.headers.get(name) ?? "").split(/[x,]/).map(Number);
     const [width, height] = numbers("Halorun-Size");
     const image = element("img", { alt: this.image.alt, draggable: "false" });
     const url = URL.createObjectURL(await answer.blob());
     image.src = url;
     await image.decode().finally(() => URL.revokeObjectURL(url));
+    signal.throwIfAborted();
     this.image.replaceWith(image);
     this.image = image;
     this.area = numbers("Halorun-Area");
     this.shown = path;
     this.loaded({
       width, height, area: this.area, source: numbers("Halorun-Source"), exact: answer.headers.get("Halorun-Preview") === "exact",
+      outdated: (this.next ?? path) !== path, bytes: numbers("Halorun-Expected-Bytes")[0],
+      notices: JSON.parse(answer.headers.get("Halorun-Notices")), position: answer.headers.get("Halorun-Position") === "true",
     });
   }
 

@@ -1,12 +1,14 @@
 // One of the user's pictures: its upload, and its line in the list.
 import { request } from "./api.js";
 import { element } from "./dom.js";
+import { pathOf } from "./intake.js";
 import { send } from "./upload.js";
 import { reason, sizeText } from "./words.js";
 
 export class Picture {
-  // upload has the id, the name, the size in bytes, and how many of these the server has received. show and
-  // select are called when the user chooses the picture, or changes whether it is selected.
+  // upload has the id, the name, the size in bytes, and how many of these the server has received. Its
+  // reading has the parameters page, bands and scale, if they are set.
+  // show and select are called when the user chooses the picture, or changes whether it is selected.
   constructor(upload, { show, select }) {
     Object.assign(this, upload, { select });
     this.box = element("input", { type: "checkbox", checked: true, "aria-label": `Select ${this.name}`, onchange: select });
@@ -21,10 +23,30 @@ export class Picture {
   get complete() { return !this.file && this.received === this.bytes; }
   get selected() { return this.box.checked; }
   set selected(on) { this.box.checked = on; }
+  get extension() { return this.name.match(/\.\w+$/)?.[0].toLowerCase() ?? "such"; }
+  get readingQuery() { return String(new URLSearchParams(this.reading)); }
+
+  // setReading tries the picture with another page, bands or scale.
+  setReading(reading) {
+    const before = this.readingQuery;
+    this.reading = Object.fromEntries(Object.entries(reading).filter(([, value]) => value).sort());
+    if (!this.complete || this.readingQuery === before) return;
+    if (this.error) this.selected = true; // explain has left it out
+    delete this.error;
+    this.button.querySelector("img").remove();
+    this.update();
+  }
+
+  // read is like setReading, and tells the list.
+  read(reading) {
+    this.setReading(reading);
+    this.select();
+  }
 
   // continues reports whether the file may be the one whose upload was interrupted. send compares the bytes.
   continues(file) {
-    return !this.complete && !this.file && this.name === file.name && this.bytes === file.size;
+    const named = this.name === file.name || `/${this.name}`.endsWith(`/${pathOf(file)}`);
+    return !this.complete && !this.file && named && this.bytes === file.size;
   }
 
   // send uploads the file. It returns when the server has all of it, or the upload has failed.
@@ -37,7 +59,7 @@ export class Picture {
         this.receive(received ?? this.received);
       }, this.stop.signal);
     } catch (error) {
-      if (error.name !== "AbortError") this.error = error.message;
+      if (error.name !== "AbortError") this.error = reason(error.message);
     }
     delete this.file;
     delete this.paused;
@@ -65,12 +87,13 @@ export class Picture {
   }
 
   update() {
-    this.label.textContent = this.name;
+    this.label.textContent = this.name.split("/").pop();
+    this.button.title = this.name;
     this.button.disabled = !this.complete;
     this.text.classList.toggle("error", Boolean(this.error));
     this.text.textContent = this.stateText();
     if (this.complete && !this.button.querySelector("img")) {
-      const src = `v1/uploads/${this.id}/thumbnail`;
+      const src = `v1/uploads/${this.id}/thumbnail?${this.readingQuery}`;
       this.button.prepend(element("img", { src, alt: "", loading: "lazy", width: 48, height: 48, onerror: (e) => this.explain(e.target) }));
     }
   }
@@ -80,6 +103,7 @@ export class Picture {
     try {
       await request("GET", image.src);
     } catch (error) {
+      if (!image.isConnected) return; // the reading has changed
       if (error.retry > 0) {
         setTimeout(() => { image.src = image.src; }, error.retry * 1000); // loads it again
         return;
@@ -94,7 +118,7 @@ export class Picture {
 
   stateText() {
     if (this.error) return this.error;
-    if (this.complete) return sizeText(this.bytes);
+    if (this.complete) return [sizeText(this.bytes), ...this.name.split("/").slice(-2, -1)].join(", in ");
     const share = `${Math.floor(100 * this.received / this.bytes)} %`;
     if (this.paused) return `${share}, waiting for the connection`;
     return this.file ? share : `${share}; choose the file again to continue`;

@@ -2,8 +2,11 @@
 import { getJSON } from "./api.js";
 import { byId, element, fill } from "./dom.js";
 import { isPicture } from "./formats.js";
+import { pathOf } from "./intake.js";
 import { attempt, notice } from "./notices.js";
 import { Picture } from "./picture.js";
+import { setting } from "./settings.js";
+import { count } from "./words.js";
 
 export const pictures = [];
 export let current;
@@ -14,6 +17,17 @@ let changed = () => {};
 export const onPictures = (f) => { changed = f; };
 
 export const selected = () => pictures.filter((p) => p.selected && p.complete);
+
+// readings returns the page, bands and scale of the pictures that have any, by ID.
+export const readings = () => Object.fromEntries(pictures.filter((p) => p.readingQuery).map((p) => [p.id, p.reading]));
+
+// shareReading reads all pictures with the extension of the current one in the same way.
+export function shareReading() {
+  const alike = pictures.filter((p) => p.extension === current.extension);
+  for (const p of alike) p.setReading(current.reading);
+  update();
+  notice(`Used for ${count(alike.length, "picture")}.`);
+}
 
 const all = element("input", { type: "checkbox", onchange: () => {
   for (const p of pictures) p.selected = all.checked;
@@ -38,7 +52,7 @@ export async function loadPictures() {
 }
 
 function add(upload) {
-  const p = new Picture(upload, { show, select: update });
+  const p = new Picture({ ...upload, reading: setting("order")?.readings?.[upload.id] ?? {} }, { show, select: update });
   pictures.push(p);
   byId("uploads").append(p.element);
   return p;
@@ -86,7 +100,7 @@ export function take(files) {
   const suitable = files.filter(isPicture);
   if (suitable.length < files.length) notice(`Left out, because they are not pictures: ${files.length - suitable.length}`);
   for (const file of suitable) {
-    const p = pictures.find((one) => one.continues(file)) ?? add({ name: file.name, bytes: file.size, received: 0 });
+    const p = pictures.find((one) => one.continues(file)) ?? add({ name: pathOf(file), bytes: file.size, received: 0 });
     p.file = file;
     p.update();
     waiting.push(p);

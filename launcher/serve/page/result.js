@@ -3,7 +3,7 @@ import { request } from "./api.js";
 import { copy } from "./commands.js";
 import { element, fill } from "./dom.js";
 import { attempt, notice } from "./notices.js";
-import { reason, sizeText } from "./words.js";
+import { noticesText, reason, sizeText, stateOf } from "./words.js";
 
 export class Result {
   // job is the path of the job. deleted is called after the picture was deleted.
@@ -17,16 +17,18 @@ export class Result {
   update(picture) {
     this.picture = picture;
     const { name, state, result, link } = picture;
+    const notes = [...picture.has_position ? ["holds a position (GPS)"] : [], ...noticesText(picture.notices, name)];
     this.text = element("small", {}, this.stateText());
     const done = state === "done";
     const button = (text, label, act) => element("button", { type: "button", "aria-label": `${label}: ${name}`, onclick: () => attempt(act) }, text);
-    this.element.className = state;
+    this.element.className = stateOf(picture);
     fill(this.element,
       done && element("img", { src: `${this.path}/thumbnail`, alt: "", loading: "lazy", width: 64, height: 48 }),
       element("span", { class: "name" }, name), this.text,
       done && element("a", { class: "button", href: result, download: "", "aria-label": `Download ${name}` }, "Download"),
       done && button(link ? "End the link" : "Copy a link", link ? "End the link" : "Copy a link for others", () => this.toggleLink()),
-      state !== "waiting" && button("Delete", "Delete", () => this.delete()));
+      state !== "waiting" && button("Delete", "Delete", () => this.delete()),
+      ...notes.map((text) => element("p", { class: "notes" }, text)));
   }
 
   // progress shows which part of the picture is done, from 0 to 1.
@@ -35,9 +37,10 @@ export class Result {
   }
 
   stateText() {
-    const { name, state, bytes, error } = this.picture;
+    const { name, bytes, error } = this.picture;
+    const state = stateOf(this.picture);
     if (state === "failed") return reason(error, name);
-    return state === "done" ? sizeText(bytes) : "waiting";
+    return state === "done" ? sizeText(bytes) : state;
   }
 
   get path() { return `${this.job}/pictures/${this.picture.number}`; }
@@ -50,7 +53,8 @@ export class Result {
       notice("The link is closed.");
     } else {
       ({ link } = await (await request("POST", `${this.path}/link`)).json());
-      notice(`Everybody who has this link can open the picture. ${await copy(new URL(link, document.baseURI).href)}`);
+      const position = this.picture.has_position ? " and read its position (GPS)" : "";
+      notice(`Everybody who has this link can open the picture${position}. ${await copy(new URL(link, document.baseURI).href)}`);
     }
     this.update({ ...this.picture, link });
     this.element.querySelector("button").focus();

@@ -1,7 +1,7 @@
 // What the server does at present.
 import { getJSON } from "./api.js";
 import { byId, element } from "./dom.js";
-import { count, timeText } from "./words.js";
+import { count, reason, stateOf, timeText } from "./words.js";
 
 const pause = 2000; // milliseconds between updates
 let timer;
@@ -22,6 +22,7 @@ const table = (caption, head, rows) => element("div", { class: "table", tabindex
     element("tbody", {}, ...rows.map((cells) => element("tr", {}, ...cells.map((text) => element("td", {}, text)))))));
 
 const nameOf = (p) => p.name || "another user's picture";
+const endOf = (p) => (stateOf(p) === "failed" && p.error ? `failed: ${reason(p.error, p.name)}` : stateOf(p));
 
 const states = { arriving: "arriving: getting ready", draining: "draining: handing over its work", idle: "idle: connected, but not in use" };
 const mostGone = 10; // a server that grows and shrinks collects many
@@ -47,6 +48,6 @@ function show({ hosts, ranks, waiting, servers, recent }) {
     table("Servers", ["Machine", "Role", "Since"], servers.map((s) => [
       `${s.host} (${s.pid})`, { active: "answers requests", standby: "takes over if the other one ends" }[s.role], timeText(s.since),
     ])),
-    table("Latest pictures", ["Picture", "State", "Time"], recent.map((p) => [nameOf(p), p.error ? `failed: ${p.error}` : p.state, timeText(p.time)])));
+    table("Latest pictures", ["Picture", "State", "Time"], recent.map((p) => [nameOf(p), endOf(p), timeText(p.time)])));
   byId("status").children[focused]?.focus();
 }

@@ -1,5 +1,6 @@
 // Uploads of files in parts (tus 1.0). A lost connection only pauses an upload.
 import { getJSON, isOutage, request } from "./api.js";
+import { pathOf } from "./intake.js";
 
 const version = { "Tus-Resumable": "1.0.0" };
 const pauses = [1, 2, 4, 8, 15]; // seconds before new attempts
@@ -8,8 +9,9 @@ const base64 = (text) => btoa(String.fromCharCode(...new TextEncoder().encode(te
 
 // create announces a file, and returns the ID of its upload.
 async function create(file) {
+  const folder = pathOf(file).slice(0, -file.name.length);
   const answer = await request("POST", "v1/uploads", {
-    headers: { ...version, "Upload-Length": file.size, "Upload-Metadata": `filename ${base64(file.name)}` },
+    headers: { ...version, "Upload-Length": file.size, "Upload-Metadata": `filename ${base64(file.name)},folder ${base64(folder)}` },
   });
   return answer.headers.get("Location").split("/").pop();
 }
@@ -27,6 +29,7 @@ export async function send(upload, file, progress, signal) {
       const from = Number(head.headers.get("Upload-Offset"));
       if (!await matches(path, file, same, from, signal)) {
         delete upload.id; // that upload stays for its own file
+        upload.name = pathOf(file);
         same = 0;
         progress(0, false);
         continue;

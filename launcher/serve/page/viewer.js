@@ -1,14 +1,16 @@
 // The preview: the picture before and after the steps, with zoom.
-import { byId, element } from "./dom.js";
-import { operationsText, pixelParameters, transparency } from "./order.js";
+import { byId, element, fill } from "./dom.js";
+import { operationsText, parameters, removePosition, transparency } from "./order.js";
 import { Pane } from "./pane.js";
-import { reason } from "./words.js";
+import { noticesText, reason, sizeText } from "./words.js";
 
 const views = { divider: "Divider", side: "Side by side", after: "Result only" };
 const zoomStep = 1.25;
 const closest = 16;
+const preparing = "Preparing the preview …";
 
 let picture;
+let order; // the parameters of the latest request, without those of the view
 let size; // of the result
 let view = "divider";
 let fitted = true;
@@ -23,6 +25,7 @@ const after = new Pane("After", afterLoaded, showError);
 const divider = element("input", { type: "range", class: "divider", min: 0, max: 100, step: 0.5, value: 50, "aria-label": "Divider between before and after", oninput: cut });
 const stage = element("div", { class: "stage", tabindex: 0, role: "group", "aria-label": "Picture; arrow keys move it, plus and minus zoom" }, after.element, before.element, divider);
 const state = element("p", { class: "state", role: "status" });
+const notes = element("ul", { class: "notes", tabindex: 0, "aria-label": "Notices about the result" });
 const percent = element("span", { class: "percent" });
 
 export function showViewer() {
@@ -34,7 +37,7 @@ export function showViewer() {
       element("div", { class: "zoom" },
         button("−", "Zoom out", () => zoomBy(1 / zoomStep)), percent, button("+", "Zoom in", () => zoomBy(zoomStep)),
         button("Fit", "Fit: show the whole picture", fit), button("1:1", "1:1, show every pixel", () => zoomTo(1 / devicePixelRatio)))),
-    stage, state);
+    stage, state, notes);
   setView(view);
   listen();
   new ResizeObserver(() => { if (picture) refresh(); }).observe(stage);
@@ -44,9 +47,10 @@ export function showViewer() {
 export function preview(p) {
   if (p?.id !== picture?.id) {
     for (const pane of [before, after]) pane.clear();
-    size = sourceShown = undefined;
+    size = sourceShown = order = undefined;
+    describe({});
     fitted = true;
-    state.textContent = p ? "Preparing the preview …" : "";
+    state.textContent = "";
   }
   picture = p;
   if (p) refresh();
@@ -55,7 +59,9 @@ export function preview(p) {
 // refresh asks for the part that is visible.
 export function refresh() {
   if (!picture || stage.clientWidth === 0) return;
-  const query = new URLSearchParams(pixelParameters());
+  const query = new URLSearchParams(parameters(picture));
+  if (order !== String(query)) state.textContent = preparing;
+  order = String(query);
   const { clientWidth: width, clientHeight: height } = after.element;
   if (size && !fitted) {
     query.set("area", visible(width, height).join());
@@ -85,17 +91,33 @@ function afterLoaded(image) {
   }
   part = image.source;
   if (fitted) fitNow();
-  state.textContent = image.exact ? "Exactly as the result will be." : zoom * devicePixelRatio < 1
-    ? "Approximate, from a smaller copy. 1:1 shows the exact pixels." : "Approximate. The result will be exact.";
+  state.textContent = accuracy(image);
+  describe(image);
   showBefore(image);
   placeAll();
+}
+
+function accuracy({ exact, outdated }) {
+  if (outdated) return preparing;
+  if (exact) return "Exactly as the result will be.";
+  return zoom * devicePixelRatio < 1 ? "Approximate. 1:1 is closer to the result." : "Approximate. The result may differ in details.";
+}
+
+// describe shows what the server knows about the whole result.
+function describe({ width, height, bytes, notices, position }) {
+  byId("expected").textContent = [width && `${width} × ${height} pixels`, bytes && `about ${sizeText(bytes)}`].filter(Boolean).join(", ");
+  fill(notes,
+    position && element("li", {}, "The result holds a position (GPS). ",
+      element("button", { type: "button", class: "link", onclick: removePosition }, "Remove it")),
+    ...noticesText(notices, picture?.name).map((text) => element("li", {}, text)));
 }
 
 // showBefore asks for the part of the input from which the image was made.
 function showBefore({ source, area }) {
   if (view === "after") return;
   const share = area[2] / source[2];
-  const query = new URLSearchParams([["area", source.join()], ["zoom", zoom * devicePixelRatio * share], ...transparency()]);
+  const query = new URLSearchParams([["area", source.join()], ["zoom", zoom * devicePixelRatio * share],
+    ["format", "png"], ...transparency(), ...Object.entries(picture.reading)]); // PNG loses nothing
   if (sourceShown?.query === String(query)) return;
   sourceShown = { query: String(query), source, area };
   before.ask(`v1/uploads/${picture.id}/preview?${query}`);
@@ -118,7 +140,8 @@ function onResult([left, top, width, height]) {
 }
 
 function showError(error) {
-  state.textContent = error.retry > 0 ? "Preparing the preview …" : reason(error.message, picture.name, ...operationsText());
+  if (!(error.retry > 0)) describe({});
+  state.textContent = error.retry > 0 ? preparing : reason(error.message, picture.name, ...operationsText());
 }
 
 function setView(value) {

@@ -1,4 +1,4 @@
-// Numbers and times as people write them.
+// Numbers, times and messages as people write them.
 
 const units = ["bytes", "kB", "MB", "GB", "TB"];
 
@@ -10,12 +10,38 @@ export function sizeText(bytes) {
 
 export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n === 1 ? one : many}`;
 
-// reason returns an error of the server in short: without the name of the picture or operation, which the
-// user sees, and without advice for the command line.
-export function reason(error, ...names) {
-  const name = names.find((n) => error.startsWith(`${n}: `));
-  return (name ? error.slice(name.length + 2) : error).split("; ")[0];
+// labels has the names of the page's controls, by the parameter that they set.
+export const labels = {
+  format: "Format", quality: "Quality", page: "Page", bands: "Bands", scale: "Scale",
+  "keep-alpha": "Keep transparent parts", profile: "Convert colours to sRGB", strip: "Remove the position (GPS)",
+};
+
+const parameter = /(?:\b(?:option|parameter) |(?<!\S)--)([a-z][a-z-]*)(?:=(\w*(?:[-,.]+\w+)*))?/g;
+const elsewhere = /\b(?:halorun|vips|gdal\w+|pnmtopnm|ffmpeg)\b|(?<!\S)'[a-z]|\/v1\/|@FILE|page=all/;
+
+// possible reports whether advice can be followed on the page.
+const possible = (advice) => !elsewhere.test(advice) && [...advice.matchAll(parameter)].every(([, name]) => labels[name]);
+
+function control(text, name, value) {
+  if (!labels[name]) return text;
+  return ["page", "bands", "scale"].includes(name) && value && value !== "N" ? `“${labels[name]}” ${value}` : `“${labels[name]}”`;
 }
+
+// reason returns a message of the server in the words of the page. It leaves out the name of the picture or
+// operation, which the user sees, and advice for other clients.
+export function reason(message, ...names) {
+  const name = names.find((n) => message.startsWith(`${n}: `));
+  const [fact, ...advice] = (name ? message.slice(name.length + 2) : message)
+    .replaceAll(/; [^;()]*(?=\))/g, (inBrackets) => (possible(inBrackets) ? inBrackets : "")).split("; ");
+  const useful = advice.map((text) => text.split(/(?=, (?:or|and) )/).filter(possible).join("").replace(/^, \w+ /, ""));
+  return [fact, ...useful].filter(Boolean).join("; ").replaceAll(parameter, control);
+}
+
+// noticesText returns notices as reason does, without those that only recommend a parameter that the page lacks.
+export const noticesText = (notices, name) => (notices ?? []).map((n) => reason(n, name)).filter((n) => n.search(parameter) !== 0);
+
+// stateOf returns the state of a picture. For the server, a cancelled picture is one that has failed.
+export const stateOf = ({ state, error }) => (error === "cancelled" ? "cancelled" : state);
 
 const time = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 

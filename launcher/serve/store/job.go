@@ -49,6 +49,8 @@ type Picture struct {
 	State State  `json:"state"`
 	End   *End   `json:"end,omitempty"`  // nil while the picture is waiting
 	Link  string `json:"link,omitempty"` // secret that opens the result without a token
+
+	Upload string `json:"upload,omitempty"` // ID of the upload that was the input
 }
 
 // become changes the picture to its next state. It reports false and changes nothing if the picture

@@ -1,0 +1,51 @@
+package serve
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/base64"
+	"io/fs"
+	"path"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"halorun/launcher/serve/store"
+)
+
+func TestZipKeepsFolders(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	query, content := "format=png", picture(t, 1)
+	for _, folder := range []string{"", "a.png", "trips/2023/", "trips/2024", "../trips/2024"} {
+		a := s.do("POST", "/v1/uploads", content, "Tus-Resumable", tusVersion, "Upload-Length", strconv.Itoa(len(content)),
+			"Content-Type", "application/offset+octet-stream", "Upload-Metadata", "filename YQ==,folder "+base64.StdEncoding.EncodeToString([]byte(folder)))
+		query += "&upload=" + path.Base(a.want(t, 201).Header.Get("Location"))
+	}
+	var j jobView
+	s.do("POST", "/v1/jobs?"+query, nil).want(t, 202).json(t, &j)
+	j = s.waitFor(j.ID)
+	b := s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200).body
+	z, err := zip.NewReader(bytes.NewReader(b), int64(len(b)))
+	if err == nil {
+		err = fstest.TestFS(z, "a-0.png", "a.png/a.png", "trips/2023/a.png", "trips/2024/a.png", "trips/2024/a-4.png")
+	}
+	if err != nil {
+		t.Error(err)
+	}
+	if got := s.do("GET", j.Pictures[2].Result, nil).Header.Get("Content-Disposition"); got != "attachment; filename=a.png" {
+		t.Errorf("a single download is %s", got)
+	}
+}
+
+func FuzzInFolder(f *testing.F) {
+	for _, folder := range []string{"", "a/b/", "/a//./../b", `C:\a\.. \b`, "\xff\x00", strings.Repeat("ä/", 200)} {
+		f.Add(folder, "a.png")
+	}
+	f.Fuzz(func(t *testing.T, folder, name string) {
+		got := inFolder(folder, name)
+		if !fs.ValidPath(got) || len(got) > store.MaxName || path.Base(got) != cleanName(name) || strings.ContainsAny(path.Dir(got), "\\:\x00") {
+			t.Errorf("%q in %q becomes %q", name, folder, got)
+		}
+	})
+}

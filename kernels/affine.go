@@ -25,6 +25,7 @@ var _ = register(Definition{
 		return nil
 	},
 	reduce: reduceMatrix,
+	fills:  func(Args) bool { return true },
 	Build: func(a Args, _ int) ([]Op, error) {
 		m := parseMatrix(a.Text("matrix"))
 		return warped(a.Text("value"), func(in Shape) (Placement, Shape) {

@@ -14,12 +14,23 @@ var _ = register(Definition{
 			Doc: "one colour, the edge's pixels, the picture mirrored with or without its edge (reflect-101), or the picture again"},
 		valueParam,
 	},
+	fills: func(a Args) bool {
+		return a.Text("type") == "constant" && max(a.side("top"), a.side("bottom"), a.side("left"), a.side("right")) > 0
+	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		return []Op{fitted{
 			bytes: framed(a, pixelOf[uint8], 1), words: framed(a, pixelOf[uint16], 2), floats: framed(a, pixelOf[float32], 4), alpha: framed(a, pixelWithAlpha, 1),
 		}}, nil
 	},
 })
+
+// side returns the width of one side of a border.
+func (a Args) side(name string) int {
+	if n := a.Int(name); n >= 0 {
+		return n
+	}
+	return a.Int("all")
+}
 
 // frame is the op that adds pixels around a picture. Added rows and columns are copies of the
 // picture's, or have one colour.
@@ -34,14 +45,8 @@ type frame struct {
 // returns the pixel of a colour.
 func framed(a Args, pixel func(colour string, bands int) ([]byte, error), size int) func(in Shape) ([]Op, error) {
 	return func(in Shape) ([]Op, error) {
-		side := func(name string) int {
-			if n := a.Int(name); n >= 0 {
-				return n
-			}
-			return a.Int("all")
-		}
-		f := &frame{in: in, top: side("top"), left: side("left")}
-		f.out = Shape{in.Width + f.left + side("right"), in.Height + f.top + side("bottom"), in.Channels}
+		f := &frame{in: in, top: a.side("top"), left: a.side("left")}
+		f.out = Shape{in.Width + f.left + a.side("right"), in.Height + f.top + a.side("bottom"), in.Channels}
 		if err := checkSize(f.out); err != nil {
 			return nil, err
 		}

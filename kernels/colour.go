@@ -38,14 +38,33 @@ func parseSamples(text string) (string, bool) {
 	return strings.Join(samples, ";"), len(samples) > 0
 }
 
-// pixelOf returns the pixel of a normalised colour for pictures with the given number of bands.
-// Grey pictures get the grey of a colour, and values outside the type's range its limits.
-func pixelOf[T sample](colour string, bands int) ([]byte, error) {
-	var samples []float64
+// numbersOf returns the samples of a normalised colour.
+func numbersOf(colour string) (samples []float64) {
 	for field := range strings.SplitSeq(colour, ";") {
 		v, _ := strconv.ParseFloat(field, 64)
 		samples = append(samples, v)
 	}
+	return samples
+}
+
+// filling returns the samples of the pixels that the call adds, or nil if it adds none.
+func (c Call) filling() []float64 {
+	if c.Def.fills == nil || !c.Def.fills(c.Args) {
+		return nil
+	}
+	return numbersOf(c.Args.Text(valueParam.Name))
+}
+
+// fillsInColour reports whether the call adds pixels that are not grey.
+func (c Call) fillsInColour() bool {
+	s := c.filling()
+	return len(s) >= 3 && (s[0] != s[1] || s[0] != s[2])
+}
+
+// pixelOf returns the pixel of a normalised colour for pictures with the given number of bands.
+// Grey pictures get the grey of a colour, and values outside the type's range its limits.
+func pixelOf[T sample](colour string, bands int) ([]byte, error) {
+	samples := numbersOf(colour)
 	switch {
 	case len(samples) == 3 && bands == 1:
 		samples = []float64{float64(samples[0]*0.299) + float64(samples[1]*0.587) + float64(samples[2]*0.114)}

@@ -1,6 +1,9 @@
 package kernels
 
-import "cmp"
+import (
+	"cmp"
+	"image"
+)
 
 // Definition describes an operation as users see it. Each operation registers its Definition in its
 // own file:
@@ -39,6 +42,8 @@ type Definition struct {
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths
 	// are divided before. It returns false if the copy needs no such operation. It may be nil.
 	reduce func(a Args, r reduction) bool
+	// fills reports whether the operation adds pixels of the colour in valueParam. It may be nil.
+	fills func(a Args) bool
 }
 
 // The groups of operations.
@@ -72,8 +77,9 @@ type Args map[string]value
 
 // value is the value of a parameter: a number or a text.
 type value struct {
-	number float64
-	text   string
+	number  float64
+	text    string
+	picture *image.NRGBA // replaces the picture in text; it must not be modified
 }
 
 // Float returns the value of a KindFloat parameter.

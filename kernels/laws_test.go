@@ -41,7 +41,7 @@ func drawOp(t *rapid.T, d Definition, s Shape) string {
 				rapid.Float64Range(max(p.Min, -300), min(p.Max, 600)), rapid.Float64Range(p.Min, p.Max),
 			).Draw(t, p.Name)
 		}
-		ps = append(ps, p.Name+"="+p.format(value{v, text}))
+		ps = append(ps, p.Name+"="+p.format(value{number: v, text: text}))
 	}
 	if len(ps) == 0 {
 		return d.Name

@@ -30,7 +30,7 @@ var _ = register(Definition{
 	},
 	reduce: reduceOverlay,
 	Build: func(a Args, _ int) ([]Op, error) {
-		over, err := decodeOverlay(a.Text("picture"))
+		over, err := overlayOf(a)
 		return []Op{fitted{bytes: laid[uint8](over, a), words: laid[uint16](over, a), floats: laid[float32](over, a), alpha: laidOnAlpha(over, a)}}, err
 	},
 })

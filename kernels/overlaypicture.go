@@ -11,6 +11,7 @@ import (
 	_ "image/png"
 	"strings"
 
+	"halorun/internal/codec/icc"
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/png"
 )
@@ -39,7 +40,7 @@ func normaliseOverlay(text string) (string, error) {
 // lack the file. It decodes the whole picture, so that a damaged file ends the job before it starts.
 func normaliseOverlayFile(b []byte) (string, error) {
 	text := base64.RawURLEncoding.EncodeToString(b)
-	_, err := decodeOverlay(text)
+	_, err := decodeOverlay(text, false)
 	return text, err
 }
 
@@ -55,7 +56,20 @@ func checkOverlay(b []byte) error {
 	return err
 }
 
-func decodeOverlay(text string) (*image.NRGBA, error) {
+// overlayOf returns the picture of an overlay, which must not be modified.
+func overlayOf(a Args) (*image.NRGBA, error) {
+	if ready := a["picture"].picture; ready != nil {
+		return ready, nil
+	}
+	over, err := decodeOverlay(a.Text("picture"), false)
+	if err != nil {
+		return nil, err
+	}
+	return over.NRGBA, nil
+}
+
+// decodeOverlay decodes a picture in base64. byProfile says whether CMYK is converted by its profile.
+func decodeOverlay(text string, byProfile bool) (*laidPicture, error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err == nil {
 		err = checkOverlay(b)
@@ -67,20 +81,21 @@ func decodeOverlay(text string) (*image.NRGBA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("damaged or unsupported picture: %w; save it again, as a PNG", err)
 	}
-	return upright(m, orientationOf(b, format)), nil
-}
-
-// orientationOf returns the EXIF orientation that the file would have as INPUT, 1 to 8.
-func orientationOf(b []byte, format string) int {
+	over, orientation := new(laidPicture), 1 // if only the standard library can read the file
 	src, size := bytes.NewReader(b), int64(len(b))
 	if format == "png" {
-		if m, err := png.Parse(src, size); err == nil {
-			return m.Orientation
+		if head, err := png.Parse(src, size); err == nil {
+			over.space, orientation = icc.SpaceOf(head.Meta), head.Orientation
 		}
-	} else if m, err := jpeg.Parse(src, size); err == nil {
-		return m.Orientation
+	} else if head, err := jpeg.Parse(src, size); err == nil {
+		over.space, orientation = icc.SpaceOf(head.Meta), head.Orientation
+		cmyk, ok := m.(*image.CMYK)
+		if inks := icc.NewInks(head.InkProfile); ok && byProfile && inks != nil {
+			m, over.space, over.converted = printed(cmyk, inks), icc.Space{}, true
+		}
 	}
-	return 1 // the standard library has decoded the pixels nevertheless
+	over.NRGBA = upright(m, orientation)
+	return over, nil
 }
 
 // upright returns the picture turned as its EXIF orientation says.

@@ -274,7 +274,7 @@ func formatNumber(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64)
 
 // byDefault returns the parameter's default value.
 func (p Param) byDefault() value {
-	v := value{p.Default, p.Text}
+	v := value{number: p.Default, text: p.Text}
 	if p.Kind == KindText {
 		var err error
 		if v.text, err = p.Normalise(p.Text); err != nil {
@@ -285,7 +285,7 @@ func (p Param) byDefault() value {
 }
 
 // DefaultText returns the default value as a user would type it.
-func (p Param) DefaultText() string { return p.format(value{p.Default, p.Text}) }
+func (p Param) DefaultText() string { return p.format(value{number: p.Default, text: p.Text}) }
 
 // Describe returns the allowed values of the parameter and its documentation.
 func (p Param) Describe() string {

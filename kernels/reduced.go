@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"image"
 	"image/png"
 	"maps"
 	"math"
@@ -117,7 +118,7 @@ func reduceMatrix(a Args, r reduction) bool {
 
 // reduceOverlay shrinks the picture that is laid over the other one.
 func reduceOverlay(a Args, r reduction) bool {
-	over, err := decodeOverlay(a.Text("picture"))
+	over, err := overlayOf(a)
 	if err != nil {
 		return true // Build has found it before
 	}
@@ -139,10 +140,9 @@ func reduceOverlay(a Args, r reduction) bool {
 	if err := newRunner(stages, 1).Run(dst, src); err != nil {
 		panic(err) // the rows are in memory
 	}
-	over.Rect.Max.X, over.Rect.Max.Y, over.Stride = out.Width, out.Height, out.RowBytes()
-	over.Pix = bytes.Join(dst, nil)
+	small := &image.NRGBA{Pix: bytes.Join(dst, nil), Stride: out.RowBytes(), Rect: image.Rect(0, 0, out.Width, out.Height)}
 	var b bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&b, over); err != nil {
+	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&b, small); err != nil {
 		panic(err) // a buffer accepts everything
 	}
 	a["picture"] = value{text: base64.RawURLEncoding.EncodeToString(b.Bytes())}

@@ -10,6 +10,7 @@ var _ = register(Definition{
 		{Name: "expand", Label: "Show the whole picture", Kind: KindBool, Doc: "enlarge the result so that it shows the whole picture"},
 		valueParam,
 	},
+	fills: func(a Args) bool { return math.Mod(a.Float("angle"), 90) != 0 },
 	Build: func(a Args, _ int) ([]Op, error) {
 		angle := a.Float("angle")
 		if quarters := angle / 90; quarters == math.Trunc(quarters) {

@@ -146,8 +146,9 @@ func (f File) write(ctx context.Context) (storage.Writer, error) {
 type Picture struct {
 	Input   raster.Info
 	Output  raster.Output
-	Ops     []string // normalised
-	Reduced bool     // a smaller copy of INPUT is decoded
+	Ops     []string       // normalised
+	Reduced bool           // a smaller copy of INPUT is decoded
+	Canvas  kernels.Canvas // to which Ops are adapted
 	stages  []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
@@ -229,11 +230,19 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.Channels}
 	full := in
 	full.Width, full.Height = info.FullSize()
-	build := func(chain kernels.Chain) ([]kernels.Stage, error) {
+	canvas := j.canvas(info)
+	var adapted kernels.Adaptation
+	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
 		if full != in {
 			chain = chain.Pinned(full)
 		}
-		return stagesFor(chain, in, info.Alpha)
+		if chain, adapted, err = chain.On(canvas); err != nil {
+			return nil, err
+		}
+		if stages, err = stagesFor(chain, in, info.Alpha); err == nil {
+			stages = canvas.Flattened(stages)
+		}
+		return stages, err
 	}
 	var chain kernels.Chain
 	var err error
@@ -267,8 +276,8 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if err != nil {
 		return nil, err
 	}
-	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha, scratch.In(j.Scratch)
-	p := &Picture{Input: info, Reduced: full != in, stages: stages, Reading: reading, Output: out}
+	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha && canvas.Background == nil, scratch.In(j.Scratch)
+	p := &Picture{Input: info, Reduced: full != in, Canvas: canvas, stages: stages, Reading: reading, Output: out}
 	if info.Alpha && j.isFeatureJob() {
 		p.Correct("ground of transparent pictures")
 	}
@@ -283,6 +292,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		p.narrowed = p.columns.Len() < in.Width
 	}
 	p.Input.Notices = append(slices.Clip(p.Input.Notices), p.Carry(info)...)
+	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.Strings(), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()
 }

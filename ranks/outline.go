@@ -67,6 +67,10 @@ func (p *Picture) stageOps() [][]string {
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
 	for _, op := range p.Ops {
 		chain, err := kernels.Parse([]string{op})
+		if err == nil {
+			colours := (shape.Channels - 1) | 1 // without alpha
+			chain, _, err = chain.On(kernels.Canvas{Colours: colours, KeepsGrey: p.Canvas.KeepsGrey})
+		}
 		if err != nil {
 			panic(err) // p.Ops are normalised
 		}

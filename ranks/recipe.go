@@ -178,6 +178,9 @@ func (r Recipe) Check() error {
 // needs only a small one.
 func (r Recipe) Reading() raster.Options {
 	o := r.Read.For(r.Format)
+	if r.flattensLast() {
+		o = o.WithAlpha()
+	}
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

@@ -18,7 +18,7 @@ func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, not
 		if remains == nil {
 			continue
 		}
-		before, err := Job{Recipe: Recipe{Ops: trimmed[:i], Format: "raw"}}.Describe(in.Info(), in.Reading())
+		before, err := Job{Recipe: Recipe{Ops: trimmed[:i], Format: "pam"}}.Describe(in.Info(), in.Reading())
 		if err != nil {
 			return nil, nil, err
 		}

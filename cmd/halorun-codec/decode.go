@@ -52,6 +52,11 @@ func decode(from, to *os.File, withAlpha bool) error {
 			for x := range m.Width {
 				copy(row[4*x:], rgb[3*x:][:3])
 				row[4*x+3] = grey[3*x+1]
+				if a := int(row[4*x+3]); m.Multiplied && a > 0 {
+					for i, v := range rgb[3*x:][:3] {
+						row[4*x+i] = byte(min((int(v)*255+a/2)/a, 255))
+					}
+				}
 			}
 		}
 		if _, err := w.Write(row); err != nil {

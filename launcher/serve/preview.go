@@ -58,7 +58,7 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 // picture for this.
 func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 	if len(light(u.chain)) < len(u.chain) {
-		chain, err := p.Trimmed(ctx, u.chain)
+		chain, err := p.Trimmed(ctx, u.chain, u.picture.Canvas)
 		if err != nil {
 			return unreadable(err)
 		}
@@ -83,7 +83,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if raster.Named(u.from).Reads.Opaque {
 		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
-	if !raster.HoldsAlpha(u.format) {
+	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
 		read.Alpha = ""
 	}
 	key := ranks.Recipe{Read: read}.Key(nil)
@@ -141,7 +141,7 @@ func (s *Server) size(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		defer done()
-		out, err := p.Result(r.Context(), u.chain)
+		out, err := p.Result(r.Context(), u.chain, u.picture.Canvas)
 		if err != nil {
 			return unreadable(err)
 		}
@@ -180,7 +180,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if err := u.settle(r.Context(), p); err != nil {
 		return err
 	}
-	view.Chain, view.Output = u.chain, u.picture.Output
+	view.Chain, view.Canvas, view.Output = u.chain, u.picture.Canvas, u.picture.Output
 	part, err := s.copies.Compute(r.Context(), p, view)
 	if err != nil {
 		return unreadable(err)

@@ -186,6 +186,7 @@ type shape struct {
 	width, height, channels, depth int
 	full                           [2]int
 	codec                          string
+	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
 
 	ops       string // apart from the key, since they may hold megabytes of an overlay
@@ -207,7 +208,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	info := in.Info()
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, codec: info.Codec, reading: in.Reading(),
-		ops: strings.Join(ops, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels,
+		ops: strings.Join(ops, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 	}
 	p.mu.Lock()
 	one := p.known[key]

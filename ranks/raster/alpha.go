@@ -34,9 +34,15 @@ func (o Options) For(format string) Options {
 	return o
 }
 
+// WithAlpha returns options that keep alpha even if the output's format cannot hold it.
+func (o Options) WithAlpha() Options {
+	o.flattensLast = true
+	return o
+}
+
 // alpha returns what becomes of alpha.
 func (o Options) alpha() alpha.Use {
-	if o.Alpha == AlphaKeep && (o.format == "" || HoldsAlpha(o.format)) {
+	if o.Alpha == AlphaKeep && (o.flattensLast || o.format == "" || HoldsAlpha(o.format)) {
 		return alpha.Use{Keep: true}
 	}
 	return alpha.Use{Background: o.Background}

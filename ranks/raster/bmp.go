@@ -66,6 +66,9 @@ func parseBMP(src *io.SectionReader, o Options) (*header, error) {
 	if err := m.parse(b); err != nil {
 		return nil, err
 	}
+	if err := m.readColours(src, b[14:][:binary.LittleEndian.Uint32(b[14:])], o); err != nil {
+		return nil, err
+	}
 	return m.header, m.access(src, o)
 }
 

@@ -62,6 +62,7 @@ type Encoding struct {
 	Code
 	Purpose      string // for the web page, which offers the formats that have one
 	Alpha        bool
+	OneBitAlpha  bool // a pixel is either transparent or opaque
 	Quality      bool // Output.Quality has an effect
 	Channels     int  // that every file has; 0: those of the picture
 	MaxSide      int  // 0: no limit

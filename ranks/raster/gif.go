@@ -15,8 +15,8 @@ var _ = register(Format{
 		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, pages: gifFrames,
 	},
 	Writes: Encoding{
-		Code:    Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole picture best"},
-		MaxSide: math.MaxUint16, encoder: newWholeEncoder,
+		Code:  Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole picture best"},
+		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, encoder: newWholeEncoder,
 		joiner: func(o Output, _ Encoder, to destination) joiner {
 			return gif.NewWriter(gif.Output{Width: o.Width, Height: o.Height, Channels: o.Channels}, to, o.Scratch)
 		},

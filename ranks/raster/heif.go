@@ -44,6 +44,9 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 		h.compression = "AV1"
 	}
 	h.Info = Info{Width: m.Width, Height: m.Height, Channels: 3, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta}
+	if m.AnimatedAlpha() {
+		h.Corrections = append(h.Corrections, "alpha of animated AVIF")
+	}
 	use := alpha.Use{}
 	if m.Alpha {
 		if use = o.alpha(); use.Drops() {
@@ -51,6 +54,9 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 		} else {
 			h.Alpha, h.Channels = use.Keep, use.Channels(3)
 		}
+	}
+	if m.Multiplied && !use.Drops() {
+		h.Corrections = append(h.Corrections, "premultiplied AVIF")
 	}
 	pixels := int64(m.Width) * int64(m.Height) * 4
 	least := codec.ProgramBytes + m.ModuleMemory()

@@ -41,6 +41,12 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 	}
 	h := &header{orientation: m.Orientation, damage: m.Damage}
 	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
+	if m.CMYK() {
+		m.Inks = h.inks(m.InkProfile, o)
+	}
+	if len(m.InkProfile) > 0 && !o.SRGB {
+		h.Notices = append(h.Notices, "ICC profile dropped: CMYK became RGB without it; option profile=srgb uses it")
+	}
 	if o.Shrink != nil {
 		// The limits apply to the full size, which determines how long decoding takes.
 		if err := h.check(src.Size(), o); err != nil {

@@ -53,7 +53,8 @@ type Options struct {
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
-	format string // of the output, if it is known; for notices about alpha
+	flattensLast bool   // the caller puts Background behind the result
+	format       string // of the output, if it is known; for notices about alpha
 }
 
 // Values of options. A third one of option strip is "true".

@@ -31,6 +31,7 @@ type Info struct {
 	Codec         string   // names the code that reads the file
 	Notices       []string // for the user: what was changed or dropped
 	Meta          metadata.Metadata
+	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
 
 	Corrections []string `json:",omitempty"` // of reading; see ranks.Revisions
@@ -153,6 +154,9 @@ func open(f storage.File, o Options) (*Reader, error) {
 		if r.colour, err = r.info.toSRGB(); err != nil {
 			return nil, err
 		}
+	}
+	if !r.info.srgb && len(h.Meta.ICC) <= metadata.MaxICC {
+		r.info.Space = icc.SpaceOf(h.Meta)
 	}
 	r.info.takeMeta(h.Meta, h.orientation, o)
 	r.info.followLevel(h, o)

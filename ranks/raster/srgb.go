@@ -6,28 +6,34 @@ import (
 	"halorun/internal/codec/icc"
 )
 
-// toSRGB returns the conversion of the picture's colours, or nil if there is nothing to convert. If a
-// file describes its colours in several ways, their priority is that of the PNG specification.
-func (in *Info) toSRGB() (c *icc.Conversion, err error) {
-	m := in.Meta
-	codes := m.ColourChunk("cICP")
-	coded, known := icc.FromCICP(codes)
+// toSRGB returns the conversion of the picture's colours, or nil if there is nothing to convert.
+func (in *Info) toSRGB() (*icc.Conversion, error) {
+	if in.srgb { // the decoder converts
+		return nil, nil
+	}
+	c, err := icc.SpaceOf(in.Meta).ToSRGB()
 	switch {
-	case known:
-		c = coded
-	case len(m.ICC) > 0:
-		if c, err = icc.New(m.ICC); errors.Is(err, icc.ErrSpace) {
-			in.Notices = append(in.Notices, "colours converted without their profile: "+err.Error()+"; 'vips icc_transform' uses it")
-			return nil, nil
-		}
-	case codes != nil:
-		in.Notices = append(in.Notices, "colours not converted to sRGB: cICP names HDR or unknown colours; ffmpeg converts them")
-	case m.ColourChunk("sRGB") != nil:
-	case m.IsAdobeRGB():
-		c = icc.FromAdobeRGB()
-	default:
-		c = icc.FromPNG(m.ColourChunk("gAMA"), m.ColourChunk("cHRM"))
+	case errors.Is(err, icc.ErrSpace):
+		in.Notices = append(in.Notices, "colours converted without their profile: "+err.Error()+"; 'vips icc_transform' uses it")
+	case errors.Is(err, icc.ErrCodes):
+		in.Notices = append(in.Notices, "colours not converted to sRGB: "+err.Error()+"; ffmpeg converts them")
+	case err != nil:
+		return nil, err
 	}
 	in.srgb = c != nil
-	return c, err
+	return c, nil
+}
+
+// inks returns the conversion for the decoder of a CMYK picture, or nil for the decoder's plain formula.
+func (in *Info) inks(profile []byte, o Options) icc.Inks {
+	if !o.SRGB {
+		return nil
+	}
+	inks := icc.NewInks(profile)
+	if in.srgb = inks != nil; in.srgb {
+		in.Corrections = append(in.Corrections, "profile of CMYK")
+	} else {
+		in.Notices = append(in.Notices, "colours are approximate: the CMYK picture has no usable ICC profile")
+	}
+	return inks
 }

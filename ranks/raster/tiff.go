@@ -52,6 +52,9 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	h := &header{orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
 	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
 	h.Corrections = append(h.Corrections, m.Corrections...)
+	if m.CMYK() {
+		m.SetInks(h.inks(m.Meta.ICC, o))
+	}
 	if m.Sparse() {
 		h.expansion = 0
 	}

@@ -31,10 +31,10 @@ func (c *colours) add(r, g, b byte) {
 	bin.blue += uint64(b)
 }
 
-// palette returns all colours if a palette can hold them, in order, or else the 256 that represent
-// them best.
-func (c *colours) palette() [][3]byte {
-	if len(c.exact) <= most {
+// palette returns all colours if a palette can hold them, in order, or else those that represent
+// them best. size is at most 256.
+func (c *colours) palette(size int) [][3]byte {
+	if len(c.exact) <= size {
 		all := make([][3]byte, 0, most)
 		for colour := range c.exact {
 			all = append(all, colour)
@@ -42,11 +42,11 @@ func (c *colours) palette() [][3]byte {
 		slices.SortFunc(all, func(a, b [3]byte) int { return slices.Compare(a[:], b[:]) })
 		return all
 	}
-	return c.cut()
+	return c.cut(size)
 }
 
 // cut divides the colours into groups of similar size and width (Heckbert 1982, median cut).
-func (c *colours) cut() [][3]byte {
+func (c *colours) cut(size int) [][3]byte {
 	whole := group{bins: c.bins}
 	for i := range c.bins {
 		if c.bins[i].count > 0 {
@@ -55,7 +55,7 @@ func (c *colours) cut() [][3]byte {
 	}
 	whole.measure()
 	groups := []group{whole}
-	for len(groups) < most {
+	for len(groups) < size {
 		widest := 0
 		for i, g := range groups {
 			if g.spread > groups[widest].spread {

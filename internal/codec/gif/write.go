@@ -9,7 +9,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Output describes a picture to be written.
+// Output describes a picture to be written. The last of 2 or 4 channels is alpha.
 type Output struct{ Width, Height, Channels int }
 
 const pieceBytes = 1 << 20
@@ -29,17 +29,28 @@ func NewWriter(o Output, to io.Writer, make scratch.Maker) *Writer {
 // Finish writes the GIF.
 func (w *Writer) Finish() error {
 	defer w.File.Close()
-	all := newColours()
-	if err := w.pixels(func(r, g, b byte) error { all.add(r, g, b); return nil }); err != nil {
+	all, size := newColours(), most
+	if err := w.pixels(func(r, g, b byte, visible bool) error {
+		if visible {
+			all.add(r, g, b)
+		} else {
+			size = most - 1
+		}
+		return nil
+	}); err != nil {
 		return err
 	}
-	palette := all.palette()
+	palette, transparent := all.palette(size), size < most
+	near := newNearest(palette)
+	if transparent {
+		palette = append(palette, [3]byte{})
+	}
 	bits := 1
 	for 1<<bits < len(palette) {
 		bits++
 	}
 	to := bufio.NewWriterSize(w.to, 64<<10)
-	if err := w.writeHead(to, palette, bits); err != nil {
+	if err := w.writeHead(to, palette, bits, transparent); err != nil {
 		return err
 	}
 	codes := max(2, bits)
@@ -48,9 +59,13 @@ func (w *Writer) Finish() error {
 	}
 	parts := &parts{to: to}
 	packed := lzw.NewWriter(parts, lzw.LSB, codes)
-	near, row := newNearest(palette), make([]byte, 0, 64<<10)
-	if err := w.pixels(func(r, g, b byte) error {
-		row = append(row, near.index(r, g, b))
+	row := make([]byte, 0, 64<<10)
+	if err := w.pixels(func(r, g, b byte, visible bool) error {
+		index := byte(len(palette) - 1)
+		if visible {
+			index = near.index(r, g, b)
+		}
+		row = append(row, index)
 		if len(row) < cap(row) {
 			return nil
 		}
@@ -76,7 +91,8 @@ func (w *Writer) Finish() error {
 }
 
 // writeHead writes everything before the pixels. The palette has 2 to the power of bits colours.
-func (w *Writer) writeHead(to io.Writer, palette [][3]byte, bits int) error {
+// transparent refers to the last one in palette.
+func (w *Writer) writeHead(to io.Writer, palette [][3]byte, bits int, transparent bool) error {
 	b := []byte("GIF89a")
 	b = binary.LittleEndian.AppendUint16(b, uint16(w.Width))
 	b = binary.LittleEndian.AppendUint16(b, uint16(w.Height))
@@ -85,6 +101,11 @@ func (w *Writer) writeHead(to io.Writer, palette [][3]byte, bits int) error {
 		b = append(b, c[:]...)
 	}
 	b = append(b, make([]byte, 3*(1<<bits-len(palette)))...)
+	if transparent {
+		const backgroundAt = 11
+		b[backgroundAt] = byte(len(palette) - 1)
+		b = append(b, blockExtension, graphicControl, 4, 1, 0, 0, b[backgroundAt], 0)
+	}
 	b = append(b, blockImage, 0, 0, 0, 0)
 	b = binary.LittleEndian.AppendUint16(b, uint16(w.Width))
 	b = binary.LittleEndian.AppendUint16(b, uint16(w.Height))
@@ -93,8 +114,9 @@ func (w *Writer) writeHead(to io.Writer, palette [][3]byte, bits int) error {
 }
 
 // pixels calls do for each pixel, from top to bottom.
-func (w *Writer) pixels(do func(r, g, b byte) error) error {
-	buf := make([]byte, pieceBytes/3*3)
+func (w *Writer) pixels(do func(r, g, b byte, visible bool) error) error {
+	buf := make([]byte, pieceBytes/w.Channels*w.Channels)
+	colours := (w.Channels - 1) | 1
 	for at := int64(0); at < w.Size; {
 		part := buf[:min(int64(len(buf)), w.Size-at)]
 		if _, err := w.File.ReadAt(part, at); err != nil {
@@ -102,7 +124,7 @@ func (w *Writer) pixels(do func(r, g, b byte) error) error {
 		}
 		at += int64(len(part))
 		for n := w.Channels; len(part) >= n; part = part[n:] {
-			if err := do(part[0], part[n/2], part[n-1]); err != nil {
+			if err := do(part[0], part[colours/2], part[colours-1], n == colours || part[colours] >= 128); err != nil {
 				return err
 			}
 		}

@@ -8,15 +8,16 @@ import (
 
 // item is a picture or metadata in the file.
 type item struct {
-	kind    string // hvc1, av01, grid, Exif, mime, …
-	mime    string
-	parts   []extent
-	inside  bool  // parts lie in the box idat, not in the file
-	traits  []box // its properties in their order
-	of      []int // the items that it describes
-	tiles   []int // the items of which it consists
-	isAlpha bool
-	minor   bool // hidden, or a thumbnail
+	kind       string // hvc1, av01, grid, Exif, mime, …
+	mime       string
+	parts      []extent
+	inside     bool  // parts lie in the box idat, not in the file
+	traits     []box // its properties in their order
+	of         []int // the items that it describes
+	tiles      []int // the items of which it consists
+	isAlpha    bool
+	minor      bool // hidden, or a thumbnail
+	multiplied bool // its colours were multiplied by alpha
 }
 
 type extent struct{ at, size uint64 }
@@ -169,6 +170,9 @@ func (t *items) parseLinks(b box) error {
 		to := &it.of
 		switch l.kind {
 		case "auxl", "cdsc":
+		case "prem":
+			it.multiplied = true
+			continue
 		case "dimg":
 			to = &it.tiles
 		default:

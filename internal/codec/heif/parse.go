@@ -17,13 +17,15 @@ type Image struct {
 	Width, Height int    // as the decoder delivers it
 	Orientation   int    // how it must be turned then, as in EXIF. The decoder of HEICs turns them itself.
 	Alpha         bool
-	Depth         int // bits per sample
+	Multiplied    bool // the decoder delivers colours that are multiplied by alpha
+	Depth         int  // bits per sample
 	Crop          image
 	Notices       []string
 	Meta          metadata.Metadata
 
 	size  int64 // of the file
 	items items
+	brand string // the major one
 }
 
 // image is a part of a picture.
@@ -70,6 +72,7 @@ func Parse(src io.ReaderAt, size int64) (*Image, error) {
 	}
 	m.Alpha = m.opacity() != 0
 	m.Notices = append(m.Notices, m.unreadNotices()...)
+	m.Multiplied = m.Alpha && main.multiplied && m.Codec == "avif" // HEICs stay as libheif gives them
 	return m, m.readMeta(main)
 }
 
@@ -93,6 +96,9 @@ func (m *Image) findMeta() ([]box, error) {
 		}
 		if got < 8 {
 			return nil, errShort
+		}
+		if at == 0 {
+			m.brand = string(b[8:12])
 		}
 		size, head := int64(binary.BigEndian.Uint32(b[:])), int64(8)
 		switch size {

@@ -10,6 +10,9 @@ func (m *Image) Prepare(b []byte, alpha bool) {
 			copy(b[at:], value)
 		}
 	}
+	if m.AnimatedAlpha() { // otherwise the decoder reads the tracks and ignores the items
+		put(8, []byte("avif"))
+	}
 	if !alpha { // otherwise colours are multiplied by alpha
 		for _, at := range m.items.links {
 			put(at, []byte("free"))
@@ -20,6 +23,11 @@ func (m *Image) Prepare(b []byte, alpha bool) {
 		number = number[2:]
 	}
 	put(m.items.mainAt, number)
+}
+
+// AnimatedAlpha reports whether the picture has alpha and belongs to an animated AVIF.
+func (m *Image) AnimatedAlpha() bool {
+	return m.Alpha && m.Codec == "avif" && (m.brand == "avis" || m.brand == "msf1")
 }
 
 // shown returns the number of the item with the colours or with alpha.

@@ -1,4 +1,4 @@
-// Package icc converts colours to sRGB. It understands profiles for RGB and grey, and the shorter
+// Package icc converts colours between spaces. It understands profiles for RGB, grey and CMYK, and the shorter
 // descriptions that files have instead of a profile.
 package icc
 
@@ -21,7 +21,7 @@ type Conversion struct {
 	grid   *grid // replaces the matrix if the profile has tables
 }
 
-// ErrSpace says that a profile is for CMYK or another space that decoders convert to RGB without it.
+// ErrSpace says that a profile is for CMYK, which needs NewInks, or for a rare space.
 var ErrSpace = errors.New("the ICC profile is neither for RGB nor for grey")
 
 var errDamaged = errors.New("its ICC profile is damaged; without option profile, the colours stay as they are")

@@ -123,7 +123,7 @@ func TestProfileForOtherChannels(t *testing.T) {
 	}
 }
 
-func TestOtherFormsOfDisplayP3(t *testing.T) {
+func tablesOfP3() []byte {
 	lut := append([]byte("mft2\x00\x00\x00\x00\x03\x03\x02"), make([]byte, 37)...)
 	lut = append(lut, 1, 0, 0, 2)
 	for i := range 3 * 256 {
@@ -133,7 +133,11 @@ func TestOtherFormsOfDisplayP3(t *testing.T) {
 		sum := float64(i/12)*displayP3[i%3] + float64(i/6%2)*displayP3[3+i%3] + float64(i/3%2)*displayP3[6+i%3]
 		lut = binary.BigEndian.AppendUint16(lut, uint16(32768*max(sum, 0)))
 	}
-	lut = append(lut, strings.Repeat("\x00\x00\xff\xff", 3)...)
+	return append(lut, strings.Repeat("\x00\x00\xff\xff", 3)...)
+}
+
+func TestOtherFormsOfDisplayP3(t *testing.T) {
+	lut := tablesOfP3()
 	for n := range lut {
 		if _, err := New(profileOf("RGB ", map[string][]byte{"A2B0": lut[:n]})); err == nil {
 			t.Fatalf("a table of %d bytes was taken", n)
@@ -161,6 +165,12 @@ func FuzzNew(f *testing.F) {
 	f.Add(profileOf("CMYK", nil))
 	f.Add(profileOf("GRAY", map[string][]byte{"kTRC": []byte("curv\x00\x00\x00\x00\xff\xff\xff\xff")}))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if inks := NewInks(b); inks != nil {
+			inks([4]byte{0, 9, 200, 255})
+		}
+		if convert, _ := Between(Space{}, Space{Profile: b}); convert != nil {
+			convert([3]byte{0, 9, 255})
+		}
 		c, err := New(b)
 		if err != nil && !strings.Contains(err.Error(), "ICC profile") {
 			t.Error(err)

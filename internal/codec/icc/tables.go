@@ -50,24 +50,46 @@ func tetrahedron(v [3]float64, points [3]int) (at [4]int, weights [4]float64) {
 	return at, [4]float64{1 - v[0], v[0] - v[1], v[1] - v[2], v[2]}
 }
 
-// stage is a step on the way from RGB to XYZ or Lab. A nil stage stands for damaged data.
-type stage func([3]float64) [3]float64
+// samples are the three or four numbers of a colour.
+type samples [4]float64
 
-func curvesStage(f [3]func(float64) float64) stage {
-	return func(v [3]float64) [3]float64 {
-		return [3]float64{unit(f[0](unit(v[0]))), unit(f[1](unit(v[1]))), unit(f[2](unit(v[2])))}
+// stage is a step on the way from RGB or CMYK to XYZ or Lab. A nil stage stands for damaged data.
+type stage func(samples) samples
+
+func curvesStage(curves []func(float64) float64) stage {
+	return func(v samples) samples {
+		for i, f := range curves {
+			v[i] = unit(f(unit(v[i])))
+		}
+		return v
 	}
 }
 
-func tableStage(f fractions, points [3]int) stage {
-	if min(points[0], points[1], points[2]) < 2 || f.size < 1 || f.size > 2 || len(f.b) < 3*points[0]*points[1]*points[2]*f.size {
+// tableStage interpolates in a table with the given number of points along each axis. A table of four
+// axes is a row of tables of three.
+func tableStage(f fractions, points []byte) stage {
+	size := 3 * f.size
+	for _, n := range points {
+		size *= int(n)
+	}
+	if slices.Min(points) < 2 || f.size < 1 || f.size > 2 || len(f.b) < size {
 		return nil
 	}
-	return func(v [3]float64) (sum [3]float64) {
-		at, weights := tetrahedron(v, points)
-		for i, w := range weights {
-			for k := range sum {
-				sum[k] += float64(w * f.at(3*at[i]+k))
+	first := len(points) - 3
+	inner := [3]int{int(points[first]), int(points[first+1]), int(points[first+2])}
+	stride := inner[0] * inner[1] * inner[2]
+	return func(v samples) (sum samples) {
+		at, weights := tetrahedron([3]float64(v[first:]), inner)
+		table, part := 0, 0.0
+		if first > 0 {
+			table, part = cell(v[0], int(points[0]))
+		}
+		for next, share := range []float64{1 - part, part}[:1+first] {
+			for i, w := range weights {
+				w, point := float64(w*share), 3*((table+next)*stride+at[i])
+				for k := range 3 {
+					sum[k] += float64(w * f.at(point+k))
+				}
 			}
 		}
 		return sum
@@ -75,35 +97,44 @@ func tableStage(f fractions, points [3]int) stage {
 }
 
 // lutStages reads a lut8Type or lut16Type (ICC.1:2010, 10.8 and 10.9) after its header.
-func lutStages(b []byte, size, points, before, after int) []stage {
-	table := 3 * before * size
-	end := table + 3*points*points*points*size
-	if min(before, after) < 2 || len(b) < end+3*after*size {
+func lutStages(b []byte, inputs, size int, points byte, before, after int) []stage {
+	table, length := inputs*before*size, 3*size
+	for range inputs {
+		length *= int(points)
+	}
+	if min(before, after) < 2 || len(b) < table+length+3*after*size {
 		return []stage{nil}
 	}
-	curves := func(b []byte, n int) stage {
-		var f [3]func(float64) float64
+	curves := func(b []byte, channels, n int) stage {
+		f := make([]func(float64) float64, channels)
 		for i := range f {
 			f[i] = fractions{b[i*n*size:][:n*size], size}.curve
 		}
 		return curvesStage(f)
 	}
-	return []stage{curves(b, before), tableStage(fractions{b[table:], size}, [3]int{points, points, points}), curves(b[end:], after)}
+	axes := slices.Repeat([]byte{points}, inputs)
+	return []stage{curves(b, inputs, before), tableStage(fractions{b[table:], size}, axes), curves(b[table+length:], 3, after)}
 }
 
 // aToBStages reads a lutAToBType (ICC.1:2010, 10.10). Its header has the offsets of the stages, the
 // last one first.
-func aToBStages(b []byte) (stages []stage) {
-	for i, read := range []func([]byte) stage{aToBCurves, aToBTable, aToBCurves, aToBMatrix, aToBCurves} {
+func aToBStages(b []byte, inputs int) (stages []stage) {
+	const table = 1 // the stage that leaves three channels
+	for i, read := range []func([]byte, int) stage{aToBCurves, aToBTable, aToBCurves, aToBMatrix, aToBCurves} {
 		if at := int(binary.BigEndian.Uint32(b[28-4*i:])); at > 0 {
-			stages = append(stages, read(b[min(at, len(b)):]))
+			if stages = append(stages, read(b[min(at, len(b)):], inputs)); i == table {
+				inputs = 3
+			}
 		}
+	}
+	if inputs != 3 {
+		return []stage{nil}
 	}
 	return stages
 }
 
-func aToBCurves(b []byte) stage {
-	var f [3]func(float64) float64
+func aToBCurves(b []byte, inputs int) stage {
+	f := make([]func(float64) float64, inputs)
 	for i := range f {
 		var err error
 		if f[i], err = readCurve(b); err != nil {
@@ -118,14 +149,14 @@ func aToBCurves(b []byte) stage {
 	return curvesStage(f)
 }
 
-func aToBTable(b []byte) stage {
+func aToBTable(b []byte, inputs int) stage {
 	if len(b) < 20 {
 		return nil
 	}
-	return tableStage(fractions{b[20:], int(b[16])}, [3]int{int(b[0]), int(b[1]), int(b[2])})
+	return tableStage(fractions{b[20:], int(b[16])}, b[:inputs])
 }
 
-func aToBMatrix(b []byte) stage {
+func aToBMatrix(b []byte, _ int) stage {
 	if len(b) < 48 {
 		return nil
 	}
@@ -133,9 +164,9 @@ func aToBMatrix(b []byte) stage {
 	for i := range m {
 		m[i] = fixed(b[4*i:])
 	}
-	return func(v [3]float64) [3]float64 {
-		v = m.times(v)
-		return [3]float64{v[0] + fixed(b[36:]), v[1] + fixed(b[40:]), v[2] + fixed(b[44:])}
+	return func(in samples) samples {
+		v := m.times([3]float64(in[:]))
+		return samples{v[0] + fixed(b[36:]), v[1] + fixed(b[40:]), v[2] + fixed(b[44:])}
 	}
 }
 
@@ -154,34 +185,41 @@ func fromLab(l, a, b float64) [3]float64 {
 	return v
 }
 
-// stages returns the way from RGB to XYZ, for the colorimetric intent if the profile has it.
-func (p *profile) stages() (stages []stage) {
+// tables returns the function from 3 or 4 samples to linear sRGB, for the colorimetric intent if the
+// profile has it.
+func (p *profile) tables(inputs int) (func(samples) [3]float32, error) {
 	b := p.tags["A2B1"]
 	if b == nil {
 		b = p.tags["A2B0"]
 	}
-	if len(b) < 52 || b[8] != 3 || b[9] != 3 {
-		return []stage{nil}
+	if len(b) < 52 || int(b[8]) != inputs || b[9] != 3 {
+		return nil, errDamaged
 	}
-	labScale := 1.0
+	stages, labScale := []stage{nil}, 1.0
 	switch string(b[:4]) {
 	case "mft1":
-		stages = lutStages(b[48:], 1, int(b[10]), 256, 256)
+		stages = lutStages(b[48:], inputs, 1, b[10], 256, 256)
 	case "mft2":
-		stages = lutStages(b[52:], 2, int(b[10]), int(binary.BigEndian.Uint16(b[48:])), int(binary.BigEndian.Uint16(b[50:])))
+		stages = lutStages(b[52:], inputs, 2, b[10], int(binary.BigEndian.Uint16(b[48:])), int(binary.BigEndian.Uint16(b[50:])))
 		labScale = 65535.0 / 65280
 	case "mAB ":
-		stages = aToBStages(b)
-	default:
-		return []stage{nil}
+		stages = aToBStages(b, inputs)
 	}
-	return append(stages, func(v [3]float64) [3]float64 {
-		if p.inLab() {
-			return fromLab(float64(v[0]*labScale*100), float64(v[1]*labScale*255)-128, float64(v[2]*labScale*255)-128)
+	if slices.ContainsFunc(stages, func(s stage) bool { return s == nil }) {
+		return nil, errDamaged
+	}
+	return func(v samples) [3]float32 {
+		for _, s := range stages {
+			v = s(v)
 		}
 		const most = 65535.0 / 32768
-		return [3]float64{v[0] * most, v[1] * most, v[2] * most}
-	})
+		xyz := [3]float64{v[0] * most, v[1] * most, v[2] * most}
+		if p.inLab() {
+			xyz = fromLab(float64(v[0]*labScale*100), float64(v[1]*labScale*255)-128, float64(v[2]*labScale*255)-128)
+		}
+		light := toSRGB.times(xyz)
+		return [3]float32{float32(light[0]), float32(light[1]), float32(light[2])}
+	}, nil
 }
 
 // gridPoints puts a point at every fifth sample.
@@ -203,18 +241,14 @@ func (g *grid) at(rgb [3]byte) (light [3]float32) {
 
 // readTables reads a profile with tables instead of a matrix, as scanners write.
 func (c *Conversion) readTables(p *profile) error {
-	stages := append(p.stages(), toSRGB.times)
-	if slices.ContainsFunc(stages, func(s stage) bool { return s == nil }) {
-		return errDamaged
+	light, err := p.tables(3)
+	if err != nil {
+		return err
 	}
 	const n = gridPoints
 	c.grid = new(grid)
 	for i := range c.grid {
-		v := [3]float64{float64(i/n/n) / (n - 1), float64(i/n%n) / (n - 1), float64(i%n) / (n - 1)}
-		for _, s := range stages {
-			v = s(v)
-		}
-		c.grid[i] = [3]float32{float32(v[0]), float32(v[1]), float32(v[2])}
+		c.grid[i] = light(samples{float64(i/n/n) / (n - 1), float64(i/n%n) / (n - 1), float64(i%n) / (n - 1)})
 	}
 	for v := range c.curves[0] { // for grey pictures
 		c.curves[0][v] = c.grid.at([3]byte{byte(v), byte(v), byte(v)})[1]

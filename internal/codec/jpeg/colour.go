@@ -39,8 +39,12 @@ func invert(row []byte) {
 	}
 }
 
-// applyBlack converts inverted CMYK to RGB, as OpenCV does.
-func applyBlack(dst, black []byte) {
+// applyBlack converts inverted CMYK to RGB. The plain formula is that of OpenCV.
+func (m *Image) applyBlack(dst, black []byte) {
+	if m.Inks != nil {
+		m.Inks.Apply(dst, black, 255)
+		return
+	}
 	for x, v := range black[:len(dst)/3] {
 		k := int(v)
 		d := dst[3*x : 3*x+3]

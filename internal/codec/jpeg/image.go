@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"halorun/internal/codec/icc"
 	"halorun/internal/codec/metadata"
 )
 
@@ -16,6 +17,9 @@ type Image struct {
 	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
 	Meta          metadata.Metadata
 	Notices       []string // for the user: what was dropped
+
+	InkProfile []byte   // the ICC profile of a CMYK picture; it does not hold for the rows
+	Inks       icc.Inks // converts CMYK if it is set before rows are read; nil: a plain formula
 
 	src    io.ReaderAt
 	size   int64
@@ -159,7 +163,7 @@ func (m *Image) finish(meta collector) {
 			m.colour = ycck
 		}
 	}
-	icc, bad := meta.profile()
+	profile, bad := meta.profile()
 	if bad {
 		m.Notices = append(m.Notices, "ICC profile dropped: it is incomplete")
 	}
@@ -168,12 +172,15 @@ func (m *Image) finish(meta collector) {
 		m.Notices = append(m.Notices, "extended XMP dropped: only the first XMP segment is carried")
 	}
 	m.Meta, m.Orientation = meta.meta, meta.meta.Orientation()
-	if m.colour != cmyk && m.colour != ycck { // a profile for CMYK does not hold for RGB
-		m.Meta.ICC = icc
-	} else if len(icc) > 0 {
-		m.Notices = append(m.Notices, "ICC profile dropped: CMYK became RGB without it; 'vips icc_transform' uses it")
+	if m.CMYK() {
+		m.InkProfile = profile
+	} else {
+		m.Meta.ICC = profile
 	}
 }
+
+// CMYK reports whether the rows are converted from four inks.
+func (m *Image) CMYK() bool { return m.colour == cmyk || m.colour == ycck }
 
 // Shrink makes the picture smaller: both sides become 1/by as long, rounded up. by is 1, 2, 4 or 8.
 // Every pixel is the mean of those that it replaces, with the same rounding as in libjpeg. Shrink

@@ -139,10 +139,10 @@ func (p *planes) emit(y int, dst []byte) {
 	case ycck:
 		convert(dst, rows[0], rows[1], rows[2])
 		invert(dst)
-		applyBlack(dst, rows[3])
+		p.m.applyBlack(dst, rows[3])
 	case cmyk:
 		interleave(dst, rows[0], rows[1], rows[2])
-		applyBlack(dst, rows[3])
+		p.m.applyBlack(dst, rows[3])
 	case rawComponents:
 		n := p.m.Channels
 		for i, row := range rows[:n] {

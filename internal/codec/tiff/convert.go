@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/codec/icc"
 	"halorun/internal/codec/metadata"
 )
 
@@ -27,6 +28,7 @@ type converter struct {
 	colour   func(dst, a, b, c []byte) // converts a pixel whose samples begin at a, b and c; nil: it is RGB
 	size     int                       // of a sample, for colour
 	inks     bool                      // four sources: CMYK
+	profile  icc.Inks                  // converts inks; nil: a plain formula
 	multiply bool                      // red, green, blue and alpha, to be multiplied
 	inverted bool
 	mixer    *mixer // nil: alpha is dropped, or there is none
@@ -105,6 +107,12 @@ func (d *directory) converter(l layout, o Options, width int) (*converter, error
 	return c, nil
 }
 
+// CMYK reports whether the rows are converted from four inks.
+func (m *Image) CMYK() bool { return m.convert.inks }
+
+// SetInks sets the conversion of a CMYK picture. It must be called before rows are read.
+func (m *Image) SetInks(inks icc.Inks) { m.convert.profile = inks }
+
 // uses reports whether the pixels depend on a plane.
 func (c *converter) uses(plane int) bool {
 	return c.mixer != nil && c.mixer.alpha.plane == plane || slices.ContainsFunc(c.sources, func(s source) bool { return s.plane == plane })
@@ -171,6 +179,9 @@ func (c *converter) row(dst []byte, planes [][]byte, n int, scratch []byte) {
 			d := dst[3*x : 3*x+3 : 3*x+3]
 			d[0], d[1], d[2] = p[0], p[1], p[2]
 		}
+	case c.profile != nil:
+		interleave(dst, part[0], part[1], part[2])
+		c.profile.Apply(dst, part[3], 0)
 	case c.inks:
 		for x := range n {
 			k := 255 - int(part[3][x])

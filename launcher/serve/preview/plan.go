@@ -10,9 +10,11 @@ import (
 
 // plan is a chain for a picture and its layers.
 type plan struct {
-	chain  kernels.Chain // without operations whose result depends on the content, such as trim
-	guess  bool          // the chain was found on a smaller layer
-	stages []kernels.Stage
+	chain   kernels.Chain // without operations whose result depends on the content, such as trim
+	guess   bool          // the chain was found on a smaller layer
+	canvas  kernels.Canvas
+	adapted kernels.Chain // to the canvas
+	stages  []kernels.Stage
 
 	sizes sync.Map // that expect has found
 
@@ -33,8 +35,8 @@ type namedPlan struct {
 
 const keptPlans = 4
 
-func (p *Picture) plan(ctx context.Context, chain kernels.Chain) (*plan, error) {
-	ops := strings.Join(chain.Strings(), " ")
+func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
+	ops := strings.Join(chain.Strings(), " ") + canvas.Key()
 	p.plans.mu.Lock()
 	for _, known := range p.plans.latest {
 		if known.ops == ops {
@@ -43,14 +45,15 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain) (*plan, error) 
 		}
 	}
 	p.plans.mu.Unlock()
-	made := &plan{small: make(map[int][]kernels.Stage)}
-	var err error
-	if made.chain, made.guess, err = p.trimmed(ctx, chain); err != nil {
+	chain, guess, err := p.trimmed(ctx, chain, kernels.Canvas{In: canvas.In}) // as ranks.Trimmed does
+	if err != nil {
 		return nil, err
 	}
-	if made.stages, err = p.layers[0].stages(made.chain); err != nil {
+	made, err := p.newPlan(chain, canvas)
+	if err != nil {
 		return nil, err
 	}
+	made.guess = guess
 	p.plans.mu.Lock()
 	defer p.plans.mu.Unlock()
 	p.plans.latest = append(p.plans.latest, namedPlan{ops, made})
@@ -58,6 +61,20 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain) (*plan, error) 
 		p.plans.latest = append([]namedPlan(nil), p.plans.latest[n-keptPlans:]...)
 	}
 	return made, nil
+}
+
+// newPlan returns the plan of a chain without trims.
+func (p *Picture) newPlan(chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
+	canvas.Colours = (p.Shape().Channels - 1) | 1 // without alpha
+	adapted, _, err := chain.On(canvas)
+	if err != nil {
+		return nil, &ChainError{err}
+	}
+	stages, err := p.layers[0].stages(adapted)
+	if err != nil {
+		return nil, err
+	}
+	return &plan{chain: chain, canvas: canvas, adapted: adapted, stages: canvas.Flattened(stages), small: make(map[int][]kernels.Stage)}, nil
 }
 
 // out returns the shape of the whole result.
@@ -76,8 +93,10 @@ func (p *plan) on(picture *Picture, n int) []kernels.Stage {
 		if picture.layers[0].alpha {
 			whole.Channels--
 		}
-		if chain, err := p.chain.Reduced(1<<n, whole); err == nil {
-			stages, _ = picture.layers[n].stages(chain)
+		if chain, err := p.adapted.Reduced(1<<n, whole); err == nil {
+			if stages, err = picture.layers[n].stages(chain); err == nil {
+				stages = p.canvas.Flattened(stages)
+			}
 		}
 		p.small[n] = stages
 	}

@@ -10,13 +10,13 @@ import (
 
 // trimmed returns the chain with a crop instead of each trim. guess reports that a smaller layer was
 // measured, because the whole picture would have taken too long.
-func (p *Picture) trimmed(ctx context.Context, chain kernels.Chain) (_ kernels.Chain, guess bool, err error) {
+func (p *Picture) trimmed(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (_ kernels.Chain, guess bool, err error) {
 	chain = slices.Clone(chain)
 	for i, call := range chain {
 		if !call.Def.Content {
 			continue
 		}
-		crop, guessed, err := p.measure(ctx, chain[:i], call)
+		crop, guessed, err := p.measure(ctx, chain[:i], canvas, call)
 		if err != nil {
 			return nil, false, err
 		}
@@ -26,9 +26,9 @@ func (p *Picture) trimmed(ctx context.Context, chain kernels.Chain) (_ kernels.C
 }
 
 // measure returns the crop for a trim after the chain before.
-func (p *Picture) measure(ctx context.Context, before kernels.Chain, trim kernels.Call) (crop kernels.Call, guess bool, err error) {
-	known := &plan{chain: before, small: make(map[int][]kernels.Stage)}
-	if known.stages, err = p.layers[0].stages(before); err != nil {
+func (p *Picture) measure(ctx context.Context, before kernels.Chain, canvas kernels.Canvas, trim kernels.Call) (crop kernels.Call, guess bool, err error) {
+	known, err := p.newPlan(before, canvas)
+	if err != nil {
 		return crop, false, err
 	}
 	c, err := p.choose(known, 0, whole)

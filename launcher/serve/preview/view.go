@@ -14,6 +14,7 @@ import (
 // View says which part of a result to show, and how large.
 type View struct {
 	Chain  kernels.Chain
+	Canvas kernels.Canvas
 	Output raster.Output // how the result is written; zero: without loss
 	Area   Rect          // in pixels of the whole result; empty: all of it
 	Zoom   float64       // pixels on the screen for a pixel of the result
@@ -45,8 +46,8 @@ func (e *ChainError) Error() string { return e.Err.Error() }
 func threads() int { return min(runtime.GOMAXPROCS(0), 16) }
 
 // Result returns the shape of the whole result.
-func (p *Picture) Result(ctx context.Context, chain kernels.Chain) (kernels.Shape, error) {
-	plan, err := p.plan(ctx, chain)
+func (p *Picture) Result(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (kernels.Shape, error) {
+	plan, err := p.plan(ctx, chain, canvas)
 	if err != nil {
 		return kernels.Shape{}, err
 	}
@@ -54,8 +55,8 @@ func (p *Picture) Result(ctx context.Context, chain kernels.Chain) (kernels.Shap
 }
 
 // Trimmed returns the chain with a crop instead of each trim.
-func (p *Picture) Trimmed(ctx context.Context, chain kernels.Chain) (kernels.Chain, error) {
-	plan, err := p.plan(ctx, chain)
+func (p *Picture) Trimmed(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (kernels.Chain, error) {
+	plan, err := p.plan(ctx, chain, canvas)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (p *Picture) Trimmed(ctx context.Context, chain kernels.Chain) (kernels.Cha
 
 // Part computes a view.
 func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
-	plan, err := p.plan(ctx, v.Chain)
+	plan, err := p.plan(ctx, v.Chain, v.Canvas)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		return nil, &ChainError{fmt.Errorf("the area lies outside of the result, which has %d×%d pixels", out.Width, out.Height)}
 	}
 	o := v.Output
-	o.Format, o.Width, o.Height, o.Channels, o.Alpha = cmp.Or(o.Format, "pam"), out.Width, out.Height, out.Channels, p.layers[0].alpha
+	o.Format, o.Width, o.Height, o.Channels, o.Alpha = cmp.Or(o.Format, "pam"), out.Width, out.Height, out.Channels, p.layers[0].alpha && v.Canvas.Background == nil
 	c, err := p.choose(plan, p.layerFor(v), func(small kernels.Shape) kernels.Area { return around(v.Area.on(out, small), small, o) })
 	if err != nil {
 		return nil, err
@@ -93,7 +94,7 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 	}
 	shown := v.Area.on(out, c.out)
 	part := &Part{
-		Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: p.layers[0].alpha,
+		Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: o.Alpha,
 		Exact: c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
 	}
 	part.Source = placed(part.Area, kernels.PlacementOf(plan.stages)).within(p.Shape())

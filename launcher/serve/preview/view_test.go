@@ -137,7 +137,7 @@ func TestHeavyWork(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		plan, err := p.plan(t.Context(), chain)
+		plan, err := p.plan(t.Context(), chain, kernels.Canvas{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,104 @@
+package kernels
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"halorun/internal/codec/icc"
+	"halorun/internal/colour"
+)
+
+// Canvas describes the picture to which operations add colours of their own: an overlay, or the pixels
+// around a framed or warped picture.
+type Canvas struct {
+	Colours    int         // 1 or 3 channels, without alpha
+	KeepsGrey  bool        // added colours become grey on a grey picture
+	In, Out    icc.Space   // of the picture, and as the result's file will declare it
+	Background *colour.RGB // replaces alpha after the last operation; may be nil
+}
+
+// Key is equal for equal canvases.
+func (c Canvas) Key() string {
+	return fmt.Sprint(c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key())
+}
+
+// Adaptation says what Chain.On has done.
+type Adaptation struct {
+	Coloured    string // the operation for which a grey picture becomes RGB, or ""
+	Greyed      string // an operation whose colours become grey, or ""
+	Converted   bool   // an overlay has other samples than its file
+	Unconverted bool   // an overlay or the picture has a profile that cannot be used
+}
+
+// On returns a chain whose added colours look on the canvas as they are meant to. A grey picture becomes
+// RGB before it gets a colour, and overlays are converted to the picture's colour space. The chain is for
+// computing only: Parse may refuse its Strings.
+func (c Chain) On(canvas Canvas) (adapted Chain, did Adaptation, err error) {
+	if !slices.ContainsFunc(c, func(call Call) bool { return call.Def.Decodes || call.fillsInColour() }) {
+		return c, did, nil
+	}
+	channels := canvas.Colours
+	for _, call := range c {
+		coloured := call.fillsInColour()
+		var over *laidPicture
+		if call.Def.Decodes && call.Args.Float("opacity") > 0 {
+			if over, err = decodeOverlay(call.Args.Text("picture"), true); err != nil {
+				return nil, did, fmt.Errorf("%s: %w", Short(call.String()), err)
+			}
+			coloured = over.coloured()
+		}
+		switch {
+		case !coloured || channels != 1:
+		case canvas.KeepsGrey:
+			did.Greyed = call.Def.Name
+		default:
+			adapted, channels, did.Coloured = append(adapted, toRGB(canvas.Out)), 3, call.Def.Name
+		}
+		if over != nil {
+			if own := over.space.Key(); own != canvas.In.For(channels).Key() {
+				did.Unconverted = over.convert(canvas.Out.For(channels)) != nil || did.Unconverted
+			}
+			did.Converted = did.Converted || over.converted
+			call.Args = maps.Clone(call.Args)
+			call.Args["picture"] = value{text: call.Args.Text("picture"), picture: over.NRGBA}
+		}
+		adapted, channels = append(adapted, call), call.channelsAfter(channels)
+	}
+	return adapted, did, nil
+}
+
+// channelsAfter returns the number of channels of the call's result.
+func (c Call) channelsAfter(channels int) int {
+	ops, _ := c.Def.Build(c.Args, channels) // Stages reports the error
+	for _, op := range ops {
+		if _, keeps := op.(Fitted); !keeps {
+			channels = op.OutShape(Shape{1, 1, channels}).Channels
+		}
+	}
+	return channels
+}
+
+// toRGB returns the call that gives a grey picture three channels. A profile for grey cannot stay with
+// the result, so the tones become those of sRGB.
+func toRGB(space icc.Space) Call {
+	ops := []Op{grayToColour}
+	if c, _ := icc.New(space.For(1).Profile); c != nil { // without a usable profile the tones stay
+		ops = slices.Insert(ops, 0, Op(bytewise(1, func(dst, src []byte) { c.Apply(dst[:copy(dst, src)], 1) })))
+	}
+	return Call{Def: &Definition{Name: "rgb", Build: func(Args, int) ([]Op, error) { return ops, nil }}}
+}
+
+// bytewise returns a pointwise op that is its own reference.
+func bytewise(channels int, row func(dst, src []byte)) pointwise {
+	return pointwise{channels: channels, row: row, pixel: func(out, in []float64) {
+		dst, src := make([]byte, len(out)), make([]byte, len(in))
+		for i, v := range in {
+			src[i] = byte(v)
+		}
+		row(dst, src)
+		for i, v := range dst {
+			out[i] = float64(v)
+		}
+	}}
+}

@@ -19,7 +19,7 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 	if size, known := plan.sizes.Load(key); known {
 		return size.(int64), nil
 	}
-	rows, err := p.sample(ctx, plan)
+	rows, err := p.sample(ctx, plan, raster.Named(o.Format).Writes.Quality)
 	if err != nil {
 		return 0, err
 	}
@@ -31,9 +31,11 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 		return 0, err
 	}
 	if times := float64(o.Width) * float64(o.Height) / float64(len(rows)*len(rows[0])/o.Channels); times != 1 {
-		header, err := fileSize(ctx, o, [][]byte{rows[0][:o.Channels]})
-		if err != nil {
-			return 0, err
+		header := o.Meta.Bytes()
+		if !raster.Named(o.Format).Writes.NeedsProgram() { // which starts slowly
+			if header, err = fileSize(ctx, o, [][]byte{rows[0][:o.Channels]}); err != nil {
+				return 0, err
+			}
 		}
 		size = header + int64(times*float64(max(0, size-header)))
 	}
@@ -55,15 +57,16 @@ func fileSize(ctx context.Context, o raster.Output, rows [][]byte) (int64, error
 }
 
 // sample returns the rows of all patches of the result, from the largest layer that is quick enough.
-func (p *Picture) sample(ctx context.Context, plan *plan) (rows [][]byte, err error) {
+func (p *Picture) sample(ctx context.Context, plan *plan, blocks bool) (rows [][]byte, err error) {
 	for n, layer := range p.layers {
 		stages := plan.on(p, n)
 		if stages == nil {
 			continue
 		}
-		excerpts := p.quickPatches(stages, kernels.NewExcerpt)
+		areas := patches(stages[len(stages)-1].Out, blocks)
+		excerpts := p.quickPatches(stages, areas, kernels.NewExcerpt)
 		if excerpts == nil {
-			if excerpts = p.quickPatches(stages, kernels.NewGuess); excerpts == nil {
+			if excerpts = p.quickPatches(stages, areas, kernels.NewGuess); excerpts == nil {
 				continue
 			}
 			if err := p.guide(ctx, plan, n, excerpts...); err != nil {
@@ -83,9 +86,9 @@ func (p *Picture) sample(ctx context.Context, plan *plan) (rows [][]byte, err er
 }
 
 // quickPatches returns an excerpt for each patch, or nil if they exceed the budget.
-func (p *Picture) quickPatches(stages []kernels.Stage, excerpt func([]kernels.Stage, kernels.Area) *kernels.Excerpt) (all []*kernels.Excerpt) {
+func (p *Picture) quickPatches(stages []kernels.Stage, areas []kernels.Area, excerpt func([]kernels.Stage, kernels.Area) *kernels.Excerpt) (all []*kernels.Excerpt) {
 	var work int64
-	for _, a := range patches(stages[len(stages)-1].Out) {
+	for _, a := range areas {
 		e := excerpt(stages, a)
 		if work += e.Work(); work > p.budget {
 			return nil
@@ -97,12 +100,15 @@ func (p *Picture) quickPatches(stages []kernels.Stage, excerpt func([]kernels.St
 
 // patches returns areas of one size that are spread evenly over a result, or all of a small result.
 // They keep the grid of blocks, because a picture from a JPEG compresses better on its own grid.
-func patches(out kernels.Shape) (all []kernels.Area) {
+// Formats without blocks get wide bands, because they gain from repetitions along a row.
+func patches(out kernels.Shape, blocks bool) (all []kernels.Area) {
 	if pixels(whole(out)) <= fewPixels {
 		return []kernels.Area{whole(out)}
 	}
-	const count = 34
-	width, height := min(6*block, out.Width), min(2*block, out.Height)
+	count, width, height := 34.0, min(6*block, out.Width), min(2*block, out.Height)
+	if !blocks {
+		count, width, height = 13, min(8192, out.Width), min(block/2, out.Height)
+	}
 	side := func(middle float64, length, most int) kernels.Rows {
 		lo := min(max(0, int(middle*float64(most))-length/2+block/2), most-length) / block * block
 		return kernels.Rows{Lo: lo, Hi: lo + length}

@@ -113,7 +113,7 @@ func (p *Part) lose(ctx context.Context, o raster.Output) error {
 
 // cut reduces the rows, which show the area from, to the area to.
 func (p *Part) cut(from, to kernels.Area) {
-	p.Rows = p.Rows[to.Rows.Lo-from.Rows.Lo:][:to.Rows.Len()]
+	p.Rows = slices.Clone(p.Rows[to.Rows.Lo-from.Rows.Lo:][:to.Rows.Len()])
 	for y, row := range p.Rows {
 		p.Rows[y] = row[(to.Columns.Lo-from.Columns.Lo)*p.Shape.Channels:][:p.Shape.RowBytes()]
 	}

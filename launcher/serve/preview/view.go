@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"runtime"
 
+	"golang.org/x/sync/errgroup"
+
 	"halorun/internal/codec/metadata"
 	"halorun/kernels"
 	"halorun/ranks/raster"
@@ -98,8 +100,11 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		Exact: c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
 	}
 	part.Source = placed(part.Area, kernels.PlacementOf(plan.stages)).within(p.Shape())
-	if part.Expected, err = p.expect(ctx, plan, o, rows); err != nil {
-		return nil, err
-	}
-	return part, part.finish(ctx, o, shown, c.out)
+	var g errgroup.Group
+	g.Go(func() (err error) {
+		part.Expected, err = p.expect(ctx, plan, o, rows)
+		return err
+	})
+	g.Go(func() error { return part.finish(ctx, o, shown, c.out) })
+	return part, g.Wait()
 }

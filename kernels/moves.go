@@ -1,5 +1,11 @@
 package kernels
 
+import (
+	"math"
+	"slices"
+	"strings"
+)
+
 // Moves reports whether the chain only moves or leaves out pixels, so that all samples of its result are
 // samples of its input.
 func (c Chain) Moves() bool {
@@ -15,4 +21,23 @@ func (c Chain) Moves() bool {
 		}
 	}
 	return true
+}
+
+// Picks reports whether each pixel of the chain's result is a copy of the input's pixel at that place, or
+// is added around the input. Unlike Moves, it allows pixels to be skipped, repeated and added.
+func (c Chain) Picks() bool {
+	return !slices.ContainsFunc(c, func(call Call) bool { return !call.picks() })
+}
+
+func (c Call) picks() bool {
+	switch c.Def.Name {
+	case "border":
+		return true
+	case "resize", "thumbnail":
+		return strings.HasPrefix(c.Args.Text("filter"), "nearest")
+	case "affine": // the inverse matrix must have whole numbers, too
+		m := parseMatrix(c.Args.Text("matrix"))
+		return math.Abs(m[0]*m[4]-m[1]*m[3]) == 1 && !slices.ContainsFunc(m[:], func(v float64) bool { return v != math.Trunc(v) })
+	}
+	return Chain{c}.Moves()
 }

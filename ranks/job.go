@@ -157,6 +157,7 @@ type Picture struct {
 	narrowed bool               // they are not all columns
 	place    metadata.Placement // how the result lies on the input
 	moves    bool               // all samples of the result are samples of the input
+	picks    bool               // see kernels.Chain.Picks
 	effect   metadata.Effect
 	raster.Reading
 
@@ -167,6 +168,7 @@ type Picture struct {
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
 func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
+	info.Meta.Picture.Copied = p.picks
 	return p.Output.Carry(info, p.place, !p.moves)
 }
 
@@ -286,6 +288,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		p.first = 1
 	}
 	p.moves, p.place, p.columns = chain.Moves(), p.placement(), kernels.Rows{Hi: in.Width}
+	p.picks = chain.Picks()
 	p.effect = effectOf(chain, in.Channels < 3)
 	if reading.Parts {
 		stages[0], p.columns = stages[0].Narrowed()

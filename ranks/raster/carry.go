@@ -55,6 +55,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	o.Fineness, o.Corrections = in.Fineness, nil
 	m := in.Meta
 	if changed || in.Recoloured || in.Depth > 8 {
+		m.Picture.Copied = m.Picture.Copied && !in.Recoloured && in.Depth <= 8
+		if m.KeepsNoData() && o.writes().Meta.Geo > 0 {
+			o.Corrections = append(o.Corrections, "nodata")
+		}
 		m, notices = m.Changed()
 	}
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {

@@ -15,8 +15,9 @@ const (
 // missing samples.
 func (m Metadata) Changed() (changed Metadata, notices []string) {
 	m.Geo, m.Picture.Revalued = slices.Clone(m.Geo), true
+	keeps := m.KeepsNoData()
 	m.Geo = slices.DeleteFunc(m.Geo, func(t Tag) bool {
-		if t.Number != tagGDALNoData {
+		if t.Number != tagGDALNoData || keeps {
 			return false
 		}
 		notices = append(notices, "GDAL's value for missing samples dropped: "+strings.TrimRight(string(t.Data), "\x00")+" does not hold for the new samples")

@@ -15,6 +15,7 @@ type Picture struct {
 	Shifted   bool // the top left corner or the direction of an axis has changed, too
 	Resampled bool // statistics of the stored samples do not hold
 	Revalued  bool // there are samples that were not stored
+	Copied    bool // stored pixels were at most skipped or repeated, or got a border
 
 	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.
 	Corrected bool

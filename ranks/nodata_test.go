@@ -1,0 +1,32 @@
+package ranks_test
+
+import (
+	"slices"
+	"testing"
+
+	"halorun/internal/codec/metadata"
+	"halorun/ranks"
+	"halorun/ranks/raster"
+)
+
+func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
+	for op, want := range map[string]struct{ stays, corrected bool }{
+		"crop:x=1": {true, false}, "rotate": {true, false},
+		"resize:width=4,filter=nearest": {true, true}, "thumbnail:fill=4x2,filter=nearest-exact": {true, true},
+		"border:all=1,type=reflect": {true, true}, "affine:matrix=1 0 2;0 1 0": {true, true},
+		"resize:width=4": {}, "rotate:angle=30": {}, "affine:matrix=2 0 0;0 1 0": {}, "invert": {},
+	} {
+		for _, depth := range []int{8, 16} {
+			in := raster.Info{Width: 8, Height: 8, Channels: 1, Depth: depth}
+			in.Meta = metadata.Metadata{Picture: metadata.Stored(1), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
+			p, err := ranks.Job{Recipe: ranks.Recipe{Ops: []string{op}, Format: "tiff"}}.Describe(in, raster.Reading{})
+			if err != nil {
+				t.Fatal(op, err)
+			}
+			stays, corrected := len(p.Output.Meta.Geo) == 1, slices.Contains(p.Corrections(), "nodata")
+			if stays != (want.stays && depth == 8) || corrected != (want.corrected && stays) || stays != (len(p.Input.Notices) == 0) {
+				t.Errorf("%s, %d bits: stays %v, corrected %v, %q", op, depth, stays, corrected, p.Input.Notices)
+			}
+		}
+	}
+}

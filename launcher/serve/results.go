@@ -50,8 +50,18 @@ func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err
 	}
 	if o.Format == "" { // that of the input
 		o.Format = raster.FormatIn(local.Read(context.Background(), f), raster.Options{})
+		if named, _ := raster.FormatOf(j.Pictures[i].Name); o.Format == "pnm" && named == kindOfPNM(f) {
+			o.Format = named // a.pgm keeps its name while it is grey
+		}
 	}
 	return f, o.Format, nil
+}
+
+// kindOfPNM returns the narrowest format of a PNM file.
+func kindOfPNM(f *os.File) string {
+	var magic [2]byte
+	_, _ = f.ReadAt(magic[:], 0) // sending the file reports the error
+	return cmp.Or(map[string]string{"P5": "pgm", "P6": "ppm"}[string(magic[:])], "pnm")
 }
 
 // send answers with a result of the picture with the given name.

@@ -38,6 +38,16 @@ func TestZipKeepsFolders(t *testing.T) {
 	}
 }
 
+func TestResultKeepsTrueExtension(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	for name, want := range map[string]string{"a.pgm": "a.pgm", "a.ppm": "a.pnm", "a": "a.pnm"} {
+		var j jobView
+		s.do("POST", "/v1/jobs", []byte("P5 1 1 255 x"), "Content-Disposition", "attachment; filename="+name).want(t, 202).json(t, &j)
+		s.waitFor(j.ID)
+		s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200, want)
+	}
+}
+
 func FuzzInFolder(f *testing.F) {
 	for _, folder := range []string{"", "a/b/", "/a//./../b", `C:\a\.. \b`, "\xff\x00", strings.Repeat("ä/", 200)} {
 		f.Add(folder, "a.png")

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/observe"
 )
 
@@ -286,7 +287,7 @@ func TestReadOnlyDisk(t *testing.T) {
 	if os.Geteuid() != 0 {
 		// Permissions do not stop root, so the test needs a read-only file system, which only root
 		// can mount. CI runs as root.
-		t.Skip("a file system can only be mounted by root")
+		testsample.Skip(t, "a file system can only be mounted by root")
 	}
 	for _, name := range []string{"closed", "open"} {
 		t.Run(name, func(t *testing.T) {
@@ -335,7 +336,7 @@ func TestReadOnlySeesChanges(t *testing.T) {
 		}
 		write(observe.Alive()[0])
 		if err := unix.Mount(filepath.Dir(target.path), view, "", unix.MS_BIND, ""); err != nil {
-			t.Skip("a file system can only be mounted by root: ", err)
+			testsample.Skip(t, "a file system can only be mounted by root: ", err)
 		}
 		t.Cleanup(func() { _ = unix.Unmount(view, unix.MNT_DETACH) })
 		if err := unix.Mount("", view, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {

@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/serve":               {"halorun/kernels", "halorun/kernels/features", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/launcher/serve/page":          {"halorun/ranks/raster"},
 	"halorun/launcher/serve/examples":      {"halorun/kernels"},
-	"halorun/launcher/serve/preview":       {"halorun/kernels", "halorun/ranks/raster", "halorun/ranks/storage/local"},
+	"halorun/launcher/serve/preview":       {"halorun/kernels", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage/local"},
 	"halorun/launcher/serve/pool":          {"halorun/launcher", "halorun/launcher/direct", "halorun/launcher/member", "halorun/launcher/serve", "halorun/ranks/folder"},
 	"halorun/launcher/serve/store":         {"halorun/ranks/journal"},
 	"halorun/launcher/sockets":             {"halorun/launcher/jobs"},

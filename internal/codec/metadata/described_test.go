@@ -95,6 +95,13 @@ func TestItemsFollowTheirBands(t *testing.T) {
 	}
 }
 
+func TestUnendedItemsAreSearchedOnce(t *testing.T) {
+	text := bytes.Repeat([]byte("<Item><Item/>"), 100)
+	if n := len(gdalItems().FindAll(text, -1)); n != 1 || !bytes.Equal(small(1).gdal(text, new(account)), text) {
+		t.Errorf("%d searches, or the text has changed", n)
+	}
+}
+
 func FuzzDescribed(f *testing.F) {
 	for _, text := range []string{omeStack, "ImageJ=1\nslices=9\nzorigin=1\n", `{"shape": [1], "axes": "C"}`, `<Item sample="0" role="scale">1</Item>`} {
 		f.Add(text, uint8(4), uint8(0))

@@ -9,8 +9,9 @@ import (
 	"sync"
 )
 
-// gdalItems matches the items of GDAL's XML, each with the space after it.
-var gdalItems = lazyRegexp(`(?s)<Item\b[^>]*?(/>|>.*?</Item>)\s*`)
+// gdalItems matches the items of GDAL's XML, each with the space after it. An item without an end takes
+// the rest, which would otherwise be searched again for each later item.
+var gdalItems = lazyRegexp(`(?s)<Item\b[^>]*?(/>|>.*?(</Item>|$))\s*`)
 
 // Names of items, which GDAL takes from other formats, too.
 var (

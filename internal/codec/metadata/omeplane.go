@@ -38,13 +38,13 @@ func omeImages(root *node, bands int) (images []omeImage) {
 }
 
 // planesIn returns the places along omeAxes of the planes that a directory may hold. There are several
-// if the image has several files, and the XML does not say which one it is in.
-func (m omeImage) planesIn(directory int) (planes [][3]int) {
+// if the image has several files, and the XML does not say which one it is in. own is the UUID of this file.
+func (m omeImage) planesIn(directory int, own string) (planes [][3]int) {
 	blocks := m.pixels.all("TiffData")
 	if len(blocks) == 0 {
 		blocks = []*node{{}}
 	}
-	own, order := m.root.get("UUID"), cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
+	order := cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
 	for _, b := range blocks {
 		count := 1
 		if b.get("IFD") == "" {
@@ -82,9 +82,12 @@ func omePlane(text []byte, directory, bands int) []byte {
 			lastStack.Store(root)
 		}
 	}
-	images := omeImages(root, bands)
+	if root == nil {
+		return nil
+	}
+	images, own := omeImages(root, bands), root.get("UUID")
 	for _, m := range images {
-		planes := m.planesIn(directory)
+		planes := m.planesIn(directory, own)
 		if len(planes) == 0 {
 			continue
 		}
@@ -114,7 +117,7 @@ func (m omeImage) only(planes [][3]int) []edit {
 	case c >= len(channels) || slices.ContainsFunc(planes, func(p [3]int) bool { return p[1] != c }):
 		edits = append(edits, m.unnamedChannel(m.bands)...)
 	case len(channels) == m.sizes[1]*m.bands:
-		edits = append(edits, remove(channels, channels[c*m.bands:][:m.bands]...)...)
+		edits = slices.Concat(edits, remove(channels[:c*m.bands]), remove(channels[(c+1)*m.bands:]))
 	default:
 		edits = append(edits, remove(channels, channels[c])...)
 	}

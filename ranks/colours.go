@@ -41,7 +41,7 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 	}
 	out := raster.Named(p.Output.Format)
 	if did.Coloured != "" {
-		p.Correct("colours on grey")
+		p.correct("colours on grey")
 		if p.Output.Channels >= 3 {
 			notice("the grey picture became RGB for the colours of %s; end the chain with gray to keep one channel", did.Coloured)
 		}
@@ -50,16 +50,16 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 		notice("the colours of %s became grey: a grey picture keeps one channel in %s", did.Greyed, out.Title)
 	}
 	if did.Converted {
-		p.Correct("profile of overlay")
+		p.correct("profile of overlay")
 	}
 	if did.Unconverted {
 		notice("the colours of overlay were not converted: its profile or the picture's is damaged or unsupported")
 	}
 	if p.Input.Alpha && !p.Output.Alpha {
-		p.Correct("background of added pixels")
+		p.correct("background of added pixels")
 	}
 	if p.Output.Alpha && out.Writes.OneBitAlpha {
-		p.Correct("transparency of " + out.Title)
+		p.correct("transparency of " + out.Title)
 		if p.Input.Format != out.Name {
 			notice("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title)
 		}

@@ -281,7 +281,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha && canvas.Background == nil, scratch.In(j.Scratch)
 	p := &Picture{Input: info, Reduced: full != in, Canvas: canvas, stages: stages, Reading: reading, Output: out}
 	if info.Alpha && j.isFeatureJob() {
-		p.Correct("ground of transparent pictures")
+		p.correct("ground of transparent pictures")
 	}
 	// The pages of INPUT count as memory of the process.
 	if reading.Areas && j.Memory == 0 && stages[0].OnlyKeeps() {

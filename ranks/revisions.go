@@ -19,7 +19,7 @@ import (
 //
 //   - A reader appends it to raster.Info.Corrections while it parses the header.
 //   - For metadata, raster.Output.Carry appends it to Output.Corrections.
-//   - For an operation, Job.Describe calls Picture.Correct. Folders call Describe once for each shape,
+//   - For an operation, Job.Describe calls Picture.correct. Folders call Describe once for each shape,
 //     without metadata, so call it in Picture.Carry if the correction depends on more.
 //
 // Work whose record lacks a correction of its picture is done again. Users see the names, and records
@@ -29,8 +29,8 @@ type Revisions map[string]int
 // corrected begins the names of corrections in Revisions.
 const corrected = "corrected "
 
-// Correct adds a correction to the picture. Copies of p do not get it.
-func (p *Picture) Correct(name string) { p.corrections = append(slices.Clip(p.corrections), name) }
+// correct adds a correction to the picture. Copies of p do not get it.
+func (p *Picture) correct(name string) { p.corrections = append(slices.Clip(p.corrections), name) }
 
 // Corrections returns the corrections of the reader, the operations and the metadata.
 func (p *Picture) Corrections() []string {

@@ -96,13 +96,13 @@ func (k Picture) withoutFalseCopies(xmp []byte, a *account) []byte {
 // DescribesStack reports whether a description that begins with head may also describe later pages.
 func DescribesStack(head []byte) bool { return isImageJ(head) || isOME(head) }
 
-// OfPlane returns what a description of a whole file says about the first plane of k, or nil if it
-// does not describe that plane.
-func (k Picture) OfPlane(description []byte) []byte {
+// OfPlane returns what a description of a whole file says about a directory or slice, from 0, or nil
+// if it does not describe that plane.
+func (k Picture) OfPlane(description []byte, plane int) []byte {
 	if isImageJ(description) {
-		return readImageJ(description).plane(k.Planes[0])
+		return readImageJ(description).plane(plane)
 	}
-	return omePlane(description, k.Planes[0], k.StoredBands)
+	return omePlane(description, plane, k.StoredBands)
 }
 
 // rewriteEXIF changes the description in EXIF. If change returns nil, it is removed.

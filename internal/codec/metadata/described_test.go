@@ -34,7 +34,7 @@ func TestOfPlane(t *testing.T) {
 		{imageJ + "max=9\n", 3, imageJ},
 		{imageJ, 6, ""},
 	} {
-		if got := (Picture{Planes: []int{c.directory}}).OfPlane([]byte(c.text)); string(got) != c.want {
+		if got := (Picture{}).OfPlane([]byte(c.text), c.directory); string(got) != c.want {
 			t.Errorf("directory %d: got %s, want %s", c.directory, got, c.want)
 		}
 	}
@@ -108,9 +108,8 @@ func FuzzDescribed(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string, directory, bands uint8) {
 		k := small(1+int(bands%4)).Picked(1, []int{1}).Scaled(2, 1).placed(Placement{1, 0, 1, 0, 1, 0}, 3, 2)
-		k.Planes = []int{int(directory)}
 		m := Metadata{EXIF: described(text, ""), XMP: []byte(text), Geo: []Tag{{Number: tagGDALMetadata, Data: []byte(text)}}, Picture: k}
-		m.Texts = []Text{{Comment, string(k.OfPlane([]byte(text)))}}
+		m.Texts = []Text{{Comment, string(k.OfPlane([]byte(text), int(directory)))}}
 		got, _, _ := m.Described(m, holdsAll)
 		if after := got.description(); isOME(after) && parseTree(after) == nil {
 			t.Errorf("%q became %q", text, after)

@@ -8,7 +8,6 @@ type Picture struct {
 	Width, Height int
 	Depth         int    // bits of a sample, which is unsigned
 	Bands         []Band // with alpha
-	Planes        []int  // the directories or slices of a TIFF that were read, from 0
 	StoredBands   int
 
 	Moved     bool // pixels are not where they were stored

@@ -20,8 +20,7 @@ func (d directory) picture() metadata.Picture {
 }
 
 // planeDescription returns what ImageJ or OME-XML say about a page, or nil if its own description is to
-// be used. They describe all pages in the first directory. It also sets the planes of m, and a missing
-// resolution.
+// be used. They describe all pages in the first directory. It also sets a missing resolution of m.
 func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []byte {
 	d := p.levels[0]
 	own := d.text(tagDescription, headBytes)
@@ -36,9 +35,8 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []by
 		}
 		return at != d.at
 	})
-	m.Picture.Planes = []int{index}
 	all := first.text(tagDescription, maxStackDescription)
-	text := m.Picture.OfPlane(all)
+	text := m.Picture.OfPlane(all, index)
 	switch {
 	case text == nil && len(own) == 0 && len(all) == maxStackDescription:
 		*notices = append(*notices, "description of the stack dropped: "+errLarge.Error())

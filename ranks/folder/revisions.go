@@ -35,7 +35,7 @@ func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry
 	defer in.Close()
 	// Trimming reads all pixels, and what remains matters only for descriptions.
 	ops := slices.DeleteFunc(slices.Clone(recipe.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
-	if m := in.Info().Meta; len(m.Texts)+len(m.Geo) > 0 {
+	if in.Info().Meta.HasDescriptions() {
 		if ops, _, err = ranks.Trimmed(ctx, recipe.Ops, in); err != nil {
 			return nil
 		}

@@ -93,6 +93,11 @@ func (k Picture) withoutFalseCopies(xmp []byte, a *account) []byte {
 	})
 }
 
+// HasDescriptions reports whether m may have descriptions for programs.
+func (m Metadata) HasDescriptions() bool {
+	return len(m.Texts)+len(m.Geo) > 0 || bytes.ContainsAny(m.description(), "=<{")
+}
+
 // DescribesStack reports whether a description that begins with head may also describe later pages.
 func DescribesStack(head []byte) bool { return isImageJ(head) || isOME(head) }
 

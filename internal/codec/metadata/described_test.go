@@ -64,6 +64,9 @@ func TestDescribed(t *testing.T) {
 	} {
 		in := Metadata{EXIF: described(c.old, "after"), Texts: []Text{{Comment, c.old}}, Picture: c.k}
 		in.XMP = []byte("<dc:description><rdf:li>" + strings.ReplaceAll(c.old, "<", "&lt;") + "</rdf:li></dc:description>")
+		if !(Metadata{EXIF: in.EXIF}).HasDescriptions() {
+			t.Errorf("%s is not found in EXIF", c.old)
+		}
 		got, corrected, _ := in.Described(in, holdsAll)
 		if text := descriptionIn(t, got.EXIF); text != c.want || append(got.Texts, Text{})[0].Text != c.want {
 			t.Errorf("got %s and %q, want %s", text, got.Texts, c.want)

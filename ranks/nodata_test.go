@@ -30,3 +30,12 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 		}
 	}
 }
+
+func TestNoDataOfPaletteIsDropped(t *testing.T) {
+	in := raster.Info{Width: 8, Height: 8, Channels: 3, Depth: 8}
+	in.Meta = metadata.Metadata{Picture: metadata.Stored(1).Picked(3, nil), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
+	p, err := ranks.Job{Recipe: ranks.Recipe{Ops: []string{"flip"}, Format: "tiff"}}.Describe(in, raster.Reading{})
+	if err != nil || len(p.Output.Meta.Geo) > 0 || len(p.Input.Notices) != 1 || !slices.Contains(p.Corrections(), "nodata") {
+		t.Errorf("%+v, %v", p, err)
+	}
+}

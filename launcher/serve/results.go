@@ -50,8 +50,8 @@ func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err
 	}
 	if o.Format == "" { // that of the input
 		o.Format = raster.FormatIn(local.Read(context.Background(), f), raster.Options{})
-		if named, _ := raster.FormatOf(j.Pictures[i].Name); o.Format == "pnm" && named == kindOfPNM(f) {
-			o.Format = named // a.pgm keeps its name while it is grey
+		if named, _ := raster.FormatOf(j.Pictures[i].Name); o.Format == "pnm" && named == kindOfPNM(f) && strings.Contains(j.Pictures[i].Name, "/") {
+			o.Format = named // in a folder, a.pgm keeps its name while it is grey; elsewhere clients expect a.pnm
 		}
 	}
 	return f, o.Format, nil

@@ -40,9 +40,12 @@ func TestZipKeepsFolders(t *testing.T) {
 
 func TestResultKeepsTrueExtension(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	for name, want := range map[string]string{"a.pgm": "a.pgm", "a.ppm": "a.pnm", "a": "a.pnm"} {
+	for name, want := range map[string]string{"f/a.pgm": "f/a.pgm", "f/a.ppm": "f/a.pnm", "a.pgm": "a.pnm"} {
 		var j jobView
-		s.do("POST", "/v1/jobs", []byte("P5 1 1 255 x"), "Content-Disposition", "attachment; filename="+name).want(t, 202).json(t, &j)
+		folder, file := path.Split(name)
+		a := s.do("POST", "/v1/uploads", []byte("P5 1 1 255 x"), "Tus-Resumable", tusVersion, "Upload-Length", "12", "Content-Type", "application/offset+octet-stream",
+			"Upload-Metadata", "filename "+base64.StdEncoding.EncodeToString([]byte(file))+",folder "+base64.StdEncoding.EncodeToString([]byte(folder)))
+		s.do("POST", "/v1/jobs?upload="+path.Base(a.want(t, 201).Header.Get("Location")), nil).want(t, 202).json(t, &j)
 		s.waitFor(j.ID)
 		s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200, want)
 	}

@@ -54,9 +54,9 @@ func (in *Info) picture(k metadata.Picture, o Options) metadata.Picture {
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections = in.Fineness, nil
 	m := in.Meta
-	if changed || in.Recoloured || in.Depth > 8 {
+	if changed = changed || in.Recoloured || in.Depth > 8; changed || m.LosesNoData() {
 		m.Picture.Copied = m.Picture.Copied && !in.Recoloured && in.Depth <= 8
-		if m.KeepsNoData() && o.writes().Meta.Geo > 0 {
+		if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
 			o.Corrections = append(o.Corrections, "nodata")
 		}
 		m, notices = m.Changed()

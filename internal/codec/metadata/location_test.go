@@ -124,6 +124,7 @@ func TestNoContainerKeepsAPlace(t *testing.T) {
 		`<b dji:GpsLatitude="4821"/>`, `<City xmlns="http://ns.adobe.com/photoshop/1.0/">4821</City>`,
 		`<geo:long>4821</geo:long>`, `<b c:HomeLat="4821"/>`, `<Item name="EXIF_GPSLatitude">(4821)</Item>`,
 		`<!-- exif:GPSLatitude="4821" -->`, `<b c="lat=&quot;4821&quot;"/>`, `<b gps="1"><![CDATA[<lat>1.4821</lat>]]></b>`,
+		`<p><name>exif-ifd3-GPSLatitude</name><value>4821/1</value></p>`, `<m><Value>4821</Value><Key>Longitude</Key></m>`,
 		`<e:LocationShown><li>4821</li></e:LocationShown>`, `<b GCamera:hdrp_makernote="4821"/>`,
 	} {
 		all := holdersOfXML(`<a exif:SubjectLocation="kept">` + property + `</a>`)

@@ -48,8 +48,9 @@ func matchProperties(xmp []byte, begins map[string][]string) chooser {
 // value, and texts and comments without a name.
 type chooser func(name xml.Name, value []byte) bool
 
-// keyAttributes hold the real name of an element in GDAL's and OME's lists: <Item name="…">.
-var keyAttributes = []string{"name", "key", "K"}
+// keyAttributes hold the real name of an element in GDAL's and OME's lists: <Item name="…">. In those of
+// libvips they are elements: <property><name>…</name>.
+var keyAttributes = []string{"name", "key", "Key", "K"}
 
 // without returns XML without the parts that gone chooses. A text takes its element with it.
 func without(text []byte, gone chooser) []byte {
@@ -59,9 +60,11 @@ func without(text []byte, gone chooser) []byte {
 	var edits []edit
 	var open []uint64 // where the elements around a token begin
 	dropped := 0      // length of open at the element that is left out
+	inKey := false
 	for at, t := range tokens(text) {
 		switch t := t.(type) {
 		case xml.StartElement:
+			inKey = len(open) > 0 && slices.Contains(keyAttributes, fullName(t.Name))
 			if open = append(open, at.from); dropped > 0 {
 				continue
 			}
@@ -84,8 +87,11 @@ func without(text []byte, gone chooser) []byte {
 				}
 				edits, dropped = append(edits, edit{extent{begin, at.to}, ""}), 0
 			}
-			open = open[:max(len(open)-1, 0)]
+			open, inKey = open[:max(len(open)-1, 0)], false
 		default:
+			if dropped == 0 && inKey && gone(xml.Name{Local: string(at.in(text))}, nil) {
+				dropped = len(open) - 1
+			}
 			if dropped > 0 || !gone(xml.Name{}, at.in(text)) {
 				continue
 			}

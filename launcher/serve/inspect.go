@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -112,6 +113,10 @@ func light(chain kernels.Chain) []string {
 func (o *order) etag(sum []byte, format string, revisions ranks.Revisions) (string, error) {
 	same := *o
 	same.Format, same.Read.MaxPixels = format, 0 // a limit does not change the bytes
+	if chain, _ := o.chain(); slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.Def.Decodes }) {
+		revisions = maps.Collect(maps.All(revisions))
+		revisions["colours of overlays"] = 1 // light leaves them out, so their corrections are unknown
+	}
 	b, err := json.Marshal(struct {
 		Input     []byte
 		Order     order

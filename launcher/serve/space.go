@@ -107,7 +107,7 @@ func (s *Server) promiseStored(ctx context.Context, j *store.Job, picture int, s
 		case others > 0:
 			return errWait
 		}
-		return problemf(http.StatusTooManyRequests, "%s: the result does not fit into the %d bytes that the server stores for you; delete some jobs and send it again", in.Name, s.Limits.ClientBytes)
+		return problemf(http.StatusTooManyRequests, "%s: the result does not fit into the %d bytes that the server stores for you; delete some jobs, or ask for a smaller result", in.Name, s.Limits.ClientBytes)
 	})
 }
 

@@ -23,7 +23,8 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 	if err != nil {
 		return 0, err
 	}
-	if rows == nil {
+	sampled := rows != nil
+	if !sampled {
 		rows = shown
 	}
 	size, err := fileSize(ctx, o, rows)
@@ -39,7 +40,9 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 		}
 		size = header + int64(times*float64(max(0, size-header)))
 	}
-	plan.sizes.Store(key, size)
+	if sampled {
+		plan.sizes.Store(key, size)
+	}
 	return size, nil
 }
 

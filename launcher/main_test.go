@@ -389,7 +389,11 @@ func echo(ctx context.Context, r *launcher.Rank, s spec) error {
 	}
 }
 
-func sleep() error { select {} }
+func sleep() error {
+	for {
+		time.Sleep(time.Hour)
+	}
+}
 
 // launch runs the job in its last argument.
 func launch() error {

@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -25,6 +26,9 @@ func postgres(t *testing.T) func(name string) string {
 	}
 	bin := filepath.Dir(programs[len(programs)-1])
 	dir, err := os.MkdirTemp("/tmp", "hpg") // the path of a socket must be short
+	if errors.Is(err, os.ErrPermission) {
+		dir, err = os.MkdirTemp("", "hpg")
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

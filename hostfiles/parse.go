@@ -63,6 +63,9 @@ func (p *Parser) Parse(r io.Reader, name string) ([]Host, error) {
 	lines := bufio.NewScanner(plaintext.NewReader(limited))
 	lines.Buffer(nil, maxLine)
 	for n := 1; lines.Scan(); n++ {
+		if b := lines.Bytes(); len(b) == 0 || b[0] == '#' {
+			continue
+		}
 		at := fmt.Sprintf("%s:%d", name, n)
 		if err := p.line(&hosts, joinCells(lines.Text()), at); err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)

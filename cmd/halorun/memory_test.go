@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -144,7 +145,8 @@ func TestFolderMemory(t *testing.T) {
 	}
 	run := func(args ...string) string {
 		b, _ := exec.Command(exe, append([]string{"run", "-n", "1", "--checkpoint", "off"}, args...)...).CombinedOutput()
-		return string(b)
+		// Parallel tests share the history, which warns if it is busy.
+		return regexp.MustCompile(`.*/history\.db .*\n`).ReplaceAllString(string(b), "")
 	}
 	want, out := filepath.Join(dir, "want.jpg"), filepath.Join(dir, "out")
 	if said := run(photo, want, "blur:size=5") + run("--memory", "72MiB", "--scratch-dir", dir, photos, out, "blur:size=5"); said != "" {

@@ -154,7 +154,11 @@ type meter struct {
 func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.epoch, m.all, m.left, m.before, m.whole = epoch, 0, 0, m.computed.Load(), rowsOf(picture.stages[first:])
+	m.epoch, m.left, m.before = epoch, 0, m.computed.Load()
+	if p.Complete && m.tileRows > 0 {
+		return // a plan without work does not show which stages were computed
+	}
+	m.all, m.whole = 0, rowsOf(picture.stages[first:])
 	tileRows := 1
 	for i, s := range p.Stages {
 		if stage := picture.stages[i]; i >= first && stage.Computes() {

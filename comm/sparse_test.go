@@ -27,7 +27,7 @@ func shift(ctx context.Context, w *comm.World, d int) error {
 
 // TestSparseConnections makes the calls of a blur, and counts the connections.
 func TestSparseConnections(t *testing.T) {
-	t.Parallel()
+	// Not parallel: hundreds of ranks would starve tests that have deadlines.
 	for _, n := range []int{2, 3, 7, 18, 65, 257} {
 		hub := []int{0, n / 2, n - 1}[n%3]
 		var ends atomic.Int64

@@ -52,7 +52,7 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 	if err != nil || !bytes.Equal(got, run(t, job, setup{size: 1})) {
 		t.Fatal("other bytes", err)
 	}
-	if head := s.reports[0]; head.BytesSent > st.Size()*6/5 || head.BytesReceived > int64(len(got)) || head.DecodedPixels >= width*height/4 || s.decoded() != width*height {
+	if head := s.reports[0]; head.BytesSent > st.Size() || head.BytesReceived > int64(len(got)) || head.DecodedPixels >= width*height/4 || s.decoded() != width*height {
 		t.Errorf("files of %d and %d bytes, %d pixels decoded; the head: %+v", st.Size(), len(got), s.decoded(), head)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -144,9 +143,10 @@ func TestFolderMemory(t *testing.T) {
 		t.Fatalf("%v: %s", err, b)
 	}
 	run := func(args ...string) string {
-		b, _ := exec.Command(exe, append([]string{"run", "-n", "1", "--checkpoint", "off"}, args...)...).CombinedOutput()
-		// Parallel tests share the history, which warns if it is busy.
-		return regexp.MustCompile(`.*/history\.db .*\n`).ReplaceAllString(string(b), "")
+		cmd := exec.Command(exe, append([]string{"run", "-n", "1", "--checkpoint", "off"}, args...)...)
+		cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+dir) // other tests keep the shared history busy
+		b, _ := cmd.CombinedOutput()
+		return string(b)
 	}
 	want, out := filepath.Join(dir, "want.jpg"), filepath.Join(dir, "out")
 	if said := run(photo, want, "blur:size=5") + run("--memory", "72MiB", "--scratch-dir", dir, photos, out, "blur:size=5"); said != "" {

@@ -27,7 +27,7 @@ func ReadAhead(ctx context.Context, o Object, size, room int64) Object {
 
 // aheadOf returns the size of a request after so many bytes in sequence. Small requests cost their server
 // more than their bytes, so they grow faster.
-func aheadOf(sequence int64) int64 { return max(sequence/aheadShare, min(sequence/4, smallAhead)) }
+func aheadOf(sequence int64) int64 { return max(sequence/aheadShare, min(sequence/8, smallAhead)) }
 
 type ahead struct {
 	Object

@@ -391,7 +391,7 @@ func echo(ctx context.Context, r *launcher.Rank, s spec) error {
 
 func sleep() error {
 	for {
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // until killed; the runtime would end an empty select as a deadlock
 	}
 }
 

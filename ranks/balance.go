@@ -56,8 +56,8 @@ func gain(paces []pace, few int64) (sooner, end time.Duration) {
 	return seconds(longest - left/speed), seconds(longest)
 }
 
-// ripe reports whether few ranks are about to finish, compared with the idle ones. Their last rows take less
-// time than decoding them again.
+// ripe reports whether a new plan need not wait for ranks that have nearly finished. Interrupting them would
+// cost more than their last rows.
 func ripe(paces []pace, few int64) bool {
 	idle, near := 0, 0
 	for _, p := range paces {

@@ -18,7 +18,7 @@ func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]
 	borders := d.shares(0, len(tiles), max(len(tiles), s.Out.Height/p.TileRows), d.blockStarts(stage, s, tiles))
 	taken := make([]bool, len(tiles))
 	if stage == 0 && d.blocks.Any() {
-		former = nil // each plan decodes anew, so only whole rows of blocks save work
+		former = nil // a new plan has an empty cache, so continuing a run saves nothing
 	}
 	take := func(l, from, end int) int {
 		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {

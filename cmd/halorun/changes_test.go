@@ -237,7 +237,7 @@ func BenchmarkJoin(b *testing.B) {
 	for b.Loop() {
 		without := l.begin(args...).end().WallSeconds
 		j := l.begin(args...)
-		time.Sleep(time.Duration(without / 2 * float64(time.Second))) // the middle of the job
+		time.Sleep(time.Duration(without / 2 * float64(time.Second))) // because the benchmark adds hosts at half time
 		added := l.halorun("h1", "hosts", "add", j.id, "h4", "h5")
 		if added.status != 0 {
 			b.Fatalf("%+v", added)

@@ -14,5 +14,5 @@ func Skip(t testing.TB, why ...any) {
 		fmt.Fprintf(f, "%s: %s\n", fmt.Sprint(why...), t.Name())
 		f.Close()
 	}
-	t.Skip(why...)
+	t.Skip(why...) // because the machine or user lacks what the caller names
 }

@@ -66,7 +66,7 @@ func connect(launcher, rank *Link) {
 		defer l.mu.Unlock()
 		return l.conn != nil
 	}
-	for ; !has(launcher) || !has(rank); time.Sleep(time.Millisecond) {
+	for ; !has(launcher) || !has(rank); time.Sleep(time.Millisecond) { // polling, because a Link does not announce its connection
 		launcher.inviteIfDue(launcher.due)
 	}
 }

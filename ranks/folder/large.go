@@ -120,7 +120,7 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 }
 
 // causeTime is how long a member waits before it reports a broken connection. The picture may have failed
-// on the other rank, which is no reason to replace that rank.
+// on the other rank. That rank is then healthy and must stay.
 const causeTime = 5 * time.Second
 
 // either returns a context that ends with a or b.

@@ -69,7 +69,7 @@ func (d imageJ) without(names ...string) imageJ {
 	})
 }
 
-// plane returns the description for a page of the stack, from 0, or nil if there is no such page.
+// plane returns the description for a page of the stack, from 0, or nil if the stack lacks that page.
 func (d imageJ) plane(page int) []byte {
 	count := func(name string) int { return max(1, countOr(d.value(name), 1)) }
 	if page >= max(count("images"), count("channels")*count("slices")*count("frames")) {

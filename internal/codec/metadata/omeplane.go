@@ -74,7 +74,7 @@ func (m omeImage) planesIn(directory int, own string) (planes [][3]int) {
 // lastStack saves parsing the XML of a stack again for each of its pages.
 var lastStack atomic.Pointer[node]
 
-// omePlane returns OME-XML for a file with only the plane in a directory, or nil if there is no such plane.
+// omePlane returns OME-XML that describes one directory alone, or nil if the XML does not list it.
 func omePlane(text []byte, directory, bands int) []byte {
 	root := lastStack.Load()
 	if root == nil || !bytes.Equal(root.source, text) {

@@ -21,7 +21,7 @@ type Picture struct {
 }
 
 // Band is a band of a Picture. Its sample v stands for the stored value Gain·v + Offset. Gain is 0 if
-// there is no such rule.
+// the stored value cannot be computed from v.
 type Band struct {
 	From         int // the stored band, from 0, or mixed
 	Gain, Offset float64

@@ -33,7 +33,7 @@ func shortJob(target Target, run string, warn func(string)) {
 // eventually polls for the work of another process.
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
+	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) { // because a detached process cannot notify us
 		if time.Since(began) > time.Minute {
 			t.Fatal("timed out waiting for ", what)
 		}
@@ -58,7 +58,7 @@ func distant(t *testing.T, network, server string, delay time.Duration, open <-c
 		go io.Copy(client, to)
 		for b := make([]byte, 1<<20); ; {
 			n, err := client.Read(b)
-			time.Sleep(delay)
+			time.Sleep(delay) // the latency that this proxy simulates
 			if _, failed := to.Write(b[:n]); err != nil || failed != nil {
 				return
 			}

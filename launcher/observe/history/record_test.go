@@ -270,8 +270,8 @@ func TestRemovedMeanwhile(t *testing.T) {
 	b.Log(slog.LevelInfo, "hello")
 	wait := func(entries int) {
 		t.Helper()
-		const pause = 10 * time.Millisecond // polls the database, which has no notifications
-		for s := opened(t, target); ; time.Sleep(pause) {
+		const pause = 10 * time.Millisecond
+		for s := opened(t, target); ; time.Sleep(pause) { // polling, because the database has no notifications
 			found, err := s.Entries(context.Background(), "r1", 0, 100)
 			if err != nil {
 				t.Fatal(err)

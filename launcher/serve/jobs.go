@@ -100,7 +100,7 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 	for i, in := range pictures {
 		fmt.Fprintf(digest, "%x %q\n", in.sum, in.name)
 		total += in.bytes
-		p := store.Picture{Name: in.name, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
+		p := store.Picture{Name: in.name, Folder: in.folder, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
 		e, err := o.inspect(ctx, s.Store.Input(j.ID, i), in.name, in.sum)
 		if err == nil && e.work > s.Limits.Work {
 			err = tooMuchWork()

@@ -19,6 +19,7 @@ import (
 // received is a picture that a client has sent.
 type received struct {
 	name   string // as the client calls it
+	folder string // see store.Picture
 	bytes  int64
 	sum    []byte // SHA-256
 	upload string // its ID, if the picture was one
@@ -62,13 +63,18 @@ func (s *Server) receive(w http.ResponseWriter, r *http.Request, pathOf func(i i
 	if r.ContentLength > s.Limits.Bytes { // so nobody sends it in vain
 		return nil, nil, &http.MaxBytesError{Limit: s.Limits.Bytes}
 	}
-	_, attributes, _ = mime.ParseMediaType(r.Header.Get("Content-Disposition"))
 	one, err := s.save(w, body, pathOf(0))
-	one.name = cleanName(attributes["filename"])
+	one.folder, one.name = splitName(fileNameIn(r.Header.Get("Content-Disposition")))
 	if err == nil && one.bytes == 0 && v.Has(uploadParam) {
 		return v, nil, os.Remove(pathOf(0))
 	}
 	return v, []received{one}, err
+}
+
+// fileNameIn returns the file name in a Content-Disposition. Part.FileName would drop its folders.
+func fileNameIn(disposition string) string {
+	_, attributes, _ := mime.ParseMediaType(disposition)
+	return attributes["filename"]
 }
 
 // queryOf returns the parameters in the address of a request.
@@ -106,12 +112,12 @@ func (s *Server) receiveForm(w http.ResponseWriter, form *multipart.Reader, v ur
 		if err != nil {
 			return nil, all, problemf(http.StatusBadRequest, "the form is incomplete or damaged")
 		}
-		if part.FileName() != "" {
+		if name := fileNameIn(part.Header.Get("Content-Disposition")); name != "" {
 			if len(all) >= s.Limits.ClientPictures {
 				return nil, all, exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d pictures", s.Limits.ClientPictures)
 			}
 			one, err := s.save(w, part, pathOf(len(all)))
-			one.name = cleanName(part.FileName())
+			one.folder, one.name = splitName(name)
 			all = append(all, one)
 			if err != nil {
 				return nil, all, err

@@ -54,6 +54,9 @@ func (s *Server) uploads() (http.Handler, error) {
 			owner := clientOf(e.Context)
 			now := time.Now().UTC()
 			c.MetaData = handler.MetaData{nameKey: inFolder(e.Upload.MetaData[folderKey], e.Upload.MetaData[nameKey]), ownerKey: owner, createdKey: now.Format(time.RFC3339Nano)}
+			if folder, _ := splitName(e.Upload.MetaData[nameKey]); folder != "" && e.Upload.MetaData[folderKey] == "" {
+				c.MetaData[folderKey] = folder
+			}
 			pictures, bytes := s.uploaded.usage(owner)
 			if err = s.room(e.Upload.Size); err == nil {
 				err = s.Limits.keep(s.Store, owner, pictures+1, bytes+e.Upload.Size)
@@ -202,7 +205,7 @@ func (s *Server) takeUpload(ctx context.Context, id, to string) (one received, e
 	defer f.Close()
 	sum := sha256.New()
 	_, err = io.Copy(sum, f)
-	return received{info.MetaData[nameKey], info.Size, sum.Sum(nil), id}, err
+	return received{info.MetaData[nameKey], info.MetaData[folderKey], info.Size, sum.Sum(nil), id}, err
 }
 
 // expireUploads deletes uploads to which nothing was added since the given time.

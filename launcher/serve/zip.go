@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -31,6 +32,16 @@ func inFolder(folder, name string) string {
 	return name
 }
 
+// splitName returns the clean subfolders of a client's file name, with a final slash, and its last
+// element. A path that is absolute or leads upwards has no subfolders.
+func splitName(given string) (folder, name string) {
+	folder = path.Dir(strings.TrimRight(strings.ReplaceAll(given, `\`, "/"), "/"))
+	if !filepath.IsLocal(folder) || strings.Index(folder, ":") == 1 { // C: is a drive
+		folder = ""
+	}
+	return path.Split(inFolder(folder, given))
+}
+
 // newName returns a name that is not among names, and adds it. A second name.png becomes name-N.png.
 func newName(name string, n int, names map[string]bool) string {
 	end := path.Ext(name)
@@ -53,7 +64,7 @@ func (s *Server) zip(w http.ResponseWriter, r *http.Request) error {
 	z := zip.NewWriter(w)
 	names := make(map[string]bool)
 	for _, p := range j.Pictures { // no file may have the name of a folder
-		for dir := path.Dir(p.Name); dir != path.Dir(dir); dir = path.Dir(dir) {
+		for dir := path.Dir(p.Folder + p.Name); dir != path.Dir(dir); dir = path.Dir(dir) {
 			names[strings.ToLower(dir)] = true
 		}
 	}
@@ -77,7 +88,7 @@ func (s *Server) addToZip(w http.ResponseWriter, z *zip.Writer, j *store.Job, i 
 		return err
 	}
 	defer f.Close()
-	name := newName(resultName(p.Name, format), i, names)
+	name := newName(p.Folder+resultName(p.Name, format), i, names)
 	s.Limits.pace(w).writing(p.End.Bytes)
 	to, err := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store, Modified: p.End.Time})
 	if err == nil {

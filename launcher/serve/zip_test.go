@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"io/fs"
+	"mime/multipart"
 	"path"
 	"strconv"
 	"strings"
@@ -25,16 +26,43 @@ func TestZipKeepsFolders(t *testing.T) {
 	var j jobView
 	s.do("POST", "/v1/jobs?"+query, nil).want(t, 202).json(t, &j)
 	j = s.waitFor(j.ID)
-	b := s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200).body
+	wantInZip(t, s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200).body,
+		"a-0.png", "a.png/a.png", "trips/2023/a.png", "trips/2024/a.png", "trips/2024/a-4.png")
+	if got := s.do("GET", j.Pictures[2].Result, nil).Header.Get("Content-Disposition"); got != "attachment; filename=a.png" {
+		t.Errorf("a single download is %s", got)
+	}
+}
+
+func TestZipKeepsFoldersOfFileNames(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	var body bytes.Buffer
+	form, content := multipart.NewWriter(&body), picture(t, 1)
+	for _, name := range []string{"a.png", "a.png/a.png", "x/y/a.png", `x\z\a.png`, "./x//y/a.png", "x/../../y/a.png", "/y/a.png", `C:\y\a.png`} {
+		part, _ := form.CreateFormFile("picture", name) // a buffer never fails
+		part.Write(content)
+	}
+	form.Close()
+	a := s.do("POST", "/v1/uploads", content, "Tus-Resumable", tusVersion, "Upload-Length", strconv.Itoa(len(content)),
+		"Content-Type", "application/offset+octet-stream", "Upload-Metadata", "filename "+base64.StdEncoding.EncodeToString([]byte("tus/a.png")))
+	var j jobView
+	s.do("POST", "/v1/jobs?upload="+path.Base(a.want(t, 201).Header.Get("Location")), body.Bytes(), "Content-Type", form.FormDataContentType()).want(t, 202).json(t, &j)
+	for _, p := range s.waitFor(j.ID).Pictures {
+		if p.Name != "a.png" { // clients may save the result under this name
+			t.Errorf("picture %d is called %q", p.Number, p.Name)
+		}
+	}
+	wantInZip(t, s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200).body,
+		"a-0.png", "a.png/a.png", "x/y/a.png", "x/z/a.png", "x/y/a-4.png", "a-5.png", "a-6.png", "a-7.png", "tus/a.png")
+}
+
+func wantInZip(t *testing.T, b []byte, names ...string) {
+	t.Helper()
 	z, err := zip.NewReader(bytes.NewReader(b), int64(len(b)))
 	if err == nil {
-		err = fstest.TestFS(z, "a-0.png", "a.png/a.png", "trips/2023/a.png", "trips/2024/a.png", "trips/2024/a-4.png")
+		err = fstest.TestFS(z, names...)
 	}
 	if err != nil {
 		t.Error(err)
-	}
-	if got := s.do("GET", j.Pictures[2].Result, nil).Header.Get("Content-Disposition"); got != "attachment; filename=a.png" {
-		t.Errorf("a single download is %s", got)
 	}
 }
 

@@ -51,6 +51,8 @@ type Picture struct {
 	Link  string `json:"link,omitempty"` // secret that opens the result without a token
 
 	Upload string `json:"upload,omitempty"` // ID of the upload that was the input
+	// Folder comes before Name in a ZIP, and ends with a slash. Both together fit into MaxName.
+	Folder string `json:"folder,omitempty"`
 }
 
 // become changes the picture to its next state. It reports false and changes nothing if the picture

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -167,6 +168,11 @@ func TestInstall(t *testing.T) {
 		}
 	}
 	notices, _ := os.ReadFile(program + ".notices")
+	for _, library := range regexp.MustCompile(`(?m)^Contains: \S+/(\S+)`).FindAllStringSubmatch(string(notices), -1) {
+		if !strings.Contains(string(notices), "LICENSE."+library[1]+"\n") {
+			t.Errorf("the notices lack the licence of %s; add it to packaging/licences", library[1])
+		}
+	}
 	for _, suffix := range []string{"", "-rank", "-codec"} {
 		info, err := buildinfo.ReadFile(program + suffix)
 		if err != nil {

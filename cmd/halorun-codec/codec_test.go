@@ -150,6 +150,29 @@ func TestDamagedPictures(t *testing.T) {
 	}
 }
 
+func TestUndefinedLevelNamesTheEncoder(t *testing.T) {
+	b, err := os.ReadFile("testdata/plain.avif")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const level = 20 // 7.0
+	config := b[bytes.Index(b, []byte("av1C"))+4:]
+	config[1] = config[1]&^31 | level
+	sequence := b[bytes.Index(b, []byte("\x12\x00\x0a"))+4:] // the level follows 5 bits
+	sequence[0], sequence[1] = sequence[0]&^7|level>>2, sequence[1]&63
+	path := filepath.Join(t.TempDir(), "draft")
+	if err := os.WriteFile(path, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r, err := open(t, path, raster.Options{})
+	if err == nil {
+		_, err = read(r)
+	}
+	if !testfacts.States(err, "libaom 3.6.0") {
+		t.Error(err)
+	}
+}
+
 // TestWebP writes pictures and reads them again, with metadata. Rows may arrive in any number at a
 // time.
 func TestWebP(t *testing.T) {

@@ -82,7 +82,11 @@ func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*picture,
 	return p, err
 }
 
-var errDamaged = errors.New("its pixels cannot be decoded")
+var (
+	errDamaged    = errors.New("its pixels cannot be decoded")
+	errDraftLevel = errors.New("it has an undefined AV1 level, as libaom 3.6.0 writes above 35 megapixels; " +
+		"encode it with a newer libaom, or make a PNG of it with 'avifdec -c aom' and libaom 3.6.0")
+)
 
 // decodeAVIF returns a picture before it is turned.
 func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, error) {
@@ -137,7 +141,10 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, er
 		return nil, err
 	}
 	if string(pixels[:marked]) == untouched[:marked] {
-		return nil, fmt.Errorf("%w; 'avifdec -c aom' may still make a PNG of it", errDamaged)
+		if m.HasDraftLevel() {
+			return nil, errDraftLevel
+		}
+		return nil, errDamaged
 	}
 	c := m.Crop
 	if c.X+c.Width > width || c.Y+c.Height > height {

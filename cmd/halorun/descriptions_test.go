@@ -37,7 +37,7 @@ func stackOf(description string) []byte {
 }
 
 // All pages have the scale of their stack. If another build has finished them without corrections, only
-// those with other bytes are converted again.
+// those with other bytes are converted again. The others are inspected once.
 func TestPagesOfStacksAreDescribedAndCorrected(t *testing.T) {
 	t.Parallel()
 	e := &earlier{T: t, dir: t.TempDir()}
@@ -68,7 +68,8 @@ func TestPagesOfStacksAreDescribedAndCorrected(t *testing.T) {
 			t.Errorf("%s: a pixel is %+v, want 1 µm", path, s)
 		}
 	}
-	rewrite(t, filepath.Join(root, list[0].ID, "pictures.seg"), journal.ID(list[0].Ledger), func(r *folder.Record) {
+	path, id := filepath.Join(root, list[0].ID, "pictures.seg"), journal.ID(list[0].Ledger)
+	rewrite(t, path, id, func(r *folder.Record) {
 		r.Build = ""
 		delete(r.Revisions, "corrected descriptions")
 	})
@@ -76,5 +77,14 @@ func TestPagesOfStacksAreDescribedAndCorrected(t *testing.T) {
 		if _, r, _, stderr := e.run("resume", list[0].ID); *r.Pictures != want {
 			t.Errorf("%+v, want %+v; %s", r.Pictures, want, stderr)
 		}
+	}
+	inspections := 0
+	rewrite(t, path, id, func(r *folder.Record) {
+		if r.State == "" && r.Build != "" {
+			inspections++
+		}
+	})
+	if inspections != 1 {
+		t.Errorf("the kept page was confirmed %d times, want once", inspections)
 	}
 }

@@ -104,7 +104,8 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 	r := &folder.Record{
 		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format),
 	}
-	r.Revisions = r.Revisions.With(u.reviser.Corrections(ctx, u.recipe, e))
+	corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
+	r.Revisions = r.Revisions.With(corrections)
 	if r.Sample, err = folder.Sample(f); err != nil {
 		return nil
 	}

@@ -196,14 +196,17 @@ func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 	if format == "" {
 		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written
 	}
-	corrections := r.Revisions.Corrections()
+	corrections, inspected := r.Revisions.Corrections(), false
 	if r.Build != folder.Build() {
-		corrections = append(corrections, f.reviser.Corrections(ctx, f.recipe, e)...)
+		more, err := f.reviser.Corrections(ctx, f.recipe, e) // an unreadable picture keeps its result
+		corrections, inspected = append(corrections, more...), err == nil
 	}
 	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))
+	} else if inspected && f.dispatcher != nil { // a plan has no dispatcher
+		f.dispatcher.Confirm(e)
 	}
 	return len(changed) == 0
 }

@@ -63,6 +63,10 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 			for _, r := range unproven {
 				r.unproven = r.unproven && r.at >= one.Bytes
 			}
+		case one.State == "" && one.Build != "": // from Dispatcher.Confirm
+			if done := all[Source{one.In, one.Page}]; done != nil {
+				done.Build = one.Build
+			}
 		case !one.ends(), one.State == Failed && (attempt == nil || attempt.Version != version):
 		default:
 			all[Source{one.In, one.Page}] = one

@@ -180,7 +180,7 @@ type Record struct {
 	Rank    int    `json:"rank,omitempty"`
 
 	Revisions ranks.Revisions `json:"revisions,omitempty"` // of the code that made the output
-	Build     string          `json:"build,omitempty"`     // of that code; another build may know more corrections
+	Build     string          `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
 
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"context"
+	"encoding/json"
 	"math"
 	"slices"
 	"sync"
@@ -19,30 +20,43 @@ var Build = sync.OnceValue(version.Build)
 // Reviser finds the revisions of pictures without computing them. The zero value is ready for use.
 type Reviser struct{ pictures pictures }
 
-// Corrections returns the corrections that apply to a picture: see ranks.Revisions. A picture that
-// cannot be read has none.
-func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry) []string {
+// Corrections returns the corrections that apply to a picture: see ranks.Revisions. It fails if the
+// picture cannot be read.
+func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry) ([]string, error) {
 	f, err := local.Open(ctx, e.In)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	j := Job{Recipe: recipe, Memory: math.MaxInt64}
 	in, err := raster.Open(f, "", j.reading(e))
 	if err != nil {
 		f.Close()
-		return nil
+		return nil, err
 	}
 	defer in.Close()
 	// Trimming reads all pixels, and what remains matters only for descriptions.
 	ops := slices.DeleteFunc(slices.Clone(recipe.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
 	if in.Info().Meta.HasDescriptions() {
 		if ops, _, err = ranks.Trimmed(ctx, recipe.Ops, in); err != nil {
-			return nil
+			return nil, err
 		}
 	}
 	d, err := v.pictures.describe(j.recipe(e), ops, e.Out, in)
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	return d.Corrections()
+	return d.Corrections(), nil
+}
+
+// Confirm records that this build would give the same result for a finished picture, so that later
+// attempts need no Reviser for it. The record has no state, so older versions ignore it.
+func (d *Dispatcher) Confirm(e *Entry) {
+	if d.record.log == nil {
+		return
+	}
+	b, err := json.Marshal(Record{In: e.In, Page: e.Page, Build: Build()})
+	if err == nil {
+		err = d.record.log.Append(b)
+	}
+	d.record.check(err)
 }

@@ -1,39 +1,33 @@
 package launcher
 
 import (
-	"io"
-	"strings"
+	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"halorun/hostfiles"
 	"halorun/launcher/control"
+	"halorun/launcher/process"
+	"halorun/launcher/roster"
+	"halorun/launcher/transport"
 )
 
 // agentProcess is an agent, as the launcher knows it.
 type agentProcess struct {
+	*transport.Agent
 	host    hostfiles.Host
-	label   string // the host's name for ranks and messages
-	local   bool   // on this machine, without ssh
-	offered bool   // it has connected to the launcher, without ssh
-	program program
-	conn    *control.Conn
-	in      *inbox
-	out     *outbox     // writes to conn
-	stderr  *stderrTail // the end of its stderr
+	id      int  // the roster's index of its host
+	local   bool // it runs in this process
+	in      *control.Inbox
+	out     *control.Outbox
 	relayed relayed
-	links   links
 	done    chan struct{} // closed when its stream has ended
 
-	loggedIn  bool   // ssh has connected and logged in
-	onLogin   func() // is called then; nil without ssh
-	machine   control.Machine
-	connected time.Duration // how long it took to start
-	sent      int           // bytes of the program that was sent to the host
-	patience  atomic.Int64  // how long it may be silent, in ns; 0 means no limit
-	silent    atomic.Bool   // it was silent for longer than patience
-	killed    atomic.Bool   // by the launcher
+	patience atomic.Int64 // how long it may be silent, in ns; 0 means no limit
+	silent   atomic.Bool  // it was silent for longer than patience
 
 	mu    sync.Mutex
 	asked time.Time     // when the last ping was sent
@@ -48,19 +42,22 @@ type event struct {
 }
 
 // begin starts the goroutines that serve the agent.
-func (a *agentProcess) begin(c *Config, events chan<- event) {
-	a.in, a.out = newInbox(a.conn), newOutbox(a.conn)
+func (a *agentProcess) begin(l *launch) *agentProcess {
+	c := l.config
+	a.Stderr.Forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.host.Name, line) })
+	a.in, a.out = control.NewInbox(a.Conn), control.NewOutbox(a.Conn)
 	a.done = make(chan struct{})
-	go a.in.run()
-	go a.out.run()
-	go a.listen(events)
+	go a.in.Run()
+	go a.out.Run()
+	go a.listen(l.events, &l.links)
 	a.patience.Store(int64(c.Heartbeat))
 	a.ping(a.heartbeat(c))
 	go a.sendPings(c)
-	go a.in.watch(&a.patience, a.done, func() {
+	go a.in.Watch(&a.patience, a.done, func() {
 		a.silent.Store(true)
-		a.kill()
+		a.Program.Kill()
 	})
+	return a
 }
 
 // sendPings tells the agent regularly that the launcher is alive.
@@ -84,7 +81,7 @@ func (a *agentProcess) sendPings(c *Config) {
 func (a *agentProcess) heartbeat(c *Config) *control.Ping {
 	p := &control.Ping{Ranks: int64(c.Heartbeat)}
 	if !a.local {
-		p.Timeout = int64(fenceTimeout(c.Heartbeat))
+		p.Timeout = int64(control.FenceTimeout(c.Heartbeat))
 	}
 	return p
 }
@@ -93,7 +90,7 @@ func (a *agentProcess) ping(p *control.Ping) {
 	a.mu.Lock()
 	a.asked = time.Now()
 	a.mu.Unlock()
-	a.out.post(p)
+	a.out.Post(p)
 }
 
 // ponged measures the agent's clock. The quickest answer gives the best estimate.
@@ -124,17 +121,19 @@ func (a *agentProcess) hasEnded() bool {
 	}
 }
 
-func (a *agentProcess) listen(events chan<- event) {
-	for m := range a.in.messages {
+func (a *agentProcess) listen(events chan<- event, links *links) {
+	for m := range a.in.Messages {
 		switch m := m.(type) {
 		case *control.Pong:
-			a.ponged(m)
+			if a.ponged(m); len(events) < cap(events)/2 { // nobody reads while the job starts
+				events <- event{a, m}
+			}
 		case *control.Output, *control.Ended:
 			a.relayed.handle(m)
-		case *control.Data:
-			a.checkLink(a.links.handle(m.Member, m))
-		case *control.Credit:
-			a.checkLink(a.links.handle(m.Member, m))
+		case *control.Data, *control.Credit:
+			if link := links.get(*control.MemberOf(m)); link != nil && link.Deliver(m) != nil {
+				a.Conn.Close() // it has broken the rules of a link
+			}
 		default:
 			events <- event{a, m}
 		}
@@ -144,80 +143,42 @@ func (a *agentProcess) listen(events chan<- event) {
 	events <- event{a, nil}
 }
 
-// checkLink gives up an agent whose message breaks the rules of a link.
-func (a *agentProcess) checkLink(err error) {
-	if err != nil {
-		a.conn.Close()
+// loss says why the agent's stream has ended.
+func (a *agentProcess) loss(heartbeat time.Duration) roster.Disconnected {
+	lost := func(cause roster.Cause, format string, args ...any) roster.Disconnected {
+		return roster.Disconnected{Host: a.id, Cause: cause, How: "is lost: " + fmt.Sprintf(format, args...)}
 	}
-}
-
-// kill ends the agent, or the connection to it. Its ranks then end as well.
-func (a *agentProcess) kill() {
-	a.killed.Store(true)
-	a.program.Kill()
-}
-
-// wait waits until the agent's process has ended. Its stream must have ended, or it must have been
-// told to stop or killed.
-func (a *agentProcess) wait() exit {
-	e := a.program.Wait()
-	a.conn.Close()
-	a.out.close()
-	a.program.Stderr().Close()
-	return e
-}
-
-// stderrTail keeps the last lines that a program writes to stderr, until forward is called.
-type stderrTail struct {
-	mu     sync.Mutex
-	lines  []string
-	listen func(line string)
-	ended  chan struct{}
-}
-
-const keptLines = 40
-
-// readStderr reads lines from r until it ends.
-func readStderr(r io.Reader) *stderrTail {
-	n := &stderrTail{ended: make(chan struct{})}
-	go func() {
-		defer close(n.ended)
-		lines := &lineWriter{emit: func(b []byte) { n.add(strings.TrimRight(string(b), "\r ")) }}
-		_, _ = io.Copy(lines, r) // an error ends the stream, too
-		lines.flush()
-	}()
-	return n
-}
-
-func (n *stderrTail) add(line string) {
-	n.mu.Lock()
-	listen := n.listen
-	if line != "" {
-		n.lines = append(n.lines, line)
-		n.lines = n.lines[max(0, len(n.lines)-keptLines):]
+	switch {
+	case errors.Is(a.in.Broken, control.ErrProtocol):
+		return roster.Invalid(a.id, a.in.Broken)
+	case a.silent.Load() && a.local:
+		return lost(roster.Silent, "no sign of life from its agent for %v", heartbeat)
+	case a.silent.Load():
+		return lost(roster.Silent, "no sign of life for %v (the host or the network is down or frozen)", heartbeat)
 	}
-	n.mu.Unlock()
-	if listen != nil {
-		listen(line)
-	}
-}
-
-// forward calls f with every further line. Earlier lines are dropped: they are a login shell's
-// messages.
-func (n *stderrTail) forward(f func(line string)) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.listen, n.lines = f, nil
-}
-
-// text returns the lines. It waits for the end of the stream, but not for long: a descendant of the
-// program may keep stderr open.
-func (n *stderrTail) text() []string {
+	// The process ends soon. Its exit status gives the best reason.
+	ended := make(chan process.Exit, 1)
+	go func() { ended <- a.Program.Wait() }()
 	select {
-	case <-n.ended:
-	case <-time.After(100 * time.Millisecond):
+	case e := <-ended:
+		cause, how := roster.Exited, "its agent "+control.HowEnded(e.Status, e.Signal)
+		if e.Status == transport.Broken {
+			cause, how = roster.Unconnected, "its agent was killed, or the connection broke"
+		} else if e.Signal != 0 {
+			cause, how = roster.Unconnected, "the connection to "+how
+		}
+		return lost(cause, "%v", transport.WithReason(errors.New(how), a.Stderr.Text()))
+	case <-time.After(process.KillTime):
+		return lost(roster.Unconnected, "its agent closed the connection")
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.lines
+}
+
+// end waits until the agent has ended. After grace it kills the agent, or the connection to it.
+func (a *agentProcess) end(grace time.Duration) {
+	defer time.AfterFunc(grace, a.Program.Kill).Stop()
+	<-a.done
+	a.Program.Wait()
+	a.Conn.Close()
+	a.out.Close()
+	a.Program.Stderr().Close()
 }

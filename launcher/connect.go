@@ -1,34 +1,53 @@
 package launcher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
-	"strings"
 	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/internal/readable"
+	"halorun/launcher/agent"
 	"halorun/launcher/control"
+	"halorun/launcher/process"
+	"halorun/launcher/roster"
+	"halorun/launcher/transport"
+	"halorun/launcher/transport/ssh"
 )
 
 // launch starts the agents of a job.
 type launch struct {
-	config      *Config
-	spawner     *spawner
-	binaries    *binaries
-	reporter    *reporter
-	names       machineNames
-	logins      logins
-	sshDefaults func() sshSettings
-	connecting  chan struct{} // limits how many connections are being opened from here
-	events      chan event    // from all agents
+	config     *Config
+	setup      *transport.Setup
+	ssh        *ssh.Transport
+	head       int           // the roster's index of this machine
+	connecting chan struct{} // limits how many connections are being opened from here
+	events     chan event    // from all agents
+	links      links
+	reporter   *reporter
+}
+
+func newLaunch(ctx context.Context, c *Config) *launch {
+	l := &launch{
+		config: c, ssh: ssh.New(c.SSH, c.SSHArgs, c.LaunchTimeout), reporter: newReporter(), links: links{of: make(map[uint32]*control.Link)},
+		connecting: make(chan struct{}, c.Fanout), events: make(chan event, 4*len(c.Hosts)+64),
+	}
+	l.setup = transport.Setup{
+		Args: c.AgentArgs, Version: c.Version, RemotePath: c.RemotePath, Timeout: c.LaunchTimeout, Spawner: process.NewSpawner(),
+		Notice: func(text string) { l.notice(ctx, "%s", text) },
+	}.Sending(c.Executable)
+	return l
+}
+
+func (l *launch) transportTo(h hostfiles.Host) transport.Transport {
+	if l.config.Via != nil {
+		if t := l.config.Via(h); t != nil {
+			return t
+		}
+	}
+	return l.ssh
 }
 
 // connection is an attempt to start an agent on a host.
@@ -72,7 +91,7 @@ func (l *launch) connect(ctx context.Context, hosts []hostfiles.Host) ([]*agentP
 			if i == 0 {
 				c.agent, c.err = l.local(ctx, h)
 			} else {
-				c.agent, c.err = l.remote(ctx, h, l.parent(connections[1:], i-1))
+				c.agent, c.err = l.remote(ctx, h, l.transportTo(h), l.parent(connections[1:], i-1))
 			}
 			if c.err != nil && !l.config.SkipUnreachable && g == &needed {
 				failed.Do(func() {
@@ -111,40 +130,46 @@ var errGivenUp = errors.New("given up")
 // errLate is the error of a spare host that has not answered when the job starts.
 var errLate = errors.New("no answer yet")
 
+// local starts the agent of this machine.
 func (l *launch) local(ctx context.Context, h hostfiles.Host) (*agentProcess, error) {
-	p, err := l.startLocalAgent()
-	if err != nil {
-		return nil, &StartError{Rank: AgentRank, Host: h.Name, Err: err}
+	c, a := l.config, &agentProcess{host: h, local: true}
+	p, err := agent.Here(l.setup.Spawner, c.Executable, c.Version, agent.Files{Inherited: c.Files, Remove: c.Remove, Keep: c.Keep})
+	if err == nil {
+		a.Agent, err = l.setup.Greet(ctx, p, min(c.LaunchTimeout, max(localTime, c.Heartbeat)))
 	}
-	a, err := l.handshake(ctx, &agentProcess{host: h, label: h.Name, local: true, program: p})
 	if err != nil {
-		return nil, &StartError{Rank: AgentRank, Host: h.Name, Err: err}
+		return nil, &roster.StartError{Rank: roster.AgentRank, Host: h.Name, Err: err}
 	}
-	return a, nil
+	return a.begin(l), nil
 }
 
-// remote starts an agent on another host, through its parent in the tree or directly.
-func (l *launch) remote(ctx context.Context, h hostfiles.Host, parent *connection) (*agentProcess, error) {
-	if parent != nil {
+// remote starts an agent on another host.
+func (l *launch) remote(ctx context.Context, h hostfiles.Host, via transport.Transport, parent *connection) (*agentProcess, error) {
+	a, err := l.reachThrough(ctx, h, via, parent)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), roster.OfHost(h, err))
+	}
+	return (&agentProcess{Agent: a, host: h}).begin(l), nil
+}
+
+// reachThrough reaches a host directly or, with ssh, through its parent in the tree.
+func (l *launch) reachThrough(ctx context.Context, h hostfiles.Host, via transport.Transport, parent *connection) (*transport.Agent, error) {
+	if _, connected := via.(transport.Joined); connected {
+		return via.Reach(ctx, l.setup, h)
+	}
+	if login, ok := via.(*ssh.Transport); ok && parent != nil {
 		select {
 		case <-parent.done:
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
-		if via := parent.agent; via != nil {
-			a, err := l.login(ctx, h, nil, func(args []string) (program, error) {
-				p, err := via.relayed.start(via.conn, args)
-				if err != nil {
-					return nil, &sshError{host: h, stderr: []string{err.Error()}}
-				}
-				return p, nil
-			})
-			var failed *sshError
-			if !errors.As(err, &failed) {
+		if from := parent.agent; from != nil {
+			a, err := login.ReachFrom(ctx, l.setup, h, func(args []string) (process.Program, error) { return from.relayed.start(from.Conn, args) })
+			if !errors.As(err, new(*ssh.Error)) {
 				return a, err
 			}
 			// Hosts may not be allowed to log in to each other.
-			l.notice(ctx, "host %s cannot be reached from host %s (%v); connecting from this machine instead", h.Name, via.label, failed)
+			l.notice(ctx, "host %s cannot be reached from host %s (%v); connecting from this machine instead", h.Name, from.host.Name, err)
 		}
 	}
 	select {
@@ -153,13 +178,7 @@ func (l *launch) remote(ctx context.Context, h hostfiles.Host, parent *connectio
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	return l.login(ctx, h, l.config.settingsFor(ctx, destinationArgs(h)...), func(args []string) (program, error) {
-		path, err := exec.LookPath(args[0])
-		if err != nil {
-			return nil, fmt.Errorf("%w; install it, or choose another program with option ssh", err)
-		}
-		return startProgram(l.spawner, sshCommand(path, args), nil)
-	})
+	return via.Reach(ctx, l.setup, h)
 }
 
 func (l *launch) notice(ctx context.Context, format string, args ...any) {
@@ -167,189 +186,4 @@ func (l *launch) notice(ctx context.Context, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		l.reporter.report(ctx, func() { f(text) })
 	}
-}
-
-// starter runs an ssh command, on this or another host.
-type starter func(args []string) (program, error)
-
-// reach starts an agent over ssh with the given options, and calls onLogin when ssh has logged in. If
-// the program on the host fails, reach tries again, verifies the program's checksum, and replaces a
-// damaged program.
-func (l *launch) reach(ctx context.Context, h hostfiles.Host, options []string, start starter, onLogin func()) (*agentProcess, error) {
-	var first error
-	config := *l.config
-	for verify := false; ; {
-		script, err := l.script(verify)
-		if err != nil {
-			return nil, &HostError{Host: h.Name, Err: err}
-		}
-		p, err := start(config.sshArgs(h, options, "exec /bin/sh -c "+readable.Quote(script)))
-		if err != nil {
-			return nil, &HostError{Host: h.Name, Err: err}
-		}
-		a, err := l.handshake(ctx, &agentProcess{host: h, label: h.Name, program: p, onLogin: onLogin})
-		var ended *agentEnded
-		switch {
-		case err == nil && verify && a.sent > 0:
-			l.notice(ctx, "host %s: the program there was damaged (%v) and has been sent again", h.Name, first)
-			return a, nil
-		case err == nil:
-			return a, nil
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case IsOldSSH(err) && !config.OldSSH:
-			config.OldSSH = true
-		case errors.As(err, &ended) && ended.damaged() && !verify && config.RemotePath == "":
-			first, verify = err, true
-		default:
-			return nil, &HostError{Host: h.Name, Err: err}
-		}
-	}
-}
-
-func (l *launch) script(verify bool) (string, error) {
-	if l.config.RemotePath != "" {
-		return remoteScript(l.config.RemotePath, l.config.AgentArgs), nil
-	}
-	return l.binaries.agentScript(l.config.AgentArgs, verify)
-}
-
-// handshake waits for the agent's Hello, and sends the program if the host lacks it.
-func (l *launch) handshake(ctx context.Context, a *agentProcess) (*agentProcess, error) {
-	began := time.Now()
-	timeout := l.config.LaunchTimeout
-	if a.local {
-		timeout = min(timeout, max(localTime, l.config.Heartbeat))
-	}
-	var late atomic.Bool
-	timer := time.NewTimer(timeout)
-	waiting, answered := context.WithCancel(ctx)
-	defer answered()
-	go func() {
-		if expires(waiting, timer, a.program, timeout/4) {
-			late.Store(true)
-			a.program.Kill()
-		}
-	}()
-	defer context.AfterFunc(ctx, a.program.Kill)()
-
-	a.stderr = readStderr(a.program.Stderr())
-	a.conn = control.NewConn(a.program.Stdout(), a.program.Stdin())
-	err := l.readHello(a, func() { timer.Reset(timeout) })
-	if theirs, ours := a.machine.Version, l.config.Version; err == nil && theirs != ours {
-		err = &otherBuild{path: l.config.RemotePath, theirs: theirs, ours: ours}
-		if sent, _ := l.binaries.forMachine(machines[a.machine.Arch]); sent != nil && l.config.RemotePath == "" {
-			err = &otherBuild{path: sent.path, here: true, theirs: theirs, ours: ours}
-		}
-	}
-	if err != nil {
-		// The program has closed its stream and will end soon. Its exit status tells why it failed.
-		kill := time.AfterFunc(killTime, a.program.Kill)
-		unfit := errors.Is(err, control.ErrProtocol) || errors.As(err, new(*stagingError)) || errors.As(err, new(*otherBuild))
-		if unfit {
-			a.program.Kill()
-		}
-		e := a.program.Wait()
-		kill.Stop()
-		a.conn.Close()
-		stderr := a.stderr.text()
-		a.program.Stderr().Close()
-		switch {
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case late.Load() && a.local:
-			return nil, &NoAnswer{timeout}
-		case late.Load() && a.loggedIn && a.sent == 0:
-			return nil, &agentEnded{how: fmt.Sprintf("did not answer within %v", timeout), stderr: stderr}
-		case late.Load():
-			return nil, &sshError{host: a.host, stderr: append(stderr, fmt.Sprint(noAnswer, " ", timeout))}
-		case err == errCache:
-			return nil, fmt.Errorf("%w; %s", withLast(err, stderr), elsewhere)
-		case unfit:
-			return nil, withLast(err, stderr)
-		case e.status == sshFailed && !a.local && !a.loggedIn:
-			return nil, &sshError{host: a.host, stderr: stderr}
-		case e.status == sshFailed && !a.local:
-			// If a signal kills the remote command, ssh exits with 255, as it does for its own
-			// errors.
-			return nil, &agentEnded{how: "was killed, or the connection broke", stderr: stderr}
-		case !a.loggedIn && !a.local: // the login shell has not run our script
-			return nil, &sshError{host: a.host, stderr: append(stderr, a.conn.Skipped()...)}
-		}
-		return nil, &agentEnded{how: howEnded(e.status, e.signal), status: e.status, stderr: stderr, sent: !a.local && l.config.RemotePath == ""}
-	}
-	a.connected = time.Since(began)
-	a.stderr.forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.label, line) })
-	a.begin(l.config, l.events)
-	return a, nil
-}
-
-// expires reports whether a program's timer ends before ctx. If the program has waited longer than
-// least for a processor, the timer is extended by that time: many key exchanges can overload a small head.
-func expires(ctx context.Context, timer *time.Timer, p program, least time.Duration) bool {
-	for added := time.Duration(0); ; {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-timer.C:
-		}
-		var ran, queued time.Duration
-		if p, ok := p.(*localProgram); ok {
-			b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", p.cmd.Process.Pid))
-			_, _ = fmt.Sscan(string(b), &ran, &queued) // zero if the kernel does not count
-		}
-		if queued-added <= least {
-			return true
-		}
-		timer.Reset(queued - added)
-		added = queued
-	}
-}
-
-// readHello reads up to the agent's Hello. It calls progress whenever the host has taken a part of
-// the program.
-func (l *launch) readHello(a *agentProcess, progress func()) error {
-	for {
-		line, err := a.conn.Await()
-		if err != nil {
-			return err
-		}
-		words := strings.Fields(line + " .") // ensures that there is a first word
-		switch {
-		case words[0] == "control":
-			m, err := a.conn.Recv()
-			if err != nil {
-				return err
-			}
-			h, ok := m.(*control.Hello)
-			if !ok {
-				return fmt.Errorf("%w: expected Hello, got %T", control.ErrProtocol, m)
-			}
-			a.machine = h.Machine
-			return nil
-		case line == "login" && a.onLogin != nil:
-			a.loggedIn = true
-			a.onLogin()
-		case line == "staging failed":
-			return errCache
-		case words[0] == "staging" && len(words) == 4:
-			progress()
-			if a.sent, err = l.binaries.send(a.program.Stdin(), words[1], words[2], progress); err != nil && !errors.Is(err, io.ErrClosedPipe) {
-				return l.sendFailed(a, err)
-			}
-			progress()
-		}
-	}
-}
-
-// sendFailed returns why a program could not be sent. The host's own error says more than a broken
-// pipe.
-func (l *launch) sendFailed(a *agentProcess, err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
-		if line, awaitErr := a.conn.Await(); awaitErr == nil && line == "staging failed" {
-			return errCache
-		}
-	}
-	return &stagingError{err}
 }

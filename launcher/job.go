@@ -1,384 +1,184 @@
 package launcher
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"halorun/launcher/control"
+	"halorun/launcher/roster"
 )
 
-// job is the state of a job, as the launcher knows it from the agents' messages.
-//
-//	job.go      the main loop, and the end of the job
-//	messages.go messages from agents
-//	epoch.go    the members of an epoch, and their loss
-//	replace.go  replacements for lost ranks, and their hosts
-//	stuck.go    ranks that cannot reach each other
-//	changes.go  hosts that join (arrive.go) and leave (depart.go) on purpose
+// job connects a roster with clocks, processes and the caller. It decides nothing about members.
 type job struct {
 	*launch
-	*crew
+	roster *roster.Roster
 	result *Result
 
-	seats    []*seat
-	members  map[uint32]*member // all that ever existed, by ID
-	nextID   uint32
-	nextRank int
+	agents   map[int]*agentProcess // the present agent, by the roster's index of its host
+	relaying []*agentProcess       // dismissed, but connections to other hosts pass through them
+	reached  chan reached
+	reaching int // how many values reached will still get
 
-	epoch   uint32
-	current []*member         // the members of this epoch, by rank number
-	put     map[string][]byte // by the ranks that wait at the fence
-	linked  bool              // all ranks of a planned epoch are connected to each other
-	broken  bool              // a rank of this epoch is lost
-	// How many members of this epoch have reached each step.
-	atFence, joined, finished, exited int
-	released                          bool   // all ranks have finished and may exit
-	stopping                          bool   // the launcher is ending the ranks
-	headPID                           int    // the head's process, while it may run
-	shrink                            int    // how often ranks must halve the height of their tiles
-	shrunk                            uint32 // the last epoch in which shrink grew
-
-	exitTimeout <-chan time.Time // fires when ranks have had enough time to exit
-	starting    *time.Timer
-
-	failure      error            // the first error that no other failure caused
-	consequence  error            // the first error that another failure may have caused
-	causeTimeout <-chan time.Time // fires when that failure should have been reported
-
-	replacing
-	stuck
-	changes
-	reaping sync.WaitGroup // of lost agents and unfinished connections
-	serving sync.WaitGroup // the calls of Config.Serve
-
-	pause *pausing // while the job is being suspended
+	epoch     uint32 // of key
+	key       []byte
+	committed bool
+	pause     *pausing       // while the job is being suspended
+	ending    sync.WaitGroup // dismissed agents, and the calls of Config.Serve
 }
 
-// seat is a rank of the job, or its source and sink. Its member changes when a process is replaced.
-type seat struct {
-	*RankResult
-	arrival *arrival  // until its first member has joined a running job
-	member  *member   // nil while the seat is vacant
-	dropped bool      // permanently: other ranks do its work
-	lost    *loss     // a loss from which the job has not recovered yet
-	losses  []counted // see restarts
+// reached is the outcome of a roster.Reach.
+type reached struct {
+	roster.Reach
+	agent *agentProcess
+	err   error
 }
 
-// member is one rank process, as the launcher knows it.
-type member struct {
-	id      uint32
-	seat    *seat
-	first   uint32 // its first epoch
-	numbers []int  // its rank number in each epoch, starting with first
-	agent   *agentProcess
-	result  []byte // the latest that it reported
-	link    *Link  // nil without Config.Serve
-
-	attached, atFence, joined, finished, exited bool
-	leaving, drained                            bool // it must hand over its work; it has done so
-}
-
-// number returns the member's rank number in its latest epoch.
-func (m *member) number() int { return m.numbers[len(m.numbers)-1] }
-
-// newJob assigns the ranks to the agents, except ranks on hosts that were not reached. The head is
-// the first rank on this machine or, if there is none, an extra member.
-func newJob(l *launch, c *crew, result *Result) *job {
-	j := &job{launch: l, crew: c, result: result, members: make(map[uint32]*member)}
-	j.replacing.init(c.failed)
-	j.changes.init()
-	for _, h := range l.config.Placement {
-		host, a := l.config.Hosts[h].Name, c.of[h]
-		switch {
-		case a != nil:
-			host = a.label
-		case l.config.SkipUnreachable:
-			continue
-		}
-		j.newSeat(a, host)
-	}
-	if c.head == nil {
-		return j
-	}
-	if j.findHeadSeat() == nil {
-		s := &seat{RankResult: &RankResult{Rank: HeadRank, Host: c.head.label}}
-		j.seats = append(j.seats, s)
-		j.fill(s, c.head)
-	}
-	return j
-}
-
-// newSeat adds a rank, whose member a will start.
-func (j *job) newSeat(a *agentProcess, host string) *seat {
-	s := &seat{RankResult: &RankResult{Rank: j.nextRank, Host: host, Threads: j.config.Threads}}
-	j.nextRank++
-	j.seats = append(j.seats, s)
-	j.fill(s, a)
-	return s
-}
-
-// drop gives up the seat of a member that was arriving or leaving. Its work is not to blame.
-func (j *job) drop(s *seat) {
-	j.vacate(s, errStopped)
-	s.dropped = true
-}
-
-// vacate removes the member, which is lost because of err, from its seat.
-func (j *job) vacate(s *seat, err error) {
-	if a := s.member.agent; a != nil {
-		a.links.close(s.member.id, err)
-	}
-	s.Lost = append(s.Lost, Lost{s.member.id, s.member.first, s.member.numbers, s.member.result})
-	s.member, s.Result = nil, nil
-}
-
-// fill gives a seat a new member, which a will start.
-func (j *job) fill(s *seat, a *agentProcess) {
-	m := &member{id: j.nextID, seat: s, agent: a, first: j.epoch + 1}
-	j.nextID++
-	j.members[m.id] = m
-	s.member, s.Member = m, m.id
-	s.PID, s.CPUs, s.Status, s.Signal = 0, nil, 0, 0
-	if a != nil {
-		s.Host = a.label
-	}
-}
-
-// findHeadSeat returns the seat that reads INPUT and writes OUTPUT: the first on this machine.
-func (j *job) findHeadSeat() *seat {
-	i := slices.IndexFunc(j.seats, func(s *seat) bool { return s.Rank == HeadRank || s.member != nil && s.member.agent == j.head })
-	if i < 0 {
-		return nil
-	}
-	return j.seats[i]
-}
-
-func (j *job) toAgents(m control.Message) {
-	for _, a := range j.agents {
-		a.out.post(m)
-	}
-}
-
-// follow starts the ranks and handles the agents' messages until the job is done or has failed.
+// follow starts the ranks, and tells the roster what happens until the job is done or has failed.
 func (j *job) follow(ctx context.Context) error {
-	if !slices.ContainsFunc(j.seats, func(s *seat) bool { return s.Rank != HeadRank }) {
-		return &StartError{Rank: AgentRank, Host: j.head.label, Err: errors.New("none of the hosts for ranks can be reached")}
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	j.starting = time.NewTimer(time.Hour)
-	defer j.starting.Stop()
-	j.headSeat = j.findHeadSeat()
-	j.begin(ctx)
-	for {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for inputs := []roster.Input{roster.Begin{}}; ; {
+		if end := j.step(ctx, inputs...); end != nil {
+			return end.Err
+		}
+		if timer.Stop(); !j.roster.Deadline().IsZero() {
+			timer.Reset(time.Until(j.roster.Deadline()))
+		}
+		orders := j.config.Fleet.orders
+		if j.roster.Recovering() {
+			orders = nil
+		}
+		inputs = append(inputs[:0], nil)
 		select {
 		case <-ctx.Done():
-			if j.released && j.consequence == nil && j.config.Commit != nil {
-				return nil // the ranks have already finished
+			if j.committed {
+				return nil
 			}
 			return context.Cause(ctx)
-		case <-j.starting.C:
-			j.failUnattached(ctx)
-		case <-j.causeTimeout:
-			return j.consequence
-		case <-j.exitTimeout:
-			return nil // the job is done; ranks that still run will be killed
+		case <-timer.C:
 		case stopped := <-j.config.Suspend:
-			j.suspend(stopped)
-		case <-j.pause.timeout():
+			j.pause, inputs[0] = cmp.Or(j.pause, &pausing{stopped: stopped}), roster.Hold(true)
+		case <-j.ranksStopped():
 			j.awaitResume(ctx)
-		case w := <-j.reachResults:
-			j.hostReached(ctx, w)
-		case o := <-j.nextOrder():
-			j.obey(ctx, o)
-		case c := <-j.connected:
-			j.hostConnected(ctx, c)
-		case <-j.hurry:
-			j.makeWay(ctx)
-		case <-j.others:
-			j.others = nil
-		case <-j.verdict:
-			j.resolveStuck(ctx)
+			inputs[0] = roster.Hold(false)
+		case r := <-j.reached:
+			inputs[0] = j.adopt(r)
+		case inputs = <-orders:
 		case e := <-j.events:
-			if e.message == nil {
-				j.agentGone(ctx, e.from, nil)
-			} else if err := j.handle(ctx, e); err != nil {
-				j.agentGone(ctx, e.from, err)
-			}
-		}
-		if ended, err := j.advance(ctx); ended {
-			return err
+			inputs[0] = j.input(ctx, e)
 		}
 	}
 }
 
-// advance takes the steps that are due after an event. It reports whether the job has ended, and
-// its error.
-func (j *job) advance(ctx context.Context) (ended bool, err error) {
-	if j.failure == nil && j.broken {
-		j.replaceRanks(ctx)
+// input returns what an agent's message means for the roster, or nil.
+func (j *job) input(ctx context.Context, e event) roster.Input {
+	a := e.from
+	switch m := e.message.(type) {
+	case *control.Warning:
+		j.notice(ctx, "host %s: %s", a.host.Name, m.Text)
+		return nil
+	case *control.Suspended:
+		j.pause.ready(a)
+		return nil
+	case nil:
+		j.pause.ready(a)
 	}
-	if j.atFence == len(j.current) {
-		j.toAgents(&control.Table{Epoch: j.epoch, Values: j.put})
-		j.resetFence()
+	switch {
+	case j.agents[a.id] != a:
+		return nil
+	case e.message == nil:
+		return a.loss(j.config.Heartbeat)
 	}
-	j.pauseIfDue(ctx)
-	j.changeIfDue(ctx) // also those that have waited for the end of a suspension
-	switch size := len(j.current); {
-	case j.failure != nil:
-		return true, j.failure
-	case j.broken:
-	case j.exited == size && (j.released || j.consequence != nil):
-		return true, j.consequence
-	case j.consequence != nil && j.causeTimeout == nil:
-		j.causeTimeout = time.After(causeTime)
-	case j.finished == size && !j.released:
-		if f := j.config.Commit; f != nil && j.consequence == nil {
-			if err := f(); err != nil {
-				return true, err
-			}
-		}
-		j.released = true
-		j.toAgents(&control.Release{})
-		j.exitTimeout = time.After(exitTime)
-	}
-	return false, nil
+	return roster.Received{Host: a.id, Message: e.message}
 }
 
-// startTime is how long members may take to attach.
-func (j *job) startTime() time.Duration {
-	if t := j.config.StartTimeout; t != 0 {
-		return t
+// adopt makes a new agent the present one of its host.
+func (j *job) adopt(r reached) roster.Reached {
+	j.reaching--
+	if a := r.agent; a != nil && a.hasEnded() { // its last event may already have been ignored
+		lost := a.loss(j.config.Heartbeat)
+		r.err = &roster.RankDied{Rank: roster.AgentRank, Host: a.host.Name, Cause: lost.Cause, How: lost.How}
+		j.ending.Go(func() { a.end(0) })
 	}
-	return 10*time.Second + time.Duration(len(j.current))*20*time.Millisecond
+	// A host that still boots is tried many times. Only a new reason is kept.
+	repeated := func(h HostResult) bool { return h.Err != nil && r.err != nil && h.Err.Error() == r.err.Error() }
+	if r.Arrives && !slices.ContainsFunc(j.result.Hosts, repeated) {
+		j.result.Hosts = append(j.result.Hosts, newHostResult(r.Entry, r.agent, r.err))
+	}
+	if r.err != nil {
+		return roster.Reached{Host: r.Host, Err: r.err}
+	}
+	r.agent.id, j.agents[r.Host] = r.Host, r.agent
+	return roster.Reached{Host: r.Host, Machine: r.agent.Machine.ID}
+}
+
+// running returns all agents that have not been told to end.
+func (j *job) running() []*agentProcess {
+	return slices.AppendSeq(slices.Clone(j.relaying), maps.Values(j.agents))
 }
 
 // finish ends the agents and their ranks, and handles their last messages.
 func (j *job) finish(ctx context.Context) {
-	j.stopping = true
-	for _, s := range j.seats {
-		j.reportLoss(ctx, s, JobFailed, "the job ends") // no replacement was started
-	}
 	limit, cancel := context.WithTimeout(context.Background(), stopTime)
 	defer cancel()
-	j.agents = append(j.agents, j.lateAgents()...)
-	j.toAgents(&control.Stop{})
-	j.drainEvents(ctx, limit)
-	for i := range j.result.Hosts {
-		for _, a := range j.agents {
-			if h := &j.result.Hosts[i]; a.host == h.Host {
-				h.ClockSkew = a.clockSkew()
+	j.do(ctx, j.roster.Step(time.Now(), roster.Stop{})) // the Fleet keeps the hosts' states for the next Run
+	all := j.running()
+	for _, a := range all {
+		a.out.Post(&control.Stop{})
+		j.ending.Go(func() { a.end(stopTime) })
+	}
+	for range j.reaching {
+		j.ending.Go(func() {
+			if r := <-j.reached; r.agent != nil { // soon, since its context has ended
+				r.agent.out.Post(&control.Stop{})
+				r.agent.end(stopTime)
 			}
-		}
+		})
 	}
-	j.awaitAgents(limit)
-	for _, m := range j.members {
-		if m.agent != nil {
-			m.agent.links.close(m.id, errStopped)
-		}
-	}
-	waitBriefly(&j.serving)
-	j.endChanges()
-	j.summarize()
-	j.reporter.close(ctx, limit)
-}
-
-// drainEvents handles messages until all agents have closed their streams. Agents that have not
-// done so when limit ends are killed.
-func (j *job) drainEvents(ctx, limit context.Context) {
 	printing := limit
 	if ctx.Err() != nil {
 		printing = ctx // do not wait for lines that nobody reads
 	}
-	running := make(map[*agentProcess]bool)
-	for _, a := range j.agents {
-		running[a] = true
-	}
-	kill, abandon := limit.Done(), (<-chan time.Time)(nil)
-	for len(running) > 0 {
+	// An agent that ignores SIGKILL waits for a disk.
+	for abandon := time.After(stopTime + lastTime); len(j.agents) > 0; {
 		select {
 		case e := <-j.events:
-			if e.message == nil {
-				delete(running, e.from)
-			} else {
-				_ = j.handle(printing, e) // the job has ended, so an error changes nothing
-			}
-		case <-kill:
-			kill, abandon = nil, time.After(lastTime)
-			for a := range running {
-				a.kill()
+			if e.message != nil {
+				j.step(printing, j.input(printing, e))
+			} else if j.agents[e.from.id] == e.from {
+				delete(j.agents, e.from.id)
 			}
 		case <-abandon:
-			return // an agent that ignores SIGKILL waits for a disk
+			clear(j.agents)
 		}
 	}
-}
-
-// awaitAgents waits until the agents' processes have ended.
-func (j *job) awaitAgents(limit context.Context) {
-	// An agent may close its stream before its process ends.
-	defer context.AfterFunc(limit, func() {
-		for _, a := range j.agents {
-			a.kill()
-		}
-	})()
-	for _, a := range j.agents {
-		if a.hasEnded() {
-			a.wait()
+	j.links.closeAll(control.ErrStopped)
+	j.awaitEnding(limit)
+	for i, h := range j.result.Hosts {
+		if at := slices.IndexFunc(all, func(a *agentProcess) bool { return a.host == h.Host }); at >= 0 {
+			j.result.Hosts[i].ClockSkew = all[at].clockSkew()
 		}
 	}
-	waitBriefly(&j.reaping)
+	j.result.Summary = j.roster.Summary()
+	j.reporter.close(ctx, limit)
 }
 
-// waitBriefly waits for goroutines that end soon, unless a disk hangs.
-func waitBriefly(g *sync.WaitGroup) {
+// awaitEnding waits for goroutines that end by limit, unless a disk hangs.
+func (j *job) awaitEnding(limit context.Context) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		g.Wait()
+		j.ending.Wait()
 	}()
+	deadline, _ := limit.Deadline()
 	select {
 	case <-ended:
-	case <-time.After(lastTime):
-	}
-}
-
-// summarize adds the seats to the result.
-func (j *job) summarize() {
-	j.result.Epochs, j.result.Ranks = max(int(j.epoch), 1), nil
-	for _, s := range j.seats {
-		if s.lost != nil {
-			s.LostSeconds += time.Since(s.lost.at).Seconds()
-		}
-		if s.Result == nil && s.member != nil {
-			s.Result = s.member.result // it ended without sending a final result
-		}
-		if s.Rank == HeadRank {
-			j.result.Head = s.RankResult
-		} else {
-			j.result.Ranks = append(j.result.Ranks, *s.RankResult)
-		}
-		j.result.Restarts += s.Restarts
-	}
-}
-
-// failUnattached reports members that did not attach in time.
-func (j *job) failUnattached(ctx context.Context) {
-	for _, m := range j.current {
-		if m.attached || j.broken && m.seat.member != m {
-			continue
-		}
-		j.notStarted(ctx, m, &NoAnswer{j.startTime()})
-	}
-}
-
-func (j *job) event(ctx context.Context, e Event) {
-	j.publish()
-	j.result.Events = append(j.result.Events, e)
-	if j.config.Events != nil {
-		j.reporter.report(ctx, func() { j.config.Events(e) })
+	case <-time.After(max(0, time.Until(deadline)) + lastTime):
 	}
 }

@@ -23,6 +23,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/launcher"
+	"halorun/launcher/agent"
+	"halorun/launcher/client"
+	"halorun/launcher/process"
 )
 
 // TestMain lets this program run as launcher, agent or rank, because the tests start real
@@ -32,7 +35,7 @@ func TestMain(m *testing.M) {
 		if role, ok := roles[os.Args[1]]; ok {
 			if err := role(); err != nil {
 				fmt.Fprintln(os.Stderr, err)
-				if errors.Is(err, launcher.ErrByHand) {
+				if errors.Is(err, process.ErrByHand) {
 					os.Exit(byHand)
 				}
 				os.Exit(1)
@@ -49,27 +52,27 @@ func TestMain(m *testing.M) {
 const byHand = 3
 
 var roles = map[string]func() error{
-	"agent": func() error { return launcher.Agent(context.Background(), "test") },
+	"agent": func() error { return agent.Run(context.Background(), "test") },
 	"noisy-agent": func() error {
 		fmt.Print("Last login: Mon Nov 23\nhalorun\nunfinished")
-		return launcher.Agent(context.Background(), "test")
+		return agent.Run(context.Background(), "test")
 	},
 	"trash-agent": func() error {
 		fmt.Print("\nhalorun control 3\ntrash, not a message")
 		time.Sleep(1000 * time.Second) // the launcher must end this process
 		return nil
 	},
-	"old-agent": func() error { return launcher.Agent(context.Background(), "0.1.0") },
+	"old-agent": func() error { return agent.Run(context.Background(), "0.1.0") },
 	"babbling-agent": func() error {
 		fmt.Print(strings.Repeat("babble\n", 20000))
-		return launcher.Agent(context.Background(), "test")
+		return agent.Run(context.Background(), "test")
 	},
 	// It has enough descriptors for itself and three ranks.
 	"poor-agent": func() error {
 		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 28, Max: 28}); err != nil {
 			return err
 		}
-		return launcher.Agent(context.Background(), "test")
+		return agent.Run(context.Background(), "test")
 	},
 	"rank": rank,
 	// These ranks never attach.
@@ -90,8 +93,8 @@ type spec struct {
 	Args []string
 }
 
-var acts = map[string]func(context.Context, *launcher.Rank, spec) error{
-	"nothing":        func(_ context.Context, r *launcher.Rank, _ spec) error { return r.Done(nil) },
+var acts = map[string]func(context.Context, *client.Rank, spec) error{
+	"nothing":        func(_ context.Context, r *client.Rank, _ spec) error { return r.Done(nil) },
 	"meet":           meet,
 	"print":          printLines,
 	"print 10 MB":    printWithoutNewlines,
@@ -99,7 +102,7 @@ var acts = map[string]func(context.Context, *launcher.Rank, spec) error{
 	"fail":           fail,
 	"fail after":     failAfter,
 	"panic":          panics,
-	"exit":           func(context.Context, *launcher.Rank, spec) error { os.Exit(0); return nil },
+	"exit":           func(context.Context, *client.Rank, spec) error { os.Exit(0); return nil },
 	"kill yourself":  killYourself,
 	"wait":           wait,
 	"stay":           stay,
@@ -111,7 +114,7 @@ var acts = map[string]func(context.Context, *launcher.Rank, spec) error{
 
 func rank() error {
 	ctx := context.Background()
-	r, err := launcher.Attach(ctx)
+	r, err := client.Attach(ctx)
 	if err != nil {
 		return err
 	}
@@ -137,7 +140,7 @@ type met struct {
 	First, Later []string // all ranks' values from the first and from the third fence, by rank
 }
 
-func meet(ctx context.Context, r *launcher.Rank, _ spec) error {
+func meet(ctx context.Context, r *client.Rank, _ spec) error {
 	m := met{
 		Job: r.Job, Rank: r.Rank, Size: r.Size, Member: r.Member, Epoch: r.Epoch, Threads: r.Threads, Host: r.Host, Hosts: r.Hosts,
 		Key: r.Key, PID: os.Getpid(), Group: syscall.Getpgrp(), Agent: os.Getppid(),
@@ -184,7 +187,7 @@ func line(rank, i int) string {
 	return fmt.Sprintf("%d %d \xff%s", rank, i, strings.Repeat(string(rune('a'+rank)), i*7%501))
 }
 
-func printLines(_ context.Context, r *launcher.Rank, _ spec) error {
+func printLines(_ context.Context, r *client.Rank, _ spec) error {
 	for i := range linesEach {
 		for _, f := range []*os.File{os.Stdout, os.Stderr} {
 			// Two writes give the lines of different ranks a chance to mix.
@@ -201,7 +204,7 @@ func printLines(_ context.Context, r *launcher.Rank, _ spec) error {
 
 const longLine = 10_000_000
 
-func printWithoutNewlines(_ context.Context, r *launcher.Rank, _ spec) error {
+func printWithoutNewlines(_ context.Context, r *client.Rank, _ spec) error {
 	if _, err := os.Stdout.Write(bytes.Repeat([]byte{'x'}, longLine)); err != nil {
 		return err
 	}
@@ -211,7 +214,7 @@ func printWithoutNewlines(_ context.Context, r *launcher.Rank, _ spec) error {
 // inspect reports what this process, its agent and its children reveal. Descriptor 4 is a file to
 // read and 5 a file to write. The arguments are other descriptors that children may inherit,
 // because the launcher inherited them itself.
-func inspect(_ context.Context, r *launcher.Rank, s spec) error {
+func inspect(_ context.Context, r *client.Rank, s spec) error {
 	var problems []string
 	if len(r.Key) != 32 {
 		problems = append(problems, fmt.Sprintf("the key has %d bytes", len(r.Key)))
@@ -271,16 +274,16 @@ func passedOn() ([]string, error) {
 }
 
 // wait is what a rank should do when the job is stopped while it works.
-func wait(_ context.Context, r *launcher.Rank, _ spec) error {
+func wait(_ context.Context, r *client.Rank, _ spec) error {
 	announce(r)
 	<-r.Context().Done()
 	return r.Fail(1, context.Cause(r.Context()).Error(), fmt.Appendf(nil, "how far rank %d came", r.Rank), true)
 }
 
 // announce prints the PIDs of the agent and this rank.
-func announce(r *launcher.Rank) { fmt.Printf("agent %d rank %d\n", os.Getppid(), os.Getpid()) }
+func announce(r *client.Rank) { fmt.Printf("agent %d rank %d\n", os.Getppid(), os.Getpid()) }
 
-func fail(ctx context.Context, r *launcher.Rank, s spec) error {
+func fail(ctx context.Context, r *client.Rank, s spec) error {
 	if r.Rank != s.Rank {
 		return wait(ctx, r, s)
 	}
@@ -289,7 +292,7 @@ func fail(ctx context.Context, r *launcher.Rank, s spec) error {
 
 // failAfter lets one rank fail after all others have reported errors that follow from its failure.
 // The ranks wait for each other first, because on a busy machine they may start too far apart.
-func failAfter(ctx context.Context, r *launcher.Rank, s spec) error {
+func failAfter(ctx context.Context, r *client.Rank, s spec) error {
 	if err := r.Fence(ctx); err != nil {
 		return err
 	}
@@ -305,7 +308,7 @@ func failAfter(ctx context.Context, r *launcher.Rank, s spec) error {
 	return r.Fail(0, "this is why", nil, false)
 }
 
-func panics(ctx context.Context, r *launcher.Rank, s spec) error {
+func panics(ctx context.Context, r *client.Rank, s spec) error {
 	if r.Rank != s.Rank {
 		return wait(ctx, r, s)
 	}
@@ -313,7 +316,7 @@ func panics(ctx context.Context, r *launcher.Rank, s spec) error {
 	panic("a bug")
 }
 
-func killYourself(ctx context.Context, r *launcher.Rank, s spec) error {
+func killYourself(ctx context.Context, r *client.Rank, s spec) error {
 	if r.Rank != s.Rank {
 		return wait(ctx, r, s)
 	}
@@ -322,13 +325,13 @@ func killYourself(ctx context.Context, r *launcher.Rank, s spec) error {
 }
 
 // stay ignores all signals that can be ignored.
-func stay(_ context.Context, r *launcher.Rank, _ spec) error {
+func stay(_ context.Context, r *client.Rank, _ spec) error {
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	announce(r)
 	select {}
 }
 
-func stopYourself(ctx context.Context, r *launcher.Rank, s spec) error {
+func stopYourself(ctx context.Context, r *client.Rank, s spec) error {
 	announce(r)
 	if r.Rank == s.Rank {
 		if err := syscall.Kill(os.Getpid(), syscall.SIGSTOP); err != nil {
@@ -339,7 +342,7 @@ func stopYourself(ctx context.Context, r *launcher.Rank, s spec) error {
 	return wait(ctx, r, s)
 }
 
-func doneButStay(_ context.Context, r *launcher.Rank, _ spec) error {
+func doneButStay(_ context.Context, r *client.Rank, _ spec) error {
 	if err := r.Done([]byte("done")); err != nil {
 		return err
 	}
@@ -349,7 +352,7 @@ func doneButStay(_ context.Context, r *launcher.Rank, _ spec) error {
 
 // leaveChild leaves a process behind that keeps stdout and stderr open. If the arguments say so, it
 // has its own process group.
-func leaveChild(_ context.Context, r *launcher.Rank, s spec) error {
+func leaveChild(_ context.Context, r *client.Rank, s spec) error {
 	cmd := exec.Command("/proc/self/exe", "sleep")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: slices.Contains(s.Args, "own group")}
@@ -362,7 +365,7 @@ func leaveChild(_ context.Context, r *launcher.Rank, s spec) error {
 
 // echo sends back what the rank gets over its link, until that is empty. In the first epoch, one rank
 // kills itself after as many messages as the argument says.
-func echo(ctx context.Context, r *launcher.Rank, s spec) error {
+func echo(ctx context.Context, r *client.Rank, s spec) error {
 	for left := len(s.Args[0]); ; left-- {
 		if left == 0 && r.Epoch == 1 && r.Rank == s.Rank {
 			return syscall.Kill(os.Getpid(), syscall.SIGKILL)

@@ -21,6 +21,7 @@ import (
 	"halorun/hostfiles"
 	"halorun/launcher"
 	"halorun/launcher/control"
+	"halorun/launcher/roster"
 )
 
 // soon is much longer than any step of these tests takes, even on a busy machine.
@@ -190,7 +191,7 @@ func TestLinks(t *testing.T) {
 	c.MaxRestarts = 1
 	var mu sync.Mutex
 	ends := make(map[uint32]int) // how many messages came back, by member
-	c.Serve = func(member uint32, link *launcher.Link) {
+	c.Serve = func(member uint32, link *control.Link) {
 		message := func(i int) []byte { return bytes.Repeat([]byte{byte(i), byte(member)}, size/2) }
 		go func() {
 			for i := range messages {
@@ -206,7 +207,7 @@ func TestLinks(t *testing.T) {
 				mu.Lock()
 				ends[member] = i
 				mu.Unlock()
-				if lost := new(launcher.RankDied); errors.As(err, &lost) != (member == 1) {
+				if lost := new(roster.RankDied); errors.As(err, &lost) != (member == 1) {
 					t.Errorf("the link to member %d ended: %v", member, err)
 				}
 				return
@@ -227,7 +228,7 @@ func TestLinks(t *testing.T) {
 
 func TestNoRanks(t *testing.T) {
 	for _, n := range []int{0, -1} {
-		var start *launcher.StartError
+		var start *roster.StartError
 		if _, err := launcher.Run(t.Context(), launcher.Config{Size: n}); !errors.As(err, &start) {
 			t.Errorf("%d ranks: %v; want a StartError", n, err)
 		}
@@ -328,35 +329,35 @@ func TestFailures(t *testing.T) {
 	}{
 		"a rank reports an error": {
 			size: 3, spec: spec{Act: "fail", Rank: 1},
-			want: &launcher.RankFailed{Rank: 1, Host: host, Status: 3, Message: "the input is damaged"},
+			want: &roster.RankFailed{Rank: 1, Host: host, Status: 3, Message: "the input is damaged"},
 		},
 		"an error that causes other errors": {
 			size: 3, spec: spec{Act: "fail after", Rank: 2},
-			want: &launcher.RankFailed{Rank: 2, Host: host, Status: 1, Message: "this is why"},
+			want: &roster.RankFailed{Rank: 2, Host: host, Status: 1, Message: "this is why"},
 		},
 		"a rank panics": {
 			size: 3, spec: spec{Act: "panic", Rank: 0},
-			want:   &launcher.RankDied{Rank: 0, Host: host, Cause: launcher.Exited},
+			want:   &roster.RankDied{Rank: 0, Host: host, Cause: roster.Exited},
 			fact:   "2",
 			stdout: "last words",
 		},
 		"a rank is killed": {
 			size: 3, spec: spec{Act: "kill yourself", Rank: 2},
-			want:   &launcher.RankDied{Rank: 2, Host: host, Cause: launcher.Killed},
+			want:   &roster.RankDied{Rank: 2, Host: host, Cause: roster.Killed},
 			fact:   "SIGKILL",
 			stdout: "last words",
 		},
 		"a rank exits with 0 and says nothing": {
 			size: 1, spec: spec{Act: "exit"},
-			want: &launcher.RankDied{Rank: 0, Host: host, Cause: launcher.Exited},
+			want: &roster.RankDied{Rank: 0, Host: host, Cause: roster.Exited},
 		},
 		"a rank exits before it attaches": {
 			size: 1, args: []string{"exits-at-once"},
-			want: &launcher.StartError{Rank: 0, Host: host}, fact: "1",
+			want: &roster.StartError{Rank: 0, Host: host}, fact: "1",
 		},
 		"a rank never attaches": {
 			size: 1, args: []string{"never-attaches"}, start: 100 * time.Millisecond,
-			want: &launcher.StartError{Rank: 0, Host: host, Err: &launcher.NoAnswer{Limit: 100 * time.Millisecond}},
+			want: &roster.StartError{Rank: 0, Host: host, Err: &control.NoAnswer{Limit: 100 * time.Millisecond}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -368,8 +369,8 @@ func TestFailures(t *testing.T) {
 			if c.args != nil {
 				config.RankArgs = c.args
 			}
-			var events []launcher.Event
-			config.Events = func(e launcher.Event) { events = append(events, e) }
+			var events []roster.Event
+			config.Events = func(e roster.Event) { events = append(events, e) }
 			result, err := run(t, config)
 			if !launcher.Alike(err, c.want) || !strings.Contains(err.Error(), c.fact) {
 				t.Errorf("%#v: %v; want %#v with %q", err, err, c.want, c.fact)
@@ -377,7 +378,7 @@ func TestFailures(t *testing.T) {
 			if c.stdout != "" && !slices.Contains(got.lines["stdout"], c.stdout) {
 				t.Errorf("%q is missing in what was printed: %q", c.stdout, got.lines["stdout"])
 			}
-			if len(events) == 0 || events[len(events)-1].What != err.Error() || events[len(events)-1].Kind != launcher.JobFailed || len(events) != len(result.Events) {
+			if len(events) == 0 || events[len(events)-1].What != err.Error() || events[len(events)-1].Kind != roster.JobFailed || len(events) != len(result.Events) {
 				t.Errorf("events %+v, in the result %+v", events, result.Events)
 			}
 		})
@@ -438,7 +439,7 @@ func TestAgentCannotStart(t *testing.T) {
 				config.RemotePath = c.path
 			}
 			_, err := run(t, config)
-			var host *launcher.HostError
+			var host *roster.HostError
 			if !errors.As(err, &host) || host.Host != "elsewhere" || !c.is(err) || !strings.Contains(err.Error(), c.fact) {
 				t.Errorf("%v; want a HostError with %q", err, c.fact)
 			}
@@ -455,7 +456,7 @@ func TestRankCannotStart(t *testing.T) {
 		c := config(t, 1, spec{Act: "nothing"})
 		c.Executable = path
 		_, err := run(t, c)
-		var start *launcher.StartError
+		var start *roster.StartError
 		if !errors.As(err, &start) || start.Rank != 0 || start.Host != hostname(t) || !strings.Contains(err.Error(), want.Error()) {
 			t.Errorf("%v; want a StartError of rank 0: %v", err, want)
 		}
@@ -475,7 +476,7 @@ func TestAgentCannotStartARank(t *testing.T) {
 	c := config(t, 40, spec{Act: "wait"})
 	elsewhere(t, &c, "poor-agent")
 	_, err := run(t, c)
-	var start *launcher.StartError
+	var start *roster.StartError
 	if !errors.As(err, &start) || start.Rank < 1 || !strings.Contains(err.Error(), syscall.EMFILE.Error()) {
 		t.Errorf("%v; want a StartError of a rank for too many open files", err)
 	}

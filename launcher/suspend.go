@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"halorun/launcher/control"
+	"halorun/launcher/roster"
 )
 
 // suspendTime is how long the agents may take to stop their ranks.
@@ -14,66 +15,45 @@ const suspendTime = time.Second
 type pausing struct {
 	stopped func()                 // called when the ranks have stopped
 	waiting map[*agentProcess]bool // agents that have not answered; nil before Suspend is sent
-	limit   <-chan time.Time
-}
-
-func (p *pausing) timeout() <-chan time.Time {
-	if p == nil {
-		return nil
-	}
-	return p.limit
+	due     *time.Timer            // fires when all have answered, or have had their time
 }
 
 func (p *pausing) ready(a *agentProcess) {
-	if p != nil {
-		delete(p.waiting, a)
+	if p != nil && p.waiting[a] {
+		if delete(p.waiting, a); len(p.waiting) == 0 {
+			p.due.Reset(0)
+		}
 	}
 }
 
-// pauseWaiting returns the agents that have not answered a Suspend.
-func (j *job) pauseWaiting() map[*agentProcess]bool {
-	if j.pause == nil {
+// ranksStopped returns a channel that fires when a suspension has stopped the ranks. It stops them
+// once all are connected, because connecting ranks would take a pause for a failure.
+func (j *job) ranksStopped() <-chan time.Time {
+	p := j.pause
+	if p == nil || p.waiting == nil && !j.roster.Connected() {
 		return nil
 	}
-	return j.pause.waiting
-}
-
-// suspend begins a suspension. It takes effect when all ranks are connected, because connecting
-// ranks would take a pause for a failure.
-func (j *job) suspend(stopped func()) {
-	if j.pause == nil {
-		j.pause = &pausing{stopped: stopped}
-	}
-}
-
-// pauseIfDue takes the next step of a suspension.
-func (j *job) pauseIfDue(ctx context.Context) {
-	p := j.pause
-	switch {
-	case p == nil || j.broken || j.joined < len(j.current):
-	case p.waiting == nil:
-		p.waiting = make(map[*agentProcess]bool)
-		for _, a := range j.agents {
+	if p.waiting == nil {
+		p.waiting, p.due = make(map[*agentProcess]bool), time.NewTimer(suspendTime)
+		for _, a := range j.running() {
 			p.waiting[a] = true
 			a.patience.Store(0)
+			a.out.Post(&control.Suspend{})
 		}
-		p.limit = time.After(suspendTime)
-		j.toAgents(&control.Suspend{})
-	case len(p.waiting) == 0:
-		j.awaitResume(ctx)
 	}
+	return p.due.C
 }
 
 // awaitResume calls the function that waits for the end of the suspension, and then continues the
 // ranks.
 func (j *job) awaitResume(ctx context.Context) {
 	began := time.Now()
-	j.event(ctx, Event{Time: began, Kind: JobSuspended, Rank: AgentRank, What: "suspended"})
+	j.event(ctx, roster.Event{Time: began, Kind: roster.JobSuspended, Rank: roster.AgentRank, What: "suspended"})
 	j.pause.stopped()
 	j.pause = nil
-	j.event(ctx, Event{Time: time.Now(), Kind: JobResumed, Rank: AgentRank, What: "resumed after " + time.Since(began).Round(time.Millisecond).String()})
-	for _, a := range j.agents {
+	j.event(ctx, roster.Event{Time: time.Now(), Kind: roster.JobResumed, Rank: roster.AgentRank, What: "resumed after " + time.Since(began).Round(time.Millisecond).String()})
+	for _, a := range j.running() {
 		a.patience.Store(int64(j.config.Heartbeat))
+		a.out.Post(&control.Resume{})
 	}
-	j.toAgents(&control.Resume{})
 }

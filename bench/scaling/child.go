@@ -10,6 +10,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
+	"halorun/launcher/roster"
 	"halorun/ranks/raster"
 )
 
@@ -66,7 +67,7 @@ func (r *Runner) timed(ctx context.Context, ranks int, in input, out string) (Ru
 			return Run{}, nil, err
 		case err != nil:
 			return Run{}, nil, &JobError{ranks, err}
-		case slices.ContainsFunc(report.Events, func(e launcher.Event) bool { return e.Kind == launcher.JobSuspended }):
+		case slices.ContainsFunc(report.Events, func(e roster.Event) bool { return e.Kind == roster.JobSuspended }):
 			continue // its time is meaningless
 		}
 		run := runOf(report)

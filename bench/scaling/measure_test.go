@@ -15,6 +15,7 @@ import (
 	"halorun/internal/testfacts"
 	"halorun/launcher"
 	"halorun/launcher/job"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 )
 
@@ -226,7 +227,7 @@ func TestDifferWeak(t *testing.T) {
 func TestJobFails(t *testing.T) {
 	p := stage(t, &standIn{does: func(_ context.Context, ranks int, _ job.Options) error {
 		if ranks == 2 {
-			return &launcher.RankFailed{Status: 5, Message: "no room"}
+			return &roster.RankFailed{Status: 5, Message: "no room"}
 		}
 		return nil
 	}}, 1, 2)

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"halorun/internal/version"
-	"halorun/launcher"
+	"halorun/launcher/roster"
 	"halorun/launcher/testcluster"
 )
 
@@ -485,7 +485,7 @@ func suspensionOutlastsHeartbeats(l *lab) {
 		l.t.Error("other bytes after a suspension")
 	}
 	events := l.report().Events
-	if len(events) != 2 || events[0].Kind != launcher.JobSuspended || events[1].Kind != launcher.JobResumed || events[1].Time.Sub(events[0].Time) < suspension {
+	if len(events) != 2 || events[0].Kind != roster.JobSuspended || events[1].Kind != roster.JobResumed || events[1].Time.Sub(events[0].Time) < suspension {
 		l.t.Errorf("events %+v", events)
 	}
 }

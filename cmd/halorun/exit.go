@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/launcher"
+	"halorun/launcher/control"
 	"halorun/launcher/job"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
@@ -19,11 +19,11 @@ import (
 // Exit statuses; exitStatuses says what they mean.
 const (
 	exitDone       = job.StatusDone
-	exitFailed     = launcher.StatusFailed
+	exitFailed     = control.StatusFailed
 	exitUsage      = job.StatusOptions
-	exitInput      = launcher.StatusInput
-	exitStart      = launcher.StatusStart
-	exitRanks      = launcher.StatusRanks
+	exitInput      = control.StatusInput
+	exitStart      = control.StatusStart
+	exitRanks      = control.StatusRanks
 	exitTimeout    = 124
 	exitSignalBase = 128
 )

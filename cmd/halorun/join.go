@@ -3,12 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/signal"
 	"strconv"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,9 +17,10 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/readable"
 	"halorun/internal/version"
-	"halorun/launcher"
+	"halorun/launcher/agent"
 	"halorun/launcher/join"
 	"halorun/launcher/member"
+	"halorun/launcher/roster"
 )
 
 func joinCommand() *cli.Command {
@@ -32,7 +33,7 @@ func joinCommand() *cli.Command {
 		OnUsageError: onUsageError,
 		Flags: []cli.Flag{
 			keyFileFlag(),
-			cmdline.Within(&cli.IntFlag{Name: "slots", DefaultText: "one for each core", Usage: "run `N` ranks on this machine"}, "the number of slots", 1, launcher.MaxRanks),
+			cmdline.Within(&cli.IntFlag{Name: "slots", DefaultText: "one for each core", Usage: "run `N` ranks on this machine"}, "the number of slots", 1, roster.MaxRanks),
 			&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print only errors"},
 		},
 		Action: offerThisMachine,
@@ -73,7 +74,12 @@ func offerThisMachine(c *cli.Context) error {
 		stop()
 		log.Info("handing over the work; a second signal ends it at once")
 	})()
-	if err := launcher.OfferedAgent(leave, conn, member.Program(), me.Version); err != nil {
+	switch err := agent.Offer(leave, conn, member.Program(), me.Version); {
+	case errors.Is(err, agent.ErrRefused):
+		return startError{fmt.Errorf("join %s: %w", address, err)}
+	case err == agent.ErrLauncherGone:
+		return fmt.Errorf("join %s: the connection ended: the job or server was killed, or has given up this host", address)
+	case err != nil:
 		return fmt.Errorf("join %s: %w", address, err)
 	}
 	log.Info("this host is no longer needed")
@@ -112,9 +118,6 @@ func parseJoinListen(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	}, nil
 }
 
-// refusalTime is how long the connection of a refused host stays open, so that it learns the reason.
-const refusalTime = 2 * time.Second
-
 func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile string) (stop func(), err error) {
 	key, err := join.ReadKey(keyFile)
 	if err != nil {
@@ -136,10 +139,7 @@ func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile strin
 			if hosts, err := hostfiles.ParseList(p.Name); err != nil || len(hosts) != 1 || hosts[0].Name != p.Name {
 				p.Name = "joined" // users could not name it in a command
 			}
-			if owner.fleet.Offer(context.WithoutCancel(ctx), hostfiles.Host{Name: p.Name, Slots: p.Slots, Origin: "halorun join"}, conn) != nil {
-				time.Sleep(refusalTime) // lets the host read the reason
-				conn.Close()
-			}
+			_ = owner.fleet.Offer(hostfiles.Host{Name: p.Name, Slots: p.Slots, Origin: "halorun join"}, conn) // the host learns of errors
 		},
 	}
 	go server.Serve(l)

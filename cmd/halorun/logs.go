@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/history"
+	"halorun/launcher/roster"
 )
 
 func logsCommand() *cli.Command {
@@ -140,7 +140,7 @@ func parseFilter(c *cli.Context) (f history.Filter, err error) {
 	if !c.IsSet("rank") {
 		return f, nil
 	}
-	rank := launcher.HeadRank
+	rank := roster.HeadRank
 	if text := c.String("rank"); text != "head" {
 		if rank, err = strconv.Atoi(text); err != nil || rank < 0 {
 			return f, usage("--rank %q: use the number of a rank, or head", text)
@@ -162,11 +162,11 @@ func printEntry(w *bufio.Writer, run string, e *history.Entry, asJSON bool) erro
 	}
 	who := ""
 	if e.Kind == observe.Prints {
-		rank := launcher.HeadRank
+		rank := roster.HeadRank
 		if e.Rank != nil {
 			rank = *e.Rank
 		}
-		who = fmt.Sprintf("[%s@%s] ", launcher.RankName(rank), e.Host)
+		who = fmt.Sprintf("[%s@%s] ", roster.RankName(rank), e.Host)
 	}
 	_, err := fmt.Fprintf(w, "%s %-5s %s%s\n", e.Time.Local().Format(logTimeFormat), e.Level, who, oneLine(e.Text))
 	return err

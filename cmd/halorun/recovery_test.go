@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/launcher"
+	"halorun/launcher/roster"
 	"halorun/ranks/ledger"
 )
 
@@ -111,7 +111,7 @@ type fault struct {
 }
 
 // eventWords returns the rank, host, kind and cause of an event.
-func eventWords(e launcher.Event) string { return fmt.Sprintln(e.Rank, e.Host, e.Kind, e.Cause) }
+func eventWords(e roster.Event) string { return fmt.Sprintln(e.Rank, e.Host, e.Kind, e.Cause) }
 
 // A job succeeds whatever is killed, stopped or disconnected while it runs. Disconnected processes
 // cannot disturb it, even later.

@@ -9,11 +9,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
 )
 
 func progressFlag() cli.Flag {
@@ -92,7 +92,7 @@ func (s *reporter) begin(b *observe.Board) {
 }
 
 // event adds e to the JSON stream; without a stream, the messages tell about it.
-func (s *reporter) event(e launcher.Event) {
+func (s *reporter) event(e roster.Event) {
 	if s.stream != nil {
 		s.stream.Event(e)
 	}

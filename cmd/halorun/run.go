@@ -21,14 +21,14 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/readable"
 	"halorun/kernels"
-	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
 
-const maxRanks = launcher.MaxRanks
+const maxRanks = roster.MaxRanks
 
 // absolute describes the value of a flag for a folder that must have the same path on all hosts.
 const absolute = "an absolute path, because it is used on every host"
@@ -400,7 +400,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		when := ""
 		if job.Status(err) == exitInput {
 			when = ", once INPUT is readable and unchanged"
-		} else if isA[*launcher.HostError](err) {
+		} else if isA[*roster.HostError](err) {
 			when = "; if hosts are gone, add --skip-unreachable, or name others with --host"
 		}
 		o.Log.Warn(fmt.Sprintf("continue this job with '%s'%s", o.resumption(report), when))
@@ -458,11 +458,11 @@ func (o *runOptions) writeReport(ctx context.Context, report *job.Report, err er
 }
 
 // event prints one line about a change of hosts, or a lost rank and how it is replaced.
-func (o *runOptions) event(e launcher.Event) {
+func (o *runOptions) event(e roster.Event) {
 	o.reporter.event(e)
 	if e.Planned() {
 		o.userLog.Info(oneLine(e.String()))
-	} else if e.Kind != launcher.JobFailed && e.Action != "" { // a failed job's error is printed at its end
+	} else if e.Kind != roster.JobFailed && e.Action != "" { // a failed job's error is printed at its end
 		o.userLog.Warn(nameFlags(oneLine(e.String())))
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/readable"
-	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/history"
+	"halorun/launcher/roster"
 )
 
 // shownJob is a job as 'halorun jobs show --json' prints it.
@@ -181,7 +181,7 @@ func printSplit(w io.Writer, a *history.Attempt) error {
 	}
 	for _, one := range all {
 		s := one.Seconds
-		fmt.Fprintf(t, "%s\t%s\t%d", launcher.RankName(one.Rank), one.Host, one.Tiles)
+		fmt.Fprintf(t, "%s\t%s\t%d", roster.RankName(one.Rank), one.Host, one.Tiles)
 		for _, x := range []float64{s.Start, s.Read, s.Scatter, s.Halo, s.Compute, s.Checkpoint, s.Gather, s.Write} {
 			fmt.Fprintf(t, "\t%.3f", x)
 		}

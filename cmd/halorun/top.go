@@ -19,6 +19,7 @@ import (
 	"halorun/hostfiles"
 	"halorun/launcher"
 	"halorun/launcher/observe/monitor"
+	"halorun/launcher/transport/ssh"
 )
 
 func topCommand() *cli.Command {
@@ -72,8 +73,8 @@ func topRemote(ctx context.Context, c *cli.Context, t *monitor.Top) error {
 	if len(hosts) != 1 {
 		return usage("--host %s: name one host", c.String("host"))
 	}
-	config := launcher.Config{SSH: strings.Fields(c.String("ssh")), SSHArgs: c.StringSlice("ssh-arg")}
-	if len(config.SSH) == 0 {
+	config := ssh.New(strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg"), launcher.DefaultLaunchTimeout)
+	if strings.TrimSpace(c.String("ssh")) == "" {
 		return usage("--ssh: name a program")
 	}
 	words := []string{c.String("remote-path"), "top", "--json", "--stream", "--interval=" + t.Interval.String()}
@@ -81,15 +82,15 @@ func topRemote(ctx context.Context, c *cli.Context, t *monitor.Top) error {
 		words = append(words, "--", t.Name)
 	}
 	err = topOver(ctx, config, hosts[0], words, t)
-	if launcher.IsOldSSH(err) {
-		config.OldSSH = true
+	if ssh.IsOld(err) {
+		config.Old = true
 		err = topOver(ctx, config, hosts[0], words, t)
 	}
 	return err
 }
 
 // topOver runs the words as a command on a host, and shows what it prints.
-func topOver(ctx context.Context, config launcher.Config, h hostfiles.Host, words []string, t *monitor.Top) error {
+func topOver(ctx context.Context, config *ssh.Transport, h hostfiles.Host, words []string, t *monitor.Top) error {
 	args := config.Command(h, words...)
 	running, end := context.WithCancel(ctx)
 	defer end()
@@ -133,7 +134,7 @@ func remoteError(h hostfiles.Host, path string, ended error, said string, err er
 	case 127:
 		return startError{fmt.Errorf("%s not found in the PATH of %s; set its path with --remote-path", path, h)}
 	case 255:
-		return startError{fmt.Errorf("connect to %s: %w", h, launcher.SSHError(h, said))}
+		return startError{fmt.Errorf("connect to %s: %w", h, ssh.Said(h, said))}
 	case exitUsage:
 		return usage("%s: %s", h, strings.TrimPrefix(last, "halorun: "))
 	}

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // A job follows its hostfile. It can be resumed whatever has become of the file, and with other hosts.
@@ -25,7 +25,7 @@ func TestWatchHostfile(t *testing.T) {
 	j.write("hosts", "u@b\n")
 	eventually(t, "the first host has left", func() bool {
 		out, _ := j.command("top --json").Output()
-		return regexp.MustCompile(`: ?"` + string(launcher.HostLeft) + `"`).Match(out)
+		return regexp.MustCompile(`: ?"` + string(roster.HostLeft) + `"`).Match(out)
 	})
 	j.order("add", "u@b", exitUsage)
 	stop()

@@ -15,6 +15,12 @@ func Boot() string {
 	return strings.TrimSpace(string(b))
 }
 
+// ID is the same for all processes that share a network stack.
+func ID() string {
+	network, _ := os.Readlink("/proc/self/ns/net")
+	return Boot() + " " + network
+}
+
 // MaxRSS returns the largest resident memory of this process so far in bytes, or 0 if the kernel
 // does not provide it. The value from wait4 is unsuitable: for a small process it includes memory
 // of the parent between fork and exec.

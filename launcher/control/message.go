@@ -36,7 +36,7 @@ type Pong struct {
 }
 
 // Start tells an agent about a new epoch and its members. The agent starts its members that do not
-// run yet, tells running ones their new numbers, and ends its processes that are no longer members.
+// run yet, and tells running ones their new numbers. Unless the epoch is planned, it ends the others.
 type Start struct {
 	Job     string     `json:"job"`
 	Epoch   uint32     `json:"epoch"`
@@ -121,6 +121,11 @@ type Drained struct {
 	MaxRSSBytes int64  `json:"max_rss_bytes"`
 }
 
+// Retire tells an agent to end a member that has handed over its work.
+type Retire struct {
+	Member uint32 `json:"member"`
+}
+
 // Interruption says that an agent's host will soon be taken away.
 type Interruption struct {
 	Why string `json:"why"` // the rest of a sentence that begins with the host
@@ -146,6 +151,9 @@ type Fence struct {
 	Epoch  uint32            `json:"epoch"`
 	Values map[string][]byte `json:"values"`
 }
+
+// LinkedKey marks the fence at which the ranks of a planned epoch are connected.
+const LinkedKey = "launcher.linked"
 
 // Table holds all values that the members put before a fence.
 type Table struct {
@@ -252,6 +260,37 @@ type Stop struct {
 	Refused string `json:"refused,omitempty"` // why an offered host cannot join
 }
 
+// MemberOf returns the field that names the member, if an agent sends m about one, and otherwise nil.
+func MemberOf(m Message) *uint32 {
+	switch m := m.(type) {
+	case *Started:
+		return &m.Member
+	case *Attached:
+		return &m.Member
+	case *Fence:
+		return &m.Member
+	case *Joined:
+		return &m.Member
+	case *Stuck:
+		return &m.Member
+	case *Line:
+		return &m.Member
+	case *Progress:
+		return &m.Member
+	case *Drained:
+		return &m.Member
+	case *Finished:
+		return &m.Member
+	case *Exited:
+		return &m.Member
+	case *Data:
+		return &m.Member
+	case *Credit:
+		return &m.Member
+	}
+	return nil
+}
+
 // made creates an empty message of each kind.
 var made = [...]func() Message{
 	1:  func() Message { return new(Hello) },
@@ -285,6 +324,7 @@ var made = [...]func() Message{
 	29: func() Message { return new(Drained) },
 	30: func() Message { return new(Interruption) },
 	31: func() Message { return new(Warning) },
+	32: func() Message { return new(Retire) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -318,6 +358,7 @@ func (*Credit) kind() byte       { return 28 }
 func (*Drained) kind() byte      { return 29 }
 func (*Interruption) kind() byte { return 30 }
 func (*Warning) kind() byte      { return 31 }
+func (*Retire) kind() byte       { return 32 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

@@ -11,7 +11,7 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/readable"
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 type Fleet interface {
 	Add(context.Context, ...hostfiles.Host) error
 	Remove(context.Context, ...hostfiles.Host) error
-	Hosts() []launcher.HostStatus
+	Hosts() []roster.HostStatus
 }
 
 // Config says how a job or a server grows. All fields are required.
@@ -163,8 +163,8 @@ func (g *grower) count(p phase) (n int) {
 	return n
 }
 
-func stateOf(h hostfiles.Host, all []launcher.HostStatus) launcher.HostState {
-	if i := slices.IndexFunc(all, func(s launcher.HostStatus) bool { return launcher.SameHost(s.Host, h) }); i >= 0 {
+func stateOf(h hostfiles.Host, all []roster.HostStatus) roster.HostState {
+	if i := slices.IndexFunc(all, func(s roster.HostStatus) bool { return roster.SameHost(s.Host, h) }); i >= 0 {
 		return all[i].State
 	}
 	return ""
@@ -178,18 +178,18 @@ func (g *grower) check() {
 	}
 	for _, m := range g.machines {
 		switch state := stateOf(m.Host, hosts); {
-		case m.phase == working && (state == launcher.StateLost || state == launcher.StateIdle):
+		case m.phase == working && (state == roster.StateLost || state == roster.StateIdle):
 			m.phase, m.deadline = joining, c.at.Add(returnTime)
 		case m.phase == joining && !m.ordered && c.at.After(m.deadline):
 			g.Log.Warn("host " + m.Name + " has not joined in time; giving it back")
 			fallthrough
-		case m.phase == working && state == launcher.StateLeft:
+		case m.phase == working && state == roster.StateLeft:
 			m.phase, m.retry, g.booting = draining, backoff{}, time.Time{}
 			g.policy.lose()
 		}
 	}
 	for _, s := range hosts {
-		if s.State == launcher.StateWorking {
+		if s.State == roster.StateWorking {
 			c.hosts, c.ranks = c.hosts+1, c.ranks+len(s.Ranks)
 		}
 	}
@@ -221,9 +221,9 @@ func (g *grower) order(ctx context.Context, m *machine) {
 	if m.ordered || !m.retry.due() || from == working || from == drained {
 		return
 	}
-	change, needless, to := g.Fleet.Add, launcher.ErrWorking, working
+	change, needless, to := g.Fleet.Add, roster.ErrWorking, working
 	if from == draining {
-		change, needless, to = g.Fleet.Remove, launcher.ErrNoPart, drained
+		change, needless, to = g.Fleet.Remove, roster.ErrNoPart, drained
 	}
 	m.ordered = true
 	g.background(ctx, func() func() {
@@ -232,7 +232,7 @@ func (g *grower) order(ctx context.Context, m *machine) {
 			m.ordered = false
 			switch {
 			case m.phase != from:
-			case err == nil, errors.Is(err, needless), errors.Is(err, launcher.ErrHead):
+			case err == nil, errors.Is(err, needless), errors.Is(err, roster.ErrHead):
 				m.phase, m.retry = to, backoff{}
 			default:
 				m.retry.delay()
@@ -295,7 +295,7 @@ func (g *grower) answer(hosts []hostfiles.Host, removed []*machine, err error) {
 	g.machines = slices.DeleteFunc(g.machines, func(m *machine) bool { return slices.Contains(removed, m) })
 	for _, m := range g.machines {
 		before := len(hosts)
-		hosts = slices.DeleteFunc(hosts, func(h hostfiles.Host) bool { return launcher.SameHost(h, m.Host) })
+		hosts = slices.DeleteFunc(hosts, func(h hostfiles.Host) bool { return roster.SameHost(h, m.Host) })
 		if m.listed = len(hosts) < before; !m.listed {
 			m.phase = max(m.phase, draining)
 		}
@@ -303,7 +303,7 @@ func (g *grower) answer(hosts []hostfiles.Host, removed []*machine, err error) {
 	all := g.Fleet.Hosts()
 	for _, h := range hosts {
 		// Hosts that the job has in another way are not ours to remove.
-		if state := stateOf(h, all); state == "" || state == launcher.StateLeft || state == launcher.StateLost {
+		if state := stateOf(h, all); state == "" || state == roster.StateLeft || state == roster.StateLost {
 			g.machines = append(g.machines, &machine{Host: h, phase: joining, listed: true, deadline: time.Now().Add(g.Script.Timeout)})
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // cloud stands in for a provider that remembers its machines, and for a job on them. Each host
@@ -29,7 +29,7 @@ type cloud struct {
 	mu       sync.Mutex
 	machines []string
 	ready    map[string]time.Time
-	states   map[string]launcher.HostState
+	states   map[string]roster.HostState
 	calls    []int
 	done     float64
 }
@@ -47,7 +47,7 @@ func (c *cloud) request(_ context.Context, wanted int, remove []string) (hosts [
 	}
 	c.machines = c.machines[len(c.machines)-wanted:]
 	for name, state := range c.states {
-		if state == launcher.StateWorking && name != "head" && !slices.Contains(c.machines, name) {
+		if state == roster.StateWorking && name != "head" && !slices.Contains(c.machines, name) {
 			c.t.Errorf("%s was deleted while it worked", name)
 		}
 	}
@@ -74,27 +74,27 @@ func (c *cloud) Add(_ context.Context, h ...hostfiles.Host) error {
 	if !slices.Contains(c.machines, h[0].Name) || time.Now().Before(c.ready[h[0].Name]) {
 		return errors.New("connection refused")
 	}
-	c.states[h[0].Name] = launcher.StateWorking
+	c.states[h[0].Name] = roster.StateWorking
 	return nil
 }
 
 func (c *cloud) Remove(_ context.Context, h ...hostfiles.Host) error {
 	time.Sleep(2 * time.Second)
-	c.locked(func() { c.states[h[0].Name] = launcher.StateLeft })
+	c.locked(func() { c.states[h[0].Name] = roster.StateLeft })
 	return nil
 }
 
-func (c *cloud) Hosts() (all []launcher.HostStatus) {
+func (c *cloud) Hosts() (all []roster.HostStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, state := range c.states {
-		all = append(all, launcher.HostStatus{Host: hostfiles.Host{Name: name}, State: state, Ranks: []int{0}})
+		all = append(all, roster.HostStatus{Host: hostfiles.Host{Name: name}, State: state, Ranks: []int{0}})
 	}
 	return all
 }
 
 func (c *cloud) working() int {
-	return len(slices.DeleteFunc(c.Hosts(), func(s launcher.HostStatus) bool { return s.State != launcher.StateWorking }))
+	return len(slices.DeleteFunc(c.Hosts(), func(s roster.HostStatus) bool { return s.State != roster.StateWorking }))
 }
 
 func (c *cloud) compute() (done, waiting float64) {
@@ -111,7 +111,7 @@ func (c *cloud) compute() (done, waiting float64) {
 // expect runs a job during meanwhile, and checks which numbers it asks for and that nothing is left.
 func (c *cloud) expect(t *testing.T, meanwhile func(), want ...int) {
 	synctest.Test(t, func(t *testing.T) {
-		c.t, c.ready, c.states = t, map[string]time.Time{}, map[string]launcher.HostState{"head": launcher.StateWorking}
+		c.t, c.ready, c.states = t, map[string]time.Time{}, map[string]roster.HostState{"head": roster.StateWorking}
 		g := &grower{
 			Config:  Config{Script: Script{Timeout: 5 * time.Minute}, Fleet: c, Pixels: c.compute, Log: slog.New(slog.DiscardHandler)},
 			request: c.request, policy: policy{Limits: Limits{c.min, 10, time.Minute}},
@@ -173,9 +173,9 @@ func TestMachinesAreReplaced(t *testing.T) {
 	c.expect(t, func() {
 		time.Sleep(time.Minute)
 		c.locked(func() {
-			c.states["vm0"], c.machines = launcher.StateLost, c.machines[1:]
-			c.states["vm1"], c.ready["vm1"] = launcher.StateLost, time.Now().Add(time.Hour)
-			c.states["vm2"] = launcher.StateLeft
+			c.states["vm0"], c.machines = roster.StateLost, c.machines[1:]
+			c.states["vm1"], c.ready["vm1"] = roster.StateLost, time.Now().Add(time.Hour)
+			c.states["vm2"] = roster.StateLeft
 		})
 		time.Sleep(time.Minute)
 		working := c.working()

@@ -11,7 +11,7 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/files"
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 const (
@@ -114,8 +114,8 @@ func (f *hostfile) parse() (hosts []hostfiles.Host, notice string, err error) {
 	case err != nil:
 	case isCut(f.text, f.last.text):
 		err = fmt.Errorf("hostfile %s seems half-written: end its last line with a line break", f.path)
-	case hostfiles.Slots(hosts) > max(launcher.MaxRanks, hostfiles.Slots(f.hosts)):
-		err = fmt.Errorf("hostfile %s: %d slots; the limit is %d ranks", f.path, hostfiles.Slots(hosts), launcher.MaxRanks)
+	case hostfiles.Slots(hosts) > max(roster.MaxRanks, hostfiles.Slots(f.hosts)):
+		err = fmt.Errorf("hostfile %s: %d slots; the limit is %d ranks", f.path, hostfiles.Slots(hosts), roster.MaxRanks)
 	}
 	return hosts, parser.Notice, err
 }

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // Fleet is the part of a launcher.Fleet that Watch uses.
 type Fleet interface {
 	Add(context.Context, ...hostfiles.Host) error
 	Remove(context.Context, ...hostfiles.Host) error
-	Hosts() []launcher.HostStatus
+	Hosts() []roster.HostStatus
 }
 
 // Watch follows the hostfile until ctx ends. hosts is what the file listed when the job started.
@@ -69,25 +69,25 @@ type watcher struct {
 	held    bool // a new host has failed, so none leaves until the next edit
 }
 
-func (w *watcher) status(e *entry) launcher.HostStatus {
+func (w *watcher) status(e *entry) roster.HostStatus {
 	for _, s := range w.fleet.Hosts() {
-		if launcher.SameHost(s.Host, e.Host) {
+		if roster.SameHost(s.Host, e.Host) {
 			return s
 		}
 	}
-	return launcher.HostStatus{}
+	return roster.HostStatus{}
 }
 
 // edit gives tasks to the hosts whose lines have changed, and to those that are lost.
 func (w *watcher) edit(hosts []hostfiles.Host) {
 	w.held = false
 	for _, e := range w.entries {
-		if e.listed && !slices.ContainsFunc(hosts, func(h hostfiles.Host) bool { return launcher.SameHost(h, e.Host) }) {
+		if e.listed && !slices.ContainsFunc(hosts, func(h hostfiles.Host) bool { return roster.SameHost(h, e.Host) }) {
 			e.listed, e.task, e.awaited, e.last = false, drain, false, false
 		}
 	}
 	for _, h := range hosts {
-		i := slices.IndexFunc(w.entries, func(e *entry) bool { return launcher.SameHost(h, e.Host) })
+		i := slices.IndexFunc(w.entries, func(e *entry) bool { return roster.SameHost(h, e.Host) })
 		if i < 0 {
 			i, w.entries = len(w.entries), append(w.entries, new(entry))
 		}
@@ -95,11 +95,11 @@ func (w *watcher) edit(hosts []hostfiles.Host) {
 		switch s := w.status(e); {
 		case h.Slots < e.Slots && (len(s.Ranks) > h.Slots || e.ordered == add):
 			e.task, e.awaited, e.last = drain, e.awaited && e.ordered == add, false
-		case h.Slots <= e.Slots && !e.listed && e.task == drain && s.State != launcher.StateLost: // its line is back in time
+		case h.Slots <= e.Slots && !e.listed && e.task == drain && s.State != roster.StateLost: // its line is back in time
 			e.task = none
 		case h.Slots > e.Slots || !e.listed:
 			e.task, e.awaited = add, true
-		case s.State == launcher.StateLost && e.ordered == none:
+		case s.State == roster.StateLost && e.ordered == none:
 			e.task = add
 		}
 		e.Host, e.listed = h, true
@@ -114,7 +114,7 @@ func (w *watcher) advance(ctx context.Context) {
 			continue
 		}
 		switch s := w.status(e); {
-		case s.State == launcher.StateArriving || s.State == launcher.StateDraining:
+		case s.State == roster.StateArriving || s.State == roster.StateDraining:
 		case e.task == add:
 			w.order(ctx, e, w.fleet.Add, w.added)
 		case e.listed && len(s.Ranks) <= e.Slots:
@@ -131,8 +131,8 @@ func (w *watcher) mayDrain(e *entry) bool {
 	goesFirst := func(o *entry) bool {
 		return o.awaited || o.listed && (o.ordered == drain || o.task == drain && !o.last && !e.listed)
 	}
-	otherWorks := func(s launcher.HostStatus) bool {
-		return s.State == launcher.StateWorking && !launcher.SameHost(s.Host, e.Host)
+	otherWorks := func(s roster.HostStatus) bool {
+		return s.State == roster.StateWorking && !roster.SameHost(s.Host, e.Host)
 	}
 	return !w.held && !slices.ContainsFunc(w.entries, goesFirst) && (!e.last || slices.ContainsFunc(w.fleet.Hosts(), otherWorks))
 }
@@ -143,8 +143,8 @@ func (w *watcher) order(ctx context.Context, e *entry, change func(context.Conte
 	e.task, e.ordered = none, task
 	go func() {
 		err := change(ctx, h)
-		again := errors.Is(err, launcher.ErrChanging) || errors.Is(err, launcher.ErrEnded) // a server starts new ranks
-		if again || errors.Is(err, launcher.ErrLastHost) {
+		again := errors.Is(err, roster.ErrChanging) || errors.Is(err, roster.ErrEnded) // a server starts new ranks
+		if again || errors.Is(err, roster.ErrLastHost) {
 			select { // the order may be repeated, but not at once
 			case <-time.After(pollTime):
 			case <-ctx.Done():
@@ -169,7 +169,7 @@ func (w *watcher) added(e *entry, err error) {
 	if e.task == add { // a later edit has changed the line again
 		return
 	}
-	failed := err != nil && !errors.Is(err, launcher.ErrWorking)
+	failed := err != nil && !errors.Is(err, roster.ErrWorking)
 	if failed && e.awaited && !w.held && slices.ContainsFunc(w.entries, func(o *entry) bool { return o.task == drain }) {
 		w.held = true
 		w.warn(fmt.Sprintf("no host is removed, because %s did not join; correct the file, or save it again", e.Name))
@@ -182,8 +182,8 @@ func (w *watcher) drained(e *entry, err error) {
 	switch {
 	case err == nil && e.listed:
 		e.task, e.awaited = add, true
-	case err == nil, errors.Is(err, launcher.ErrNoPart), e.task != none:
-	case errors.Is(err, launcher.ErrLastHost):
+	case err == nil, errors.Is(err, roster.ErrNoPart), e.task != none:
+	case errors.Is(err, roster.ErrLastHost):
 		// With -n, the file may list hosts that have never had ranks.
 		unused := slices.IndexFunc(w.entries, func(o *entry) bool { return o.listed && w.status(o).State == "" })
 		switch {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // fleet notes its changes: +host:slots, -host, ?host for a failure, and ! for a warning.
@@ -38,7 +38,7 @@ func (f *fleet) Add(ctx context.Context, hosts ...hostfiles.Host) error {
 		f.ranks[h.Name], f.notes = 0, append(f.notes, "?down")
 		return errors.New("unreachable")
 	case f.ranks[h.Name] >= h.Slots:
-		return launcher.ErrWorking
+		return roster.ErrWorking
 	}
 	f.ranks[h.Name], f.notes = h.Slots, append(f.notes, fmt.Sprint("+", h.Name, ":", h.Slots))
 	return nil
@@ -49,22 +49,22 @@ func (f *fleet) Remove(_ context.Context, hosts ...hostfiles.Host) error {
 	defer f.Unlock()
 	switch {
 	case hosts[0].Name == "head":
-		return launcher.ErrHead
+		return roster.ErrHead
 	case len(f.ranks) == 1:
-		return launcher.ErrLastHost
+		return roster.ErrLastHost
 	}
 	delete(f.ranks, hosts[0].Name)
 	f.notes = append(f.notes, "-"+hosts[0].Name)
 	return nil
 }
 
-func (f *fleet) Hosts() (all []launcher.HostStatus) {
+func (f *fleet) Hosts() (all []roster.HostStatus) {
 	f.Lock()
 	defer f.Unlock()
 	for name, n := range f.ranks {
-		s := launcher.HostStatus{Host: hostfiles.Host{Name: name}, State: launcher.StateWorking, Ranks: make([]int, n)}
+		s := roster.HostStatus{Host: hostfiles.Host{Name: name}, State: roster.StateWorking, Ranks: make([]int, n)}
 		if n == 0 {
-			s.State = launcher.StateLost
+			s.State = roster.StateLost
 		}
 		all = append(all, s)
 	}

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/launcher"
 	"halorun/launcher/member"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 )
 
@@ -39,7 +40,7 @@ func (r *run) runAlone(ctx context.Context, p *picture) (*launcher.Result, error
 		f.FD = fd
 	}
 	host, _ := os.Hostname()
-	result := &launcher.Result{Epochs: 1, Hosts: []launcher.HostResult{{Host: hostfiles.Host{Name: host}, Local: true}}}
+	result := &launcher.Result{Summary: roster.Summary{Epochs: 1}, Hosts: []launcher.HostResult{{Host: hostfiles.Host{Name: host}, Local: true}}}
 	defer func() { r.report.launched(result) }()
 	world, err := comm.Join(ctx, comm.Config{Size: 1})
 	if err != nil {
@@ -82,6 +83,6 @@ func (r *run) runAlone(ctx context.Context, p *picture) (*launcher.Result, error
 	}
 	done, _ := json.Marshal(last.result)
 	r.Board.Progress(0, 0, host, done)
-	result.Ranks = []launcher.RankResult{{Host: host, PID: os.Getpid(), Threads: job.Threads, MaxRSSBytes: machine.MaxRSS(), Result: done}}
+	result.Ranks = []roster.RankResult{{Host: host, PID: os.Getpid(), Threads: job.Threads, MaxRSSBytes: machine.MaxRSS(), Result: done}}
 	return result, member.Cause(last.err)
 }

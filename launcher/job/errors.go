@@ -6,19 +6,20 @@ import (
 	"syscall"
 
 	"halorun/internal/machine"
-	"halorun/launcher"
+	"halorun/launcher/control"
 	"halorun/launcher/observe/messages"
+	"halorun/launcher/roster"
 	"halorun/ranks/raster"
 )
 
 // The exit statuses of a job. An error with a method ExitStatus() int has its own.
 const (
 	StatusDone    = 0
-	StatusFailed  = launcher.StatusFailed
+	StatusFailed  = control.StatusFailed
 	StatusOptions = 2 // invalid Options
-	StatusInput   = launcher.StatusInput
-	StatusStart   = launcher.StatusStart
-	StatusRanks   = launcher.StatusRanks
+	StatusInput   = control.StatusInput
+	StatusStart   = control.StatusStart
+	StatusRanks   = control.StatusRanks
 )
 
 // OptionError says that the Options are invalid.
@@ -76,13 +77,13 @@ func Status(err error) int {
 	}](err); ok {
 		return own.ExitStatus()
 	}
-	if failed, ok := errors.AsType[*launcher.RankFailed](err); ok {
+	if failed, ok := errors.AsType[*roster.RankFailed](err); ok {
 		return failed.Status
 	}
 	switch {
-	case isA[*launcher.RankDied](err):
+	case isA[*roster.RankDied](err):
 		return StatusRanks
-	case isA[*launcher.StartError](err), isA[*launcher.HostError](err), isA[*machine.FewThreads](err):
+	case isA[*roster.StartError](err), isA[*roster.HostError](err), isA[*machine.FewThreads](err):
 		return StatusStart
 	case isA[*raster.InputError](err):
 		return StatusInput
@@ -93,7 +94,7 @@ func Status(err error) int {
 // Message returns err as one line for users. It leaves out the rank if INPUT or OUTPUT is to blame,
 // because any rank would have failed in the same way.
 func Message(err error) string {
-	if failed, ok := errors.AsType[*launcher.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed) {
+	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed) {
 		return messages.OneLine(failed.Message)
 	}
 	return messages.OneLine(err.Error())

@@ -19,6 +19,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 )
 
@@ -101,7 +102,7 @@ func TestHostsComeAndGo(t *testing.T) {
 						err, old = fleet.Remove(t.Context(), old), next
 					}
 				}
-				if t.Logf("%v: %d hosts were exchanged", o.Ops, n-1); !errors.Is(err, launcher.ErrEnded) {
+				if t.Logf("%v: %d hosts were exchanged", o.Ops, n-1); !errors.Is(err, roster.ErrEnded) {
 					t.Error(err)
 				}
 			})
@@ -124,17 +125,17 @@ func TestRefusedChanges(t *testing.T) {
 	go func() {
 		defer stop()
 		for want, err := range map[error]error{
-			launcher.ErrLastHost: fleet.Remove(ctx, hostfiles.Host{Name: "first"}),
-			launcher.ErrHead:     fleet.Remove(ctx, hostfiles.Host{Name: "localhost"}),
-			launcher.ErrNoPart:   fleet.Remove(ctx, host("other", 1)),
-			launcher.ErrWorking:  fleet.Add(ctx, host("first", 1)),
+			roster.ErrLastHost: fleet.Remove(ctx, hostfiles.Host{Name: "first"}),
+			roster.ErrHead:     fleet.Remove(ctx, hostfiles.Host{Name: "localhost"}),
+			roster.ErrNoPart:   fleet.Remove(ctx, host("other", 1)),
+			roster.ErrWorking:  fleet.Add(ctx, host("first", 1)),
 		} {
 			if !errors.Is(err, want) {
 				t.Errorf("%v, want %v", err, want)
 			}
 		}
 		for _, name := range []string{"down", "broken"} {
-			if e, ok := errors.AsType[*launcher.HostError](fleet.Add(ctx, host(name, 2), host("good-"+name, 1))); !ok || e.Host != name {
+			if e, ok := errors.AsType[*roster.HostError](fleet.Add(ctx, host(name, 2), host("good-"+name, 1))); !ok || e.Host != name {
 				t.Errorf("%s: %v", name, e)
 			}
 		}
@@ -147,7 +148,7 @@ func TestRefusedChanges(t *testing.T) {
 		var states string
 		for _, h := range fleet.Hosts() {
 			states += fmt.Sprint(h.Name, " ", h.State, " ", len(h.Ranks), ",")
-			if (len(h.Drained) == 1) != (h.State == launcher.StateLeft) {
+			if (len(h.Drained) == 1) != (h.State == roster.StateLeft) {
 				t.Errorf("drained ranks: %+v", h)
 			}
 		}
@@ -195,7 +196,7 @@ func TestKilledHostIsLost(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	for !slices.ContainsFunc(fleet.Hosts(), func(h launcher.HostStatus) bool { return h.Name == "second" && h.State == launcher.StateLost }) {
+	for !slices.ContainsFunc(fleet.Hosts(), func(h roster.HostStatus) bool { return h.Name == "second" && h.State == roster.StateLost }) {
 		if time.Sleep(10 * time.Millisecond); ctx.Err() != nil {
 			t.Fatalf("%+v", fleet.Hosts())
 		}

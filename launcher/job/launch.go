@@ -5,6 +5,7 @@ import (
 
 	"halorun/launcher"
 	"halorun/launcher/member"
+	"halorun/launcher/roster"
 )
 
 // launch runs the ranks. configure sets the options that only one kind of job needs.
@@ -42,7 +43,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	return result, err
 }
 
-func (r *run) event(e launcher.Event) {
+func (r *run) event(e roster.Event) {
 	r.Board.Event(e)
 	r.Events(e)
 }

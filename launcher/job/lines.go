@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"halorun/launcher"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 )
 
@@ -43,7 +43,7 @@ func (o *Options) openLines() (*lineSink, error) {
 func (s *lineSink) line(rank int, host, stream, line string) {
 	tagged := line
 	if s.TagOutput {
-		tagged = fmt.Sprintf("[%s@%s] %s", launcher.RankName(rank), host, line)
+		tagged = fmt.Sprintf("[%s@%s] %s", roster.RankName(rank), host, line)
 	}
 	var err error
 	if rank >= 0 && rank < len(s.files) {

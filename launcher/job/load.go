@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"halorun/launcher"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 )
 
@@ -43,7 +44,7 @@ func (p *process) busy() float64 {
 func processesOf(l *launcher.Result) (all []process) {
 	lostOn := make(map[uint32]string)
 	for _, e := range l.Events {
-		if e.Kind == launcher.RankReplaced {
+		if e.Kind == roster.RankReplaced {
 			lostOn[e.Member] = e.Host
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher"
+	"halorun/launcher/control"
 	"halorun/launcher/direct"
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
@@ -280,7 +281,7 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
 		c.Remove = []string{f.temp}
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
-		c.Serve = func(member uint32, link *launcher.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
+		c.Serve = func(member uint32, link *control.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
 		if f.index == nil {
 			c.Commit = func() error { return f.commit(ctx) }
 		}

@@ -11,6 +11,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -46,7 +47,7 @@ type Options struct {
 
 	Board     *observe.Board // receives the state of the job; may be nil
 	Log       *slog.Logger   // messages for users; may be nil
-	Events    func(launcher.Event)
+	Events    func(roster.Event)
 	OutputDir string // gets one file for each rank, with the lines that it prints
 	TagOutput bool   // put the rank and the host before each line
 	// Lines gets the lines that ranks print if OutputDir is "". tagged is the line with its tag.
@@ -100,7 +101,7 @@ func (o *Options) setDefaults() {
 		o.Words = func(text string) string { return text }
 	}
 	if o.Events == nil {
-		o.Events = func(launcher.Event) {}
+		o.Events = func(roster.Event) {}
 	}
 	if o.Lines == nil {
 		o.Lines = func(int, string, string, string, string) error { return nil }

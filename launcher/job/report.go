@@ -13,6 +13,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
@@ -20,25 +21,25 @@ import (
 
 // Report describes a job and how it ended. Scripts rely on its JSON names.
 type Report struct {
-	Version     string           `json:"version"`
-	Job         string           `json:"job"`
-	State       string           `json:"state"` // done, failed, interrupted or timeout
-	ExitStatus  int              `json:"exit_status"`
-	Error       string           `json:"error"`
-	Size        int              `json:"size"`
-	Epochs      int              `json:"epochs"`
-	Restarts    int              `json:"restarts"`
-	WallSeconds float64          `json:"wall_seconds"`
-	Input       PictureReport    `json:"input"`
-	Output      PictureReport    `json:"output"`
-	Pictures    *PicturesReport  `json:"pictures,omitempty"` // if there are many pictures
-	Ops         []string         `json:"ops"`                // in normal form
-	BindTo      string           `json:"bind_to"`
-	Ranks       []RankReport     `json:"ranks"`
-	Head        *RankReport      `json:"head"` // the source and sink, if it is not a rank
-	Hosts       []HostReport     `json:"hosts"`
-	Launcher    LauncherReport   `json:"launcher"`
-	Events      []launcher.Event `json:"events"`
+	Version     string          `json:"version"`
+	Job         string          `json:"job"`
+	State       string          `json:"state"` // done, failed, interrupted or timeout
+	ExitStatus  int             `json:"exit_status"`
+	Error       string          `json:"error"`
+	Size        int             `json:"size"`
+	Epochs      int             `json:"epochs"`
+	Restarts    int             `json:"restarts"`
+	WallSeconds float64         `json:"wall_seconds"`
+	Input       PictureReport   `json:"input"`
+	Output      PictureReport   `json:"output"`
+	Pictures    *PicturesReport `json:"pictures,omitempty"` // if there are many pictures
+	Ops         []string        `json:"ops"`                // in normal form
+	BindTo      string          `json:"bind_to"`
+	Ranks       []RankReport    `json:"ranks"`
+	Head        *RankReport     `json:"head"` // the source and sink, if it is not a rank
+	Hosts       []HostReport    `json:"hosts"`
+	Launcher    LauncherReport  `json:"launcher"`
+	Events      []roster.Event  `json:"events"`
 	Verdict
 
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.
@@ -92,7 +93,7 @@ type LauncherReport struct {
 func (o *Options) NewReport() *Report {
 	r := &Report{
 		Version: version.Build(), Job: o.ID, Size: len(o.Launch.Placement), BindTo: "none", Ops: []string{}, Ranks: []RankReport{}, Hosts: []HostReport{},
-		Events: []launcher.Event{}, began: time.Now(), words: o.Words,
+		Events: []roster.Event{}, began: time.Now(), words: o.Words,
 	}
 	r.Input.Path, r.Output.Path = o.Input, o.Output
 	if o.Launch.Bind {
@@ -144,7 +145,7 @@ func damageIn(l *launcher.Result) (worst raster.Damage) {
 	return worst
 }
 
-func newRankReport(rank *launcher.RankResult, known *savedTiles) RankReport {
+func newRankReport(rank *roster.RankResult, known *savedTiles) RankReport {
 	one := RankReport{
 		Rank: rank.Rank, Host: rank.Host, PID: rank.PID, Threads: rank.Threads, CPUs: rank.CPUs, MaxRSSBytes: rank.MaxRSSBytes,
 		Restarts: rank.Restarts, LostSeconds: rank.LostSeconds,
@@ -213,11 +214,11 @@ func saved(l *launcher.Result) *savedTiles {
 	return s
 }
 
-func headOf(l *launcher.Result) []launcher.RankResult {
+func headOf(l *launcher.Result) []roster.RankResult {
 	if l.Head == nil {
 		return nil
 	}
-	return []launcher.RankResult{*l.Head}
+	return []roster.RankResult{*l.Head}
 }
 
 // End sets how the job ended. An error with a method State() string has its own state; see

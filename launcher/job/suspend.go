@@ -3,19 +3,19 @@ package job
 import (
 	"time"
 
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // suspendable answers Suspend until stop is called. It is needed while no ranks run; later the
 // launcher answers.
 func (r *run) suspendable() (stop func()) {
-	quit, ended := make(chan struct{}), make(chan []launcher.Event)
+	quit, ended := make(chan struct{}), make(chan []roster.Event)
 	go func() {
-		var events []launcher.Event
+		var events []roster.Event
 		for {
 			select {
 			case pause := <-r.Suspend: // nil if jobs cannot be suspended
-				events = append(events, launcher.Event{Time: time.Now(), Kind: launcher.JobSuspended, Rank: launcher.AgentRank, What: "suspended"})
+				events = append(events, roster.Event{Time: time.Now(), Kind: roster.JobSuspended, Rank: roster.AgentRank, What: "suspended"})
 				pause()
 			case <-quit:
 				ended <- events

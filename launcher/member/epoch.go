@@ -6,13 +6,14 @@ import (
 	"sync"
 
 	"halorun/comm"
-	"halorun/launcher"
+	"halorun/launcher/client"
+	"halorun/launcher/control"
 	"halorun/ranks"
 )
 
 // epoch returns what the work on a picture needs of an epoch. quit gets an error with which this process
 // must end.
-func (p *program) epoch(self *launcher.Rank, m *launcher.Membership, quit func(error)) ranks.Epoch {
+func (p *program) epoch(self *client.Rank, m *client.Membership, quit func(error)) ranks.Epoch {
 	return ranks.Epoch{
 		Context: m.Context(), Latest: m.Latest(), Planned: m.Planned, Key: m.Key,
 		Ranks: m.Ranks, Leaving: m.Leaving, Head: m.Head, Shrink: m.Shrink,
@@ -31,14 +32,14 @@ func (p *program) epoch(self *launcher.Rank, m *launcher.Membership, quit func(e
 			return world, nil
 		},
 		Lose: func(world *comm.World) {
-			if gone, ok := errors.AsType[*launcher.Gone](context.Cause(m.Context())); ok {
+			if gone, ok := errors.AsType[*client.Gone](context.Cause(m.Context())); ok {
 				world.Lose(max(gone.Rank, 0), gone)
 			}
 		},
 		Stuck: func(lost *comm.RankError) {
-			status := launcher.StatusRanks
+			status := control.StatusRanks
 			if lost.Op == comm.JoinWith && p.many == nil { // a job with many pictures has started long ago
-				status = launcher.StatusStart
+				status = control.StatusStart
 			}
 			_ = m.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, lost.Error()) // an error means that the agent is gone
 		},

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/ranks"
 )
 
@@ -51,16 +51,16 @@ var DiskErrors = map[string]syscall.Errno{"diskfull": syscall.ENOSPC, "eio": sys
 // injector makes the failures happen in a rank process.
 type injector struct {
 	todo []Injection
-	self *launcher.Rank
+	self *client.Rank
 	tell func() // reports this rank's progress to the launcher
 
 	mu    sync.Mutex
-	epoch *launcher.Membership
+	epoch *client.Membership
 	seen  map[string]int           // number of visits, by step and stage
 	disk  map[string]syscall.Errno // errors of writes, by step
 }
 
-func newInjector(todo []Injection, self *launcher.Rank) *injector {
+func newInjector(todo []Injection, self *client.Rank) *injector {
 	return &injector{todo: todo, self: self, disk: make(map[string]syscall.Errno)}
 }
 
@@ -73,7 +73,7 @@ func (i *injector) probe() ranks.Probe {
 }
 
 // enter begins an epoch.
-func (i *injector) enter(epoch *launcher.Membership) {
+func (i *injector) enter(epoch *client.Membership) {
 	i.mu.Lock()
 	i.epoch, i.seen = epoch, make(map[string]int)
 	i.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/version"
-	"halorun/launcher"
+	"halorun/launcher/agent"
 )
 
 // The arguments that select one of these processes.
@@ -24,7 +24,7 @@ func Main(args []string) func(context.Context) error {
 	}
 	switch args[1] {
 	case AgentName:
-		return func(ctx context.Context) error { return launcher.Agent(ctx, version.Build()) }
+		return func(ctx context.Context) error { return agent.Run(ctx, version.Build()) }
 	case RankName:
 		return func(ctx context.Context) error { return rankMain(ctx, time.Now()) }
 	case ProbeName:

@@ -5,14 +5,14 @@ import (
 	"encoding/json"
 
 	"halorun/comm"
-	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/launcher/direct"
 	"halorun/ranks/folder"
 )
 
 // runMany does the work of a rank on many pictures. It continues while other ranks are lost and
 // replaced; epochs matter only for large pictures.
-func runMany(self *launcher.Rank, inject *injector, r *program) error {
+func runMany(self *client.Rank, inject *injector, r *program) error {
 	world, err := r.spec.Network.config(self, self.Membership)
 	if err != nil {
 		return err

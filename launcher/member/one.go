@@ -8,13 +8,13 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/scratch"
-	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/ranks"
 )
 
-// runOne does the work of a rank on one picture, epoch after epoch. It returns launcher.ErrReleased if
+// runOne does the work of a rank on one picture, epoch after epoch. It returns client.ErrReleased if
 // all ranks have finished.
-func runOne(self *launcher.Rank, inject *injector, r *program) error {
+func runOne(self *client.Rank, inject *injector, r *program) error {
 	failed, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
 	var turns ranks.Turns
@@ -54,7 +54,7 @@ func runOne(self *launcher.Rank, inject *injector, r *program) error {
 var errReported = errors.New("the launcher knows of the failure")
 
 // conclude tells the launcher how the work in an epoch has ended.
-func (p *program) conclude(self *launcher.Rank, epoch *launcher.Membership, e ranks.Epoch, err error) {
+func (p *program) conclude(self *client.Rank, epoch *client.Membership, e ranks.Epoch, err error) {
 	result, _ := json.Marshal(p.result())
 	if err == nil {
 		if err := epoch.Done(result); err != nil && epoch.Context().Err() == nil {

@@ -12,7 +12,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/machine"
-	"halorun/launcher"
+	"halorun/launcher/control"
 )
 
 // Facts describe a host, as a process on it sees it.
@@ -45,7 +45,7 @@ func probeMain(ctx context.Context) error {
 	p.Ways, err = comm.Probe(self.Context(), config)
 	result, _ := json.Marshal(p)
 	if err != nil {
-		return self.Fail(launcher.StatusStart, err.Error(), result, isConsequence(err))
+		return self.Fail(control.StatusStart, err.Error(), result, isConsequence(err))
 	}
 	return self.Done(result)
 }

@@ -11,16 +11,17 @@ import (
 	"time"
 
 	"halorun/comm"
-	"halorun/launcher"
+	"halorun/launcher/client"
+	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
 
 // attach connects this process to its agent, and returns the job's description.
-func attach(ctx context.Context) (*launcher.Rank, Spec, error) {
+func attach(ctx context.Context) (*client.Rank, Spec, error) {
 	var spec Spec
-	self, err := launcher.Attach(ctx)
+	self, err := client.Attach(ctx)
 	if err == nil {
 		err = json.Unmarshal(self.Spec, &spec)
 	}
@@ -53,7 +54,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 		return runMany(self, inject, r)
 	}
 	switch err := runOne(self, inject, r); {
-	case errors.Is(err, launcher.ErrReleased) && spec.Job.Checkpoint.Mode != ranks.CheckpointOff:
+	case errors.Is(err, client.ErrReleased) && spec.Job.Checkpoint.Mode != ranks.CheckpointOff:
 		r.Close()
 		_ = jobs.Sweep(spec.Job.Checkpoint.Dir) // Prune removes what is left
 	case err != errReported && self.Context().Err() == nil:
@@ -71,7 +72,7 @@ const (
 
 // reportProgress reports this rank's progress regularly, so that the launcher knows it if the rank
 // is lost.
-func reportProgress(self *launcher.Rank, r *program) {
+func reportProgress(self *client.Rank, r *program) {
 	every := progressTime + time.Duration(self.Size)*progressEach
 	if r.many != nil && self.Host != self.Hosts[self.Head] {
 		// The launcher counts pictures itself, and a message through ssh costs the head as much as several.
@@ -89,12 +90,12 @@ func reportProgress(self *launcher.Rank, r *program) {
 	}
 }
 
-func tellProgress(self *launcher.Rank, r *program) {
+func tellProgress(self *client.Rank, r *program) {
 	result, _ := json.Marshal(r.result())
 	_ = self.Progress(result) // an error means that the agent is gone
 }
 
-func tellDrained(self *launcher.Rank, r *program) {
+func tellDrained(self *client.Rank, r *program) {
 	result, _ := json.Marshal(r.result())
 	_ = self.Drained(result) // an error means that the agent is gone
 }
@@ -108,11 +109,11 @@ func (e joinFailed) Unwrap() error { return e.error }
 func status(err error) int {
 	switch {
 	case errors.As(err, new(joinFailed)):
-		return launcher.StatusStart
+		return control.StatusStart
 	case errors.As(err, new(*raster.InputError)):
-		return launcher.StatusInput
+		return control.StatusInput
 	}
-	return launcher.StatusFailed
+	return control.StatusFailed
 }
 
 // isConsequence reports whether another rank's failure caused the error.

@@ -9,6 +9,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/version"
 	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -62,7 +63,7 @@ func (n Network) PortRange() (comm.PortRange, error) {
 }
 
 // config returns the configuration of this rank's world in an epoch.
-func (n Network) config(self *launcher.Rank, e *launcher.Membership) (comm.Config, error) {
+func (n Network) config(self *client.Rank, e *client.Membership) (comm.Config, error) {
 	ports, err := n.PortRange()
 	transport := comm.TCP{Ports: ports, Interface: n.Interface, UserTimeout: n.Heartbeat}
 	// Other hosts can most likely use the address at which ssh reached this host.

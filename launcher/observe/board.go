@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // Job describes a job as it was started.
@@ -86,16 +86,16 @@ type Status struct {
 	State string    `json:"state"`
 	// Committing is when the job began to put OUTPUT in place. By then the ranks have finished, and
 	// they send no more reports.
-	Committing *time.Time      `json:"committing,omitempty"`
-	Picture    Picture         `json:"picture"`
-	Pictures   *Pictures       `json:"pictures,omitempty"`
-	Ranks      []Rank          `json:"ranks"` // the current member of each rank, in rank order
-	Lost       []Rank          `json:"lost"`  // the last reports of members that were replaced
-	Left       []Rank          `json:"left"`  // the last reports of ranks whose hosts were drained
-	Fleet      []Host          `json:"fleet"`
-	Events     int             `json:"events"`
-	Last       *launcher.Event `json:"last_event"`
-	End        *End            `json:"end,omitempty"`
+	Committing *time.Time    `json:"committing,omitempty"`
+	Picture    Picture       `json:"picture"`
+	Pictures   *Pictures     `json:"pictures,omitempty"`
+	Ranks      []Rank        `json:"ranks"` // the current member of each rank, in rank order
+	Lost       []Rank        `json:"lost"`  // the last reports of members that were replaced
+	Left       []Rank        `json:"left"`  // the last reports of ranks whose hosts were drained
+	Fleet      []Host        `json:"fleet"`
+	Events     int           `json:"events"`
+	Last       *roster.Event `json:"last_event"`
+	End        *End          `json:"end,omitempty"`
 	// Pixels counts the pixels of a batch when it is called. It is nil for one picture.
 	Pixels func() (done, waiting float64) `json:"-"`
 }
@@ -112,17 +112,17 @@ const (
 
 // Item is something that happened in a job. Kind determines which fields are set.
 type Item struct {
-	Time    time.Time       `json:"time"`
-	Kind    string          `json:"kind"`
-	Job     *Job            `json:"job,omitempty"`
-	Picture *Picture        `json:"picture,omitempty"` // of a Known item
-	Event   *launcher.Event `json:"event,omitempty"`
-	Level   slog.Level      `json:"level"`
-	Text    string          `json:"text,omitempty"`
-	Rank    *int            `json:"rank,omitempty"`   // of a Prints item
-	Host    string          `json:"host,omitempty"`   // of a Prints item
-	Where   string          `json:"stream,omitempty"` // of a Prints item: stdout or stderr
-	End     *End            `json:"end,omitempty"`
+	Time    time.Time     `json:"time"`
+	Kind    string        `json:"kind"`
+	Job     *Job          `json:"job,omitempty"`
+	Picture *Picture      `json:"picture,omitempty"` // of a Known item
+	Event   *roster.Event `json:"event,omitempty"`
+	Level   slog.Level    `json:"level"`
+	Text    string        `json:"text,omitempty"`
+	Rank    *int          `json:"rank,omitempty"`   // of a Prints item
+	Host    string        `json:"host,omitempty"`   // of a Prints item
+	Where   string        `json:"stream,omitempty"` // of a Prints item: stdout or stderr
+	End     *End          `json:"end,omitempty"`
 }
 
 // Board collects the state of one job. Its methods are safe for concurrent use.
@@ -132,8 +132,8 @@ type Board struct {
 	ranks    map[int]Rank
 	lost     map[uint32]Rank
 	watchers map[*Subscription]bool
-	hosts    func() []launcher.HostStatus // nil until ranks are launched
-	changed  bool                         // a host has begun to join or leave
+	hosts    func() []roster.HostStatus // nil until ranks are launched
+	changed  bool                       // a host has begun to join or leave
 }
 
 // NewBoard returns the board of a job that is starting.
@@ -196,7 +196,7 @@ func (b *Board) CountPixelsWith(count func() (done, waiting float64)) {
 }
 
 // Event records what happened to a rank.
-func (b *Board) Event(e launcher.Event) {
+func (b *Board) Event(e roster.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.status.Events++

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 )
 
 // A subscriber gets the beginning of the job and then all items in order. Items that do not fit are
@@ -16,9 +16,9 @@ func TestSubscribe(t *testing.T) {
 	b := observe.NewBoard(observe.Job{ID: "j", Began: time.Unix(1, 0)})
 	wide, narrow := b.Subscribe(10), b.Subscribe(2)
 	b.Describe("k", observe.Picture{Width: 3}, []string{"invert"})
-	b.Event(launcher.Event{Rank: 1, What: "was killed"})
+	b.Event(roster.Event{Rank: 1, What: "was killed"})
 	b.Log(slog.LevelWarn, "careful")
-	b.Line(launcher.HeadRank, "h1", "stderr", "hello")
+	b.Line(roster.HeadRank, "h1", "stderr", "hello")
 	b.Finish(observe.End{State: observe.Done})
 	wide.Close()
 	wide.Close()

@@ -4,19 +4,19 @@ import (
 	"slices"
 	"time"
 
-	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // Host is a host that has or had a part in the job.
 type Host struct {
-	Name  string             `json:"host"`
-	State launcher.HostState `json:"state"`
-	Since time.Time          `json:"since"`
-	Ranks []int              `json:"ranks"` // that run there now
+	Name  string           `json:"host"`
+	State roster.HostState `json:"state"`
+	Since time.Time        `json:"since"`
+	Ranks []int            `json:"ranks"` // that run there now
 }
 
 // FollowHosts sets the function from which snapshots get the state of the hosts.
-func (b *Board) FollowHosts(hosts func() []launcher.HostStatus) {
+func (b *Board) FollowHosts(hosts func() []roster.HostStatus) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.hosts = hosts

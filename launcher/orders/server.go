@@ -14,6 +14,7 @@ import (
 	"halorun/hostfiles"
 	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 	"halorun/launcher/sockets"
 )
 
@@ -57,9 +58,9 @@ func (o Order) carryOut(ctx context.Context, fleet *launcher.Fleet) *Refusal {
 	switch is := func(target error) bool { return errors.Is(err, target) }; {
 	case err == nil:
 		return nil
-	case is(launcher.ErrEnded), is(launcher.ErrChanging):
+	case is(roster.ErrEnded), is(roster.ErrChanging):
 		return &Refusal{WrongTime, err.Error()}
-	case is(launcher.ErrWorking), o.Remove:
+	case is(roster.ErrWorking), o.Remove:
 		return &Refusal{Mistake, err.Error()}
 	}
 	return &Refusal{HostFailed, err.Error()}

@@ -17,8 +17,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 )
 
 func newBoard(run string) *observe.Board {
@@ -35,7 +35,7 @@ func testDelivered(t *testing.T, target Target) {
 	b := newBoard("r1")
 	r := Record(b, target, func(text string) { t.Error(text) })
 	b.Describe("job", observe.Picture{Width: 3, Height: 4, Channels: 1}, []string{"blur:size=31"})
-	b.Event(launcher.Event{Time: begin, Rank: 1, Host: "h", What: " rank 1 was\nkilled", Action: "another takes over"})
+	b.Event(roster.Event{Time: begin, Rank: 1, Host: "h", What: " rank 1 was\nkilled", Action: "another takes over"})
 	b.Log(slog.LevelInfo, "a\x00b")
 	b.Line(0, "h", "stderr", "oops \xff")
 	b.Finish(observe.End{Time: begin.Add(time.Second), State: observe.Failed, ExitStatus: 1, Error: "no room", Report: []byte(`{"x": 1}`)})

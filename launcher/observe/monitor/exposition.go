@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
 )
 
 // The metrics are written by hand, in version 0.0.4 of Prometheus' text format. Prometheus' library
@@ -114,7 +114,7 @@ func hostFamilies(hosts []observe.Host) []family {
 	}
 	counts := family{"halorun_job_hosts", gauge, "Number of hosts in each state.", nil}
 	states := family{"halorun_host_state", gauge, "1 for the current state of the host.", nil}
-	for _, state := range launcher.HostStates() {
+	for _, state := range roster.HostStates() {
 		var names []string
 		for _, h := range hosts {
 			if h.State == state {
@@ -182,7 +182,7 @@ func rankFamilies(s *observe.Status, st *progress.Standing) []family {
 			continue
 		}
 		sum := sums[r.Rank.Rank]
-		labels := []string{"rank", launcher.RankName(r.Rank.Rank), "host", r.Host}
+		labels := []string{"rank", roster.RankName(r.Rank.Rank), "host", r.Host}
 		for i, x := range []float64{
 			float64(sum.Tiles), float64(sum.TilesRestored), float64(sum.Computed), float64(sum.Pictures), float64(sum.BytesSent), float64(sum.BytesReceived),
 			sum.CPUSeconds, float64(restarts[r.Rank.Rank]), float64(r.ResidentBytes), r.Silent.Seconds(),

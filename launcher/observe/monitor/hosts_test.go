@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
 )
 
 // All views show the hosts that change. A rank that has left is not missed, and the remaining time
@@ -28,13 +28,13 @@ func TestChangingHosts(t *testing.T) {
 		return s, m.Take(&s)
 	}
 	look(1, 60)
-	b.Event(launcher.Event{Kind: launcher.HostLeft})
-	b.FollowHosts(func() []launcher.HostStatus {
-		return []launcher.HostStatus{
-			{Host: hostfiles.Host{Name: "vm1"}, State: launcher.StateWorking, Ranks: []int{0}},
-			{Host: hostfiles.Host{Name: "vm2"}, State: launcher.StateDraining, Ranks: []int{1}},
-			{Host: hostfiles.Host{Name: "vm3"}, State: launcher.StateLeft, Drained: []int{2, 3}},
-			{Host: hostfiles.Host{Name: "vm4"}, State: launcher.StateArriving},
+	b.Event(roster.Event{Kind: roster.HostLeft})
+	b.FollowHosts(func() []roster.HostStatus {
+		return []roster.HostStatus{
+			{Host: hostfiles.Host{Name: "vm1"}, State: roster.StateWorking, Ranks: []int{0}},
+			{Host: hostfiles.Host{Name: "vm2"}, State: roster.StateDraining, Ranks: []int{1}},
+			{Host: hostfiles.Host{Name: "vm3"}, State: roster.StateLeft, Drained: []int{2, 3}},
+			{Host: hostfiles.Host{Name: "vm4"}, State: roster.StateArriving},
 		}
 	})
 	s, st := look(2, 50)

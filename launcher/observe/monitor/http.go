@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"halorun/internal/accept"
-	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
 )
 
 // Address returns the address to listen on for --metrics: on loopback, unless the text names a
@@ -126,7 +126,7 @@ func healthOf(s *observe.Status, st *progress.Standing, heartbeat time.Duration)
 				h.Heard++
 			}
 		default:
-			silent = append(silent, fmt.Sprintf("rank %s on %s has been silent for %s", launcher.RankName(r.Rank.Rank), r.Host, progress.Duration(r.Silent)))
+			silent = append(silent, fmt.Sprintf("rank %s on %s has been silent for %s", roster.RankName(r.Rank.Rank), r.Host, progress.Duration(r.Silent)))
 		}
 	}
 	switch {

@@ -10,9 +10,9 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"halorun/internal/readable"
-	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
 )
 
 // Lines returns the snapshot as text that fits the given columns and rows: the details of a single
@@ -79,7 +79,7 @@ func clock(d time.Duration) string {
 }
 
 // eventText returns the time and the text of an event.
-func eventText(e *launcher.Event) string {
+func eventText(e *roster.Event) string {
 	return e.Time.Local().Format(time.TimeOnly) + " " + e.String()
 }
 
@@ -121,7 +121,7 @@ func ranksTable(st *progress.Standing, left []observe.Rank) table {
 		if st.Pictures != nil {
 			n, done = r.Rates.Pictures, r.Part.Pictures
 		}
-		t.rows = append(t.rows, row(launcher.RankName(r.Rank.Rank), r.Host, state(r, st.Fleet), done, n, &r.Rates, r.ResidentBytes))
+		t.rows = append(t.rows, row(roster.RankName(r.Rank.Rank), r.Host, state(r, st.Fleet), done, n, &r.Rates, r.ResidentBytes))
 		sum.Add(r.Rates)
 		all += done
 		resident += r.ResidentBytes
@@ -159,7 +159,7 @@ func state(r *progress.Rank, hosts []observe.Host) string {
 		return "silent " + clock(r.Silent)
 	}
 	for _, h := range hosts {
-		if h.State != launcher.StateWorking && slices.Contains(h.Ranks, r.Rank.Rank) {
+		if h.State != roster.StateWorking && slices.Contains(h.Ranks, r.Rank.Rank) {
 			return string(h.State)
 		}
 	}

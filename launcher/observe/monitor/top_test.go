@@ -18,10 +18,10 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/observe/progress/terminaltest"
+	"halorun/launcher/roster"
 )
 
 // snapshot returns jobs with the given numbers of ranks.
@@ -33,7 +33,7 @@ func snapshot(sizes ...int) *Snapshot {
 		for r := range n {
 			b.Progress(r, uint32(r), fmt.Sprint("host", r/2), []byte(`{"epoch":1,"all":2000,"left":2000,"since":1,"computed":1,"tiles":1}`))
 		}
-		b.Event(launcher.Event{Rank: 1, What: "rank 1 was killed", Action: "another takes its place"})
+		b.Event(roster.Event{Rank: 1, What: "rank 1 was killed", Action: "another takes its place"})
 		status := b.Snapshot()
 		st := new(progress.Meter).Take(&status)
 		s.Jobs = append(s.Jobs, Job{status, st.Report(), st})
@@ -160,7 +160,7 @@ func TestTop(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 	text := out(&Top{JSON: true, Stream: true}, func() {
-		b.Event(launcher.Event{What: "something"})
+		b.Event(roster.Event{What: "something"})
 		<-time.After(50 * time.Millisecond)
 		s.Close()
 	})

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 )
 
 // mostNamed limits the hosts that Changes names for each state.
@@ -18,7 +18,7 @@ func (st *Standing) Changes() string {
 	hosts := slices.Clone(st.Fleet)
 	slices.SortStableFunc(hosts, func(a, b observe.Host) int { return b.Since.Compare(a.Since) })
 	var parts []string
-	for _, state := range []launcher.HostState{launcher.StateArriving, launcher.StateDraining, launcher.StateLeft} {
+	for _, state := range []roster.HostState{roster.StateArriving, roster.StateDraining, roster.StateLeft} {
 		var names []string
 		for _, h := range hosts {
 			if h.State == state {

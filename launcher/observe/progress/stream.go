@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 )
 
 // Report is the progress of a job for programs. Scripts rely on the names of its fields, and on
@@ -86,12 +86,12 @@ type progressLine struct {
 
 type eventLine struct {
 	head
-	Member uint32        `json:"member"`
-	Rank   int           `json:"rank"`
-	Host   string        `json:"host"`
-	What   string        `json:"what"`
-	Action string        `json:"action"`
-	Event  launcher.Kind `json:"event"`
+	Member uint32      `json:"member"`
+	Rank   int         `json:"rank"`
+	Host   string      `json:"host"`
+	What   string      `json:"what"`
+	Action string      `json:"action"`
+	Event  roster.Kind `json:"event"`
 }
 
 type logLine struct {
@@ -118,7 +118,7 @@ type endLine struct {
 }
 
 // Event writes what happened to a rank.
-func (s *Stream) Event(e launcher.Event) {
+func (s *Stream) Event(e roster.Event) {
 	s.put(eventLine{head{e.Time, observe.Happens}, e.Member, e.Rank, e.Host, e.What, e.Action, e.Kind})
 }
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 )
 
 // Scripts rely on the names in the lines.
@@ -22,9 +22,9 @@ func TestStreamNames(t *testing.T) {
 	began := time.Unix(1, 0)
 	job := observe.Job{ID: "j", Run: "r", Began: began}
 	teller := s.Follow(observe.NewBoard(job))
-	s.Event(launcher.Event{Rank: 1, What: "was killed"})
+	s.Event(roster.Event{Rank: 1, What: "was killed"})
 	s.Log(began, slog.LevelWarn, "careful")
-	s.Line(launcher.HeadRank, "h", "stdout", "text \xff")
+	s.Line(roster.HeadRank, "h", "stdout", "text \xff")
 	s.put(progressLine{head{began, progress}, which{"j", "r"}, (&Standing{Fraction: -1, Left: -1}).Report(), 1, nil})
 	teller.Close()
 	s.End(job, observe.End{State: observe.Failed, ExitStatus: 3, Error: "no"}, time.Second)

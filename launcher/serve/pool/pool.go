@@ -21,8 +21,10 @@ import (
 	"time"
 
 	"halorun/launcher"
+	"halorun/launcher/control"
 	"halorun/launcher/direct"
 	"halorun/launcher/member"
+	"halorun/launcher/roster"
 	"halorun/launcher/serve"
 	"halorun/ranks/folder"
 )
@@ -151,9 +153,9 @@ func (p *Pool) run(d *folder.Dispatcher, job *folder.Job) error {
 		return err
 	}
 	c.Threads, c.Remove, c.Excused = p.Threads, []string{job.Temp}, d.Excused
-	c.Serve = func(member uint32, link *launcher.Link) { d.Serve(member, direct.ToRank(link)) }
+	c.Serve = func(member uint32, link *control.Link) { d.Serve(member, direct.ToRank(link)) }
 	c.Lines = func(rank int, host, _, line string) { p.Log.Warn(line, "rank", rank, "host", host) }
-	c.Events = func(e launcher.Event) {
+	c.Events = func(e roster.Event) {
 		if e.Planned() {
 			p.Log.Info(e.String())
 		} else if e.Action != "" {

@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"io"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+
+	"halorun/launcher/control"
+	"halorun/launcher/process"
+)
+
+// launcherDied is the signal that the kernel sends to ranks on the launcher's machine when the
+// launcher dies. Its only effect is to continue a stopped rank, which then sees the end of its
+// control stream and removes the temporary files.
+const launcherDied = syscall.SIGCONT
+
+// Local is the agent on the launcher's machine. It runs in the launcher's process, and uses
+// the same protocol as the agents of other hosts.
+type Local struct {
+	*net.UnixConn // the launcher's end
+	stop          func()
+	ended         chan struct{} // closed when all ranks have ended
+}
+
+// Files are the files of a job on the launcher's machine, as in launcher.Config.
+type Files struct {
+	Inherited []*os.File
+	Remove    []string
+	Keep      string
+}
+
+// Here starts the agent on the launcher's machine. Its ranks run executable.
+func Here(k *process.Spawner, executable, version string, files Files) (*Local, error) {
+	ours, file, err := process.SocketPair()
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	theirs, err := net.FileConn(file)
+	if err != nil {
+		ours.Close()
+		return nil, err
+	}
+	a := newAgent(control.NewConn(theirs, theirs), k, executable)
+	a.parentDeath, a.files = launcherDied, files
+	h := &Local{UnixConn: ours, stop: a.launcher.Close, ended: make(chan struct{})}
+	go func() {
+		defer close(h.ended)
+		defer a.launcher.Close()
+		_ = a.serve(version) // the launcher has closed the stream and knows why
+	}()
+	return h, nil
+}
+
+func (h *Local) Stdin() io.WriteCloser { return process.HalfClosing{UnixConn: h.UnixConn} }
+func (h *Local) Stdout() io.ReadCloser { return h.UnixConn }
+func (h *Local) Stderr() io.ReadCloser { return io.NopCloser(strings.NewReader("")) }
+func (h *Local) Kill()                 { h.stop() }
+
+func (h *Local) Wait() process.Exit {
+	<-h.ended
+	return process.Exit{}
+}

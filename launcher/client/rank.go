@@ -1,0 +1,247 @@
+// Package client is a rank process's side of the control protocol: the rank learns its place in each
+// epoch, meets the other ranks, and reports its result.
+package client
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/machine"
+	"halorun/launcher/control"
+	"halorun/launcher/jobs"
+	"halorun/launcher/process"
+)
+
+const (
+	// controlFD is the descriptor of a rank's control stream.
+	controlFD = 3
+	// welcomeTime is how long a rank waits for its agent's first message.
+	welcomeTime = 30 * time.Second
+)
+
+// Rank is a rank process's connection to its launcher, and the job's data. Its methods are safe for
+// concurrent use.
+type Rank struct {
+	*Membership // in the first epoch
+	Job         string
+	Files       int // how many of launcher.Config.Files this process inherited
+	Member      uint32
+	Threads     int
+	Spec        []byte // as in launcher.Config
+
+	link    *control.Link
+	conn    *control.Conn
+	ctx     context.Context
+	ponging atomic.Bool
+	watched sync.Once
+	expiry  atomic.Int64 // how long the agent may be silent, in ns
+
+	remove []string // as in control.Welcome
+	keep   string
+
+	mu      sync.Mutex
+	current *Membership
+	pause   func(on bool) // called by Suspend and Resume
+}
+
+// Attach connects a rank process to the agent that started it, over descriptor 3.
+func Attach(ctx context.Context) (*Rank, error) {
+	// Otherwise the descriptor may belong to the Go runtime, which must keep it.
+	if domain, err := unix.GetsockoptInt(controlFD, unix.SOL_SOCKET, unix.SO_DOMAIN); err != nil || domain != unix.AF_UNIX {
+		return nil, fmt.Errorf("attach: %w", process.ErrByHand)
+	}
+	// The end of the stream reports the launcher's death. The kernel also sends SIGHUP to stopped
+	// ranks then.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	file := os.NewFile(controlFD, "control")
+	socket, err := net.FileConn(file) // a duplicate that child processes do not inherit
+	file.Close()
+	if err != nil {
+		return nil, fmt.Errorf("attach: %w", err)
+	}
+	r, err := attach(ctx, socket, func() { os.Exit(control.StatusFailed) })
+	if err != nil {
+		return nil, fmt.Errorf("attach: %w", err)
+	}
+	process.SetName("halorun rank " + strconv.Itoa(r.Rank))
+	return r, nil
+}
+
+// attach calls abandoned when the launcher or the agent has died.
+func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, error) {
+	conn := control.NewConn(socket, socket)
+	welcomed, stop := context.WithTimeoutCause(ctx, welcomeTime, &control.NoAnswer{Limit: welcomeTime})
+	defer stop()
+	unhook := context.AfterFunc(welcomed, conn.Close)
+	_ = conn.Send(&control.Attached{}) // ignore errors: a Welcome may already have arrived
+	m, err := conn.Recv()
+	if !unhook() {
+		return nil, context.Cause(welcomed)
+	}
+	w, ok := m.(*control.Welcome)
+	if err == nil && !ok {
+		err = fmt.Errorf("expected Welcome from the agent, got %T", m)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var first *Membership
+	if err == nil {
+		first, err = newMembership(ctx, conn, w, nil)
+	}
+	if err != nil {
+		cancel(err)
+		conn.Close()
+		return nil, err
+	}
+	r := &Rank{
+		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Threads: w.Threads, Spec: w.Spec,
+		link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
+	}
+	context.AfterFunc(ctx, func() { r.link.Close(context.Cause(ctx)) })
+	go func() {
+		r.listen(cancel)
+		abandoned()
+	}()
+	return r, nil
+}
+
+var (
+	// ErrReleased is the cause of a Rank's context when all ranks have finished.
+	ErrReleased = fmt.Errorf("all ranks have finished: %w", context.Canceled)
+	// ErrAbandoned is the cause of a Rank's context when the launcher or the agent has died.
+	ErrAbandoned = fmt.Errorf("the launcher or the agent has died: %w", context.Canceled)
+)
+
+// Context is derived from Attach's. It also ends when the launcher stops the job or the agent is
+// gone; its cause then wraps context.Canceled.
+func (r *Rank) Context() context.Context { return r.ctx }
+
+// Link returns the link to launcher.Config.Serve. It ends with r's context.
+func (r *Rank) Link() *control.Link { return r.link }
+
+// listen handles the agent's messages until the agent closes the stream or is silent for too long.
+// It never blocks on anything else.
+func (r *Rank) listen(cancel context.CancelCauseFunc) {
+	in := control.NewInbox(r.conn)
+	go in.Run()
+	for m := range in.Messages {
+		switch m := m.(type) {
+		case *control.Ping:
+			r.pong(in, m)
+		case *control.Welcome:
+			r.enterEpoch(m)
+		case *control.Gone:
+			r.rankLost(m)
+		case *control.Table:
+			if c := r.latest(); c.Epoch == m.Epoch {
+				c.leaveFence(m)
+			}
+		case *control.Suspend:
+			r.expiry.Store(0)
+			r.suspend(true)
+			_ = r.conn.Send(&control.Suspended{}) // a broken stream ends listen as well
+		case *control.Resume:
+			r.suspend(false)
+		case *control.Data, *control.Credit:
+			if r.link.Deliver(m) != nil {
+				r.conn.Close()
+			}
+		case *control.Release:
+			cancel(ErrReleased)
+		case *control.Stop:
+			cancel(control.ErrStopped)
+		}
+	}
+	if r.ctx.Err() == nil {
+		removeTemporary(r.remove, r.keep)
+	}
+	cancel(ErrAbandoned)
+}
+
+// pong answers a ping. From then on the agent must send pings within the ping's timeout.
+func (r *Rank) pong(in *control.Inbox, p *control.Ping) {
+	r.expiry.Store(p.Timeout)
+	// If the agent and this host were frozen together, another host may have taken over meanwhile.
+	r.watched.Do(func() { go in.Watch(&r.expiry, r.ctx.Done(), r.conn.Close) })
+	if r.ponging.CompareAndSwap(false, true) {
+		go func() {
+			_ = r.conn.Send(&control.Pong{}) // a broken stream ends listen as well
+			r.ponging.Store(false)
+		}()
+	}
+}
+
+// latest returns the membership of the latest epoch.
+func (r *Rank) latest() *Membership {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.current
+}
+
+// enterEpoch makes this rank a member of the next epoch.
+func (r *Rank) enterEpoch(w *control.Welcome) {
+	next, err := newMembership(r.ctx, r.conn, w, r.latest())
+	if err != nil {
+		r.conn.Close()
+		return
+	}
+	r.mu.Lock()
+	last := r.current
+	r.current = next
+	r.mu.Unlock()
+	last.setNext(next)
+}
+
+func (r *Rank) rankLost(g *control.Gone) {
+	if c := r.latest(); c.Epoch == g.Epoch {
+		c.cancel(&Gone{Rank: g.Rank, Why: g.Why})
+	}
+}
+
+// Progress sends the launcher the result that this rank would have if it ended now.
+func (r *Rank) Progress(result []byte) error { return r.conn.Send(&control.Progress{Result: result}) }
+
+// Drained tells the launcher that this rank, which leaves, has handed over its work.
+func (r *Rank) Drained(result []byte) error {
+	return r.conn.Send(&control.Drained{Result: result, MaxRSSBytes: machine.MaxRSS()})
+}
+
+// OnPause sets a function that is called with true before this process is stopped, and with false
+// after it continues. The function must return quickly.
+func (r *Rank) OnPause(pause func(on bool)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pause = pause
+}
+
+func (r *Rank) suspend(on bool) {
+	r.mu.Lock()
+	pause := r.pause
+	r.mu.Unlock()
+	if pause != nil {
+		pause(on)
+	}
+}
+
+// removeTemporary removes the temporary files of a job whose launcher has died. If the file keep
+// exists, the job can be resumed, and the files stay.
+func removeTemporary(files []string, keep string) {
+	if _, err := os.Stat(keep); keep != "" && err == nil {
+		return
+	}
+	for _, path := range files {
+		// Another rank may have removed it first.
+		if os.Remove(path) != nil {
+			jobs.RemoveTemporary(path) // path may be a folder of temporary files
+		}
+	}
+}

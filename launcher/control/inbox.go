@@ -1,0 +1,85 @@
+package control
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync/atomic"
+	"time"
+)
+
+// Inbox receives messages in its own goroutine and measures how long the other end has been silent.
+type Inbox struct {
+	conn     *Conn
+	Messages chan Message // closed when the stream ends
+	Broken   error        // why the stream ended; valid once messages is closed
+
+	waiting atomic.Bool   // for the other end, not for a full channel
+	heard   atomic.Uint64 // number of messages
+}
+
+func NewInbox(conn *Conn) *Inbox {
+	return &Inbox{conn: conn, Messages: make(chan Message, 64)}
+}
+
+// Run receives until the stream ends.
+func (b *Inbox) Run() {
+	defer close(b.Messages)
+	for {
+		b.waiting.Store(true)
+		m, err := b.conn.Recv()
+		b.waiting.Store(false)
+		if err != nil {
+			b.Broken = err
+			return
+		}
+		b.heard.Add(1)
+		b.Messages <- m
+	}
+}
+
+// Watch calls expire and returns when nothing has arrived for the time in limit (in ns; 0 means
+// never). Time in which this process did not run or did not read does not count. It also returns
+// when done is closed.
+func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) {
+	silent, heard, last := time.Duration(0), b.heard.Load(), time.Now()
+	tick := time.NewTimer(0)
+	defer tick.Stop()
+	var latest time.Duration // limit that was not 0, and is likely to return
+	for {
+		latest = cmp.Or(time.Duration(limit.Load()), latest)
+		every := watchPause(latest)
+		tick.Reset(every)
+		select {
+		case <-done:
+			return
+		case <-tick.C:
+		}
+		now := time.Now()
+		elapsed := min(now.Sub(last), 2*every)
+		last = now
+		if n := b.heard.Load(); n != heard || !b.waiting.Load() || limit.Load() == 0 {
+			silent, heard = 0, n
+			continue
+		}
+		if silent > latest*2/5 { // a heartbeat is overdue
+			load, _ := os.ReadFile("/proc/loadavg")
+			cpus, _ := filepath.Glob("/sys/devices/system/cpu/cpu[0-9]*") // a container has only some of them
+			elapsed /= time.Duration(overload(string(load), max(len(cpus), runtime.NumCPU())))
+		}
+		if silent += elapsed; silent > time.Duration(limit.Load()) {
+			expire()
+			return
+		}
+	}
+}
+
+// watchPause returns how often to look for silence, so that idle ranks rarely wake up.
+func watchPause(limit time.Duration) time.Duration {
+	const most = time.Second
+	if limit == 0 {
+		return most
+	}
+	return min(max(limit/10, 50*time.Millisecond), most)
+}

@@ -1,0 +1,56 @@
+package control
+
+import (
+	"sync"
+)
+
+// Outbox sends messages in order, in its own goroutine, so that senders never wait for the reader.
+type Outbox struct {
+	conn  *Conn
+	queue chan Message
+
+	mu     sync.Mutex
+	closed bool
+}
+
+// outboxRoom is more than a live reader ever leaves unread: the first messages, the tables of
+// fences, the pings of some seconds, the last message, and the messages of a link.
+const outboxRoom = 16 + linkWindow + 2
+
+func NewOutbox(conn *Conn) *Outbox {
+	return &Outbox{conn: conn, queue: make(chan Message, outboxRoom)}
+}
+
+// Run sends until close is called or the stream breaks. The reader of the stream reports a break.
+func (o *Outbox) Run() {
+	for m := range o.queue {
+		if o.conn.Send(m) != nil {
+			return
+		}
+	}
+}
+
+// Post queues m. If the queue is full, it closes the stream, because the reader has stopped
+// reading. After close it does nothing.
+func (o *Outbox) Post(m Message) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.closed {
+		return
+	}
+	select {
+	case o.queue <- m:
+	default:
+		o.conn.Close()
+	}
+}
+
+// Close makes run return after it has sent all queued messages.
+func (o *Outbox) Close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.closed {
+		o.closed = true
+		close(o.queue)
+	}
+}

@@ -1,0 +1,162 @@
+package roster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"halorun/internal/readable"
+)
+
+// MaxRanks prevents a typing mistake from filling machines with processes.
+const MaxRanks = 4096
+
+// gatherTime is how long a connected host waits for others that are still connecting, since one epoch
+// for all costs less than one for each.
+const gatherTime = 300 * time.Millisecond
+
+// arrival is a host that joins the job, or gets more ranks.
+type arrival struct {
+	ticket any  // nil if the host takes over from one with a notice
+	fresh  bool // the host had no agent
+	ranks  int
+	seats  []*seat // nil until an epoch begins with them
+}
+
+func (o Order) apply(r *Roster) {
+	if o.Offered {
+		o.Host.Name = r.hosts.freeName(o.Host.Name)
+	}
+	var err error
+	switch named := r.hosts.named(o.Host); {
+	case o.Remove:
+		err = r.remove(named, o)
+	case o.Here:
+		err = r.add(r.hosts.head, o)
+	case len(named) > 0:
+		err = r.add(named[0], o)
+	default:
+		err = r.add(r.hosts.add(o.Host), o)
+	}
+	if err != nil {
+		r.do(Answer{o.Ticket, err})
+	}
+}
+
+// add begins the arrival of a host.
+func (r *Roster) add(h *host, o Order) error {
+	slots := max(1, o.Host.Slots)
+	a := &arrival{ticket: o.Ticket, fresh: !h.running, ranks: slots - r.seats.load()[h]}
+	all := len(r.epoch.members) + slots
+	for _, other := range r.hosts.arriving {
+		all += other.arrival.ranks - len(other.arrival.seats)
+	}
+	switch {
+	case all > MaxRanks:
+		return fmt.Errorf("%d slots are too many; the limit is %d ranks", slots, MaxRanks)
+	case h.arrival != nil || h.departure != nil || h.reaching:
+		return ErrChanging
+	case a.ranks <= 0:
+		return ErrWorking
+	}
+	if h.reserve && o.Ticket != nil {
+		h.Host, h.reserve = o.Host, false
+	}
+	h.arrival, h.Slots, h.left, r.hosts.arriving = a, slots, false, append(r.hosts.arriving, h)
+	if h.unreached == "" {
+		r.hostEvent(HostArriving, h, "is arriving", "")
+	}
+	if a.fresh {
+		h.offered, h.barred = o.Offered, true // other hosts may not reach it
+		r.do(Reach{Host: h.id, Entry: h.Host, Arrives: true, Ticket: o.Ticket})
+	}
+	return nil
+}
+
+// arrivalReached handles the outcome of the attempt to connect to a host that arrives.
+func (r *Roster) arrivalReached(h *host, err error) {
+	switch {
+	case err == nil:
+		h.unreached, r.hosts.gatherBy = "", cmp.Or(r.hosts.gatherBy, r.now.Add(gatherTime))
+	case err.Error() == h.unreached: // a host that still boots is tried many times
+		r.endArrival(h, err)
+	default:
+		h.unreached = err.Error()
+		r.refuse(h, err)
+	}
+}
+
+// seatArrivals makes seats for the connected hosts, and reports whether there are any.
+func (r *Roster) seatArrivals() (seated bool) {
+	if !r.hosts.gatherBy.IsZero() && slices.ContainsFunc(r.hosts.arriving, func(h *host) bool { return !h.running }) {
+		return false
+	}
+	for _, h := range r.hosts.arriving {
+		for a := h.arrival; h.running && len(a.seats) < a.ranks; seated = true {
+			s := r.seats.add(h, r.config.Threads, r.epoch.number+1)
+			s.arriving, a.seats = true, append(a.seats, s)
+		}
+	}
+	return seated
+}
+
+// completeArrivals handles the hosts whose ranks have joined.
+func (r *Roster) completeArrivals() {
+	for _, h := range r.hosts.arriving {
+		if h.arrival.seats == nil {
+			continue
+		}
+		action := "it runs " + readable.Count(r.seats.load()[h], "rank")
+		for _, s := range r.relieve(h) {
+			action += fmt.Sprintf("; rank %d on host %s hands over its work", s.Rank, s.Host)
+		}
+		h.barred = false
+		r.hostEvent(HostJoined, h, "has joined", action)
+		r.endArrival(h, nil)
+	}
+}
+
+// relieve lets each new rank of a host take the place of a crowded one, first of those on the head.
+func (r *Roster) relieve(h *host) []*seat {
+	var crowded []*seat
+	for _, s := range r.seats.ranks() {
+		switch {
+		case s.host == h:
+			s.crowded = h.reserve
+		case !s.crowded || s.mustLeave() || h.departure != nil:
+		case s.host == r.hosts.head:
+			crowded = slices.Insert(crowded, 0, s)
+		default:
+			crowded = append(crowded, s)
+		}
+	}
+	crowded = crowded[:min(len(crowded), h.arrival.ranks)]
+	for _, s := range crowded {
+		s.relieved = true
+	}
+	return crowded
+}
+
+func (r *Roster) endArrival(h *host, err error) {
+	a := h.arrival
+	h.arrival, r.hosts.arriving = nil, without(r.hosts.arriving, h)
+	for _, s := range a.seats {
+		s.arriving = false
+	}
+	if a.ticket != nil {
+		r.do(Answer{a.ticket, err})
+	}
+}
+
+// refuse ends an arrival that has failed. The job goes on as before.
+func (r *Roster) refuse(h *host, err error) {
+	for _, s := range h.arrival.seats {
+		r.drop(s, err)
+	}
+	if h.arrival.fresh {
+		r.dismiss(h, err.Error())
+	}
+	r.do(Event{Time: r.now, Kind: HostRefused, Cause: causeOf(err), Rank: AgentRank, Host: h.Name, What: OfHost(h.Host, err).Error(), Action: "it does not join"})
+	r.endArrival(h, err)
+}

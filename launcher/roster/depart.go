@@ -1,0 +1,109 @@
+package roster
+
+import (
+	"slices"
+
+	"halorun/launcher/control"
+)
+
+// departure is a host that leaves the job. Its agent may already be lost.
+type departure struct{ tickets []any }
+
+// remove begins the departure of hosts. Users need not repeat their user and port.
+func (r *Roster) remove(named []*host, o Order) error {
+	if len(named) == 0 && o.Host.User == "" && o.Host.Port == 0 {
+		if i := slices.IndexFunc(r.hosts.all, func(h *host) bool { return h.Name == o.Host.Name && !h.reserve }); i >= 0 {
+			named = r.hosts.all[i : i+1]
+		}
+	}
+	running := filter(named, func(h *host) bool { return h.running })
+	switch {
+	case len(named) == 0 && o.Here, slices.Contains(named, r.hosts.head):
+		return ErrHead
+	case !slices.ContainsFunc(named, func(h *host) bool { return !h.left }):
+		return ErrNoPart
+	case slices.ContainsFunc(named, func(h *host) bool { return h.arrival != nil }):
+		return ErrChanging
+	case len(running) == 0:
+		r.do(Answer{Ticket: o.Ticket})
+	case !r.seats.anyStays(running...):
+		return ErrLastHost
+	}
+	for _, h := range named {
+		if h.running {
+			r.depart(h, "is being removed")
+			h.departure.tickets = append(h.departure.tickets, o.Ticket)
+		} else { // it is lost, or was never used
+			h.barred, h.left, h.unreached = true, true, ""
+		}
+	}
+	return nil
+}
+
+// depart begins the departure of a host, unless that is under way.
+func (r *Roster) depart(h *host, why string) {
+	if h.departure == nil {
+		h.departure, r.hosts.departing = new(departure), append(r.hosts.departing, h)
+		r.hostEvent(HostDraining, h, why, "it hands over its work")
+	}
+}
+
+// advanceDepartures takes the next step of each seat that must leave, and reports whether that needs a
+// new epoch. The seats of a host leave together.
+func (r *Roster) advanceDepartures() (changed bool) {
+	leaving := filter(r.seats.all, func(s *seat) bool { return s.member != nil && s.mustLeave() })
+	busy := make(map[*host]bool)
+	for _, s := range leaving {
+		busy[s.host] = busy[s.host] || !s.member.drained
+	}
+	for _, s := range leaving {
+		switch m := s.member; {
+		case !busy[s.host]:
+			r.seats.retiring, s.host.drained = append(r.seats.retiring, m), append(s.host.drained, s.Rank)
+			s.Result, s.member, s.dropped, changed = m.result, nil, true, true
+		case m.leaving:
+		case r.seats.anyStays():
+			m.leaving, changed = true, true
+		default:
+			s.relieved = false // the rank that took its place has gone
+		}
+	}
+	return changed
+}
+
+// completeDepartures ends the drained members, and the agents of departing hosts that have no others.
+func (r *Roster) completeDepartures() {
+	for _, m := range r.seats.retiring {
+		if r.do(Vacated{m.Who, control.ErrStopped}); m.host.running && m.host.departure == nil {
+			r.do(Send{m.host.id, &control.Retire{Member: m.Member}})
+		}
+	}
+	r.seats.retiring = nil
+	for _, h := range r.hosts.departing {
+		if r.seats.load()[h] == 0 {
+			h.left = true
+			r.dismiss(h, "")
+			r.hostEvent(HostLeft, h, "has left", "the job no longer needs it")
+			r.endDeparture(h)
+		}
+	}
+}
+
+// endDeparture answers the orders that wait for no other host.
+func (r *Roster) endDeparture(h *host) {
+	d := h.departure
+	h.departure, r.hosts.departing = nil, without(r.hosts.departing, h)
+	for _, t := range d.tickets {
+		if !slices.ContainsFunc(r.hosts.departing, func(o *host) bool { return slices.Contains(o.departure.tickets, t) }) {
+			r.do(Answer{Ticket: t})
+		}
+	}
+}
+
+// dismiss ends the agent of a host that has no members, and makes sure that it gets no new ones.
+func (r *Roster) dismiss(h *host, refused string) {
+	if h.barred = true; h.running {
+		r.hosts.disconnect(h)
+		r.do(Dismiss{Host: h.id, Refused: refused})
+	}
+}

@@ -1,0 +1,158 @@
+package roster
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"halorun/hostfiles"
+)
+
+const (
+	// AgentRank stands for an agent, or for no rank, in errors and events.
+	AgentRank = -1
+	// HeadRank stands for the process that reads INPUT and writes OUTPUT, if that is not a rank.
+	HeadRank = -2
+)
+
+// RankName returns the name of a rank, an agent or the head, as users see it.
+func RankName(rank int) string {
+	switch rank {
+	case AgentRank:
+		return "agent"
+	case HeadRank:
+		return "head"
+	}
+	return strconv.Itoa(rank)
+}
+
+// Cause says why something was lost, as one word for programs.
+type Cause string
+
+const (
+	Killed      Cause = "killed"       // by a signal
+	OutOfMemory Cause = "memory"       // by the kernel
+	Exited      Cause = "exited"       // before its work was done
+	Silent      Cause = "silent"       // for longer than the heartbeat allows
+	Unconnected Cause = "disconnected" // the connection to its agent ended
+	Isolated    Cause = "isolated"     // it cannot exchange data with other ranks
+	Nonsense    Cause = "protocol"     // its agent sent an invalid message
+	NotStarted  Cause = "start"        // it did not start, or its host was not reached
+	Failed      Cause = "failed"       // it reported an error
+)
+
+// causeOf returns the cause of an error of this package.
+func causeOf(err error) Cause {
+	var died *RankDied
+	var failed *RankFailed
+	switch {
+	case errors.As(err, &died):
+		return died.Cause
+	case errors.As(err, &failed):
+		return Failed
+	}
+	return NotStarted
+}
+
+// StartError says that a rank or an agent did not start, or did not answer in time.
+type StartError struct {
+	Rank int // or AgentRank, or HeadRank
+	Host string
+	Err  error
+}
+
+func (e *StartError) Error() string {
+	return fmt.Sprintf("start %s: %v", process(e.Rank, e.Host), e.Err)
+}
+
+func (e *StartError) Unwrap() error { return e.Err }
+
+// RankFailed is an error that a rank reported.
+type RankFailed struct {
+	Rank    int
+	Host    string
+	Status  int // the exit status that it asks for; never 0
+	Message string
+}
+
+func (e *RankFailed) Error() string {
+	who := process(e.Rank, e.Host) + ": "
+	return who + strings.TrimPrefix(e.Message, who) // the message may already begin with it
+}
+
+// RankDied says that a rank or an agent ended before its work was done.
+type RankDied struct {
+	Rank  int // or AgentRank, or HeadRank
+	Host  string
+	Cause Cause
+	How   string // the rest of the sentence, such as "was killed by SIGSEGV"
+}
+
+func (e *RankDied) Error() string {
+	if e.Rank == AgentRank {
+		return "host " + e.Host + " " + e.How
+	}
+	return process(e.Rank, e.Host) + " " + e.How
+}
+
+// tooOften says that a rank was lost after it had used up its restarts.
+type tooOften struct {
+	err      error
+	rank     int
+	restarts int
+}
+
+func (e *tooOften) Error() string {
+	return fmt.Sprintf("%v; %s had already been replaced %d times (option max-restarts)", e.err, rankLabel(e.rank), e.restarts)
+}
+
+func (e *tooOften) Unwrap() error { return e.err }
+
+// howOf tells the other ranks how a rank was lost.
+func howOf(err error) string {
+	var died *RankDied
+	if errors.As(err, &died) {
+		if died.Rank == AgentRank {
+			return fmt.Sprintf("ran on host %s, which %s", died.Host, died.How)
+		}
+		return died.How
+	}
+	return err.Error()
+}
+
+// HostError says that a host could not be reached, or that its agent did not start.
+type HostError struct {
+	Host string
+	Err  error
+}
+
+func (e *HostError) Error() string { return fmt.Sprintf("host %s: %v", e.Host, e.Err) }
+
+func (e *HostError) Unwrap() error { return e.Err }
+
+func process(rank int, host string) string {
+	if rank == AgentRank {
+		return "the agent on host " + host
+	}
+	return rankLabel(rank) + " on host " + host
+}
+
+// rankLabel names a rank or the head in a message.
+func rankLabel(rank int) string {
+	if rank == HeadRank {
+		return "the process for INPUT and OUTPUT"
+	}
+	return fmt.Sprintf("rank %d", rank)
+}
+
+// OfHost returns err with the name of the host, or nil for nil.
+func OfHost(h hostfiles.Host, err error) error {
+	if _, named := err.(*HostError); named || err == nil {
+		return err
+	}
+	if died, ok := err.(*RankDied); ok && died.Rank == AgentRank {
+		err = errors.New("it " + strings.TrimSuffix(died.How, "."))
+	}
+	return &HostError{Host: h.Name, Err: err}
+}

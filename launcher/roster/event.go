@@ -1,0 +1,49 @@
+package roster
+
+import (
+	"strings"
+	"time"
+)
+
+// Kind is what an event means for the job, as one word for programs.
+type Kind string
+
+const (
+	RankReplaced  Kind = "replaced"  // a new process does the work of a lost rank
+	RankDropped   Kind = "dropped"   // the remaining ranks do the work of a lost rank
+	AgentLost     Kind = "lost"      // a host without ranks is lost
+	HostUnreached Kind = "unreached" // a host that was to take over ranks; another attempt follows
+	HostArriving  Kind = "arriving"
+	HostJoined    Kind = "joined"
+	HostRefused   Kind = "refused" // a host that was arriving has failed
+	HostDraining  Kind = "draining"
+	HostLeft      Kind = "left"
+	JobFailed     Kind = "failed"
+	JobSuspended  Kind = "suspended"
+	JobResumed    Kind = "resumed"
+)
+
+type Event struct {
+	Time   time.Time `json:"time"`
+	Kind   Kind      `json:"kind"`
+	Cause  Cause     `json:"cause"` // of a loss or failure; otherwise ""
+	Member uint32    `json:"member"`
+	Rank   int       `json:"rank"`
+	Host   string    `json:"host"`
+	What   string    `json:"what"`
+	Action string    `json:"action"` // what the launcher did about it
+}
+
+// String returns what happened and what follows, on one line.
+func (e Event) String() string {
+	text := strings.TrimSpace(e.What)
+	if e.Action != "" {
+		text += "; " + e.Action
+	}
+	return text
+}
+
+// Planned reports whether the event is a step of a host that joins or leaves on purpose.
+func (e Event) Planned() bool {
+	return e.Kind == HostArriving || e.Kind == HostJoined || e.Kind == HostDraining || e.Kind == HostLeft
+}

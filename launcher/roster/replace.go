@@ -1,0 +1,84 @@
+package roster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// errExited is why a member is lost whose process ended after its work, before another epoch began.
+var errExited = errors.New("its process has ended")
+
+// replaceRanks finds new members for vacant seats, and begins an epoch when every seat has one.
+func (r *Roster) replaceRanks() {
+	for _, s := range r.seats.all {
+		// A process that has finished and exited has lost its data.
+		switch {
+		case s.member == nil || !s.member.has[exited]:
+		case s.arriving:
+			r.refuse(s.host, errExited)
+		default:
+			r.vacate(s, errExited)
+		}
+	}
+	for _, s := range r.seats.all {
+		if s.member == nil && !s.dropped {
+			r.replace(s)
+		}
+	}
+	if slices.ContainsFunc(r.hosts.all, func(h *host) bool { return h.reaching }) {
+		return
+	}
+	for _, s := range r.seats.all {
+		if s.lost != nil && s.member != nil {
+			action := fmt.Sprintf("a new process on host %s takes over", s.Host)
+			if died, ok := errors.AsType[*RankDied](s.lost.err); ok && died.Rank != s.Rank {
+				action += " " + rankLabel(s.Rank) // the error names a host or another rank
+			}
+			if r.epoch.starved {
+				action += ", with smaller tiles to save memory"
+			}
+			r.reportLoss(s, RankReplaced, action)
+		}
+	}
+	r.begin()
+}
+
+// replace fills or drops a vacant seat, or else asks for an agent.
+func (r *Roster) replace(s *seat) {
+	h, crowded := r.hosts.head, false
+	if s != r.seats.head && r.config.Shrink && r.seats.anyStays() {
+		s.dropped = true
+		r.reportLoss(s, RankDropped, "the other ranks take over its rows")
+		return
+	}
+	if s != r.seats.head && h.running { // the head is never barred, so there is a place
+		h, crowded = r.hosts.place(s.host, r.seats.load())
+	}
+	if h.running {
+		s.crowded = crowded || s.crowded && h == s.host
+		r.seats.fill(s, h, r.epoch.number+1)
+	} else if !h.reaching {
+		h.reaching, h.reaches = true, h.reaches+1
+		r.do(Reach{Host: h.id, Entry: h.Host})
+	}
+}
+
+func (in Reached) apply(r *Roster) {
+	h := r.hosts.all[in.Host]
+	if h.reaching = false; in.Err == nil {
+		r.hosts.connect(h, in.Machine)
+	}
+	switch {
+	case h.arrival != nil:
+		r.arrivalReached(h, in.Err)
+	case in.Err == nil:
+	case h != r.hosts.head:
+		h.barred = true
+		r.hostFailure(HostUnreached, h, in.Err, "trying another host")
+	case h.reaches > r.config.MaxRestarts:
+		r.failure = in.Err
+	default:
+		r.hostFailure(HostUnreached, h, in.Err, "trying again")
+	}
+}

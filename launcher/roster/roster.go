@@ -1,0 +1,202 @@
+package roster
+
+import (
+	"errors"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/launcher/control"
+)
+
+// Config describes a job when its first agents run. The other fields are as in launcher.Config.
+type Config struct {
+	Hosts     []Host
+	Head      int   // this machine
+	Placement []int // the host of each rank
+
+	Threads       int
+	MaxRestarts   int
+	RestartWindow time.Duration
+	Shrink        bool
+	StartTimeout  time.Duration
+	Excused       func(member uint32) bool
+}
+
+// Host is a host at the start. A head without Slots gets ranks only if no other host is left.
+type Host struct {
+	hostfiles.Host
+	Machine string // the same for agents on one machine; "" if no agent runs
+	Spare   bool
+	Failed  bool // it was not reached
+}
+
+const (
+	// causeTime is how long an error that another failure may have caused waits for that failure.
+	causeTime = 300 * time.Millisecond
+	// exitTime is how long ranks may take to exit after all have finished.
+	exitTime = 2 * time.Second
+)
+
+// Roster is the state of a job. It is not safe for concurrent use.
+type Roster struct {
+	config Config
+	hosts  hosts
+	seats  seats
+	epoch  epoch
+
+	held     bool  // see Hold
+	released bool  // all ranks have finished and may exit
+	stopping bool  // see Stop
+	failure  error // the first error that no other failure caused
+
+	now     time.Time // of this step
+	actions []Action  // of this step
+}
+
+// New gives each rank a seat. The head is the first rank on this machine or else an extra member.
+func New(c Config) *Roster {
+	r := &Roster{config: c, hosts: newHosts(c)}
+	for _, h := range c.Placement {
+		if s := r.seats.add(r.hosts.all[h], c.Threads, firstEpoch); h == c.Head && r.seats.head == nil {
+			r.seats.head = s
+		}
+	}
+	if r.seats.head == nil && r.hosts.head.running {
+		r.seats.head = &seat{RankResult: RankResult{Rank: HeadRank}}
+		r.seats.all = append(r.seats.all, r.seats.head)
+		r.seats.fill(r.seats.head, r.hosts.head, firstEpoch)
+	}
+	return r
+}
+
+// Step returns the actions that follow from inputs, and from the time.
+func (r *Roster) Step(now time.Time, inputs ...Input) []Action {
+	r.now, r.actions = now, nil
+	for _, in := range inputs {
+		if in != nil {
+			in.apply(r)
+		}
+	}
+	if !r.stopping {
+		r.advance()
+	}
+	return r.actions
+}
+
+// Deadline returns when Step must be called even if nothing happens, or the zero time.
+func (r *Roster) Deadline() (first time.Time) {
+	e := &r.epoch
+	for _, t := range []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, r.hosts.gatherBy} {
+		if first.IsZero() || !t.IsZero() && t.Before(first) {
+			first = t
+		}
+	}
+	return first
+}
+
+// Recovering reports whether a member is lost and the next epoch has not begun.
+func (r *Roster) Recovering() bool { return r.epoch.broken }
+
+// Connected reports whether all members have joined the epoch.
+func (r *Roster) Connected() bool { return !r.epoch.broken && r.epoch.allHave(joined) }
+
+func (Begin) apply(r *Roster) {
+	if len(r.config.Placement) == 0 {
+		r.failure = &StartError{Rank: AgentRank, Host: r.hosts.head.label, Err: errors.New("none of the hosts for ranks can be reached")}
+		return
+	}
+	r.begin()
+}
+
+func (h Hold) apply(r *Roster) { r.held = bool(h) }
+
+func (Stop) apply(r *Roster) {
+	r.stopping = true
+	for _, s := range r.seats.all {
+		r.reportLoss(s, JobFailed, "the job ends") // no replacement was started
+	}
+	for _, h := range r.hosts.arriving {
+		r.endArrival(h, ErrEnded)
+	}
+	for _, h := range r.hosts.departing {
+		r.endDeparture(h)
+	}
+}
+
+// advance takes the steps that are due.
+func (r *Roster) advance() {
+	e := &r.epoch
+	r.passed(&r.hosts.gatherBy)
+	if r.passed(&e.attachBy) {
+		r.failUnattached()
+	}
+	if r.passed(&e.linkBy) {
+		r.makeWay()
+	}
+	if r.passed(&e.verdictAt) {
+		r.resolveStuck()
+	}
+	if r.failure == nil && e.broken {
+		r.replaceRanks()
+	}
+	if r.failure == nil && e.consequence == nil && r.Connected() && !r.held {
+		r.change()
+	}
+	switch late := r.passed(&e.endBy); {
+	case r.failure != nil:
+		r.do(End{r.failure})
+	case e.broken:
+	case r.released || e.consequence != nil:
+		if late || e.allHave(exited) { // ranks that still run will be killed
+			r.do(End{e.consequence})
+		}
+	case e.allHave(finished):
+		r.released, e.endBy = true, r.now.Add(exitTime)
+		r.do(Commit{})
+		r.toAgents(&control.Release{})
+	}
+}
+
+// change completes the changes that began this epoch, and begins an epoch for the next ones.
+func (r *Roster) change() {
+	r.completeArrivals()
+	r.completeDepartures()
+	// A process that has finished and exited cannot join another epoch.
+	if r.epoch.allHave(finished) || r.epoch.count[exited] > 0 {
+		return
+	}
+	r.retryTakeOver()
+	if arrived, departed := r.seatArrivals(), r.advanceDepartures(); arrived || departed {
+		r.begin()
+	}
+}
+
+// passed reports whether a deadline has passed, and then clears it.
+func (r *Roster) passed(deadline *time.Time) bool {
+	if deadline.IsZero() || r.now.Before(*deadline) {
+		return false
+	}
+	*deadline = time.Time{}
+	return true
+}
+
+// isDecided reports whether losses and failures no longer change how the job ends.
+func (r *Roster) isDecided() bool { return r.stopping || r.released || r.failure != nil }
+
+func (r *Roster) do(a Action) { r.actions = append(r.actions, a) }
+
+func (r *Roster) toAgents(m control.Message) {
+	for _, h := range r.hosts.running {
+		r.do(Send{h.id, m})
+	}
+}
+
+// hostEvent reports a planned change of a host.
+func (r *Roster) hostEvent(kind Kind, h *host, what, action string) {
+	r.do(Event{Time: r.now, Kind: kind, Rank: AgentRank, Host: h.Name, What: "host " + h.Name + " " + what, Action: action})
+}
+
+// hostFailure reports what follows from the error of a host.
+func (r *Roster) hostFailure(kind Kind, h *host, err error, action string) {
+	r.do(Event{Time: r.now, Kind: kind, Cause: causeOf(err), Rank: AgentRank, Host: h.Name, What: err.Error(), Action: action})
+}

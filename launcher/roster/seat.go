@@ -1,0 +1,174 @@
+package roster
+
+import (
+	"slices"
+	"syscall"
+	"time"
+)
+
+// RankResult says how one rank ended. If several members were this rank, the fields from Member to
+// MaxRSSBytes, Status and Signal describe the last one.
+type RankResult struct {
+	Rank        int
+	Member      uint32
+	Host        string
+	PID         int // 0 if it was not started
+	Threads     int
+	CPUs        []int // that it was bound to, if any
+	MaxRSSBytes int64
+	Result      []byte         // what the rank gave to Done or Fail
+	Lost        []Lost         // its earlier members
+	Restarts    int            // how many of Lost ended before they had finished their epoch
+	LostSeconds float64        // from each loss until all ranks were connected again
+	Status      int            // the exit status of the process
+	Signal      syscall.Signal // that ended the process; 0 if it exited
+}
+
+// Lost is an earlier member of a rank.
+type Lost struct {
+	Member  uint32
+	First   uint32 // its first epoch
+	Numbers []int  // its rank number in each epoch, starting with First
+	Result  []byte // the last one that it reported
+}
+
+// seat is a rank of the job, or its source and sink. Its member changes when a process is replaced.
+type seat struct {
+	RankResult
+	member *member // nil while the seat is vacant
+	host   *host   // of its latest member
+
+	arriving bool // its first member has not joined the running job yet
+	crowded  bool // it stands in for a lost host, without a slot of its own
+	relieved bool // it was crowded, and a rank of a new host takes its place
+	dropped  bool // permanently: other ranks do its work
+
+	lost   *loss  // from which the job has not recovered yet
+	losses []loss // that may count against MaxRestarts
+}
+
+// loss describes how a seat lost its member.
+type loss struct {
+	Who
+	at   time.Time
+	err  error
+	told bool // an event has been sent
+}
+
+// mustLeave reports whether the seat is to hand over its work, as soon as another one stays.
+func (s *seat) mustLeave() bool { return s.relieved || s.host.departure != nil }
+
+// stays reports whether the seat has a rank on which the job can count.
+func (s *seat) stays() bool {
+	return s.member != nil && s.Rank != HeadRank && !s.arriving && !s.mustLeave()
+}
+
+// settle ends the time that the seat's loss has cost.
+func (s *seat) settle(now time.Time) {
+	if s.lost != nil {
+		s.LostSeconds += now.Sub(s.lost.at).Seconds()
+		s.lost = nil
+	}
+}
+
+// member is one rank process.
+type member struct {
+	Who
+	seat    *seat
+	host    *host
+	first   uint32 // its first epoch
+	numbers []int  // its rank number in each epoch, starting with first
+	result  []byte // the latest that it reported
+
+	attached         bool
+	has              [stages]bool // in its latest epoch
+	leaving, drained bool         // it must hand over its work; it has done so
+}
+
+// number returns the member's rank number in its latest epoch.
+func (m *member) number() int { return m.numbers[len(m.numbers)-1] }
+
+// seats are all seats and members that a job has had.
+type seats struct {
+	all      []*seat
+	members  []*member // by ID
+	retiring []*member // drained; they work in the previous epoch until all have changed over
+	head     *seat     // has INPUT and OUTPUT open, so it stays on this machine
+	headPID  int       // the head's process, while it may run
+	nextRank int
+}
+
+func (ss *seats) add(h *host, threads int, epoch uint32) *seat {
+	s := &seat{RankResult: RankResult{Rank: ss.nextRank, Threads: threads}}
+	ss.nextRank++
+	ss.all = append(ss.all, s)
+	ss.fill(s, h, epoch)
+	return s
+}
+
+// fill gives a seat a new member, which starts with an epoch.
+func (ss *seats) fill(s *seat, h *host, epoch uint32) {
+	m := &member{Who: Who{uint32(len(ss.members)), s.Rank, h.label}, seat: s, host: h, first: epoch}
+	ss.members = append(ss.members, m)
+	s.member, s.Member, s.host, s.Host = m, m.Member, h, h.label
+	s.PID, s.CPUs, s.Status, s.Signal = 0, nil, 0, 0
+}
+
+// ranks returns the seats whose members compute.
+func (ss *seats) ranks() []*seat {
+	return filter(ss.all, func(s *seat) bool { return s.member != nil && s.Rank != HeadRank })
+}
+
+// load returns how many ranks each host runs.
+func (ss *seats) load() map[*host]int {
+	load := make(map[*host]int)
+	for _, s := range ss.ranks() {
+		load[s.host]++
+	}
+	return load
+}
+
+// anyStays reports whether a rank stays on a host other than these.
+func (ss *seats) anyStays(besides ...*host) bool {
+	return slices.ContainsFunc(ss.all, func(s *seat) bool { return s.stays() && !slices.Contains(besides, s.host) })
+}
+
+// inOrder returns the members: ranks that stay, ranks that leave, and a head that is not a rank.
+func (ss *seats) inOrder() (staying, leaving, head []*member) {
+	for _, s := range ss.all {
+		switch m := s.member; {
+		case m == nil:
+		case s.Rank == HeadRank:
+			head = append(head, m)
+		case m.leaving:
+			leaving = append(leaving, m)
+		default:
+			staying = append(staying, m)
+		}
+	}
+	return staying, leaving, head
+}
+
+// Summary says how the ranks of a job ended, as far as that is known.
+type Summary struct {
+	Epochs, Restarts int
+	Ranks            []RankResult // by rank
+	Head             *RankResult  // the source and sink, if it is not a rank
+}
+
+// Summary may be called after Stop.
+func (r *Roster) Summary() Summary {
+	sum := Summary{Epochs: max(int(r.epoch.number), 1)}
+	for _, s := range r.seats.all {
+		s.settle(r.now)
+		if s.Result == nil && s.member != nil {
+			s.Result = s.member.result // it ended without sending a final result
+		}
+		if sum.Restarts += s.Restarts; s.Rank == HeadRank {
+			sum.Head = &s.RankResult
+		} else {
+			sum.Ranks = append(sum.Ranks, s.RankResult)
+		}
+	}
+	return sum
+}

@@ -1,0 +1,65 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/launcher/process"
+)
+
+// Srun is the Transport to one node of the Slurm job in which this process runs. Its agent is a step.
+type Srun struct {
+	Here bool     // this process already runs in a step on the node
+	CPUs int      // that the job has there
+	Env  []string // NAME=VALUE, for the agent
+}
+
+func (t Srun) IsHere(context.Context, hostfiles.Host) bool { return t.Here }
+
+// stepVariables begin the names of variables from which srun would take the shape or the streams of a step.
+var stepVariables = []string{
+	"SLURM_NTASKS", "SLURM_NPROCS", "SLURM_CPUS_PER_TASK", "SLURM_TRES_PER_TASK", "SLURM_CPU_BIND", "SLURM_DISTRIBUTION",
+	"SLURM_LABELIO", "SLURM_STD", "SRUN_INPUT", "SRUN_OUTPUT", "SRUN_ERROR", "SLURM_EXCLUSIVE",
+}
+
+func (t Srun) Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, error) {
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return slices.ContainsFunc(stepVariables, func(name string) bool { return strings.HasPrefix(v, name) })
+	})
+	a, err := s.RunScript(ctx, h.Name, func(script string) (process.Program, error) {
+		p, err := s.Start([]string{
+			"srun", "--nodelist=" + h.Name, "--nodes=1", "--ntasks=1", fmt.Sprint("--cpus-per-task=", t.CPUs), "--overlap",
+			"--unbuffered", "--quiet", "--mpi=none", "--export=ALL", "--job-name=halorun", "/bin/sh", "-c", script,
+		}, slices.Concat(env, t.Env))
+		if err != nil {
+			return nil, &NotRun{[]string{err.Error()}}
+		}
+		return step{p}, nil
+	}, func() {})
+	if errors.As(err, new(*NotRun)) {
+		err = fmt.Errorf("%w; try 'srun --overlap -N1 -n1 -w %s true'; a busy Slurm needs more time (option launch-timeout)", err, h.Name)
+	}
+	return a, err
+}
+
+// step is srun.
+type step struct{ *process.Local }
+
+// Kill gives srun a moment to cancel its step.
+func (s step) Kill() {
+	s.Signal(syscall.SIGTERM)
+	time.AfterFunc(process.KillTime/2, s.Local.Kill)
+}
+
+// isEpilogue reports whether a line is Slurm's report that a step has ended, which does not say why.
+func isEpilogue(line string) bool {
+	has := func(part string) bool { return strings.Contains(line, part) }
+	return (has("srun: ") || has("slurmstepd")) && slices.ContainsFunc([]string{": task ", "erminat", "step aborted", "*** STEP "}, has)
+}

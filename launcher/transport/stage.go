@@ -1,0 +1,230 @@
+package transport
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// binaries are the builds of this program that can be sent to hosts.
+type binaries struct {
+	executable string
+	list       []*binary // the first is the running program
+}
+
+// binary is one build.
+type binary struct {
+	machine string // as uname -m prints it
+	path    string
+	sum     func() (string, error)
+	packed  map[string]func() ([]byte, error) // by the tool that unpacks it on the host
+}
+
+// machines maps a GOARCH to what uname -m prints.
+var machines = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
+
+// findBinaries finds the running program and, in the same folder, builds for other architectures
+// such as halorun-linux-arm64.
+func findBinaries(executable string) *binaries {
+	b := &binaries{executable: executable, list: []*binary{newBinary(runtime.GOARCH, executable)}}
+	path := executable
+	if strings.HasPrefix(path, "/proc/") {
+		path, _ = os.Readlink(path)
+	}
+	for arch := range machines {
+		if arch == runtime.GOARCH {
+			continue
+		}
+		for _, beside := range buildsFor(path, arch) {
+			if st, err := os.Stat(beside); err == nil && st.Mode().IsRegular() {
+				b.list = append(b.list, newBinary(arch, beside))
+				break
+			}
+		}
+	}
+	return b
+}
+
+// buildsFor returns the paths at which a build for another architecture may be: in the same folder,
+// with the architecture in its name. The full program can replace the small one for ranks.
+func buildsFor(path, arch string) []string {
+	dir, base := filepath.Split(path)
+	base = strings.TrimSuffix(base, "-linux-"+runtime.GOARCH)
+	builds := []string{dir + base + "-linux-" + arch}
+	if whole, small := strings.CutSuffix(base, "-rank"); small {
+		builds = append(builds, dir+whole+"-linux-"+arch)
+	}
+	return builds
+}
+
+// newBinary opens a build now, so that an upgrade during the job does not change it.
+func newBinary(arch, path string) *binary {
+	f, err := os.Open(path)
+	b := &binary{machine: machines[arch], path: path}
+	content := func() (io.Reader, error) { return io.NewSectionReader(f, 0, math.MaxInt64), err }
+	b.sum = sync.OnceValues(func() (string, error) {
+		from, err := content()
+		if err != nil {
+			return "", err
+		}
+		h := sha256.New()
+		_, err = io.Copy(h, from)
+		return hex.EncodeToString(h.Sum(nil)), err
+	})
+	packer := func(writer func(io.Writer) (io.WriteCloser, error)) func() ([]byte, error) {
+		return sync.OnceValues(func() ([]byte, error) {
+			from, err := content()
+			if err != nil {
+				return nil, err
+			}
+			return packed(from, writer)
+		})
+	}
+	b.packed = map[string]func() ([]byte, error){
+		"zstd": packer(func(w io.Writer) (io.WriteCloser, error) {
+			return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedBetterCompression))
+		}),
+		"gzip": packer(func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil }),
+		"cat":  packer(func(w io.Writer) (io.WriteCloser, error) { return nopCloser{w}, nil }),
+	}
+	return b
+}
+
+type nopCloser struct{ io.Writer }
+
+func (nopCloser) Close() error { return nil }
+
+func packed(from io.Reader, packer func(io.Writer) (io.WriteCloser, error)) ([]byte, error) {
+	var b bytes.Buffer
+	w, err := packer(&b)
+	if err == nil {
+		_, err = io.Copy(w, from)
+		err = errors.Join(err, w.Close())
+	}
+	return b.Bytes(), err
+}
+
+// forMachine returns the build for what uname -m prints. Its error names the path at which a build
+// was expected.
+func (b *binaries) forMachine(machine string) (*binary, error) {
+	for _, one := range b.list {
+		if one.machine == machine {
+			return one, nil
+		}
+	}
+	for arch, m := range machines {
+		if m == machine {
+			path, _ := filepath.EvalSymlinks(b.executable)
+			return nil, fmt.Errorf("its processor is %s (%s), but this program is for %s; put a build for it at %s (make dist), "+
+				"or install one on the host and set option remote-path", machine, arch, runtime.GOARCH, buildsFor(path, arch)[0])
+		}
+	}
+	return nil, fmt.Errorf("unsupported processor %q; supported: x86_64 and aarch64", machine)
+}
+
+// loginMark begins every script. Failures after its line are not ssh's, although ssh exits with the
+// same status if a signal ends the remote command.
+const loginMark = `printf "\nhalorun login\n"; `
+
+// agentScript returns the shell script that starts an agent on a host. If the host lacks the
+// program, the script asks for it with a line that begins with "halorun staging". It then reads
+// from stdin a line with the length, the compression and the SHA-256, and after it the program.
+// With verify it first checks the program that is already there.
+//
+// Any POSIX shell can run it, started by any login shell: it contains no newline, single quote or
+// exclamation mark.
+func (b *binaries) agentScript(args []string, verify bool) (string, error) {
+	lookup := strings.Builder{}
+	if len(b.list) > 1 || verify {
+		lookup.WriteString(`case $(uname -m) in `)
+		for _, one := range b.list {
+			sum, err := one.sum()
+			if err != nil {
+				return "", err
+			}
+			fmt.Fprintf(&lookup, "%s) h=%s;; ", one.machine, sum)
+		}
+		lookup.WriteString("*) h=none;; esac; ")
+	} else {
+		sum, err := b.list[0].sum()
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(&lookup, "h=%s; ", sum)
+	}
+	run := "agent"
+	if len(args) > 0 {
+		run = strings.Join(args, " ") // our own words, which need no quotes
+	}
+	var check string
+	if verify {
+		// Processes that run a damaged program may hang and survive their connection, so they are
+		// killed.
+		check = `sum "$p" "$h" || { for e in /proc/[0-9]*; do [ "$e/exe" -ef "$p" ] && kill -9 "${e#/proc/}"; done; rm -f "$p"; }; `
+	}
+	return loginMark + `d="${XDG_CACHE_HOME:-$HOME/.cache}/halorun"; ` + lookup.String() + `p="$d/$h/halorun"; ` +
+		// Without a checksum tool, the host only checks that the file is not empty.
+		`sum() { s=$(sha256sum <"$1" 2>/dev/null || shasum -a 256 <"$1" 2>/dev/null); case "$s" in ""|"$2"*) [ -s "$1" ];; *) false;; esac; }; ` +
+		check +
+		`[ -x "$p" ] && exec "$p" ` + run + `; ` +
+		`umask 077; t=cat; for z in gzip zstd; do command -v $z >/dev/null 2>&1 && t=$z; done; ` +
+		`printf "\nhalorun staging %s %s\n" "$(uname -m)" $t; ` +
+		`read -r n t h || exit 1; p="$d/$h/halorun"; ` +
+		`fail() { rm -f "$new"; printf "\nhalorun staging failed\n"; exit 1; }; ` +
+		// mktemp replaces the capitals with random letters, so that two transfers can run at once.
+		`mkdir -p "$d/$h" && new=$(mktemp "$d/$h/.new.XXXXXX") || fail; ` +
+		`trap fail HUP INT TERM PIPE; ` +
+		`{ if [ $t = cat ]; then head -c $n; else head -c $n | $t -dcq; fi; } >"$new" || fail; ` +
+		`sum "$new" "$h" || { echo "the program arrived damaged: wrong SHA-256" >&2; fail; }; ` +
+		`chmod 755 "$new" && mv -f "$new" "$p" || fail; ` +
+		`exec "$p" ` + run, nil
+}
+
+// remoteScript returns the script that starts an agent from a program that users have installed.
+func remoteScript(path string, args []string) string {
+	return loginMark + fmt.Sprintf(`[ -x %[1]s ] || { echo %[1]s is missing or not executable >&2; exit 127; }; exec %[1]s %s`,
+		`"`+path+`"`, strings.Join(args, " "))
+}
+
+// send sends the program to a host that asked for it. It calls progress after each piece.
+func (b *binaries) send(w io.Writer, machine, tool string, progress func()) (int, error) {
+	one, err := b.forMachine(machine)
+	if err != nil {
+		return 0, err
+	}
+	pack, ok := one.packed[tool]
+	if !ok {
+		return 0, fmt.Errorf("it asked for unknown compression %q", tool)
+	}
+	data, err := pack()
+	if err != nil {
+		return 0, fmt.Errorf("pack %s: %w", one.path, err)
+	}
+	sum, err := one.sum()
+	if err != nil {
+		return 0, err
+	}
+	if _, err := fmt.Fprintf(w, "%d %s %s\n", len(data), tool, sum); err != nil {
+		return 0, err
+	}
+	const piece = 256 << 10
+	for at := 0; at < len(data); at += piece {
+		if _, err := w.Write(data[at:min(at+piece, len(data))]); err != nil {
+			return at, err
+		}
+		progress()
+	}
+	return len(data), nil
+}

@@ -1,0 +1,69 @@
+// Package transport is how the launcher reaches the agent of a host.
+//
+//	ssh/          logs in
+//	srun.go       starts a step of a Slurm job
+//	join.go       uses a connection that the host has opened
+//	handshake.go  for all of them: one attempt, its deadline, the agent's first messages
+//	stage.go      the script that a host's shell runs; sending the program to a host that lacks it
+package transport
+
+import (
+	"context"
+	"os/exec"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/launcher/control"
+	"halorun/launcher/process"
+)
+
+// Transport is a way to the agents of hosts. Its methods are safe for concurrent use.
+type Transport interface {
+	// IsHere reports whether the launcher itself starts the ranks of a host.
+	IsHere(ctx context.Context, h hostfiles.Host) bool
+	// Reach starts an agent on a host, and returns when it answers. After an error nothing runs.
+	Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, error)
+}
+
+// Setup is what transports need to know about a job.
+type Setup struct {
+	Args       []string      // with which the program runs an agent
+	Version    string        // that agents must have
+	RemotePath string        // where users have installed the program on the hosts; "" sends it
+	Timeout    time.Duration // how long a host may be silent before its agent answers
+	Spawner    *process.Spawner
+	Notice     func(text string)
+
+	binaries *binaries
+}
+
+// Sending returns s with the program for hosts that lack it.
+func (s Setup) Sending(executable string) *Setup {
+	s.binaries = findBinaries(executable)
+	return &s
+}
+
+// Start starts ssh or srun on this machine. env is nil for the environment of this process.
+func (s *Setup) Start(args, env []string) (*process.Local, error) {
+	path, err := exec.LookPath(args[0])
+	if err != nil {
+		return nil, err
+	}
+	cmd := process.Detached(path, args)
+	cmd.Env = env
+	return process.Start(s.Spawner, cmd, nil)
+}
+
+// Agent is an agent that has answered.
+type Agent struct {
+	Program   process.Program
+	Conn      *control.Conn
+	Stderr    *StderrTail
+	Machine   control.Machine
+	Connected time.Duration // how long it took to start
+	Sent      int           // bytes of the program that was sent to the host
+}
+
+// Broken is the exit status of a Program whose connection failed, as in ssh. ssh also exits with it
+// if a signal kills the remote command.
+const Broken = 255

@@ -1,6 +1,6 @@
-# make build | install PREFIX=… DESTDIR=… | dist | packages | lint
+# make build | install PREFIX=… DESTDIR=… | dist | packages | image | lint
 #      test | test-program | test-packages | test-kernels | test-nlp | test-services | test-long | soak SECONDS=…
-#      bench | bench-peers | bench-kernels
+#      test-kubernetes | bench | bench-peers | bench-kernels
 
 GO      ?= go
 
@@ -32,7 +32,7 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 # axe-core checks that people with disabilities can use the web page.
 AXE := 4.14.1
 
-.PHONY: build install uninstall dist packages lint generated tools cross clean \
+.PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-kernels
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
@@ -112,6 +112,18 @@ packages: build
 		done; \
 	done
 
+# The programs and their licences as a container image for GOARCH, in an OCI archive.
+IMAGE   ?= localhost/halorun:latest
+ARCHIVE ?= bin/halorun-image-$(shell GOARCH=$(GOARCH) $(GO) env GOARCH).tar
+image:
+	set -e; work=$$(mktemp -d); trap 'rm -r "$$work"' EXIT; root=$$work/root; arch=$$($(GO) env GOARCH); \
+	$(MAKE) build GOOS=linux BIN="$$work"/halorun SUFFIX=; \
+	install -D -t "$$root"/usr/bin "$$work"/halorun "$$work"/halorun-rank "$$work"/halorun-codec; \
+	install -D -m 644 LICENSE "$$root"/usr/share/doc/halorun/copyright; \
+	install -m 644 "$$work"/halorun.notices "$$root"/usr/share/doc/halorun/THIRD-PARTY-NOTICES; \
+	install -d -m 1777 "$$root"/tmp "$$root"/data; mkdir -p "$$(dirname "$(ARCHIVE)")"; \
+	GOOS= GOARCH= $(GO) -C packaging run ./image -arch $$arch -name "$(IMAGE)" -root "$$root" -out "$$(realpath "$(ARCHIVE)")" /usr/bin/halorun
+
 # 'make lint' runs 'go vet'. Results are not cached, since each run tests other random samples.
 TIMEOUT  ?= 20m
 TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
@@ -129,7 +141,7 @@ test: tools lint generated cross
 	@: > bin/skipped
 	$(MAKE) test-packages test-program
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
-	@echo "Not run: make test-services (real servers), make test-long (every case), make soak."
+	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
 
 # Tests against real servers, which micromamba installs from conda-forge into the folder SERVICES.
 SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
@@ -167,6 +179,18 @@ test-kernels: tools
 	$(SAMPLE) -rapid.checks=$(CHECKS) -tags purego
 	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -exec 'qemu-x86_64 -cpu Nehalem'
 	HALORUN_KERNELS=neon GOARCH=arm64 $(SAMPLE) -rapid.checks=$(FEW) -exec qemu-aarch64
+
+# The manifests in real pods. micromamba installs Kubernetes from conda-forge into the folder KUBERNETES.
+KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/kubernetes
+test-kubernetes: NEEDS += containerd:containerd runc:runc /usr/lib/cni/ptp:containernetworking-plugins openssl:openssl
+test-kubernetes: NEEDS += $(if $(shell ldd /bin/busybox 2>/dev/null | grep libc),busybox-static,busybox):busybox-static
+test-kubernetes: tools image
+	@test "$$(id -u)" = 0 || { echo "only root can start the nodes; run this target as root"; exit 1; }
+	@test -x "$(KUBERNETES)/bin/kubelet" || { command -v micromamba >/dev/null || \
+		{ echo "install micromamba (https://mamba.readthedocs.io), which fetches Kubernetes"; exit 1; }; \
+		micromamba create --yes --quiet --prefix "$(KUBERNETES)" --override-channels --channel conda-forge \
+			kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 etcd coredns; }
+	PATH="$(KUBERNETES)/bin:$$PATH" HALORUN_TEST_IMAGE="$(ARCHIVE)" $(TEST) -v -vet=all -tags=$(TAGS),kubernetes ./cmd/halorun/podtest
 
 # Every case instead of samples, and the race detector everywhere.
 test-long: export HALORUN_TEST_LONG = 1

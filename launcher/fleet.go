@@ -99,6 +99,11 @@ func (f *Fleet) await(ctx context.Context, orders []roster.Input, done <-chan er
 	return failed
 }
 
+// IsHead reports whether a host is this machine. It may look up the name.
+func (f *Fleet) IsHead(ctx context.Context, h hostfiles.Host) bool {
+	return ssh.New(nil, nil, 0).IsHere(ctx, h)
+}
+
 // Hosts returns the state of all hosts. It is empty until the ranks start.
 func (f *Fleet) Hosts() []roster.HostStatus {
 	f.mu.Lock()

@@ -26,6 +26,7 @@ type Fleet interface {
 	Add(context.Context, ...hostfiles.Host) error
 	Remove(context.Context, ...hostfiles.Host) error
 	Hosts() []roster.HostStatus
+	IsHead(context.Context, hostfiles.Host) bool
 }
 
 // Config says how a job or a server grows. All fields are required.
@@ -82,11 +83,13 @@ const (
 // machine is a host that the provider has printed.
 type machine struct {
 	hostfiles.Host
-	phase    phase
-	listed   bool      // in the latest answer
-	ordered  bool      // the Fleet has not answered yet
-	deadline time.Time // for joining
-	retry    backoff
+	phase     phase
+	listed    bool      // in the latest answer
+	ordered   bool      // the Fleet has not answered yet
+	late      bool      // growing no longer waits for it
+	requested time.Time // zero if unknown, and after it has joined
+	deadline  time.Time // for joining
+	retry     backoff
 }
 
 // backoff spaces attempts. The zero value is due.
@@ -109,25 +112,30 @@ type grower struct {
 	policy  policy
 
 	machines []*machine
-	asked    int       // in the latest call
-	booting  time.Time // when the machines that are missing were requested, or zero
-	answered time.Time
-	calling  bool
-	failure  string // of the latest call
-	retry    backoff
+	arrivals arrivals
+	warned   map[string]bool
+
+	asked     int // in the latest call
+	granted   int // in the latest call that has succeeded
+	delivered int // usable hosts that it has printed
+	answered  time.Time
+	calling   bool
+	failure   string // of the latest call
+	retry     backoff
 
 	tasks   sync.WaitGroup
 	results chan func()
 }
 
 func (g *grower) run(ctx context.Context) {
-	g.results = make(chan func())
+	g.results, g.warned = make(chan func()), make(map[string]bool)
 	defer g.tasks.Wait()
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
+			g.warnUndelivered()
 			return
 		case apply := <-g.results:
 			apply()
@@ -184,7 +192,7 @@ func (g *grower) check() {
 			g.Log.Warn("host " + m.Name + " has not joined in time; giving it back")
 			fallthrough
 		case m.phase == working && state == roster.StateLeft:
-			m.phase, m.retry, g.booting = draining, backoff{}, time.Time{}
+			m.phase, m.retry, g.arrivals.booting = draining, backoff{}, time.Time{}
 			g.policy.lose()
 		}
 	}
@@ -194,9 +202,8 @@ func (g *grower) check() {
 		}
 	}
 	c.done, c.waiting = g.Pixels()
-	if c.machines = g.count(working); c.machines >= g.asked && !g.booting.IsZero() {
-		g.policy.boot, g.booting = c.at.Sub(g.booting), time.Time{}
-	}
+	g.followArrivals(c.at)
+	c.machines, c.late = g.count(working), g.arrivals.late
 	before := g.policy.ceiling
 	if g.policy.decide(c); g.policy.ceiling > before {
 		g.Log.Info(fmt.Sprintf("growing stops at %s: the last step brought less than half of its share; the head's disk or network may be the limit",
@@ -233,7 +240,9 @@ func (g *grower) order(ctx context.Context, m *machine) {
 			switch {
 			case m.phase != from:
 			case err == nil, errors.Is(err, needless), errors.Is(err, roster.ErrHead):
-				m.phase, m.retry = to, backoff{}
+				if m.phase, m.retry = to, (backoff{}); to == working {
+					g.arrived(m)
+				}
 			default:
 				m.retry.delay()
 			}
@@ -263,24 +272,30 @@ func (g *grower) call(ctx context.Context) {
 		return
 	case wanted != g.asked:
 		g.Log.Info(fmt.Sprintf("asking the provider for %s instead of %d", readable.Count(wanted, "machine"), g.asked))
-		g.retry, g.booting = backoff{}, time.Time{}
+		g.retry, g.arrivals.booting, g.arrivals.awaited = backoff{}, time.Time{}, time.Time{}
 		if wanted > g.asked {
-			g.booting = time.Now()
+			g.arrivals.booting = time.Now()
 		}
 	case !g.retry.due(), settled && (wanted == 0 || time.Since(g.answered) < listEvery):
 		return
-	case g.failure != "" && !g.booting.IsZero() && needed < wanted:
-		g.booting = time.Now() // an outage of the provider is not boot time
+	case g.failure != "" && !g.arrivals.booting.IsZero() && needed < wanted:
+		g.arrivals.booting = time.Now() // an outage of the provider is not boot time
 	}
 	g.asked, g.calling = wanted, true
 	g.background(ctx, func() func() {
 		hosts, err := g.request(ctx, wanted, names)
-		return func() { g.answer(hosts, remove, err) }
+		var heads []hostfiles.Host
+		for _, h := range hosts {
+			if stateOf(h, g.Fleet.Hosts()) == "" && g.Fleet.IsHead(ctx, h) {
+				heads = append(heads, h)
+			}
+		}
+		return func() { g.answer(hosts, heads, remove, err) }
 	})
 }
 
-// answer handles the end of a call. A failed call changes nothing.
-func (g *grower) answer(hosts []hostfiles.Host, removed []*machine, err error) {
+// answer handles the end of a call. A failed call changes nothing. heads are other names of the head.
+func (g *grower) answer(hosts, heads []hostfiles.Host, removed []*machine, err error) {
 	g.calling, g.answered = false, time.Now()
 	g.retry.delay()
 	if err != nil {
@@ -290,7 +305,7 @@ func (g *grower) answer(hosts []hostfiles.Host, removed []*machine, err error) {
 		g.failure = err.Error()
 		return
 	}
-	g.failure = ""
+	g.failure, g.granted, g.delivered = "", g.asked, len(hosts)
 	// If such a name is printed again, it may belong to a new machine.
 	g.machines = slices.DeleteFunc(g.machines, func(m *machine) bool { return slices.Contains(removed, m) })
 	for _, m := range g.machines {
@@ -302,9 +317,16 @@ func (g *grower) answer(hosts []hostfiles.Host, removed []*machine, err error) {
 	}
 	all := g.Fleet.Hosts()
 	for _, h := range hosts {
-		// Hosts that the job has in another way are not ours to remove.
-		if state := stateOf(h, all); state == "" || state == roster.StateLeft || state == roster.StateLost {
-			g.machines = append(g.machines, &machine{Host: h, phase: joining, listed: true, deadline: time.Now().Add(g.Script.Timeout)})
+		isHead := func(s roster.HostStatus) bool { return s.Head && roster.SameHost(s.Host, h) }
+		what := "already belongs to the job" // so it is not ours to remove
+		switch state := stateOf(h, all); {
+		case slices.Contains(heads, h), slices.ContainsFunc(all, isHead):
+			what = "is the head itself"
+		case state == "", state == roster.StateLeft, state == roster.StateLost:
+			g.machines = append(g.machines, g.newMachine(h))
+			continue
 		}
+		g.delivered--
+		g.warnOnce(fmt.Sprintf("the provider's host %s %s and does not count; let %s print only the machines that it has created", h.Name, what, g.Script.Path))
 	}
 }

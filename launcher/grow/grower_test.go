@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -21,9 +22,12 @@ type cloud struct {
 	min    int
 	pixels float64
 	boot   time.Duration
-	limit  int  // of the head, in pixels a second; 0 for none
-	late   bool // hosts are printed only when they have booted
-	failAt int  // 2n: call n fails before it acts; 2n+1: afterwards
+	limit  int    // of the head, in pixels a second; 0 for none
+	late   bool   // hosts are printed only when they have booted
+	failAt int    // 2n: call n fails before it acts; 2n+1: afterwards
+	dead   string // this machine never answers
+	quota  int    // the most machines that are printed; 0 for all
+	extra  string // is printed besides the machines
 
 	t        *testing.T
 	mu       sync.Mutex
@@ -32,6 +36,7 @@ type cloud struct {
 	states   map[string]roster.HostState
 	calls    []int
 	done     float64
+	warnings strings.Builder
 }
 
 func (c *cloud) request(_ context.Context, wanted int, remove []string) (hosts []hostfiles.Host, err error) {
@@ -59,8 +64,16 @@ func (c *cloud) request(_ context.Context, wanted int, remove []string) (hosts [
 			hosts = append(hosts, hostfiles.Host{Name: name})
 		}
 	}
+	if c.quota > 0 {
+		hosts = hosts[:min(len(hosts), c.quota)]
+	}
+	if c.extra != "" && wanted > 0 {
+		hosts = append(hosts, hostfiles.Host{Name: c.extra})
+	}
 	return hosts, nil
 }
+
+func (c *cloud) IsHead(_ context.Context, h hostfiles.Host) bool { return h.Name == "localhost" }
 
 func (c *cloud) locked(f func()) {
 	c.mu.Lock()
@@ -71,7 +84,10 @@ func (c *cloud) locked(f func()) {
 func (c *cloud) Add(_ context.Context, h ...hostfiles.Host) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !slices.Contains(c.machines, h[0].Name) || time.Now().Before(c.ready[h[0].Name]) {
+	if h[0].Name == c.extra {
+		c.t.Errorf("%s was added", c.extra)
+	}
+	if h[0].Name == c.dead || !slices.Contains(c.machines, h[0].Name) || time.Now().Before(c.ready[h[0].Name]) {
 		return errors.New("connection refused")
 	}
 	c.states[h[0].Name] = roster.StateWorking
@@ -112,8 +128,9 @@ func (c *cloud) compute() (done, waiting float64) {
 func (c *cloud) expect(t *testing.T, meanwhile func(), want ...int) {
 	synctest.Test(t, func(t *testing.T) {
 		c.t, c.ready, c.states = t, map[string]time.Time{}, map[string]roster.HostState{"head": roster.StateWorking}
+		log := slog.New(slog.NewTextHandler(&c.warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		g := &grower{
-			Config:  Config{Script: Script{Timeout: 5 * time.Minute}, Fleet: c, Pixels: c.compute, Log: slog.New(slog.DiscardHandler)},
+			Config:  Config{Script: Script{Timeout: 5 * time.Minute}, Fleet: c, Pixels: c.compute, Log: log},
 			request: c.request, policy: policy{Limits: Limits{c.min, 10, time.Minute}},
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -140,13 +157,43 @@ func TestSteps(t *testing.T) {
 		"half a minute": {&cloud{pixels: 30, boot: 3 * time.Second}, []int{1, 0}},
 		"long job":      {&cloud{pixels: 1e6, boot: time.Minute}, []int{1, 2, 4, 8, 10, 0}},
 		"printed late":  {&cloud{pixels: 1e6, boot: time.Minute, late: true}, []int{1, 2, 4, 8, 10, 0}},
-		"slow boot":     {&cloud{pixels: 280, boot: time.Minute}, []int{1, 0}},
+		"slow boot":     {&cloud{pixels: 60, boot: 10 * time.Second}, []int{1, 0}},
+		"slower boot":   {&cloud{pixels: 280, boot: time.Minute}, []int{1, 2, 0}},
 		"slow head":     {&cloud{pixels: 1e6, limit: 6}, []int{1, 2, 4, 8, 0}},
-		"never printed": {&cloud{pixels: 1e6, boot: time.Hour, late: true}, []int{1, 0}},
-		"never answers": {&cloud{pixels: 310, boot: time.Hour}, []int{1, 0}},
+		"never printed": {&cloud{pixels: 1e6, boot: time.Hour, late: true}, []int{1, 2, 3, 4, 0}},
+		"never answers": {&cloud{pixels: 310, boot: time.Hour}, []int{1, 2, 3, 2, 1, 0}},
 		"no work":       {&cloud{min: 3}, []int{3, 0}},
 	} {
 		t.Run(name, func(t *testing.T) { test.expect(t, tenMinutes, test.want...) })
+	}
+}
+
+// Whichever machine never answers, all others work long before it is given back.
+func TestDeadMachine(t *testing.T) {
+	for dead, want := range map[string][]int{
+		"vm0": {1, 2, 3, 5, 9, 10, 0}, "vm1": {1, 2, 3, 5, 9, 10, 0}, "vm2": {1, 2, 4, 7, 10, 0}, "vm7": {1, 2, 4, 8, 10, 0},
+	} {
+		c := &cloud{pixels: 1e6, boot: 2 * time.Second, dead: dead}
+		c.expect(t, func() {
+			if time.Sleep(80 * time.Second); c.working() != 10 { // on synctest's clock
+				t.Errorf("without %s: %v", dead, c.Hosts())
+			}
+		}, want...)
+		if strings.Count(c.warnings.String(), dead) != 1 {
+			t.Errorf("want one warning about %s: %s", dead, &c.warnings)
+		}
+	}
+}
+
+func TestWrongDeliveryWarnsOnce(t *testing.T) {
+	for _, lasts := range []time.Duration{3 * time.Second, time.Hour} {
+		for fact, c := range map[string]*cloud{"1 of 3": {quota: 1}, "head": {extra: "head"}, "localhost": {extra: "localhost"}, "": {late: true}} {
+			c.min = 3
+			c.expect(t, func() { time.Sleep(lasts) }, 3, 0) // on synctest's clock
+			if said := c.warnings.String(); strings.Count(said, "\n") != min(1, len(fact)) || !strings.Contains(said, fact) {
+				t.Errorf("after %v, want %q: %s", lasts, fact, said)
+			}
+		}
 	}
 }
 

@@ -6,9 +6,11 @@ import (
 )
 
 const (
-	assumedBoot    = 5 * time.Second // short, since only a request can measure the real time
-	measureTime    = 3 * time.Second // the least time over which throughput is measured
-	verdictTime    = 8 * time.Second // the same before a step counts as useless
+	assumedBoot    = 5 * time.Second  // short, since only a request can measure the real time
+	measureTime    = 3 * time.Second  // the least time over which throughput is measured
+	verdictTime    = 8 * time.Second  // the same before a step counts as useless
+	firstPatience  = 20 * time.Second // for machines while the boot time is unknown
+	leastPatience  = 5 * time.Second
 	memoryTime     = 30 * time.Second
 	suspendedTime  = 10 * checkEvery // a longer gap between checks means that the job was stopped
 	agreeingChecks = 3
@@ -27,6 +29,7 @@ type check struct {
 	done, waiting float64 // pixels
 	hosts, ranks  int     // that work, including the given ones
 	machines      int     // of the provider that work
+	late          int     // machines that do not work, and are no longer waited for
 }
 
 // policy decides how many machines are wanted.
@@ -35,6 +38,8 @@ type policy struct {
 	wanted  int
 	boot    time.Duration // 0 until it is measured
 	ceiling int           // more machines are useless; 0 if unknown
+	had     int           // machines that worked at the latest step
+	probes  int           // steps in a row that followed one without a new machine
 
 	last     check
 	progress []check // those with more pixels done than before, since the ranks have changed
@@ -56,7 +61,10 @@ type step struct {
 func (p *policy) decide(c check) {
 	p.measure(c)
 	p.wanted = max(p.wanted, p.Min)
-	if c.waiting > 0 && c.machines == p.wanted {
+	if c.machines > p.had || p.wanted == 0 {
+		p.probes = 0
+	}
+	if c.waiting > 0 && c.machines+c.late == p.wanted {
 		p.grow(c)
 	}
 	p.shrink(c.at)
@@ -108,11 +116,21 @@ func (p *policy) grow(c check) {
 		}
 	}
 	p.step = nil
-	next := min(cmp.Or(2*p.wanted, c.hosts), cmp.Or(p.ceiling, p.Max))
-	if next > p.wanted && c.waiting/rate > 2*cmp.Or(p.boot, assumedBoot).Seconds() {
-		p.wanted, p.step = next, &step{c.ranks, rate}
+	more, boot, probes := cmp.Or(c.machines, c.hosts), cmp.Or(p.boot, assumedBoot), 0
+	// The latest step has brought no machine. All may still come, so only one more is risked.
+	if c.late > 0 && c.machines <= p.had {
+		more, boot, probes = 1, p.patience(), p.probes+1
+	}
+	next := min(p.wanted+more, cmp.Or(p.ceiling, p.Max))
+	if next > p.wanted && c.waiting/rate > 2*boot.Seconds() {
+		p.wanted, p.step, p.had, p.probes = next, &step{c.ranks, rate}, c.machines, probes
 		p.period, p.checks, p.busy = c.at, 0, 0
 	}
+}
+
+// patience returns how long growing waits for requested machines. Each probe makes it four times as long.
+func (p *policy) patience() time.Duration {
+	return max(leastPatience, cmp.Or(2*p.boot, firstPatience)) << (2 * p.probes)
 }
 
 func (p *policy) shrink(now time.Time) {

@@ -205,6 +205,24 @@ func TestClusterEvictionComesFirst(t *testing.T) {
 	}
 }
 
+// The rank that stands in for a lost host on the head hands over its tiles to a host that joins.
+func TestClusterHeadIsRelieved(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 3)
+	in := picture(16, 500, 3)
+	l.write(l.shared("in.ppm"), in, 0o644)
+	j := l.begin(l.shared("in.ppm"), "/tmp/out.ppm", "blur", "--host", "h1", "--tile-rows", "1", "--inject", "slow:at=compute")
+	l.must("h1", "hosts", "add", j.id, "h2")
+	l.PowerOff("h2")
+	eventually(t, "the head stands in", func() bool { return len(l.ranks("h1")) == 2 })
+	l.must("h1", "hosts", "add", j.id, "h3")
+	eventually(t, "the head is relieved", func() bool { return len(l.ranks("h1")) == 1 })
+	l.must("h1", "hosts", "add", j.id, "h3:6") // shows that the job still runs, and ends it sooner
+	if r := j.end(); r.Restarts != 1 || !bytes.Equal(l.read("h1", "/tmp/out.ppm"), runs(t, in, "ppm", "blur")) {
+		t.Errorf("other bytes, or other restarts than one: %+v", r)
+	}
+}
+
 // halfCore limits a host to half the time of one core.
 func (l *lab) halfCore(host string) {
 	root, file, value := "/sys/fs/cgroup/cpu", "cpu.cfs_quota_us", "50000"

@@ -111,15 +111,17 @@ func (r *Roster) completeArrivals() {
 		for _, s := range r.relieve(h) {
 			action += fmt.Sprintf("; rank %d on host %s hands over its work", s.Rank, s.Host)
 		}
-		h.barred = false
+		h.barred, h.joined = false, h != r.hosts.head
 		r.hostEvent(HostJoined, h, "has joined", action)
 		r.endArrival(h, nil)
 	}
 }
 
 // relieve lets each new rank of a host take the place of a crowded one, first of those on the head.
+// A head with slots of its own keeps no crowded rank, however small the new host is.
 func (r *Roster) relieve(h *host) []*seat {
 	var crowded []*seat
+	surplus := 0
 	for _, s := range r.seats.ranks() {
 		switch {
 		case s.host == h:
@@ -127,11 +129,14 @@ func (r *Roster) relieve(h *host) []*seat {
 		case !s.crowded || s.mustLeave() || h.departure != nil:
 		case s.host == r.hosts.head:
 			crowded = slices.Insert(crowded, 0, s)
+			if !s.host.reserve {
+				surplus++
+			}
 		default:
 			crowded = append(crowded, s)
 		}
 	}
-	crowded = crowded[:min(len(crowded), h.arrival.ranks)]
+	crowded = crowded[:min(len(crowded), max(surplus, h.arrival.ranks))]
 	for _, s := range crowded {
 		s.relieved = true
 	}

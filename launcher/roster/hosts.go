@@ -22,6 +22,7 @@ type host struct {
 	running  bool // it has an agent
 	reaching bool // it is to get one, for lost ranks
 	barred   bool // it gets no lost ranks
+	joined   bool // it has arrived while the job ran
 	wasLost  bool
 	left     bool
 

@@ -29,6 +29,7 @@ type world struct {
 	start     *control.Start // of the latest epoch
 	members   map[uint32]int // of that epoch: 0, 1 if it has joined, 2 if it has finished
 	vacated   map[uint32]bool
+	lost      map[int]bool // hosts that have been disconnected
 	open      map[any]bool // tickets
 	committed bool
 	end       *End
@@ -49,7 +50,7 @@ func entry(i, slots int) hostfiles.Host {
 func newWorld(c Config, rng *rand.Rand) *world {
 	w := &world{
 		Roster: New(c), rand: rng, now: time.Unix(1, 0), agents: make([]*fakeAgent, 40),
-		start: new(control.Start), vacated: map[uint32]bool{}, open: map[any]bool{},
+		start: new(control.Start), vacated: map[uint32]bool{}, lost: map[int]bool{}, open: map[any]bool{},
 	}
 	for i, h := range c.Hosts {
 		if h.Machine != "" {
@@ -86,7 +87,7 @@ func (w *world) step(in Input) {
 			for _, m := range w.agents[a.Host].ranks {
 				must(a.Lost || w.vacated[m], "a dismissed agent has no members")
 			}
-			w.agents[a.Host] = nil
+			w.agents[a.Host], w.lost[a.Host] = nil, a.Lost
 		case Vacated:
 			must(!w.vacated[a.Member], "a member leaves once")
 			w.vacated[a.Member] = true
@@ -295,6 +296,10 @@ func TestLaws(t *testing.T) {
 			must(w.Connected() && len(w.hosts.arriving) == 0, "arrivals end before the job does")
 			must(len(w.hosts.departing) == 0 || w.config.MaxRestarts < 99, "with enough restarts, departures end before the job does")
 		}
+		for _, h := range w.hosts.all {
+			must(!w.lost[h.id] || w.agents[h.id] != nil || slices.Contains([]HostState{StateLost, StateLeft, StateArriving, StateDraining}, h.state(0)) || h.reserve,
+				"a host without its agent is listed as gone")
+		}
 		w.settle(true)
 		must(w.end != nil, "the job ends")
 		must(w.end.Err == nil || w.config.MaxRestarts < 99, "enough restarts overcome all losses")
@@ -305,12 +310,13 @@ func TestLaws(t *testing.T) {
 
 // The work of a lost host ends up on a host that joins, not on the head, whichever comes first.
 func TestHeadIsRelieved(t *testing.T) {
-	joins := Order{Host: entry(2, 1)}
-	for headSlots := range 2 {
+	for _, slots := range [][3]int{{0, 1, 1}, {0, 2, 2}, {1, 1, 1}, {4, 1, 1}, {1, 3, 1}, {2, 2, 4}} { // head, lost, new
+		joins := Order{Host: entry(2, slots[2])}
+		placement := append(make([]int, slots[0]), slices.Repeat([]int{1}, slots[1])...)
 		for _, loss := range []Input{Disconnected{Host: 1, Cause: Silent}, Received{1, &control.Interruption{}}} {
 			for _, inputs := range [][]Input{{loss, joins}, {joins, loss}} {
-				hosts := []Host{{Host: entry(0, headSlots), Machine: "0"}, {Host: entry(1, 1), Machine: "1"}}
-				w := newWorld(Config{Hosts: hosts, Placement: []int{0, 1}[1-headSlots:], MaxRestarts: 1}, rand.New(rand.NewPCG(1, 1)))
+				hosts := []Host{{Host: entry(0, slots[0]), Machine: "0"}, {Host: entry(1, slots[1]), Machine: "1"}}
+				w := newWorld(Config{Hosts: hosts, Placement: placement, MaxRestarts: 1}, rand.New(rand.NewPCG(1, 1)))
 				for _, in := range inputs {
 					if w.settle(false); in == joins {
 						w.order(joins)
@@ -318,7 +324,7 @@ func TestHeadIsRelieved(t *testing.T) {
 						w.step(in)
 					}
 				}
-				if w.settle(false); len(w.agents[0].ranks) != 1 || len(w.agents[2].ranks) == 0 {
+				if w.settle(false); len(w.agents[0].ranks) != max(1, slots[0]) || len(w.agents[2].ranks) == 0 {
 					t.Errorf("after %+v: %+v", inputs, w.Hosts())
 				}
 			}

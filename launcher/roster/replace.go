@@ -47,13 +47,15 @@ func (r *Roster) replaceRanks() {
 // replace fills or drops a vacant seat, or else asks for an agent.
 func (r *Roster) replace(s *seat) {
 	h, crowded := r.hosts.head, false
-	if s != r.seats.head && r.config.Shrink && r.seats.anyStays() {
+	if s != r.seats.head && h.running { // the head is never barred, so there is a place
+		h, crowded = r.hosts.place(s.host, r.seats.load())
+	}
+	// A host that has joined before the loss relieves the head like one that joins after it.
+	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
+	if relieved || s != r.seats.head && r.config.Shrink && r.seats.anyStays() {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over its rows")
 		return
-	}
-	if s != r.seats.head && h.running { // the head is never barred, so there is a place
-		h, crowded = r.hosts.place(s.host, r.seats.load())
 	}
 	if h.running {
 		s.crowded = crowded || s.crowded && h == s.host

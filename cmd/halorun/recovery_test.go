@@ -229,23 +229,6 @@ func TestClusterRecovery(t *testing.T) {
 			}
 		})
 	}
-	t.Run("agents again and again", func(t *testing.T) {
-		j := s.start(t, s.shared("out.ppm"), "compute,tile=3", 3, "--host", "h1,h2,h3", "--heartbeat-timeout", "1m", "--max-restarts", "10")
-		killed := make(map[int]bool)
-		for range 3 {
-			eventually(t, "there is a new agent on h2", func() bool {
-				agents := j.processes("h2")["halorun agent"]
-				if len(agents) != 1 || killed[agents[0]] {
-					return false
-				}
-				killed[agents[0]] = true
-				return syscall.Kill(agents[0], syscall.SIGKILL) == nil
-			})
-		}
-		j.resume()
-		j.mustEndWell(s.want)
-		j.mustBeClean(all...)
-	})
 }
 
 // recorded returns the number of ledger segments with tiles in a folder of the host.

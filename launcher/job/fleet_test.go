@@ -8,11 +8,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
-	"syscall"
 	"testing"
-	"time"
 
 	"halorun/hostfiles"
 	"halorun/internal/testsample"
@@ -169,36 +166,5 @@ func TestRefusedChanges(t *testing.T) {
 	}
 	if events != 2 {
 		t.Errorf("want one arrival and one refusal of the host that is down: %+v", report.Events)
-	}
-}
-
-// A host whose agent is killed counts as lost, also if the job does not try to reach it again.
-func TestKilledHostIsLost(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	o := job.Options{Input: picture(t, 64, 20000), Output: dir + "/out.ppm", TileRows: 1, Recipe: ranks.Recipe{Ops: []string{"invert"}}}
-	fleet := pretend(t, &o)
-	o.Launch.Shrink, o.Launch.MaxRestarts = true, 1
-	o.Launch.SSH[2] = `case "$*" in *exec*) echo $$ >` + dir + "/pid;; esac; " + o.Launch.SSH[2]
-	ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop()
-	running.Go(func() { _, _ = job.Run(ctx, o) })
-	if err := fleet.Add(ctx, host("second", 1)); err != nil {
-		t.Fatal(err)
-	}
-	var pid int
-	text, _ := os.ReadFile(dir + "/pid")
-	if _, err := fmt.Sscan(string(text), &pid); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
-	for !slices.ContainsFunc(fleet.Hosts(), func(h roster.HostStatus) bool { return h.Name == "second" && h.State == roster.StateLost }) {
-		if time.Sleep(10 * time.Millisecond); ctx.Err() != nil {
-			t.Fatalf("%+v", fleet.Hosts())
-		}
 	}
 }

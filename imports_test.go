@@ -27,6 +27,8 @@ var mayImport = map[string][]string{
 	"halorun/launcher/transport/ssh":    {"halorun/hostfiles", "halorun/launcher/process", "halorun/launcher/transport"},
 	"halorun/launcher/notice":           {},
 	"halorun/launcher/direct":           {"halorun/comm"},
+	"halorun/launcher/engine":           {"halorun/hostfiles"},
+	"halorun/launcher/tasks":            {"halorun/comm", "halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/join", "halorun/launcher/transport"},
 	"halorun/launcher/join":             {},
 	"halorun/launcher/control":          {},
 	"halorun/launcher/grow":             {"halorun/hostfiles", "halorun/launcher/roster"},

@@ -26,6 +26,7 @@ type job struct {
 	epoch     uint32 // of key
 	key       []byte
 	committed bool
+	saved     time.Time      // when the ranks were last told to save
 	pause     *pausing       // while the job is being suspended
 	ending    sync.WaitGroup // dismissed agents, and the calls of Config.Serve
 }
@@ -64,6 +65,8 @@ func (j *job) follow(ctx context.Context) error {
 		case <-timer.C:
 		case stopped := <-j.config.Suspend:
 			j.pause, inputs[0] = cmp.Or(j.pause, &pausing{stopped: stopped}), roster.Hold(true)
+		case <-j.config.Save:
+			j.save()
 		case <-j.ranksStopped():
 			j.awaitResume(ctx)
 			inputs[0] = roster.Hold(false)
@@ -83,6 +86,9 @@ func (j *job) input(ctx context.Context, e event) roster.Input {
 	case *control.Warning:
 		j.notice(ctx, "host %s: %s", a.host.Name, m.Text)
 		return nil
+	case *control.Save:
+		j.save()
+		return nil
 	case *control.Suspended:
 		j.pause.ready(a)
 		return nil
@@ -96,6 +102,20 @@ func (j *job) input(ctx context.Context, e event) roster.Input {
 		return a.loss(j.config.Heartbeat)
 	}
 	return roster.Received{Host: a.id, Message: e.message}
+}
+
+// save tells all ranks to save their checkpoints. Slurm signals all agents at once, which counts once.
+func (j *job) save() {
+	if time.Since(j.saved) < time.Second {
+		return
+	}
+	j.saved = time.Now()
+	for _, a := range j.agents {
+		a.out.Post(&control.Save{})
+	}
+	if j.config.Saving != nil {
+		j.config.Saving()
+	}
 }
 
 // adopt makes a new agent the present one of its host.

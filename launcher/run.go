@@ -40,6 +40,7 @@ type Config struct {
 	Dir    string     // the ranks' working folder; "" is that of their agent
 	Bind   bool       // bind each rank to its own cores
 
+	Name string // of this machine, if it is not among Hosts; "" is its hostname
 	// Via returns the transport to a host of an engine, or nil for ssh. It may be nil.
 	Via func(hostfiles.Host) transport.Transport
 
@@ -92,6 +93,11 @@ type Config struct {
 	// Suspend gets a function to pause the job. The launcher stops the ranks, calls the function,
 	// and continues the ranks when it returns.
 	Suspend <-chan func()
+
+	// Save gets a signal on which all ranks write their checkpoints to the disk. SIGUSR1 to an agent does
+	// the same. Saving is then called; it must not block.
+	Save   <-chan os.Signal
+	Saving func()
 
 	// StartTimeout is how long the ranks may take to attach after their agents run; 0 is 10 s and
 	// 20 ms for each rank.
@@ -173,7 +179,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	c.Fleet.restore(ctx, &c)
 	l := newLaunch(ctx, &c)
 	defer l.setup.Spawner.Close()
-	j, err := l.start(ctx, name)
+	j, err := l.start(ctx, cmp.Or(c.Name, name))
 	if err == nil {
 		err = j.follow(ctx)
 	}

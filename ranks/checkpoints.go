@@ -59,7 +59,10 @@ type checkpoints struct {
 
 	spent, bytes atomic.Int64 // time (ns) and bytes of storing tiles
 
-	pacer *Pacer
+	pacer  *Pacer
+	output atomic.Pointer[func() error] // as in the latest commit that had one
+	urgent atomic.Bool                  // see Rank.Save
+	closed bool                         // guarded by pacer.Hold
 }
 
 // openCheckpoints prepares this rank's part of the ledger.
@@ -83,9 +86,33 @@ func (r *Rank) openCheckpoints() {
 	r.checkpoints = b
 }
 
+// Save writes this rank's checkpoints to the disk, and records all further tiles, whatever they cost. It
+// may be called at any time.
+func (r *Rank) Save() {
+	r.mu.Lock()
+	b := r.checkpoints
+	r.mu.Unlock()
+	if b == nil {
+		return
+	}
+	b.urgent.Store(true)
+	defer b.pacer.Hold()()
+	if b.writer.Load() == nil || b.closed {
+		return
+	}
+	var output func() error
+	if latest := b.output.Load(); latest != nil {
+		output = *latest
+	}
+	b.sync(output)
+}
+
+// thrifty reports whether only cheap checkpoints are recorded.
+func (b *checkpoints) thrifty() bool { return b.Mode == CheckpointAuto && !b.urgent.Load() }
+
 // inactive reports whether nothing should be recorded now.
 func (b *checkpoints) inactive() bool {
-	return b == nil || b.failed.Load() != nil || b.Mode == CheckpointAuto && time.Since(b.began) < autoAfter
+	return b == nil || b.failed.Load() != nil || b.thrifty() && time.Since(b.began) < autoAfter
 }
 
 // stop ends recording. The job continues.
@@ -124,7 +151,7 @@ func (b *checkpoints) store(stage int, tile kernels.Rows, rows [][]byte, always 
 		return
 	}
 	n := int64(tile.Len() * len(rows[0]))
-	if b.Mode == CheckpointAuto && !always {
+	if b.thrifty() && !always {
 		pace := float64(storePace)
 		if bytes := b.bytes.Load(); bytes > 0 {
 			pace = float64(b.spent.Load()) / float64(bytes)
@@ -153,6 +180,9 @@ func entry(stage int, tile kernels.Rows, rows [][]byte) ledger.Entry {
 func (b *checkpoints) commit(output func() error) {
 	if b.inactive() {
 		return
+	}
+	if output != nil {
+		b.output.Store(&output)
 	}
 	if b.Mode == CheckpointAll {
 		defer b.meter.time(checkpoint)()
@@ -200,6 +230,7 @@ func (b *checkpoints) close() {
 		return
 	}
 	defer b.pacer.Hold()()
+	b.closed = true
 	if w := b.writer.Load(); w != nil {
 		_ = w.Close() // unsynced records may be lost
 	}

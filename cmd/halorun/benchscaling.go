@@ -52,9 +52,9 @@ func benchScalingCommand() *cli.Command {
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop after `D`, such as 10m"}, 1),
 			&cli.BoolFlag{Name: "json", Usage: "print scaling.json instead of tables"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
-		}, hostFlags()[1:], jobFlags()),
+		}, hostFlags()[1:], clusterFlags(), podFlags(), jobFlags()),
 		OnUsageError: onUsageError,
-		Action:       benchScaling,
+		Action:       onCluster(benchScaling),
 	}
 }
 
@@ -122,7 +122,7 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 	}
 	p = &scaling.Plan{
 		Version: version.Build(), Command: slices.Concat([]string{"halorun"}, os.Args[1:]), Cores: usableCores(), Input: c.Args().First(), Weak: c.Bool("weak"),
-		Tiled: c.Bool("tiled"), Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"), Threads: c.Int("threads"),
+		Tiled: c.Bool("tiled"), Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"),
 	}
 	ops := c.Args().Tail()
 	switch {
@@ -144,7 +144,8 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 	if err := o.parseJob(c); err != nil {
 		return nil, err
 	}
-	o.Ops, o.Alone, o.Checkpoint.Flags = ops, false, nil
+	o.printNotice(newCommandLog(c.Bool("quiet"), false))
+	o.Ops, o.Alone, o.Checkpoint.Flags, p.Threads = ops, false, nil, o.Threads
 	if err := scalingInput(p); err != nil {
 		return nil, err
 	}

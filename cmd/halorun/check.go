@@ -17,6 +17,7 @@ import (
 	"halorun/internal/readable"
 	"halorun/internal/version"
 	"halorun/launcher"
+	"halorun/launcher/engine"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/messages"
@@ -48,12 +49,12 @@ func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "check",
 		Usage: "test ssh, disk, memory, clocks and connections of hosts",
-		Flags: slices.Concat(hostFlags()[1:3], connectFlags(), []cli.Flag{
+		Flags: slices.Concat(hostFlags()[1:3], clusterFlags(), podFlags(), connectFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "wdir", Usage: "check the folder `DIR` in which ranks would run"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		}),
 		OnUsageError: onUsageError,
-		Action:       checkHosts,
+		Action:       onCluster(checkHosts),
 	}
 }
 
@@ -98,8 +99,10 @@ func checkHosts(c *cli.Context) error {
 		return err
 	}
 	o.printNotice(newCommandLog(c.Bool("quiet"), false))
-	if len(o.hosts) == 0 {
-		return usage("hosts check: name the hosts with --hostfile FILE or --host LIST")
+	if len(o.hosts) == 0 && c.String("cluster") == engine.Auto { // a job would run here
+		o.hosts = []hostfiles.Host{{Name: ownName(), Slots: cores()}}
+	} else if len(o.hosts) == 0 {
+		return usage("hosts check: name the hosts with --hostfile FILE, --host LIST or --cluster auto")
 	}
 	console := progress.NewConsole(os.Stderr)
 	ctx, _, stop := watchSignals(c.Context, 0, slog.New(messages.Text(console, slog.LevelInfo)), console)

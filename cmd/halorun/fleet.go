@@ -18,6 +18,7 @@ var fleetParts = []fleetPart{
 	growPart, // stops last, since that may take minutes
 	{joinListenFlags, parseJoinListen},
 	{noticeFlags, parseNotice},
+	tasksPart,
 	ordersPart,
 	hostfilePart,
 }

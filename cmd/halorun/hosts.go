@@ -14,9 +14,11 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/comm"
 	"halorun/hostfiles"
+	"halorun/internal/readable"
 	"halorun/kernels"
 	"halorun/kernels/simd"
 	"halorun/launcher"
+	"halorun/launcher/engine"
 	"halorun/launcher/member"
 )
 
@@ -37,7 +39,7 @@ func connectFlags() []cli.Flag {
 		&cli.StringFlag{Name: "ssh", Value: "ssh", Usage: "connect with `PROGRAM`, which must accept ssh's arguments"},
 		&cli.StringSliceFlag{Name: "ssh-arg", Usage: "pass `ARG` to ssh before other arguments; can be repeated"},
 		cmdline.Within(&cli.IntFlag{Name: "fanout", Value: 32, Usage: "connect to at most `N` hosts directly, and through them to the rest"}, "the number of connections", 1, cmdline.NoLimit),
-		cmdline.AtLeast(&cli.DurationFlag{Name: "launch-timeout", Value: 10 * time.Second, Usage: "give up on a host that is silent for `D` while it starts"}, 100*time.Millisecond),
+		cmdline.AtLeast(&cli.DurationFlag{Name: "launch-timeout", Value: 10 * time.Second, Usage: "give up on a host that is silent for `D` while it starts; tasks of --cluster wait that long for each other, by default 30s, pods 5m"}, 100*time.Millisecond),
 		cmdline.Matching(&cli.StringFlag{Name: "remote-path", Usage: "`PATH` of halorun on the hosts; by default, hosts that lack it get a copy"},
 			"an absolute path without quotes, backslashes, $ or !", `^/[^"'$\x60\\!\n]*$`),
 		&cli.StringFlag{Name: "port-range", DefaultText: "any free port", Usage: "let ranks listen only on the ports `FIRST-LAST`"},
@@ -53,7 +55,9 @@ type hostOptions struct {
 	source        string           // where the list of hosts comes from
 	mapBy         hostfiles.MapBy
 	oversubscribe bool
-	notice        string // for the user, or ""
+	notice        string          // for the user, or ""
+	cluster       *cluster        // of --cluster, or nil
+	unused        *engine.Cluster // an engine that --cluster could use, or nil
 }
 
 // printNotice prints the notice about the hosts, if there is one.
@@ -73,9 +77,13 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 	}
 	var parser hostfiles.Parser
 	kept := jobWithKeptHosts(c.Context)
+	o.cluster = clusterOf(c)
 	switch file, list := c.String("hostfile"), c.String("host"); {
 	case c.IsSet("hostfile") && c.IsSet("host"):
 		return o, usage("--hostfile and --host: use only one of them")
+	case o.cluster != nil:
+		err = o.useCluster(c)
+		return o, err
 	case kept != nil:
 		o.source = "hosts of job " + kept.ID
 		o.notice = "hostfile " + file + " cannot be read again; using the hosts that were kept with the job"
@@ -87,11 +95,37 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 		o.source = "--host"
 		o.hosts, err = parser.ParseList(list)
 	}
-	o.notice = cmp.Or(o.notice, parser.Notice)
 	if err != nil {
 		return o, usageError{err}
 	}
+	if slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == "cluster" }) {
+		o.unused = unusedEngine(c)
+	}
+	o.notice = cmp.Or(o.notice, parser.Notice, unusedNodes(o.unused))
 	return o, nil
+}
+
+// useCluster takes the hosts of --cluster, except those of --spare.
+func (o *hostOptions) useCluster(c *cli.Context) error {
+	k := o.cluster
+	switch {
+	case k.err != nil:
+		return k.err
+	case namesHosts(c):
+		return usage("--cluster takes its hosts from %s; omit --host and --hostfile, or use --cluster off", k.Engine)
+	case k.Task != nil && o.np != 0 && o.np != k.conductor.Count:
+		return usage("--np %d: %s has started %s, and each runs one rank; omit --np", o.np, k.Engine, readable.Count(k.conductor.Count, "task"))
+	case k.Task != nil:
+		o.np = 0 // some may be late
+	}
+	spares, _ := hostfiles.ParseList(c.String("spare")) // checkFailure reports a mistake
+	o.source, o.hosts = "--cluster", slices.DeleteFunc(slices.Clone(k.hosts), func(h hostfiles.Host) bool {
+		return k.Task == nil && slices.ContainsFunc(spares, func(s hostfiles.Host) bool { return s.Name == h.Name })
+	})
+	if len(o.hosts) == 0 {
+		return usage("--spare names all nodes of the allocation; leave one for the ranks")
+	}
+	return nil
 }
 
 // place returns the hosts, and for each rank the index of its host.
@@ -119,6 +153,9 @@ func parseConnect(c *cli.Context, l *launcher.Config, n *member.Network) error {
 	l.SSH, l.SSHArgs = strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg")
 	l.Fanout, l.LaunchTimeout, l.RemotePath = c.Int("fanout"), c.Duration("launch-timeout"), c.String("remote-path")
 	n.Interface, n.NoEncrypt, n.Ports = c.String("iface"), c.Bool("no-encrypt"), c.String("port-range")
+	if k := clusterOf(c); k != nil {
+		l.Via, l.Name = k.via, k.Here
+	}
 	if len(l.SSH) == 0 {
 		return usage("--ssh: name a program")
 	}
@@ -165,4 +202,6 @@ var rankFlags = []string{
 }
 
 // wantsRanks reports whether a flag asks for rank processes.
-func wantsRanks(c *cli.Context) bool { return slices.ContainsFunc(rankFlags, cmdline.Typed(c)) }
+func wantsRanks(c *cli.Context) bool {
+	return clusterOf(c) != nil || slices.ContainsFunc(rankFlags, cmdline.Typed(c))
+}

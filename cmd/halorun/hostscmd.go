@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
 
 	"halorun/hostfiles"
+	"halorun/internal/readable"
 )
 
 func hostsCommand() *cli.Command {
@@ -93,28 +93,7 @@ func printHosts(to io.Writer, hosts []placedHost) error {
 		if h.MaxSlots > 0 {
 			slots += fmt.Sprintf(" (at most %d)", h.MaxSlots)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", h, slots, len(h.Ranks), formatRanges(h.Ranks))
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", h, slots, len(h.Ranks), readable.Ranges(h.Ranks))
 	}
 	return w.Flush()
-}
-
-// formatRanges formats sorted numbers as ranges, such as "0-3, 8".
-func formatRanges(n []int) string {
-	var parts []string
-	for i := 0; i < len(n); {
-		j := i
-		for j+1 < len(n) && n[j+1] == n[j]+1 {
-			j++
-		}
-		if j > i {
-			parts = append(parts, fmt.Sprintf("%d-%d", n[i], n[j]))
-		} else {
-			parts = append(parts, fmt.Sprint(n[i]))
-		}
-		i = j + 1
-	}
-	if len(parts) == 0 {
-		return "-"
-	}
-	return strings.Join(parts, ", ")
 }

@@ -39,7 +39,7 @@ func indexCommand() *cli.Command {
 			"The file INDEX appears or is replaced only when it is complete; 'halorun find' and 'halorun label' read it. " +
 			"A picture that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags: flags, OnUsageError: onUsageError,
-		Action: func(c *cli.Context) error { return parseRun(c).run(c.Context) },
+		Action: runJob,
 	}
 }
 

@@ -40,7 +40,8 @@ func parsed(t rapid.TB, args ...string) (o *runOptions, printed string) {
 	for _, c := range app.Commands {
 		if c.Name == "run" {
 			c.Action = func(c *cli.Context) error {
-				o = parseRun(c)
+				o = new(runOptions)
+				o.parse(c, o.readJob(c))
 				if c.Bool("print-job") {
 					return o.printJob(c)
 				}

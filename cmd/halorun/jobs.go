@@ -264,7 +264,7 @@ func formatDuration(d time.Duration) string {
 func donePercent(r history.Row) string {
 	switch {
 	case r.Ledger != nil && r.Ledger.Rows > 0:
-		return fmt.Sprintf("%d %%", 100*r.Ledger.Done/r.Ledger.Rows)
+		return fmt.Sprintf("%d %%", max(100*r.Ledger.Done/r.Ledger.Rows, int64(min(99, 100*r.Ledger.Computed))))
 	case r.Ledger != nil:
 		return "0 %"
 	case r.State == observe.Done:

@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,6 +36,7 @@ func joinCommand() *cli.Command {
 		Flags: []cli.Flag{
 			keyFileFlag(),
 			cmdline.Within(&cli.IntFlag{Name: "slots", DefaultText: "one for each core", Usage: "run `N` ranks on this machine"}, "the number of slots", 1, roster.MaxRanks),
+			cmdline.AtLeast(&cli.DurationFlag{Name: "wait", DefaultText: "2s, and no second connection", Usage: "wait up to `D` for the job or server, at the start and after each break"}, 1),
 			&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print only errors"},
 		},
 		Action: offerThisMachine,
@@ -41,7 +44,7 @@ func joinCommand() *cli.Command {
 }
 
 func keyFileFlag() cli.Flag {
-	return &cli.StringFlag{Name: "key-file", Usage: "read the secret that 'halorun join' and --join-listen share from `FILE`"}
+	return &cli.StringFlag{Name: "key-file", Usage: "read the secret of 'halorun join' and --join-listen, or of the pods of --cluster, from `FILE`"}
 }
 
 func offerThisMachine(c *cli.Context) error {
@@ -60,30 +63,69 @@ func offerThisMachine(c *cli.Context) error {
 	log := newCommandLog(c.Bool("quiet"), false)
 	leave, stop := signal.NotifyContext(c.Context, endSignals()...)
 	defer stop()
-	me := join.Peer{Version: version.Build(), Slots: cmp.Or(c.Int("slots"), machine.CPUs())}
-	me.Name, _ = os.Hostname()
-	conn, err := join.Dial(leave, address, key, me)
-	if leave.Err() != nil {
-		return nil
-	} else if err != nil {
-		return startError{fmt.Errorf("join %s: %w", address, err)}
-	}
-	defer conn.Close()
-	log.Info(fmt.Sprintf("connected to %s, offering %s", address, readable.Count(me.Slots, "slot")))
 	defer context.AfterFunc(leave, func() {
 		stop()
 		log.Info("handing over the work; a second signal ends it at once")
 	})()
-	switch err := agent.Offer(leave, conn, member.Program(), me.Version); {
-	case errors.Is(err, agent.ErrRefused):
-		return startError{fmt.Errorf("join %s: %w", address, err)}
-	case err == agent.ErrLauncherGone:
-		return fmt.Errorf("join %s: the connection ended: the job or server was killed, or has given up this host", address)
-	case err != nil:
-		return fmt.Errorf("join %s: %w", address, err)
+	me := join.Peer{Version: version.Build(), Name: ownName(), Slots: cmp.Or(c.Int("slots"), machine.CPUs())}
+	for again := false; ; again = true {
+		conn, err := dialHead(leave, address, key, me, c.Duration("wait"))
+		switch {
+		case err != nil && leave.Err() != nil:
+			return nil
+		case err != nil && again:
+			return fmt.Errorf("join %s: no new connection within %v: %w", address, c.Duration("wait"), err)
+		case err != nil:
+			return startError{fmt.Errorf("join %s: %w", address, err)}
+		}
+		log.Info(fmt.Sprintf("connected to %s, offering %s", address, readable.Count(me.Slots, "slot")))
+		err = agent.Offer(leave, conn, member.Program(), me.Version)
+		conn.Close()
+		switch {
+		case err == nil:
+			log.Info("this host is no longer needed")
+			return nil
+		case errors.Is(err, agent.ErrRefused):
+			return startError{fmt.Errorf("join %s: %w", address, err)}
+		case errors.Is(err, agent.ErrLauncherGone) && c.IsSet("wait") && leave.Err() == nil:
+			log.Warn(fmt.Sprintf("the connection to %s ended; connecting again for up to %v", address, c.Duration("wait")))
+			time.Sleep(join.LongestPause) // a head that drops every connection must not keep both busy
+		case err == agent.ErrLauncherGone:
+			return fmt.Errorf("join %s: the connection ended: the job or server was killed, or has given up this host", address)
+		default:
+			return fmt.Errorf("join %s: %w", address, err)
+		}
 	}
-	log.Info("this host is no longer needed")
-	return nil
+}
+
+// refusedTime is how long join tries again without --wait, for a head that was started at the same moment.
+const refusedTime = 2 * time.Second
+
+// dialHead connects to a job or a server. wait is the value of --wait.
+func dialHead(ctx context.Context, address string, key []byte, me join.Peer, wait time.Duration) (conn net.Conn, err error) {
+	final := func(err error) bool { return join.IsFinal(err) || wait == 0 && !errors.Is(err, syscall.ECONNREFUSED) }
+	err = join.Retry(ctx, cmp.Or(wait, refusedTime), final, func() (err error) {
+		conn, err = join.Dial(ctx, address, key, me)
+		return err
+	})
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		err = errors.New("connection refused; check that a job or server runs there with --join-listen, or give it more time with --wait")
+	}
+	return conn, err
+}
+
+// ownName returns this machine's name as a host of a job.
+func ownName() string {
+	name, _ := os.Hostname()
+	return usableName(name)
+}
+
+// usableName replaces a name that users could not give in a command.
+func usableName(name string) string {
+	if hosts, err := hostfiles.ParseList(name); err != nil || len(hosts) != 1 || hosts[0].Name != name {
+		return "joined"
+	}
+	return name
 }
 
 // portOf returns the port of HOST:PORT.
@@ -103,8 +145,8 @@ func joinListenFlags() []cli.Flag {
 func parseJoinListen(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	address, keyFile := c.String("join-listen"), c.String("key-file")
 	switch _, ok := portOf(address); {
-	case keyFile != "" && !c.IsSet("join-listen") && !fromVariable(c, "key-file"):
-		return nil, usage("--key-file works only with --join-listen ADDRESS")
+	case keyFile != "" && !c.IsSet("join-listen") && !fromVariable(c, "key-file") && c.String("cluster") == "":
+		return nil, usage("--key-file works only with --join-listen ADDRESS or --cluster")
 	case address == "":
 		return nil, nil
 	case !ok:
@@ -136,12 +178,27 @@ func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile strin
 			owner.log.Warn(oneLine(fmt.Sprintf("host %s cannot join: %v", from, why)))
 		},
 		Accepted: func(p join.Peer, conn net.Conn) {
-			if hosts, err := hostfiles.ParseList(p.Name); err != nil || len(hosts) != 1 || hosts[0].Name != p.Name {
-				p.Name = "joined" // users could not name it in a command
-			}
-			_ = owner.fleet.Offer(hostfiles.Host{Name: p.Name, Slots: p.Slots, Origin: "halorun join"}, conn) // the host learns of errors
+			_ = owner.fleet.Offer(hostfiles.Host{Name: usableName(p.Name), Slots: p.Slots, Origin: "halorun join"}, conn) // the host learns of errors
 		},
 	}
-	go server.Serve(l)
-	return func() { l.Close() }, nil
+	open, served := time.After(leastOpen), make(chan struct{})
+	go func() {
+		defer close(served)
+		server.Serve(l)
+	}()
+	return func() {
+		select {
+		case <-open:
+		case <-ctx.Done():
+		}
+		l.Close()
+		select {
+		case <-served:
+		case <-time.After(leastOpen): // a stranger says nothing
+		}
+	}, nil
 }
+
+// leastOpen is how long a job accepts hosts at least. Hosts that were started with a short job then learn
+// that it has ended, instead of failing to connect.
+const leastOpen = 5 * join.LongestPause

@@ -52,6 +52,7 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "~/.local/state/halorun/history.db", Meaning: "the history of all jobs"},
 			{What: "~/.local/state/halorun/spool", Meaning: "entries that are not in the history yet"},
 			{What: "~/.local/state/halorun/run", Meaning: "sockets of running jobs and servers, for halorun top, jobs and hosts"},
+			{What: "~/.local/state/halorun/tasks", Meaning: "with --cluster: where task 0 leaves its address for the other tasks"},
 			{What: "~/.cache/halorun", Meaning: "on other hosts: the copy of halorun"},
 			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished picture"},
 			{What: "OUTPUT/failed.tsv", Meaning: "with many pictures: those that failed, and why"},
@@ -60,10 +61,11 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "halorun run -n 4 in.jpg edges.png blur:size=5 edges", Meaning: "Find the edges in a photo with four processes"},
 			{What: "cat a.png | halorun run - - gray --format png > b.png", Meaning: "Convert a picture to grey in a pipeline"},
 			{What: "halorun run --hostfile hosts.txt in.tif out.tif blur edges", Meaning: "Run on many hosts"},
+			{What: "srun -n 32 halorun run --cluster auto in.tif out.tif blur edges", Meaning: "Run under Slurm; mpirun works alike"},
 			{What: "halorun run --print-job -n 8 in.tif out.tif blur > job.yaml\nhalorun run --job job.yaml", Meaning: "Save a job to a file and run it"},
 			{What: "halorun index photos/ photos.index\nhalorun find photos.index query.jpg", Meaning: "Find copies of a picture, and similar pictures"},
 		},
-		SeeAlso: "ssh(1), mpirun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",
+		SeeAlso: "ssh(1), mpirun(1), srun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",
 	}
 }
 

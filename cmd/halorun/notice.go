@@ -27,9 +27,14 @@ func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
 		return nil, usage("--notice-url: %v", err)
 	}
 	o.Launch.NoticeURL, o.Alone = url, false
-	// Ranks do not keep the tiles that they have delivered, so they cannot record them after a notice.
+	o.keepAllTiles()
+	return nil, nil
+}
+
+// keepAllTiles prepares a job whose machines may be taken away. Ranks do not keep the tiles that they have
+// delivered, so they cannot record them after a warning.
+func (o *runOptions) keepAllTiles() {
 	if o.Checkpoint.Mode == ranks.CheckpointAuto {
 		o.Checkpoint.Mode, o.Checkpoint.Every = ranks.CheckpointEvery, noticeSyncs
 	}
-	return nil, nil
 }

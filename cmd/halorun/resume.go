@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/launcher/engine"
 	"halorun/launcher/jobs"
 )
 
@@ -18,7 +19,7 @@ func resumeCommand() *cli.Command {
 		Name: "resume", Usage: "continue an unfinished job", ArgsUsage: "JOB",
 		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or for an index those of 'halorun index'; those that are not given keep the job's values.",
 		Flags:       run.Flags[len(jobFileFlags()):], OnUsageError: onUsageError,
-		Action: func(c *cli.Context) error {
+		Action: onCluster(func(c *cli.Context) error {
 			if c.NArg() != 1 {
 				return usage("name one JOB: halorun resume [flags] JOB; 'halorun jobs' lists all jobs")
 			}
@@ -30,28 +31,34 @@ func resumeCommand() *cli.Command {
 			if err != nil {
 				return usageError{loadError(root, c.Args().First(), err)}
 			}
-			args := resumed(j, flagsOf(c))
+			args := resumed(j, flagsOf(c), clusterOf(c) != nil)
 			for _, asked := range []string{"dry-run", "json"} { // these apply only to this command, not to the job
 				if c.Bool(asked) {
 					args = slices.Insert(args, 2, "--"+asked)
 				}
 			}
 			ctx := c.Context
-			if !c.IsSet("host") && !c.IsSet("hostfile") {
+			if !c.IsSet("host") && !c.IsSet("hostfile") && clusterOf(c) == nil {
 				ctx = withKeptHosts(ctx, j)
 			}
 			return c.App.RunContext(ctx, args)
-		},
+		}),
 	}
 }
 
-// resumed returns the command line that continues job j with the flags in given.
-func resumed(j *jobs.Job, given map[string][]string) []string {
+// resumed returns the command line that continues job j with the flags in given. granted says that
+// an engine provides the hosts.
+func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 	flags := maps.Clone(j.Flags)
 	if flags == nil {
 		flags = make(map[string][]string)
 	}
-	if given["host"] != nil || given["hostfile"] != nil {
+	if flags["host"] != nil || flags["hostfile"] != nil {
+		delete(flags, "cluster") // it had no effect
+	} else if flags["cluster"] != nil && flags["cluster"][0] != engine.Off {
+		flags["cluster"] = []string{engine.Auto} // the job may continue under another engine, or none
+	}
+	if given["host"] != nil || given["hostfile"] != nil || granted {
 		for _, name := range placementFlags {
 			delete(flags, name)
 		}
@@ -78,7 +85,7 @@ func resumed(j *jobs.Job, given map[string][]string) []string {
 
 // placementFlags lists the flags that together say where ranks run. A new list of hosts replaces
 // all of them.
-var placementFlags = []string{"np", "hostfile", "host", "oversubscribe", "map-by", "spare"}
+var placementFlags = []string{"np", "hostfile", "host", "oversubscribe", "map-by", "spare", "cluster"}
 
 // flagsOf returns the flags that were given, by name, with absolute paths.
 func flagsOf(c *cli.Context) map[string][]string {

@@ -43,7 +43,7 @@ func runCommand() *cli.Command {
 			"The file OUTPUT appears only when it is complete.\n\n" +
 			"INPUT may also be a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
 			"OUTPUT is then a folder. Each picture appears there when it is complete; OUTPUT/failed.tsv lists the pictures that failed.",
-		Flags: slices.Concat(jobFileFlags(), hostFlags(), []cli.Flag{
+		Flags: slices.Concat(jobFileFlags(), hostFlags(), clusterFlags(), []cli.Flag{
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads in each rank"}, "the number of threads per rank", 1, maxRanks),
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
@@ -69,14 +69,20 @@ func runCommand() *cli.Command {
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
 		}),
 		OnUsageError: onUsageError,
-		Action: func(c *cli.Context) error {
-			o := parseRun(c)
-			if c.Bool("print-job") {
-				return o.printJob(c)
-			}
-			return o.run(c.Context)
-		},
+		Action:       runJob,
 	}
+}
+
+// runJob does halorun run and halorun index.
+func runJob(c *cli.Context) error {
+	o := new(runOptions)
+	mistake := o.readJob(c) // first, because a job file may set --cluster
+	return onCluster(func(c *cli.Context) error {
+		if o.parse(c, mistake); c.Bool("print-job") {
+			return o.printJob(c)
+		}
+		return o.run(c.Context)
+	})(c)
 }
 
 // runOptions holds the parsed command line of halorun run or halorun index.
@@ -99,9 +105,8 @@ type runOptions struct {
 	mistake       error // the first mistake in the command line
 }
 
-func parseRun(c *cli.Context) *runOptions {
-	o := new(runOptions)
-	mistake := o.readJob(c)
+// parse parses the flags, after readJob has returned mistake.
+func (o *runOptions) parse(c *cli.Context, mistake error) {
 	*o = runOptions{
 		Options: job.Options{
 			Input: o.Input, Output: o.Output, Stdin: os.Stdin, Stdout: os.Stdout, Recipe: o.Recipe, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
@@ -133,7 +138,6 @@ func parseRun(c *cli.Context) *runOptions {
 		o.mistake = o.check(c)
 	}
 	o.mistake = explain(c, o.mistake)
-	return o
 }
 
 // check returns an error if the options are wrong.
@@ -290,8 +294,24 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := o.checkLaunch(c); err != nil {
 		return err
 	}
-	o.Checkpoint, err = parseCheckpoint(c, o.hosts)
+	if o.Checkpoint, err = parseCheckpoint(c, o.hosts); err == nil && o.cluster != nil {
+		o.applyGrant(c)
+	}
 	return err
+}
+
+// applyGrant lets the engine decide what the flags leave open.
+func (o *runOptions) applyGrant(c *cli.Context) {
+	k := o.cluster
+	o.Threads, o.Requeued = k.threads, job.Requeued{Job: k.Job, Restarts: k.Restarts}
+	if !c.IsSet("memory") {
+		if o.Memory = k.memoryFor(o.Launch.Hosts, o.Launch.Placement); o.Memory > 0 {
+			originsOf(c)["memory"] = "Slurm has granted too little memory (--mem)"
+		}
+	}
+	if !c.IsSet("checkpoint") {
+		o.keepAllTiles()
+	}
 }
 
 // checkLaunch parses the flags that say where and how ranks run.
@@ -373,11 +393,12 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	o.printNotices()
 	ctx, signals, stop := watchSignals(ctx, o.timeout, o.Log, o.reporter.console)
 	defer stop()
-	o.Suspend, o.Checkpoint.Settings = signals.suspend, settingsOf
+	o.Suspend, o.Launch.Save, o.Checkpoint.Settings = signals.suspend, signals.save, settingsOf
 	metricsFile, err := o.startMetricsFile()
 	if err = cmp.Or(o.mistake, err); err == nil && o.dryRun {
 		err = o.printPlan(ctx)
 	} else if err == nil {
+		defer o.claimOutput(o.Log)()
 		replaced := progress.IsTerminal(os.Stderr) && o.replacedPicture()
 		var stop func()
 		if stop, err = o.serve(); err == nil {

@@ -18,8 +18,9 @@ import (
 type signals struct {
 	log     *slog.Logger
 	console *progress.Console
-	suspend chan func() // sends a function that stops this process to the launcher, which suspends the ranks first
-	running chan bool   // receives true when ranks start to run, and false when they have ended
+	suspend chan func()    // sends a function that stops this process to the launcher, which suspends the ranks first
+	save    chan os.Signal // gets SIGUSR1
+	running chan bool      // receives true when ranks start to run, and false when they have ended
 }
 
 // watchSignals returns a context that ends at the first signal to stop, or when the timeout
@@ -27,9 +28,10 @@ type signals struct {
 // count. A second signal kills this process.
 func watchSignals(ctx context.Context, timeout time.Duration, log *slog.Logger, console *progress.Console) (context.Context, *signals, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	s := &signals{log: log, console: console, suspend: make(chan func()), running: make(chan bool)}
+	s := &signals{log: log, console: console, suspend: make(chan func()), save: make(chan os.Signal, 1), running: make(chan bool)}
 	ends, stops := make(chan os.Signal, 1), make(chan os.Signal, 1)
 	signal.Notify(ends, endSignals()...)
+	signal.Notify(s.save, syscall.SIGUSR1)
 	if !signal.Ignored(syscall.SIGTSTP) {
 		signal.Notify(stops, syscall.SIGTSTP)
 	}

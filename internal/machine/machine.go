@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Boot returns an identifier of the current boot of this machine, or "" if the kernel does not
@@ -35,4 +38,17 @@ func MaxRSS() int64 {
 		return 0
 	}
 	return kib << 10
+}
+
+// Age returns how long ago a process was started, or the machine if the kernel does not show the process.
+func Age(pid int) time.Duration {
+	const startField, tick = 19, 10 * time.Millisecond // after the process's name; USER_HZ
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	var started time.Duration
+	if fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])); len(fields) > startField {
+		_, _ = fmt.Sscan(fields[startField], &started)
+	}
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // all kernels have this clock
+	return time.Duration(now.Nano()) - started*tick
 }

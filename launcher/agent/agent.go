@@ -61,7 +61,7 @@ func Run(ctx context.Context, version string) error {
 // watchLauncher makes sure that the ranks end if this process dies, or if a launcher in another process
 // is silent. first is how long its first message may take.
 func (a *agent) watchLauncher(first time.Duration) {
-	a.parentDeath = syscall.SIGKILL
+	a.parentDeath, a.save = syscall.SIGKILL, make(chan os.Signal, 1)
 	a.patience.Store(int64(first))
 	go a.in.Watch(&a.patience, a.ended, func() {
 		a.silence.Store(a.patience.Load())
@@ -136,8 +136,9 @@ type agent struct {
 	silence  atomic.Int64 // how long it had been silent when this agent gave it up, in ns; or 0
 	limit    atomic.Int64 // how long a rank may be silent, in ns
 	spawner  *process.Spawner
-	begun    atomic.Bool // the launcher has announced an epoch
-	refused  string      // as in control.Stop
+	begun    atomic.Bool    // the launcher has announced an epoch
+	save     chan os.Signal // gets SIGUSR1; nil in the launcher, which handles that itself
+	refused  string         // as in control.Stop
 
 	executable  string         // the program of the ranks
 	parentDeath syscall.Signal // that the kernel sends to ranks when this process dies
@@ -158,12 +159,21 @@ func (a *agent) handleMessages() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stopping := false
+	if a.save != nil {
+		signal.Notify(a.save, syscall.SIGUSR1)
+		defer signal.Stop(a.save)
+	}
 	for {
 		var m control.Message
 		var ok bool
 		select {
 		case <-a.ended:
 			return nil
+		case <-a.save:
+			if a.begun.Load() {
+				go a.send(&control.Save{})
+			}
+			continue
 		case m, ok = <-a.in.Messages:
 		}
 		if !ok {
@@ -183,7 +193,7 @@ func (a *agent) handleMessages() error {
 				go a.watchNotices(ctx, m.NoticeURL)
 			}
 			a.start(m)
-		case *control.Table, *control.Gone, *control.Release:
+		case *control.Table, *control.Gone, *control.Release, *control.Save:
 			a.toRanks(m)
 		case *control.Retire:
 			a.kill(m.Member)

@@ -37,7 +37,8 @@ type Rank struct {
 	Files       int // how many of launcher.Config.Files this process inherited
 	Member      uint32
 	Threads     int
-	Spec        []byte // as in launcher.Config
+	Spec        []byte        // as in launcher.Config
+	Save        chan struct{} // gets a value when the rank must write its checkpoints to the disk
 
 	link    *control.Link
 	conn    *control.Conn
@@ -103,7 +104,7 @@ func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, erro
 		return nil, err
 	}
 	r := &Rank{
-		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Threads: w.Threads, Spec: w.Spec,
+		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
 		link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
 	}
 	context.AfterFunc(ctx, func() { r.link.Close(context.Cause(ctx)) })
@@ -151,6 +152,11 @@ func (r *Rank) listen(cancel context.CancelCauseFunc) {
 			_ = r.conn.Send(&control.Suspended{}) // a broken stream ends listen as well
 		case *control.Resume:
 			r.suspend(false)
+		case *control.Save:
+			select {
+			case r.Save <- struct{}{}:
+			default: // one is pending
+			}
 		case *control.Data, *control.Credit:
 			if r.link.Deliver(m) != nil {
 				r.conn.Close()

@@ -207,6 +207,9 @@ type Suspended struct{}
 // Resume ends the pause.
 type Resume struct{}
 
+// Save tells ranks to write their checkpoints to the disk. From an agent, it asks for that.
+type Save struct{}
+
 // Open tells an agent to start a program that connects to another host's agent. Later messages
 // about the program carry its ID.
 type Open struct {
@@ -325,6 +328,7 @@ var made = [...]func() Message{
 	30: func() Message { return new(Interruption) },
 	31: func() Message { return new(Warning) },
 	32: func() Message { return new(Retire) },
+	33: func() Message { return new(Save) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -359,6 +363,7 @@ func (*Drained) kind() byte      { return 29 }
 func (*Interruption) kind() byte { return 30 }
 func (*Warning) kind() byte      { return 31 }
 func (*Retire) kind() byte       { return 32 }
+func (*Save) kind() byte         { return 33 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

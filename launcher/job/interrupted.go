@@ -20,6 +20,20 @@ func (interrupted) ExitStatus() int { return 128 + int(syscall.SIGTERM) }
 
 func (interrupted) State() string { return observe.Interrupted }
 
+// saving returns a launcher.Config.Saving. save writes what only this process records.
+func (r *run) saving(k *jobRecord, save func()) func() {
+	return func() {
+		go func() {
+			if k == nil {
+				r.Log.Warn("SIGUSR1: this job has no checkpoints to save")
+				return
+			}
+			save()
+			r.Log.Info("SIGUSR1: saving checkpoints; the job goes on")
+		}()
+	}
+}
+
 // sync writes the temporary OUTPUT and this machine's checkpoints to the disk. It has no deadline,
 // because the end of the machine is one.
 func (k *jobRecord) sync() {

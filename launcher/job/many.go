@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -189,6 +190,9 @@ const journalName = "pictures.seg"
 func (f *manyRun) open(ctx context.Context) (err error) {
 	f.temp = filepath.Join(f.into, folder.TempName(f.report.Job))
 	jobs.RemoveTemporary(f.temp)
+	f.temp = cmp.Or(f.ownTemporary("", func(id [4]byte) string {
+		return filepath.Join(f.into, folder.TempName(hex.EncodeToString(id[:])))
+	}), f.temp)
 	remove := []string{f.temp}
 	if f.index != nil {
 		remove = append(remove, f.into)
@@ -279,7 +283,7 @@ func (f *manyRun) folderJob() folder.Job {
 func (f *manyRun) runRanks(ctx context.Context) error {
 	job := f.folderJob()
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
-		c.Remove = []string{f.temp}
+		c.Remove, c.Saving = []string{f.temp}, f.saving(f.record, f.dispatcher.Save)
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
 		c.Serve = func(member uint32, link *control.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
 		if f.index == nil {

@@ -43,6 +43,7 @@ type Options struct {
 	Alone bool
 
 	Checkpoint Checkpoint
+	Requeued   Requeued
 	Inject     []member.Injection // failures for tests
 
 	Board     *observe.Board // receives the state of the job; may be nil

@@ -31,6 +31,10 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	failed := func(err error) error { return &ranks.OutputError{Name: r.Output, Err: err} }
 	o := storage.Options{Resume: record.leftover(), Private: p.alone}
 	o.Size, _ = p.Output.Size()
+	o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
+		path, _ := files.Temporary(r.Output, id) // creating OUTPUT reports the error
+		return path
+	})
 	target, err := r.createOutput(ctx, r.Output, o)
 	if errors.Is(err, local.ErrStream) {
 		// Open it here, because it may be a file of this process, such as /dev/stdout.

@@ -3,12 +3,15 @@ package job
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"halorun/launcher/jobs"
+	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 )
@@ -31,9 +34,10 @@ type jobRecord struct {
 
 	warned     sync.Once
 	mu         sync.Mutex
-	rows       map[uint32]int64 // rows or pictures done, by member
-	all        int64            // number of pictures, if there are many
-	hasResults bool             // the ledger contains finished work
+	rows       map[uint32]int64        // rows or pictures done, by member
+	parts      map[uint32]observe.Part // by member, for a single picture
+	all        int64                   // number of pictures, if there are many
+	hasResults bool                    // the ledger contains finished work
 }
 
 // The phases of a record.
@@ -66,7 +70,7 @@ const (
 )
 
 func (o *Options) newRecord() *jobRecord {
-	return &jobRecord{Options: o, disk: theDisk, patience: patience, steps: make(chan func() bool, maxSteps), rows: make(map[uint32]int64)}
+	return &jobRecord{Options: o, disk: theDisk, patience: patience, steps: make(chan func() bool, maxSteps), rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part)}
 }
 
 // do runs a step, and reports whether it ended in time.
@@ -157,6 +161,9 @@ func (k *jobRecord) save() {
 	if k.all > 0 {
 		k.job.Rows = k.all
 	}
+	if all, computed, _, ok := observe.RowsOf(slices.Collect(maps.Values(k.parts))); ok {
+		k.job.Computed = max(k.job.Computed, computed/all)
+	}
 	k.mu.Unlock()
 	k.job.Done = max(k.job.Done, min(done, k.job.Rows))
 	if err := k.disk.save(k.job, k.Checkpoint.Root); err != nil {
@@ -240,6 +247,11 @@ func (k *jobRecord) progress(member uint32, result []byte) {
 	var r ranks.Result
 	if k == nil || json.Unmarshal(result, &r) != nil {
 		return
+	}
+	if k.Many == nil {
+		k.mu.Lock()
+		k.parts[member] = observe.Part{All: r.All, Epoch: r.Epoch, Left: r.Left, Since: r.Since}
+		k.mu.Unlock()
 	}
 	k.count(member, r.Rows, 0, r.Kept > 0)
 	if r.Checkpoint != "" {

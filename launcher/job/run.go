@@ -111,7 +111,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 			}
 			c.Remove, c.Files, c.Keep = out.temporary(), p.files.files, record.file()
-			c.HeadLost, c.Commit = out.pump.restart, commit
+			c.HeadLost, c.Commit, c.Saving = out.pump.restart, commit, r.saving(record, func() {})
 			c.Progress = func(rank int, member uint32, host string, result []byte) {
 				r.Board.Progress(rank, member, host, result)
 				record.progress(member, result)

@@ -44,6 +44,9 @@ type Job struct {
 	Rows    int64               `json:"rows"`   // of OUTPUT
 	Done    int64               `json:"done"`   // rows of OUTPUT that are done
 
+	// Computed is the finished part of all stages together, from 0 to 1. Done counts only the last one.
+	Computed float64 `json:"computed,omitempty"`
+
 	// Settings are the options that affect OUTPUT. Jobs of version 4260c46 have none.
 	Settings  map[string]string `json:"settings,omitempty"`
 	Revisions map[string]int    `json:"revisions,omitempty"` // as in ranks.Revisions

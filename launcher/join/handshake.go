@@ -39,6 +39,7 @@ const (
 
 var (
 	errStranger = errors.New("the other end is not a job or server that accepts hosts; use the address of its --join-listen")
+	errBroken   = errors.New("the connection broke; try again")
 	errKey      = errors.New("the other end has a different key; give --key-file the same secret on both machines")
 	errVersion  = errors.New("install the same version on both machines")
 )
@@ -69,6 +70,8 @@ type Peer struct {
 	Version string `json:"version"`
 	Name    string `json:"name"`
 	Slots   int    `json:"slots"`
+	Task    int    `json:"task,omitempty"`  // its index, if an engine has started it; see package tasks
+	Agent   bool   `json:"agent,omitempty"` // this is the connection for a task's agent
 }
 
 // handshake returns the encrypted connection and its other end. After an error, the caller must close raw.
@@ -107,7 +110,7 @@ func proveAsHost(c net.Conn, key []byte) (nonces []byte, err error) {
 	nonces = slices.Concat(a, b)
 	proof, ok := exchange(c, mac(key, "host", nonces), sha256.Size)
 	if !ok {
-		return nil, errors.New("the connection broke; try again")
+		return nil, errBroken
 	}
 	if !hmac.Equal(proof, mac(key, "launcher", nonces)) {
 		return nil, errKey

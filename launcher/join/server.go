@@ -25,6 +25,7 @@ type Server struct {
 	mu       sync.Mutex
 	pending  []pending // oldest first
 	reported time.Time
+	greeting sync.WaitGroup
 }
 
 // pending is a connection during its handshake.
@@ -33,8 +34,10 @@ type pending struct {
 	from string // without the port
 }
 
-// Serve returns when l is closed. Accepted connections stay open.
+// Serve returns when l is closed, and the calls for all its connections have returned. Accepted
+// connections stay open.
 func (s *Server) Serve(l net.Listener) {
+	defer s.greeting.Wait()
 	for {
 		raw, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -46,7 +49,7 @@ func (s *Server) Serve(l net.Listener) {
 		p := pending{Conn: raw}
 		p.from, _, _ = net.SplitHostPort(raw.RemoteAddr().String())
 		s.admit(p)
-		go s.greet(p)
+		s.greeting.Go(func() { s.greet(p) })
 	}
 }
 

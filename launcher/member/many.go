@@ -25,6 +25,11 @@ func runMany(self *client.Rank, inject *injector, r *program) error {
 	for epoch := self.Membership; ; {
 		inject.enter(epoch)
 		e := folder.Epoch{Epoch: r.epoch(self, epoch, quit), Number: epoch.Epoch, Member: self.Member, Rank: epoch.Rank, Host: epoch.Host, Size: epoch.Size}
+		for _, host := range epoch.Hosts {
+			if host == epoch.Host {
+				e.Local++
+			}
+		}
 		join := e.Join
 		e.Join = func(ctx context.Context) (*comm.World, error) {
 			defer link.SparePort()()

@@ -41,6 +41,14 @@ func (p *program) result() any {
 	return p.one.Result()
 }
 
+func (p *program) save() {
+	if p.many != nil {
+		p.many.Save()
+	} else {
+		p.one.Save()
+	}
+}
+
 func (p *program) Close() {
 	if p.many != nil {
 		p.many.Close()

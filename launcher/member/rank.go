@@ -71,7 +71,7 @@ const (
 )
 
 // reportProgress reports this rank's progress regularly, so that the launcher knows it if the rank
-// is lost.
+// is lost. It also passes on orders to save checkpoints.
 func reportProgress(self *client.Rank, r *program) {
 	every := progressTime + time.Duration(self.Size)*progressEach
 	if r.many != nil && self.Host != self.Hosts[self.Head] {
@@ -84,6 +84,8 @@ func reportProgress(self *client.Rank, r *program) {
 		select {
 		case <-self.Context().Done():
 			return
+		case <-self.Save:
+			go r.save() // reports go on while the disk is slow
 		case <-tick.C:
 			tellProgress(self, r)
 		}

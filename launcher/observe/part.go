@@ -34,3 +34,21 @@ func (r *Rank) Part() (p Part) {
 	_ = json.Unmarshal(r.Result, &p)
 	return p
 }
+
+// RowsOf returns the number of rows of all stages together, and how many of them are finished in
+// the latest epoch.
+func RowsOf(parts []Part) (all, done float64, epoch uint32, ok bool) {
+	for _, p := range parts {
+		if p.All > 0 {
+			epoch = max(epoch, p.Epoch)
+		}
+	}
+	var since int64
+	for _, p := range parts {
+		if p.All > 0 && p.Epoch == epoch {
+			all, done = float64(p.All), float64(p.All-p.Left)
+			since += p.Since
+		}
+	}
+	return all, min(all, max(0, done+float64(since))), epoch, all > 0
+}

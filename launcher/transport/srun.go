@@ -16,12 +16,11 @@ import (
 
 // Srun is the Transport to one node of the Slurm job in which this process runs. Its agent is a step.
 type Srun struct {
-	Here bool     // this process already runs in a step on the node
-	CPUs int      // that the job has there
-	Env  []string // NAME=VALUE, for the agent
+	CPUs int // that the job has there
 }
 
-func (t Srun) IsHere(context.Context, hostfiles.Host) bool { return t.Here }
+// IsHere is false also for this node: only a step gets the node's share of the job, and its signals.
+func (Srun) IsHere(context.Context, hostfiles.Host) bool { return false }
 
 // stepVariables begin the names of variables from which srun would take the shape or the streams of a step.
 var stepVariables = []string{
@@ -37,7 +36,7 @@ func (t Srun) Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, er
 		p, err := s.Start([]string{
 			"srun", "--nodelist=" + h.Name, "--nodes=1", "--ntasks=1", fmt.Sprint("--cpus-per-task=", t.CPUs), "--overlap",
 			"--unbuffered", "--quiet", "--mpi=none", "--export=ALL", "--job-name=halorun", "/bin/sh", "-c", script,
-		}, slices.Concat(env, t.Env))
+		}, env)
 		if err != nil {
 			return nil, &NotRun{[]string{err.Error()}}
 		}

@@ -319,6 +319,14 @@ func (d *Dispatcher) Sync() {
 	}
 }
 
+// Save is like Sync for a job that goes on.
+func (d *Dispatcher) Save() {
+	defer d.record.pacer.Hold()()
+	if d.record.log != nil && !d.record.closed {
+		d.record.check(d.record.syncAll())
+	}
+}
+
 // Close waits for running commits and removes incomplete outputs.
 func (d *Dispatcher) Close() {
 	d.outputs.Wait()

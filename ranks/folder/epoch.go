@@ -15,6 +15,7 @@ type Epoch struct {
 	Rank   int
 	Host   string // of this member, as users know it
 	Size   int    // includes a head that does not compute
+	Local  int    // members on this host
 }
 
 func (e Epoch) isLeaving() bool { return e.Ranks-e.Leaving <= e.Rank && e.Rank < e.Ranks }

@@ -65,12 +65,13 @@ var SpareMemory = sync.OnceValue(func() int64 {
 	return available / 2
 })
 
-// spare returns a rank's share of SpareMemory, or 0 if memory is limited.
-func (j *Job) spare() int64 {
+// spare returns a rank's share of SpareMemory, or 0 if memory is limited. A rank that is bound to a core
+// sees only that one, so the members on its host count, too.
+func (j *Job) spare(local int) int64 {
 	if j.Limit > 0 {
 		return 0
 	}
-	return SpareMemory() * int64(j.lanes()) / int64(max(j.lanes(), machine.CPUs()))
+	return SpareMemory() * int64(j.lanes()) / int64(max(max(1, local)*j.lanes(), machine.CPUs()))
 }
 
 // DefaultPatience is the default of Job.Patience.

@@ -18,15 +18,16 @@ import (
 
 // Member is the work of one process on many pictures.
 type Member struct {
-	began    time.Time
-	probe    ranks.Probe
-	boot     string
-	meter    meter
-	store    store
-	memory   *semaphore.Weighted
-	spare    *semaphore.Weighted // see Job.spare
-	pictures pictures
-	epochs   epochs
+	began      time.Time
+	probe      ranks.Probe
+	boot       string
+	meter      meter
+	store      store
+	memory     *semaphore.Weighted
+	spare      *semaphore.Weighted // of spareBytes
+	spareBytes int64               // see Job.spare
+	pictures   pictures
+	epochs     epochs
 
 	job   *Job
 	link  Link
@@ -55,7 +56,8 @@ func New(began time.Time, p ranks.Probe) *Member {
 // large pictures for other hosts.
 func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error {
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
-	m.spare = semaphore.NewWeighted(job.spare())
+	m.spareBytes = job.spare(m.epochs.get().Local)
+	m.spare = semaphore.NewWeighted(m.spareBytes)
 	if err := m.meet(ctx, lanes); err != nil {
 		return cause(ctx, err)
 	}
@@ -91,6 +93,16 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error 
 		err = l
 	}
 	return err
+}
+
+// Save is ranks.Rank.Save for the present large picture. The Dispatcher records the others.
+func (m *Member) Save() {
+	m.meter.mu.Lock()
+	r := m.meter.share
+	m.meter.mu.Unlock()
+	if r != nil {
+		r.Save()
+	}
 }
 
 // cause returns the reason why ctx ended if err is only a consequence of that, and err otherwise.

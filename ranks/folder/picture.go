@@ -135,7 +135,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	pixels := w.pixels()
 	// Sharing a picture does not help a codec that needs all of it in one place.
 	codecs := w.picture.Least + w.picture.Output.Beside()
-	w.spare = w.need > m.job.Memory && w.need <= m.job.spare() && codecs > m.job.Memory/2
+	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && codecs > m.job.Memory/2
 	if m.job.Features {
 		w.picture.Input.Notices = ranks.FeatureNotices(w.picture.Input.Notices)
 		if m.job.Limit > 0 && chain.memory > m.job.Memory {

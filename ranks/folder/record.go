@@ -20,6 +20,7 @@ type recorder struct {
 	job    *Job
 	log    *journal.Log // nil: no journal
 	pacer  *ranks.Pacer // for commits
+	closed bool         // guarded by pacer.Hold
 	syncs  sync.WaitGroup
 	broken atomic.Pointer[error]
 	fresh  []*Record // for Dispatcher.Recorded
@@ -101,5 +102,6 @@ func (c *recorder) syncAll() error {
 // close waits for running commits.
 func (c *recorder) close() {
 	c.syncs.Wait()
-	c.pacer.Hold()()
+	defer c.pacer.Hold()()
+	c.closed = true
 }

@@ -108,7 +108,7 @@ func (m *Meter) Take(s *observe.Status) Standing {
 				st.Fraction = (now.pictures + float64(p.Resumed)) / all
 			}
 		}
-	} else if rows, done, epoch, ok := rowsOf(s, st.Ranks); ok {
+	} else if rows, done, epoch, ok := observe.RowsOf(partsOf(st.Ranks, s.Lost)); ok {
 		all, now.rows = rows, done
 		st.Fraction = done / rows
 		planned := m.epoch > 0 && s.Last != nil && s.Last.Planned()
@@ -168,25 +168,6 @@ func partsOf(ranks []Rank, former []observe.Rank) []observe.Part {
 		parts = append(parts, former[i].Part())
 	}
 	return parts
-}
-
-// rowsOf returns the number of rows of all stages together, and how many of them are finished in
-// the latest epoch.
-func rowsOf(s *observe.Status, ranks []Rank) (all, done float64, epoch uint32, ok bool) {
-	parts := partsOf(ranks, s.Lost)
-	for _, p := range parts {
-		if p.All > 0 {
-			epoch = max(epoch, p.Epoch)
-		}
-	}
-	var since int64
-	for _, p := range parts {
-		if p.All > 0 && p.Epoch == epoch {
-			all, done = float64(p.All), float64(p.All-p.Left)
-			since += p.Since
-		}
-	}
-	return all, min(all, max(0, done+float64(since))), epoch, all > 0
 }
 
 // unwritten returns the work of encoding and writing computed tiles that the head has not written

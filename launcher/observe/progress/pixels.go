@@ -9,7 +9,7 @@ func Pixels(b *observe.Board) (done, waiting float64) {
 		return s.Pixels()
 	}
 	pixels := float64(s.Picture.Width) * float64(s.Picture.Height)
-	if all, rows, _, ok := rowsOf(&s, ranksOf(&s)); ok {
+	if all, rows, _, ok := observe.RowsOf(partsOf(ranksOf(&s), s.Lost)); ok {
 		done = pixels * (rows / all)
 	}
 	return done, pixels - done

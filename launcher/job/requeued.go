@@ -1,0 +1,45 @@
+package job
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"halorun/launcher/jobs"
+)
+
+// Requeued names a job of an engine that may be started again, on a head that cannot see the earlier
+// checkpoints. The zero value is no such job.
+type Requeued struct {
+	Job      string
+	Restarts int
+}
+
+// mostRestarts is how many earlier starts a job looks back.
+const mostRestarts = 1000
+
+// ownTemporary removes what earlier starts of a requeued job have left, except keep. It returns a path by
+// which the next start finds the temporary file of this one, or "" if any name will do.
+//
+// Each start has its own name, since a head that was only cut off must not commit its successor's file.
+func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
+	if r.Requeued.Job == "" {
+		return ""
+	}
+	input, _ := filepath.Abs(r.Input)
+	of := func(start int) string {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %q %q", r.Requeued.Job, start, input, r.Ops, r.Settings()))
+		return path([4]byte(sum[:]))
+	}
+	for start := max(0, r.Requeued.Restarts-mostRestarts); start < r.Requeued.Restarts; start++ {
+		if left := of(start); left != keep {
+			jobs.RemoveTemporary(left)
+		}
+	}
+	own := of(r.Requeued.Restarts)
+	if _, err := os.Lstat(own); err == nil {
+		return "" // an earlier command of this start has left it, to be resumed
+	}
+	return own
+}

@@ -19,7 +19,7 @@ var mayImport = map[string][]string{
 	"halorun/cmd/halorun-rank":          {"halorun/launcher/member"},
 	"halorun/hostfiles":                 {},
 	"halorun/launcher":                  {"halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/agent", "halorun/launcher/process", "halorun/launcher/roster", "halorun/launcher/transport", "halorun/launcher/transport/ssh"},
-	"halorun/launcher/agent":            {"halorun/launcher/control", "halorun/launcher/notice", "halorun/launcher/process"},
+	"halorun/launcher/agent":            {"halorun/comm", "halorun/launcher/control", "halorun/launcher/notice", "halorun/launcher/process"},
 	"halorun/launcher/client":           {"halorun/launcher/control", "halorun/launcher/jobs", "halorun/launcher/process"},
 	"halorun/launcher/process":          {},
 	"halorun/launcher/roster":           {"halorun/hostfiles", "halorun/launcher/control"},

@@ -36,7 +36,7 @@ func newLaunch(ctx context.Context, c *Config) *launch {
 	}
 	l.setup = transport.Setup{
 		Args: c.AgentArgs, Version: c.Version, RemotePath: c.RemotePath, Timeout: c.LaunchTimeout, Spawner: process.NewSpawner(),
-		Notice: func(text string) { l.notice(ctx, "%s", text) },
+		Ports: c.Ports, Interface: c.Interface, Notice: func(text string) { l.notice(ctx, "%s", text) },
 	}.Sending(c.Executable)
 	return l
 }

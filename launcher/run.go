@@ -47,6 +47,8 @@ type Config struct {
 	SSH        []string // the program that connects to hosts, and its first arguments; nil is ssh
 	SSHArgs    []string // more arguments, placed before our own
 	RemotePath string   // where users have installed this program on the hosts; "" sends it
+	// Ports and Interface say where agents may listen to pass the program on, as for ranks.
+	Ports, Interface string
 	// Fanout limits how many connections a host opens at a time, and how many hosts it connects to
 	// in the tree; 0 is 32.
 	Fanout int
@@ -136,7 +138,8 @@ type HostResult struct {
 	Local     bool          // this machine, which needs no connection
 	Err       error         // why the host has no agent
 	Connected time.Duration // how long it took until the agent ran
-	Sent      int           // bytes of the program that was sent to the host
+	Sent      int           // bytes of the program that this machine sent to the host
+	Fetched   bool          // the program came from another host instead
 	Name      string        // the host's own name
 	Arch      string        // its GOARCH
 	Version   string        // of the program on the host
@@ -148,6 +151,7 @@ func newHostResult(h hostfiles.Host, a *agentProcess, err error) HostResult {
 	r := HostResult{Host: h, Err: err}
 	if a != nil {
 		r.Connected, r.Sent, r.Name, r.Arch, r.Version = a.Connected, a.Sent, a.Machine.Name, a.Machine.Arch, a.Machine.Version
+		r.Fetched = a.Fetched
 	}
 	return r
 }

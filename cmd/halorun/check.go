@@ -171,7 +171,7 @@ func newCheck(hosts []hostfiles.Host, result *launcher.Result, remotePath string
 		case h.Err != nil:
 			one.Program = ""
 			one.Problems = append(one.Problems, oneLine(h.Err.Error()))
-		case h.Sent > 0:
+		case h.Sent > 0 || h.Fetched:
 			one.Program = "sent"
 		case remotePath != "" && !h.Local:
 			one.Program = "installed"

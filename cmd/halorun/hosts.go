@@ -153,6 +153,7 @@ func parseConnect(c *cli.Context, l *launcher.Config, n *member.Network) error {
 	l.SSH, l.SSHArgs = strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg")
 	l.Fanout, l.LaunchTimeout, l.RemotePath = c.Int("fanout"), c.Duration("launch-timeout"), c.String("remote-path")
 	n.Interface, n.NoEncrypt, n.Ports = c.String("iface"), c.Bool("no-encrypt"), c.String("port-range")
+	l.Interface, l.Ports = n.Interface, n.Ports
 	if k := clusterOf(c); k != nil {
 		l.Via, l.Name = k.via, k.Here
 	}

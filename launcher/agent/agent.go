@@ -73,7 +73,7 @@ func (a *agent) watchLauncher(first time.Duration) {
 func newAgent(conn *control.Conn, k *process.Spawner, executable string) *agent {
 	a := &agent{
 		launcher: conn, in: control.NewInbox(conn), spawner: k, executable: executable, children: make(map[uint32]*child),
-		ended: make(chan struct{}),
+		ended: make(chan struct{}), stopSharing: func() {},
 	}
 	a.relays.agent = a
 	return a
@@ -143,6 +143,7 @@ type agent struct {
 	executable  string         // the program of the ranks
 	parentDeath syscall.Signal // that the kernel sends to ranks when this process dies
 	files       Files
+	stopSharing func() // closes the port of control.Share
 
 	relays  relays
 	running sync.WaitGroup // the goroutines of all children
@@ -188,7 +189,10 @@ func (a *agent) handleMessages() error {
 		switch m := m.(type) {
 		case *control.Ping:
 			a.ping(m)
+		case *control.Share:
+			a.share(m)
 		case *control.Start:
+			a.stopSharing() // a rank may need the port
 			if !a.begun.Swap(true) && m.NoticeURL != "" {
 				go a.watchNotices(ctx, m.NoticeURL)
 			}

@@ -244,6 +244,19 @@ type Ended struct {
 	Error  string `json:"error"`
 }
 
+// Share tells an agent to let other hosts fetch its program over TCP, until its ranks start.
+type Share struct {
+	Token     string `json:"token"`     // that the other hosts must send
+	Ports     string `json:"ports"`     // as for ranks
+	Interface string `json:"interface"` // as for ranks
+	Time      int64  `json:"time"`      // after which the agent stops listening, in ns
+}
+
+// Sharing answers Share.
+type Sharing struct {
+	Address string `json:"address"` // with the port; "" if the agent cannot listen
+}
+
 // Data is a message between a rank and the launcher's caller. Only they interpret it. Its body is
 // not JSON, because it may be a part of a picture's file.
 type Data struct {
@@ -328,7 +341,9 @@ var made = [...]func() Message{
 	30: func() Message { return new(Interruption) },
 	31: func() Message { return new(Warning) },
 	32: func() Message { return new(Retire) },
-	33: func() Message { return new(Save) },
+	33: func() Message { return new(Share) },
+	34: func() Message { return new(Sharing) },
+	35: func() Message { return new(Save) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -363,7 +378,9 @@ func (*Drained) kind() byte      { return 29 }
 func (*Interruption) kind() byte { return 30 }
 func (*Warning) kind() byte      { return 31 }
 func (*Retire) kind() byte       { return 32 }
-func (*Save) kind() byte         { return 33 }
+func (*Share) kind() byte        { return 33 }
+func (*Sharing) kind() byte      { return 34 }
+func (*Save) kind() byte         { return 35 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

@@ -99,7 +99,7 @@ func (f figures) verdict() Verdict {
 // logins returns the seconds until all hosts had answered. Sending the program happens once, and does not count.
 func logins(hosts []HostReport) (seconds float64) {
 	for _, h := range hosts {
-		if h.SentBytes == 0 {
+		if h.SentBytes == 0 && !h.Fetched {
 			seconds = max(seconds, h.ConnectSeconds)
 		}
 	}

@@ -82,6 +82,7 @@ type HostReport struct {
 	Error          string  `json:"error"`
 	ConnectSeconds float64 `json:"connect_seconds"`
 	SentBytes      int     `json:"sent_bytes"` // of the program, if the host lacked it
+	Fetched        bool    `json:"fetched"`    // the program came from another host instead
 	Load
 }
 
@@ -129,7 +130,7 @@ func (r *Report) launched(l *launcher.Result) {
 		r.Head = &head
 	}
 	for _, h := range l.Hosts {
-		one := HostReport{Host: h.Host.Name, Local: h.Local, ConnectSeconds: h.Connected.Seconds(), SentBytes: h.Sent}
+		one := HostReport{Host: h.Host.Name, Local: h.Local, ConnectSeconds: h.Connected.Seconds(), SentBytes: h.Sent, Fetched: h.Fetched}
 		if h.Err != nil {
 			one.Error = messages.OneLine(h.Err.Error())
 		}

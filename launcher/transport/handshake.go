@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -18,9 +17,10 @@ import (
 // attempt is an agent that has not answered yet.
 type attempt struct {
 	Agent
-	onLogin  func() // called when the script runs on the host; nil without a script
-	loggedIn bool   // that has happened
-	greeted  bool   // the agent's first line has arrived
+	onLogin  func()    // called when the script runs on the host; nil without a script
+	loggedIn bool      // that has happened
+	greeted  bool      // the agent's first line has arrived
+	transfer *transfer // set if the host has asked for the program
 }
 
 // Greet waits until an agent answers that needs no script to start.
@@ -42,7 +42,7 @@ func (s *Setup) RunScript(ctx context.Context, host string, start func(script st
 			return nil, err
 		}
 		a, err := s.handshake(ctx, &attempt{Agent: Agent{Program: p}, onLogin: onLogin}, s.Timeout)
-		if err == nil && first != nil && a.Sent > 0 {
+		if err == nil && first != nil && (a.Sent > 0 || a.Fetched) {
 			s.Notice(fmt.Sprintf("host %s: the program there was damaged (%v) and has been sent again", host, first))
 		}
 		if ended, ok := errors.AsType[*AgentEnded](err); !ok || !ended.damaged() || first != nil || s.RemotePath != "" {
@@ -76,12 +76,17 @@ func (s *Setup) handshake(ctx context.Context, a *attempt, timeout time.Duration
 
 	a.Stderr = readStderr(a.Program.Stderr())
 	a.Conn = control.NewConn(a.Program.Stdout(), a.Program.Stdin())
-	err := s.readHello(a, func() { timer.Reset(timeout) })
+	err := s.readHello(ctx, a, timer)
 	if err == nil {
 		err = s.checkBuild(a.Machine)
 	}
 	if err == nil && a.onLogin != nil {
-		err = ping(a.Conn, timeout)
+		// A Pong proves that messages pass in both directions. A Hello does not: output that is held
+		// back arrives when the agent gives up.
+		_, err = ask[*control.Pong](a.Conn, &control.Ping{Timeout: int64(timeout)})
+	}
+	if a.transfer != nil {
+		err = s.endTransfer(a, err)
 	}
 	if a.Connected = time.Since(began); err == nil {
 		return &a.Agent, nil
@@ -100,16 +105,15 @@ func (s *Setup) checkBuild(m control.Machine) error {
 	return &OtherBuild{path: s.RemotePath, theirs: m.Version, ours: s.Version}
 }
 
-// ping proves that messages pass in both directions. A Hello does not: output that is held back
-// arrives when the agent gives up.
-func ping(conn *control.Conn, timeout time.Duration) error {
-	err := conn.Send(&control.Ping{Timeout: int64(timeout)})
+// ask sends a message, and waits for an answer of type T.
+func ask[T control.Message](conn *control.Conn, question control.Message) (answer T, err error) {
+	err = conn.Send(question)
 	for answered := false; err == nil && !answered; {
 		var m control.Message
 		m, err = conn.Recv()
-		_, answered = m.(*control.Pong)
+		answer, answered = m.(T)
 	}
-	return err
+	return answer, err
 }
 
 // explain ends the program of a handshake that failed with err, and returns the best reason.
@@ -130,7 +134,7 @@ func (s *Setup) explain(a *attempt, err error, late bool, timeout time.Duration)
 		return &control.NoAnswer{Limit: timeout}
 	case scripted && a.greeted && (late || a.Connected >= control.FirstWord):
 		return ErrHeldBack
-	case late && a.loggedIn && a.Sent == 0:
+	case late && a.loggedIn && a.Sent == 0 && !a.Fetched:
 		return &AgentEnded{how: fmt.Sprintf("did not answer within %v", timeout), stderr: stderr}
 	case late:
 		return &NotRun{append(stderr, (&control.NoAnswer{Limit: timeout}).Error())}
@@ -169,9 +173,8 @@ func expires(ctx context.Context, timer *time.Timer, p process.Program, least ti
 	}
 }
 
-// readHello reads up to the agent's Hello. It calls progress whenever the host has taken a part of
-// the program.
-func (s *Setup) readHello(a *attempt, progress func()) error {
+// readHello reads up to the agent's Hello. timer limits the host's silence.
+func (s *Setup) readHello(ctx context.Context, a *attempt, timer *time.Timer) error {
 	for {
 		line, err := a.Conn.Await()
 		if err != nil {
@@ -196,12 +199,10 @@ func (s *Setup) readHello(a *attempt, progress func()) error {
 			a.onLogin()
 		case line == "staging failed":
 			return errCache
-		case words[0] == "staging" && len(words) == 4:
-			progress()
-			if a.Sent, err = s.binaries.send(a.Program.Stdin(), words[1], words[2], progress); err != nil && !errors.Is(err, io.ErrClosedPipe) {
-				return sendFailed(a, err)
+		case words[0] == "staging" && len(words) == 5:
+			if err := s.supply(ctx, a, words[1], words[2], words[3] == "fetch", timer); err != nil {
+				return err
 			}
-			progress()
 		}
 	}
 }

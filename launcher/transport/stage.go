@@ -28,6 +28,7 @@ type binaries struct {
 type binary struct {
 	machine string // as uname -m prints it
 	path    string
+	file    *os.File
 	sum     func() (string, error)
 	packed  map[string]func() ([]byte, error) // by the tool that unpacks it on the host
 }
@@ -72,7 +73,7 @@ func buildsFor(path, arch string) []string {
 // newBinary opens a build now, so that an upgrade during the job does not change it.
 func newBinary(arch, path string) *binary {
 	f, err := os.Open(path)
-	b := &binary{machine: machines[arch], path: path}
+	b := &binary{machine: machines[arch], path: path, file: f}
 	content := func() (io.Reader, error) { return io.NewSectionReader(f, 0, math.MaxInt64), err }
 	b.sum = sync.OnceValues(func() (string, error) {
 		from, err := content()
@@ -141,6 +142,8 @@ const loginMark = `printf "\nhalorun login\n"; `
 // agentScript returns the shell script that starts an agent on a host. If the host lacks the
 // program, the script asks for it with a line that begins with "halorun staging". It then reads
 // from stdin a line with the length, the compression and the SHA-256, and after it the program.
+// If the line also names a source and its token, the length is that of the unpacked program, and the
+// script fetches it there. If that fails, the script asks again.
 // With verify it first checks the program that is already there.
 //
 // Any POSIX shell can run it, started by any login shell: it contains no newline, single quote or
@@ -180,14 +183,23 @@ func (b *binaries) agentScript(args []string, verify bool) (string, error) {
 		check +
 		`[ -x "$p" ] && exec "$p" ` + run + `; ` +
 		`umask 077; t=cat; for z in gzip zstd; do command -v $z >/dev/null 2>&1 && t=$z; done; ` +
-		`printf "\nhalorun staging %s %s\n" "$(uname -m)" $t; ` +
-		`read -r n t h || exit 1; p="$d/$h/halorun"; ` +
+		`can=receive; ` + canFetchScript + ` && can=fetch; ` +
 		`fail() { rm -f "$new"; printf "\nhalorun staging failed\n"; exit 1; }; ` +
+		`unpack() { if [ $t = cat ]; then cat; else $t -dcq; fi; }; ` +
+		`while :; do ` +
+		`printf "\nhalorun staging %s %s %s\n" "$(uname -m)" $t $can; ` +
+		`read -r n t h from k || exit 1; p="$d/$h/halorun"; ` +
+		// A host with the same home folder may have received the program meanwhile.
+		`[ -n "$from" ] && [ -x "$p" ] && exec "$p" ` + run + `; ` +
 		// mktemp replaces the capitals with random letters, so that two transfers can run at once.
 		`mkdir -p "$d/$h" && new=$(mktemp "$d/$h/.new.XXXXXX") || fail; ` +
 		`trap fail HUP INT TERM PIPE; ` +
-		`{ if [ $t = cat ]; then head -c $n; else head -c $n | $t -dcq; fi; } >"$new" || fail; ` +
-		`sum "$new" "$h" || { echo "the program arrived damaged: wrong SHA-256" >&2; fail; }; ` +
+		`if [ -z "$from" ]; then ` +
+		`head -c $n | unpack >"$new" || fail; ` +
+		`sum "$new" "$h" || { echo "the program arrived damaged: wrong SHA-256" >&2; fail; }; break; fi; ` +
+		// A fetched program needs a real checksum, which sum leaves in $s.
+		`{ ` + fetchScript + ` | unpack | head -c $n; } >"$new" 2>/dev/null; ` +
+		`sum "$new" "$h" && [ -n "$s" ] && break; rm -f "$new"; done; ` +
 		`chmod 755 "$new" && mv -f "$new" "$p" || fail; ` +
 		`exec "$p" ` + run, nil
 }
@@ -199,20 +211,16 @@ func remoteScript(path string, args []string) string {
 }
 
 // send sends the program to a host that asked for it. It calls progress after each piece.
-func (b *binaries) send(w io.Writer, machine, tool string, progress func()) (int, error) {
-	one, err := b.forMachine(machine)
-	if err != nil {
-		return 0, err
-	}
-	pack, ok := one.packed[tool]
+func (b *binary) send(w io.Writer, tool string, progress func()) (int, error) {
+	pack, ok := b.packed[tool]
 	if !ok {
 		return 0, fmt.Errorf("it asked for unknown compression %q", tool)
 	}
 	data, err := pack()
 	if err != nil {
-		return 0, fmt.Errorf("pack %s: %w", one.path, err)
+		return 0, fmt.Errorf("pack %s: %w", b.path, err)
 	}
-	sum, err := one.sum()
+	sum, err := b.sum()
 	if err != nil {
 		return 0, err
 	}

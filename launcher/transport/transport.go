@@ -5,6 +5,8 @@
 //	join.go       uses a connection that the host has opened
 //	handshake.go  for all of them: one attempt, its deadline, the agent's first messages
 //	stage.go      the script that a host's shell runs; sending the program to a host that lacks it
+//	pass.go       hosts pass the program on to each other
+//	sources.go    which host gets the program from where
 package transport
 
 import (
@@ -27,19 +29,21 @@ type Transport interface {
 
 // Setup is what transports need to know about a job.
 type Setup struct {
-	Args       []string      // with which the program runs an agent
-	Version    string        // that agents must have
-	RemotePath string        // where users have installed the program on the hosts; "" sends it
-	Timeout    time.Duration // how long a host may be silent before its agent answers
-	Spawner    *process.Spawner
-	Notice     func(text string)
+	Args             []string      // with which the program runs an agent
+	Version          string        // that agents must have
+	RemotePath       string        // where users have installed the program on the hosts; "" sends it
+	Timeout          time.Duration // how long a host may be silent before its agent answers
+	Ports, Interface string        // where agents may listen, as for ranks
+	Spawner          *process.Spawner
+	Notice           func(text string)
 
 	binaries *binaries
+	sources  *sources
 }
 
 // Sending returns s with the program for hosts that lack it.
 func (s Setup) Sending(executable string) *Setup {
-	s.binaries = findBinaries(executable)
+	s.binaries, s.sources = findBinaries(executable), newSources()
 	return &s
 }
 
@@ -61,7 +65,8 @@ type Agent struct {
 	Stderr    *StderrTail
 	Machine   control.Machine
 	Connected time.Duration // how long it took to start
-	Sent      int           // bytes of the program that was sent to the host
+	Sent      int           // bytes of the program that the launcher sent to the host
+	Fetched   bool          // the program came from another host instead
 }
 
 // Broken is the exit status of a Program whose connection failed, as in ssh. ssh also exits with it

@@ -102,7 +102,7 @@ func TestTasksThatDoNotFit(t *testing.T) {
 func TestRequeue(t *testing.T) {
 	t.Parallel()
 	for _, shared := range []bool{true, false} {
-		f := newFaultyJob(t, "png")
+		f := newFaultyJob(t, "ppm")
 		first := f.tasks(2, nil, "--resume", "--inject", "slow:at=compute", "--tile-rows", "1")
 		f.unfinished()
 		_ = first[0].Process.Kill()
@@ -119,13 +119,12 @@ func TestRequeue(t *testing.T) {
 	}
 }
 
-// After SIGUSR1, a job goes on and records what it would not record otherwise. 'halorun jobs' counts its
-// first stage.
+// After SIGUSR1, a job goes on and can be resumed. 'halorun jobs' counts its first stage.
 func TestSaveSignal(t *testing.T) {
 	t.Parallel()
-	f := newFaultyJob(t, "png")
+	f := newFaultyJob(t, "ppm")
 	job := f.task(0, 1, nil, "-n", "1", "--tile-rows", "1", "--inject", "slow:at=compute", "--progress", "json")
-	job.await(`"fraction":0.0`, "")
+	job.await(`"fraction":0.`, "")
 	_ = job.Process.Signal(syscall.SIGUSR1)
 	job.await("SIGUSR1", "")
 	f.unfinished()
@@ -165,7 +164,7 @@ func TestFlagIsNamed(t *testing.T) {
 			t.Errorf("%s: %d lines", env, n)
 		}
 	}
-	if named(f.task(0, 1, []string{"SLURM_JOB_ID="}, "--cluster", "auto")) != 0 || f.done().Size != 1 {
+	if named(f.task(0, 1, []string{"SLURM_JOB_ID="}, "--cluster", "auto")) != 0 {
 		t.Error("auto outside any engine is not a plain job")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -266,6 +267,7 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 // followTask0 makes this process any other task.
 func followTask0(c *cli.Context, t tasks.Config) error {
 	ignoreClosedPipes()
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP) // task 0 gets it too, and suspends all ranks
 	if input := c.Args().First(); input == "-" || input == "@-" {
 		go io.Copy(io.Discard, os.Stdin) // srun gives it to all tasks, and waits for the slowest
 	}

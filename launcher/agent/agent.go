@@ -33,7 +33,10 @@ var ErrLauncherGone = errors.New("the connection to the launcher ended, or a sig
 // the launcher tells it to stop, or with an error when the launcher is gone. By then its ranks have
 // ended. version is the version of this program.
 func Run(ctx context.Context, version string) error {
-	process.SetName("halorun agent")
+	// Slurm's proctrack/linuxproc sends no signal to a process with a space in its name.
+	if os.Getenv("SLURM_STEP_ID") == "" {
+		process.SetName("halorun agent")
+	}
 	conn, err := takeStdio()
 	if err != nil {
 		return fmt.Errorf("agent: %w", err)

@@ -33,8 +33,11 @@ var ErrLauncherGone = errors.New("the connection to the launcher ended, or a sig
 // the launcher tells it to stop, or with an error when the launcher is gone. By then its ranks have
 // ended. version is the version of this program.
 func Run(ctx context.Context, version string) error {
-	// Slurm's proctrack/linuxproc sends no signal to a process with a space in its name.
-	if os.Getenv("SLURM_STEP_ID") == "" {
+	// Slurm signals a step together with its launcher, which reports the end or suspends the ranks.
+	isStep := os.Getenv("SLURM_STEP_ID") != ""
+	if isStep {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP)
+	} else { // proctrack/linuxproc sends no signal to a process with a space in its name
 		process.SetName("halorun agent")
 	}
 	conn, err := takeStdio()
@@ -55,7 +58,9 @@ func Run(ctx context.Context, version string) error {
 	if err = a.serve(version); err == nil {
 		err = ctx.Err()
 	}
-	if err != nil {
+	if isStep && ctx.Err() != nil {
+		os.Exit(128 + int(syscall.SIGTERM))
+	} else if err != nil {
 		return fmt.Errorf("agent: %w", err)
 	}
 	return nil

@@ -3,7 +3,6 @@ package tasks
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -77,22 +76,19 @@ func (s *session) Reach(ctx context.Context, setup *transport.Setup, h hostfiles
 	return transport.Joined{Conn: conn}.Reach(ctx, setup, h)
 }
 
-var errEnded = errors.New("has ended")
-
 // agent makes the task connect an agent.
-func (s *session) agent(ctx context.Context, timeout time.Duration) (_ net.Conn, err error) {
+func (s *session) agent(ctx context.Context, timeout time.Duration) (net.Conn, error) {
 	go s.send(order{})
 	select {
 	case conn := <-s.agents:
 		return conn, nil
 	case <-s.ended:
-		err = errEnded
+		return nil, fmt.Errorf("task %d has ended", s.index)
 	case <-time.After(timeout):
-		err = &control.NoAnswer{Limit: timeout}
+		return nil, fmt.Errorf("task %d: %w", s.index, &control.NoAnswer{Limit: timeout})
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	return nil, fmt.Errorf("task %d: %w", s.index, err)
 }
 
 // difference says how the command line of a task differs from that of task 0, or returns nil.

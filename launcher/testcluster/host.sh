@@ -31,7 +31,11 @@ chmod 600 /root/.ssh/config
 trap : USR1
 echo ready >"$dir/h$i/ready"
 while :; do
-	/usr/sbin/sshd -D -f "$dir/h$i/sshd_config" -E "$dir/h$i/sshd.log" &
+	if [ -e /run/sshd/stopped ]; then
+		sleep infinity &
+	else
+		/usr/sbin/sshd -D -f "$dir/h$i/sshd_config" -E "$dir/h$i/sshd.log" &
+	fi
 	sshd=$!
 	echo $sshd >"$dir/h$i/sshd.pid"
 	while kill -0 $sshd 2>/dev/null; do wait -n || true; done

@@ -143,14 +143,23 @@ test: tools lint generated cross
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
 	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
 
-# Tests against real servers, which micromamba installs from conda-forge into the folder SERVICES.
+# Tests against real servers, which micromamba installs from conda-forge into the folder SERVICES,
+# and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
+# start their own, so the target stops and disables those that were not installed before.
 SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
-SERVED   := -tags=$(TAGS),services ./launcher/observe/history
+SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./cmd/halorun
+DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
+ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
 test-services:
+	@test "$$(id -u)" = 0 || exit 0; PATH="$$PATH:/usr/sbin:/sbin"; new=; \
+	for d in $(DAEMONS); do command -v $${d%%:*} >/dev/null || new="$$new $${d#*:}"; done; \
+	$(MAKE) --no-print-directory tools NEEDS='$(NEEDS) $(ENGINES)' || exit 1; \
+	for d in $$new; do invoke-rc.d $$d stop && update-rc.d $$d disable || exit 1; done
 	@test -x "$(SERVICES)/bin/mongod" || { command -v micromamba >/dev/null || \
 		{ echo "install micromamba (https://mamba.readthedocs.io), or set SERVICES to a folder with bin/mongod"; exit 1; }; \
 		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
-	PATH="$$PATH:$(SERVICES)/bin" $(TEST) -vet=all -run '^TestService' $(SERVED)
+	PATH="$$PATH:$(SERVICES)/bin" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
+	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
 
 # The tests of the program often wait for real processes, so more of them run than there are processors.
 test-program:

@@ -14,6 +14,7 @@ import (
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
+	"halorun/ranks/ledger"
 )
 
 // jobRecord is what a running job stores so that it can be resumed: its description, in a folder
@@ -295,6 +296,11 @@ func (k *jobRecord) end(err error) (resumable bool) {
 	k.do(func() bool {
 		if err != nil && k.phase.Load() == upToDate {
 			k.save() // with the final progress
+			// An engine may have killed the ranks before they could report their first checkpoints.
+			segments, _ := ledger.Segments(filepath.Join(k.Checkpoint.Root, k.job.ID))
+			k.mu.Lock()
+			k.hasResults = k.hasResults || k.Many == nil && len(segments) > 0
+			k.mu.Unlock()
 		}
 		return true
 	})

@@ -130,7 +130,7 @@ TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
 # The race detector makes tests several times slower. It runs only for packages whose goroutines
 # share memory, and for a sample of whole jobs. test-long uses it everywhere.
 RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster launcher/jobs \
-	launcher/member launcher/observe launcher/observe/messages launcher/observe/monitor \
+	launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
 	launcher/observe/progress ranks ranks/folder ranks/journal ranks/ledger)
 VECTORS  := $(addprefix halorun/,kernels kernels/features kernels/orient internal/codec/inflate internal/codec/jpeg internal/codec/png)
 JOBS     := $(addprefix halorun/,ranks ranks/folder)

@@ -90,6 +90,7 @@ func (j *job) send(a *agentProcess, m control.Message) {
 		if s.Epoch != j.epoch {
 			j.epoch, j.key = s.Epoch, make([]byte, 32)
 			rand.Read(j.key) // never fails
+			j.setup.EndSharing()
 		}
 		c := j.config
 		s.Key, s.Job, s.Threads, s.Spec, s.Args = j.key, c.Job, c.Threads, c.Spec, c.RankArgs

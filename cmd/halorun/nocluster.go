@@ -1,14 +1,10 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"hash/crc32"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -48,7 +44,7 @@ func unusedNodes(k *engine.Cluster) string {
 
 const (
 	// claimTime is how long a task claims OUTPUT at most.
-	claimTime = 5 * time.Second
+	claimTime = 3 * time.Second
 	// overlapTime is how long a task that has just been started claims OUTPUT at least. Otherwise a
 	// small job would end before the other task has begun.
 	overlapTime, justStarted = 250 * time.Millisecond, 2 * time.Second
@@ -56,31 +52,33 @@ const (
 
 // claimOutput warns if the tasks of an engine write one OUTPUT, each for itself. Arguments do not show
 // that, because a script may give each task its own. So tasks 0 and 1 create the same hidden link beside
-// OUTPUT, and the one that finds it there warns.
+// OUTPUT, and the one that finds it there warns. The link of a killed task is removed by its ranks, or
+// by the next such job.
 func (o *runOptions) claimOutput(log *slog.Logger) (release func()) {
 	release = func() {}
 	if o.unused == nil || o.unused.Task == nil || o.unused.Task.Index > 1 || o.unused.Task.Count == 1 || o.Output == "-" {
 		return release
 	}
-	task, facts := o.unused.Task, []string{o.unused.Task.Group}
+	input := ""
 	if o.Many != nil && !o.index { // tasks may put different pictures into one folder
-		input, _ := filepath.Abs(o.Input)
-		facts = append(facts, input)
+		input, _ = filepath.Abs(o.Input)
 	}
-	sum := checksum(facts...)
-	link, err := files.Temporary(filepath.Clean(o.Output), [4]byte{byte(sum >> 24), byte(sum >> 16), byte(sum >> 8), byte(sum)})
+	link, err := files.Temporary(filepath.Clean(o.Output), files.ID("claim", input))
 	if st, _ := os.Stat(o.Output); err != nil || o.Input == "@-" || st != nil && !st.IsDir() && !st.Mode().IsRegular() {
 		return release
 	}
-	me := fmt.Sprint("task ", task.Index)
-	if err = os.Symlink(me, link); errors.Is(err, fs.ErrExist) {
-		if other, _ := os.Readlink(link); other != me && os.Remove(link) == nil {
+	claim := func(index int) string { return fmt.Sprintf("task %d of %s", index, o.unused.Task.Group) }
+	for os.Symlink(claim(o.unused.Task.Index), link) != nil {
+		st, _ := os.Lstat(link)
+		owner, _ := os.Readlink(link)
+		if st == nil || os.Remove(link) != nil {
+			return release
+		} else if owner == claim(1-o.unused.Task.Index) && time.Since(st.ModTime()) < time.Minute {
 			log.Warn(oneLine(fmt.Sprintf("several tasks write %s, and each computes all of it; add --cluster auto to let them share the work", o.Output)))
+			return release
 		}
 	}
-	if err != nil {
-		return release
-	}
+	o.Launch.Remove = []string{link}
 	began := time.Now()
 	expiry := time.AfterFunc(claimTime, func() { os.Remove(link) })
 	return func() {
@@ -95,6 +93,3 @@ func (o *runOptions) claimOutput(log *slog.Logger) (release func()) {
 		}
 	}
 }
-
-// checksum returns a short name for some texts.
-func checksum(texts ...string) uint32 { return crc32.ChecksumIEEE([]byte(strings.Join(texts, "\x00"))) }

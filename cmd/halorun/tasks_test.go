@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"halorun/internal/testfacts"
 	"halorun/launcher/jobs"
@@ -152,12 +153,16 @@ func TestFlagIsNamed(t *testing.T) {
 		f.done()
 		return lines
 	}
-	slow := []string{"-n", "1", "--inject", "slow:at=compute"}
-	if n := named(f.task(0, 3, nil, slow...), f.task(1, 3, nil, slow...), f.task(2, 3, nil, slow...)); n != 1 {
-		t.Errorf("%d lines for one OUTPUT", n)
-	}
-	if other := newFaultyJob(t, "ppm"); named(f.task(0, 2, nil, slow...), other.task(1, 2, nil, slow...)) != 0 {
-		t.Error("a line for two OUTPUTs")
+	// Task 0 is stopped while it claims OUTPUT.
+	first := f.task(0, 3, nil, "-n", "1", "--inject", "slow:at=compute")
+	eventually(t, "task 0 has begun", func() bool { return len(temporaries(t, f.dir)) > 0 })
+	_ = first.Process.Signal(syscall.SIGSTOP)
+	other := newFaultyJob(t, "ppm")
+	second, third, apart := f.task(1, 3, nil), f.task(2, 3, nil), other.task(1, 3, nil)
+	second.await("--cluster", f.out)
+	_ = first.Process.Signal(syscall.SIGCONT)
+	if n := named(first, second, third, apart); n != 1 {
+		t.Errorf("%d lines", n)
 	}
 	for env, want := range map[string]int{"SLURM_JOB_NODELIST=h[1-3]": 1, "SLURM_JOB_NODELIST=h1": 0, "SLURM_JOB_NODELIST=h[1-3] HALORUN_CLUSTER=off": 0} {
 		if n := named(f.task(0, 1, strings.Fields("SLURM_STEP_ID= "+env))); n != want {
@@ -187,7 +192,7 @@ func TestClusterPBS(t *testing.T) {
 	}
 }
 
-// With --wait, a host outlasts a head that is late or killed, and ends well after a short job.
+// With --wait, a host outlasts a head that is late or killed. A short job keeps its port open for hosts.
 func TestJoinWaits(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
@@ -209,6 +214,13 @@ func TestJoinWaits(t *testing.T) {
 	_ = killed.Process.Kill()
 	killed.mustExit(-1)
 	host.await(address, "again")
-	f.task(0, 1, nil, listen...).mustExit(0)
+	next := f.task(0, 1, nil, append(listen, "--tile-rows", "1", "--inject", "slow:at=compute")...)
+	next.await("joined", "")
+	_ = next.Process.Signal(syscall.SIGTERM)
 	host.mustExit(0)
+	next.mustExit(exitSignalBase + int(syscall.SIGTERM))
+	began := time.Now()
+	if f.task(0, 1, nil, listen...).mustExit(0); time.Since(began) < leastOpen {
+		t.Error("the job has not waited for hosts")
+	}
 }

@@ -2,6 +2,7 @@ package files
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -147,6 +148,12 @@ func ResumePending(name, temp string) (*Pending, error) {
 func Temporary(name string, id [4]byte) (string, error) {
 	target, err := Target(name)
 	return beside(target) + hex.EncodeToString(id[:]), err
+}
+
+// ID returns an id for Temporary that is the same for the same facts: texts, or lists and maps of texts.
+func ID(facts ...any) [4]byte {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", facts))
+	return [4]byte(sum[:])
 }
 
 // isTemporary reports whether temp is a name that NewPending could have chosen for target. This

@@ -52,3 +52,12 @@ func Age(pid int) time.Duration {
 	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // all kernels have this clock
 	return time.Duration(now.Nano()) - started*tick
 }
+
+// LoginAddresses returns the address at which ssh has reached this host, if it has. Other hosts can most
+// likely use it.
+func LoginAddresses() []string {
+	if words := strings.Fields(os.Getenv("SSH_CONNECTION")); len(words) == 4 {
+		return words[2:3]
+	}
+	return nil
+}

@@ -33,9 +33,8 @@ var ErrLauncherGone = errors.New("the connection to the launcher ended, or a sig
 // the launcher tells it to stop, or with an error when the launcher is gone. By then its ranks have
 // ended. version is the version of this program.
 func Run(ctx context.Context, version string) error {
-	// Slurm signals a step together with its launcher, which reports the end or suspends the ranks.
-	isStep := os.Getenv("SLURM_STEP_ID") != ""
-	if isStep {
+	// Slurm signals a step together with its launcher, which suspends the ranks.
+	if os.Getenv(control.StepVariable) != "" {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP)
 	} else { // proctrack/linuxproc sends no signal to a process with a space in its name
 		process.SetName("halorun agent")
@@ -58,9 +57,7 @@ func Run(ctx context.Context, version string) error {
 	if err = a.serve(version); err == nil {
 		err = ctx.Err()
 	}
-	if isStep && ctx.Err() != nil {
-		os.Exit(128 + int(syscall.SIGTERM))
-	} else if err != nil {
+	if err != nil {
 		return fmt.Errorf("agent: %w", err)
 	}
 	return nil

@@ -8,12 +8,12 @@ import (
 	"io"
 	"net"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
 
 	"halorun/comm"
+	"halorun/internal/machine"
 	"halorun/launcher/control"
 )
 
@@ -42,14 +42,11 @@ func (a *agent) share(m *control.Share) {
 
 // listenLikeRanks listens on the address that this host's ranks would offer first.
 func listenLikeRanks(m *control.Share) (_ comm.Listener, err error) {
-	tcp := comm.TCP{Interface: m.Interface}
+	tcp := comm.TCP{Interface: m.Interface, Preferred: machine.LoginAddresses()}
 	if m.Ports != "" {
 		if tcp.Ports, err = comm.ParsePortRange(m.Ports); err != nil {
 			return nil, err
 		}
-	}
-	if words := strings.Fields(os.Getenv("SSH_CONNECTION")); len(words) == 4 {
-		tcp.Preferred = words[2:3]
 	}
 	addresses, err := tcp.Candidates()
 	if err != nil {

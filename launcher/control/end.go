@@ -9,9 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Exit statuses that a rank may ask for.
+// Exit statuses that a rank or a task may ask for.
 const (
 	StatusFailed = 1 // I/O errors, disk full, output not writable
+	StatusUsage  = 2 // wrong options
 	StatusInput  = 3 // unreadable, not a picture, damaged, beyond the limits
 	StatusStart  = 4 // a host or rank could not be started
 	StatusRanks  = 5 // ranks failed too often

@@ -8,6 +8,9 @@ import (
 // Message is a pointer to one of the types below.
 type Message interface{ kind() byte }
 
+// StepVariable is set for an agent that the launcher has started as a step of a Slurm job.
+const StepVariable = "HALORUN_AGENT_IS_STEP"
+
 // Hello is an agent's first message.
 type Hello struct {
 	Machine Machine `json:"machine"`

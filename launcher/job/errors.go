@@ -16,7 +16,7 @@ import (
 const (
 	StatusDone    = 0
 	StatusFailed  = control.StatusFailed
-	StatusOptions = 2 // invalid Options
+	StatusOptions = control.StatusUsage // invalid Options
 	StatusInput   = control.StatusInput
 	StatusStart   = control.StatusStart
 	StatusRanks   = control.StatusRanks

@@ -283,7 +283,7 @@ func (f *manyRun) folderJob() folder.Job {
 func (f *manyRun) runRanks(ctx context.Context) error {
 	job := f.folderJob()
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
-		c.Remove, c.Saving = []string{f.temp}, f.saving(f.record, f.dispatcher.Save)
+		c.Remove, c.Saving = append([]string{f.temp}, c.Remove...), f.saving(f.record, f.dispatcher.Save)
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
 		c.Serve = func(member uint32, link *control.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
 		if f.index == nil {

@@ -1,11 +1,11 @@
 package job
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 
+	"halorun/internal/files"
 	"halorun/launcher/jobs"
 )
 
@@ -29,8 +29,7 @@ func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
 	}
 	input, _ := filepath.Abs(r.Input)
 	of := func(start int) string {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %q %q", r.Requeued.Job, start, input, r.Ops, r.Settings()))
-		return path([4]byte(sum[:]))
+		return path(files.ID(r.Requeued.Job, strconv.Itoa(start), input, r.Ops, r.Settings()))
 	}
 	for start := max(0, r.Requeued.Restarts-mostRestarts); start < r.Requeued.Restarts; start++ {
 		if left := of(start); left != keep {

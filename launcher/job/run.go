@@ -110,7 +110,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 			}
-			c.Remove, c.Files, c.Keep = out.temporary(), p.files.files, record.file()
+			c.Remove, c.Files, c.Keep = append(out.temporary(), c.Remove...), p.files.files, record.file()
 			c.HeadLost, c.Commit, c.Saving = out.pump.restart, commit, r.saving(record, func() {})
 			c.Progress = func(rank int, member uint32, host string, result []byte) {
 				r.Board.Progress(rank, member, host, result)

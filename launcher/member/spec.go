@@ -2,11 +2,10 @@ package member
 
 import (
 	"encoding/json"
-	"os"
-	"strings"
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/machine"
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/client"
@@ -65,11 +64,7 @@ func (n Network) PortRange() (comm.PortRange, error) {
 // config returns the configuration of this rank's world in an epoch.
 func (n Network) config(self *client.Rank, e *client.Membership) (comm.Config, error) {
 	ports, err := n.PortRange()
-	transport := comm.TCP{Ports: ports, Interface: n.Interface, UserTimeout: n.Heartbeat}
-	// Other hosts can most likely use the address at which ssh reached this host.
-	if words := strings.Fields(os.Getenv("SSH_CONNECTION")); len(words) == 4 {
-		transport.Preferred = []string{words[2]}
-	}
+	transport := comm.TCP{Ports: ports, Interface: n.Interface, Preferred: machine.LoginAddresses(), UserTimeout: n.Heartbeat}
 	return comm.Config{
 		Rank: e.Rank, Size: e.Size, Member: self.Member, Epoch: e.Epoch, Host: e.Host, Hosts: e.Hosts,
 		Key: e.Key, Bootstrap: e, Transport: transport, CallTimeout: callTime, NoEncrypt: n.NoEncrypt,

@@ -29,10 +29,10 @@ type Conductor struct {
 	complete chan struct{} // closed when all tasks have arrived
 	late     chan *session // tasks that arrive after Gather
 	ended    chan struct{} // closed by End
-	hosts    map[hostfiles.Host]*session
 
 	mu       sync.Mutex
-	sessions map[int]*session // the latest of each task
+	hosts    map[hostfiles.Host]int // the task of each
+	sessions map[int]*session       // the latest of each task
 	gathered bool
 	status   *int // once the command has ended
 }
@@ -58,11 +58,11 @@ func (c *Conductor) Gather(ctx context.Context, partly bool) error {
 	if err = c.Rendezvous.Announce(waiting, in); err == nil {
 		select {
 		case <-c.complete:
+			if !c.Restarted { // no other task will come
+				c.Rendezvous.Withdraw()
+			}
 		case <-waiting.Done():
 		}
-	}
-	if !c.Restarted {
-		c.Rendezvous.Withdraw() // the next command of the same tasks must not find it
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -136,6 +136,11 @@ func (c *Conductor) serve(s *session) {
 	c.enter(s)
 	_, _ = io.Copy(io.Discard, s.conn) // an error ends the session, too
 	close(s.ended)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.gathered && c.sessions[s.index] == s { // its successor may still come
+		delete(c.sessions, s.index)
+	}
 }
 
 func (c *Conductor) enter(s *session) {
@@ -145,7 +150,7 @@ func (c *Conductor) enter(s *session) {
 	case c.status != nil:
 		s.send(order{Exit: c.status})
 	case c.gathered && err != nil:
-		s.send(order{Exit: new(statusUsage), Why: err.Error()})
+		s.send(order{Exit: new(control.StatusUsage), Why: err.Error()})
 	case c.gathered:
 		c.sessions[s.index] = s
 		go func() {
@@ -155,8 +160,8 @@ func (c *Conductor) enter(s *session) {
 			}
 		}()
 	default:
-		before := len(c.sessions)
-		if c.sessions[s.index] = s; before < c.Count && len(c.sessions) == c.Count {
+		if c.sessions[s.index] = s; len(c.sessions) == c.Count {
+			c.gathered = true
 			close(c.complete)
 		}
 	}
@@ -167,7 +172,7 @@ func (c *Conductor) enter(s *session) {
 func (c *Conductor) Hosts() (hosts []hostfiles.Host, memory int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.hosts = make(map[hostfiles.Host]*session)
+	c.hosts = make(map[hostfiles.Host]int)
 	machines := make(map[string][]string) // by hostname
 	for i := range c.Count {
 		s := c.sessions[i]
@@ -182,7 +187,7 @@ func (c *Conductor) Hosts() (hosts []hostfiles.Host, memory int64) {
 		if n := slices.Index(machines[s.Name], s.Machine); n > 0 {
 			h.Name = fmt.Sprintf("%s-%d", h.Name, n+1)
 		}
-		hosts, c.hosts[h] = append(hosts, h), s
+		hosts, c.hosts[h] = append(hosts, h), i
 		memory = min(cmp.Or(memory, s.Memory), cmp.Or(s.Memory, memory))
 	}
 	return hosts, memory
@@ -194,8 +199,10 @@ func (s *session) host() hostfiles.Host {
 
 // Via returns the transport to one of Hosts, and nil for other hosts.
 func (c *Conductor) Via(h hostfiles.Host) transport.Transport {
-	if s := c.hosts[h]; s != nil {
-		return s
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i, ok := c.hosts[h]; ok {
+		return c.sessions[i]
 	}
 	return nil
 }
@@ -224,9 +231,8 @@ func (c *Conductor) End(status int) {
 		return
 	}
 	close(c.ended)
-	if c.listener.Close(); c.Restarted {
-		c.Rendezvous.Withdraw()
-	}
+	c.listener.Close()
+	c.Rendezvous.Withdraw() // before the next command of the same tasks looks for it
 	for _, s := range c.sessions {
 		if s.index > 0 {
 			s.send(order{Exit: c.status})

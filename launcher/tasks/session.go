@@ -46,9 +46,6 @@ func (e *Error) Error() string { return e.Text }
 
 func (e *Error) ExitStatus() int { return e.Status }
 
-// statusUsage is the exit status for a wrong command line.
-const statusUsage = 2
-
 // orderTime is how long an order may take to leave, and a task to say who it is.
 const orderTime = 5 * time.Second
 
@@ -101,7 +98,7 @@ func (s *session) difference(own []string) error {
 	}
 	for i := range max(len(own), len(s.Command)) {
 		if i >= min(len(own), len(s.Command)) || own[i] != s.Command[i] {
-			return &Error{statusUsage, fmt.Sprintf("the tasks have different command lines: task %d on host %s has %s where task 0 has %s; "+
+			return &Error{control.StatusUsage, fmt.Sprintf("the tasks have different command lines: task %d on host %s has %s where task 0 has %s; "+
 				"give all the same, or omit option cluster to run separate jobs", s.index, s.Name, word(s.Command, i), word(own, i))}
 		}
 	}

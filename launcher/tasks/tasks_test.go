@@ -16,6 +16,7 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/testfacts"
+	"halorun/launcher/control"
 )
 
 // fakePMI returns the rendezvous of n tasks, which a stand-in for mpirun serves.
@@ -81,6 +82,16 @@ func mustRead(t *testing.T, conn net.Conn, index int) {
 	}
 }
 
+// admitOne waits for the agent of a late task.
+func admitOne(t *testing.T, c *Conductor, index int) {
+	admitting, admitted := context.WithCancel(t.Context())
+	c.Admit(admitting, func(_ hostfiles.Host, conn net.Conn) error {
+		defer admitted()
+		mustRead(t, conn, index)
+		return nil
+	})
+}
+
 // Each task lends an agent as often as task 0 asks, and ends with the status of task 0.
 func TestTasks(t *testing.T) {
 	const n = 4
@@ -142,16 +153,11 @@ func TestRestarts(t *testing.T) {
 	}
 	other := pod(2)
 	other.Command = nil
-	if status, err := follow(t.Context(), other)(); status != statusUsage || !testfacts.States(err, "task 2", `"run"`) {
+	if status, err := follow(t.Context(), other)(); status != control.StatusUsage || !testfacts.States(err, "task 2", `"run"`) {
 		t.Errorf("a pod with another command line: status %d, %v", status, err)
 	}
 	replacement := follow(t.Context(), pod(2))
-	admitting, admitted := context.WithCancel(t.Context())
-	first.Admit(admitting, func(_ hostfiles.Host, conn net.Conn) error {
-		defer admitted()
-		mustRead(t, conn, 2)
-		return nil
-	})
+	admitOne(t, first, 2)
 	first.End(statusStopped)
 
 	second := conduct(t, pod(0))
@@ -166,24 +172,31 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
-func TestWrongKey(t *testing.T) {
+// A job may start without a task. The task can then join it, but only with the key.
+func TestLateTask(t *testing.T) {
 	folder := Folder{t.TempDir(), "job"}
 	c := conduct(t, config(0, 2, folder))
-	ctx, cancel := context.WithCancel(t.Context())
-	gathered := make(chan error)
-	go func() { gathered <- c.Gather(ctx, false) }()
-	var in Invitation
-	for in.Key == nil {
-		in, _ = folder.Find(ctx)
+	c.Wait = time.Millisecond
+	if err := c.Gather(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	in, err := folder.Find(t.Context())
+	if err != nil {
+		t.Fatal(err)
 	}
 	in.Key[0]++
-	if status, err := follow(ctx, config(1, 2, Service{in.Addresses[0], in.Key}))(); status == 0 || !testfacts.States(err, "key") {
+	if status, err := follow(t.Context(), config(1, 2, Service{in.Addresses[0], in.Key}))(); status == 0 || !testfacts.States(err, "key") {
+		t.Errorf("another key: status %d, %v", status, err)
+	}
+	late := follow(t.Context(), config(1, 2, folder))
+	admitOne(t, c, 1)
+	c.End(0)
+	if status, err := late(); status != 0 || err != nil {
 		t.Errorf("status %d, %v", status, err)
 	}
-	if cancel(); <-gathered == nil {
-		t.Error("the task has joined")
+	if left, _ := os.ReadDir(folder.Dir); len(left) > 0 {
+		t.Errorf("the key stays in %v", left)
 	}
-	c.End(1)
 }
 
 // Other users can neither read the key nor plant an address.

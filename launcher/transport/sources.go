@@ -91,6 +91,17 @@ func (s *sources) wanted() bool {
 	return s.asked > seeds && s.failures < maxFailures
 }
 
+// EndSharing says that an epoch begins, at which all agents close their ports. The next hosts that lack
+// the program then get it from the launcher, and become new sources.
+func (s *Setup) EndSharing() {
+	s.sources.mu.Lock()
+	defer s.sources.mu.Unlock()
+	for _, c := range s.sources.list {
+		c.failed = true // so that fetches that are cut off do not count
+	}
+	s.sources.list = nil
+}
+
 // fallBack gives up the source of a transfer, which continues from the launcher. A source counts as
 // one failure, however many hosts were fetching from it.
 func (s *sources) fallBack(t *transfer) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/launcher/control"
 	"halorun/launcher/process"
 )
 
@@ -36,7 +37,7 @@ func (t Srun) Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, er
 		p, err := s.Start([]string{
 			"srun", "--nodelist=" + h.Name, "--nodes=1", "--ntasks=1", fmt.Sprint("--cpus-per-task=", t.CPUs), "--overlap",
 			"--unbuffered", "--quiet", "--mpi=none", "--export=ALL", "--job-name=halorun", "/bin/sh", "-c", script,
-		}, env)
+		}, append(env, control.StepVariable+"=1"))
 		if err != nil {
 			return nil, &NotRun{[]string{err.Error()}}
 		}

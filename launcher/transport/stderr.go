@@ -39,7 +39,8 @@ func (n *StderrTail) add(line string) {
 		n.lines = n.lines[max(0, len(n.lines)-keptLines):]
 	}
 	n.mu.Unlock()
-	if listen != nil && !isEpilogue(line) {
+	// An agent's own error is its last line. It becomes the reason for its loss.
+	if listen != nil && !isEpilogue(line) && !strings.HasPrefix(line, "halorun: agent: ") {
 		listen(line)
 	}
 }

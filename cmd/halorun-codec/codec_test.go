@@ -150,8 +150,24 @@ func TestDamagedPictures(t *testing.T) {
 	}
 }
 
-func TestUndefinedLevelNamesTheEncoder(t *testing.T) {
+// TestDraftLevel gives a small picture the AV1 level that encoders choose for 48 megapixels.
+func TestDraftLevel(t *testing.T) {
 	b, err := os.ReadFile("testdata/plain.avif")
+	if err != nil {
+		t.Fatal(err)
+	}
+	samples := func() ([]byte, error) {
+		path := filepath.Join(t.TempDir(), "draft")
+		if err := os.WriteFile(path, b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r, err := open(t, path, raster.Options{})
+		if err != nil {
+			return nil, err
+		}
+		return read(r)
+	}
+	want, err := samples()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,16 +176,12 @@ func TestUndefinedLevelNamesTheEncoder(t *testing.T) {
 	config[1] = config[1]&^31 | level
 	sequence := b[bytes.Index(b, []byte("\x12\x00\x0a"))+4:] // the level follows 5 bits
 	sequence[0], sequence[1] = sequence[0]&^7|level>>2, sequence[1]&63
-	path := filepath.Join(t.TempDir(), "draft")
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
+	if got, err := samples(); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("a valid stream has other samples: %v", err)
 	}
-	r, err := open(t, path, raster.Options{})
-	if err == nil {
-		_, err = read(r)
-	}
-	if !testfacts.States(err, "libaom 3.6.0") {
-		t.Error(err)
+	clear(b[len(b)/2:])
+	if _, err := samples(); !testfacts.States(err, "libaom 3.6.0") {
+		t.Errorf("an invalid stream: %v", err)
 	}
 }
 

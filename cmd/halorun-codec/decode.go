@@ -84,7 +84,7 @@ func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*picture,
 
 var (
 	errDamaged    = errors.New("its pixels cannot be decoded")
-	errDraftLevel = errors.New("it has an undefined AV1 level, as libaom 3.6.0 writes above 35 megapixels; " +
+	errDraftLevel = errors.New("its AV1 is invalid, as libaom 3.6.0 writes it above 35 megapixels; " +
 		"encode it with a newer libaom, or make a PNG of it with 'avifdec -c aom' and libaom 3.6.0")
 )
 
@@ -134,17 +134,17 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, er
 	}
 	const untouched = "\x9b\x02\xe7\x51 no pixels yet \xd4\x0c\x7f\xa8"
 	marked := copy(pixels, untouched)
-	if _, err := call(0, to); err != nil {
-		return nil, err
+	if _, err = call(0, to); err == nil {
+		pixels, err = mod.view(to, n)
 	}
-	if pixels, err = mod.view(to, n); err != nil {
-		return nil, err
+	if err == nil && string(pixels[:marked]) == untouched[:marked] {
+		err = errDamaged
 	}
-	if string(pixels[:marked]) == untouched[:marked] {
-		if m.HasDraftLevel() {
-			return nil, errDraftLevel
-		}
-		return nil, errDamaged
+	if (errors.Is(err, errDamaged) || errors.Is(err, errDecoder)) && m.HasDraftLevel() {
+		err = errDraftLevel
+	}
+	if err != nil {
+		return nil, err
 	}
 	c := m.Crop
 	if c.X+c.Width > width || c.Y+c.Height > height {

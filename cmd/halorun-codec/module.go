@@ -58,11 +58,13 @@ func start(packed []byte, memory int64) (*module, error) {
 	return &module{ctx, m}, err
 }
 
+var errDecoder = errors.New("the decoder failed")
+
 // call calls a function of the module.
 func (m *module) call(name string, args ...uint64) (uint32, error) {
 	got, err := m.ExportedFunction(name).Call(m.ctx, args...)
 	if err != nil {
-		return 0, errors.New("the decoder failed")
+		return 0, errDecoder
 	}
 	if len(got) == 0 {
 		return 0, nil

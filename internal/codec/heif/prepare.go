@@ -23,6 +23,7 @@ func (m *Image) Prepare(b []byte, alpha bool) {
 		number = number[2:]
 	}
 	put(m.items.mainAt, number)
+	m.items.replaceDraftLevels(b)
 }
 
 // AnimatedAlpha reports whether the picture has alpha and belongs to an animated AVIF.
@@ -57,17 +58,3 @@ func (m *Image) ModuleMemory() int64 {
 
 // Seconds returns how long decoding may take on one processor.
 func (m *Image) Seconds() uint64 { return 60 + uint64(m.Width)*uint64(m.Height)/100_000 }
-
-// HasDraftLevel reports whether an AV1 stream declares a level from 7.0 to 8.3, which AV1 does not
-// define. libaom 3.6.0 chooses them for large pictures, and then also exceeds the largest size of a
-// tile. So changing the level does not repair the stream.
-func (m *Image) HasDraftLevel() bool {
-	for _, it := range m.items.all {
-		if b := it.trait("av1C"); len(b) > 1 {
-			if major := 2 + b[1]&31/4; major == 7 || major == 8 {
-				return true
-			}
-		}
-	}
-	return false
-}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func open(t *testing.T, path string, o raster.Options) (*raster.Reader, error) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { f.Close() })
-	o.MaxPixels = 1 << 20
+	o.MaxPixels = cmp.Or(o.MaxPixels, 1<<20)
 	return raster.Open(local.Read(context.Background(), f), "picture", o)
 }
 

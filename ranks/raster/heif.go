@@ -62,7 +62,12 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 	least := codec.ProgramBytes + m.ModuleMemory()
 	h.need = need{least + pixels, least}
 	h.takes = h.need
-	h.stream = func(b budget) (Stream, error) { return decode(src, m.Width, use, b.scratch) }
+	h.stream = func(b budget) (Stream, error) {
+		if err := m.CheckFrames(); err != nil {
+			return nil, refusal{err}
+		}
+		return decode(src, m.Width, use, b.scratch)
+	}
 	return h, nil
 }
 

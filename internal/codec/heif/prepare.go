@@ -1,6 +1,9 @@
 package heif
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"fmt"
+)
 
 // Prepare changes the bytes of an AVIF so that the decoder reads what is wanted: the colours without
 // alpha, or alpha alone.
@@ -44,6 +47,11 @@ func (m *Image) shown(alpha bool) int {
 func (m *Image) ModuleMemory() int64 {
 	fixed, pixels := 32<<20+m.size, int64(m.Width)*int64(m.Height)
 	if m.Codec == "avif" {
+		for _, it := range m.items.all {
+			if b := it.trait("av1C"); len(b) > 2 && b[2]&av1Deep != 0 {
+				return fixed + 44*pixels // film grain and loop restoration each copy the planes
+			}
+		}
 		return fixed + 32*pixels
 	}
 	planes := int64(8) // bytes a pixel
@@ -54,6 +62,42 @@ func (m *Image) ModuleMemory() int64 {
 	}
 	tiles := int64(max(1, len(m.items.all[m.items.main].tiles)))
 	return fixed + 8*pixels + planes*(pixels+pixels/tiles)
+}
+
+// Flags in the third byte of the box av1C.
+const av1Deep, av1Grey, av1HalfWidth, av1HalfHeight = 64, 16, 8, 4
+
+// maxFrameBytes is libaom's limit for the planes of one frame in a 32-bit module.
+const maxFrameBytes = 256 << 20
+
+// CheckFrames returns an error if an AV1 frame is too large for the decoder.
+func (m *Image) CheckFrames() error {
+	for _, it := range m.items.all {
+		config, size := it.trait("av1C"), fields{b: it.trait("ispe")}
+		if len(config) < 3 {
+			continue
+		}
+		size.version()
+		const borders = 2 * 64
+		luma := (float64(size.u32()) + borders) * (float64(size.u32()) + borders)
+		if config[2]&av1Deep != 0 {
+			luma *= 2
+		}
+		chroma := 2 * luma
+		switch {
+		case config[2]&av1Grey != 0:
+			chroma = 0
+		case config[2]&av1HalfHeight != 0:
+			chroma /= 4
+		case config[2]&av1HalfWidth != 0:
+			chroma /= 2
+		}
+		if luma+chroma > maxFrameBytes {
+			return fmt.Errorf("unsupported AVIF with a frame of more than %d MiB; "+
+				"make a PNG of it with avifdec, or encode it with 'avifenc --grid'", maxFrameBytes>>20)
+		}
+	}
+	return nil
 }
 
 // Seconds returns how long decoding may take on one processor.

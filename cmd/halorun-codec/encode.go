@@ -35,7 +35,8 @@ func encode(from, to *os.File, args []string) error {
 	if err := limitTime(codec.EncodingSeconds(pixels)); err != nil {
 		return err
 	}
-	m, err := start(webpModule, codec.EncodingMemory(pixels, lossless == 1))
+	_, most := codec.EncodingMemory(pixels, lossless == 1 || channels%2 == 0)
+	m, err := start(webpModule, most)
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,15 @@
 package main
 
 import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"testing"
 
+	"halorun/internal/scratch"
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/codec"
 )
 
 func TestMemoryOfDeepAVIF(t *testing.T) {
@@ -20,5 +25,30 @@ func TestMemoryOfDeepAVIF(t *testing.T) {
 	}
 	if err := firstRow("large.avif"); !testfacts.States(err, "256 MiB", "--grid") || testfacts.States(err, "damaged") {
 		t.Errorf("a frame beyond the decoder's limit: %v", err)
+	}
+}
+
+// TestMemoryOfWebP encodes noise, which needs the most memory, with and without alpha.
+func TestMemoryOfWebP(t *testing.T) {
+	noise := make([]byte, 1600*1400*4)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	path := filepath.Join(t.TempDir(), "noise")
+	if err := os.WriteFile(path, noise, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, channels := range []string{"3", "4"} {
+		from, err := os.Open(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer from.Close()
+		to, err := scratch.New(scratch.InMemory)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer to.Close()
+		if err := codec.Run(from, to, codec.Encode, "1600", "1400", channels, "100"); err != nil {
+			t.Errorf("%s channels: %v", channels, err)
+		}
 	}
 }

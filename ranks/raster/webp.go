@@ -26,7 +26,8 @@ var _ = register(Format{
 		Compressions: []Compression{{Name: codec.Lossless}}, Usual: "lossy",
 		Meta: metadata.Capacity{ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Resolution: metadata.InEXIF},
 		beside: func(o Output) int64 {
-			return codec.ProgramBytes + codec.EncodingMemory(int64(o.Width)*int64(o.Height), o.Compression == codec.Lossless)
+			photograph, _ := codec.EncodingMemory(int64(o.Width)*int64(o.Height), o.Compression == codec.Lossless || o.Alpha)
+			return codec.ProgramBytes + photograph
 		},
 		encoder: newWholeEncoder,
 		joiner: func(o Output, _ Encoder, to destination) joiner {

@@ -34,12 +34,14 @@ const Lossless = "lossless"
 // ProgramBytes is about the memory of the program itself.
 const ProgramBytes = 64 << 20
 
-// EncodingMemory returns how many bytes encoding a picture may take, apart from ProgramBytes.
-func EncodingMemory(pixels int64, lossless bool) int64 {
-	if lossless {
-		return 32<<20 + 40*pixels
+// EncodingMemory returns how many bytes encoding takes, apart from ProgramBytes: for a grainy
+// photograph at the highest quality, and for pure noise. Alpha is always encoded without loss.
+func EncodingMemory(pixels int64, losslessOrAlpha bool) (photograph, noise int64) {
+	const fixed = 32 << 20
+	if losslessOrAlpha {
+		return fixed + 40*pixels, fixed + 48*pixels
 	}
-	return 32<<20 + 16*pixels
+	return fixed + 22*pixels, fixed + 40*pixels
 }
 
 // EncodingSeconds returns how long that may take on one processor.

@@ -191,7 +191,6 @@ func TestPendingOverwrites(t *testing.T) {
 	if err := os.Chmod(os.TempDir(), 0o777); err != nil {
 		t.Fatal(err)
 	}
-	passable(t, filepath.Dir(os.TempDir()))
 	name := filepath.Join(dir, "out")
 	if err := errors.Join(os.WriteFile(name, []byte("a long old text"), 0o666), os.Chmod(name, 0o666), os.Chmod(dir, 0o555)); err != nil {
 		t.Fatal(err)

@@ -80,6 +80,25 @@ func TestPageTells(t *testing.T) {
 
 	b.wordsSuitPage()
 	b.showsLatestJobs()
+	b.repeatsLatePreview()
+}
+
+// repeatsLatePreview asks twice for a preview that is not ready, as the viewer does if its size changes.
+func (b *browser) repeatsLatePreview() {
+	b.t.Helper()
+	if n := evaluate[int](b, `import("./page/pane.js").then(async ({ Pane }) => {
+		const plain = fetch;
+		let n = 0;
+		window.fetch = async (path, options) => path === "late" ? new Response("", { status: ++n === 1 ? 503 : 404 }) : plain(path, options);
+		const pane = new Pane("", () => {}, () => {});
+		pane.next = "late";
+		const loading = pane.load();
+		pane.ask("late");
+		await loading;
+		return n;
+	})`); n != 2 {
+		b.t.Errorf("%d requests for a preview that was not ready, want 2", n)
+	}
 }
 
 func (b *browser) wordsSuitPage() {

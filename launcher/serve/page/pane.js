@@ -29,10 +29,10 @@ export class Pane {
       try {
         await this.fetch(path);
       } catch (error) {
-        if (error instanceof Problem && error.retry > 0 && !this.next) {
+        if (error instanceof Problem && error.retry > 0) {
           this.shown = undefined;
           this.failed(error);
-          await new Promise((resolve) => { setTimeout(resolve, error.retry * 1000); });
+          if (!this.next) await new Promise((resolve) => { setTimeout(resolve, error.retry * 1000); });
           this.next ??= path;
         } else if (error.name !== "AbortError") {
           this.shown = path; // the same request would fail again

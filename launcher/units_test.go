@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"halorun/launcher/control"
+	"halorun/launcher/process"
 	"halorun/launcher/roster"
+	"halorun/launcher/transport"
 )
 
 // Every host has at most Fanout children, and the tree has no cycles.
@@ -58,7 +60,7 @@ func TestTogether(t *testing.T) {
 }
 
 func TestEachEpochHasItsKey(t *testing.T) {
-	j, a := &job{launch: &launch{config: new(Config)}}, &agentProcess{out: control.NewOutbox(nil)}
+	j, a := &job{launch: &launch{config: new(Config), setup: transport.Setup{}.Sending(process.Self)}}, &agentProcess{out: control.NewOutbox(nil)}
 	s := []*control.Start{{Epoch: 1}, {Epoch: 1}, {Epoch: 2}}
 	for _, s := range s {
 		j.send(a, s)

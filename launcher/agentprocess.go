@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -146,7 +147,11 @@ func (a *agentProcess) listen(events chan<- event, links *links) {
 // loss says why the agent's stream has ended.
 func (a *agentProcess) loss(heartbeat time.Duration) roster.Disconnected {
 	lost := func(cause roster.Cause, format string, args ...any) roster.Disconnected {
-		return roster.Disconnected{Host: a.id, Cause: cause, How: "is lost: " + fmt.Sprintf(format, args...)}
+		what := "is lost: "
+		if strings.HasPrefix(a.host.Origin, "task ") { // its node may have others
+			what = "has lost " + a.host.Origin + ": "
+		}
+		return roster.Disconnected{Host: a.id, Cause: cause, How: what + fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case errors.Is(a.in.Broken, control.ErrProtocol):

@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -123,7 +124,10 @@ const (
 
 // memoryFor returns the memory of each process of a job, or 0 if the engine does not say.
 func (k *cluster) memoryFor(hosts []hostfiles.Host, placement []int) int64 {
-	processes := map[string]int64{k.Here: 1} // for INPUT and OUTPUT
+	processes := make(map[string]int64)
+	if k.Task == nil {
+		processes[k.Here] = 1 // for INPUT and OUTPUT
+	}
 	for _, h := range placement {
 		processes[hosts[h].Name]++
 	}
@@ -138,6 +142,14 @@ func (k *cluster) memoryFor(hosts []hostfiles.Host, placement []int) int64 {
 		return 0
 	}
 	return max(leastGrant, int64(grantUsed*float64(least)))
+}
+
+// explainGrant says what helps if err is about the memory from memoryFor.
+func explainGrant(err error) error {
+	if need, _, ok := strings.Cut(err.Error(), "; use --memory"); ok && isA[usageError](err) {
+		return usage("%s; ask Slurm for more with --mem, or run fewer ranks or threads on a node", strings.TrimPrefix(need, "--memory: "))
+	}
+	return err
 }
 
 // via returns the transport to a host, or nil for ssh.

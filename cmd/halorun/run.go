@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -76,9 +77,13 @@ func runCommand() *cli.Command {
 // runJob does halorun run and halorun index.
 func runJob(c *cli.Context) error {
 	o := new(runOptions)
-	mistake := o.readJob(c) // first, because a job file may set --cluster
+	readJob := sync.OnceValue(func() error { return o.readJob(c) })
+	// A job file may set --cluster. Its stdin may reach only task 0.
+	if c.String("job") != "-" || !c.IsSet("cluster") {
+		_ = readJob() // parse gets the error
+	}
 	return onCluster(func(c *cli.Context) error {
-		if o.parse(c, mistake); c.Bool("print-job") {
+		if o.parse(c, readJob()); c.Bool("print-job") {
 			return o.printJob(c)
 		}
 		return o.run(c.Context)
@@ -95,6 +100,7 @@ type runOptions struct {
 	report        string // file name
 	timeout       time.Duration
 	dryRun, json  bool
+	granted       bool         // Memory comes from an engine
 	answer        io.Writer    // where the result of --dry-run goes
 	userLog       *slog.Logger // prints messages without recording them on the board
 	reporter      *reporter
@@ -305,9 +311,8 @@ func (o *runOptions) applyGrant(c *cli.Context) {
 	k := o.cluster
 	o.Threads, o.Requeued = k.threads, job.Requeued{Job: k.Job, Restarts: k.Restarts}
 	if !c.IsSet("memory") {
-		if o.Memory = k.memoryFor(o.Launch.Hosts, o.Launch.Placement); o.Memory > 0 {
-			originsOf(c)["memory"] = "Slurm has granted too little memory (--mem)"
-		}
+		o.Memory = k.memoryFor(o.Launch.Hosts, o.Launch.Placement)
+		o.granted = o.Memory > 0
 	}
 	if !c.IsSet("checkpoint") {
 		o.keepAllTiles()
@@ -412,6 +417,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	}
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause
+	} else if err != nil && o.granted {
+		err = explainGrant(err)
 	}
 	failed, someFailed := errors.AsType[*job.PicturesFailed](err)
 	if p := report.Pictures; p != nil && !o.index && o.reporter.mode == progress.Bar && !someFailed && (err != nil || p.Failed == 0) {

@@ -50,7 +50,7 @@ func (k *cluster) describeTask(c *cli.Context) (t tasks.Config, err error) {
 	}
 	switch {
 	case t.Index >= t.Count && t.Restarted:
-		return t, usage("this is pod %d of an Indexed Job; give the number of its pods with --np", t.Index)
+		return t, usage("this is pod %d of an Indexed Job; --np must be the number of all its pods", t.Index)
 	case t.Count > maxRanks:
 		return t, usage("%d tasks; the limit is %d ranks", t.Count, maxRanks)
 	}
@@ -126,11 +126,27 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 		case <-ctx.Done():
 		}
 	}()
+	granted := make(chan [2]int64, 1)
+	go func() {
+		defer close(granted)
+		if k.Engine == engine.Slurm && t.Memory == 0 && !c.IsSet("memory") {
+			perNode, perCPU := engine.AskMemory(ctx)
+			granted <- [2]int64{perNode, perCPU}
+		}
+	}()
+	if t.Restarted { // pods wait for minutes
+		defer time.AfterFunc(taskWait, func() { log.Info(nameFlags("waiting for the other pods; " + t.Rendezvous.Advice())) }).Stop()
+	}
 	if err := k.conductor.Gather(ctx, c.Bool("skip-unreachable")); err != nil {
 		return err
 	}
 	k.hosts, k.memory = k.conductor.Hosts()
 	k.threads = threadsOf(c, min(k.Threads, machine.CPUs()))
+	asked := <-granted
+	k.memory = cmp.Or(k.memory, asked[1]*int64(max(1, k.Threads)))
+	for _, h := range k.hosts {
+		k.Nodes = append(k.Nodes, engine.Node{Name: h.Name, Memory: asked[0]})
+	}
 	return nil
 }
 
@@ -138,7 +154,7 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 func followTask0(c *cli.Context, t tasks.Config) error {
 	ignoreClosedPipes()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP) // task 0 gets it too, and suspends all ranks
-	if input := c.Args().First(); input == "-" || input == "@-" {
+	if input := c.Args().First(); input == "-" || input == "@-" || c.String("job") == "-" {
 		go io.Copy(io.Discard, os.Stdin) // srun gives it to all tasks, and waits for the slowest
 	}
 	leave, stop := signal.NotifyContext(c.Context, endSignals()...)

@@ -96,7 +96,7 @@ func TestTasksThatDoNotFit(t *testing.T) {
 	mustSay(endAlike(exitUsage, f.task(0, 3, nil, "--cluster=pbs")), "PBS_NODEFILE")
 	mustSay(endAlike(exitUsage, f.task(1, 3, []string{"JOB_COMPLETION_INDEX=1"}, "--cluster=kubernetes")), "--np")
 	// Three tasks have 64 MiB each.
-	mustSay(endAlike(exitUsage, f.tasks(3, []string{"SLURM_MEM_PER_NODE=200"}, "--threads", "64")...), "--mem)", "64")
+	mustSay(endAlike(exitUsage, f.tasks(3, []string{"SLURM_MEM_PER_NODE=200"}, "--threads", "64")...), "--mem,", "64")
 }
 
 // A requeued job continues if it sees its checkpoints. Either way, its earlier starts leave nothing.

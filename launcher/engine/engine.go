@@ -1,5 +1,5 @@
 // Package engine says what the variables of Slurm, PBS, mpirun and Kubernetes mean for a process.
-// Detect is a pure function; only This asks the kernel.
+// Detect is a pure function; only process.go asks the kernel or Slurm.
 //
 // An engine gives a job its machines in one of two ways:
 //

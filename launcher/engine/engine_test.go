@@ -8,16 +8,16 @@ import (
 	"halorun/internal/testfacts"
 )
 
-// process has the variables in text. Later ones win. The words terminal and batch set those fields.
+// process has the variables in text. Later ones win. The words shell and batch set those fields.
 func process(text string) Process {
 	env := make(map[string]string)
 	for word := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(word, "=")
 		env[name] = value
 	}
-	_, terminal := env["terminal"]
+	_, shell := env["shell"]
 	_, batch := env["batch"]
-	return Process{Getenv: func(name string) string { return env[name] }, Terminal: terminal, Batch: batch}
+	return Process{Getenv: func(name string) string { return env[name] }, Shell: shell, Batch: batch}
 }
 
 const (
@@ -48,7 +48,7 @@ func TestDetect(t *testing.T) {
 		"batch script":      {Auto, sbatch + "SLURM_MEM_PER_NODE=500", slurm("h1", nodes(500, 500, 500), nil)},
 		"memory per CPU":    {Auto, sbatch + "SLURM_MEM_PER_CPU=100", slurm("h1", nodes(200, 200, 100), nil)},
 		"submitted in step": {Auto, srun + "batch", slurm("h2", nodes(0, 0, 0), nil)},
-		"srun --pty":        {Auto, srun + "SLURM_PTY_PORT=1 PMI_RANK=0 PMI_SIZE=5 terminal", slurm("h2", nodes(0, 0, 0), nil)},
+		"srun --pty":        {Auto, srun + "SLURM_PTY_PORT=1 PMI_RANK=0 PMI_SIZE=5 shell", slurm("h2", nodes(0, 0, 0), nil)},
 		"srun in --pty":     {Auto, srun + "SLURM_PTY_PORT=1", slurm("h2", nil, &Task{Index: 2, Count: 5, Local: 2, Group: "slurm-7.3.0"})},
 		"srun --mpi=pmi2": {MPI, srun + "PMI_RANK=2 PMI_SIZE=5 PMI_FD=9 SLURM_MEM_PER_NODE=500",
 			slurm("h2", nil, &Task{Index: 2, Count: 5, Local: 2, Group: "slurm-7.3.0", PMI: 9, Memory: 250 * mib})},
@@ -88,6 +88,14 @@ func TestErrors(t *testing.T) {
 	} {
 		if got, err := Detect(c.choice, process(c.env)); got != nil || !testfacts.States(err, c.fact) {
 			t.Errorf("%s with %s: %+v, %v", c.choice, c.env, got, err)
+		}
+	}
+}
+
+func TestMemoryOf(t *testing.T) {
+	for text, want := range map[string]int64{"=200M": 200 << 20, "=1.50G": 3 << 29, "=0": 0, "=..M": 0} {
+		if got := memoryOf("MinCPUsNode=1 MinMemoryNode"+text+" MinTmpDiskNode=0", "MinMemoryNode"); got != want {
+			t.Errorf("%s: %d bytes", text, got)
 		}
 	}
 }

@@ -1,42 +1,52 @@
 package engine
 
 import (
-	"bytes"
+	"context"
 	"fmt"
 	"os"
-
-	"golang.org/x/sys/unix"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
 )
 
 // Process is what a process knows about itself.
 type Process struct {
-	Getenv   func(name string) string
-	Terminal bool // stdin or stderr is one
-	Batch    bool // it is known to be part of a Slurm batch script, and not of a step
+	Getenv func(name string) string
+	// What Slurm has started, as far as that is known: a batch script, or a program without arguments,
+	// such as a shell.
+	Batch, Shell bool
 }
 
 // This describes this process.
 func This() Process {
 	p := Process{Getenv: os.Getenv}
-	if os.Getenv("SLURM_STEP_ID") != "" {
-		p.Terminal, p.Batch = isTerminal(0) || isTerminal(2), isBatchScript(os.Getenv("SLURM_TASK_PID"))
+	if os.Getenv("SLURM_STEP_ID") == "" {
+		return p
 	}
+	read := func(pid, name string) string {
+		text, _ := os.ReadFile("/proc/" + pid + "/" + name) // the processes of others may be hidden
+		return strings.TrimSuffix(string(text), "\x00")
+	}
+	task, parent := os.Getenv("SLURM_TASK_PID"), ""
+	_, after, _ := strings.Cut(read(task, "status"), "\nPPid:")
+	_, _ = fmt.Sscan(after, &parent)
+	args := strings.Split(read(task, "cmdline"), "\x00")
+	// The title of slurmstepd names the step. A script's name is lost if it calls exec.
+	p.Batch = strings.Contains(read(parent, "cmdline"), ".batch]") ||
+		slices.ContainsFunc(args, func(arg string) bool { return strings.HasSuffix(arg, "/slurm_script") })
+	p.Shell = !slices.ContainsFunc(args[1:], func(arg string) bool { return !strings.HasPrefix(arg, "-") })
 	return p
 }
 
-func isTerminal(fd int) bool {
-	_, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	return err == nil
-}
+// askTime is how long Slurm's controller may take to answer.
+const askTime = 2 * time.Second
 
-// isBatchScript reports whether Slurm has started a process as a batch script. The title of its parent
-// says so, unless the processes of root are hidden. The script's name does, unless it has called exec.
-func isBatchScript(pid string) bool {
-	own, _ := os.ReadFile("/proc/" + pid + "/cmdline")
-	status, _ := os.ReadFile("/proc/" + pid + "/status")
-	_, after, _ := bytes.Cut(status, []byte("\nPPid:"))
-	var parent int
-	_, _ = fmt.Sscan(string(after), &parent) // /proc/0 does not exist
-	title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", parent))
-	return bytes.Contains(title, []byte(".batch]")) || bytes.Contains(own, []byte("/slurm_script\x00"))
+// AskMemory returns the bytes that Slurm has granted on each node or for each CPU, or 0. srun sets no
+// variable for them if it has made the allocation itself.
+func AskMemory(ctx context.Context) (perNode, perCPU int64) {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	job, _ := exec.CommandContext(ctx, "scontrol", "show", "job", os.Getenv("SLURM_JOB_ID")).Output() // control groups may still tell
+	return memoryOf(string(job), "MinMemoryNode"), memoryOf(string(job), "MinMemoryCPU")
 }

@@ -67,7 +67,7 @@ const specialSteps = 0xfffffff0
 // task that runs its commands, so it counts as an allocation.
 func (v *variables) inStep() bool {
 	step, err := strconv.ParseUint(v.Getenv("SLURM_STEP_ID"), 10, 32)
-	return err == nil && step < specialSteps && !v.Batch && !(v.Terminal && v.has("SLURM_PTY_PORT"))
+	return err == nil && step < specialSteps && !v.Batch && !(v.Shell && v.has("SLURM_PTY_PORT"))
 }
 
 // nodes returns the nodes of the allocation.
@@ -105,6 +105,16 @@ func (v *variables) taskMemory(t *Task, cpusPerTask int) int64 {
 }
 
 func (v *variables) megabytes(name string) int64 { return int64(v.number(name)) << 20 }
+
+// memoryOf returns the bytes of a field in the output of 'scontrol show job', such as 200M or 1.50G, or 0.
+func memoryOf(job, field string) int64 {
+	m := regexp.MustCompile(`\s` + field + `=([0-9.]{1,9})([MGT])\s`).FindStringSubmatch(job)
+	if m == nil {
+		return 0
+	}
+	n, _ := strconv.ParseFloat(m[1], 64)
+	return int64(n*1024) << (10 + 10*strings.Index("MGT", m[2]))
+}
 
 // repeated matches 2 and 2(x16).
 const repeated = `^([0-9]{1,6})(?:\(x([0-9]{1,5})\))?$`

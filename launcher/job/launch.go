@@ -29,7 +29,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
 	}
-	c.Notices = func(text string) { r.Log.Info(text) }
+	c.Notices = func(text string) { r.Log.Info(r.Words(text)) }
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	c.HeadInterrupted = func(why string) { stop(interrupted{why}) }

@@ -27,16 +27,18 @@ type jobRecord struct {
 	job      *jobs.Job // owned by the steps once there are any
 	found    bool      // this job continues an earlier one
 
-	start sync.Once
-	steps chan func() (more bool)
-	phase atomic.Int32 // only steps change it, once there are any
-	tick  *time.Ticker
-	free  func() // releases the lock; nil if it is not held
+	start    sync.Once
+	steps    chan func() (more bool)
+	advanced chan struct{} // asks for a save before the next tick
+	phase    atomic.Int32  // only steps change it, once there are any
+	tick     *time.Ticker
+	free     func() // releases the lock; nil if it is not held
 
 	warned     sync.Once
 	mu         sync.Mutex
 	rows       map[uint32]int64        // rows or pictures done, by member
 	parts      map[uint32]observe.Part // by member, for a single picture
+	unsaved    int64                   // rows of parts since the last save
 	all        int64                   // number of pictures, if there are many
 	hasResults bool                    // the ledger contains finished work
 }
@@ -62,8 +64,8 @@ type disk struct {
 var theDisk = disk{jobs.Lock, (*jobs.Job).Save, jobs.Sweep}
 
 const (
-	// saveEvery is how often the job's progress is saved.
-	saveEvery = time.Second
+	// saveEvery is how often the job's progress is saved. A quick job saves it after each of saveSteps parts.
+	saveEvery, saveSteps = time.Second, 10
 	// patience is how long a job waits for the disk.
 	patience = 2 * time.Second
 	// maxSteps is more steps than any job has.
@@ -71,7 +73,10 @@ const (
 )
 
 func (o *Options) newRecord() *jobRecord {
-	return &jobRecord{Options: o, disk: theDisk, patience: patience, steps: make(chan func() bool, maxSteps), rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part)}
+	return &jobRecord{
+		Options: o, disk: theDisk, patience: patience, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
+		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
+	}
 }
 
 // do runs a step, and reports whether it ended in time.
@@ -99,10 +104,12 @@ func (k *jobRecord) run() {
 		select {
 		case step := <-k.steps:
 			more = step()
+			continue
 		case <-k.tick.C:
-			if k.phase.Load() == upToDate {
-				k.save()
-			}
+		case <-k.advanced:
+		}
+		if k.phase.Load() == upToDate {
+			k.save()
 		}
 	}
 }
@@ -155,6 +162,7 @@ func (k *jobRecord) save() {
 		k.free = free
 	}
 	k.mu.Lock()
+	k.unsaved = 0
 	var done int64
 	for _, rows := range k.rows {
 		done += rows
@@ -251,7 +259,14 @@ func (k *jobRecord) progress(member uint32, result []byte) {
 	}
 	if k.Many == nil {
 		k.mu.Lock()
-		k.parts[member] = observe.Part{All: r.All, Epoch: r.Epoch, Left: r.Left, Since: r.Since}
+		part := observe.Part{All: r.All, Epoch: r.Epoch, Left: r.Left, Since: r.Since}
+		if k.unsaved += max(0, part.Since-k.parts[member].Since); k.unsaved > r.All/saveSteps {
+			select {
+			case k.advanced <- struct{}{}:
+			default: // a save is pending
+			}
+		}
+		k.parts[member] = part
 		k.mu.Unlock()
 	}
 	k.count(member, r.Rows, 0, r.Kept > 0)

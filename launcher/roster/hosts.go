@@ -126,6 +126,11 @@ func (hs *hosts) place(before *host, load map[*host]int) (best *host, crowded bo
 		if best != nil {
 			order = cmp.Or(tier(h)-tier(best), (load[h]+1)*slots(best)-(load[best]+1)*slots(h))
 		}
+		if order == 0 && (h.label == before.label) != (best.label == before.label) { // a lost task leaves a core on its node
+			if order = 1; h.label == before.label {
+				order = -1
+			}
+		}
 		// Of two equally full hosts, the head has more to do.
 		if !h.barred && (order < 0 || order == 0 && best == hs.head && tier(h) == full) {
 			best = h

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,10 +27,27 @@ func (Srun) IsHere(context.Context, hostfiles.Host) bool { return false }
 // stepVariables begin the names of variables from which srun would take the shape or the streams of a step.
 var stepVariables = []string{
 	"SLURM_NTASKS", "SLURM_NPROCS", "SLURM_CPUS_PER_TASK", "SLURM_TRES_PER_TASK", "SLURM_CPU_BIND", "SLURM_DISTRIBUTION",
-	"SLURM_LABELIO", "SLURM_STD", "SRUN_INPUT", "SRUN_OUTPUT", "SRUN_ERROR", "SLURM_EXCLUSIVE",
+	"SLURM_LABELIO", "SLURM_STD", "SRUN_INPUT", "SRUN_OUTPUT", "SRUN_ERROR", "SLURM_EXCLUSIVE", "SLURM_DEBUG",
 }
 
+// Reach falls back to this program's own path on a node without a cache folder. Home folders are often
+// read-only on nodes, and programs on a shared file system.
 func (t Srun) Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, error) {
+	a, err := t.reach(ctx, s, h)
+	if !errors.Is(err, errCache) {
+		return a, err
+	}
+	installed := *s
+	installed.RemotePath, _ = filepath.EvalSymlinks(s.binaries.executable)
+	if installed.RemotePath != "" && !strings.ContainsAny(installed.RemotePath, "\"$`\\") {
+		if a, failed := t.reach(ctx, &installed, h); failed == nil {
+			return a, nil
+		}
+	}
+	return nil, err
+}
+
+func (t Srun) reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, error) {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return slices.ContainsFunc(stepVariables, func(name string) bool { return strings.HasPrefix(v, name) })
 	})

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// mayImport lists the packages of this module that each package may import. Packages in internal may
+// mayImport lists the packages of this module that each package may import. dtype and internal may
 // be imported everywhere. Add a new package with as few imports as it needs.
 var mayImport = map[string][]string{
 	"halorun/cmd/halorun":               {"*"},
@@ -62,6 +62,8 @@ var mayImport = map[string][]string{
 	"halorun/kernels":                      {"halorun/kernels/features", "halorun/kernels/orient", "halorun/kernels/simd"},
 	"halorun/kernels/simd/simdtest":        {},
 	"halorun/kernels/orient":               {"halorun/kernels/simd"},
+	"halorun/kernels/dtype":                {},
+	"halorun/internal/portable":            {},
 	"halorun/kernels/simd":                 {},
 	"halorun/bench":                        {"halorun/kernels", "halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/bench/plots":                  {},
@@ -164,7 +166,7 @@ func TestImports(t *testing.T) {
 		}
 		check := func(imports, allowed []string) {
 			for _, i := range imports {
-				ours := i == "halorun" || strings.HasPrefix(i, "halorun/") && !strings.HasPrefix(i, "halorun/internal/")
+				ours := i == "halorun" || strings.HasPrefix(i, "halorun/") && !strings.HasPrefix(i, "halorun/internal/") && i != "halorun/kernels/dtype"
 				if ours && i != p.ImportPath && !slices.Contains(allowed, i) && !slices.Contains(allowed, "*") {
 					t.Errorf("%s may not import %s", p.ImportPath, i)
 				}

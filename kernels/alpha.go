@@ -10,7 +10,7 @@ package kernels
 // come from the first layer, so that they have the same bytes as without alpha.
 
 // StagesWithAlpha is Stages for pictures whose last channel is alpha. The result has alpha, too.
-func (c Chain) StagesWithAlpha(in Shape) ([]Stage, error) { return c.stages(in, true) }
+func (c Chain) StagesWithAlpha(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{Alpha: true}) }
 
 // colours returns the shape without its last channel.
 func (s Shape) colours() Shape { return Shape{s.Width, s.Height, s.Channels - 1} }

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone,
+	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone, anyType: true,
 	Doc:     "adds pixels around the picture (copyMakeBorder)",
 	Example: "border:all=20,value=255",
 	Params: []Param{

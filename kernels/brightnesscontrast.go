@@ -7,7 +7,7 @@ var _ = register(Definition{
 	Doc: "|alpha·v + beta|, rounded half to even and saturated (convertScaleAbs)",
 	Params: []Param{
 		{Name: "alpha", Label: "Contrast", Kind: KindFloat, Default: 1.5, Min: -1e6, Max: 1e6, Usual: Range{0, 3}, Step: 0.05, Doc: "factor (contrast)"},
-		{Name: "beta", Label: "Brightness", Kind: KindFloat, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness)"},
+		{Name: "beta", Label: "Brightness", Kind: KindFloat, level: spanLevel, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness)"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		return []Op{brightnessContrast(a.Float("alpha"), a.Float("beta"))}, nil

@@ -14,7 +14,9 @@ var _ = register(Definition{
 	Params: []Param{
 		{Name: "name", Label: "Map", Kind: KindChoice, Text: "jet", Choices: colourMapNames(), Doc: "the map"},
 	},
-	Build: func(a Args, channels int) ([]Op, error) { return inGray(channels, newColourMap(a.Text("name"))), nil },
+	Build: func(a Args, channels int) ([]Op, error) {
+		return inGray(a, channels, newColourMap(a.Text("name"))), nil
+	},
 })
 
 // colourMaps holds OpenCV's colour maps, one in each line: a name, then the red, green and blue of

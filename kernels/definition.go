@@ -36,9 +36,14 @@ type Definition struct {
 	// Check finds mistakes that no picture could make right and that Param's limits cannot express,
 	// such as a missing parameter. It may be nil. Its error says what is wrong and what to do.
 	Check func(a Args) error `json:"-"`
-	// Build returns the primitive ops, in order, for a picture with the given number of channels.
+	// Build returns the primitive ops, in order, for a picture with the given number of bands, without
+	// alpha. Args.Pixel says what its samples are.
 	// Its error says what is wrong and what to do.
 	Build func(a Args, channels int) ([]Op, error) `json:"-"`
+	// anyType says that Build works for every type that computes, and for any number of bands.
+	anyType bool
+	// colours says that the operation needs a grey or an RGB picture.
+	colours bool
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths
 	// are divided before. It returns false if the copy needs no such operation. It may be nil.
 	reduce func(a Args, r reduction) bool
@@ -80,6 +85,9 @@ type value struct {
 	number  float64
 	text    string
 	picture *image.NRGBA // replaces the picture in text; it must not be modified
+	omitted bool         // the parameter has its default
+	percent bool         // number is a level, in percent of the type's white
+	pixel   Pixel        // see pixelKey
 }
 
 // Float returns the value of a KindFloat parameter.
@@ -114,6 +122,7 @@ type Param struct {
 	// because ranks on other hosts receive it. A normalised text must stay unchanged. The error
 	// says what is wrong with the text.
 	Normalise func(text string) (string, error) `json:"-"`
+	level     level                             // if set, Default, Min and Max are those for 8 bits
 	unit      string                            // may follow a number, such as px
 	file      *paramFile                        // allows @FILE instead of the text of a KindText; may be nil
 }

@@ -9,12 +9,12 @@ var _ = register(Definition{
 	Name: "edges", Order: 2, Label: "Edge detection", Group: groupFilters, Aliases: []string{"ed", "canny"}, Border: BorderReplicate, Global: true,
 	Doc: "converts to grey, then finds edges; weak edges count only if they are connected to a strong one (Canny)",
 	Params: []Param{
-		{Name: "low", Label: "Weak edges", Kind: KindFloat, Default: 100, Min: -1e6, Max: 1e6, Usual: Range{0, 500}, Step: 5, Doc: "gradients above this value are weak edges"},
-		{Name: "high", Label: "Strong edges", Kind: KindFloat, Default: 200, Min: -1e6, Max: 1e6, Usual: Range{0, 1000}, Step: 5, Doc: "gradients above this value are strong edges"},
+		{Name: "low", Label: "Weak edges", Kind: KindFloat, level: spanLevel, Default: 100, Min: -1e6, Max: 1e6, Usual: Range{0, 500}, Step: 5, Doc: "gradients above this value are weak edges"},
+		{Name: "high", Label: "Strong edges", Kind: KindFloat, level: spanLevel, Default: 200, Min: -1e6, Max: 1e6, Usual: Range{0, 1000}, Step: 5, Doc: "gradients above this value are strong edges"},
 		{Name: "l2", Label: "Exact gradients", Kind: KindBool, Default: 0, Doc: "compute gradients as √(dx²+dy²) instead of |dx|+|dy|"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inGray(channels, newCanny(a.Float("low"), a.Float("high"), a.Bool("l2"))), nil
+		return inGray(a, channels, newCanny(a.Float("low"), a.Float("high"), a.Bool("l2"))), nil
 	},
 })
 

@@ -1,5 +1,7 @@
 package kernels
 
+import "halorun/kernels/dtype"
+
 // Fitted stands for ops that depend on the size of their input, such as those that halve a picture.
 type Fitted interface {
 	Op
@@ -18,7 +20,21 @@ type fitted struct {
 	light bool // samples stand for light, which is averaged
 }
 
-// Fit implements Fitted for 8 bits, the samples of today's pictures.
+// of returns the Fitted for a type of samples.
+func (f fitted) of(t dtype.Type) fitted {
+	switch t {
+	case dtype.Uint8:
+	case dtype.Uint16:
+		f.bytes = f.words
+	case dtype.Float32:
+		f.bytes = f.floats
+	default:
+		f.bytes = func(Shape) ([]Op, error) { return nil, errType }
+	}
+	return f
+}
+
+// Fit implements Fitted for 8 bits.
 func (f fitted) Fit(in Shape) ([]Op, error) { return f.bytes(in) }
 
 // moved returns the Fitted of an operation that moves pixels and does not compute with samples.

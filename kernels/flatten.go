@@ -35,5 +35,6 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 			}
 		}
 	}))
+	list[len(list)-1].OutPixel.Alpha = false
 	return list
 }

@@ -1,10 +1,14 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "gray", Order: 1, Label: "Grey filter", Group: groupFilters, Aliases: []string{"gr"}, Doc: "converts to grey: 0.299 R + 0.587 G + 0.114 B (cvtColor BGR2GRAY)", Border: BorderNone,
-	Build: func(_ Args, channels int) ([]Op, error) { return inGray(channels), nil },
+	Name: "gray", Order: 1, Label: "Grey filter", Group: groupFilters, Aliases: []string{"gr"}, Doc: "converts to grey: 0.299 R + 0.587 G + 0.114 B (cvtColor BGR2GRAY)", Border: BorderNone, anyType: true, colours: true,
+	Build: func(a Args, channels int) ([]Op, error) { return inGray(a, channels), nil },
 })
 
 // The weights of red, green and blue in 15-bit fixed point, rounded as in OpenCV.
@@ -47,4 +51,32 @@ func grayPixels(dst, src []byte) {
 
 func grayOf(r, g, b byte) byte {
 	return byte((uint32(r)*grayR + uint32(g)*grayG + uint32(b)*grayB + 1<<(grayShift-1)) >> grayShift)
+}
+
+// grayFor returns the op that makes RGB of a type grey.
+func grayFor(t dtype.Type) pointwise {
+	op := gray
+	op.from, op.to, op.row = t, t, byType(t, gray.row, grayWhole[uint16], grayWhole[int16], grayFloats)
+	if t.IsFloat() {
+		op.pixel = func(out, in []float64) {
+			out[0] = float64(grayOfFloats(float32(in[0]), float32(in[1]), float32(in[2])))
+		}
+	}
+	return op
+}
+
+func grayWhole[T uint16 | int16](to, from []byte) {
+	for dst, src := typed[T](to), typed[T](from); len(dst) >= 1 && len(src) >= 3; dst, src = dst[1:], src[3:] {
+		dst[0] = T((int64(src[0])*grayR + int64(src[1])*grayG + int64(src[2])*grayB + 1<<(grayShift-1)) >> grayShift)
+	}
+}
+
+func grayFloats(to, from []byte) {
+	for dst, src := typed[float32](to), typed[float32](from); len(dst) >= 1 && len(src) >= 3; dst, src = dst[1:], src[3:] {
+		dst[0] = oneNaN(grayOfFloats(src[0], src[1], src[2]))
+	}
+}
+
+func grayOfFloats(r, g, b float32) float32 {
+	return float32(r*0.299) + float32(g*0.587) + float32(b*0.114)
 }

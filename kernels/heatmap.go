@@ -2,5 +2,5 @@ package kernels
 
 var _ = register(Definition{
 	Name: "heatmap", Order: 12, Label: "Heat map", Group: groupFilters, Aliases: []string{"hm"}, Doc: "converts to grey, then to the colours of the map JET (applyColorMap)", Border: BorderNone,
-	Build: func(_ Args, channels int) ([]Op, error) { return inGray(channels, newColourMap("jet")), nil },
+	Build: func(a Args, channels int) ([]Op, error) { return inGray(a, channels, newColourMap("jet")), nil },
 })

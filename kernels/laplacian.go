@@ -10,7 +10,7 @@ var _ = register(Definition{
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
 		op, err := NewConvolution(laplacianKernel(a.Int("size")), 0, true)
-		return inGray(channels, op), err
+		return inGray(a, channels, op), err
 	},
 })
 

@@ -28,9 +28,14 @@ const tileBytes = 1 << 20
 // written past them.
 const uncachedBytes = 32 << 20
 
-// NewRunner returns a Runner for pictures of shape in.
+// NewRunner is NewRunnerOf for 8-bit samples without alpha.
 func (c Chain) NewRunner(in Shape, threads int) (*Runner, error) {
-	stages, err := c.Stages(in)
+	return c.NewRunnerOf(in, Pixel{}, threads)
+}
+
+// NewRunnerOf returns a Runner for pictures of shape in.
+func (c Chain) NewRunnerOf(in Shape, p Pixel, threads int) (*Runner, error) {
+	stages, err := c.StagesOf(in, p)
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +85,9 @@ func tileRows(s Stage) int { return max(1, tileBytes/max(1, s.Out.RowBytes())) }
 
 // Out returns the shape of the result.
 func (r *Runner) Out() Shape { return r.stages[len(r.stages)-1].Out }
+
+// OutPixel returns the pixel of the result.
+func (r *Runner) OutPixel() Pixel { return r.stages[len(r.stages)-1].OutPixel }
 
 // Run computes the result for the picture src into dst. Both have one slice for each row.
 func (r *Runner) Run(dst, src [][]byte) error {

@@ -6,8 +6,8 @@ import (
 	"gonum.org/v1/gonum/mat"
 )
 
-// Shape is the size of a picture: Width × Height pixels of Channels interleaved 8-bit samples.
-// Three channels are red, green and blue, in that order.
+// Shape is the size of a picture: Width × Height pixels of Channels bytes. For 8-bit samples, these
+// are the interleaved bands; for others, see Pixel. Three bands are red, green and blue, in that order.
 type Shape struct {
 	Width, Height, Channels int
 }
@@ -120,12 +120,12 @@ type Approximate interface {
 	// Exact returns the values before Reference rounds them.
 	Exact(in Planes) Planes
 	// Tolerance returns the largest error of the fast path before rounding, in units of a sample.
-	// It is 0 if the fast path is exact.
+	// For floating point, the unit is the largest finite magnitude of the input. It is 0 if the fast path is exact.
 	Tolerance() float64
 }
 
-// Planes holds a picture for the reference: one matrix for each channel, with Height rows and Width
-// columns of values from 0 to 255.
+// Planes holds a picture for the reference: one matrix of samples for each band, with Height rows and
+// Width columns.
 type Planes []*mat.Dense
 
 // Border is a rule for samples outside the picture. It applies to each op of a chain, and only at

@@ -236,10 +236,18 @@ func (p Param) parse(s string, files bool) (value, error) {
 		}
 		return value{text: text}, nil
 	}
-	v, err := parseNumber(strings.TrimSuffix(s, p.unit))
+	number, percent := strings.TrimSuffix(s, p.unit), false
+	if p.level != noLevel {
+		number, percent = strings.CutSuffix(s, "%")
+	}
+	v, err := parseNumber(number)
 	switch {
 	case errors.Is(err, strconv.ErrSyntax) || math.IsNaN(v):
 		return fail("not a number")
+	case p.level != noLevel && !(math.Abs(v) <= math.MaxFloat32):
+		return fail("too large for any samples")
+	case p.level != noLevel: // the limits depend on the picture
+		return value{number: v, percent: percent}, nil
 	case v < p.Min || v > p.Max: // also true for numbers outside float64's range, which ParseFloat makes infinite
 		return fail("must be from %s to %s", readableNumber(p.Min), readableNumber(p.Max))
 	case p.Kind == KindInt && v != math.Trunc(v):
@@ -259,6 +267,9 @@ func parseNumber(text string) (float64, error) {
 }
 
 func (p Param) format(v value) string {
+	if v.percent {
+		return formatNumber(v.number) + "%"
+	}
 	switch p.Kind {
 	case KindBool:
 		return strconv.FormatBool(v.number != 0)
@@ -274,7 +285,7 @@ func formatNumber(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64)
 
 // byDefault returns the parameter's default value.
 func (p Param) byDefault() value {
-	v := value{number: p.Default, text: p.Text}
+	v := value{number: p.Default, text: p.Text, omitted: true}
 	if p.Kind == KindText {
 		var err error
 		if v.text, err = p.Normalise(p.Text); err != nil {

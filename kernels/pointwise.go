@@ -1,21 +1,35 @@
 package kernels
 
-import "gonum.org/v1/gonum/mat"
+import (
+	"cmp"
+
+	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/dtype"
+)
 
 // pointwise is an op that computes each pixel only from the same pixel of its input.
 type pointwise struct {
-	channels int                     // of the result; 0 means the same as the input
+	channels int                     // bands of the result; 0 means the same as the input
+	from, to dtype.Type              // needed if the type or the number of bands changes
 	row      func(dst, src []byte)   // the fast path, on whole rows
 	uncached func(dst, src []byte)   // row for results that are not read soon: it writes past the cache; nil if that is not faster
 	pixel    func(out, in []float64) // the reference, on a pixel's channels
 }
 
 func (p pointwise) OutShape(in Shape) Shape {
-	if p.channels > 0 {
-		in.Channels = p.channels
-	}
+	in.Channels = cmp.Or(p.channels, in.Channels/p.from.Bytes()) * p.to.Bytes()
 	return in
 }
+
+// outType implements retyping.
+func (p pointwise) outType(in dtype.Type) dtype.Type {
+	if p.from == p.to {
+		return in
+	}
+	return p.to
+}
+
 func (p pointwise) InRows(out Rows) Rows { return out }
 func (p pointwise) beside() int          { return 0 }
 func (p pointwise) Border() Border       { return BorderNone }
@@ -99,9 +113,9 @@ func inColour(channels int, ops ...Op) []Op {
 
 // inGray returns ops for a picture with the given number of channels. A colour picture is first
 // converted to grey.
-func inGray(channels int, ops ...Op) []Op {
+func inGray(a Args, channels int, ops ...Op) []Op {
 	if channels == 3 {
-		return append([]Op{gray}, ops...)
+		return append([]Op{grayFor(a.Type())}, ops...)
 	}
 	return ops
 }

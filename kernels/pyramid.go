@@ -2,7 +2,7 @@ package kernels
 
 var (
 	_ = register(Definition{
-		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101,
+		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101, anyType: true,
 		Doc: "blurs and halves both sides (pyrDown)",
 		Build: func(Args, int) ([]Op, error) {
 			return pyramid(func(side int) *axis {
@@ -16,7 +16,7 @@ var (
 		},
 	})
 	_ = register(Definition{
-		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101,
+		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101, anyType: true,
 		Doc: "doubles both sides and blurs (pyrUp)",
 		Build: func(Args, int) ([]Op, error) {
 			return pyramid(func(side int) *axis {

@@ -5,12 +5,12 @@ import "gonum.org/v1/gonum/mat"
 var _ = register(Definition{
 	Name: "sketch", Order: 5, Label: "Sketch", Group: groupFilters, Aliases: []string{"sk"}, Border: BorderReflect101,
 	Doc: "converts to grey, then computes the absolute value of the Laplacian, saturated",
-	Build: func(_ Args, channels int) ([]Op, error) {
+	Build: func(a Args, channels int) ([]Op, error) {
 		laplacian, err := NewConvolution(mat.NewDense(3, 3, []float64{
 			0, 1, 0,
 			1, -4, 1,
 			0, 1, 0,
 		}), 0, true)
-		return inGray(channels, laplacian), err
+		return inGray(a, channels, laplacian), err
 	},
 })

@@ -27,7 +27,7 @@ func derivative(a Args, channels int, along, across []int) ([]Op, error) {
 		kernel = outer{along, across}
 	}
 	op, err := NewConvolution(mat.DenseCopyOf(kernel), 0, true)
-	return inGray(channels, op), err
+	return inGray(a, channels, op), err
 }
 
 // derivativeWeights returns the kernel that smooths (order 0) or takes the derivative of the given

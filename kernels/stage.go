@@ -1,6 +1,11 @@
 package kernels
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+
+	"halorun/kernels/dtype"
+)
 
 // Stage is a part of a chain that ranks compute without communicating. Only its last op may be a
 // Global, which needs a decision among all ranks.
@@ -10,6 +15,8 @@ type Stage struct {
 	Rearrange *Step
 	Steps     []Step
 	In, Out   Shape // In is the result of Rearrange
+
+	InPixel, OutPixel Pixel // beside In and Out
 }
 
 // Computes reports whether the stage changes its input. Otherwise it copies it.
@@ -34,29 +41,53 @@ type Step struct {
 	In, Out Shape
 }
 
-// Stages builds the chain for pictures of shape in. It returns at least one stage. A stage without
-// steps copies its input.
-func (c Chain) Stages(in Shape) ([]Stage, error) { return c.stages(in, false) }
+// Stages is StagesOf for 8-bit samples without alpha.
+func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}) }
 
-func (c Chain) stages(in Shape, alpha bool) ([]Stage, error) {
-	stages := stageList{{In: in, Out: in}}
+// StagesOf builds the chain for pictures of shape in. It returns at least one stage. A stage without
+// steps copies its input.
+func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
+	stages := stageList{{In: in, Out: in, InPixel: p, OutPixel: p}}
 	for _, call := range c {
-		shape := stages.out()
-		if alpha {
-			shape = shape.colours()
-		}
-		ops, err := call.Def.Build(call.Args, shape.Channels)
-		if alpha {
-			ops = withAlpha(ops)
-		}
-		if err == nil {
-			err = stages.addAll(ops)
-		}
-		if err != nil {
+		if err := stages.addCall(call); err != nil {
 			return nil, fmt.Errorf("%s: %w", Short(call.String()), err)
 		}
 	}
 	return stages, nil
+}
+
+// Errors of operations that do not suit a picture. Each is completed by what to do.
+var (
+	errOnlyBytes = errors.New("works only on grey and RGB pictures of 8 bits")
+	errBands     = errors.New("needs a grey or an RGB picture")
+	errType      = errors.New("does not work on these samples")
+)
+
+// addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
+func (l *stageList) addCall(call Call) error {
+	if t := l.pixel().Type; !t.Computes() && !call.picks() {
+		l.add(converted(t, dtype.Float32, 1, 0))
+	}
+	p := l.pixel()
+	bands := p.Bands(l.out())
+	switch usual := bands == 1 || bands == 3; {
+	case !call.Def.anyType && (p.Type != dtype.Uint8 || !usual), p.Alpha && p.Type != dtype.Uint8, p.Nodata != "":
+		return errOnlyBytes
+	case call.Def.colours && !usual:
+		return fmt.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)
+	}
+	a, err := call.on(p)
+	if err != nil {
+		return err
+	}
+	ops, err := call.Def.Build(a, bands)
+	if err != nil {
+		return err
+	}
+	if p.Alpha {
+		ops = withAlpha(ops)
+	}
+	return l.addAll(ops)
 }
 
 // stageList is a chain of stages that grows op by op.
@@ -65,8 +96,14 @@ type stageList []Stage
 // out returns the shape of the result so far.
 func (l stageList) out() Shape { return l[len(l)-1].Out }
 
+// pixel returns the pixel of the result so far.
+func (l stageList) pixel() Pixel { return l[len(l)-1].OutPixel }
+
 func (l *stageList) addAll(ops []Op) error {
 	for _, op := range ops {
+		if f, ok := op.(fitted); ok {
+			op = f.of(l.pixel().Type)
+		}
 		if f, ok := op.(Fitted); ok {
 			fit, err := f.Fit(l.out())
 			if err == nil {
@@ -87,15 +124,16 @@ func (l *stageList) add(op Op) {
 	if rearranges {
 		l.add(keep{})
 	}
-	in := l.out()
+	in, pixel := l.out(), l.pixel()
 	step := Step{Op: op, In: in, Out: op.OutShape(in)}
-	last := &(*l)[len(*l)-1]
 	switch {
 	case rearranges:
-		*l = append(*l, Stage{Rearrange: &step, In: step.Out, Out: step.Out})
-	case last.Global() != nil:
-		*l = append(*l, Stage{Steps: []Step{step}, In: in, Out: step.Out})
-	default:
-		last.Steps, last.Out = append(last.Steps, step), step.Out
+		*l = append(*l, Stage{Rearrange: &step, In: step.Out, InPixel: pixel})
+	case (*l)[len(*l)-1].Global() != nil:
+		*l = append(*l, Stage{In: in, InPixel: pixel})
+	}
+	last := &(*l)[len(*l)-1]
+	if last.Out, last.OutPixel = step.Out, pixel.after(op); !rearranges {
+		last.Steps = append(last.Steps, step)
 	}
 }

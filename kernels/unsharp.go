@@ -9,7 +9,7 @@ var _ = register(Definition{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel"},
 		{Name: "sigma", Label: "Radius", Kind: KindFloat, Default: 0, Min: 0, Max: 1e4, Usual: Range{0, 20}, Step: 0.5, Length: true, Doc: "standard deviation of the blur in pixels; 0 derives it from the size"},
 		{Name: "amount", Label: "Strength", Kind: KindFloat, Default: 1, Min: 0, Max: 100, Usual: Range{0, 5}, Step: 0.1, Doc: "factor for the difference"},
-		{Name: "threshold", Label: "Ignored differences", Kind: KindInt, Default: 0, Min: 0, Max: 255, Usual: Range{0, 50}, Step: 1, Doc: "differences up to this value are ignored"},
+		{Name: "threshold", Label: "Ignored differences", Kind: KindInt, level: spanLevel, Default: 0, Min: 0, Max: 255, Usual: Range{0, 50}, Step: 1, Doc: "differences up to this value are ignored"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		blur, err := gaussian(a.Int("size"), a.Float("sigma"))

@@ -112,7 +112,7 @@ func (p *Picture) AloneMemory() int64 {
 		}
 	}
 	if e := p.Output.Encoder(); e != nil {
-		most += int64(e.SegmentRows())*int64(p.Output.Width)*int64(p.Output.Channels) + 2*int64(e.Bound())
+		most += int64(e.SegmentRows())*int64(p.Output.Width)*int64(p.Output.PixelBytes()) + 2*int64(e.Bound())
 	}
 	return most + kept + p.Output.Beside()
 }

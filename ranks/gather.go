@@ -168,7 +168,7 @@ func (r *Rank) receive(ctx context.Context, g *errgroup.Group, movers []*comm.Mo
 
 // drain fetches the tiles in the given order and writes them.
 func (r *Rank) drain(ctx context.Context, movers []*comm.Mover, order []owned) error {
-	rowBytes := r.picture.Output.Width * r.picture.Output.Channels
+	rowBytes := r.picture.Output.Width * r.picture.Output.PixelBytes()
 	next := make([]int, len(movers)) // by rank: number of fetched parts
 	var rows [][]byte
 	for _, o := range order {

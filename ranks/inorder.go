@@ -119,7 +119,7 @@ func (r *Rank) writeTile(ctx context.Context, f *feed, tile kernels.Rows, buffer
 	case r.encoder != nil:
 		message, err = r.world.RecvBytes(ctx, f.rank, f.tag, math.MaxInt)
 	default:
-		buffer := buffers.get(1, tile.Len()*out.Width*out.Channels)
+		buffer := buffers.get(1, tile.Len()*out.Width*out.PixelBytes())
 		defer buffers.put(buffer)
 		message = buffer[0]
 		_, err = r.world.Recv(ctx, f.rank, f.tag, message)

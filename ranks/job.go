@@ -214,14 +214,6 @@ func (j Job) Inspect(ctx context.Context, f storage.File) (*Picture, error) {
 	return j.Describe(info, in.Reading())
 }
 
-// stagesFor returns the stages of a chain for pictures of shape in, whose last channel may be alpha.
-func stagesFor(chain kernels.Chain, in kernels.Shape, alpha bool) ([]kernels.Stage, error) {
-	if alpha {
-		return chain.StagesWithAlpha(in)
-	}
-	return chain.Stages(in)
-}
-
 // Describe returns the job's Picture for an input with the given header. An error means that the
 // options are wrong: the chain does not support such a picture, or the output's format cannot hold
 // the result.
@@ -229,7 +221,8 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
-	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.Channels}
+	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
+	pixel := kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata}
 	full := in
 	full.Width, full.Height = info.FullSize()
 	canvas := j.canvas(info)
@@ -241,14 +234,14 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		if chain, adapted, err = chain.On(canvas); err != nil {
 			return nil, err
 		}
-		if stages, err = stagesFor(chain, in, info.Alpha); err == nil {
+		if stages, err = chain.StagesOf(in, pixel); err == nil {
 			stages = canvas.Flattened(stages)
 		}
 		return stages, err
 	}
 	var chain kernels.Chain
 	var err error
-	stages := []kernels.Stage{{In: in, Out: in}} // without operations one stage copies the rows
+	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
 	if len(j.Ops) > 0 {
 		if chain, err = kernels.Parse(j.Ops); err == nil {
 			stages, err = build(chain)
@@ -257,7 +250,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 			return nil, err
 		}
 	}
-	if out := stages[len(stages)-1].Out; out.Channels != 1 && raster.GreyOnly(j.Format) {
+	if out := stages[len(stages)-1]; out.Out.Channels != out.OutPixel.Type.Bytes() && raster.GreyOnly(j.Format) {
 		// ImageMagick, vips and OpenCV also convert.
 		chain = append(chain, addedGray()...)
 		if stages, err = build(chain); err != nil {
@@ -271,14 +264,15 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	if last.Global() != nil {
 		// One more stage copies the rows of the decision to OUTPUT.
-		stages = append(stages, kernels.Stage{In: last.Out, Out: last.Out})
+		stages = append(stages, kernels.Stage{In: last.Out, Out: last.Out, InPixel: last.OutPixel, OutPixel: last.OutPixel})
 	}
 	info.Width, info.Height = full.Width, full.Height
 	out, err := j.output()
 	if err != nil {
 		return nil, err
 	}
-	out.Width, out.Height, out.Channels, out.Alpha, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels, info.Alpha && canvas.Background == nil, scratch.In(j.Scratch)
+	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(j.Scratch)
+	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{Input: info, Reduced: full != in, Canvas: canvas, stages: stages, Reading: reading, Output: out}
 	if info.Alpha && j.isFeatureJob() {
 		p.correct("ground of transparent pictures")
@@ -289,7 +283,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	p.moves, p.place, p.columns = chain.Moves(), p.placement(), kernels.Rows{Hi: in.Width}
 	p.picks = chain.Picks()
-	p.effect = effectOf(chain, in.Channels < 3)
+	p.effect = effectOf(chain, info.Channels < 3)
 	if reading.Parts {
 		stages[0], p.columns = stages[0].Narrowed()
 		p.narrowed = p.columns.Len() < in.Width

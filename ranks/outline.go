@@ -63,18 +63,17 @@ func (p *Picture) stageOps() [][]string {
 	for i := range ops {
 		ops[i] = []string{} // so that JSON has a list, not null
 	}
-	stage, shape, ended := 0, p.stages[0].In, false
+	stage, shape, pixel, ended := 0, p.stages[0].In, p.stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
 	for _, op := range p.Ops {
 		chain, err := kernels.Parse([]string{op})
 		if err == nil {
-			colours := (shape.Channels - 1) | 1 // without alpha
-			chain, _, err = chain.On(kernels.Canvas{Colours: colours, KeepsGrey: p.Canvas.KeepsGrey})
+			chain, _, err = chain.On(kernels.Canvas{Colours: pixel.Bands(shape), KeepsGrey: p.Canvas.KeepsGrey})
 		}
 		if err != nil {
 			panic(err) // p.Ops are normalised
 		}
-		of, err := stagesFor(chain, shape, p.Input.Alpha)
+		of, err := chain.StagesOf(shape, pixel)
 		if err != nil {
 			panic(err) // the whole chain was valid for this picture
 		}
@@ -85,7 +84,7 @@ func (p *Picture) stageOps() [][]string {
 		if last.Computes() {
 			ended = last.Global() != nil
 		}
-		stage, shape = stage+len(of)-1, last.Out
+		stage, shape, pixel = stage+len(of)-1, last.Out, last.OutPixel
 		ops[stage] = append(ops[stage], op)
 	}
 	return ops

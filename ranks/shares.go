@@ -139,13 +139,13 @@ func (p *Picture) servingWeights(readers []bool, head, lanes int, inputBytes int
 	const watching = 0.03 // of a lane, for each other member: ssh, progress and pace
 	const worked, decoded, encoded, sent, compression = 1.0 / 32, 1, 4, 1, 8
 	in := float64(p.stages[0].In.RowBytes()) * float64(p.stages[0].InRows(kernels.Rows{Hi: p.stages[0].Out.Height}).Len())
-	out := float64(p.Output.Width) * float64(p.Output.Height) * float64(p.Output.Channels)
+	out := float64(p.Output.Width) * float64(p.Output.Height) * float64(p.Output.PixelBytes())
 	work := worked*float64(p.Work()) + decoded*in
 	if _, plain := p.Output.Size(); !plain {
 		work, out = work+encoded*out, out/compression
 	}
 	if p.Packed {
-		in *= float64(inputBytes) / (float64(p.Input.Width) * float64(p.Input.Height) * float64(p.Input.Channels))
+		in *= float64(inputBytes) / (float64(p.Input.Width) * float64(p.Input.Height) * float64(p.Input.PixelBytes()))
 	}
 	weights := slices.Repeat([]float64{1}, len(readers))
 	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(lanes))

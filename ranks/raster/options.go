@@ -37,10 +37,16 @@ type Options struct {
 	Level    int       `json:"level,omitempty"`    // of a pyramid, from 0 for the full size, or AutoLevel
 	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
 	Scale    *Scale    `json:"scale,omitempty"`    // how samples become 8 bits
+	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
+	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
 	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
 	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
 	SRGB     bool      `json:"srgb,omitempty"`     // converts the colours to sRGB
+
+	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
+	// cannot become grey or RGB of 8 bits without further options.
+	Keeps bool `json:"-"`
 
 	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
 	// 1, 2, 4 or 8. Other formats ignore it. MaxPixels limits the full size.
@@ -61,6 +67,9 @@ type Options struct {
 const (
 	StripPlace  = "gps"
 	ProfileSRGB = "srgb"
+	NodataFile  = "file"
+
+	DepthKeep, Depth8, Depth16, DepthFloat = "keep", "8", "16", "float"
 )
 
 // SetStrip sets which metadata is dropped: StripPlace, or "true" for all.

@@ -8,12 +8,15 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch"
+	"halorun/kernels/dtype"
 )
 
 // Output describes a picture to be written, and its format.
 type Output struct {
 	Width, Height int
-	Channels      int            // of the rows passed to WriteRows: 1 or 3; one more if Alpha
+	Channels      int            // bands of the rows passed to WriteRows, with alpha
+	Type          dtype.Type     `json:",omitempty"` // of their samples
+	Nodata        dtype.Nodata   `json:",omitempty"` // the file marks such samples as missing, if it can
 	Alpha         bool           // the last sample of each pixel is alpha; colours are not multiplied by it
 	Format        string         // the name of a Format
 	Quality       int            // 1 to 100, or KeepQuality
@@ -24,6 +27,9 @@ type Output struct {
 	Corrections   []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
 	Scratch       scratch.Maker `json:"-"` // for compressed TIFFs written to a stream; may be nil if there is no stream
 }
+
+// PixelBytes returns the size of a pixel in the rows of WriteRows.
+func (o Output) PixelBytes() int { return o.Channels * o.Type.Bytes() }
 
 func (o Output) writes() *Encoding { return &Named(o.Format).Writes }
 

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster/bands"
 	"halorun/ranks/raster/codec"
 	"halorun/ranks/storage"
@@ -23,13 +24,15 @@ import (
 // Info describes a picture as its header does, after the orientation was applied.
 type Info struct {
 	Width, Height int
-	Full          [2]int   // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
-	Channels      int      // 1 or 3, as ReadRows delivers them; one more if Alpha
-	Alpha         bool     // the last sample of each pixel is alpha; colours are not multiplied by it
-	Depth         int      // bits per sample in the file
-	Format        string   // the name of a Format
-	Codec         string   // names the code that reads the file
-	Notices       []string // for the user: what was changed or dropped
+	Full          [2]int       // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
+	Channels      int          // bands, as ReadRows delivers them, with alpha
+	Type          dtype.Type   `json:",omitempty"` // of the samples, as ReadRows delivers them
+	Nodata        dtype.Nodata `json:",omitempty"` // operations treat such samples as missing
+	Alpha         bool         // the last sample of each pixel is alpha; colours are not multiplied by it
+	Depth         int          // bits per sample in the file
+	Format        string       // the name of a Format
+	Codec         string       // names the code that reads the file
+	Notices       []string     // for the user: what was changed or dropped
 	Meta          metadata.Metadata
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
@@ -40,6 +43,9 @@ type Info struct {
 
 	srgb bool // the colours were converted
 }
+
+// PixelBytes returns the size of a pixel in the rows of ReadRows.
+func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }
 
 // FullSize returns the picture's size before Options.Shrink or AutoLevel.
 func (in Info) FullSize() (width, height int) {

@@ -24,6 +24,8 @@ type Definition struct {
 	// Content means that the size of the result depends on the picture's content, so that Build needs
 	// another operation instead; see package ranks.
 	Content bool `json:"-"`
+	// KeepsDepth means that a job with this operation reads samples as they are, unless it asks for a depth.
+	KeepsDepth bool `json:"-"`
 	// Decodes means that Build decodes a picture from the arguments.
 	Decodes bool `json:"-"`
 	Order   int  `json:"-"` // position in listings; operations with the same Order are sorted by name

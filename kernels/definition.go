@@ -44,6 +44,9 @@ type Definition struct {
 	Build func(a Args, channels int) ([]Op, error) `json:"-"`
 	// anyType says that Build works for every type that computes, and for any number of bands.
 	anyType bool
+	// ownNodata says that the ops respect Args.Pixel().Nodata themselves; see dtype.Gap. Other ops get
+	// the general rules of layers.
+	ownNodata bool
 	// colours says that the operation needs a grey or an RGB picture.
 	colours bool
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths

@@ -29,10 +29,22 @@ type retyping interface {
 	outType(in dtype.Type) dtype.Type
 }
 
+// remarking is an op that chooses the value of its result's missing samples, if its input has one.
+type remarking interface {
+	outNodata() dtype.Nodata
+}
+
 // after returns the pixel of an op's result.
 func (p Pixel) after(op Op) Pixel {
-	if r, ok := op.(retyping); ok {
+	if r, ok := op.(retyping); ok && r.outType(p.Type) != p.Type {
+		if _, ok := p.Nodata.In(p.Type); !ok {
+			p.Nodata = ""
+		}
 		p.Type = r.outType(p.Type)
+		p.Nodata = p.Nodata.For(p.Type)
+	}
+	if r, ok := op.(remarking); ok && p.Nodata != "" {
+		p.Nodata = r.outNodata()
 	}
 	return p
 }

@@ -69,9 +69,12 @@ func (l *stageList) addCall(call Call) error {
 		l.add(converted(t, dtype.Float32, 1, 0))
 	}
 	p := l.pixel()
+	if _, ok := p.Nodata.In(p.Type); !ok {
+		p.Nodata = ""
+	}
 	bands := p.Bands(l.out())
 	switch usual := bands == 1 || bands == 3; {
-	case !call.Def.anyType && (p.Type != dtype.Uint8 || !usual), p.Alpha && p.Type != dtype.Uint8, p.Nodata != "":
+	case !call.Def.anyType && (p.Type != dtype.Uint8 || !usual), p.Alpha && p.Type != dtype.Uint8, p.Nodata != "" && !call.Def.ownNodata:
 		return errOnlyBytes
 	case call.Def.colours && !usual:
 		return fmt.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)

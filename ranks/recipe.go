@@ -65,9 +65,9 @@ var Settings = []Setting{
 			return strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Read.Bands), "[]"), " ", ",")
 		},
 	},
-	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, func(s *raster.Scale) string {
-		return fmt.Sprintf("%v,%v", s.Min, s.Max)
-	}),
+	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
+	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),
+	field("nodata", func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),
 	field("background", func(r *Recipe) **colour.RGB { return &r.Read.Background }, raster.ParseBackground, (*colour.RGB).String),
 	{"strip", parseStrip, func(r *Recipe) string { return r.Read.StripText() }},
 	field("profile", func(r *Recipe) *bool { return &r.Read.SRGB }, parseProfile, func(bool) string { return raster.ProfileSRGB }),

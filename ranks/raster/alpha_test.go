@@ -46,7 +46,7 @@ func TestAlphaOfPAM(t *testing.T) {
 		"16 bits":        {pamOf(1, 1, 4, 65535, "RGB_ALPHA", []byte{1, 255, 2, 0, 3, 0, 4, 5}), keep, 4, []byte{1, 2, 3, 4}, false},
 		"16 bits on red": {pamOf(1, 1, 2, 65535, "GRAYSCALE_ALPHA", []byte{0, 0, 128, 0}), on(255, 0, 0), 3, []byte{127, 0, 0}, false},
 		"bands":          {pamOf(1, 1, 4, 255, "RGB_ALPHA", []byte{1, 2, 3, 4}), with(keep, func(o *Options) { o.Bands = []int{3, 2, 1} }), 4, []byte{3, 2, 1, 4}, false},
-		"scaled": {pamOf(1, 1, 2, 65535, "GRAYSCALE_ALPHA", []byte{8, 0, 255, 255}), with(keep, func(o *Options) { o.Scale = &Scale{0, 4096} }),
+		"scaled": {pamOf(1, 1, 2, 65535, "GRAYSCALE_ALPHA", []byte{8, 0, 255, 255}), with(keep, func(o *Options) { o.Scale = &Scale{Min: 0, Max: 4096} }),
 			2, []byte{128, 255}, false},
 		"no alpha":      {pamOf(1, 1, 3, 255, "RGB", []byte{1, 2, 3}), keep, 3, []byte{1, 2, 3}, true},
 		"none on white": {pamOf(1, 1, 1, 255, "GRAYSCALE", []byte{1}), on(255, 0, 0), 1, []byte{1}, true},

@@ -19,7 +19,7 @@ type blocks struct {
 
 // source describes all columns of a picture to a cache.
 func (b *blocks) source(in Info) bands.Source {
-	return bands.Source{Grid: b.Grid, Columns: bands.Span{Hi: in.Width}, PixelBytes: in.Channels, Read: b.read, Work: b.work}
+	return bands.Source{Grid: b.Grid, Columns: bands.Span{Hi: in.Width}, PixelBytes: in.PixelBytes(), Read: b.read, Work: b.work}
 }
 
 // setBlocks completes the header of a picture that is decoded in blocks.
@@ -67,7 +67,7 @@ func (b blocks) mirrored(from *Reader, orientation int) *blocks {
 
 // transposed returns the tiles of the upright picture, for the orientations 5 to 8.
 func (b blocks) transposed(from *Reader, orientation int) *blocks {
-	stored, n := b.mirrored(from, [...]int{1, 4, 3, 2}[orientation-transposed]), from.info.Channels
+	stored, n := b.mirrored(from, [...]int{1, 4, 3, 2}[orientation-transposed]), from.info.PixelBytes()
 	b.Grid = bands.Grid{Width: stored.Height, Height: stored.Width, Left: stored.Top, Top: stored.Left}
 	b.read = func(x, y int, dst [][]byte) error {
 		width, stride := len(dst[0])/n, len(dst)*n
@@ -94,7 +94,7 @@ func (b blocks) transposed(from *Reader, orientation int) *blocks {
 // Cache returns a cache for the given rows and columns, which decodes each block once. It takes the given
 // memory, or Options.Memory for 0. The columns must be as for ReadPart.
 func (r *Reader) Cache(wanted []bands.Span, columns bands.Span, memory int64) *bands.Cache {
-	src := bands.Source{PixelBytes: r.info.Channels}
+	src := bands.Source{PixelBytes: r.info.PixelBytes()}
 	if b := r.access.blocks; b != nil && b.Any() {
 		src = b.source(r.info)
 	}

@@ -40,7 +40,7 @@ func arrayOf(descr, shape string, data []byte) []byte {
 // TestNewFormats reads small pictures whose samples are listed in full.
 func TestNewFormats(t *testing.T) {
 	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=0,4095"
-	scale := func(low, high float64) Options { return Options{Scale: &Scale{low, high}} }
+	scale := func(low, high float64) Options { return Options{Scale: &Scale{Min: low, Max: high}} }
 	bands := func(b ...int) Options { return Options{Bands: b} }
 	le := func(values ...any) []byte {
 		var b bytes.Buffer
@@ -93,7 +93,7 @@ func TestNewFormats(t *testing.T) {
 		"npy u8":            {arrayOf("<u8", "(1, 2)", le([]uint64{0, 5})), scale(0, 5), 2, 1, "\x00\xff", nil},
 		"npy f2":            {arrayOf("<f2", "(1, 4)", le([]uint16{0x3800, 0x3c00, 0xfc00, 0x7e00})), scale(0, 1), 4, 1, "\x80\xff\x00\x00", nil},
 		"npy f4":            {arrayOf("<f4", "(1, 2, 3)", le([]float32{0, 0.5, 1, -1, 2, float32(math.NaN())})), scale(0, 1), 2, 3, "\x00\x80\xff\x00\xff\x00", nil},
-		"npy big f4, band":  {arrayOf(">f4", "(1, 2, 2)", []byte{0, 0, 0, 0, 0x3f, 0x80, 0, 0, 0, 0, 0, 0, 0x3f, 0, 0, 0}), Options{Scale: &Scale{0, 1}, Bands: []int{2}}, 2, 1, "\xff\x80", nil},
+		"npy big f4, band":  {arrayOf(">f4", "(1, 2, 2)", []byte{0, 0, 0, 0, 0x3f, 0x80, 0, 0, 0, 0, 0, 0, 0x3f, 0, 0, 0}), Options{Scale: &Scale{Min: 0, Max: 1}, Bands: []int{2}}, 2, 1, "\xff\x80", nil},
 		"npy f8":            {arrayOf("<f8", "(1, 3)", le([]float64{math.Inf(-1), 0.25, math.Inf(1)})), scale(0, 1), 3, 1, "\x00\x40\xff", nil},
 		"npy, columns":      {npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (2, 3)}", []byte("adbecf")), Options{}, 3, 1, "abcdef", nil},
 		"npy, planes":       {npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (2, 1, 3)}", []byte("adbecf")), Options{}, 1, 3, "abcdef", nil},
@@ -135,7 +135,7 @@ func TestNewFormats(t *testing.T) {
 func TestScaledPNG(t *testing.T) {
 	for _, name := range []string{"gray16", "rgb16", "rgba16"} {
 		o := roomy
-		o.Scale = &Scale{1000, 41000}
+		o.Scale = &Scale{Min: 1000, Max: 41000}
 		a, b := openFileWith(t, "testdata/pictures/"+name+".png", o), openFileWith(t, "testdata/pictures/"+name+".tif", o)
 		if one, other := readAll(t, a), readAll(t, b); !bytes.Equal(one.data, other.data) || len(one.data) == 0 {
 			t.Errorf("%s: other samples", name)
@@ -165,8 +165,8 @@ func TestBadFormats(t *testing.T) {
 		"pam, comments":    {append([]byte("P7\n"), bytes.Repeat([]byte("#\n"), 1<<20)...), Options{}, "ENDHDR"},
 		"bitmap, bands":    {[]byte("P4 8 1\nx"), Options{Bands: []int{1}}, "option bands"},
 		"text, bands":      {[]byte("P2 1 1 255\n1"), Options{Bands: []int{1}}, "option bands pnmtopnm"},
-		"png, scale":       {fixtureBytes(t, "palette8.png"), Options{Scale: &Scale{0, 1}}, "option scale palette"},
-		"gif, scale":       {[]byte("GIF89a......"), Options{Scale: &Scale{0, 1}}, "option scale GIF PNG TIFF"},
+		"png, scale":       {fixtureBytes(t, "palette8.png"), Options{Scale: &Scale{Min: 0, Max: 1}}, "option scale palette"},
+		"gif, scale":       {[]byte("GIF89a......"), Options{Scale: &Scale{Min: 0, Max: 1}}, "option scale GIF PNG TIFF"},
 		"png, page":        {fixtureBytes(t, "rgb8.png"), Options{Page: 2}, "option page 2"},
 		"npy only":         {[]byte(npyMagic), Options{}, ""},
 		"npy, version":     {[]byte(npyMagic + "\x04\x00\x00\x00"), Options{}, "4 1 3"},
@@ -181,7 +181,7 @@ func TestBadFormats(t *testing.T) {
 		"npy, records":     {npyOf("{'descr': [('a', '<f4')], 'fortran_order': False, 'shape': (1, 1)}", nil), Options{}, ""},
 		"npy, complex":     {arrayOf("<c8", "(1, 1)", make([]byte, 8)), Options{}, `"<c8" numpy.astype`},
 		"npy, object":      {arrayOf("|O", "(1, 1)", make([]byte, 8)), Options{}, `"|O"`},
-		"npy, f3":          {arrayOf("<f3", "(1, 1)", make([]byte, 8)), Options{Scale: &Scale{0, 1}}, `"<f3"`},
+		"npy, f3":          {arrayOf("<f3", "(1, 1)", make([]byte, 8)), Options{Scale: &Scale{Min: 0, Max: 1}}, `"<f3"`},
 		"npy, long":        {arrayOf("<u99999999999999999999", "(1, 1)", make([]byte, 8)), Options{}, ""},
 		"npy, float":       {arrayOf("<f4", "(1, 1)", make([]byte, 8)), Options{}, "4 option scale"},
 		"npy, u2":          {arrayOf("<u2", "(1, 1)", make([]byte, 8)), Options{}, "2 option scale"},
@@ -192,7 +192,7 @@ func TestBadFormats(t *testing.T) {
 		"npy, empty":       {arrayOf("|u1", "(0, 2)", nil), Options{}, "0 2"},
 		"npy, deep":        {arrayOf("|u1", "(2, 1, 65536)", nil), Options{}, "65535"},
 		"npy, rgba":        {arrayOf("|u1", "(1, 1, 4)", []byte("abcd")), Options{}, "4 option bands"},
-		"npy, huge":        {arrayOf("<f8", "(2147483647, 2147483647, 65535)", nil), Options{Scale: &Scale{0, 1}, Bands: []int{1}}, ""},
+		"npy, huge":        {arrayOf("<f8", "(2147483647, 2147483647, 65535)", nil), Options{Scale: &Scale{Min: 0, Max: 1}, Bands: []int{1}}, ""},
 		"npy, overflow":    {arrayOf("|u1", "(99999999999999999999, 1)", nil), Options{}, ""},
 		"npy, dimensions":  {arrayOf("|u1", "("+strings.Repeat("1, ", 1000)+")", nil), Options{}, ""},
 		"raw, short":       {[]byte("abcde"), raw(2, 1, 3, 0), "option geometry 1 6 0 5"},
@@ -218,7 +218,7 @@ func TestConversion(t *testing.T) {
 		k := rapid.SampledFrom(kinds).Draw(rt, "kind")
 		f := sampleFormat{kind: kind{k[0], int(k[1] - '0')}, big: rapid.Bool().Draw(rt, "big"), samples: rapid.IntRange(1, 5).Draw(rt, "samples")}
 		if f.kind.bytes > 2 || rapid.Bool().Draw(rt, "scaled") {
-			f.scale = &Scale{-3, 1000}
+			f.scale = &Scale{Min: -3, Max: 1000}
 		}
 		for range rapid.SampledFrom([]int{1, 3}).Draw(rt, "bands") {
 			f.pick = append(f.pick, rapid.IntRange(0, f.samples-1).Draw(rt, "band"))
@@ -347,7 +347,7 @@ func FuzzOptions(f *testing.F) {
 			o.Bands = []int{int(band)}
 		}
 		if scaled {
-			o.Scale = &Scale{0, 1}
+			o.Scale = &Scale{Min: 0, Max: 1}
 		}
 		repairPNG(content)
 		var before, after runtime.MemStats

@@ -114,7 +114,7 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 		h.setColumns(f, src, body)
 		return h, nil
 	}
-	if err := h.setRows(f, body, src.Size()); err != nil {
+	if err := h.setRows(f, o, body, src.Size()); err != nil {
 		return nil, damaged("npy", err)
 	}
 	return h, nil
@@ -187,8 +187,6 @@ func (f *sampleFormat) describe(descr string) error {
 	switch {
 	case f.number() == nil:
 		return unknown
-	case f.kind != kind{'u', 1} && f.scale == nil:
-		return fmt.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", descr)
 	}
 	return nil
 }

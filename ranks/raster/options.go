@@ -11,6 +11,7 @@ import (
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/internal/scratch"
+	"halorun/kernels/dtype"
 )
 
 // Options say how a picture is read. MaxPixels, Memory, Block, Spare, Scratch and Apart never change the samples;
@@ -95,12 +96,27 @@ type Geometry struct {
 	Offset   int64 `json:"offset,omitempty"`
 }
 
-// Scale converts samples to 8 bits. Min and lower values become 0, Max and higher values become
-// 255, and NaN becomes 0.
+// Scale is the range of samples that becomes 0 to white. Integers stop at the ends of their type, and
+// NaN becomes 0 in them.
 type Scale struct {
-	Min float64 `json:"min"`
-	Max float64 `json:"max"`
+	Min  float64 `json:"min"`
+	Max  float64 `json:"max"`
+	Auto bool    `json:"auto,omitempty"` // the caller measures the range before it opens the picture
 }
+
+// ScaleAuto is the text of a Scale that is Auto.
+const ScaleAuto = "auto"
+
+// String returns the text that ParseScale reads as s.
+func (s *Scale) String() string {
+	if s.Auto {
+		return ScaleAuto
+	}
+	return fmt.Sprintf("%v,%v", s.Min, s.Max)
+}
+
+// MaxBands is the most bands that a picture can have after Options.Bands.
+const MaxBands = 1024
 
 const (
 	maxSide    = math.MaxInt32
@@ -140,7 +156,7 @@ func ParseGeometry(s string) (*Geometry, error) {
 	return g, nil
 }
 
-// ParseBands parses one or three band numbers, separated by commas. The first band is 1.
+// ParseBands parses band numbers, separated by commas. The first band is 1.
 func ParseBands(s string) ([]int, error) {
 	var bands []int
 	for part := range strings.SplitSeq(s, ",") {
@@ -150,14 +166,37 @@ func ParseBands(s string) ([]int, error) {
 		}
 		bands = append(bands, n)
 	}
-	if len(bands) != 1 && len(bands) != 3 {
-		return nil, option.Errorf("bands", " %q: use one band for grey, or three for red, green and blue", s)
+	if len(bands) > MaxBands {
+		return nil, option.Errorf("bands", ": use at most %d bands, not %d", MaxBands, len(bands))
 	}
 	return bands, nil
 }
 
-// ParseScale parses MIN,MAX.
+// ParseDepth checks a value of Options.Depth.
+func ParseDepth(s string) (string, error) {
+	if !slices.Contains([]string{DepthKeep, Depth8, Depth16, DepthFloat}, s) {
+		return "", option.Errorf("depth", " %.20q: use keep, 8, 16 or float", s)
+	}
+	return s, nil
+}
+
+// ParseNodata parses a number, nan or file, and returns its one spelling.
+func ParseNodata(s string) (string, error) {
+	if s == NodataFile {
+		return s, nil
+	}
+	v, err := strconv.ParseFloat(s, 64)
+	if err != nil {
+		return "", option.Errorf("nodata", " %.20q: use a number, nan or file", s)
+	}
+	return string(dtype.NodataOf(v)), nil
+}
+
+// ParseScale parses MIN,MAX or auto.
 func ParseScale(s string) (*Scale, error) {
+	if s == ScaleAuto {
+		return &Scale{Auto: true}, nil
+	}
 	low, high, ok := strings.Cut(s, ",")
 	scale := new(Scale)
 	for i, text := range []string{low, high} {
@@ -166,7 +205,7 @@ func ParseScale(s string) (*Scale, error) {
 		*[]*float64{&scale.Min, &scale.Max}[i] = v
 	}
 	if !ok || !(scale.Min < scale.Max) || math.IsInf(scale.Max-scale.Min, 0) {
-		return nil, option.Errorf("scale", " %q: use MIN,MAX with MIN less than MAX, such as 0,4095", s)
+		return nil, option.Errorf("scale", " %q: use MIN,MAX with MIN less than MAX, such as 0,4095, or auto", s)
 	}
 	return scale, nil
 }
@@ -174,6 +213,8 @@ func ParseScale(s string) (*Scale, error) {
 // check returns an error if the options choose what a format does not have.
 func (o Options) check(f *Format) error {
 	switch {
+	case o.Scale != nil && o.Scale.Auto:
+		return option.Errorf("scale", " auto does not work here; use MIN,MAX")
 	case len(o.Bands) > 0 && !f.Reads.Bands:
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
 	case o.Scale != nil && !f.Reads.Scale:
@@ -187,8 +228,8 @@ func (o Options) check(f *Format) error {
 // bands returns the samples of a pixel to read, from 0: those that the options choose, or else all.
 func (o Options) bands(samples int) ([]int, error) {
 	if len(o.Bands) == 0 {
-		if samples != 1 && samples != 3 {
-			return nil, fmt.Errorf("the picture has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", samples)
+		if samples > MaxBands {
+			return nil, fmt.Errorf("the picture has %d bands; choose at most %d with option bands", samples, MaxBands)
 		}
 		return upTo(samples), nil
 	}
@@ -198,9 +239,6 @@ func (o Options) bands(samples int) ([]int, error) {
 			return nil, option.Errorf("bands", ": there is no band %d; the picture has %d", b, samples)
 		}
 		pick[i]--
-	}
-	if len(pick) != 1 && len(pick) != 3 {
-		return nil, option.Errorf("bands", ": use one band or three, not %d", len(pick))
 	}
 	return pick, nil
 }

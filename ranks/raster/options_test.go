@@ -53,7 +53,7 @@ func TestParseScale(t *testing.T) {
 
 // Scaling 0,255 keeps 8-bit samples, and scaling 0,65535 rounds 16-bit samples to the nearest.
 func TestScale(t *testing.T) {
-	bytes, words := Scale{0, 255}, Scale{0, 65535}
+	bytes, words := Scale{Min: 0, Max: 255}, Scale{Min: 0, Max: 65535}
 	for v := range 65536 {
 		if v < 256 && bytes.apply(float64(v)) != byte(v) {
 			t.Errorf("%d becomes %d", v, bytes.apply(float64(v)))

@@ -107,7 +107,7 @@ func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, max
 		f.alpha = &alphaSamples{o.alpha(), depth - 1, uint32(maxval)}
 		h.Alpha = f.alpha.Keep
 	}
-	if err := h.setRows(f, body, src.Size()); err != nil {
+	if err := h.setRows(f, o, body, src.Size()); err != nil {
 		return nil, damaged("pam", err)
 	}
 	return h, nil

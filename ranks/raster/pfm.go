@@ -51,12 +51,12 @@ func parsePFM(src *io.SectionReader, o Options) (*header, error) {
 		f.samples = 3
 	}
 	if f.scale == nil {
-		f.scale = &Scale{0, math.Abs(factor)}
+		f.scale = &Scale{Max: math.Abs(factor)}
 	}
 	if f.pick, err = o.bands(f.samples); err != nil {
 		return nil, err
 	}
-	if err := h.setRows(f, in.n, src.Size()); err != nil {
+	if err := h.setRows(f, o, in.n, src.Size()); err != nil {
 		return nil, damaged("pfm", err)
 	}
 	if h.place == nil {

@@ -76,7 +76,7 @@ func parsePNM(src *io.SectionReader, o Options) (*header, error) {
 		if f.pick, err = o.bands(f.samples); err != nil {
 			return nil, err
 		}
-		err = h.setRows(f, body, src.Size())
+		err = h.setRows(f, o, body, src.Size())
 	}
 	if err != nil {
 		return nil, damaged("pnm", err)

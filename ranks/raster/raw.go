@@ -43,5 +43,5 @@ func parseRaw(src *io.SectionReader, o Options) (*header, error) {
 	} else if left := rest - int64(g.Height)*rowBytes; left > 0 {
 		h.Notices = append(h.Notices, fmt.Sprintf("bytes ignored after the %d×%d×%d samples of option geometry: %d", g.Width, g.Height, g.Channels, left))
 	}
-	return h, h.setRows(f, g.Offset, src.Size())
+	return h, h.setRows(f, o, g.Offset, src.Size())
 }

@@ -138,6 +138,9 @@ func open(f storage.File, o Options) (*Reader, error) {
 			return nil, fmt.Errorf("%s: %w", known.Title, err)
 		}
 	}
+	if o.Nodata != NodataFile {
+		h.Nodata = dtype.Nodata(o.Nodata)
+	}
 	o.explainAlpha(h.Notices)
 	h.Notices = append(h.Notices, known.appendedNotices(h)...)
 	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded}
@@ -268,7 +271,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	if err == nil {
 		r.count(dst)
 		for i := 0; r.colour != nil && i < len(dst); i++ {
-			r.colour.Apply(dst[i], r.info.Channels)
+			r.colour.Apply(dst[i], r.info.PixelBytes())
 		}
 		return nil
 	}
@@ -285,7 +288,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 }
 
 func (r *Reader) count(rows [][]byte) {
-	r.pixels.Add(int64(len(rows) * len(rows[0]) / r.info.Channels))
+	r.pixels.Add(int64(len(rows) * len(rows[0]) / r.info.PixelBytes()))
 }
 
 func (r *Reader) readPart(x, y int, dst [][]byte) (err error) {
@@ -297,7 +300,7 @@ func (r *Reader) readPart(x, y int, dst [][]byte) (err error) {
 	}()
 	switch {
 	case r.access.place != nil:
-		return r.access.place.columns(x, len(dst[0])/r.info.Channels, r.info.Width).read(r.file, y, dst)
+		return r.access.place.columns(x, len(dst[0])/r.info.PixelBytes(), r.info.Width).read(r.file, y, dst)
 	case r.access.blocks != nil:
 		return r.access.blocks.read(x, y, dst)
 	case r.access.random != nil:
@@ -324,7 +327,7 @@ func (r *Reader) readPart(x, y int, dst [][]byte) (err error) {
 	r.pixels.Add(int64(y-r.next) * int64(r.info.Width))
 	for ; r.next < y; r.next++ {
 		if r.skip == nil {
-			r.skip = make([]byte, r.info.Width*r.info.Channels)
+			r.skip = make([]byte, r.info.Width*r.info.PixelBytes())
 		}
 		if err := r.stream.ReadRows([][]byte{r.skip}); err != nil {
 			return err

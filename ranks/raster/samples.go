@@ -5,6 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 )
 
 // sampleFormat describes uncompressed samples in a file: pixel by pixel, row by row, without gaps.
@@ -15,6 +19,7 @@ type sampleFormat struct {
 	pick    []int         // which samples of a pixel are read, from 0: one or three
 	scale   *Scale        // nil: 8-bit samples are copied, and 16-bit samples lose their lower 8 bits
 	white   bool          // every value except 0 becomes 255
+	keep    bool          // samples keep their type
 	alpha   *alphaSamples // nil: there is none, or it is dropped
 }
 
@@ -36,6 +41,9 @@ func (f sampleFormat) pixelBytes() int { return f.samples * f.kind.bytes }
 
 // plain reports whether rows can be used as they are stored.
 func (f sampleFormat) plain() bool {
+	if f.keep {
+		return f.ordered() && (!f.big || f.kind.bytes == 1)
+	}
 	if f.alpha != nil {
 		return f.plainAlpha()
 	}
@@ -145,6 +153,18 @@ func (f sampleFormat) table() []byte {
 
 // conversion returns the conversion from stored rows to rows of 8-bit samples.
 func (f sampleFormat) conversion() *conversion {
+	if size := f.kind.bytes; f.keep {
+		return &conversion{pixels: 1, bytes: f.pixelBytes(), channels: len(f.pick) * size, apply: func(dst, src []byte) {
+			for ; len(dst) > 0; src = src[f.pixelBytes():] {
+				for _, band := range f.pick {
+					if copy(dst[:size], src[band*size:]); f.big {
+						slices.Reverse(dst[:size])
+					}
+					dst = dst[size:]
+				}
+			}
+		}}
+	}
 	if f.alpha != nil {
 		return f.alphaConversion()
 	}
@@ -251,7 +271,16 @@ func (f sampleFormat) byNumber(at []int) func(dst, src []byte) {
 
 // setRows completes the header of a picture whose rows are stored uncompressed from byte body on,
 // in a file of size bytes.
-func (h *header) setRows(f sampleFormat, body, size int64) error {
+func (h *header) setRows(f sampleFormat, o Options, body, size int64) error {
+	n := len(f.pick)
+	if o.Scale == nil && (o.Depth == DepthKeep || o.Keeps || n != 1 && n != 3 || f.scale == nil && (f.kind.letter != 'u' || f.kind.bytes > 2 || f.kind.bytes == 2 && len(h.Notices) == 0)) && !f.white {
+		h.Type, f.keep = dtype.Parse(f.kind.String())
+		h.Notices = slices.DeleteFunc(h.Notices, func(n string) bool { return n == metadata.Reduced })
+		if f.alpha != nil && f.alpha.Keep {
+			f.pick = append(f.pick, f.alpha.at)
+		}
+		f.alpha = nil
+	}
 	h.Channels, h.orientation, h.expansion = f.channels(), 1, 1
 	h.samples = Samples{Type: f.kind.String(), Bands: f.samples}
 	if h.Width < 1 || h.Height < 1 {

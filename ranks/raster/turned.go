@@ -35,7 +35,7 @@ func (h *header) orient(from *Reader) (access, need) {
 		return a, stream
 	case transposes(orientation) && a.blocks != nil && a.blocks.Any() && a.blocks.Width < h.Width:
 		b := a.blocks.transposed(from, orientation)
-		src := b.source(Info{Width: h.Height, Channels: h.Channels})
+		src := b.source(Info{Width: h.Height, Channels: h.Channels, Type: h.Type})
 		return access{blocks: b}, need{src.Least() + src.BandBytes(), src.Least()}
 	case transposes(orientation):
 	case a.direct() && a.blocks != nil:
@@ -45,14 +45,14 @@ func (h *header) orient(from *Reader) (access, need) {
 	case orientation == 2:
 		return access{stream: func(r budget) (Stream, error) {
 			s, err := a.stream(r)
-			return &mirrored{s, h.Channels}, err
+			return &mirrored{s, h.PixelBytes()}, err
 		}}, stream
 	}
 	// Rows are read from top to bottom, once each.
 	if from.access.stream != nil {
 		from.access, stream = access{stream: from.access.stream}, h.need
 	}
-	t := rotation{from: from, orientation: orientation, width: h.Width, height: h.Height, channels: h.Channels}
+	t := rotation{from: from, orientation: orientation, width: h.Width, height: h.Height, channels: h.PixelBytes()}
 	n := need{stream.memory + t.fullMemory(), stream.leastMemory + t.leastMemory()}
 	return access{stream: func(r budget) (Stream, error) { return t.stream(stream, r) }}, n
 }
@@ -61,7 +61,7 @@ func (h *header) orient(from *Reader) (access, need) {
 // order.
 func (r *Reader) readMirrored(orientation, x, y int, dst [][]byte) error {
 	if mirrors(orientation) {
-		x = r.info.Width - x - len(dst[0])/r.info.Channels
+		x = r.info.Width - x - len(dst[0])/r.info.PixelBytes()
 	}
 	if orientation > 2 {
 		y = r.info.Height - y - len(dst)
@@ -75,7 +75,7 @@ func (r *Reader) readMirrored(orientation, x, y int, dst [][]byte) error {
 		return err
 	}
 	if mirrors(orientation) {
-		mirrorRows(dst, r.info.Channels)
+		mirrorRows(dst, r.info.PixelBytes())
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type Recipe struct {
 	Read        raster.Options `json:"read"`
 	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
 	Quality     int            `json:"quality"`
-	Compression string         `json:"compression,omitempty"` // as raster.ParseCompression takes it
+	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
 }
 
 // Setting is a part of a Recipe that can change the bytes of the result. Its name is that of a flag, a
@@ -199,7 +199,7 @@ func (r Recipe) Reading() raster.Options {
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality = r.Format, cmp.Or(r.Quality, raster.DefaultQuality)
 	if r.Compression != "" {
-		o.Compression, o.Level, err = raster.ParseCompression(r.Format, r.Compression)
+		err = o.SetCompression(r.Compression)
 	}
 	return o, err
 }

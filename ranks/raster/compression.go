@@ -14,6 +14,7 @@ type Compression struct {
 	Name               string
 	Least, Most, Usual int  // levels; zeros if there are none
 	Unnamed            bool // users give only the level
+	Predicts           bool // it has predictors
 }
 
 // String returns the syntax of the value.
@@ -36,7 +37,22 @@ func (e *Encoding) CompressionSyntax() string {
 	return enumerate(all, "or")
 }
 
-// ParseCompression parses the value of option compression for an output format.
+// SetCompression parses the value of option compression for o.Format. It may end with a predictor.
+func (o *Output) SetCompression(s string) (err error) {
+	rest, predictor, given := strings.Cut(s, ":predictor=")
+	if o.Compression, o.Level, err = ParseCompression(o.Format, rest); err != nil || !given {
+		return err
+	}
+	if !slices.ContainsFunc(o.writes().Compressions, func(c Compression) bool { return c.Name == o.Compression && c.Predicts }) {
+		return option.Errorf("compression", " %q: only lzw, deflate and zstd in a TIFF have a predictor", s)
+	}
+	if o.Predictor = slices.Index([]string{"1", "2", "3"}, predictor) + 1; o.Predictor == 0 {
+		return option.Errorf("compression", " %q: end it with predictor=1 (none), 2 (differences) or 3 (floating point)", s)
+	}
+	return nil
+}
+
+// ParseCompression parses a compression and its level for an output format.
 func ParseCompression(format, s string) (name string, level int, err error) {
 	f := Named(format)
 	name, text, given := strings.Cut(s, ":")

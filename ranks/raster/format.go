@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster/codec"
 )
 
@@ -60,7 +61,10 @@ type Decoding struct {
 // Encoding says what a format can hold, and how it is written.
 type Encoding struct {
 	Code
-	Purpose      string // for the web page, which offers the formats that have one
+	Purpose      string       // for the web page, which offers the formats that have one
+	Types        []dtype.Type // of samples; nil: uint8
+	AnyBands     bool         // not only 1 or 3, and alpha
+	Palette      bool         // a picture may consist of indexes, with their colours
 	Alpha        bool
 	OneBitAlpha  bool // a pixel is either transparent or opaque
 	Quality      bool // Output.Quality has an effect
@@ -74,8 +78,9 @@ type Encoding struct {
 	Parts bool
 	Note  int
 
-	check  func(Output) error // for further limits; may be nil
-	beside func(Output) int64 // see Output.Beside; may be nil
+	bigEndian bool               // of rows after a header
+	check     func(Output) error // for further limits; may be nil
+	beside    func(Output) int64 // see Output.Beside; may be nil
 	// A file is a header followed by rows if header exists and says ok. Otherwise it consists of segments.
 	header  func(Output) (b []byte, ok bool)
 	encoder func(Output) Encoder

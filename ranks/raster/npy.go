@@ -17,7 +17,10 @@ var _ = register(Format{
 			"also after dimensions of 1; uint8 and bool, and with --scale all other integers and floating point, in either byte order"},
 		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
 	},
-	Writes: Encoding{Code: Code{Codec: "halorun/npy", Doc: "uint8, byte for byte as numpy.save writes it"}, Alpha: true, header: beginNPY},
+	Writes: Encoding{
+		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; byte for byte as numpy.save writes it"},
+		Types: allTypes, AnyBands: true, Alpha: true, header: beginNPY,
+	},
 })
 
 const npyMagic = "\x93NUMPY"
@@ -303,7 +306,11 @@ func beginNPY(o Output) ([]byte, bool) {
 	if o.Channels > 1 {
 		shape = fmt.Sprintf("(%d, %d, %d)", o.Height, o.Width, o.Channels)
 	}
-	text := fmt.Sprintf("{'descr': '|u1', 'fortran_order': False, 'shape': %s, }", shape)
+	order := '<'
+	if o.Type.Bytes() == 1 {
+		order = '|'
+	}
+	text := fmt.Sprintf("{'descr': '%c%c%d', 'fortran_order': False, 'shape': %s, }", order, o.Type.String()[0], o.Type.Bytes(), shape)
 	// NumPy reserves 21 digits for the length of the first axis, so that arrays can grow in place.
 	text += strings.Repeat(" ", 21-len(strconv.Itoa(o.Height)))
 	const before, align = len(npyMagic) + 4, 64

@@ -14,15 +14,17 @@ import (
 // Output describes a picture to be written, and its format.
 type Output struct {
 	Width, Height int
-	Channels      int            // bands of the rows passed to WriteRows, with alpha
-	Type          dtype.Type     `json:",omitempty"` // of their samples
-	Nodata        dtype.Nodata   `json:",omitempty"` // the file marks such samples as missing, if it can
-	Alpha         bool           // the last sample of each pixel is alpha; colours are not multiplied by it
-	Format        string         // the name of a Format
-	Quality       int            // 1 to 100, or KeepQuality
-	Fineness      *jpeg.Fineness // for KeepQuality; Carry sets it
-	Compression   string         // the name of a Compression; "" for the default
-	Level         int            // of the compression, if it has levels
+	Channels      int              // bands of the rows passed to WriteRows, with alpha
+	Type          dtype.Type       `json:",omitempty"` // of their samples
+	Nodata        dtype.Nodata     `json:",omitempty"` // the file marks such samples as missing, if it can
+	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
+	Format        string           // the name of a Format
+	Quality       int              // 1 to 100, or KeepQuality
+	Fineness      *jpeg.Fineness   // for KeepQuality; Carry sets it
+	Compression   string           // the name of a Compression; "" for the default
+	Level         int              // of the compression, if it has levels
+	Predictor     int              `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
+	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Meta          metadata.Metadata
 	Corrections   []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
 	Scratch       scratch.Maker `json:"-"` // for compressed TIFFs written to a stream; may be nil if there is no stream
@@ -39,10 +41,12 @@ func (o Output) Check() error {
 	switch {
 	case w.Codec == "":
 		return fmt.Errorf("unsupported output format %q", o.Format)
-	case o.Width < 1 || o.Height < 1 || o.colours() != 1 && o.colours() != 3:
-		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; both sides must be at least 1, and the channels 1 or 3", o.Width, o.Height, o.Channels)
+	case o.Width < 1 || o.Height < 1 || o.colours() < 1:
+		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; each must be at least 1", o.Width, o.Height, o.Channels)
 	case o.Alpha && !w.Alpha:
 		return fmt.Errorf("%s cannot hold alpha; write %s instead", title, withAlpha())
+	case o.checkSamples() != nil:
+		return o.checkSamples()
 	case w.MaxSide > 0 && max(o.Width, o.Height) > w.MaxSide:
 		return fmt.Errorf("a %s has at most %d pixels per side, and this picture has %d×%d; write TIFF instead", title, w.MaxSide, o.Width, o.Height)
 	case w.Quality && (o.Quality < 1 || o.Quality > 100) && o.Quality != KeepQuality:
@@ -53,7 +57,7 @@ func (o Output) Check() error {
 		return fmt.Errorf(".%s files hold only grey pictures; add gray to the chain or write another format", o.Format)
 	case w.check != nil && w.check(o) != nil:
 		return w.check(o)
-	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/max(3, o.Channels)/o.Width:
+	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/max(6, o.PixelBytes())/o.Width:
 		return fmt.Errorf("a picture of %d×%d pixels is too large for a file", o.Width, o.Height)
 	}
 	return nil
@@ -120,7 +124,7 @@ type layout struct {
 func (o Output) layout() *layout {
 	if w := o.writes(); w.header != nil {
 		if header, ok := w.header(o); ok {
-			return &layout{header, o.Width * cmp.Or(w.Channels, o.Channels)}
+			return &layout{header, o.Width * cmp.Or(w.Channels, o.Channels) * o.Type.Bytes()}
 		}
 	}
 	return nil

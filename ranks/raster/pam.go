@@ -17,7 +17,10 @@ var _ = register(Format{
 		Code:  Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, any other with --bands; 8 and 16 bits"},
 		Bands: true, Scale: true, recognise: beginsWith("P7\n"), parse: parsePAM,
 	},
-	Writes: Encoding{Code: Code{Codec: "halorun/pnm", Doc: "GRAYSCALE or RGB"}, Alpha: true, header: beginPAM},
+	Writes: Encoding{
+		Code:  Code{Codec: "halorun/pnm", Doc: "GRAYSCALE or RGB; 8 or 16 bits"},
+		Types: unsignedTypes, Alpha: true, bigEndian: true, header: beginPAM,
+	},
 })
 
 // pamHeader is the most bytes of a header that are read. Only headers with very long comments are
@@ -118,6 +121,6 @@ func beginPAM(o Output) ([]byte, bool) {
 	if o.Alpha {
 		kind += "_ALPHA"
 	}
-	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL 255\nTUPLTYPE %s\nENDHDR\n", o.Width, o.Height, o.Channels, kind)
+	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL %.0f\nTUPLTYPE %s\nENDHDR\n", o.Width, o.Height, o.Channels, o.Type.White(), kind)
 	return header, true
 }

@@ -11,12 +11,13 @@ import (
 )
 
 var _ = register(Format{
-	Name: "pfm", Title: "PFM", Others: []string{"pfm"}, Ambiguous: true, order: 84,
+	Name: "pfm", Title: "PFM", Extensions: []string{"pfm"}, Ambiguous: true, order: 84,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "PF and Pf; the factor in the header, usually 1, is white unless --scale says otherwise"},
 		Bands: true, Scale: true, parse: parsePFM,
 		recognise: func(b []byte) bool { return len(b) > 2 && (hasPrefix(b, "PF") || hasPrefix(b, "Pf")) && isSpace(b[2]) },
 	},
+	Writes: pfmEncoding,
 })
 
 // parsePFM reads the header of a PFM: PF or Pf, width, height, and a factor. The factor is white, and

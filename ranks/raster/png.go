@@ -14,8 +14,8 @@ var _ = register(Format{
 		Scale: true, recognise: beginsWith("\x89PNG\r\n\x1a\n"), parse: parsePNG, explains: true,
 	},
 	Writes: Encoding{
-		Code:    Code{Codec: "halorun/png", Doc: "grey or RGB"},
-		Purpose: "without loss", Alpha: true, MaxSide: maxSide,
+		Code:    Code{Codec: "halorun/png", Doc: "grey or RGB of 8 or 16 bits, or a palette"},
+		Purpose: "without loss", Types: unsignedTypes, Palette: true, Alpha: true, MaxSide: maxSide,
 		Compressions: []Compression{{Name: "deflate", Most: 9, Unnamed: true}}, Usual: "fast",
 		Meta: metadata.Capacity{
 			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, IPTC: metadata.MaxText / 4,
@@ -49,5 +49,7 @@ func pngEncoder(o Output) Encoder {
 	if o.Compression == "" {
 		o.Level = 1
 	}
-	return checked(png.NewEncoder(png.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Alpha: o.Alpha, Compression: o.Level, Meta: o.Meta}))
+	return checked(png.NewEncoder(png.Options{
+		Width: o.Width, Height: o.Height, Channels: o.Channels, Alpha: o.Alpha, Deep: o.Type.Bytes() == 2, Palette: o.Palette, Compression: o.Level, Meta: o.Meta,
+	}))
 }

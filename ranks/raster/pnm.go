@@ -28,9 +28,13 @@ var (
 )
 
 func pnmEncoding(channels int, doc string) Encoding {
-	return Encoding{Code: Code{Codec: "halorun/pnm", Doc: doc}, Channels: channels, header: func(o Output) ([]byte, bool) {
-		return fmt.Appendf(nil, "P%c\n%d %d\n255\n", map[int]byte{1: '5', 3: '6'}[cmp.Or(channels, o.Channels)], o.Width, o.Height), true
-	}}
+	return Encoding{
+		Code: Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"}, Channels: channels, Types: unsignedTypes, bigEndian: true,
+		header: func(o Output) ([]byte, bool) {
+			kind := map[int]byte{1: '5', 3: '6'}[cmp.Or(channels, o.Channels)]
+			return fmt.Appendf(nil, "P%c\n%d %d\n%.0f\n", kind, o.Width, o.Height, o.Type.White()), true
+		},
+	}
 }
 
 func isSpace(b byte) bool { return b == ' ' || b >= '\t' && b <= '\r' }

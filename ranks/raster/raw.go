@@ -14,17 +14,21 @@ var (
 			Code:  Code{Codec: "halorun/raw", Doc: "with --geometry: 8 bits; 1 or 3 channels, others with --bands"},
 			Bands: true, Scale: true, parse: parseRaw,
 		},
-		Writes: rawEncoding(0, "the result's channels"),
+		Writes: rawEncoding(0, "the result's bands and type, little-endian"),
 	})
 	_ = register(Format{Name: "rgb", Title: ".rgb", Extensions: []string{"rgb"}, Data: true, order: 101, Writes: rawEncoding(3, "three channels")})
 	_ = register(Format{Name: "gray", Title: ".gray", Extensions: []string{"gray", "grey"}, Data: true, order: 102, Writes: rawEncoding(1, "one channel")})
 )
 
 func rawEncoding(channels int, doc string) Encoding {
-	return Encoding{
-		Code: Code{Codec: "halorun/raw", Doc: "pixels only, with " + doc}, Channels: channels, Alpha: channels == 0,
+	e := Encoding{
+		Code: Code{Codec: "halorun/raw", Doc: "pixels only, with " + doc}, Channels: channels,
 		header: func(Output) ([]byte, bool) { return nil, true },
 	}
+	if channels == 0 {
+		e.Types, e.AnyBands, e.Alpha = allTypes, true, true
+	}
+	return e
 }
 
 // parseRaw takes the geometry from the options. It checks only that the file is large enough.

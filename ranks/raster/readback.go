@@ -1,7 +1,9 @@
 package raster
 
 import (
+	"bytes"
 	"errors"
+	"slices"
 
 	"halorun/ranks/storage"
 )
@@ -11,26 +13,30 @@ import (
 func (o Output) ReadBack(f storage.File, y int, dst [][]byte) error {
 	l := o.layout()
 	place := l.rows()
-	if !o.greyAsRGB() {
+	if o.storedAsIs() {
 		return place.read(f, y, dst)
 	}
-	wide := make([]byte, len(dst)*l.rowBytes)
-	rows := make([][]byte, len(dst))
-	for i := range rows {
-		rows[i] = wide[i*l.rowBytes : (i+1)*l.rowBytes]
-	}
+	stored := make([]byte, len(dst)*l.rowBytes)
+	rows := slices.Collect(slices.Chunk(stored, l.rowBytes))
 	if err := place.read(f, y, rows); err != nil {
 		return err
 	}
+	size := o.Type.Bytes()
 	for i, row := range rows {
+		step := len(row) / len(dst[i])
 		for x := range dst[i] {
-			if row[3*x] != row[3*x+1] || row[3*x] != row[3*x+2] {
-				return errors.New("the three samples of a grey pixel differ")
-			}
-			dst[i][x] = row[3*x]
+			dst[i][x] = row[x/size*size*step+size-1-x%size]
 		}
 	}
+	if o.greyAsRGB() && !bytes.Equal(o.appendStored(nil, dst), stored) {
+		return errors.New("the three samples of a grey pixel differ")
+	}
 	return nil
+}
+
+// storedAsIs reports whether a file with a layout has the rows of WriteRows, byte for byte.
+func (o Output) storedAsIs() bool {
+	return !o.greyAsRGB() && (o.Type.Bytes() == 1 || !o.writes().bigEndian)
 }
 
 // greyAsRGB reports whether each grey sample is written three times.

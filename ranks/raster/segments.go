@@ -105,7 +105,7 @@ func (w *SegmentWriter) WriteRows(y int, rows [][]byte) error {
 			continue
 		}
 		if w.held == len(w.rows) {
-			w.rows = append(w.rows, make([]byte, w.out.Width*w.out.Channels))
+			w.rows = append(w.rows, make([]byte, w.out.Width*w.out.PixelBytes()))
 		}
 		copy(w.rows[w.held], rows[0])
 		w.held++

@@ -18,11 +18,11 @@ var _ = register(Format{
 		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
 	},
 	Writes: Encoding{
-		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "grey or RGB; BigTIFF from 4 GiB on"},
-		Purpose: "for other programs", Alpha: true, Usual: "none",
+		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; BigTIFF from 4 GiB on"},
+		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
 		Compressions: []Compression{
-			{Name: "none"}, {Name: "lzw"}, {Name: "packbits"},
-			{Name: "deflate", Least: 1, Most: 9, Usual: 6}, {Name: "zstd", Least: 1, Most: 22, Usual: 3},
+			{Name: "none"}, {Name: "lzw", Predicts: true}, {Name: "packbits"},
+			{Name: "deflate", Least: 1, Most: 9, Usual: 6, Predicts: true}, {Name: "zstd", Least: 1, Most: 22, Usual: 3, Predicts: true},
 		},
 		Meta: metadata.Capacity{
 			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Geo: metadata.MaxGeo, IPTC: metadata.MaxEXIF,

@@ -1,15 +1,13 @@
 package raster
 
-import (
-	"io"
-
-	"halorun/internal/codec/tiff"
-	"halorun/internal/scratch"
-)
+import "halorun/internal/codec/tiff"
 
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
-	t := tiff.Output{Width: o.Width, Height: o.Height, Channels: o.Channels, Alpha: o.Alpha, Compression: tiff.None, Meta: o.Meta}
+	t := tiff.Output{
+		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette,
+		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta.WithNoData(o.Nodata),
+	}
 	if o.Compression != "" {
 		t.Compression, t.Level = tiff.Compression(o.Compression), o.Level
 	}
@@ -25,37 +23,6 @@ func tiffHeader(o Output) ([]byte, bool) {
 	return header, true
 }
 
-// tiffJoiner returns the writer of a compressed TIFF. The header is written last, so a stream receives
-// the whole file at the end.
 func tiffJoiner(o Output, e Encoder, to destination) joiner {
-	if to.stream {
-		return &spooled{encoder: e.(*tiff.Encoder), to: to, make: o.Scratch}
-	}
-	return e.(*tiff.Encoder).NewWriter(to)
-}
-
-// spooled writes a compressed TIFF into a scratch file, and then copies it to a stream.
-type spooled struct {
-	joiner
-	encoder *tiff.Encoder
-	to      io.Writer
-	make    scratch.Maker
-	file    *scratch.File
-}
-
-func (s *spooled) Begin() (err error) {
-	if s.file, err = scratch.New(s.make); err != nil {
-		return err
-	}
-	s.joiner = s.encoder.NewWriter(io.NewOffsetWriter(s.file, 0))
-	return s.joiner.Begin()
-}
-
-func (s *spooled) Finish() error {
-	defer s.file.Close()
-	if err := s.joiner.Finish(); err != nil {
-		return err
-	}
-	_, err := io.Copy(s.to, s.file.Descriptor())
-	return err
+	return anyOrder(o, to, func(f placer) joiner { return e.(*tiff.Encoder).NewWriter(f) })
 }

@@ -8,7 +8,7 @@ func newWholeEncoder(o Output) Encoder { return wholeEncoder{o} }
 
 const wholeBytes = 1 << 20 // of a segment
 
-func (e wholeEncoder) rowBytes() int { return e.Width * e.Channels }
+func (e wholeEncoder) rowBytes() int { return e.Width * e.PixelBytes() }
 
 // SegmentRows implements Encoder.
 func (e wholeEncoder) SegmentRows() int { return max(1, min(wholeBytes/e.rowBytes(), e.Height)) }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/kernels/dtype"
 	"halorun/ranks/storage"
 )
 
@@ -18,7 +19,7 @@ import (
 type Writer interface {
 	// Begin writes the part of the file before the rows.
 	Begin() error
-	// WriteRows writes rows of Output.Width·Output.Channels bytes each, beginning with row y. The
+	// WriteRows writes rows of Output.Width pixels each, beginning with row y. The
 	// caller may reuse them after the call.
 	WriteRows(y int, rows [][]byte) error
 	// Finish writes the part of the file after the rows.
@@ -81,18 +82,15 @@ func (w *plainWriter) WriteRows(y int, rows [][]byte) error {
 			return err
 		}
 	}
-	if !w.out.greyAsRGB() {
+	if w.out.storedAsIs() {
 		return w.place.write(w.file, y, rows, w.clip)
 	}
-	held := rgbBuffers.Get().(*[]byte)
-	defer rgbBuffers.Put(held)
+	held := storedBuffers.Get().(*[]byte)
+	defer storedBuffers.Put(held)
 	for len(rows) > 0 {
-		n := min(max(1, rgbBytes/(3*w.out.Width)), len(rows))
-		*held = appendRGB((*held)[:0], rows[:n])
-		all := make([][]byte, n)
-		for i := range all {
-			all[i] = (*held)[3*w.out.Width*i : 3*w.out.Width*(i+1)]
-		}
+		n := min(max(1, storedBytes/w.layout.rowBytes), len(rows))
+		*held = w.out.appendStored((*held)[:0], rows[:n])
+		all := slices.Collect(slices.Chunk(*held, w.layout.rowBytes))
 		if err := w.place.write(w.file, y, all, w.clip); err != nil {
 			return err
 		}
@@ -110,10 +108,27 @@ func (w *plainWriter) Finish() error {
 
 func (w *plainWriter) Abort() {}
 
-// rgbBytes is how many bytes of grey rows are converted to RGB at a time.
-const rgbBytes = 256 << 10
+// storedBytes is how many bytes of a file are converted at a time.
+const storedBytes = 256 << 10
 
-var rgbBuffers = sync.Pool{New: func() any { return new([]byte) }}
+var storedBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// appendStored appends rows that are not storedAsIs, in the form that the file has.
+func (o Output) appendStored(dst []byte, rows [][]byte) []byte {
+	if o.Type == dtype.Uint8 {
+		return appendRGB(dst, rows)
+	}
+	for _, row := range rows {
+		if !o.greyAsRGB() {
+			dst = dtype.AppendSwapped16(dst, row)
+			continue
+		}
+		for ; len(row) >= 2; row = row[2:] {
+			dst = append(dst, row[1], row[0], row[1], row[0], row[1], row[0])
+		}
+	}
+	return dst
+}
 
 // appendRGB appends grey rows, with each sample repeated three times.
 func appendRGB(dst []byte, rows [][]byte) []byte {

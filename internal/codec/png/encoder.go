@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/inflate"
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 )
 
 // DefaultCompression chooses the fastest level that makes files small.
@@ -19,8 +20,10 @@ const DefaultCompression = -1
 // Options describe the picture to be written.
 type Options struct {
 	Width, Height int
-	Channels      int  // 1 for grey, 3 for red, green, blue; one more if Alpha; 8 bits each
-	Alpha         bool // the last sample of each pixel is alpha
+	Channels      int              // 1 for grey, 3 for red, green, blue; one more if Alpha
+	Alpha         bool             // the last sample of each pixel is alpha
+	Deep          bool             // samples have 16 bits, and arrive little-endian
+	Palette       metadata.Palette // for one channel of 8 bits; may be nil
 	// Compression is a level from 0 to 9, or DefaultCompression. Level 0 does not compress. Level 1
 	// is fast, and the default. Level 9 makes files a little smaller, and may take a hundred times
 	// as long.
@@ -37,6 +40,15 @@ func (o Options) colours() int {
 	}
 	return o.Channels
 }
+
+func (o Options) sampleBytes() int {
+	if o.Deep {
+		return 2
+	}
+	return 1
+}
+
+func (o Options) rowBytes() int { return o.Width * o.Channels * o.sampleBytes() }
 
 // A segment has about this many filtered bytes. Each picture has enough segments to occupy many
 // ranks, but smaller segments compress worse.
@@ -63,6 +75,7 @@ var works [10]sync.Pool
 // work holds the buffers for encoding one segment.
 type work struct {
 	raw     []byte              // filtered rows, each after its filter type
+	swapped [2][]byte           // a row of 16 bits and the one above, big-endian
 	packed  [ways]packed        // results, by way to compress
 	writers [ways]*flate.Writer // to packed
 }
@@ -92,9 +105,9 @@ func NewEncoder(o Options) (*Encoder, error) {
 	if o.Compression == DefaultCompression {
 		o.Compression = 1
 	}
-	row := 1 + o.Width*o.Channels
+	row := 1 + o.rowBytes()
 	rows := min(max(o.Height/segmentsEach, minSegment/row), maxSegment/row)
-	e := &Encoder{o: o, rows: min(max(1, rows), o.Height), filter: filterer{size: o.Channels, fast: fast()}}
+	e := &Encoder{o: o, rows: min(max(1, rows), o.Height), filter: filterer{size: o.Channels * o.sampleBytes(), fast: fast()}}
 	e.head = e.appendHead(nil)
 	return e, nil
 }
@@ -104,12 +117,12 @@ func (e *Encoder) SegmentRows() int { return e.rows }
 
 // Bound returns the largest possible size of a segment in bytes.
 func (e *Encoder) Bound() int {
-	n := storedBytes(e.rows*(1+e.o.Width*e.o.Channels)) + 2
+	n := storedBytes(e.rows*(1+e.o.rowBytes())) + 2
 	return n + 12*(n/maxChunk+1) + TrailerBytes
 }
 
 // Encode appends the segment that begins at row y, a multiple of SegmentRows. The segment consists
-// of IDAT chunks and a trailer for the Writer. Each row has Width·Channels bytes.
+// of IDAT chunks and a trailer for the Writer. Each row has Width·Channels samples.
 func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	if y < 0 || y >= e.o.Height || y%e.rows != 0 || len(rows) != min(e.rows, e.o.Height-y) {
 		return dst, fmt.Errorf("%d rows from row %d on are not a segment of the PNG", len(rows), y)
@@ -120,13 +133,17 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 		w = new(work)
 	}
 	defer pool.Put(w)
-	n := e.o.Width * e.o.Channels
+	n := e.o.rowBytes()
 	raw := slices.Grow(w.raw[:0], len(rows)*(1+n))[:len(rows)*(1+n)]
 	w.raw = raw
 	var above []byte
 	for i, row := range rows {
 		if len(row) != n {
 			return dst, fmt.Errorf("row %d of the PNG has %d bytes, not %d", y+i, len(row), n)
+		}
+		if e.o.Deep {
+			row = dtype.AppendSwapped16(w.swapped[i%2][:0], row)
+			w.swapped[i%2] = row
 		}
 		e.filterRow(raw[i*(1+n):(i+1)*(1+n)], row, above)
 		above = row
@@ -144,7 +161,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 func (e *Encoder) filterRow(dst, row, above []byte) {
 	filter := filterSub
 	switch {
-	case e.o.Compression == 0:
+	case e.o.Compression == 0 || e.o.Palette != nil: // differences between indexes mean nothing
 		filter = filterNone
 	case above != nil:
 		filter = e.filter.choose(row, above)

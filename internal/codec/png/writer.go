@@ -64,10 +64,14 @@ func (w *Writer) Finish() error {
 func (e *Encoder) appendHead(dst []byte) []byte {
 	head := binary.BigEndian.AppendUint32(nil, uint32(e.o.Width))
 	head = binary.BigEndian.AppendUint32(head, uint32(e.o.Height))
-	head = append(head, 8, [...]byte{1: grey, 2: greyAlpha, 3: rgb, 4: rgbAlpha}[e.o.Channels], 0, 0, 0)
+	kind, colours := [...]byte{1: grey, 2: greyAlpha, 3: rgb, 4: rgbAlpha}[e.o.Channels], e.o.colours()
+	if e.o.Palette != nil {
+		kind, colours = palette, 3
+	}
+	head = append(head, byte(8*e.o.sampleBytes()), kind, 0, 0, 0)
 	dst = appendChunk(append(dst, signature...), "IHDR", head)
 	meta := e.o.Meta
-	hasProfile := profileChannels(meta.ICC) == e.o.colours()
+	hasProfile := profileChannels(meta.ICC) == colours
 	if hasProfile {
 		var b bytes.Buffer
 		z := zlib.NewWriter(&b)
@@ -79,6 +83,9 @@ func (e *Encoder) appendHead(dst []byte) []byte {
 		if !hasProfile || c.Kind != "sRGB" { // a PNG must not have both
 			dst = appendChunk(dst, c.Kind, c.Data)
 		}
+	}
+	if e.o.Palette != nil {
+		dst = appendPalette(dst, e.o.Palette)
 	}
 	if isTIFF(meta.EXIF) {
 		dst = appendChunk(dst, "eXIf", meta.EXIF)
@@ -95,6 +102,23 @@ func (e *Encoder) appendHead(dst []byte) []byte {
 	}
 	for _, t := range meta.Texts {
 		dst = appendText(dst, t)
+	}
+	return dst
+}
+
+// appendPalette appends 256 colours, so that every index has one, and their alpha.
+func appendPalette(dst []byte, p metadata.Palette) []byte {
+	colours, alphas := make([]byte, 3*256), []byte{}
+	for i, c := range p[:min(len(p), 256)] {
+		colours[3*i], colours[3*i+1], colours[3*i+2] = byte(c.R>>8), byte(c.G>>8), byte(c.B>>8)
+		alphas = append(alphas, byte(c.A>>8))
+	}
+	dst = appendChunk(dst, "PLTE", colours)
+	for len(alphas) > 0 && alphas[len(alphas)-1] == 255 {
+		alphas = alphas[:len(alphas)-1]
+	}
+	if len(alphas) > 0 {
+		dst = appendChunk(dst, "tRNS", alphas)
 	}
 	return dst
 }

@@ -29,17 +29,28 @@ type Encoder struct {
 
 type encodeScratch struct {
 	strip   []byte
+	groups  []byte // of a row, for predictor 3
 	deflate *zlib.Writer
 	zstd    *zstd.Encoder
 	lzw     *lzwTable
 }
 
-func (o Output) predicted() bool {
-	return !o.Plain && (o.Compression == LZW || o.Compression == Deflate || o.Compression == Zstd)
+func (o Output) predictor() int {
+	switch {
+	case o.Compression != LZW && o.Compression != Deflate && o.Compression != Zstd:
+		return 1
+	case o.Predictor > 0:
+		return o.Predictor
+	case o.Palette != nil: // differences between classes mean nothing
+		return 1
+	case o.Type.IsFloat():
+		return 3
+	}
+	return 2
 }
 
 // segmentRows returns the number of rows per segment. It depends only on the width of the picture.
-func (o Output) segmentRows() int { return max(1, segmentBytes/(o.Width*o.Channels)) }
+func (o Output) segmentRows() int { return max(1, segmentBytes/(o.Width*o.pixelBytes())) }
 
 func (o Output) segments() int { return (o.Height-1)/o.segmentRows() + 1 }
 
@@ -49,7 +60,7 @@ func NewEncoder(o Output) (*Encoder, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	e := &Encoder{out: o, rowBytes: o.Width * o.Channels, rows: o.segmentRows(), big: o.Big}
+	e := &Encoder{out: o, rowBytes: o.Width * o.pixelBytes(), rows: o.segmentRows(), big: o.Big}
 	e.pool.New = func() any { return new(encodeScratch) }
 	strips := o.segments()
 	e.header, e.offsets, e.sizes = o.header(min(e.rows, o.Height), strips, e.big, 8)
@@ -107,11 +118,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	defer e.pool.Put(s)
 	s.strip = sized(s.strip, len(rows)*e.rowBytes)
 	for i, row := range rows {
-		if to := s.strip[i*e.rowBytes : (i+1)*e.rowBytes]; e.out.Plain {
-			copy(to, row)
-		} else {
-			predict(to, row, e.out.Channels)
-		}
+		e.predict(s.strip[i*e.rowBytes:(i+1)*e.rowBytes], row, s)
 	}
 	switch e.out.Compression {
 	case LZW:

@@ -7,25 +7,27 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 )
 
-// Output describes a picture to be written. Rows have Width·Channels bytes: 8-bit samples of grey,
-// or of red, green and blue.
+// Output describes a picture to be written. Rows have Width·Channels samples, little-endian.
 type Output struct {
 	Width, Height int
-	Channels      int  // 1 or 3; one more if Alpha
+	Channels      int // with alpha
+	Type          dtype.Type
 	Alpha         bool // the last sample of each pixel is unassociated alpha
 	Compression   Compression
 	// Level is the level of deflate (1 to 9) or zstd (1 to 22, of which the library distinguishes
 	// four). 0 means the default.
 	Level int
-	// Plain turns off the predictor for LZW, deflate and zstd. The predictor stores differences
-	// between neighbours, which usually compress better.
-	Plain bool
+	// Predictor is for LZW, deflate and zstd. 1 is none, 2 stores differences between neighbours, and 3
+	// differences between their bytes, for floating point. 0 chooses the one that suits the samples.
+	Predictor int
 	// Big writes a BigTIFF even if a TIFF would be enough. Files that may reach 4 GiB are always
 	// BigTIFFs.
-	Big  bool
-	Meta metadata.Metadata
+	Big     bool
+	Palette metadata.Palette // for one band of uint8 or uint16; may be nil
+	Meta    metadata.Metadata
 }
 
 // Compression is a compression that can be written.
@@ -51,12 +53,14 @@ func (o Output) Check() error {
 	switch {
 	case !ok:
 		return fmt.Errorf("unsupported TIFF compression %q; supported: none, lzw, deflate, zstd and packbits", o.Compression)
-	case o.Width < 1 || o.Height < 1 || o.colours() != 1 && o.colours() != 3:
-		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; both sides must be at least 1, and the channels 1 or 3", o.Width, o.Height, o.Channels)
-	case o.Width > maxRowBytes/o.Channels || o.Height > maxSide:
+	case o.Width < 1 || o.Height < 1 || o.colours() < 1 || o.Channels > math.MaxUint16:
+		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; both sides must be at least 1, and the channels from 1 to 65535", o.Width, o.Height, o.Channels)
+	case o.Width > maxRowBytes/o.pixelBytes() || o.Height > maxSide:
 		return fmt.Errorf("cannot write a TIFF of %d×%d pixels; the maximum is %d bytes per row, and %d rows", o.Width, o.Height, maxRowBytes, maxSide)
 	case o.Level < 0 || o.Level > most:
 		return fmt.Errorf("unsupported level %d of TIFF compression %s; supported: 0 to %d", o.Level, o.Compression, most)
+	case o.Predictor == 3 && !o.Type.IsFloat():
+		return fmt.Errorf("TIFF predictor 3 is for floating point, and the result is %s; use predictor=2", o.Type)
 	case number != compressNone && o.segments() > maxSegments:
 		return fmt.Errorf("cannot write a TIFF of %d×%d pixels with compression: it would have too many strips; use compression none", o.Width, o.Height)
 	}
@@ -69,6 +73,30 @@ func (o Output) colours() int {
 		return o.Channels - 1
 	}
 	return o.Channels
+}
+
+func (o Output) pixelBytes() int { return o.Channels * o.Type.Bytes() }
+
+// photometric returns what the first samples of a pixel mean, and how many these are. Four bands are RGB and
+// one more, because OpenCV would otherwise read them as grey.
+func (o Output) photometric() (meaning, samples int) {
+	switch {
+	case o.Palette != nil:
+		return colourMap, 1
+	case o.colours() == 3 || o.colours() == 4 && !o.Alpha:
+		return colourRGB, 3
+	}
+	return blackIsZero, 1
+}
+
+// colourMap returns the values of that tag: all reds, all greens and all blues.
+func (o Output) colourMap() []int {
+	n := 1 << (8 * o.Type.Bytes())
+	values := make([]int, 3*n)
+	for i, c := range o.Palette[:min(n, len(o.Palette))] {
+		values[i], values[n+i], values[2*n+i] = int(c.R), int(c.G), int(c.B)
+	}
+	return values
 }
 
 // maxSegments limits the tables of strips to 256 MiB.
@@ -100,24 +128,32 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 		}
 		n.tags = append(n.tags, t)
 	}
-	photometric := blackIsZero
-	if o.colours() == 3 {
-		photometric = colourRGB
-	}
+	photometric, colours := o.photometric()
 	put(tagWidth, typeLong, o.Width)
 	put(tagHeight, typeLong, o.Height)
-	put(tagBits, typeShort, slices.Repeat([]int{8}, o.Channels)...)
+	put(tagBits, typeShort, slices.Repeat([]int{8 * o.Type.Bytes()}, o.Channels)...)
 	put(tagCompression, typeShort, int(compressionNumbers[o.Compression]))
 	put(tagPhotometric, typeShort, photometric)
 	put(tagOrientation, typeShort, 1)
 	put(tagSamples, typeShort, o.Channels)
 	put(tagRowsPerStrip, typeLong, perStrip)
 	put(tagPlanar, typeShort, 1)
-	if o.Alpha {
-		put(tagExtraSamples, typeShort, 2)
+	if extra := make([]int, o.Channels-colours); len(extra) > 0 {
+		if o.Alpha {
+			extra[len(extra)-1] = 2
+		}
+		put(tagExtraSamples, typeShort, extra...)
 	}
-	if o.predicted() {
-		put(tagPredictor, typeShort, 2)
+	if o.Type.IsFloat() {
+		put(tagSampleFormat, typeShort, slices.Repeat([]int{sampleFloat}, o.Channels)...)
+	} else if o.Type.IsSigned() {
+		put(tagSampleFormat, typeShort, slices.Repeat([]int{sampleSigned}, o.Channels)...)
+	}
+	if o.Palette != nil {
+		put(tagColorMap, typeShort, o.colourMap()...)
+	}
+	if o.predictor() > 1 {
+		put(tagPredictor, typeShort, o.predictor())
 	}
 	kind, size := tableType(big)
 	for _, number := range []uint16{tagStripOffsets, tagStripByteCounts} {
@@ -155,7 +191,7 @@ func putTable(b []byte, big bool, i int, v int64) {
 // bytes each. It ignores Compression.
 func (o Output) Layout() (header []byte, rowBytes int) {
 	o.Compression = None
-	rowBytes = o.Width * o.Channels
+	rowBytes = o.Width * o.pixelBytes()
 	perStrip := min(max(1, openStripBytes/rowBytes, (o.Height-1)/openStrips+1), o.Height)
 	strips := (o.Height-1)/perStrip + 1
 	data := int64(o.Height) * int64(rowBytes)

@@ -93,7 +93,7 @@ func TestRoundTrip(t *testing.T) {
 			Width: rapid.IntRange(1, 300).Draw(t, "width"), Height: rapid.IntRange(1, 60).Draw(t, "height"),
 			Channels:    rapid.SampledFrom([]int{1, 3}).Draw(t, "channels"),
 			Compression: rapid.SampledFrom([]Compression{"", None, LZW, Deflate, Zstd, PackBits}).Draw(t, "compression"),
-			Plain:       rapid.Bool().Draw(t, "plain"), Big: rapid.Bool().Draw(t, "big"),
+			Predictor:   rapid.IntRange(0, 2).Draw(t, "predictor"), Big: rapid.Bool().Draw(t, "big"),
 		}
 		if o.Compression == Deflate || o.Compression == Zstd {
 			o.Level = rapid.IntRange(0, 9).Draw(t, "level")

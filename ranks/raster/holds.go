@@ -1,0 +1,65 @@
+package raster
+
+import (
+	"fmt"
+	"slices"
+
+	"halorun/kernels/dtype"
+)
+
+// Values of Encoding.Types.
+var (
+	unsignedTypes = []dtype.Type{dtype.Uint8, dtype.Uint16}
+	allTypes      = []dtype.Type{
+		dtype.Uint8, dtype.Uint16, dtype.Int16, dtype.Float32, dtype.Int8, dtype.Uint32, dtype.Int32, dtype.Uint64, dtype.Int64, dtype.Float64,
+	}
+)
+
+func (e *Encoding) types() []dtype.Type {
+	if e.Types == nil {
+		return unsignedTypes[:1]
+	}
+	return e.Types
+}
+
+// Holds reports whether the format holds pixels of such samples. bands includes alpha.
+func (e *Encoding) Holds(t dtype.Type, bands int, alpha bool) bool {
+	o := Output{Channels: bands, Alpha: alpha}
+	return e.Codec != "" && slices.Contains(e.types(), t) && (e.Alpha || !alpha) && e.holdsBands(o.colours()) && (e.Channels != 1 || bands == 1)
+}
+
+func (e *Encoding) holdsBands(colours int) bool {
+	return colours == 1 || colours == 3 || e.AnyBands && colours > 0
+}
+
+// HoldsPalette reports whether the format holds pixels of such indexes with their colours. bands includes
+// alpha.
+func (e *Encoding) HoldsPalette(t dtype.Type, bands int) bool {
+	return e.Palette && bands == 1 && (t == dtype.Uint8 || t == dtype.Uint16 && e.AnyBands)
+}
+
+// holders lists some formats that hold the picture.
+func (o Output) holders() string {
+	return Titles("or", func(f *Format) bool {
+		return f.Writes.Holds(o.Type, o.Channels, o.Alpha) && f.Writes.Channels == 0 && !f.Headerless()
+	})
+}
+
+// checkSamples returns an error if the format cannot hold the type or the number of bands.
+func (o Output) checkSamples() error {
+	w, title := o.writes(), Named(o.Format).Title
+	switch types := w.types(); {
+	case !w.holdsBands(o.colours()):
+		return fmt.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.colours(), o.holders())
+	case !slices.Contains(types, o.Type):
+		depth := "8"
+		if types[0].IsFloat() {
+			depth = "float"
+		}
+		return fmt.Errorf("%s cannot hold %s samples; write %s, or convert them with option depth=%s or with cast:type=%s at the end of the chain",
+			title, o.Type, o.holders(), depth, types[0])
+	case o.Palette != nil && !w.HoldsPalette(o.Type, o.Channels):
+		return fmt.Errorf("%s cannot hold this picture's palette; write TIFF, or use option depth=8 for its colours", title)
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+package raster
+
+import (
+	"io"
+
+	"halorun/internal/scratch"
+)
+
+// placer is a file that takes bytes in order, and at any place.
+type placer interface {
+	io.Writer
+	io.WriterAt
+}
+
+// anyOrder returns a joiner that does not write its file from the beginning to the end. A stream receives
+// the whole file at the end.
+func anyOrder(o Output, to destination, open func(placer) joiner) joiner {
+	if to.stream {
+		return &spooled{open: open, to: to, make: o.Scratch}
+	}
+	return open(to)
+}
+
+// spooled writes into a scratch file, and then copies it to a stream.
+type spooled struct {
+	joiner
+	open func(placer) joiner
+	to   io.Writer
+	make scratch.Maker
+	file *scratch.File
+}
+
+func (s *spooled) Begin() (err error) {
+	if s.file, err = scratch.New(s.make); err != nil {
+		return err
+	}
+	s.joiner = s.open(io.NewOffsetWriter(s.file, 0))
+	return s.joiner.Begin()
+}
+
+func (s *spooled) Finish() error {
+	defer s.file.Close()
+	if err := s.joiner.Finish(); err != nil {
+		return err
+	}
+	_, err := io.Copy(s.to, s.file.Descriptor())
+	return err
+}

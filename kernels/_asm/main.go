@@ -39,6 +39,9 @@ var families = map[string]map[string]func(){
 		"unsharp":   unsharp,
 		"weigh":     weigh,
 	},
+	"kernels/dtype": {
+		"convert": converting,
+	},
 	"kernels/orient": {
 		"transpose": transposing,
 	},

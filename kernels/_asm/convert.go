@@ -1,0 +1,126 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	. "github.com/mmcloughlin/avo/build"
+	. "github.com/mmcloughlin/avo/operand"
+	. "github.com/mmcloughlin/avo/reg"
+)
+
+// storedType is a dtype.Type, with the same numbers.
+type storedType struct{ number, bytes int }
+
+var (
+	storedUint8, storedUint16, storedInt16    = storedType{0, 1}, storedType{1, 2}, storedType{2, 2}
+	storedFloat32, storedInt32, storedFloat64 = storedType{3, 4}, storedType{6, 4}, storedType{9, 8}
+)
+
+// converting generates dtype.Convert. It computes in float64, with one loop for each pair of types.
+func converting() {
+	avx2.convertSamples()
+	avx512.convertSamples()
+}
+
+func (w width) convertSamples() {
+	w.routine("convert", "(dst, src *byte, n, from, to int, gain, offset, least, most float64)",
+		"converts n samples, a multiple of 8 and not 0. least and most are the range of the result's type.")
+	dst, src, n, pair := arg("dst"), arg("src"), arg("n"), arg("from")
+	SHLQ(Imm(4), pair)
+	ADDQ(arg("to"), pair)
+	double := func(name string) VecVirtual {
+		v := w.vec()
+		VBROADCASTSD(Load(Param(name), XMM()), v)
+		return v
+	}
+	gain, offset, least, most := double("gain"), double("offset"), double("least"), double("most")
+	zero, nan := w.zero(), w.bytes("nan", binary.LittleEndian.AppendUint64(nil, 0x7ff8<<48)...)
+	results := []storedType{storedUint8, storedUint16, storedInt16, storedFloat32}
+	for _, from := range append(results, storedInt32, storedFloat64) {
+		for _, to := range results {
+			label, lanes := fmt.Sprint("from", from.number, "to", to.number), int(w)/8
+			CMPQ(pair, U32(from.number<<4+to.number))
+			JNE(LabelRef(label + "Not"))
+			Label(label)
+			v := w.loadAsDoubles(from, Mem{Base: src})
+			VMULPD(gain, v, v)
+			VADDPD(offset, v, v)
+			if to == storedFloat32 {
+				w.replaceDoubleNaNs(v, nan)
+			} else {
+				w.replaceDoubleNaNs(v, zero)
+				VMAXPD(least, v, v)
+				VMINPD(most, v, v)
+			}
+			w.storeDoublesAs(to, v, Mem{Base: dst})
+			advance(lanes*from.bytes, src)
+			advance(lanes*to.bytes, dst)
+			SUBQ(U32(lanes), n)
+			JNZ(LabelRef(label))
+			end()
+			Label(label + "Not")
+		}
+	}
+	end()
+}
+
+func (w width) loadAsDoubles(t storedType, m Mem) VecVirtual {
+	v, dwords := w.vec(), (w / 2).vec()
+	switch t {
+	case storedFloat64:
+		return w.load(m)
+	case storedFloat32:
+		VCVTPS2PD(m, v)
+		return v
+	case storedInt32:
+		VMOVDQU(m, dwords)
+	case storedUint8:
+		VPMOVZXBD(m, dwords)
+	case storedUint16:
+		VPMOVZXWD(m, dwords)
+	case storedInt16:
+		VPMOVSXWD(m, dwords)
+	}
+	VCVTDQ2PD(dwords, v)
+	return v
+}
+
+func (w width) replaceDoubleNaNs(v, by VecVirtual) {
+	const unordered = 3
+	if w == avx512 {
+		nans := K()
+		VCMPPD(Imm(unordered), v, v, nans)
+		VMOVAPD(by, nans, v)
+		return
+	}
+	nans := w.vec()
+	VCMPPD(Imm(unordered), v, v, nans)
+	VBLENDVPD(nans, by, v, v)
+}
+
+// storeDoublesAs stores values that are within the type's range.
+func (w width) storeDoublesAs(t storedType, v VecVirtual, m Mem) {
+	toFloats, toDwords, half := VCVTPD2PS, VCVTPD2DQ, (w / 2).vec()
+	if w == avx2 {
+		toFloats, toDwords = VCVTPD2PSY, VCVTPD2DQY
+	}
+	if t == storedFloat32 {
+		toFloats(v, half)
+		VMOVDQU(half, m)
+		return
+	}
+	toDwords(v, half)
+	switch {
+	case w == avx512 && t.bytes == 1:
+		VPMOVDB(half, m)
+	case w == avx512:
+		VPMOVDW(half, m)
+	case t.bytes == 1:
+		VPSHUFB(table("lowBytes", places(16, func(i int) int { return i % 4 * 4 })), half, half)
+		VMOVD(half, m)
+	default:
+		VPSHUFB(table("lowWords", places(16, func(i int) int { return i%8/2*4 + i%2 })), half, half)
+		VMOVQ(half, m)
+	}
+}

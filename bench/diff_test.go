@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/testfacts"
+	"halorun/kernels/dtype"
 )
 
 func figuresWith(series ...Series) *Figures {
@@ -264,7 +265,7 @@ func TestKernelsAreFigures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ks, err := Kernels(subjects[:2], picture, 3, 1, 5)
+	ks, err := Kernels(subjects[:2], picture, dtype.Uint8, 3, 1, 5)
 	if err != nil {
 		t.Fatal(err)
 	}

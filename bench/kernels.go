@@ -3,7 +3,10 @@ package bench
 import (
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // Kernel is the speed of a chain of operations on a picture in memory.
@@ -16,7 +19,10 @@ type Kernel struct {
 	MPixelPerS float64 `json:"mpixel_per_s"` // of the picture, at the median
 	Path       string  `json:"path"`         // instruction set
 
+	Type dtype.Type `json:"type,omitempty"` // of the samples, unless they have 8 bits
+
 	RunsMS  []float64 `json:"runs_ms,omitempty"` // all runs, in order
+	CPUMS   []float64 `json:"cpu_ms,omitempty"`  // their processor time, which other programs disturb less
 	Machine *Machine  `json:"machine,omitempty"`
 }
 
@@ -26,15 +32,16 @@ type Subject struct {
 	Chain kernels.Chain
 }
 
-// Kernels measures chains on the picture src, whose pixels have the given number of channels. Each result is the median of
-// a number of runs after a warm-up. A run computes tile by tile, as a rank does, into memory that
-// is allocated before.
-func Kernels(subjects []Subject, src [][]byte, channels, threads, runs int) ([]Kernel, error) {
+// Kernels measures chains on the picture src, whose pixels have a number of bands of type t. Each result
+// is the median of a number of runs after a warm-up. A run computes tile by tile, as a rank does, into
+// memory that is allocated before.
+func Kernels(subjects []Subject, src [][]byte, t dtype.Type, bands, threads, runs int) ([]Kernel, error) {
+	channels := bands * t.Bytes()
 	in := kernels.Shape{Width: len(src[0]) / channels, Height: len(src), Channels: channels}
 	results := []Kernel{}
 	machine := ThisMachine()
 	for _, s := range subjects {
-		r, err := s.Chain.NewRunner(in, threads)
+		r, err := s.Chain.NewRunnerOf(in, kernels.Pixel{Type: t}, threads)
 		if err != nil {
 			return nil, err
 		}
@@ -42,25 +49,59 @@ func Kernels(subjects []Subject, src [][]byte, channels, threads, runs int) ([]K
 		if err != nil {
 			return nil, err
 		}
-		runsMS := make([]float64, 0, runs)
+		runsMS, cpuMS := make([]float64, 0, runs), make([]float64, 0, runs)
 		for run := range runs + 1 {
-			began := time.Now()
+			used, began := processorMS(), time.Now()
 			if err := r.Run(dst, src); err != nil {
 				return nil, err
 			}
 			if run > 0 {
 				runsMS = append(runsMS, float64(time.Since(began).Nanoseconds())/1e6)
+				cpuMS = append(cpuMS, processorMS()-used)
 			}
 		}
 		median := Median(runsMS)
 		results = append(results, Kernel{
 			Op: s.Name, Width: in.Width, Height: in.Height, Threads: threads,
 			MedianMS: median, MPixelPerS: float64(in.Width) * float64(in.Height) / 1e3 / median, Path: kernels.Path(),
-			RunsMS: runsMS, Machine: &machine,
+			Type: t, RunsMS: runsMS, CPUMS: cpuMS, Machine: &machine,
 		})
 		free()
 	}
 	return results, nil
+}
+
+// processorMS returns the processor time of this process in milliseconds.
+func processorMS() float64 {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t) // this clock always exists
+	return float64(t.Nano()) / 1e6
+}
+
+// Deepened returns an 8-bit picture with samples of type t. They span the range of an integer, or 0 to 1.
+// Their lower bits are noise, as from a sensor: some operations are faster with only 256 levels.
+func Deepened(picture [][]byte, t dtype.Type) [][]byte {
+	if t == dtype.Uint8 {
+		return picture
+	}
+	gain, offset := 1.0, 0.0
+	if t.IsFloat() {
+		gain = 1.0 / 65535
+	} else {
+		offset, _ = t.Range()
+	}
+	size := len(picture[0]) * t.Bytes()
+	deep, all, words := make([][]byte, len(picture)), make([]byte, len(picture)*size), make([]byte, 2*len(picture[0]))
+	noise := uint32(1)
+	for y, row := range picture {
+		for i, v := range row {
+			noise = noise*1664525 + 1013904223
+			words[2*i], words[2*i+1] = byte(noise>>24), v
+		}
+		deep[y] = all[y*size:][:size:size]
+		dtype.Convert(deep[y], t, words, dtype.Uint16, gain, offset)
+	}
+	return deep
 }
 
 // Operations returns all operations, most of them with their default parameters.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // FiguresConfig configures MeasureFigures.
@@ -95,7 +96,7 @@ func (f *Figures) operations(ctx context.Context, c FiguresConfig, subjects []Su
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		k, err := Kernels([]Subject{s}, picture, 3, 1, 3)
+		k, err := Kernels([]Subject{s}, picture, dtype.Uint8, 3, 1, 3)
 		if err != nil {
 			return nil, err
 		}

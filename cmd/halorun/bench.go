@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
@@ -12,6 +13,7 @@ import (
 	measure "halorun/bench"
 	"halorun/cmd/halorun/cmdline"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 )
 
@@ -40,9 +42,10 @@ func benchKernelsCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "op", Usage: "time `OP`, or a chain such as 'blur edges'; can be repeated (default: all operations)"},
 			&cli.StringFlag{Name: "size", Value: "4096x4096", Usage: "`WIDTHxHEIGHT` of the picture"},
 			&cli.BoolFlag{Name: "gray", Usage: "use a grey picture instead of an RGB one"},
+			cmdline.OneOf(&cli.StringFlag{Name: "type", Value: "u8", Usage: "`TYPE` of the samples: u8, u16, i16 or f32"}, "u8", "u16", "i16", "f32"),
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads"}, "the number of threads", 1, 1024),
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 7, Usage: "take the median of `N` runs, after a warm-up run"}, "the number of runs", 1, 10000),
-			&cli.StringFlag{Name: "save", Usage: "write the picture to `FILE` (PPM), to measure other programs with it"},
+			&cli.StringFlag{Name: "save", Usage: "write the picture to `FILE` (PPM; for other types than u8 the bare RGB samples), to measure other programs with it"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		},
 		Description:  "Operations run tile by tile, as in a rank. The environment variable " + simd.Variable + " forces an instruction set: go, neon, avx2 or avx512.",
@@ -50,6 +53,9 @@ func benchKernelsCommand() *cli.Command {
 		Action:       benchKernels,
 	}
 }
+
+// benchTypes are the values of --type.
+var benchTypes = map[string]dtype.Type{"u8": dtype.Uint8, "u16": dtype.Uint16, "i16": dtype.Int16, "f32": dtype.Float32}
 
 func benchKernels(c *cli.Context) error {
 	if c.Args().Present() {
@@ -62,6 +68,10 @@ func benchKernels(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	kind, ok := benchTypes[c.String("type")]
+	if !ok {
+		return usage("--type %q: use u8, u16, i16 or f32", c.String("type"))
+	}
 	threads, repeat := c.Int("threads"), c.Int("repeat")
 	subjects, err := subjectsOf(c.StringSlice("op"))
 	if err != nil {
@@ -72,7 +82,7 @@ func benchKernels(c *cli.Context) error {
 		return err
 	}
 	if file := c.String("save"); c.IsSet("save") {
-		if err := savePPM(file, picture); err != nil {
+		if err := savePicture(file, picture, kind); err != nil {
 			return fmt.Errorf("--save: %w", err)
 		}
 	}
@@ -80,7 +90,19 @@ func benchKernels(c *cli.Context) error {
 	if c.Bool("gray") {
 		picture, channels, colours = measure.Gray(picture), 1, "grey"
 	}
-	results, err := measure.Kernels(subjects, picture, channels, threads, repeat)
+	if kind != dtype.Uint8 {
+		colours += " of " + kind.String()
+	}
+	if !c.IsSet("op") {
+		subjects = slices.DeleteFunc(subjects, func(s measure.Subject) bool {
+			_, err := s.Chain.StagesOf(kernels.Shape{Width: width, Height: height, Channels: channels * kind.Bytes()}, kernels.Pixel{Type: kind})
+			if err != nil {
+				newCommandLog(false, false).Warn("left out: " + err.Error())
+			}
+			return err != nil
+		})
+	}
+	results, err := measure.Kernels(subjects, measure.Deepened(picture, kind), kind, channels, threads, repeat)
 	if err != nil {
 		return usage("%v", err)
 	}
@@ -121,10 +143,18 @@ func subjectsOf(ops []string) (subjects []measure.Subject, err error) {
 	return subjects, nil
 }
 
-func savePPM(name string, picture [][]byte) error {
+func savePicture(name string, picture [][]byte, t dtype.Type) error {
 	f, err := os.Create(name)
 	if err != nil {
 		return err
 	}
-	return errors.Join(measure.WritePPM(f, picture), f.Close())
+	if t == dtype.Uint8 {
+		return errors.Join(measure.WritePPM(f, picture), f.Close())
+	}
+	for _, row := range measure.Deepened(picture, t) {
+		if _, err = f.Write(row); err != nil {
+			break
+		}
+	}
+	return errors.Join(err, f.Close())
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/kernels/dtype"
 )
 
 // registry holds the definitions by name and alias. It does not change after the package is
@@ -52,24 +54,52 @@ type Call struct {
 // Chain is a list of operations. Each one is applied to the result of the one before it.
 type Chain []Call
 
-// String returns the call in normalised form, with every parameter.
-func (c Call) String() string {
+// String returns the call in normalised form, with every parameter. Omitted levels get their defaults for
+// 8 bits.
+func (c Call) String() string { return c.text(false) }
+
+// Open is like String, but omitted levels stay omitted. So it has the call's meaning for every type.
+func (c Call) Open() string { return c.text(true) }
+
+func (c Call) text(open bool) string {
 	var b strings.Builder
 	b.WriteString(c.Def.Name)
-	for i, p := range c.Def.Params {
-		b.WriteByte(":,"[min(i, 1)])
-		fmt.Fprintf(&b, "%s=%s", p.Name, p.format(c.Args[p.Name]))
+	separator := ":"
+	for _, p := range c.Def.Params {
+		if v := c.Args[p.Name]; !open || !v.omitted || p.level == noLevel || v.number == 0 {
+			fmt.Fprintf(&b, "%s%s=%s", separator, p.Name, p.format(v))
+			separator = ","
+		}
 	}
 	return b.String()
 }
 
-// Strings returns the normalised form of each operation. Parse accepts it.
-func (c Chain) Strings() []string {
+// Strings returns the String of each operation. Parse accepts it.
+func (c Chain) Strings() []string { return c.texts(false) }
+
+// Open returns Call.Open of each operation. It is the form in which to pass a chain on.
+func (c Chain) Open() []string { return c.texts(true) }
+
+// StringsFor returns Strings if all samples from the input on have 8 bits, and otherwise Open.
+func (c Chain) StringsFor(in dtype.Type) []string {
+	return c.texts(in != dtype.Uint8 || slices.ContainsFunc(c, func(call Call) bool { return call.Def.KeepsDepth }))
+}
+
+func (c Chain) texts(open bool) []string {
 	ops := make([]string, len(c))
 	for i, call := range c {
-		ops[i] = call.String()
+		ops[i] = call.text(open)
 	}
 	return ops
+}
+
+// KeepsDepth reports whether any argument of Parse names an operation with Definition.KeepsDepth.
+func KeepsDepth(args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		name, _, _ := strings.Cut(arg, ":")
+		def := registry[strings.ToLower(strings.TrimSpace(name))]
+		return def != nil && def.KeepsDepth
+	})
 }
 
 const (

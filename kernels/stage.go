@@ -50,7 +50,7 @@ func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 	stages := stageList{{In: in, Out: in, InPixel: p, OutPixel: p}}
 	for _, call := range c {
 		if err := stages.addCall(call); err != nil {
-			return nil, fmt.Errorf("%s: %w", Short(call.String()), err)
+			return nil, fmt.Errorf("%s: %w", Short(call.text(stages.pixel().Type != dtype.Uint8)), err)
 		}
 	}
 	return stages, nil

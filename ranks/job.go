@@ -146,7 +146,7 @@ func (f File) write(ctx context.Context) (storage.Writer, error) {
 type Picture struct {
 	Input   raster.Info
 	Output  raster.Output
-	Ops     []string       // normalised
+	Ops     []string       // normalised, by kernels.Chain.StringsFor
 	Reduced bool           // a smaller copy of INPUT is decoded
 	Canvas  kernels.Canvas // to which Ops are adapted
 	stages  []kernels.Stage
@@ -290,6 +290,6 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	p.Input.Notices = append(slices.Clip(p.Input.Notices), p.Carry(info)...)
 	p.noteColours(adapted)
-	p.Ops, p.revisions = chain.Strings(), RevisionsOf(info.Format, j.Read, chain, j.Format)
+	p.Ops, p.revisions = chain.StringsFor(info.Type), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()
 }

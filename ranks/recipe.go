@@ -181,6 +181,7 @@ func (r Recipe) Reading() raster.Options {
 	if r.flattensLast() {
 		o = o.WithAlpha()
 	}
+	o.Keeps = o.Keeps || o.Nodata != "" || kernels.KeepsDepth(r.Ops)
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error
@@ -193,6 +194,19 @@ func (r Recipe) Reading() raster.Options {
 		o.Shrink = func(width, height int) int { return first.Shrink(kernels.Shape{Width: width, Height: height}) }
 	}
 	return o
+}
+
+// Shown returns the operations as users see them before the picture is known. Omitted levels have their
+// defaults for 8 bits, unless the job asks for other samples.
+func (r Recipe) Shown() []string {
+	chain, err := kernels.Parse(r.Ops)
+	if err != nil {
+		return r.Ops
+	}
+	if o := r.Reading(); o.Keeps || o.Depth != "" && o.Depth != raster.Depth8 {
+		return chain.Open()
+	}
+	return chain.Strings()
 }
 
 // output returns how results are written, without their shape.

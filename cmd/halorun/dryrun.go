@@ -7,7 +7,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"halorun/internal/readable"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/launcher/job"
 	"halorun/ranks"
 )
@@ -40,12 +42,20 @@ func (o *runOptions) printPlan(ctx context.Context) error {
 	return d.print(o.answer, func(rank int) string { return hosts[placement[rank]].Name })
 }
 
+// samplesText describes samples other than the usual ones, after a comma.
+func samplesText(p job.PictureReport) string {
+	if p.Type == dtype.Uint8 && p.Channels <= 4 {
+		return ""
+	}
+	return fmt.Sprintf(", %s of %v", readable.Count(p.Channels, "band"), p.Type)
+}
+
 func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	if err := printHosts(to, d.Hosts); err != nil {
 		return err
 	}
-	fmt.Fprintf(to, "\n%s, %d × %d, to %s, %d × %d\n", d.Input.Path, d.Input.Width, d.Input.Height,
-		d.Output.Path, d.Output.Width, d.Output.Height)
+	fmt.Fprintf(to, "\n%s, %d × %d%s, to %s, %d × %d%s\n", d.Input.Path, d.Input.Width, d.Input.Height, samplesText(d.Input),
+		d.Output.Path, d.Output.Width, d.Output.Height, samplesText(d.Output))
 	if d.alone {
 		fmt.Fprintln(to, "a small picture: halorun computes it itself and starts no ranks")
 	}

@@ -80,7 +80,7 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 			args = append(args, "--"+name+"="+value)
 		}
 	}
-	return append(append(args, "--", j.Input, j.Output), j.Ops...)
+	return append(append(args, "--", j.Input, j.Output), j.OpenOps()...)
 }
 
 // placementFlags lists the flags that together say where ranks run. A new list of hosts replaces

@@ -192,6 +192,9 @@ func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 	if r.State == folder.Failed {
 		return true
 	}
+	if r.Chain != "" && r.Chain != folder.ChainSum(f.recipe.Ops) {
+		return false
+	}
 	format := f.recipe.Format
 	if format == "" {
 		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written

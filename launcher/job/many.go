@@ -124,11 +124,11 @@ func (r *run) newMany() (*manyRun, error) {
 			return nil, &OptionError{Err: err}
 		}
 	}
-	r.report.Ops = f.chain.Strings()
 	if f.recipe, err = r.withFormat(); err != nil {
 		return nil, err
 	}
-	f.recipe.Ops = r.report.Ops
+	f.recipe.Ops = f.chain.Open()
+	r.report.Ops = f.recipe.Shown()
 	if f.names, err = r.Many.pattern(f.recipe.Format); err != nil {
 		return nil, err
 	}
@@ -174,6 +174,9 @@ func (f *manyRun) openManyRecord() error {
 	}
 	if err := f.initRecord(k); err != nil {
 		return err
+	}
+	if f.index == nil {
+		k.job.SetOpen(f.recipe.Ops)
 	}
 	copy(f.id[:], k.job.Ledger)
 	if err := k.lock(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/machine"
 	"halorun/internal/version"
+	"halorun/kernels/dtype"
 	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
@@ -59,6 +60,9 @@ type PictureReport struct {
 	Depth    int    `json:"depth"` // bits per sample
 	Format   string `json:"format"`
 	Codec    string `json:"codec"`
+
+	Type   dtype.Type   `json:"type"` // of the samples that operations get, or that are written
+	Nodata dtype.Nodata `json:"nodata,omitempty"`
 }
 
 type RankReport struct {
@@ -108,8 +112,8 @@ func (r *Report) describe(p *ranks.Picture) {
 	in, out := p.Input, p.Output
 	r.Ops = p.Ops
 	r.figures.serial, r.figures.whole = !p.Direct, out.Beside() > 0
-	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec}
-	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8, out.Format, out.Codec()}
+	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata}
+	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata}
 }
 
 // Serial reports whether one thread must decode all of INPUT.

@@ -172,7 +172,7 @@ func (k *jobRecord) warnf(format string, args ...any) {
 // earlierJob returns the job to continue, or nil if there is none.
 func (k *jobRecord) earlierJob() (*jobs.Job, error) {
 	same := func(j *jobs.Job) bool {
-		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index && slices.Equal(normalised(j.Ops), k.job.Ops)
+		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index && slices.Equal(normalised(j.Ops), normalised(k.job.Ops))
 	}
 	root := k.Checkpoint.Root
 	if id := k.Checkpoint.ID; id != "" {
@@ -206,13 +206,13 @@ func (k *jobRecord) earlierJob() (*jobs.Job, error) {
 }
 
 // normalised returns operations as this version writes them, including parameters that an earlier
-// version did not have.
+// version did not have. Omitted levels stay omitted.
 func normalised(ops []string) []string {
 	chain, err := kernels.Parse(ops)
 	if err != nil {
 		return ops
 	}
-	return chain.Strings()
+	return chain.Open()
 }
 
 // restart removes a job's stored results, so that it starts from the beginning with the same ID.

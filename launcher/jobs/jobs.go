@@ -9,6 +9,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,6 +55,28 @@ type Job struct {
 	Hosts []string `json:"hosts,omitempty"`
 	// Index says that Output is an index of the pictures.
 	Index bool `json:"index,omitempty"`
+	// Open has those of Ops, by index, that show defaults for 8 bits which the user has omitted. A folder may
+	// hold deeper pictures, too.
+	Open map[int]string `json:"open_ops,omitempty"`
+}
+
+// SetOpen stores the operations in the form of kernels.Chain.Open.
+func (j *Job) SetOpen(ops []string) {
+	j.Open = make(map[int]string)
+	for i, op := range ops {
+		if op != j.Ops[i] {
+			j.Open[i] = op
+		}
+	}
+}
+
+// OpenOps returns the operations with which the job continues.
+func (j *Job) OpenOps() []string {
+	ops := slices.Clone(j.Ops)
+	for i := range ops {
+		ops[i] = cmp.Or(j.Open[i], ops[i])
+	}
+	return ops
 }
 
 // Root returns the default folder of this user's jobs on this host.

@@ -81,11 +81,13 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
 	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
-	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.Channels)
+	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.PixelBytes())
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
 		e.least = size
 	}
-	e.etag, err = o.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
+	same := *o
+	same.Ops = chain.StringsFor(p.Input.Type)
+	e.etag, err = same.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
 	return e, err
 }
 
@@ -106,7 +108,7 @@ func (o *order) chain() (kernels.Chain, error) {
 // light returns the operations that can be inspected without decoding a picture. The others need
 // little work and never enlarge the result.
 func light(chain kernels.Chain) []string {
-	return slices.DeleteFunc(slices.Clone(chain), func(c kernels.Call) bool { return c.Def.Content || c.Def.Decodes }).Strings()
+	return slices.DeleteFunc(slices.Clone(chain), func(c kernels.Call) bool { return c.Def.Content || c.Def.Decodes }).Open()
 }
 
 // etag identifies the bytes of the result. They depend on nothing else.

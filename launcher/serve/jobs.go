@@ -95,7 +95,11 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 		return exceeded(http.StatusRequestEntityTooLarge, "parameters", 0, "the parameters are longer than %d bytes", store.MaxOrder)
 	}
 	digest := sha256.New()
-	digest.Write(j.Order)
+	shown, err := json.Marshal(o.shown())
+	if err != nil {
+		return err
+	}
+	digest.Write(shown)
 	total := int64(0)
 	for i, in := range pictures {
 		fmt.Fprintf(digest, "%x %q\n", in.sum, in.name)

@@ -12,7 +12,7 @@ import (
 	"halorun/ranks/raster"
 )
 
-// order is the recipe of a request, with normalised operations. It is stored with a job. Without a
+// order is the recipe of a request, with operations as kernels.Chain.Open gives them. It is stored with a job. Without a
 // Format, results have that of their input.
 type order struct{ ranks.Recipe }
 
@@ -46,8 +46,14 @@ func (o *order) parseOps(ops []string, limits Limits) error {
 	if err != nil {
 		return err
 	}
-	o.Ops = chain.Strings()
+	o.Ops = chain.Open()
 	return nil
+}
+
+// shown returns the order with the operations as clients see them.
+func (o order) shown() order {
+	o.Ops = o.Shown()
+	return o
 }
 
 func repeatedParameter(name string, values []string) error {
@@ -86,7 +92,7 @@ func (o *order) query() string {
 			all = append(all, name+"="+strings.NewReplacer("%3A", ":", "%3D", "=", "%2C", ",").Replace(url.QueryEscape(value)))
 		}
 	}
-	for _, op := range o.Ops {
+	for _, op := range o.Shown() {
 		add("op", op)
 	}
 	texts := o.Settings()

@@ -62,7 +62,7 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 		if err != nil {
 			return unreadable(err)
 		}
-		u.estimate, err = u.order.inspectOps(ctx, u.path, u.name, nil, func(kernels.Chain) []string { return chain.Strings() })
+		u.estimate, err = u.order.inspectOps(ctx, u.path, u.name, nil, func(kernels.Chain) []string { return chain.Open() })
 		if err != nil {
 			return err
 		}

@@ -3,8 +3,12 @@ package folder
 import (
 	"cmp"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/zeebo/xxh3"
 
 	"halorun/internal/machine"
 	"halorun/internal/scratch"
@@ -182,11 +186,19 @@ type Record struct {
 
 	Revisions ranks.Revisions `json:"revisions,omitempty"` // of the code that made the output
 	Build     string          `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
+	// Chain is the ChainSum of the operations if the picture is deeper than 8 bits. The identity of a job may
+	// not tell an omitted level from its default for 8 bits.
+	Chain string `json:"chain,omitempty"`
 
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output
 
 	unproven bool // the output may have been lost when the machine went down
+}
+
+// ChainSum returns a checksum of operations.
+func ChainSum(ops []string) string {
+	return strconv.FormatUint(xxh3.HashString(strings.Join(ops, "\x00")), 16)
 }
 
 // ends reports whether the record is of a picture that is done or has failed.

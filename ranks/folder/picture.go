@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
@@ -28,7 +29,8 @@ type work struct {
 	file    storage.File
 	reader  *raster.Reader
 	picture *ranks.Picture
-	size    int64 // of the input when it was opened
+	chain   string // as in Record
+	size    int64  // of the input when it was opened
 	modTime int64
 	sample  []byte
 	damage  raster.Damage // of the input, as far as it was read
@@ -82,7 +84,7 @@ func (w *work) record(state string) *Record {
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
 		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage))
-		r.Revisions, r.Build = w.picture.Revisions(), Build()
+		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
 	}
 	return r
 }
@@ -129,6 +131,9 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
 	w.picture.Input.Notices = append(w.picture.Input.Notices, notices...)
+	if w.picture.Input.Type != dtype.Uint8 {
+		w.chain = ChainSum(recipe.Ops)
+	}
 	if w.remote {
 		w.need += w.size
 	}
@@ -185,6 +190,7 @@ type description struct {
 type shape struct {
 	width, height, channels, depth int
 	full                           [2]int
+	pixel                          kernels.Pixel
 	codec                          string
 	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
@@ -209,6 +215,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
+		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 	}
 	p.mu.Lock()
 	one := p.known[key]

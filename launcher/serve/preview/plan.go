@@ -36,7 +36,7 @@ type namedPlan struct {
 const keptPlans = 4
 
 func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
-	ops := strings.Join(chain.Strings(), " ") + canvas.Key()
+	ops := strings.Join(chain.Open(), " ") + canvas.Key()
 	p.plans.mu.Lock()
 	for _, known := range p.plans.latest {
 		if known.ops == ops {

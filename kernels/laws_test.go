@@ -11,9 +11,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// computed returns all operations that can be built for any picture.
+// computed returns all operations that can be built for any picture, and give 8 bits for 8 bits.
 func computed() []Definition {
-	return slices.DeleteFunc(Definitions(), func(d Definition) bool { return d.Content })
+	return slices.DeleteFunc(Definitions(), func(d Definition) bool { return d.Content || d.KeepsDepth })
 }
 
 // drawOp draws random parameters for an operation on a picture of shape s.

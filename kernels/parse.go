@@ -206,18 +206,21 @@ func parseCall(arg string, files bool) (Call, error) {
 	return c, nil
 }
 
-// splitParams splits s at commas, except at commas within a KindText.
+// splitParams splits s at commas, except at commas within a KindText. A text ends before the next key=value
+// outside its parentheses.
 func splitParams(d *Definition, s string) (parts []string) {
 	inText, from, to := false, 0, -1 // the last part is s[from:to]
+	open, isFile := 0, false         // parentheses in the name of a file need not match
 	for part := range strings.SplitSeq(s, ",") {
 		start := to + 1
 		to = start + len(part)
-		key, _, ok := strings.Cut(part, "=")
-		if !ok && inText {
-			parts[len(parts)-1] = s[from:to]
+		key, text, ok := strings.Cut(part, "=")
+		opened := strings.Count(part, "(") - strings.Count(part, ")")
+		if inText && (!ok || open > 0 && !isFile) {
+			parts[len(parts)-1], open = s[from:to], open+opened
 			continue
 		}
-		from = start
+		from, open, isFile = start, opened, strings.HasPrefix(strings.TrimSpace(text), "@")
 		parts = append(parts, part)
 		key = strings.ToLower(strings.TrimSpace(key))
 		inText = slices.ContainsFunc(d.Params, func(p Param) bool { return p.Name == key && p.Kind == KindText })

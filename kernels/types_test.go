@@ -142,8 +142,8 @@ func largestFinite(planes Planes) (most float64) {
 // For every type of samples and number of bands, the fast path equals the reference, and does not depend
 // on where tiles begin.
 func TestTypesEqualReference(t *testing.T) {
-	for _, d := range computed() {
-		if !d.anyType {
+	for _, d := range Definitions() {
+		if !d.anyType || d.Content {
 			continue
 		}
 		t.Run(d.Name, func(t *testing.T) {

@@ -45,6 +45,9 @@ var families = map[string]map[string]func(){
 	"kernels/orient": {
 		"transpose": transposing,
 	},
+	"kernels/formula": {
+		"operators": formula,
+	},
 	"kernels/features": {
 		"vector": featureVectors,
 	},

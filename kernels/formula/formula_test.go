@@ -1,0 +1,97 @@
+package formula
+
+import (
+	"errors"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/simd"
+)
+
+var values = map[string]float64{
+	"(b3-b1)/(b3+b1)": 0.6, " B1 − 2 * -b2 ": 8, "8-4-2": 2, "8/4/2": 1, "1+2<2*2": 1, "--b1": 2, "b01*.5e1": 10,
+	"(b1<2)+(b1<=2)*2+(b1>2)*4+(b1>=2)*8+(b1==2)*16+(b1!=2)*32": 26,
+	"min(b3,b2,b1)": 2, "max(b1,b2)": 3, "abs(-b2)": 3, "sqrt(b3*2)": 4, "pow(b1,b2)": 8, "log(exp(b1))": 2,
+	"where(b1>=3,1,b2==3)": 1, "where(nan,1,2)": 1, "where(-0,1,2)": 2, "1/0": math.Inf(1), "16777216+1-16777216": 0,
+	"0/0": math.NaN(), "min(b1,nan)": math.NaN(), "sqrt(-1)": math.NaN(), "nan!=nan": 1,
+}
+
+func TestValues(t *testing.T) {
+	for text, want := range values {
+		f, err := Parse(text, 3)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		var got [1]float64
+		if f.Pixel(got[:], []float64{2, 3, 8}, ""); got[0] != float64(float32(want)) && (got[0] == got[0] || want == want) {
+			t.Errorf("%s = %v, want %v", text, got[0], want)
+		}
+	}
+}
+
+var mistakes = map[string]int{
+	"": 1, "b1+": 4, "(b1": 4, "b1)": 3, "b1 b2": 4, "b0": 1, "1+b4": 3, "b1^2": 3, "sin(b1)": 1, "min(b1)": 7, "abs(b1,b2)": 7,
+	"abs b1": 5, "1<2<3": 4, "b1;": 4, "1e39": 1, "2−é": 3, "b1,b2": 3, "\xff": 1, ".": 1,
+	strings.Repeat("(", 200):             MaxNesting + 2,
+	strings.Repeat("-", 200):             MaxNesting + 2,
+	strings.Repeat("1;", MaxBands) + "1": 2*MaxBands + 1,
+	strings.Repeat("1+", MaxLength):      MaxLength + 1,
+}
+
+func TestErrorsPointAtThePlace(t *testing.T) {
+	for text, at := range mistakes {
+		_, err := Parse(text, 3)
+		if e, ok := errors.AsType[*Error](err); !ok || e.At != at {
+			t.Errorf("%.30q: %v, want an error at %d", text, err, at)
+		}
+	}
+}
+
+// A text is refused with one line, or its normal form is stable and every path computes what Pixel does.
+func FuzzParse(f *testing.F) {
+	for text := range values {
+		f.Add(text + ";b2")
+	}
+	for text := range mistakes {
+		f.Add(text[:min(len(text), 200)])
+	}
+	const width, bands = 37, 3
+	src := make([]byte, 4*width*bands)
+	rng := rand.New(rand.NewPCG(1, 2))
+	for i := range width * bands {
+		dtype.Float32.Set(src, i, []float64{0, 2, 3, -1, math.NaN(), math.Inf(1), rng.NormFloat64()}[rng.IntN(7)])
+	}
+	best := path
+	f.Fuzz(func(t *testing.T, text string) {
+		formula, err := Parse(text, bands)
+		if err != nil {
+			if strings.ContainsAny(err.Error(), "\r\n") {
+				t.Fatalf("%q has several lines", err)
+			}
+			return
+		}
+		if again, err := Parse(formula.String(), bands); err != nil || again.String() != formula.String() {
+			t.Fatalf("normal form %q: %v", formula, err)
+		}
+		defer func() { path = best }()
+		n := formula.Outputs()
+		got, want, pixel := make([]float32, width*n), make([]byte, 4), make([]float64, n)
+		for _, nodata := range []dtype.Nodata{"", "-1"} {
+			for _, path = range []simd.Path{simd.Go, min(best, simd.AVX2), best} {
+				formula.NewMachine(dtype.Float32, bands, nodata).Row(got, src)
+				for i, v := range got {
+					at := dtype.View[float32](src)[i/n*bands:]
+					if i%n == 0 {
+						formula.Pixel(pixel, []float64{float64(at[0]), float64(at[1]), float64(at[2])}, nodata)
+					}
+					if dtype.Float32.Set(want, 0, pixel[i%n]); math.Float32bits(v) != dtype.View[uint32](want)[0] {
+						t.Fatalf("%v with nodata %q on %v: %v, want %v", at[:bands], nodata, path, v, pixel[i%n])
+					}
+				}
+			}
+		}
+	})
+}

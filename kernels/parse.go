@@ -372,7 +372,10 @@ func (p Param) MarshalJSON() ([]byte, error) {
 	case KindChoice, KindText:
 		return json.Marshal(common{p.Name, p.Kind, p.Text, p.Choices, file, p.Label, p.Doc})
 	}
-	return json.Marshal(plain(p))
+	return json.Marshal(struct {
+		plain
+		Level bool `json:"level,omitempty"` // in units of the samples, or a percentage
+	}{plain(p), p.level != noLevel})
 }
 
 // MarshalText implements encoding.TextMarshaler.

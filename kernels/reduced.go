@@ -10,9 +10,12 @@ import (
 	"math"
 )
 
-// Reduced returns the chain for a copy of the picture whose sides are by times smaller: what it makes
-// of the copy looks like a copy of the result. in is the picture's shape without alpha.
-func (c Chain) Reduced(by int, in Shape) (Chain, error) {
+// Reduced is ReducedOf for 8-bit samples. in is the picture's shape without alpha.
+func (c Chain) Reduced(by int, in Shape) (Chain, error) { return c.ReducedOf(by, in, Pixel{}) }
+
+// ReducedOf returns the chain for a copy of the picture whose sides are by times smaller: what it makes
+// of the copy looks like a copy of the result.
+func (c Chain) ReducedOf(by int, in Shape, pixel Pixel) (Chain, error) {
 	small := Shape{max(1, in.Width/by), max(1, in.Height/by), in.Channels}
 	var reduced Chain
 	for _, call := range c {
@@ -22,28 +25,28 @@ func (c Chain) Reduced(by int, in Shape) (Chain, error) {
 				next.Args[p.Name] = value{number: p.reduced(call.Args[p.Name].number, by)}
 			}
 		}
-		out, err := outOf(call, in)
+		out, after, err := outOf(call, in, pixel)
 		if err != nil {
 			return nil, err
 		}
 		if reduce := call.Def.reduce; reduce == nil || reduce(next.Args, reduction{by, call.Args, in, small}) {
-			if small, err = outOf(next, small); err != nil {
+			if small, _, err = outOf(next, small, pixel); err != nil {
 				return nil, fmt.Errorf("on a picture %d times smaller: %w", by, err)
 			}
 			reduced = append(reduced, next)
 		}
-		in = out
+		in, pixel = out, after
 	}
 	return reduced, nil
 }
 
-// outOf returns the shape of an operation's result.
-func outOf(c Call, in Shape) (Shape, error) {
-	stages, err := Chain{c}.Stages(in)
+// outOf describes an operation's result.
+func outOf(c Call, in Shape, p Pixel) (Shape, Pixel, error) {
+	stages, err := Chain{c}.StagesOf(in, p)
 	if err != nil {
-		return in, err
+		return in, p, err
 	}
-	return stages[len(stages)-1].Out, nil
+	return stageList(stages).out(), stageList(stages).pixel(), nil
 }
 
 // reduction describes the copy for which an operation changes its arguments.

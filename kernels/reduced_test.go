@@ -23,7 +23,7 @@ func TestReducedSize(t *testing.T) {
 				if err != nil {
 					r.Fatal(err)
 				}
-				want, err := outOf(chain[0], in)
+				want, _, err := outOf(chain[0], in, Pixel{})
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -33,7 +33,7 @@ func TestReducedSize(t *testing.T) {
 				}
 				got := Shape{in.Width / by, in.Height / by, in.Channels}
 				for _, call := range small {
-					if got, err = outOf(call, got); err != nil {
+					if got, _, err = outOf(call, got, Pixel{}); err != nil {
 						r.Fatal(err)
 					}
 				}

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,28 +87,34 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
 		read.Alpha = ""
 	}
+	if u.order.Reading().Keeps { // the copy has no operations that would ask for it
+		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
+	}
 	key := ranks.Recipe{Read: read}.Key(nil)
 	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)
 	late.retry = time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, previewWait, late)
 	defer cancel()
-	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) ([]string, error) {
-		const channels = 4
-		if err := s.room(int64(u.input.Width) * int64(u.input.Height) * channels); err != nil {
-			return nil, err
-		}
+	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) (c preview.Copy, err error) {
 		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)
 		defer cancel()
-		copied := order{ranks.Recipe{Read: read, Format: "pam"}}
+		copied := order{ranks.Recipe{Read: read, Format: "raw"}}
 		e, err := copied.inspect(ctx, u.path, u.name, nil)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			err = s.room(e.samples * 4 / 3) // with the smaller layers
 		}
+		if err != nil {
+			return c, err
+		}
+		out := e.picture.Output
+		c.Shape = kernels.Shape{Width: out.Width, Height: out.Height, Channels: out.PixelBytes()}
+		c.Pixel = kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: e.picture.Input.Nodata}
 		notices, err := s.do(ctx, Picture{
 			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})
 		// Those that the header gives are about the copy, not the result.
-		return slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices, n) }), err
+		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices, n) })
+		return c, err
 	})
 	return p, release, unreadable(err)
 }
@@ -189,6 +196,10 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	h.Set("Halorun-Preview", "approximate")
 	if part.Exact && !u.picture.Reduced {
 		h.Set("Halorun-Preview", "exact")
+	}
+	h.Set("Halorun-Samples", u.picture.Input.Type.String())
+	if part.Stretch != nil {
+		h.Set("Halorun-Stretch", fmt.Sprintf("%.7g,%.7g", part.Stretch.Black, part.Stretch.White))
 	}
 	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
 	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected, 10))

@@ -1,14 +1,17 @@
 package serve
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
+	"slices"
 
 	"github.com/tus/tusd/v2/pkg/filestore"
 
 	"halorun/internal/colour"
+	"halorun/kernels/dtype"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
@@ -23,8 +26,8 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v := r.URL.Query()
-	maps.DeleteFunc(v, func(name string, _ []string) bool { return name != "page" && name != "bands" && name != "scale" })
+	v, reading := r.URL.Query(), []string{"page", "bands", "scale", "depth", "nodata"}
+	maps.DeleteFunc(v, func(name string, _ []string) bool { return !slices.Contains(reading, name) })
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {
 		return err
@@ -41,7 +44,7 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}
 	p := j.Pictures[i]
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{})
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{Page: 1, Depth: raster.DepthKeep})
 }
 
 // thumbnail answers with a small copy of the picture at path. read chooses its page and samples.
@@ -54,6 +57,9 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	defer release()
 	read.MaxPixels, read.Strip, read.Background = s.Limits.Pixels, true, &colour.RGB{255, 255, 255}
 	read.Level = raster.AutoLevel
+	if read, err = forScreen(r.Context(), path, name, read); err != nil {
+		return err
+	}
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
 	if _, err := s.compute(r.Context(), Picture{
@@ -67,4 +73,24 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	}
 	defer f.Close()
 	return s.send(w, r, f, name, "jpeg")
+}
+
+// forScreen returns options that make grey or RGB of 8 bits of what read delivers, as previews do.
+func forScreen(ctx context.Context, path, name string, read raster.Options) (raster.Options, error) {
+	e, err := (&order{ranks.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
+	if err != nil {
+		return read, err
+	}
+	in := e.picture.Input
+	if in.Type != dtype.Uint8 && read.Scale == nil {
+		read.Scale = &raster.Scale{Auto: true}
+	}
+	if in.Channels == 2 || in.Channels > 3 {
+		if len(read.Bands) == 0 {
+			read.Bands = []int{1, 2, 3}
+		}
+		read.Bands = read.Bands[:min(in.Channels, 4)-1]
+	}
+	read.Depth = raster.Depth8
+	return read, nil
 }

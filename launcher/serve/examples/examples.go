@@ -9,6 +9,7 @@ import (
 	"image/png"
 
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // coffee is testdata/coffee.png at a width of 240 pixels, a PNG.
@@ -23,6 +24,7 @@ var calls = map[string]string{
 	"bilateral":    "bilateral:d=25",
 	"blackhat":     "blackhat:size=25",
 	"border":       "border:all=40,value=4682b4",
+	"calc":         "calc:expr=b3;b2;b1",
 	"close":        "close:size=17",
 	"crop":         "crop:x=120,y=20,width=240,height=200",
 	"dilate":       "dilate:size=11",
@@ -128,6 +130,13 @@ func (p picture) through(ctx context.Context, stages []kernels.Stage) (picture, 
 		}
 		return nil
 	}, 1)
+	if t := stages[len(stages)-1].OutPixel.Type; t != dtype.Uint8 {
+		out.Channels /= t.Bytes()
+		for y, row := range rows {
+			rows[y] = make([]byte, out.RowBytes())
+			dtype.Convert(rows[y], dtype.Uint8, row, t, 1, 0)
+		}
+	}
 	return picture{out, rows}, err
 }
 

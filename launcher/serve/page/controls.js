@@ -1,6 +1,6 @@
 // Controls for the parameters of an operation.
 import { element, newId } from "./dom.js";
-import { argument } from "./operations.js";
+import { argument, samples } from "./operations.js";
 
 // control returns the control for a parameter of a step. changed gets the new value as text, and
 // the name of the file that contained it, if there is one.
@@ -8,7 +8,7 @@ export function control(step, p, changed) {
   const value = argument(step, p);
   const id = newId("control");
   if (p.file === "a PNG or JPEG") return element("div", { class: "control", title: p.doc }, ...file(p, id, step.files?.[p.name], changed));
-  const make = { int: number, float: number, bool: checkbox, choice }[p.kind] ?? text;
+  const make = p.level ? level : { int: number, float: number, bool: checkbox, choice }[p.kind] ?? text;
   return element("div", { class: `control ${p.kind}`, title: p.doc }, ...make(p, id, value, changed));
 }
 
@@ -29,6 +29,34 @@ function number(p, id, value, changed) {
     oninput: () => {
       if (!field.validity.valid || field.value === "") return;
       slider.value = field.value;
+      changed(field.value);
+    },
+  });
+  return [label(p, id), slider, field];
+}
+
+/**
+ * level returns a slider with the scale of 8 bits, and a field for units of the samples or a percentage.
+ * @param {{label: string, usual: {min: number, max: number}, step: number}} p
+ * @param {string} id
+ * @param {string} value
+ * @param {(value: string) => void} changed
+ */
+function level(p, id, value, changed) {
+  const white = 255;
+  const position = (/** @type {string} */ text) => (text.endsWith("%") ? parseFloat(text) * white / 100 : text);
+  const slider = element("input", {
+    id, type: "range", min: p.usual.min, max: p.usual.max, step: p.step, value: position(value),
+    oninput: () => {
+      field.value = samples.deep ? `${(100 * slider.value / white).toFixed(1)}%` : slider.value;
+      changed(field.value);
+    },
+  });
+  const field = element("input", {
+    type: "text", class: "level", inputmode: "decimal", pattern: "-?[0-9]*\\.?[0-9]+%?", value, "aria-label": `${p.label}, exactly`,
+    oninput: () => {
+      if (!field.validity.valid || field.value === "") return;
+      slider.value = position(field.value);
       changed(field.value);
     },
   });

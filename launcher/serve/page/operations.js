@@ -17,8 +17,8 @@ export const operation = (name) => operations.find((d) => d.name === name);
 export function newStep(name) {
   const text = operation(name).example ?? name;
   const args = {};
-  for (const part of text.slice(text.indexOf(":") + 1).split(",")) {
-    const [key, value] = part.split("=");
+  for (const part of text.slice(text.indexOf(":") + 1).split(/,(?=[a-z-]+=)/)) {
+    const [key, value] = part.split(/=(.*)/);
     const p = parameter(name, key);
     if (p && value && !value.startsWith("@") && !(Number(value) < p.usual?.min)) args[key] = value;
   }
@@ -26,6 +26,9 @@ export function newStep(name) {
 }
 
 export const parameter = (name, key) => operation(name).params.find((p) => p.name === key);
+
+// samples says whether the picture in view has more than 8 bits.
+export const samples = { deep: false };
 
 export const argument = (step, p) => step.args[p.name] ?? String(p.default);
 

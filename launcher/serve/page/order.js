@@ -82,7 +82,9 @@ export function showOutput(changed) {
 const readingFields = {
   page: { type: "number", min: 1, placeholder: "page or frame, from 1" },
   bands: { type: "text", placeholder: "such as 1, or 4,3,2" },
-  scale: { type: "text", placeholder: "black,white such as 0,4095" },
+  scale: { type: "text", placeholder: "black,white such as 0,4095, or auto" },
+  depth: { type: "text", placeholder: "keep, 8, 16 or float" },
+  nodata: { type: "text", placeholder: "a number, nan or file" },
 };
 
 let readingShown; // the picture

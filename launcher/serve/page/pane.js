@@ -60,6 +60,7 @@ export class Pane {
     this.shown = path;
     this.loaded({
       width, height, area: this.area, source: numbers("Halorun-Source"), exact: answer.headers.get("Halorun-Preview") === "exact",
+      deep: answer.headers.get("Halorun-Samples") !== "uint8", stretch: answer.headers.get("Halorun-Stretch")?.split(","),
       outdated: (this.next ?? path) !== path, bytes: numbers("Halorun-Expected-Bytes")[0],
       notices: JSON.parse(answer.headers.get("Halorun-Notices")), position: answer.headers.get("Halorun-Position") === "true",
     });

@@ -7,7 +7,7 @@ import { reason, sizeText } from "./words.js";
 
 export class Picture {
   // upload has the id, the name, the size in bytes, and how many of these the server has received. Its
-  // reading has the parameters page, bands and scale, if they are set.
+  // reading has the parameters page, bands, scale, depth and nodata, if they are set.
   // show and select are called when the user chooses the picture, or changes whether it is selected.
   constructor(upload, { show, select }) {
     Object.assign(this, upload, { select });
@@ -26,7 +26,7 @@ export class Picture {
   get extension() { return this.name.match(/\.\w+$/)?.[0].toLowerCase() ?? "such"; }
   get readingQuery() { return String(new URLSearchParams(this.reading)); }
 
-  // setReading tries the picture with another page, bands or scale.
+  // setReading tries the picture with other such parameters.
   setReading(reading) {
     const before = this.readingQuery;
     this.reading = Object.fromEntries(Object.entries(reading).filter(([, value]) => value).sort());

@@ -18,7 +18,7 @@ export const onPictures = (f) => { changed = f; };
 
 export const selected = () => pictures.filter((p) => p.selected && p.complete);
 
-// readings returns the page, bands and scale of the pictures that have any, by ID.
+// readings returns the reading of the pictures that have one, by ID.
 export const readings = () => Object.fromEntries(pictures.filter((p) => p.readingQuery).map((p) => [p.id, p.reading]));
 
 // shareReading reads all pictures with the extension of the current one in the same way.

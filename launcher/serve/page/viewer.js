@@ -1,5 +1,6 @@
 // The preview: the picture before and after the steps, with zoom.
 import { byId, element, fill } from "./dom.js";
+import { samples } from "./operations.js";
 import { operationsText, parameters, removePosition, transparency } from "./order.js";
 import { Pane } from "./pane.js";
 import { noticesText, reason, sizeText } from "./words.js";
@@ -92,13 +93,15 @@ function afterLoaded(image) {
   part = image.source;
   if (fitted) fitNow();
   state.textContent = accuracy(image);
+  samples.deep = image.deep;
   describe(image);
   showBefore(image);
   placeAll();
 }
 
-function accuracy({ exact, outdated }) {
+function accuracy({ exact, outdated, stretch }) {
   if (outdated) return preparing;
+  if (stretch) return `Stretched for the screen: ${stretch[0]} is black, ${stretch[1]} white.`;
   if (exact) return "Exactly as the result will be.";
   return zoom * devicePixelRatio < 1 ? "Approximate. 1:1 is closer to the result." : "Approximate. The result may differ in details.";
 }

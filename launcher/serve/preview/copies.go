@@ -50,8 +50,8 @@ func New(c Config) *Copies {
 	return copies
 }
 
-// Decode writes the first copy of a picture: an uncompressed file at a path.
-type Decode func(ctx context.Context, path string) (notices []string, err error)
+// Decode writes the first copy of a picture to a path.
+type Decode func(ctx context.Context, path string) (Copy, error)
 
 // Open returns a picture until release is called. All requests for the copy wait together, and
 // it is finished even if ctx ends before.
@@ -84,14 +84,12 @@ func (c *Copies) Open(ctx context.Context, key Key, decode Decode) (p *Picture, 
 func (c *Copies) prepare(ctx context.Context, key Key, one *prepared, decode Decode) {
 	path := c.Path()
 	defer os.Remove(path) // if anything fails
-	notices, err := decode(ctx, path)
+	first, err := decode(ctx, path)
 	if err == nil {
-		one.Picture, err = open(ctx, path, threads())
+		one.Picture, err = open(ctx, path, first, threads())
 	}
 	if one.err = err; err != nil {
 		c.forget(func(k Key) bool { return k == key && c.byKey[k] == one }) // the next request tries again
-	} else {
-		one.Notices = notices
 	}
 	close(one.ready)
 	c.release(key, one)

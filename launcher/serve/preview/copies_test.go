@@ -11,13 +11,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"halorun/kernels"
 )
 
-const tiny = "P7\nWIDTH 2\nHEIGHT 2\nDEPTH 1\nMAXVAL 255\nTUPLTYPE GRAYSCALE\nENDHDR\nabcd"
-
 // decodeTiny writes a picture of four bytes.
-func decodeTiny(_ context.Context, path string) ([]string, error) {
-	return nil, os.WriteFile(path, []byte(tiny), 0o600)
+func decodeTiny(_ context.Context, path string) (Copy, error) {
+	return Copy{Shape: kernels.Shape{Width: 2, Height: 2, Channels: 1}}, os.WriteFile(path, []byte("abcd"), 0o600)
 }
 
 func newCopies(t *testing.T, bytes int64) (*Copies, string) {
@@ -33,7 +33,7 @@ func TestOneCopy(t *testing.T) {
 		c, dir := newCopies(t, 100)
 		var decoded atomic.Int32
 		begin := make(chan struct{})
-		decode := func(ctx context.Context, path string) ([]string, error) {
+		decode := func(ctx context.Context, path string) (Copy, error) {
 			decoded.Add(1)
 			<-begin
 			return decodeTiny(ctx, path)
@@ -125,7 +125,7 @@ func TestDeletedCopies(t *testing.T) {
 func TestFailedCopy(t *testing.T) {
 	c, _ := newCopies(t, 8)
 	broken := errors.New("broken")
-	if _, _, err := c.Open(t.Context(), Key{}, func(context.Context, string) ([]string, error) { return nil, broken }); !errors.Is(err, broken) {
+	if _, _, err := c.Open(t.Context(), Key{}, func(context.Context, string) (Copy, error) { return Copy{}, broken }); !errors.Is(err, broken) {
 		t.Error(err)
 	}
 	_, release, err := c.Open(t.Context(), Key{}, decodeTiny)

@@ -31,10 +31,10 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 	if err != nil {
 		return 0, err
 	}
-	if times := float64(o.Width) * float64(o.Height) / float64(len(rows)*len(rows[0])/o.Channels); times != 1 {
+	if times := float64(o.Width) * float64(o.Height) / float64(len(rows)*len(rows[0])/o.PixelBytes()); times != 1 {
 		header := o.Meta.Bytes()
 		if !raster.Named(o.Format).Writes.NeedsProgram() { // which starts slowly
-			if header, err = fileSize(ctx, o, [][]byte{rows[0][:o.Channels]}); err != nil {
+			if header, err = fileSize(ctx, o, [][]byte{rows[0][:o.PixelBytes()]}); err != nil {
 				return 0, err
 			}
 		}

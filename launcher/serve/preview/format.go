@@ -48,7 +48,7 @@ func pixels(a kernels.Area) int { return a.Rows.Len() * a.Columns.Len() }
 
 // write returns a file in memory that holds the rows, with the format and the channels of o.
 func write(ctx context.Context, o raster.Output, rows [][]byte) (*os.File, error) {
-	o.Width, o.Height = len(rows[0])/o.Channels, len(rows)
+	o.Width, o.Height = len(rows[0])/o.PixelBytes(), len(rows)
 	if err := o.Check(); err != nil {
 		return nil, &ChainError{err}
 	}

@@ -8,20 +8,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
-// layer is a copy of a picture at one size: uncompressed rows at the end of a file.
+// layer is a copy of a picture at one size: uncompressed rows.
 type layer struct {
 	file  *os.File // has no name, so its space is free as soon as it is closed
-	start int64    // of the rows
 	shape kernels.Shape
-	alpha bool // the last channel is alpha
+	pixel kernels.Pixel
 }
 
-// openLayer opens an uncompressed file, and removes its name.
-func openLayer(ctx context.Context, path string) (*layer, error) {
+// openLayer opens a file of rows, and removes its name.
+func openLayer(path string, c Copy) (*layer, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -30,20 +27,7 @@ func openLayer(ctx context.Context, path string) (*layer, error) {
 		f.Close()
 		return nil, err
 	}
-	in, err := raster.Open(local.Read(ctx, f), "copy", raster.Options{MaxPixels: 1 << 62, Alpha: raster.AlphaKeep})
-	if err != nil {
-		f.Close()
-		return nil, err
-	}
-	info := in.Info()
-	l := &layer{file: f, shape: kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.Channels}, alpha: info.Alpha}
-	st, err := f.Stat()
-	if err != nil {
-		f.Close()
-		return nil, err
-	}
-	l.start = st.Size() - l.bytes()
-	return l, nil
+	return &layer{f, c.Shape, c.Pixel}, nil
 }
 
 func (l *layer) bytes() int64 { return int64(l.shape.Height) * int64(l.shape.RowBytes()) }
@@ -52,7 +36,7 @@ func (l *layer) bytes() int64 { return int64(l.shape.Height) * int64(l.shape.Row
 func (l *layer) read(a kernels.Area, dst [][]byte) error {
 	for i, row := range dst {
 		at := int64(a.Rows.Lo+i)*int64(l.shape.RowBytes()) + int64(a.Columns.Lo*l.shape.Channels)
-		if _, err := l.file.ReadAt(row, l.start+at); err != nil {
+		if _, err := l.file.ReadAt(row, at); err != nil {
 			return fmt.Errorf("read a copy for previews: %w", err)
 		}
 	}
@@ -60,12 +44,8 @@ func (l *layer) read(a kernels.Area, dst [][]byte) error {
 }
 
 // stages returns the stages of a chain for the layer.
-func (l *layer) stages(chain kernels.Chain) (stages []kernels.Stage, err error) {
-	if l.alpha {
-		stages, err = chain.StagesWithAlpha(l.shape)
-	} else {
-		stages, err = chain.Stages(l.shape)
-	}
+func (l *layer) stages(chain kernels.Chain) ([]kernels.Stage, error) {
+	stages, err := chain.StagesOf(l.shape, l.pixel)
 	if err != nil {
 		return nil, &ChainError{err}
 	}
@@ -78,8 +58,12 @@ const bandBytes = 2 << 20
 // half returns a new layer with half the sides, rounded down. Its file is created at path.
 func (l *layer) half(ctx context.Context, path string, threads int) (*layer, error) {
 	width, height := l.shape.Width/2, l.shape.Height/2
+	filter := "area"
+	if !l.pixel.Type.Computes() {
+		filter = "nearest" // keeps the type
+	}
 	chain, err := kernels.Parse([]string{
-		fmt.Sprintf("crop:width=%d,height=%d", 2*width, 2*height), fmt.Sprintf("resize:width=%d,height=%d,filter=area", width, height),
+		fmt.Sprintf("crop:width=%d,height=%d", 2*width, 2*height), fmt.Sprintf("resize:width=%d,height=%d,filter=%s", width, height, filter),
 	})
 	if err != nil {
 		return nil, err
@@ -95,7 +79,7 @@ func (l *layer) half(ctx context.Context, path string, threads int) (*layer, err
 	if err != nil {
 		return nil, err
 	}
-	h := &layer{file: f, shape: stages[len(stages)-1].Out, alpha: l.alpha}
+	h := &layer{f, stages[len(stages)-1].Out, stages[len(stages)-1].OutPixel}
 	if err := os.Remove(path); err != nil {
 		f.Close()
 		return nil, err

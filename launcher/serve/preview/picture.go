@@ -20,14 +20,21 @@ type Picture struct {
 // A layer with at most this many pixels is not halved.
 const smallest = 1 << 16
 
-// open returns the picture in an uncompressed file, which it deletes. It creates files whose names
+// Copy describes a file that has only the rows of a picture.
+type Copy struct {
+	Shape   kernels.Shape
+	Pixel   kernels.Pixel
+	Notices []string
+}
+
+// open returns the picture in such a file, which it deletes. It creates files whose names
 // begin with path.
-func open(ctx context.Context, path string, threads int) (*Picture, error) {
-	l, err := openLayer(ctx, path)
+func open(ctx context.Context, path string, c Copy, threads int) (*Picture, error) {
+	l, err := openLayer(path, c)
 	if err != nil {
 		return nil, err
 	}
-	p := &Picture{layers: []*layer{l}, budget: budget}
+	p := &Picture{Notices: c.Notices, layers: []*layer{l}, budget: budget}
 	for l.shape.Width*l.shape.Height > smallest && min(l.shape.Width, l.shape.Height) > 1 {
 		if l, err = l.half(ctx, fmt.Sprintf("%s-%d", path, len(p.layers)), threads); err != nil {
 			return nil, errors.Join(err, p.close())

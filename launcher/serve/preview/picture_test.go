@@ -1,7 +1,6 @@
 package preview
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -14,9 +13,7 @@ import (
 // testPicture returns a picture with shapes and noise, and its rows.
 func testPicture(t testing.TB, s kernels.Shape) (*Picture, [][]byte) {
 	t.Helper()
-	kind := map[int]string{1: "GRAYSCALE", 2: "GRAYSCALE_ALPHA", 3: "RGB", 4: "RGB_ALPHA"}[s.Channels]
-	file := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL 255\nTUPLTYPE %s\nENDHDR\n", s.Width, s.Height, s.Channels, kind)
-	start := len(file)
+	var file []byte
 	rng := rand.New(rand.NewPCG(1, 2))
 	across := make([]float64, s.Width)
 	for x := range across {
@@ -38,14 +35,14 @@ func testPicture(t testing.TB, s kernels.Shape) (*Picture, [][]byte) {
 	if err := os.WriteFile(path, file, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p, err := open(t.Context(), path, 2)
+	p, err := open(t.Context(), path, Copy{Shape: s, Pixel: kernels.Pixel{Alpha: s.Channels%2 == 0}}, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.close() })
 	rows := make([][]byte, s.Height)
 	for y := range rows {
-		rows[y] = file[start+y*s.RowBytes():][:s.RowBytes()]
+		rows[y] = file[y*s.RowBytes():][:s.RowBytes()]
 	}
 	return p, rows
 }

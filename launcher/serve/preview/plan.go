@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"halorun/kernels"
 )
@@ -17,6 +18,7 @@ type plan struct {
 	stages  []kernels.Stage
 
 	sizes sync.Map // that expect has found
+	shown atomic.Pointer[Stretch]
 
 	mu    sync.Mutex
 	small map[int][]kernels.Stage // for smaller layers; nil if the chain does not fit one
@@ -65,7 +67,7 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.
 
 // newPlan returns the plan of a chain without trims.
 func (p *Picture) newPlan(chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
-	canvas.Colours = (p.Shape().Channels - 1) | 1 // without alpha
+	canvas.Colours = p.layers[0].pixel.Bands(p.Shape())
 	adapted, _, err := chain.On(canvas)
 	if err != nil {
 		return nil, &ChainError{err}
@@ -80,6 +82,9 @@ func (p *Picture) newPlan(chain kernels.Chain, canvas kernels.Canvas) (*plan, er
 // out returns the shape of the whole result.
 func (p *plan) out() kernels.Shape { return p.stages[len(p.stages)-1].Out }
 
+// pixel returns the pixel of the result.
+func (p *plan) pixel() kernels.Pixel { return p.stages[len(p.stages)-1].OutPixel }
+
 // on returns the stages for layer n, or nil if the chain does not fit it.
 func (p *plan) on(picture *Picture, n int) []kernels.Stage {
 	if n == 0 {
@@ -89,11 +94,7 @@ func (p *plan) on(picture *Picture, n int) []kernels.Stage {
 	defer p.mu.Unlock()
 	stages, known := p.small[n]
 	if !known {
-		whole := picture.Shape()
-		if picture.layers[0].alpha {
-			whole.Channels--
-		}
-		if chain, err := p.adapted.Reduced(1<<n, whole); err == nil {
+		if chain, err := p.adapted.ReducedOf(1<<n, picture.Shape(), picture.layers[0].pixel); err == nil {
 			if stages, err = picture.layers[n].stages(chain); err == nil {
 				stages = p.canvas.Flattened(stages)
 			}

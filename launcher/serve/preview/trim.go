@@ -39,8 +39,8 @@ func (p *Picture) measure(ctx context.Context, before kernels.Chain, canvas kern
 	if err != nil {
 		return crop, false, err
 	}
-	remains := kernels.NewRemains(trim.String())
-	remains.Add(0, rows, c.out.Channels, p.layers[0].alpha)
+	remains := kernels.NewRemains(trim.Open())
+	remains.Add(0, rows, c.out.Channels, known.pixel().Alpha)
 	op, ok := remains.Crop()
 	if !ok {
 		op = "crop" // as ranks.Trimmed does

@@ -32,8 +32,9 @@ type Part struct {
 	Alpha        bool
 	Exact        bool // Rows are the same in the whole result
 	Whole        kernels.Shape
-	Area, Source Rect  // that Rows show, in pixels of the whole result and of the input
-	Expected     int64 // bytes of the whole result
+	Area, Source Rect     // that Rows show, in pixels of the whole result and of the input
+	Expected     int64    // bytes of the whole result
+	Stretch      *Stretch // nil unless the result's samples were converted for the screen
 
 	meta    metadata.Metadata // of the result
 	quality int               // of the result, if File must be a JPEG that shows it
@@ -80,7 +81,9 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		return nil, &ChainError{fmt.Errorf("the area lies outside of the result, which has %d×%d pixels", out.Width, out.Height)}
 	}
 	o := v.Output
-	o.Format, o.Width, o.Height, o.Channels, o.Alpha = cmp.Or(o.Format, "pam"), out.Width, out.Height, out.Channels, p.layers[0].alpha && v.Canvas.Background == nil
+	pixel := plan.pixel()
+	o.Format, o.Width, o.Height, o.Palette = cmp.Or(o.Format, "raw"), out.Width, out.Height, nil // copies have the colours
+	o.Type, o.Channels, o.Alpha = pixel.Type, out.Channels/pixel.Type.Bytes(), pixel.Alpha
 	c, err := p.choose(plan, p.layerFor(v), func(small kernels.Shape) kernels.Area { return around(v.Area.on(out, small), small, o) })
 	if err != nil {
 		return nil, err
@@ -105,6 +108,15 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		part.Expected, err = p.expect(ctx, plan, o, rows)
 		return err
 	})
-	g.Go(func() error { return part.finish(ctx, o, shown, c.out) })
+	g.Go(func() error {
+		if err := part.finish(ctx, o, shown, c.out); err != nil || isPlain(out, pixel) {
+			return err
+		}
+		s, err := p.stretch(ctx, plan)
+		if err == nil {
+			part.show(pixel, s)
+		}
+		return err
+	})
 	return part, g.Wait()
 }

@@ -26,3 +26,11 @@ func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 	}
 	return effect
 }
+
+// Changes says what the job does to the picture, as a page of a stack.
+func (p *Picture) Changes() metadata.Changes {
+	return metadata.Changes{
+		Moved:    p.place != metadata.Identity || p.Output.Width != p.Input.Width || p.Output.Height != p.Input.Height,
+		Revalued: !p.moves || p.Input.Recoloured || len(p.Input.Meta.Picture.Bands) != p.Output.Channels,
+	}
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -92,6 +93,14 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		m.Skipped = func(line string) { o.reporter.notices.Error(line) }
 	}
 	o.Many = m
+	if m.Stack = m.File && !o.index && namesStack(o.Output, c.String("format")); m.Stack {
+		for _, name := range []string{"output-name", "update", "allow-failures"} {
+			if has(name) && !fromVariable(c, name) {
+				return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
+			}
+		}
+		m.Name, m.Update = "", false
+	}
 	var err error
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {
 		return err
@@ -115,6 +124,14 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	return err
 }
 
+// namesStack reports whether OUTPUT is a TIFF file, which can hold all pages of INPUT.
+func namesStack(output, format string) bool {
+	byName, _ := raster.FormatOf(output)
+	chosen, _ := raster.FormatOf("x." + cmp.Or(format, "tif"))
+	st, err := os.Stat(output)
+	return byName == "tiff" && chosen == "tiff" && (err != nil || st.Mode().IsRegular())
+}
+
 // checkFolders returns an error for wrong paths, before anything is read or written.
 func (o *runOptions) checkFolders() error {
 	if err := o.checkNoStreams(); err != nil {
@@ -125,6 +142,9 @@ func (o *runOptions) checkFolders() error {
 		if err := o.checkPages(st); err != nil {
 			return err
 		}
+	}
+	if o.Many.Stack {
+		return o.checkPaths()
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -162,10 +182,12 @@ func (o *runOptions) checkPages(out fs.FileInfo) error {
 		return &raster.InputError{Name: o.Input, Err: err}
 	case !st.Mode().IsRegular():
 		return usage("--page all: INPUT %s is not a regular file", o.Input)
+	case o.Many.Stack:
+		return nil
 	}
 	_, err := raster.FormatOf(o.Output)
 	if out != nil && !out.IsDir() || out == nil && err == nil && !strings.HasSuffix(o.Output, "/") {
-		return usage("--page all writes each page to its own file, but OUTPUT %s is a file; name a folder, such as %s/",
+		return usage("--page all writes each page to its own file, but OUTPUT %s is a file; name a folder, such as %[2]s/, or a TIFF for all pages, such as %[2]s.tif",
 			o.Output, strings.TrimSuffix(o.Output, filepath.Ext(o.Output)))
 	}
 	return nil

@@ -99,7 +99,7 @@ func (o *runOptions) checkPrinted() error {
 	}
 	// The format is unknown, so accept the compressions of all formats.
 	for _, f := range raster.Formats() {
-		if _, _, err := raster.ParseCompression(f.Name, o.Compression); err == nil || o.Compression == "" {
+		if err := (&raster.Output{Format: f.Name}).SetCompression(o.Compression); err == nil || o.Compression == "" {
 			return nil
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func readFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "geometry", Usage: "size of a raw 8-bit INPUT: `G` is WIDTHxHEIGHTxCHANNELS[:OFFSET], OFFSET in bytes"},
-		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a TIFF, from 1; all: write each page to the folder OUTPUT"}, allPages).
+		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a TIFF, from 1; all: write each page to the folder OUTPUT, or all to one TIFF"}, allPages).
 			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*)$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),

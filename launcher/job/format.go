@@ -22,6 +22,8 @@ func (o *Options) withFormat() (r ranks.Recipe, err error) {
 	switch r = o.Recipe; {
 	case r.Format != "":
 		err = ranks.SettingNamed("format").Parse(&r, r.Format)
+	case o.Many != nil && o.Many.Stack:
+		r.Format = "tiff"
 	case o.Many != nil && r.Compression != "":
 		return r, mistake("compression", "works only with one format for all outputs; set option format, too")
 	case o.Many != nil:

@@ -2,10 +2,8 @@ package job
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -15,11 +13,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"halorun/internal/files"
 	"halorun/internal/readable"
 	"halorun/kernels"
 	"halorun/kernels/features"
-	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/find/index"
@@ -31,53 +27,18 @@ import (
 // launcher makes the index from them.
 type indexing struct {
 	*manyRun
-	work    *jobs.Work
 	content index.Content
 	update  *indexUpdate // nil unless an existing index is updated
-	over    bool         // resuming the job would be useless, even if it fails
 }
 
-// newIndexing directs the outputs of the job to the work folder.
-func (f *manyRun) newIndexing() (*indexing, error) {
-	target, err := files.Target(f.Output)
-	if err != nil {
-		return nil, &ranks.OutputError{Name: f.Output, Err: err}
-	}
+// newIndexing makes the features the outputs of the job.
+func (f *manyRun) newIndexing() (_ *indexing, err error) {
 	j := ranks.FeatureJob(f.Read)
-	f.recipe, f.into = j.Recipe, filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
+	f.recipe = j.Recipe
 	if f.chain, err = kernels.Parse(j.Ops); err == nil {
 		f.names, err = folder.ParsePattern("{name}", j.Format)
 	}
 	return &indexing{manyRun: f, content: index.Content{Samples: index.Samples{Bands: f.Read.Bands, Scale: f.Read.Scale}}}, err
-}
-
-// hashedName returns a short file name that stands for a path.
-func hashedName(path string) string {
-	sum := sha256.Sum256([]byte(path))
-	return hex.EncodeToString(sum[:16])
-}
-
-// lock keeps other jobs from writing the index, until unlock is called.
-func (x *indexing) lock() (err error) {
-	x.work, err = jobs.OpenWork(x.into)
-	switch {
-	case errors.Is(err, jobs.ErrRuns):
-		return mistake("", "another job is writing %s; wait until it ends", x.Output)
-	case err != nil:
-		return &ranks.OutputError{Name: x.Output, Err: err}
-	case x.work.LacksLocks:
-		x.warnNoLocks()
-	}
-	return nil
-}
-
-// unlock removes the work folder, unless this job or an earlier one can be resumed with it.
-func (x *indexing) unlock() {
-	if x.over || x.work.Fresh && !x.report.Resumable {
-		x.work.Remove()
-	} else {
-		x.work.Close()
-	}
 }
 
 // prepare opens the index that is to be updated. It also waits for all of a list on stdin, because the
@@ -113,8 +74,9 @@ func (x *indexing) prepare(ctx context.Context) error {
 	}
 }
 
+// closeOld closes the index that was to be updated. x may be nil.
 func (x *indexing) closeOld() {
-	if x.update != nil {
+	if x != nil && x.update != nil {
 		x.update.old.Close()
 	}
 }
@@ -175,7 +137,6 @@ func (x *indexing) stamp(r *folder.Record) index.Stamp {
 	return index.Stamp(sum[:])
 }
 
-// collect takes the record of a picture that has ended.
 func (x *indexing) collect(r *folder.Record) {
 	if x.update != nil {
 		x.update.note(r)
@@ -196,7 +157,6 @@ func (x *indexing) collect(r *folder.Record) {
 	})
 }
 
-// complete writes the index after all pictures have ended, and returns the job's error.
 func (x *indexing) complete(ctx context.Context) error {
 	failed, all := len(x.failures), x.count()
 	if failed == all {
@@ -211,10 +171,9 @@ func (x *indexing) complete(ctx context.Context) error {
 	if err := x.checkReplaceable(); err != nil { // the job may have taken hours
 		return err
 	}
-	if err := x.write(ctx); err != nil {
+	if err := x.write(ctx, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) }); err != nil {
 		return &ranks.OutputError{Name: x.Output, Err: err}
 	}
-	x.over = true
 	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "picture"), changes)))
 	if !x.Many.Allowed.covers(failed, all) {
 		return fmt.Errorf("%d of %d pictures failed, such as %s; %s has the others", failed, all, x.failures[0].in, x.Output)
@@ -227,32 +186,4 @@ func (x *indexing) complete(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// write replaces the index, atomically and durably.
-func (x *indexing) write(ctx context.Context) error {
-	temp := filepath.Join(x.into, "index")
-	_ = os.Remove(temp) // of a job that was killed
-	pending, err := files.NewPendingAt(x.Output, temp)
-	if err != nil {
-		return err
-	}
-	defer pending.Abort()
-	f, err := os.OpenFile(pending.Path(), os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	if err = x.content.Write(ctx, f, x.Output); err == nil {
-		err = f.Sync()
-	}
-	if err := cmp.Or(err, f.Close()); err != nil {
-		return err
-	}
-	if err := x.commit(ctx); err != nil {
-		return err
-	}
-	if err := pending.Commit(); err != nil {
-		return err
-	}
-	return pending.Sync()
 }

@@ -32,8 +32,11 @@ type manyRun struct {
 	*run
 	chain      kernels.Chain
 	output     string          // OUTPUT, as an absolute path
-	into       string          // the folder for the outputs of pictures: output, or the work folder of an index
+	into       string          // the folder for the outputs of pictures: output, or the work folder
 	index      *indexing       // nil unless Many.Index
+	one        oneFile         // nil if OUTPUT is a folder
+	work       *jobs.Work      // of one
+	over       bool            // with one: resuming the job would be useless, even if it fails
 	stdin      io.Reader       // has the list, if its name is -
 	names      *folder.Pattern // the pattern for names of outputs
 	recipe     ranks.Recipe    // for the ranks
@@ -60,13 +63,13 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if x := f.index; x != nil {
-		if err := x.lock(); err != nil {
+	if f.one != nil {
+		if err := f.lock(); err != nil {
 			return err
 		}
-		defer x.unlock()
-		defer x.closeOld()
-		if err := x.prepare(ctx); err != nil {
+		defer f.unlock()
+		defer f.index.closeOld()
+		if err := f.one.prepare(ctx); err != nil {
 			return err
 		}
 	}
@@ -74,7 +77,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() {
-		if f.index != nil && f.index.over {
+		if f.over {
 			f.record.end(nil)
 		} else {
 			r.report.Resumable = f.record.end(err)
@@ -117,7 +120,8 @@ func (r *run) newMany() (*manyRun, error) {
 	}
 	if r.Many.Index {
 		f.index, err = f.newIndexing()
-		return f, err
+		f.one = f.index
+		return f, cmp.Or(err, f.useWorkFolder())
 	}
 	if len(r.Ops) > 0 {
 		if f.chain, err = kernels.Parse(r.Ops); err != nil {
@@ -129,6 +133,10 @@ func (r *run) newMany() (*manyRun, error) {
 	}
 	f.recipe.Ops = f.chain.Open()
 	r.report.Ops = f.recipe.Shown()
+	if r.Many.Stack {
+		f.one, err = f.newStacking()
+		return f, cmp.Or(err, f.useWorkFolder())
+	}
 	if f.names, err = r.Many.pattern(f.recipe.Format); err != nil {
 		return nil, err
 	}
@@ -197,7 +205,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 		return filepath.Join(f.into, folder.TempName(hex.EncodeToString(id[:])))
 	}), f.temp)
 	remove := []string{f.temp}
-	if f.index != nil {
+	if f.one != nil {
 		remove = append(remove, f.into)
 	}
 	f.drafts = f.newDrafts(f.record, remove)
@@ -289,7 +297,7 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 		c.Remove, c.Saving = append([]string{f.temp}, c.Remove...), f.saving(f.record, f.dispatcher.Save)
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
 		c.Serve = func(member uint32, link *control.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
-		if f.index == nil {
+		if f.one == nil {
 			c.Commit = func() error { return f.commit(ctx) }
 		}
 	})
@@ -346,11 +354,11 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 	f.logNotices()
 	f.tellForeign()
 	f.report.Pictures = f.sum()
-	if f.index != nil {
+	if f.one != nil {
 		if err != nil {
 			return err
 		}
-		return f.index.complete(ctx)
+		return f.one.complete(ctx)
 	}
 	list, listErr := f.writeFailed()
 	if err == nil {

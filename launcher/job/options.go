@@ -25,7 +25,7 @@ type Options struct {
 	// a pattern such as 'photos/*.jpg', or @ and the name of a list.
 	Input, Output string
 	Stdin, Stdout *os.File
-	Many          *Many // set if INPUT is many pictures and OUTPUT is a folder
+	Many          *Many // set if INPUT is many pictures or pages
 
 	ranks.Recipe      // without a Format, the name of OUTPUT decides
 	Fsync        bool // wait until OUTPUT is on the disk
@@ -133,6 +133,8 @@ type Many struct {
 	Update bool
 	// Index makes OUTPUT one file, an index of the pictures. The job has no operations.
 	Index bool
+	// Stack makes OUTPUT one TIFF with a page for each page of INPUT. It needs File and Pages.
+	Stack bool
 
 	Name     string // pattern for names of outputs; see folder.ParsePattern
 	FailFast bool   // end the job when the first picture fails

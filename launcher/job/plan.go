@@ -70,9 +70,9 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 // plan lists the pictures to be done and the names of their outputs.
 func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 	p := &ManyPlan{Ops: f.report.Ops, Size: len(f.Launch.Placement), Outputs: []PlannedPicture{}}
-	if f.index != nil {
+	if f.one != nil {
 		defer f.index.closeOld()
-		if err := f.index.prepare(ctx); err != nil {
+		if err := f.one.prepare(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -107,7 +107,7 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 		p.Bytes += entries[0].Size
 		for _, e := range entries {
 			p.Pictures++
-			if f.index != nil {
+			if f.one != nil {
 				e.Out = filepath.Base(f.Output)
 			}
 			p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size})

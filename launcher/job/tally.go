@@ -25,8 +25,9 @@ import (
 type tally struct {
 	log      *slog.Logger
 	words    func(string) string
-	into     string    // the folder OUTPUT
-	index    *indexing // gets all records; may be nil
+	into     string  // the folder OUTPUT
+	joiner   oneFile // gets all records; may be nil
+	file     string  // the name of OUTPUT, with a joiner
 	details  io.WriteCloser
 	stop     func()       // closes details even if a write blocks
 	listed   atomic.Int64 // how many pictures so far
@@ -62,7 +63,7 @@ type PicturesReport struct {
 }
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{log: f.Log, words: f.Words, into: f.into, index: f.index, sidecars: sidecars{read: f.Read}}
+	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read}}
 	if f.Many.List != "-" { // files that stdin names may arrive after a listing
 		t.sidecars.folders = make(map[string]bool)
 	}
@@ -85,7 +86,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 		switch r.State {
 		case folder.Done:
 			t.done++
-			if t.index == nil {
+			if _, index := t.joiner.(*indexing); !index {
 				r.Notices = append(r.Notices, t.sidecars.notices(r.In)...)
 			}
 		case folder.Failed:
@@ -165,9 +166,9 @@ type PictureLine struct {
 func (t *tally) detail(r *folder.Record) {
 	t.notices.add(r)
 	out := r.Out
-	if t.index != nil {
-		t.index.collect(r)
-		out = filepath.Base(t.index.Output)
+	if t.joiner != nil {
+		t.joiner.collect(r)
+		out = t.file
 	}
 	if t.details == nil || t.lost != nil {
 		return

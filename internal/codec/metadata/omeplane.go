@@ -105,7 +105,7 @@ func omePlane(text []byte, directory, bands int) []byte {
 		if len(blocks) > 0 && (len(edits) > 0 || directory > 0 || len(blocks[0].children) > 0) {
 			edits = slices.Concat(edits, root.unset("UUID"), blocks[0].replace(`IFD="0" PlaneCount="1"`), remove(blocks[1:]))
 		}
-		return edited(text, append(edits, m.withoutLayout()...))
+		return edited(text, append(edits, m.withoutAnnotations(omeModulo, omePyramid)...))
 	}
 	return nil
 }
@@ -143,12 +143,15 @@ func (m omeImage) withoutRegions() []edit {
 	return remove(append(m.root.all("ROI"), m.image.all("ROIRef")...))
 }
 
-// withoutLayout removes the annotations about more axes and about the levels of a pyramid.
-func (m omeImage) withoutLayout() (edits []edit) {
+// The ends of the namespaces of annotations about more axes, and about the levels of a pyramid.
+const omeModulo, omePyramid = "/modulo", "/PyramidResolution"
+
+// withoutAnnotations removes the annotations of some namespaces.
+func (m omeImage) withoutAnnotations(spaces ...string) (edits []edit) {
 	gone := make(map[string]bool)
 	for _, list := range m.root.all("StructuredAnnotations") {
 		for _, n := range list.children {
-			if space := n.get("Namespace"); strings.HasSuffix(space, "/modulo") || strings.HasSuffix(space, "/PyramidResolution") {
+			if slices.ContainsFunc(spaces, func(end string) bool { return strings.HasSuffix(n.get("Namespace"), end) }) {
 				edits, gone[n.get("ID")] = append(edits, edit{n.outer, ""}), true
 			}
 		}

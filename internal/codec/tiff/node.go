@@ -137,6 +137,17 @@ func (n *node) entries(big bool) []metadata.Tag {
 // append appends the directory to b, whose length must be aligned and is the offset of the
 // directory in the file. It calls values, if not nil, with the offset of the values of each tag.
 func (n *node) append(b []byte, big bool, values func(number uint16, at int)) []byte {
+	return n.appendAt(b, 0, big, values)
+}
+
+// linkAt returns where the directory has the offset of the next one.
+func (n *node) linkAt(big bool) int {
+	head, entry, _, _ := sizes(big)
+	return head + entry*(len(n.tags)+len(n.subs))
+}
+
+// appendAt is like append, for a b that begins at the aligned offset base of the file.
+func (n *node) appendAt(b []byte, base int, big bool, values func(number uint16, at int)) []byte {
 	le := binary.LittleEndian
 	head, entry, tail, inline := sizes(big)
 	all := n.entries(big)
@@ -159,7 +170,7 @@ func (n *node) append(b []byte, big bool, values func(number uint16, at int)) []
 		b = le.AppendUint16(b, t.Type)
 		b = offset(int(t.Count))
 		if len(t.Data) > inline {
-			b = offset(at)
+			b = offset(base + at)
 			if values != nil {
 				values(t.Number, at)
 			}
@@ -182,11 +193,11 @@ func (n *node) append(b []byte, big bool, values func(number uint16, at int)) []
 	}
 	for _, s := range n.subs {
 		if p := b[below[s.number]:]; big {
-			le.PutUint64(p, uint64(len(b)))
+			le.PutUint64(p, uint64(base+len(b)))
 		} else {
-			le.PutUint32(p, uint32(len(b)))
+			le.PutUint32(p, uint32(base+len(b)))
 		}
-		b = s.append(b, big, nil)
+		b = s.appendAt(b, base, big, nil)
 	}
 	return b
 }

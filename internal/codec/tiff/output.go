@@ -155,10 +155,7 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 	if o.predictor() > 1 {
 		put(tagPredictor, typeShort, o.predictor())
 	}
-	kind, size := tableType(big)
-	for _, number := range []uint16{tagStripOffsets, tagStripByteCounts} {
-		n.tags = append(n.tags, metadata.Tag{Number: number, Type: kind, Count: uint64(strips), Data: make([]byte, size*strips)})
-	}
+	n.tags = append(n.tags, emptyTable(tagStripOffsets, strips, big), emptyTable(tagStripByteCounts, strips, big))
 	b = n.append(begin(big), big, func(number uint16, at int) {
 		switch number {
 		case tagStripOffsets:
@@ -170,12 +167,13 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 	return pad(b, (len(b)+align-1)/align*align), offsetsAt, sizesAt
 }
 
-// tableType returns the type of the tables of strips, and the size of their values.
-func tableType(big bool) (kind uint16, size int) {
+// emptyTable returns a table of strips, filled with zeros.
+func emptyTable(number uint16, strips int, big bool) metadata.Tag {
+	kind := uint16(typeLong)
 	if big {
-		return typeLong8, 8
+		kind = typeLong8
 	}
-	return typeLong, 4
+	return metadata.Tag{Number: number, Type: kind, Count: uint64(strips), Data: make([]byte, sizeOfType(kind)*strips)}
 }
 
 // putTable writes value i of a table of strips.

@@ -1,0 +1,150 @@
+package metadata
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Stack makes the description of a file of several pages, each of which is the result of a job on one page of
+// a source. The source's description gives the axes. The pages' own descriptions give all that the job has
+// changed, since each is already true of its page.
+type Stack struct {
+	Source []byte // the description in the first directory of the source
+	Changes
+
+	first []byte // the description of the first page
+	pages []StackPage
+}
+
+// Changes says what a job does to the pages of a stack.
+type Changes struct {
+	Moved, Revalued bool // as in Picture
+	Projected       bool // each page stands for all stored ones along the z axis
+}
+
+// StackPage is a page of a Stack.
+type StackPage struct {
+	Directory   int // its number in the new file, from 0
+	Stored      int // the directory or slice of the source, from 0; the first one if Projected
+	StoredBands int
+	Form        PageForm
+
+	pixels *node // the element of its OME-XML
+}
+
+// PageForm is what all pages along the axes of a stack must have in common.
+type PageForm struct{ Width, Height, Bands, Bits, Format int }
+
+// Add adds the next page. It reports whether its description may stay in its directory, which is not so for
+// those that programs take to be about the whole file.
+func (s *Stack) Add(p StackPage, description []byte) (stays bool) {
+	if len(s.pages) == 0 {
+		s.first = description
+	}
+	if isOME(description) {
+		if images := omeImages(parseTree(description), 1); len(images) == 1 {
+			p.pixels = parseTree(bytes.Clone(images[0].pixels.outer.in(description)))
+		}
+	}
+	s.pages = append(s.pages, p)
+	return !describesAxes(description)
+}
+
+func describesAxes(text []byte) bool {
+	return DescribesStack(text) || bytes.HasPrefix(text, []byte("shape=(")) || bytes.HasPrefix(text, []byte("{")) && bytes.Contains(text, []byte(`"shape":`))
+}
+
+// Description returns the description for the first directory, or nil, and notices for the user.
+func (s *Stack) Description() (text []byte, notices []string) {
+	if !describesAxes(s.Source) {
+		return nil, nil
+	}
+	a := new(account)
+	switch alike := !slices.ContainsFunc(s.pages, func(p StackPage) bool { return p.Form != s.pages[0].Form }); {
+	case isOME(s.Source):
+		text = s.ome(a)
+	case alike && isImageJ(s.Source) && isImageJ(s.first):
+		text = s.imageJ()
+	case alike:
+		text = s.shaped()
+	}
+	if text == nil {
+		a.lose("the stack's axes and description")
+	}
+	if len(a.lost) > 0 {
+		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
+	}
+	return text, notices
+}
+
+// imageJ returns ImageJ's description, or nil if its counts are not those of the pages.
+func (s *Stack) imageJ() []byte {
+	source, d := readImageJ(s.Source), readImageJ(s.first)
+	lines, along := []string{fmt.Sprintf("images=%d\n", len(s.pages))}, 1
+	for _, name := range []string{"channels", "slices", "frames"} {
+		if n := countOr(source.value(name), 1); n > 1 && (name != "slices" || !s.Projected) {
+			lines, along = append(lines, fmt.Sprintf("%s=%d\n", name, n)), along*n
+		}
+	}
+	if along > 1 && along != len(s.pages) {
+		return nil
+	}
+	for _, name := range []string{"hyperstack", "loop"} {
+		if value := source.value(name); value != "" {
+			lines = append(lines, name+"="+value+"\n")
+		}
+	}
+	if s.Projected {
+		d = d.without("spacing", "zorigin", "zunit")
+	}
+	d[0] = strings.TrimSuffix(d[0], "\n") + "\n"
+	return []byte(strings.Join(slices.Insert(d, 1, lines...), ""))
+}
+
+// shaped returns tifffile's description, or nil if the pages are not one array.
+func (s *Stack) shaped() []byte {
+	var source struct {
+		Shape []int
+		Axes  string
+	}
+	var object map[string]json.RawMessage
+	if json.Unmarshal(s.Source, &source) != nil || json.Unmarshal(s.first, &object) != nil || object == nil {
+		return nil
+	}
+	named := len(source.Axes) == len(source.Shape)
+	var shape []int
+	axes, pages := "", 1
+	for i, n := range source.Shape {
+		if pages >= len(s.pages) && (n != 1 || !named || strings.Contains("YXS", source.Axes[i:i+1])) {
+			break
+		}
+		if named && s.Projected && source.Axes[i] == 'Z' {
+			continue
+		}
+		if shape, pages = append(shape, n), pages*n; named {
+			axes += source.Axes[i : i+1]
+		}
+	}
+	if pages != len(s.pages) {
+		return nil
+	}
+	form := s.pages[0].Form
+	if shape, axes = append(shape, form.Height, form.Width), axes+"YX"; form.Bands > 1 {
+		shape, axes = append(shape, form.Bands), axes+"S"
+	}
+	if delete(object, "axes"); named {
+		object["axes"] = []byte(strconv.Quote(axes))
+	}
+	delete(object, "shape")
+	delete(object, "truncated")
+	sizes, _ := json.Marshal(shape) // numbers, and what was parsed, cannot fail
+	rest, _ := json.Marshal(object)
+	if len(object) > 0 {
+		sizes = append(sizes, ", "...)
+	}
+	return slices.Concat([]byte(`{"shape": `), sizes, rest[1:])
+}

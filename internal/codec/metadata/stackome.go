@@ -1,0 +1,170 @@
+package metadata
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// omeSeries is an image of the source with the pages that come from it.
+type omeSeries struct {
+	omeImage
+	pages  []StackPage
+	planes [][3]int // of the pages, along omeAxes
+}
+
+// ome returns the source's OME-XML with new elements Pixels, or nil if no image is left.
+func (s *Stack) ome(a *account) []byte {
+	root := parseTree(s.Source)
+	if root == nil {
+		return nil
+	}
+	found := s.series(root)
+	edits, kept, whole := root.unset("UUID"), 0, true
+	for i, image := range root.all("Image") {
+		m, text := found[image], ""
+		if m != nil {
+			complete := m.renumber()
+			if text = m.newPixels(i, s.Projected); text == "" {
+				a.lose("OME-XML of an image whose pages differ")
+			}
+			whole = whole && complete
+		}
+		if text == "" {
+			edits, whole = append(edits, edit{image.outer, ""}), false
+			continue
+		}
+		kept++
+		edits = append(edits, edit{m.pixels.outer, text})
+	}
+	if kept == 0 {
+		a.lost = nil // the caller says that all is lost
+		return nil
+	}
+	for _, m := range found {
+		if regions := m.withoutRegions(); (s.Moved || !whole) && len(regions) > 0 {
+			a.lose("OME's regions")
+			edits = append(edits, regions...)
+		}
+		edits = append(edits, m.withoutAnnotations(omePyramid)...)
+		if !whole {
+			edits = append(edits, m.withoutAnnotations(omeModulo)...)
+		}
+	}
+	if kept < len(root.all("Image")) {
+		edits = append(edits, remove(root.all("Plate", "Screen", "Project", "Dataset", "Folder"))...)
+	}
+	return edited(s.Source, outermost(edits))
+}
+
+// series assigns the pages to the elements Image. Pages whose plane is not certain belong to none.
+func (s *Stack) series(root *node) map[*node]*omeSeries {
+	found, images := make(map[*node]*omeSeries), make(map[int][]omeImage)
+	for _, p := range s.pages {
+		if images[p.StoredBands] == nil {
+			images[p.StoredBands] = omeImages(root, p.StoredBands)
+		}
+		for _, m := range images[p.StoredBands] {
+			planes := m.planesIn(p.Stored, root.get("UUID"))
+			if len(planes) == 1 {
+				one := cmp.Or(found[m.image], &omeSeries{omeImage: m})
+				one.pages, one.planes, found[m.image] = append(one.pages, p), append(one.planes, planes[0]), one
+			}
+			if len(planes) > 0 {
+				break
+			}
+		}
+	}
+	return found
+}
+
+// renumber shrinks the axes to the planes that the file has, and reports whether these are all. The others
+// were projected, or are in other files.
+func (m *omeSeries) renumber() (complete bool) {
+	before := m.sizes
+	for axis := range m.sizes {
+		var places []int
+		for _, p := range m.planes {
+			places = append(places, p[axis])
+		}
+		places = slices.Compact(slices.Sorted(slices.Values(places)))
+		for i, p := range m.planes {
+			m.planes[i][axis], _ = slices.BinarySearch(places, p[axis])
+		}
+		m.sizes[axis] = len(places)
+	}
+	return m.sizes == before
+}
+
+// newPixels returns the element Pixels of image i, made from those of its pages, or "" if the pages differ.
+func (m *omeSeries) newPixels(i int, projected bool) string {
+	first := m.pages[0]
+	if slices.ContainsFunc(m.pages, func(p StackPage) bool { return p.pixels == nil || p.Form != first.Form }) {
+		return ""
+	}
+	p := first.pixels
+	edits := slices.Concat(p.set("SizeZ", m.sizes[0]), p.set("SizeC", m.sizes[1]*first.Form.Bands), p.set("SizeT", m.sizes[2]))
+	if projected {
+		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
+	}
+	var b strings.Builder
+	b.Write(append(bytes.TrimRight(edited(p.source[:p.inner.from], edits), "/>"), '>'))
+	channels := 0
+	for c := range m.sizes[1] {
+		page := m.pages[slices.IndexFunc(m.planes, func(p [3]int) bool { return p[1] == c })]
+		for _, n := range page.pixels.all("Channel") {
+			b.Write(n.with(n.set("ID", fmt.Sprintf("Channel:%d:%d", i, channels))))
+			channels++
+		}
+	}
+	m.writeTiffData(&b, strings.TrimSuffix(fullName(p.name), p.name.Local))
+	for j, page := range m.pages {
+		for _, n := range page.pixels.all("Plane") {
+			if at := m.planes[j]; !projected {
+				b.Write(n.with(slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))))
+			}
+		}
+	}
+	return b.String() + "</" + fullName(p.name) + ">"
+}
+
+// writeTiffData writes an element for each run of planes that follow each other in DimensionOrder.
+func (m *omeSeries) writeTiffData(b *strings.Builder, prefix string) {
+	order := []byte(cmp.Or(m.pixels.get("DimensionOrder"), omeAxes))
+	position := func(page int) (n int) {
+		for _, axis := range slices.Backward(order) {
+			if i := strings.IndexByte(omeAxes, axis); i >= 0 {
+				n = n*m.sizes[i] + m.planes[page][i]
+			}
+		}
+		return n
+	}
+	for i, n := 0, 0; i < len(m.pages); i += n {
+		for n = 1; i+n < len(m.pages) && position(i+n) == position(i)+n && m.pages[i+n].Directory == m.pages[i].Directory+n; {
+			n++
+		}
+		at := m.planes[i]
+		fmt.Fprintf(b, `<%sTiffData IFD="%d" FirstZ="%d" FirstC="%d" FirstT="%d" PlaneCount="%d"/>`, prefix, m.pages[i].Directory, at[0], at[1], at[2], n)
+	}
+}
+
+// with returns the text of the element after edits within it.
+func (n *node) with(edits []edit) []byte {
+	for i := range edits {
+		edits[i].from, edits[i].to = edits[i].from-n.outer.from, edits[i].to-n.outer.from
+	}
+	return edited(n.outer.in(n.source), edits)
+}
+
+// outermost leaves out the edits that lie within others.
+func outermost(edits []edit) (outer []edit) {
+	slices.SortFunc(edits, func(a, b edit) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
+	for _, e := range edits {
+		if len(outer) == 0 || e.from >= outer[len(outer)-1].to {
+			outer = append(outer, e)
+		}
+	}
+	return outer
+}

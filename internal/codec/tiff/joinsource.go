@@ -1,0 +1,121 @@
+package tiff
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+
+	"halorun/internal/codec/metadata"
+)
+
+// stackSource is what the results of a file's pages need from it to become a stack again.
+type stackSource struct {
+	first       *directory // nil unless the file is a TIFF
+	description []byte
+	pages       []sourcePage // only one if the pages are slices
+}
+
+type sourcePage struct {
+	at     uint64
+	number int // among all directories
+}
+
+// readStackSource ignores errors: the pages were read before, and other formats have no axes.
+func readStackSource(src *io.SectionReader) (s stackSource) {
+	if src == nil {
+		return s
+	}
+	f, err := openFile(src, src.Size())
+	if err != nil {
+		return s
+	}
+	if s.first, err = f.directoryAt(f.first); err != nil {
+		return s
+	}
+	s.description = s.first.text(tagDescription, maxStackDescription)
+	number := 0
+	_ = f.walk(func(at uint64, page bool) bool {
+		if page {
+			s.pages = append(s.pages, sourcePage{at, number})
+		}
+		number++
+		return true
+	})
+	return s
+}
+
+// page describes a page, from 1.
+func (s stackSource) page(number int) metadata.StackPage {
+	p, d := metadata.StackPage{Stored: number - 1}, s.first
+	if number <= len(s.pages) {
+		p.Stored = s.pages[number-1].number
+		d, _ = d.directoryAt(s.pages[number-1].at)
+	}
+	if d != nil {
+		p.StoredBands = d.picture().StoredBands
+	}
+	return p
+}
+
+// imageJTags returns ImageJ's own tags with the items that hold for the stack, such as the pages' labels and the
+// channels' colours. The header has a magic number, and then a type and a count for each group of items.
+func (s stackSource) imageJTags(stack Stack) []metadata.Tag {
+	if s.first == nil || !bytes.HasPrefix(s.description, []byte("ImageJ=")) {
+		return nil
+	}
+	d, le := s.first, binary.LittleEndian
+	all, err := d.bytes(d.entries[tagImageJ], 64<<20)
+	var items [][]byte
+	for _, size := range d.list(tagImageJCounts, maxDirectories) {
+		if err != nil || size > uint64(len(all)) {
+			return nil
+		}
+		items, all = append(items, all[:size]), all[size:]
+	}
+	if len(items) == 0 || len(items[0]) < 4 || d.order.Uint32(items[0]) != 0x494a494a {
+		return nil
+	}
+	header, groups, items := []byte("JIJI"), items[0][4:], items[1:]
+	var sizes, data []byte
+	for ; len(groups) >= 8 && int(d.order.Uint32(groups[4:])) <= len(items); groups = groups[8:] {
+		kind, count := d.order.Uint32(groups), d.order.Uint32(groups[4:])
+		kept, numberBytes := stack.imageJItems(string(binary.BigEndian.AppendUint32(nil, kind)), items[:count])
+		if items = items[count:]; len(kept) > 0 {
+			header = le.AppendUint32(le.AppendUint32(header, kind), uint32(len(kept)))
+		}
+		for _, item := range kept {
+			sizes, data = le.AppendUint32(sizes, uint32(len(item))), append(data, item...)
+			if d.order != le {
+				reverseNumbers(data[len(data)-len(item):], numberBytes)
+			}
+		}
+	}
+	if len(data) == 0 {
+		return nil
+	}
+	sizes, data = append(le.AppendUint32(nil, uint32(len(header))), sizes...), append(header, data...)
+	return []metadata.Tag{
+		{Number: tagImageJCounts, Type: typeLong, Count: uint64(len(sizes) / 4), Data: sizes},
+		{Number: tagImageJ, Type: typeByte, Count: uint64(len(data)), Data: data},
+	}
+}
+
+// imageJItems returns the items of a type that hold for the stack, and the size of the numbers in them.
+func (s Stack) imageJItems(kind string, items [][]byte) (kept [][]byte, numberBytes int) {
+	switch {
+	case kind == "labl":
+		for page := range s.Pages {
+			if i := s.Stored(page+1) - 1; i < len(items) {
+				kept = append(kept, items[i])
+			}
+		}
+		return kept, 2
+	case kind == "info", kind == "prop":
+		return items, 2
+	case kind == "rang" && !s.Revalued:
+		return items, 8
+	case kind == "luts", (kind == "roi " || kind == "over") && !s.Moved && !s.Projected:
+		return items, 1
+	}
+	return nil, 1
+}

@@ -1,0 +1,97 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"halorun/internal/files"
+	"halorun/launcher/jobs"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder beside it.
+type oneFile interface {
+	// prepare is called before the pictures are listed.
+	prepare(context.Context) error
+	// collect takes the record of a picture that has ended.
+	collect(*folder.Record)
+	// complete writes OUTPUT after all pictures have ended, and returns the job's error.
+	complete(context.Context) error
+}
+
+// useWorkFolder directs the outputs of pictures to the work folder.
+func (f *manyRun) useWorkFolder() error {
+	target, err := files.Target(f.Output)
+	if err != nil {
+		return &ranks.OutputError{Name: f.Output, Err: err}
+	}
+	f.into = filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
+	return nil
+}
+
+// hashedName returns a short file name that stands for a path.
+func hashedName(path string) string {
+	sum := sha256.Sum256([]byte(path))
+	return hex.EncodeToString(sum[:16])
+}
+
+// lock keeps other jobs from writing OUTPUT, until unlock is called.
+func (f *manyRun) lock() (err error) {
+	f.work, err = jobs.OpenWork(f.into)
+	switch {
+	case errors.Is(err, jobs.ErrRuns):
+		return mistake("", "another job is writing %s; wait until it ends", f.Output)
+	case err != nil:
+		return &ranks.OutputError{Name: f.Output, Err: err}
+	case f.work.LacksLocks:
+		f.warnNoLocks()
+	}
+	return nil
+}
+
+// unlock removes the work folder, unless this job or an earlier one can be resumed with it.
+func (f *manyRun) unlock() {
+	if f.over || f.work.Fresh && !f.report.Resumable {
+		f.work.Remove()
+	} else {
+		f.work.Close()
+	}
+}
+
+// write replaces OUTPUT atomically.
+func (f *manyRun) write(ctx context.Context, content func(*os.File) error) error {
+	durable := f.Fsync || f.Many.Index
+	temp := filepath.Join(f.into, "whole")
+	_ = os.Remove(temp) // of a job that was killed
+	pending, err := files.NewPendingAt(f.Output, temp)
+	if err != nil {
+		return err
+	}
+	defer pending.Abort()
+	file, err := os.OpenFile(pending.Path(), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	if err = content(file); err == nil && durable {
+		err = file.Sync()
+	}
+	if err := cmp.Or(err, file.Close()); err != nil {
+		return err
+	}
+	if err := f.commit(ctx); err != nil {
+		return err
+	}
+	if err := pending.Commit(); err != nil {
+		return err
+	}
+	if f.over = true; !durable {
+		return nil
+	}
+	return pending.Sync()
+}

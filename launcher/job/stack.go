@@ -1,0 +1,101 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"halorun/internal/codec/tiff"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
+)
+
+// stacking is a job with Many.Stack. Ranks write each page as a TIFF of its own, and the launcher joins them.
+type stacking struct {
+	*manyRun
+	stack tiff.Stack
+	input *ranks.InputID
+}
+
+// newStacking adapts the recipe and the names of outputs.
+func (f *manyRun) newStacking() (_ *stacking, err error) {
+	if f.recipe.Read.Scale == nil {
+		f.recipe.Read.Depth = cmp.Or(f.recipe.Read.Depth, raster.DepthKeep)
+	}
+	f.names, err = folder.ParsePattern("{page}.tif", f.recipe.Format)
+	return &stacking{manyRun: f}, err
+}
+
+// prepare checks the options against the first page, so that a mistake is refused before ranks start.
+func (s *stacking) prepare(ctx context.Context) error {
+	in, err := local.Open(ctx, s.Input)
+	if err == nil {
+		defer in.Close()
+		s.input, err = ranks.IdentifyInput(in)
+	}
+	if err != nil {
+		return &raster.InputError{Name: s.Input, Err: err}
+	}
+	j := ranks.Job{Recipe: s.recipe, Input: ranks.File{Name: s.Input}, Output: ranks.File{Name: s.Output}, Memory: s.Memory, Scratch: s.Scratch}
+	if _, err := folder.Pages(ctx, s.Input); err == nil && s.Read.Geometry == nil {
+		j.Read.Page = 1
+	}
+	p, err := j.Inspect(ctx, in)
+	if err != nil && !isA[*raster.InputError](err) {
+		return &OptionError{Err: err}
+	} else if err != nil {
+		return err
+	}
+	s.stack.Changes = p.Changes()
+	s.stack.Stored = func(page int) int { return page }
+	return nil
+}
+
+func (s *stacking) collect(r *folder.Record) {
+	page := max(1, r.Page)
+	s.stack.Pages = append(s.stack.Pages, make([]string, max(0, page-len(s.stack.Pages)))...)
+	s.stack.Pages[page-1] = filepath.Join(s.into, r.Out)
+	if r.State == folder.Failed && r.Kind == folder.BadData {
+		s.over = true
+	}
+}
+
+func (s *stacking) complete(ctx context.Context) error {
+	if len(s.failures) > 0 {
+		err := fmt.Errorf("%d of %d pages failed; %s was not written", len(s.failures), s.count(), s.Output)
+		if s.over {
+			return &raster.InputError{Name: s.Input, Err: err}
+		}
+		return err
+	}
+	in, err := os.Open(s.Input)
+	if err == nil {
+		defer in.Close()
+		err = s.input.Check(local.Read(ctx, in))
+	}
+	if err != nil {
+		s.over = errors.Is(err, ranks.ErrInputChanged)
+		return &raster.InputError{Name: s.Input, Err: err}
+	}
+	if !s.Read.Strip {
+		s.stack.Source = io.NewSectionReader(in, 0, s.input.Size)
+	}
+	var notices []string
+	if err := s.write(ctx, func(f *os.File) (err error) {
+		notices, err = s.stack.Write(ctx, f)
+		return err
+	}); err != nil {
+		return &ranks.OutputError{Name: s.Output, Err: err}
+	}
+	for _, n := range notices {
+		s.Log.Info(fmt.Sprintf("%s: %s", s.Input, n))
+	}
+	s.Log.Debug("done", "output", s.Output, "pages", s.count())
+	return nil
+}

@@ -13,9 +13,13 @@ func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 		switch call.Def.Name {
 		case "affine", "border", "crop", "flip", "perspective", "pyrdown", "pyrup", "resize", "rotate", "thumbnail", "transpose", "trim",
 			"bilateral", "blur", "box", "close", "dilate", "erode", "median", "open":
-		case "autocontrast", "blackhat", "brightness-contrast", "cast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
+		case "autocontrast", "blackhat", "brightness-contrast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
 			"overlay", "posterize", "scharr", "sharpen", "sobel", "threshold", "tophat", "unsharp":
 			effect = metadata.Maps
+		case "cast":
+			if call.Args.Float("from") != 0 || call.Args.Float("to") != 0 {
+				effect = metadata.Maps
+			}
 		case "gray":
 			if !grey {
 				return metadata.Mixes

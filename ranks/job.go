@@ -291,7 +291,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		stages[0], p.columns = stages[0].Narrowed()
 		p.narrowed = p.columns.Len() < in.Width
 	}
-	p.Input.Notices = append(slices.Clip(p.Input.Notices), p.Carry(info)...)
+	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()

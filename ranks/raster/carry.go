@@ -54,8 +54,12 @@ func (in *Info) picture(k metadata.Picture, o Options) metadata.Picture {
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections = in.Fineness, nil
 	m := in.Meta
-	if changed = changed || in.Recoloured || in.Depth > 8; changed || m.LosesNoData() {
-		m.Picture.Copied = m.Picture.Copied && !in.Recoloured && in.Depth <= 8
+	if m.Picture.Type = o.Type; o.Nodata != "" { // the writer marks these samples
+		m = m.WithoutNoData()
+	}
+	converted := in.Recoloured || in.Depth > 8*in.Type.Bytes()
+	if changed = changed || converted; changed || m.LosesNoData() {
+		m.Picture.Copied = m.Picture.Copied && !converted
 		if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
 			o.Corrections = append(o.Corrections, "nodata")
 		}
@@ -71,6 +75,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	if notices = append(notices, lost...); corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
-	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, o.colours(), m)
+	colours := o.colours()
+	if o.Palette != nil {
+		colours = 3
+	}
+	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
 	return append(notices, lost...)
 }

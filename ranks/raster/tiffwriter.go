@@ -6,7 +6,12 @@ import "halorun/internal/codec/tiff"
 func (o Output) tiff() tiff.Output {
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette,
-		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta.WithNoData(o.Nodata),
+		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta,
+	}
+	if o.Masked {
+		t.Masked = o.Nodata
+	} else {
+		t.Meta = t.Meta.WithNoData(o.Nodata)
 	}
 	if o.Compression != "" {
 		t.Compression, t.Level = tiff.Compression(o.Compression), o.Level
@@ -16,7 +21,7 @@ func (o Output) tiff() tiff.Output {
 
 func tiffHeader(o Output) ([]byte, bool) {
 	t := o.tiff()
-	if t.Compression != tiff.None {
+	if t.Compression != tiff.None || t.Masked != "" {
 		return nil, false
 	}
 	header, _ := t.Layout()

@@ -89,7 +89,7 @@ func iccSpace(icc []byte) string {
 }
 
 // Carried returns the parts of m that an output file can hold, and notices for the user about the
-// rest. format is its name for people, and channels is 1 or 3.
+// rest. format is its name for people, and channels does not count alpha.
 func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, []string) {
 	var notices, lost []string
 	part := func(b *[]byte, name string, most int) {
@@ -147,12 +147,15 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 	return m, notices
 }
 
-// spaceOf returns the name of the colour space in ICC profiles for 1 or 3 channels.
+// spaceOf returns the name of the colour space in ICC profiles for so many channels. A fourth one is extra.
 func spaceOf(channels int) string {
-	if channels == 1 {
+	switch channels {
+	case 1:
 		return "GRAY"
+	case 3, 4:
+		return "RGB "
 	}
-	return "RGB "
+	return fmt.Sprintf("of %d bands", channels)
 }
 
 // enumerate joins words for a sentence: "a, b and c".

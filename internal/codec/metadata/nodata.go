@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -10,7 +11,9 @@ import (
 
 // KeepsNoData reports whether there is a value for missing samples that still holds after Changed.
 func (m Metadata) KeepsNoData() bool {
-	return m.Picture.Copied && m.Picture.sameUnits() && m.geoTag(tagGDALNoData).Data != nil
+	value := m.geoTag(tagGDALNoData).Data
+	spreads := m.Picture.Type.IsFloat() && bytes.HasPrefix(bytes.ToLower(value), []byte("nan"))
+	return spreads || m.Picture.Copied && m.Picture.sameUnits() && value != nil
 }
 
 // LosesNoData reports whether reading alone makes that value false, as it does with the index of a palette.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"halorun/kernels/dtype"
 )
 
 // omeImage is an element Image of OME-XML.
@@ -160,6 +162,10 @@ func (m omeImage) withoutAnnotations(spaces ...string) (edits []edit) {
 	return append(edits, remove(slices.DeleteFunc(references, func(n *node) bool { return !gone[n.get("ID")] }))...)
 }
 
+func omeType(t dtype.Type) string {
+	return cmp.Or(map[dtype.Type]string{dtype.Float32: "float", dtype.Float64: "double"}[t], t.String())
+}
+
 // ome returns OME-XML for k, or nil. Physical sizes are those that Metadata.Placed has left.
 func (k Picture) ome(text []byte, a *account) []byte {
 	text = omePlane(text, 0, k.StoredBands)
@@ -169,9 +175,12 @@ func (k Picture) ome(text []byte, a *account) []byte {
 		return nil
 	}
 	m, p, n := images[0], images[0].pixels, len(k.Bands)
-	edits := slices.Concat(p.set("SizeX", k.Width), p.set("SizeY", k.Height), p.set("SizeC", n), p.set("Type", fmt.Sprint("uint", k.Depth)))
-	if !k.sameUnits() || p.count("SignificantBits", 0) > k.Depth {
-		edits = append(edits, p.set("SignificantBits", k.Depth)...)
+	edits := slices.Concat(p.set("SizeX", k.Width), p.set("SizeY", k.Height), p.set("SizeC", n), p.set("Type", omeType(k.Type)))
+	if bits := 8 * k.Type.Bytes(); !k.sameUnits() || p.count("SignificantBits", 0) > bits || k.Type.IsFloat() {
+		edits = append(edits, p.set("SignificantBits", bits)...)
+	}
+	if k.Type.Bytes() > 1 {
+		edits = append(edits, p.set("BigEndian", false)...)
 	}
 	if n > 1 || n != m.bands {
 		edits = append(edits, p.set("Interleaved", n > 1)...)

@@ -1,13 +1,18 @@
 package metadata
 
-import "slices"
+import (
+	"slices"
+
+	"halorun/kernels/dtype"
+)
 
 // Picture is what is known about a picture: how it comes from what its file stores. Readers and
 // operations update it, and Metadata.Described writes descriptions from it.
 type Picture struct {
 	Width, Height int
-	Depth         int    // bits of a sample, which is unsigned
-	Bands         []Band // with alpha
+	Depth         int        // bits of a sample, which is unsigned
+	Type          dtype.Type // of the samples that are written
+	Bands         []Band     // with alpha
 	StoredBands   int
 
 	Moved     bool // pixels are not where they were stored

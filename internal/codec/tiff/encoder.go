@@ -17,14 +17,15 @@ const segmentBytes = 512 << 10
 // Encoder encodes the segments of a compressed TIFF. Each segment is a strip. An Encoder is safe
 // for concurrent use.
 type Encoder struct {
-	out      Output
-	rowBytes int
-	rows     int // per segment
-	big      bool
-	header   []byte
-	offsets  int       // where header has the table of strip offsets
-	sizes    int       // where header has the table of strip sizes
-	pool     sync.Pool // of *encodeScratch
+	out                    Output
+	rowBytes               int
+	rows                   int // per segment
+	big                    bool
+	header                 []byte
+	offsets                int       // where header has the table of strip offsets
+	sizes                  int       // where header has the table of strip sizes
+	maskOffsets, maskSizes int       // the same for the mask
+	pool                   sync.Pool // of *encodeScratch
 }
 
 type encodeScratch struct {
@@ -63,10 +64,15 @@ func NewEncoder(o Output) (*Encoder, error) {
 	e := &Encoder{out: o, rowBytes: o.Width * o.pixelBytes(), rows: o.segmentRows(), big: o.Big}
 	e.pool.New = func() any { return new(encodeScratch) }
 	strips := o.segments()
-	e.header, e.offsets, e.sizes = o.header(min(e.rows, o.Height), strips, e.big, 8)
-	if !e.big && int64(len(e.header))+int64(strips)*int64(e.Bound()+1) > math.MaxUint32 {
-		e.big = true
+	layOut := func() {
 		e.header, e.offsets, e.sizes = o.header(min(e.rows, o.Height), strips, e.big, 8)
+		if o.Masked != "" {
+			e.header, e.maskOffsets, e.maskSizes = e.appendMaskDirectory(e.header)
+		}
+	}
+	if layOut(); !e.big && int64(len(e.header))+int64(strips)*int64(e.Bound()+1) > math.MaxUint32 {
+		e.big = true
+		layOut()
 	}
 	return e, nil
 }
@@ -78,7 +84,9 @@ func (e *Encoder) SegmentRows() int { return e.rows }
 func (e *Encoder) Segments() int { return e.out.segments() }
 
 // Bound returns the largest possible size of a segment in bytes.
-func (e *Encoder) Bound() int {
+func (e *Encoder) Bound() int { return e.stripBound() + e.out.maskBytes(min(e.rows, e.out.Height)) }
+
+func (e *Encoder) stripBound() int {
 	n := e.rowBytes * min(e.rows, e.out.Height)
 	switch e.out.Compression {
 	case LZW:
@@ -102,6 +110,16 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 			panic(fmt.Sprintf("tiff: a row of %d bytes, not %d", len(row), e.rowBytes))
 		}
 	}
+	dst, err := e.encodeStrip(dst, rows)
+	if e.out.Masked != "" {
+		for _, row := range rows {
+			dst = e.out.appendMask(dst, row)
+		}
+	}
+	return dst, err
+}
+
+func (e *Encoder) encodeStrip(dst []byte, rows [][]byte) ([]byte, error) {
 	switch e.out.Compression {
 	case PackBits:
 		for _, row := range rows {
@@ -208,7 +226,12 @@ func (w *Writer) Skip(size int, _ []byte) error {
 		return fmt.Errorf("the TIFF already has all its %d strips", w.next)
 	}
 	putTable(w.head[w.offsets:], w.big, w.next, w.at)
-	putTable(w.head[w.sizes:], w.big, w.next, int64(size))
+	mask := w.out.maskBytes(min(w.rows, w.out.Height-w.next*w.rows))
+	putTable(w.head[w.sizes:], w.big, w.next, int64(size-mask))
+	if mask > 0 {
+		putTable(w.head[w.maskOffsets:], w.big, w.next, w.at+int64(size-mask))
+		putTable(w.head[w.maskSizes:], w.big, w.next, int64(mask))
+	}
 	w.next++
 	w.at += int64(size)
 	return nil

@@ -27,7 +27,9 @@ type Output struct {
 	// BigTIFFs.
 	Big     bool
 	Palette metadata.Palette // for one band of uint8 or uint16; may be nil
-	Meta    metadata.Metadata
+	// Masked is the value of the pixels that a mask marks as missing, or "". Only an Encoder writes it.
+	Masked dtype.Nodata
+	Meta   metadata.Metadata
 }
 
 // Compression is a compression that can be written.
@@ -61,7 +63,7 @@ func (o Output) Check() error {
 		return fmt.Errorf("unsupported level %d of TIFF compression %s; supported: 0 to %d", o.Level, o.Compression, most)
 	case o.Predictor == 3 && !o.Type.IsFloat():
 		return fmt.Errorf("TIFF predictor 3 is for floating point, and the result is %s; use predictor=2", o.Type)
-	case number != compressNone && o.segments() > maxSegments:
+	case (number != compressNone || o.Masked != "") && o.segments() > maxSegments:
 		return fmt.Errorf("cannot write a TIFF of %d×%d pixels with compression: it would have too many strips; use compression none", o.Width, o.Height)
 	}
 	return nil
@@ -116,18 +118,7 @@ const openStrips = 1 << 20
 // strips, which the caller must fill.
 func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, offsetsAt, sizesAt int) {
 	n := tagsOf(o.Meta, big)
-	le := binary.LittleEndian
-	put := func(number, kind uint16, values ...int) {
-		t := metadata.Tag{Number: number, Type: kind, Count: uint64(len(values))}
-		for _, v := range values {
-			if kind == typeShort {
-				t.Data = le.AppendUint16(t.Data, uint16(v))
-			} else {
-				t.Data = le.AppendUint32(t.Data, uint32(v))
-			}
-		}
-		n.tags = append(n.tags, t)
-	}
+	put := n.put
 	photometric, colours := o.photometric()
 	put(tagWidth, typeLong, o.Width)
 	put(tagHeight, typeLong, o.Height)
@@ -155,8 +146,27 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 	if o.predictor() > 1 {
 		put(tagPredictor, typeShort, o.predictor())
 	}
+	b, offsetsAt, sizesAt = n.appendWithTables(begin(big), strips, big)
+	return pad(b, (len(b)+align-1)/align*align), offsetsAt, sizesAt
+}
+
+// put adds a tag of type typeShort or typeLong.
+func (n *node) put(number, kind uint16, values ...int) {
+	t := metadata.Tag{Number: number, Type: kind, Count: uint64(len(values))}
+	for _, v := range values {
+		if kind == typeShort {
+			t.Data = binary.LittleEndian.AppendUint16(t.Data, uint16(v))
+		} else {
+			t.Data = binary.LittleEndian.AppendUint32(t.Data, uint32(v))
+		}
+	}
+	n.tags = append(n.tags, t)
+}
+
+// appendWithTables appends the directory with empty tables of strips, and returns their places.
+func (n *node) appendWithTables(b []byte, strips int, big bool) (_ []byte, offsetsAt, sizesAt int) {
 	n.tags = append(n.tags, emptyTable(tagStripOffsets, strips, big), emptyTable(tagStripByteCounts, strips, big))
-	b = n.append(begin(big), big, func(number uint16, at int) {
+	b = n.append(b, big, func(number uint16, at int) {
 		switch number {
 		case tagStripOffsets:
 			offsetsAt = at
@@ -164,7 +174,7 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 			sizesAt = at
 		}
 	})
-	return pad(b, (len(b)+align-1)/align*align), offsetsAt, sizesAt
+	return b, offsetsAt, sizesAt
 }
 
 // emptyTable returns a table of strips, filled with zeros.

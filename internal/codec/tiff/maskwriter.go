@@ -1,0 +1,73 @@
+package tiff
+
+import (
+	"encoding/binary"
+
+	"halorun/kernels/dtype"
+)
+
+// A mask is GDAL's second directory, with one bit for each pixel. Each of its strips follows the picture's
+// strip, in the same segment. It is not compressed, so that its size is known without the segment.
+
+// maskBytes returns the size of the mask of some rows, which is 0 without a mask.
+func (o Output) maskBytes(rows int) int {
+	if o.Masked == "" {
+		return 0
+	}
+	return rows * ((o.Width + 7) / 8)
+}
+
+// appendMaskDirectory appends the directory to the header, and returns the places of its tables.
+func (e *Encoder) appendMaskDirectory(header []byte) (_ []byte, offsetsAt, sizesAt int) {
+	const transparencyMask = 4
+	n := new(node)
+	n.put(tagNewSubfileType, typeLong, subfileMask)
+	n.put(tagWidth, typeLong, e.out.Width)
+	n.put(tagHeight, typeLong, e.out.Height)
+	n.put(tagBits, typeShort, 1)
+	n.put(tagCompression, typeShort, compressNone)
+	n.put(tagPhotometric, typeShort, transparencyMask)
+	n.put(tagSamples, typeShort, 1)
+	n.put(tagRowsPerStrip, typeLong, min(e.rows, e.out.Height))
+	n.put(tagPlanar, typeShort, 1)
+	head, entry, _, _ := sizes(e.big)
+	first := header[len(begin(e.big)):]
+	putTable(first[head+entry*int(binary.LittleEndian.Uint16(first)):], e.big, 0, int64(len(header)))
+	return n.appendWithTables(header, e.Segments(), e.big)
+}
+
+// appendMask appends the mask of a row. A pixel is valid if any of its bands is.
+func (o Output) appendMask(dst, row []byte) []byte {
+	value, _ := o.Masked.Value()
+	missing := make([]byte, 8)
+	o.Type.Set(missing, 0, value)
+	at := len(dst)
+	dst = append(dst, make([]byte, o.maskBytes(1))...)
+	switch {
+	case o.Type == dtype.Float32:
+		markValid[float32](dst[at:], row, missing, o)
+	case o.Type == dtype.Float64:
+		markValid[float64](dst[at:], row, missing, o)
+	case o.Type.Bytes() == 1:
+		markValid[uint8](dst[at:], row, missing, o)
+	case o.Type.Bytes() == 2:
+		markValid[uint16](dst[at:], row, missing, o)
+	case o.Type.Bytes() == 4:
+		markValid[uint32](dst[at:], row, missing, o)
+	default:
+		markValid[uint64](dst[at:], row, missing, o)
+	}
+	return dst
+}
+
+func markValid[T comparable](mask, row, missing []byte, o Output) {
+	samples, nodata, colours := dtype.View[T](row), dtype.View[T](missing)[0], o.colours()
+	for x := range o.Width {
+		for _, v := range samples[x*o.Channels:][:colours] {
+			if v != nodata && v == v { // NaN is never valid
+				mask[x/8] |= 0x80 >> (x % 8)
+				break
+			}
+		}
+	}
+}

@@ -278,10 +278,28 @@ func invertUncachedAVX2(dst *byte, src *byte, n int)                      { pani
 func lookUpAVX2(dst *byte, src *byte, n int, table *[256]byte)            { panic("not amd64") }
 func linearAVX2(dst *byte, src *byte, n int, alpha float32, beta float32) { panic("not amd64") }
 func lookUpAVX512(dst *byte, src *byte, n int, table *[256]byte)          { panic("not amd64") }
-func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)        { panic("not amd64") }
-func tapsAbsAVX2(dst *byte, pairs *byte, count int, n int, delta int)     { panic("not amd64") }
-func tapsAVX512(dst *byte, pairs *byte, count int, n int, delta int)      { panic("not amd64") }
-func tapsAbsAVX512(dst *byte, pairs *byte, count int, n int, delta int)   { panic("not amd64") }
+func similarMeansAVX2(dst *float32, middle *float32, stride int, bands int, taps *byte, count int, weights *float32, powers *[6]float32) {
+	panic("not amd64")
+}
+func similarMeansAVX512(dst *float32, middle *float32, stride int, bands int, taps *byte, count int, weights *float32, powers *[6]float32) {
+	panic("not amd64")
+}
+func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+	panic("not amd64")
+}
+func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+	panic("not amd64")
+}
+func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+	panic("not amd64")
+}
+func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+	panic("not amd64")
+}
+func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)      { panic("not amd64") }
+func tapsAbsAVX2(dst *byte, pairs *byte, count int, n int, delta int)   { panic("not amd64") }
+func tapsAVX512(dst *byte, pairs *byte, count int, n int, delta int)    { panic("not amd64") }
+func tapsAbsAVX512(dst *byte, pairs *byte, count int, n int, delta int) { panic("not amd64") }
 func unsharpAVX2(blurred *byte, own *byte, weights *[2]float32, threshold int, n int) {
 	panic("not amd64")
 }

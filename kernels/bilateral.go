@@ -5,10 +5,13 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/cpu"
+
+	"halorun/internal/portable"
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth, Border: BorderReflect101,
+	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth, Border: BorderReflect101, anyType: true, ownNodata: true,
 	Doc: "smooths but keeps edges: mean over a disc, weighted by distance and similarity (bilateralFilter, ±1 of OpenCV)",
 	Params: []Param{
 		{Name: "d", Label: "Size", Kind: KindInt, Default: 9, Min: 1, Max: 63, Odd: true, Usual: Range{3, 25}, Step: 2, Length: true, Doc: "diameter of the disc; 1 means 3"},
@@ -16,7 +19,15 @@ var _ = register(Definition{
 		{Name: "space", Label: "Distance", Kind: KindFloat, Default: 75, Min: 0.1, Max: 1e4, Usual: Range{1, 200}, Step: 1, Length: true, Doc: "standard deviation of distances in pixels"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return []Op{newBilateral(max(1, a.Int("d")/2), a.Float("color"), a.Float("space"), channels)}, nil
+		radius := max(1, a.Int("d")/2)
+		p, colour, space := a.Pixel(), a.Float("color"), a.Float("space")
+		switch {
+		case p.Type == dtype.Uint8 && isGreyOrRGB(channels) && p.Nodata == "":
+			return []Op{newBilateral(radius, colour, space, channels)}, nil
+		case p.Type == dtype.Uint8 && channels == 1:
+			colour /= 3 // as in newBilateral
+		}
+		return []Op{floatBilateral{p.Type, p.Nodata, radius, channels, colour, space}}, nil
 	},
 })
 
@@ -32,7 +43,7 @@ type bilateral struct {
 
 // bilateralTap is a pixel of the disc. The assembly depends on its layout.
 type bilateralTap struct {
-	offset int // in bytes, relative to the first row of the disc in planes
+	offset int // of its samples in the planes
 	weight float32
 	dx, dy int16
 }
@@ -43,16 +54,27 @@ func newBilateral(radius int, colour, space float64, channels int) *bilateral {
 		// A grey difference counts like the same difference in three channels.
 		b.colour[i] = bilateralWeight(float64(i*3/channels), colour)
 	}
-	for dy := -radius; dy <= radius; dy++ {
-		for dx := -radius; dx <= radius; dx++ {
-			if dx*dx+dy*dy <= radius*radius {
-				distance := math.Sqrt(float64(dx*dx + dy*dy))
-				b.taps = append(b.taps, bilateralTap{weight: bilateralWeight(distance, space), dx: int16(dx), dy: int16(dy)})
-			}
-		}
+	b.taps = disc(radius)
+	for i, t := range b.taps {
+		b.taps[i].weight = bilateralWeight(math.Sqrt(t.squared()), space)
 	}
 	return b
 }
+
+// disc returns the pixels of a disc, without offsets and weights.
+func disc(radius int) (taps []bilateralTap) {
+	for dy := -radius; dy <= radius; dy++ {
+		for dx := -radius; dx <= radius; dx++ {
+			if dx*dx+dy*dy <= radius*radius {
+				taps = append(taps, bilateralTap{dx: int16(dx), dy: int16(dy)})
+			}
+		}
+	}
+	return taps
+}
+
+// squared returns the square of the distance from the middle.
+func (t bilateralTap) squared() float64 { return float64(t.dx*t.dx + t.dy*t.dy) }
 
 // samples implements sampler.
 func (b *bilateral) samples() int { return len(b.taps) }
@@ -61,7 +83,7 @@ func (b *bilateral) samples() int { return len(b.taps) }
 // weights become 0, so that the product of two weights is never a denormal number.
 func bilateralWeight(x, sigma float64) float32 {
 	const least = 1.0 / (1 << 60)
-	w := math.Exp(float64(x*x) * (-0.5 / float64(sigma*sigma)))
+	w := portable.Exp(float64(x*x) * (-0.5 / float64(sigma*sigma)))
 	if w < least {
 		return 0
 	}

@@ -4,20 +4,49 @@ import (
 	"math"
 
 	"gonum.org/v1/gonum/mat"
+
+	"halorun/internal/portable"
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101,
+	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101, anyType: true,
 	Doc: "Gaussian blur, size × size (GaussianBlur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel"},
 		{Name: "sigma", Label: "Strength", Kind: KindFloat, Default: 0, Min: 0, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
-		op, err := gaussian(a.Int("size"), a.Float("sigma"))
+		op, err := gaussianFor(a.Type(), a.Int("size"), a.Float("sigma"))
 		return []Op{op}, err
 	},
 })
+
+// gaussianFor returns OpenCV's GaussianBlur for a type of samples.
+func gaussianFor(t dtype.Type, size int, sigma float64) (Op, error) {
+	if t == dtype.Uint8 {
+		return gaussian(size, sigma)
+	}
+	return deepGaussian(t, size, sigma), nil
+}
+
+// deepGaussian is gaussianFor beyond 8 bits: in fixed point for uint16, else with weights of float32.
+func deepGaussian(t dtype.Type, size int, sigma float64) *kernelFilter {
+	if t == dtype.Uint16 {
+		const one = 1 << 16
+		taps := fixedGaussian(size, sigma, one)
+		f := separable(t, termOf(outer{taps, taps}, 1.0/one))
+		f.halvesUp = true
+		return f
+	}
+	side := make([]float64, size)
+	for i, w := range gaussianWeights(size, sigma) {
+		side[i], side[size-1-i] = float64(float32(w)), float64(float32(w))
+	}
+	f := separable(t, term{side, side})
+	f.zeros = true
+	return f
+}
 
 // gaussian returns OpenCV's GaussianBlur for 8 bits: a convolution in 16-bit fixed point.
 func gaussian(size int, sigma float64) (*Convolution, error) {
@@ -34,23 +63,26 @@ func gaussian(size int, sigma float64) (*Convolution, error) {
 	return NewConvolution(&kernel, 16, false)
 }
 
-// gaussianTaps returns the weights of one pass in 8-bit fixed point. Their sum is 256. As in OpenCV
+// gaussianTaps returns the weights of one pass in 8-bit fixed point.
+func gaussianTaps(size int, sigma float64) []int { return fixedGaussian(size, sigma, 256) }
+
+// fixedGaussian returns the weights of one pass as integers whose sum is one. As in OpenCV
 // 4.6 (getGaussianKernelBitExact, getGaussianKernelFixedPoint_ED), the rounding error of each
 // weight is carried to the next one, from the ends to the middle, and the middle weight takes the
 // remainder. The float64 conversions prevent compilers from fusing multiplications and additions,
 // so that all architectures compute the same weights.
-func gaussianTaps(size int, sigma float64) []int {
+func fixedGaussian(size int, sigma float64, one int) []int {
 	weights := gaussianWeights(size, sigma)
 	taps := make([]int, size)
 	carried, sum := 0.0, 0
 	for i := range size / 2 {
-		exact := float64(weights[i]*256) + carried
+		exact := float64(weights[i]*float64(one)) + carried
 		rounded := math.RoundToEven(exact)
 		carried = exact - rounded
 		taps[i], taps[size-1-i] = int(rounded), int(rounded)
 		sum += 2 * int(rounded)
 	}
-	taps[size/2] = 256 - sum
+	taps[size/2] = one - sum
 	return taps
 }
 
@@ -66,6 +98,8 @@ func gaussianWeights(size int, sigma float64) []float64 {
 			return []float64{0.0625, 0.25, 0.375}
 		case 7:
 			return []float64{0.03125, 0.109375, 0.21875, 0.28125}
+		case 9:
+			return []float64{4.0 / 256, 13.0 / 256, 30.0 / 256, 51.0 / 256, 60.0 / 256}
 		}
 		sigma = float64(float64(size)*0.15) + 0.35
 	}
@@ -74,7 +108,7 @@ func gaussianWeights(size int, sigma float64) []float64 {
 	sum := 0.0
 	for i := range size / 2 {
 		x := float64(1 - size + 2*i)
-		weights[i] = math.Exp(float64(float64(x*x) * scale))
+		weights[i] = portable.Exp(float64(float64(x*x) * scale))
 		sum += weights[i]
 	}
 	weights[size/2] = 1

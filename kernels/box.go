@@ -1,14 +1,23 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "box", Order: 21, Label: "Box blur", Group: groupSmooth, Border: BorderReflect101,
+	Name: "box", Order: 21, Label: "Box blur", Group: groupSmooth, Border: BorderReflect101, anyType: true,
 	Doc: "mean of a square; the time does not depend on its size (blur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the square"},
 	},
-	Build: func(a Args, _ int) ([]Op, error) { return []Op{boxFilter{a.Int("size")}}, nil },
+	Build: func(a Args, bands int) ([]Op, error) {
+		if a.Type() == dtype.Uint8 && isGreyOrRGB(bands) {
+			return []Op{boxFilter{a.Int("size")}}, nil
+		}
+		return []Op{boxFor(a.Type(), a.Int("size"))}, nil
+	},
 })
 
 // boxFilter returns the mean of the size × size samples around each sample. Their sum fits into 32

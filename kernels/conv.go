@@ -4,10 +4,12 @@ import (
 	"math"
 
 	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101,
+	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101, anyType: true,
 	Doc: "convolution with any kernel (filter2D; ±1 of OpenCV unless all entries are integers)",
 	Params: []Param{
 		{Name: "kernel", Label: "Kernel", Kind: KindText, Text: "emboss", Normalise: normaliseKernel,
@@ -25,6 +27,14 @@ var _ = register(Definition{
 		scale := a.Float("scale")
 		if a.Bool("normalize") {
 			scale /= kernelSum(kernel)
+		}
+		if a.Type() != dtype.Uint8 {
+			var scaled mat.Dense
+			scaled.Scale(scale, kernel)
+			if err := checkKernelSum(&scaled); err != nil {
+				return nil, err
+			}
+			return []Op{newKernelFilter(a.Type(), &scaled, a.Float("delta"))}, nil
 		}
 		op, err := newCorrelation(kernel, scale, a.Float("delta"))
 		return []Op{op}, err
@@ -89,6 +99,14 @@ func (k *correlation) Bind(in Shape) Applier {
 		return newCorrelator(k.scheme, in, routines64())
 	}
 	return newCorrelator(k.scheme, in, routines32())
+}
+
+// scratchBytes implements scratcher. A correlator has three planes.
+func (k *correlation) scratchBytes(in Shape) int64 {
+	if k.scheme.bytes {
+		return paddedBytes(in, batchRows+k.scheme.rows, 3*k.beside())
+	}
+	return paddedBytes(in, 3*batchRows+k.scheme.rows, k.beside()) * int64(4<<oneIf(k.scheme.wide))
 }
 
 // average implements averaging.

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/dtype"
 )
 
 // Convolution is a filter with a kernel of integers. Every sample becomes
@@ -153,21 +155,54 @@ func (k *Convolution) beside() int {
 // Bind chooses the fastest form of two passes if the kernel's factors allow it, else the direct
 // form.
 func (k *Convolution) Bind(in Shape) Applier {
-	if k.shift != 16 || k.abs || !fitsTwoPass(k.column) || !fitsTwoPass(k.row) {
+	if !k.isBlur() {
 		return newDirect(k.kernel, k.finish, in)
 	}
-	if reach := binomialReach(k.column, k.row); reach > 0 {
+	if reach := binomialReach(k.column, k.row); reach > 0 && reach*in.Channels <= binomialBlock {
 		return newBinomial(reach, in)
 	}
 	const one = 256 // 1 in 8-bit fixed point: such a weight is the only one
 	switch column, row := slices.Max(k.column), slices.Max(k.row); {
 	case column == one && row == one:
 		return unchanged{reach: len(k.column) / 2}
+	case !isGreyOrRGB(in.Channels):
+		return k.forBands().Bind(in)
 	case column == one || row == one || path < isaAVX2:
 		return newTwoPass(k.column, k.row, in)
 	default:
 		return newGauss(k.column, k.row, in, path)
 	}
+}
+
+// isBlur reports whether the kernel has factors in 8-bit fixed point.
+func (k *Convolution) isBlur() bool {
+	return k.shift == 16 && !k.abs && fitsTwoPass(k.column) && fitsTwoPass(k.row)
+}
+
+// forBands returns a blur for any number of bands.
+func (k *Convolution) forBands() *kernelFilter {
+	f := separable(dtype.Uint8, termOf(outer{k.column, k.row}, 1.0/256))
+	f.halvesUp = true
+	return f
+}
+
+func isGreyOrRGB(bands int) bool { return bands == 1 || bands == 3 }
+
+// scratchBytes implements scratcher.
+func (k *Convolution) scratchBytes(in Shape) int64 {
+	if k.isBlur() && !isGreyOrRGB(in.Channels) {
+		return k.forBands().scratchBytes(in)
+	}
+	return paddedBytes(in, batchRows+k.InRows(Rows{0, 1}).Len(), 3*k.beside())
+}
+
+// paddedBytes returns what rows of a strip of 8-bit samples need for more pixels on each side, with
+// a table of these pixels. For grey and RGB, stepBytes covers that.
+func paddedBytes(in Shape, rows, pixels int) int64 {
+	if isGreyOrRGB(in.Channels) {
+		return 0
+	}
+	return int64(rows+2*sizeOf[int]()) * int64(min(in.RowBytes(), stripNumbers)+2*pixels*in.Channels)
 }
 
 // average implements averaging.
@@ -206,7 +241,9 @@ func doubleSums(kernel mat.Matrix, in Planes, finish func(sum float64) float64) 
 				for i := range r {
 					yy := BorderReflect101.At(y+i-r/2, h)
 					for j := range c {
-						sum += float64(kernel.At(i, j) * plane.At(yy, BorderReflect101.At(x+j-c/2, w)))
+						if v := kernel.At(i, j); v != 0 { // which would spread NaN
+							sum += float64(v * plane.At(yy, BorderReflect101.At(x+j-c/2, w)))
+						}
 					}
 				}
 				out[p].Set(y, x, finish(sum))

@@ -44,9 +44,8 @@ const (
 // newScheme returns the fastest exact scheme. If there is none, it returns the fastest scheme
 // within the tolerance. scaled must be scale·kernel.
 func newScheme(kernel *mat.Dense, scale float64, scaled *mat.Dense, delta float64) (scheme, error) {
-	if sum := white * absoluteSum(scaled); !(sum <= maxSum) { // also true for NaN
-		return scheme{}, fmt.Errorf("kernel is too large: the absolute values of its entries, times the scale, add up to %.3g; the limit is %.3g",
-			sum/white, float64(maxSum/white))
+	if err := checkKernelSum(scaled); err != nil {
+		return scheme{}, err
 	}
 	best := scheme{tolerance: math.Inf(1)}
 	for _, c := range []struct {
@@ -69,6 +68,15 @@ func newScheme(kernel *mat.Dense, scale float64, scaled *mat.Dense, delta float6
 	return s, nil
 }
 
+// checkKernelSum returns an error if a kernel's entries are too large.
+func checkKernelSum(scaled *mat.Dense) error {
+	if sum := white * absoluteSum(scaled); !(sum <= maxSum) { // also true for NaN
+		return fmt.Errorf("kernel is too large: the absolute values of its entries, times the scale, add up to %.3g; the limit is %.3g",
+			sum/white, float64(maxSum/white))
+	}
+	return nil
+}
+
 // precision describes a floating-point format.
 type precision struct {
 	bits  int                     // of the significand
@@ -88,12 +96,7 @@ func precisionOf(wide bool) precision {
 // are integer multiples of a power of two, and that no sum needs more bits than a significand has.
 func wholeScheme(kernel *mat.Dense, gain, delta float64, wide bool) (scheme, bool) {
 	p := precisionOf(wide)
-	unit := math.Inf(1)
-	for _, v := range kernel.RawMatrix().Data {
-		if v != 0 {
-			unit = min(unit, lowestBit(v))
-		}
-	}
+	unit := lowestBitOf(kernel.RawMatrix().Data)
 	if math.IsInf(unit, 1) {
 		unit = 1
 	}

@@ -3,14 +3,14 @@ package kernels
 import "gonum.org/v1/gonum/mat"
 
 var _ = register(Definition{
-	Name: "emboss", Order: 25, Label: "Emboss", Group: groupSmooth, Border: BorderReflect101,
+	Name: "emboss", Order: 25, Label: "Emboss", Group: groupSmooth, Border: BorderReflect101, anyType: true,
 	Doc: "relief with light from the upper left: the kernel −2 −1 0, −1 1 1, 0 1 2 (filter2D)",
-	Build: func(Args, int) ([]Op, error) {
-		op, err := NewConvolution(mat.NewDense(3, 3, []float64{
+	Build: func(a Args, _ int) ([]Op, error) {
+		op, err := wholeFilter(a.Type(), mat.NewDense(3, 3, []float64{
 			-2, -1, 0,
 			-1, 1, 1,
 			0, 1, 2,
-		}), 0, false)
+		}), false)
 		return []Op{op}, err
 	},
 })

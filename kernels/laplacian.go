@@ -1,22 +1,33 @@
 package kernels
 
-import "gonum.org/v1/gonum/mat"
+import (
+	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "laplacian", Order: 52, Label: "Laplacian", Group: groupEdges, Border: BorderReflect101,
+	Name: "laplacian", Order: 52, Label: "Laplacian", Group: groupEdges, Border: BorderReflect101, anyType: true, colours: true,
 	Doc: "converts to grey, then computes the absolute value of the Laplacian, saturated (Laplacian, convertScaleAbs)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 1, Min: 1, Max: 7, Odd: true, Usual: Range{1, 7}, Step: 2, Length: true, Doc: "width and height of the kernel; 1 means the 3 × 3 kernel of sketch"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		op, err := NewConvolution(laplacianKernel(a.Int("size")), 0, true)
+		size := a.Int("size")
+		if a.Type() != dtype.Uint8 && size > 3 {
+			second, smooth := derivativeWeights(size, 2), derivativeWeights(size, 0)
+			f := separable(a.Type(), termOf(outer{second, smooth}, 1), termOf(outer{smooth, second}, 1))
+			f.abs, f.zeros = true, true
+			return inGray(a, channels, f), nil
+		}
+		op, err := wholeFilter(a.Type(), laplacianKernel(size), true)
 		return inGray(a, channels, op), err
 	},
 })
 
 // laplacianKernel returns OpenCV's kernel. From size 3 on, it is the sum of both second
 // derivatives, each smoothed in the other direction.
-func laplacianKernel(size int) mat.Matrix {
+func laplacianKernel(size int) *mat.Dense {
 	if size == 1 {
 		return mat.NewDense(3, 3, []float64{
 			0, 1, 0,

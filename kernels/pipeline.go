@@ -61,6 +61,9 @@ const stepBytes = 1 << 20
 // input.
 type rowKeeper interface{ keepsRows() int }
 
+// scratcher is an op whose scratch memory grows with the number of bands. scratchBytes returns it.
+type scratcher interface{ scratchBytes(in Shape) int64 }
+
 // Memory returns approximately the largest memory in bytes that a Pipeline for the stage needs,
 // without its input and result.
 func (s Stage) Memory() int64 {
@@ -75,6 +78,9 @@ func (s Stage) Memory() int64 {
 		rows := block
 		if k, ok := step.Op.(rowKeeper); ok {
 			rows += k.keepsRows()
+		}
+		if s, ok := step.Op.(scratcher); ok {
+			n += s.scratchBytes(step.In)
 		}
 		n += int64(rows)*int64(stride(step.In.RowBytes())) + stepBytes
 	}

@@ -3,14 +3,14 @@ package kernels
 import "gonum.org/v1/gonum/mat"
 
 var _ = register(Definition{
-	Name: "sketch", Order: 5, Label: "Sketch", Group: groupFilters, Aliases: []string{"sk"}, Border: BorderReflect101,
+	Name: "sketch", Order: 5, Label: "Sketch", Group: groupFilters, Aliases: []string{"sk"}, Border: BorderReflect101, anyType: true, colours: true,
 	Doc: "converts to grey, then computes the absolute value of the Laplacian, saturated",
 	Build: func(a Args, channels int) ([]Op, error) {
-		laplacian, err := NewConvolution(mat.NewDense(3, 3, []float64{
+		laplacian, err := wholeFilter(a.Type(), mat.NewDense(3, 3, []float64{
 			0, 1, 0,
 			1, -4, 1,
 			0, 1, 0,
-		}), 0, true)
+		}), true)
 		return inGray(a, channels, laplacian), err
 	},
 })

@@ -1,9 +1,13 @@
 package kernels
 
-import "gonum.org/v1/gonum/mat"
+import (
+	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101,
+	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101, anyType: true, colours: true,
 	Doc: "converts to grey, then computes the absolute value of Sobel's derivative, saturated (Sobel, convertScaleAbs)",
 	Params: []Param{
 		derivativeAxis,
@@ -25,6 +29,11 @@ func derivative(a Args, channels int, along, across []int) ([]Op, error) {
 	kernel := outer{across, along}
 	if a.Text("axis") == "y" {
 		kernel = outer{along, across}
+	}
+	if a.Type() != dtype.Uint8 {
+		f := separable(a.Type(), termOf(kernel, 1))
+		f.abs, f.zeros = true, len(along) > 5 && a.Text("axis") == "x"
+		return inGray(a, channels, f), nil
 	}
 	op, err := NewConvolution(mat.DenseCopyOf(kernel), 0, true)
 	return inGray(a, channels, op), err

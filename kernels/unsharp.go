@@ -1,9 +1,13 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101,
+	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101, anyType: true,
 	Doc: "unsharp mask: v + amount·(v − blurred) for every sample v (GaussianBlur, addWeighted)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel"},
@@ -12,6 +16,9 @@ var _ = register(Definition{
 		{Name: "threshold", Label: "Ignored differences", Kind: KindInt, level: spanLevel, Default: 0, Min: 0, Max: 255, Usual: Range{0, 50}, Step: 1, Doc: "differences up to this value are ignored"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
+		if t := a.Type(); t != dtype.Uint8 {
+			return []Op{deepUnsharp{deepGaussian(t, a.Int("size"), a.Float("sigma")), a.Float("amount"), a.Float("threshold")}}, nil
+		}
 		blur, err := gaussian(a.Int("size"), a.Float("sigma"))
 		return []Op{newUnsharp(blur, a.Float("amount"), a.Int("threshold"))}, err
 	},
@@ -110,4 +117,69 @@ func (a *unsharpApplier) mixSamples(blurred, own []byte) {
 	for i, b := range blurred {
 		blurred[i] = a.mixed[b][own[i]]
 	}
+}
+
+// deepUnsharp is unsharp beyond 8 bits.
+type deepUnsharp struct {
+	*kernelFilter     // the blur
+	amount, threshold float64
+}
+
+// mix returns the result for a sample v whose blurred value is b, before rounding.
+func (u deepUnsharp) mix(v, b float64) float64 {
+	if math.Abs(v-b) <= u.threshold {
+		return v
+	}
+	return float64((1+u.amount)*v) - float64(u.amount*b)
+}
+
+// average implements averaging.
+func (u deepUnsharp) average() *average {
+	a := u.kernelFilter.average()
+	a.finish = u.mix
+	return a
+}
+
+// mixError returns an upper limit for the error of mix in float32.
+func (u deepUnsharp) mixError() float64 {
+	return sumError(precisionOf(false), 4, (1+2*u.amount)*u.largest())
+}
+
+// Tolerance implements Approximate. A blurred integer that is off by 1 may cross the threshold.
+func (u deepUnsharp) Tolerance() float64 {
+	blur := u.kernelFilter.Tolerance()
+	if blur > 0 && !u.t.IsFloat() {
+		blur = 1 + u.threshold
+	}
+	return u.amount*blur + u.mixError()
+}
+
+// Exact implements Approximate.
+func (u deepUnsharp) Exact(in Planes) Planes {
+	out := u.kernelFilter.Reference(in)
+	for c, plane := range out {
+		plane.Apply(func(y, x int, b float64) float64 { return u.mix(in[c].At(y, x), b) }, plane)
+	}
+	return out
+}
+
+// Reference implements Op.
+func (u deepUnsharp) Reference(in Planes) Planes { return changed(u.Exact(in), u.t.Nearest) }
+
+// Bind returns the fast path of the blur, which mixes each strip while it is in the cache.
+func (u deepUnsharp) Bind(in Shape) Applier {
+	numbers := dtype.Float32
+	if u.mixError() > maxDeepTolerance {
+		numbers = dtype.Float64
+	}
+	mix := finalSums(u.t, numbers, u.t, 1, 0, sumKeeps)
+	mix.threshold = numberOf(u.threshold)
+	mix.add(0, 0, 1+u.amount)
+	mix.add(1, 0, -u.amount)
+	a, pair := u.kernelFilter.Bind(in).(*kernelApplier), make([][]byte, 2)
+	a.then = func(out, own []byte, p rowPart) {
+		pair[0], pair[1] = own, out
+		mix.run(out[p.lo*u.t.Bytes():], nil, pair, p.lo, p.hi-p.lo, upcoming{})
+	}
+	return a
 }

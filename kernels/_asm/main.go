@@ -35,6 +35,8 @@ var families = map[string]map[string]func(){
 		"median":    median,
 		"minmax":    minmax,
 		"pointwise": pointwise,
+		"similar":   similar,
+		"sums":      sums,
 		"taps":      taps,
 		"unsharp":   unsharp,
 		"weigh":     weigh,

@@ -1,0 +1,355 @@
+package main
+
+import (
+	"fmt"
+	"math"
+
+	. "github.com/mmcloughlin/avo/build"
+	. "github.com/mmcloughlin/avo/operand"
+	. "github.com/mmcloughlin/avo/reg"
+)
+
+// The layouts of types summand and summation. A number has its float32 after its float64.
+const (
+	summandRow    = 0
+	summandOffset = 8
+	summandWeight = 16
+	summandSize   = 32
+
+	sumSummands  = 0
+	sumCount     = 8
+	sumGain      = 24
+	sumDelta     = 40
+	sumThreshold = 56
+	sumLeast     = 72
+	sumMost      = 88
+	sumFrom      = 104
+	sumTo        = 105
+	sumSteps     = 106
+)
+
+// The bits of summation.steps.
+const (
+	sumScales = 1 << iota
+	sumAbs
+	sumFloor
+	sumKeeps
+	sumIsResult
+)
+
+// sampleType is a dtype.Type.
+type sampleType struct{ code, size int }
+
+var (
+	ofUint8   = sampleType{0, 1}
+	ofUint16  = sampleType{1, 2}
+	ofInt16   = sampleType{2, 2}
+	ofFloat32 = sampleType{3, 4}
+	ofFloat64 = sampleType{9, 8}
+)
+
+// sums generates weighted sums of rows for all types of samples, in float32 and in float64.
+func sums() {
+	for _, w := range []width{avx2, avx512} {
+		reals{w, ofFloat32}.sums()
+		reals{w, ofFloat64}.sums()
+	}
+}
+
+// reals emits instructions for vectors of float32 or float64.
+type reals struct {
+	width
+	sampleType
+}
+
+func (r reals) count() int { return int(r.width) / r.size }
+func (r reals) wide() bool { return r.size == 8 }
+
+// do emits the instruction for the type of the numbers.
+func (r reals) do(single, double func(...Op), ops ...Op) {
+	if r.wide() {
+		single = double
+	}
+	single(ops...)
+}
+
+// spread returns a register with a field of type number in all lanes.
+func (r reals) spread(base Register, field int) VecVirtual {
+	v := r.vec()
+	if r.wide() {
+		VBROADCASTSD(Mem{Base: base, Disp: field}, v)
+	} else {
+		VBROADCASTSS(Mem{Base: base, Disp: field + 8}, v)
+	}
+	return v
+}
+
+// pattern returns a register with the given bits in all lanes.
+func (r reals) pattern(name string, single uint32, double uint64) VecVirtual {
+	if r.wide() {
+		return r.bytes(name+"64", dwords(int(uint32(double)), int(double>>32))...)
+	}
+	return r.bytes(name+"32", dwords(int(single))...)
+}
+
+// dwordVec returns a register with 32 bits for each number.
+func (r reals) dwordVec() VecVirtual { return width(4 * r.count()).vec() }
+
+// numbers returns the samples at m as numbers.
+func (r reals) numbers(t sampleType, m Mem) Op {
+	if t == r.sampleType {
+		return m
+	}
+	v, whole := r.vec(), r.dwordVec()
+	switch t {
+	case ofFloat32:
+		VCVTPS2PD(m, v)
+		return v
+	case ofUint8:
+		VPMOVZXBD(m, whole)
+	case ofUint16:
+		VPMOVZXWD(m, whole)
+	case ofInt16:
+		VPMOVSXWD(m, whole)
+	}
+	r.do(VCVTDQ2PS, VCVTDQ2PD, whole, v)
+	return v
+}
+
+// replace puts with into the lanes of v where the comparison of a and b is true.
+func (r reals) replace(v, with, a, b VecVirtual, comparison uint64) {
+	if r.width == avx512 {
+		mask := K()
+		r.do(VCMPPS, VCMPPD, Imm(comparison), b, a, mask)
+		r.do(VMOVAPS, VMOVAPD, with, mask, v)
+		return
+	}
+	mask := r.vec()
+	r.do(VCMPPS, VCMPPD, Imm(comparison), b, a, mask)
+	VBLENDVPS(mask, with, v, v)
+}
+
+// store writes numbers as samples. For integers they must be in the type's range.
+func (r reals) store(v VecVirtual, t sampleType, m Mem) {
+	if t == r.sampleType {
+		VMOVUPS(v, m)
+		return
+	}
+	small := r.dwordVec()
+	switch {
+	case t == ofFloat32 && r.width == avx2:
+		VCVTPD2PSY(v, small)
+	case t == ofFloat32:
+		VCVTPD2PS(v, small)
+	case r.wide() && r.width == avx2:
+		VCVTPD2DQY(v, small)
+	default:
+		r.do(VCVTPS2DQ, VCVTPD2DQ, v, small)
+	}
+	switch {
+	case t == ofFloat32:
+		VMOVUPS(small, m)
+	case r.width == avx512 && t == ofUint8:
+		VPMOVDB(small, m)
+	case r.width == avx512:
+		VPMOVDW(small, m)
+	default:
+		packed, pack := XMM(), VPACKSSDW
+		if t == ofUint16 {
+			pack = VPACKUSDW
+		}
+		if r.wide() {
+			pack(small, small, packed)
+		} else {
+			VEXTRACTI128(Imm(1), small, packed)
+			pack(packed, small.AsX(), packed)
+		}
+		if t == ofUint8 {
+			VPACKUSWB(packed, packed, packed)
+		}
+		map[int]func(a, b Op){4: VMOVD, 8: VMOVQ, 16: VMOVDQU}[r.count()*t.size](packed, m)
+	}
+}
+
+// summer emits the routine. It decides on types and steps once for each block, which costs little
+// and saves a routine for each combination.
+type summer struct {
+	reals
+	s, dst, start, rows, x, ahead, aheadStep, done GPVirtual
+	labels                                         int
+}
+
+func (r reals) sums() {
+	r.routine(fmt.Sprint("sums", 8*r.size), "(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int)",
+		fmt.Sprintf("computes a summation for vectors of %d samples, from sample x of the rows on.", r.count()),
+		"start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.")
+	g := &summer{
+		reals: r, s: arg("s"), dst: arg("dst"), start: arg("start"), rows: arg("rows"), x: arg("x"),
+		ahead: arg("ahead"), aheadStep: arg("aheadStep"), done: GP64(),
+	}
+	XORQ(g.done, g.done)
+	vectors := arg("vectors")
+	for _, n := range []int{8, 1} {
+		again, over := g.label(), g.label()
+		Label(again)
+		CMPQ(vectors, Imm(uint64(n)))
+		JLT(LabelRef(over))
+		g.block(r.vecs(n))
+		advance(n*r.count(), g.x, g.done)
+		SUBQ(Imm(uint64(n)), vectors)
+		JMP(LabelRef(again))
+		Label(over)
+	}
+	end()
+}
+
+func (g *summer) label() string {
+	g.labels++
+	return fmt.Sprint("part", g.labels)
+}
+
+// unlessZero emits code that runs unless the test before it gave zero.
+func (g *summer) unlessZero(body func()) {
+	skip := g.label()
+	JZ(LabelRef(skip))
+	body()
+	Label(skip)
+}
+
+// step emits code that runs if the summation has the step.
+func (g *summer) step(bit uint64, body func()) {
+	TESTB(Imm(bit), Mem{Base: g.s, Disp: sumSteps})
+	g.unlessZero(body)
+}
+
+// byType emits the body for each type that a field of the summation may have.
+func (g *summer) byType(field int, body func(t sampleType)) {
+	over, types := g.label(), []sampleType{ofFloat32, ofUint16, ofInt16, ofUint8}
+	if g.wide() {
+		types = append([]sampleType{ofFloat64}, types...)
+	}
+	for _, t := range types {
+		next := g.label()
+		CMPB(Mem{Base: g.s, Disp: field}, Imm(uint64(t.code)))
+		JNE(LabelRef(next))
+		body(t)
+		JMP(LabelRef(over))
+		Label(next)
+	}
+	Label(over)
+}
+
+// vectorsAt returns a function for the vectors of a type from sample x of a row on.
+func (g *summer) vectorsAt(row, x GPVirtual, t sampleType) func(i int) Mem {
+	return func(i int) Mem { return Mem{Base: row, Index: x, Scale: uint8(t.size), Disp: i * g.count() * t.size} }
+}
+
+// samplesOf is vectorsAt for a summand.
+func (g *summer) samplesOf(summand Mem, t sampleType) func(i int) Mem {
+	p := GP64()
+	MOVQ(summand.Offset(summandRow), p)
+	LEAQ(Mem{Base: p, Index: p, Scale: 2}, p) // a slice has three words
+	MOVQ(Mem{Base: g.rows, Index: p, Scale: 8}, p)
+	ADDQ(summand.Offset(summandOffset), p)
+	return g.vectorsAt(p, g.x, t)
+}
+
+func (g *summer) block(sums []VecVirtual) {
+	for _, v := range sums {
+		g.xor(v, v, v)
+	}
+	TESTQ(g.start, g.start)
+	g.unlessZero(func() {
+		for i, v := range sums {
+			VMOVUPS(g.vectorsAt(g.start, g.done, g.sampleType)(i), v)
+		}
+	})
+	TESTQ(g.ahead, g.ahead)
+	g.unlessZero(func() {
+		for range sums {
+			PREFETCHT1(Mem{Base: g.ahead})
+			ADDQ(g.aheadStep, g.ahead)
+		}
+	})
+	g.byType(sumFrom, func(t sampleType) { g.add(sums, t) })
+	g.step(sumIsResult, func() { g.finish(sums) })
+	g.byType(sumTo, func(t sampleType) {
+		for i, v := range sums {
+			g.store(v, t, g.vectorsAt(g.dst, g.done, t)(i))
+		}
+	})
+}
+
+// add adds all summands to the sums.
+func (g *summer) add(sums []VecVirtual, t sampleType) {
+	summand, left := GP64(), GP64()
+	MOVQ(Mem{Base: g.s, Disp: sumSummands}, summand)
+	MOVQ(Mem{Base: g.s, Disp: sumCount}, left)
+	each(g.label(), left, func() {
+		at, weight := g.samplesOf(Mem{Base: summand}, t), g.spread(summand, summandWeight)
+		for i, v := range sums {
+			product := g.vec()
+			g.do(VMULPS, VMULPD, g.numbers(t, at(i)), weight, product)
+			g.do(VADDPS, VADDPD, product, v, v)
+		}
+		ADDQ(Imm(summandSize), summand)
+	})
+	if t == ofFloat64 {
+		return
+	}
+	g.step(sumKeeps, func() {
+		const lessOrEqual = 2
+		first, second := g.samplesOf(Mem{Base: summand, Disp: -2 * summandSize}, t), g.samplesOf(Mem{Base: summand, Disp: -summandSize}, t)
+		threshold, magnitude := g.spread(g.s, sumThreshold), g.magnitude()
+		for i, v := range sums {
+			own, difference := g.vec(), g.vec()
+			VMOVUPS(g.numbers(t, first(i)), own)
+			g.do(VSUBPS, VSUBPD, g.numbers(t, second(i)), own, difference)
+			g.and(magnitude, difference, difference)
+			g.replace(v, own, difference, threshold, lessOrEqual)
+		}
+	})
+}
+
+// magnitude returns all bits but the sign.
+func (r reals) magnitude() VecVirtual { return r.pattern("magnitude", math.MaxInt32, math.MaxInt64) }
+
+// finish turns sums into numbers that only need rounding.
+func (g *summer) finish(sums []VecVirtual) {
+	all := func(single, double func(...Op), with Op) {
+		for _, v := range sums {
+			g.do(single, double, with, v, v)
+		}
+	}
+	g.step(sumScales, func() {
+		all(VMULPS, VMULPD, g.spread(g.s, sumGain))
+		all(VADDPS, VADDPD, g.spread(g.s, sumDelta))
+	})
+	g.step(sumAbs, func() { all(VANDPS, VANDPD, g.magnitude()) })
+	g.step(sumFloor, func() {
+		const down = 9
+		for _, v := range sums {
+			switch {
+			case g.width == avx512:
+				g.do(VRNDSCALEPS, VRNDSCALEPD, Imm(down), v, v)
+			case g.wide():
+				VROUNDPD(Imm(down), v, v)
+			default:
+				VROUNDPS(Imm(down), v, v)
+			}
+		}
+	})
+	whole, over := g.label(), g.label()
+	CMPB(Mem{Base: g.s, Disp: sumTo}, Imm(uint64(ofFloat32.code)))
+	JNE(LabelRef(whole))
+	const unordered = 3
+	nan := g.pattern("nan", 0x7fc00000, 0x7ff8<<48)
+	for _, v := range sums {
+		g.replace(v, nan, v, v, unordered)
+	}
+	JMP(LabelRef(over))
+	Label(whole)
+	all(VMAXPS, VMAXPD, g.spread(g.s, sumLeast))
+	all(VMINPS, VMINPD, g.spread(g.s, sumMost))
+	Label(over)
+}

@@ -1,0 +1,149 @@
+package kernels
+
+import (
+	"slices"
+
+	"halorun/kernels/dtype"
+)
+
+// boxFor returns the mean of squares for a picture other than 8-bit grey or RGB.
+func boxFor(t dtype.Type, size int) Op {
+	side := slices.Repeat([]float64{1}, size)
+	f := separable(t, term{side, side})
+	f.gain = boxFilter{size}.scale()
+	if size <= 7 {
+		return f
+	}
+	return largeBox{f, size}
+}
+
+// largeBox is a mean of squares whose time hardly depends on their size. It never subtracts, so that
+// a NaN or a huge sample affects only the squares that hold it.
+//
+// The picture's rows form groups of size rows. The column of a square consists of the end of one
+// group, added upwards, and the beginning of the next, added downwards. Neighbouring squares share
+// most of these sums (van Herk, 1992), and their order does not depend on tiles. Along a row, each
+// level adds up four sums of the level before, and a square takes a few sums from each level.
+type largeBox struct {
+	*kernelFilter
+	size int
+}
+
+const (
+	boxRadix     = 4
+	boxRows      = 32 // of results at a time
+	boxRoundings = 40 // at most, along a row
+)
+
+// numbers returns the type in which the sums of columns of integers are exact.
+func (b largeBox) numbers() dtype.Type {
+	if b.size > 255 {
+		return dtype.Float64
+	}
+	return dtype.Float32
+}
+
+// samples implements sampler.
+func (b largeBox) samples() int { return 8 + b.size/boxRows }
+
+// Tolerance implements Approximate.
+func (b largeBox) Tolerance() float64 {
+	return sumError(precisionOf(false), boxRoundings+b.size*oneIf(b.t.IsFloat()), b.largest())
+}
+
+// levels returns the number of levels, with that of the columns.
+func (b largeBox) levels() int {
+	n := 1
+	for count := b.size; count >= 2*boxRadix; count /= boxRadix {
+		n++
+	}
+	return n
+}
+
+func (b largeBox) strips(in Shape) strips {
+	return newStrips(in, b.t, b.numbers(), b.size/2, 2048, 4*b.size)
+}
+
+// scratchBytes implements scratcher.
+func (b largeBox) scratchBytes(in Shape) int64 {
+	s := b.strips(in)
+	return int64(min(b.size, boxRows)+1+b.levels()) * int64(s.bufferBytes())
+}
+
+// Bind implements Op.
+func (b largeBox) Bind(in Shape) Applier {
+	s := b.strips(in)
+	a := &largeBoxApplier{
+		strips: s, size: b.size, ends: s.buffers(min(b.size, boxRows)), beginning: s.buffers(1), levels: s.buffers(b.levels()),
+		up: *partialSums(b.t, s.numbers), down: *partialSums(b.t, s.numbers), join: partialSums(s.numbers, s.numbers),
+		result: finalSums(s.numbers, s.numbers, b.t, b.gain, 0, 0),
+	}
+	for i := range b.size {
+		a.up.add(b.size-1-i, 0, 1)
+		a.down.add(i, 0, 1)
+	}
+	a.join.add(0, 0, 1)
+	length := 1 // pixels in a sum of the level
+	for level := range len(a.levels) - 1 {
+		next := partialSums(s.numbers, s.numbers)
+		for i := range boxRadix {
+			next.add(level, i*length*s.bands, 1)
+		}
+		a.rises, length = append(a.rises, next), length*boxRadix
+	}
+	for x, level := 0, len(a.levels)-1; level >= 0; level, length = level-1, length/boxRadix {
+		for ; x+length <= b.size; x += length {
+			a.result.add(level, s.beside(x-s.reach), 1)
+		}
+	}
+	return a
+}
+
+type largeBoxApplier struct {
+	strips
+	size                    int
+	ends, beginning, levels [][]byte  // buffers
+	up, down                summation // of size rows
+	join, result            *summation
+	rises                   []*summation // from each level to the next
+}
+
+// Apply implements Applier.
+func (a *largeBoxApplier) Apply(dst, src [][]byte, out Rows) {
+	for p := range a.all {
+		for y := 0; y < len(dst); {
+			left := a.size - (out.Lo+y)%a.size // rows of the group
+			n := min(left, len(dst)-y, len(a.ends))
+			a.group(dst[y:y+n], src[y:], left, p)
+			y += n
+		}
+	}
+}
+
+// group computes rows whose squares begin in the same group, which ends before src[next].
+func (a *largeBoxApplier) group(dst, src [][]byte, next int, p rowPart) {
+	n := p.to - p.from
+	add := func(to, start []byte, s summation, summands []summand, rows [][]byte) {
+		s.summands = summands
+		s.run(to, start, rows, p.from, n, upcoming{})
+	}
+	last, one := len(dst)-1, a.down.summands[:1]
+	add(a.ends[last], nil, a.up, a.up.summands[a.size-next:a.size-last], src)
+	for y := last - 1; y >= 0; y-- {
+		add(a.ends[y], a.ends[y+1], a.down, one, src[y:])
+	}
+	add(a.beginning[0], nil, a.down, a.down.summands[next:], src)
+	for y, out := range dst {
+		if y > 0 {
+			add(a.beginning[0], a.beginning[0], a.down, one, src[y+a.size-1:])
+		}
+		a.join.run(a.inside(a.levels[0], p), a.ends[y], a.beginning, 0, n, upcoming{})
+		a.mirror(a.levels[0], p)
+		length := 1
+		for i, rise := range a.rises {
+			length *= boxRadix
+			rise.run(a.levels[i+1], nil, a.levels, 0, stripUnits(p.hi-p.lo+a.beside(a.reach+1-length)), upcoming{})
+		}
+		a.result.run(out[p.lo*a.samples.Bytes():], nil, a.levels, 0, p.hi-p.lo, a.upcoming(src, y+a.size, p))
+	}
+}

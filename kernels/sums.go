@@ -1,0 +1,271 @@
+package kernels
+
+import (
+	"math"
+	"unsafe"
+
+	"halorun/kernels/dtype"
+)
+
+// summation adds up weighted rows, sample by sample. Each pass of a kernelFilter is one. It computes
+// in float32 or float64, in the order of its summands, and rounds each product. So all paths give
+// the same bytes. The assembly depends on its layout.
+type summation struct {
+	summands               []summand
+	gain, delta, threshold number
+	least, most            number     // the range of the results
+	from, to               dtype.Type // of the rows, and of the sums
+	steps                  sumSteps
+	numbers                dtype.Type // in which it computes
+}
+
+// summand is a row with a weight.
+type summand struct {
+	row    int // an index into the rows
+	offset int // in bytes
+	weight number
+}
+
+// number is a value in both precisions.
+type number struct {
+	wide   float64
+	narrow float32
+}
+
+func numberOf(v float64) number { return number{v, float32(v)} }
+
+// sumSteps says what happens to a sum.
+type sumSteps uint8
+
+const (
+	sumScales   sumSteps = 1 << iota // gain·sum + delta
+	sumAbs                           // the absolute value
+	sumFloor                         // rounds down, not to the nearest
+	sumKeeps                         // of two summands, the first sample stays if they differ by at most threshold
+	sumIsResult                      // limits integers to their range, and gives all NaNs the same bits
+)
+
+// partialSums returns a summation without summands whose sums stay numbers.
+func partialSums(from, numbers dtype.Type) *summation {
+	return &summation{from: from, to: numbers, numbers: numbers}
+}
+
+// finalSums returns a summation without summands whose sums become samples.
+func finalSums(from, numbers, to dtype.Type, gain, delta float64, steps sumSteps) *summation {
+	if gain != 1 || delta != 0 {
+		steps |= sumScales
+	}
+	least, most := to.Range()
+	return &summation{
+		from: from, to: to, numbers: numbers, steps: steps | sumIsResult,
+		gain: numberOf(gain), delta: numberOf(delta), least: numberOf(least), most: numberOf(most),
+	}
+}
+
+// add adds the summand that begins at the given sample of a row.
+func (s *summation) add(row, sample int, weight float64) {
+	s.summands = append(s.summands, summand{row, sample * s.from.Bytes(), numberOf(weight)})
+}
+
+// upcoming is memory that a summation asks for while it computes, because the next pass reads it.
+type upcoming struct {
+	row  []byte
+	size int // of a sample
+}
+
+// run computes n sums into dst, from sample x of the rows on. They begin with the numbers in start,
+// which may be dst, or with 0 if it is nil.
+func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcoming) {
+	const (
+		block    = 128
+		products = 1 << 21 // in a call of assembly, which cannot be preempted
+	)
+	size, done := s.numbers.Bytes(), 0
+	if path >= isaAVX2 {
+		code, lanes := [...]func(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int){
+			sums32AVX2, sums64AVX2, sums32AVX512, sums64AVX512,
+		}[size/8+2*oneIf(path >= isaAVX512)], 32<<oneIf(path >= isaAVX512)>>(2+size/8)
+		for most := block + products/(len(s.summands)+1)&^(block-1); n-done >= lanes; {
+			count := min(n-done, most) &^ (lanes - 1)
+			code((*byte)(unsafe.Pointer(s)), &dst[done*s.to.Bytes()], byteAt(start, done*size), &rows[0], x+done, count/lanes,
+				byteAt(next.row, done*next.size), lanes*next.size)
+			done += count
+		}
+	}
+	portable := sumSpan[float32]
+	if s.numbers == dtype.Float64 {
+		portable = sumSpan[float64]
+	}
+	for ; done < n; done += span {
+		portable(s, dst[done*s.to.Bytes():], start[min(len(start), done*size):], rows, x+done, min(span, n-done))
+	}
+}
+
+// byteAt returns the address of b[i], or nil if b is shorter.
+func byteAt(b []byte, i int) *byte {
+	if i >= len(b) {
+		return nil
+	}
+	return &b[i]
+}
+
+// sumSpan is the portable run for at most a span of sums.
+func sumSpan[F float32 | float64](s *summation, dst, start []byte, rows [][]byte, x, n int) {
+	var all [span]F
+	sums := all[:n]
+	copy(sums, typed[F](start))
+	switch s.from {
+	case dtype.Uint8:
+		addSummands[uint8](s, sums, rows, x)
+	case dtype.Uint16:
+		addSummands[uint16](s, sums, rows, x)
+	case dtype.Int16:
+		addSummands[int16](s, sums, rows, x)
+	case dtype.Float32:
+		addSummands[float32](s, sums, rows, x)
+	default:
+		addSummands[float64](s, sums, rows, x)
+	}
+	if s.steps&sumIsResult == 0 {
+		copy(typed[F](dst), sums)
+		return
+	}
+	gain, delta := F(s.gain.wide), F(s.delta.wide)
+	for i, v := range sums {
+		if s.steps&sumScales != 0 {
+			v = F(v*gain) + delta
+		}
+		if s.steps&sumAbs != 0 {
+			v = F(math.Abs(float64(v)))
+		}
+		if s.steps&sumFloor != 0 {
+			v = F(math.Floor(float64(v)))
+		}
+		sums[i] = v
+	}
+	switch s.to {
+	case dtype.Uint8:
+		storeSums(s, dst, sums)
+	case dtype.Uint16:
+		storeSums(s, typed[uint16](dst), sums)
+	case dtype.Int16:
+		storeSums(s, typed[int16](dst), sums)
+	default:
+		out := typed[float32](dst)[:n]
+		for i, v := range sums {
+			out[i] = oneNaN(float32(v))
+		}
+	}
+}
+
+// addSummands adds four summands at a time, so that the sums are loaded and stored less often.
+func addSummands[S sample | float64, F float32 | float64](s *summation, sums []F, rows [][]byte, x int) {
+	of := func(t summand) ([]S, F) { return typed[S](rows[t.row][t.offset:])[x:][:len(sums)], F(t.weight.wide) }
+	rest := s.summands
+	for ; len(rest) >= 4; rest = rest[4:] {
+		a, wa := of(rest[0])
+		b, wb := of(rest[1])
+		c, wc := of(rest[2])
+		d, wd := of(rest[3])
+		for i := range sums {
+			sums[i] = sums[i] + F(wa*F(a[i])) + F(wb*F(b[i])) + F(wc*F(c[i])) + F(wd*F(d[i]))
+		}
+	}
+	for _, t := range rest {
+		a, w := of(t)
+		for i := range sums {
+			sums[i] += F(w * F(a[i]))
+		}
+	}
+	if s.steps&sumKeeps != 0 {
+		own, _ := of(s.summands[0])
+		other, _ := of(s.summands[1])
+		for i, v := range own {
+			if d := F(v) - F(other[i]); max(d, -d) <= F(s.threshold.wide) {
+				sums[i] = F(v)
+			}
+		}
+	}
+}
+
+func storeSums[S uint8 | uint16 | int16, F float32 | float64](s *summation, dst []S, sums []F) {
+	dst = dst[:len(sums)]
+	for i, v := range sums {
+		dst[i] = S(int32(math.RoundToEven(min(max(float64(v), s.least.wide), s.most.wide))))
+	}
+}
+
+// strips cuts rows into parts for which a filter's rows stay in the cache. A buffer holds the
+// numbers of one part of a row, and those of reach pixels on each side.
+type strips struct {
+	width, bands, reach int
+	pixels              int // of a strip
+	pad                 int // numbers in a buffer before those of the strip
+	samples, numbers    dtype.Type
+}
+
+// rowPart is the part of a row in a strip, in samples.
+type rowPart struct {
+	lo, hi   int // of the result
+	from, to int // of the input
+}
+
+// stripUnit is a multiple of the numbers in a vector.
+const stripUnit = 16
+
+func stripUnits(n int) int { return (n + stripUnit - 1) &^ (stripUnit - 1) }
+
+// newStrips returns strips with about the given number of samples, but at least that of pixels.
+func newStrips(in Shape, samples, numbers dtype.Type, reach, length, pixels int) strips {
+	bands := in.Channels / samples.Bytes()
+	count := (in.Width-1)/max(length/bands, pixels, 1) + 1
+	return strips{in.Width, bands, reach, stripUnits((in.Width + count - 1) / count), stripUnits(reach * bands), samples, numbers}
+}
+
+// bufferBytes returns the size of a buffer. It ends with a spare unit.
+func (s *strips) bufferBytes() int {
+	return stride((min(s.pixels, s.width)*s.bands + 2*s.pad + 2*stripUnit) * s.numbers.Bytes())
+}
+
+func (s *strips) buffers(n int) (rows [][]byte) {
+	for all := aligned(n * s.bufferBytes()); len(all) > 0; all = all[s.bufferBytes():] {
+		rows = append(rows, all[:s.bufferBytes()])
+	}
+	return rows
+}
+
+// all iterates over the strips.
+func (s *strips) all(yield func(rowPart) bool) {
+	for n, lo := s.width*s.bands, 0; lo < n; lo += s.pixels * s.bands {
+		hi := min(lo+s.pixels*s.bands, n)
+		if !yield(rowPart{lo, hi, max(0, lo-s.pad), min(n, hi+s.pad)}) {
+			return
+		}
+	}
+}
+
+// beside returns the index in a buffer of the numbers that lie dx pixels right of the strip's first.
+func (s *strips) beside(dx int) int { return s.pad + dx*s.bands }
+
+// inside returns the part of a buffer that begins with the strip's input.
+func (s *strips) inside(buffer []byte, p rowPart) []byte {
+	return buffer[(s.pad+p.from-p.lo)*s.numbers.Bytes():]
+}
+
+// mirror completes a buffer with the numbers beyond the picture.
+func (s *strips) mirror(buffer []byte, p rowPart) {
+	size, first := s.numbers.Bytes(), p.lo/s.bands
+	for _, outside := range [...]Rows{{first - s.reach, 0}, {s.width, p.hi/s.bands + s.reach}} {
+		for x := outside.Lo; x < outside.Hi; x++ {
+			copy(buffer[s.beside(x-first)*size:][:s.bands*size], buffer[s.beside(BorderReflect101.At(x, s.width)-first)*size:])
+		}
+	}
+}
+
+// upcoming returns the strip's input in row y, if there is such a row.
+func (s *strips) upcoming(src [][]byte, y int, p rowPart) upcoming {
+	if y >= len(src) {
+		return upcoming{}
+	}
+	return upcoming{src[y][p.from*s.samples.Bytes():], s.samples.Bytes()}
+}

@@ -115,6 +115,9 @@ func (p Param) inUnits(given value, t dtype.Type) (float64, error) {
 	case t.IsSigned():
 		least, most = 2*least, 2*most+1
 	}
+	if p.level == spanLevel && p.Min > 0 { // 16 bits often hold only 10 or 12
+		least = min(least, p.Min)
+	}
 	switch {
 	case v < least || v > most:
 		return 0, fmt.Errorf("must be from %.7g to %.7g for %v samples", least, most, t)

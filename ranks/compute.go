@@ -92,7 +92,7 @@ func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]
 	stop := r.meter.time(compute)
 	err := putRows(tile.Lo, rows, d.Put)
 	stop()
-	if err != nil {
+	if err != nil || r.picture.stages[stage].Forgets() {
 		return err
 	}
 	r.add(&d.have, tile)

@@ -242,7 +242,9 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	var chain kernels.Chain
 	var err error
 	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
-	if len(j.Ops) > 0 {
+	if j.Stats {
+		stages = kernels.SurveyStages(in, pixel)
+	} else if len(j.Ops) > 0 {
 		if chain, err = kernels.Parse(j.Ops); err == nil {
 			stages, err = build(chain)
 		}
@@ -259,7 +261,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", j.Output.Name))
 	}
 	last := stages[len(stages)-1]
-	if !info.Type.Computes() && last.OutPixel.Type != info.Type {
+	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations that move or pick samples keep them", info.Type))
 	}
 	if limit := j.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {

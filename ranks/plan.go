@@ -132,7 +132,7 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 			former = prior.runs[i]
 			held, need = assign(prior.held[i], need)
 		}
-		balanced := d.spread && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && !p.Complete
+		balanced := d.spread && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && !p.Complete && !stages[0].Forgets()
 		if i > d.first && !inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
 			former = p.Stages[i-1].byLane(d.lanes, former)
 		}

@@ -25,6 +25,8 @@ type Recipe struct {
 	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
 	Quality     int            `json:"quality"`
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
+	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
+	Stats bool `json:"stats,omitempty"`
 }
 
 // Setting is a part of a Recipe that can change the bytes of the result. Its name is that of a flag, a

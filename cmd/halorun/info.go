@@ -21,19 +21,30 @@ import (
 
 func infoCommand() *cli.Command {
 	return &cli.Command{
-		Name: "info", Usage: "describe pictures by their headers", ArgsUsage: "FILE...",
+		Name: "info", Usage: "describe pictures by their headers, or measure their samples", ArgsUsage: "FILE...",
 		Description: "Prints format, size, sample type, bands, pages, levels, blocks, compression, pixel size and georeferencing, " +
-			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin.",
-		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"}},
-		OnUsageError: onUsageError, Action: describeFiles,
+			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin.\n\n" +
+			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. The flags after it work as with 'halorun run'.",
+		Flags: append([]cli.Flag{
+			&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"},
+			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
+		}, statsFlags()...),
+		OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error {
+			if c.Bool("stats") {
+				return onCluster(describeFiles)(c)
+			}
+			return describeFiles(c)
+		},
 	}
 }
 
-// describedFile has either a Description or an Error.
+// describedFile has a Description, an Error, or both if only measuring has failed.
 type describedFile struct {
 	File string `json:"file"`
 	*raster.Description
-	Error string `json:"error,omitempty"`
+	Stats []bandStats `json:"stats,omitempty"`
+	Error string      `json:"error,omitempty"`
 }
 
 // describeFiles goes on after a bad file, and then ends with its exit status.
@@ -41,19 +52,31 @@ func describeFiles(c *cli.Context) (failure error) {
 	if !c.Args().Present() {
 		return usage("FILE is missing: halorun info FILE...")
 	}
+	surveyor, stop, err := newSurveyor(c)
+	if err != nil {
+		return err
+	}
+	defer stop()
 	var all []describedFile
 	for _, name := range c.Args().Slice() {
 		d := describedFile{File: name}
 		f, called, err := job.OpenInput(c.Context, name, os.Stdin)
 		if err == nil {
 			d.Description, err = raster.Describe(local.Read(c.Context, f), called)
+			if err == nil && surveyor != nil {
+				d.Stats, err = surveyor.measure(name, f, d.Description)
+			}
 			f.Close()
+		}
+		if err != nil && c.Context.Err() != nil {
+			return err
 		}
 		if err != nil {
 			status(err)
 			d.Error, failure = message(err), printedError{err}
 		} else if !c.Bool("json") {
 			d.print(c.App.Writer)
+			printStats(c.App.Writer, d.Stats)
 		}
 		all = append(all, d)
 	}

@@ -300,7 +300,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := o.checkLaunch(c); err != nil {
 		return err
 	}
-	if o.Checkpoint, err = parseCheckpoint(c, o.hosts); err == nil && o.cluster != nil {
+	if !o.Stats {
+		o.Checkpoint, err = parseCheckpoint(c, o.hosts)
+	}
+	if err == nil && o.cluster != nil {
 		o.applyGrant(c)
 	}
 	return err

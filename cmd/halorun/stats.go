@@ -1,0 +1,173 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/kernels/stats"
+	"halorun/launcher/job"
+	"halorun/ranks/raster"
+)
+
+// statsFlags returns the flags of run that info has for --stats.
+func statsFlags() (flags []cli.Flag) {
+	names := []string{"threads", "tile-rows", "page", "input-level", "bands", "nodata", "project", "max-pixels", "timeout", "progress", "quiet", "verbose", "log-format",
+		"skip-unreachable", "heartbeat-timeout", "max-restarts", "on-failure", "spare", "inject", "bind-to", "x", "wdir"}
+	for _, f := range slices.Concat(hostFlags(), clusterFlags(), memoryFlags(), connectFlags(), podFlags()) {
+		names = append(names, f.Names()[0])
+	}
+	return slices.DeleteFunc(runCommand().Flags, func(f cli.Flag) bool { return !slices.Contains(names, f.Names()[0]) })
+}
+
+// surveyor runs the jobs of info --stats, one for each file.
+type surveyor struct {
+	runOptions
+	ctx     context.Context
+	signals *signals
+}
+
+// newSurveyor parses the flags. Without --stats the surveyor is nil. Call stop after its last job.
+func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
+	if !c.Bool("stats") {
+		for _, f := range statsFlags() {
+			if name := f.Names()[0]; cmdline.Typed(c)(name) {
+				return nil, nil, usage("--%s works only with --stats", name)
+			}
+		}
+		return nil, func() {}, nil
+	}
+	if c.String("page") == allPages {
+		return nil, nil, usage("--page all: --stats measures one page; use its number, or --project")
+	}
+	s = new(surveyor)
+	s.Stats, s.Format, s.Output, s.Words = true, "raw", "-", nameFlags
+	if s.reporter, s.Log, err = newReporter(c, true); err == nil {
+		err = s.parseJob(c)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	s.hostOptions.printNotice(s.Log)
+	s.Read.Depth, s.Read.Nodata, s.Read.Strip = raster.DepthKeep, cmp.Or(s.Read.Nodata, raster.NodataFile), true
+	s.Read.Page = max(1, s.Read.Page)
+	s.ctx, s.signals, stop = watchSignals(c.Context, c.Duration("timeout"), s.Log, s.reporter.console)
+	c.Context, s.Suspend = s.ctx, s.signals.suspend
+	return s, stop, nil
+}
+
+// measure returns the statistics of the open file f, which has the given name and description.
+func (s *surveyor) measure(name string, f *os.File, d *raster.Description) ([]bandStats, error) {
+	o := s.runOptions
+	o.ID, o.Input = job.NewID(), name
+	if st, err := os.Stat(name); err != nil || name == "-" || !st.Mode().IsRegular() { // a stream can be read only once
+		if _, err := f.Seek(0, io.SeekStart); err != nil {
+			return nil, err
+		}
+		o.Input, o.Stdin = "-", f
+	}
+	if d.Alpha && len(o.Read.Bands) == 0 {
+		o.Read.Alpha = raster.AlphaKeep
+	}
+	from, to, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close()
+	result := make(chan []byte, 1)
+	go func() {
+		b, _ := io.ReadAll(from) // the job reports a broken pipe
+		result <- b
+	}()
+	o.Stdout = to
+	report := o.NewReport()
+	o.watch(report)
+	s.signals.runSuspendable(s.ctx, func() { report, err = job.Run(s.ctx, o.Options) })
+	to.Close()
+	o.Board.Finish(report.Ended())
+	if err = o.reporter.end(o.Board, report, asUsageError(err)); err != nil {
+		return nil, err
+	}
+	b := <-result
+	bands := make([]stats.Band, len(b)/binary.Size(stats.Band{}))
+	if _, err := binary.Decode(b, binary.LittleEndian, bands); err != nil {
+		return nil, err
+	}
+	all := make([]bandStats, len(bands))
+	for i, b := range bands {
+		all[i] = bandStats{i + 1, figure(b.Min), figure(b.Max), figure(b.Mean), figure(b.Deviation), map[string]figure{}, b.Valid, b.Nodata, b.NaN, b.Infinite}
+		if i < len(o.Read.Bands) {
+			all[i].Band = o.Read.Bands[i]
+		}
+		for j, p := range stats.Percents {
+			all[i].Percentiles[fmt.Sprint(p)] = figure(b.Percentiles[j])
+		}
+	}
+	return all, nil
+}
+
+// bandStats is a stats.Band as it is printed.
+type bandStats struct {
+	Band        int               `json:"band"`
+	Minimum     figure            `json:"minimum"`
+	Maximum     figure            `json:"maximum"`
+	Mean        figure            `json:"mean"`
+	Deviation   figure            `json:"deviation"`
+	Percentiles map[string]figure `json:"percentiles"`
+	Valid       int64             `json:"valid"`
+	Nodata      int64             `json:"nodata"`
+	NaN         int64             `json:"nan"`
+	Infinite    int64             `json:"infinite"`
+}
+
+// figure is a number, or NaN if there is none.
+type figure float64
+
+// MarshalJSON implements json.Marshaler.
+func (f figure) MarshalJSON() ([]byte, error) {
+	if f != f {
+		return []byte("null"), nil
+	}
+	return fmt.Append(nil, float64(f)), nil
+}
+
+// String has enough digits for a float32, and all digits of a label.
+func (f figure) String() string {
+	switch n := int64(f); {
+	case f != f:
+		return "-"
+	case figure(n) == f:
+		return strconv.FormatInt(n, 10)
+	}
+	return strconv.FormatFloat(float64(f), 'g', 7, 64)
+}
+
+func printStats(w io.Writer, bands []bandStats) {
+	if len(bands) == 0 {
+		return
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
+	titles := []string{"band", "minimum", "maximum", "mean", "deviation"}
+	for _, p := range stats.Percents {
+		titles = append(titles, fmt.Sprint(p, "%"))
+	}
+	fmt.Fprintln(table, strings.Join(append(titles, "valid", "nodata", "NaN", "infinite", ""), "\t"))
+	for _, b := range bands {
+		fmt.Fprintf(table, "%d\t%v\t%v\t%v\t%v\t", b.Band, b.Minimum, b.Maximum, b.Mean, b.Deviation)
+		for _, p := range stats.Percents {
+			fmt.Fprintf(table, "%v\t", b.Percentiles[fmt.Sprint(p)])
+		}
+		fmt.Fprintf(table, "%d\t%d\t%d\t%d\t\n", b.Valid, b.Nodata, b.NaN, b.Infinite)
+	}
+	table.Flush() // c.App.Writer keeps the error
+}

@@ -53,6 +53,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, &OptionError{Err: err}
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
+	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}

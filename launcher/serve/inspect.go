@@ -67,7 +67,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		Input: ranks.File{Name: name}, Output: ranks.File{Name: "a " + e.format}, Recipe: o.Recipe,
 		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
-	job.Ops, job.Format = ops(chain), e.format
+	job.Ops, job.Format, job.Read = ops(chain), e.format, o.Read.Unmeasured()
 	p, err := job.Inspect(ctx, f)
 	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
 		return e, exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, o.Read.MaxPixels)

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -14,6 +15,7 @@ import (
 func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	j, r, out, size := m.job, m.job.recipe(w.Entry), w.picture.Output, m.epochs.get().Size
 	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
+	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
 		Input: ranks.File{Path: w.In}, Output: ranks.File{Name: w.Out}, Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,

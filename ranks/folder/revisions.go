@@ -28,7 +28,7 @@ func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry
 		return nil, err
 	}
 	j := Job{Recipe: recipe, Memory: math.MaxInt64}
-	in, err := raster.Open(f, "", j.reading(e))
+	in, err := raster.Open(f, "", j.reading(e).Unmeasured())
 	if err != nil {
 		f.Close()
 		return nil, err

@@ -101,7 +101,7 @@ type Geometry struct {
 type Scale struct {
 	Min  float64 `json:"min"`
 	Max  float64 `json:"max"`
-	Auto bool    `json:"auto,omitempty"` // the caller measures the range before it opens the picture
+	Auto bool    `json:"auto,omitempty"` // Open measures the range
 }
 
 // ScaleAuto is the text of a Scale that is Auto.
@@ -213,8 +213,6 @@ func ParseScale(s string) (*Scale, error) {
 // check returns an error if the options choose what a format does not have.
 func (o Options) check(f *Format) error {
 	switch {
-	case o.Scale != nil && o.Scale.Auto:
-		return option.Errorf("scale", " auto does not work here; use MIN,MAX")
 	case len(o.Bands) > 0 && !f.Reads.Bands:
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
 	case o.Scale != nil && !f.Reads.Scale:

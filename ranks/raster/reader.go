@@ -39,6 +39,9 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see ranks.Revisions
 
+	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
+	Measured *Scale `json:",omitempty"`
+
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
 
 	srgb bool // the colours were converted
@@ -114,8 +117,11 @@ type header struct {
 
 // Open reads the header of the picture in f. Error messages call the picture name.
 // After success, Close closes f; after an error, the caller still has to.
-// Errors are of type *InputError.
+// Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
+	if o.Scale != nil && o.Scale.Auto {
+		return openMeasured(f, name, o)
+	}
 	r, err := open(f, o)
 	if err != nil {
 		return nil, &InputError{name, err}

@@ -1,0 +1,106 @@
+package raster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"math"
+	"slices"
+
+	"halorun/kernels/stats"
+	"halorun/ranks/raster/bands"
+	"halorun/ranks/storage"
+)
+
+// Unmeasured returns options for a caller that needs only the header: any range replaces one that is Auto.
+func (o Options) Unmeasured() Options {
+	if o.Scale != nil && o.Scale.Auto {
+		o.Scale = &Scale{Max: 1}
+	}
+	return o
+}
+
+// openMeasured is Open for a Scale that is Auto.
+func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
+	if _, err := Open(f, name, o.Unmeasured()); err != nil { // before the long part
+		return nil, err
+	}
+	stored := o
+	stored.Scale, stored.Depth, stored.Nodata = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile)
+	stored.Alpha, stored.Background, stored.Shrink, stored.SRGB, stored.Apart, stored.flattensLast = "", nil, nil, false, false, false
+	r, err := Open(f, name, stored)
+	if err != nil {
+		return nil, err
+	}
+	survey := stats.New(r.info.Type, 1, r.info.Nodata)
+	for err == nil && !survey.Done() {
+		tally := survey.NewTally()
+		err = r.eachRow(func(row []byte) { survey.Count(tally, row) })
+		survey.Finish(tally)
+	}
+	if err != nil {
+		return nil, err
+	}
+	scale, why := scaleOf(survey.Bands()[0])
+	o.Scale = &scale
+	if r, err = Open(f, name, o); err == nil {
+		r.info.Measured = o.Scale
+		r.info.Notices = append(r.info.Notices, fmt.Sprintf("option scale=auto chose %v: %s", o.Scale, why))
+	}
+	return r, err
+}
+
+// scaleOf returns the range for the statistics of all samples, and its reason.
+func scaleOf(b stats.Band) (s Scale, why string) {
+	// The numbers are short enough to be typed again, unless that would move them within their range.
+	of := func(least, most float64) Scale {
+		least, most = max(least, -math.MaxFloat64/2), min(most, math.MaxFloat64/2)
+		for digits := 7; digits < 17; digits++ {
+			s, err := ParseScale(fmt.Sprintf("%.*g,%.*g", digits, least, digits, most))
+			if err == nil && max(math.Abs(s.Min-least), math.Abs(s.Max-most)) <= (most-least)/1e6 {
+				return *s
+			}
+		}
+		return Scale{Min: least, Max: most}
+	}
+	low, high := b.Percentiles[0], b.Percentiles[len(b.Percentiles)-1]
+	if s = of(low, high); s.Min < s.Max {
+		return s, "the 0.5 and 99.5 percentiles"
+	}
+	if s = of(b.Min, b.Max); s.Min < s.Max {
+		return s, "minimum and maximum, because the 0.5 and 99.5 percentiles are equal"
+	}
+	if s = of(b.Min, b.Min+max(1, math.Abs(b.Min)/1e6)); s.Min < s.Max {
+		return s, "all samples are equal, and become black"
+	}
+	return Scale{Max: 1}, "no sample is valid"
+}
+
+// eachRow calls do for all rows, from top to bottom.
+func (r *Reader) eachRow(do func(row []byte)) error {
+	const chunkBytes = 256 << 10
+	in, read := r.info, r.ReadRows
+	if r.Reading().Blocks.Any() {
+		all := []bands.Span{{Hi: in.Height}}
+		cache := r.Cache(all, bands.Span{Hi: in.Width}, 0)
+		defer cache.Close(fs.ErrClosed)
+		read = cache.Reader(all)
+	}
+	defer r.rewind()
+	size := in.Width * in.PixelBytes()
+	rows := slices.Collect(slices.Chunk(make([]byte, min(in.Height, chunkBytes/size+1)*size), size))
+	for y := 0; y < in.Height; y += len(rows) {
+		if ctx := r.file.Context; ctx != nil && ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		rows = rows[:min(len(rows), in.Height-y)]
+		if err := read(y, rows); err != nil {
+			return err
+		}
+		for _, row := range rows {
+			do(row)
+		}
+	}
+	return nil
+}

@@ -1,16 +1,23 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "autocontrast", Order: 43, Label: "Automatic contrast", Group: groupLight, Border: BorderNone, Global: true,
+	Name: "autocontrast", Order: 43, Label: "Automatic contrast", Group: groupLight, Border: BorderNone, anyType: true, Global: true,
 	Doc: "stretches the levels so that the lowest becomes 0 and the highest 255 (normalize, NORM_MINMAX)",
 	Params: []Param{
 		{Name: "cutoff", Label: "Ignored extremes", Kind: KindFloat, Default: 0, Min: 0, Max: 49.9, Usual: Range{0, 5}, Step: 0.1, Doc: "percentage of samples at each end that may saturate"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		cutoff := a.Float("cutoff")
-		op := newLevels(func(h *histogram) *[256]byte { return newTable(stretching(h.within(cutoff))) })
+		op := newLevels(a, func(h *histogram) pointwise {
+			lowest, highest := h.within(cutoff)
+			return stretching(h.sample, lowest, highest).on(h.sample)
+		})
 		op.extremes = cutoff == 0
 		return []Op{op}, nil
 	},
@@ -18,28 +25,29 @@ var _ = register(Definition{
 
 // within returns the lowest and the highest level after removing up to cutoff per cent of all
 // samples at each end. cutoff must be less than 50.
-func (h *histogram) within(cutoff float64) (lowest, highest int) {
+func (h *histogram) within(cutoff float64) (lowest, highest float64) {
 	spare := float64(h.total()) * cutoff / 100
-	below, above := h[0], h[255]
-	for highest = 255; float64(above) <= spare; above += h[highest] {
-		highest--
+	first, last := 0, len(h.counts)-1
+	for above := h.counts[last]; float64(above) <= spare; above += h.counts[last] {
+		last--
 	}
-	for ; float64(below) <= spare; below += h[lowest] {
-		lowest++
+	for below := h.counts[first]; float64(below) <= spare; below += h.counts[first] {
+		first++
 	}
+	lowest, _ = h.values(first)
+	_, highest = h.values(last)
 	return lowest, highest
 }
 
-// stretching returns the line through (lowest, 0) and (highest, 255), or 0 if lowest equals
-// highest. It rounds like OpenCV on processors with a fused multiply-add: the factors are float32,
-// and the result is rounded to float32 once. In float64 the product is exact.
-func stretching(lowest, highest int) func(v float64) float64 {
+// stretching returns the line through (lowest, 0) and (highest, white), or 0 if lowest equals
+// highest. Its factors are rounded as in OpenCV.
+func stretching(t dtype.Type, lowest, highest float64) line {
 	scale := 0.0
 	if highest > lowest {
-		scale = 255 * (1 / float64(highest-lowest))
+		scale = min(t.White()*(1/(highest-lowest)), math.MaxFloat32)
 	}
-	a, b := float32(scale), float32(-float64(float64(lowest)*scale))
-	return func(v float64) float64 {
-		return min(max(math.RoundToEven(float64(float32(math.FMA(float64(a), v, float64(b))))), 0), 255)
+	if t.IsFloat() {
+		scale = float64(float32(scale))
 	}
+	return line{gain: float32(scale), offset: float32(0 - float64(lowest*scale)), most: float32(t.White())}
 }

@@ -7,12 +7,13 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/colour"
+	"halorun/kernels/dtype"
 )
 
 // Canvas describes the picture to which operations add colours of their own: an overlay, or the pixels
 // around a framed or warped picture.
 type Canvas struct {
-	Colours    int         // 1 or 3 channels, without alpha
+	Colours    int         // bands, without alpha
 	KeepsGrey  bool        // added colours become grey on a grey picture
 	In, Out    icc.Space   // of the picture, and as the result's file will declare it
 	Background *colour.RGB // replaces alpha after the last operation; may be nil
@@ -70,23 +71,40 @@ func (c Chain) On(canvas Canvas) (adapted Chain, did Adaptation, err error) {
 
 // channelsAfter returns the number of channels of the call's result.
 func (c Call) channelsAfter(channels int) int {
-	ops, _ := c.Def.Build(c.Args, channels) // Stages reports the error
+	ops, _ := c.Def.Build(c.Args, channels) // for 8 bits; Stages reports the error
+	shape, pixel := Shape{1, 1, channels}, Pixel{}
 	for _, op := range ops {
 		if _, keeps := op.(Fitted); !keeps {
-			channels = op.OutShape(Shape{1, 1, channels}).Channels
+			shape, pixel = op.OutShape(shape), pixel.after(op)
 		}
 	}
-	return channels
+	return pixel.Bands(shape)
 }
 
 // toRGB returns the call that gives a grey picture three channels. A profile for grey cannot stay with
-// the result, so the tones become those of sRGB.
+// the result, so the tones of uint8 and uint16 become those of sRGB.
 func toRGB(space icc.Space) Call {
-	ops := []Op{grayToColour}
-	if c, _ := icc.New(space.For(1).Profile); c != nil { // without a usable profile the tones stay
-		ops = slices.Insert(ops, 0, Op(bytewise(1, func(dst, src []byte) { c.Apply(dst[:copy(dst, src)], 1) })))
+	conversion, _ := icc.New(space.For(1).Profile) // without a usable profile the tones stay
+	return Call{Def: &Definition{Name: "rgb", anyType: true, colours: true, Build: func(a Args, channels int) ([]Op, error) {
+		if conversion == nil || a.Type().IsSigned() {
+			return inColour(a, channels), nil
+		}
+		return append([]Op{toned(a.Type(), conversion)}, inColour(a, channels)...), nil
+	}}}
+}
+
+// toned returns the op that converts grey. The conversion has 8 bits; finer samples lie on lines between its values.
+func toned(t dtype.Type, c *icc.Conversion) pointwise {
+	var tones [257]byte
+	for v := range 256 {
+		tones[v] = byte(v)
 	}
-	return Call{Def: &Definition{Name: "rgb", Build: func(Args, int) ([]Op, error) { return ops, nil }}}
+	c.Apply(tones[:256], 1)
+	step := int(t.White()) / 255
+	return byFunction(t, "", func(v float64) float64 {
+		below, part := int(v)/step, int(v)%step
+		return float64(int(tones[below])*(step-part) + int(tones[below+1])*part)
+	})
 }
 
 // bytewise returns a pointwise op that is its own reference.

@@ -1,6 +1,10 @@
 package kernels
 
-import "strings"
+import (
+	"strings"
+
+	"halorun/kernels/dtype"
+)
 
 var (
 	_ = register(channelDefinition("red", "rf", 0))
@@ -11,19 +15,21 @@ var (
 func channelDefinition(name, alias string, c int) Definition {
 	return Definition{
 		Name: name, Order: 8 + c, Label: strings.ToUpper(name[:1]) + name[1:] + " filter", Group: groupFilters, Aliases: []string{alias},
-		Doc: "keeps the " + name + " channel and sets the others to 0", Border: BorderNone,
-		Build: func(_ Args, channels int) ([]Op, error) { return inColour(channels, keepChannel(c)), nil },
+		Doc: "keeps the " + name + " channel and sets the others to 0", Border: BorderNone, anyType: true, colours: true,
+		Build: func(a Args, channels int) ([]Op, error) { return inColour(a, channels, keepChannel(a.Type(), c)), nil },
 	}
 }
 
-// keepMask has 255 at the samples of one channel and 0 elsewhere. Its length is the smallest common
+// keepMask has 255 at the bytes of one channel and 0 elsewhere. Its length is the smallest common
 // period of pixels and vectors of every size.
 type keepMask [3 * 64]byte
 
-func keepChannel(keep int) Op {
+func keepChannel(t dtype.Type, keep int) Op {
 	var mask keepMask
-	for i := keep; i < len(mask); i += 3 {
-		mask[i] = 0xff
+	for i := range mask {
+		if i/t.Bytes()%3 == keep {
+			mask[i] = 0xff
+		}
 	}
 	return pointwise{
 		row: func(dst, src []byte) {

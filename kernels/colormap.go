@@ -3,19 +3,22 @@ package kernels
 import (
 	_ "embed"
 	"encoding/hex"
+	"math"
 	"slices"
 	"strings"
 	"unsafe"
+
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "colormap", Order: 48, Label: "Colour map", Group: groupLight, Border: BorderNone,
+	Name: "colormap", Order: 48, Label: "Colour map", Group: groupLight, Border: BorderNone, anyType: true, colours: true,
 	Doc: "converts to grey, then to the colours of one of OpenCV's maps (applyColorMap)",
 	Params: []Param{
 		{Name: "name", Label: "Map", Kind: KindChoice, Text: "jet", Choices: colourMapNames(), Doc: "the map"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inGray(a, channels, newColourMap(a.Text("name"))), nil
+		return inColourMap(a, channels, a.Text("name")), nil
 	},
 })
 
@@ -33,8 +36,39 @@ func colourMapNames() (names []string) {
 	return names
 }
 
-// newColourMap returns the op that maps a grey picture to colours.
-func newColourMap(name string) Op { return colours(colourMap(name)) }
+// inColourMap returns the ops that map a picture in grey to colours of 8 bits. The map reaches from 0 to white.
+func inColourMap(a Args, channels int, name string) []Op {
+	op := colours(colourMap(name))
+	if t := a.Type(); t != dtype.Uint8 {
+		op = afterEightBits(t, op)
+	}
+	return inGray(a, channels, op)
+}
+
+// eightBits returns the op that converts samples to uint8, so that white stays white.
+func eightBits(t dtype.Type) pointwise { return converted(t, dtype.Uint8, math.MaxUint8/t.White(), 0) }
+
+// afterEightBits makes an op on 8-bit grey take another type. It stays one op, since a value for missing
+// samples would otherwise take one of the 256 colours.
+func afterEightBits(t dtype.Type, op pointwise) pointwise {
+	first := eightBits(t)
+	return pointwise{
+		channels: op.channels, from: t,
+		row: func(dst, src []byte) {
+			grey := make([]byte, min(len(src)/t.Bytes(), 2048))
+			for part := range slices.Chunk(src, max(1, len(grey))*t.Bytes()) {
+				n := len(part) / t.Bytes()
+				first.row(grey[:n], part)
+				op.row(dst[:n*op.channels], grey[:n])
+				dst = dst[n*op.channels:]
+			}
+		},
+		pixel: func(out, in []float64) {
+			first.pixel(out, in)
+			op.pixel(out, []float64{out[0]})
+		},
+	}
+}
 
 // colourMap returns the 256 colours of a map, three bytes each.
 func colourMap(name string) []byte {
@@ -47,7 +81,7 @@ func colourMap(name string) []byte {
 }
 
 // colours returns the op that maps each grey sample to one of 256 colours of red, green and blue.
-func colours(colourMap []byte) Op {
+func colours(colourMap []byte) pointwise {
 	var words [256]uint32 // red in the lowest bits
 	var planes [768]byte  // a table for each channel
 	for v := range words {

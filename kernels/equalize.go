@@ -1,29 +1,37 @@
 package kernels
 
-import "math"
+import "halorun/kernels/dtype"
 
 var _ = register(Definition{
-	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, Global: true,
+	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, anyType: true, colours: true, Global: true,
 	Doc:   "converts to grey, then equalizes the histogram (equalizeHist)",
-	Build: func(_ Args, channels int) ([]Op, error) { return []Op{newGrayLevels(channels, equalizing)}, nil },
+	Build: func(a Args, channels int) ([]Op, error) { return []Op{newGrayLevels(a, channels, equalizing)}, nil },
 })
 
-// equalizing returns OpenCV's table. It maps v to the share of pixels with levels up to v, in
-// float32, without the pixels of the lowest level.
-func equalizing(h *histogram) *[256]byte {
-	var table [256]byte
-	total, lowest := h.total(), 0
-	for h[lowest] == 0 {
+// equalizing returns OpenCV's function. It maps a sample to the share of pixels in the bins up to its own,
+// without the pixels of the lowest level.
+func equalizing(h *histogram) pointwise {
+	t, lowest := h.sample, 0
+	for h.counts[lowest] == 0 {
 		lowest++
 	}
-	if h[lowest] == total {
-		return newTable(func(float64) float64 { return float64(lowest) })
+	rest := h.total() - h.counts[lowest]
+	if rest == 0 {
+		return identity
 	}
-	scale := 255 / float32(total-h[lowest])
-	sum := int64(0)
-	for v := lowest + 1; v < len(h); v++ {
-		sum += h[v]
-		table[v] = byte(min(255, math.RoundToEven(float64(float32(sum)*scale))))
+	results, sum := make([]float32, len(h.counts)), int64(0)
+	for bin := lowest + 1; bin < len(results); bin++ {
+		sum += h.counts[bin]
+		v := t.White() * float64(sum) / float64(rest)
+		if t == dtype.Uint8 { // OpenCV computes in float32
+			v = float64(float32(float32(sum) * (255 / float32(rest))))
+		}
+		results[bin] = float32(t.Nearest(v))
 	}
-	return &table
+	return byFunction(t, "", func(v float64) float64 {
+		if v != v {
+			return v
+		}
+		return float64(results[h.bin(v)])
+	})
 }

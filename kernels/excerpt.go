@@ -11,7 +11,7 @@ import "context"
 type Excerpt struct {
 	pieces []piece
 	area   Area
-	tables []*[256]byte // that levels used in the latest Compute
+	tables []*pointwise // that levels used in the latest Compute
 }
 
 // NewExcerpt returns the Excerpt for an area of the result of all stages.

@@ -1,15 +1,19 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/internal/portable"
+)
 
 var _ = register(Definition{
-	Name: "gamma", Order: 44, Label: "Lighten or darken", Group: groupLight, Border: BorderNone,
+	Name: "gamma", Order: 44, Label: "Lighten or darken", Group: groupLight, Border: BorderNone, anyType: true,
 	Doc: "255·(v/255)^(1/value), rounded (like ImageMagick's -gamma)",
 	Params: []Param{
 		{Name: "value", Label: "Lightness", Kind: KindFloat, Default: 2.2, Min: 0.01, Max: 100, Usual: Range{0.2, 5}, Step: 0.05, Doc: "above 1 brightens, below 1 darkens"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
-		exponent := 1 / a.Float("value")
-		return []Op{byTable(func(v float64) float64 { return math.Round(255 * math.Pow(v/255, exponent)) })}, nil
+		exponent, white := 1/a.Float("value"), a.Type().White()
+		return []Op{byTable(a, func(v float64) float64 { return math.Copysign(white*portable.Pow(math.Abs(v)/white, exponent), v) })}, nil
 	},
 })

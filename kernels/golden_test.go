@@ -88,7 +88,7 @@ func inRGB(rows [][]byte, s Shape) [][]byte {
 		return rows
 	}
 	out := makeRows(Shape{s.Width, s.Height, 3})
-	grayToColour.Apply(out, rows, Rows{0, s.Height})
+	grayToColour(0).Apply(out, rows, Rows{0, s.Height})
 	return out
 }
 

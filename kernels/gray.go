@@ -55,13 +55,15 @@ func grayOf(r, g, b byte) byte {
 
 // grayFor returns the op that makes RGB of a type grey.
 func grayFor(t dtype.Type) pointwise {
-	op := gray
-	op.from, op.to, op.row = t, t, byType(t, gray.row, grayWhole[uint16], grayWhole[int16], grayFloats)
+	op, bits := gray, math.Float32frombits
+	routine := deepRoutine{deepGrayAVX2, deepGrayAVX512, 3, 1, [9]float32{bits(grayR), bits(grayG), bits(grayB)}}
 	if t.IsFloat() {
+		routine.factors = [9]float32{0.299, 0.587, 0.114}
 		op.pixel = func(out, in []float64) {
 			out[0] = float64(grayOfFloats(float32(in[0]), float32(in[1]), float32(in[2])))
 		}
 	}
+	op.from, op.to, op.row = t, t, routine.or(t, byType(t, gray.row, grayWhole[uint16], grayWhole[int16], grayFloats))
 	return op
 }
 

@@ -1,12 +1,57 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "hsv", Order: 11, Label: "Convert colour", Group: groupFilters, Aliases: []string{"cc"}, Border: BorderNone,
+	Name: "hsv", Order: 11, Label: "Convert colour", Group: groupFilters, Aliases: []string{"cc"}, Border: BorderNone, anyType: true, colours: true,
 	Doc:   "converts to HSV with H from 0 to 179 (cvtColor BGR2HSV); as in OpenCV, V is stored in red, S in green, H in blue",
-	Build: func(_ Args, channels int) ([]Op, error) { return inColour(channels, hsv), nil },
+	Build: func(a Args, channels int) ([]Op, error) { return inColour(a, channels, hsvFor(a.Type())), nil },
 })
+
+// hsvFor returns the op for a type. Hue is in degrees for floats. For 16 bits, white is the whole circle.
+func hsvFor(t dtype.Type) Op {
+	if t == dtype.Uint8 {
+		return hsv
+	}
+	white, degree := float32(t.White()), float32(t.White()/360)
+	routine := deepRoutine{avx2: deepHSVAVX2, avx512: deepHSVAVX512, factors: [9]float32{white, degree}}
+	if t.IsFloat() {
+		return byColours(t, routine, hsvOfFloats)
+	}
+	return byColours(t, routine, func(r, g, b float32) (v, s, h float32) {
+		v, s, h = hsvOfFloats(r, g, b)
+		return v, min(s, 1) * white, h * degree
+	})
+}
+
+// hsvOfFloats is OpenCV's formula for float32.
+func hsvOfFloats(r, g, b float32) (v, s, h float32) {
+	const epsilon = 0x1p-23
+	v, least := b, b // of 0 and −0, vector instructions choose the last
+	for _, c := range [...]float32{g, r} {
+		if c > v || c != c {
+			v = c
+		}
+		if c < least {
+			least = c
+		}
+	}
+	d, base := v-least, float32(240)
+	switch h = r - g; v {
+	case r:
+		h, base = g-b, 0
+	case g:
+		h, base = b-r, 120
+	}
+	if h = float32(h*(60/(d+epsilon))) + base; h < 0 {
+		h += 360
+	}
+	return v, d / (max(v, -v) + epsilon), h
+}
 
 const hsvShift = 12
 

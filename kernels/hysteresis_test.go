@@ -356,7 +356,7 @@ func TestHysteresisTodo(t *testing.T) {
 func TestDecisionsWithoutDisk(t *testing.T) {
 	full := errors.New("full")
 	none := Room{Scratch: func() (Scratch, error) { return nil, full }}
-	for name, g := range map[string]Global{"hysteresis": canny{}, "levels": newLevels(nil)} {
+	for name, g := range map[string]Global{"hysteresis": canny{}, "levels": newLevels(nil, nil)} {
 		if _, err := g.Decide(Shape{100, 10, 1}, []Rows{{0, 10}}, none); !errors.Is(err, full) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -1,9 +1,26 @@
 package kernels
 
+import "halorun/kernels/dtype"
+
 var _ = register(Definition{
-	Name: "invert", Order: 6, Label: "Invert colours", Group: groupFilters, Aliases: []string{"iv"}, Doc: "255 − v for every sample v (bitwise_not)", Border: BorderNone,
-	Build: func(Args, int) ([]Op, error) { return []Op{invert}, nil },
+	Name: "invert", Order: 6, Label: "Invert colours", Group: groupFilters, Aliases: []string{"iv"}, Doc: "255 − v for every sample v (bitwise_not)", Border: BorderNone, anyType: true,
+	Build: func(a Args, _ int) ([]Op, error) { return []Op{invertFor(a.Type())}, nil },
 })
+
+// invertFor returns the op that gives 1 − v for floats, and flips all bits of integers.
+func invertFor(t dtype.Type) pointwise {
+	if t.IsFloat() {
+		return line{gain: -1, offset: 1, least: -infinity32, most: infinity32}.on(t)
+	}
+	op := invert
+	op.pixel = func(out, in []float64) {
+		least, most := t.Range()
+		for i, v := range in {
+			out[i] = least + most - v
+		}
+	}
+	return op
+}
 
 var invert = pointwise{
 	row: func(dst, src []byte) {
@@ -28,11 +45,6 @@ var invert = pointwise{
 			return
 		}
 		invertUncachedAVX2(&dst[0], &src[0], n) // stores of 64 bytes are not faster
-	},
-	pixel: func(out, in []float64) {
-		for i, v := range in {
-			out[i] = 255 - v
-		}
 	},
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"sort"
 
+	"halorun/kernels/dtype"
 	"halorun/kernels/features"
 )
 
@@ -11,9 +12,9 @@ import (
 // processors agree.
 type mark struct {
 	x, y, radius int
-	cos, sin     int // of the line's direction, × markUnit
-	width        int // of the stroke
-	colour       [3]byte
+	cos, sin     int     // of the line's direction, × markUnit
+	width        int     // of the stroke
+	green        float64 // share of white; red and blue are 0
 }
 
 const (
@@ -41,19 +42,22 @@ func newMarks(points []features.Keypoint, in Shape) marks {
 			width: 2 * width,
 		}
 		shadows = append(shadows, m)
-		m.width, m.colour = width, [3]byte{0, 255, 0}
+		m.width, m.green = width, 1
 		green = append(green, m)
 	}
 	return append(shadows, green...)
 }
 
 // draw draws the part of the marks that lies in row y.
-func (ms marks) draw(y int, row []byte) {
+func (ms marks) draw(y int, row []byte, t dtype.Type) {
+	size := 3 * t.Bytes()
 	for _, m := range ms {
 		dy, reach := y-m.y, m.radius+m.width
 		if dy < -reach || dy > reach {
 			continue
 		}
+		var colour [3 * 4]byte
+		t.Set(colour[:], 1, m.green*t.White())
 		beyond := func(diameter int) int { // the first column from the centre that is outside a circle
 			return sort.Search(reach, func(dx int) bool { return 4*(dx*dx+dy*dy) >= diameter*diameter })
 		}
@@ -62,9 +66,9 @@ func (ms marks) draw(y int, row []byte) {
 		line := whereWithin(Rows{-reach, reach + 1}, m.cos, m.sin*dy, Rows{-half, m.radius * markUnit})
 		line = whereWithin(line, -m.sin, m.cos*dy, Rows{-half, half})
 		for _, columns := range [...]Rows{{1 - outer, 1 - inner}, {inner, outer}, line} {
-			columns = columns.shifted(m.x).Clamp(len(row) / 3)
+			columns = columns.shifted(m.x).Clamp(len(row) / size)
 			for x := columns.Lo; x < columns.Hi; x++ {
-				*(*[3]byte)(row[3*x:]) = m.colour
+				copy(row[size*x:], colour[:size])
 			}
 		}
 	}
@@ -82,7 +86,7 @@ func whereWithin(columns Rows, slope, offset int, values Rows) Rows {
 }
 
 // reference returns the picture with the marks, pixel by pixel.
-func (ms marks) reference(in Planes) Planes {
+func (ms marks) reference(in Planes, t dtype.Type) Planes {
 	out := identity.Reference(in)
 	h, w := in[0].Dims()
 	for _, m := range ms {
@@ -93,7 +97,9 @@ func (ms marks) reference(in Planes) Planes {
 				dx, dy := x-m.x, y-m.y
 				along, across := float64(m.cos*dx+m.sin*dy)/markUnit, float64(m.cos*dy-m.sin*dx)/markUnit
 				if within(math.Sqrt(float64(dx*dx+dy*dy))-radius, half) || within(along, radius) && within(across, half) {
-					out.setPixel(x, y, m.colour[:])
+					for c, v := range [...]float64{0, m.green * t.White(), 0} {
+						out[c].Set(y, x, v)
+					}
 				}
 			}
 		}

@@ -5,25 +5,27 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/kernels/dtype"
 	"halorun/kernels/features"
 )
 
 var _ = register(Definition{
-	Name: "keypoints", Order: 53, Label: "Keypoints", Group: groupEdges, Border: BorderNone, Global: true,
+	Name: "keypoints", Order: 53, Label: "Keypoints", Group: groupEdges, Border: BorderNone, anyType: true, colours: true, Global: true,
 	Doc: "draws the corners by which copies of a picture are found, as green circles with their direction; the result is RGB",
 	Params: []Param{
 		{Name: "count", Label: "Number", Kind: KindInt, Default: 50, Min: 1, Max: 255, Usual: Range{1, 100}, Step: 1, Doc: "largest number of keypoints; the strongest are drawn"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inColour(channels, keypoints{count: a.Int("count")}), nil
+		return inColour(a, channels, keypoints{count: a.Int("count"), sample: a.Type()}), nil
 	},
 })
 
-// keypoints is a Global on RGB. The ranks add up a small grey copy of the picture. Each finds the
+// keypoints is a Global on RGB. The ranks add up a small 8-bit grey copy of the picture. Each finds the
 // same keypoints in the copy, and draws them on its own rows.
 type keypoints struct {
 	keep
-	count int
+	count  int
+	sample dtype.Type
 }
 
 // samples implements sampler. The grey copy and the marks have no vector instructions.
@@ -35,16 +37,17 @@ func (k keypoints) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &keypointsDecision{Decision: rows, count: k.count, grey: newGreyCopy(in)}, nil
+	return &keypointsDecision{Decision: rows, op: k, grey: newGreyCopy(in)}, nil
 }
 
 // Reference implements Op.
 func (k keypoints) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
 	g, pixel := newGreyCopy(Shape{w, h, 3}), make([]byte, 3)
+	bytes := eightBits(k.sample).Reference(in)
 	for y := range h {
 		for x := range w {
-			in.pixel(x, y, pixel)
+			bytes.pixel(x, y, pixel)
 			grey := int64(features.Grey(pixel[0], pixel[1], pixel[2]))
 			for row, down := range cellsOf(y, h, g.height) {
 				for column, across := range cellsOf(x, w, g.width) {
@@ -53,12 +56,12 @@ func (k keypoints) Reference(in Planes) Planes {
 			}
 		}
 	}
-	return newMarks(g.keypoints(k.count), g.in).reference(in)
+	return newMarks(g.keypoints(k.count), g.in).reference(in, k.sample)
 }
 
 type keypointsDecision struct {
 	Decision // keeps the rows without marks
-	count    int
+	op       keypoints
 	marks    marks
 
 	mu   sync.Mutex
@@ -67,8 +70,12 @@ type keypointsDecision struct {
 
 // Put implements Decision.
 func (d *keypointsDecision) Put(y int, row []byte) error {
-	g := &d.grey
-	across := g.across(row)
+	g, bytes := &d.grey, row
+	if d.op.sample != dtype.Uint8 {
+		bytes = make([]byte, 3*g.in.Width)
+		eightBits(d.op.sample).row(bytes, row)
+	}
+	across := g.across(bytes)
 	d.mu.Lock()
 	for to, share := range cellsOf(y, g.in.Height, g.height) {
 		for x, sum := range across[:g.width] {
@@ -86,7 +93,7 @@ func (d *keypointsDecision) Resolve(peers Peers) error {
 	if err := peers.Sum(whole.sums); err != nil {
 		return err
 	}
-	d.marks = newMarks(whole.keypoints(d.count), whole.in)
+	d.marks = newMarks(whole.keypoints(d.op.count), whole.in)
 	return nil
 }
 
@@ -95,7 +102,7 @@ func (d *keypointsDecision) Row(y int, dst []byte) error {
 	if err := d.Decision.Row(y, dst); err != nil {
 		return err
 	}
-	d.marks.draw(y, dst)
+	d.marks.draw(y, dst, d.op.sample)
 	return nil
 }
 

@@ -1,42 +1,30 @@
 package kernels
 
-import (
-	"math"
-	"sync"
-)
+import "sync"
 
-// histogram counts samples by their value.
-type histogram [256]int64
-
-func (h *histogram) total() (n int64) {
-	for _, count := range h {
-		n += count
-	}
-	return n
-}
-
-// levels is an op that maps samples through a table. The table depends on the histogram of the
+// levels is an op that maps samples through a function. The function depends on the histogram of the
 // whole picture.
 type levels struct {
-	Op // computes the samples that are counted and mapped
+	Op          // computes the samples that are counted and mapped
+	pixel Pixel // of these samples
 
-	// table returns the table for the histogram of all ranks, which is never empty.
-	table func(*histogram) *[256]byte
-	// extremes reports whether the table depends only on the lowest and the highest sample. Then no
+	// mapping returns the function for the histogram of all ranks, which is not empty.
+	mapping func(*histogram) pointwise
+	// extremes reports whether the function depends only on the lowest and the highest sample. Then no
 	// other samples need to be counted.
 	extremes bool
 }
 
 // newLevels returns the op that maps the picture's own samples.
-func newLevels(table func(*histogram) *[256]byte) levels {
-	return levels{Op: identity, table: table}
+func newLevels(a Args, mapping func(*histogram) pointwise) levels {
+	return levels{Op: identity, pixel: a.Pixel(), mapping: mapping}
 }
 
 // newGrayLevels returns the op that maps the picture in grey.
-func newGrayLevels(channels int, table func(*histogram) *[256]byte) levels {
-	l := newLevels(table)
+func newGrayLevels(a Args, channels int, mapping func(*histogram) pointwise) levels {
+	l := newLevels(a, mapping)
 	if channels == 3 {
-		l.Op = gray
+		l.Op = grayFor(a.Type())
 	}
 	return l
 }
@@ -46,91 +34,77 @@ var identity = pointwise{
 	pixel: func(out, in []float64) { copy(out, in) },
 }
 
+// mappingFor returns the function for a histogram. If no sample counts, all stay as they are.
+func (l levels) mappingFor(h *histogram) pointwise {
+	if h.total() == 0 {
+		return identity
+	}
+	return l.mapping(h)
+}
+
 // beside implements filter: the op that computes the samples reads no neighbours.
 func (l levels) beside() int { return 0 }
 
 // DecisionBytes implements Global.
-func (l levels) DecisionBytes(in Shape) int64 { return int64(in.Height) * int64(in.RowBytes()) }
+func (l levels) DecisionBytes(in Shape) int64 { return keep{}.DecisionBytes(in) }
 
 // Decide implements Global.
 func (l levels) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
-	d := &levelsDecision{levels: l, rows: newRunSet(runs), rowBytes: in.RowBytes()}
-	size := int64(d.rows.count) * int64(d.rowBytes)
-	if room.holds(size) {
-		d.samples = make([]byte, size)
-		return d, nil
+	kept, err := keep{}.Decide(in, runs, room)
+	if err != nil {
+		return nil, err
 	}
-	var err error
-	d.file, err = newRowFile(d.rows, d.rowBytes, room)
-	return d, err
+	return &levelsDecision{Kept: kept.(*Kept), levels: l}, nil
 }
 
 // Reference implements Op.
 func (l levels) Reference(in Planes) Planes {
 	in = l.Op.Reference(in)
-	h, w := in[0].Dims()
-	var counts histogram
+	t := l.pixel.Type
+	missing, some := l.pixel.Nodata.In(t)
+	lowest, highest := keysOf(t)
+	var counted []float64
 	for _, plane := range in {
-		for y := range h {
-			for x := range w {
-				counts[int(plane.At(y, x))]++
+		for _, v := range plane.RawMatrix().Data {
+			if v-v != 0 || some && v == missing {
+				continue
+			}
+			if counted = append(counted, v); t.IsFloat() {
+				lowest, highest = min(lowest, floatKey(float32(v))), max(highest, floatKey(float32(v)))
 			}
 		}
 	}
-	table := l.table(&counts)
-	out := newPlanes(len(in), h, w)
-	for c := range out {
-		for y := range h {
-			for x := range w {
-				out[c].Set(y, x, float64(table[int(in[c].At(y, x))]))
-			}
-		}
+	h := newHistogram(t, lowest, highest)
+	for _, v := range counted {
+		h.counts[h.bin(v)]++
 	}
-	return out
+	return l.mappingFor(h).Reference(in)
 }
 
-// levelsDecision is the decision of levels. It holds the samples of this rank's rows, in memory or
-// in a file.
+// levelsDecision is the decision of levels.
 type levelsDecision struct {
-	levels
-	rows     runSet
-	rowBytes int
-	samples  []byte
-	file     *rowFile // nil if the rows are in memory
-	buffers  sync.Pool
-	final    *[256]byte
+	*Kept   // the samples of this rank's rows
+	levels  levels
+	buffers sync.Pool
+	final   pointwise
 
 	mu      sync.Mutex
 	tallies []*tally // one for each concurrent call of Put
 	free    []*tally
 }
 
-// row returns the samples of row y, which must be in memory.
-func (d *levelsDecision) row(y int) []byte {
-	return d.samples[d.rows.number(y)*d.rowBytes:][:d.rowBytes]
-}
-
 // Put implements Decision.
 func (d *levelsDecision) Put(y int, row []byte) error {
 	t := d.take()
 	defer d.giveBack(t)
-	var dst []byte
 	if d.file == nil {
-		dst = d.row(y)
-	} else {
-		b := d.buffer()
-		defer d.buffers.Put(b)
-		dst = *b
-	}
-	if d.extremes {
-		t.copyAndCountExtremes(dst, row)
-	} else {
-		t.copyAndCount(dst, row)
-	}
-	if d.file == nil {
+		t.copyAndCount(d.row(y), row)
 		return nil
 	}
-	return d.file.write(y, 0, dst)
+	b := d.buffer()
+	defer d.buffers.Put(b)
+	t.copyAndCount(*b, row)
+	return d.Kept.Put(y, *b)
 }
 
 // buffer returns memory for a row of the file. Return it to d.buffers after use.
@@ -138,7 +112,7 @@ func (d *levelsDecision) buffer() *[]byte {
 	if b, ok := d.buffers.Get().(*[]byte); ok {
 		return b
 	}
-	b := make([]byte, d.rowBytes)
+	b := make([]byte, d.shape.RowBytes())
 	return &b
 }
 
@@ -151,7 +125,7 @@ func (d *levelsDecision) take() *tally {
 		d.free = d.free[:n-1]
 		return t
 	}
-	t := &tally{room: pairsRoom}
+	t := newTally(d.levels.pixel, d.levels.extremes)
 	d.tallies = append(d.tallies, t)
 	return t
 }
@@ -162,115 +136,42 @@ func (d *levelsDecision) giveBack(t *tally) {
 	d.free = append(d.free, t)
 }
 
-// Local implements Decision.
-func (d *levelsDecision) Local(y int, dst []byte) error {
-	if d.file != nil {
-		return d.file.read(y, 0, dst)
-	}
-	copy(dst, d.row(y))
-	return nil
-}
-
-// Bytes implements Decision.
-func (d *levelsDecision) Bytes() int64 { return int64(len(d.samples)) }
-
-// Close implements Decision.
-func (d *levelsDecision) Close() {
-	if d.file != nil {
-		d.file.file.Close()
-	}
-}
-
-// Resolve adds up the histograms of all ranks and computes the table.
-func (d *levelsDecision) Resolve(peers Peers) error {
-	var sum histogram
-	for _, t := range d.tallies {
-		t.unpair()
-		for v, n := range t.samples {
-			sum[v] += n
+// Resolve adds up the histograms of all ranks and computes the function.
+func (d *levelsDecision) Resolve(peers Peers) (err error) {
+	sample := d.levels.pixel.Type
+	lowest, highest := keysOf(sample)
+	if sample.IsFloat() {
+		for _, t := range d.tallies {
+			lowest, highest = min(lowest, t.lowest), max(highest, t.highest)
+		}
+		if lowest, highest, err = extremeKeys(peers, lowest, highest); err != nil {
+			return err
 		}
 	}
-	if err := peers.Sum(sum[:]); err != nil {
-		return err
+	h := newHistogram(sample, lowest, highest)
+	for _, t := range d.tallies {
+		t.addTo(h)
 	}
-	d.final = d.table(&sum)
+	if len(h.counts) > 0 {
+		if err := peers.Sum(h.counts); err != nil {
+			return err
+		}
+	}
+	d.final = d.levels.mappingFor(h)
 	return nil
 }
 
 // Row implements Decision.
 func (d *levelsDecision) Row(y int, dst []byte) error {
 	if d.file == nil {
-		lookUp(dst, d.row(y), d.final)
+		d.final.row(dst, d.row(y))
 		return nil
 	}
 	b := d.buffer()
 	defer d.buffers.Put(b)
-	if err := d.file.read(y, 0, *b); err != nil {
+	if err := d.Local(y, *b); err != nil {
 		return err
 	}
-	lookUp(dst, *b, d.final)
+	d.final.row(dst, *b)
 	return nil
-}
-
-// tally counts samples for a histogram. It counts pairs of adjacent samples, which takes half as
-// many steps.
-type tally struct {
-	samples histogram
-	pairs   [1 << 16]uint32 // index: the first sample in the low byte, the second in the high byte
-	room    int64           // how many more pairs can be counted without overflow
-}
-
-const pairsRoom = math.MaxUint32
-
-// copyAndCount copies a row and counts its samples.
-func (t *tally) copyAndCount(dst, row []byte) {
-	if t.room < int64(len(row)) {
-		t.unpair()
-	}
-	t.room -= int64(len(row))
-	whole := len(row) / wordsz * wordsz
-	d, s := at(dst, 0, len(row)), at(row, 0, len(row))
-	for i := 0; i < whole; i += wordsz {
-		w := load(s, i)
-		store(d, i, w)
-		t.pairs[uint16(w)]++
-		t.pairs[uint16(w>>16)]++
-		t.pairs[uint16(w>>32)]++
-		t.pairs[uint16(w>>48)]++
-	}
-	for i := whole; i < len(row); i++ {
-		dst[i] = row[i]
-		t.samples[row[i]]++
-	}
-}
-
-// copyAndCountExtremes copies a row and counts at least its lowest and highest samples. Without
-// vector instructions it counts all samples, which is just as fast.
-func (t *tally) copyAndCountExtremes(dst, row []byte) {
-	var lowest, highest int
-	switch {
-	case path >= isaAVX512 && len(row) >= 64:
-		lowest, highest = extremesAVX512(&row[0], len(row))
-	case path >= isaAVX2 && len(row) >= 32:
-		lowest, highest = extremesAVX2(&row[0], len(row))
-	default:
-		t.copyAndCount(dst, row)
-		return
-	}
-	copy(dst, row)
-	t.samples[lowest]++
-	t.samples[highest]++
-}
-
-// unpair adds the counted pairs to samples and clears them.
-func (t *tally) unpair() {
-	if t.room == pairsRoom {
-		return
-	}
-	for pair, n := range t.pairs {
-		t.samples[pair&0xff] += int64(n)
-		t.samples[pair>>8] += int64(n)
-	}
-	clear(t.pairs[:])
-	t.room = pairsRoom
 }

@@ -3,57 +3,107 @@ package kernels
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/simd/simdtest"
 )
 
-// TestTally copies and counts rows of all lengths, and finds their extremes.
+// histogramOf returns what a tally has counted.
+func histogramOf(t *tally) *histogram {
+	h := newHistogram(t.sample, t.lowest, t.highest)
+	t.addTo(h)
+	return h
+}
+
+// TestTally copies and counts rows of all lengths and types, and finds their extremes.
 func TestTally(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
-	for n := range 200 {
-		row, _ := guarded(rng, n)
-		low := rng.IntN(256)
-		for i := range row {
-			row[i] = byte(low + rng.IntN(256-low))
-		}
-		var want histogram
-		for _, v := range row {
-			want[v]++
-		}
-		dst, intact := guarded(rng, n)
-		all := tally{room: int64(rng.IntN(300))} // sometimes less than necessary
-		all.copyAndCount(dst, row)
-		all.unpair()
-		if all.samples != want || !bytes.Equal(dst, row) || !intact() {
-			t.Fatalf("%d samples: counted %v, want %v; copied %v, want %v", n, all.samples, want, dst, row)
-		}
-		if n == 0 {
-			continue
-		}
-		clear(dst)
-		ends := tally{room: pairsRoom}
-		ends.copyAndCountExtremes(dst, row)
-		ends.unpair()
-		lowest, highest := ends.samples.within(0)
-		if lowest != int(slices.Min(row)) || highest != int(slices.Max(row)) || !bytes.Equal(dst, row) || !intact() {
-			t.Fatalf("extremes of %v: %d and %d", row, lowest, highest)
+	memory := simdtest.Fenced(t, 4*150, false)
+	for n := range 150 {
+		p := Pixel{Type: dtype.Type(n % 4), Nodata: [...]dtype.Nodata{"", "0", "255"}[n%3]}
+		var want *histogram
+		op := levels{Op: identity, pixel: p, mapping: func(h *histogram) pointwise { want = h; return identity }}
+		row := simdtest.Fill(rng, memory[len(memory)-(n+2)*p.Type.Bytes():])
+		p.Type.Set(row, 0, 100)
+		p.Type.Set(row, 1, math.Inf(1))
+		op.Reference(typedPicture{Shape{n + 2, 1, p.Type.Bytes()}, p, [][]byte{row}}.planes())
+		for _, extremes := range []bool{false, true} {
+			dst, intact := guarded(rng, len(row))
+			counted, split := newTally(p, extremes), p.Type.Bytes() // the second part widens the bins
+			counted.copyAndCount(dst[:split], row[:split])
+			if counted.words != nil {
+				counted.room = int64(rng.IntN(300)) // sometimes less than necessary
+			}
+			counted.copyAndCount(dst[split:], row[split:])
+			got := histogramOf(counted)
+			if fmt.Sprint(got.within(0)) != fmt.Sprint(want.within(0)) || !extremes && !slices.Equal(got.counts, want.counts) || !bytes.Equal(dst, row) || !intact() {
+				t.Fatalf("%v, only extremes %v: wrong counts or copy of %x", p, extremes, row)
+			}
 		}
 	}
 }
 
-// TestTallyIsWide checks that counts may exceed the range of a counter of pairs.
+// TestTallyIsWide checks that counts may exceed the range of a counter of words.
 func TestTallyIsWide(t *testing.T) {
-	tally := tally{room: pairsRoom}
+	tally := newTally(Pixel{}, false)
 	row := make([]byte, 1<<10)
+	tally.words[0], tally.room = wordsRoom, 0 // as after many such rows
 	tally.copyAndCount(make([]byte, len(row)), row)
-	tally.pairs[0], tally.room = pairsRoom, 0 // as after many such rows
-	tally.copyAndCount(make([]byte, len(row)), row)
-	tally.unpair()
-	if want := int64(2*pairsRoom + len(row)); tally.samples[0] != want {
-		t.Errorf("counted %d, want %d", tally.samples[0], want)
+	if got, want := histogramOf(tally).counts[0], int64(2*wordsRoom+len(row)); got != want {
+		t.Errorf("counted %d, want %d", got, want)
+	}
+}
+
+// adders are Peers in goroutines that only add.
+type adders struct {
+	Alone
+	send, receive chan []int64
+}
+
+func (a adders) Sum(v []int64) error {
+	a.send <- slices.Clone(v)
+	for i, n := range <-a.receive {
+		v[i] += n
+	}
+	return nil
+}
+
+// TestFloatLevelsOfRanks checks that ranks with different ranges of samples, or none, agree with one rank.
+func TestFloatLevelsOfRanks(t *testing.T) {
+	nan, inf := math.NaN(), math.Inf(1)
+	for _, values := range [][2][4]float64{
+		{{1000, 1000.001, 1000.002, 1000.5}, {1000.25, 1000.003, nan, -inf}},
+		{{1e-30, 2e-30, 3e-30, 0}, {-3e38, 5, 7, 3e38}},
+		{{nan, nan, inf, nan}, {-4, -3, -2, -1}},
+		{{nan, nan, nan, nan}, {nan, nan, nan, inf}},
+	} {
+		in := typedPicture{Shape: Shape{4, 2, 4}, Pixel: Pixel{Type: dtype.Float32}}
+		in.rows = makeRows(in.Shape)
+		for i := range 8 {
+			in.Type.Set(in.rows[i/4], i%4, values[i/4][i%4])
+		}
+		for _, op := range []string{"otsu", "equalize", "autocontrast", "autocontrast:cutoff=20"} {
+			stages, _ := in.stages(t, op)
+			got := typedPicture{in.Shape, in.Pixel, makeRows(in.Shape)}
+			links := [2]chan []int64{make(chan []int64, 1), make(chan []int64, 1)}
+			var group errgroup.Group
+			for y := range 2 {
+				d, _ := stages[0].Global().Decide(in.Shape, []Rows{{y, y + 1}}, Room{})
+				group.Go(func() error {
+					return errors.Join(d.Put(y, in.rows[y]), d.Resolve(adders{send: links[y], receive: links[1-y]}), d.Row(y, got.rows[y]))
+				})
+			}
+			if err := errors.Join(group.Wait(), got.within(stages[0].Global().Reference(in.planes()), 0)); err != nil {
+				t.Errorf("%s of %v: %v", op, values, err)
+			}
+		}
 	}
 }
 
@@ -62,12 +112,9 @@ func TestTallyIsWide(t *testing.T) {
 func TestLevelsInParallel(t *testing.T) {
 	s := Shape{Width: 100, Height: 64, Channels: 1}
 	for where, room := range map[string]Room{"memory": {}, "file": scratchRoom(t, 6399)} {
-		var got histogram
-		table := new([256]byte)
-		for v := range table {
-			table[v] = byte(v) ^ 0x55
-		}
-		d, err := newLevels(func(h *histogram) *[256]byte { got = *h; return table }).Decide(s, []Rows{{0, 64}}, room)
+		var got []int64
+		table := byFunction(dtype.Uint8, "", func(v float64) float64 { return float64(int(v) ^ 0x55) })
+		d, err := newLevels(nil, func(h *histogram) pointwise { got = h.counts; return table }).Decide(s, []Rows{{0, 64}}, room)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,7 +158,7 @@ func TestLevelsInParallel(t *testing.T) {
 func TestOtsu(t *testing.T) {
 	for _, c := range []struct {
 		levels []int
-		want   int
+		want   float64
 	}{
 		{[]int{7}, 0},        // there is only one class
 		{[]int{10, 200}, 10}, // all thresholds from 10 to 199 are equally good
@@ -119,30 +166,30 @@ func TestOtsu(t *testing.T) {
 		{[]int{20, 20, 21, 21, 90, 91, 91}, 21},
 		{[]int{0, 1, 2, 3}, 1},
 	} {
-		var h histogram
+		h := newHistogram(dtype.Uint8, 0, 255)
 		for _, v := range c.levels {
-			h[v] += 1000
+			h.counts[v] += 1000
 		}
-		if got := otsu(&h); got != c.want {
-			t.Errorf("%v: %d, want %d", c.levels, got, c.want)
+		if got := otsu(h); got != c.want {
+			t.Errorf("%v: %v, want %v", c.levels, got, c.want)
 		}
 	}
 }
 
 // TestWithin checks how many samples may lie beyond the limits.
 func TestWithin(t *testing.T) {
-	var h histogram
+	h := newHistogram(dtype.Uint8, 0, 255)
 	for v := 10; v < 110; v++ {
-		h[v] = 7
+		h.counts[v] = 7
 	}
 	for _, c := range []struct {
 		cutoff          float64
-		lowest, highest int
+		lowest, highest float64
 	}{
 		{0, 10, 109}, {0.9, 10, 109}, {1, 11, 108}, {10.5, 20, 99}, {49, 59, 60}, {49.9, 59, 60},
 	} {
 		if lowest, highest := h.within(c.cutoff); lowest != c.lowest || highest != c.highest {
-			t.Errorf("cutoff %v: %d and %d, want %d and %d", c.cutoff, lowest, highest, c.lowest, c.highest)
+			t.Errorf("cutoff %v: %v and %v, want %v and %v", c.cutoff, lowest, highest, c.lowest, c.highest)
 		}
 	}
 }

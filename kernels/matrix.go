@@ -1,6 +1,25 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
+
+// matrixFor returns colourMatrix for a type. Beyond 8 bits it computes in float32, as OpenCV does.
+func matrixFor(t dtype.Type, m [3][3]float64) Op {
+	if t == dtype.Uint8 {
+		return colourMatrix(m)
+	}
+	var k [9]float32
+	for i := range k {
+		k[i] = float32(m[i/3][i%3])
+	}
+	return byColours(t, deepRoutine{avx2: deepMatrixAVX2, avx512: deepMatrixAVX512, factors: k}, func(r, g, b float32) (x, y, z float32) {
+		sum := func(i int) float32 { return float32(r*k[i]) + float32(g*k[i+1]) + float32(b*k[i+2]) }
+		return sum(0), sum(3), sum(6)
+	})
+}
 
 // colourMatrix returns the op that multiplies each pixel (red, green, blue) by the matrix m. It
 // works like OpenCV's transform for 8 bits: the weights, which must be less than 32, are rounded to

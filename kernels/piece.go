@@ -23,7 +23,7 @@ type piece struct {
 	result Area // of out that the next piece may read
 	// Rearrange counts pixels from these corners, if it knows only the piece.
 	from, to struct{ row, column int }
-	table    *[256]byte // of levels; nil if they are not decided
+	table    *pointwise // of levels; nil if they are not decided
 }
 
 // whole returns the area of the stage's whole result.
@@ -185,11 +185,13 @@ func (p *piece) compute(ctx context.Context, read AreaReader, threads int) ([][]
 	rows := makeRows(Shape{p.out.Columns.Len(), p.out.Rows.Len(), p.Out.Channels})
 	err := inBands(ctx, p.out.Rows, tileRows(p.Stage), threads, func() func(Rows) error {
 		pipeline := NewPipeline(p.Stage, reader)
+		var before []byte
 		return func(tile Rows) error {
 			part := rows[tile.Lo-p.out.Rows.Lo : tile.Hi-p.out.Rows.Lo]
 			err := pipeline.Run(tile, part)
 			for i := 0; p.table != nil && i < len(part); i++ {
-				lookUp(part[i], part[i], p.table)
+				before = append(before[:0], part[i]...) // vectors may overlap, so they cannot work in place
+				p.table.row(part[i], before)
 			}
 			return err
 		}
@@ -222,7 +224,7 @@ func (p *piece) decide(ctx context.Context, g Global, reader Reader, threads int
 		return nil, err
 	}
 	if l, ok := d.(*levelsDecision); ok {
-		p.table = l.final
+		p.table = &l.final
 	}
 	rows := makeRows(Shape{p.Out.Width, p.result.Rows.Len(), p.Out.Channels})
 	for i, row := range rows {

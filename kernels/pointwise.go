@@ -90,23 +90,28 @@ func (ps Planes) setPixel(x, y int, src []byte) {
 	}
 }
 
-// grayToColour copies a grey channel to three channels.
-var grayToColour = pointwise{
-	channels: 3,
-	row: func(dst, src []byte) {
-		for i, v := range src {
-			d := dst[3*i : 3*i+3 : 3*i+3]
-			d[0], d[1], d[2] = v, v, v
-		}
-	},
-	pixel: func(out, in []float64) { out[0], out[1], out[2] = in[0], in[0], in[0] },
+// grayToColour returns the op that copies a grey band to three bands.
+func grayToColour(t dtype.Type) pointwise {
+	return pointwise{
+		channels: 3, from: t, to: t,
+		row:   byType(t, triple[uint8], triple[uint16], triple[uint16], triple[uint32]),
+		pixel: func(out, in []float64) { out[0], out[1], out[2] = in[0], in[0], in[0] },
+	}
+}
+
+func triple[T uint8 | uint16 | uint32](to, from []byte) {
+	dst := typed[T](to)
+	for i, v := range typed[T](from) {
+		d := dst[3*i : 3*i+3 : 3*i+3]
+		d[0], d[1], d[2] = v, v, v
+	}
 }
 
 // inColour returns ops for a picture with the given number of channels. A grey picture is first
 // converted to three channels.
-func inColour(channels int, ops ...Op) []Op {
+func inColour(a Args, channels int, ops ...Op) []Op {
 	if channels == 1 {
-		return append([]Op{grayToColour}, ops...)
+		return append([]Op{grayToColour(a.Type())}, ops...)
 	}
 	return ops
 }

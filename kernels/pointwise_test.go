@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"halorun/kernels/dtype"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -40,7 +41,7 @@ func TestRows(t *testing.T) {
 			}
 		}},
 		{"invert uncached", 1, 1, invert.uncached, invertWords},
-		{"keep", 3, 3, row(keepChannel(1)), func(dst, src []byte) { keepWords(dst, src, &mask) }},
+		{"keep", 3, 3, row(keepChannel(dtype.Uint8, 1)), func(dst, src []byte) { keepWords(dst, src, &mask) }},
 		{"look up", 1, 1, func(dst, src []byte) { lookUp(dst, src, &table) }, func(dst, src []byte) { lookUpBytes(dst, src, &table) }},
 		{"gray", 3, 1, gray.row, grayPixels},
 		{"hsv", 3, 3, row(hsv), func(dst, src []byte) { hsvPixels(dst, src, hsvDivide(255), hsvDivide(30)) }},
@@ -118,7 +119,7 @@ func TestBrightness(t *testing.T) {
 		case 1:
 			alpha, beta = rng.NormFloat64()*1e5, rng.NormFloat64()*1e5
 		}
-		op := brightnessContrast(max(-1e6, min(alpha, 1e6)), max(-1e6, min(beta, 1e6))).(pointwise)
+		op := brightnessContrast(dtype.Uint8, max(-1e6, min(alpha, 1e6)), max(-1e6, min(beta, 1e6)))
 		op.row(got, src)
 		out := []float64{0}
 		for v := range src {

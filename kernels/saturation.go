@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "saturation", Order: 47, Label: "Saturation", Group: groupLight, Border: BorderNone,
+	Name: "saturation", Order: 47, Label: "Saturation", Group: groupLight, Border: BorderNone, anyType: true, colours: true,
 	Doc: "grey + factor·(v − grey) for every sample v, as one matrix (transform)",
 	Params: []Param{
 		{Name: "factor", Label: "Strength", Kind: KindFloat, Default: 1.5, Min: 0, Max: 10, Usual: Range{0, 3}, Step: 0.05, Doc: "0 gives grey, 1 changes nothing, more gives stronger colours"},
@@ -16,6 +16,6 @@ var _ = register(Definition{
 			m[i] = [3]float64{(1 - factor) * 0.299, (1 - factor) * 0.587, (1 - factor) * 0.114}
 			m[i][i] += factor
 		}
-		return []Op{colourMatrix(m)}, nil
+		return []Op{matrixFor(a.Type(), m)}, nil
 	},
 })

@@ -1,14 +1,16 @@
 package kernels
 
+import "math"
+
 var _ = register(Definition{
-	Name: "threshold", Order: 41, Label: "Black and white", Group: groupLight, Border: BorderNone,
+	Name: "threshold", Order: 41, Label: "Black and white", Group: groupLight, Border: BorderNone, anyType: true, colours: true,
 	Doc: "converts to grey, then separates levels above a value from all others (threshold)",
 	Params: []Param{
 		{Name: "value", Label: "Threshold", Kind: KindInt, level: sampleLevel, Default: 128, Min: 0, Max: 255, Usual: Range{0, 255}, Step: 1, Doc: "only greater levels are above the threshold"},
 		thresholdMax, thresholdType,
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inGray(a, channels, byTable(thresholding(a, a.Int("value")))), nil
+		return inGray(a, channels, thresholding(a, a.Float("value"))), nil
 	},
 })
 
@@ -21,19 +23,31 @@ var (
 	}
 )
 
-// thresholding returns OpenCV's threshold as a function of the level.
-func thresholding(a Args, value int) func(v float64) float64 {
-	most, kind := a.Float("max"), a.Text("type")
-	return func(v float64) float64 {
-		above := v > float64(value)
+// thresholding returns OpenCV's threshold. NaN is neither above nor below the level: it becomes 0, but
+// stays with trunc.
+func thresholding(a Args, level float64) pointwise {
+	t, kind := a.Type(), a.Text("type")
+	value := float32(min(max(level, -math.MaxFloat32), math.MaxFloat32))
+	if kind == "trunc" {
+		return line{gain: 1, offset: float32(math.Copysign(0, -1)), least: -infinity32, most: value}.on(t)
+	}
+	least, most := math.Nextafter32(value, infinity32), infinity32 // of the samples that do not become 0
+	if kind == "binary-inv" || kind == "tozero-inv" {
+		least, most = -infinity32, value
+	}
+	kept, set := uint32(0), float32(a.Float("max")) // bits
+	if kind == "tozero" || kind == "tozero-inv" {
+		kept, set = math.MaxUint32, 0
+	}
+	op := byFunction(t, "", func(v float64) float64 {
 		switch {
-		case kind == "binary" && above, kind == "binary-inv" && !above:
-			return most
-		case kind == "trunc" && above:
-			return float64(value)
-		case kind == "trunc", kind == "tozero" && above, kind == "tozero-inv" && !above:
+		case !(v >= float64(least) && v <= float64(most)):
+			return 0
+		case kept != 0:
 			return v
 		}
-		return 0
-	}
+		return float64(set)
+	})
+	op.row = deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, [9]float32{least, most, math.Float32frombits(kept), set}}.or(t, op.row)
+	return op
 }

@@ -1,13 +1,17 @@
 package kernels
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
+
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"}, Border: BorderNone, Content: true,
+	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"}, Border: BorderNone, anyType: true, Content: true,
 	Doc: "cuts off an even border: all edges like the top left pixel",
 	Params: []Param{
 		{Name: "tolerance", Label: "Tolerance", Kind: KindInt, level: spanLevel, Default: 10, Max: 255, Usual: Range{0, 100}, Step: 1, Doc: "greatest difference between a sample of the border and the top left pixel"},
@@ -19,10 +23,13 @@ var _ = register(Definition{
 
 // Remains finds what operation trim leaves of a picture.
 type Remains struct {
-	tolerance  int
-	background []byte // the top left pixel
-	alpha      bool   // its last sample is alpha
-	area       Area   // of all pixels that differ from it so far
+	call       Call
+	pixel      Pixel
+	tolerance  float64
+	missing    float64 // NaN if there is no such value
+	background []byte  // the top left pixel
+	alpha      bool    // its last sample is alpha
+	area       Area    // of all pixels that differ from it so far
 }
 
 // NewRemains returns the Remains for an operation if it is a valid call of trim, or nil.
@@ -35,11 +42,28 @@ func NewRemains(op string) *Remains {
 	if err != nil {
 		return nil
 	}
-	return &Remains{tolerance: chain[0].Args.Int("tolerance")}
+	r := &Remains{call: chain[0]}
+	_ = r.SetPixel(Pixel{}) // the tolerance may be one for other samples
+	return r
 }
 
-// Add looks at the next rows of a picture, from top to bottom. y is the first one. alpha reports
-// whether the last channel is alpha.
+// SetPixel says what the samples are, if they are not 8 bits. Call it before Add. It fails if the
+// tolerance does not suit them.
+func (r *Remains) SetPixel(p Pixel) error {
+	a, err := r.call.on(p)
+	if err != nil {
+		return fmt.Errorf("%s: %w", r.call, err)
+	}
+	r.pixel, r.tolerance = p, a.Float("tolerance")
+	r.missing = math.NaN()
+	if v, ok := p.Nodata.In(p.Type); ok {
+		r.missing = v
+	}
+	return nil
+}
+
+// Add looks at the next rows of a picture, from top to bottom. y is the first one. A pixel has
+// channels bytes. alpha reports whether its last sample is alpha.
 func (r *Remains) Add(y int, rows [][]byte, channels int, alpha bool) {
 	if r.background == nil {
 		r.alpha = alpha
@@ -66,13 +90,24 @@ func (r *Remains) Add(y int, rows [][]byte, channels int, alpha bool) {
 	}
 }
 
-// isBorder reports whether the first pixel of row is like the top left pixel of the picture.
+// isBorder reports whether the first pixel of row is like the top left pixel of the picture. A missing
+// sample is only like another one.
 func (r *Remains) isBorder(row []byte) bool {
-	if last := len(r.background) - 1; r.alpha && r.background[last] == 0 && row[last] == 0 {
+	t := r.pixel.Type
+	if bytes.HasPrefix(row, r.background) {
+		return true
+	}
+	n := len(r.background) / t.Bytes()
+	if r.alpha && t.At(r.background, n-1) == 0 && t.At(row, n-1) == 0 {
 		return true // both are transparent, and their colours invisible
 	}
-	for c, b := range r.background {
-		if d := int(row[c]) - int(b); d > r.tolerance || -d > r.tolerance {
+	for c := range n {
+		v, b := float64(row[c]), float64(r.background[c])
+		if t != dtype.Uint8 {
+			v, b = t.At(row, c), t.At(r.background, c)
+		}
+		lacks := v != v || v == r.missing
+		if lacks != (b != b || b == r.missing) || !lacks && math.Abs(v-b) > r.tolerance {
 			return false
 		}
 	}

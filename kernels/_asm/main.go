@@ -26,6 +26,7 @@ var families = map[string]map[string]func(){
 		"colour":    colour,
 		"conv":      conv,
 		"copying":   copying,
+		"deep":      deep,
 		"dots":      dots,
 		"down":      down,
 		"gauss":     gauss,

@@ -1,0 +1,324 @@
+package main
+
+import (
+	"fmt"
+	"math"
+
+	. "github.com/mmcloughlin/avo/build"
+	. "github.com/mmcloughlin/avo/operand"
+	. "github.com/mmcloughlin/avo/reg"
+)
+
+// deep generates the pointwise operations on uint16, int16 and float32. All have the same signature,
+// and compute in lanes of 32 bits.
+func deep() {
+	for _, w := range []width{avx2, avx512} {
+		w.deepLine()
+		w.deepBetween()
+		w.deepGray()
+		w.deepMatrix()
+		w.deepHSV()
+		w.deepExtremes()
+	}
+}
+
+// deepLoop is the loop of a routine for one type of samples.
+type deepLoop struct {
+	width
+	storedType
+	dst, src, blocks, factors Register
+}
+
+// deepRoutine emits a routine with a loop for each type.
+func (w width) deepRoutine(name, doc string, emit func(l deepLoop)) {
+	w.routine(name, "(dst, src *byte, n, t int, factors *[9]float32)", doc, "n is a positive multiple of 16, and t a dtype.Type.")
+	l := deepLoop{width: w, dst: arg("dst"), src: arg("src"), blocks: arg("n"), factors: arg("factors")}
+	t := arg("t")
+	SHRQ(Imm(uint64(2+w/avx2)), l.blocks)
+	for _, l.storedType = range []storedType{storedUint16, storedInt16, storedFloat32} {
+		next := fmt.Sprint("not", l.number())
+		CMPQ(t, Imm(uint64(l.number())))
+		JNE(LabelRef(next))
+		emit(l)
+		end()
+		Label(next)
+	}
+	end()
+}
+
+func (l deepLoop) number() int   { return l.storedType.number }
+func (l deepLoop) isFloat() bool { return l.storedType == storedFloat32 }
+
+// size returns the bytes in memory of the samples of one register.
+func (l deepLoop) size() int { return int(l.width) / 4 * l.storedType.bytes }
+
+// each emits the loop. Its body reads in registers of samples, and writes out.
+func (l deepLoop) each(in, out int, body func()) {
+	const ahead = 2048 // the processor's own prefetching stops at each page
+	repeat(fmt.Sprint("block", l.number()), l.blocks, func() {
+		for at := 0; at < in*l.size(); at += 64 {
+			PREFETCHT0(Mem{Base: l.src, Disp: ahead + at})
+		}
+		body()
+		advance(in*l.size(), l.src)
+		advance(out*l.size(), l.dst)
+	})
+}
+
+func (l deepLoop) factor(i int) VecVirtual {
+	v := l.vec()
+	VBROADCASTSS(Mem{Base: l.factors, Disp: 4 * i}, v)
+	return v
+}
+
+// real returns a register with a constant, from memory.
+func (l deepLoop) real(v float32) VecVirtual {
+	r := l.vec()
+	VBROADCASTSS(table(fmt.Sprintf("real%x", math.Float32bits(v)), floatBytes(v)), r)
+	return r
+}
+
+// whole is real for bits.
+func (l deepLoop) whole(bits uint32) VecVirtual { return l.real(math.Float32frombits(bits)) }
+
+// integers returns register i of 16-bit samples.
+func (l deepLoop) integers(i int) VecVirtual {
+	v, widen := l.vec(), VPMOVZXWD
+	if l.storedType == storedInt16 {
+		widen = VPMOVSXWD
+	}
+	widen(Mem{Base: l.src, Disp: i * l.size()}, v)
+	return v
+}
+
+// floats returns register i of the samples.
+func (l deepLoop) floats(i int) VecVirtual {
+	if l.isFloat() {
+		return l.load(Mem{Base: l.src, Disp: i * l.size()})
+	}
+	v := l.integers(i)
+	VCVTDQ2PS(v, v)
+	return v
+}
+
+// putIntegers saturates 16-bit samples, and stores them as register i.
+func (l deepLoop) putIntegers(i int, v VecVirtual) {
+	half, signed := (l.width / 2).vec(), l.storedType == storedInt16
+	switch {
+	case l.width == avx512 && signed:
+		VPMOVSDW(v, half)
+	case l.width == avx512:
+		VPMAXSD(l.whole(0), v, v)
+		VPMOVUSDW(v, half)
+	case signed:
+		VEXTRACTI128(Imm(1), v, half)
+		VPACKSSDW(half, v.AsX(), half)
+	default:
+		VEXTRACTI128(Imm(1), v, half)
+		VPACKUSDW(half, v.AsX(), half)
+	}
+	VMOVDQU(half, Mem{Base: l.dst, Disp: i * l.size()})
+}
+
+// putFloats stores register i of samples. For integers, the values must fit into 32 bits.
+func (l deepLoop) putFloats(i int, v VecVirtual) {
+	if !l.isFloat() {
+		VCVTPS2DQ(v, v)
+		l.putIntegers(i, v)
+		return
+	}
+	l.setWhere(v, isUnordered, v, v, l.whole(0x7fc00000))
+	l.move(v, Mem{Base: l.dst, Disp: i * l.size()})
+}
+
+// relation is a predicate of VCMPPS.
+type relation uint64
+
+const isEqual, isLess, isUnordered, isNotAtLeast relation = 0, 1, 3, 9
+
+// setWhere sets the lanes of v, in which a has a relation to b, to those of to.
+func (l deepLoop) setWhere(a VecVirtual, r relation, b, v, to VecVirtual) {
+	if l.width == avx512 {
+		holds := K()
+		VCMPPS(Imm(uint64(r)), b, a, holds)
+		VMOVAPS(to, holds, v)
+		return
+	}
+	holds := l.vec()
+	VCMPPS(Imm(uint64(r)), b, a, holds)
+	VBLENDVPS(holds, to, v, v)
+}
+
+// of returns a new register with the result of an instruction for a and b, such as a − b.
+func (l deepLoop) of(instruction func(...Op), a, b VecVirtual) VecVirtual {
+	v := l.vec()
+	instruction(b, a, v)
+	return v
+}
+
+// thirds returns a function that takes lane j from register from(j%3) of three. The number of lanes
+// is no multiple of 3, so the samples of one colour lie in different lanes of three registers of pixels,
+// and one permutation puts them in order.
+func (l deepLoop) thirds() func(from func(lane int) int, vs [3]VecVirtual) VecVirtual {
+	var masks [3]Register
+	for i := range masks {
+		if l.width == avx512 {
+			bits := GP32()
+			masks[i] = K()
+			MOVL(U32(0x9249<<i&0xffff), bits)
+			KMOVW(bits, masks[i])
+		}
+	}
+	return func(from func(lane int) int, vs [3]VecVirtual) VecVirtual {
+		v, rest := l.vec(), vs[from(0)]
+		for j := 1; j < 3; j++ {
+			if l.width == avx512 {
+				VBLENDMPS(vs[from(j)], rest, masks[j], v)
+			} else {
+				VBLENDPS(Imm(0x49<<j&0xff), vs[from(j)], rest, v)
+			}
+			rest = v
+		}
+		return v
+	}
+}
+
+// colours returns functions that convert three registers of pixels to one for each colour, and back.
+func (l deepLoop) colours() (split func(read func(int) VecVirtual) [3]VecVirtual, join func([3]VecVirtual)) {
+	lanes, blend := int(l.width)/4, l.thirds()
+	permute := func(name string, c int, v VecVirtual, set func(order []int, pixel, lane int)) {
+		order := make([]int, lanes)
+		for pixel := range lanes {
+			set(order, pixel, (3*pixel+c)%lanes)
+		}
+		VPERMPS(v, l.load(l.constant(fmt.Sprint(name, c), dwords(order...)...)), v)
+	}
+	split = func(read func(int) VecVirtual) (colours [3]VecVirtual) {
+		pixels := [3]VecVirtual{read(0), read(1), read(2)}
+		for c := range colours {
+			// lanes·lanes is 1 modulo 3.
+			colours[c] = blend(func(lane int) int { return (c + 3 - lane) * lanes % 3 }, pixels)
+			permute("split", c, colours[c], func(order []int, pixel, lane int) { order[pixel] = lane })
+		}
+		return colours
+	}
+	join = func(colours [3]VecVirtual) {
+		for c, v := range colours {
+			permute("join", c, v, func(order []int, pixel, lane int) { order[lane] = pixel })
+		}
+		for i := range 3 {
+			l.putFloats(i, blend(func(lane int) int { return (i*lanes + lane) % 3 }, colours))
+		}
+	}
+	return split, join
+}
+
+func (w width) deepLine() {
+	w.deepRoutine("deepLine", "is line.at for n samples. The factors are gain, offset, least, most and a mask of bits.", func(l deepLoop) {
+		gain, offset, least, most, mask := l.factor(0), l.factor(1), l.factor(2), l.factor(3), l.factor(4)
+		l.each(1, 1, func() {
+			v := l.floats(0)
+			VFMADD213PS(offset, gain, v)
+			VANDPS(mask, v, v)
+			l.putFloats(0, l.of(VMINPS, most, l.of(VMAXPS, least, v))) // NaN stays
+		})
+	})
+}
+
+func (w width) deepBetween() {
+	w.deepRoutine("deepBetween", "writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0.", func(l deepLoop) {
+		least, most, kept, set, zero := l.factor(0), l.factor(1), l.factor(2), l.factor(3), l.zero()
+		l.each(1, 1, func() {
+			v := l.floats(0)
+			result := l.of(VORPS, l.of(VANDPS, v, kept), set)
+			l.setWhere(v, isNotAtLeast, least, result, zero)
+			l.setWhere(most, isLess, v, result, zero)
+			l.putFloats(0, result)
+		})
+	})
+}
+
+// weighted returns the sum of three colours, times the factors from first on.
+func (l deepLoop) weighted(colours [3]VecVirtual, first int, multiply, add func(...Op)) VecVirtual {
+	sum := l.of(multiply, colours[0], l.factor(first))
+	for c := 1; c < 3; c++ {
+		sum = l.of(add, sum, l.of(multiply, colours[c], l.factor(first+c)))
+	}
+	return sum
+}
+
+func (w width) deepGray() {
+	w.deepRoutine("deepGray", "converts n pixels to grey. For integers, the factors have the bits of integers.", func(l deepLoop) {
+		split, _ := l.colours()
+		l.each(3, 1, func() {
+			if l.isFloat() {
+				l.putFloats(0, l.weighted(split(l.floats), 0, VMULPS, VADDPS))
+				return
+			}
+			const shift = 15
+			v := l.of(VPADDD, l.weighted(split(l.integers), 0, VPMULLD, VPADDD), l.whole(1<<(shift-1)))
+			VPSRAD(Imm(shift), v, v)
+			l.putIntegers(0, v)
+		})
+	})
+}
+
+func (w width) deepMatrix() {
+	w.deepRoutine("deepMatrix", "multiplies n pixels by a matrix.", func(l deepLoop) {
+		split, join := l.colours()
+		l.each(3, 3, func() {
+			in, out := split(l.floats), [3]VecVirtual{}
+			for c := range out {
+				out[c] = l.weighted(in, 3*c, VMULPS, VADDPS)
+			}
+			join(out)
+		})
+	})
+}
+
+func (w width) deepHSV() {
+	w.deepRoutine("deepHSV", "is hsvOfFloats for n pixels. The factors are the units of saturation and hue.", func(l deepLoop) {
+		split, join := l.colours()
+		l.each(3, 3, func() {
+			in := split(l.floats)
+			r, g, b := in[0], in[1], in[2]
+			v := l.of(VMAXPS, l.of(VMAXPS, r, g), b)
+			if l.isFloat() { // a NaN in b is in v already
+				l.setWhere(r, isUnordered, g, v, l.whole(0x7fc00000))
+			}
+			d := l.of(VSUBPS, v, l.of(VMINPS, l.of(VMINPS, r, g), b))
+			h, base := l.of(VSUBPS, r, g), l.real(240)
+			l.setWhere(v, isEqual, g, h, l.of(VSUBPS, b, r))
+			l.setWhere(v, isEqual, g, base, l.real(120))
+			l.setWhere(v, isEqual, r, h, l.of(VSUBPS, g, b))
+			l.setWhere(v, isEqual, r, base, l.real(0))
+			epsilon := l.real(0x1p-23)
+			h = l.of(VADDPS, l.of(VMULPS, h, l.of(VDIVPS, l.real(60), l.of(VADDPS, d, epsilon))), base)
+			l.setWhere(h, isLess, l.real(0), h, l.of(VADDPS, h, l.real(360)))
+			s := l.of(VDIVPS, d, l.of(VADDPS, l.of(VANDPS, v, l.whole(math.MaxInt32)), epsilon))
+			if !l.isFloat() {
+				s = l.of(VMULPS, l.of(VMINPS, s, l.real(1)), l.factor(0))
+				h = l.of(VMULPS, h, l.factor(1))
+			}
+			join([3]VecVirtual{v, s, h})
+		})
+	})
+}
+
+func (w width) deepExtremes() {
+	w.deepRoutine("deepExtremes", "writes two vectors of float32, 64 bytes apart, with the extremes of the finite samples that differ from factor 0.", func(l deepLoop) {
+		missing, nan := l.factor(0), l.whole(0x7fc00000)
+		low, high := l.real(float32(math.Inf(1))), l.real(float32(math.Inf(-1)))
+		l.each(1, 0, func() {
+			v := l.floats(0)
+			if l.isFloat() {
+				v = l.of(VADDPS, v, l.of(VSUBPS, v, v)) // infinities become NaN
+			}
+			l.setWhere(v, isEqual, missing, v, nan)
+			VMINPS(low, v, low)
+			VMAXPS(high, v, high)
+		})
+		l.move(low, Mem{Base: l.dst})
+		l.move(high, Mem{Base: l.dst, Disp: 64})
+	})
+}

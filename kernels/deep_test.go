@@ -1,0 +1,60 @@
+package kernels
+
+import (
+	"bytes"
+	"math"
+	"math/big"
+	"math/rand/v2"
+	"testing"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/simd"
+	"halorun/kernels/simd/simdtest"
+)
+
+// TestDeepRows checks that all paths give the same bytes for 16 bits and floats: at all lengths around
+// the blocks, between fences, and with NaN, infinities and both zeros.
+func TestDeepRows(t *testing.T) {
+	defer func(chosen isa) { path = chosen }(path)
+	const longest = 70
+	rng := rand.New(rand.NewPCG(7, 7))
+	in, out := simdtest.Fenced(t, 12*longest, false), simdtest.Fenced(t, 12*longest, false)
+	special := []float64{0, math.Copysign(0, -1), 0, 1, 1, -1, 0.3, 100, 1e-42, 3e38, math.Inf(1), math.Inf(-1), math.NaN()}
+	for _, op := range []string{
+		"invert", "brightness-contrast", "brightness-contrast:alpha=-1e6,beta=3", "gray", "green", "hsv", "sepia", "saturation:factor=10",
+		"gamma", "gamma:value=0.01", "gamma:value=100", "posterize", "heatmap",
+		"threshold", "threshold:value=0,type=binary-inv", "threshold:value=1,type=trunc", "threshold:value=0,type=tozero", "threshold:value=100,type=tozero-inv",
+	} {
+		for kind := dtype.Uint16; kind <= dtype.Float32; kind++ {
+			stages, err := typedPicture{Shape: Shape{1, 1, 3 * kind.Bytes()}, Pixel: Pixel{Type: kind}}.stages(t, op)
+			if err != nil {
+				t.Fatal(err)
+			}
+			step := stages[0].Steps[len(stages[0].Steps)-1]
+			for n := 1; n <= longest; n++ {
+				src, got := simdtest.Fill(rng, in[len(in)-n*step.In.Channels:]), out[len(out)-n*step.Out.Channels:]
+				for i := 0; n%2 == 0 && i < len(src)/kind.Bytes(); i++ {
+					kind.Set(src, i, special[rng.IntN(len(special))])
+				}
+				var want []byte
+				for _, path = range simd.Available() {
+					if step.Op.(pointwise).row(simdtest.Fill(rng, got), src); path == isaGo {
+						want = bytes.Clone(got)
+					} else if !bytes.Equal(got, want) {
+						t.Fatalf("%s on %v with %v:\n%x becomes\n%x, want\n%x", op, kind, path, src, got, want)
+					}
+				}
+			}
+		}
+	}
+}
+
+// TestFused uses sums that lie just beside the middle between two float32.
+func TestFused(t *testing.T) {
+	for _, c := range [][3]float32{{4097, 4097, 1e-20}, {4097, 4097, -1e-20}, {-4097, 4099, 1e-20}, {4097, 4099, 0}, {0.1, 0.2, 0.3}} {
+		exact := new(big.Float).SetPrec(500).SetFloat64(float64(c[0]) * float64(c[1]))
+		if want, _ := exact.Add(exact, big.NewFloat(float64(c[2]))).Float32(); fused(c[0], c[1], c[2]) != want {
+			t.Errorf("%v: %v, want %v", c, fused(c[0], c[1], c[2]), want)
+		}
+	}
+}

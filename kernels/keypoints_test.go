@@ -45,7 +45,7 @@ func TestKeypointsAreThoseOfTheReducedPicture(t *testing.T) {
 	}
 	want := inRGB(runChain(t, []string{twice}, rows, s))
 	for y, row := range want {
-		newMarks(points, out).draw(y, row)
+		newMarks(points, out).draw(y, row, 0)
 	}
 	if diff := difference(got, want); diff != "" {
 		t.Error(diff)

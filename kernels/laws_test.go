@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -25,7 +26,10 @@ func drawOp(t *rapid.T, d Definition, s Shape) string {
 	for _, p := range d.Params {
 		var v float64
 		var text string
+		percent := p.level != noLevel && rapid.Bool().Draw(t, p.Name+" in percent") // for floats, other levels are large
 		switch {
+		case percent:
+			v = float64(rapid.IntRange(int(math.Ceil(max(p.Min/2.55, -100))), int(min(p.Max/2.55, 100))).Draw(t, p.Name))
 		case p.Kind == KindBool:
 			v = float64(rapid.IntRange(0, 1).Draw(t, p.Name))
 		case p.Kind == KindChoice:
@@ -41,7 +45,7 @@ func drawOp(t *rapid.T, d Definition, s Shape) string {
 				rapid.Float64Range(max(p.Min, -300), min(p.Max, 600)), rapid.Float64Range(p.Min, p.Max),
 			).Draw(t, p.Name)
 		}
-		ps = append(ps, p.Name+"="+p.format(value{number: v, text: text}))
+		ps = append(ps, p.Name+"="+p.format(value{number: v, text: text, percent: percent}))
 	}
 	if len(ps) == 0 {
 		return d.Name

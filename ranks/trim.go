@@ -18,12 +18,16 @@ func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, not
 		if remains == nil {
 			continue
 		}
-		before, err := Job{Recipe: Recipe{Ops: trimmed[:i], Format: "pam"}}.Describe(in.Info(), in.Reading())
+		// TIFF holds all samples. Without metadata, added colours are those of sRGB.
+		before, err := Job{Recipe: Recipe{Ops: trimmed[:i], Format: "tiff", Read: raster.Options{Strip: true}}}.Describe(in.Info(), in.Reading())
+		if err == nil {
+			err = remains.SetPixel(before.stages[len(before.stages)-1].OutPixel)
+		}
 		if err != nil {
 			return nil, nil, err
 		}
 		if err := before.Alone(ctx, in, func(y int, rows [][]byte) error {
-			remains.Add(y, rows, before.Output.Channels, before.Output.Alpha)
+			remains.Add(y, rows, before.Output.PixelBytes(), before.Output.Alpha)
 			return nil
 		}, nil); err != nil {
 			return nil, nil, err

@@ -40,6 +40,9 @@ func (p *Picture) measure(ctx context.Context, before kernels.Chain, canvas kern
 		return crop, false, err
 	}
 	remains := kernels.NewRemains(trim.Open())
+	if err := remains.SetPixel(known.pixel()); err != nil {
+		return crop, false, &ChainError{err}
+	}
 	remains.Add(0, rows, c.out.Channels, known.pixel().Alpha)
 	op, ok := remains.Crop()
 	if !ok {

@@ -137,12 +137,30 @@ func cannyPackAVX2(weak *uint64, edge *uint64, labels *byte, words int)   { pani
 func cannyUnpackAVX2(dst *byte, edge *uint64, words int)                  { panic("not amd64") }
 func cannyPackAVX512(weak *uint64, edge *uint64, labels *byte, words int) { panic("not amd64") }
 func cannyUnpackAVX512(dst *byte, edge *uint64, words int)                { panic("not amd64") }
-func hsvAVX2(dst *byte, src *byte, n int)                                 { panic("not amd64") }
-func hsvAVX512(dst *byte, src *byte, n int)                               { panic("not amd64") }
-func grayAVX2(dst *byte, src *byte, n int)                                { panic("not amd64") }
-func grayAVX512(dst *byte, src *byte, n int)                              { panic("not amd64") }
-func coloursAVX512(dst *byte, src *byte, n int, tables *[768]byte)        { panic("not amd64") }
-func convLoadAVX2(dst *float32, src *byte, spans int)                     { panic("not amd64") }
+func cannyMagnitudesAVX2(dst *float64, above *float32, here *float32, below *float32, n int) {
+	panic("not amd64")
+}
+func cannyMagnitudesL2AVX2(dst *float64, above *float32, here *float32, below *float32, n int) {
+	panic("not amd64")
+}
+func cannyPeaksAVX2(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int) {
+	panic("not amd64")
+}
+func cannyMagnitudesAVX512(dst *float64, above *float32, here *float32, below *float32, n int) {
+	panic("not amd64")
+}
+func cannyMagnitudesL2AVX512(dst *float64, above *float32, here *float32, below *float32, n int) {
+	panic("not amd64")
+}
+func cannyPeaksAVX512(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int) {
+	panic("not amd64")
+}
+func hsvAVX2(dst *byte, src *byte, n int)                          { panic("not amd64") }
+func hsvAVX512(dst *byte, src *byte, n int)                        { panic("not amd64") }
+func grayAVX2(dst *byte, src *byte, n int)                         { panic("not amd64") }
+func grayAVX512(dst *byte, src *byte, n int)                       { panic("not amd64") }
+func coloursAVX512(dst *byte, src *byte, n int, tables *[768]byte) { panic("not amd64") }
+func convLoadAVX2(dst *float32, src *byte, spans int)              { panic("not amd64") }
 func convOne32AVX2(dst *float32, src *float32, taps *byte, count int, spans int, add int) {
 	panic("not amd64")
 }
@@ -254,18 +272,58 @@ func transformAVX2(dst *byte, src *byte, m *[3][4]int16, blocks int)            
 func transformAVX512(dst *byte, src *byte, m *[3][4]int16, n int)               { panic("not amd64") }
 func sort3RowsAVX2(dst *byte, rows **byte, n int)                               { panic("not amd64") }
 func median3AVX2(dst *byte, columns *byte, channels int, n int)                 { panic("not amd64") }
-func sort5RowsAVX2(dst *byte, rows **byte, n int)                               { panic("not amd64") }
-func median5AVX2(dst *byte, columns *byte, channels int, n int)                 { panic("not amd64") }
-func sort7RowsAVX2(dst *byte, rows **byte, n int)                               { panic("not amd64") }
-func median7AVX2(dst *byte, columns *byte, channels int, n int)                 { panic("not amd64") }
 func medianOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)             { panic("not amd64") }
 func sort3RowsAVX512(dst *byte, rows **byte, n int)                             { panic("not amd64") }
 func median3AVX512(dst *byte, columns *byte, channels int, n int)               { panic("not amd64") }
+func medianOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)           { panic("not amd64") }
+func sort3RowsUint16AVX2(dst *byte, rows **byte, n int)                         { panic("not amd64") }
+func median3Uint16AVX2(dst *byte, columns *byte, channels int, n int)           { panic("not amd64") }
+func medianOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)       { panic("not amd64") }
+func sort3RowsUint16AVX512(dst *byte, rows **byte, n int)                       { panic("not amd64") }
+func median3Uint16AVX512(dst *byte, columns *byte, channels int, n int)         { panic("not amd64") }
+func medianOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)     { panic("not amd64") }
+func sort3RowsInt16AVX2(dst *byte, rows **byte, n int)                          { panic("not amd64") }
+func median3Int16AVX2(dst *byte, columns *byte, channels int, n int)            { panic("not amd64") }
+func medianOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)        { panic("not amd64") }
+func sort3RowsInt16AVX512(dst *byte, rows **byte, n int)                        { panic("not amd64") }
+func median3Int16AVX512(dst *byte, columns *byte, channels int, n int)          { panic("not amd64") }
+func medianOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)      { panic("not amd64") }
+func sort3RowsFloat32AVX2(dst *byte, rows **byte, n int)                        { panic("not amd64") }
+func median3Float32AVX2(dst *byte, columns *byte, channels int, n int)          { panic("not amd64") }
+func sort3RowsFloat32AVX512(dst *byte, rows **byte, n int)                      { panic("not amd64") }
+func median3Float32AVX512(dst *byte, columns *byte, channels int, n int)        { panic("not amd64") }
+func sort5RowsAVX2(dst *byte, rows **byte, n int)                               { panic("not amd64") }
+func median5AVX2(dst *byte, columns *byte, channels int, n int)                 { panic("not amd64") }
 func sort5RowsAVX512(dst *byte, rows **byte, n int)                             { panic("not amd64") }
 func median5AVX512(dst *byte, columns *byte, channels int, n int)               { panic("not amd64") }
+func sort5RowsUint16AVX2(dst *byte, rows **byte, n int)                         { panic("not amd64") }
+func median5Uint16AVX2(dst *byte, columns *byte, channels int, n int)           { panic("not amd64") }
+func sort5RowsUint16AVX512(dst *byte, rows **byte, n int)                       { panic("not amd64") }
+func median5Uint16AVX512(dst *byte, columns *byte, channels int, n int)         { panic("not amd64") }
+func sort5RowsInt16AVX2(dst *byte, rows **byte, n int)                          { panic("not amd64") }
+func median5Int16AVX2(dst *byte, columns *byte, channels int, n int)            { panic("not amd64") }
+func sort5RowsInt16AVX512(dst *byte, rows **byte, n int)                        { panic("not amd64") }
+func median5Int16AVX512(dst *byte, columns *byte, channels int, n int)          { panic("not amd64") }
+func sort5RowsFloat32AVX2(dst *byte, rows **byte, n int)                        { panic("not amd64") }
+func median5Float32AVX2(dst *byte, columns *byte, channels int, n int)          { panic("not amd64") }
+func sort5RowsFloat32AVX512(dst *byte, rows **byte, n int)                      { panic("not amd64") }
+func median5Float32AVX512(dst *byte, columns *byte, channels int, n int)        { panic("not amd64") }
+func sort7RowsAVX2(dst *byte, rows **byte, n int)                               { panic("not amd64") }
+func median7AVX2(dst *byte, columns *byte, channels int, n int)                 { panic("not amd64") }
 func sort7RowsAVX512(dst *byte, rows **byte, n int)                             { panic("not amd64") }
 func median7AVX512(dst *byte, columns *byte, channels int, n int)               { panic("not amd64") }
-func medianOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)           { panic("not amd64") }
+func sort7RowsUint16AVX2(dst *byte, rows **byte, n int)                         { panic("not amd64") }
+func median7Uint16AVX2(dst *byte, columns *byte, channels int, n int)           { panic("not amd64") }
+func sort7RowsUint16AVX512(dst *byte, rows **byte, n int)                       { panic("not amd64") }
+func median7Uint16AVX512(dst *byte, columns *byte, channels int, n int)         { panic("not amd64") }
+func sort7RowsInt16AVX2(dst *byte, rows **byte, n int)                          { panic("not amd64") }
+func median7Int16AVX2(dst *byte, columns *byte, channels int, n int)            { panic("not amd64") }
+func sort7RowsInt16AVX512(dst *byte, rows **byte, n int)                        { panic("not amd64") }
+func median7Int16AVX512(dst *byte, columns *byte, channels int, n int)          { panic("not amd64") }
+func sort7RowsFloat32AVX2(dst *byte, rows **byte, n int)                        { panic("not amd64") }
+func median7Float32AVX2(dst *byte, columns *byte, channels int, n int)          { panic("not amd64") }
+func sort7RowsFloat32AVX512(dst *byte, rows **byte, n int)                      { panic("not amd64") }
+func median7Float32AVX512(dst *byte, columns *byte, channels int, n int)        { panic("not amd64") }
 func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int) { panic("not amd64") }
 func histogramRowAVX2(dst *byte, channels int, planes *byte, stride int, size int, window *byte, n int) {
 	panic("not amd64")
@@ -282,6 +340,50 @@ func maxOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)          { pani
 func maxOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)        { panic("not amd64") }
 func maxOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)        { panic("not amd64") }
 func maxOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)        { panic("not amd64") }
+func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)                 { panic("not amd64") }
+func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)               { panic("not amd64") }
+func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)          { panic("not amd64") }
+func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)        { panic("not amd64") }
+func minOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)    { panic("not amd64") }
+func minOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)  { panic("not amd64") }
+func minOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)  { panic("not amd64") }
+func minOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)  { panic("not amd64") }
+func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)          { panic("not amd64") }
+func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)        { panic("not amd64") }
+func maxOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)    { panic("not amd64") }
+func maxOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)  { panic("not amd64") }
+func maxOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)  { panic("not amd64") }
+func maxOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)  { panic("not amd64") }
+func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)           { panic("not amd64") }
+func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int)         { panic("not amd64") }
+func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)           { panic("not amd64") }
+func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)         { panic("not amd64") }
+func minOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)     { panic("not amd64") }
+func minOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func minOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func minOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)           { panic("not amd64") }
+func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)         { panic("not amd64") }
+func maxOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)     { panic("not amd64") }
+func maxOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func maxOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func maxOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)            { panic("not amd64") }
+func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)          { panic("not amd64") }
+func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)         { panic("not amd64") }
+func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)       { panic("not amd64") }
+func minOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func minOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int) { panic("not amd64") }
+func minOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int) { panic("not amd64") }
+func minOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int) { panic("not amd64") }
+func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)         { panic("not amd64") }
+func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)       { panic("not amd64") }
+func maxOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)   { panic("not amd64") }
+func maxOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int) { panic("not amd64") }
+func maxOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int) { panic("not amd64") }
+func maxOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int) { panic("not amd64") }
+func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)          { panic("not amd64") }
+func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)        { panic("not amd64") }
 func invertAVX2(dst *byte, src *byte, n int)                              { panic("not amd64") }
 func keepAVX2(dst *byte, src *byte, n int, mask *byte)                    { panic("not amd64") }
 func invertAVX512(dst *byte, src *byte, n int)                            { panic("not amd64") }

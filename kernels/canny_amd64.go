@@ -81,3 +81,39 @@ func cannyPackAVX512(weak *uint64, edge *uint64, labels *byte, words int)
 //
 //go:noescape
 func cannyUnpackAVX512(dst *byte, edge *uint64, words int)
+
+// cannyMagnitudesAVX2 computes the magnitudes of n gradients, rounded up to a multiple of 8.
+// The rows start left of the first pixel. A NaN becomes 0.
+//
+//go:noescape
+func cannyMagnitudesAVX2(dst *float64, above *float32, here *float32, below *float32, n int)
+
+// cannyMagnitudesL2AVX2 computes the magnitudes of n gradients, rounded up to a multiple of 8.
+// The rows start left of the first pixel. A NaN becomes 0.
+//
+//go:noescape
+func cannyMagnitudesL2AVX2(dst *float64, above *float32, here *float32, below *float32, n int)
+
+// cannyPeaksAVX2 writes the labels of n pixels, rounded up to a multiple of 8.
+// The rows of samples and of magnitudes start left of the first pixel.
+//
+//go:noescape
+func cannyPeaksAVX2(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int)
+
+// cannyMagnitudesAVX512 computes the magnitudes of n gradients, rounded up to a multiple of 8.
+// The rows start left of the first pixel. A NaN becomes 0.
+//
+//go:noescape
+func cannyMagnitudesAVX512(dst *float64, above *float32, here *float32, below *float32, n int)
+
+// cannyMagnitudesL2AVX512 computes the magnitudes of n gradients, rounded up to a multiple of 8.
+// The rows start left of the first pixel. A NaN becomes 0.
+//
+//go:noescape
+func cannyMagnitudesL2AVX512(dst *float64, above *float32, here *float32, below *float32, n int)
+
+// cannyPeaksAVX512 writes the labels of n pixels, rounded up to a multiple of 8.
+// The rows of samples and of magnitudes start left of the first pixel.
+//
+//go:noescape
+func cannyPeaksAVX512(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int)

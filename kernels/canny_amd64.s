@@ -1665,3 +1665,807 @@ word:
 wordDone:
 	VZEROUPPER
 	RET
+
+// func cannyMagnitudesAVX2(dst *float64, above *float32, here *float32, below *float32, n int)
+// Requires: AVX, AVX2
+TEXT ·cannyMagnitudesAVX2(SB), NOSPLIT, $0-40
+	MOVQ  dst+0(FP), AX
+	MOVQ  above+8(FP), CX
+	MOVQ  here+16(FP), DX
+	MOVQ  below+24(FP), BX
+	MOVQ  n+32(FP), SI
+	VPXOR Y0, Y0, Y0
+	XORQ  DI, DI
+
+block:
+	VMOVDQU   (CX)(DI*4), X1
+	VMOVDQU   4(CX)(DI*4), X2
+	VMOVDQU   8(CX)(DI*4), X3
+	VMOVDQU   (DX)(DI*4), X4
+	VMOVDQU   4(DX)(DI*4), X5
+	VMOVDQU   8(DX)(DI*4), X6
+	VMOVDQU   (BX)(DI*4), X7
+	VMOVDQU   4(BX)(DI*4), X8
+	VMOVDQU   8(BX)(DI*4), X9
+	VSUBPS    X1, X3, X10
+	VSUBPS    X4, X6, X4
+	VSUBPS    X7, X9, X6
+	VADDPS    X6, X10, X10
+	VADDPS    X4, X4, X4
+	VADDPS    X4, X10, X10
+	VSUBPS    X5, X5, X4
+	VADDPS    X4, X10, X10
+	VSUBPS    X1, X7, X1
+	VSUBPS    X2, X8, X2
+	VSUBPS    X3, X9, X3
+	VADDPS    X3, X1, X1
+	VADDPS    X2, X2, X2
+	VADDPS    X2, X1, X1
+	VCVTPS2PD X10, Y2
+	VCVTPS2PD X1, Y1
+	VPAND     deepAbsoluteAVX2<>+0(SB), Y2, Y2
+	VPAND     deepAbsoluteAVX2<>+0(SB), Y1, Y1
+	VADDPD    Y1, Y2, Y2
+	VMAXPD    Y0, Y2, Y2
+	VMOVDQU   Y2, (AX)(DI*8)
+	ADDQ      $0x04, DI
+	CMPQ      DI, SI
+	JLT       block
+	VZEROUPPER
+	RET
+
+DATA deepAbsoluteAVX2<>+0(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+1(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+2(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+3(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+4(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+5(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+6(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+7(SB)/1, $0x7f
+DATA deepAbsoluteAVX2<>+8(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+9(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+10(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+11(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+12(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+13(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+14(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+15(SB)/1, $0x7f
+DATA deepAbsoluteAVX2<>+16(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+17(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+18(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+19(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+20(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+21(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+22(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+23(SB)/1, $0x7f
+DATA deepAbsoluteAVX2<>+24(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+25(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+26(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+27(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+28(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+29(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+30(SB)/1, $0xff
+DATA deepAbsoluteAVX2<>+31(SB)/1, $0x7f
+GLOBL deepAbsoluteAVX2<>(SB), RODATA|NOPTR, $32
+
+// func cannyMagnitudesL2AVX2(dst *float64, above *float32, here *float32, below *float32, n int)
+// Requires: AVX, AVX2
+TEXT ·cannyMagnitudesL2AVX2(SB), NOSPLIT, $0-40
+	MOVQ  dst+0(FP), AX
+	MOVQ  above+8(FP), CX
+	MOVQ  here+16(FP), DX
+	MOVQ  below+24(FP), BX
+	MOVQ  n+32(FP), SI
+	VPXOR Y0, Y0, Y0
+	XORQ  DI, DI
+
+block:
+	VMOVDQU   (CX)(DI*4), X1
+	VMOVDQU   4(CX)(DI*4), X2
+	VMOVDQU   8(CX)(DI*4), X3
+	VMOVDQU   (DX)(DI*4), X4
+	VMOVDQU   4(DX)(DI*4), X5
+	VMOVDQU   8(DX)(DI*4), X6
+	VMOVDQU   (BX)(DI*4), X7
+	VMOVDQU   4(BX)(DI*4), X8
+	VMOVDQU   8(BX)(DI*4), X9
+	VSUBPS    X1, X3, X10
+	VSUBPS    X4, X6, X4
+	VSUBPS    X7, X9, X6
+	VADDPS    X6, X10, X10
+	VADDPS    X4, X4, X4
+	VADDPS    X4, X10, X10
+	VSUBPS    X5, X5, X4
+	VADDPS    X4, X10, X10
+	VSUBPS    X1, X7, X1
+	VSUBPS    X2, X8, X2
+	VSUBPS    X3, X9, X3
+	VADDPS    X3, X1, X1
+	VADDPS    X2, X2, X2
+	VADDPS    X2, X1, X1
+	VCVTPS2PD X10, Y2
+	VCVTPS2PD X1, Y1
+	VMULPD    Y2, Y2, Y2
+	VMULPD    Y1, Y1, Y1
+	VADDPD    Y1, Y2, Y2
+	VMAXPD    Y0, Y2, Y2
+	VMOVDQU   Y2, (AX)(DI*8)
+	ADDQ      $0x04, DI
+	CMPQ      DI, SI
+	JLT       block
+	VZEROUPPER
+	RET
+
+// func cannyPeaksAVX2(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int)
+// Requires: AVX, AVX2, BMI2
+TEXT ·cannyPeaksAVX2(SB), NOSPLIT, $0-80
+	MOVQ         dst+0(FP), AX
+	MOVQ         above+8(FP), CX
+	MOVQ         here+16(FP), DX
+	MOVQ         below+24(FP), BX
+	MOVQ         upper+32(FP), SI
+	MOVQ         middle+40(FP), DI
+	MOVQ         lower+48(FP), R8
+	VBROADCASTSD low+56(FP), Y0
+	VBROADCASTSD high+64(FP), Y1
+	XORQ         R9, R9
+
+block:
+	VMOVDQU   8(DI)(R9*8), Y2
+	VCMPPD    $0x1e, Y0, Y2, Y3
+	VMOVMSKPD Y3, R10
+	TESTQ     R10, R10
+	JZ        store
+	VMOVDQU   (CX)(R9*4), X3
+	VMOVDQU   4(CX)(R9*4), X4
+	VMOVDQU   8(CX)(R9*4), X5
+	VMOVDQU   (DX)(R9*4), X6
+	VMOVDQU   4(DX)(R9*4), X7
+	VMOVDQU   8(DX)(R9*4), X8
+	VMOVDQU   (BX)(R9*4), X9
+	VMOVDQU   4(BX)(R9*4), X10
+	VMOVDQU   8(BX)(R9*4), X11
+	VSUBPS    X3, X5, X12
+	VSUBPS    X6, X8, X6
+	VSUBPS    X9, X11, X8
+	VADDPS    X8, X12, X12
+	VADDPS    X6, X6, X6
+	VADDPS    X6, X12, X12
+	VSUBPS    X7, X7, X6
+	VADDPS    X6, X12, X12
+	VSUBPS    X3, X9, X3
+	VSUBPS    X4, X10, X4
+	VSUBPS    X5, X11, X5
+	VADDPS    X5, X3, X3
+	VADDPS    X4, X4, X4
+	VADDPS    X4, X3, X3
+	VCVTPS2PD X12, Y4
+	VCVTPS2PD X3, Y3
+	VPXOR     Y5, Y5, Y5
+	VCMPPD    $0x11, Y5, Y4, Y6
+	VMOVMSKPD Y6, R11
+	VCMPPD    $0x11, Y5, Y3, Y5
+	VMOVMSKPD Y5, R12
+	XORQ      R12, R11
+	VPAND     deepAbsoluteAVX2<>+0(SB), Y4, Y4
+	VPAND     deepAbsoluteAVX2<>+0(SB), Y3, Y3
+	VMULPD    deepOneAVX2<>+0(SB), Y3, Y3
+	VCMPPD    $0x1e, (SI)(R9*8), Y2, Y5
+	VMOVMSKPD Y5, R12
+	VCMPPD    $0x1e, 16(R8)(R9*8), Y2, Y5
+	VMOVMSKPD Y5, R13
+	ANDQ      R13, R12
+	VCMPPD    $0x1e, 16(SI)(R9*8), Y2, Y5
+	VMOVMSKPD Y5, R13
+	VCMPPD    $0x1e, (R8)(R9*8), Y2, Y5
+	VMOVMSKPD Y5, R14
+	ANDQ      R14, R13
+	XORQ      R12, R13
+	ANDQ      R11, R13
+	XORQ      R13, R12
+	VMULPD    deepSteepAVX2<>+0(SB), Y4, Y5
+	VCMPPD    $0x1e, Y5, Y3, Y5
+	VMOVMSKPD Y5, R11
+	VCMPPD    $0x1e, 8(SI)(R9*8), Y2, Y5
+	VMOVMSKPD Y5, R13
+	VCMPPD    $0x1d, 8(R8)(R9*8), Y2, Y5
+	VMOVMSKPD Y5, R14
+	ANDQ      R14, R13
+	XORQ      R12, R13
+	ANDQ      R11, R13
+	XORQ      R13, R12
+	VMULPD    deepFlatAVX2<>+0(SB), Y4, Y4
+	VCMPPD    $0x11, Y4, Y3, Y3
+	VMOVMSKPD Y3, R11
+	VCMPPD    $0x1e, (DI)(R9*8), Y2, Y3
+	VMOVMSKPD Y3, R13
+	VCMPPD    $0x1d, 16(DI)(R9*8), Y2, Y3
+	VMOVMSKPD Y3, R14
+	ANDQ      R14, R13
+	XORQ      R12, R13
+	ANDQ      R11, R13
+	XORQ      R13, R12
+	ANDQ      R12, R10
+	VCMPPD    $0x1e, Y1, Y2, Y2
+	VMOVMSKPD Y2, R11
+	ANDQ      R10, R11
+	MOVQ      $0x0101010101010101, R12
+	PDEPQ     R12, R10, R10
+	PDEPQ     R12, R11, R11
+	ADDQ      R11, R10
+
+store:
+	MOVL R10, (AX)(R9*1)
+	ADDQ $0x04, R9
+	CMPQ R9, n+72(FP)
+	JLT  block
+	VZEROUPPER
+	RET
+
+DATA deepOneAVX2<>+0(SB)/1, $0x00
+DATA deepOneAVX2<>+1(SB)/1, $0x00
+DATA deepOneAVX2<>+2(SB)/1, $0x00
+DATA deepOneAVX2<>+3(SB)/1, $0x00
+DATA deepOneAVX2<>+4(SB)/1, $0x00
+DATA deepOneAVX2<>+5(SB)/1, $0x00
+DATA deepOneAVX2<>+6(SB)/1, $0xe0
+DATA deepOneAVX2<>+7(SB)/1, $0x40
+DATA deepOneAVX2<>+8(SB)/1, $0x00
+DATA deepOneAVX2<>+9(SB)/1, $0x00
+DATA deepOneAVX2<>+10(SB)/1, $0x00
+DATA deepOneAVX2<>+11(SB)/1, $0x00
+DATA deepOneAVX2<>+12(SB)/1, $0x00
+DATA deepOneAVX2<>+13(SB)/1, $0x00
+DATA deepOneAVX2<>+14(SB)/1, $0xe0
+DATA deepOneAVX2<>+15(SB)/1, $0x40
+DATA deepOneAVX2<>+16(SB)/1, $0x00
+DATA deepOneAVX2<>+17(SB)/1, $0x00
+DATA deepOneAVX2<>+18(SB)/1, $0x00
+DATA deepOneAVX2<>+19(SB)/1, $0x00
+DATA deepOneAVX2<>+20(SB)/1, $0x00
+DATA deepOneAVX2<>+21(SB)/1, $0x00
+DATA deepOneAVX2<>+22(SB)/1, $0xe0
+DATA deepOneAVX2<>+23(SB)/1, $0x40
+DATA deepOneAVX2<>+24(SB)/1, $0x00
+DATA deepOneAVX2<>+25(SB)/1, $0x00
+DATA deepOneAVX2<>+26(SB)/1, $0x00
+DATA deepOneAVX2<>+27(SB)/1, $0x00
+DATA deepOneAVX2<>+28(SB)/1, $0x00
+DATA deepOneAVX2<>+29(SB)/1, $0x00
+DATA deepOneAVX2<>+30(SB)/1, $0xe0
+DATA deepOneAVX2<>+31(SB)/1, $0x40
+GLOBL deepOneAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA deepSteepAVX2<>+0(SB)/1, $0x00
+DATA deepSteepAVX2<>+1(SB)/1, $0x00
+DATA deepSteepAVX2<>+2(SB)/1, $0x00
+DATA deepSteepAVX2<>+3(SB)/1, $0x00
+DATA deepSteepAVX2<>+4(SB)/1, $0x50
+DATA deepSteepAVX2<>+5(SB)/1, $0x50
+DATA deepSteepAVX2<>+6(SB)/1, $0xf3
+DATA deepSteepAVX2<>+7(SB)/1, $0x40
+DATA deepSteepAVX2<>+8(SB)/1, $0x00
+DATA deepSteepAVX2<>+9(SB)/1, $0x00
+DATA deepSteepAVX2<>+10(SB)/1, $0x00
+DATA deepSteepAVX2<>+11(SB)/1, $0x00
+DATA deepSteepAVX2<>+12(SB)/1, $0x50
+DATA deepSteepAVX2<>+13(SB)/1, $0x50
+DATA deepSteepAVX2<>+14(SB)/1, $0xf3
+DATA deepSteepAVX2<>+15(SB)/1, $0x40
+DATA deepSteepAVX2<>+16(SB)/1, $0x00
+DATA deepSteepAVX2<>+17(SB)/1, $0x00
+DATA deepSteepAVX2<>+18(SB)/1, $0x00
+DATA deepSteepAVX2<>+19(SB)/1, $0x00
+DATA deepSteepAVX2<>+20(SB)/1, $0x50
+DATA deepSteepAVX2<>+21(SB)/1, $0x50
+DATA deepSteepAVX2<>+22(SB)/1, $0xf3
+DATA deepSteepAVX2<>+23(SB)/1, $0x40
+DATA deepSteepAVX2<>+24(SB)/1, $0x00
+DATA deepSteepAVX2<>+25(SB)/1, $0x00
+DATA deepSteepAVX2<>+26(SB)/1, $0x00
+DATA deepSteepAVX2<>+27(SB)/1, $0x00
+DATA deepSteepAVX2<>+28(SB)/1, $0x50
+DATA deepSteepAVX2<>+29(SB)/1, $0x50
+DATA deepSteepAVX2<>+30(SB)/1, $0xf3
+DATA deepSteepAVX2<>+31(SB)/1, $0x40
+GLOBL deepSteepAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA deepFlatAVX2<>+0(SB)/1, $0x00
+DATA deepFlatAVX2<>+1(SB)/1, $0x00
+DATA deepFlatAVX2<>+2(SB)/1, $0x00
+DATA deepFlatAVX2<>+3(SB)/1, $0x00
+DATA deepFlatAVX2<>+4(SB)/1, $0x80
+DATA deepFlatAVX2<>+5(SB)/1, $0x82
+DATA deepFlatAVX2<>+6(SB)/1, $0xca
+DATA deepFlatAVX2<>+7(SB)/1, $0x40
+DATA deepFlatAVX2<>+8(SB)/1, $0x00
+DATA deepFlatAVX2<>+9(SB)/1, $0x00
+DATA deepFlatAVX2<>+10(SB)/1, $0x00
+DATA deepFlatAVX2<>+11(SB)/1, $0x00
+DATA deepFlatAVX2<>+12(SB)/1, $0x80
+DATA deepFlatAVX2<>+13(SB)/1, $0x82
+DATA deepFlatAVX2<>+14(SB)/1, $0xca
+DATA deepFlatAVX2<>+15(SB)/1, $0x40
+DATA deepFlatAVX2<>+16(SB)/1, $0x00
+DATA deepFlatAVX2<>+17(SB)/1, $0x00
+DATA deepFlatAVX2<>+18(SB)/1, $0x00
+DATA deepFlatAVX2<>+19(SB)/1, $0x00
+DATA deepFlatAVX2<>+20(SB)/1, $0x80
+DATA deepFlatAVX2<>+21(SB)/1, $0x82
+DATA deepFlatAVX2<>+22(SB)/1, $0xca
+DATA deepFlatAVX2<>+23(SB)/1, $0x40
+DATA deepFlatAVX2<>+24(SB)/1, $0x00
+DATA deepFlatAVX2<>+25(SB)/1, $0x00
+DATA deepFlatAVX2<>+26(SB)/1, $0x00
+DATA deepFlatAVX2<>+27(SB)/1, $0x00
+DATA deepFlatAVX2<>+28(SB)/1, $0x80
+DATA deepFlatAVX2<>+29(SB)/1, $0x82
+DATA deepFlatAVX2<>+30(SB)/1, $0xca
+DATA deepFlatAVX2<>+31(SB)/1, $0x40
+GLOBL deepFlatAVX2<>(SB), RODATA|NOPTR, $32
+
+// func cannyMagnitudesAVX512(dst *float64, above *float32, here *float32, below *float32, n int)
+// Requires: AVX, AVX512F
+TEXT ·cannyMagnitudesAVX512(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   above+8(FP), CX
+	MOVQ   here+16(FP), DX
+	MOVQ   below+24(FP), BX
+	MOVQ   n+32(FP), SI
+	VPXORQ Z0, Z0, Z0
+	XORQ   DI, DI
+
+block:
+	VMOVDQU   (CX)(DI*4), Y1
+	VMOVDQU   4(CX)(DI*4), Y2
+	VMOVDQU   8(CX)(DI*4), Y3
+	VMOVDQU   (DX)(DI*4), Y4
+	VMOVDQU   4(DX)(DI*4), Y5
+	VMOVDQU   8(DX)(DI*4), Y6
+	VMOVDQU   (BX)(DI*4), Y7
+	VMOVDQU   4(BX)(DI*4), Y8
+	VMOVDQU   8(BX)(DI*4), Y9
+	VSUBPS    Y1, Y3, Y10
+	VSUBPS    Y4, Y6, Y4
+	VSUBPS    Y7, Y9, Y6
+	VADDPS    Y6, Y10, Y10
+	VADDPS    Y4, Y4, Y4
+	VADDPS    Y4, Y10, Y10
+	VSUBPS    Y5, Y5, Y4
+	VADDPS    Y4, Y10, Y10
+	VSUBPS    Y1, Y7, Y1
+	VSUBPS    Y2, Y8, Y2
+	VSUBPS    Y3, Y9, Y3
+	VADDPS    Y3, Y1, Y1
+	VADDPS    Y2, Y2, Y2
+	VADDPS    Y2, Y1, Y1
+	VCVTPS2PD Y10, Z2
+	VCVTPS2PD Y1, Z1
+	VPANDQ    deepAbsoluteAVX512<>+0(SB), Z2, Z2
+	VPANDQ    deepAbsoluteAVX512<>+0(SB), Z1, Z1
+	VADDPD    Z1, Z2, Z2
+	VMAXPD    Z0, Z2, Z2
+	VMOVDQU64 Z2, (AX)(DI*8)
+	ADDQ      $0x08, DI
+	CMPQ      DI, SI
+	JLT       block
+	VZEROUPPER
+	RET
+
+DATA deepAbsoluteAVX512<>+0(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+1(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+2(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+3(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+4(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+5(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+6(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+7(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+8(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+9(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+10(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+11(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+12(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+13(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+14(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+15(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+16(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+17(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+18(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+19(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+20(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+21(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+22(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+23(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+24(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+25(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+26(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+27(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+28(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+29(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+30(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+31(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+32(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+33(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+34(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+35(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+36(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+37(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+38(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+39(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+40(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+41(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+42(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+43(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+44(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+45(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+46(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+47(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+48(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+49(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+50(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+51(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+52(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+53(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+54(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+55(SB)/1, $0x7f
+DATA deepAbsoluteAVX512<>+56(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+57(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+58(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+59(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+60(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+61(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+62(SB)/1, $0xff
+DATA deepAbsoluteAVX512<>+63(SB)/1, $0x7f
+GLOBL deepAbsoluteAVX512<>(SB), RODATA|NOPTR, $64
+
+// func cannyMagnitudesL2AVX512(dst *float64, above *float32, here *float32, below *float32, n int)
+// Requires: AVX, AVX512F
+TEXT ·cannyMagnitudesL2AVX512(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   above+8(FP), CX
+	MOVQ   here+16(FP), DX
+	MOVQ   below+24(FP), BX
+	MOVQ   n+32(FP), SI
+	VPXORQ Z0, Z0, Z0
+	XORQ   DI, DI
+
+block:
+	VMOVDQU   (CX)(DI*4), Y1
+	VMOVDQU   4(CX)(DI*4), Y2
+	VMOVDQU   8(CX)(DI*4), Y3
+	VMOVDQU   (DX)(DI*4), Y4
+	VMOVDQU   4(DX)(DI*4), Y5
+	VMOVDQU   8(DX)(DI*4), Y6
+	VMOVDQU   (BX)(DI*4), Y7
+	VMOVDQU   4(BX)(DI*4), Y8
+	VMOVDQU   8(BX)(DI*4), Y9
+	VSUBPS    Y1, Y3, Y10
+	VSUBPS    Y4, Y6, Y4
+	VSUBPS    Y7, Y9, Y6
+	VADDPS    Y6, Y10, Y10
+	VADDPS    Y4, Y4, Y4
+	VADDPS    Y4, Y10, Y10
+	VSUBPS    Y5, Y5, Y4
+	VADDPS    Y4, Y10, Y10
+	VSUBPS    Y1, Y7, Y1
+	VSUBPS    Y2, Y8, Y2
+	VSUBPS    Y3, Y9, Y3
+	VADDPS    Y3, Y1, Y1
+	VADDPS    Y2, Y2, Y2
+	VADDPS    Y2, Y1, Y1
+	VCVTPS2PD Y10, Z2
+	VCVTPS2PD Y1, Z1
+	VMULPD    Z2, Z2, Z2
+	VMULPD    Z1, Z1, Z1
+	VADDPD    Z1, Z2, Z2
+	VMAXPD    Z0, Z2, Z2
+	VMOVDQU64 Z2, (AX)(DI*8)
+	ADDQ      $0x08, DI
+	CMPQ      DI, SI
+	JLT       block
+	VZEROUPPER
+	RET
+
+// func cannyPeaksAVX512(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int)
+// Requires: AVX, AVX512DQ, AVX512F, BMI2
+TEXT ·cannyPeaksAVX512(SB), NOSPLIT, $0-80
+	MOVQ         dst+0(FP), AX
+	MOVQ         above+8(FP), CX
+	MOVQ         here+16(FP), DX
+	MOVQ         below+24(FP), BX
+	MOVQ         upper+32(FP), SI
+	MOVQ         middle+40(FP), DI
+	MOVQ         lower+48(FP), R8
+	VBROADCASTSD low+56(FP), Z0
+	VBROADCASTSD high+64(FP), Z1
+	XORQ         R9, R9
+
+block:
+	VMOVDQU64 8(DI)(R9*8), Z2
+	VCMPPD    $0x1e, Z0, Z2, K1
+	KMOVB     K1, R10
+	TESTQ     R10, R10
+	JZ        store
+	VMOVDQU   (CX)(R9*4), Y3
+	VMOVDQU   4(CX)(R9*4), Y4
+	VMOVDQU   8(CX)(R9*4), Y5
+	VMOVDQU   (DX)(R9*4), Y6
+	VMOVDQU   4(DX)(R9*4), Y7
+	VMOVDQU   8(DX)(R9*4), Y8
+	VMOVDQU   (BX)(R9*4), Y9
+	VMOVDQU   4(BX)(R9*4), Y10
+	VMOVDQU   8(BX)(R9*4), Y11
+	VSUBPS    Y3, Y5, Y12
+	VSUBPS    Y6, Y8, Y6
+	VSUBPS    Y9, Y11, Y8
+	VADDPS    Y8, Y12, Y12
+	VADDPS    Y6, Y6, Y6
+	VADDPS    Y6, Y12, Y12
+	VSUBPS    Y7, Y7, Y6
+	VADDPS    Y6, Y12, Y12
+	VSUBPS    Y3, Y9, Y3
+	VSUBPS    Y4, Y10, Y4
+	VSUBPS    Y5, Y11, Y5
+	VADDPS    Y5, Y3, Y3
+	VADDPS    Y4, Y4, Y4
+	VADDPS    Y4, Y3, Y3
+	VCVTPS2PD Y12, Z4
+	VCVTPS2PD Y3, Z3
+	VPXORQ    Z13, Z13, Z13
+	VCMPPD    $0x11, Z13, Z4, K1
+	KMOVB     K1, R11
+	VCMPPD    $0x11, Z13, Z3, K1
+	KMOVB     K1, R12
+	XORQ      R12, R11
+	VPANDQ    deepAbsoluteAVX512<>+0(SB), Z4, Z4
+	VPANDQ    deepAbsoluteAVX512<>+0(SB), Z3, Z3
+	VMULPD    deepOneAVX512<>+0(SB), Z3, Z3
+	VCMPPD    $0x1e, (SI)(R9*8), Z2, K1
+	KMOVB     K1, R12
+	VCMPPD    $0x1e, 16(R8)(R9*8), Z2, K1
+	KMOVB     K1, R13
+	ANDQ      R13, R12
+	VCMPPD    $0x1e, 16(SI)(R9*8), Z2, K1
+	KMOVB     K1, R13
+	VCMPPD    $0x1e, (R8)(R9*8), Z2, K1
+	KMOVB     K1, R14
+	ANDQ      R14, R13
+	XORQ      R12, R13
+	ANDQ      R11, R13
+	XORQ      R13, R12
+	VMULPD    deepSteepAVX512<>+0(SB), Z4, Z5
+	VCMPPD    $0x1e, Z5, Z3, K1
+	KMOVB     K1, R11
+	VCMPPD    $0x1e, 8(SI)(R9*8), Z2, K1
+	KMOVB     K1, R13
+	VCMPPD    $0x1d, 8(R8)(R9*8), Z2, K1
+	KMOVB     K1, R14
+	ANDQ      R14, R13
+	XORQ      R12, R13
+	ANDQ      R11, R13
+	XORQ      R13, R12
+	VMULPD    deepFlatAVX512<>+0(SB), Z4, Z4
+	VCMPPD    $0x11, Z4, Z3, K1
+	KMOVB     K1, R11
+	VCMPPD    $0x1e, (DI)(R9*8), Z2, K1
+	KMOVB     K1, R13
+	VCMPPD    $0x1d, 16(DI)(R9*8), Z2, K1
+	KMOVB     K1, R14
+	ANDQ      R14, R13
+	XORQ      R12, R13
+	ANDQ      R11, R13
+	XORQ      R13, R12
+	ANDQ      R12, R10
+	VCMPPD    $0x1e, Z1, Z2, K1
+	KMOVB     K1, R11
+	ANDQ      R10, R11
+	MOVQ      $0x0101010101010101, R12
+	PDEPQ     R12, R10, R10
+	PDEPQ     R12, R11, R11
+	ADDQ      R11, R10
+
+store:
+	MOVQ R10, (AX)(R9*1)
+	ADDQ $0x08, R9
+	CMPQ R9, n+72(FP)
+	JLT  block
+	VZEROUPPER
+	RET
+
+DATA deepOneAVX512<>+0(SB)/1, $0x00
+DATA deepOneAVX512<>+1(SB)/1, $0x00
+DATA deepOneAVX512<>+2(SB)/1, $0x00
+DATA deepOneAVX512<>+3(SB)/1, $0x00
+DATA deepOneAVX512<>+4(SB)/1, $0x00
+DATA deepOneAVX512<>+5(SB)/1, $0x00
+DATA deepOneAVX512<>+6(SB)/1, $0xe0
+DATA deepOneAVX512<>+7(SB)/1, $0x40
+DATA deepOneAVX512<>+8(SB)/1, $0x00
+DATA deepOneAVX512<>+9(SB)/1, $0x00
+DATA deepOneAVX512<>+10(SB)/1, $0x00
+DATA deepOneAVX512<>+11(SB)/1, $0x00
+DATA deepOneAVX512<>+12(SB)/1, $0x00
+DATA deepOneAVX512<>+13(SB)/1, $0x00
+DATA deepOneAVX512<>+14(SB)/1, $0xe0
+DATA deepOneAVX512<>+15(SB)/1, $0x40
+DATA deepOneAVX512<>+16(SB)/1, $0x00
+DATA deepOneAVX512<>+17(SB)/1, $0x00
+DATA deepOneAVX512<>+18(SB)/1, $0x00
+DATA deepOneAVX512<>+19(SB)/1, $0x00
+DATA deepOneAVX512<>+20(SB)/1, $0x00
+DATA deepOneAVX512<>+21(SB)/1, $0x00
+DATA deepOneAVX512<>+22(SB)/1, $0xe0
+DATA deepOneAVX512<>+23(SB)/1, $0x40
+DATA deepOneAVX512<>+24(SB)/1, $0x00
+DATA deepOneAVX512<>+25(SB)/1, $0x00
+DATA deepOneAVX512<>+26(SB)/1, $0x00
+DATA deepOneAVX512<>+27(SB)/1, $0x00
+DATA deepOneAVX512<>+28(SB)/1, $0x00
+DATA deepOneAVX512<>+29(SB)/1, $0x00
+DATA deepOneAVX512<>+30(SB)/1, $0xe0
+DATA deepOneAVX512<>+31(SB)/1, $0x40
+DATA deepOneAVX512<>+32(SB)/1, $0x00
+DATA deepOneAVX512<>+33(SB)/1, $0x00
+DATA deepOneAVX512<>+34(SB)/1, $0x00
+DATA deepOneAVX512<>+35(SB)/1, $0x00
+DATA deepOneAVX512<>+36(SB)/1, $0x00
+DATA deepOneAVX512<>+37(SB)/1, $0x00
+DATA deepOneAVX512<>+38(SB)/1, $0xe0
+DATA deepOneAVX512<>+39(SB)/1, $0x40
+DATA deepOneAVX512<>+40(SB)/1, $0x00
+DATA deepOneAVX512<>+41(SB)/1, $0x00
+DATA deepOneAVX512<>+42(SB)/1, $0x00
+DATA deepOneAVX512<>+43(SB)/1, $0x00
+DATA deepOneAVX512<>+44(SB)/1, $0x00
+DATA deepOneAVX512<>+45(SB)/1, $0x00
+DATA deepOneAVX512<>+46(SB)/1, $0xe0
+DATA deepOneAVX512<>+47(SB)/1, $0x40
+DATA deepOneAVX512<>+48(SB)/1, $0x00
+DATA deepOneAVX512<>+49(SB)/1, $0x00
+DATA deepOneAVX512<>+50(SB)/1, $0x00
+DATA deepOneAVX512<>+51(SB)/1, $0x00
+DATA deepOneAVX512<>+52(SB)/1, $0x00
+DATA deepOneAVX512<>+53(SB)/1, $0x00
+DATA deepOneAVX512<>+54(SB)/1, $0xe0
+DATA deepOneAVX512<>+55(SB)/1, $0x40
+DATA deepOneAVX512<>+56(SB)/1, $0x00
+DATA deepOneAVX512<>+57(SB)/1, $0x00
+DATA deepOneAVX512<>+58(SB)/1, $0x00
+DATA deepOneAVX512<>+59(SB)/1, $0x00
+DATA deepOneAVX512<>+60(SB)/1, $0x00
+DATA deepOneAVX512<>+61(SB)/1, $0x00
+DATA deepOneAVX512<>+62(SB)/1, $0xe0
+DATA deepOneAVX512<>+63(SB)/1, $0x40
+GLOBL deepOneAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA deepSteepAVX512<>+0(SB)/1, $0x00
+DATA deepSteepAVX512<>+1(SB)/1, $0x00
+DATA deepSteepAVX512<>+2(SB)/1, $0x00
+DATA deepSteepAVX512<>+3(SB)/1, $0x00
+DATA deepSteepAVX512<>+4(SB)/1, $0x50
+DATA deepSteepAVX512<>+5(SB)/1, $0x50
+DATA deepSteepAVX512<>+6(SB)/1, $0xf3
+DATA deepSteepAVX512<>+7(SB)/1, $0x40
+DATA deepSteepAVX512<>+8(SB)/1, $0x00
+DATA deepSteepAVX512<>+9(SB)/1, $0x00
+DATA deepSteepAVX512<>+10(SB)/1, $0x00
+DATA deepSteepAVX512<>+11(SB)/1, $0x00
+DATA deepSteepAVX512<>+12(SB)/1, $0x50
+DATA deepSteepAVX512<>+13(SB)/1, $0x50
+DATA deepSteepAVX512<>+14(SB)/1, $0xf3
+DATA deepSteepAVX512<>+15(SB)/1, $0x40
+DATA deepSteepAVX512<>+16(SB)/1, $0x00
+DATA deepSteepAVX512<>+17(SB)/1, $0x00
+DATA deepSteepAVX512<>+18(SB)/1, $0x00
+DATA deepSteepAVX512<>+19(SB)/1, $0x00
+DATA deepSteepAVX512<>+20(SB)/1, $0x50
+DATA deepSteepAVX512<>+21(SB)/1, $0x50
+DATA deepSteepAVX512<>+22(SB)/1, $0xf3
+DATA deepSteepAVX512<>+23(SB)/1, $0x40
+DATA deepSteepAVX512<>+24(SB)/1, $0x00
+DATA deepSteepAVX512<>+25(SB)/1, $0x00
+DATA deepSteepAVX512<>+26(SB)/1, $0x00
+DATA deepSteepAVX512<>+27(SB)/1, $0x00
+DATA deepSteepAVX512<>+28(SB)/1, $0x50
+DATA deepSteepAVX512<>+29(SB)/1, $0x50
+DATA deepSteepAVX512<>+30(SB)/1, $0xf3
+DATA deepSteepAVX512<>+31(SB)/1, $0x40
+DATA deepSteepAVX512<>+32(SB)/1, $0x00
+DATA deepSteepAVX512<>+33(SB)/1, $0x00
+DATA deepSteepAVX512<>+34(SB)/1, $0x00
+DATA deepSteepAVX512<>+35(SB)/1, $0x00
+DATA deepSteepAVX512<>+36(SB)/1, $0x50
+DATA deepSteepAVX512<>+37(SB)/1, $0x50
+DATA deepSteepAVX512<>+38(SB)/1, $0xf3
+DATA deepSteepAVX512<>+39(SB)/1, $0x40
+DATA deepSteepAVX512<>+40(SB)/1, $0x00
+DATA deepSteepAVX512<>+41(SB)/1, $0x00
+DATA deepSteepAVX512<>+42(SB)/1, $0x00
+DATA deepSteepAVX512<>+43(SB)/1, $0x00
+DATA deepSteepAVX512<>+44(SB)/1, $0x50
+DATA deepSteepAVX512<>+45(SB)/1, $0x50
+DATA deepSteepAVX512<>+46(SB)/1, $0xf3
+DATA deepSteepAVX512<>+47(SB)/1, $0x40
+DATA deepSteepAVX512<>+48(SB)/1, $0x00
+DATA deepSteepAVX512<>+49(SB)/1, $0x00
+DATA deepSteepAVX512<>+50(SB)/1, $0x00
+DATA deepSteepAVX512<>+51(SB)/1, $0x00
+DATA deepSteepAVX512<>+52(SB)/1, $0x50
+DATA deepSteepAVX512<>+53(SB)/1, $0x50
+DATA deepSteepAVX512<>+54(SB)/1, $0xf3
+DATA deepSteepAVX512<>+55(SB)/1, $0x40
+DATA deepSteepAVX512<>+56(SB)/1, $0x00
+DATA deepSteepAVX512<>+57(SB)/1, $0x00
+DATA deepSteepAVX512<>+58(SB)/1, $0x00
+DATA deepSteepAVX512<>+59(SB)/1, $0x00
+DATA deepSteepAVX512<>+60(SB)/1, $0x50
+DATA deepSteepAVX512<>+61(SB)/1, $0x50
+DATA deepSteepAVX512<>+62(SB)/1, $0xf3
+DATA deepSteepAVX512<>+63(SB)/1, $0x40
+GLOBL deepSteepAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA deepFlatAVX512<>+0(SB)/1, $0x00
+DATA deepFlatAVX512<>+1(SB)/1, $0x00
+DATA deepFlatAVX512<>+2(SB)/1, $0x00
+DATA deepFlatAVX512<>+3(SB)/1, $0x00
+DATA deepFlatAVX512<>+4(SB)/1, $0x80
+DATA deepFlatAVX512<>+5(SB)/1, $0x82
+DATA deepFlatAVX512<>+6(SB)/1, $0xca
+DATA deepFlatAVX512<>+7(SB)/1, $0x40
+DATA deepFlatAVX512<>+8(SB)/1, $0x00
+DATA deepFlatAVX512<>+9(SB)/1, $0x00
+DATA deepFlatAVX512<>+10(SB)/1, $0x00
+DATA deepFlatAVX512<>+11(SB)/1, $0x00
+DATA deepFlatAVX512<>+12(SB)/1, $0x80
+DATA deepFlatAVX512<>+13(SB)/1, $0x82
+DATA deepFlatAVX512<>+14(SB)/1, $0xca
+DATA deepFlatAVX512<>+15(SB)/1, $0x40
+DATA deepFlatAVX512<>+16(SB)/1, $0x00
+DATA deepFlatAVX512<>+17(SB)/1, $0x00
+DATA deepFlatAVX512<>+18(SB)/1, $0x00
+DATA deepFlatAVX512<>+19(SB)/1, $0x00
+DATA deepFlatAVX512<>+20(SB)/1, $0x80
+DATA deepFlatAVX512<>+21(SB)/1, $0x82
+DATA deepFlatAVX512<>+22(SB)/1, $0xca
+DATA deepFlatAVX512<>+23(SB)/1, $0x40
+DATA deepFlatAVX512<>+24(SB)/1, $0x00
+DATA deepFlatAVX512<>+25(SB)/1, $0x00
+DATA deepFlatAVX512<>+26(SB)/1, $0x00
+DATA deepFlatAVX512<>+27(SB)/1, $0x00
+DATA deepFlatAVX512<>+28(SB)/1, $0x80
+DATA deepFlatAVX512<>+29(SB)/1, $0x82
+DATA deepFlatAVX512<>+30(SB)/1, $0xca
+DATA deepFlatAVX512<>+31(SB)/1, $0x40
+DATA deepFlatAVX512<>+32(SB)/1, $0x00
+DATA deepFlatAVX512<>+33(SB)/1, $0x00
+DATA deepFlatAVX512<>+34(SB)/1, $0x00
+DATA deepFlatAVX512<>+35(SB)/1, $0x00
+DATA deepFlatAVX512<>+36(SB)/1, $0x80
+DATA deepFlatAVX512<>+37(SB)/1, $0x82
+DATA deepFlatAVX512<>+38(SB)/1, $0xca
+DATA deepFlatAVX512<>+39(SB)/1, $0x40
+DATA deepFlatAVX512<>+40(SB)/1, $0x00
+DATA deepFlatAVX512<>+41(SB)/1, $0x00
+DATA deepFlatAVX512<>+42(SB)/1, $0x00
+DATA deepFlatAVX512<>+43(SB)/1, $0x00
+DATA deepFlatAVX512<>+44(SB)/1, $0x80
+DATA deepFlatAVX512<>+45(SB)/1, $0x82
+DATA deepFlatAVX512<>+46(SB)/1, $0xca
+DATA deepFlatAVX512<>+47(SB)/1, $0x40
+DATA deepFlatAVX512<>+48(SB)/1, $0x00
+DATA deepFlatAVX512<>+49(SB)/1, $0x00
+DATA deepFlatAVX512<>+50(SB)/1, $0x00
+DATA deepFlatAVX512<>+51(SB)/1, $0x00
+DATA deepFlatAVX512<>+52(SB)/1, $0x80
+DATA deepFlatAVX512<>+53(SB)/1, $0x82
+DATA deepFlatAVX512<>+54(SB)/1, $0xca
+DATA deepFlatAVX512<>+55(SB)/1, $0x40
+DATA deepFlatAVX512<>+56(SB)/1, $0x00
+DATA deepFlatAVX512<>+57(SB)/1, $0x00
+DATA deepFlatAVX512<>+58(SB)/1, $0x00
+DATA deepFlatAVX512<>+59(SB)/1, $0x00
+DATA deepFlatAVX512<>+60(SB)/1, $0x80
+DATA deepFlatAVX512<>+61(SB)/1, $0x82
+DATA deepFlatAVX512<>+62(SB)/1, $0xca
+DATA deepFlatAVX512<>+63(SB)/1, $0x40
+GLOBL deepFlatAVX512<>(SB), RODATA|NOPTR, $64

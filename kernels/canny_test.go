@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"halorun/kernels/simd/simdtest"
+
+	"halorun/kernels/dtype"
 )
 
 // guard is the value that tests write to memory that must not change.
@@ -15,7 +17,7 @@ const guard = 77
 // bindCanny returns the fast path for a row with the given number of blocks. Its planes are filled
 // with guard.
 func bindCanny(blocks int, low, high float64, l2 bool) *cannyApplier {
-	a := newCanny(low, high, l2).Bind(Shape{blocks * blockPixels, 9, 1}).(*cannyApplier)
+	a := newCanny(dtype.Uint8, low, high, l2).Bind(Shape{blocks * blockPixels, 9, 1}).(*cannyApplier)
 	for i := range a.ring {
 		for _, plane := range [][]byte{a.ring[i].even, a.ring[i].odd, a.ring[i].active} {
 			for j := range plane {
@@ -150,7 +152,7 @@ func TestCannyRowsInAnyOrder(t *testing.T) {
 	for _, width := range []int{1, 2, 63, 64, 65, 66, 127, 128, 129, 130, 192, 193, 200} {
 		s := Shape{width, 13, 1}
 		picture := noisy(rng, s)
-		op := newCanny(100, 300, width%2 == 0)
+		op := newCanny(dtype.Uint8, 100, 300, width%2 == 0)
 		apply := func(a Applier, out Rows) [][]byte {
 			var src [][]byte
 			for y := out.Lo - 2; y < out.Hi+2; y++ {

@@ -7,22 +7,19 @@ import "math"
 func (c canny) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
 	at := func(y, x int) float64 { return in[0].At(BorderReplicate.At(y, h), BorderReplicate.At(x, w)) }
-	gradient := func(y, x int) (dx, dy float64) {
-		for i, weight := range []float64{1, 2, 1} {
-			dx += weight * (at(y+i-1, x+1) - at(y+i-1, x-1))
-			dy += weight * (at(y+1, x+i-1) - at(y-1, x+i-1))
+	gradient := func(y, x int) (dx, dy float64) { // in float32, which is exact for integers
+		var across, down [3]float32
+		for i := range 3 {
+			across[i] = float32(at(y+i-1, x+1) - at(y+i-1, x-1))
+			down[i] = float32(at(y+1, x+i-1) - at(y-1, x+i-1))
 		}
-		return dx, dy
+		return float64(across[0]+across[2]+float32(2*across[1])) + 0*at(y, x), float64(down[0] + down[2] + float32(2*down[1]))
 	}
 	magnitude := func(y, x int) float64 {
 		if y < 0 || y >= h || x < 0 || x >= w {
 			return 0
 		}
-		dx, dy := gradient(y, x)
-		if c.l2 {
-			return dx*dx + dy*dy
-		}
-		return math.Abs(dx) + math.Abs(dy)
+		return c.magnitude(gradient(y, x))
 	}
 	// thin reports whether the gradient is a maximum along its direction, in sectors of 45°.
 	thin := func(y, x int, m float64) bool {
@@ -33,7 +30,7 @@ func (c canny) Reference(in Planes) Planes {
 			return m > magnitude(y, x-1) && m >= magnitude(y, x+1)
 		case ay*(1<<15) > ax*(tan225+1<<16):
 			return m > magnitude(y-1, x) && m >= magnitude(y+1, x)
-		case dx*dy < 0 || dx < 0 && dy == 0 || dy < 0 && dx == 0:
+		case (dx < 0) != (dy < 0):
 			return m > magnitude(y-1, x+1) && m > magnitude(y+1, x-1)
 		default:
 			return m > magnitude(y-1, x-1) && m > magnitude(y+1, x+1)
@@ -46,11 +43,11 @@ func (c canny) Reference(in Planes) Planes {
 	for y := range h {
 		for x := range w {
 			m := magnitude(y, x)
-			if m <= float64(c.low) || !thin(y, x, m) {
+			if m <= c.low || !thin(y, x, m) {
 				continue
 			}
 			candidate[y*w+x] = true
-			if m > float64(c.high) {
+			if m > c.high {
 				out[0].Set(y, x, 255)
 				todo = append(todo, pixel{y, x})
 			}

@@ -3,10 +3,12 @@ package kernels
 import (
 	"math"
 	"unsafe"
+
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "edges", Order: 2, Label: "Edge detection", Group: groupFilters, Aliases: []string{"ed", "canny"}, Border: BorderReplicate, Global: true,
+	Name: "edges", Order: 2, Label: "Edge detection", Group: groupFilters, Aliases: []string{"ed", "canny"}, Border: BorderReplicate, Global: true, anyType: true, colours: true,
 	Doc: "converts to grey, then finds edges; weak edges count only if they are connected to a strong one (Canny)",
 	Params: []Param{
 		{Name: "low", Label: "Weak edges", Kind: KindFloat, level: spanLevel, Default: 100, Min: -1e6, Max: 1e6, Usual: Range{0, 500}, Step: 5, Doc: "gradients above this value are weak edges"},
@@ -14,7 +16,7 @@ var _ = register(Definition{
 		{Name: "l2", Label: "Exact gradients", Kind: KindBool, Default: 0, Doc: "compute gradients as √(dx²+dy²) instead of |dx|+|dy|"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inGray(a, channels, newCanny(a.Float("low"), a.Float("high"), a.Bool("l2"))), nil
+		return inGray(a, channels, newCanny(a.Type(), a.Float("low"), a.Float("high"), a.Bool("l2"))), nil
 	},
 })
 
@@ -30,31 +32,41 @@ const tan225 = 13573
 
 // canny is the local part of Canny's edge detector on a grey picture: Sobel gradients with the
 // border rule replicate, then non-maximum suppression, where gradients outside the picture are 0.
-// Its result has a label for each pixel, from which the hysteresis decides.
+// Its result has a label of 8 bits for each pixel, from which the hysteresis decides. There is no
+// gradient at a NaN or beside it.
 type canny struct {
-	low, high int32 // squared if l2 is set
+	kind      dtype.Type
+	low, high float64 // not negative, since a magnitude of 0 is never a peak; squared if l2 is set
 	l2        bool
 }
 
-func newCanny(low, high float64, l2 bool) canny {
-	low, high = min(low, high), max(low, high)
+func newCanny(kind dtype.Type, low, high float64, l2 bool) canny {
+	low, high = max(0, min(low, high)), max(0, low, high)
 	if l2 {
-		square := func(v float64) float64 {
-			if v = min(v, 32767); v > 0 {
-				v *= v
-			}
-			return v
-		}
-		low, high = square(low), square(high)
+		low, high = low*low, high*high
 	}
-	return canny{int32(math.Floor(low)), int32(math.Floor(high)), l2}
+	return canny{kind, low, high, l2}
 }
 
-func (c canny) OutShape(in Shape) Shape { return in }
-func (c canny) InRows(out Rows) Rows    { return out.Grow(2) }
-func (c canny) beside() int             { return 2 }
-func (c canny) Border() Border          { return BorderReplicate }
-func (c canny) keepsRows() int          { return 3 * (2*4 + 4) } // gradients, as magnitudes and directions
+// magnitude returns the size of a gradient, in the unit of the thresholds. The squares of float32
+// numbers are exact.
+func (c canny) magnitude(dx, dy float64) float64 {
+	m := math.Abs(dx) + math.Abs(dy)
+	if c.l2 {
+		m = dx*dx + dy*dy
+	}
+	if m != m {
+		return 0
+	}
+	return m
+}
+
+func (c canny) outType(dtype.Type) dtype.Type { return dtype.Uint8 }
+func (c canny) OutShape(in Shape) Shape       { return Shape{in.Width, in.Height, 1} }
+func (c canny) InRows(out Rows) Rows          { return out.Grow(2) }
+func (c canny) beside() int                   { return 2 }
+func (c canny) Border() Border                { return BorderReplicate }
+func (c canny) keepsRows() int                { return 3 * (2*4 + 4) } // gradients, as magnitudes and directions
 
 // DecisionBytes implements Global.
 func (c canny) DecisionBytes(in Shape) int64 {
@@ -75,15 +87,18 @@ func (c canny) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 const blockPixels = 64
 
 func (c canny) Bind(in Shape) Applier {
+	if c.kind != dtype.Uint8 {
+		return newDeepCanny(c, in)
+	}
 	a := &cannyApplier{in: in, last: (in.Width - 1) / blockPixels, next: -1}
 	a.l2, a.size = c.l2, 2
-	most := int32(2 * 4 * 255)
+	most := 2.0 * 4 * 255
 	if c.l2 {
 		a.size = 4
 		most = 2 * (4 * 255) * (4 * 255)
 	}
-	// Magnitudes lie between 0 and most. A magnitude of 0 is never a peak.
-	a.low, a.high = min(max(c.low, 0), most), min(max(c.high, 0), most)
+	// Magnitudes lie between 0 and most.
+	a.low, a.high = int32(min(c.low, most)), int32(min(c.high, most))
 	// All planes share one slab. Its strides keep them apart modulo the page size, so that they do
 	// not compete for the same cache sets.
 	blocks := a.last + 1

@@ -1,41 +1,71 @@
 package kernels
 
-import "slices"
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
-	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate,
+	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate, anyType: true, ownNodata: true,
 	Doc: "median of a square: removes specks and keeps edges (medianBlur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 3, Max: 255, Odd: true, Usual: Range{3, 51}, Step: 2, Length: true, Doc: "width and height of the square"},
 	},
 	reduce: func(_ Args, r reduction) bool { return r.args.Int("size") >= 2*r.by }, // else the square is nearer to one pixel
-	Build:  func(a Args, _ int) ([]Op, error) { return []Op{medianFilter{a.Int("size")}}, nil },
+	Build:  func(a Args, _ int) ([]Op, error) { return []Op{medianFilter{a.Int("size"), a.Pixel()}}, nil },
 })
 
-// medianFilter returns the median of the size × size samples around each sample.
-type medianFilter struct{ size int }
+// medianFilter returns the median of the size × size samples around each sample. −0 is less than 0,
+// and a NaN among them gives NaN. With nodata, it is the median of the valid ones; of two in the middle, the
+// lesser one.
+type medianFilter struct {
+	size  int
+	pixel Pixel
+}
 
 func (m medianFilter) OutShape(in Shape) Shape { return in }
 func (m medianFilter) InRows(out Rows) Rows    { return out.Grow(m.size / 2) }
 func (m medianFilter) beside() int             { return m.size / 2 }
 func (m medianFilter) Border() Border          { return BorderReplicate }
 
-// keepsRows implements rowKeeper. It counts the histograms of columns, including those beside each
-// strip. A sorting network has none.
-func (m medianFilter) keepsRows() int {
-	if hasMedianNetwork(m.size, path) {
-		return 0
+// samples implements sampler. Ranks have no vector instructions.
+func (m medianFilter) samples() int {
+	if m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8 && m.size > medianLargest {
+		return 16 * (m.size + 8)
 	}
-	return (medianBins+1)*medianBins + 24 + 2*m.size
+	return m.size + 1
+}
+
+// scratchBytes implements scratcher.
+func (m medianFilter) scratchBytes(in Shape) int64 {
+	n := int64(0)
+	if hasMedianNetwork(m.size, in, path) {
+		n = int64(m.size * rankStride)
+	} else if m.pixel.Type == dtype.Uint8 {
+		n = histogramBytes(m.size, in)
+	}
+	if n == 0 || m.pixel.Nodata != "" {
+		n += int64(ranksBytes * ranksSamples(m.size, in))
+	}
+	return beyondStep(n)
 }
 
 // Bind chooses a sorting network for small squares if the processor has vector instructions, else
-// histograms.
+// histograms for 8 bits. Ranks do the rest, and all that is near missing samples.
 func (m medianFilter) Bind(in Shape) Applier {
-	if n := newMedianNetwork(m.size, in, path); n != nil {
-		return n
+	var fast Applier
+	if hasMedianNetwork(m.size, in, path) {
+		fast = newMedianNetwork(m.size, m.pixel.Type, in, path)
+	} else if m.pixel.Type == dtype.Uint8 {
+		fast = newMedianHistograms(m.size, in)
 	}
-	return newMedianHistograms(m.size, in)
+	if fast != nil && m.pixel.Nodata == "" {
+		return fast
+	}
+	return byType(m.pixel.Type, newMedianRanks[uint8], newMedianRanks[uint16], newMedianRanks[int16], newMedianRanks[float32])(m, in, fast)
 }
 
 // Reference implements Op.
@@ -44,6 +74,7 @@ func (m medianFilter) Reference(in Planes) Planes {
 	out := newPlanes(len(in), h, w)
 	r := m.size / 2
 	samples := make([]float64, 0, m.size*m.size)
+	missing, isMissing := holesOf(m.pixel)
 	for c, plane := range in {
 		for y := range h {
 			for x := range w {
@@ -53,8 +84,19 @@ func (m medianFilter) Reference(in Planes) Planes {
 						samples = append(samples, plane.At(BorderReplicate.At(i, h), BorderReplicate.At(j, w)))
 					}
 				}
-				slices.Sort(samples)
-				out[c].Set(y, x, samples[len(samples)/2])
+				samples = slices.DeleteFunc(samples, isMissing)
+				slices.Sort(samples) // NaNs first
+				switch middle := (len(samples) - 1) / 2; {
+				case isMissing(plane.At(y, x)):
+					out[c].Set(y, x, missing)
+				case math.IsNaN(samples[0]):
+					out[c].Set(y, x, math.NaN())
+				case samples[middle] == 0 && m.pixel.Type.IsFloat():
+					slices.SortFunc(samples, func(a, b float64) int { return cmp.Or(cmp.Compare(a, b), cmp.Compare(1/a, 1/b)) })
+					fallthrough
+				default:
+					out[c].Set(y, x, samples[middle])
+				}
 			}
 		}
 	}

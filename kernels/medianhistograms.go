@@ -53,6 +53,12 @@ type windowCounts struct {
 
 const countBias = 1 << 15
 
+// histogramBytes returns the memory of medianHistograms, including the columns beside each strip.
+func histogramBytes(size int, in Shape) int64 {
+	pixels := min(medianPixels, in.Width)
+	return int64((in.Width+pixels-1)/pixels*in.Channels) * int64(pixels+size-1) * ((medianBins+1)*medianBins + 1)
+}
+
 func newMedianHistograms(size int, in Shape) *medianHistograms {
 	m := &medianHistograms{size: size, in: in, pixels: min(medianPixels, in.Width), next: -1}
 	columns := m.pixels + size - 1

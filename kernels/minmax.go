@@ -1,26 +1,92 @@
 package kernels
 
-import "unsafe"
+import (
+	"unsafe"
 
-// extremeRows computes the minimum or maximum over the rows for each of n bytes. The rows may
+	"halorun/kernels/dtype"
+)
+
+// extremeRoutines compute the minimum or the maximum of one type. For floats, −0 is less than 0, and a NaN
+// gives NaN.
+type extremeRoutines struct {
+	greatest     bool
+	portable     func(dst *byte, rows []*byte, n int, greatest bool)
+	avx2, avx512 func(dst *byte, rows **byte, count, n int)
+	// For squares of 3 with AVX2, and of 3, 5 and 7 with AVX-512.
+	squares squaresRoutines
+}
+
+type squaresRoutines = [4]func(dst *byte, rows **byte, channels, n int)
+
+// extremeTable has the routines by type, for the minimum and the maximum.
+var extremeTable = [...][2]extremeRoutines{
+	{
+		{erosion, extremeRowsWords, minRowsAVX2, minRowsAVX512,
+			squaresRoutines{minOf3RowsAVX2, minOf3RowsAVX512, minOf5RowsAVX512, minOf7RowsAVX512}},
+		{dilation, extremeRowsWords, maxRowsAVX2, maxRowsAVX512,
+			squaresRoutines{maxOf3RowsAVX2, maxOf3RowsAVX512, maxOf5RowsAVX512, maxOf7RowsAVX512}},
+	},
+	{
+		{erosion, extremeSamples[uint16], minRowsUint16AVX2, minRowsUint16AVX512,
+			squaresRoutines{minOf3RowsUint16AVX2, minOf3RowsUint16AVX512, minOf5RowsUint16AVX512, minOf7RowsUint16AVX512}},
+		{dilation, extremeSamples[uint16], maxRowsUint16AVX2, maxRowsUint16AVX512,
+			squaresRoutines{maxOf3RowsUint16AVX2, maxOf3RowsUint16AVX512, maxOf5RowsUint16AVX512, maxOf7RowsUint16AVX512}},
+	},
+	{
+		{erosion, extremeSamples[int16], minRowsInt16AVX2, minRowsInt16AVX512,
+			squaresRoutines{minOf3RowsInt16AVX2, minOf3RowsInt16AVX512, minOf5RowsInt16AVX512, minOf7RowsInt16AVX512}},
+		{dilation, extremeSamples[int16], maxRowsInt16AVX2, maxRowsInt16AVX512,
+			squaresRoutines{maxOf3RowsInt16AVX2, maxOf3RowsInt16AVX512, maxOf5RowsInt16AVX512, maxOf7RowsInt16AVX512}},
+	},
+	{
+		{erosion, extremeSamples[float32], minRowsFloat32AVX2, minRowsFloat32AVX512,
+			squaresRoutines{minOf3RowsFloat32AVX2, minOf3RowsFloat32AVX512, minOf5RowsFloat32AVX512, minOf7RowsFloat32AVX512}},
+		{dilation, extremeSamples[float32], maxRowsFloat32AVX2, maxRowsFloat32AVX512,
+			squaresRoutines{maxOf3RowsFloat32AVX2, maxOf3RowsFloat32AVX512, maxOf5RowsFloat32AVX512, maxOf7RowsFloat32AVX512}},
+	},
+}
+
+func extremeOf(t dtype.Type, greatest bool) *extremeRoutines {
+	if greatest {
+		return &extremeTable[t][1]
+	}
+	return &extremeTable[t][0]
+}
+
+// ofRows computes the minimum or maximum over the rows for the samples in n bytes. The rows may
 // overlap each other. dst may be the first row, but must not overlap the others.
-func extremeRows(dst *byte, rows []*byte, n int, greatest bool) {
+func (r *extremeRoutines) ofRows(dst *byte, rows []*byte, n int) {
 	const block = 32
 	switch {
-	case path >= isaAVX512 && greatest:
-		maxRowsAVX512(dst, unsafe.SliceData(rows), len(rows), n)
 	case path >= isaAVX512:
-		minRowsAVX512(dst, unsafe.SliceData(rows), len(rows), n)
-	case path >= isaAVX2 && n >= block && greatest:
-		maxRowsAVX2(dst, unsafe.SliceData(rows), len(rows), n)
+		r.avx512(dst, unsafe.SliceData(rows), len(rows), n)
 	case path >= isaAVX2 && n >= block:
-		minRowsAVX2(dst, unsafe.SliceData(rows), len(rows), n)
+		r.avx2(dst, unsafe.SliceData(rows), len(rows), n)
 	default:
-		extremeRowsWords(dst, rows, n, greatest)
+		r.portable(dst, rows, n, r.greatest)
 	}
 }
 
-// extremeRowsWords is the portable extremeRows.
+// extremeSamples is the portable ofRows for samples of several bytes.
+func extremeSamples[T sample](dst *byte, rows []*byte, n int, greatest bool) {
+	to := typed[T](unsafe.Slice(dst, n))
+	copy(to, typed[T](unsafe.Slice(rows[0], n)))
+	for _, row := range rows[1:] {
+		for i, v := range typed[T](unsafe.Slice(row, n))[:len(to)] {
+			if greatest {
+				v = max(v, to[i])
+			} else {
+				v = min(v, to[i])
+			}
+			if v != v {
+				v = T(oneNaN(float32(v)))
+			}
+			to[i] = v
+		}
+	}
+}
+
+// extremeRowsWords is the portable ofRows for 8 bits.
 func extremeRowsWords(dst *byte, rows []*byte, n int, greatest bool) {
 	if dst != rows[0] {
 		copy(unsafe.Slice(dst, n), unsafe.Slice(rows[0], n))
@@ -54,17 +120,19 @@ func leastWords(dst, row *byte, words int, flip uint64) {
 	}
 }
 
-// extremes computes the minimum or maximum of each channel in rectangular windows, ignoring samples
-// outside the picture. Along columns it applies the algorithm of van Herk (1992) and of Gil and
-// Werman (1993) to whole rows. Along rows, each pass makes the windows several times as wide, until
-// overlapping windows give the required width.
+// extremes computes the minimum or maximum of each band in rectangular windows, ignoring samples
+// outside the picture. Its positions and lengths count bytes.
+//
+// Along columns it applies the algorithm of van Herk (1992) and of Gil and Werman (1993) to whole
+// rows. Along rows, each pass makes the windows several times as wide, until overlapping windows give
+// the required width.
 type extremes struct {
 	rectangle
-	greatest bool
+	routines *extremeRoutines
 	in       Shape
-	// reach is half the window's width in samples, limited to the width of the picture.
+	// reach is half the window's width, limited to the width of the picture.
 	reach int
-	// passes has the offsets in samples of the windows that each pass combines along a row.
+	// passes has the offsets of the windows that each pass combines along a row.
 	passes   [][]int
 	lines    [][]byte
 	prefixes [2][]byte
@@ -76,16 +144,16 @@ type extremes struct {
 
 const (
 	extremeBlock = 32   // rows at a time
-	extremeStrip = 3072 // samples of a row at a time
-	squaresLeast = 32   // smallest number of samples for squares
+	extremeStrip = 3072 // bytes of a row at a time, unless pixels are large
+	squaresLeast = 32   // smallest number of bytes for squares
 	fewRows      = 7    // for windows with up to this many rows, each row is read separately
 )
 
-// newExtremes returns an extremes for up to the given number of samples of a row at a time.
-func newExtremes(r rectangle, greatest bool, in Shape, samples int) *extremes {
+// newExtremes returns an extremes for up to the given number of bytes of a row at a time.
+func newExtremes(r rectangle, routines *extremeRoutines, in Shape, bytes int) *extremes {
 	pixels := min(r.width/2, in.Width-1)
-	e := &extremes{rectangle: r, greatest: greatest, in: in, reach: pixels * in.Channels, passes: windowPasses(2*pixels+1, in.Channels)}
-	padded := min(samples, in.RowBytes()) + 2*e.reach
+	e := &extremes{rectangle: r, routines: routines, in: in, reach: r.side(in), passes: windowPasses(2*pixels+1, in.Channels)}
+	padded := min(bytes, in.RowBytes()) + 2*e.reach
 	lines := extremeBlock
 	if r.height <= fewRows {
 		lines = 1
@@ -96,27 +164,19 @@ func newExtremes(r rectangle, greatest bool, in Shape, samples int) *extremes {
 	e.prefixes = [2][]byte{make([]byte, padded), make([]byte, padded)}
 	e.rows = make([]*byte, max(r.height, fewRows))
 	if r.width == r.height && pixels == r.width/2 {
-		e.squares = squaresOf(r.width, greatest)
+		e.squares = routines.ofSquares(r.width, in.Channels)
 	}
 	return e
 }
 
-// squaresOf returns the routine for squares of the given size, or nil.
-func squaresOf(size int, greatest bool) func(dst *byte, rows **byte, channels, n int) {
-	type square struct {
-		size     int
-		greatest bool
-	}
+// ofSquares returns the routine for squares of pixels with the given number of bytes, or nil.
+func (r *extremeRoutines) ofSquares(size, channels int) func(dst *byte, rows **byte, channels, n int) {
+	const register = 64
 	switch {
-	case path >= isaAVX512:
-		return map[square]func(dst *byte, rows **byte, channels, n int){
-			{3, false}: minOf3RowsAVX512, {5, false}: minOf5RowsAVX512, {7, false}: minOf7RowsAVX512,
-			{3, true}: maxOf3RowsAVX512, {5, true}: maxOf5RowsAVX512, {7, true}: maxOf7RowsAVX512,
-		}[square{size, greatest}]
-	case path >= isaAVX2 && size == 3 && greatest:
-		return maxOf3RowsAVX2
+	case path >= isaAVX512 && size >= 3 && size <= 7 && (size-1)*channels <= register:
+		return r.squares[size/2]
 	case path >= isaAVX2 && size == 3:
-		return minOf3RowsAVX2
+		return r.squares[0]
 	}
 	return nil
 }
@@ -140,7 +200,7 @@ func windowPasses(size, channels int) (passes [][]int) {
 	return passes
 }
 
-// apply computes the samples lo to hi of consecutive rows. Sample x is at index x−dstFirst in the
+// apply computes the bytes lo to hi of consecutive rows. Byte x is at index x−dstFirst in the
 // rows of dst, and at x−srcFirst in those of src. src starts height/2 rows above dst and ends as
 // many rows below.
 func (e *extremes) apply(dst [][]byte, dstFirst int, src [][]byte, srcFirst, lo, hi int) {
@@ -192,7 +252,7 @@ func (e *extremes) extreme(dst []byte, rows [][]byte, first int) {
 	for i, row := range rows {
 		pointers[i] = at(row, first, len(dst))
 	}
-	extremeRows(unsafe.SliceData(dst), pointers, len(dst), e.greatest)
+	e.routines.ofRows(unsafe.SliceData(dst), pointers, len(dst))
 }
 
 // down computes the lines of extremes along columns, for all windows that fit into src. All these
@@ -205,7 +265,7 @@ func (e *extremes) down(src [][]byte, first, start, n int) {
 	two := e.rows[:2]
 	for i := count - 2; i >= 0; i-- {
 		two[0], two[1] = at(src[i], first, n), unsafe.SliceData(line(i+1))
-		extremeRows(unsafe.SliceData(line(i)), two, n, e.greatest)
+		e.routines.ofRows(unsafe.SliceData(line(i)), two, n)
 	}
 	var below *byte
 	for i := 1; i < count; i++ {
@@ -215,24 +275,18 @@ func (e *extremes) down(src [][]byte, first, start, n int) {
 		} else {
 			two[0], two[1] = below, row
 			below = at(e.prefixes[i%2], 0, n)
-			extremeRows(below, two, n, e.greatest)
+			e.routines.ofRows(below, two, n)
 		}
 		two[0], two[1] = unsafe.SliceData(line(i)), below
-		extremeRows(unsafe.SliceData(line(i)), two, n, e.greatest)
+		e.routines.ofRows(unsafe.SliceData(line(i)), two, n)
 	}
 }
 
 // along computes the extremes along a line, whose n samples start at start. Samples at the
 // picture's edge also replace those beyond it.
 func (e *extremes) along(dst, line []byte, start, n int) {
-	c := e.in.Channels
-	for i := start - 1; i >= 0; i-- {
-		line[i] = line[i+c]
-	}
 	whole := len(dst) + 2*e.reach
-	for i := start + n; i < whole; i++ {
-		line[i] = line[i-c]
-	}
+	repeatEnds(line[:whole], start, start+n, e.in.Channels)
 	from := unsafe.SliceData(line)
 	if len(e.passes) == 0 {
 		copy(dst, line[:whole])
@@ -247,7 +301,18 @@ func (e *extremes) along(dst, line []byte, start, n int) {
 		for j, d := range pass {
 			pointers[j] = (*byte)(unsafe.Add(unsafe.Pointer(from), d))
 		}
-		extremeRows(to, pointers, whole, e.greatest)
+		e.routines.ofRows(to, pointers, whole)
 		from = to
+	}
+}
+
+// repeatEnds fills the line before lo with its pixel at lo, and from hi on with its pixel before hi. A
+// pixel has size bytes.
+func repeatEnds(line []byte, lo, hi, size int) {
+	for n := size; lo > 0; lo, n = lo-n, 2*n {
+		copy(line[max(0, lo-n):lo], line[max(lo, n):])
+	}
+	for n := size; hi < len(line); hi, n = hi+n, 2*n {
+		copy(line[hi:], line[hi-n:hi])
 	}
 }

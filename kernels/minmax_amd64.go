@@ -23,18 +23,21 @@ func minOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
 
 // minOf3RowsAVX512 computes the minimum of n squares directly from 3 rows.
 // The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
 //
 //go:noescape
 func minOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
 
 // minOf5RowsAVX512 computes the minimum of n squares directly from 5 rows.
 // The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
 //
 //go:noescape
 func minOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)
 
 // minOf7RowsAVX512 computes the minimum of n squares directly from 7 rows.
 // The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
 //
 //go:noescape
 func minOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)
@@ -58,18 +61,289 @@ func maxOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
 
 // maxOf3RowsAVX512 computes the maximum of n squares directly from 3 rows.
 // The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
 //
 //go:noescape
 func maxOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
 
 // maxOf5RowsAVX512 computes the maximum of n squares directly from 5 rows.
 // The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
 //
 //go:noescape
 func maxOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)
 
 // maxOf7RowsAVX512 computes the maximum of n squares directly from 7 rows.
 // The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
 //
 //go:noescape
 func maxOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)
+
+// subtractRowsAVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+//
+//go:noescape
+func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)
+
+// subtractRowsAVX512 computes a − b for n bytes, limited to the type's range.
+//
+//go:noescape
+func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)
+
+// minRowsUint16AVX2 computes the minimum over count rows for each of n ≥ 32 bytes.
+// dst may be the first row, but must not overlap the others.
+//
+//go:noescape
+func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
+
+// minRowsUint16AVX512 computes the minimum over count rows for each of n bytes.
+//
+//go:noescape
+func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
+
+// minOf3RowsUint16AVX2 computes the minimum of n squares directly from three rows. n is at least 32.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+//
+//go:noescape
+func minOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+
+// minOf3RowsUint16AVX512 computes the minimum of n squares directly from 3 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// minOf5RowsUint16AVX512 computes the minimum of n squares directly from 5 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// minOf7RowsUint16AVX512 computes the minimum of n squares directly from 7 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxRowsUint16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
+// dst may be the first row, but must not overlap the others.
+//
+//go:noescape
+func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
+
+// maxRowsUint16AVX512 computes the maximum over count rows for each of n bytes.
+//
+//go:noescape
+func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
+
+// maxOf3RowsUint16AVX2 computes the maximum of n squares directly from three rows. n is at least 32.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+//
+//go:noescape
+func maxOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+
+// maxOf3RowsUint16AVX512 computes the maximum of n squares directly from 3 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxOf5RowsUint16AVX512 computes the maximum of n squares directly from 5 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxOf7RowsUint16AVX512 computes the maximum of n squares directly from 7 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// subtractRowsUint16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+//
+//go:noescape
+func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)
+
+// subtractRowsUint16AVX512 computes a − b for n bytes, limited to the type's range.
+//
+//go:noescape
+func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int)
+
+// minRowsInt16AVX2 computes the minimum over count rows for each of n ≥ 32 bytes.
+// dst may be the first row, but must not overlap the others.
+//
+//go:noescape
+func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
+
+// minRowsInt16AVX512 computes the minimum over count rows for each of n bytes.
+//
+//go:noescape
+func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
+
+// minOf3RowsInt16AVX2 computes the minimum of n squares directly from three rows. n is at least 32.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+//
+//go:noescape
+func minOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+
+// minOf3RowsInt16AVX512 computes the minimum of n squares directly from 3 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// minOf5RowsInt16AVX512 computes the minimum of n squares directly from 5 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// minOf7RowsInt16AVX512 computes the minimum of n squares directly from 7 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxRowsInt16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
+// dst may be the first row, but must not overlap the others.
+//
+//go:noescape
+func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
+
+// maxRowsInt16AVX512 computes the maximum over count rows for each of n bytes.
+//
+//go:noescape
+func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
+
+// maxOf3RowsInt16AVX2 computes the maximum of n squares directly from three rows. n is at least 32.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+//
+//go:noescape
+func maxOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+
+// maxOf3RowsInt16AVX512 computes the maximum of n squares directly from 3 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxOf5RowsInt16AVX512 computes the maximum of n squares directly from 5 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxOf7RowsInt16AVX512 computes the maximum of n squares directly from 7 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+
+// subtractRowsInt16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+//
+//go:noescape
+func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)
+
+// subtractRowsInt16AVX512 computes a − b for n bytes, limited to the type's range.
+//
+//go:noescape
+func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)
+
+// minRowsFloat32AVX2 computes the minimum over count rows for each of n ≥ 32 bytes.
+// dst may be the first row, but must not overlap the others.
+//
+//go:noescape
+func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
+
+// minRowsFloat32AVX512 computes the minimum over count rows for each of n bytes.
+//
+//go:noescape
+func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
+
+// minOf3RowsFloat32AVX2 computes the minimum of n squares directly from three rows. n is at least 32.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+//
+//go:noescape
+func minOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
+
+// minOf3RowsFloat32AVX512 computes the minimum of n squares directly from 3 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+
+// minOf5RowsFloat32AVX512 computes the minimum of n squares directly from 5 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+
+// minOf7RowsFloat32AVX512 computes the minimum of n squares directly from 7 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func minOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxRowsFloat32AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
+// dst may be the first row, but must not overlap the others.
+//
+//go:noescape
+func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
+
+// maxRowsFloat32AVX512 computes the maximum over count rows for each of n bytes.
+//
+//go:noescape
+func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
+
+// maxOf3RowsFloat32AVX2 computes the maximum of n squares directly from three rows. n is at least 32.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+//
+//go:noescape
+func maxOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
+
+// maxOf3RowsFloat32AVX512 computes the maximum of n squares directly from 3 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxOf5RowsFloat32AVX512 computes the maximum of n squares directly from 5 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+
+// maxOf7RowsFloat32AVX512 computes the maximum of n squares directly from 7 rows.
+// The rows start at the first column of the first square. Columns are channels bytes apart.
+// The first and the last column are at most 64 bytes apart.
+//
+//go:noescape
+func maxOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+
+// subtractRowsFloat32AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+//
+//go:noescape
+func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)
+
+// subtractRowsFloat32AVX512 computes a − b for n bytes, limited to the type's range.
+//
+//go:noescape
+func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)

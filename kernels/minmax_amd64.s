@@ -1039,3 +1039,3632 @@ block:
 	JG         block
 	VZEROUPPER
 	RET
+
+// func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·subtractRowsAVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	VMOVDQU  (CX)(SI*1), Y0
+	VMOVDQU  (DX)(SI*1), Y1
+	VPSUBUSB Y1, Y0, Y0
+	VMOVDQU  Y0, (AX)(SI*1)
+	ADDQ     $0x20, SI
+	MOVQ     BX, DI
+	SUBQ     SI, DI
+	JLE      done
+	CMPQ     DI, $0x20
+	JGE      block
+	LEAQ     -32(BX), SI
+	JMP      block
+
+done:
+	VZEROUPPER
+	RET
+
+// func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX512BW, BMI2, CMOV
+TEXT ·subtractRowsAVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	MOVQ       $+64, R8
+	CMPQ       DI, R8
+	CMOVQGT    R8, DI
+	MOVQ       $-1, R8
+	BZHIQ      DI, R8, R8
+	KMOVQ      R8, K1
+	VMOVDQU8.Z (CX)(SI*1), K1, Z0
+	VMOVDQU8.Z (DX)(SI*1), K1, Z1
+	VPSUBUSB   Z1, Z0, Z0
+	VMOVDQU8   Z0, K1, (AX)(SI*1)
+	ADDQ       $0x40, SI
+	CMPQ       SI, BX
+	JLT        block
+	VZEROUPPER
+	RET
+
+// func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX2
+TEXT ·minRowsUint16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ    128(SI), DI
+	CMPQ    DI, BX
+	JGT     fourDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	VMOVDQU 32(R10)(SI*1), Y1
+	VMOVDQU 64(R10)(SI*1), Y2
+	VMOVDQU 96(R10)(SI*1), Y3
+	JMP     fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMINUW (R10)(SI*1), Y0, Y0
+	VPMINUW 32(R10)(SI*1), Y1, Y1
+	VPMINUW 64(R10)(SI*1), Y2, Y2
+	VPMINUW 96(R10)(SI*1), Y3, Y3
+
+fourNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     fourRow
+	VMOVDQU Y0, (AX)(SI*1)
+	VMOVDQU Y1, 32(AX)(SI*1)
+	VMOVDQU Y2, 64(AX)(SI*1)
+	VMOVDQU Y3, 96(AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     four
+
+fourDone:
+one:
+	LEAQ    32(SI), DI
+	CMPQ    DI, BX
+	JGT     oneDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	JMP     oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMINUW (R10)(SI*1), Y0, Y0
+
+oneNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     oneRow
+	VMOVDQU Y0, (AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
+	VZEROUPPER
+	RET
+
+// func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX512BW, AVX512F, BMI2
+TEXT ·minRowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ      256(SI), DI
+	CMPQ      DI, BX
+	JGT       fourDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	VMOVDQU64 64(R10)(SI*1), Z1
+	VMOVDQU64 128(R10)(SI*1), Z2
+	VMOVDQU64 192(R10)(SI*1), Z3
+	JMP       fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMINUW (R10)(SI*1), Z0, Z0
+	VPMINUW 64(R10)(SI*1), Z1, Z1
+	VPMINUW 128(R10)(SI*1), Z2, Z2
+	VPMINUW 192(R10)(SI*1), Z3, Z3
+
+fourNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	VMOVDQU64 Z1, 64(AX)(SI*1)
+	VMOVDQU64 Z2, 128(AX)(SI*1)
+	VMOVDQU64 Z3, 192(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
+
+fourDone:
+one:
+	LEAQ      64(SI), DI
+	CMPQ      DI, BX
+	JGT       oneDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	JMP       oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMINUW (R10)(SI*1), Z0, Z0
+
+oneNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
+
+oneDone:
+	CMPQ       SI, BX
+	JEQ        done
+	SUBQ       SI, BX
+	MOVQ       $-1, DI
+	BZHIQ      BX, DI, DI
+	KMOVQ      DI, K1
+	MOVQ       DX, DX
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z0
+	JMP        tailNext
+
+tailRow:
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VPMINUW    Z1, Z0, Z0
+
+tailNext:
+	ADDQ     $0x08, CX
+	DECQ     DX
+	JNZ      tailRow
+	VMOVDQU8 Z0, K1, (AX)(SI*1)
+
+done:
+	VZEROUPPER
+	RET
+
+// func minOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX2
+TEXT ·minOf3RowsUint16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ channels+16(FP), DX
+	MOVQ n+24(FP), BX
+	MOVQ (CX), SI
+	MOVQ 8(CX), DI
+	MOVQ 16(CX), CX
+	XORQ R8, R8
+
+block:
+	LEAQ    (R8)(DX*1), R9
+	LEAQ    (R8)(DX*2), R10
+	VMOVDQU (SI)(R8*1), Y0
+	VMOVDQU (SI)(R9*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (SI)(R10*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (DI)(R8*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (DI)(R9*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (DI)(R10*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (CX)(R8*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (CX)(R9*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU (CX)(R10*1), Y1
+	VPMINUW Y1, Y0, Y0
+	VMOVDQU Y0, (AX)(R8*1)
+	ADDQ    $0x20, R8
+	MOVQ    BX, R9
+	SUBQ    R8, R9
+	JLE     done
+	CMPQ    R9, $0x20
+	JGE     block
+	LEAQ    -32(BX), R8
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func minOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf3RowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z0
+	IMUL3Q       $0x00000002, DX, DX
+	ADDQ         BX, DX
+	XORQ         R8, R8
+	MOVQ         $+64, R9
+	CMPQ         DX, R9
+	CMOVQLT      DX, R9
+	XORQ         R10, R10
+	CMPQ         R9, R10
+	CMOVQLT      R10, R9
+	MOVQ         $-1, R10
+	BZHIQ        R9, R10, R10
+	KMOVQ        R10, K1
+	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
+	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
+	VPMINUW      Z3, Z2, Z2
+	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
+	VPMINUW      Z3, Z2, Z2
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R9
+	CMPQ       DX, R9
+	CMOVQLT    DX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
+	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
+	VPMINUW    Z4, Z3, Z3
+	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
+	VPMINUW    Z4, Z3, Z3
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z2, Z4
+	VMOVDQA64  Z1, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMINUW    Z5, Z4, Z4
+	VMOVDQA64  Z0, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMINUW    Z5, Z4, Z4
+	MOVQ       $+64, R9
+	CMPQ       BX, R9
+	CMOVQLT    BX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8   Z4, K1, (AX)(R8*1)
+	VMOVDQA64  Z3, Z2
+	ADDQ       $0x40, R8
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func minOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf5RowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z0
+	IMUL3Q       $0x00000004, DX, DX
+	ADDQ         BX, DX
+	XORQ         R10, R10
+	MOVQ         $+64, R11
+	CMPQ         DX, R11
+	CMOVQLT      DX, R11
+	XORQ         R12, R12
+	CMPQ         R11, R12
+	CMOVQLT      R12, R11
+	MOVQ         $-1, R12
+	BZHIQ        R11, R12, R12
+	KMOVQ        R12, K1
+	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
+	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
+	VPMINUW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
+	VPMINUW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
+	VPMINUW      Z5, Z4, Z4
+	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
+	VPMINUW      Z5, Z4, Z4
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R11
+	CMPQ       DX, R11
+	CMOVQLT    DX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
+	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
+	VPMINUW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
+	VPMINUW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
+	VPMINUW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
+	VPMINUW    Z6, Z5, Z5
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z4, Z6
+	VMOVDQA64  Z1, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINUW    Z7, Z6, Z6
+	VMOVDQA64  Z2, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINUW    Z7, Z6, Z6
+	VMOVDQA64  Z3, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINUW    Z7, Z6, Z6
+	VMOVDQA64  Z0, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINUW    Z7, Z6, Z6
+	MOVQ       $+64, R11
+	CMPQ       BX, R11
+	CMOVQLT    BX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8   Z6, K1, (AX)(R10*1)
+	VMOVDQA64  Z5, Z4
+	ADDQ       $0x40, R10
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func minOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf7RowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), R10
+	MOVQ         40(CX), R11
+	MOVQ         48(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z4
+	VPADDB       Z0, Z4, Z5
+	VPADDB       Z0, Z5, Z0
+	IMUL3Q       $0x00000006, DX, DX
+	ADDQ         BX, DX
+	XORQ         R12, R12
+	MOVQ         $+64, R13
+	CMPQ         DX, R13
+	CMOVQLT      DX, R13
+	XORQ         R14, R14
+	CMPQ         R13, R14
+	CMOVQLT      R14, R13
+	MOVQ         $-1, R14
+	BZHIQ        R13, R14, R14
+	KMOVQ        R14, K1
+	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
+	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
+	VPMINUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
+	VPMINUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
+	VPMINUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
+	VPMINUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
+	VPMINUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
+	VPMINUW      Z7, Z6, Z6
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R13
+	CMPQ       DX, R13
+	CMOVQLT    DX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
+	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
+	VPMINUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
+	VPMINUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
+	VPMINUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
+	VPMINUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
+	VPMINUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
+	VPMINUW    Z8, Z7, Z7
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z6, Z8
+	VMOVDQA64  Z1, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINUW    Z9, Z8, Z8
+	VMOVDQA64  Z2, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINUW    Z9, Z8, Z8
+	VMOVDQA64  Z3, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINUW    Z9, Z8, Z8
+	VMOVDQA64  Z4, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINUW    Z9, Z8, Z8
+	VMOVDQA64  Z5, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINUW    Z9, Z8, Z8
+	VMOVDQA64  Z0, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINUW    Z9, Z8, Z8
+	MOVQ       $+64, R13
+	CMPQ       BX, R13
+	CMOVQLT    BX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8   Z8, K1, (AX)(R12*1)
+	VMOVDQA64  Z7, Z6
+	ADDQ       $0x40, R12
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX2
+TEXT ·maxRowsUint16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ    128(SI), DI
+	CMPQ    DI, BX
+	JGT     fourDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	VMOVDQU 32(R10)(SI*1), Y1
+	VMOVDQU 64(R10)(SI*1), Y2
+	VMOVDQU 96(R10)(SI*1), Y3
+	JMP     fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMAXUW (R10)(SI*1), Y0, Y0
+	VPMAXUW 32(R10)(SI*1), Y1, Y1
+	VPMAXUW 64(R10)(SI*1), Y2, Y2
+	VPMAXUW 96(R10)(SI*1), Y3, Y3
+
+fourNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     fourRow
+	VMOVDQU Y0, (AX)(SI*1)
+	VMOVDQU Y1, 32(AX)(SI*1)
+	VMOVDQU Y2, 64(AX)(SI*1)
+	VMOVDQU Y3, 96(AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     four
+
+fourDone:
+one:
+	LEAQ    32(SI), DI
+	CMPQ    DI, BX
+	JGT     oneDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	JMP     oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMAXUW (R10)(SI*1), Y0, Y0
+
+oneNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     oneRow
+	VMOVDQU Y0, (AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX512BW, AVX512F, BMI2
+TEXT ·maxRowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ      256(SI), DI
+	CMPQ      DI, BX
+	JGT       fourDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	VMOVDQU64 64(R10)(SI*1), Z1
+	VMOVDQU64 128(R10)(SI*1), Z2
+	VMOVDQU64 192(R10)(SI*1), Z3
+	JMP       fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMAXUW (R10)(SI*1), Z0, Z0
+	VPMAXUW 64(R10)(SI*1), Z1, Z1
+	VPMAXUW 128(R10)(SI*1), Z2, Z2
+	VPMAXUW 192(R10)(SI*1), Z3, Z3
+
+fourNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	VMOVDQU64 Z1, 64(AX)(SI*1)
+	VMOVDQU64 Z2, 128(AX)(SI*1)
+	VMOVDQU64 Z3, 192(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
+
+fourDone:
+one:
+	LEAQ      64(SI), DI
+	CMPQ      DI, BX
+	JGT       oneDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	JMP       oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMAXUW (R10)(SI*1), Z0, Z0
+
+oneNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
+
+oneDone:
+	CMPQ       SI, BX
+	JEQ        done
+	SUBQ       SI, BX
+	MOVQ       $-1, DI
+	BZHIQ      BX, DI, DI
+	KMOVQ      DI, K1
+	MOVQ       DX, DX
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z0
+	JMP        tailNext
+
+tailRow:
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VPMAXUW    Z1, Z0, Z0
+
+tailNext:
+	ADDQ     $0x08, CX
+	DECQ     DX
+	JNZ      tailRow
+	VMOVDQU8 Z0, K1, (AX)(SI*1)
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX2
+TEXT ·maxOf3RowsUint16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ channels+16(FP), DX
+	MOVQ n+24(FP), BX
+	MOVQ (CX), SI
+	MOVQ 8(CX), DI
+	MOVQ 16(CX), CX
+	XORQ R8, R8
+
+block:
+	LEAQ    (R8)(DX*1), R9
+	LEAQ    (R8)(DX*2), R10
+	VMOVDQU (SI)(R8*1), Y0
+	VMOVDQU (SI)(R9*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (SI)(R10*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (DI)(R8*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (DI)(R9*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (DI)(R10*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (CX)(R8*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (CX)(R9*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU (CX)(R10*1), Y1
+	VPMAXUW Y1, Y0, Y0
+	VMOVDQU Y0, (AX)(R8*1)
+	ADDQ    $0x20, R8
+	MOVQ    BX, R9
+	SUBQ    R8, R9
+	JLE     done
+	CMPQ    R9, $0x20
+	JGE     block
+	LEAQ    -32(BX), R8
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf3RowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z0
+	IMUL3Q       $0x00000002, DX, DX
+	ADDQ         BX, DX
+	XORQ         R8, R8
+	MOVQ         $+64, R9
+	CMPQ         DX, R9
+	CMOVQLT      DX, R9
+	XORQ         R10, R10
+	CMPQ         R9, R10
+	CMOVQLT      R10, R9
+	MOVQ         $-1, R10
+	BZHIQ        R9, R10, R10
+	KMOVQ        R10, K1
+	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
+	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
+	VPMAXUW      Z3, Z2, Z2
+	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
+	VPMAXUW      Z3, Z2, Z2
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R9
+	CMPQ       DX, R9
+	CMOVQLT    DX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
+	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
+	VPMAXUW    Z4, Z3, Z3
+	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
+	VPMAXUW    Z4, Z3, Z3
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z2, Z4
+	VMOVDQA64  Z1, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMAXUW    Z5, Z4, Z4
+	VMOVDQA64  Z0, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMAXUW    Z5, Z4, Z4
+	MOVQ       $+64, R9
+	CMPQ       BX, R9
+	CMOVQLT    BX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8   Z4, K1, (AX)(R8*1)
+	VMOVDQA64  Z3, Z2
+	ADDQ       $0x40, R8
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf5RowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z0
+	IMUL3Q       $0x00000004, DX, DX
+	ADDQ         BX, DX
+	XORQ         R10, R10
+	MOVQ         $+64, R11
+	CMPQ         DX, R11
+	CMOVQLT      DX, R11
+	XORQ         R12, R12
+	CMPQ         R11, R12
+	CMOVQLT      R12, R11
+	MOVQ         $-1, R12
+	BZHIQ        R11, R12, R12
+	KMOVQ        R12, K1
+	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
+	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
+	VPMAXUW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
+	VPMAXUW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
+	VPMAXUW      Z5, Z4, Z4
+	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
+	VPMAXUW      Z5, Z4, Z4
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R11
+	CMPQ       DX, R11
+	CMOVQLT    DX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
+	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
+	VPMAXUW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
+	VPMAXUW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
+	VPMAXUW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
+	VPMAXUW    Z6, Z5, Z5
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z4, Z6
+	VMOVDQA64  Z1, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXUW    Z7, Z6, Z6
+	VMOVDQA64  Z2, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXUW    Z7, Z6, Z6
+	VMOVDQA64  Z3, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXUW    Z7, Z6, Z6
+	VMOVDQA64  Z0, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXUW    Z7, Z6, Z6
+	MOVQ       $+64, R11
+	CMPQ       BX, R11
+	CMOVQLT    BX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8   Z6, K1, (AX)(R10*1)
+	VMOVDQA64  Z5, Z4
+	ADDQ       $0x40, R10
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf7RowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), R10
+	MOVQ         40(CX), R11
+	MOVQ         48(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z4
+	VPADDB       Z0, Z4, Z5
+	VPADDB       Z0, Z5, Z0
+	IMUL3Q       $0x00000006, DX, DX
+	ADDQ         BX, DX
+	XORQ         R12, R12
+	MOVQ         $+64, R13
+	CMPQ         DX, R13
+	CMOVQLT      DX, R13
+	XORQ         R14, R14
+	CMPQ         R13, R14
+	CMOVQLT      R14, R13
+	MOVQ         $-1, R14
+	BZHIQ        R13, R14, R14
+	KMOVQ        R14, K1
+	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
+	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
+	VPMAXUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
+	VPMAXUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
+	VPMAXUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
+	VPMAXUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
+	VPMAXUW      Z7, Z6, Z6
+	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
+	VPMAXUW      Z7, Z6, Z6
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R13
+	CMPQ       DX, R13
+	CMOVQLT    DX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
+	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
+	VPMAXUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
+	VPMAXUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
+	VPMAXUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
+	VPMAXUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
+	VPMAXUW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
+	VPMAXUW    Z8, Z7, Z7
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z6, Z8
+	VMOVDQA64  Z1, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXUW    Z9, Z8, Z8
+	VMOVDQA64  Z2, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXUW    Z9, Z8, Z8
+	VMOVDQA64  Z3, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXUW    Z9, Z8, Z8
+	VMOVDQA64  Z4, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXUW    Z9, Z8, Z8
+	VMOVDQA64  Z5, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXUW    Z9, Z8, Z8
+	VMOVDQA64  Z0, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXUW    Z9, Z8, Z8
+	MOVQ       $+64, R13
+	CMPQ       BX, R13
+	CMOVQLT    BX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8   Z8, K1, (AX)(R12*1)
+	VMOVDQA64  Z7, Z6
+	ADDQ       $0x40, R12
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·subtractRowsUint16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	VMOVDQU  (CX)(SI*1), Y0
+	VMOVDQU  (DX)(SI*1), Y1
+	VPSUBUSW Y1, Y0, Y0
+	VMOVDQU  Y0, (AX)(SI*1)
+	ADDQ     $0x20, SI
+	MOVQ     BX, DI
+	SUBQ     SI, DI
+	JLE      done
+	CMPQ     DI, $0x20
+	JGE      block
+	LEAQ     -32(BX), SI
+	JMP      block
+
+done:
+	VZEROUPPER
+	RET
+
+// func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX512BW, BMI2, CMOV
+TEXT ·subtractRowsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	MOVQ       $+64, R8
+	CMPQ       DI, R8
+	CMOVQGT    R8, DI
+	MOVQ       $-1, R8
+	BZHIQ      DI, R8, R8
+	KMOVQ      R8, K1
+	VMOVDQU8.Z (CX)(SI*1), K1, Z0
+	VMOVDQU8.Z (DX)(SI*1), K1, Z1
+	VPSUBUSW   Z1, Z0, Z0
+	VMOVDQU8   Z0, K1, (AX)(SI*1)
+	ADDQ       $0x40, SI
+	CMPQ       SI, BX
+	JLT        block
+	VZEROUPPER
+	RET
+
+// func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX2
+TEXT ·minRowsInt16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ    128(SI), DI
+	CMPQ    DI, BX
+	JGT     fourDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	VMOVDQU 32(R10)(SI*1), Y1
+	VMOVDQU 64(R10)(SI*1), Y2
+	VMOVDQU 96(R10)(SI*1), Y3
+	JMP     fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMINSW (R10)(SI*1), Y0, Y0
+	VPMINSW 32(R10)(SI*1), Y1, Y1
+	VPMINSW 64(R10)(SI*1), Y2, Y2
+	VPMINSW 96(R10)(SI*1), Y3, Y3
+
+fourNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     fourRow
+	VMOVDQU Y0, (AX)(SI*1)
+	VMOVDQU Y1, 32(AX)(SI*1)
+	VMOVDQU Y2, 64(AX)(SI*1)
+	VMOVDQU Y3, 96(AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     four
+
+fourDone:
+one:
+	LEAQ    32(SI), DI
+	CMPQ    DI, BX
+	JGT     oneDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	JMP     oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMINSW (R10)(SI*1), Y0, Y0
+
+oneNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     oneRow
+	VMOVDQU Y0, (AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
+	VZEROUPPER
+	RET
+
+// func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX512BW, AVX512F, BMI2
+TEXT ·minRowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ      256(SI), DI
+	CMPQ      DI, BX
+	JGT       fourDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	VMOVDQU64 64(R10)(SI*1), Z1
+	VMOVDQU64 128(R10)(SI*1), Z2
+	VMOVDQU64 192(R10)(SI*1), Z3
+	JMP       fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMINSW (R10)(SI*1), Z0, Z0
+	VPMINSW 64(R10)(SI*1), Z1, Z1
+	VPMINSW 128(R10)(SI*1), Z2, Z2
+	VPMINSW 192(R10)(SI*1), Z3, Z3
+
+fourNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	VMOVDQU64 Z1, 64(AX)(SI*1)
+	VMOVDQU64 Z2, 128(AX)(SI*1)
+	VMOVDQU64 Z3, 192(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
+
+fourDone:
+one:
+	LEAQ      64(SI), DI
+	CMPQ      DI, BX
+	JGT       oneDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	JMP       oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMINSW (R10)(SI*1), Z0, Z0
+
+oneNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
+
+oneDone:
+	CMPQ       SI, BX
+	JEQ        done
+	SUBQ       SI, BX
+	MOVQ       $-1, DI
+	BZHIQ      BX, DI, DI
+	KMOVQ      DI, K1
+	MOVQ       DX, DX
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z0
+	JMP        tailNext
+
+tailRow:
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VPMINSW    Z1, Z0, Z0
+
+tailNext:
+	ADDQ     $0x08, CX
+	DECQ     DX
+	JNZ      tailRow
+	VMOVDQU8 Z0, K1, (AX)(SI*1)
+
+done:
+	VZEROUPPER
+	RET
+
+// func minOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX2
+TEXT ·minOf3RowsInt16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ channels+16(FP), DX
+	MOVQ n+24(FP), BX
+	MOVQ (CX), SI
+	MOVQ 8(CX), DI
+	MOVQ 16(CX), CX
+	XORQ R8, R8
+
+block:
+	LEAQ    (R8)(DX*1), R9
+	LEAQ    (R8)(DX*2), R10
+	VMOVDQU (SI)(R8*1), Y0
+	VMOVDQU (SI)(R9*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (SI)(R10*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (DI)(R8*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (DI)(R9*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (DI)(R10*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (CX)(R8*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (CX)(R9*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU (CX)(R10*1), Y1
+	VPMINSW Y1, Y0, Y0
+	VMOVDQU Y0, (AX)(R8*1)
+	ADDQ    $0x20, R8
+	MOVQ    BX, R9
+	SUBQ    R8, R9
+	JLE     done
+	CMPQ    R9, $0x20
+	JGE     block
+	LEAQ    -32(BX), R8
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func minOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf3RowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z0
+	IMUL3Q       $0x00000002, DX, DX
+	ADDQ         BX, DX
+	XORQ         R8, R8
+	MOVQ         $+64, R9
+	CMPQ         DX, R9
+	CMOVQLT      DX, R9
+	XORQ         R10, R10
+	CMPQ         R9, R10
+	CMOVQLT      R10, R9
+	MOVQ         $-1, R10
+	BZHIQ        R9, R10, R10
+	KMOVQ        R10, K1
+	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
+	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
+	VPMINSW      Z3, Z2, Z2
+	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
+	VPMINSW      Z3, Z2, Z2
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R9
+	CMPQ       DX, R9
+	CMOVQLT    DX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
+	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
+	VPMINSW    Z4, Z3, Z3
+	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
+	VPMINSW    Z4, Z3, Z3
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z2, Z4
+	VMOVDQA64  Z1, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMINSW    Z5, Z4, Z4
+	VMOVDQA64  Z0, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMINSW    Z5, Z4, Z4
+	MOVQ       $+64, R9
+	CMPQ       BX, R9
+	CMOVQLT    BX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8   Z4, K1, (AX)(R8*1)
+	VMOVDQA64  Z3, Z2
+	ADDQ       $0x40, R8
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func minOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf5RowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z0
+	IMUL3Q       $0x00000004, DX, DX
+	ADDQ         BX, DX
+	XORQ         R10, R10
+	MOVQ         $+64, R11
+	CMPQ         DX, R11
+	CMOVQLT      DX, R11
+	XORQ         R12, R12
+	CMPQ         R11, R12
+	CMOVQLT      R12, R11
+	MOVQ         $-1, R12
+	BZHIQ        R11, R12, R12
+	KMOVQ        R12, K1
+	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
+	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
+	VPMINSW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
+	VPMINSW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
+	VPMINSW      Z5, Z4, Z4
+	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
+	VPMINSW      Z5, Z4, Z4
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R11
+	CMPQ       DX, R11
+	CMOVQLT    DX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
+	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
+	VPMINSW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
+	VPMINSW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
+	VPMINSW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
+	VPMINSW    Z6, Z5, Z5
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z4, Z6
+	VMOVDQA64  Z1, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINSW    Z7, Z6, Z6
+	VMOVDQA64  Z2, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINSW    Z7, Z6, Z6
+	VMOVDQA64  Z3, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINSW    Z7, Z6, Z6
+	VMOVDQA64  Z0, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMINSW    Z7, Z6, Z6
+	MOVQ       $+64, R11
+	CMPQ       BX, R11
+	CMOVQLT    BX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8   Z6, K1, (AX)(R10*1)
+	VMOVDQA64  Z5, Z4
+	ADDQ       $0x40, R10
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func minOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf7RowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), R10
+	MOVQ         40(CX), R11
+	MOVQ         48(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z4
+	VPADDB       Z0, Z4, Z5
+	VPADDB       Z0, Z5, Z0
+	IMUL3Q       $0x00000006, DX, DX
+	ADDQ         BX, DX
+	XORQ         R12, R12
+	MOVQ         $+64, R13
+	CMPQ         DX, R13
+	CMOVQLT      DX, R13
+	XORQ         R14, R14
+	CMPQ         R13, R14
+	CMOVQLT      R14, R13
+	MOVQ         $-1, R14
+	BZHIQ        R13, R14, R14
+	KMOVQ        R14, K1
+	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
+	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
+	VPMINSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
+	VPMINSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
+	VPMINSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
+	VPMINSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
+	VPMINSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
+	VPMINSW      Z7, Z6, Z6
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R13
+	CMPQ       DX, R13
+	CMOVQLT    DX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
+	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
+	VPMINSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
+	VPMINSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
+	VPMINSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
+	VPMINSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
+	VPMINSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
+	VPMINSW    Z8, Z7, Z7
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z6, Z8
+	VMOVDQA64  Z1, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINSW    Z9, Z8, Z8
+	VMOVDQA64  Z2, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINSW    Z9, Z8, Z8
+	VMOVDQA64  Z3, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINSW    Z9, Z8, Z8
+	VMOVDQA64  Z4, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINSW    Z9, Z8, Z8
+	VMOVDQA64  Z5, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINSW    Z9, Z8, Z8
+	VMOVDQA64  Z0, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMINSW    Z9, Z8, Z8
+	MOVQ       $+64, R13
+	CMPQ       BX, R13
+	CMOVQLT    BX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8   Z8, K1, (AX)(R12*1)
+	VMOVDQA64  Z7, Z6
+	ADDQ       $0x40, R12
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX2
+TEXT ·maxRowsInt16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ    128(SI), DI
+	CMPQ    DI, BX
+	JGT     fourDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	VMOVDQU 32(R10)(SI*1), Y1
+	VMOVDQU 64(R10)(SI*1), Y2
+	VMOVDQU 96(R10)(SI*1), Y3
+	JMP     fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMAXSW (R10)(SI*1), Y0, Y0
+	VPMAXSW 32(R10)(SI*1), Y1, Y1
+	VPMAXSW 64(R10)(SI*1), Y2, Y2
+	VPMAXSW 96(R10)(SI*1), Y3, Y3
+
+fourNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     fourRow
+	VMOVDQU Y0, (AX)(SI*1)
+	VMOVDQU Y1, 32(AX)(SI*1)
+	VMOVDQU Y2, 64(AX)(SI*1)
+	VMOVDQU Y3, 96(AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     four
+
+fourDone:
+one:
+	LEAQ    32(SI), DI
+	CMPQ    DI, BX
+	JGT     oneDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y0
+	JMP     oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMAXSW (R10)(SI*1), Y0, Y0
+
+oneNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     oneRow
+	VMOVDQU Y0, (AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX512BW, AVX512F, BMI2
+TEXT ·maxRowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+four:
+	LEAQ      256(SI), DI
+	CMPQ      DI, BX
+	JGT       fourDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	VMOVDQU64 64(R10)(SI*1), Z1
+	VMOVDQU64 128(R10)(SI*1), Z2
+	VMOVDQU64 192(R10)(SI*1), Z3
+	JMP       fourNext
+
+fourRow:
+	MOVQ    (R8), R10
+	VPMAXSW (R10)(SI*1), Z0, Z0
+	VPMAXSW 64(R10)(SI*1), Z1, Z1
+	VPMAXSW 128(R10)(SI*1), Z2, Z2
+	VPMAXSW 192(R10)(SI*1), Z3, Z3
+
+fourNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	VMOVDQU64 Z1, 64(AX)(SI*1)
+	VMOVDQU64 Z2, 128(AX)(SI*1)
+	VMOVDQU64 Z3, 192(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
+
+fourDone:
+one:
+	LEAQ      64(SI), DI
+	CMPQ      DI, BX
+	JGT       oneDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z0
+	JMP       oneNext
+
+oneRow:
+	MOVQ    (R8), R10
+	VPMAXSW (R10)(SI*1), Z0, Z0
+
+oneNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VMOVDQU64 Z0, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
+
+oneDone:
+	CMPQ       SI, BX
+	JEQ        done
+	SUBQ       SI, BX
+	MOVQ       $-1, DI
+	BZHIQ      BX, DI, DI
+	KMOVQ      DI, K1
+	MOVQ       DX, DX
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z0
+	JMP        tailNext
+
+tailRow:
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VPMAXSW    Z1, Z0, Z0
+
+tailNext:
+	ADDQ     $0x08, CX
+	DECQ     DX
+	JNZ      tailRow
+	VMOVDQU8 Z0, K1, (AX)(SI*1)
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX2
+TEXT ·maxOf3RowsInt16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ channels+16(FP), DX
+	MOVQ n+24(FP), BX
+	MOVQ (CX), SI
+	MOVQ 8(CX), DI
+	MOVQ 16(CX), CX
+	XORQ R8, R8
+
+block:
+	LEAQ    (R8)(DX*1), R9
+	LEAQ    (R8)(DX*2), R10
+	VMOVDQU (SI)(R8*1), Y0
+	VMOVDQU (SI)(R9*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (SI)(R10*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (DI)(R8*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (DI)(R9*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (DI)(R10*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (CX)(R8*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (CX)(R9*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU (CX)(R10*1), Y1
+	VPMAXSW Y1, Y0, Y0
+	VMOVDQU Y0, (AX)(R8*1)
+	ADDQ    $0x20, R8
+	MOVQ    BX, R9
+	SUBQ    R8, R9
+	JLE     done
+	CMPQ    R9, $0x20
+	JGE     block
+	LEAQ    -32(BX), R8
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf3RowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z0
+	IMUL3Q       $0x00000002, DX, DX
+	ADDQ         BX, DX
+	XORQ         R8, R8
+	MOVQ         $+64, R9
+	CMPQ         DX, R9
+	CMOVQLT      DX, R9
+	XORQ         R10, R10
+	CMPQ         R9, R10
+	CMOVQLT      R10, R9
+	MOVQ         $-1, R10
+	BZHIQ        R9, R10, R10
+	KMOVQ        R10, K1
+	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
+	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
+	VPMAXSW      Z3, Z2, Z2
+	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
+	VPMAXSW      Z3, Z2, Z2
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R9
+	CMPQ       DX, R9
+	CMOVQLT    DX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
+	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
+	VPMAXSW    Z4, Z3, Z3
+	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
+	VPMAXSW    Z4, Z3, Z3
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z2, Z4
+	VMOVDQA64  Z1, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMAXSW    Z5, Z4, Z4
+	VMOVDQA64  Z0, Z5
+	VPERMI2B   Z3, Z2, Z5
+	VPMAXSW    Z5, Z4, Z4
+	MOVQ       $+64, R9
+	CMPQ       BX, R9
+	CMOVQLT    BX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8   Z4, K1, (AX)(R8*1)
+	VMOVDQA64  Z3, Z2
+	ADDQ       $0x40, R8
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf5RowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z0
+	IMUL3Q       $0x00000004, DX, DX
+	ADDQ         BX, DX
+	XORQ         R10, R10
+	MOVQ         $+64, R11
+	CMPQ         DX, R11
+	CMOVQLT      DX, R11
+	XORQ         R12, R12
+	CMPQ         R11, R12
+	CMOVQLT      R12, R11
+	MOVQ         $-1, R12
+	BZHIQ        R11, R12, R12
+	KMOVQ        R12, K1
+	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
+	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
+	VPMAXSW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
+	VPMAXSW      Z5, Z4, Z4
+	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
+	VPMAXSW      Z5, Z4, Z4
+	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
+	VPMAXSW      Z5, Z4, Z4
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R11
+	CMPQ       DX, R11
+	CMOVQLT    DX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
+	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
+	VPMAXSW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
+	VPMAXSW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
+	VPMAXSW    Z6, Z5, Z5
+	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
+	VPMAXSW    Z6, Z5, Z5
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z4, Z6
+	VMOVDQA64  Z1, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXSW    Z7, Z6, Z6
+	VMOVDQA64  Z2, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXSW    Z7, Z6, Z6
+	VMOVDQA64  Z3, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXSW    Z7, Z6, Z6
+	VMOVDQA64  Z0, Z7
+	VPERMI2B   Z5, Z4, Z7
+	VPMAXSW    Z7, Z6, Z6
+	MOVQ       $+64, R11
+	CMPQ       BX, R11
+	CMOVQLT    BX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8   Z6, K1, (AX)(R10*1)
+	VMOVDQA64  Z5, Z4
+	ADDQ       $0x40, R10
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf7RowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), R10
+	MOVQ         40(CX), R11
+	MOVQ         48(CX), CX
+	VMOVD        DX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+0(SB), Z1
+	VPADDB       Z0, Z1, Z1
+	VPADDB       Z0, Z1, Z2
+	VPADDB       Z0, Z2, Z3
+	VPADDB       Z0, Z3, Z4
+	VPADDB       Z0, Z4, Z5
+	VPADDB       Z0, Z5, Z0
+	IMUL3Q       $0x00000006, DX, DX
+	ADDQ         BX, DX
+	XORQ         R12, R12
+	MOVQ         $+64, R13
+	CMPQ         DX, R13
+	CMOVQLT      DX, R13
+	XORQ         R14, R14
+	CMPQ         R13, R14
+	CMOVQLT      R14, R13
+	MOVQ         $-1, R14
+	BZHIQ        R13, R14, R14
+	KMOVQ        R14, K1
+	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
+	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
+	VPMAXSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
+	VPMAXSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
+	VPMAXSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
+	VPMAXSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
+	VPMAXSW      Z7, Z6, Z6
+	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
+	VPMAXSW      Z7, Z6, Z6
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R13
+	CMPQ       DX, R13
+	CMOVQLT    DX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
+	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
+	VPMAXSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
+	VPMAXSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
+	VPMAXSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
+	VPMAXSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
+	VPMAXSW    Z8, Z7, Z7
+	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
+	VPMAXSW    Z8, Z7, Z7
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z6, Z8
+	VMOVDQA64  Z1, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXSW    Z9, Z8, Z8
+	VMOVDQA64  Z2, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXSW    Z9, Z8, Z8
+	VMOVDQA64  Z3, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXSW    Z9, Z8, Z8
+	VMOVDQA64  Z4, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXSW    Z9, Z8, Z8
+	VMOVDQA64  Z5, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXSW    Z9, Z8, Z8
+	VMOVDQA64  Z0, Z9
+	VPERMI2B   Z7, Z6, Z9
+	VPMAXSW    Z9, Z8, Z8
+	MOVQ       $+64, R13
+	CMPQ       BX, R13
+	CMOVQLT    BX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8   Z8, K1, (AX)(R12*1)
+	VMOVDQA64  Z7, Z6
+	ADDQ       $0x40, R12
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·subtractRowsInt16AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	VMOVDQU (CX)(SI*1), Y0
+	VMOVDQU (DX)(SI*1), Y1
+	VPSUBSW Y1, Y0, Y0
+	VMOVDQU Y0, (AX)(SI*1)
+	ADDQ    $0x20, SI
+	MOVQ    BX, DI
+	SUBQ    SI, DI
+	JLE     done
+	CMPQ    DI, $0x20
+	JGE     block
+	LEAQ    -32(BX), SI
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX512BW, BMI2, CMOV
+TEXT ·subtractRowsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	MOVQ       $+64, R8
+	CMPQ       DI, R8
+	CMOVQGT    R8, DI
+	MOVQ       $-1, R8
+	BZHIQ      DI, R8, R8
+	KMOVQ      R8, K1
+	VMOVDQU8.Z (CX)(SI*1), K1, Z0
+	VMOVDQU8.Z (DX)(SI*1), K1, Z1
+	VPSUBSW    Z1, Z0, Z0
+	VMOVDQU8   Z0, K1, (AX)(SI*1)
+	ADDQ       $0x40, SI
+	CMPQ       SI, BX
+	JLT        block
+	VZEROUPPER
+	RET
+
+// func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX
+TEXT ·minRowsFloat32AVX2(SB), NOSPLIT, $0-32
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    count+16(FP), DX
+	MOVQ    n+24(FP), BX
+	VMOVDQU orderNaNAVX2<>+0(SB), Y0
+	XORQ    SI, SI
+
+four:
+	LEAQ    128(SI), DI
+	CMPQ    DI, BX
+	JGT     fourDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y1
+	VMOVDQU 32(R10)(SI*1), Y2
+	VMOVDQU 64(R10)(SI*1), Y3
+	VMOVDQU 96(R10)(SI*1), Y4
+	JMP     fourNext
+
+fourRow:
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y5
+	VMINPS    Y5, Y1, Y6
+	VMINPS    Y1, Y5, Y7
+	VORPS     Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y1, Y7
+	VBLENDVPS Y7, Y0, Y6, Y1
+	VMOVDQU   32(R10)(SI*1), Y5
+	VMINPS    Y5, Y2, Y6
+	VMINPS    Y2, Y5, Y7
+	VORPS     Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y2, Y7
+	VBLENDVPS Y7, Y0, Y6, Y2
+	VMOVDQU   64(R10)(SI*1), Y5
+	VMINPS    Y5, Y3, Y6
+	VMINPS    Y3, Y5, Y7
+	VORPS     Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y3, Y7
+	VBLENDVPS Y7, Y0, Y6, Y3
+	VMOVDQU   96(R10)(SI*1), Y5
+	VMINPS    Y5, Y4, Y6
+	VMINPS    Y4, Y5, Y7
+	VORPS     Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y4, Y7
+	VBLENDVPS Y7, Y0, Y6, Y4
+
+fourNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     fourRow
+	VMOVDQU Y1, (AX)(SI*1)
+	VMOVDQU Y2, 32(AX)(SI*1)
+	VMOVDQU Y3, 64(AX)(SI*1)
+	VMOVDQU Y4, 96(AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     four
+
+fourDone:
+one:
+	LEAQ    32(SI), DI
+	CMPQ    DI, BX
+	JGT     oneDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y1
+	JMP     oneNext
+
+oneRow:
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+
+oneNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     oneRow
+	VMOVDQU Y1, (AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
+	VZEROUPPER
+	RET
+
+DATA orderNaNAVX2<>+0(SB)/1, $0x00
+DATA orderNaNAVX2<>+1(SB)/1, $0x00
+DATA orderNaNAVX2<>+2(SB)/1, $0xc0
+DATA orderNaNAVX2<>+3(SB)/1, $0x7f
+DATA orderNaNAVX2<>+4(SB)/1, $0x00
+DATA orderNaNAVX2<>+5(SB)/1, $0x00
+DATA orderNaNAVX2<>+6(SB)/1, $0xc0
+DATA orderNaNAVX2<>+7(SB)/1, $0x7f
+DATA orderNaNAVX2<>+8(SB)/1, $0x00
+DATA orderNaNAVX2<>+9(SB)/1, $0x00
+DATA orderNaNAVX2<>+10(SB)/1, $0xc0
+DATA orderNaNAVX2<>+11(SB)/1, $0x7f
+DATA orderNaNAVX2<>+12(SB)/1, $0x00
+DATA orderNaNAVX2<>+13(SB)/1, $0x00
+DATA orderNaNAVX2<>+14(SB)/1, $0xc0
+DATA orderNaNAVX2<>+15(SB)/1, $0x7f
+DATA orderNaNAVX2<>+16(SB)/1, $0x00
+DATA orderNaNAVX2<>+17(SB)/1, $0x00
+DATA orderNaNAVX2<>+18(SB)/1, $0xc0
+DATA orderNaNAVX2<>+19(SB)/1, $0x7f
+DATA orderNaNAVX2<>+20(SB)/1, $0x00
+DATA orderNaNAVX2<>+21(SB)/1, $0x00
+DATA orderNaNAVX2<>+22(SB)/1, $0xc0
+DATA orderNaNAVX2<>+23(SB)/1, $0x7f
+DATA orderNaNAVX2<>+24(SB)/1, $0x00
+DATA orderNaNAVX2<>+25(SB)/1, $0x00
+DATA orderNaNAVX2<>+26(SB)/1, $0xc0
+DATA orderNaNAVX2<>+27(SB)/1, $0x7f
+DATA orderNaNAVX2<>+28(SB)/1, $0x00
+DATA orderNaNAVX2<>+29(SB)/1, $0x00
+DATA orderNaNAVX2<>+30(SB)/1, $0xc0
+DATA orderNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL orderNaNAVX2<>(SB), RODATA|NOPTR, $32
+
+// func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, BMI2
+TEXT ·minRowsFloat32AVX512(SB), NOSPLIT, $0-32
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      count+16(FP), DX
+	MOVQ      n+24(FP), BX
+	VMOVDQU64 orderNaNAVX512<>+0(SB), Z0
+	XORQ      SI, SI
+
+four:
+	LEAQ      256(SI), DI
+	CMPQ      DI, BX
+	JGT       fourDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z1
+	VMOVDQU64 64(R10)(SI*1), Z2
+	VMOVDQU64 128(R10)(SI*1), Z3
+	VMOVDQU64 192(R10)(SI*1), Z4
+	JMP       fourNext
+
+fourRow:
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z1, K1
+	VRANGEPS  $0x04, Z5, Z1, K1, Z6
+	VMOVDQA64 Z6, Z1
+	VMOVDQU64 64(R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z2, K1
+	VRANGEPS  $0x04, Z5, Z2, K1, Z6
+	VMOVDQA64 Z6, Z2
+	VMOVDQU64 128(R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z3, K1
+	VRANGEPS  $0x04, Z5, Z3, K1, Z6
+	VMOVDQA64 Z6, Z3
+	VMOVDQU64 192(R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z4, K1
+	VRANGEPS  $0x04, Z5, Z4, K1, Z6
+	VMOVDQA64 Z6, Z4
+
+fourNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VMOVDQU64 Z1, (AX)(SI*1)
+	VMOVDQU64 Z2, 64(AX)(SI*1)
+	VMOVDQU64 Z3, 128(AX)(SI*1)
+	VMOVDQU64 Z4, 192(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
+
+fourDone:
+one:
+	LEAQ      64(SI), DI
+	CMPQ      DI, BX
+	JGT       oneDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z1
+	JMP       oneNext
+
+oneRow:
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z2
+	VMOVDQA64 Z0, Z3
+	VCMPPS    $0x07, Z2, Z1, K1
+	VRANGEPS  $0x04, Z2, Z1, K1, Z3
+	VMOVDQA64 Z3, Z1
+
+oneNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VMOVDQU64 Z1, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
+
+oneDone:
+	CMPQ       SI, BX
+	JEQ        done
+	SUBQ       SI, BX
+	MOVQ       $-1, DI
+	BZHIQ      BX, DI, DI
+	KMOVQ      DI, K1
+	MOVQ       DX, DX
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	JMP        tailNext
+
+tailRow:
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z2
+	VMOVDQA64  Z0, Z3
+	VCMPPS     $0x07, Z2, Z1, K2
+	VRANGEPS   $0x04, Z2, Z1, K2, Z3
+	VMOVDQA64  Z3, Z1
+
+tailNext:
+	ADDQ     $0x08, CX
+	DECQ     DX
+	JNZ      tailRow
+	VMOVDQU8 Z1, K1, (AX)(SI*1)
+
+done:
+	VZEROUPPER
+	RET
+
+DATA orderNaNAVX512<>+0(SB)/1, $0x00
+DATA orderNaNAVX512<>+1(SB)/1, $0x00
+DATA orderNaNAVX512<>+2(SB)/1, $0xc0
+DATA orderNaNAVX512<>+3(SB)/1, $0x7f
+DATA orderNaNAVX512<>+4(SB)/1, $0x00
+DATA orderNaNAVX512<>+5(SB)/1, $0x00
+DATA orderNaNAVX512<>+6(SB)/1, $0xc0
+DATA orderNaNAVX512<>+7(SB)/1, $0x7f
+DATA orderNaNAVX512<>+8(SB)/1, $0x00
+DATA orderNaNAVX512<>+9(SB)/1, $0x00
+DATA orderNaNAVX512<>+10(SB)/1, $0xc0
+DATA orderNaNAVX512<>+11(SB)/1, $0x7f
+DATA orderNaNAVX512<>+12(SB)/1, $0x00
+DATA orderNaNAVX512<>+13(SB)/1, $0x00
+DATA orderNaNAVX512<>+14(SB)/1, $0xc0
+DATA orderNaNAVX512<>+15(SB)/1, $0x7f
+DATA orderNaNAVX512<>+16(SB)/1, $0x00
+DATA orderNaNAVX512<>+17(SB)/1, $0x00
+DATA orderNaNAVX512<>+18(SB)/1, $0xc0
+DATA orderNaNAVX512<>+19(SB)/1, $0x7f
+DATA orderNaNAVX512<>+20(SB)/1, $0x00
+DATA orderNaNAVX512<>+21(SB)/1, $0x00
+DATA orderNaNAVX512<>+22(SB)/1, $0xc0
+DATA orderNaNAVX512<>+23(SB)/1, $0x7f
+DATA orderNaNAVX512<>+24(SB)/1, $0x00
+DATA orderNaNAVX512<>+25(SB)/1, $0x00
+DATA orderNaNAVX512<>+26(SB)/1, $0xc0
+DATA orderNaNAVX512<>+27(SB)/1, $0x7f
+DATA orderNaNAVX512<>+28(SB)/1, $0x00
+DATA orderNaNAVX512<>+29(SB)/1, $0x00
+DATA orderNaNAVX512<>+30(SB)/1, $0xc0
+DATA orderNaNAVX512<>+31(SB)/1, $0x7f
+DATA orderNaNAVX512<>+32(SB)/1, $0x00
+DATA orderNaNAVX512<>+33(SB)/1, $0x00
+DATA orderNaNAVX512<>+34(SB)/1, $0xc0
+DATA orderNaNAVX512<>+35(SB)/1, $0x7f
+DATA orderNaNAVX512<>+36(SB)/1, $0x00
+DATA orderNaNAVX512<>+37(SB)/1, $0x00
+DATA orderNaNAVX512<>+38(SB)/1, $0xc0
+DATA orderNaNAVX512<>+39(SB)/1, $0x7f
+DATA orderNaNAVX512<>+40(SB)/1, $0x00
+DATA orderNaNAVX512<>+41(SB)/1, $0x00
+DATA orderNaNAVX512<>+42(SB)/1, $0xc0
+DATA orderNaNAVX512<>+43(SB)/1, $0x7f
+DATA orderNaNAVX512<>+44(SB)/1, $0x00
+DATA orderNaNAVX512<>+45(SB)/1, $0x00
+DATA orderNaNAVX512<>+46(SB)/1, $0xc0
+DATA orderNaNAVX512<>+47(SB)/1, $0x7f
+DATA orderNaNAVX512<>+48(SB)/1, $0x00
+DATA orderNaNAVX512<>+49(SB)/1, $0x00
+DATA orderNaNAVX512<>+50(SB)/1, $0xc0
+DATA orderNaNAVX512<>+51(SB)/1, $0x7f
+DATA orderNaNAVX512<>+52(SB)/1, $0x00
+DATA orderNaNAVX512<>+53(SB)/1, $0x00
+DATA orderNaNAVX512<>+54(SB)/1, $0xc0
+DATA orderNaNAVX512<>+55(SB)/1, $0x7f
+DATA orderNaNAVX512<>+56(SB)/1, $0x00
+DATA orderNaNAVX512<>+57(SB)/1, $0x00
+DATA orderNaNAVX512<>+58(SB)/1, $0xc0
+DATA orderNaNAVX512<>+59(SB)/1, $0x7f
+DATA orderNaNAVX512<>+60(SB)/1, $0x00
+DATA orderNaNAVX512<>+61(SB)/1, $0x00
+DATA orderNaNAVX512<>+62(SB)/1, $0xc0
+DATA orderNaNAVX512<>+63(SB)/1, $0x7f
+GLOBL orderNaNAVX512<>(SB), RODATA|NOPTR, $64
+
+// func minOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX
+TEXT ·minOf3RowsFloat32AVX2(SB), NOSPLIT, $0-32
+	VMOVDQU orderNaNAVX2<>+0(SB), Y0
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    channels+16(FP), DX
+	MOVQ    n+24(FP), BX
+	MOVQ    (CX), SI
+	MOVQ    8(CX), DI
+	MOVQ    16(CX), CX
+	XORQ    R8, R8
+
+block:
+	LEAQ      (R8)(DX*1), R9
+	LEAQ      (R8)(DX*2), R10
+	VMOVDQU   (SI)(R8*1), Y1
+	VMOVDQU   (SI)(R9*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (SI)(R10*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (DI)(R8*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (DI)(R9*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (DI)(R10*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (CX)(R8*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (CX)(R9*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (CX)(R10*1), Y2
+	VMINPS    Y2, Y1, Y3
+	VMINPS    Y1, Y2, Y4
+	VORPS     Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   Y1, (AX)(R8*1)
+	ADDQ      $0x20, R8
+	MOVQ      BX, R9
+	SUBQ      R8, R9
+	JLE       done
+	CMPQ      R9, $0x20
+	JGE       block
+	LEAQ      -32(BX), R8
+	JMP       block
+
+done:
+	VZEROUPPER
+	RET
+
+// func minOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf3RowsFloat32AVX512(SB), NOSPLIT, $0-32
+	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), CX
+	VMOVD        DX, X1
+	VPBROADCASTB X1, Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPADDB       Z1, Z2, Z2
+	VPADDB       Z1, Z2, Z1
+	IMUL3Q       $0x00000002, DX, DX
+	ADDQ         BX, DX
+	XORQ         R8, R8
+	MOVQ         $+64, R9
+	CMPQ         DX, R9
+	CMOVQLT      DX, R9
+	XORQ         R10, R10
+	CMPQ         R9, R10
+	CMOVQLT      R10, R9
+	MOVQ         $-1, R10
+	BZHIQ        R9, R10, R10
+	KMOVQ        R10, K1
+	VMOVDQU8.Z   (SI)(R8*1), K1, Z3
+	VMOVDQU8.Z   (DI)(R8*1), K1, Z4
+	VMOVDQA64    Z0, Z5
+	VCMPPS       $0x07, Z4, Z3, K2
+	VRANGEPS     $0x04, Z4, Z3, K2, Z5
+	VMOVDQA64    Z5, Z3
+	VMOVDQU8.Z   (CX)(R8*1), K1, Z4
+	VMOVDQA64    Z0, Z5
+	VCMPPS       $0x07, Z4, Z3, K1
+	VRANGEPS     $0x04, Z4, Z3, K1, Z5
+	VMOVDQA64    Z5, Z3
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R9
+	CMPQ       DX, R9
+	CMOVQLT    DX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8.Z 64(SI)(R8*1), K1, Z4
+	VMOVDQU8.Z 64(DI)(R8*1), K1, Z5
+	VMOVDQA64  Z0, Z6
+	VCMPPS     $0x07, Z5, Z4, K2
+	VRANGEPS   $0x04, Z5, Z4, K2, Z6
+	VMOVDQA64  Z6, Z4
+	VMOVDQU8.Z 64(CX)(R8*1), K1, Z5
+	VMOVDQA64  Z0, Z6
+	VCMPPS     $0x07, Z5, Z4, K1
+	VRANGEPS   $0x04, Z5, Z4, K1, Z6
+	VMOVDQA64  Z6, Z4
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z3, Z5
+	VMOVDQA64  Z2, Z6
+	VPERMI2B   Z4, Z3, Z6
+	VMOVDQA64  Z0, Z7
+	VCMPPS     $0x07, Z6, Z5, K1
+	VRANGEPS   $0x04, Z6, Z5, K1, Z7
+	VMOVDQA64  Z7, Z5
+	VMOVDQA64  Z1, Z6
+	VPERMI2B   Z4, Z3, Z6
+	VMOVDQA64  Z0, Z3
+	VCMPPS     $0x07, Z6, Z5, K1
+	VRANGEPS   $0x04, Z6, Z5, K1, Z3
+	VMOVDQA64  Z3, Z5
+	MOVQ       $+64, R9
+	CMPQ       BX, R9
+	CMOVQLT    BX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8   Z5, K1, (AX)(R8*1)
+	VMOVDQA64  Z4, Z3
+	ADDQ       $0x40, R8
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func minOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf5RowsFloat32AVX512(SB), NOSPLIT, $0-32
+	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), CX
+	VMOVD        DX, X1
+	VPBROADCASTB X1, Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPADDB       Z1, Z2, Z2
+	VPADDB       Z1, Z2, Z3
+	VPADDB       Z1, Z3, Z4
+	VPADDB       Z1, Z4, Z1
+	IMUL3Q       $0x00000004, DX, DX
+	ADDQ         BX, DX
+	XORQ         R10, R10
+	MOVQ         $+64, R11
+	CMPQ         DX, R11
+	CMOVQLT      DX, R11
+	XORQ         R12, R12
+	CMPQ         R11, R12
+	CMOVQLT      R12, R11
+	MOVQ         $-1, R12
+	BZHIQ        R11, R12, R12
+	KMOVQ        R12, K1
+	VMOVDQU8.Z   (SI)(R10*1), K1, Z5
+	VMOVDQU8.Z   (DI)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K2
+	VRANGEPS     $0x04, Z6, Z5, K2, Z7
+	VMOVDQA64    Z7, Z5
+	VMOVDQU8.Z   (R8)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K2
+	VRANGEPS     $0x04, Z6, Z5, K2, Z7
+	VMOVDQA64    Z7, Z5
+	VMOVDQU8.Z   (R9)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K2
+	VRANGEPS     $0x04, Z6, Z5, K2, Z7
+	VMOVDQA64    Z7, Z5
+	VMOVDQU8.Z   (CX)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K1
+	VRANGEPS     $0x04, Z6, Z5, K1, Z7
+	VMOVDQA64    Z7, Z5
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R11
+	CMPQ       DX, R11
+	CMOVQLT    DX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8.Z 64(SI)(R10*1), K1, Z6
+	VMOVDQU8.Z 64(DI)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K2
+	VRANGEPS   $0x04, Z7, Z6, K2, Z8
+	VMOVDQA64  Z8, Z6
+	VMOVDQU8.Z 64(R8)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K2
+	VRANGEPS   $0x04, Z7, Z6, K2, Z8
+	VMOVDQA64  Z8, Z6
+	VMOVDQU8.Z 64(R9)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K2
+	VRANGEPS   $0x04, Z7, Z6, K2, Z8
+	VMOVDQA64  Z8, Z6
+	VMOVDQU8.Z 64(CX)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K1
+	VRANGEPS   $0x04, Z7, Z6, K1, Z8
+	VMOVDQA64  Z8, Z6
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z5, Z7
+	VMOVDQA64  Z2, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z9
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x04, Z8, Z7, K1, Z9
+	VMOVDQA64  Z9, Z7
+	VMOVDQA64  Z3, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z9
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x04, Z8, Z7, K1, Z9
+	VMOVDQA64  Z9, Z7
+	VMOVDQA64  Z4, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z9
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x04, Z8, Z7, K1, Z9
+	VMOVDQA64  Z9, Z7
+	VMOVDQA64  Z1, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z5
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x04, Z8, Z7, K1, Z5
+	VMOVDQA64  Z5, Z7
+	MOVQ       $+64, R11
+	CMPQ       BX, R11
+	CMOVQLT    BX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8   Z7, K1, (AX)(R10*1)
+	VMOVDQA64  Z6, Z5
+	ADDQ       $0x40, R10
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func minOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·minOf7RowsFloat32AVX512(SB), NOSPLIT, $0-32
+	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), R10
+	MOVQ         40(CX), R11
+	MOVQ         48(CX), CX
+	VMOVD        DX, X1
+	VPBROADCASTB X1, Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPADDB       Z1, Z2, Z2
+	VPADDB       Z1, Z2, Z3
+	VPADDB       Z1, Z3, Z4
+	VPADDB       Z1, Z4, Z5
+	VPADDB       Z1, Z5, Z6
+	VPADDB       Z1, Z6, Z1
+	IMUL3Q       $0x00000006, DX, DX
+	ADDQ         BX, DX
+	XORQ         R12, R12
+	MOVQ         $+64, R13
+	CMPQ         DX, R13
+	CMOVQLT      DX, R13
+	XORQ         R14, R14
+	CMPQ         R13, R14
+	CMOVQLT      R14, R13
+	MOVQ         $-1, R14
+	BZHIQ        R13, R14, R14
+	KMOVQ        R14, K1
+	VMOVDQU8.Z   (SI)(R12*1), K1, Z7
+	VMOVDQU8.Z   (DI)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x04, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R8)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x04, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R9)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x04, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R10)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x04, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R11)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x04, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (CX)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K1
+	VRANGEPS     $0x04, Z8, Z7, K1, Z9
+	VMOVDQA64    Z9, Z7
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R13
+	CMPQ       DX, R13
+	CMOVQLT    DX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8.Z 64(SI)(R12*1), K1, Z8
+	VMOVDQU8.Z 64(DI)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x04, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R8)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x04, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R9)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x04, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R10)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x04, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R11)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x04, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(CX)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K1
+	VRANGEPS   $0x04, Z9, Z8, K1, Z10
+	VMOVDQA64  Z10, Z8
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z7, Z9
+	VMOVDQA64  Z2, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x04, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z3, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x04, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z4, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x04, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z5, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x04, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z6, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x04, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z1, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z7
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x04, Z10, Z9, K1, Z7
+	VMOVDQA64  Z7, Z9
+	MOVQ       $+64, R13
+	CMPQ       BX, R13
+	CMOVQLT    BX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8   Z9, K1, (AX)(R12*1)
+	VMOVDQA64  Z8, Z7
+	ADDQ       $0x40, R12
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX
+TEXT ·maxRowsFloat32AVX2(SB), NOSPLIT, $0-32
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    count+16(FP), DX
+	MOVQ    n+24(FP), BX
+	VMOVDQU orderNaNAVX2<>+0(SB), Y0
+	XORQ    SI, SI
+
+four:
+	LEAQ    128(SI), DI
+	CMPQ    DI, BX
+	JGT     fourDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y1
+	VMOVDQU 32(R10)(SI*1), Y2
+	VMOVDQU 64(R10)(SI*1), Y3
+	VMOVDQU 96(R10)(SI*1), Y4
+	JMP     fourNext
+
+fourRow:
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y5
+	VMAXPS    Y5, Y1, Y6
+	VMAXPS    Y1, Y5, Y7
+	VANDPS    Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y1, Y7
+	VBLENDVPS Y7, Y0, Y6, Y1
+	VMOVDQU   32(R10)(SI*1), Y5
+	VMAXPS    Y5, Y2, Y6
+	VMAXPS    Y2, Y5, Y7
+	VANDPS    Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y2, Y7
+	VBLENDVPS Y7, Y0, Y6, Y2
+	VMOVDQU   64(R10)(SI*1), Y5
+	VMAXPS    Y5, Y3, Y6
+	VMAXPS    Y3, Y5, Y7
+	VANDPS    Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y3, Y7
+	VBLENDVPS Y7, Y0, Y6, Y3
+	VMOVDQU   96(R10)(SI*1), Y5
+	VMAXPS    Y5, Y4, Y6
+	VMAXPS    Y4, Y5, Y7
+	VANDPS    Y7, Y6, Y6
+	VCMPPS    $0x03, Y5, Y4, Y7
+	VBLENDVPS Y7, Y0, Y6, Y4
+
+fourNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     fourRow
+	VMOVDQU Y1, (AX)(SI*1)
+	VMOVDQU Y2, 32(AX)(SI*1)
+	VMOVDQU Y3, 64(AX)(SI*1)
+	VMOVDQU Y4, 96(AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     four
+
+fourDone:
+one:
+	LEAQ    32(SI), DI
+	CMPQ    DI, BX
+	JGT     oneDone
+	MOVQ    CX, R8
+	MOVQ    DX, R9
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y1
+	JMP     oneNext
+
+oneRow:
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+
+oneNext:
+	ADDQ    $0x08, R8
+	DECQ    R9
+	JNZ     oneRow
+	VMOVDQU Y1, (AX)(SI*1)
+	MOVQ    DI, SI
+	JMP     one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, BMI2
+TEXT ·maxRowsFloat32AVX512(SB), NOSPLIT, $0-32
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      count+16(FP), DX
+	MOVQ      n+24(FP), BX
+	VMOVDQU64 orderNaNAVX512<>+0(SB), Z0
+	XORQ      SI, SI
+
+four:
+	LEAQ      256(SI), DI
+	CMPQ      DI, BX
+	JGT       fourDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z1
+	VMOVDQU64 64(R10)(SI*1), Z2
+	VMOVDQU64 128(R10)(SI*1), Z3
+	VMOVDQU64 192(R10)(SI*1), Z4
+	JMP       fourNext
+
+fourRow:
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z1, K1
+	VRANGEPS  $0x05, Z5, Z1, K1, Z6
+	VMOVDQA64 Z6, Z1
+	VMOVDQU64 64(R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z2, K1
+	VRANGEPS  $0x05, Z5, Z2, K1, Z6
+	VMOVDQA64 Z6, Z2
+	VMOVDQU64 128(R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z3, K1
+	VRANGEPS  $0x05, Z5, Z3, K1, Z6
+	VMOVDQA64 Z6, Z3
+	VMOVDQU64 192(R10)(SI*1), Z5
+	VMOVDQA64 Z0, Z6
+	VCMPPS    $0x07, Z5, Z4, K1
+	VRANGEPS  $0x05, Z5, Z4, K1, Z6
+	VMOVDQA64 Z6, Z4
+
+fourNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VMOVDQU64 Z1, (AX)(SI*1)
+	VMOVDQU64 Z2, 64(AX)(SI*1)
+	VMOVDQU64 Z3, 128(AX)(SI*1)
+	VMOVDQU64 Z4, 192(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
+
+fourDone:
+one:
+	LEAQ      64(SI), DI
+	CMPQ      DI, BX
+	JGT       oneDone
+	MOVQ      CX, R8
+	MOVQ      DX, R9
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z1
+	JMP       oneNext
+
+oneRow:
+	MOVQ      (R8), R10
+	VMOVDQU64 (R10)(SI*1), Z2
+	VMOVDQA64 Z0, Z3
+	VCMPPS    $0x07, Z2, Z1, K1
+	VRANGEPS  $0x05, Z2, Z1, K1, Z3
+	VMOVDQA64 Z3, Z1
+
+oneNext:
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VMOVDQU64 Z1, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
+
+oneDone:
+	CMPQ       SI, BX
+	JEQ        done
+	SUBQ       SI, BX
+	MOVQ       $-1, DI
+	BZHIQ      BX, DI, DI
+	KMOVQ      DI, K1
+	MOVQ       DX, DX
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	JMP        tailNext
+
+tailRow:
+	MOVQ       (CX), BX
+	VMOVDQU8.Z (BX)(SI*1), K1, Z2
+	VMOVDQA64  Z0, Z3
+	VCMPPS     $0x07, Z2, Z1, K2
+	VRANGEPS   $0x05, Z2, Z1, K2, Z3
+	VMOVDQA64  Z3, Z1
+
+tailNext:
+	ADDQ     $0x08, CX
+	DECQ     DX
+	JNZ      tailRow
+	VMOVDQU8 Z1, K1, (AX)(SI*1)
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX
+TEXT ·maxOf3RowsFloat32AVX2(SB), NOSPLIT, $0-32
+	VMOVDQU orderNaNAVX2<>+0(SB), Y0
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    channels+16(FP), DX
+	MOVQ    n+24(FP), BX
+	MOVQ    (CX), SI
+	MOVQ    8(CX), DI
+	MOVQ    16(CX), CX
+	XORQ    R8, R8
+
+block:
+	LEAQ      (R8)(DX*1), R9
+	LEAQ      (R8)(DX*2), R10
+	VMOVDQU   (SI)(R8*1), Y1
+	VMOVDQU   (SI)(R9*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (SI)(R10*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (DI)(R8*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (DI)(R9*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (DI)(R10*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (CX)(R8*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (CX)(R9*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   (CX)(R10*1), Y2
+	VMAXPS    Y2, Y1, Y3
+	VMAXPS    Y1, Y2, Y4
+	VANDPS    Y4, Y3, Y3
+	VCMPPS    $0x03, Y2, Y1, Y4
+	VBLENDVPS Y4, Y0, Y3, Y1
+	VMOVDQU   Y1, (AX)(R8*1)
+	ADDQ      $0x20, R8
+	MOVQ      BX, R9
+	SUBQ      R8, R9
+	JLE       done
+	CMPQ      R9, $0x20
+	JGE       block
+	LEAQ      -32(BX), R8
+	JMP       block
+
+done:
+	VZEROUPPER
+	RET
+
+// func maxOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf3RowsFloat32AVX512(SB), NOSPLIT, $0-32
+	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), CX
+	VMOVD        DX, X1
+	VPBROADCASTB X1, Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPADDB       Z1, Z2, Z2
+	VPADDB       Z1, Z2, Z1
+	IMUL3Q       $0x00000002, DX, DX
+	ADDQ         BX, DX
+	XORQ         R8, R8
+	MOVQ         $+64, R9
+	CMPQ         DX, R9
+	CMOVQLT      DX, R9
+	XORQ         R10, R10
+	CMPQ         R9, R10
+	CMOVQLT      R10, R9
+	MOVQ         $-1, R10
+	BZHIQ        R9, R10, R10
+	KMOVQ        R10, K1
+	VMOVDQU8.Z   (SI)(R8*1), K1, Z3
+	VMOVDQU8.Z   (DI)(R8*1), K1, Z4
+	VMOVDQA64    Z0, Z5
+	VCMPPS       $0x07, Z4, Z3, K2
+	VRANGEPS     $0x05, Z4, Z3, K2, Z5
+	VMOVDQA64    Z5, Z3
+	VMOVDQU8.Z   (CX)(R8*1), K1, Z4
+	VMOVDQA64    Z0, Z5
+	VCMPPS       $0x07, Z4, Z3, K1
+	VRANGEPS     $0x05, Z4, Z3, K1, Z5
+	VMOVDQA64    Z5, Z3
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R9
+	CMPQ       DX, R9
+	CMOVQLT    DX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8.Z 64(SI)(R8*1), K1, Z4
+	VMOVDQU8.Z 64(DI)(R8*1), K1, Z5
+	VMOVDQA64  Z0, Z6
+	VCMPPS     $0x07, Z5, Z4, K2
+	VRANGEPS   $0x05, Z5, Z4, K2, Z6
+	VMOVDQA64  Z6, Z4
+	VMOVDQU8.Z 64(CX)(R8*1), K1, Z5
+	VMOVDQA64  Z0, Z6
+	VCMPPS     $0x07, Z5, Z4, K1
+	VRANGEPS   $0x05, Z5, Z4, K1, Z6
+	VMOVDQA64  Z6, Z4
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z3, Z5
+	VMOVDQA64  Z2, Z6
+	VPERMI2B   Z4, Z3, Z6
+	VMOVDQA64  Z0, Z7
+	VCMPPS     $0x07, Z6, Z5, K1
+	VRANGEPS   $0x05, Z6, Z5, K1, Z7
+	VMOVDQA64  Z7, Z5
+	VMOVDQA64  Z1, Z6
+	VPERMI2B   Z4, Z3, Z6
+	VMOVDQA64  Z0, Z3
+	VCMPPS     $0x07, Z6, Z5, K1
+	VRANGEPS   $0x05, Z6, Z5, K1, Z3
+	VMOVDQA64  Z3, Z5
+	MOVQ       $+64, R9
+	CMPQ       BX, R9
+	CMOVQLT    BX, R9
+	XORQ       R10, R10
+	CMPQ       R9, R10
+	CMOVQLT    R10, R9
+	MOVQ       $-1, R10
+	BZHIQ      R9, R10, R10
+	KMOVQ      R10, K1
+	VMOVDQU8   Z5, K1, (AX)(R8*1)
+	VMOVDQA64  Z4, Z3
+	ADDQ       $0x40, R8
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf5RowsFloat32AVX512(SB), NOSPLIT, $0-32
+	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), CX
+	VMOVD        DX, X1
+	VPBROADCASTB X1, Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPADDB       Z1, Z2, Z2
+	VPADDB       Z1, Z2, Z3
+	VPADDB       Z1, Z3, Z4
+	VPADDB       Z1, Z4, Z1
+	IMUL3Q       $0x00000004, DX, DX
+	ADDQ         BX, DX
+	XORQ         R10, R10
+	MOVQ         $+64, R11
+	CMPQ         DX, R11
+	CMOVQLT      DX, R11
+	XORQ         R12, R12
+	CMPQ         R11, R12
+	CMOVQLT      R12, R11
+	MOVQ         $-1, R12
+	BZHIQ        R11, R12, R12
+	KMOVQ        R12, K1
+	VMOVDQU8.Z   (SI)(R10*1), K1, Z5
+	VMOVDQU8.Z   (DI)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K2
+	VRANGEPS     $0x05, Z6, Z5, K2, Z7
+	VMOVDQA64    Z7, Z5
+	VMOVDQU8.Z   (R8)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K2
+	VRANGEPS     $0x05, Z6, Z5, K2, Z7
+	VMOVDQA64    Z7, Z5
+	VMOVDQU8.Z   (R9)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K2
+	VRANGEPS     $0x05, Z6, Z5, K2, Z7
+	VMOVDQA64    Z7, Z5
+	VMOVDQU8.Z   (CX)(R10*1), K1, Z6
+	VMOVDQA64    Z0, Z7
+	VCMPPS       $0x07, Z6, Z5, K1
+	VRANGEPS     $0x05, Z6, Z5, K1, Z7
+	VMOVDQA64    Z7, Z5
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R11
+	CMPQ       DX, R11
+	CMOVQLT    DX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8.Z 64(SI)(R10*1), K1, Z6
+	VMOVDQU8.Z 64(DI)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K2
+	VRANGEPS   $0x05, Z7, Z6, K2, Z8
+	VMOVDQA64  Z8, Z6
+	VMOVDQU8.Z 64(R8)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K2
+	VRANGEPS   $0x05, Z7, Z6, K2, Z8
+	VMOVDQA64  Z8, Z6
+	VMOVDQU8.Z 64(R9)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K2
+	VRANGEPS   $0x05, Z7, Z6, K2, Z8
+	VMOVDQA64  Z8, Z6
+	VMOVDQU8.Z 64(CX)(R10*1), K1, Z7
+	VMOVDQA64  Z0, Z8
+	VCMPPS     $0x07, Z7, Z6, K1
+	VRANGEPS   $0x05, Z7, Z6, K1, Z8
+	VMOVDQA64  Z8, Z6
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z5, Z7
+	VMOVDQA64  Z2, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z9
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x05, Z8, Z7, K1, Z9
+	VMOVDQA64  Z9, Z7
+	VMOVDQA64  Z3, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z9
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x05, Z8, Z7, K1, Z9
+	VMOVDQA64  Z9, Z7
+	VMOVDQA64  Z4, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z9
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x05, Z8, Z7, K1, Z9
+	VMOVDQA64  Z9, Z7
+	VMOVDQA64  Z1, Z8
+	VPERMI2B   Z6, Z5, Z8
+	VMOVDQA64  Z0, Z5
+	VCMPPS     $0x07, Z8, Z7, K1
+	VRANGEPS   $0x05, Z8, Z7, K1, Z5
+	VMOVDQA64  Z5, Z7
+	MOVQ       $+64, R11
+	CMPQ       BX, R11
+	CMOVQLT    BX, R11
+	XORQ       R12, R12
+	CMPQ       R11, R12
+	CMOVQLT    R12, R11
+	MOVQ       $-1, R12
+	BZHIQ      R11, R12, R12
+	KMOVQ      R12, K1
+	VMOVDQU8   Z7, K1, (AX)(R10*1)
+	VMOVDQA64  Z6, Z5
+	ADDQ       $0x40, R10
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func maxOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
+TEXT ·maxOf7RowsFloat32AVX512(SB), NOSPLIT, $0-32
+	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         channels+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         (CX), SI
+	MOVQ         8(CX), DI
+	MOVQ         16(CX), R8
+	MOVQ         24(CX), R9
+	MOVQ         32(CX), R10
+	MOVQ         40(CX), R11
+	MOVQ         48(CX), CX
+	VMOVD        DX, X1
+	VPBROADCASTB X1, Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPADDB       Z1, Z2, Z2
+	VPADDB       Z1, Z2, Z3
+	VPADDB       Z1, Z3, Z4
+	VPADDB       Z1, Z4, Z5
+	VPADDB       Z1, Z5, Z6
+	VPADDB       Z1, Z6, Z1
+	IMUL3Q       $0x00000006, DX, DX
+	ADDQ         BX, DX
+	XORQ         R12, R12
+	MOVQ         $+64, R13
+	CMPQ         DX, R13
+	CMOVQLT      DX, R13
+	XORQ         R14, R14
+	CMPQ         R13, R14
+	CMOVQLT      R14, R13
+	MOVQ         $-1, R14
+	BZHIQ        R13, R14, R14
+	KMOVQ        R14, K1
+	VMOVDQU8.Z   (SI)(R12*1), K1, Z7
+	VMOVDQU8.Z   (DI)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x05, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R8)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x05, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R9)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x05, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R10)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x05, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (R11)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K2
+	VRANGEPS     $0x05, Z8, Z7, K2, Z9
+	VMOVDQA64    Z9, Z7
+	VMOVDQU8.Z   (CX)(R12*1), K1, Z8
+	VMOVDQA64    Z0, Z9
+	VCMPPS       $0x07, Z8, Z7, K1
+	VRANGEPS     $0x05, Z8, Z7, K1, Z9
+	VMOVDQA64    Z9, Z7
+	SUBQ         $0x40, DX
+
+block:
+	MOVQ       $+64, R13
+	CMPQ       DX, R13
+	CMOVQLT    DX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8.Z 64(SI)(R12*1), K1, Z8
+	VMOVDQU8.Z 64(DI)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x05, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R8)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x05, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R9)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x05, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R10)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x05, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(R11)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K2
+	VRANGEPS   $0x05, Z9, Z8, K2, Z10
+	VMOVDQA64  Z10, Z8
+	VMOVDQU8.Z 64(CX)(R12*1), K1, Z9
+	VMOVDQA64  Z0, Z10
+	VCMPPS     $0x07, Z9, Z8, K1
+	VRANGEPS   $0x05, Z9, Z8, K1, Z10
+	VMOVDQA64  Z10, Z8
+	SUBQ       $0x40, DX
+	VMOVDQA64  Z7, Z9
+	VMOVDQA64  Z2, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x05, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z3, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x05, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z4, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x05, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z5, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x05, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z6, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z11
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x05, Z10, Z9, K1, Z11
+	VMOVDQA64  Z11, Z9
+	VMOVDQA64  Z1, Z10
+	VPERMI2B   Z8, Z7, Z10
+	VMOVDQA64  Z0, Z7
+	VCMPPS     $0x07, Z10, Z9, K1
+	VRANGEPS   $0x05, Z10, Z9, K1, Z7
+	VMOVDQA64  Z7, Z9
+	MOVQ       $+64, R13
+	CMPQ       BX, R13
+	CMOVQLT    BX, R13
+	XORQ       R14, R14
+	CMPQ       R13, R14
+	CMOVQLT    R14, R13
+	MOVQ       $-1, R14
+	BZHIQ      R13, R14, R14
+	KMOVQ      R14, K1
+	VMOVDQU8   Z9, K1, (AX)(R12*1)
+	VMOVDQA64  Z8, Z7
+	ADDQ       $0x40, R12
+	SUBQ       $0x40, BX
+	JG         block
+	VZEROUPPER
+	RET
+
+// func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX
+TEXT ·subtractRowsFloat32AVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	VMOVDQU   (CX)(SI*1), Y0
+	VMOVDQU   (DX)(SI*1), Y1
+	VSUBPS    Y1, Y0, Y0
+	VMOVDQU   orderNaNAVX2<>+0(SB), Y1
+	VMINPS    Y0, Y0, Y2
+	VMINPS    Y0, Y0, Y3
+	VORPS     Y3, Y2, Y2
+	VCMPPS    $0x03, Y0, Y0, Y3
+	VBLENDVPS Y3, Y1, Y2, Y0
+	VMOVDQU   Y0, (AX)(SI*1)
+	ADDQ      $0x20, SI
+	MOVQ      BX, DI
+	SUBQ      SI, DI
+	JLE       done
+	CMPQ      DI, $0x20
+	JGE       block
+	LEAQ      -32(BX), SI
+	JMP       block
+
+done:
+	VZEROUPPER
+	RET
+
+// func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, BMI2, CMOV
+TEXT ·subtractRowsFloat32AVX512(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ a+8(FP), CX
+	MOVQ b+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+block:
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	MOVQ       $+64, R8
+	CMPQ       DI, R8
+	CMOVQGT    R8, DI
+	MOVQ       $-1, R8
+	BZHIQ      DI, R8, R8
+	KMOVQ      R8, K1
+	VMOVDQU8.Z (CX)(SI*1), K1, Z0
+	VMOVDQU8.Z (DX)(SI*1), K1, Z1
+	VSUBPS     Z1, Z0, Z0
+	VMOVDQU64  orderNaNAVX512<>+0(SB), Z1
+	VMOVDQA64  Z1, Z1
+	VCMPPS     $0x07, Z0, Z0, K2
+	VRANGEPS   $0x04, Z0, Z0, K2, Z1
+	VMOVDQA64  Z1, Z0
+	VMOVDQU8   Z0, K1, (AX)(SI*1)
+	ADDQ       $0x40, SI
+	CMPQ       SI, BX
+	JLT        block
+	VZEROUPPER
+	RET

@@ -1,11 +1,16 @@
 package kernels
 
-import "cmp"
+import (
+	"cmp"
+
+	"halorun/kernels/dtype"
+)
 
 // Flat grey morphology with a rectangle (Serra 1982): an erosion returns the minimum of the samples
 // in the window, a dilation their maximum. Samples outside the picture are ignored. Every window
 // that reaches beyond an edge also contains the samples at this edge, so these can replace the
-// samples outside.
+// samples outside. Missing samples are ignored too, and stay missing. Without nodata, a NaN in the
+// window gives NaN. −0 is less than 0.
 
 const (
 	erosion  = false
@@ -27,17 +32,25 @@ func rectangleOf(a Args) rectangle {
 	return rectangle{cmp.Or(a.Int("width"), a.Int("size")), cmp.Or(a.Int("height"), a.Int("size"))}
 }
 
+// side returns the number of bytes on each side of a window's middle pixel that may lie in the picture.
+func (r rectangle) side(in Shape) int { return min(r.width/2, in.Width-1) * in.Channels }
+
+// strip returns how many bytes of a row are computed at a time: the usual number, or more if most of the
+// work would be for the sides.
+func (r rectangle) strip(in Shape, usual int) int { return max(usual, 4*r.side(in)) }
+
 // morphological is an erosion or a dilation.
 type morphological struct {
 	rectangle
 	greatest bool
+	pixel    Pixel
 }
 
 // sequence returns several erosions and dilations, to be applied in order.
 func sequence(a Args, steps ...bool) []Op {
 	var ops []Op
 	for _, greatest := range steps {
-		ops = append(ops, morphological{rectangleOf(a), greatest})
+		ops = append(ops, morphological{rectangleOf(a), greatest, a.Pixel()})
 	}
 	return ops
 }
@@ -47,24 +60,43 @@ func (m morphological) InRows(out Rows) Rows    { return out.Grow(m.height / 2) 
 func (m morphological) beside() int             { return m.width / 2 }
 func (m morphological) Border() Border          { return BorderReplicate }
 
+// asUpper returns the difference whose upper part is m.
+func (m morphological) asUpper() morphologicalDifference {
+	return morphologicalDifference{m.rectangle, []bool{m.greatest}, nil, m.pixel}
+}
+
+// scratchBytes implements scratcher.
+func (m morphological) scratchBytes(in Shape) int64 { return m.asUpper().scratchBytes(in) }
+
 func (m morphological) Bind(in Shape) Applier {
-	return extremesApplier{newExtremes(m.rectangle, m.greatest, in, extremeStrip)}
+	if m.pixel.Nodata != "" {
+		return m.asUpper().bindGaps(in, false)
+	}
+	return extremesApplier{newExtremes(m.rectangle, extremeOf(m.pixel.Type, m.greatest), in, m.strip(in, extremeStrip))}
 }
 
 // Reference implements Op.
 func (m morphological) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
 	out := newPlanes(len(in), h, w)
+	missing, isMissing := holesOf(m.pixel)
 	for c, plane := range in {
 		for y := range h {
 			for x := range w {
 				best := plane.At(y, x)
 				for i := max(0, y-m.height/2); i <= min(h-1, y+m.height/2); i++ {
 					for j := max(0, x-m.width/2); j <= min(w-1, x+m.width/2); j++ {
-						if v := plane.At(i, j); (v > best) == m.greatest {
-							best = v
+						switch v := plane.At(i, j); {
+						case isMissing(v):
+						case m.greatest:
+							best = max(best, v)
+						default:
+							best = min(best, v)
 						}
 					}
+				}
+				if isMissing(plane.At(y, x)) {
+					best = missing
 				}
 				out[c].Set(y, x, best)
 			}
@@ -80,12 +112,12 @@ type extremesApplier struct{ *extremes }
 // and writes alternate frequently.
 func (e extremesApplier) Apply(dst, src [][]byte, _ Rows) {
 	n := e.in.RowBytes()
-	block, strip := extremeBlock, extremeStrip
+	block, strip := extremeBlock, e.strip(e.in, extremeStrip)
 	switch {
 	case e.squares != nil:
 		strip = n
 	case e.height <= fewRows:
-		block, strip = 2, 768
+		block, strip = 2, e.strip(e.in, 768)
 	}
 	for y := 0; y < len(dst); y += block {
 		count := min(block, len(dst)-y)
@@ -96,15 +128,17 @@ func (e extremesApplier) Apply(dst, src [][]byte, _ Rows) {
 }
 
 // morphologicalDifference is upper − lower. Both are sequences of at most two erosions (false) and
-// dilations (true) of the same input. The difference must never be negative.
+// dilations (true) of the same input. The difference must never be negative. It is limited to
+// the type's range.
 type morphologicalDifference struct {
 	rectangle
 	upper, lower []bool
+	pixel        Pixel
 }
 
 // differenceOf returns the difference for the arguments of a call.
 func differenceOf(a Args, upper, lower []bool) []Op {
-	return []Op{morphologicalDifference{rectangleOf(a), upper, lower}}
+	return []Op{morphologicalDifference{rectangleOf(a), upper, lower, a.Pixel()}}
 }
 
 func (m morphologicalDifference) OutShape(in Shape) Shape { return in }
@@ -121,27 +155,56 @@ func (m morphologicalDifference) Reference(in Planes) Planes {
 	after := func(steps []bool) Planes {
 		out := in
 		for _, greatest := range steps {
-			out = morphological{m.rectangle, greatest}.Reference(out)
+			out = morphological{m.rectangle, greatest, m.pixel}.Reference(out)
 		}
 		return out
 	}
 	upper, lower := after(m.upper), after(m.lower)
 	h, w := in[0].Dims()
 	out := newPlanes(len(in), h, w)
+	missing, isMissing := holesOf(m.pixel)
+	valid := byType(m.pixel.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
 	for c := range out {
-		out[c].Sub(upper[c], lower[c])
+		out[c].Apply(func(y, x int, v float64) float64 {
+			if isMissing(v) {
+				return missing
+			}
+			return valid(m.pixel.Nodata, m.pixel.Type.Nearest(v-lower[c].At(y, x)))
+		}, upper[c])
 	}
 	return out
 }
 
-func (m morphologicalDifference) Bind(in Shape) Applier {
-	return &differenceApplier{
-		in: in, upper: newExtremesChain(m.upper, m.rectangle, m.reach(), in), lower: newExtremesChain(m.lower, m.rectangle, m.reach(), in),
+// scratchBytes implements scratcher.
+func (m morphologicalDifference) scratchBytes(in Shape) int64 {
+	if m.pixel.Nodata != "" {
+		return m.gapBytes(in)
 	}
+	sides := 2 * m.side(in)
+	strip := min(m.strip(in, extremeStrip)+sides, in.RowBytes())
+	steps := len(m.upper) + len(m.lower)
+	n := int64(steps*(extremeBlock+2)) * int64(strip+sides) // the lines of extremes
+	if steps > 1 {
+		n += int64(3*extremeBlock+m.height) * int64(strip) // the rows of extremesChain
+	}
+	return beyondStep(n)
+}
+
+// beyondStep returns the part of some scratch memory that stepBytes does not cover. Allocations are
+// rounded up by as much as a quarter.
+func beyondStep(n int64) int64 { return max(0, n*5/4-stepBytes) }
+
+func (m morphologicalDifference) Bind(in Shape) Applier {
+	if m.pixel.Nodata != "" {
+		return m.bindGaps(in, true)
+	}
+	return &differenceApplier{in: in, kind: m.pixel.Type, strip: m.strip(in, extremeStrip), upper: m.chain(m.upper, in), lower: m.chain(m.lower, in)}
 }
 
 type differenceApplier struct {
 	in           Shape
+	kind         dtype.Type
+	strip        int
 	upper, lower extremesChain
 }
 
@@ -150,21 +213,51 @@ func (d *differenceApplier) Apply(dst, src [][]byte, out Rows) {
 	n := d.in.RowBytes()
 	for y := 0; y < len(dst); y += extremeBlock {
 		rows := Rows{out.Lo + y, min(out.Lo+y+extremeBlock, out.Hi)}
-		for lo := 0; lo < n; lo += extremeStrip {
-			hi := min(lo+extremeStrip, n)
+		for lo := 0; lo < n; lo += d.strip {
+			hi := min(lo+d.strip, n)
 			for i := range rows.Len() {
 				d.upper.out[i], d.lower.out[i] = d.upper.strips[i][:hi-lo], d.lower.strips[i][:hi-lo]
 			}
 			d.upper.apply(src[y:], rows, lo, hi)
 			d.lower.apply(src[y:], rows, lo, hi)
 			for i := range rows.Len() {
-				subtractBytes(dst[y+i][lo:hi], d.upper.out[i], d.lower.out[i])
+				subtractRows(d.kind, dst[y+i][lo:hi], d.upper.out[i], d.lower.out[i])
 			}
 		}
 	}
 }
 
-// subtractBytes computes a − b for each byte. No byte of a may be less than that of b.
+// subtractRows computes a − b for each sample. No sample of a may be less than that of b.
+func subtractRows(t dtype.Type, dst, a, b []byte) {
+	switch n := len(dst); {
+	case path >= isaAVX512:
+		byType(t, subtractRowsAVX512, subtractRowsUint16AVX512, subtractRowsInt16AVX512, subtractRowsFloat32AVX512)(&dst[0], at(a, 0, n), at(b, 0, n), n)
+	case path >= isaAVX2 && n >= 32:
+		byType(t, subtractRowsAVX2, subtractRowsUint16AVX2, subtractRowsInt16AVX2, subtractRowsFloat32AVX2)(&dst[0], at(a, 0, n), at(b, 0, n), n)
+	default:
+		byType(t, subtractBytes, subtractSamples[uint16], subtractSamples[int16], subtractSamples[float32])(dst, a, b)
+	}
+}
+
+// subtractSamples is the portable subtractRows. dst may be a. Where a is less than b, only that result is
+// undefined.
+func subtractSamples[T sample](dst, a, b []byte) {
+	to := typed[T](dst)
+	upper, lower := typed[T](a)[:len(to)], typed[T](b)[:len(to)]
+	_, most := dtype.Of[T]().Range()
+	for i := range to {
+		switch v := upper[i] - lower[i]; {
+		case v != v:
+			to[i] = T(oneNaN(float32(v)))
+		case v < 0: // an int16 has overflowed
+			to[i] = T(most)
+		default:
+			to[i] = v
+		}
+	}
+}
+
+// subtractBytes is the portable subtractRows for 8 bits.
 func subtractBytes(dst, a, b []byte) {
 	n := len(dst)
 	to, pa, pb := at(dst, 0, n), at(a, 0, n), at(b, 0, n)
@@ -188,24 +281,25 @@ type extremesChain struct {
 	out    [][]byte // the result, which starts at sample lo; without steps these are rows of src
 }
 
-func newExtremesChain(steps []bool, r rectangle, reach int, in Shape) extremesChain {
-	c := extremesChain{in: in, reach: reach}
-	strip := min(extremeStrip, in.RowBytes())
-	samples := strip + (len(steps)-1)*(r.width-1)*in.Channels
+// chain returns the extremesChain for the upper or the lower part.
+func (m morphologicalDifference) chain(steps []bool, in Shape) extremesChain {
+	c := extremesChain{in: in, reach: m.reach()}
+	strip := min(m.strip(in, extremeStrip), in.RowBytes())
+	bytes := strip + (len(steps)-1)*2*m.side(in)
 	for i, greatest := range steps {
-		c.steps = append(c.steps, newExtremes(r, greatest, in, samples))
+		c.steps = append(c.steps, newExtremes(m.rectangle, extremeOf(m.pixel.Type, greatest), in, bytes))
 		if i < len(steps)-1 {
-			c.inner = makeRows(Shape{min(samples, in.RowBytes()), extremeBlock + r.height - 1, 1})
+			c.inner = makeRows(Shape{min(bytes, in.RowBytes()), extremeBlock + m.height - 1, 1})
 			c.middle = make([][]byte, len(c.inner))
 		}
-		samples = strip
+		bytes = strip
 	}
 	c.strips = makeRows(Shape{strip, extremeBlock, 1})
 	c.out = make([][]byte, extremeBlock)
 	return c
 }
 
-// apply computes the samples lo to hi of the rows out. src starts reach rows above them.
+// apply computes the bytes lo to hi of the rows out. src starts reach rows above them.
 func (c *extremesChain) apply(src [][]byte, out Rows, lo, hi int) {
 	count := out.Len()
 	switch len(c.steps) {

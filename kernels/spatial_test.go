@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"halorun/internal/testsample"
+	"halorun/kernels/dtype"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -23,7 +24,10 @@ var awkwardLengths = []int{
 // bytes. It includes results that replace the first row.
 func TestExtremeRows(t *testing.T) {
 	for name, f := range map[string]func(dst *byte, rows []*byte, n int, greatest bool){
-		path.String(): extremeRows, "words": extremeRowsWords,
+		path.String(): func(dst *byte, rows []*byte, n int, greatest bool) {
+			extremeOf(dtype.Uint8, greatest).ofRows(dst, rows, n)
+		},
+		"words": extremeRowsWords,
 	} {
 		t.Run(name, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, 1))
@@ -68,7 +72,7 @@ func TestSquares(t *testing.T) {
 	rng := rand.New(rand.NewPCG(10, 10))
 	for _, size := range []int{3, 5, 7} {
 		for _, greatest := range []bool{false, true} {
-			squares := squaresOf(size, greatest)
+			squares := extremeOf(dtype.Uint8, greatest).ofSquares(size, 3)
 			if squares == nil {
 				continue
 			}
@@ -203,7 +207,7 @@ func TestMedianNetworks(t *testing.T) { eachVectorPath(t, medianNetworks) }
 func medianNetworks(t *testing.T, by isa) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	for _, size := range []int{3, 5, 7} {
-		m := newMedianNetwork(size, Shape{1000, 9, 3}, by)
+		m := newMedianNetwork(size, dtype.Uint8, Shape{1000, 9, 3}, by)
 		for _, n := range awkwardLengths {
 			if n < medianLeast {
 				continue
@@ -393,9 +397,9 @@ func TestRowsInAnyOrder(t *testing.T) {
 		a    Applier
 	}{
 		{"box", boxFilter{9}, boxFilter{9}.Bind(s)},
-		{"median of 5", medianFilter{5}, medianFilter{5}.Bind(s)},
-		{"median", medianFilter{9}, medianFilter{9}.Bind(s)},
-		{"tophat", morphologicalDifference{rectangle{9, 9}, nil, []bool{erosion, dilation}}, nil},
+		{"median of 5", medianFilter{size: 5}, medianFilter{size: 5}.Bind(s)},
+		{"median", medianFilter{size: 9}, medianFilter{size: 9}.Bind(s)},
+		{"tophat", morphologicalDifference{rectangle{9, 9}, nil, []bool{erosion, dilation}, Pixel{}}, nil},
 		{"bilateral", newBilateral(3, 75, 75, 3), nil},
 	} {
 		if c.a == nil {

@@ -23,6 +23,7 @@ func canny() {
 		w.cannyPack()
 		w.cannyUnpack()
 	}
+	cannyDeep()
 }
 
 const cannyPixels = 64 // in a block

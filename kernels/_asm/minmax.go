@@ -8,37 +8,54 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// minmax generates the minimum and maximum over several rows, byte by byte. With AVX2, the last
+// minmax generates the minimum and maximum over several rows, sample by sample. With AVX2, the last
 // block may overlap the one before. This works even if dst is one of the rows, because applying the
 // operation twice gives the same result.
 func minmax() {
-	for _, least := range []bool{true, false} {
-		name, what := "max", "maximum"
-		if least {
-			name, what = "min", "minimum"
-		}
-		combine := func(a, b, to Op) {
-			if least {
-				VPMINUB(a, b, to)
-			} else {
-				VPMAXUB(a, b, to)
+	for _, t := range orderedTypes {
+		for _, e := range []extreme{{t, true, "min", "minimum"}, {t, false, "max", "maximum"}} {
+			avx2.minmaxRows(e)
+			avx512.minmaxRows(e)
+			avx2.minmaxSquares(e)
+			for _, size := range []int{3, 5, 7} {
+				minmaxColumns(size, e)
 			}
 		}
-		for _, w := range []width{avx2, avx512} {
-			w.minmaxRows(name+"Rows", what, combine)
-		}
-		avx2.minmaxSquares(name+"Of3Rows", what, combine)
-		for _, size := range []int{3, 5, 7} {
-			minmaxColumns(size, fmt.Sprint(name, "Of", size, "Rows"), what, combine)
-		}
+		avx2.subtractRows(t)
+		avx512.subtractRows(t)
 	}
 }
 
+// extreme is the minimum or maximum of a type.
+type extreme struct {
+	of           ordered
+	least        bool
+	prefix, what string
+}
+
+// subtractRows generates the difference of two rows.
+func (w width) subtractRows(t ordered) {
+	w.routine("subtractRows"+t.name, "(dst, a, b *byte, n int)", "computes a − b for n bytes, limited to the type's range."+w.atLeast())
+	dst, a, b, n := arg("dst"), arg("a"), arg("b"), arg("n")
+	w.parts(n, func(at, mask Register) {
+		u, v := w.vec(), w.vec()
+		w.loadPart(Mem{Base: a, Index: at, Scale: 1}, mask, u)
+		w.loadPart(Mem{Base: b, Index: at, Scale: 1}, mask, v)
+		t.subtract(v, u, u)
+		if t.float {
+			w.extremeOf(t, true)(u, u, u) // which changes only NaNs
+		}
+		w.storePart(u, mask, Mem{Base: dst, Index: at, Scale: 1})
+	})
+	end()
+}
+
 // minmaxSquares generates the minimum or maximum of squares directly from three rows.
-func (w width) minmaxSquares(base, what string, combine func(a, b, to Op)) {
-	w.routine(base, "(dst *byte, rows **byte, channels, n int)",
-		fmt.Sprintf("computes the %s of n squares directly from three rows.%s", what, w.atLeast()),
+func (w width) minmaxSquares(e extreme) {
+	w.routine(e.prefix+"Of3Rows"+e.of.name, "(dst *byte, rows **byte, channels, n int)",
+		fmt.Sprintf("computes the %s of n squares directly from three rows.%s", e.what, w.atLeast()),
 		"The rows start at the first column of the first square. Columns are channels bytes apart.")
+	combine := w.extremeOf(e.of, e.least)
 	w.squares(func(dst Mem, samples []Mem, mask Register) {
 		found, v := w.vec(), w.vec()
 		for i, m := range samples {
@@ -53,7 +70,8 @@ func (w width) minmaxSquares(base, what string, combine func(a, b, to Op)) {
 	})
 }
 
-func (w width) minmaxRows(base, what string, combine func(a, b, to Op)) {
+func (w width) minmaxRows(e extreme) {
+	base, what := e.prefix+"Rows"+e.of.name, e.what
 	if w == avx512 {
 		w.routine(base, "(dst *byte, rows **byte, count, n int)", "computes the "+what+" over count rows for each of n bytes.")
 	} else {
@@ -61,7 +79,7 @@ func (w width) minmaxRows(base, what string, combine func(a, b, to Op)) {
 			"dst may be the first row, but must not overlap the others.")
 	}
 	dst, rows, count, n := arg("dst"), arg("rows"), arg("count"), arg("n")
-	at, next := GP64(), GP64()
+	at, next, combine := GP64(), GP64(), w.extremeOf(e.of, e.least)
 	XORQ(at, at)
 	for _, vectors := range []int{4, 1} {
 		label := map[int]string{4: "four", 1: "one"}[vectors]

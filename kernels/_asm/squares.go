@@ -10,11 +10,13 @@ import (
 
 // minmaxColumns generates the minimum or maximum of squares directly from several rows. It first
 // combines the samples of each column in registers, then the columns of each square.
-func minmaxColumns(size int, base, what string, combine func(a, b, to Op)) {
+func minmaxColumns(size int, e extreme) {
 	w := avx512
-	w.routine(base, "(dst *byte, rows **byte, channels, n int)",
-		fmt.Sprintf("computes the %s of n squares directly from %d rows.", what, size),
-		"The rows start at the first column of the first square. Columns are channels bytes apart.")
+	w.routine(fmt.Sprint(e.prefix, "Of", size, "Rows", e.of.name), "(dst *byte, rows **byte, channels, n int)",
+		fmt.Sprintf("computes the %s of n squares directly from %d rows.", e.what, size),
+		"The rows start at the first column of the first square. Columns are channels bytes apart.",
+		"The first and the last column are at most 64 bytes apart.")
+	combine := w.extremeOf(e.of, e.least)
 	dst, rows, channels, n := arg("dst"), arg("rows"), arg("channels"), arg("n")
 	var starts []Register
 	for i := range size {

@@ -44,6 +44,8 @@ func (o Output) predictor() int {
 		return o.Predictor
 	case o.Palette != nil: // differences between classes mean nothing
 		return 1
+	case o.Type.IsFloat() && o.Meta.IsOME(): // Bio-Formats refuses predictor 3
+		return 1
 	case o.Type.IsFloat():
 		return 3
 	}

@@ -206,7 +206,7 @@ func TestBigWhereNeeded(t *testing.T) {
 
 func TestWriterRefuses(t *testing.T) {
 	for _, o := range []Output{
-		{}, {Width: 1, Height: 1, Channels: 2}, {Width: -1, Height: 1, Channels: 1}, {Width: 1, Height: 1, Channels: 1, Compression: "jpeg"},
+		{}, {Width: 1, Height: 1, Channels: 1, Alpha: true}, {Width: -1, Height: 1, Channels: 1}, {Width: 1, Height: 1, Channels: 1, Compression: "jpeg"},
 		{Width: 1, Height: 1, Channels: 1, Compression: Deflate, Level: 10}, {Width: 1, Height: 1, Channels: 1, Compression: LZW, Level: 1},
 		{Width: 1 << 30, Height: 1, Channels: 1}, {Width: 1, Height: 1 << 40, Channels: 1},
 	} {

@@ -53,7 +53,7 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	for _, t := range tags {
 		room += int64(len(t.Data)) + 32
 	}
-	w := &chain{to: to, at: (at + 7) &^ 7, big: s.Big || at+room+8 > math.MaxUint32}
+	w := &linker{to: to, at: (at + 7) &^ 7, big: s.Big || at+room+8 > math.MaxUint32}
 	if err := w.begin(); err != nil {
 		return nil, err
 	}
@@ -172,22 +172,22 @@ func (d *directory) moved(by int64, big bool) (*node, error) {
 	return n, err
 }
 
-// chain writes directories one after the other, and links each to the one before.
-type chain struct {
+// linker writes directories one after the other, and links each to the one before.
+type linker struct {
 	to   io.WriterAt
 	big  bool
 	at   int64 // of the next directory
 	link int64 // where its offset belongs
 }
 
-func (c *chain) begin() error {
+func (c *linker) begin() error {
 	_, _, tail, _ := sizes(c.big)
 	c.link = int64(tail)
 	_, err := c.to.WriteAt(begin(c.big), 0)
 	return err
 }
 
-func (c *chain) add(n *node) error {
+func (c *linker) add(n *node) error {
 	_, _, tail, _ := sizes(c.big)
 	if _, err := c.to.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(c.at))[:tail], c.link); err != nil {
 		return err

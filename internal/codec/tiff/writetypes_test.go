@@ -75,8 +75,8 @@ func TestGDALReadsPalette(t *testing.T) {
 	}
 }
 
-// joined returns the first directory of a stack, and its path.
-func joined(t *testing.T, s Stack) (*directory, string) {
+// stacked returns the first directory of a stack, and its path.
+func stacked(t *testing.T, s Stack) (*directory, string) {
 	path := filepath.Join(t.TempDir(), "stack.tif")
 	to, err := os.Create(path)
 	if err != nil {
@@ -104,7 +104,7 @@ func TestJoin(t *testing.T) {
 		s.Pages, want = append(s.Pages, encodedFile(t, o, rows)), append(want, bytes.Join(rows, nil))
 	}
 	for _, s.Big = range []bool{false, true} {
-		d, path := joined(t, s)
+		d, path := stacked(t, s)
 		if m, err := Parse(d.src, d.size, Options{Page: 1}); err != nil || d.big != s.Big || !bytes.Equal(m.Meta.EXIF, someMetadata().EXIF) {
 			t.Errorf("big %v: %v, or other EXIF", s.Big, err)
 		}
@@ -130,7 +130,7 @@ func TestJoinKeepsLabels(t *testing.T) {
 	source.put(tagImageJCounts, typeLong, 20, 8, 8, 6)
 	b := source.file(false)
 	page := encodedFile(t, Output{Width: 1, Height: 1, Channels: 1, Meta: metadata.Metadata{Texts: []metadata.Text{{Keyword: metadata.Comment, Text: "ImageJ=1\n"}}}}, [][]byte{{0}})
-	d, _ := joined(t, Stack{Pages: []string{page, page}, Source: io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), Changes: metadata.Changes{Revalued: true}})
+	d, _ := stacked(t, Stack{Pages: []string{page, page}, Source: io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), Changes: metadata.Changes{Revalued: true}})
 	got, err := d.bytes(d.entries[tagImageJ], 100)
 	if want := append([]byte("JIJIlbal\x02\x00\x00\x00"), labels...); !bytes.Equal(got, want) || string(d.text(tagDescription, 100)) != description {
 		t.Errorf("%q, %q, %v", got, d.text(tagDescription, 100), err)

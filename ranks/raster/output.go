@@ -58,7 +58,7 @@ func (o Output) Check() error {
 		return fmt.Errorf(".%s files hold only grey pictures; add gray to the chain or write another format", o.Format)
 	case w.check != nil && w.check(o) != nil:
 		return w.check(o)
-	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/max(6, o.PixelBytes())/o.Width:
+	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/(max(3, o.Channels)*o.Type.Bytes())/o.Width:
 		return fmt.Errorf("a picture of %d×%d pixels is too large for a file", o.Width, o.Height)
 	}
 	return nil

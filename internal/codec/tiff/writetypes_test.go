@@ -98,7 +98,7 @@ func TestJoin(t *testing.T) {
 	var want [][]byte
 	for _, o := range []Output{
 		{Width: 3, Height: 5, Channels: 3, Meta: someMetadata()}, {Width: 100_001, Height: 7, Channels: 1, Type: dtype.Uint16, Compression: LZW, Masked: "0"},
-		{Width: 1, Height: 1, Channels: 1},
+		{Width: 3, Height: 1, Channels: 1},
 	} {
 		rows := noisyRows(o.Width, o.Height, o.pixelBytes())
 		s.Pages, want = append(s.Pages, encodedFile(t, o, rows)), append(want, bytes.Join(rows, nil))

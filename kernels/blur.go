@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"math"
+	"slices"
 
 	"gonum.org/v1/gonum/mat"
 
@@ -36,7 +37,7 @@ func deepGaussian(t dtype.Type, size int, sigma float64) *kernelFilter {
 		const one = 1 << 16
 		taps := fixedGaussian(size, sigma, one)
 		f := separable(t, termOf(outer{taps, taps}, 1.0/one))
-		f.halvesUp = true
+		f.halvesUp, f.mean = true, slices.Min(taps) >= 0
 		return f
 	}
 	side := make([]float64, size)

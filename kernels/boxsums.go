@@ -10,17 +10,18 @@ import (
 func boxFor(t dtype.Type, size int) Op {
 	side := slices.Repeat([]float64{1}, size)
 	f := separable(t, term{side, side})
-	f.gain = boxFilter{size}.scale()
+	f.gain, f.mean = boxFilter{size}.scale(), true
 	if size <= 7 {
 		return f
 	}
 	return largeBox{f, size}
 }
 
-// largeBox is a mean of squares whose time hardly depends on their size. It never subtracts, so that
-// a NaN or a huge sample affects only the squares that hold it.
+// largeBox is a mean of squares whose time hardly depends on their size. The sums of columns of
+// integers are exact, so they run from row to row. Floating point is never subtracted, so that a NaN
+// or a huge sample affects only the squares that hold it.
 //
-// The picture's rows form groups of size rows. The column of a square consists of the end of one
+// For this, the picture's rows form groups of size rows. The column of a square consists of the end of one
 // group, added upwards, and the beginning of the next, added downwards. Neighbouring squares share
 // most of these sums (van Herk, 1992), and their order does not depend on tiles. Along a row, each
 // level adds up four sums of the level before, and a square takes a few sums from each level.
@@ -60,21 +61,24 @@ func (b largeBox) levels() int {
 	return n
 }
 
+// ends returns the number of buffers for the ends of groups.
+func (b largeBox) ends() int { return min(b.size, boxRows) * oneIf(b.t.IsFloat()) }
+
 func (b largeBox) strips(in Shape) strips {
-	return newStrips(in, b.t, b.numbers(), b.size/2, 2048, 4*b.size)
+	return newStrips(in, b.t, b.numbers(), b.size/2, stripNumbers, 4*b.size)
 }
 
 // scratchBytes implements scratcher.
 func (b largeBox) scratchBytes(in Shape) int64 {
 	s := b.strips(in)
-	return int64(min(b.size, boxRows)+1+b.levels()) * int64(s.bufferBytes())
+	return int64(b.ends()+1+b.levels()) * int64(s.bufferBytes())
 }
 
 // Bind implements Op.
 func (b largeBox) Bind(in Shape) Applier {
 	s := b.strips(in)
 	a := &largeBoxApplier{
-		strips: s, size: b.size, ends: s.buffers(min(b.size, boxRows)), beginning: s.buffers(1), levels: s.buffers(b.levels()),
+		strips: s, size: b.size, ends: s.buffers(b.ends()), beginning: s.buffers(1), levels: s.buffers(b.levels()),
 		up: *partialSums(b.t, s.numbers), down: *partialSums(b.t, s.numbers), join: partialSums(s.numbers, s.numbers),
 		result: finalSums(s.numbers, s.numbers, b.t, b.gain, 0, 0),
 	}
@@ -83,19 +87,26 @@ func (b largeBox) Bind(in Shape) Applier {
 		a.down.add(i, 0, 1)
 	}
 	a.join.add(0, 0, 1)
+	if !b.t.IsFloat() {
+		a.down.grouped()
+		a.slide = partialSums(b.t, s.numbers)
+		a.slide.add(0, 0, -1)
+		a.slide.add(b.size, 0, 1)
+	}
 	length := 1 // pixels in a sum of the level
 	for level := range len(a.levels) - 1 {
 		next := partialSums(s.numbers, s.numbers)
 		for i := range boxRadix {
 			next.add(level, i*length*s.bands, 1)
 		}
-		a.rises, length = append(a.rises, next), length*boxRadix
+		a.rises, length = append(a.rises, next.grouped()), length*boxRadix
 	}
 	for x, level := 0, len(a.levels)-1; level >= 0; level, length = level-1, length/boxRadix {
 		for ; x+length <= b.size; x += length {
 			a.result.add(level, s.beside(x-s.reach), 1)
 		}
 	}
+	a.result.grouped().steps &^= sumLimits
 	return a
 }
 
@@ -105,18 +116,35 @@ type largeBoxApplier struct {
 	ends, beginning, levels [][]byte  // buffers
 	up, down                summation // of size rows
 	join, result            *summation
+	slide                   *summation   // from a column to the next one; nil for floating point
 	rises                   []*summation // from each level to the next
 }
 
 // Apply implements Applier.
 func (a *largeBoxApplier) Apply(dst, src [][]byte, out Rows) {
 	for p := range a.all {
+		if a.slide != nil {
+			a.running(dst, src, p)
+			continue
+		}
 		for y := 0; y < len(dst); {
 			left := a.size - (out.Lo+y)%a.size // rows of the group
 			n := min(left, len(dst)-y, len(a.ends))
 			a.group(dst[y:y+n], src[y:], left, p)
 			y += n
 		}
+	}
+}
+
+// running computes rows of integers.
+func (a *largeBoxApplier) running(dst, src [][]byte, p rowPart) {
+	columns := a.inside(a.levels[0], p)
+	a.down.run(columns, nil, src, p.from, p.to-p.from, upcoming{})
+	for y := range dst {
+		if y > 0 {
+			a.slide.run(columns, columns, src[y-1:], p.from, p.to-p.from, upcoming{})
+		}
+		a.along(dst[y:], src[y:], p)
 	}
 }
 
@@ -133,17 +161,22 @@ func (a *largeBoxApplier) group(dst, src [][]byte, next int, p rowPart) {
 		add(a.ends[y], a.ends[y+1], a.down, one, src[y:])
 	}
 	add(a.beginning[0], nil, a.down, a.down.summands[next:], src)
-	for y, out := range dst {
+	for y := range dst {
 		if y > 0 {
 			add(a.beginning[0], a.beginning[0], a.down, one, src[y+a.size-1:])
 		}
 		a.join.run(a.inside(a.levels[0], p), a.ends[y], a.beginning, 0, n, upcoming{})
-		a.mirror(a.levels[0], p)
-		length := 1
-		for i, rise := range a.rises {
-			length *= boxRadix
-			rise.run(a.levels[i+1], nil, a.levels, 0, stripUnits(p.hi-p.lo+a.beside(a.reach+1-length)), upcoming{})
-		}
-		a.result.run(out[p.lo*a.samples.Bytes():], nil, a.levels, 0, p.hi-p.lo, a.upcoming(src, y+a.size, p))
+		a.along(dst[y:], src[y:], p)
 	}
+}
+
+// along computes the first row of dst from the sums of its columns.
+func (a *largeBoxApplier) along(dst, src [][]byte, p rowPart) {
+	a.mirror(a.levels[0], p)
+	length := 1
+	for i, rise := range a.rises {
+		length *= boxRadix
+		rise.run(a.levels[i+1], nil, a.levels, 0, stripUnits(p.hi-p.lo+a.beside(a.reach+1-length)), a.upcoming(dst, 0, p))
+	}
+	a.result.run(dst[0][p.lo*a.samples.Bytes():], nil, a.levels, 0, p.hi-p.lo, a.upcoming(src, a.size, p))
 }

@@ -22,6 +22,7 @@ type kernelFilter struct {
 	gain, delta float64
 	abs         bool // the result is the absolute value
 	halvesUp    bool // as in fixed point; sums must be exact
+	mean        bool // no result lies beyond the range of the samples
 	zeros       bool // entries of 0 spread NaN, too, as in some of OpenCV's filters
 }
 
@@ -275,27 +276,27 @@ func changed(planes Planes, change func(v float64) float64) Planes {
 
 // strips returns the strips of the fast path, and the number of its buffers.
 func (f *kernelFilter) strips(in Shape) (s strips, buffers int) {
-	const firstLevel, secondLevel = 16 << 10, 256 << 10 // bytes that should stay in these caches
+	const cachedBytes = 512 << 10 // of all rows that a result needs; long strips read memory faster
 	r, c := f.dims()
 	numbers := f.numbers()
 	if f.terms == nil {
-		return newStrips(in, f.t, numbers, c/2, max(512, firstLevel/(r*numbers.Bytes())), c), r
+		return newStrips(in, f.t, numbers, c/2, max(512, cachedBytes/((r+2)*numbers.Bytes())), c), r
 	}
 	// The columns beside a strip are added up twice, so strips are much wider than the kernel.
-	return newStrips(in, f.t, numbers, c/2, min(firstLevel/numbers.Bytes(), secondLevel/(r*f.t.Bytes())), 4*c), len(f.terms)
+	return newStrips(in, f.t, numbers, c/2, cachedBytes/((r+2)*f.t.Bytes()+numbers.Bytes()), 4*c), len(f.terms)
 }
 
 // scratchBytes implements scratcher.
 func (f *kernelFilter) scratchBytes(in Shape) int64 {
 	s, buffers := f.strips(in)
-	return int64(buffers)*int64(s.bufferBytes()) + int64(2*f.products()*sizeOf[summand]())
+	return int64(buffers)*int64(s.bufferBytes()) + int64(8*f.products()*sizeOf[summand]())
 }
 
 // Bind implements Op.
 func (f *kernelFilter) Bind(in Shape) Applier {
 	s, buffers := f.strips(in)
 	r, c := f.dims()
-	steps := sumAbs*sumSteps(oneIf(f.abs)) | sumFloor*sumSteps(oneIf(f.halvesUp))
+	steps := sumAbs.when(f.abs) | sumFloor.when(f.halvesUp)
 	a := &kernelApplier{strips: s, height: r, rows: s.buffers(buffers), result: finalSums(s.numbers, s.numbers, f.t, f.gain, f.offset(), steps)}
 	counts := func(w float64) bool { return w != 0 || f.zeros && f.t.IsFloat() }
 	addRow := func(i int, weights []float64) {
@@ -319,9 +320,10 @@ func (f *kernelFilter) Bind(in Shape) Applier {
 				columns.add(i, 0, w)
 			}
 		}
-		a.columns = append(a.columns, columns)
+		a.columns = append(a.columns, columns.grouped())
 		addRow(n, t.row)
 	}
+	a.result.grouped().steps &^= sumLimits.when(f.mean)
 	return a
 }
 
@@ -343,15 +345,15 @@ func (a *kernelApplier) Apply(dst, src [][]byte, _ Rows) {
 	for p := range a.all {
 		loaded := 0
 		for y, out := range dst {
-			rows := a.rows
+			rows, result := a.rows, a.upcoming(dst, y, p)
 			if a.load != nil {
 				for ; loaded < y+a.height; loaded++ {
-					a.fill(rows[loaded%a.height], a.load, src[loaded:], p)
+					a.fill(rows[loaded%a.height], a.load, src[loaded:], p, result)
 				}
 				rows = rows[y%a.height:]
 			}
 			for i, columns := range a.columns {
-				a.fill(rows[i], columns, src[y:], p)
+				a.fill(rows[i], columns, src[y:], p, result)
 			}
 			a.result.run(out[p.lo*a.samples.Bytes():], nil, rows, 0, p.hi-p.lo, a.upcoming(src, y+a.height, p))
 			if a.then != nil {
@@ -361,7 +363,7 @@ func (a *kernelApplier) Apply(dst, src [][]byte, _ Rows) {
 	}
 }
 
-func (a *kernelApplier) fill(buffer []byte, s *summation, src [][]byte, p rowPart) {
-	s.run(a.inside(buffer, p), nil, src, p.from, p.to-p.from, upcoming{})
+func (a *kernelApplier) fill(buffer []byte, s *summation, src [][]byte, p rowPart, next upcoming) {
+	s.run(a.inside(buffer, p), nil, src, p.from, p.to-p.from, next)
 	a.mirror(buffer, p)
 }

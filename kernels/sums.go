@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"math"
+	"slices"
 	"unsafe"
 
 	"halorun/kernels/dtype"
@@ -19,10 +20,13 @@ type summation struct {
 	numbers                dtype.Type // in which it computes
 }
 
-// summand is a row with a weight.
+// summand is a row with a weight. The samples of a group of summands are added up before they are
+// multiplied by their common weight.
 type summand struct {
-	row    int // an index into the rows
-	offset int // in bytes
+	row    int32  // an index into the rows
+	more   uint16 // summands after this one in the group that it begins
+	plain  bool   // the weight is 1
+	offset int    // in bytes
 	weight number
 }
 
@@ -38,12 +42,16 @@ func numberOf(v float64) number { return number{v, float32(v)} }
 type sumSteps uint8
 
 const (
-	sumScales   sumSteps = 1 << iota // gain·sum + delta
-	sumAbs                           // the absolute value
-	sumFloor                         // rounds down, not to the nearest
-	sumKeeps                         // of two summands, the first sample stays if they differ by at most threshold
-	sumIsResult                      // limits integers to their range, and gives all NaNs the same bits
+	sumScales sumSteps = 1 << iota // multiplies by gain
+	sumShifts                      // adds delta
+	sumLimits                      // from least to most, after all other steps
+	sumAbs                         // the absolute value
+	sumFloor                       // rounds down, not to the nearest
+	sumKeeps                       // of two summands, the first sample stays if they differ by at most threshold
+	sumOneNaN                      // gives all NaNs the same bits
 )
+
+func (s sumSteps) when(condition bool) sumSteps { return s * sumSteps(oneIf(condition)) }
 
 // partialSums returns a summation without summands whose sums stay numbers.
 func partialSums(from, numbers dtype.Type) *summation {
@@ -52,22 +60,36 @@ func partialSums(from, numbers dtype.Type) *summation {
 
 // finalSums returns a summation without summands whose sums become samples.
 func finalSums(from, numbers, to dtype.Type, gain, delta float64, steps sumSteps) *summation {
-	if gain != 1 || delta != 0 {
-		steps |= sumScales
-	}
+	steps |= sumScales.when(gain != 1) | sumShifts.when(delta != 0) | sumLimits.when(!to.IsFloat()) | sumOneNaN.when(to.IsFloat())
 	least, most := to.Range()
 	return &summation{
-		from: from, to: to, numbers: numbers, steps: steps | sumIsResult,
+		from: from, to: to, numbers: numbers, steps: steps,
 		gain: numberOf(gain), delta: numberOf(delta), least: numberOf(least), most: numberOf(most),
 	}
 }
 
 // add adds the summand that begins at the given sample of a row.
 func (s *summation) add(row, sample int, weight float64) {
-	s.summands = append(s.summands, summand{row, sample * s.from.Bytes(), numberOf(weight)})
+	s.summands = append(s.summands, summand{row: int32(row), plain: weight == 1, offset: sample * s.from.Bytes(), weight: numberOf(weight)})
 }
 
-// upcoming is memory that a summation asks for while it computes, because the next pass reads it.
+// grouped joins the summands that have the same weight, and returns s.
+func (s *summation) grouped() *summation {
+	const most = 128 // so that the sums of 16 bits are exact in float32
+	first := make(map[float64]int)
+	for i, t := range slices.Backward(s.summands) {
+		first[t.weight.wide] = i
+	}
+	slices.SortStableFunc(s.summands, func(a, b summand) int { return first[a.weight.wide] - first[b.weight.wide] })
+	for i := 0; i < len(s.summands); i++ {
+		for t := &s.summands[i]; t.more+1 < most && i+1 < len(s.summands) && s.summands[i+1].weight == t.weight; i++ {
+			t.more++
+		}
+	}
+	return s
+}
+
+// upcoming is memory that a summation asks for while it computes, because the next pass uses it.
 type upcoming struct {
 	row  []byte
 	size int // of a sample
@@ -126,14 +148,17 @@ func sumSpan[F float32 | float64](s *summation, dst, start []byte, rows [][]byte
 	default:
 		addSummands[float64](s, sums, rows, x)
 	}
-	if s.steps&sumIsResult == 0 {
+	if s.steps == 0 && s.to == s.numbers {
 		copy(typed[F](dst), sums)
 		return
 	}
 	gain, delta := F(s.gain.wide), F(s.delta.wide)
 	for i, v := range sums {
 		if s.steps&sumScales != 0 {
-			v = F(v*gain) + delta
+			v = F(v * gain)
+		}
+		if s.steps&sumShifts != 0 {
+			v += delta
 		}
 		if s.steps&sumAbs != 0 {
 			v = F(math.Abs(float64(v)))
@@ -158,23 +183,35 @@ func sumSpan[F float32 | float64](s *summation, dst, start []byte, rows [][]byte
 	}
 }
 
-// addSummands adds four summands at a time, so that the sums are loaded and stored less often.
 func addSummands[S sample | float64, F float32 | float64](s *summation, sums []F, rows [][]byte, x int) {
 	of := func(t summand) ([]S, F) { return typed[S](rows[t.row][t.offset:])[x:][:len(sums)], F(t.weight.wide) }
-	rest := s.summands
-	for ; len(rest) >= 4; rest = rest[4:] {
-		a, wa := of(rest[0])
-		b, wb := of(rest[1])
-		c, wc := of(rest[2])
-		d, wd := of(rest[3])
-		for i := range sums {
-			sums[i] = sums[i] + F(wa*F(a[i])) + F(wb*F(b[i])) + F(wc*F(c[i])) + F(wd*F(d[i]))
-		}
-	}
-	for _, t := range rest {
-		a, w := of(t)
-		for i := range sums {
-			sums[i] += F(w * F(a[i]))
+	var all [span]F
+	for rest := s.summands; len(rest) > 0; rest = rest[rest[0].more+1:] {
+		a, w := of(rest[0])
+		b, _ := of(rest[min(1, rest[0].more)])
+		switch rest[0].more {
+		case 0:
+			for i := range sums {
+				sums[i] += F(w * F(a[i]))
+			}
+		case 1:
+			for i := range sums {
+				sums[i] += F(w * (F(a[i]) + F(b[i])))
+			}
+		default:
+			group := all[:len(sums)]
+			for i := range group {
+				group[i] = F(a[i]) + F(b[i])
+			}
+			for _, t := range rest[2 : rest[0].more+1] {
+				c, _ := of(t)
+				for i := range group {
+					group[i] += F(c[i])
+				}
+			}
+			for i, v := range group {
+				sums[i] += F(w * v)
+			}
 		}
 	}
 	if s.steps&sumKeeps != 0 {
@@ -262,10 +299,10 @@ func (s *strips) mirror(buffer []byte, p rowPart) {
 	}
 }
 
-// upcoming returns the strip's input in row y, if there is such a row.
-func (s *strips) upcoming(src [][]byte, y int, p rowPart) upcoming {
-	if y >= len(src) {
+// upcoming returns the strip in row y of the input or the result, if there is such a row.
+func (s *strips) upcoming(rows [][]byte, y int, p rowPart) upcoming {
+	if y >= len(rows) {
 		return upcoming{}
 	}
-	return upcoming{src[y][p.from*s.samples.Bytes():], s.samples.Bytes()}
+	return upcoming{rows[y][p.from*s.samples.Bytes():], s.samples.Bytes()}
 }

@@ -18,26 +18,18 @@ TEXT ·sums32AVX2(SB), NOSPLIT, $0-64
 	MOVQ vectors+40(FP), R10
 
 part1:
-	CMPQ    R10, $0x08
+	CMPQ    R10, $0x04
 	JLT     part2
 	VPXOR   Y0, Y0, Y0
 	VPXOR   Y1, Y1, Y1
 	VPXOR   Y2, Y2, Y2
 	VPXOR   Y3, Y3, Y3
-	VPXOR   Y4, Y4, Y4
-	VPXOR   Y5, Y5, Y5
-	VPXOR   Y6, Y6, Y6
-	VPXOR   Y7, Y7, Y7
 	TESTQ   DX, DX
 	JZ      part3
 	VMOVUPS (DX)(R9*4), Y0
 	VMOVUPS 32(DX)(R9*4), Y1
 	VMOVUPS 64(DX)(R9*4), Y2
 	VMOVUPS 96(DX)(R9*4), Y3
-	VMOVUPS 128(DX)(R9*4), Y4
-	VMOVUPS 160(DX)(R9*4), Y5
-	VMOVUPS 192(DX)(R9*4), Y6
-	VMOVUPS 224(DX)(R9*4), Y7
 
 part3:
 	TESTQ      DI, DI
@@ -50,636 +42,517 @@ part3:
 	ADDQ       R8, DI
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
 
 part4:
-	CMPB  104(AX), $0x03
-	JNE   part6
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part7Done
+	CMPB 104(AX), $0x03
+	JNE  part6
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part8
 
 part7:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y8
-	VMULPS       (R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y0, Y0
-	VMULPS       32(R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y1, Y1
-	VMULPS       64(R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y2, Y2
-	VMULPS       96(R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y3, Y3
-	VMULPS       128(R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y4, Y4
-	VMULPS       160(R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y5, Y5
-	VMULPS       192(R13)(SI*4), Y8, Y9
-	VADDPS       Y9, Y6, Y6
-	VMULPS       224(R13)(SI*4), Y8, Y8
-	VADDPS       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part7
-
-part7Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part8
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSS 64(AX), Y8
-	VMOVDQU      magnitude32AVX2<>+0(SB), Y9
-	VMOVUPS      (R12)(SI*4), Y10
-	VSUBPS       (R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VMOVUPS      32(R12)(SI*4), Y10
-	VSUBPS       32(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VMOVUPS      64(R12)(SI*4), Y10
-	VSUBPS       64(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VMOVUPS      96(R12)(SI*4), Y10
-	VSUBPS       96(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VMOVUPS      128(R12)(SI*4), Y10
-	VSUBPS       128(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VMOVUPS      160(R12)(SI*4), Y10
-	VSUBPS       160(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VMOVUPS      192(R12)(SI*4), Y10
-	VSUBPS       192(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VMOVUPS      224(R12)(SI*4), Y10
-	VSUBPS       224(R13)(SI*4), Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part8:
-	JMP part5
-
-part6:
-	CMPB  104(AX), $0x01
-	JNE   part9
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part10Done
-
-part10:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y8
-	VPMOVZXWD    (R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y0, Y0
-	VPMOVZXWD    16(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y1, Y1
-	VPMOVZXWD    32(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y2, Y2
-	VPMOVZXWD    48(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y3, Y3
-	VPMOVZXWD    64(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y4, Y4
-	VPMOVZXWD    80(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y5, Y5
-	VPMOVZXWD    96(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y6, Y6
-	VPMOVZXWD    112(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y8
-	VADDPS       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part10
-
-part10Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part11
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSS 64(AX), Y8
-	VMOVDQU      magnitude32AVX2<>+0(SB), Y9
-	VPMOVZXWD    (R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    (R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VPMOVZXWD    16(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    16(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VPMOVZXWD    32(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    32(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VPMOVZXWD    48(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    48(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VPMOVZXWD    64(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    64(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VPMOVZXWD    80(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    80(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VPMOVZXWD    96(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    96(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VPMOVZXWD    112(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    112(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part11:
-	JMP part5
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Y4
+	VMOVUPS 32(R13)(SI*4), Y5
+	VMOVUPS 64(R13)(SI*4), Y6
+	VMOVUPS 96(R13)(SI*4), Y7
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part9Done
 
 part9:
-	CMPB  104(AX), $0x02
-	JNE   part12
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part13Done
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPS  (R14)(SI*4), Y4, Y4
+	VADDPS  32(R14)(SI*4), Y5, Y5
+	VADDPS  64(R14)(SI*4), Y6, Y6
+	VADDPS  96(R14)(SI*4), Y7, Y7
+	DECQ    R13
+	JNZ     part9
 
-part13:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
+part9Done:
+	CMPB         6(R11), $0x01
+	JZ           part10
 	VBROADCASTSS 24(R11), Y8
-	VPMOVSXWD    (R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y0, Y0
-	VPMOVSXWD    16(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y1, Y1
-	VPMOVSXWD    32(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y2, Y2
-	VPMOVSXWD    48(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y3, Y3
-	VPMOVSXWD    64(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y4, Y4
-	VPMOVSXWD    80(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y5, Y5
-	VPMOVSXWD    96(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y6, Y6
-	VPMOVSXWD    112(R13)(SI*2), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y8
-	VADDPS       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part13
-
-part13Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part14
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSS 64(AX), Y8
-	VMOVDQU      magnitude32AVX2<>+0(SB), Y9
-	VPMOVSXWD    (R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    (R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VPMOVSXWD    16(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    16(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VPMOVSXWD    32(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    32(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VPMOVSXWD    48(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    48(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VPMOVSXWD    64(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    64(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VPMOVSXWD    80(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    80(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VPMOVSXWD    96(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    96(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VPMOVSXWD    112(R12)(SI*2), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    112(R13)(SI*2), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part14:
-	JMP part5
-
-part12:
-	CMPB  104(AX), $0x00
-	JNE   part15
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part16Done
-
-part16:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y8
-	VPMOVZXBD    (R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y0, Y0
-	VPMOVZXBD    8(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y1, Y1
-	VPMOVZXBD    16(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y2, Y2
-	VPMOVZXBD    24(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y3, Y3
-	VPMOVZXBD    32(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y4, Y4
-	VPMOVZXBD    40(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y5, Y5
-	VPMOVZXBD    48(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y9
-	VADDPS       Y9, Y6, Y6
-	VPMOVZXBD    56(R13)(SI*1), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y9, Y8, Y8
-	VADDPS       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part16
-
-part16Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part17
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSS 64(AX), Y8
-	VMOVDQU      magnitude32AVX2<>+0(SB), Y9
-	VPMOVZXBD    (R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    (R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VPMOVZXBD    8(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    8(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VPMOVZXBD    16(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    16(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VPMOVZXBD    24(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    24(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VPMOVZXBD    32(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    32(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VPMOVZXBD    40(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    40(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VPMOVZXBD    48(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    48(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VPMOVZXBD    56(R12)(SI*1), Y10
-	VCVTDQ2PS    Y10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    56(R13)(SI*1), Y11
-	VCVTDQ2PS    Y11, Y11
-	VSUBPS       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPS       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part17:
-	JMP part5
-
-part15:
-part5:
-	TESTB        $0x10, 106(AX)
-	JZ           part18
-	TESTB        $0x01, 106(AX)
-	JZ           part19
-	VBROADCASTSS 32(AX), Y8
-	VMULPS       Y8, Y0, Y0
-	VMULPS       Y8, Y1, Y1
-	VMULPS       Y8, Y2, Y2
-	VMULPS       Y8, Y3, Y3
 	VMULPS       Y8, Y4, Y4
 	VMULPS       Y8, Y5, Y5
 	VMULPS       Y8, Y6, Y6
 	VMULPS       Y8, Y7, Y7
-	VBROADCASTSS 48(AX), Y8
-	VADDPS       Y8, Y0, Y0
-	VADDPS       Y8, Y1, Y1
-	VADDPS       Y8, Y2, Y2
-	VADDPS       Y8, Y3, Y3
-	VADDPS       Y8, Y4, Y4
-	VADDPS       Y8, Y5, Y5
-	VADDPS       Y8, Y6, Y6
-	VADDPS       Y8, Y7, Y7
+
+part10:
+	VADDPS Y4, Y0, Y0
+	VADDPS Y5, Y1, Y1
+	VADDPS Y6, Y2, Y2
+	VADDPS Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part7
+
+part8:
+	TESTB        $0x20, 106(AX)
+	JZ           part11
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSS 64(AX), Y4
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VMOVUPS      (R12)(SI*4), Y6
+	VMOVUPS      (R13)(SI*4), Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VMOVUPS      32(R12)(SI*4), Y6
+	VMOVUPS      32(R13)(SI*4), Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VMOVUPS      64(R12)(SI*4), Y6
+	VMOVUPS      64(R13)(SI*4), Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VMOVUPS      96(R12)(SI*4), Y6
+	VMOVUPS      96(R13)(SI*4), Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part11:
+	JMP part5
+
+part6:
+	CMPB 104(AX), $0x01
+	JNE  part12
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part14
+
+part13:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Y4
+	VPMOVZXWD 16(R13)(SI*2), Y5
+	VPMOVZXWD 32(R13)(SI*2), Y6
+	VPMOVZXWD 48(R13)(SI*2), Y7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part15Done
+
+part15:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Y8
+	VPADDD    Y8, Y4, Y4
+	VPMOVZXWD 16(R14)(SI*2), Y8
+	VPADDD    Y8, Y5, Y5
+	VPMOVZXWD 32(R14)(SI*2), Y8
+	VPADDD    Y8, Y6, Y6
+	VPMOVZXWD 48(R14)(SI*2), Y8
+	VPADDD    Y8, Y7, Y7
+	DECQ      R13
+	JNZ       part15
+
+part15Done:
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y5, Y5
+	VCVTDQ2PS    Y6, Y6
+	VCVTDQ2PS    Y7, Y7
+	CMPB         6(R11), $0x01
+	JZ           part16
+	VBROADCASTSS 24(R11), Y8
+	VMULPS       Y8, Y4, Y4
+	VMULPS       Y8, Y5, Y5
+	VMULPS       Y8, Y6, Y6
+	VMULPS       Y8, Y7, Y7
+
+part16:
+	VADDPS Y4, Y0, Y0
+	VADDPS Y5, Y1, Y1
+	VADDPS Y6, Y2, Y2
+	VADDPS Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part13
+
+part14:
+	TESTB        $0x20, 106(AX)
+	JZ           part17
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSS 64(AX), Y4
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPMOVZXWD    (R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXWD    (R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VPMOVZXWD    16(R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXWD    16(R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VPMOVZXWD    32(R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXWD    32(R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VPMOVZXWD    48(R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXWD    48(R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part17:
+	JMP part5
+
+part12:
+	CMPB 104(AX), $0x02
+	JNE  part18
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part20
 
 part19:
-	TESTB   $0x02, 106(AX)
-	JZ      part20
-	VMOVDQU magnitude32AVX2<>+0(SB), Y8
-	VANDPS  Y8, Y0, Y0
-	VANDPS  Y8, Y1, Y1
-	VANDPS  Y8, Y2, Y2
-	VANDPS  Y8, Y3, Y3
-	VANDPS  Y8, Y4, Y4
-	VANDPS  Y8, Y5, Y5
-	VANDPS  Y8, Y6, Y6
-	VANDPS  Y8, Y7, Y7
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), Y4
+	VPMOVSXWD 16(R13)(SI*2), Y5
+	VPMOVSXWD 32(R13)(SI*2), Y6
+	VPMOVSXWD 48(R13)(SI*2), Y7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part21Done
+
+part21:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), Y8
+	VPADDD    Y8, Y4, Y4
+	VPMOVSXWD 16(R14)(SI*2), Y8
+	VPADDD    Y8, Y5, Y5
+	VPMOVSXWD 32(R14)(SI*2), Y8
+	VPADDD    Y8, Y6, Y6
+	VPMOVSXWD 48(R14)(SI*2), Y8
+	VPADDD    Y8, Y7, Y7
+	DECQ      R13
+	JNZ       part21
+
+part21Done:
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y5, Y5
+	VCVTDQ2PS    Y6, Y6
+	VCVTDQ2PS    Y7, Y7
+	CMPB         6(R11), $0x01
+	JZ           part22
+	VBROADCASTSS 24(R11), Y8
+	VMULPS       Y8, Y4, Y4
+	VMULPS       Y8, Y5, Y5
+	VMULPS       Y8, Y6, Y6
+	VMULPS       Y8, Y7, Y7
+
+part22:
+	VADDPS Y4, Y0, Y0
+	VADDPS Y5, Y1, Y1
+	VADDPS Y6, Y2, Y2
+	VADDPS Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part19
 
 part20:
-	TESTB    $0x04, 106(AX)
-	JZ       part21
+	TESTB        $0x20, 106(AX)
+	JZ           part23
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSS 64(AX), Y4
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPMOVSXWD    (R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVSXWD    (R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VPMOVSXWD    16(R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVSXWD    16(R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VPMOVSXWD    32(R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVSXWD    32(R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VPMOVSXWD    48(R12)(SI*2), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVSXWD    48(R13)(SI*2), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part23:
+	JMP part5
+
+part18:
+	CMPB 104(AX), $0x00
+	JNE  part24
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part26
+
+part25:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Y4
+	VPMOVZXBD 8(R13)(SI*1), Y5
+	VPMOVZXBD 16(R13)(SI*1), Y6
+	VPMOVZXBD 24(R13)(SI*1), Y7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part27Done
+
+part27:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Y8
+	VPADDD    Y8, Y4, Y4
+	VPMOVZXBD 8(R14)(SI*1), Y8
+	VPADDD    Y8, Y5, Y5
+	VPMOVZXBD 16(R14)(SI*1), Y8
+	VPADDD    Y8, Y6, Y6
+	VPMOVZXBD 24(R14)(SI*1), Y8
+	VPADDD    Y8, Y7, Y7
+	DECQ      R13
+	JNZ       part27
+
+part27Done:
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y5, Y5
+	VCVTDQ2PS    Y6, Y6
+	VCVTDQ2PS    Y7, Y7
+	CMPB         6(R11), $0x01
+	JZ           part28
+	VBROADCASTSS 24(R11), Y8
+	VMULPS       Y8, Y4, Y4
+	VMULPS       Y8, Y5, Y5
+	VMULPS       Y8, Y6, Y6
+	VMULPS       Y8, Y7, Y7
+
+part28:
+	VADDPS Y4, Y0, Y0
+	VADDPS Y5, Y1, Y1
+	VADDPS Y6, Y2, Y2
+	VADDPS Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part25
+
+part26:
+	TESTB        $0x20, 106(AX)
+	JZ           part29
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSS 64(AX), Y4
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPMOVZXBD    (R12)(SI*1), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXBD    (R13)(SI*1), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VPMOVZXBD    8(R12)(SI*1), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXBD    8(R13)(SI*1), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VPMOVZXBD    16(R12)(SI*1), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXBD    16(R13)(SI*1), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VPMOVZXBD    24(R12)(SI*1), Y6
+	VCVTDQ2PS    Y6, Y6
+	VPMOVZXBD    24(R13)(SI*1), Y7
+	VCVTDQ2PS    Y7, Y7
+	VSUBPS       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPS       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part29:
+	JMP part5
+
+part24:
+part5:
+	TESTB        $0xdf, 106(AX)
+	JZ           part30
+	TESTB        $0x01, 106(AX)
+	JZ           part31
+	VBROADCASTSS 32(AX), Y4
+	VMULPS       Y4, Y0, Y0
+	VMULPS       Y4, Y1, Y1
+	VMULPS       Y4, Y2, Y2
+	VMULPS       Y4, Y3, Y3
+
+part31:
+	TESTB        $0x02, 106(AX)
+	JZ           part32
+	VBROADCASTSS 48(AX), Y4
+	VADDPS       Y4, Y0, Y0
+	VADDPS       Y4, Y1, Y1
+	VADDPS       Y4, Y2, Y2
+	VADDPS       Y4, Y3, Y3
+
+part32:
+	TESTB   $0x08, 106(AX)
+	JZ      part33
+	VMOVDQU magnitude32AVX2<>+0(SB), Y4
+	VANDPS  Y4, Y0, Y0
+	VANDPS  Y4, Y1, Y1
+	VANDPS  Y4, Y2, Y2
+	VANDPS  Y4, Y3, Y3
+
+part33:
+	TESTB    $0x10, 106(AX)
+	JZ       part34
 	VROUNDPS $0x09, Y0, Y0
 	VROUNDPS $0x09, Y1, Y1
 	VROUNDPS $0x09, Y2, Y2
 	VROUNDPS $0x09, Y3, Y3
-	VROUNDPS $0x09, Y4, Y4
-	VROUNDPS $0x09, Y5, Y5
-	VROUNDPS $0x09, Y6, Y6
-	VROUNDPS $0x09, Y7, Y7
 
-part21:
-	CMPB      105(AX), $0x03
-	JNE       part22
-	VMOVDQU   nan32AVX2<>+0(SB), Y8
-	VCMPPS    $0x03, Y0, Y0, Y9
-	VBLENDVPS Y9, Y8, Y0, Y0
-	VCMPPS    $0x03, Y1, Y1, Y9
-	VBLENDVPS Y9, Y8, Y1, Y1
-	VCMPPS    $0x03, Y2, Y2, Y9
-	VBLENDVPS Y9, Y8, Y2, Y2
-	VCMPPS    $0x03, Y3, Y3, Y9
-	VBLENDVPS Y9, Y8, Y3, Y3
-	VCMPPS    $0x03, Y4, Y4, Y9
-	VBLENDVPS Y9, Y8, Y4, Y4
-	VCMPPS    $0x03, Y5, Y5, Y9
-	VBLENDVPS Y9, Y8, Y5, Y5
-	VCMPPS    $0x03, Y6, Y6, Y9
-	VBLENDVPS Y9, Y8, Y6, Y6
-	VCMPPS    $0x03, Y7, Y7, Y9
-	VBLENDVPS Y9, Y8, Y7, Y7
-	JMP       part23
+part34:
+	TESTB        $0x04, 106(AX)
+	JZ           part35
+	VBROADCASTSS 80(AX), Y4
+	VMAXPS       Y4, Y0, Y0
+	VMAXPS       Y4, Y1, Y1
+	VMAXPS       Y4, Y2, Y2
+	VMAXPS       Y4, Y3, Y3
+	VBROADCASTSS 96(AX), Y4
+	VMINPS       Y4, Y0, Y0
+	VMINPS       Y4, Y1, Y1
+	VMINPS       Y4, Y2, Y2
+	VMINPS       Y4, Y3, Y3
 
-part22:
-	VBROADCASTSS 80(AX), Y8
-	VMAXPS       Y8, Y0, Y0
-	VMAXPS       Y8, Y1, Y1
-	VMAXPS       Y8, Y2, Y2
-	VMAXPS       Y8, Y3, Y3
-	VMAXPS       Y8, Y4, Y4
-	VMAXPS       Y8, Y5, Y5
-	VMAXPS       Y8, Y6, Y6
-	VMAXPS       Y8, Y7, Y7
-	VBROADCASTSS 96(AX), Y8
-	VMINPS       Y8, Y0, Y0
-	VMINPS       Y8, Y1, Y1
-	VMINPS       Y8, Y2, Y2
-	VMINPS       Y8, Y3, Y3
-	VMINPS       Y8, Y4, Y4
-	VMINPS       Y8, Y5, Y5
-	VMINPS       Y8, Y6, Y6
-	VMINPS       Y8, Y7, Y7
+part35:
+	TESTB     $0x40, 106(AX)
+	JZ        part36
+	VMOVDQU   nan32AVX2<>+0(SB), Y4
+	VCMPPS    $0x03, Y0, Y0, Y5
+	VBLENDVPS Y5, Y4, Y0, Y0
+	VCMPPS    $0x03, Y1, Y1, Y5
+	VBLENDVPS Y5, Y4, Y1, Y1
+	VCMPPS    $0x03, Y2, Y2, Y5
+	VBLENDVPS Y5, Y4, Y2, Y2
+	VCMPPS    $0x03, Y3, Y3, Y5
+	VBLENDVPS Y5, Y4, Y3, Y3
 
-part23:
-part18:
+part36:
+part30:
 	CMPB    105(AX), $0x03
-	JNE     part25
+	JNE     part38
 	VMOVUPS Y0, (CX)(R9*4)
 	VMOVUPS Y1, 32(CX)(R9*4)
 	VMOVUPS Y2, 64(CX)(R9*4)
 	VMOVUPS Y3, 96(CX)(R9*4)
-	VMOVUPS Y4, 128(CX)(R9*4)
-	VMOVUPS Y5, 160(CX)(R9*4)
-	VMOVUPS Y6, 192(CX)(R9*4)
-	VMOVUPS Y7, 224(CX)(R9*4)
-	JMP     part24
+	JMP     part37
 
-part25:
+part38:
 	CMPB         105(AX), $0x01
-	JNE          part26
+	JNE          part39
 	VCVTPS2DQ    Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X8
-	VPACKUSDW    X8, X0, X8
-	VMOVDQU      X8, (CX)(R9*2)
+	VEXTRACTI128 $0x01, Y0, X4
+	VPACKUSDW    X4, X0, X4
+	VMOVDQU      X4, (CX)(R9*2)
 	VCVTPS2DQ    Y1, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
@@ -692,31 +565,15 @@ part25:
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
 	VMOVDQU      X1, 48(CX)(R9*2)
-	VCVTPS2DQ    Y4, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 64(CX)(R9*2)
-	VCVTPS2DQ    Y5, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 80(CX)(R9*2)
-	VCVTPS2DQ    Y6, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 96(CX)(R9*2)
-	VCVTPS2DQ    Y7, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 112(CX)(R9*2)
-	JMP          part24
+	JMP          part37
 
-part26:
+part39:
 	CMPB         105(AX), $0x02
-	JNE          part27
+	JNE          part40
 	VCVTPS2DQ    Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X8
-	VPACKSSDW    X8, X0, X8
-	VMOVDQU      X8, (CX)(R9*2)
+	VEXTRACTI128 $0x01, Y0, X4
+	VPACKSSDW    X4, X0, X4
+	VMOVDQU      X4, (CX)(R9*2)
 	VCVTPS2DQ    Y1, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
@@ -729,32 +586,16 @@ part26:
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
 	VMOVDQU      X1, 48(CX)(R9*2)
-	VCVTPS2DQ    Y4, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 64(CX)(R9*2)
-	VCVTPS2DQ    Y5, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 80(CX)(R9*2)
-	VCVTPS2DQ    Y6, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 96(CX)(R9*2)
-	VCVTPS2DQ    Y7, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 112(CX)(R9*2)
-	JMP          part24
+	JMP          part37
 
-part27:
+part40:
 	CMPB         105(AX), $0x00
-	JNE          part28
+	JNE          part41
 	VCVTPS2DQ    Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X8
-	VPACKSSDW    X8, X0, X8
-	VPACKUSWB    X8, X8, X8
-	VMOVQ        X8, (CX)(R9*1)
+	VEXTRACTI128 $0x01, Y0, X4
+	VPACKSSDW    X4, X0, X4
+	VPACKUSWB    X4, X4, X4
+	VMOVQ        X4, (CX)(R9*1)
 	VCVTPS2DQ    Y1, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
@@ -770,122 +611,147 @@ part27:
 	VPACKSSDW    X1, X0, X1
 	VPACKUSWB    X1, X1, X1
 	VMOVQ        X1, 24(CX)(R9*1)
-	VCVTPS2DQ    Y4, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VPACKUSWB    X1, X1, X1
-	VMOVQ        X1, 32(CX)(R9*1)
-	VCVTPS2DQ    Y5, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VPACKUSWB    X1, X1, X1
-	VMOVQ        X1, 40(CX)(R9*1)
-	VCVTPS2DQ    Y6, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VPACKUSWB    X1, X1, X1
-	VMOVQ        X1, 48(CX)(R9*1)
-	VCVTPS2DQ    Y7, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VPACKUSWB    X1, X1, X1
-	VMOVQ        X1, 56(CX)(R9*1)
-	JMP          part24
+	JMP          part37
 
-part28:
-part24:
-	ADDQ $0x00000040, SI
-	ADDQ $0x00000040, R9
-	SUBQ $0x08, R10
+part41:
+part37:
+	ADDQ $0x00000020, SI
+	ADDQ $0x00000020, R9
+	SUBQ $0x04, R10
 	JMP  part1
 
 part2:
-part29:
+part42:
 	CMPQ    R10, $0x01
-	JLT     part30
+	JLT     part43
 	VPXOR   Y0, Y0, Y0
 	TESTQ   DX, DX
-	JZ      part31
+	JZ      part44
 	VMOVUPS (DX)(R9*4), Y0
 
-part31:
+part44:
 	TESTQ      DI, DI
-	JZ         part32
+	JZ         part45
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part32:
-	CMPB  104(AX), $0x03
-	JNE   part34
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part35Done
+part45:
+	CMPB 104(AX), $0x03
+	JNE  part47
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part49
 
-part35:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y1
-	VMULPS       (R13)(SI*4), Y1, Y1
-	VADDPS       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part35
+part48:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Y1
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part50Done
 
-part35Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part36
-	MOVQ         -64(R11), R12
+part50:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPS  (R14)(SI*4), Y1, Y1
+	DECQ    R13
+	JNZ     part50
+
+part50Done:
+	CMPB         6(R11), $0x01
+	JZ           part51
+	VBROADCASTSS 24(R11), Y2
+	VMULPS       Y2, Y1, Y1
+
+part51:
+	VADDPS Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part48
+
+part49:
+	TESTB        $0x20, 106(AX)
+	JZ           part52
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSS 64(AX), Y1
 	VMOVDQU      magnitude32AVX2<>+0(SB), Y2
 	VMOVUPS      (R12)(SI*4), Y3
-	VSUBPS       (R13)(SI*4), Y3, Y4
+	VMOVUPS      (R13)(SI*4), Y4
+	VSUBPS       Y4, Y3, Y4
 	VPAND        Y2, Y4, Y4
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part36:
-	JMP part33
+part52:
+	JMP part46
 
-part34:
-	CMPB  104(AX), $0x01
-	JNE   part37
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part38Done
+part47:
+	CMPB 104(AX), $0x01
+	JNE  part53
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part55
 
-part38:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y1
-	VPMOVZXWD    (R13)(SI*2), Y2
-	VCVTDQ2PS    Y2, Y2
+part54:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part56Done
+
+part56:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Y2
+	VPADDD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part56
+
+part56Done:
+	VCVTDQ2PS    Y1, Y1
+	CMPB         6(R11), $0x01
+	JZ           part57
+	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
-	VADDPS       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part38
 
-part38Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part39
-	MOVQ         -64(R11), R12
+part57:
+	VADDPS Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part54
+
+part55:
+	TESTB        $0x20, 106(AX)
+	JZ           part58
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -893,7 +759,6 @@ part38Done:
 	VMOVDQU      magnitude32AVX2<>+0(SB), Y2
 	VPMOVZXWD    (R12)(SI*2), Y3
 	VCVTDQ2PS    Y3, Y3
-	VMOVUPS      Y3, Y3
 	VPMOVZXWD    (R13)(SI*2), Y4
 	VCVTDQ2PS    Y4, Y4
 	VSUBPS       Y4, Y3, Y4
@@ -901,39 +766,61 @@ part38Done:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part39:
-	JMP part33
+part58:
+	JMP part46
 
-part37:
-	CMPB  104(AX), $0x02
-	JNE   part40
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part41Done
+part53:
+	CMPB 104(AX), $0x02
+	JNE  part59
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part61
 
-part41:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y1
-	VPMOVSXWD    (R13)(SI*2), Y2
-	VCVTDQ2PS    Y2, Y2
+part60:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part62Done
+
+part62:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), Y2
+	VPADDD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part62
+
+part62Done:
+	VCVTDQ2PS    Y1, Y1
+	CMPB         6(R11), $0x01
+	JZ           part63
+	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
-	VADDPS       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part41
 
-part41Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part42
-	MOVQ         -64(R11), R12
+part63:
+	VADDPS Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part60
+
+part61:
+	TESTB        $0x20, 106(AX)
+	JZ           part64
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -941,7 +828,6 @@ part41Done:
 	VMOVDQU      magnitude32AVX2<>+0(SB), Y2
 	VPMOVSXWD    (R12)(SI*2), Y3
 	VCVTDQ2PS    Y3, Y3
-	VMOVUPS      Y3, Y3
 	VPMOVSXWD    (R13)(SI*2), Y4
 	VCVTDQ2PS    Y4, Y4
 	VSUBPS       Y4, Y3, Y4
@@ -949,39 +835,61 @@ part41Done:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part42:
-	JMP part33
+part64:
+	JMP part46
 
-part40:
-	CMPB  104(AX), $0x00
-	JNE   part43
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part44Done
+part59:
+	CMPB 104(AX), $0x00
+	JNE  part65
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part67
 
-part44:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Y1
-	VPMOVZXBD    (R13)(SI*1), Y2
-	VCVTDQ2PS    Y2, Y2
+part66:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part68Done
+
+part68:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Y2
+	VPADDD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part68
+
+part68Done:
+	VCVTDQ2PS    Y1, Y1
+	CMPB         6(R11), $0x01
+	JZ           part69
+	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
-	VADDPS       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part44
 
-part44Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part45
-	MOVQ         -64(R11), R12
+part69:
+	VADDPS Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part66
+
+part67:
+	TESTB        $0x20, 106(AX)
+	JZ           part70
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -989,7 +897,6 @@ part44Done:
 	VMOVDQU      magnitude32AVX2<>+0(SB), Y2
 	VPMOVZXBD    (R12)(SI*1), Y3
 	VCVTDQ2PS    Y3, Y3
-	VMOVUPS      Y3, Y3
 	VPMOVZXBD    (R13)(SI*1), Y4
 	VCVTDQ2PS    Y4, Y4
 	VSUBPS       Y4, Y3, Y4
@@ -997,88 +904,93 @@ part44Done:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part45:
-	JMP part33
+part70:
+	JMP part46
 
-part43:
-part33:
-	TESTB        $0x10, 106(AX)
-	JZ           part46
+part65:
+part46:
+	TESTB        $0xdf, 106(AX)
+	JZ           part71
 	TESTB        $0x01, 106(AX)
-	JZ           part47
+	JZ           part72
 	VBROADCASTSS 32(AX), Y1
 	VMULPS       Y1, Y0, Y0
+
+part72:
+	TESTB        $0x02, 106(AX)
+	JZ           part73
 	VBROADCASTSS 48(AX), Y1
 	VADDPS       Y1, Y0, Y0
 
-part47:
-	TESTB   $0x02, 106(AX)
-	JZ      part48
+part73:
+	TESTB   $0x08, 106(AX)
+	JZ      part74
 	VMOVDQU magnitude32AVX2<>+0(SB), Y1
 	VANDPS  Y1, Y0, Y0
 
-part48:
-	TESTB    $0x04, 106(AX)
-	JZ       part49
+part74:
+	TESTB    $0x10, 106(AX)
+	JZ       part75
 	VROUNDPS $0x09, Y0, Y0
 
-part49:
-	CMPB      105(AX), $0x03
-	JNE       part50
-	VMOVDQU   nan32AVX2<>+0(SB), Y1
-	VCMPPS    $0x03, Y0, Y0, Y2
-	VBLENDVPS Y2, Y1, Y0, Y0
-	JMP       part51
-
-part50:
+part75:
+	TESTB        $0x04, 106(AX)
+	JZ           part76
 	VBROADCASTSS 80(AX), Y1
 	VMAXPS       Y1, Y0, Y0
 	VBROADCASTSS 96(AX), Y1
 	VMINPS       Y1, Y0, Y0
 
-part51:
-part46:
-	CMPB    105(AX), $0x03
-	JNE     part53
-	VMOVUPS Y0, (CX)(R9*4)
-	JMP     part52
+part76:
+	TESTB     $0x40, 106(AX)
+	JZ        part77
+	VMOVDQU   nan32AVX2<>+0(SB), Y1
+	VCMPPS    $0x03, Y0, Y0, Y2
+	VBLENDVPS Y2, Y1, Y0, Y0
 
-part53:
+part77:
+part71:
+	CMPB    105(AX), $0x03
+	JNE     part79
+	VMOVUPS Y0, (CX)(R9*4)
+	JMP     part78
+
+part79:
 	CMPB         105(AX), $0x01
-	JNE          part54
+	JNE          part80
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
 	VMOVDQU      X1, (CX)(R9*2)
-	JMP          part52
+	JMP          part78
 
-part54:
+part80:
 	CMPB         105(AX), $0x02
-	JNE          part55
+	JNE          part81
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
 	VMOVDQU      X1, (CX)(R9*2)
-	JMP          part52
+	JMP          part78
 
-part55:
+part81:
 	CMPB         105(AX), $0x00
-	JNE          part56
+	JNE          part82
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
 	VPACKUSWB    X1, X1, X1
 	VMOVQ        X1, (CX)(R9*1)
-	JMP          part52
+	JMP          part78
 
-part56:
-part52:
+part82:
+part78:
 	ADDQ $0x00000008, SI
 	ADDQ $0x00000008, R9
 	SUBQ $0x01, R10
-	JMP  part29
+	JMP  part42
 
-part30:
+part43:
 	VZEROUPPER
 	RET
 
@@ -1164,26 +1076,18 @@ TEXT ·sums64AVX2(SB), NOSPLIT, $0-64
 	MOVQ vectors+40(FP), R10
 
 part1:
-	CMPQ    R10, $0x08
+	CMPQ    R10, $0x04
 	JLT     part2
 	VPXOR   Y0, Y0, Y0
 	VPXOR   Y1, Y1, Y1
 	VPXOR   Y2, Y2, Y2
 	VPXOR   Y3, Y3, Y3
-	VPXOR   Y4, Y4, Y4
-	VPXOR   Y5, Y5, Y5
-	VPXOR   Y6, Y6, Y6
-	VPXOR   Y7, Y7, Y7
 	TESTQ   DX, DX
 	JZ      part3
 	VMOVUPS (DX)(R9*8), Y0
 	VMOVUPS 32(DX)(R9*8), Y1
 	VMOVUPS 64(DX)(R9*8), Y2
 	VMOVUPS 96(DX)(R9*8), Y3
-	VMOVUPS 128(DX)(R9*8), Y4
-	VMOVUPS 160(DX)(R9*8), Y5
-	VMOVUPS 192(DX)(R9*8), Y6
-	VMOVUPS 224(DX)(R9*8), Y7
 
 part3:
 	TESTQ      DI, DI
@@ -1196,693 +1100,574 @@ part3:
 	ADDQ       R8, DI
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
-	PREFETCHT1 (DI)
-	ADDQ       R8, DI
 
 part4:
-	CMPB  104(AX), $0x09
-	JNE   part6
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part7Done
+	CMPB 104(AX), $0x09
+	JNE  part6
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part8
 
 part7:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y8
-	VMULPD       (R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y0, Y0
-	VMULPD       32(R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y1, Y1
-	VMULPD       64(R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y2, Y2
-	VMULPD       96(R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y3, Y3
-	VMULPD       128(R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y4, Y4
-	VMULPD       160(R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y5, Y5
-	VMULPD       192(R13)(SI*8), Y8, Y9
-	VADDPD       Y9, Y6, Y6
-	VMULPD       224(R13)(SI*8), Y8, Y8
-	VADDPD       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part7
-
-part7Done:
-	JMP part5
-
-part6:
-	CMPB  104(AX), $0x03
-	JNE   part8
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part9Done
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*8), Y4
+	VMOVUPS 32(R13)(SI*8), Y5
+	VMOVUPS 64(R13)(SI*8), Y6
+	VMOVUPS 96(R13)(SI*8), Y7
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part9Done
 
 part9:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y8
-	VCVTPS2PD    (R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y0, Y0
-	VCVTPS2PD    16(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y1, Y1
-	VCVTPS2PD    32(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y2, Y2
-	VCVTPS2PD    48(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y3, Y3
-	VCVTPS2PD    64(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y4, Y4
-	VCVTPS2PD    80(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y5, Y5
-	VCVTPS2PD    96(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y6, Y6
-	VCVTPS2PD    112(R13)(SI*4), Y9
-	VMULPD       Y9, Y8, Y8
-	VADDPD       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part9
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPD  (R14)(SI*8), Y4, Y4
+	VADDPD  32(R14)(SI*8), Y5, Y5
+	VADDPD  64(R14)(SI*8), Y6, Y6
+	VADDPD  96(R14)(SI*8), Y7, Y7
+	DECQ    R13
+	JNZ     part9
 
 part9Done:
-	TESTB        $0x08, 106(AX)
+	CMPB         6(R11), $0x01
 	JZ           part10
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSD 56(AX), Y8
-	VMOVDQU      magnitude64AVX2<>+0(SB), Y9
-	VCVTPS2PD    (R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    (R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VCVTPS2PD    16(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    16(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VCVTPS2PD    32(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    32(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VCVTPS2PD    48(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    48(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VCVTPS2PD    64(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    64(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VCVTPS2PD    80(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    80(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VCVTPS2PD    96(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    96(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VCVTPS2PD    112(R12)(SI*4), Y10
-	VMOVUPS      Y10, Y10
-	VCVTPS2PD    112(R13)(SI*4), Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part10:
-	JMP part5
-
-part8:
-	CMPB  104(AX), $0x01
-	JNE   part11
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part12Done
-
-part12:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
 	VBROADCASTSD 16(R11), Y8
-	VPMOVZXWD    (R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y0, Y0
-	VPMOVZXWD    8(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y1, Y1
-	VPMOVZXWD    16(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y2, Y2
-	VPMOVZXWD    24(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y3, Y3
-	VPMOVZXWD    32(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y4, Y4
-	VPMOVZXWD    40(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y5, Y5
-	VPMOVZXWD    48(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y6, Y6
-	VPMOVZXWD    56(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y8
-	VADDPD       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part12
-
-part12Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part13
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSD 56(AX), Y8
-	VMOVDQU      magnitude64AVX2<>+0(SB), Y9
-	VPMOVZXWD    (R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    (R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VPMOVZXWD    8(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    8(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VPMOVZXWD    16(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    16(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VPMOVZXWD    24(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    24(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VPMOVZXWD    32(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    32(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VPMOVZXWD    40(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    40(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VPMOVZXWD    48(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    48(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VPMOVZXWD    56(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXWD    56(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part13:
-	JMP part5
-
-part11:
-	CMPB  104(AX), $0x02
-	JNE   part14
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part15Done
-
-part15:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y8
-	VPMOVSXWD    (R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y0, Y0
-	VPMOVSXWD    8(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y1, Y1
-	VPMOVSXWD    16(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y2, Y2
-	VPMOVSXWD    24(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y3, Y3
-	VPMOVSXWD    32(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y4, Y4
-	VPMOVSXWD    40(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y5, Y5
-	VPMOVSXWD    48(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y6, Y6
-	VPMOVSXWD    56(R13)(SI*2), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y8
-	VADDPD       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part15
-
-part15Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part16
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSD 56(AX), Y8
-	VMOVDQU      magnitude64AVX2<>+0(SB), Y9
-	VPMOVSXWD    (R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    (R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VPMOVSXWD    8(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    8(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VPMOVSXWD    16(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    16(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VPMOVSXWD    24(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    24(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VPMOVSXWD    32(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    32(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VPMOVSXWD    40(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    40(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VPMOVSXWD    48(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    48(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VPMOVSXWD    56(R12)(SI*2), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVSXWD    56(R13)(SI*2), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part16:
-	JMP part5
-
-part14:
-	CMPB  104(AX), $0x00
-	JNE   part17
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part18Done
-
-part18:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y8
-	VPMOVZXBD    (R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y0, Y0
-	VPMOVZXBD    4(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y1, Y1
-	VPMOVZXBD    8(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y2, Y2
-	VPMOVZXBD    12(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y3, Y3
-	VPMOVZXBD    16(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y4, Y4
-	VPMOVZXBD    20(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y5, Y5
-	VPMOVZXBD    24(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y9
-	VADDPD       Y9, Y6, Y6
-	VPMOVZXBD    28(R13)(SI*1), X9
-	VCVTDQ2PD    X9, Y9
-	VMULPD       Y9, Y8, Y8
-	VADDPD       Y8, Y7, Y7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part18
-
-part18Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part19
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSD 56(AX), Y8
-	VMOVDQU      magnitude64AVX2<>+0(SB), Y9
-	VPMOVZXBD    (R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    (R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y0, Y0
-	VPMOVZXBD    4(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    4(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y1, Y1
-	VPMOVZXBD    8(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    8(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y2, Y2
-	VPMOVZXBD    12(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    12(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y3, Y3
-	VPMOVZXBD    16(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    16(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y4, Y4
-	VPMOVZXBD    20(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    20(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y5, Y5
-	VPMOVZXBD    24(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    24(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y11
-	VBLENDVPS    Y11, Y10, Y6, Y6
-	VPMOVZXBD    28(R12)(SI*1), X10
-	VCVTDQ2PD    X10, Y10
-	VMOVUPS      Y10, Y10
-	VPMOVZXBD    28(R13)(SI*1), X11
-	VCVTDQ2PD    X11, Y11
-	VSUBPD       Y11, Y10, Y11
-	VPAND        Y9, Y11, Y11
-	VCMPPD       $0x02, Y8, Y11, Y8
-	VBLENDVPS    Y8, Y10, Y7, Y7
-
-part19:
-	JMP part5
-
-part17:
-part5:
-	TESTB        $0x10, 106(AX)
-	JZ           part20
-	TESTB        $0x01, 106(AX)
-	JZ           part21
-	VBROADCASTSD 24(AX), Y8
-	VMULPD       Y8, Y0, Y0
-	VMULPD       Y8, Y1, Y1
-	VMULPD       Y8, Y2, Y2
-	VMULPD       Y8, Y3, Y3
 	VMULPD       Y8, Y4, Y4
 	VMULPD       Y8, Y5, Y5
 	VMULPD       Y8, Y6, Y6
 	VMULPD       Y8, Y7, Y7
-	VBROADCASTSD 40(AX), Y8
-	VADDPD       Y8, Y0, Y0
-	VADDPD       Y8, Y1, Y1
-	VADDPD       Y8, Y2, Y2
-	VADDPD       Y8, Y3, Y3
-	VADDPD       Y8, Y4, Y4
-	VADDPD       Y8, Y5, Y5
-	VADDPD       Y8, Y6, Y6
-	VADDPD       Y8, Y7, Y7
+
+part10:
+	VADDPD Y4, Y0, Y0
+	VADDPD Y5, Y1, Y1
+	VADDPD Y6, Y2, Y2
+	VADDPD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part7
+
+part8:
+	JMP part5
+
+part6:
+	CMPB 104(AX), $0x03
+	JNE  part11
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part13
+
+part12:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VCVTPS2PD (R13)(SI*4), Y4
+	VCVTPS2PD 16(R13)(SI*4), Y5
+	VCVTPS2PD 32(R13)(SI*4), Y6
+	VCVTPS2PD 48(R13)(SI*4), Y7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part14Done
+
+part14:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VCVTPS2PD (R14)(SI*4), Y8
+	VADDPD    Y8, Y4, Y4
+	VCVTPS2PD 16(R14)(SI*4), Y8
+	VADDPD    Y8, Y5, Y5
+	VCVTPS2PD 32(R14)(SI*4), Y8
+	VADDPD    Y8, Y6, Y6
+	VCVTPS2PD 48(R14)(SI*4), Y8
+	VADDPD    Y8, Y7, Y7
+	DECQ      R13
+	JNZ       part14
+
+part14Done:
+	CMPB         6(R11), $0x01
+	JZ           part15
+	VBROADCASTSD 16(R11), Y8
+	VMULPD       Y8, Y4, Y4
+	VMULPD       Y8, Y5, Y5
+	VMULPD       Y8, Y6, Y6
+	VMULPD       Y8, Y7, Y7
+
+part15:
+	VADDPD Y4, Y0, Y0
+	VADDPD Y5, Y1, Y1
+	VADDPD Y6, Y2, Y2
+	VADDPD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part12
+
+part13:
+	TESTB        $0x20, 106(AX)
+	JZ           part16
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSD 56(AX), Y4
+	VMOVDQU      magnitude64AVX2<>+0(SB), Y5
+	VCVTPS2PD    (R12)(SI*4), Y6
+	VCVTPS2PD    (R13)(SI*4), Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VCVTPS2PD    16(R12)(SI*4), Y6
+	VCVTPS2PD    16(R13)(SI*4), Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VCVTPS2PD    32(R12)(SI*4), Y6
+	VCVTPS2PD    32(R13)(SI*4), Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VCVTPS2PD    48(R12)(SI*4), Y6
+	VCVTPS2PD    48(R13)(SI*4), Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part16:
+	JMP part5
+
+part11:
+	CMPB 104(AX), $0x01
+	JNE  part17
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part19
+
+part18:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), X4
+	VPMOVZXWD 8(R13)(SI*2), X5
+	VPMOVZXWD 16(R13)(SI*2), X6
+	VPMOVZXWD 24(R13)(SI*2), X7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part20Done
+
+part20:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), X8
+	VPADDD    X8, X4, X4
+	VPMOVZXWD 8(R14)(SI*2), X8
+	VPADDD    X8, X5, X5
+	VPMOVZXWD 16(R14)(SI*2), X8
+	VPADDD    X8, X6, X6
+	VPMOVZXWD 24(R14)(SI*2), X8
+	VPADDD    X8, X7, X7
+	DECQ      R13
+	JNZ       part20
+
+part20Done:
+	VCVTDQ2PD    X4, Y4
+	VCVTDQ2PD    X5, Y5
+	VCVTDQ2PD    X6, Y6
+	VCVTDQ2PD    X7, Y7
+	CMPB         6(R11), $0x01
+	JZ           part21
+	VBROADCASTSD 16(R11), Y8
+	VMULPD       Y8, Y4, Y4
+	VMULPD       Y8, Y5, Y5
+	VMULPD       Y8, Y6, Y6
+	VMULPD       Y8, Y7, Y7
 
 part21:
-	TESTB   $0x02, 106(AX)
-	JZ      part22
-	VMOVDQU magnitude64AVX2<>+0(SB), Y8
-	VANDPD  Y8, Y0, Y0
-	VANDPD  Y8, Y1, Y1
-	VANDPD  Y8, Y2, Y2
-	VANDPD  Y8, Y3, Y3
-	VANDPD  Y8, Y4, Y4
-	VANDPD  Y8, Y5, Y5
-	VANDPD  Y8, Y6, Y6
-	VANDPD  Y8, Y7, Y7
+	VADDPD Y4, Y0, Y0
+	VADDPD Y5, Y1, Y1
+	VADDPD Y6, Y2, Y2
+	VADDPD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part18
+
+part19:
+	TESTB        $0x20, 106(AX)
+	JZ           part22
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSD 56(AX), Y4
+	VMOVDQU      magnitude64AVX2<>+0(SB), Y5
+	VPMOVZXWD    (R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXWD    (R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VPMOVZXWD    8(R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXWD    8(R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VPMOVZXWD    16(R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXWD    16(R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VPMOVZXWD    24(R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXWD    24(R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
 
 part22:
-	TESTB    $0x04, 106(AX)
-	JZ       part23
+	JMP part5
+
+part17:
+	CMPB 104(AX), $0x02
+	JNE  part23
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part25
+
+part24:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), X4
+	VPMOVSXWD 8(R13)(SI*2), X5
+	VPMOVSXWD 16(R13)(SI*2), X6
+	VPMOVSXWD 24(R13)(SI*2), X7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part26Done
+
+part26:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), X8
+	VPADDD    X8, X4, X4
+	VPMOVSXWD 8(R14)(SI*2), X8
+	VPADDD    X8, X5, X5
+	VPMOVSXWD 16(R14)(SI*2), X8
+	VPADDD    X8, X6, X6
+	VPMOVSXWD 24(R14)(SI*2), X8
+	VPADDD    X8, X7, X7
+	DECQ      R13
+	JNZ       part26
+
+part26Done:
+	VCVTDQ2PD    X4, Y4
+	VCVTDQ2PD    X5, Y5
+	VCVTDQ2PD    X6, Y6
+	VCVTDQ2PD    X7, Y7
+	CMPB         6(R11), $0x01
+	JZ           part27
+	VBROADCASTSD 16(R11), Y8
+	VMULPD       Y8, Y4, Y4
+	VMULPD       Y8, Y5, Y5
+	VMULPD       Y8, Y6, Y6
+	VMULPD       Y8, Y7, Y7
+
+part27:
+	VADDPD Y4, Y0, Y0
+	VADDPD Y5, Y1, Y1
+	VADDPD Y6, Y2, Y2
+	VADDPD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part24
+
+part25:
+	TESTB        $0x20, 106(AX)
+	JZ           part28
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSD 56(AX), Y4
+	VMOVDQU      magnitude64AVX2<>+0(SB), Y5
+	VPMOVSXWD    (R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVSXWD    (R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VPMOVSXWD    8(R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVSXWD    8(R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VPMOVSXWD    16(R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVSXWD    16(R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VPMOVSXWD    24(R12)(SI*2), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVSXWD    24(R13)(SI*2), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part28:
+	JMP part5
+
+part23:
+	CMPB 104(AX), $0x00
+	JNE  part29
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part31
+
+part30:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), X4
+	VPMOVZXBD 4(R13)(SI*1), X5
+	VPMOVZXBD 8(R13)(SI*1), X6
+	VPMOVZXBD 12(R13)(SI*1), X7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part32Done
+
+part32:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), X8
+	VPADDD    X8, X4, X4
+	VPMOVZXBD 4(R14)(SI*1), X8
+	VPADDD    X8, X5, X5
+	VPMOVZXBD 8(R14)(SI*1), X8
+	VPADDD    X8, X6, X6
+	VPMOVZXBD 12(R14)(SI*1), X8
+	VPADDD    X8, X7, X7
+	DECQ      R13
+	JNZ       part32
+
+part32Done:
+	VCVTDQ2PD    X4, Y4
+	VCVTDQ2PD    X5, Y5
+	VCVTDQ2PD    X6, Y6
+	VCVTDQ2PD    X7, Y7
+	CMPB         6(R11), $0x01
+	JZ           part33
+	VBROADCASTSD 16(R11), Y8
+	VMULPD       Y8, Y4, Y4
+	VMULPD       Y8, Y5, Y5
+	VMULPD       Y8, Y6, Y6
+	VMULPD       Y8, Y7, Y7
+
+part33:
+	VADDPD Y4, Y0, Y0
+	VADDPD Y5, Y1, Y1
+	VADDPD Y6, Y2, Y2
+	VADDPD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part30
+
+part31:
+	TESTB        $0x20, 106(AX)
+	JZ           part34
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSD 56(AX), Y4
+	VMOVDQU      magnitude64AVX2<>+0(SB), Y5
+	VPMOVZXBD    (R12)(SI*1), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXBD    (R13)(SI*1), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y0, Y0
+	VPMOVZXBD    4(R12)(SI*1), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXBD    4(R13)(SI*1), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y1, Y1
+	VPMOVZXBD    8(R12)(SI*1), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXBD    8(R13)(SI*1), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y7
+	VBLENDVPS    Y7, Y6, Y2, Y2
+	VPMOVZXBD    12(R12)(SI*1), X6
+	VCVTDQ2PD    X6, Y6
+	VPMOVZXBD    12(R13)(SI*1), X7
+	VCVTDQ2PD    X7, Y7
+	VSUBPD       Y7, Y6, Y7
+	VPAND        Y5, Y7, Y7
+	VCMPPD       $0x02, Y4, Y7, Y4
+	VBLENDVPS    Y4, Y6, Y3, Y3
+
+part34:
+	JMP part5
+
+part29:
+part5:
+	TESTB        $0xdf, 106(AX)
+	JZ           part35
+	TESTB        $0x01, 106(AX)
+	JZ           part36
+	VBROADCASTSD 24(AX), Y4
+	VMULPD       Y4, Y0, Y0
+	VMULPD       Y4, Y1, Y1
+	VMULPD       Y4, Y2, Y2
+	VMULPD       Y4, Y3, Y3
+
+part36:
+	TESTB        $0x02, 106(AX)
+	JZ           part37
+	VBROADCASTSD 40(AX), Y4
+	VADDPD       Y4, Y0, Y0
+	VADDPD       Y4, Y1, Y1
+	VADDPD       Y4, Y2, Y2
+	VADDPD       Y4, Y3, Y3
+
+part37:
+	TESTB   $0x08, 106(AX)
+	JZ      part38
+	VMOVDQU magnitude64AVX2<>+0(SB), Y4
+	VANDPD  Y4, Y0, Y0
+	VANDPD  Y4, Y1, Y1
+	VANDPD  Y4, Y2, Y2
+	VANDPD  Y4, Y3, Y3
+
+part38:
+	TESTB    $0x10, 106(AX)
+	JZ       part39
 	VROUNDPD $0x09, Y0, Y0
 	VROUNDPD $0x09, Y1, Y1
 	VROUNDPD $0x09, Y2, Y2
 	VROUNDPD $0x09, Y3, Y3
-	VROUNDPD $0x09, Y4, Y4
-	VROUNDPD $0x09, Y5, Y5
-	VROUNDPD $0x09, Y6, Y6
-	VROUNDPD $0x09, Y7, Y7
 
-part23:
-	CMPB      105(AX), $0x03
-	JNE       part24
-	VMOVDQU   nan64AVX2<>+0(SB), Y8
-	VCMPPD    $0x03, Y0, Y0, Y9
-	VBLENDVPS Y9, Y8, Y0, Y0
-	VCMPPD    $0x03, Y1, Y1, Y9
-	VBLENDVPS Y9, Y8, Y1, Y1
-	VCMPPD    $0x03, Y2, Y2, Y9
-	VBLENDVPS Y9, Y8, Y2, Y2
-	VCMPPD    $0x03, Y3, Y3, Y9
-	VBLENDVPS Y9, Y8, Y3, Y3
-	VCMPPD    $0x03, Y4, Y4, Y9
-	VBLENDVPS Y9, Y8, Y4, Y4
-	VCMPPD    $0x03, Y5, Y5, Y9
-	VBLENDVPS Y9, Y8, Y5, Y5
-	VCMPPD    $0x03, Y6, Y6, Y9
-	VBLENDVPS Y9, Y8, Y6, Y6
-	VCMPPD    $0x03, Y7, Y7, Y9
-	VBLENDVPS Y9, Y8, Y7, Y7
-	JMP       part25
+part39:
+	TESTB        $0x04, 106(AX)
+	JZ           part40
+	VBROADCASTSD 72(AX), Y4
+	VMAXPD       Y4, Y0, Y0
+	VMAXPD       Y4, Y1, Y1
+	VMAXPD       Y4, Y2, Y2
+	VMAXPD       Y4, Y3, Y3
+	VBROADCASTSD 88(AX), Y4
+	VMINPD       Y4, Y0, Y0
+	VMINPD       Y4, Y1, Y1
+	VMINPD       Y4, Y2, Y2
+	VMINPD       Y4, Y3, Y3
 
-part24:
-	VBROADCASTSD 72(AX), Y8
-	VMAXPD       Y8, Y0, Y0
-	VMAXPD       Y8, Y1, Y1
-	VMAXPD       Y8, Y2, Y2
-	VMAXPD       Y8, Y3, Y3
-	VMAXPD       Y8, Y4, Y4
-	VMAXPD       Y8, Y5, Y5
-	VMAXPD       Y8, Y6, Y6
-	VMAXPD       Y8, Y7, Y7
-	VBROADCASTSD 88(AX), Y8
-	VMINPD       Y8, Y0, Y0
-	VMINPD       Y8, Y1, Y1
-	VMINPD       Y8, Y2, Y2
-	VMINPD       Y8, Y3, Y3
-	VMINPD       Y8, Y4, Y4
-	VMINPD       Y8, Y5, Y5
-	VMINPD       Y8, Y6, Y6
-	VMINPD       Y8, Y7, Y7
+part40:
+	TESTB     $0x40, 106(AX)
+	JZ        part41
+	VMOVDQU   nan64AVX2<>+0(SB), Y4
+	VCMPPD    $0x03, Y0, Y0, Y5
+	VBLENDVPS Y5, Y4, Y0, Y0
+	VCMPPD    $0x03, Y1, Y1, Y5
+	VBLENDVPS Y5, Y4, Y1, Y1
+	VCMPPD    $0x03, Y2, Y2, Y5
+	VBLENDVPS Y5, Y4, Y2, Y2
+	VCMPPD    $0x03, Y3, Y3, Y5
+	VBLENDVPS Y5, Y4, Y3, Y3
 
-part25:
-part20:
+part41:
+part35:
 	CMPB    105(AX), $0x09
-	JNE     part27
+	JNE     part43
 	VMOVUPS Y0, (CX)(R9*8)
 	VMOVUPS Y1, 32(CX)(R9*8)
 	VMOVUPS Y2, 64(CX)(R9*8)
 	VMOVUPS Y3, 96(CX)(R9*8)
-	VMOVUPS Y4, 128(CX)(R9*8)
-	VMOVUPS Y5, 160(CX)(R9*8)
-	VMOVUPS Y6, 192(CX)(R9*8)
-	VMOVUPS Y7, 224(CX)(R9*8)
-	JMP     part26
+	JMP     part42
 
-part27:
+part43:
 	CMPB       105(AX), $0x03
-	JNE        part28
+	JNE        part44
 	VCVTPD2PSY Y0, X0
 	VMOVUPS    X0, (CX)(R9*4)
 	VCVTPD2PSY Y1, X0
@@ -1891,19 +1676,11 @@ part27:
 	VMOVUPS    X0, 32(CX)(R9*4)
 	VCVTPD2PSY Y3, X0
 	VMOVUPS    X0, 48(CX)(R9*4)
-	VCVTPD2PSY Y4, X0
-	VMOVUPS    X0, 64(CX)(R9*4)
-	VCVTPD2PSY Y5, X0
-	VMOVUPS    X0, 80(CX)(R9*4)
-	VCVTPD2PSY Y6, X0
-	VMOVUPS    X0, 96(CX)(R9*4)
-	VCVTPD2PSY Y7, X0
-	VMOVUPS    X0, 112(CX)(R9*4)
-	JMP        part26
+	JMP        part42
 
-part28:
+part44:
 	CMPB       105(AX), $0x01
-	JNE        part29
+	JNE        part45
 	VCVTPD2DQY Y0, X0
 	VPACKUSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
@@ -1916,23 +1693,11 @@ part28:
 	VCVTPD2DQY Y3, X0
 	VPACKUSDW  X0, X0, X0
 	VMOVQ      X0, 24(CX)(R9*2)
-	VCVTPD2DQY Y4, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 32(CX)(R9*2)
-	VCVTPD2DQY Y5, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 40(CX)(R9*2)
-	VCVTPD2DQY Y6, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 48(CX)(R9*2)
-	VCVTPD2DQY Y7, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 56(CX)(R9*2)
-	JMP        part26
+	JMP        part42
 
-part29:
+part45:
 	CMPB       105(AX), $0x02
-	JNE        part30
+	JNE        part46
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
@@ -1945,23 +1710,11 @@ part29:
 	VCVTPD2DQY Y3, X0
 	VPACKSSDW  X0, X0, X0
 	VMOVQ      X0, 24(CX)(R9*2)
-	VCVTPD2DQY Y4, X0
-	VPACKSSDW  X0, X0, X0
-	VMOVQ      X0, 32(CX)(R9*2)
-	VCVTPD2DQY Y5, X0
-	VPACKSSDW  X0, X0, X0
-	VMOVQ      X0, 40(CX)(R9*2)
-	VCVTPD2DQY Y6, X0
-	VPACKSSDW  X0, X0, X0
-	VMOVQ      X0, 48(CX)(R9*2)
-	VCVTPD2DQY Y7, X0
-	VPACKSSDW  X0, X0, X0
-	VMOVQ      X0, 56(CX)(R9*2)
-	JMP        part26
+	JMP        part42
 
-part30:
+part46:
 	CMPB       105(AX), $0x00
-	JNE        part31
+	JNE        part47
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VPACKUSWB  X0, X0, X0
@@ -1978,144 +1731,193 @@ part30:
 	VPACKSSDW  X0, X0, X0
 	VPACKUSWB  X0, X0, X0
 	VMOVD      X0, 12(CX)(R9*1)
-	VCVTPD2DQY Y4, X0
-	VPACKSSDW  X0, X0, X0
-	VPACKUSWB  X0, X0, X0
-	VMOVD      X0, 16(CX)(R9*1)
-	VCVTPD2DQY Y5, X0
-	VPACKSSDW  X0, X0, X0
-	VPACKUSWB  X0, X0, X0
-	VMOVD      X0, 20(CX)(R9*1)
-	VCVTPD2DQY Y6, X0
-	VPACKSSDW  X0, X0, X0
-	VPACKUSWB  X0, X0, X0
-	VMOVD      X0, 24(CX)(R9*1)
-	VCVTPD2DQY Y7, X0
-	VPACKSSDW  X0, X0, X0
-	VPACKUSWB  X0, X0, X0
-	VMOVD      X0, 28(CX)(R9*1)
-	JMP        part26
+	JMP        part42
 
-part31:
-part26:
-	ADDQ $0x00000020, SI
-	ADDQ $0x00000020, R9
-	SUBQ $0x08, R10
+part47:
+part42:
+	ADDQ $0x00000010, SI
+	ADDQ $0x00000010, R9
+	SUBQ $0x04, R10
 	JMP  part1
 
 part2:
-part32:
+part48:
 	CMPQ    R10, $0x01
-	JLT     part33
+	JLT     part49
 	VPXOR   Y0, Y0, Y0
 	TESTQ   DX, DX
-	JZ      part34
+	JZ      part50
 	VMOVUPS (DX)(R9*8), Y0
 
-part34:
+part50:
 	TESTQ      DI, DI
-	JZ         part35
+	JZ         part51
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part35:
-	CMPB  104(AX), $0x09
-	JNE   part37
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part38Done
+part51:
+	CMPB 104(AX), $0x09
+	JNE  part53
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part55
 
-part38:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y1
-	VMULPD       (R13)(SI*8), Y1, Y1
-	VADDPD       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part38
+part54:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*8), Y1
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part56Done
 
-part38Done:
-	JMP part36
+part56:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPD  (R14)(SI*8), Y1, Y1
+	DECQ    R13
+	JNZ     part56
 
-part37:
-	CMPB  104(AX), $0x03
-	JNE   part39
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part40Done
-
-part40:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y1
-	VCVTPS2PD    (R13)(SI*4), Y2
+part56Done:
+	CMPB         6(R11), $0x01
+	JZ           part57
+	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
-	VADDPD       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part40
 
-part40Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part41
-	MOVQ         -64(R11), R12
+part57:
+	VADDPD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part54
+
+part55:
+	JMP part52
+
+part53:
+	CMPB 104(AX), $0x03
+	JNE  part58
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part60
+
+part59:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VCVTPS2PD (R13)(SI*4), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part61Done
+
+part61:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VCVTPS2PD (R14)(SI*4), Y2
+	VADDPD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part61
+
+part61Done:
+	CMPB         6(R11), $0x01
+	JZ           part62
+	VBROADCASTSD 16(R11), Y2
+	VMULPD       Y2, Y1, Y1
+
+part62:
+	VADDPD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part59
+
+part60:
+	TESTB        $0x20, 106(AX)
+	JZ           part63
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSD 56(AX), Y1
 	VMOVDQU      magnitude64AVX2<>+0(SB), Y2
 	VCVTPS2PD    (R12)(SI*4), Y3
-	VMOVUPS      Y3, Y3
 	VCVTPS2PD    (R13)(SI*4), Y4
 	VSUBPD       Y4, Y3, Y4
 	VPAND        Y2, Y4, Y4
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part41:
-	JMP part36
+part63:
+	JMP part52
 
-part39:
-	CMPB  104(AX), $0x01
-	JNE   part42
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part43Done
+part58:
+	CMPB 104(AX), $0x01
+	JNE  part64
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part66
 
-part43:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y1
-	VPMOVZXWD    (R13)(SI*2), X2
-	VCVTDQ2PD    X2, Y2
+part65:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), X1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part67Done
+
+part67:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), X2
+	VPADDD    X2, X1, X1
+	DECQ      R13
+	JNZ       part67
+
+part67Done:
+	VCVTDQ2PD    X1, Y1
+	CMPB         6(R11), $0x01
+	JZ           part68
+	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
-	VADDPD       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part43
 
-part43Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part44
-	MOVQ         -64(R11), R12
+part68:
+	VADDPD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part65
+
+part66:
+	TESTB        $0x20, 106(AX)
+	JZ           part69
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -2123,7 +1925,6 @@ part43Done:
 	VMOVDQU      magnitude64AVX2<>+0(SB), Y2
 	VPMOVZXWD    (R12)(SI*2), X3
 	VCVTDQ2PD    X3, Y3
-	VMOVUPS      Y3, Y3
 	VPMOVZXWD    (R13)(SI*2), X4
 	VCVTDQ2PD    X4, Y4
 	VSUBPD       Y4, Y3, Y4
@@ -2131,39 +1932,61 @@ part43Done:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part44:
-	JMP part36
+part69:
+	JMP part52
 
-part42:
-	CMPB  104(AX), $0x02
-	JNE   part45
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part46Done
+part64:
+	CMPB 104(AX), $0x02
+	JNE  part70
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part72
 
-part46:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y1
-	VPMOVSXWD    (R13)(SI*2), X2
-	VCVTDQ2PD    X2, Y2
+part71:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), X1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part73Done
+
+part73:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), X2
+	VPADDD    X2, X1, X1
+	DECQ      R13
+	JNZ       part73
+
+part73Done:
+	VCVTDQ2PD    X1, Y1
+	CMPB         6(R11), $0x01
+	JZ           part74
+	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
-	VADDPD       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part46
 
-part46Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part47
-	MOVQ         -64(R11), R12
+part74:
+	VADDPD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part71
+
+part72:
+	TESTB        $0x20, 106(AX)
+	JZ           part75
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -2171,7 +1994,6 @@ part46Done:
 	VMOVDQU      magnitude64AVX2<>+0(SB), Y2
 	VPMOVSXWD    (R12)(SI*2), X3
 	VCVTDQ2PD    X3, Y3
-	VMOVUPS      Y3, Y3
 	VPMOVSXWD    (R13)(SI*2), X4
 	VCVTDQ2PD    X4, Y4
 	VSUBPD       Y4, Y3, Y4
@@ -2179,39 +2001,61 @@ part46Done:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part47:
-	JMP part36
+part75:
+	JMP part52
 
-part45:
-	CMPB  104(AX), $0x00
-	JNE   part48
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part49Done
+part70:
+	CMPB 104(AX), $0x00
+	JNE  part76
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part78
 
-part49:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Y1
-	VPMOVZXBD    (R13)(SI*1), X2
-	VCVTDQ2PD    X2, Y2
+part77:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), X1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part79Done
+
+part79:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), X2
+	VPADDD    X2, X1, X1
+	DECQ      R13
+	JNZ       part79
+
+part79Done:
+	VCVTDQ2PD    X1, Y1
+	CMPB         6(R11), $0x01
+	JZ           part80
+	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
-	VADDPD       Y1, Y0, Y0
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part49
 
-part49Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part50
-	MOVQ         -64(R11), R12
+part80:
+	VADDPD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part77
+
+part78:
+	TESTB        $0x20, 106(AX)
+	JZ           part81
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -2219,7 +2063,6 @@ part49Done:
 	VMOVDQU      magnitude64AVX2<>+0(SB), Y2
 	VPMOVZXBD    (R12)(SI*1), X3
 	VCVTDQ2PD    X3, Y3
-	VMOVUPS      Y3, Y3
 	VPMOVZXBD    (R13)(SI*1), X4
 	VCVTDQ2PD    X4, Y4
 	VSUBPD       Y4, Y3, Y4
@@ -2227,92 +2070,97 @@ part49Done:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part50:
-	JMP part36
+part81:
+	JMP part52
 
-part48:
-part36:
-	TESTB        $0x10, 106(AX)
-	JZ           part51
+part76:
+part52:
+	TESTB        $0xdf, 106(AX)
+	JZ           part82
 	TESTB        $0x01, 106(AX)
-	JZ           part52
+	JZ           part83
 	VBROADCASTSD 24(AX), Y1
 	VMULPD       Y1, Y0, Y0
+
+part83:
+	TESTB        $0x02, 106(AX)
+	JZ           part84
 	VBROADCASTSD 40(AX), Y1
 	VADDPD       Y1, Y0, Y0
 
-part52:
-	TESTB   $0x02, 106(AX)
-	JZ      part53
+part84:
+	TESTB   $0x08, 106(AX)
+	JZ      part85
 	VMOVDQU magnitude64AVX2<>+0(SB), Y1
 	VANDPD  Y1, Y0, Y0
 
-part53:
-	TESTB    $0x04, 106(AX)
-	JZ       part54
+part85:
+	TESTB    $0x10, 106(AX)
+	JZ       part86
 	VROUNDPD $0x09, Y0, Y0
 
-part54:
-	CMPB      105(AX), $0x03
-	JNE       part55
-	VMOVDQU   nan64AVX2<>+0(SB), Y1
-	VCMPPD    $0x03, Y0, Y0, Y2
-	VBLENDVPS Y2, Y1, Y0, Y0
-	JMP       part56
-
-part55:
+part86:
+	TESTB        $0x04, 106(AX)
+	JZ           part87
 	VBROADCASTSD 72(AX), Y1
 	VMAXPD       Y1, Y0, Y0
 	VBROADCASTSD 88(AX), Y1
 	VMINPD       Y1, Y0, Y0
 
-part56:
-part51:
-	CMPB    105(AX), $0x09
-	JNE     part58
-	VMOVUPS Y0, (CX)(R9*8)
-	JMP     part57
+part87:
+	TESTB     $0x40, 106(AX)
+	JZ        part88
+	VMOVDQU   nan64AVX2<>+0(SB), Y1
+	VCMPPD    $0x03, Y0, Y0, Y2
+	VBLENDVPS Y2, Y1, Y0, Y0
 
-part58:
+part88:
+part82:
+	CMPB    105(AX), $0x09
+	JNE     part90
+	VMOVUPS Y0, (CX)(R9*8)
+	JMP     part89
+
+part90:
 	CMPB       105(AX), $0x03
-	JNE        part59
+	JNE        part91
 	VCVTPD2PSY Y0, X0
 	VMOVUPS    X0, (CX)(R9*4)
-	JMP        part57
+	JMP        part89
 
-part59:
+part91:
 	CMPB       105(AX), $0x01
-	JNE        part60
+	JNE        part92
 	VCVTPD2DQY Y0, X0
 	VPACKUSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
-	JMP        part57
+	JMP        part89
 
-part60:
+part92:
 	CMPB       105(AX), $0x02
-	JNE        part61
+	JNE        part93
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
-	JMP        part57
+	JMP        part89
 
-part61:
+part93:
 	CMPB       105(AX), $0x00
-	JNE        part62
+	JNE        part94
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VPACKUSWB  X0, X0, X0
 	VMOVD      X0, (CX)(R9*1)
-	JMP        part57
+	JMP        part89
 
-part62:
-part57:
+part94:
+part89:
 	ADDQ $0x00000004, SI
 	ADDQ $0x00000004, R9
 	SUBQ $0x01, R10
-	JMP  part32
+	JMP  part48
 
-part33:
+part49:
 	VZEROUPPER
 	RET
 
@@ -2440,519 +2288,647 @@ part3:
 	ADDQ       R8, DI
 
 part4:
-	CMPB  104(AX), $0x03
-	JNE   part6
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part7Done
+	CMPB 104(AX), $0x03
+	JNE  part6
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part8
 
 part7:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z8
-	VMULPS       (R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z0, Z0
-	VMULPS       64(R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z1, Z1
-	VMULPS       128(R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z2, Z2
-	VMULPS       192(R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z3, Z3
-	VMULPS       256(R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z4, Z4
-	VMULPS       320(R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z5, Z5
-	VMULPS       384(R13)(SI*4), Z8, Z9
-	VADDPS       Z9, Z6, Z6
-	VMULPS       448(R13)(SI*4), Z8, Z8
-	VADDPS       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part7
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Z8
+	VMOVUPS 64(R13)(SI*4), Z9
+	VMOVUPS 128(R13)(SI*4), Z10
+	VMOVUPS 192(R13)(SI*4), Z11
+	VMOVUPS 256(R13)(SI*4), Z12
+	VMOVUPS 320(R13)(SI*4), Z13
+	VMOVUPS 384(R13)(SI*4), Z14
+	VMOVUPS 448(R13)(SI*4), Z15
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part9Done
 
-part7Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part8
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSS 64(AX), Z8
-	VMOVDQU64    magnitude32AVX512<>+0(SB), Z9
-	VMOVUPS      (R12)(SI*4), Z11
-	VSUBPS       (R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z0
-	VMOVUPS      64(R12)(SI*4), Z11
-	VSUBPS       64(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z1
-	VMOVUPS      128(R12)(SI*4), Z11
-	VSUBPS       128(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z2
-	VMOVUPS      192(R12)(SI*4), Z11
-	VSUBPS       192(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z3
-	VMOVUPS      256(R12)(SI*4), Z11
-	VSUBPS       256(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z4
-	VMOVUPS      320(R12)(SI*4), Z11
-	VSUBPS       320(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z5
-	VMOVUPS      384(R12)(SI*4), Z11
-	VSUBPS       384(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z6
-	VMOVUPS      448(R12)(SI*4), Z11
-	VSUBPS       448(R13)(SI*4), Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z7
+part9:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPS  (R14)(SI*4), Z8, Z8
+	VADDPS  64(R14)(SI*4), Z9, Z9
+	VADDPS  128(R14)(SI*4), Z10, Z10
+	VADDPS  192(R14)(SI*4), Z11, Z11
+	VADDPS  256(R14)(SI*4), Z12, Z12
+	VADDPS  320(R14)(SI*4), Z13, Z13
+	VADDPS  384(R14)(SI*4), Z14, Z14
+	VADDPS  448(R14)(SI*4), Z15, Z15
+	DECQ    R13
+	JNZ     part9
 
-part8:
-	JMP part5
-
-part6:
-	CMPB  104(AX), $0x01
-	JNE   part9
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part10Done
+part9Done:
+	CMPB         6(R11), $0x01
+	JZ           part10
+	VBROADCASTSS 24(R11), Z16
+	VMULPS       Z16, Z8, Z8
+	VMULPS       Z16, Z9, Z9
+	VMULPS       Z16, Z10, Z10
+	VMULPS       Z16, Z11, Z11
+	VMULPS       Z16, Z12, Z12
+	VMULPS       Z16, Z13, Z13
+	VMULPS       Z16, Z14, Z14
+	VMULPS       Z16, Z15, Z15
 
 part10:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z8
-	VPMOVZXWD    (R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z0, Z0
-	VPMOVZXWD    32(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z1, Z1
-	VPMOVZXWD    64(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z2, Z2
-	VPMOVZXWD    96(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z3, Z3
-	VPMOVZXWD    128(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z4, Z4
-	VPMOVZXWD    160(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z5, Z5
-	VPMOVZXWD    192(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z6, Z6
-	VPMOVZXWD    224(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z8
-	VADDPS       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part10
+	VADDPS Z8, Z0, Z0
+	VADDPS Z9, Z1, Z1
+	VADDPS Z10, Z2, Z2
+	VADDPS Z11, Z3, Z3
+	VADDPS Z12, Z4, Z4
+	VADDPS Z13, Z5, Z5
+	VADDPS Z14, Z6, Z6
+	VADDPS Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part7
 
-part10Done:
-	TESTB        $0x08, 106(AX)
+part8:
+	TESTB        $0x20, 106(AX)
 	JZ           part11
-	MOVQ         -64(R11), R12
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSS 64(AX), Z8
 	VMOVDQU64    magnitude32AVX512<>+0(SB), Z9
-	VPMOVZXWD    (R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    (R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z0
-	VPMOVZXWD    32(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    32(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z1
-	VPMOVZXWD    64(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    64(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z2
-	VPMOVZXWD    96(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    96(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z3
-	VPMOVZXWD    128(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    128(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z4
-	VPMOVZXWD    160(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    160(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z5
-	VPMOVZXWD    192(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    192(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z6
-	VPMOVZXWD    224(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    224(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z7
+	VMOVUPS      (R12)(SI*4), Z10
+	VMOVUPS      (R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z0
+	VMOVUPS      64(R12)(SI*4), Z10
+	VMOVUPS      64(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z1
+	VMOVUPS      128(R12)(SI*4), Z10
+	VMOVUPS      128(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z2
+	VMOVUPS      192(R12)(SI*4), Z10
+	VMOVUPS      192(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z3
+	VMOVUPS      256(R12)(SI*4), Z10
+	VMOVUPS      256(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z4
+	VMOVUPS      320(R12)(SI*4), Z10
+	VMOVUPS      320(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z5
+	VMOVUPS      384(R12)(SI*4), Z10
+	VMOVUPS      384(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z6
+	VMOVUPS      448(R12)(SI*4), Z10
+	VMOVUPS      448(R13)(SI*4), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z7
 
 part11:
 	JMP part5
 
-part9:
-	CMPB  104(AX), $0x02
-	JNE   part12
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part13Done
+part6:
+	CMPB 104(AX), $0x01
+	JNE  part12
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part14
 
 part13:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z8
-	VPMOVSXWD    (R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z0, Z0
-	VPMOVSXWD    32(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z1, Z1
-	VPMOVSXWD    64(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z2, Z2
-	VPMOVSXWD    96(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z3, Z3
-	VPMOVSXWD    128(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z4, Z4
-	VPMOVSXWD    160(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z5, Z5
-	VPMOVSXWD    192(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z6, Z6
-	VPMOVSXWD    224(R13)(SI*2), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z8
-	VADDPS       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part13
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Z8
+	VPMOVZXWD 32(R13)(SI*2), Z9
+	VPMOVZXWD 64(R13)(SI*2), Z10
+	VPMOVZXWD 96(R13)(SI*2), Z11
+	VPMOVZXWD 128(R13)(SI*2), Z12
+	VPMOVZXWD 160(R13)(SI*2), Z13
+	VPMOVZXWD 192(R13)(SI*2), Z14
+	VPMOVZXWD 224(R13)(SI*2), Z15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part15Done
 
-part13Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part14
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSS 64(AX), Z8
-	VMOVDQU64    magnitude32AVX512<>+0(SB), Z9
-	VPMOVSXWD    (R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    (R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z0
-	VPMOVSXWD    32(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    32(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z1
-	VPMOVSXWD    64(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    64(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z2
-	VPMOVSXWD    96(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    96(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z3
-	VPMOVSXWD    128(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    128(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z4
-	VPMOVSXWD    160(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    160(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z5
-	VPMOVSXWD    192(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    192(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z6
-	VPMOVSXWD    224(R12)(SI*2), Z11
-	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    224(R13)(SI*2), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z7
+part15:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Z16
+	VPADDD    Z16, Z8, Z8
+	VPMOVZXWD 32(R14)(SI*2), Z16
+	VPADDD    Z16, Z9, Z9
+	VPMOVZXWD 64(R14)(SI*2), Z16
+	VPADDD    Z16, Z10, Z10
+	VPMOVZXWD 96(R14)(SI*2), Z16
+	VPADDD    Z16, Z11, Z11
+	VPMOVZXWD 128(R14)(SI*2), Z16
+	VPADDD    Z16, Z12, Z12
+	VPMOVZXWD 160(R14)(SI*2), Z16
+	VPADDD    Z16, Z13, Z13
+	VPMOVZXWD 192(R14)(SI*2), Z16
+	VPADDD    Z16, Z14, Z14
+	VPMOVZXWD 224(R14)(SI*2), Z16
+	VPADDD    Z16, Z15, Z15
+	DECQ      R13
+	JNZ       part15
 
-part14:
-	JMP part5
-
-part12:
-	CMPB  104(AX), $0x00
-	JNE   part15
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part16Done
+part15Done:
+	VCVTDQ2PS    Z8, Z8
+	VCVTDQ2PS    Z9, Z9
+	VCVTDQ2PS    Z10, Z10
+	VCVTDQ2PS    Z11, Z11
+	VCVTDQ2PS    Z12, Z12
+	VCVTDQ2PS    Z13, Z13
+	VCVTDQ2PS    Z14, Z14
+	VCVTDQ2PS    Z15, Z15
+	CMPB         6(R11), $0x01
+	JZ           part16
+	VBROADCASTSS 24(R11), Z16
+	VMULPS       Z16, Z8, Z8
+	VMULPS       Z16, Z9, Z9
+	VMULPS       Z16, Z10, Z10
+	VMULPS       Z16, Z11, Z11
+	VMULPS       Z16, Z12, Z12
+	VMULPS       Z16, Z13, Z13
+	VMULPS       Z16, Z14, Z14
+	VMULPS       Z16, Z15, Z15
 
 part16:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z8
-	VPMOVZXBD    (R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z0, Z0
-	VPMOVZXBD    16(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z1, Z1
-	VPMOVZXBD    32(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z2, Z2
-	VPMOVZXBD    48(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z3, Z3
-	VPMOVZXBD    64(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z4, Z4
-	VPMOVZXBD    80(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z5, Z5
-	VPMOVZXBD    96(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z9
-	VADDPS       Z9, Z6, Z6
-	VPMOVZXBD    112(R13)(SI*1), Z9
-	VCVTDQ2PS    Z9, Z9
-	VMULPS       Z9, Z8, Z8
-	VADDPS       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part16
+	VADDPS Z8, Z0, Z0
+	VADDPS Z9, Z1, Z1
+	VADDPS Z10, Z2, Z2
+	VADDPS Z11, Z3, Z3
+	VADDPS Z12, Z4, Z4
+	VADDPS Z13, Z5, Z5
+	VADDPS Z14, Z6, Z6
+	VADDPS Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part13
 
-part16Done:
-	TESTB        $0x08, 106(AX)
+part14:
+	TESTB        $0x20, 106(AX)
 	JZ           part17
-	MOVQ         -64(R11), R12
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSS 64(AX), Z8
 	VMOVDQU64    magnitude32AVX512<>+0(SB), Z9
-	VPMOVZXBD    (R12)(SI*1), Z11
+	VPMOVZXWD    (R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    (R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    (R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z0
-	VPMOVZXBD    16(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z0
+	VPMOVZXWD    32(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    32(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    16(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z1
-	VPMOVZXBD    32(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z1
+	VPMOVZXWD    64(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    64(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    32(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z2
-	VPMOVZXBD    48(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z2
+	VPMOVZXWD    96(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    96(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    48(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z3
-	VPMOVZXBD    64(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z3
+	VPMOVZXWD    128(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    128(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    64(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z4
-	VPMOVZXBD    80(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z4
+	VPMOVZXWD    160(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    160(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    80(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z5
-	VPMOVZXBD    96(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z5
+	VPMOVZXWD    192(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    192(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    96(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z6
-	VPMOVZXBD    112(R12)(SI*1), Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z6
+	VPMOVZXWD    224(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXWD    224(R13)(SI*2), Z11
 	VCVTDQ2PS    Z11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    112(R13)(SI*1), Z12
-	VCVTDQ2PS    Z12, Z12
-	VSUBPS       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPS       $0x02, Z8, Z12, K1
-	VMOVAPS      Z11, K1, Z7
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z7
 
 part17:
 	JMP part5
 
-part15:
+part12:
+	CMPB 104(AX), $0x02
+	JNE  part18
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part20
+
+part19:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), Z8
+	VPMOVSXWD 32(R13)(SI*2), Z9
+	VPMOVSXWD 64(R13)(SI*2), Z10
+	VPMOVSXWD 96(R13)(SI*2), Z11
+	VPMOVSXWD 128(R13)(SI*2), Z12
+	VPMOVSXWD 160(R13)(SI*2), Z13
+	VPMOVSXWD 192(R13)(SI*2), Z14
+	VPMOVSXWD 224(R13)(SI*2), Z15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part21Done
+
+part21:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), Z16
+	VPADDD    Z16, Z8, Z8
+	VPMOVSXWD 32(R14)(SI*2), Z16
+	VPADDD    Z16, Z9, Z9
+	VPMOVSXWD 64(R14)(SI*2), Z16
+	VPADDD    Z16, Z10, Z10
+	VPMOVSXWD 96(R14)(SI*2), Z16
+	VPADDD    Z16, Z11, Z11
+	VPMOVSXWD 128(R14)(SI*2), Z16
+	VPADDD    Z16, Z12, Z12
+	VPMOVSXWD 160(R14)(SI*2), Z16
+	VPADDD    Z16, Z13, Z13
+	VPMOVSXWD 192(R14)(SI*2), Z16
+	VPADDD    Z16, Z14, Z14
+	VPMOVSXWD 224(R14)(SI*2), Z16
+	VPADDD    Z16, Z15, Z15
+	DECQ      R13
+	JNZ       part21
+
+part21Done:
+	VCVTDQ2PS    Z8, Z8
+	VCVTDQ2PS    Z9, Z9
+	VCVTDQ2PS    Z10, Z10
+	VCVTDQ2PS    Z11, Z11
+	VCVTDQ2PS    Z12, Z12
+	VCVTDQ2PS    Z13, Z13
+	VCVTDQ2PS    Z14, Z14
+	VCVTDQ2PS    Z15, Z15
+	CMPB         6(R11), $0x01
+	JZ           part22
+	VBROADCASTSS 24(R11), Z16
+	VMULPS       Z16, Z8, Z8
+	VMULPS       Z16, Z9, Z9
+	VMULPS       Z16, Z10, Z10
+	VMULPS       Z16, Z11, Z11
+	VMULPS       Z16, Z12, Z12
+	VMULPS       Z16, Z13, Z13
+	VMULPS       Z16, Z14, Z14
+	VMULPS       Z16, Z15, Z15
+
+part22:
+	VADDPS Z8, Z0, Z0
+	VADDPS Z9, Z1, Z1
+	VADDPS Z10, Z2, Z2
+	VADDPS Z11, Z3, Z3
+	VADDPS Z12, Z4, Z4
+	VADDPS Z13, Z5, Z5
+	VADDPS Z14, Z6, Z6
+	VADDPS Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part19
+
+part20:
+	TESTB        $0x20, 106(AX)
+	JZ           part23
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSS 64(AX), Z8
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z9
+	VPMOVSXWD    (R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    (R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z0
+	VPMOVSXWD    32(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    32(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z1
+	VPMOVSXWD    64(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    64(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z2
+	VPMOVSXWD    96(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    96(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z3
+	VPMOVSXWD    128(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    128(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z4
+	VPMOVSXWD    160(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    160(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z5
+	VPMOVSXWD    192(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    192(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z6
+	VPMOVSXWD    224(R12)(SI*2), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVSXWD    224(R13)(SI*2), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z7
+
+part23:
+	JMP part5
+
+part18:
+	CMPB 104(AX), $0x00
+	JNE  part24
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part26
+
+part25:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Z8
+	VPMOVZXBD 16(R13)(SI*1), Z9
+	VPMOVZXBD 32(R13)(SI*1), Z10
+	VPMOVZXBD 48(R13)(SI*1), Z11
+	VPMOVZXBD 64(R13)(SI*1), Z12
+	VPMOVZXBD 80(R13)(SI*1), Z13
+	VPMOVZXBD 96(R13)(SI*1), Z14
+	VPMOVZXBD 112(R13)(SI*1), Z15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part27Done
+
+part27:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Z16
+	VPADDD    Z16, Z8, Z8
+	VPMOVZXBD 16(R14)(SI*1), Z16
+	VPADDD    Z16, Z9, Z9
+	VPMOVZXBD 32(R14)(SI*1), Z16
+	VPADDD    Z16, Z10, Z10
+	VPMOVZXBD 48(R14)(SI*1), Z16
+	VPADDD    Z16, Z11, Z11
+	VPMOVZXBD 64(R14)(SI*1), Z16
+	VPADDD    Z16, Z12, Z12
+	VPMOVZXBD 80(R14)(SI*1), Z16
+	VPADDD    Z16, Z13, Z13
+	VPMOVZXBD 96(R14)(SI*1), Z16
+	VPADDD    Z16, Z14, Z14
+	VPMOVZXBD 112(R14)(SI*1), Z16
+	VPADDD    Z16, Z15, Z15
+	DECQ      R13
+	JNZ       part27
+
+part27Done:
+	VCVTDQ2PS    Z8, Z8
+	VCVTDQ2PS    Z9, Z9
+	VCVTDQ2PS    Z10, Z10
+	VCVTDQ2PS    Z11, Z11
+	VCVTDQ2PS    Z12, Z12
+	VCVTDQ2PS    Z13, Z13
+	VCVTDQ2PS    Z14, Z14
+	VCVTDQ2PS    Z15, Z15
+	CMPB         6(R11), $0x01
+	JZ           part28
+	VBROADCASTSS 24(R11), Z16
+	VMULPS       Z16, Z8, Z8
+	VMULPS       Z16, Z9, Z9
+	VMULPS       Z16, Z10, Z10
+	VMULPS       Z16, Z11, Z11
+	VMULPS       Z16, Z12, Z12
+	VMULPS       Z16, Z13, Z13
+	VMULPS       Z16, Z14, Z14
+	VMULPS       Z16, Z15, Z15
+
+part28:
+	VADDPS Z8, Z0, Z0
+	VADDPS Z9, Z1, Z1
+	VADDPS Z10, Z2, Z2
+	VADDPS Z11, Z3, Z3
+	VADDPS Z12, Z4, Z4
+	VADDPS Z13, Z5, Z5
+	VADDPS Z14, Z6, Z6
+	VADDPS Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part25
+
+part26:
+	TESTB        $0x20, 106(AX)
+	JZ           part29
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSS 64(AX), Z8
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z9
+	VPMOVZXBD    (R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    (R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z0
+	VPMOVZXBD    16(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    16(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z1
+	VPMOVZXBD    32(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    32(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z2
+	VPMOVZXBD    48(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    48(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z3
+	VPMOVZXBD    64(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    64(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z4
+	VPMOVZXBD    80(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    80(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z5
+	VPMOVZXBD    96(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    96(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z6
+	VPMOVZXBD    112(R12)(SI*1), Z10
+	VCVTDQ2PS    Z10, Z10
+	VPMOVZXBD    112(R13)(SI*1), Z11
+	VCVTDQ2PS    Z11, Z11
+	VSUBPS       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPS       $0x02, Z8, Z11, K1
+	VMOVAPS      Z10, K1, Z7
+
+part29:
+	JMP part5
+
+part24:
 part5:
-	TESTB        $0x10, 106(AX)
-	JZ           part18
+	TESTB        $0xdf, 106(AX)
+	JZ           part30
 	TESTB        $0x01, 106(AX)
-	JZ           part19
+	JZ           part31
 	VBROADCASTSS 32(AX), Z8
 	VMULPS       Z8, Z0, Z0
 	VMULPS       Z8, Z1, Z1
@@ -2962,6 +2938,10 @@ part5:
 	VMULPS       Z8, Z5, Z5
 	VMULPS       Z8, Z6, Z6
 	VMULPS       Z8, Z7, Z7
+
+part31:
+	TESTB        $0x02, 106(AX)
+	JZ           part32
 	VBROADCASTSS 48(AX), Z8
 	VADDPS       Z8, Z0, Z0
 	VADDPS       Z8, Z1, Z1
@@ -2972,9 +2952,9 @@ part5:
 	VADDPS       Z8, Z6, Z6
 	VADDPS       Z8, Z7, Z7
 
-part19:
-	TESTB     $0x02, 106(AX)
-	JZ        part20
+part32:
+	TESTB     $0x08, 106(AX)
+	JZ        part33
 	VMOVDQU64 magnitude32AVX512<>+0(SB), Z8
 	VANDPS    Z8, Z0, Z0
 	VANDPS    Z8, Z1, Z1
@@ -2985,9 +2965,9 @@ part19:
 	VANDPS    Z8, Z6, Z6
 	VANDPS    Z8, Z7, Z7
 
-part20:
-	TESTB       $0x04, 106(AX)
-	JZ          part21
+part33:
+	TESTB       $0x10, 106(AX)
+	JZ          part34
 	VRNDSCALEPS $0x09, Z0, Z0
 	VRNDSCALEPS $0x09, Z1, Z1
 	VRNDSCALEPS $0x09, Z2, Z2
@@ -2997,29 +2977,9 @@ part20:
 	VRNDSCALEPS $0x09, Z6, Z6
 	VRNDSCALEPS $0x09, Z7, Z7
 
-part21:
-	CMPB      105(AX), $0x03
-	JNE       part22
-	VMOVDQU64 nan32AVX512<>+0(SB), Z8
-	VCMPPS    $0x03, Z0, Z0, K1
-	VMOVAPS   Z8, K1, Z0
-	VCMPPS    $0x03, Z1, Z1, K1
-	VMOVAPS   Z8, K1, Z1
-	VCMPPS    $0x03, Z2, Z2, K1
-	VMOVAPS   Z8, K1, Z2
-	VCMPPS    $0x03, Z3, Z3, K1
-	VMOVAPS   Z8, K1, Z3
-	VCMPPS    $0x03, Z4, Z4, K1
-	VMOVAPS   Z8, K1, Z4
-	VCMPPS    $0x03, Z5, Z5, K1
-	VMOVAPS   Z8, K1, Z5
-	VCMPPS    $0x03, Z6, Z6, K1
-	VMOVAPS   Z8, K1, Z6
-	VCMPPS    $0x03, Z7, Z7, K1
-	VMOVAPS   Z8, K1, Z7
-	JMP       part23
-
-part22:
+part34:
+	TESTB        $0x04, 106(AX)
+	JZ           part35
 	VBROADCASTSS 80(AX), Z8
 	VMAXPS       Z8, Z0, Z0
 	VMAXPS       Z8, Z1, Z1
@@ -3039,10 +2999,31 @@ part22:
 	VMINPS       Z8, Z6, Z6
 	VMINPS       Z8, Z7, Z7
 
-part23:
-part18:
+part35:
+	TESTB     $0x40, 106(AX)
+	JZ        part36
+	VMOVDQU64 nan32AVX512<>+0(SB), Z8
+	VCMPPS    $0x03, Z0, Z0, K1
+	VMOVAPS   Z8, K1, Z0
+	VCMPPS    $0x03, Z1, Z1, K1
+	VMOVAPS   Z8, K1, Z1
+	VCMPPS    $0x03, Z2, Z2, K1
+	VMOVAPS   Z8, K1, Z2
+	VCMPPS    $0x03, Z3, Z3, K1
+	VMOVAPS   Z8, K1, Z3
+	VCMPPS    $0x03, Z4, Z4, K1
+	VMOVAPS   Z8, K1, Z4
+	VCMPPS    $0x03, Z5, Z5, K1
+	VMOVAPS   Z8, K1, Z5
+	VCMPPS    $0x03, Z6, Z6, K1
+	VMOVAPS   Z8, K1, Z6
+	VCMPPS    $0x03, Z7, Z7, K1
+	VMOVAPS   Z8, K1, Z7
+
+part36:
+part30:
 	CMPB    105(AX), $0x03
-	JNE     part25
+	JNE     part38
 	VMOVUPS Z0, (CX)(R9*4)
 	VMOVUPS Z1, 64(CX)(R9*4)
 	VMOVUPS Z2, 128(CX)(R9*4)
@@ -3051,11 +3032,11 @@ part18:
 	VMOVUPS Z5, 320(CX)(R9*4)
 	VMOVUPS Z6, 384(CX)(R9*4)
 	VMOVUPS Z7, 448(CX)(R9*4)
-	JMP     part24
+	JMP     part37
 
-part25:
+part38:
 	CMPB      105(AX), $0x01
-	JNE       part26
+	JNE       part39
 	VCVTPS2DQ Z0, Z8
 	VPMOVDW   Z8, (CX)(R9*2)
 	VCVTPS2DQ Z1, Z8
@@ -3072,11 +3053,11 @@ part25:
 	VPMOVDW   Z8, 192(CX)(R9*2)
 	VCVTPS2DQ Z7, Z8
 	VPMOVDW   Z8, 224(CX)(R9*2)
-	JMP       part24
+	JMP       part37
 
-part26:
+part39:
 	CMPB      105(AX), $0x02
-	JNE       part27
+	JNE       part40
 	VCVTPS2DQ Z0, Z8
 	VPMOVDW   Z8, (CX)(R9*2)
 	VCVTPS2DQ Z1, Z8
@@ -3093,11 +3074,11 @@ part26:
 	VPMOVDW   Z8, 192(CX)(R9*2)
 	VCVTPS2DQ Z7, Z8
 	VPMOVDW   Z8, 224(CX)(R9*2)
-	JMP       part24
+	JMP       part37
 
-part27:
+part40:
 	CMPB      105(AX), $0x00
-	JNE       part28
+	JNE       part41
 	VCVTPS2DQ Z0, Z8
 	VPMOVDB   Z8, (CX)(R9*1)
 	VCVTPS2DQ Z1, Z8
@@ -3114,102 +3095,147 @@ part27:
 	VPMOVDB   Z8, 96(CX)(R9*1)
 	VCVTPS2DQ Z7, Z8
 	VPMOVDB   Z8, 112(CX)(R9*1)
-	JMP       part24
+	JMP       part37
 
-part28:
-part24:
+part41:
+part37:
 	ADDQ $0x00000080, SI
 	ADDQ $0x00000080, R9
 	SUBQ $0x08, R10
 	JMP  part1
 
 part2:
-part29:
+part42:
 	CMPQ    R10, $0x01
-	JLT     part30
-	VPXORQ  Z10, Z10, Z10
+	JLT     part43
+	VPXORQ  Z17, Z17, Z17
 	TESTQ   DX, DX
-	JZ      part31
-	VMOVUPS (DX)(R9*4), Z10
+	JZ      part44
+	VMOVUPS (DX)(R9*4), Z17
 
-part31:
+part44:
 	TESTQ      DI, DI
-	JZ         part32
+	JZ         part45
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part32:
-	CMPB  104(AX), $0x03
-	JNE   part34
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part35Done
+part45:
+	CMPB 104(AX), $0x03
+	JNE  part47
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part49
 
-part35:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z0
-	VMULPS       (R13)(SI*4), Z0, Z0
-	VADDPS       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part35
+part48:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Z0
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part50Done
 
-part35Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part36
-	MOVQ         -64(R11), R12
+part50:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPS  (R14)(SI*4), Z0, Z0
+	DECQ    R13
+	JNZ     part50
+
+part50Done:
+	CMPB         6(R11), $0x01
+	JZ           part51
+	VBROADCASTSS 24(R11), Z1
+	VMULPS       Z1, Z0, Z0
+
+part51:
+	VADDPS Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part48
+
+part49:
+	TESTB        $0x20, 106(AX)
+	JZ           part52
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSS 64(AX), Z0
 	VMOVDQU64    magnitude32AVX512<>+0(SB), Z1
 	VMOVUPS      (R12)(SI*4), Z2
-	VSUBPS       (R13)(SI*4), Z2, Z3
+	VMOVUPS      (R13)(SI*4), Z3
+	VSUBPS       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPS       $0x02, Z0, Z3, K1
-	VMOVAPS      Z2, K1, Z10
+	VMOVAPS      Z2, K1, Z17
 
-part36:
-	JMP part33
+part52:
+	JMP part46
 
-part34:
-	CMPB  104(AX), $0x01
-	JNE   part37
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part38Done
+part47:
+	CMPB 104(AX), $0x01
+	JNE  part53
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part55
 
-part38:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z0
-	VPMOVZXWD    (R13)(SI*2), Z1
-	VCVTDQ2PS    Z1, Z1
+part54:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part56Done
+
+part56:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Z1
+	VPADDD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part56
+
+part56Done:
+	VCVTDQ2PS    Z0, Z0
+	CMPB         6(R11), $0x01
+	JZ           part57
+	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
-	VADDPS       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part38
 
-part38Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part39
-	MOVQ         -64(R11), R12
+part57:
+	VADDPS Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part54
+
+part55:
+	TESTB        $0x20, 106(AX)
+	JZ           part58
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -3217,47 +3243,68 @@ part38Done:
 	VMOVDQU64    magnitude32AVX512<>+0(SB), Z1
 	VPMOVZXWD    (R12)(SI*2), Z2
 	VCVTDQ2PS    Z2, Z2
-	VMOVUPS      Z2, Z2
 	VPMOVZXWD    (R13)(SI*2), Z3
 	VCVTDQ2PS    Z3, Z3
 	VSUBPS       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPS       $0x02, Z0, Z3, K1
-	VMOVAPS      Z2, K1, Z10
+	VMOVAPS      Z2, K1, Z17
 
-part39:
-	JMP part33
+part58:
+	JMP part46
 
-part37:
-	CMPB  104(AX), $0x02
-	JNE   part40
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part41Done
+part53:
+	CMPB 104(AX), $0x02
+	JNE  part59
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part61
 
-part41:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z0
-	VPMOVSXWD    (R13)(SI*2), Z1
-	VCVTDQ2PS    Z1, Z1
+part60:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part62Done
+
+part62:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), Z1
+	VPADDD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part62
+
+part62Done:
+	VCVTDQ2PS    Z0, Z0
+	CMPB         6(R11), $0x01
+	JZ           part63
+	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
-	VADDPS       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part41
 
-part41Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part42
-	MOVQ         -64(R11), R12
+part63:
+	VADDPS Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part60
+
+part61:
+	TESTB        $0x20, 106(AX)
+	JZ           part64
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -3265,47 +3312,68 @@ part41Done:
 	VMOVDQU64    magnitude32AVX512<>+0(SB), Z1
 	VPMOVSXWD    (R12)(SI*2), Z2
 	VCVTDQ2PS    Z2, Z2
-	VMOVUPS      Z2, Z2
 	VPMOVSXWD    (R13)(SI*2), Z3
 	VCVTDQ2PS    Z3, Z3
 	VSUBPS       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPS       $0x02, Z0, Z3, K1
-	VMOVAPS      Z2, K1, Z10
+	VMOVAPS      Z2, K1, Z17
 
-part42:
-	JMP part33
+part64:
+	JMP part46
 
-part40:
-	CMPB  104(AX), $0x00
-	JNE   part43
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part44Done
+part59:
+	CMPB 104(AX), $0x00
+	JNE  part65
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part67
 
-part44:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSS 24(R11), Z0
-	VPMOVZXBD    (R13)(SI*1), Z1
-	VCVTDQ2PS    Z1, Z1
+part66:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part68Done
+
+part68:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Z1
+	VPADDD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part68
+
+part68Done:
+	VCVTDQ2PS    Z0, Z0
+	CMPB         6(R11), $0x01
+	JZ           part69
+	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
-	VADDPS       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part44
 
-part44Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part45
-	MOVQ         -64(R11), R12
+part69:
+	VADDPS Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part66
+
+part67:
+	TESTB        $0x20, 106(AX)
+	JZ           part70
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -3313,89 +3381,93 @@ part44Done:
 	VMOVDQU64    magnitude32AVX512<>+0(SB), Z1
 	VPMOVZXBD    (R12)(SI*1), Z2
 	VCVTDQ2PS    Z2, Z2
-	VMOVUPS      Z2, Z2
 	VPMOVZXBD    (R13)(SI*1), Z3
 	VCVTDQ2PS    Z3, Z3
 	VSUBPS       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPS       $0x02, Z0, Z3, K1
-	VMOVAPS      Z2, K1, Z10
+	VMOVAPS      Z2, K1, Z17
 
-part45:
-	JMP part33
+part70:
+	JMP part46
 
-part43:
-part33:
-	TESTB        $0x10, 106(AX)
-	JZ           part46
-	TESTB        $0x01, 106(AX)
-	JZ           part47
-	VBROADCASTSS 32(AX), Z0
-	VMULPS       Z0, Z10, Z10
-	VBROADCASTSS 48(AX), Z0
-	VADDPS       Z0, Z10, Z10
-
-part47:
-	TESTB     $0x02, 106(AX)
-	JZ        part48
-	VMOVDQU64 magnitude32AVX512<>+0(SB), Z0
-	VANDPS    Z0, Z10, Z10
-
-part48:
-	TESTB       $0x04, 106(AX)
-	JZ          part49
-	VRNDSCALEPS $0x09, Z10, Z10
-
-part49:
-	CMPB      105(AX), $0x03
-	JNE       part50
-	VMOVDQU64 nan32AVX512<>+0(SB), Z0
-	VCMPPS    $0x03, Z10, Z10, K1
-	VMOVAPS   Z0, K1, Z10
-	JMP       part51
-
-part50:
-	VBROADCASTSS 80(AX), Z0
-	VMAXPS       Z0, Z10, Z10
-	VBROADCASTSS 96(AX), Z0
-	VMINPS       Z0, Z10, Z10
-
-part51:
+part65:
 part46:
+	TESTB        $0xdf, 106(AX)
+	JZ           part71
+	TESTB        $0x01, 106(AX)
+	JZ           part72
+	VBROADCASTSS 32(AX), Z0
+	VMULPS       Z0, Z17, Z17
+
+part72:
+	TESTB        $0x02, 106(AX)
+	JZ           part73
+	VBROADCASTSS 48(AX), Z0
+	VADDPS       Z0, Z17, Z17
+
+part73:
+	TESTB     $0x08, 106(AX)
+	JZ        part74
+	VMOVDQU64 magnitude32AVX512<>+0(SB), Z0
+	VANDPS    Z0, Z17, Z17
+
+part74:
+	TESTB       $0x10, 106(AX)
+	JZ          part75
+	VRNDSCALEPS $0x09, Z17, Z17
+
+part75:
+	TESTB        $0x04, 106(AX)
+	JZ           part76
+	VBROADCASTSS 80(AX), Z0
+	VMAXPS       Z0, Z17, Z17
+	VBROADCASTSS 96(AX), Z0
+	VMINPS       Z0, Z17, Z17
+
+part76:
+	TESTB     $0x40, 106(AX)
+	JZ        part77
+	VMOVDQU64 nan32AVX512<>+0(SB), Z0
+	VCMPPS    $0x03, Z17, Z17, K1
+	VMOVAPS   Z0, K1, Z17
+
+part77:
+part71:
 	CMPB    105(AX), $0x03
-	JNE     part53
-	VMOVUPS Z10, (CX)(R9*4)
-	JMP     part52
+	JNE     part79
+	VMOVUPS Z17, (CX)(R9*4)
+	JMP     part78
 
-part53:
+part79:
 	CMPB      105(AX), $0x01
-	JNE       part54
-	VCVTPS2DQ Z10, Z0
+	JNE       part80
+	VCVTPS2DQ Z17, Z0
 	VPMOVDW   Z0, (CX)(R9*2)
-	JMP       part52
+	JMP       part78
 
-part54:
+part80:
 	CMPB      105(AX), $0x02
-	JNE       part55
-	VCVTPS2DQ Z10, Z0
+	JNE       part81
+	VCVTPS2DQ Z17, Z0
 	VPMOVDW   Z0, (CX)(R9*2)
-	JMP       part52
+	JMP       part78
 
-part55:
+part81:
 	CMPB      105(AX), $0x00
-	JNE       part56
-	VCVTPS2DQ Z10, Z0
+	JNE       part82
+	VCVTPS2DQ Z17, Z0
 	VPMOVDB   Z0, (CX)(R9*1)
-	JMP       part52
+	JMP       part78
 
-part56:
-part52:
+part82:
+part78:
 	ADDQ $0x00000010, SI
 	ADDQ $0x00000010, R9
 	SUBQ $0x01, R10
-	JMP  part29
+	JMP  part42
 
-part30:
+part43:
 	VZEROUPPER
 	RET
 
@@ -3587,580 +3659,728 @@ part3:
 	ADDQ       R8, DI
 
 part4:
-	CMPB  104(AX), $0x09
-	JNE   part6
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part7Done
+	CMPB 104(AX), $0x09
+	JNE  part6
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part8
 
 part7:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z8
-	VMULPD       (R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z0, Z0
-	VMULPD       64(R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z1, Z1
-	VMULPD       128(R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z2, Z2
-	VMULPD       192(R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z3, Z3
-	VMULPD       256(R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z4, Z4
-	VMULPD       320(R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z5, Z5
-	VMULPD       384(R13)(SI*8), Z8, Z9
-	VADDPD       Z9, Z6, Z6
-	VMULPD       448(R13)(SI*8), Z8, Z8
-	VADDPD       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part7
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*8), Z8
+	VMOVUPS 64(R13)(SI*8), Z9
+	VMOVUPS 128(R13)(SI*8), Z10
+	VMOVUPS 192(R13)(SI*8), Z11
+	VMOVUPS 256(R13)(SI*8), Z12
+	VMOVUPS 320(R13)(SI*8), Z13
+	VMOVUPS 384(R13)(SI*8), Z14
+	VMOVUPS 448(R13)(SI*8), Z15
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part9Done
 
-part7Done:
+part9:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPD  (R14)(SI*8), Z8, Z8
+	VADDPD  64(R14)(SI*8), Z9, Z9
+	VADDPD  128(R14)(SI*8), Z10, Z10
+	VADDPD  192(R14)(SI*8), Z11, Z11
+	VADDPD  256(R14)(SI*8), Z12, Z12
+	VADDPD  320(R14)(SI*8), Z13, Z13
+	VADDPD  384(R14)(SI*8), Z14, Z14
+	VADDPD  448(R14)(SI*8), Z15, Z15
+	DECQ    R13
+	JNZ     part9
+
+part9Done:
+	CMPB         6(R11), $0x01
+	JZ           part10
+	VBROADCASTSD 16(R11), Z16
+	VMULPD       Z16, Z8, Z8
+	VMULPD       Z16, Z9, Z9
+	VMULPD       Z16, Z10, Z10
+	VMULPD       Z16, Z11, Z11
+	VMULPD       Z16, Z12, Z12
+	VMULPD       Z16, Z13, Z13
+	VMULPD       Z16, Z14, Z14
+	VMULPD       Z16, Z15, Z15
+
+part10:
+	VADDPD Z8, Z0, Z0
+	VADDPD Z9, Z1, Z1
+	VADDPD Z10, Z2, Z2
+	VADDPD Z11, Z3, Z3
+	VADDPD Z12, Z4, Z4
+	VADDPD Z13, Z5, Z5
+	VADDPD Z14, Z6, Z6
+	VADDPD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part7
+
+part8:
 	JMP part5
 
 part6:
-	CMPB  104(AX), $0x03
-	JNE   part8
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part9Done
-
-part9:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z8
-	VCVTPS2PD    (R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z0, Z0
-	VCVTPS2PD    32(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z1, Z1
-	VCVTPS2PD    64(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z2, Z2
-	VCVTPS2PD    96(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z3, Z3
-	VCVTPS2PD    128(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z4, Z4
-	VCVTPS2PD    160(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z5, Z5
-	VCVTPS2PD    192(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z6, Z6
-	VCVTPS2PD    224(R13)(SI*4), Z9
-	VMULPD       Z9, Z8, Z8
-	VADDPD       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part9
-
-part9Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part10
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSD 56(AX), Z8
-	VMOVDQU64    magnitude64AVX512<>+0(SB), Z9
-	VCVTPS2PD    (R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    (R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z0
-	VCVTPS2PD    32(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    32(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z1
-	VCVTPS2PD    64(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    64(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z2
-	VCVTPS2PD    96(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    96(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z3
-	VCVTPS2PD    128(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    128(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z4
-	VCVTPS2PD    160(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    160(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z5
-	VCVTPS2PD    192(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    192(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z6
-	VCVTPS2PD    224(R12)(SI*4), Z11
-	VMOVUPS      Z11, Z11
-	VCVTPS2PD    224(R13)(SI*4), Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z7
-
-part10:
-	JMP part5
-
-part8:
-	CMPB  104(AX), $0x01
-	JNE   part11
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part12Done
+	CMPB 104(AX), $0x03
+	JNE  part11
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part13
 
 part12:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z8
-	VPMOVZXWD    (R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z0, Z0
-	VPMOVZXWD    16(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z1, Z1
-	VPMOVZXWD    32(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z2, Z2
-	VPMOVZXWD    48(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z3, Z3
-	VPMOVZXWD    64(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z4, Z4
-	VPMOVZXWD    80(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z5, Z5
-	VPMOVZXWD    96(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z6, Z6
-	VPMOVZXWD    112(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z8
-	VADDPD       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part12
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VCVTPS2PD (R13)(SI*4), Z8
+	VCVTPS2PD 32(R13)(SI*4), Z9
+	VCVTPS2PD 64(R13)(SI*4), Z10
+	VCVTPS2PD 96(R13)(SI*4), Z11
+	VCVTPS2PD 128(R13)(SI*4), Z12
+	VCVTPS2PD 160(R13)(SI*4), Z13
+	VCVTPS2PD 192(R13)(SI*4), Z14
+	VCVTPS2PD 224(R13)(SI*4), Z15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part14Done
 
-part12Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part13
-	MOVQ         -64(R11), R12
-	LEAQ         (R12)(R12*2), R12
-	MOVQ         (BX)(R12*8), R12
-	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         -24(R11), R13
-	VBROADCASTSD 56(AX), Z8
-	VMOVDQU64    magnitude64AVX512<>+0(SB), Z9
-	VPMOVZXWD    (R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    (R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z0
-	VPMOVZXWD    16(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    16(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z1
-	VPMOVZXWD    32(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    32(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z2
-	VPMOVZXWD    48(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    48(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z3
-	VPMOVZXWD    64(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    64(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z4
-	VPMOVZXWD    80(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    80(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z5
-	VPMOVZXWD    96(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    96(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z6
-	VPMOVZXWD    112(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXWD    112(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z7
+part14:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VCVTPS2PD (R14)(SI*4), Z16
+	VADDPD    Z16, Z8, Z8
+	VCVTPS2PD 32(R14)(SI*4), Z16
+	VADDPD    Z16, Z9, Z9
+	VCVTPS2PD 64(R14)(SI*4), Z16
+	VADDPD    Z16, Z10, Z10
+	VCVTPS2PD 96(R14)(SI*4), Z16
+	VADDPD    Z16, Z11, Z11
+	VCVTPS2PD 128(R14)(SI*4), Z16
+	VADDPD    Z16, Z12, Z12
+	VCVTPS2PD 160(R14)(SI*4), Z16
+	VADDPD    Z16, Z13, Z13
+	VCVTPS2PD 192(R14)(SI*4), Z16
+	VADDPD    Z16, Z14, Z14
+	VCVTPS2PD 224(R14)(SI*4), Z16
+	VADDPD    Z16, Z15, Z15
+	DECQ      R13
+	JNZ       part14
 
-part13:
-	JMP part5
-
-part11:
-	CMPB  104(AX), $0x02
-	JNE   part14
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part15Done
+part14Done:
+	CMPB         6(R11), $0x01
+	JZ           part15
+	VBROADCASTSD 16(R11), Z16
+	VMULPD       Z16, Z8, Z8
+	VMULPD       Z16, Z9, Z9
+	VMULPD       Z16, Z10, Z10
+	VMULPD       Z16, Z11, Z11
+	VMULPD       Z16, Z12, Z12
+	VMULPD       Z16, Z13, Z13
+	VMULPD       Z16, Z14, Z14
+	VMULPD       Z16, Z15, Z15
 
 part15:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z8
-	VPMOVSXWD    (R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z0, Z0
-	VPMOVSXWD    16(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z1, Z1
-	VPMOVSXWD    32(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z2, Z2
-	VPMOVSXWD    48(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z3, Z3
-	VPMOVSXWD    64(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z4, Z4
-	VPMOVSXWD    80(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z5, Z5
-	VPMOVSXWD    96(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z6, Z6
-	VPMOVSXWD    112(R13)(SI*2), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z8
-	VADDPD       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part15
+	VADDPD Z8, Z0, Z0
+	VADDPD Z9, Z1, Z1
+	VADDPD Z10, Z2, Z2
+	VADDPD Z11, Z3, Z3
+	VADDPD Z12, Z4, Z4
+	VADDPD Z13, Z5, Z5
+	VADDPD Z14, Z6, Z6
+	VADDPD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part12
 
-part15Done:
-	TESTB        $0x08, 106(AX)
+part13:
+	TESTB        $0x20, 106(AX)
 	JZ           part16
-	MOVQ         -64(R11), R12
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSD 56(AX), Z8
 	VMOVDQU64    magnitude64AVX512<>+0(SB), Z9
-	VPMOVSXWD    (R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    (R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z0
-	VPMOVSXWD    16(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    16(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z1
-	VPMOVSXWD    32(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    32(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z2
-	VPMOVSXWD    48(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    48(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z3
-	VPMOVSXWD    64(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    64(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z4
-	VPMOVSXWD    80(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    80(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z5
-	VPMOVSXWD    96(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    96(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z6
-	VPMOVSXWD    112(R12)(SI*2), Y11
-	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVSXWD    112(R13)(SI*2), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z7
+	VCVTPS2PD    (R12)(SI*4), Z10
+	VCVTPS2PD    (R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z0
+	VCVTPS2PD    32(R12)(SI*4), Z10
+	VCVTPS2PD    32(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z1
+	VCVTPS2PD    64(R12)(SI*4), Z10
+	VCVTPS2PD    64(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z2
+	VCVTPS2PD    96(R12)(SI*4), Z10
+	VCVTPS2PD    96(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z3
+	VCVTPS2PD    128(R12)(SI*4), Z10
+	VCVTPS2PD    128(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z4
+	VCVTPS2PD    160(R12)(SI*4), Z10
+	VCVTPS2PD    160(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z5
+	VCVTPS2PD    192(R12)(SI*4), Z10
+	VCVTPS2PD    192(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z6
+	VCVTPS2PD    224(R12)(SI*4), Z10
+	VCVTPS2PD    224(R13)(SI*4), Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z7
 
 part16:
 	JMP part5
 
-part14:
-	CMPB  104(AX), $0x00
-	JNE   part17
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part18Done
+part11:
+	CMPB 104(AX), $0x01
+	JNE  part17
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part19
 
 part18:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z8
-	VPMOVZXBD    (R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z0, Z0
-	VPMOVZXBD    8(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z1, Z1
-	VPMOVZXBD    16(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z2, Z2
-	VPMOVZXBD    24(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z3, Z3
-	VPMOVZXBD    32(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z4, Z4
-	VPMOVZXBD    40(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z5, Z5
-	VPMOVZXBD    48(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z9
-	VADDPD       Z9, Z6, Z6
-	VPMOVZXBD    56(R13)(SI*1), Y9
-	VCVTDQ2PD    Y9, Z9
-	VMULPD       Z9, Z8, Z8
-	VADDPD       Z8, Z7, Z7
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part18
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Y8
+	VPMOVZXWD 16(R13)(SI*2), Y9
+	VPMOVZXWD 32(R13)(SI*2), Y10
+	VPMOVZXWD 48(R13)(SI*2), Y11
+	VPMOVZXWD 64(R13)(SI*2), Y12
+	VPMOVZXWD 80(R13)(SI*2), Y13
+	VPMOVZXWD 96(R13)(SI*2), Y14
+	VPMOVZXWD 112(R13)(SI*2), Y15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part20Done
 
-part18Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part19
-	MOVQ         -64(R11), R12
+part20:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Y16
+	VPADDD    Y16, Y8, Y8
+	VPMOVZXWD 16(R14)(SI*2), Y16
+	VPADDD    Y16, Y9, Y9
+	VPMOVZXWD 32(R14)(SI*2), Y16
+	VPADDD    Y16, Y10, Y10
+	VPMOVZXWD 48(R14)(SI*2), Y16
+	VPADDD    Y16, Y11, Y11
+	VPMOVZXWD 64(R14)(SI*2), Y16
+	VPADDD    Y16, Y12, Y12
+	VPMOVZXWD 80(R14)(SI*2), Y16
+	VPADDD    Y16, Y13, Y13
+	VPMOVZXWD 96(R14)(SI*2), Y16
+	VPADDD    Y16, Y14, Y14
+	VPMOVZXWD 112(R14)(SI*2), Y16
+	VPADDD    Y16, Y15, Y15
+	DECQ      R13
+	JNZ       part20
+
+part20Done:
+	VCVTDQ2PD    Y8, Z8
+	VCVTDQ2PD    Y9, Z9
+	VCVTDQ2PD    Y10, Z10
+	VCVTDQ2PD    Y11, Z11
+	VCVTDQ2PD    Y12, Z12
+	VCVTDQ2PD    Y13, Z13
+	VCVTDQ2PD    Y14, Z14
+	VCVTDQ2PD    Y15, Z15
+	CMPB         6(R11), $0x01
+	JZ           part21
+	VBROADCASTSD 16(R11), Z16
+	VMULPD       Z16, Z8, Z8
+	VMULPD       Z16, Z9, Z9
+	VMULPD       Z16, Z10, Z10
+	VMULPD       Z16, Z11, Z11
+	VMULPD       Z16, Z12, Z12
+	VMULPD       Z16, Z13, Z13
+	VMULPD       Z16, Z14, Z14
+	VMULPD       Z16, Z15, Z15
+
+part21:
+	VADDPD Z8, Z0, Z0
+	VADDPD Z9, Z1, Z1
+	VADDPD Z10, Z2, Z2
+	VADDPD Z11, Z3, Z3
+	VADDPD Z12, Z4, Z4
+	VADDPD Z13, Z5, Z5
+	VADDPD Z14, Z6, Z6
+	VADDPD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part18
+
+part19:
+	TESTB        $0x20, 106(AX)
+	JZ           part22
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSD 56(AX), Z8
 	VMOVDQU64    magnitude64AVX512<>+0(SB), Z9
-	VPMOVZXBD    (R12)(SI*1), Y11
+	VPMOVZXWD    (R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    (R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    (R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z0
-	VPMOVZXBD    8(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z0
+	VPMOVZXWD    16(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    16(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    8(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z1
-	VPMOVZXBD    16(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z1
+	VPMOVZXWD    32(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    32(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    16(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z2
-	VPMOVZXBD    24(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z2
+	VPMOVZXWD    48(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    48(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    24(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z3
-	VPMOVZXBD    32(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z3
+	VPMOVZXWD    64(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    64(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    32(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z4
-	VPMOVZXBD    40(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z4
+	VPMOVZXWD    80(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    80(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    40(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z5
-	VPMOVZXBD    48(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z5
+	VPMOVZXWD    96(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    96(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    48(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z6
-	VPMOVZXBD    56(R12)(SI*1), Y11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z6
+	VPMOVZXWD    112(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXWD    112(R13)(SI*2), Y11
 	VCVTDQ2PD    Y11, Z11
-	VMOVUPS      Z11, Z11
-	VPMOVZXBD    56(R13)(SI*1), Y12
-	VCVTDQ2PD    Y12, Z12
-	VSUBPD       Z12, Z11, Z12
-	VPANDQ       Z9, Z12, Z12
-	VCMPPD       $0x02, Z8, Z12, K1
-	VMOVAPD      Z11, K1, Z7
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z7
 
-part19:
+part22:
 	JMP part5
 
 part17:
+	CMPB 104(AX), $0x02
+	JNE  part23
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part25
+
+part24:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), Y8
+	VPMOVSXWD 16(R13)(SI*2), Y9
+	VPMOVSXWD 32(R13)(SI*2), Y10
+	VPMOVSXWD 48(R13)(SI*2), Y11
+	VPMOVSXWD 64(R13)(SI*2), Y12
+	VPMOVSXWD 80(R13)(SI*2), Y13
+	VPMOVSXWD 96(R13)(SI*2), Y14
+	VPMOVSXWD 112(R13)(SI*2), Y15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part26Done
+
+part26:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), Y16
+	VPADDD    Y16, Y8, Y8
+	VPMOVSXWD 16(R14)(SI*2), Y16
+	VPADDD    Y16, Y9, Y9
+	VPMOVSXWD 32(R14)(SI*2), Y16
+	VPADDD    Y16, Y10, Y10
+	VPMOVSXWD 48(R14)(SI*2), Y16
+	VPADDD    Y16, Y11, Y11
+	VPMOVSXWD 64(R14)(SI*2), Y16
+	VPADDD    Y16, Y12, Y12
+	VPMOVSXWD 80(R14)(SI*2), Y16
+	VPADDD    Y16, Y13, Y13
+	VPMOVSXWD 96(R14)(SI*2), Y16
+	VPADDD    Y16, Y14, Y14
+	VPMOVSXWD 112(R14)(SI*2), Y16
+	VPADDD    Y16, Y15, Y15
+	DECQ      R13
+	JNZ       part26
+
+part26Done:
+	VCVTDQ2PD    Y8, Z8
+	VCVTDQ2PD    Y9, Z9
+	VCVTDQ2PD    Y10, Z10
+	VCVTDQ2PD    Y11, Z11
+	VCVTDQ2PD    Y12, Z12
+	VCVTDQ2PD    Y13, Z13
+	VCVTDQ2PD    Y14, Z14
+	VCVTDQ2PD    Y15, Z15
+	CMPB         6(R11), $0x01
+	JZ           part27
+	VBROADCASTSD 16(R11), Z16
+	VMULPD       Z16, Z8, Z8
+	VMULPD       Z16, Z9, Z9
+	VMULPD       Z16, Z10, Z10
+	VMULPD       Z16, Z11, Z11
+	VMULPD       Z16, Z12, Z12
+	VMULPD       Z16, Z13, Z13
+	VMULPD       Z16, Z14, Z14
+	VMULPD       Z16, Z15, Z15
+
+part27:
+	VADDPD Z8, Z0, Z0
+	VADDPD Z9, Z1, Z1
+	VADDPD Z10, Z2, Z2
+	VADDPD Z11, Z3, Z3
+	VADDPD Z12, Z4, Z4
+	VADDPD Z13, Z5, Z5
+	VADDPD Z14, Z6, Z6
+	VADDPD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part24
+
+part25:
+	TESTB        $0x20, 106(AX)
+	JZ           part28
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSD 56(AX), Z8
+	VMOVDQU64    magnitude64AVX512<>+0(SB), Z9
+	VPMOVSXWD    (R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    (R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z0
+	VPMOVSXWD    16(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    16(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z1
+	VPMOVSXWD    32(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    32(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z2
+	VPMOVSXWD    48(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    48(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z3
+	VPMOVSXWD    64(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    64(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z4
+	VPMOVSXWD    80(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    80(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z5
+	VPMOVSXWD    96(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    96(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z6
+	VPMOVSXWD    112(R12)(SI*2), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVSXWD    112(R13)(SI*2), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z7
+
+part28:
+	JMP part5
+
+part23:
+	CMPB 104(AX), $0x00
+	JNE  part29
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part31
+
+part30:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Y8
+	VPMOVZXBD 8(R13)(SI*1), Y9
+	VPMOVZXBD 16(R13)(SI*1), Y10
+	VPMOVZXBD 24(R13)(SI*1), Y11
+	VPMOVZXBD 32(R13)(SI*1), Y12
+	VPMOVZXBD 40(R13)(SI*1), Y13
+	VPMOVZXBD 48(R13)(SI*1), Y14
+	VPMOVZXBD 56(R13)(SI*1), Y15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part32Done
+
+part32:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Y16
+	VPADDD    Y16, Y8, Y8
+	VPMOVZXBD 8(R14)(SI*1), Y16
+	VPADDD    Y16, Y9, Y9
+	VPMOVZXBD 16(R14)(SI*1), Y16
+	VPADDD    Y16, Y10, Y10
+	VPMOVZXBD 24(R14)(SI*1), Y16
+	VPADDD    Y16, Y11, Y11
+	VPMOVZXBD 32(R14)(SI*1), Y16
+	VPADDD    Y16, Y12, Y12
+	VPMOVZXBD 40(R14)(SI*1), Y16
+	VPADDD    Y16, Y13, Y13
+	VPMOVZXBD 48(R14)(SI*1), Y16
+	VPADDD    Y16, Y14, Y14
+	VPMOVZXBD 56(R14)(SI*1), Y16
+	VPADDD    Y16, Y15, Y15
+	DECQ      R13
+	JNZ       part32
+
+part32Done:
+	VCVTDQ2PD    Y8, Z8
+	VCVTDQ2PD    Y9, Z9
+	VCVTDQ2PD    Y10, Z10
+	VCVTDQ2PD    Y11, Z11
+	VCVTDQ2PD    Y12, Z12
+	VCVTDQ2PD    Y13, Z13
+	VCVTDQ2PD    Y14, Z14
+	VCVTDQ2PD    Y15, Z15
+	CMPB         6(R11), $0x01
+	JZ           part33
+	VBROADCASTSD 16(R11), Z16
+	VMULPD       Z16, Z8, Z8
+	VMULPD       Z16, Z9, Z9
+	VMULPD       Z16, Z10, Z10
+	VMULPD       Z16, Z11, Z11
+	VMULPD       Z16, Z12, Z12
+	VMULPD       Z16, Z13, Z13
+	VMULPD       Z16, Z14, Z14
+	VMULPD       Z16, Z15, Z15
+
+part33:
+	VADDPD Z8, Z0, Z0
+	VADDPD Z9, Z1, Z1
+	VADDPD Z10, Z2, Z2
+	VADDPD Z11, Z3, Z3
+	VADDPD Z12, Z4, Z4
+	VADDPD Z13, Z5, Z5
+	VADDPD Z14, Z6, Z6
+	VADDPD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part30
+
+part31:
+	TESTB        $0x20, 106(AX)
+	JZ           part34
+	MOVLQZX      -64(R11), R12
+	LEAQ         (R12)(R12*2), R12
+	MOVQ         (BX)(R12*8), R12
+	ADDQ         -56(R11), R12
+	MOVLQZX      -32(R11), R13
+	LEAQ         (R13)(R13*2), R13
+	MOVQ         (BX)(R13*8), R13
+	ADDQ         -24(R11), R13
+	VBROADCASTSD 56(AX), Z8
+	VMOVDQU64    magnitude64AVX512<>+0(SB), Z9
+	VPMOVZXBD    (R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    (R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z0
+	VPMOVZXBD    8(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    8(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z1
+	VPMOVZXBD    16(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    16(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z2
+	VPMOVZXBD    24(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    24(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z3
+	VPMOVZXBD    32(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    32(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z4
+	VPMOVZXBD    40(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    40(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z5
+	VPMOVZXBD    48(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    48(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z6
+	VPMOVZXBD    56(R12)(SI*1), Y10
+	VCVTDQ2PD    Y10, Z10
+	VPMOVZXBD    56(R13)(SI*1), Y11
+	VCVTDQ2PD    Y11, Z11
+	VSUBPD       Z11, Z10, Z11
+	VPANDQ       Z9, Z11, Z11
+	VCMPPD       $0x02, Z8, Z11, K1
+	VMOVAPD      Z10, K1, Z7
+
+part34:
+	JMP part5
+
+part29:
 part5:
-	TESTB        $0x10, 106(AX)
-	JZ           part20
+	TESTB        $0xdf, 106(AX)
+	JZ           part35
 	TESTB        $0x01, 106(AX)
-	JZ           part21
+	JZ           part36
 	VBROADCASTSD 24(AX), Z8
 	VMULPD       Z8, Z0, Z0
 	VMULPD       Z8, Z1, Z1
@@ -4170,6 +4390,10 @@ part5:
 	VMULPD       Z8, Z5, Z5
 	VMULPD       Z8, Z6, Z6
 	VMULPD       Z8, Z7, Z7
+
+part36:
+	TESTB        $0x02, 106(AX)
+	JZ           part37
 	VBROADCASTSD 40(AX), Z8
 	VADDPD       Z8, Z0, Z0
 	VADDPD       Z8, Z1, Z1
@@ -4180,9 +4404,9 @@ part5:
 	VADDPD       Z8, Z6, Z6
 	VADDPD       Z8, Z7, Z7
 
-part21:
-	TESTB     $0x02, 106(AX)
-	JZ        part22
+part37:
+	TESTB     $0x08, 106(AX)
+	JZ        part38
 	VMOVDQU64 magnitude64AVX512<>+0(SB), Z8
 	VANDPD    Z8, Z0, Z0
 	VANDPD    Z8, Z1, Z1
@@ -4193,9 +4417,9 @@ part21:
 	VANDPD    Z8, Z6, Z6
 	VANDPD    Z8, Z7, Z7
 
-part22:
-	TESTB       $0x04, 106(AX)
-	JZ          part23
+part38:
+	TESTB       $0x10, 106(AX)
+	JZ          part39
 	VRNDSCALEPD $0x09, Z0, Z0
 	VRNDSCALEPD $0x09, Z1, Z1
 	VRNDSCALEPD $0x09, Z2, Z2
@@ -4205,29 +4429,9 @@ part22:
 	VRNDSCALEPD $0x09, Z6, Z6
 	VRNDSCALEPD $0x09, Z7, Z7
 
-part23:
-	CMPB      105(AX), $0x03
-	JNE       part24
-	VMOVDQU64 nan64AVX512<>+0(SB), Z8
-	VCMPPD    $0x03, Z0, Z0, K1
-	VMOVAPD   Z8, K1, Z0
-	VCMPPD    $0x03, Z1, Z1, K1
-	VMOVAPD   Z8, K1, Z1
-	VCMPPD    $0x03, Z2, Z2, K1
-	VMOVAPD   Z8, K1, Z2
-	VCMPPD    $0x03, Z3, Z3, K1
-	VMOVAPD   Z8, K1, Z3
-	VCMPPD    $0x03, Z4, Z4, K1
-	VMOVAPD   Z8, K1, Z4
-	VCMPPD    $0x03, Z5, Z5, K1
-	VMOVAPD   Z8, K1, Z5
-	VCMPPD    $0x03, Z6, Z6, K1
-	VMOVAPD   Z8, K1, Z6
-	VCMPPD    $0x03, Z7, Z7, K1
-	VMOVAPD   Z8, K1, Z7
-	JMP       part25
-
-part24:
+part39:
+	TESTB        $0x04, 106(AX)
+	JZ           part40
 	VBROADCASTSD 72(AX), Z8
 	VMAXPD       Z8, Z0, Z0
 	VMAXPD       Z8, Z1, Z1
@@ -4247,10 +4451,31 @@ part24:
 	VMINPD       Z8, Z6, Z6
 	VMINPD       Z8, Z7, Z7
 
-part25:
-part20:
+part40:
+	TESTB     $0x40, 106(AX)
+	JZ        part41
+	VMOVDQU64 nan64AVX512<>+0(SB), Z8
+	VCMPPD    $0x03, Z0, Z0, K1
+	VMOVAPD   Z8, K1, Z0
+	VCMPPD    $0x03, Z1, Z1, K1
+	VMOVAPD   Z8, K1, Z1
+	VCMPPD    $0x03, Z2, Z2, K1
+	VMOVAPD   Z8, K1, Z2
+	VCMPPD    $0x03, Z3, Z3, K1
+	VMOVAPD   Z8, K1, Z3
+	VCMPPD    $0x03, Z4, Z4, K1
+	VMOVAPD   Z8, K1, Z4
+	VCMPPD    $0x03, Z5, Z5, K1
+	VMOVAPD   Z8, K1, Z5
+	VCMPPD    $0x03, Z6, Z6, K1
+	VMOVAPD   Z8, K1, Z6
+	VCMPPD    $0x03, Z7, Z7, K1
+	VMOVAPD   Z8, K1, Z7
+
+part41:
+part35:
 	CMPB    105(AX), $0x09
-	JNE     part27
+	JNE     part43
 	VMOVUPS Z0, (CX)(R9*8)
 	VMOVUPS Z1, 64(CX)(R9*8)
 	VMOVUPS Z2, 128(CX)(R9*8)
@@ -4259,11 +4484,11 @@ part20:
 	VMOVUPS Z5, 320(CX)(R9*8)
 	VMOVUPS Z6, 384(CX)(R9*8)
 	VMOVUPS Z7, 448(CX)(R9*8)
-	JMP     part26
+	JMP     part42
 
-part27:
+part43:
 	CMPB      105(AX), $0x03
-	JNE       part28
+	JNE       part44
 	VCVTPD2PS Z0, Y8
 	VMOVUPS   Y8, (CX)(R9*4)
 	VCVTPD2PS Z1, Y8
@@ -4280,11 +4505,11 @@ part27:
 	VMOVUPS   Y8, 192(CX)(R9*4)
 	VCVTPD2PS Z7, Y8
 	VMOVUPS   Y8, 224(CX)(R9*4)
-	JMP       part26
+	JMP       part42
 
-part28:
+part44:
 	CMPB      105(AX), $0x01
-	JNE       part29
+	JNE       part45
 	VCVTPD2DQ Z0, Y8
 	VPMOVDW   Y8, (CX)(R9*2)
 	VCVTPD2DQ Z1, Y8
@@ -4301,11 +4526,11 @@ part28:
 	VPMOVDW   Y8, 96(CX)(R9*2)
 	VCVTPD2DQ Z7, Y8
 	VPMOVDW   Y8, 112(CX)(R9*2)
-	JMP       part26
+	JMP       part42
 
-part29:
+part45:
 	CMPB      105(AX), $0x02
-	JNE       part30
+	JNE       part46
 	VCVTPD2DQ Z0, Y8
 	VPMOVDW   Y8, (CX)(R9*2)
 	VCVTPD2DQ Z1, Y8
@@ -4322,11 +4547,11 @@ part29:
 	VPMOVDW   Y8, 96(CX)(R9*2)
 	VCVTPD2DQ Z7, Y8
 	VPMOVDW   Y8, 112(CX)(R9*2)
-	JMP       part26
+	JMP       part42
 
-part30:
+part46:
 	CMPB      105(AX), $0x00
-	JNE       part31
+	JNE       part47
 	VCVTPD2DQ Z0, Y8
 	VPMOVDB   Y8, (CX)(R9*1)
 	VCVTPD2DQ Z1, Y8
@@ -4343,128 +4568,193 @@ part30:
 	VPMOVDB   Y8, 48(CX)(R9*1)
 	VCVTPD2DQ Z7, Y8
 	VPMOVDB   Y8, 56(CX)(R9*1)
-	JMP       part26
+	JMP       part42
 
-part31:
-part26:
+part47:
+part42:
 	ADDQ $0x00000040, SI
 	ADDQ $0x00000040, R9
 	SUBQ $0x08, R10
 	JMP  part1
 
 part2:
-part32:
+part48:
 	CMPQ    R10, $0x01
-	JLT     part33
-	VPXORQ  Z10, Z10, Z10
+	JLT     part49
+	VPXORQ  Z17, Z17, Z17
 	TESTQ   DX, DX
-	JZ      part34
-	VMOVUPS (DX)(R9*8), Z10
+	JZ      part50
+	VMOVUPS (DX)(R9*8), Z17
 
-part34:
+part50:
 	TESTQ      DI, DI
-	JZ         part35
+	JZ         part51
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part35:
-	CMPB  104(AX), $0x09
-	JNE   part37
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part38Done
+part51:
+	CMPB 104(AX), $0x09
+	JNE  part53
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part55
 
-part38:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z0
-	VMULPD       (R13)(SI*8), Z0, Z0
-	VADDPD       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part38
+part54:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*8), Z0
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part56Done
 
-part38Done:
-	JMP part36
+part56:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPD  (R14)(SI*8), Z0, Z0
+	DECQ    R13
+	JNZ     part56
 
-part37:
-	CMPB  104(AX), $0x03
-	JNE   part39
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part40Done
-
-part40:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z0
-	VCVTPS2PD    (R13)(SI*4), Z1
+part56Done:
+	CMPB         6(R11), $0x01
+	JZ           part57
+	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
-	VADDPD       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part40
 
-part40Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part41
-	MOVQ         -64(R11), R12
+part57:
+	VADDPD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part54
+
+part55:
+	JMP part52
+
+part53:
+	CMPB 104(AX), $0x03
+	JNE  part58
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part60
+
+part59:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VCVTPS2PD (R13)(SI*4), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part61Done
+
+part61:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VCVTPS2PD (R14)(SI*4), Z1
+	VADDPD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part61
+
+part61Done:
+	CMPB         6(R11), $0x01
+	JZ           part62
+	VBROADCASTSD 16(R11), Z1
+	VMULPD       Z1, Z0, Z0
+
+part62:
+	VADDPD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part59
+
+part60:
+	TESTB        $0x20, 106(AX)
+	JZ           part63
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
 	VBROADCASTSD 56(AX), Z0
 	VMOVDQU64    magnitude64AVX512<>+0(SB), Z1
 	VCVTPS2PD    (R12)(SI*4), Z2
-	VMOVUPS      Z2, Z2
 	VCVTPS2PD    (R13)(SI*4), Z3
 	VSUBPD       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPD       $0x02, Z0, Z3, K1
-	VMOVAPD      Z2, K1, Z10
+	VMOVAPD      Z2, K1, Z17
 
-part41:
-	JMP part36
+part63:
+	JMP part52
 
-part39:
-	CMPB  104(AX), $0x01
-	JNE   part42
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part43Done
+part58:
+	CMPB 104(AX), $0x01
+	JNE  part64
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part66
 
-part43:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z0
-	VPMOVZXWD    (R13)(SI*2), Y1
-	VCVTDQ2PD    Y1, Z1
+part65:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Y0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part67Done
+
+part67:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Y1
+	VPADDD    Y1, Y0, Y0
+	DECQ      R13
+	JNZ       part67
+
+part67Done:
+	VCVTDQ2PD    Y0, Z0
+	CMPB         6(R11), $0x01
+	JZ           part68
+	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
-	VADDPD       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part43
 
-part43Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part44
-	MOVQ         -64(R11), R12
+part68:
+	VADDPD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part65
+
+part66:
+	TESTB        $0x20, 106(AX)
+	JZ           part69
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -4472,47 +4762,68 @@ part43Done:
 	VMOVDQU64    magnitude64AVX512<>+0(SB), Z1
 	VPMOVZXWD    (R12)(SI*2), Y2
 	VCVTDQ2PD    Y2, Z2
-	VMOVUPS      Z2, Z2
 	VPMOVZXWD    (R13)(SI*2), Y3
 	VCVTDQ2PD    Y3, Z3
 	VSUBPD       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPD       $0x02, Z0, Z3, K1
-	VMOVAPD      Z2, K1, Z10
+	VMOVAPD      Z2, K1, Z17
 
-part44:
-	JMP part36
+part69:
+	JMP part52
 
-part42:
-	CMPB  104(AX), $0x02
-	JNE   part45
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part46Done
+part64:
+	CMPB 104(AX), $0x02
+	JNE  part70
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part72
 
-part46:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z0
-	VPMOVSXWD    (R13)(SI*2), Y1
-	VCVTDQ2PD    Y1, Z1
+part71:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVSXWD (R13)(SI*2), Y0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part73Done
+
+part73:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVSXWD (R14)(SI*2), Y1
+	VPADDD    Y1, Y0, Y0
+	DECQ      R13
+	JNZ       part73
+
+part73Done:
+	VCVTDQ2PD    Y0, Z0
+	CMPB         6(R11), $0x01
+	JZ           part74
+	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
-	VADDPD       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part46
 
-part46Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part47
-	MOVQ         -64(R11), R12
+part74:
+	VADDPD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part71
+
+part72:
+	TESTB        $0x20, 106(AX)
+	JZ           part75
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -4520,47 +4831,68 @@ part46Done:
 	VMOVDQU64    magnitude64AVX512<>+0(SB), Z1
 	VPMOVSXWD    (R12)(SI*2), Y2
 	VCVTDQ2PD    Y2, Z2
-	VMOVUPS      Z2, Z2
 	VPMOVSXWD    (R13)(SI*2), Y3
 	VCVTDQ2PD    Y3, Z3
 	VSUBPD       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPD       $0x02, Z0, Z3, K1
-	VMOVAPD      Z2, K1, Z10
+	VMOVAPD      Z2, K1, Z17
 
-part47:
-	JMP part36
+part75:
+	JMP part52
 
-part45:
-	CMPB  104(AX), $0x00
-	JNE   part48
-	MOVQ  (AX), R11
-	MOVQ  8(AX), R12
-	TESTQ R12, R12
-	JZ    part49Done
+part70:
+	CMPB 104(AX), $0x00
+	JNE  part76
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part78
 
-part49:
-	MOVQ         (R11), R13
-	LEAQ         (R13)(R13*2), R13
-	MOVQ         (BX)(R13*8), R13
-	ADDQ         8(R11), R13
-	VBROADCASTSD 16(R11), Z0
-	VPMOVZXBD    (R13)(SI*1), Y1
-	VCVTDQ2PD    Y1, Z1
+part77:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Y0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part79Done
+
+part79:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Y1
+	VPADDD    Y1, Y0, Y0
+	DECQ      R13
+	JNZ       part79
+
+part79Done:
+	VCVTDQ2PD    Y0, Z0
+	CMPB         6(R11), $0x01
+	JZ           part80
+	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
-	VADDPD       Z0, Z10, Z10
-	ADDQ         $0x20, R11
-	DECQ         R12
-	JNZ          part49
 
-part49Done:
-	TESTB        $0x08, 106(AX)
-	JZ           part50
-	MOVQ         -64(R11), R12
+part80:
+	VADDPD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part77
+
+part78:
+	TESTB        $0x20, 106(AX)
+	JZ           part81
+	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
 	ADDQ         -56(R11), R12
-	MOVQ         -32(R11), R13
+	MOVLQZX      -32(R11), R13
 	LEAQ         (R13)(R13*2), R13
 	MOVQ         (BX)(R13*8), R13
 	ADDQ         -24(R11), R13
@@ -4568,96 +4900,100 @@ part49Done:
 	VMOVDQU64    magnitude64AVX512<>+0(SB), Z1
 	VPMOVZXBD    (R12)(SI*1), Y2
 	VCVTDQ2PD    Y2, Z2
-	VMOVUPS      Z2, Z2
 	VPMOVZXBD    (R13)(SI*1), Y3
 	VCVTDQ2PD    Y3, Z3
 	VSUBPD       Z3, Z2, Z3
 	VPANDQ       Z1, Z3, Z3
 	VCMPPD       $0x02, Z0, Z3, K1
-	VMOVAPD      Z2, K1, Z10
+	VMOVAPD      Z2, K1, Z17
 
-part50:
-	JMP part36
+part81:
+	JMP part52
 
-part48:
-part36:
-	TESTB        $0x10, 106(AX)
-	JZ           part51
-	TESTB        $0x01, 106(AX)
-	JZ           part52
-	VBROADCASTSD 24(AX), Z0
-	VMULPD       Z0, Z10, Z10
-	VBROADCASTSD 40(AX), Z0
-	VADDPD       Z0, Z10, Z10
-
+part76:
 part52:
-	TESTB     $0x02, 106(AX)
-	JZ        part53
+	TESTB        $0xdf, 106(AX)
+	JZ           part82
+	TESTB        $0x01, 106(AX)
+	JZ           part83
+	VBROADCASTSD 24(AX), Z0
+	VMULPD       Z0, Z17, Z17
+
+part83:
+	TESTB        $0x02, 106(AX)
+	JZ           part84
+	VBROADCASTSD 40(AX), Z0
+	VADDPD       Z0, Z17, Z17
+
+part84:
+	TESTB     $0x08, 106(AX)
+	JZ        part85
 	VMOVDQU64 magnitude64AVX512<>+0(SB), Z0
-	VANDPD    Z0, Z10, Z10
+	VANDPD    Z0, Z17, Z17
 
-part53:
-	TESTB       $0x04, 106(AX)
-	JZ          part54
-	VRNDSCALEPD $0x09, Z10, Z10
+part85:
+	TESTB       $0x10, 106(AX)
+	JZ          part86
+	VRNDSCALEPD $0x09, Z17, Z17
 
-part54:
-	CMPB      105(AX), $0x03
-	JNE       part55
-	VMOVDQU64 nan64AVX512<>+0(SB), Z0
-	VCMPPD    $0x03, Z10, Z10, K1
-	VMOVAPD   Z0, K1, Z10
-	JMP       part56
-
-part55:
+part86:
+	TESTB        $0x04, 106(AX)
+	JZ           part87
 	VBROADCASTSD 72(AX), Z0
-	VMAXPD       Z0, Z10, Z10
+	VMAXPD       Z0, Z17, Z17
 	VBROADCASTSD 88(AX), Z0
-	VMINPD       Z0, Z10, Z10
+	VMINPD       Z0, Z17, Z17
 
-part56:
-part51:
+part87:
+	TESTB     $0x40, 106(AX)
+	JZ        part88
+	VMOVDQU64 nan64AVX512<>+0(SB), Z0
+	VCMPPD    $0x03, Z17, Z17, K1
+	VMOVAPD   Z0, K1, Z17
+
+part88:
+part82:
 	CMPB    105(AX), $0x09
-	JNE     part58
-	VMOVUPS Z10, (CX)(R9*8)
-	JMP     part57
+	JNE     part90
+	VMOVUPS Z17, (CX)(R9*8)
+	JMP     part89
 
-part58:
+part90:
 	CMPB      105(AX), $0x03
-	JNE       part59
-	VCVTPD2PS Z10, Y0
+	JNE       part91
+	VCVTPD2PS Z17, Y0
 	VMOVUPS   Y0, (CX)(R9*4)
-	JMP       part57
+	JMP       part89
 
-part59:
+part91:
 	CMPB      105(AX), $0x01
-	JNE       part60
-	VCVTPD2DQ Z10, Y0
+	JNE       part92
+	VCVTPD2DQ Z17, Y0
 	VPMOVDW   Y0, (CX)(R9*2)
-	JMP       part57
+	JMP       part89
 
-part60:
+part92:
 	CMPB      105(AX), $0x02
-	JNE       part61
-	VCVTPD2DQ Z10, Y0
+	JNE       part93
+	VCVTPD2DQ Z17, Y0
 	VPMOVDW   Y0, (CX)(R9*2)
-	JMP       part57
+	JMP       part89
 
-part61:
+part93:
 	CMPB      105(AX), $0x00
-	JNE       part62
-	VCVTPD2DQ Z10, Y0
+	JNE       part94
+	VCVTPD2DQ Z17, Y0
 	VPMOVDB   Y0, (CX)(R9*1)
-	JMP       part57
+	JMP       part89
 
-part62:
-part57:
+part94:
+part89:
 	ADDQ $0x00000008, SI
 	ADDQ $0x00000008, R9
 	SUBQ $0x01, R10
-	JMP  part32
+	JMP  part48
 
-part33:
+part49:
 	VZEROUPPER
 	RET
 

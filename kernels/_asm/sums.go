@@ -12,6 +12,8 @@ import (
 // The layouts of types summand and summation. A number has its float32 after its float64.
 const (
 	summandRow    = 0
+	summandMore   = 4
+	summandPlain  = 6
 	summandOffset = 8
 	summandWeight = 16
 	summandSize   = 32
@@ -31,10 +33,12 @@ const (
 // The bits of summation.steps.
 const (
 	sumScales = 1 << iota
+	sumShifts
+	sumLimits
 	sumAbs
 	sumFloor
 	sumKeeps
-	sumIsResult
+	sumOneNaN
 )
 
 // sampleType is a dtype.Type.
@@ -95,24 +99,33 @@ func (r reals) pattern(name string, single uint32, double uint64) VecVirtual {
 // dwordVec returns a register with 32 bits for each number.
 func (r reals) dwordVec() VecVirtual { return width(4 * r.count()).vec() }
 
-// numbers returns the samples at m as numbers.
-func (r reals) numbers(t sampleType, m Mem) Op {
-	if t == r.sampleType {
-		return m
-	}
-	v, whole := r.vec(), r.dwordVec()
+// fetch returns the samples at m in a form that can be added: as 32-bit integers, or as numbers.
+func (r reals) fetch(t sampleType, m Mem) VecVirtual {
+	v := r.dwordVec()
 	switch t {
-	case ofFloat32:
-		VCVTPS2PD(m, v)
-		return v
 	case ofUint8:
-		VPMOVZXBD(m, whole)
+		VPMOVZXBD(m, v)
 	case ofUint16:
-		VPMOVZXWD(m, whole)
+		VPMOVZXWD(m, v)
 	case ofInt16:
-		VPMOVSXWD(m, whole)
+		VPMOVSXWD(m, v)
+	case r.sampleType:
+		v = r.vec()
+		VMOVUPS(m, v)
+	default:
+		v = r.vec()
+		VCVTPS2PD(m, v)
 	}
-	r.do(VCVTDQ2PS, VCVTDQ2PD, whole, v)
+	return v
+}
+
+// numbers converts what fetch has returned.
+func (r reals) numbers(t sampleType, fetched VecVirtual) VecVirtual {
+	if t.size >= 4 {
+		return fetched
+	}
+	v := r.vec()
+	r.do(VCVTDQ2PS, VCVTDQ2PD, fetched, v)
 	return v
 }
 
@@ -189,7 +202,7 @@ func (r reals) sums() {
 	}
 	XORQ(g.done, g.done)
 	vectors := arg("vectors")
-	for _, n := range []int{8, 1} {
+	for _, n := range []int{int(r.width) / 8, 1} { // two sets of them fit into the registers
 		again, over := g.label(), g.label()
 		Label(again)
 		CMPQ(vectors, Imm(uint64(n)))
@@ -216,9 +229,9 @@ func (g *summer) unlessZero(body func()) {
 	Label(skip)
 }
 
-// step emits code that runs if the summation has the step.
-func (g *summer) step(bit uint64, body func()) {
-	TESTB(Imm(bit), Mem{Base: g.s, Disp: sumSteps})
+// step emits code that runs if the summation has one of the steps.
+func (g *summer) step(bits uint64, body func()) {
+	TESTB(Imm(bits), Mem{Base: g.s, Disp: sumSteps})
 	g.unlessZero(body)
 }
 
@@ -247,7 +260,7 @@ func (g *summer) vectorsAt(row, x GPVirtual, t sampleType) func(i int) Mem {
 // samplesOf is vectorsAt for a summand.
 func (g *summer) samplesOf(summand Mem, t sampleType) func(i int) Mem {
 	p := GP64()
-	MOVQ(summand.Offset(summandRow), p)
+	MOVLQZX(summand.Offset(summandRow), p)
 	LEAQ(Mem{Base: p, Index: p, Scale: 2}, p) // a slice has three words
 	MOVQ(Mem{Base: g.rows, Index: p, Scale: 8}, p)
 	ADDQ(summand.Offset(summandOffset), p)
@@ -272,7 +285,7 @@ func (g *summer) block(sums []VecVirtual) {
 		}
 	})
 	g.byType(sumFrom, func(t sampleType) { g.add(sums, t) })
-	g.step(sumIsResult, func() { g.finish(sums) })
+	g.step(0xff&^sumKeeps, func() { g.finish(sums) })
 	g.byType(sumTo, func(t sampleType) {
 		for i, v := range sums {
 			g.store(v, t, g.vectorsAt(g.dst, g.done, t)(i))
@@ -282,18 +295,30 @@ func (g *summer) block(sums []VecVirtual) {
 
 // add adds all summands to the sums.
 func (g *summer) add(sums []VecVirtual, t sampleType) {
-	summand, left := GP64(), GP64()
+	summand, last := GP64(), GP64()
 	MOVQ(Mem{Base: g.s, Disp: sumSummands}, summand)
-	MOVQ(Mem{Base: g.s, Disp: sumCount}, left)
-	each(g.label(), left, func() {
-		at, weight := g.samplesOf(Mem{Base: summand}, t), g.spread(summand, summandWeight)
-		for i, v := range sums {
-			product := g.vec()
-			g.do(VMULPS, VMULPD, g.numbers(t, at(i)), weight, product)
-			g.do(VADDPS, VADDPD, product, v, v)
+	MOVQ(Mem{Base: g.s, Disp: sumCount}, last)
+	SHLQ(Imm(5), last) // summandSize
+	ADDQ(summand, last)
+	again, over := g.label(), g.label()
+	CMPQ(summand, last)
+	JEQ(LabelRef(over))
+	Label(again)
+	group := g.group(summand, len(sums), t)
+	CMPB(Mem{Base: summand, Disp: summandPlain}, Imm(1))
+	g.unlessZero(func() {
+		weight := g.spread(summand, summandWeight)
+		for _, v := range group {
+			g.do(VMULPS, VMULPD, weight, v, v)
 		}
-		ADDQ(Imm(summandSize), summand)
 	})
+	for i, v := range sums {
+		g.do(VADDPS, VADDPD, group[i], v, v)
+	}
+	ADDQ(Imm(summandSize), summand)
+	CMPQ(summand, last)
+	JNE(LabelRef(again))
+	Label(over)
 	if t == ofFloat64 {
 		return
 	}
@@ -302,13 +327,39 @@ func (g *summer) add(sums []VecVirtual, t sampleType) {
 		first, second := g.samplesOf(Mem{Base: summand, Disp: -2 * summandSize}, t), g.samplesOf(Mem{Base: summand, Disp: -summandSize}, t)
 		threshold, magnitude := g.spread(g.s, sumThreshold), g.magnitude()
 		for i, v := range sums {
-			own, difference := g.vec(), g.vec()
-			VMOVUPS(g.numbers(t, first(i)), own)
-			g.do(VSUBPS, VSUBPD, g.numbers(t, second(i)), own, difference)
+			own, difference := g.numbers(t, g.fetch(t, first(i))), g.numbers(t, g.fetch(t, second(i)))
+			g.do(VSUBPS, VSUBPD, difference, own, difference)
 			g.and(magnitude, difference, difference)
 			g.replace(v, own, difference, threshold, lessOrEqual)
 		}
 	})
+}
+
+// group returns n vectors with the sums of a group's samples, and advances to its last summand.
+func (g *summer) group(summand GPVirtual, n int, t sampleType) (group []VecVirtual) {
+	at, more := g.samplesOf(Mem{Base: summand}, t), GP64()
+	for i := range n {
+		group = append(group, g.fetch(t, at(i)))
+	}
+	MOVWQZX(Mem{Base: summand, Disp: summandMore}, more)
+	each(g.label(), more, func() {
+		ADDQ(Imm(summandSize), summand)
+		at := g.samplesOf(Mem{Base: summand}, t)
+		for i, v := range group {
+			switch {
+			case t.size < 4:
+				VPADDD(g.fetch(t, at(i)), v, v)
+			case t == g.sampleType:
+				g.do(VADDPS, VADDPD, at(i), v, v)
+			default:
+				VADDPD(g.fetch(t, at(i)), v, v)
+			}
+		}
+	})
+	for i, v := range group {
+		group[i] = g.numbers(t, v)
+	}
+	return group
 }
 
 // magnitude returns all bits but the sign.
@@ -321,10 +372,8 @@ func (g *summer) finish(sums []VecVirtual) {
 			g.do(single, double, with, v, v)
 		}
 	}
-	g.step(sumScales, func() {
-		all(VMULPS, VMULPD, g.spread(g.s, sumGain))
-		all(VADDPS, VADDPD, g.spread(g.s, sumDelta))
-	})
+	g.step(sumScales, func() { all(VMULPS, VMULPD, g.spread(g.s, sumGain)) })
+	g.step(sumShifts, func() { all(VADDPS, VADDPD, g.spread(g.s, sumDelta)) })
 	g.step(sumAbs, func() { all(VANDPS, VANDPD, g.magnitude()) })
 	g.step(sumFloor, func() {
 		const down = 9
@@ -339,17 +388,15 @@ func (g *summer) finish(sums []VecVirtual) {
 			}
 		}
 	})
-	whole, over := g.label(), g.label()
-	CMPB(Mem{Base: g.s, Disp: sumTo}, Imm(uint64(ofFloat32.code)))
-	JNE(LabelRef(whole))
-	const unordered = 3
-	nan := g.pattern("nan", 0x7fc00000, 0x7ff8<<48)
-	for _, v := range sums {
-		g.replace(v, nan, v, v, unordered)
-	}
-	JMP(LabelRef(over))
-	Label(whole)
-	all(VMAXPS, VMAXPD, g.spread(g.s, sumLeast))
-	all(VMINPS, VMINPD, g.spread(g.s, sumMost))
-	Label(over)
+	g.step(sumLimits, func() {
+		all(VMAXPS, VMAXPD, g.spread(g.s, sumLeast))
+		all(VMINPS, VMINPD, g.spread(g.s, sumMost))
+	})
+	g.step(sumOneNaN, func() {
+		const unordered = 3
+		nan := g.pattern("nan", 0x7fc00000, 0x7ff8<<48)
+		for _, v := range sums {
+			g.replace(v, nan, v, v, unordered)
+		}
+	})
 }

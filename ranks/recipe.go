@@ -59,6 +59,7 @@ var Settings = []Setting{
 		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
 	}),
 	field("page", func(r *Recipe) *int { return &r.Read.Page }, parsePage, strconv.Itoa),
+	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
 	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
 	{
 		"bands",
@@ -183,7 +184,7 @@ func (r Recipe) Reading() raster.Options {
 	if r.flattensLast() {
 		o = o.WithAlpha()
 	}
-	o.Keeps = o.Keeps || o.Nodata != "" || kernels.KeepsDepth(r.Ops)
+	o.Keeps = o.Keeps || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

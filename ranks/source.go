@@ -26,6 +26,11 @@ func (j Job) readOptions() raster.Options {
 	return o
 }
 
+// Measure calls raster.Measure for the job's INPUT.
+func (j Job) Measure(f storage.File, pages int) (scale *raster.Scale, notice string, err error) {
+	return raster.Measure(f, j.Input.Name, j.readOptions(), pages)
+}
+
 func (j Job) openSource(ctx context.Context) (*source, error) {
 	f, err := j.Input.open(ctx)
 	if err != nil {

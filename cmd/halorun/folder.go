@@ -79,6 +79,13 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	pages := c.String("page") == allPages
 	many := manyPictures(o.Input) || o.Input == "" && some // --print-job may lack INPUT
+	if o.Read.Project != "" && o.Read.Page == 0 && !many && o.Input != "-" && namesStack(o.Output, c.String("format")) {
+		// Channels and times stay as a stack. All ranks share the rows of a single result.
+		if st, err := os.Stat(o.Input); err == nil && st.Mode().IsRegular() {
+			left, _ := folder.Pages(c.Context, o.Input, o.Read) // the job reports the error
+			pages = left > 1 || pages && given != ""
+		}
+	}
 	if !many && !pages {
 		if given != "" {
 			return usage("--%s works only with a folder or list of pictures; INPUT %s is a single picture", given, o.Input)

@@ -239,7 +239,7 @@ func (f *manyRun) lister(ctx context.Context) *folder.Lister {
 			if f.Read.Geometry != nil {
 				return 1, nil
 			}
-			return folder.Pages(ctx, path)
+			return folder.Pages(ctx, path, f.Read)
 		}
 	}
 	return l

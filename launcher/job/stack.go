@@ -43,9 +43,11 @@ func (s *stacking) prepare(ctx context.Context) error {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	j := ranks.Job{Recipe: s.recipe, Input: ranks.File{Name: s.Input}, Output: ranks.File{Name: s.Output}, Memory: s.Memory, Scratch: s.Scratch}
-	if _, err := folder.Pages(ctx, s.Input); err == nil && s.Read.Geometry == nil {
+	pages, err := folder.Pages(ctx, s.Input, s.Read)
+	if err == nil && s.Read.Geometry == nil {
 		j.Read.Page = 1
 	}
+	j.Read = j.Read.Unmeasured()
 	p, err := j.Inspect(ctx, in)
 	if err != nil && !isA[*raster.InputError](err) {
 		return &OptionError{Err: err}
@@ -54,6 +56,20 @@ func (s *stacking) prepare(ctx context.Context) error {
 	}
 	s.stack.Changes = p.Changes()
 	s.stack.Stored = func(page int) int { return page }
+	if s.Read.Project != "" {
+		first, err := raster.FirstPages(in)
+		if err != nil {
+			return &raster.InputError{Name: s.Input, Err: err}
+		}
+		s.stack.Projected, s.stack.Stored = true, func(page int) int { return first[page-1] }
+	}
+	if scale := s.Read.Scale; scale != nil && scale.Auto { // pages with scales of their own could not be compared
+		var notice string
+		if s.recipe.Read.Scale, notice, err = j.Measure(in, max(1, pages)); err != nil {
+			return err
+		}
+		s.Log.Info(fmt.Sprintf("%s: %s", s.Input, s.Words(notice)))
+	}
 	return nil
 }
 

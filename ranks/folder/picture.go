@@ -89,13 +89,17 @@ func (w *work) record(state string) *Record {
 	return r
 }
 
-// Pages returns the number of pages in a picture's file.
-func Pages(ctx context.Context, path string) (int, error) {
+// Pages returns the number of pages in a picture's file, after a projection if the options have one.
+func Pages(ctx context.Context, path string, o raster.Options) (int, error) {
 	f, err := local.Open(ctx, path)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
+	if o.Project != "" {
+		pages, err := raster.FirstPages(f)
+		return len(pages), err
+	}
 	return raster.Pages(f)
 }
 
@@ -137,7 +141,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.remote {
 		w.need += w.size
 	}
-	pixels := w.pixels()
+	pixels := w.pixels() * int64(max(1, w.picture.Input.Projected))
 	// Sharing a picture does not help a codec that needs all of it in one place.
 	codecs := w.picture.Least + w.picture.Output.Beside()
 	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && codecs > m.job.Memory/2

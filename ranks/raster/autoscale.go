@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/option"
 	"halorun/kernels/stats"
 	"halorun/ranks/raster/bands"
 	"halorun/ranks/storage"
@@ -26,29 +27,50 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 	if _, err := Open(f, name, o.Unmeasured()); err != nil { // before the long part
 		return nil, err
 	}
-	stored := o
-	stored.Scale, stored.Depth, stored.Nodata = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile)
-	stored.Alpha, stored.Background, stored.Shrink, stored.SRGB, stored.Apart, stored.flattensLast = "", nil, nil, false, false, false
-	r, err := Open(f, name, stored)
+	scale, notice, err := Measure(f, name, o, 1)
 	if err != nil {
 		return nil, err
 	}
-	survey := stats.New(r.info.Type, 1, r.info.Nodata)
-	for err == nil && !survey.Done() {
-		tally := survey.NewTally()
-		err = r.eachRow(func(row []byte) { survey.Count(tally, row) })
-		survey.Finish(tally)
-	}
-	if err != nil {
-		return nil, err
-	}
-	scale, why := scaleOf(survey.Bands()[0])
-	o.Scale = &scale
-	if r, err = Open(f, name, o); err == nil {
-		r.info.Measured = o.Scale
-		r.info.Notices = append(r.info.Notices, fmt.Sprintf("option scale=auto chose %v: %s", o.Scale, why))
+	o.Scale = scale
+	r, err := Open(f, name, o)
+	if err == nil {
+		r.info.Measured, r.info.Notices = scale, append(r.info.Notices, notice)
 	}
 	return r, err
+}
+
+// Measure returns the range for a Scale that is Auto, from all bands of a number of pages, of which the first is
+// that of the options. The notice names the range.
+func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notice string, _ error) {
+	o.Scale, o.Depth, o.Nodata = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile)
+	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, false
+	r, err := Open(f, name, o)
+	if err != nil {
+		return nil, "", err
+	}
+	first := r.info
+	survey := stats.New(first.Type, 1, first.Nodata)
+	for !survey.Done() {
+		tally := survey.NewTally()
+		for i := range pages {
+			page := o
+			if page.Page += i; pages > 1 {
+				r, err = Open(f, name, page)
+			}
+			if err == nil && (r.info.Type != first.Type || r.info.Nodata != first.Nodata && r.info.Nodata != "") {
+				err = &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", o.Page, page.Page)}
+			}
+			if err == nil {
+				err = r.eachRow(func(row []byte) { survey.Count(tally, row) })
+			}
+			if err != nil {
+				return nil, "", err
+			}
+		}
+		survey.Finish(tally)
+	}
+	scale, why := scaleOf(survey.Bands()[0])
+	return &scale, fmt.Sprintf("option scale=auto chose %v: %s", &scale, why), nil
 }
 
 // scaleOf returns the range for the statistics of all samples, and its reason.

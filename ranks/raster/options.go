@@ -40,6 +40,7 @@ type Options struct {
 	Scale    *Scale    `json:"scale,omitempty"`    // how samples become 8 bits
 	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
 	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
+	Project  string    `json:"project,omitempty"`  // ProjectMax, ProjectMean or ProjectMedian; Page then counts the projections
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
 	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
 	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
@@ -60,6 +61,7 @@ type Options struct {
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
+	pageAt       uint64 // as tiff.Options.At
 	flattensLast bool   // the caller puts Background behind the result
 	format       string // of the output, if it is known; for notices about alpha
 }

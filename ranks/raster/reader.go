@@ -39,6 +39,7 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see ranks.Revisions
 
+	Projected int `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
 	Measured *Scale `json:",omitempty"`
 
@@ -135,7 +136,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, err := known.parse(o)
+	h, err := known.parseProjected(f, o)
 	if err != nil {
 		return nil, err
 	}
@@ -175,6 +176,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 	}
 	r.info.takeMeta(h.Meta, h.orientation, o)
 	r.info.followLevel(h, o)
+	r.info.Recoloured = r.info.Recoloured || h.Projected > 1
 	return r, nil
 }
 

@@ -41,7 +41,7 @@ const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
-	want := tiff.Options{Page: o.Page, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
+	want := tiff.Options{Page: o.Page, At: o.pageAt, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
 	if o.Scale != nil {
 		want.Scale = &tiff.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}

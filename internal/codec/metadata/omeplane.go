@@ -42,35 +42,44 @@ func omeImages(root *node, bands int) (images []omeImage) {
 // planesIn returns the places along omeAxes of the planes that a directory may hold. There are several
 // if the image has several files, and the XML does not say which one it is in. own is the UUID of this file.
 func (m omeImage) planesIn(directory int, own string) (planes [][3]int) {
-	blocks := m.pixels.all("TiffData")
-	if len(blocks) == 0 {
-		blocks = []*node{{}}
-	}
-	order := cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
-	for _, b := range blocks {
-		count := 1
-		if b.get("IFD") == "" {
-			count = math.MaxInt
-		}
-		step := directory - b.count("IFD", 0)
-		if step < 0 || step >= cmp.Or(b.count("PlaneCount", 0), b.count("NumPlanes", 0), count) {
-			continue
-		}
-		if file := b.all("UUID"); len(file) > 0 && own != "" && file[0].content() != own {
-			continue
-		}
-		var plane [3]int
-		for _, axis := range order[:min(len(order), 5)] {
-			if i := strings.IndexRune(omeAxes, axis); i >= 0 {
-				step += b.count("First"+string(axis), 0)
-				plane[i], step = step%m.sizes[i], step/m.sizes[i]
-			}
-		}
-		if step == 0 {
+	for _, b := range m.blocks(own) {
+		if plane, ok := m.planeOf(b, directory); ok {
 			planes = append(planes, plane)
 		}
 	}
 	return planes
+}
+
+// blocks returns the elements TiffData that may be about the file with the given UUID.
+func (m omeImage) blocks(own string) []*node {
+	blocks := m.pixels.all("TiffData")
+	if len(blocks) == 0 {
+		return []*node{{}}
+	}
+	return slices.DeleteFunc(blocks, func(b *node) bool {
+		file := b.all("UUID")
+		return len(file) > 0 && own != "" && file[0].content() != own
+	})
+}
+
+// planeOf returns the place along omeAxes that an element TiffData gives to a directory, if it gives one.
+func (m omeImage) planeOf(b *node, directory int) (plane [3]int, ok bool) {
+	count := 1
+	if b.get("IFD") == "" {
+		count = math.MaxInt
+	}
+	step := directory - b.count("IFD", 0)
+	if step < 0 || step >= cmp.Or(b.count("PlaneCount", 0), b.count("NumPlanes", 0), count) {
+		return plane, false
+	}
+	order := cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
+	for _, axis := range order[:min(len(order), 5)] {
+		if i := strings.IndexRune(omeAxes, axis); i >= 0 {
+			step += b.count("First"+string(axis), 0)
+			plane[i], step = step%m.sizes[i], step/m.sizes[i]
+		}
+	}
+	return plane, step == 0
 }
 
 // lastStack saves parsing the XML of a stack again for each of its pages.

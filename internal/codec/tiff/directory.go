@@ -18,6 +18,7 @@ type file struct {
 	big   bool
 	wide  bool   // an NDPI whose offsets have 64 bits
 	first uint64 // offset of the first directory
+	known uint64 // Options.At
 }
 
 // maxEntries is the most entries of a directory. It is the limit of TIFF; BigTIFF has none.

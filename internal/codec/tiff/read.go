@@ -48,8 +48,8 @@ func (m *Image) ReadArea(x, y int, dst [][]byte) error {
 	case modeRows:
 		read = m.readForward
 	}
-	s := m.unpack.pool.Get().(*unpackScratch)
-	defer m.unpack.pool.Put(s)
+	s := unpackPool.Get().(*unpackScratch)
+	defer unpackPool.Put(s)
 	for len(dst) > 0 {
 		p := cellPart{row: y / b.blockH, top: y % b.blockH}
 		p.dst = dst[:min(len(dst), b.rows(p.row)-p.top)]

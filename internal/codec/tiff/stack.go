@@ -25,7 +25,7 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []by
 	d := p.levels[0]
 	own := d.text(tagDescription, headBytes)
 	first, err := d.directoryAt(d.first)
-	if err != nil || len(own) > 0 && !metadata.DescribesStack(own) || !metadata.DescribesStack(first.text(tagDescription, headBytes)) {
+	if err != nil || d.known != 0 || len(own) > 0 && !metadata.DescribesStack(own) || !metadata.DescribesStack(first.text(tagDescription, headBytes)) {
 		return nil
 	}
 	index := int(p.slice)

@@ -27,8 +27,15 @@ type unpacker struct {
 	strict    bool         // damaged JPEG data is refused
 	damage    atomic.Int32 // the worst jpeg.Damage so far
 	zstd      *zstd.Decoder
-	pool      sync.Pool // of *unpackScratch
 }
+
+// All pictures share their buffers and the decoder of zstd, since a projection has hundreds of pages open.
+var (
+	unpackPool  = sync.Pool{New: func() any { return new(unpackScratch) }}
+	zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
+		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxWindow(maxZstdWindow), zstd.WithDecodeAllCapLimit(true))
+	})
+)
 
 // unpackScratch holds the buffers of one goroutine.
 type unpackScratch struct {
@@ -49,11 +56,10 @@ const maxJPEGTables = 64 << 10
 
 func (d *directory) unpacker(l layout, inBlock, blockW int, expansion int64, strict bool) (*unpacker, error) {
 	u := &unpacker{layout: l, file: d.file, inBlock: inBlock, blockW: blockW, expansion: expansion, strict: strict}
-	u.pool.New = func() any { return new(unpackScratch) }
 	switch {
 	case l.compression == compressZstd || l.around == compressZstd:
 		var err error
-		u.zstd, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxWindow(maxZstdWindow), zstd.WithDecodeAllCapLimit(true))
+		u.zstd, err = zstdDecoder()
 		return u, err
 	case l.compression == compressOldJPEG:
 		var err error

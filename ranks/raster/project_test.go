@@ -36,7 +36,7 @@ func TestProjectionEqualsSorting(t *testing.T) {
 			pages[n], p.pages = page, append(p.pages, &Reader{info: in, access: access{blocks: &blocks{read: read}}})
 		}
 		p.blocks(Options{Scratch: scratch.InMemory})
-		p.width, p.height, p.gathered = 1+rng.IntN(14), 1+rng.IntN(10), 1+rng.IntN(2*p.gathered)>>rng.IntN(6)
+		p.width, p.height, p.gathered = 1+rng.IntN(14), 1+rng.IntN(10), 1+rng.IntN(2*p.gathered+1)>>rng.IntN(6)
 		x, y := rng.IntN(in.Width), rng.IntN(in.Height)
 		width := in.Width - x
 		got := make([]byte, width*(in.Height-y)*size)

@@ -28,7 +28,7 @@ var _ = register(Definition{
 	fills:  func(Args) bool { return true },
 	Build: func(a Args, _ int) ([]Op, error) {
 		m := parseMatrix(a.Text("matrix"))
-		return warped(a.Text("value"), func(in Shape) (Placement, Shape) {
+		return warped(a, isWhole(m), func(in Shape) (Placement, Shape) {
 			out := in
 			if w := a.Int("width"); w > 0 {
 				out.Width = w

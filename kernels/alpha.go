@@ -1,126 +1,68 @@
 package kernels
 
-// Operations know only colours. For a picture with alpha, which is its last channel, layered runs
-// their ops on one or two layers of the picture:
-//
-//	colours ──────────────────────────► ops ────► colours ─┬─► result
-//	colours × alpha, alpha (float32) ─► averages ──────────┘
-//
-// The second layer is for ops that average. Where all that a pixel depends on is opaque, its colours
-// come from the first layer, so that they have the same bytes as without alpha.
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 // StagesWithAlpha is Stages for pictures whose last channel is alpha. The result has alpha, too.
 func (c Chain) StagesWithAlpha(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{Alpha: true}) }
 
-// colours returns the shape without its last channel.
-func (s Shape) colours() Shape { return Shape{s.Width, s.Height, s.Channels - 1} }
-
-// withAlpha returns the ops for pictures with alpha.
-func withAlpha(ops []Op) []Op {
-	all := make([]Op, len(ops))
-	for i, op := range ops {
-		all[i] = overAlpha{op}
-	}
-	return all
+// colours returns the shape of a picture without its alpha.
+func (p Pixel) colours(s Shape) Shape {
+	s.Channels = p.Bands(s) * p.Type.Bytes()
+	return s
 }
 
-// overAlpha is the Fitted of an op for pictures with alpha.
-type overAlpha struct{ Op }
-
-// Fit implements Fitted.
-func (o overAlpha) Fit(in Shape) ([]Op, error) {
-	f, ok := o.Op.(fitted)
-	switch {
-	case !ok:
-		l := newLayered(in, []Op{o.Op}, nil, averageOf(o.Op))
-		if g, ok := o.Op.(Global); ok {
-			return []Op{layeredGlobal{l, g}}, nil
-		}
-		return []Op{l}, nil
-	case f.alpha != nil:
-		return f.alpha(in)
-	}
-	plain, err := f.bytes(in.colours())
-	if err != nil || len(plain) == 0 {
-		return nil, err
-	}
-	averages, err := f.floats(weighed(in))
-	return []Op{newLayered(in, plain, averages, &average{gain: 1, light: f.light})}, err
+// opaque returns the pixel without its alpha.
+func (p Pixel) opaque() Pixel {
+	p.Alpha = false
+	return p
 }
 
-// layered is an op for pictures with alpha.
-type layered struct {
-	in, out  Shape
-	plain    Stage // computes the colours
-	averages Stage // computes the second layer
-	*average       // nil if there is only one layer; alpha then stays as it is
-}
-
-// newLayered returns the op for pictures of shape in. averages are the ops for the second layer;
-// nil stands for those that a describes.
-func newLayered(in Shape, plain, averages []Op, a *average) *layered {
-	l := &layered{in: in, plain: stageOf(in.colours(), plain), average: a}
-	l.out = l.plain.Out
-	l.out.Channels++
-	if a != nil {
-		if averages == nil {
-			averages = []Op{floatFilter{a.terms}}
-		}
-		l.averages = stageOf(weighed(in), averages)
+// withAlpha returns the op for pictures of shape in, whose last band is alpha.
+func withAlpha(in Shape, p Pixel, op Op) Op {
+	l := &layered{in: in, from: p, rule: alphaRule{}}
+	bands := p.Bands(in) + 2 // see alphaMixer.weigh
+	if r, ok := op.(*resampling); ok {
+		l.plain, l.average = stageOf(p.colours(in), p.opaque(), r.ops...), &average{gain: 1, light: r.light}
+		l.averages = floatStage(in, bands, r.floats(Shape{in.Width, in.Height, 4 * bands})...)
+	} else if l.plain, l.average = stageOf(p.colours(in), p.opaque(), op), averageOf(op, p); l.average != nil {
+		l.averages = floatStage(in, bands, floatFilter{l.terms})
+	}
+	l.out, l.to = l.plain.Out, l.plain.OutPixel
+	l.out.Channels, l.to.Alpha = l.out.Channels+l.to.Type.Bytes(), true
+	if g, ok := op.(Global); ok {
+		return layeredGlobal{l, g, alphaParts{l.out.Channels, l.to.Type.Bytes()}}
 	}
 	return l
 }
 
-func stageOf(in Shape, ops []Op) Stage {
-	s := Stage{In: in, Out: in}
-	for _, op := range ops {
-		step := Step{Op: op, In: s.Out, Out: op.OutShape(s.Out)}
-		s.Steps, s.Out = append(s.Steps, step), step.Out
-	}
-	return s
-}
+// alphaRule is the layering for alpha. Ops that average do so with alpha, too. Otherwise it stays as
+// it is, as a share of the type's white.
+type alphaRule struct{}
 
-func (l *layered) OutShape(Shape) Shape { return l.out }
-func (l *layered) Border() Border       { return BorderNone } // those of the layers' ops apply
-func (l *layered) Place() Placement     { return PlacementOf([]Stage{l.plain}) }
-
-// InRows implements Op.
-func (l *layered) InRows(out Rows) Rows {
-	rows, also := l.plain.InRows(out), out // alpha
-	if l.average != nil {
-		also = l.averages.InRows(out)
-	}
-	return Rows{min(rows.Lo, also.Lo), max(rows.Hi, also.Hi)}
-}
-
-// keepsRows implements rowKeeper.
-func (l *layered) keepsRows() int {
-	bytes := l.plain.Memory()
-	if l.average != nil {
-		bytes += l.averages.Memory()
-	}
-	return int(bytes / int64(l.in.RowBytes()))
-}
-
-// samples implements sampler. The second layer has no vector instructions.
-func (l *layered) samples() int {
-	size := int64(l.out.Height) * int64(max(l.in.RowBytes(), l.out.RowBytes()))
-	return 2 + int((l.plain.Work()+4*l.averages.Work())/size)
-}
-
-// Bind implements Op.
-func (l *layered) Bind(Shape) Applier {
-	a := &layeredApplier{layered: l, next: -1}
+func (alphaRule) bind(l *layered) Applier {
+	a := &alphaApplier{layered: l, next: -1}
+	colours := l.plain.In.Channels
 	a.colours = NewPipeline(l.plain, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			takeColours(row, a.src[y-a.first+i])
+			copyParts(row, colours, a.src[y-a.first+i], l.in.Channels, colours, l.in.Width)
 		}
 		return nil
 	})
+	if l.from.Type != l.to.Type {
+		a.before = aligned(l.in.Width * l.from.Type.Bytes())
+	}
+	a.alpha = aligned(l.out.Width * l.to.Type.Bytes())
 	if l.average != nil {
+		l.to.Type.Set(a.alpha, 0, l.to.Type.White())
+		fillPixels(a.alpha, a.alpha[:l.to.Type.Bytes()])
+		a.mixer = newAlphaMixer(l)
 		a.means = NewPipeline(l.averages, func(y int, dst [][]byte) error {
 			for i, row := range dst {
-				l.weigh(typed[float32](row), a.src[y-a.first+i], l.in.Channels)
+				a.mixer.weigh(typed[float32](row), a.src[y-a.first+i])
 			}
 			return nil
 		})
@@ -128,17 +70,19 @@ func (l *layered) Bind(Shape) Applier {
 	return a
 }
 
-type layeredApplier struct {
+type alphaApplier struct {
 	*layered
+	mixer          alphaMixer
 	colours, means *Pipeline
 	next           int      // the row after the last ones that were computed
 	src            [][]byte // the input of the current call
 	first          int      // the number of its first row
 	plain, sums    [][]byte // the results of both layers
+	before, alpha  []byte   // the alpha of a row, in the types of the input and of the result
 }
 
 // Apply implements Applier.
-func (a *layeredApplier) Apply(dst, src [][]byte, out Rows) {
+func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 	if out.Lo != a.next { // another picture may begin, and rows of the latest one are in the pipelines
 		a.colours.forget()
 		if a.means != nil {
@@ -147,52 +91,84 @@ func (a *layeredApplier) Apply(dst, src [][]byte, out Rows) {
 	}
 	a.src, a.first, a.next = src, a.InRows(out).Lo, out.Hi
 	a.plain = run(a.colours, out, a.plain, a.layered.plain.Out)
-	if a.average != nil && !isOpaque(src, a.in.Channels) {
+	if a.average != nil && !a.mixer.isOpaque(src) {
 		a.sums = run(a.means, out, a.sums, a.averages.Out)
 		for i, row := range dst {
 			var own []byte
 			if a.finish != nil {
 				own = src[out.Lo+i-a.first]
 			}
-			a.mix(row, a.plain[i], typed[float32](a.sums[i]), own, a.out.Channels)
+			a.mixer.mix(row, a.plain[i], typed[float32](a.sums[i]), own)
 		}
 		return
 	}
+	from, to, colours := a.from.Type, a.to.Type, a.layered.plain.Out.Channels
 	for i, row := range dst {
-		putColours(row, a.plain[i])
-		n := a.out.Channels
-		if a.average != nil {
-			for x := n - 1; x < len(row); x += n {
-				row[x] = white
-			}
-			continue
+		copyParts(row, a.out.Channels, a.plain[i], colours, colours, a.out.Width)
+		alpha, step := a.alpha, to.Bytes()
+		if a.average == nil {
+			alpha, step = src[out.Lo+i-a.first][a.in.Channels-from.Bytes():], a.in.Channels
 		}
-		m, from := a.in.Channels, src[out.Lo+i-a.first]
-		for x, y := n-1, m-1; x < len(row); x, y = x+n, y+m {
-			row[x] = from[y]
+		if from != to {
+			copyParts(a.before, from.Bytes(), alpha, step, from.Bytes(), a.in.Width)
+			dtype.Convert(a.alpha, to, a.before, from, to.White()/from.White(), 0)
+			alpha, step = a.alpha, to.Bytes()
 		}
+		copyParts(row[colours:], a.out.Channels, alpha, step, to.Bytes(), a.out.Width)
 	}
 }
 
-// run returns rows of a pipeline's result, which has the given shape. It reuses their memory.
-func run(p *Pipeline, out Rows, rows [][]byte, s Shape) [][]byte {
-	if out.Len() > len(rows) {
-		rows = makeRows(Shape{s.Width, out.Len(), (s.Channels + 3) &^ 3}) // aligned for all types of samples
-		for i := range rows {
-			rows[i] = rows[i][:s.RowBytes()]
+func (alphaRule) reference(l *layered, in Planes) Planes {
+	from, to, last := l.from.Type, l.to.Type, len(in)-1
+	plain := l.plain.reference(in[:last])
+	if l.average == nil {
+		return append(plain, mapped(in[last:], func(v float64) float64 { return to.Nearest(to.White() / from.White() * v) })...)
+	}
+	m := newAlphaMixer(l)
+	sums := l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { m.weigh(typed[float32](row), in.row(y, from)) }))
+	return planesFrom(l.out, to, func(y int, row []byte) {
+		var own []byte
+		if l.finish != nil {
+			own = in.row(y, from)
 		}
-	}
-	if err := p.Run(out, rows[:out.Len()]); err != nil {
-		panic(err) // the readers return none
-	}
-	return rows
+		m.mix(row, plain.row(y, to), typed[float32](sums.row(y, dtype.Float32)), own)
+	})
 }
 
-// isOpaque reports whether all pixels of the rows are opaque.
-func isOpaque(rows [][]byte, channels int) bool {
+// alphaMixer works on rows of one type of samples.
+type alphaMixer interface {
+	// isOpaque reports whether all pixels of the rows are opaque.
+	isOpaque(rows [][]byte) bool
+	// weigh computes a row of the second layer: each colour times alpha, alpha, and a mark that is 0 if
+	// the pixel is opaque. The mark depends on the colours, too. So marks cannot cancel each other out
+	// where an op has negative weights, unless the colours do so, too: a sum of 0 means that the average
+	// is the same as without alpha.
+	weigh(dst []float32, src []byte)
+	// mix computes a row of the result from the results of both layers. own is the row of the input at
+	// the same place, which only finish needs.
+	mix(dst, plain []byte, sums []float32, own []byte)
+}
+
+func newAlphaMixer(l *layered) alphaMixer {
+	return byType(l.from.Type, mixerOf[uint8], mixerOf[uint16], mixerOf[int16], mixerOf[float32])(l.average, l.from.Bands(l.in))
+}
+
+type mixer[T sample] struct {
+	*average
+	extent[T]
+	colours int
+}
+
+func mixerOf[T sample](a *average, colours int) alphaMixer {
+	return &mixer[T]{a, extentOf[T](), colours}
+}
+
+func (m *mixer[T]) isOpaque(rows [][]byte) bool {
+	opaque, step := m.white, m.colours+1
 	for _, row := range rows {
-		for i := channels - 1; i < len(row); i += channels {
-			if row[i] != white {
+		row := typed[T](row)
+		for i := m.colours; i < len(row); i += step {
+			if !(row[i] >= opaque) {
 				return false
 			}
 		}
@@ -200,74 +176,89 @@ func isOpaque(rows [][]byte, channels int) bool {
 	return true
 }
 
-// takeColours copies a row without its alpha.
-func takeColours(dst, src []byte) {
-	if len(src) == 2*len(dst) {
-		for i := range dst {
-			dst[i] = src[2*i]
+func (m *mixer[T]) weigh(dst []float32, row []byte) {
+	factors, n := [...]float32{0x1.2p-3, 0x1.7p-2, 0x1.dp-5, 0x1.5p-4}, m.colours
+	for src := typed[T](row); len(src) > n; dst, src = dst[n+2:], src[n+1:] {
+		alpha, mark := float32(m.weight(src[n])), float32(1)
+		for c, v := range src[:n] {
+			value := float32(v)
+			if isFloat[T]() && value-value != 0 {
+				mark++
+			} else if v < 0 {
+				mark -= float32(value * factors[c&3])
+			} else {
+				mark += float32(value * factors[c&3])
+			}
+			if m.light != nil {
+				value = m.light.of(value)
+			}
+			if dst[c] = value * alpha; isFloat[T]() && alpha == 0 { // also for a NaN
+				dst[c] = 0
+			}
 		}
-		return
-	}
-	for ; len(dst) >= 3 && len(src) >= 4; dst, src = dst[3:], src[4:] {
-		dst[0], dst[1], dst[2] = src[0], src[1], src[2]
+		dst[n], dst[n+1] = alpha, float32(mark*(float32(m.white)-alpha))
 	}
 }
 
-// putColours writes a row without its alpha.
-func putColours(dst, src []byte) {
-	if len(dst) == 2*len(src) {
-		for i, v := range src {
-			dst[2*i] = v
+func (m *mixer[T]) mix(row, plainRow []byte, sums []float32, ownRow []byte) {
+	dst, plain, own, n := typed[T](row), typed[T](plainRow), typed[T](ownRow), m.colours
+	for i := 0; i < len(dst); i, plain, sums = i+n+1, plain[n:], sums[n+2:] {
+		alpha, mark, opacity := float64(sums[n]), sums[n+1], m.white
+		if mark != 0 {
+			v := alpha / m.gain
+			if m.finish != nil {
+				v = m.finish(float64(own[i+n]), v)
+			}
+			opacity = m.weight(m.nearest(v))
 		}
-		return
-	}
-	for ; len(dst) >= 4 && len(src) >= 3; dst, src = dst[4:], src[3:] {
-		dst[0], dst[1], dst[2] = src[0], src[1], src[2]
+		if dst[i+n] = opacity; mark == 0 || opacity == 0 || alpha == 0 && isFloat[T]() {
+			copy(dst[i:i+n], plain)
+			continue
+		}
+		for c := range n {
+			mine := 0.0
+			if m.finish != nil {
+				mine = float64(own[i+c])
+			}
+			dst[i+c] = m.nearest(m.result(mine, float64(sums[c])/alpha))
+		}
 	}
 }
 
-// Reference implements Op.
-func (l *layered) Reference(in Planes) Planes {
-	out := append(l.plain.reference(in[:len(in)-1]), in[len(in)-1])
-	if l.average == nil {
-		return out
-	}
-	h, w := in[0].Dims()
-	second := newPlanes(len(in)+1, h, w)
-	own, sums := make([]byte, len(in)), make([]float32, len(in)+1)
-	for y := range h {
-		for x := range w {
-			in.pixel(x, y, own)
-			l.weigh(sums, own, len(in))
-			for c, v := range sums {
-				second[c].Set(y, x, float64(v))
-			}
-		}
-	}
-	second = l.averages.reference(second)
-	h, w = second[0].Dims()
-	out[len(out)-1] = newPlanes(1, h, w)[0]
-	plain, pixel := make([]byte, len(out)-1), make([]byte, len(out))
-	for y := range h {
-		for x := range w {
-			out.pixel(x, y, plain)
-			for c, plane := range second {
-				sums[c] = float32(plane.At(y, x))
-			}
-			if l.finish != nil {
-				in.pixel(x, y, own)
-			}
-			l.mix(pixel, plain, sums, own, len(pixel))
-			out.setPixel(x, y, pixel)
-		}
-	}
-	return out
+// extent has the limits of a type of samples, for loops.
+type extent[T sample] struct {
+	least, most float64
+	white       T
 }
 
-// reference applies the references of the stage's ops.
-func (s Stage) reference(in Planes) Planes {
-	for _, step := range s.Steps {
-		in = step.Op.Reference(in)
+func extentOf[T sample]() extent[T] {
+	least, most := dtype.Of[T]().Range()
+	return extent[T]{least, most, T(dtype.Of[T]().White())}
+}
+
+// isFloat reports whether T is float32. The compiler knows the result.
+func isFloat[T sample]() bool { return sizeOf[T]() == 4 }
+
+// nearest returns the sample that is nearest to v. Halves are rounded up.
+func (e *extent[T]) nearest(v float64) T {
+	if isFloat[T]() {
+		return T(oneNaN(float32(v)))
 	}
-	return in
+	switch v += 0.5; {
+	case v >= e.most:
+		return e.white
+	case v >= 0:
+		return T(v)
+	case v > e.least:
+		return T(math.Floor(v))
+	}
+	return T(e.least)
+}
+
+// weight returns alpha within 0 and white. Signed samples may lie outside.
+func (e *extent[T]) weight(alpha T) T {
+	if alpha > 0 {
+		return min(alpha, e.white)
+	}
+	return 0
 }

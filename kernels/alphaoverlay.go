@@ -10,7 +10,7 @@ type alphaOverlay struct{ *overlay }
 func laidOnAlpha(over *image.NRGBA, a Args) func(in Shape) ([]Op, error) {
 	fit := laid[uint8](over, a)
 	return func(in Shape) ([]Op, error) {
-		ops, err := fit(in.colours())
+		ops, err := fit(a.Pixel().colours(in))
 		if err != nil {
 			return nil, err
 		}
@@ -47,10 +47,10 @@ func (o alphaOverlay) Reference(in Planes) Planes {
 				under := float64(pixel[colours]) / white * (1 - w)
 				for c, v := range o.colour(j, i, colours) {
 					if w+under > 0 {
-						pixel[c] = nearest8((float64(pixel[c])*under + float64(v)*w) / (w + under))
+						pixel[c] = byte((float64(pixel[c])*under+float64(v)*w)/(w+under) + 0.5)
 					}
 				}
-				pixel[colours] = nearest8(white * (w + under))
+				pixel[colours] = byte(white*(w+under) + 0.5)
 			}
 			out.setPixel(x, y, pixel)
 		}

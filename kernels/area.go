@@ -9,38 +9,37 @@ func newCells[T sample](in Shape, columns, rows *axis, bands int) []Op {
 	if sizeOf[T]() == 4 {
 		return []Op{newFloatCells(in, m, n, bands)}
 	}
-	sums, cells, finish := sumAxis(columns, m), sumAxis(rows, n), cellMean[T](m, n, bands)
-	const exact = 1 << 24 / 256 // cells of 8 bits whose sum float32 holds exactly
-	switch {
-	case sizeOf[T]() == 1 && m == 2 && n == 2 && hasHalves(bands):
-		return []Op{newHalved(bands)}
-	case sizeOf[T]() == 1 && m*n <= exact:
-		d := newFloatDown[uint8](cells, bands, 0)
-		d.mix = func(dst []byte, src [][]byte, i int) {
-			_, weights := cells.of(i)
-			d.mixFloats(dst, src, weights, 0, 1/float32(m*n))
-		}
-		d.plain = func(in []float64, _ []float32, _, _ int) float64 { return float64(finish(uint64(sumOf(in)))) }
-		return []Op{newAcross[float32](sums, bands, func(w float32) int32 { return int32(w) }), d}
+	sums, cells, mean := sumAxis(columns, m), sumAxis(rows, n), rounding{scale: 1 / float32(m*n)}
+	if m == 2 && n == 2 && hasHalves(bands) {
+		mean.bias, mean.floor = 2, true
 	}
+	switch exact := m*n <= 1<<(24-8*sizeOf[T]()); { // float32 holds the sums
+	case sizeOf[T]() == 1 && mean.floor:
+		return []Op{newHalved(bands)}
+	case sizeOf[T]() == 1 && exact:
+		return []Op{newAcross[float32](sums, bands, func(w float32) int32 { return int32(w) }), newFloatDown[T](cells, bands, sumOrder{rounding: mean})}
+	case exact:
+		return []Op{newFloatAcross[T](sums, bands), newFloatDown[T](cells, bands, sumOrder{rounding: mean})}
+	}
+	finish := func(sum int64) T { return rounded[T](float32(sum) * mean.scale) }
 	return []Op{
 		&across{
-			axis: sums, bands: bands, bytes: [2]int{sizeOf[T](), 4},
-			row:   func(dst, src []byte) { addCells(typed[uint32](dst), typed[T](src), m, bands) },
+			axis: sums, bands: bands, bytes: [2]int{sizeOf[T](), 8},
+			row:   func(dst, src []byte) { addCells(typed[int64](dst), typed[T](src), m, bands) },
 			plain: func(in []float64, _ []float32) float64 { return sumOf(in) },
 		},
 		&down{
 			axis: cells, bands: bands, bytes: sizeOf[T](),
 			mix: func(dst []byte, src [][]byte, _ int) {
 				for i := range typed[T](dst) {
-					sum := uint64(0)
+					sum := int64(0)
 					for _, row := range src {
-						sum += uint64(typed[uint32](row)[i])
+						sum += typed[int64](row)[i]
 					}
 					typed[T](dst)[i] = finish(sum)
 				}
 			},
-			plain: func(in []float64, _ []float32, _, _ int) float64 { return float64(finish(uint64(sumOf(in)))) },
+			plain: func(in []float64, _ []float32, _, _ int) float64 { return float64(finish(int64(sumOf(in)))) },
 		},
 	}
 }
@@ -62,13 +61,13 @@ func sumOf(vs []float64) (sum float64) {
 }
 
 // addCells adds up n neighbours for each sample of a row.
-func addCells[T sample](dst []uint32, src []T, n, bands int) {
+func addCells[T sample](dst []int64, src []T, n, bands int) {
 	for i := 0; i < len(dst); i += bands {
 		cell := src[i*n:][:n*bands]
 		for c := range bands {
-			sum := uint32(0)
+			sum := int64(0)
 			for j := c; j < len(cell); j += bands {
-				sum += uint32(cell[j])
+				sum += int64(cell[j])
 			}
 			dst[i+c] = sum
 		}
@@ -78,15 +77,6 @@ func addCells[T sample](dst []uint32, src []T, n, bands int) {
 // hasHalves reports whether OpenCV has special code for cells of 2 × 2 samples, which rounds halves
 // up.
 func hasHalves(bands int) bool { return bands != 2 && bands <= 4 }
-
-// cellMean returns the function from the sum of a cell of m × n samples to its mean.
-func cellMean[T sample](m, n, bands int) func(sum uint64) T {
-	if m == 2 && n == 2 && hasHalves(bands) {
-		return func(sum uint64) T { return T((sum + 2) >> 2) }
-	}
-	factor := 1 / float32(m*n)
-	return func(sum uint64) T { return rounded[T](float32(sum) * factor) }
-}
 
 // floatCells computes the means of cells of m × n samples of float32. OpenCV adds them up row by
 // row in groups of four, so that the sums of rows are not known.
@@ -134,7 +124,7 @@ func (f *floatCells) mean(cell []float64, grouped bool) float32 {
 			sum += float32(v)
 		}
 	}
-	return sum * (1 / float32(f.m*f.n))
+	return oneNaN(sum * (1 / float32(f.m*f.n)))
 }
 
 // Reference implements Op.

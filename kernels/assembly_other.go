@@ -228,13 +228,13 @@ func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int,
 }
 func downLinearAVX2(dst *byte, upper *byte, lower *byte, a int, b int, n int) { panic("not amd64") }
 func downWholeAVX2(dst *byte, rows *byte, weights *int32, count int, n int)   { panic("not amd64") }
-func downFloatsAVX2(dst *byte, rows *byte, weights *float32, count int, n int, bias float32, scale float32) {
+func downFloatsAVX2(dst *byte, rows *byte, weights *float32, count int, n int, kind int, floor bool, bias float32, scale float32) {
 	panic("not amd64")
 }
 func downMeansAVX2(dst *byte, rows *byte, weights *int32, pairs int, n int)     { panic("not amd64") }
 func downLinearAVX512(dst *byte, upper *byte, lower *byte, a int, b int, n int) { panic("not amd64") }
 func downWholeAVX512(dst *byte, rows *byte, weights *int32, count int, n int)   { panic("not amd64") }
-func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int, bias float32, scale float32) {
+func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int, kind int, floor bool, bias float32, scale float32) {
 	panic("not amd64")
 }
 func downMeansAVX512(dst *byte, rows *byte, weights *int32, pairs int, n int) { panic("not amd64") }

@@ -11,7 +11,7 @@ type average struct {
 	terms []term  // of the weights, whose columns and rows all have the same length
 	gain  float64 // the sum of the weights, more than 0
 	delta float64 // added to the sum
-	light bool    // samples stand for light, which is averaged
+	light *curve  // if set, samples stand for light, which is averaged
 	// finish returns the result for a sample and the average around it. If it is nil, the result is
 	// gain·average + delta.
 	finish func(own, average float64) float64
@@ -22,9 +22,9 @@ type averaging interface{ average() *average }
 
 // averageOf returns the op's average, or nil if there is none. The weights of an average add up to
 // more than 0; those of an op that finds edges do not.
-func averageOf(op Op) *average {
+func averageOf(op Op, in Pixel) *average {
 	o, ok := op.(averaging)
-	if !ok {
+	if !ok || in.after(op).Type != in.Type {
 		return nil
 	}
 	a := o.average()
@@ -56,81 +56,15 @@ func termsOf(kernel *mat.Dense) []term {
 	return terms
 }
 
-// weighed returns the shape of the second layer for a picture of shape in. Like all ops on float32,
-// those of this layer count the channels in bytes.
-func weighed(in Shape) Shape { return Shape{in.Width, in.Height, 4 * (in.Channels + 1)} }
-
-// weigh computes a row of the second layer: each colour times alpha, alpha, and a mark that is 0 if
-// the pixel is opaque. The mark depends on the colours, too. So marks cannot cancel each other out
-// where an op has negative weights, unless the colours do so, too: a sum of 0 means that the average
-// is the same as without alpha.
-func (a *average) weigh(dst []float32, src []byte, channels int) {
-	factors := [...]float32{0x1.2p-3, 0x1.7p-2, 0x1.dp-5}
-	for ; len(src) >= channels; dst, src = dst[channels+1:], src[channels:] {
-		alpha, mark := float32(src[channels-1]), float32(1)
-		for c, v := range src[:channels-1] {
-			value := float32(v)
-			mark += float32(value * factors[c])
-			if a.light {
-				value = light.of[v]
-			}
-			dst[c] = value * alpha
-		}
-		dst[channels-1], dst[channels] = alpha, float32(mark*(white-alpha))
-	}
-}
-
-// mix computes a row of the result from the results of both layers. own is the row of the input at
-// the same place, which only finish needs.
-func (a *average) mix(dst, plain []byte, sums []float32, own []byte, channels int) {
-	colours := channels - 1
-	for x := 0; len(dst) >= channels; x++ {
-		alpha, mark := float64(sums[colours]), sums[channels]
-		opacity := byte(white)
-		if mark != 0 {
-			opacity = a.opacity(alpha, own, x*channels+colours)
-		}
-		dst[colours] = opacity
-		if mark == 0 || opacity == 0 {
-			copy(dst[:colours], plain)
-		} else {
-			for c := range colours {
-				dst[c] = a.colour(float64(sums[c])/alpha, own, x*channels+c)
-			}
-		}
-		dst, plain, sums = dst[channels:], plain[colours:], sums[channels+1:]
-	}
-}
-
-// opacity returns the result's alpha for a sum of weighted alpha.
-func (a *average) opacity(sum float64, own []byte, i int) byte {
-	v := sum / a.gain
-	if a.finish != nil {
-		v = a.finish(float64(own[i]), v)
-	}
-	return nearest8(v)
-}
-
-// colour returns the result for an average of colours.
-func (a *average) colour(v float64, own []byte, i int) byte {
+// result returns the result for a sample and the average around it, before it is rounded.
+func (a *average) result(own, v float64) float64 {
 	switch {
-	case a.light:
-		return code(float32(v))
+	case a.light != nil:
+		return float64(a.light.code(float32(v)))
 	case a.finish != nil:
-		return nearest8(a.finish(float64(own[i]), v))
+		return a.finish(own, v)
 	}
-	return nearest8(float64(a.gain*v) + a.delta)
-}
-
-// nearest8 rounds v to the nearest sample of 8 bits, and halves up.
-func nearest8(v float64) byte {
-	switch v += 0.5; {
-	case v >= white:
-		return white
-	case v >= 1:
-		return byte(v)
-	}
-	return 0
+	return float64(a.gain*v) + a.delta
 }
 
 // floatFilter is a filter for rows of float32. Its weights are the sum of all terms.
@@ -236,15 +170,13 @@ func (f floatFilter) Reference(in Planes) Planes {
 		plane.Apply(func(y, x int, _ float64) float64 {
 			all := 0.0
 			for _, t := range f.terms {
-				sum := 0.0
 				for j, v := range t.row {
 					column := 0.0
 					for i, u := range t.column {
 						column += float64(u * in[c].At(BorderReflect101.At(y+i-len(t.column)/2, h), BorderReflect101.At(x+j-len(t.row)/2, w)))
 					}
-					sum += float64(v * column)
+					all += float64(v * column)
 				}
-				all += sum
 			}
 			return float64(float32(all))
 		}, plane)

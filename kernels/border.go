@@ -1,5 +1,7 @@
 package kernels
 
+import "halorun/kernels/dtype"
+
 var _ = register(Definition{
 	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone, anyType: true,
 	Doc:     "adds pixels around the picture (copyMakeBorder)",
@@ -18,9 +20,7 @@ var _ = register(Definition{
 		return a.Text("type") == "constant" && max(a.side("top"), a.side("bottom"), a.side("left"), a.side("right")) > 0
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
-		return []Op{fitted{
-			bytes: framed(a, pixelOf[uint8], 1), words: framed(a, pixelOf[uint16], 2), floats: framed(a, pixelOf[float32], 4), alpha: framed(a, pixelWithAlpha, 1),
-		}}, nil
+		return []Op{moved(framed(a))}, nil
 	},
 })
 
@@ -39,13 +39,13 @@ type frame struct {
 	top, left int
 	at        func(i, n int) int // the row or column that stands for one outside; nil: pixel
 	pixel     []byte
+	kind      dtype.Type
 }
 
-// framed returns the function that fits the op to pictures with samples of the given size. pixel
-// returns the pixel of a colour.
-func framed(a Args, pixel func(colour string, bands int) ([]byte, error), size int) func(in Shape) ([]Op, error) {
+// framed returns the function that fits the op to pictures.
+func framed(a Args) func(in Shape) ([]Op, error) {
 	return func(in Shape) ([]Op, error) {
-		f := &frame{in: in, top: a.side("top"), left: a.side("left")}
+		f := &frame{in: in, kind: a.Type(), top: a.side("top"), left: a.side("left")}
 		f.out = Shape{in.Width + f.left + a.side("right"), in.Height + f.top + a.side("bottom"), in.Channels}
 		if err := checkSize(f.out); err != nil {
 			return nil, err
@@ -53,7 +53,7 @@ func framed(a Args, pixel func(colour string, bands int) ([]byte, error), size i
 		switch a.Text("type") {
 		case "constant":
 			var err error
-			f.pixel, err = pixel(a.Text("value"), in.Channels/size)
+			f.pixel, err = a.addedPixel(in)
 			return []Op{f}, err
 		case "replicate":
 			f.at = BorderReplicate.At
@@ -129,7 +129,7 @@ func (f *frame) Reference(in Planes) Planes {
 	for c, plane := range out {
 		plane.Apply(func(y, x int, v float64) float64 {
 			if y -= f.top; y < 0 || y >= f.in.Height || x < f.left || x >= f.left+f.in.Width {
-				return float64(f.pixel[c])
+				return f.kind.At(f.pixel, c)
 			}
 			return v
 		}, plane)

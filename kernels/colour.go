@@ -11,81 +11,134 @@ import (
 )
 
 // valueParam is the colour of pixels that an operation adds.
-var valueParam = Param{Name: "value", Label: "Colour", Kind: KindText, Text: "0", Normalise: normaliseColour, Doc: "colour of added pixels: a name such as white, rrggbb, or samples such as 255 or 90;200;10"}
+var valueParam = Param{
+	Name: "value", Label: "Colour", Kind: KindText, Text: "0", Normalise: normaliseColour, forBytes: colourForBytes,
+	Doc: "colour of added pixels: a name such as white, rrggbb, or samples such as 255 or 90;200;10",
+}
 
 // normaliseColour accepts a colour's name or code, a sample for all bands, such as 10, or one for each,
-// such as 90;200;10.
+// such as 90;200;10. A sample may be a percentage or nan. A name becomes its code, whose samples depend
+// on their type.
 func normaliseColour(text string) (string, error) {
 	if samples, ok := parseSamples(text); ok {
 		return samples, nil
 	}
 	if c, ok := colour.Parse(text); ok {
-		return fmt.Sprintf("%d;%d;%d", c[0], c[1], c[2]), nil
+		return c.String()[1:], nil
 	}
 	return "", errors.New("use a name such as white, rrggbb, or samples such as 255 or 90;200;10")
 }
 
-// parseSamples returns numbers with semicolons between them.
-func parseSamples(text string) (string, bool) {
-	var samples []string
-	for _, field := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("; ,\t", r) }) {
-		v, err := strconv.ParseFloat(field, 64)
-		if err != nil || !(math.Abs(v) <= math.MaxFloat32) || len(field) == 6 && len(text) == 6 {
-			return "", false // six digits are a colour's code
-		}
-		samples = append(samples, formatNumber(v))
+// codeOf returns the colour for a text of the form rrggbb.
+func codeOf(text string) (c colour.RGB, ok bool) {
+	if len(text) != len("rrggbb") {
+		return c, false
 	}
-	return strings.Join(samples, ";"), len(samples) > 0
+	return colour.Parse("#" + text)
 }
 
-// numbersOf returns the samples of a normalised colour.
-func numbersOf(colour string) (samples []float64) {
-	for field := range strings.SplitSeq(colour, ";") {
-		v, _ := strconv.ParseFloat(field, 64)
+// colourForBytes returns a normalised colour with the samples that it has for 8 bits.
+func colourForBytes(text string) string {
+	if c, ok := codeOf(text); ok {
+		return fmt.Sprintf("%d;%d;%d", c[0], c[1], c[2])
+	}
+	return text
+}
+
+// parseSamples returns numbers with semicolons between them.
+func parseSamples(text string) (string, bool) {
+	if _, ok := codeOf(text); ok {
+		return "", false
+	}
+	var samples []string
+	for _, field := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("; ,\t", r) }) {
+		number := strings.TrimSuffix(field, "%")
+		v, err := parseNumber(number)
+		if err != nil || math.IsInf(v, 0) {
+			return "", false
+		}
+		samples = append(samples, strings.ToLower(formatNumber(v))+field[len(number):])
+	}
+	text = strings.Join(samples, ";")
+	if _, ok := codeOf(text); ok { // six digits
+		text += ".0"
+	}
+	return text, len(samples) > 0
+}
+
+// numbersOf returns the samples of a normalised colour, for a type with the given white.
+func numbersOf(text string, white float64) (samples []float64) {
+	if c, ok := codeOf(text); ok {
+		return []float64{float64(c[0]) * white / 255, float64(c[1]) * white / 255, float64(c[2]) * white / 255}
+	}
+	for field := range strings.SplitSeq(text, ";") {
+		number, percent := strings.CutSuffix(field, "%")
+		v, _ := strconv.ParseFloat(number, 64)
+		if percent {
+			v = v * white / 100
+		}
 		samples = append(samples, v)
 	}
 	return samples
 }
 
-// filling returns the samples of the pixels that the call adds, or nil if it adds none.
+// filling returns the 8-bit samples of the pixels that the call adds, or nil if it adds none.
 func (c Call) filling() []float64 {
 	if c.Def.fills == nil || !c.Def.fills(c.Args) {
 		return nil
 	}
-	return numbersOf(c.Args.Text(valueParam.Name))
+	return numbersOf(c.Args.Text(valueParam.Name), math.MaxUint8)
 }
 
 // fillsInColour reports whether the call adds pixels that are not grey.
 func (c Call) fillsInColour() bool {
 	s := c.filling()
-	return len(s) >= 3 && (s[0] != s[1] || s[0] != s[2])
+	return len(s) >= 3 && !isGrey(s)
 }
 
-// pixelOf returns the pixel of a normalised colour for pictures with the given number of bands.
-// Grey pictures get the grey of a colour, and values outside the type's range its limits.
-func pixelOf[T sample](colour string, bands int) ([]byte, error) {
-	samples := numbersOf(colour)
-	switch {
-	case len(samples) == 3 && bands == 1:
+// isGrey reports whether the first three samples are the same.
+func isGrey(s []float64) bool {
+	return math.Float64bits(s[0]) == math.Float64bits(s[1]) && math.Float64bits(s[0]) == math.Float64bits(s[2])
+}
+
+// addedPixel returns the pixel for valueParam, for pictures of shape in. Without a value, it is missing
+// if samples can be. Grey pictures get the grey of a colour, and values outside the type's range its
+// limits. A single number is also for alpha, so that 0 is transparent. Other colours are opaque, unless
+// they have a number for alpha.
+func (a Args) addedPixel(in Shape) ([]byte, error) {
+	p, given := a.Pixel(), a[valueParam.Name]
+	t, bands := p.Type, p.Bands(in)
+	samples, alpha := numbersOf(given.text, t.White()), t.White()
+	switch n := len(samples); {
+	case n == 1:
+		alpha = samples[0]
+	case n == 3 && bands == 1 && !isGrey(samples):
 		samples = []float64{float64(samples[0]*0.299) + float64(samples[1]*0.587) + float64(samples[2]*0.114)}
-	case len(samples) != 1 && len(samples) != bands:
-		return nil, fmt.Errorf("value=%s has %d numbers, but the picture has %d bands", colour, len(samples), bands)
+		if t.Bytes() == 1 { // halves must not depend on the last bit
+			samples[0] = float64(float32(samples[0]))
+		}
+	case n == 3 && isGrey(samples):
+		samples = samples[:1]
+	case n == bands+1 && p.Alpha:
+		alpha = samples[bands]
+	case n != bands:
+		return nil, fmt.Errorf("value=%s has %d numbers, but the picture has %d bands", colourForBytes(given.text), n, bands)
 	}
-	pixel := make([]byte, bands*sizeOf[T]())
+	pixel := aligned(in.Channels)
+	missing, canMiss := p.Nodata.In(t)
 	for c := range bands {
-		typed[T](pixel)[c] = rounded[T](float32(samples[c%len(samples)]))
+		v := samples[c%len(samples)]
+		if canMiss && (given.omitted || v != v) {
+			v = missing
+		} else if v != v && !t.IsFloat() {
+			return nil, fmt.Errorf("value=nan needs floating point or nodata, and the samples are %v; use a number", t)
+		}
+		t.Set(pixel, c, v)
+	}
+	if p.Alpha && alpha > 0 {
+		t.Set(pixel, bands, min(alpha, t.White()))
 	}
 	return pixel, nil
-}
-
-// pixelWithAlpha is pixelOf for pictures whose last band is alpha. A single number is for all bands,
-// so that 0 is transparent. Other colours are opaque, unless they have a number for alpha.
-func pixelWithAlpha(colour string, bands int) ([]byte, error) {
-	if n := strings.Count(colour, ";") + 1; n == 1 || n == bands {
-		return pixelOf[uint8](colour, bands)
-	}
-	pixel, err := pixelOf[uint8](colour, bands-1)
-	return append(pixel, white), err
 }
 
 // fillPixels repeats a pixel in a row.

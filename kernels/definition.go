@@ -127,9 +127,11 @@ type Param struct {
 	// because ranks on other hosts receive it. A normalised text must stay unchanged. The error
 	// says what is wrong with the text.
 	Normalise func(text string) (string, error) `json:"-"`
-	level     level                             // if set, Default, Min and Max are those for 8 bits
-	unit      string                            // may follow a number, such as px
-	file      *paramFile                        // allows @FILE instead of the text of a KindText; may be nil
+	// forBytes is set if the meaning of a KindText depends on the samples. It returns its form for 8 bits.
+	forBytes func(text string) string
+	level    level      // if set, Default, Min and Max are those for 8 bits
+	unit     string     // may follow a number, such as px
+	file     *paramFile // allows @FILE instead of the text of a KindText; may be nil
 }
 
 // Range is the closed interval from Min to Max.

@@ -1,10 +1,13 @@
 package kernels
 
 import (
+	"cmp"
 	"math"
 	"unsafe"
 
 	"gonum.org/v1/gonum/mat"
+
+	"halorun/kernels/dtype"
 )
 
 // down resizes columns: it computes each row from some rows that across has made.
@@ -87,14 +90,13 @@ func (d *down) needs() func(y int) bool {
 type downCode struct {
 	linear func(dst, upper, lower *byte, a, b, n int)
 	whole  func(dst, rows *byte, weights *int32, count, n int)
-	floats func(dst, rows *byte, weights *float32, count, n int, bias, scale float32)
 	means  func(dst, rows *byte, weights *int32, pairs, n int)
 	vector int
 }
 
 var downCodes = map[isa]downCode{
-	isaAVX2:   {downLinearAVX2, downWholeAVX2, downFloatsAVX2, downMeansAVX2, 32},
-	isaAVX512: {downLinearAVX512, downWholeAVX512, downFloatsAVX512, downMeansAVX512, 64},
+	isaAVX2:   {downLinearAVX2, downWholeAVX2, downMeansAVX2, 32},
+	isaAVX512: {downLinearAVX512, downWholeAVX512, downMeansAVX512, 64},
 }
 
 // code returns the routines for rows of n samples, or nil if the portable code computes them.
@@ -160,7 +162,7 @@ func newCubicDown(a *axis, bands int) *down {
 			dst[x] = saturate(sum >> 22)
 		}
 		src[0], src[1], src[2], src[3] = src[3], src[2], src[1], src[0]
-		d.mixFloats(dst[:n], src, backwards[rows*i:][:rows], 0, 1)
+		mixRows(d.routines, dst[:n], src, backwards[rows*i:][:rows], rounding{scale: 1})
 	}
 	d.plain = func(in []float64, w []float32, n, all int) float64 {
 		if n >= all/8*8 {
@@ -173,30 +175,6 @@ func newCubicDown(a *axis, bands int) *down {
 		return saturated(float64(sum))
 	}
 	return d
-}
-
-// mixFloats computes samples of 8 bits: scale·(bias + Σ weight·row), from the first row to the last.
-func (d *down) mixFloats(dst []byte, src [][]byte, weights []float32, bias, scale float32) {
-	if code := d.code(len(dst)); code != nil {
-		code.floats(&dst[0], slicesOf(src), &weights[0], len(src), len(dst), bias, scale)
-		return
-	}
-	var sums [mixed]float32
-	for x := 0; x < len(dst); x += mixed {
-		part := dst[x:min(x+mixed, len(dst))]
-		for i := range part {
-			sums[i] = bias
-		}
-		for j, row := range src {
-			weight := weights[j]
-			for i, v := range typed[float32](row)[x:][:len(part)] {
-				sums[i] += float32(v * weight)
-			}
-		}
-		for i := range part {
-			part[i] = rounded[uint8](sums[i] * scale)
-		}
-	}
 }
 
 // mixed is the number of samples that portable code computes at a time.
@@ -246,63 +224,125 @@ func wholeMix(in []float64, weights []float32) float64 {
 	return min(max(math.Floor(sum/(1<<22)), 0), 255)
 }
 
-// newFloatDown returns the op that adds up weighted rows of float32. The first samples of a row, as
-// many as make whole groups, are added up from the last to the first input row; the others, and all
-// if group is 0, from the first to the last.
-func newFloatDown[T sample](a *axis, bands, group int) *down {
+// sumOrder says how rows of float32 are added up. OpenCV takes the first samples of a row, as many as
+// make whole groups, from the last to the first input row. The others, and all if group is 0, are taken
+// from the first to the last.
+type sumOrder struct {
+	group int
+	rgb   bool // OpenCV counts the three bands from the last one
+	rounding
+}
+
+// backwards reports whether sample n of all in a row is added up from the last row.
+func (o sumOrder) backwards(n, all int) bool {
+	if o.rgb {
+		n += 2 - n%3*2
+	}
+	return o.group > 0 && n < all/o.group*o.group
+}
+
+// rounding turns a sum into the sample that is nearest to scale·(bias + sum), or into the one below.
+type rounding struct {
+	bias, scale float32
+	floor       bool
+}
+
+// newFloatDown returns the op that adds up weighted rows of float32. A scale of 0 stands for 1.
+func newFloatDown[T sample](a *axis, bands int, o sumOrder) *down {
+	o.scale = cmp.Or(o.scale, 1)
 	d := &down{axis: a, bands: bands, bytes: sizeOf[T](), routines: downCodes[path]}
 	d.mix = func(dst []byte, src [][]byte, i int) {
 		_, weights := a.of(i)
-		if sizeOf[T]() == 1 && group == 0 {
-			d.mixFloats(dst, src, weights, 0, 1)
+		if o.group == 0 {
+			mixRows(d.routines, typed[T](dst), src, weights, o.rounding)
 			return
 		}
-		mixTyped(typed[T](dst), src, weights, group)
+		var rows [8][]byte
+		var reversed [8]float32
+		for j, row := range src {
+			rows[len(src)-1-j], reversed[len(src)-1-j] = row, weights[j]
+		}
+		all := typed[T](dst)
+		mixRows(d.routines, all, rows[:len(src)], reversed[:len(src)], o.rounding)
+		for n := max(0, len(all)-o.group-2); n < len(all); n++ {
+			if !o.backwards(n, len(all)) {
+				sum := float32(0)
+				for j, row := range src {
+					sum += float32(typed[float32](row)[n] * weights[j])
+				}
+				all[n] = rounded[T](sum)
+			}
+		}
 	}
 	d.plain = func(in []float64, weights []float32, n, all int) float64 {
-		if group == 0 || n >= all/group*group {
-			return float64(rounded[T](addUp(in, weights)))
+		sum := o.bias
+		for j := range in {
+			if o.backwards(n, all) {
+				j = len(in) - 1 - j
+			}
+			sum += float32(float32(in[j]) * weights[j])
 		}
-		sum := float32(0)
-		for j := len(in) - 1; j >= 0; j-- {
-			sum = float32(float32(in[j])*weights[j]) + sum
+		if sum *= o.scale; o.floor {
+			return dtype.Of[T]().Nearest(math.Floor(float64(sum)))
 		}
-		return float64(rounded[T](sum))
+		return dtype.Of[T]().Nearest(float64(sum))
 	}
 	return d
 }
 
-func mixTyped[T sample](dst []T, src [][]byte, weights []float32, group int) {
-	backwards := 0
-	if group > 0 {
-		backwards = len(dst) / group * group
+// mixRows adds up weighted rows of float32, from the first to the last.
+func mixRows[T sample](code downCode, dst []T, src [][]byte, weights []float32, r rounding) {
+	if code.vector > 0 && len(dst) >= code.vector {
+		downFloats(code.vector, dtype.Of[T](), (*byte)(unsafe.Pointer(&dst[0])), slicesOf(src), weights, len(dst), r)
+		return
 	}
-	for i := range dst {
-		sum := float32(0)
-		if i < backwards {
-			for j := len(src) - 1; j >= 0; j-- {
-				sum = float32(typed[float32](src[j])[i]*weights[j]) + sum
-			}
-		} else {
-			for j, row := range src {
-				sum += float32(typed[float32](row)[i] * weights[j])
+	var sums [mixed]float32
+	for x := 0; x < len(dst); x += mixed {
+		part := dst[x:min(x+mixed, len(dst))]
+		for i := range part {
+			sums[i] = r.bias
+		}
+		for j, row := range src {
+			weight := weights[j]
+			for i, v := range typed[float32](row)[x:][:len(part)] {
+				sums[i] += float32(v * weight)
 			}
 		}
-		dst[i] = rounded[T](sum)
+		for i := range part {
+			v := float32(sums[i] * r.scale)
+			if r.floor {
+				v = float32(math.Floor(float64(v)))
+			}
+			part[i] = rounded[T](v)
+		}
+	}
+}
+
+// downFloats calls the routine for a size of vectors and a type of results. It calls them by name, since
+// arguments of function values move to the heap.
+func downFloats(vector int, t dtype.Type, dst, rows *byte, weights []float32, n int, r rounding) {
+	if vector == 64 {
+		downFloatsAVX512(dst, rows, &weights[0], len(weights), n, int(t), r.floor, r.bias, r.scale)
+	} else {
+		downFloatsAVX2(dst, rows, &weights[0], len(weights), n, int(t), r.floor, r.bias, r.scale)
 	}
 }
 
 // rounded converts v to a type of samples: to the nearest whole number, halves to even, within the
 // limits of the type.
 func rounded[T sample](v float32) T {
-	most := 0.0
-	switch any(*new(T)).(type) {
-	case float32:
-		return T(v)
-	case uint8:
-		most = math.MaxUint8
-	case uint16:
-		most = math.MaxUint16
+	if isFloat[T]() {
+		return T(oneNaN(v))
 	}
-	return T(min(max(math.RoundToEven(float64(v)), 0), most))
+	least, most := float32(0), float32(int(1)<<(8*sizeOf[T]())-1)
+	if T(0)-1 < 0 {
+		least, most = math.MinInt16, math.MaxInt16
+	}
+	if v < least {
+		v = least
+	} else if v > most {
+		v = most
+	}
+	const shift = 3 << 22 // a sum with it has no bits after the point
+	return T(float32(v+shift) - shift)
 }

@@ -17,12 +17,12 @@ func downLinearAVX2(dst *byte, upper *byte, lower *byte, a int, b int, n int)
 //go:noescape
 func downWholeAVX2(dst *byte, rows *byte, weights *int32, count int, n int)
 
-// downFloatsAVX2 mixes rows of float32 for n samples: scale·(bias + Σ weight·row), rounded and saturated.
+// downFloatsAVX2 mixes rows of float32 for n samples of a dtype.Type: scale·(bias + Σ weight·row), rounded and saturated.
 // rows points to the slices of count rows.
 // n is at least the size of a vector.
 //
 //go:noescape
-func downFloatsAVX2(dst *byte, rows *byte, weights *float32, count int, n int, bias float32, scale float32)
+func downFloatsAVX2(dst *byte, rows *byte, weights *float32, count int, n int, kind int, floor bool, bias float32, scale float32)
 
 // downMeansAVX2 computes n rounded means of rows with weights of 22 bits after the point.
 // rows points to the slices of two rows for each pair. weights has the upper halves of both weights
@@ -45,12 +45,12 @@ func downLinearAVX512(dst *byte, upper *byte, lower *byte, a int, b int, n int)
 //go:noescape
 func downWholeAVX512(dst *byte, rows *byte, weights *int32, count int, n int)
 
-// downFloatsAVX512 mixes rows of float32 for n samples: scale·(bias + Σ weight·row), rounded and saturated.
+// downFloatsAVX512 mixes rows of float32 for n samples of a dtype.Type: scale·(bias + Σ weight·row), rounded and saturated.
 // rows points to the slices of count rows.
 // n is at least the size of a vector.
 //
 //go:noescape
-func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int, bias float32, scale float32)
+func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int, kind int, floor bool, bias float32, scale float32)
 
 // downMeansAVX512 computes n rounded means of rows with weights of 22 bits after the point.
 // rows points to the slices of two rows for each pair. weights has the upper halves of both weights

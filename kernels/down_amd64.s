@@ -242,68 +242,157 @@ DATA orderAVX2<>+30(SB)/1, $0x00
 DATA orderAVX2<>+31(SB)/1, $0x00
 GLOBL orderAVX2<>(SB), RODATA|NOPTR, $32
 
-// func downFloatsAVX2(dst *byte, rows *byte, weights *float32, count int, n int, bias float32, scale float32)
+// func downFloatsAVX2(dst *byte, rows *byte, weights *float32, count int, n int, kind int, floor bool, bias float32, scale float32)
 // Requires: AVX, AVX2
-TEXT ·downFloatsAVX2(SB), NOSPLIT, $0-48
+TEXT ·downFloatsAVX2(SB), NOSPLIT, $0-60
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
 	MOVQ         weights+16(FP), DX
 	MOVQ         count+24(FP), BX
-	VBROADCASTSS scale+44(FP), Y0
-	VBROADCASTSS bias+40(FP), Y1
-	MOVQ         n+32(FP), SI
-	XORQ         DI, DI
-	LEAQ         -32(SI), SI
+	VBROADCASTSS scale+56(FP), Y0
+	MOVQ         kind+40(FP), SI
+	MOVB         floor+48(FP), DI
+	VBROADCASTSS bias+52(FP), Y1
+	MOVQ         n+32(FP), R8
+	XORQ         R9, R9
+	LEAQ         -32(R8), R8
 
 span:
 	VMOVDQA Y1, Y2
 	VMOVDQA Y1, Y3
 	VMOVDQA Y1, Y4
 	VMOVDQA Y1, Y5
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    BX, R10
+	MOVQ    CX, R10
+	MOVQ    DX, R11
+	MOVQ    BX, R12
 
 row:
-	MOVQ         (R8), R11
-	VPBROADCASTD (R9), Y6
-	VMULPS       (R11)(DI*4), Y6, Y7
+	MOVQ         (R10), R13
+	VPBROADCASTD (R11), Y6
+	VMULPS       (R13)(R9*4), Y6, Y7
 	VADDPS       Y7, Y2, Y2
-	VMULPS       32(R11)(DI*4), Y6, Y7
+	VMULPS       32(R13)(R9*4), Y6, Y7
 	VADDPS       Y7, Y3, Y3
-	VMULPS       64(R11)(DI*4), Y6, Y7
+	VMULPS       64(R13)(R9*4), Y6, Y7
 	VADDPS       Y7, Y4, Y4
-	VMULPS       96(R11)(DI*4), Y6, Y6
+	VMULPS       96(R13)(R9*4), Y6, Y6
 	VADDPS       Y6, Y5, Y5
-	ADDQ         $0x00000018, R8
-	ADDQ         $0x00000004, R9
-	DECQ         R10
+	ADDQ         $0x00000018, R10
+	ADDQ         $0x00000004, R11
+	DECQ         R12
 	JNZ          row
 	VMULPS       Y0, Y2, Y2
-	VCVTPS2DQ    Y2, Y2
 	VMULPS       Y0, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
 	VMULPS       Y0, Y4, Y4
-	VCVTPS2DQ    Y4, Y4
 	VMULPS       Y0, Y5, Y5
-	VCVTPS2DQ    Y5, Y5
-	VPACKSSDW    Y3, Y2, Y2
-	VPACKSSDW    Y5, Y4, Y4
-	VPACKUSWB    Y4, Y2, Y2
-	VMOVDQU      orderAVX2<>+0(SB), Y3
-	VPERMD       Y2, Y3, Y2
-	VMOVDQU      Y2, (AX)(DI*1)
-	CMPQ         DI, SI
-	JGE          done
-	ADDQ         $0x00000020, DI
-	CMPQ         DI, SI
-	JLE          span
-	MOVQ         SI, DI
-	JMP          span
+	CMPQ         SI, $0x03
+	JNE          whole
+	VCMPPS       $0x03, Y2, Y2, Y6
+	VBLENDVPS    Y6, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU      Y2, (AX)(R9*4)
+	VCMPPS       $0x03, Y3, Y3, Y2
+	VBLENDVPS    Y2, sameNaNAVX2<>+0(SB), Y3, Y3
+	VMOVDQU      Y3, 32(AX)(R9*4)
+	VCMPPS       $0x03, Y4, Y4, Y2
+	VBLENDVPS    Y2, sameNaNAVX2<>+0(SB), Y4, Y4
+	VMOVDQU      Y4, 64(AX)(R9*4)
+	VCMPPS       $0x03, Y5, Y5, Y2
+	VBLENDVPS    Y2, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU      Y5, 96(AX)(R9*4)
+	JMP          stored
+
+whole:
+	TESTB    DI, DI
+	JZ       nearest
+	VROUNDPS $0x01, Y2, Y2
+	VROUNDPS $0x01, Y3, Y3
+	VROUNDPS $0x01, Y4, Y4
+	VROUNDPS $0x01, Y5, Y5
+
+nearest:
+	VCVTPS2DQ Y2, Y2
+	VCVTPS2DQ Y3, Y3
+	VCVTPS2DQ Y4, Y4
+	VCVTPS2DQ Y5, Y5
+	CMPQ      SI, $0x00
+	JNE       words
+	VPACKSSDW Y3, Y2, Y2
+	VPACKSSDW Y5, Y4, Y4
+	VPACKUSWB Y4, Y2, Y2
+	VMOVDQU   orderAVX2<>+0(SB), Y3
+	VPERMD    Y2, Y3, Y2
+	VMOVDQU   Y2, (AX)(R9*1)
+	JMP       stored
+
+words:
+	CMPQ      SI, $0x01
+	JNE       signed
+	VPACKUSDW Y3, Y2, Y2
+	VMOVDQU   halvesAVX2<>+0(SB), Y3
+	VPERMD    Y2, Y3, Y2
+	VMOVDQU   Y2, (AX)(R9*2)
+	VPACKUSDW Y5, Y4, Y4
+	VMOVDQU   halvesAVX2<>+0(SB), Y2
+	VPERMD    Y4, Y2, Y4
+	VMOVDQU   Y4, 32(AX)(R9*2)
+	JMP       stored
+
+signed:
+	VPACKSSDW Y3, Y2, Y2
+	VMOVDQU   halvesAVX2<>+0(SB), Y3
+	VPERMD    Y2, Y3, Y2
+	VMOVDQU   Y2, (AX)(R9*2)
+	VPACKSSDW Y5, Y4, Y4
+	VMOVDQU   halvesAVX2<>+0(SB), Y2
+	VPERMD    Y4, Y2, Y4
+	VMOVDQU   Y4, 32(AX)(R9*2)
+
+stored:
+	CMPQ R9, R8
+	JGE  done
+	ADDQ $0x00000020, R9
+	CMPQ R9, R8
+	JLE  span
+	MOVQ R8, R9
+	JMP  span
 
 done:
 	VZEROUPPER
 	RET
+
+DATA sameNaNAVX2<>+0(SB)/1, $0x00
+DATA sameNaNAVX2<>+1(SB)/1, $0x00
+DATA sameNaNAVX2<>+2(SB)/1, $0xc0
+DATA sameNaNAVX2<>+3(SB)/1, $0x7f
+DATA sameNaNAVX2<>+4(SB)/1, $0x00
+DATA sameNaNAVX2<>+5(SB)/1, $0x00
+DATA sameNaNAVX2<>+6(SB)/1, $0xc0
+DATA sameNaNAVX2<>+7(SB)/1, $0x7f
+DATA sameNaNAVX2<>+8(SB)/1, $0x00
+DATA sameNaNAVX2<>+9(SB)/1, $0x00
+DATA sameNaNAVX2<>+10(SB)/1, $0xc0
+DATA sameNaNAVX2<>+11(SB)/1, $0x7f
+DATA sameNaNAVX2<>+12(SB)/1, $0x00
+DATA sameNaNAVX2<>+13(SB)/1, $0x00
+DATA sameNaNAVX2<>+14(SB)/1, $0xc0
+DATA sameNaNAVX2<>+15(SB)/1, $0x7f
+DATA sameNaNAVX2<>+16(SB)/1, $0x00
+DATA sameNaNAVX2<>+17(SB)/1, $0x00
+DATA sameNaNAVX2<>+18(SB)/1, $0xc0
+DATA sameNaNAVX2<>+19(SB)/1, $0x7f
+DATA sameNaNAVX2<>+20(SB)/1, $0x00
+DATA sameNaNAVX2<>+21(SB)/1, $0x00
+DATA sameNaNAVX2<>+22(SB)/1, $0xc0
+DATA sameNaNAVX2<>+23(SB)/1, $0x7f
+DATA sameNaNAVX2<>+24(SB)/1, $0x00
+DATA sameNaNAVX2<>+25(SB)/1, $0x00
+DATA sameNaNAVX2<>+26(SB)/1, $0xc0
+DATA sameNaNAVX2<>+27(SB)/1, $0x7f
+DATA sameNaNAVX2<>+28(SB)/1, $0x00
+DATA sameNaNAVX2<>+29(SB)/1, $0x00
+DATA sameNaNAVX2<>+30(SB)/1, $0xc0
+DATA sameNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
 
 // func downMeansAVX2(dst *byte, rows *byte, weights *int32, pairs int, n int)
 // Requires: AVX, AVX2
@@ -766,68 +855,189 @@ DATA orderAVX512<>+62(SB)/1, $0x00
 DATA orderAVX512<>+63(SB)/1, $0x00
 GLOBL orderAVX512<>(SB), RODATA|NOPTR, $64
 
-// func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int, bias float32, scale float32)
+// func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int, kind int, floor bool, bias float32, scale float32)
 // Requires: AVX, AVX512BW, AVX512F
-TEXT ·downFloatsAVX512(SB), NOSPLIT, $0-48
+TEXT ·downFloatsAVX512(SB), NOSPLIT, $0-60
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
 	MOVQ         weights+16(FP), DX
 	MOVQ         count+24(FP), BX
-	VBROADCASTSS scale+44(FP), Z0
-	VBROADCASTSS bias+40(FP), Z1
-	MOVQ         n+32(FP), SI
-	XORQ         DI, DI
-	LEAQ         -64(SI), SI
+	VBROADCASTSS scale+56(FP), Z0
+	MOVQ         kind+40(FP), SI
+	MOVB         floor+48(FP), DI
+	VBROADCASTSS bias+52(FP), Z1
+	MOVQ         n+32(FP), R8
+	XORQ         R9, R9
+	LEAQ         -64(R8), R8
 
 span:
 	VMOVDQA64 Z1, Z2
 	VMOVDQA64 Z1, Z3
 	VMOVDQA64 Z1, Z4
 	VMOVDQA64 Z1, Z5
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      BX, R10
+	MOVQ      CX, R10
+	MOVQ      DX, R11
+	MOVQ      BX, R12
 
 row:
-	MOVQ         (R8), R11
-	VPBROADCASTD (R9), Z6
-	VMULPS       (R11)(DI*4), Z6, Z7
+	MOVQ         (R10), R13
+	VPBROADCASTD (R11), Z6
+	VMULPS       (R13)(R9*4), Z6, Z7
 	VADDPS       Z7, Z2, Z2
-	VMULPS       64(R11)(DI*4), Z6, Z7
+	VMULPS       64(R13)(R9*4), Z6, Z7
 	VADDPS       Z7, Z3, Z3
-	VMULPS       128(R11)(DI*4), Z6, Z7
+	VMULPS       128(R13)(R9*4), Z6, Z7
 	VADDPS       Z7, Z4, Z4
-	VMULPS       192(R11)(DI*4), Z6, Z6
+	VMULPS       192(R13)(R9*4), Z6, Z6
 	VADDPS       Z6, Z5, Z5
-	ADDQ         $0x00000018, R8
-	ADDQ         $0x00000004, R9
-	DECQ         R10
+	ADDQ         $0x00000018, R10
+	ADDQ         $0x00000004, R11
+	DECQ         R12
 	JNZ          row
 	VMULPS       Z0, Z2, Z2
-	VCVTPS2DQ    Z2, Z2
 	VMULPS       Z0, Z3, Z3
-	VCVTPS2DQ    Z3, Z3
 	VMULPS       Z0, Z4, Z4
-	VCVTPS2DQ    Z4, Z4
 	VMULPS       Z0, Z5, Z5
-	VCVTPS2DQ    Z5, Z5
-	VPACKSSDW    Z3, Z2, Z2
-	VPACKSSDW    Z5, Z4, Z4
-	VPACKUSWB    Z4, Z2, Z2
-	VMOVDQU64    orderAVX512<>+0(SB), Z3
-	VPERMD       Z2, Z3, Z2
-	VMOVDQU64    Z2, (AX)(DI*1)
-	CMPQ         DI, SI
-	JGE          done
-	ADDQ         $0x00000040, DI
-	CMPQ         DI, SI
-	JLE          span
-	MOVQ         SI, DI
-	JMP          span
+	CMPQ         SI, $0x03
+	JNE          whole
+	VCMPPS       $0x03, Z2, Z2, K1
+	VMOVUPS      sameNaNAVX512<>+0(SB), K1, Z2
+	VMOVDQU64    Z2, (AX)(R9*4)
+	VCMPPS       $0x03, Z3, Z3, K1
+	VMOVUPS      sameNaNAVX512<>+0(SB), K1, Z3
+	VMOVDQU64    Z3, 64(AX)(R9*4)
+	VCMPPS       $0x03, Z4, Z4, K1
+	VMOVUPS      sameNaNAVX512<>+0(SB), K1, Z4
+	VMOVDQU64    Z4, 128(AX)(R9*4)
+	VCMPPS       $0x03, Z5, Z5, K1
+	VMOVUPS      sameNaNAVX512<>+0(SB), K1, Z5
+	VMOVDQU64    Z5, 192(AX)(R9*4)
+	JMP          stored
+
+whole:
+	TESTB       DI, DI
+	JZ          nearest
+	VRNDSCALEPS $0x01, Z2, Z2
+	VRNDSCALEPS $0x01, Z3, Z3
+	VRNDSCALEPS $0x01, Z4, Z4
+	VRNDSCALEPS $0x01, Z5, Z5
+
+nearest:
+	VCVTPS2DQ Z2, Z2
+	VCVTPS2DQ Z3, Z3
+	VCVTPS2DQ Z4, Z4
+	VCVTPS2DQ Z5, Z5
+	CMPQ      SI, $0x00
+	JNE       words
+	VPACKSSDW Z3, Z2, Z2
+	VPACKSSDW Z5, Z4, Z4
+	VPACKUSWB Z4, Z2, Z2
+	VMOVDQU64 orderAVX512<>+0(SB), Z3
+	VPERMD    Z2, Z3, Z2
+	VMOVDQU64 Z2, (AX)(R9*1)
+	JMP       stored
+
+words:
+	CMPQ      SI, $0x01
+	JNE       signed
+	VPACKUSDW Z3, Z2, Z2
+	VMOVDQU64 halvesAVX512<>+0(SB), Z3
+	VPERMD    Z2, Z3, Z2
+	VMOVDQU64 Z2, (AX)(R9*2)
+	VPACKUSDW Z5, Z4, Z4
+	VMOVDQU64 halvesAVX512<>+0(SB), Z2
+	VPERMD    Z4, Z2, Z4
+	VMOVDQU64 Z4, 64(AX)(R9*2)
+	JMP       stored
+
+signed:
+	VPACKSSDW Z3, Z2, Z2
+	VMOVDQU64 halvesAVX512<>+0(SB), Z3
+	VPERMD    Z2, Z3, Z2
+	VMOVDQU64 Z2, (AX)(R9*2)
+	VPACKSSDW Z5, Z4, Z4
+	VMOVDQU64 halvesAVX512<>+0(SB), Z2
+	VPERMD    Z4, Z2, Z4
+	VMOVDQU64 Z4, 64(AX)(R9*2)
+
+stored:
+	CMPQ R9, R8
+	JGE  done
+	ADDQ $0x00000040, R9
+	CMPQ R9, R8
+	JLE  span
+	MOVQ R8, R9
+	JMP  span
 
 done:
 	VZEROUPPER
 	RET
+
+DATA sameNaNAVX512<>+0(SB)/1, $0x00
+DATA sameNaNAVX512<>+1(SB)/1, $0x00
+DATA sameNaNAVX512<>+2(SB)/1, $0xc0
+DATA sameNaNAVX512<>+3(SB)/1, $0x7f
+DATA sameNaNAVX512<>+4(SB)/1, $0x00
+DATA sameNaNAVX512<>+5(SB)/1, $0x00
+DATA sameNaNAVX512<>+6(SB)/1, $0xc0
+DATA sameNaNAVX512<>+7(SB)/1, $0x7f
+DATA sameNaNAVX512<>+8(SB)/1, $0x00
+DATA sameNaNAVX512<>+9(SB)/1, $0x00
+DATA sameNaNAVX512<>+10(SB)/1, $0xc0
+DATA sameNaNAVX512<>+11(SB)/1, $0x7f
+DATA sameNaNAVX512<>+12(SB)/1, $0x00
+DATA sameNaNAVX512<>+13(SB)/1, $0x00
+DATA sameNaNAVX512<>+14(SB)/1, $0xc0
+DATA sameNaNAVX512<>+15(SB)/1, $0x7f
+DATA sameNaNAVX512<>+16(SB)/1, $0x00
+DATA sameNaNAVX512<>+17(SB)/1, $0x00
+DATA sameNaNAVX512<>+18(SB)/1, $0xc0
+DATA sameNaNAVX512<>+19(SB)/1, $0x7f
+DATA sameNaNAVX512<>+20(SB)/1, $0x00
+DATA sameNaNAVX512<>+21(SB)/1, $0x00
+DATA sameNaNAVX512<>+22(SB)/1, $0xc0
+DATA sameNaNAVX512<>+23(SB)/1, $0x7f
+DATA sameNaNAVX512<>+24(SB)/1, $0x00
+DATA sameNaNAVX512<>+25(SB)/1, $0x00
+DATA sameNaNAVX512<>+26(SB)/1, $0xc0
+DATA sameNaNAVX512<>+27(SB)/1, $0x7f
+DATA sameNaNAVX512<>+28(SB)/1, $0x00
+DATA sameNaNAVX512<>+29(SB)/1, $0x00
+DATA sameNaNAVX512<>+30(SB)/1, $0xc0
+DATA sameNaNAVX512<>+31(SB)/1, $0x7f
+DATA sameNaNAVX512<>+32(SB)/1, $0x00
+DATA sameNaNAVX512<>+33(SB)/1, $0x00
+DATA sameNaNAVX512<>+34(SB)/1, $0xc0
+DATA sameNaNAVX512<>+35(SB)/1, $0x7f
+DATA sameNaNAVX512<>+36(SB)/1, $0x00
+DATA sameNaNAVX512<>+37(SB)/1, $0x00
+DATA sameNaNAVX512<>+38(SB)/1, $0xc0
+DATA sameNaNAVX512<>+39(SB)/1, $0x7f
+DATA sameNaNAVX512<>+40(SB)/1, $0x00
+DATA sameNaNAVX512<>+41(SB)/1, $0x00
+DATA sameNaNAVX512<>+42(SB)/1, $0xc0
+DATA sameNaNAVX512<>+43(SB)/1, $0x7f
+DATA sameNaNAVX512<>+44(SB)/1, $0x00
+DATA sameNaNAVX512<>+45(SB)/1, $0x00
+DATA sameNaNAVX512<>+46(SB)/1, $0xc0
+DATA sameNaNAVX512<>+47(SB)/1, $0x7f
+DATA sameNaNAVX512<>+48(SB)/1, $0x00
+DATA sameNaNAVX512<>+49(SB)/1, $0x00
+DATA sameNaNAVX512<>+50(SB)/1, $0xc0
+DATA sameNaNAVX512<>+51(SB)/1, $0x7f
+DATA sameNaNAVX512<>+52(SB)/1, $0x00
+DATA sameNaNAVX512<>+53(SB)/1, $0x00
+DATA sameNaNAVX512<>+54(SB)/1, $0xc0
+DATA sameNaNAVX512<>+55(SB)/1, $0x7f
+DATA sameNaNAVX512<>+56(SB)/1, $0x00
+DATA sameNaNAVX512<>+57(SB)/1, $0x00
+DATA sameNaNAVX512<>+58(SB)/1, $0xc0
+DATA sameNaNAVX512<>+59(SB)/1, $0x7f
+DATA sameNaNAVX512<>+60(SB)/1, $0x00
+DATA sameNaNAVX512<>+61(SB)/1, $0x00
+DATA sameNaNAVX512<>+62(SB)/1, $0xc0
+DATA sameNaNAVX512<>+63(SB)/1, $0x7f
+GLOBL sameNaNAVX512<>(SB), RODATA|NOPTR, $64
 
 // func downMeansAVX512(dst *byte, rows *byte, weights *int32, pairs int, n int)
 // Requires: AVX, AVX512BW, AVX512F

@@ -5,13 +5,14 @@ import (
 
 	"halorun/internal/codec/alpha"
 	"halorun/internal/colour"
+	"halorun/kernels/dtype"
 )
 
 // AddsTransparency reports whether the chain adds pixels that are not opaque to a picture with alpha.
 func (c Chain) AddsTransparency() bool {
 	return slices.ContainsFunc(c, func(call Call) bool {
 		s := call.filling()
-		return len(s) != 0 && len(s) != 3 && s[len(s)-1] < white // see pixelWithAlpha
+		return len(s) != 0 && len(s) != 3 && !(s[len(s)-1] >= white) // see addedPixel
 	})
 }
 
@@ -22,19 +23,55 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 		return stages
 	}
 	list, back := stageList(slices.Clone(stages)), *c.Background
-	colours := list.out().Channels - 1
-	if c.KeepsGrey && colours == 1 {
+	p := list.pixel()
+	t, colours := p.Type, p.Bands(list.out())
+	if colours != 3 && (c.KeepsGrey || colours != 1) {
 		v := grayOf(back[0], back[1], back[2])
 		back = colour.RGB{v, v, v}
 	}
 	n := alpha.Use{Background: &back}.Channels(colours)
-	list.add(bytewise(n, func(dst, src []byte) {
-		for ; len(dst) >= n; dst, src = dst[n:], src[colours+1:] {
-			for i := range n {
-				dst[i] = byte(alpha.Blend(uint32(src[min(i, colours-1)]), uint32(src[colours]), uint32(back[i]), white))
+	missing, holes := p.Nodata.In(t)
+	most, gaps := t.White(), gaps(nil)
+	if holes && t.Computes() {
+		gaps = gapsOf(p, list.out())
+	}
+	row := func(dst, src []byte) {
+		for i := range len(dst) / t.Bytes() {
+			pixel := i / n * (colours + 1)
+			v, share := t.At(src, pixel+min(i%n, colours-1)), t.At(src, pixel+colours)/most
+			switch ground := float64(back[i%n%3]) * most / white; {
+			case !(share > 0):
+				v = ground
+			case holes && (v == missing || v != v):
+				t.Set(dst, i, missing)
+				continue
+			case share < 1:
+				v = float64(v*share) + float64(ground*(1-share))
+			}
+			if t.Set(dst, i, v); gaps != nil {
+				gaps.put(dst, i, v)
 			}
 		}
-	}))
+	}
+	if t == dtype.Uint8 && !holes {
+		row = func(dst, src []byte) {
+			for ; len(dst) >= n; dst, src = dst[n:], src[colours+1:] {
+				for i := range n {
+					dst[i] = byte(alpha.Blend(uint32(src[min(i, colours-1)]), uint32(src[colours]), uint32(back[min(i, 2)]), white))
+				}
+			}
+		}
+	}
+	list.add(pointwise{channels: n, from: t, to: t, row: row, pixel: func(out, in []float64) {
+		dst, src := aligned(n*t.Bytes()), aligned(len(in)*t.Bytes())
+		for i, v := range in {
+			t.Set(src, i, v)
+		}
+		row(dst, src)
+		for i := range out {
+			out[i] = t.At(dst, i)
+		}
+	}})
 	list[len(list)-1].OutPixel.Alpha = false
 	return list
 }

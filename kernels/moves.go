@@ -35,9 +35,13 @@ func (c Call) picks() bool {
 		return true
 	case "resize", "thumbnail":
 		return strings.HasPrefix(c.Args.Text("filter"), "nearest")
-	case "affine": // the inverse matrix must have whole numbers, too
-		m := parseMatrix(c.Args.Text("matrix"))
-		return math.Abs(m[0]*m[4]-m[1]*m[3]) == 1 && !slices.ContainsFunc(m[:], func(v float64) bool { return v != math.Trunc(v) })
+	case "affine":
+		return isWhole(parseMatrix(c.Args.Text("matrix")))
 	}
 	return Chain{c}.Moves()
+}
+
+// isWhole reports whether a matrix and its inverse have only whole numbers.
+func isWhole(m Placement) bool {
+	return math.Abs(float64(m[0]*m[4])-float64(m[1]*m[3])) == 1 && !slices.ContainsFunc(m[:], func(v float64) bool { return v != math.Trunc(v) })
 }

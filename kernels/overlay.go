@@ -31,7 +31,10 @@ var _ = register(Definition{
 	reduce: reduceOverlay,
 	Build: func(a Args, _ int) ([]Op, error) {
 		over, err := overlayOf(a)
-		return []Op{fitted{bytes: laid[uint8](over, a), words: laid[uint16](over, a), floats: laid[float32](over, a), alpha: laidOnAlpha(over, a)}}, err
+		if a.Pixel().Alpha {
+			return []Op{fitted{fit: laidOnAlpha(over, a), ownAlpha: true}}, err
+		}
+		return []Op{fitted{fit: laid[uint8](over, a)}}, err
 	},
 })
 

@@ -66,7 +66,11 @@ func (c Call) text(open bool) string {
 	b.WriteString(c.Def.Name)
 	separator := ":"
 	for _, p := range c.Def.Params {
-		if v := c.Args[p.Name]; !open || !v.omitted || p.level == noLevel || v.number == 0 {
+		v := c.Args[p.Name]
+		if p.forBytes != nil && !open {
+			v.text = p.forBytes(v.text)
+		}
+		if depends := p.forBytes != nil || p.level != noLevel && v.number != 0; !open || !v.omitted || !depends {
 			fmt.Fprintf(&b, "%s%s=%s", separator, p.Name, p.format(v))
 			separator = ","
 		}
@@ -80,9 +84,10 @@ func (c Chain) Strings() []string { return c.texts(false) }
 // Open returns Call.Open of each operation. It is the form in which to pass a chain on.
 func (c Chain) Open() []string { return c.texts(true) }
 
-// StringsFor returns Strings if all samples from the input on have 8 bits, and otherwise Open.
-func (c Chain) StringsFor(in dtype.Type) []string {
-	return c.texts(in != dtype.Uint8 || slices.ContainsFunc(c, func(call Call) bool { return call.Def.KeepsDepth }))
+// StringsFor returns Strings if all samples from the input on have 8 bits and none can be missing, and
+// otherwise Open.
+func (c Chain) StringsFor(in dtype.Type, nodata dtype.Nodata) []string {
+	return c.texts(in != dtype.Uint8 || nodata != "" || slices.ContainsFunc(c, func(call Call) bool { return call.Def.KeepsDepth }))
 }
 
 func (c Chain) texts(open bool) []string {

@@ -1,11 +1,13 @@
 package kernels
 
+import "halorun/kernels/dtype"
+
 var (
 	_ = register(Definition{
 		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101, anyType: true,
 		Doc: "blurs and halves both sides (pyrDown)",
-		Build: func(Args, int) ([]Op, error) {
-			return pyramid(func(side int) *axis {
+		Build: func(a Args, _ int) ([]Op, error) {
+			return pyramid(a.Type(), func(side int) *axis {
 				a := newAxis(side, (side+1)/2)
 				a.scale, a.shift = 2, -0.5
 				for i := range a.out {
@@ -18,8 +20,8 @@ var (
 	_ = register(Definition{
 		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101, anyType: true,
 		Doc: "doubles both sides and blurs (pyrUp)",
-		Build: func(Args, int) ([]Op, error) {
-			return pyramid(func(side int) *axis {
+		Build: func(a Args, _ int) ([]Op, error) {
+			return pyramid(a.Type(), func(side int) *axis {
 				a := newAxis(side, 2*side)
 				a.scale, a.shift = 0.5, 0.25
 				for i := range side {
@@ -53,35 +55,22 @@ func (a *axis) addMirrored(first int, weights ...float32) {
 
 // pyramid returns the op that resizes both sides by weights of 1/16 or 1/8. Sums of up to 16 bits
 // are exact in float32.
-func pyramid(side func(n int) *axis) []Op {
-	return []Op{fitted{bytes: newPyramid[uint8](side), words: newPyramid[uint16](side), floats: newPyramid[float32](side)}}
+func pyramid(t dtype.Type, side func(n int) *axis) []Op {
+	return []Op{fitted{fit: func(in Shape) ([]Op, error) {
+		axes := [2]*axis{side(in.Width), side(in.Height)}
+		return []Op{&resampling{
+			ops:    byType(t, pyramidPasses[uint8], pyramidPasses[uint16], pyramidPasses[int16], pyramidPasses[float32])(in, axes),
+			floats: func(in Shape) []Op { return pyramidPasses[float32](in, axes) },
+			sides:  sidesOf(func() (own, positive [2]*axis) { return axes, axes }),
+		}}, checkSize(Shape{axes[0].out, axes[1].out, in.Channels})
+	}}}
 }
 
-func newPyramid[T sample](side func(n int) *axis) func(in Shape) ([]Op, error) {
-	return func(in Shape) ([]Op, error) {
-		columns, rows, bands := side(in.Width), side(in.Height), in.Channels/sizeOf[T]()
-		return []Op{newFloatAcross[T](columns, bands), newHalfUpDown[T](rows, bands)}, checkSize(Shape{columns.out, rows.out, in.Channels})
+// pyramidPasses returns the ops of a pyramid. They round halves up.
+func pyramidPasses[T sample](in Shape, axes [2]*axis) []Op {
+	bands, order := in.Channels/sizeOf[T](), sumOrder{}
+	if !isFloat[T]() {
+		order.rounding = rounding{bias: 0.5, scale: 1, floor: true}
 	}
-}
-
-// newHalfUpDown is newFloatDown for an op that rounds halves up.
-func newHalfUpDown[T sample](a *axis, bands int) *down {
-	half := float32(0.5)
-	if sizeOf[T]() == 4 {
-		half = 0
-	}
-	return &down{
-		axis: a, bands: bands, bytes: sizeOf[T](),
-		mix: func(dst []byte, src [][]byte, i int) {
-			_, weights := a.of(i)
-			for i := range typed[T](dst) {
-				sum := half
-				for j, row := range src {
-					sum += float32(typed[float32](row)[i] * weights[j])
-				}
-				typed[T](dst)[i] = T(sum)
-			}
-		},
-		plain: func(in []float64, weights []float32, _, _ int) float64 { return float64(T(addUp(in, weights) + half)) },
-	}
+	return []Op{newFloatAcross[T](axes[0], bands), newFloatDown[T](axes[1], bands, order)}
 }

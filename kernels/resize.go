@@ -1,6 +1,10 @@
 package kernels
 
-import "errors"
+import (
+	"errors"
+
+	"halorun/kernels/dtype"
+)
 
 // The filters of resize. Only these average all samples that a pixel of a smaller result covers.
 var (
@@ -68,71 +72,94 @@ func checkFilter(a Args) error {
 // resizeTo returns the op for a call with the parameters filter and light. size returns the size of
 // the result.
 func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
-	filter := a.Text("filter")
-	resize := func(resized func(filter string, in, out Shape) []Op) func(Shape) ([]Op, error) {
-		return func(in Shape) ([]Op, error) {
-			width, height := size(in)
-			out := Shape{width, height, in.Channels}
-			if err := checkSize(out); in == out || err != nil {
-				return nil, err
-			}
-			return resized(filter, in, out), nil
+	filter, t := a.Text("filter"), a.Type()
+	at := map[string]func(in, out int) []int{"nearest": leftSamples, "nearest-exact": middleSamples}[filter]
+	return fitted{ownAlpha: at != nil, ownNodata: at != nil, fit: func(in Shape) ([]Op, error) {
+		width, height := size(in)
+		out := Shape{width, height, in.Channels}
+		if err := checkSize(out); in == out || err != nil {
+			return nil, err
 		}
+		if at != nil {
+			return []Op{newNearest(in, out, at)}, nil
+		}
+		r := &resampling{
+			floats: func(in Shape) []Op { return resized[float32](filter, in, Shape{width, height, in.Channels}, false) },
+			sides: sidesOf(func() (own, positive [2]*axis) {
+				own = resizeAxes(filter, in, out)
+				if positive = own; filter == "linear" || filter == "area" {
+					return own, positive
+				}
+				for i, a := range own { // as gdalwarp does for cubic
+					if positive[i] = linearAxis(a.in, a.out, true); filter == "lanczos3" && a.out < a.in {
+						positive[i] = cellAxis(a.in, a.out)
+					}
+				}
+				return own, positive
+			}),
+		}
+		if a.Text("light") == "linear" {
+			r.light = curves[t]()
+			r.ops = byType(t, inLight[uint8], inLight[uint16], inLight[int16], inLight[float32])(r.light, r.floats(Shape{in.Width, in.Height, in.Channels / t.Bytes() * 4}))
+		} else {
+			r.ops = byType(t, resized[uint8], resized[uint16], resized[int16], resized[float32])(filter, in, out, in.Channels == 3*t.Bytes())
+		}
+		return []Op{r}, nil
+	}}
+}
+
+// resizeAxes returns the axes of columns and rows for a filter that averages.
+func resizeAxes(filter string, in, out Shape) [2]*axis {
+	both := func(of func(in, out int) *axis) [2]*axis {
+		return [2]*axis{of(in.Width, out.Width), of(in.Height, out.Height)}
 	}
-	op := fitted{bytes: resize(resized[uint8]), words: resize(resized[uint16]), floats: resize(resized[float32])}
-	if a.Text("light") == "linear" {
-		op.bytes, op.light = resize(resizedLight), true
+	switch {
+	case filter == "linear":
+		return [2]*axis{linearAxis(in.Width, out.Width, true), linearAxis(in.Height, out.Height, false)}
+	case filter == "area" && (out.Width > in.Width || out.Height > in.Height):
+		return [2]*axis{enlargingAxis(in.Width, out.Width, true), enlargingAxis(in.Height, out.Height, false)}
+	case filter == "area":
+		return both(cellAxis)
+	case filter == "cubic":
+		return both(cubicAxis)
+	case filter == "lanczos4":
+		return both(lanczos4Axis)
 	}
-	return op
+	return both(func(in, out int) *axis {
+		if in == out {
+			return wholeAxis(in)
+		}
+		return sincAxis(in, out, plainSinc)
+	})
 }
 
 // resized returns the ops that change a picture of type T from the shape in to the shape out, which
-// count bytes in a pixel.
-func resized[T sample](filter string, in, out Shape) []Op {
-	bands := in.Channels / sizeOf[T]()
+// count bytes in a pixel. rgb says that OpenCV would have its bands in the opposite order.
+func resized[T sample](filter string, in, out Shape, rgb bool) []Op {
+	bands, eight := in.Channels/sizeOf[T](), sizeOf[T]() == 1
 	if filter == "linear" && step(in.Width, out.Width) == 2 && step(in.Height, out.Height) == 2 {
 		filter = "area"
 	}
-	eight := sizeOf[T]() == 1
-	linear := func(columns, rows *axis) []Op {
-		if eight {
-			return passes(newLinearAcross(columns, bands), newLinearDown(rows, bands))
-		}
-		return passes(newFloatAcross[T](columns, bands), newFloatDown[T](rows, bands, 0))
+	if filter == "lanczos3" && eight {
+		return sincResized(in, out)
 	}
-	group := 16 / sizeOf[T]() // how many samples OpenCV's vector instructions take at a time
-	switch filter {
-	case "nearest":
-		return []Op{newNearest(in, out, leftSamples)}
-	case "nearest-exact":
-		return []Op{newNearest(in, out, middleSamples)}
-	case "linear":
-		return linear(linearAxis(in.Width, out.Width, true), linearAxis(in.Height, out.Height, false))
-	case "area":
-		switch {
-		case out.Width > in.Width || out.Height > in.Height:
-			return linear(enlargingAxis(in.Width, out.Width, true), enlargingAxis(in.Height, out.Height, false))
-		case wholeStep(in.Width, out.Width) > 0 && wholeStep(in.Height, out.Height) > 0:
-			return newCells[T](in, cellAxis(in.Width, out.Width), cellAxis(in.Height, out.Height), bands)
-		}
-		return passes(newFloatAcross[T](cellAxis(in.Width, out.Width), bands), newFloatDown[T](cellAxis(in.Height, out.Height), bands, 0))
-	case "lanczos3":
-		return sincResized[T](in, out, bands)
-	}
-	columns, rows := cubicAxis(in.Width, out.Width), cubicAxis(in.Height, out.Height)
-	if filter == "lanczos4" {
-		columns, rows = lanczos4Axis(in.Width, out.Width), lanczos4Axis(in.Height, out.Height)
-		if sizeOf[T]() == 2 {
-			group = 0
-		}
-	}
+	axes, order := resizeAxes(filter, in, out), sumOrder{}
+	columns, rows := axes[0], axes[1]
 	switch {
+	case filter == "area" && wholeStep(in.Width, out.Width) > 0 && wholeStep(in.Height, out.Height) > 0:
+		return newCells[T](in, columns, rows, bands)
+	case eight && (filter == "linear" || filter == "area" && (out.Width > in.Width || out.Height > in.Height)):
+		return passes(newLinearAcross(columns, bands), newLinearDown(rows, bands))
 	case eight && filter == "cubic":
 		return passes(newAcross[float32](columns, bands, elevenBits), newCubicDown(rows, bands))
-	case eight:
+	case eight && filter == "lanczos4":
 		return passes(newAcross[int32](columns, bands, elevenBits), newWholeDown(rows, bands))
+	case filter == "lanczos3": // it needs all rows, and passes would compute all weights
+		return []Op{newFloatAcross[T](columns, bands), newFloatDown[T](rows, bands, order)}
+	case filter == "cubic" || filter == "lanczos4" && dtype.Of[T]() != dtype.Uint16:
+		order = sumOrder{group: 16 / sizeOf[T](), rgb: rgb}
 	}
-	return passes(newFloatAcross[T](columns, bands), newFloatDown[T](rows, bands, group))
+	return passes(newFloatAcross[T](columns, bands), newFloatDown[T](rows, bands, order))
 }
 
 // passes returns both passes. The first one leaves out rows that the second one does not need.

@@ -64,7 +64,7 @@ func downCodeIsPortable(t *testing.T, by isa) {
 		case 1:
 			d, src = newWholeDown(axisOf(count, fraction), 1), rows(4, sums)
 		case 2:
-			d, src = newFloatDown[uint8](axisOf(count, fraction), 1, 0), rows(4, floats)
+			d, src = newFloatDown[uint8](axisOf(count, fraction), 1, sumOrder{}), rows(4, floats)
 		case 3:
 			d, src = newSincDown(axisOf(count, func() float32 { return float32(math.Round(float64(fraction()-0.1) * (1 << sincBits))) }), 1), rows(1, samples)
 		}

@@ -26,7 +26,7 @@ var _ = register(Definition{
 				return nil, nil
 			})}, nil
 		}
-		return warped(a.Text("value"), func(in Shape) (Placement, Shape) { return rotation(in, angle, a.Bool("expand")) }), nil
+		return warped(a, false, func(in Shape) (Placement, Shape) { return rotation(in, angle, a.Bool("expand")) }), nil
 	},
 })
 

@@ -5,31 +5,17 @@ import (
 	"sync"
 )
 
-// sincResized returns the ops of filter lanczos3. Its window widens when a side shrinks, so that
-// the result does not alias. With 8 bits, the samples are those of Pillow's LANCZOS: first rows are
-// resized, then columns, and each result has 8 bits.
-func sincResized[T sample](in, out Shape, bands int) []Op {
-	var ops []Op
+// sincResized returns the ops of filter lanczos3 for 8 bits. Its window widens when a side shrinks, so
+// that the result does not alias. The samples are those of Pillow's LANCZOS: first rows are resized,
+// then columns, and each result has 8 bits.
+func sincResized(in, out Shape) (ops []Op) {
 	if in.Width != out.Width {
-		if sizeOf[T]() == 1 {
-			ops = append(ops, newSincAcross(sincAxis(in.Width, out.Width, fixedSinc), bands))
-		} else {
-			ops = append(ops, newFloatAcross[T](sincAxis(in.Width, out.Width, plainSinc), bands))
-		}
+		ops = append(ops, newSincAcross(sincAxis(in.Width, out.Width, fixedSinc), in.Channels))
 	}
-	if in.Height == out.Height {
-		if sizeOf[T]() == 2 && len(ops) > 0 {
-			ops = append(ops, newFloatDown[T](wholeAxis(in.Height), bands, 0))
-		}
-		return ops
+	if in.Height != out.Height {
+		ops = append(ops, newSincDown(sincAxis(in.Height, out.Height, fixedSinc), in.Channels))
 	}
-	if sizeOf[T]() == 1 {
-		return append(ops, newSincDown(sincAxis(in.Height, out.Height, fixedSinc), bands))
-	}
-	if len(ops) == 0 {
-		ops = append(ops, newFloatAcross[T](wholeAxis(in.Width), bands))
-	}
-	return append(ops, newFloatDown[T](sincAxis(in.Height, out.Height, plainSinc), bands, 0))
+	return ops
 }
 
 // wholeAxis is that of a side that stays.

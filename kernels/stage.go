@@ -65,8 +65,10 @@ var (
 
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
 func (l *stageList) addCall(call Call) error {
-	if t := l.pixel().Type; !t.Computes() && !call.picks() {
-		l.add(converted(t, dtype.Float32, 1, 0))
+	if p := l.pixel(); !p.Type.Computes() && !call.picks() {
+		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
+			return err
+		}
 	}
 	p := l.pixel()
 	if _, ok := p.Nodata.In(p.Type); !ok {
@@ -74,7 +76,7 @@ func (l *stageList) addCall(call Call) error {
 	}
 	bands := p.Bands(l.out())
 	switch usual := bands == 1 || bands == 3; {
-	case !call.Def.anyType && (p.Type != dtype.Uint8 || !usual), p.Alpha && p.Type != dtype.Uint8, p.Nodata != "" && !call.Def.ownNodata:
+	case !call.Def.anyType && (p.Type != dtype.Uint8 || !usual):
 		return errOnlyBytes
 	case call.Def.colours && !usual:
 		return fmt.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)
@@ -87,10 +89,7 @@ func (l *stageList) addCall(call Call) error {
 	if err != nil {
 		return err
 	}
-	if p.Alpha {
-		ops = withAlpha(ops)
-	}
-	return l.addAll(ops)
+	return l.addAll(call.Def, respect{nodata: call.Def.ownNodata}, ops...)
 }
 
 // stageList is a chain of stages that grows op by op.
@@ -102,24 +101,46 @@ func (l stageList) out() Shape { return l[len(l)-1].Out }
 // pixel returns the pixel of the result so far.
 func (l stageList) pixel() Pixel { return l[len(l)-1].OutPixel }
 
-func (l *stageList) addAll(ops []Op) error {
-	for _, op := range ops {
-		if f, ok := op.(fitted); ok {
-			op = f.of(l.pixel().Type)
-		}
-		if f, ok := op.(Fitted); ok {
-			fit, err := f.Fit(l.out())
-			if err == nil {
-				err = l.addAll(fit)
+// respect says what ops take care of themselves. For the rest they get layers.
+type respect struct{ alpha, nodata bool }
+
+// addAll adds ops of a definition.
+func (l *stageList) addAll(def *Definition, own respect, ops ...Op) (err error) {
+	for n := 0; len(ops) > 0 && err == nil; ops = ops[n:] {
+		op, in, p := ops[0], l.out(), l.pixel()
+		_, holes := p.Nodata.In(p.Type)
+		holes, alpha := holes && !own.nodata, p.Alpha && !own.alpha
+		_, resamples := op.(*resampling)
+		n = 1
+		switch f, fits := op.(Fitted); {
+		case fits && !(resamples && (holes || alpha)):
+			err = l.addFitted(def, own, f)
+		case holes:
+			if op, n, err = withNodata(in, p, def, own.alpha, ops); err == nil {
+				l.add(op)
 			}
-			if err != nil {
-				return err
-			}
-			continue
+		case alpha:
+			l.add(withAlpha(in, p, op))
+		default:
+			l.add(op)
 		}
-		l.add(op)
 	}
-	return nil
+	return err
+}
+
+func (l *stageList) addFitted(def *Definition, own respect, op Fitted) error {
+	if f, ok := op.(fitted); ok {
+		own = respect{own.alpha || f.ownAlpha, own.nodata || f.ownNodata}
+	}
+	in := l.out()
+	if !own.alpha {
+		in = l.pixel().colours(in)
+	}
+	ops, err := op.Fit(in)
+	if err != nil {
+		return err
+	}
+	return l.addAll(def, own, ops...)
 }
 
 func (l *stageList) add(op Op) {

@@ -8,29 +8,33 @@ type warp struct {
 	rearrangement
 	inverse Placement // from the result to the input, between middles of pixels
 	pixel   []byte    // stands for pixels outside the input
+	kind    Pixel
+	picks   bool // each origin is the middle of a pixel, which is copied
 }
 
 // warped returns the op that moves pixels by the matrix that size returns with the result's shape.
-func warped(value string, size func(in Shape) (Placement, Shape)) []Op {
-	return []Op{fitted{
-		bytes: newWarp[uint8](value, size, pixelOf[uint8]), words: newWarp[uint16](value, size, pixelOf[uint16]), floats: newWarp[float32](value, size, pixelOf[float32]),
-		alpha: newAlphaWarp(value, size),
-	}}
-}
-
-// newWarp returns the function that fits the op to pictures with samples of type T. pixelOf returns
-// the pixel of a colour.
-func newWarp[T sample](value string, size func(in Shape) (Placement, Shape), pixelOf func(colour string, bands int) ([]byte, error)) func(in Shape) ([]Op, error) {
-	return func(in Shape) ([]Op, error) {
+func warped(a Args, picks bool, size func(in Shape) (Placement, Shape)) []Op {
+	return []Op{moved(func(in Shape) ([]Op, error) {
 		m, out := size(in)
 		if err := checkSize(out); err != nil {
 			return nil, err
 		}
-		pixel, err := pixelOf(value, in.Channels/sizeOf[T]())
-		w := &warp{inverse: inverted(m), pixel: pixel}
-		w.rearrangement = rearrangement{in: in, out: out, blocks: w.areas, fill: func(dst, src [][]byte, b Block) { fillWarped[T](w, dst, src, b) }}
+		pixel, err := a.addedPixel(in)
+		w, fill := &warp{inverse: inverted(m), pixel: pixel, kind: a.Pixel(), picks: picks}, fillPicked
+		if !picks {
+			fill = byType(a.Type(), fillWarped[uint8], fillWarped[uint16], fillWarped[int16], fillWarped[float32])
+		}
+		w.rearrangement = rearrangement{in: in, out: out, blocks: w.areas, fill: func(dst, src [][]byte, b Block) {
+			if !b.In.Empty() {
+				fill(w, dst, src, b)
+				return
+			}
+			for _, row := range dst {
+				fillPixels(row, pixel)
+			}
+		}}
 		return []Op{w}, err
-	}
+	})}
 }
 
 // inverted returns the inverse of a matrix, rounded as OpenCV rounds it. If there is none, all
@@ -151,17 +155,21 @@ func (w *warp) neighbour(src [][]byte, in *Area, x, y int) []byte {
 	return src[y][x*w.in.Channels:][:w.in.Channels]
 }
 
+// fillPicked computes a block of the result from copies of pixels.
+func fillPicked(w *warp, dst, src [][]byte, b Block) {
+	size, steps := w.in.Channels, w.steps(b.Out.Columns)
+	for i, row := range dst {
+		start := w.start(b.Out.Rows.Lo + i)
+		for x, step := range steps {
+			o := start.plus(step)
+			copyPixel(row[x*size:], w.neighbour(src, &b.In, o.x, o.y), size)
+		}
+	}
+}
+
 // fillWarped computes a block of the result.
 func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
-	size := w.in.Channels
-	if b.In.Empty() && sizeOf[T]() == 1 {
-		for _, row := range dst {
-			for n := copy(row, w.pixel); n < len(row); n *= 2 {
-				copy(row[n:], row[:n])
-			}
-		}
-		return
-	}
+	size, weighed := w.in.Channels, newWeighedMean[T](w.kind)
 	width := b.In.Columns.Len()
 	around := make([]byte, 4*size) // two pixels above two
 	steps := w.steps(b.Out.Columns)
@@ -174,7 +182,7 @@ func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 			switch x, y := o.x-b.In.Columns.Lo, o.y-b.In.Rows.Lo; {
 			case x >= 0 && y >= 0 && x+1 < width && y+1 < len(src):
 				upper, lower = src[y][x*size:][:2*size], src[y+1][x*size:][:2*size]
-			case sizeOf[T]() == 1 && (x < -1 || y < -1 || x >= width || y >= len(src)):
+			case x < -1 || y < -1 || x >= width || y >= len(src):
 				copy(to, w.pixel)
 				continue
 			default:
@@ -188,52 +196,9 @@ func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 			} else {
 				meanOfFour(typed[T](to), typed[T](upper), typed[T](lower), o.right, o.down)
 			}
-		}
-	}
-}
-
-// meanOfBytes computes the weighted mean of two pixels above two others. right and down are the
-// weights of the second pixel and of the lower ones, in 32nds.
-func meanOfBytes(to, upper, lower []byte, right, down int) {
-	n := len(to)
-	upper, lower = upper[:2*n], lower[:2*n]
-	for c := range to {
-		above := int(upper[c])*(32-right) + int(upper[n+c])*right
-		below := int(lower[c])*(32-right) + int(lower[n+c])*right
-		to[c] = byte((above*(32-down) + below*down + 512) >> 10)
-	}
-}
-
-// meanOfFour is meanOfBytes for larger samples. It adds up in float32.
-func meanOfFour[T sample](to, upper, lower []T, right, down int) {
-	n := len(to)
-	for c := range to {
-		sum := float32(0)
-		for j, v := range [4]T{upper[c], upper[n+c], lower[c], lower[n+c]} {
-			weight := [2]int{32 - right, right}[j%2] * [2]int{32 - down, down}[j/2]
-			sum += float32(float32(v) * (float32(weight) / 1024))
-		}
-		to[c] = rounded[T](sum)
-	}
-}
-
-// Reference implements Op.
-func (w *warp) Reference(in Planes) Planes {
-	out := newPlanes(len(in), w.out.Height, w.out.Width)
-	for c, plane := range out {
-		at := func(x, y int) float64 {
-			if x < 0 || y < 0 || x >= w.in.Width || y >= w.in.Height {
-				return float64(w.pixel[c])
+			if weighed != nil {
+				weighed.correct(typed[T](to), typed[T](upper), typed[T](lower), o)
 			}
-			return in[c].At(y, x)
 		}
-		plane.Apply(func(y, x int, _ float64) float64 {
-			o := w.origin(x, y)
-			right, down := float64(o.right)/32, float64(o.down)/32
-			upper := at(o.x, o.y)*(1-right) + at(o.x+1, o.y)*right
-			lower := at(o.x, o.y+1)*(1-right) + at(o.x+1, o.y+1)*right
-			return math.Floor(upper*(1-down) + lower*down + 0.5) // exact: both factors are whole 32nds
-		}, plane)
 	}
-	return out
 }

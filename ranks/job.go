@@ -295,6 +295,6 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
 	p.noteColours(adapted)
-	p.Ops, p.revisions = chain.StringsFor(info.Type), RevisionsOf(info.Format, j.Read, chain, j.Format)
+	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()
 }

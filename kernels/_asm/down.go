@@ -51,11 +51,7 @@ func (w width) downLinear() {
 	dst, upper, lower := arg("dst"), arg("upper"), arg("lower")
 	a, b := w.lanes(16, arg("a")), w.lanes(16, arg("b"))
 	two := w.bytes("two", 2, 0)
-	var order []int // packing takes four samples of each vector in turn
-	for i := range int(w) / 4 {
-		order = append(order, i%(int(w)/8)/2*4+i/(int(w)/8)*2+i%2)
-	}
-	places := w.load(table(w.name("halves"), dwords(order...)))
+	places := w.halfOrder()
 	spans(arg("n"), int(w), func(at Register) {
 		var sums [2]VecVirtual
 		for i := range sums {
@@ -76,15 +72,11 @@ func (w width) downLinear() {
 
 const atLeastVector = "n is at least the size of a vector."
 
-// mix emits a routine that adds up weighted rows of 32-bit numbers.
-func (w width) mix(base, signature, what string, start func() func() VecVirtual, add func(weight VecVirtual, row Mem, sum VecVirtual), finish func(sum VecVirtual)) {
+// mix emits a routine that adds up weighted rows of 32-bit numbers. store writes four vectors of sums.
+func (w width) mix(base, signature, what string, start func() func() VecVirtual, add func(weight VecVirtual, row Mem, sum VecVirtual), store func(sums []VecVirtual, dst, at Register)) {
 	w.routine(base, signature, what, "rows points to the slices of count rows.", atLeastVector)
 	dst, rows, weights, count := arg("dst"), arg("rows"), arg("weights"), arg("count")
 	first := start()
-	var order []int // to bring packed samples in the order of the vectors
-	for i := range int(w) / 4 {
-		order = append(order, i%(int(w)/16)*4+i/(int(w)/16))
-	}
 	spans(arg("n"), int(w), func(at Register) {
 		var sums []VecVirtual
 		for range 4 {
@@ -104,14 +96,29 @@ func (w width) mix(base, signature, what string, start func() func() VecVirtual,
 			advance(sliceSize, slice)
 			advance(4, weight)
 		})
-		for _, sum := range sums {
-			finish(sum)
-		}
-		w.packSamples(sums)
-		VPERMD(sums[0], w.load(table(w.name("order"), dwords(order...))), sums[0])
-		w.move(sums[0], Mem{Base: dst, Index: at, Scale: 1})
+		store(sums, dst, at)
 	})
 	end()
+}
+
+// storeSumBytes saturates four vectors of 32-bit lanes to bytes.
+func (w width) storeSumBytes(sums []VecVirtual, dst, at Register) {
+	var order []int // to bring packed samples in the order of the vectors
+	for i := range int(w) / 4 {
+		order = append(order, i%(int(w)/16)*4+i/(int(w)/16))
+	}
+	w.packSamples(sums)
+	VPERMD(sums[0], w.load(table(w.name("order"), dwords(order...))), sums[0])
+	w.move(sums[0], Mem{Base: dst, Index: at, Scale: 1})
+}
+
+// halfOrder returns the order for a vector that was packed from two: it has 8 bytes of each in turn.
+func (w width) halfOrder() VecVirtual {
+	var order []int
+	for i := range int(w) / 4 {
+		order = append(order, i%(int(w)/8)/2*4+i/(int(w)/8)*2+i%2)
+	}
+	return w.load(table(w.name("halves"), dwords(order...)))
 }
 
 func (w width) downWhole() {
@@ -126,15 +133,22 @@ func (w width) downWhole() {
 			VPMULLD(row, weight, product)
 			VPADDD(product, sum, sum)
 		},
-		func(sum VecVirtual) { VPSRAD(Imm(meanBits), sum, sum) })
+		func(sums []VecVirtual, dst, at Register) {
+			for _, sum := range sums {
+				VPSRAD(Imm(meanBits), sum, sum)
+			}
+			w.storeSumBytes(sums, dst, at)
+		})
 }
 
 func (w width) downFloats() {
+	const uint8Kind, uint16Kind, float32Kind = 0, 1, 3 // as in package dtype
 	var scale VecVirtual
-	w.mix("downFloats", "(dst, rows *byte, weights *float32, count, n int, bias, scale float32)",
-		"mixes rows of float32 for n samples: scale·(bias + Σ weight·row), rounded and saturated.",
+	var kind, floor Register
+	w.mix("downFloats", "(dst, rows *byte, weights *float32, count, n, kind int, floor bool, bias, scale float32)",
+		"mixes rows of float32 for n samples of a dtype.Type: scale·(bias + Σ weight·row), rounded and saturated.",
 		func() func() VecVirtual {
-			scale = w.float("scale")
+			scale, kind, floor = w.float("scale"), arg("kind"), Load(Param("floor"), GP8())
 			bias := w.float("bias")
 			return func() VecVirtual { return w.copy(bias) }
 		},
@@ -143,10 +157,63 @@ func (w width) downFloats() {
 			VMULPS(row, weight, product)
 			VADDPS(product, sum, sum)
 		},
-		func(sum VecVirtual) {
-			VMULPS(scale, sum, sum)
-			VCVTPS2DQ(sum, sum)
+		func(sums []VecVirtual, dst, at Register) {
+			only := func(of uint64, label string, body func()) {
+				CMPQ(kind, Imm(of))
+				JNE(LabelRef(label))
+				body()
+				JMP(LabelRef("stored"))
+				Label(label)
+			}
+			words := func(pack func(...Op)) {
+				for i := range 2 {
+					pack(sums[2*i+1], sums[2*i], sums[2*i])
+					VPERMD(sums[2*i], w.halfOrder(), sums[2*i])
+					w.move(sums[2*i], Mem{Base: dst, Index: at, Scale: 2, Disp: i * int(w)})
+				}
+			}
+			for _, sum := range sums {
+				VMULPS(scale, sum, sum)
+			}
+			only(float32Kind, "whole", func() {
+				for i, sum := range sums {
+					w.sameNaN(sum)
+					w.move(sum, Mem{Base: dst, Index: at, Scale: 4, Disp: i * int(w)})
+				}
+			})
+			TESTB(floor, floor)
+			JZ(LabelRef("nearest"))
+			for _, sum := range sums {
+				if w == avx512 {
+					VRNDSCALEPS(Imm(1), sum, sum)
+				} else {
+					VROUNDPS(Imm(1), sum, sum)
+				}
+			}
+			Label("nearest")
+			for _, sum := range sums {
+				VCVTPS2DQ(sum, sum)
+			}
+			only(uint8Kind, "words", func() { w.storeSumBytes(sums, dst, at) })
+			only(uint16Kind, "signed", func() { words(VPACKUSDW) })
+			words(VPACKSSDW)
+			Label("stored")
 		})
+}
+
+// sameNaN gives all NaNs of a vector the same bits.
+func (w width) sameNaN(v VecVirtual) {
+	const unordered = 3
+	nan := w.constant("sameNaN", dwords(0x7fc00000)...)
+	if w == avx512 {
+		mask := K()
+		VCMPPS(Imm(unordered), v, v, mask)
+		VMOVUPS(nan, mask, v)
+		return
+	}
+	mask := w.vec()
+	VCMPPS(Imm(unordered), v, v, mask)
+	VBLENDVPS(mask, nan, v, v)
 }
 
 // downMeans splits weights as acrossMeans does. It multiplies two rows at a time.

@@ -86,7 +86,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		e.least = size
 	}
 	same := *o
-	same.Ops = chain.StringsFor(p.Input.Type)
+	same.Ops = chain.StringsFor(p.Input.Type, p.Input.Nodata)
 	e.etag, err = same.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
 	return e, err
 }

@@ -1,0 +1,119 @@
+package kernels
+
+import "sync"
+
+// layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first
+// layer, and keeps the rest of each row beside it.
+type layeredGlobal struct {
+	*layered
+	global Global
+	parts  parting
+}
+
+// parting divides rows into what a Global decides about, and a rest.
+type parting interface {
+	// sizes returns the bytes of a pixel in both parts.
+	sizes() (plain, rest int)
+	split(plain, rest, row []byte)
+	// join is the inverse of split. final says that plain is decided.
+	join(row, plain, rest []byte, final bool)
+}
+
+// alphaParts is the parting into colours and alpha. It has the bytes of a pixel and of its alpha.
+type alphaParts struct{ pixel, alpha int }
+
+func (p alphaParts) sizes() (int, int) { return p.pixel - p.alpha, p.alpha }
+
+func (p alphaParts) split(colours, alpha, row []byte) {
+	size, n := p.pixel-p.alpha, len(row)/p.pixel
+	copyParts(colours, size, row, p.pixel, size, n)
+	copyParts(alpha, p.alpha, row[size:], p.pixel, p.alpha, n)
+}
+
+func (p alphaParts) join(row, colours, alpha []byte, _ bool) {
+	size, n := p.pixel-p.alpha, len(row)/p.pixel
+	copyParts(row, p.pixel, colours, size, size, n)
+	copyParts(row[size:], p.pixel, alpha, p.alpha, p.alpha, n)
+}
+
+// shapes returns the shapes of both parts of a picture.
+func (g layeredGlobal) shapes(in Shape) (plain, rest Shape) {
+	plain, rest = in, in
+	plain.Channels, rest.Channels = g.parts.sizes()
+	return plain, rest
+}
+
+// DecisionBytes implements Global.
+func (g layeredGlobal) DecisionBytes(in Shape) int64 {
+	plain, rest := g.shapes(in)
+	return g.global.DecisionBytes(plain) + keep{}.DecisionBytes(rest)
+}
+
+// Decide implements Global.
+func (g layeredGlobal) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+	plain, rest := g.shapes(in)
+	kept, err := keep{}.Decide(rest, runs, room)
+	if err != nil {
+		return nil, err
+	}
+	room.Bytes = max(0, room.Bytes-kept.Bytes())
+	inner, err := g.global.Decide(plain, runs, room)
+	if err != nil {
+		kept.Close()
+		return nil, err
+	}
+	d := &layeredDecision{Decision: inner, rest: kept, parts: g.parts}
+	d.buffers.New = func() any { return &layeredRow{aligned(plain.RowBytes()), aligned(rest.RowBytes())} }
+	return d, nil
+}
+
+// layeredDecision is the decision of a layeredGlobal.
+type layeredDecision struct {
+	Decision
+	rest    Decision
+	parts   parting
+	buffers sync.Pool // of *layeredRow
+}
+
+// layeredRow is a row in its parts.
+type layeredRow struct{ plain, rest []byte }
+
+// Put implements Decision.
+func (d *layeredDecision) Put(y int, row []byte) error {
+	b := d.buffers.Get().(*layeredRow)
+	defer d.buffers.Put(b)
+	d.parts.split(b.plain, b.rest, row)
+	if err := d.rest.Put(y, b.rest); err != nil {
+		return err
+	}
+	return d.Decision.Put(y, b.plain)
+}
+
+// Local implements Decision.
+func (d *layeredDecision) Local(y int, dst []byte) error {
+	return d.join(y, dst, d.Decision.Local, false)
+}
+
+// Row implements Decision.
+func (d *layeredDecision) Row(y int, dst []byte) error { return d.join(y, dst, d.Decision.Row, true) }
+
+// join writes row y with the first layer that read supplies.
+func (d *layeredDecision) join(y int, dst []byte, read func(y int, dst []byte) error, final bool) error {
+	b := d.buffers.Get().(*layeredRow)
+	defer d.buffers.Put(b)
+	if err := read(y, b.plain); err != nil {
+		return err
+	}
+	err := d.rest.Row(y, b.rest)
+	d.parts.join(dst, b.plain, b.rest, final)
+	return err
+}
+
+// Bytes implements Decision.
+func (d *layeredDecision) Bytes() int64 { return d.Decision.Bytes() + d.rest.Bytes() }
+
+// Close implements Decision.
+func (d *layeredDecision) Close() {
+	d.Decision.Close()
+	d.rest.Close()
+}

@@ -1,0 +1,289 @@
+package kernels
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"halorun/internal/colour"
+	"halorun/kernels/dtype"
+)
+
+// layeredOps has ops of each kind that layers treat differently. Their references are exact.
+var layeredOps = []string{
+	"resize:width=50%", "resize:width=31,filter=area", "resize:width=25%,filter=area", "resize:width=130%,filter=lanczos3", "resize:width=17,filter=lanczos3",
+	"resize:width=33,filter=cubic,light=linear", "resize:width=20%", "resize:width=210%,filter=lanczos4", "pyrdown", "pyrup", "rotate:angle=20",
+	"affine:matrix=1 0 0.5;0 1 -2,value=50%", "border:all=2", "gray", "invert", "box:size=5", "blur:size=7", "unsharp", "sharpen", "sobel", "bilateral:d=5",
+}
+
+func drawComputing(t *rapid.T) dtype.Type {
+	return dtype.Type(rapid.IntRange(0, int(dtype.Float32)).Draw(t, "type"))
+}
+
+// widened returns the picture n times side by side, so that it has several strips.
+func (p typedPicture) widened(n int) typedPicture {
+	p.Width, p.rows = p.Width*n, slices.Clone(p.rows)
+	for y, row := range p.rows {
+		p.rows[y] = bytes.Repeat(row, n)
+	}
+	return p
+}
+
+// withBand returns the picture with alpha.
+func (p typedPicture) withBand(alpha func(x, y int) byte) typedPicture {
+	q := p
+	q.Alpha, q.Channels = true, p.Channels+p.Type.Bytes()
+	q.rows = makeRows(q.Shape)
+	for y, row := range q.rows {
+		copyParts(row, q.Channels, p.rows[y], p.Channels, p.Channels, p.Width)
+		for x := range p.Width {
+			p.Type.Set(row[x*q.Channels+p.Channels:], 0, float64(alpha(x, y))/255*p.Type.White())
+		}
+	}
+	return q
+}
+
+// drawHoles returns the picture with a value for nodata, and with single missing samples or large holes.
+func drawHoles(t *rapid.T, p typedPicture) typedPicture {
+	least, most := p.Type.Range()
+	values := []float64{least, most, 0, 77}
+	if p.Type.IsFloat() {
+		values = []float64{math.NaN(), -9999, -math.MaxFloat32, 0}
+	}
+	v, rng := rapid.SampledFrom(values).Draw(t, "nodata"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "holes"), 2))
+	p = p.widened(1)
+	p.Nodata = dtype.NodataOf(v)
+	for range rng.IntN(4) {
+		left, y, c := rng.IntN(p.Width), rng.IntN(p.Height), rng.IntN(p.Bands(p.Shape))
+		width, all := 1+rng.IntN(2)*rng.IntN(300), rng.IntN(2) == 0
+		for _, row := range p.rows[y:min(p.Height, y+1+rng.IntN(9))] {
+			for x := left; x < min(p.Width, left+width); x++ {
+				for band := range p.Bands(p.Shape) {
+					if all || band == c {
+						p.Type.Set(row[x*p.Channels:], band, v)
+					}
+				}
+			}
+		}
+	}
+	return p
+}
+
+// result returns the result of an op. ok is false if the op refuses such a picture.
+func (p typedPicture) result(t testing.TB, op string) (out typedPicture, stages []Stage, ok bool) {
+	t.Helper()
+	stages, err := p.stages(t, op)
+	if errors.Is(err, errBands) || errors.Is(err, errType) || errors.Is(err, errOnlyBytes) || errors.Is(err, errNodata) {
+		return out, nil, false
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	return p.through(t, 1, stages...), stages, true
+}
+
+// isExact reports whether the first layers of all ops promise the samples of their references.
+func isExact(stages ...Stage) bool {
+	for _, s := range stages {
+		for _, step := range s.Steps {
+			if l, ok := step.Op.(*layered); ok && !isExact(l.plain) {
+				return false
+			} else if a, ok := step.Op.(Approximate); ok && a.Tolerance() > 0 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// With alpha, missing samples or both, fast paths equal their references wherever tiles begin.
+func TestLayersEqualReference(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		op := rapid.SampledFrom(layeredOps).Draw(r, "op")
+		in, layers := drawTyped(r, drawComputing(r)), rapid.IntRange(1, 3).Draw(r, "layers")
+		if in.Height < 6 {
+			in = in.widened(5)
+		}
+		if layers&1 != 0 {
+			in = in.withBand(drawAlpha(r))
+		}
+		if layers&2 != 0 {
+			in = drawHoles(r, in)
+		}
+		got, stages, ok := in.result(t, op)
+		if !ok {
+			return
+		}
+		if diff := difference(in.through(t, 5, stages...).rows, got.rows); diff != "" {
+			r.Fatalf("%s on %v of %+v, in 5 parts: %s", op, in.Shape, in.Pixel, diff)
+		}
+		if isExact(stages...) {
+			if err := in.checkSteps(t, stages); err != nil {
+				r.Fatalf("%s on %v of %+v: %v", op, in.Shape, in.Pixel, err)
+			}
+		}
+	})
+}
+
+// Alpha that is opaque, and a value for nodata that no sample has, change no colour. A result that equals
+// that value moves by one step.
+func TestIdleLayers(t *testing.T) {
+	defs := computed()
+	rapid.Check(t, func(r *rapid.T) {
+		in := drawTyped(r, drawComputing(r))
+		d := rapid.SampledFrom(defs).Draw(r, "op")
+		op := drawOp(r, d, Shape{in.Width, in.Height, in.Bands(in.Shape)})
+		if d.fills != nil {
+			return
+		}
+		for _, row := range in.rows {
+			for i := range len(row) / in.Type.Bytes() {
+				if in.Type.At(row, i) == 77 {
+					in.Type.Set(row, i, 78)
+				}
+			}
+		}
+		if _, err := in.stages(t, op); err != nil {
+			return
+		}
+		want, _, _ := in.result(t, op)
+		opaque := func(int, int) byte { return 255 }
+		if got, _, _ := in.withBand(opaque).result(t, op); difference(got.rows, want.withBand(opaque).rows) != "" {
+			r.Fatalf("%s on %v of %v with alpha: %s", op, in.Shape, in.Type, difference(got.rows, want.withBand(opaque).rows))
+		}
+		in.Nodata = "77"
+		got, _, ok := in.result(t, op)
+		if !ok {
+			return
+		}
+		for _, row := range want.rows {
+			gapsOf(got.Pixel, got.Shape).settle(row)
+		}
+		if diff := difference(got.rows, want.rows); diff != "" {
+			r.Fatalf("%s on %v of %v with nodata: %s", op, in.Shape, in.Type, diff)
+		}
+	})
+}
+
+// An even picture stays even around its holes, and averages neither fill holes nor widen them.
+func TestEvenAroundHoles(t *testing.T) {
+	ops := slices.DeleteFunc(slices.Clone(layeredOps), func(op string) bool { return op[0] == 'a' || op == "invert" || op == "sobel" })
+	rapid.Check(t, func(r *rapid.T) {
+		in, op := drawTyped(r, drawComputing(r)).widened(4), rapid.SampledFrom(ops).Draw(r, "op")
+		for _, row := range in.rows {
+			in.Type.Set(row, 0, 100)
+			fillPixels(row, row[:in.Type.Bytes()])
+		}
+		in = drawHoles(r, in)
+		got, _, ok := in.result(t, op)
+		missing, _ := in.Nodata.In(in.Type)
+		for y := 0; ok && y < got.Height; y++ {
+			for i := range got.RowBytes() / got.Type.Bytes() {
+				v := got.Type.At(got.rows[y], i)
+				lacks := v == missing || v != v
+				if !lacks && math.Abs(v-100) > 0.01 {
+					r.Fatalf("%s on %v of %+v: sample %d of row %d is %v", op, in.Shape, in.Pixel, i, y, v)
+				}
+				if (op[:2] == "bl" || op[:3] == "box" || op[:2] == "bi" || op[0] == 'u') && lacks != (in.Type.At(in.rows[y], i) != 100) {
+					r.Fatalf("%s on %v of %+v: sample %d of row %d is %v", op, in.Shape, in.Pixel, i, y, v)
+				}
+			}
+		}
+	})
+}
+
+// rowPicture returns a picture of one row.
+func rowPicture(p Pixel, bands int, samples ...float64) typedPicture {
+	row := aligned(len(samples) * p.Type.Bytes())
+	for i, v := range samples {
+		p.Type.Set(row, i, v)
+	}
+	return typedPicture{Shape{len(samples) / bands, 1, bands * p.Type.Bytes()}, p, [][]byte{row}}
+}
+
+// TestLayersByHand checks a few rows, and the pixels that operations add.
+func TestLayersByHand(t *testing.T) {
+	nan, zero := math.NaN(), Pixel{Nodata: "0"}
+	words, floats := Pixel{Type: dtype.Uint16}, Pixel{Type: dtype.Float32}
+	for _, c := range []struct {
+		op       string
+		pixel    Pixel
+		bands    int
+		in, want []float64
+	}{
+		{"box:size=3", zero, 1, []float64{90, 30, 0, 60, 90}, []float64{50, 60, 0, 75, 70}},
+		{"box:size=3", Pixel{Nodata: "50"}, 1, []float64{90, 30}, []float64{51, 70}},
+		{"conv:kernel=0 0 0;1 0 1;0 0 0", zero, 1, []float64{0, 5, 0, 6, 7}, []float64{0, 0, 0, 14, 12}},
+		{"sharpen", zero, 1, []float64{9, 9, 9, 0, 9}, []float64{9, 9, 0, 0, 0}},
+		{"invert", zero, 3, []float64{0, 255, 5}, []float64{0, 1, 250}},
+		{"gray", zero, 3, []float64{0, 9, 9, 9, 9, 9}, []float64{0, 9}},
+		{"edges", Pixel{Nodata: "7"}, 1, []float64{200, 200, 200, 200, 7, 200, 200, 200}, []float64{0, 0, 7, 7, 7, 7, 7, 0}},
+		{"resize:width=2,height=1,filter=area", zero, 2, []float64{0, 10, 8, 20, 0, 0, 0, 4}, []float64{8, 15, 0, 4}},
+		{"resize:width=1,height=1", zero, 1, []float64{8, 0, 0, 0, 0, 0}, []float64{8}},
+		{"resize:width=6,height=1,filter=cubic", zero, 1, []float64{8, 0, 4}, []float64{8, 8, 0, 0, 4, 4}},
+		{"resize:width=1,height=1,filter=area", Pixel{dtype.Float32, false, "-1"}, 1, []float64{nan, -1, 3, 5}, []float64{4}},
+		{"resize:width=1,height=1,filter=area", Pixel{dtype.Float64, false, "-1e300"}, 1, []float64{-1e300, 3}, []float64{3}},
+		{"resize:width=1,height=1,filter=area", Pixel{dtype.Uint16, true, "0"}, 2, []float64{0, 65535, 900, 65535, 300, 0}, []float64{900, 43690}},
+		{"resize:width=1,height=1,filter=area", Pixel{dtype.Uint32, true, ""}, 2, []float64{7, math.MaxUint32, 9, 0}, []float64{7, 0.5}},
+		{"resize:width=1,height=1,filter=area,light=linear", words, 1, []float64{0, 65535}, []float64{48192}},
+		{"border:left=1", Pixel{dtype.Int16, false, "-32768"}, 1, []float64{5}, []float64{-32768, 5}},
+		{"border:left=1,value=0", Pixel{dtype.Int16, false, "-32768"}, 1, []float64{5}, []float64{0, 5}},
+		{"border:left=1,value=-32768", Pixel{Type: dtype.Int16}, 1, []float64{5}, []float64{-32768, 5}},
+		{"border:left=1,value=1e5", Pixel{Type: dtype.Int32}, 1, []float64{5}, []float64{1e5, 5}},
+		{"border:left=1,value=red", words, 3, []float64{1, 2, 3}, []float64{65535, 0, 0, 1, 2, 3}},
+		{"border:left=1,value=white", floats, 2, []float64{2, 3}, []float64{1, 1, 2, 3}},
+		{"border:left=1,value=25%;nan", floats, 2, []float64{2, 3}, []float64{0.25, nan, 2, 3}},
+	} {
+		chain, err := Parse([]string{c.op})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, _, ok := rowPicture(c.pixel, c.bands, c.in...).result(t, chain.Open()[0])
+		if !ok || !bytes.Equal(got.rows[0], rowPicture(got.Pixel, 1, c.want...).rows[0]) {
+			var all []float64
+			for i := 0; ok && i < len(got.rows[0])/got.Type.Bytes(); i++ {
+				all = append(all, got.Type.At(got.rows[0], i))
+			}
+			t.Errorf("%s of %v as %+v: %v, want %v", c.op, c.in, c.pixel, all, c.want)
+		}
+	}
+}
+
+// Operations that pick samples treat those of every type as bytes.
+func TestPicksKeepBits(t *testing.T) {
+	noise := rand.NewChaCha8([32]byte{})
+	for _, op := range []string{
+		"crop:x=1", "flip", "flip:axis=y", "transpose", "rotate", "border:all=3", "border:all=9,type=wrap", "resize:width=90,filter=nearest",
+		"thumbnail:fill=7x7,filter=nearest-exact", "affine:matrix=1 1 2;0 1 -1",
+	} {
+		for kind := range dtype.Float64 + 1 {
+			in := typedPicture{Shape: Shape{37, 11, (1 + int(kind)%3) * kind.Bytes()}}
+			in.rows = makeRows(in.Shape)
+			for _, row := range in.rows {
+				_, _ = noise.Read(row)
+				copy(row, bytes.Repeat([]byte{0xff}, 16)) // a NaN with other bits
+			}
+			want, _, _ := in.result(t, op)
+			in.Type, in.Alpha = kind, kind%3 == 2
+			if got, _, _ := in.result(t, op); got.Type != kind || difference(got.rows, want.rows) != "" {
+				t.Errorf("%s on %v gives %v: %s", op, kind, got.Type, difference(got.rows, want.rows))
+			}
+		}
+	}
+}
+
+func TestFlattenedTypes(t *testing.T) {
+	for kind, want := range map[dtype.Type]string{dtype.Uint16: "[65535 32868 200]", dtype.Float32: "[1 100.5 200]"} {
+		in := rowPicture(Pixel{Type: kind, Alpha: true}, 2, 200, 0, 200, kind.White()/2-0.25*float64(kind.Bytes()%4), 200, kind.White())
+		stages, _ := in.stages(t, "crop")
+		got := in.through(t, 1, Canvas{Background: &colour.RGB{255, 255, 255}}.Flattened(stages)...)
+		if text := fmt.Sprint(got.planes()[0].RawRowView(0)); text != want || got.Alpha {
+			t.Errorf("%v: %s, want %s", kind, text, want)
+		}
+	}
+}

@@ -1,0 +1,223 @@
+package kernels
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"halorun/kernels/dtype"
+)
+
+// nodataRule is the layering for missing samples. A result that has none near it comes from the first
+// layer. Near one, an average weighs the valid samples, and is missing only if all that it covers is.
+// All other results are missing there.
+type nodataRule struct {
+	resampling *resampling  // nil for ops that keep the size
+	mixes      bool         // each band of the result depends on all bands of the input
+	marks      dtype.Nodata // what Apply writes for missing samples
+}
+
+var errNodata = errors.New("cannot leave out missing samples; read the picture with nodata set to none")
+
+// withNodata returns an op for pictures with missing samples. It replaces the first n of a definition's
+// ops: an average, or else as many as possible, because rows between them may mean anything.
+func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op Op, n int, err error) {
+	l, rule := &layered{in: in, from: p}, &nodataRule{}
+	l.rule = rule
+	if r, ok := ops[0].(*resampling); ok {
+		rule.resampling, l.average = r, &average{gain: 1, light: r.light}
+	} else {
+		l.average = positiveAverageOf(ops[0], p)
+	}
+	n = 1
+	for after := p.after(ops[0]); l.average == nil && n < len(ops) && !isGlobal(ops[n-1]); n++ {
+		if _, fits := ops[n].(Fitted); fits || positiveAverageOf(ops[n], after) != nil {
+			break
+		}
+		after = after.after(ops[n])
+	}
+	g, global := ops[n-1].(Global)
+	switch {
+	case global && def.Name != "edges":
+		return nil, 0, errNodata
+	case global: // a decision knows only colours
+		l.in, l.from = p.colours(in), p.opaque()
+		l.plain = stageOf(l.in, l.from, ops[:n]...)
+	case p.Alpha && !ownAlpha:
+		l.plain = stageOf(in, p)
+		var all []Op
+		for _, op := range ops[:n] {
+			all = append(all, withAlpha(l.plain.Out, l.plain.OutPixel, op))
+			l.plain = stageOf(in, p, all...)
+		}
+	case rule.resampling != nil:
+		l.plain = stageOf(in, p, rule.resampling.ops...)
+	default:
+		l.plain = stageOf(in, p, ops[:n]...)
+	}
+	l.out, l.to = l.plain.Out, l.plain.OutPixel
+	bands := p.Bands(in)
+	rule.marks, rule.mixes = l.to.Nodata, def.colours && !ownAlpha || l.to.Bands(l.out) != bands
+	if l.average != nil {
+		l.averages, _, _ = rule.second(l, Rows{0, l.out.Width})
+	}
+	if !global {
+		return l, n, nil
+	}
+	final, _ := dtype.GapOf[uint8](l.to.Nodata)
+	rule.marks = dtype.NodataOf(labelMissing)
+	if op = (layeredGlobal{l, g, labelParts{final}}); p.Alpha {
+		op = withAlpha(in, p, op)
+	}
+	return op, n, nil
+}
+
+func isGlobal(op Op) bool {
+	_, ok := op.(Global)
+	return ok
+}
+
+// positiveAverageOf is averageOf for kernels without negative entries.
+func positiveAverageOf(op Op, p Pixel) *average {
+	a := averageOf(op, p)
+	if a == nil || len(a.terms) == 1 && slices.Min(a.terms[0].column) >= 0 && slices.Min(a.terms[0].row) >= 0 {
+		return a
+	}
+	noise := 1e-10 * absoluteSumOf(a.terms)
+	for i := range a.terms[0].column {
+		for j := range a.terms[0].row {
+			entry := 0.0
+			for _, t := range a.terms {
+				entry += float64(t.column[i] * t.row[j])
+			}
+			if entry < -noise {
+				return nil
+			}
+		}
+	}
+	return a
+}
+
+// second returns the stage that computes some columns of the second layer. It reads the columns in, and
+// its result begins with column first. See gaps.weigh for its bands.
+func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows, first int) {
+	bands := 2 * l.from.Bands(l.in)
+	if r.resampling == nil {
+		f := floatFilter{l.terms}
+		in = out.Grow(f.beside()).Clamp(l.in.Width)
+		return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, f), in, in.Lo
+	}
+	sides := r.resampling.sides()
+	columns, in := sides[0].weights.part(out)
+	ops := []Op{newFloatAcross[float32](columns, bands), newFloatDown[float32](sides[1].weights, bands, sumOrder{})}
+	return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, ops...), in, out.Lo
+}
+
+// footprint gives, for a column or row of the result, those of the input that are near it, and those
+// that it covers.
+type footprint struct{ near, covered func(i int) Rows }
+
+// footprints returns those of columns and of rows.
+func (r *nodataRule) footprints(l *layered) (columns, rows footprint) {
+	one := func(i int) Rows { return Rows{i, i + 1} }
+	if r.resampling != nil {
+		of := func(s side) footprint {
+			return footprint{func(i int) Rows { return s.near.reach(one(i)) }, s.near.covered}
+		}
+		return of(r.resampling.sides()[0]), of(r.resampling.sides()[1])
+	}
+	reach := 0
+	for _, step := range l.plain.Steps {
+		n, ok := besideOf(step.Op)
+		if !ok {
+			n = step.reads(1) / 2
+		}
+		reach += n
+	}
+	return footprint{func(x int) Rows { return one(x).Grow(reach).Clamp(l.in.Width) }, one},
+		footprint{func(y int) Rows { return l.plain.InRows(one(y)) }, one}
+}
+
+// leastWeight is the share of all weights below which valid samples do not count. The terms of a kernel
+// add up to its zeros only approximately.
+func (r *nodataRule) leastWeight(l *layered) float64 {
+	if len(l.terms) > 1 {
+		return 1e-10 * absoluteSumOf(l.terms)
+	}
+	return 0
+}
+
+func (r *nodataRule) reference(l *layered, in Planes) Planes {
+	from, to := gapsOf(l.from, l.in), gapsOf(l.to, l.out)
+	bands, t := l.from.Bands(l.in), l.from.Type
+	columns, rows := r.footprints(l)
+	count := func(xs, ys Rows, bands Planes) (missing int) {
+		for _, band := range bands {
+			for y := ys.Lo; y < ys.Hi; y++ {
+				for _, v := range band.RawRowView(y)[xs.Lo:xs.Hi] {
+					if value, _ := l.from.Nodata.In(t); v == value || v != v {
+						missing++
+					}
+				}
+			}
+		}
+		return missing
+	}
+	// This is too generous for edges: it lets the rim of a hole make weak edges count.
+	plain := l.plain.reference(planesFrom(l.in, t, func(y int, row []byte) {
+		copy(row, in.row(y, t))
+		from.blank(row)
+	}))
+	var sums Planes
+	if l.average != nil {
+		sums = l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { from.weigh(typed[float32](row), in.row(y, t), l.light) }))
+	}
+	return planesFrom(l.out, l.to.Type, func(y int, row []byte) {
+		copy(row, plain.row(y, l.to.Type))
+		for x := range l.out.Width {
+			for c := range l.to.Bands(l.out) {
+				sources := in[:bands]
+				if !r.mixes {
+					sources = in[c : c+1]
+				}
+				v, xs, ys := math.NaN(), columns.covered(x), rows.covered(y)
+				switch {
+				case l.average != nil && count(xs, ys, in[c:c+1]) == xs.Len()*ys.Len():
+				case count(columns.near(x), rows.near(y), sources) == 0:
+					v = plain[c].At(y, x)
+				case l.average != nil && sums[2*c+1].At(y, x) > r.leastWeight(l):
+					v = l.result(in[c].At(ys.Lo, xs.Lo), sums[2*c].At(y, x)/sums[2*c+1].At(y, x))
+				}
+				to.put(row, x*len(plain)+c, v)
+			}
+		}
+	})
+}
+
+// labelMissing is the label of a pixel that has no gradient, because a neighbour is missing.
+const labelMissing = 255
+
+// labelParts is the parting for edges. Missing pixels connect no edges.
+type labelParts struct{ gap dtype.Gap[uint8] }
+
+func (labelParts) sizes() (int, int) { return 1, 1 }
+
+func (labelParts) split(labels, missing, row []byte) {
+	for x, v := range row {
+		if labels[x], missing[x] = v, 0; v == labelMissing {
+			labels[x], missing[x] = labelNone, 1
+		}
+	}
+}
+
+func (p labelParts) join(row, labels, missing []byte, final bool) {
+	gap := dtype.Gap[uint8]{Value: labelMissing}
+	if final {
+		gap = p.gap
+	}
+	for x, v := range labels {
+		if row[x] = gap.Valid(v); missing[x] != 0 {
+			row[x] = gap.Value
+		}
+	}
+}

@@ -196,18 +196,54 @@ func touchRow(row *byte, lines int) { panic("not amd64") }
 func copyWords(dst *byte, src *byte, offsets *int32, size int, fours int, next int) {
 	panic("not amd64")
 }
-func deepLineAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)       { panic("not amd64") }
-func deepBetweenAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)    { panic("not amd64") }
-func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)       { panic("not amd64") }
-func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)     { panic("not amd64") }
-func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)        { panic("not amd64") }
-func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)   { panic("not amd64") }
-func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)     { panic("not amd64") }
-func deepBetweenAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)  { panic("not amd64") }
-func deepGrayAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)     { panic("not amd64") }
-func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)   { panic("not amd64") }
-func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)      { panic("not amd64") }
-func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32) { panic("not amd64") }
+func deepLineAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepBetweenAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepPowerAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepBetweenAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepGrayAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
 func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }

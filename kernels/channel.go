@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"math"
 	"strings"
 
 	"halorun/kernels/dtype"
@@ -31,7 +32,9 @@ func keepChannel(t dtype.Type, keep int) Op {
 			mask[i] = 0xff
 		}
 	}
-	return pointwise{
+	routine := deepRoutine{avx2: deepKeepAVX2, avx512: deepKeepAVX512, in: 3, out: 3}
+	routine.factors[keep] = math.Float32frombits(math.MaxUint32)
+	return routine.speedUp(t, pointwise{
 		row: func(dst, src []byte) {
 			n := len(dst)
 			src = src[:n]
@@ -50,7 +53,7 @@ func keepChannel(t dtype.Type, keep int) Op {
 			clear(out)
 			out[keep] = in[keep]
 		},
-	}
+	})
 }
 
 func keepWords(dst, src []byte, mask *keepMask) {

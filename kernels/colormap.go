@@ -38,37 +38,14 @@ func colourMapNames() (names []string) {
 
 // inColourMap returns the ops that map a picture in grey to colours of 8 bits. The map reaches from 0 to white.
 func inColourMap(a Args, channels int, name string) []Op {
-	op := colours(colourMap(name))
 	if t := a.Type(); t != dtype.Uint8 {
-		op = afterEightBits(t, op)
+		return inGray(a, channels, eightBits(t), colours(colourMap(name)))
 	}
-	return inGray(a, channels, op)
+	return inGray(a, channels, colours(colourMap(name)))
 }
 
 // eightBits returns the op that converts samples to uint8, so that white stays white.
 func eightBits(t dtype.Type) pointwise { return converted(t, dtype.Uint8, math.MaxUint8/t.White(), 0) }
-
-// afterEightBits makes an op on 8-bit grey take another type. It stays one op, since a value for missing
-// samples would otherwise take one of the 256 colours.
-func afterEightBits(t dtype.Type, op pointwise) pointwise {
-	first := eightBits(t)
-	return pointwise{
-		channels: op.channels, from: t,
-		row: func(dst, src []byte) {
-			grey := make([]byte, min(len(src)/t.Bytes(), 2048))
-			for part := range slices.Chunk(src, max(1, len(grey))*t.Bytes()) {
-				n := len(part) / t.Bytes()
-				first.row(grey[:n], part)
-				op.row(dst[:n*op.channels], grey[:n])
-				dst = dst[n*op.channels:]
-			}
-		},
-		pixel: func(out, in []float64) {
-			first.pixel(out, in)
-			op.pixel(out, []float64{out[0]})
-		},
-	}
-}
 
 // colourMap returns the 256 colours of a map, three bytes each.
 func colourMap(name string) []byte {

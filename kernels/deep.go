@@ -1,10 +1,14 @@
 package kernels
 
-import "halorun/kernels/dtype"
+import (
+	"unsafe"
+
+	"halorun/kernels/dtype"
+)
 
 // deepRoutine is the assembly of a pointwise op for uint16, int16 and float32.
 type deepRoutine struct {
-	avx2, avx512 func(dst, src *byte, n, t int, factors *[9]float32)
+	avx2, avx512 func(dst, src *byte, n, t int, factors *[9]float32, uncached bool)
 	in, out      int // samples that the routine reads and writes for each of n
 	factors      [9]float32
 }
@@ -12,33 +16,55 @@ type deepRoutine struct {
 // deepBlock divides the n of each call.
 const deepBlock = 16
 
-// or returns the fast path for samples of type t. plain is the one without assembly.
-func (r deepRoutine) or(t dtype.Type, plain func(dst, src []byte)) func(dst, src []byte) {
+// speedUp returns an op for samples of type t that uses the routine where it can.
+func (r deepRoutine) speedUp(t dtype.Type, op pointwise) pointwise {
+	if t == dtype.Uint8 {
+		return op
+	}
 	const most = 1 << 16 // assembly cannot be preempted
-	in, out := r.in*t.Bytes(), r.out*t.Bytes()
-	return func(dst, src []byte) {
-		n, routine := len(dst)/out, r.avx2
-		switch src = src[:n*in]; {
-		case path < isaAVX2 || n < deepBlock || t == dtype.Uint8:
-			plain(dst, src)
-			return
-		case path >= isaAVX512:
+	in, out, plain := r.in*t.Bytes(), r.out*t.Bytes(), op.row
+	// blocks computes the whole blocks from first to end, and returns where they end.
+	blocks := func(dst, src []byte, first, end int, uncached bool) int {
+		routine := r.avx2
+		if path >= isaAVX512 {
 			routine = r.avx512
 		}
-		for i := 0; i < n; {
-			i = min(i, n-deepBlock) // the last block may overlap the one before
-			some := min(most, (n-i)/deepBlock*deepBlock)
-			routine(&dst[i*out], &src[i*in], some, int(t), &r.factors)
-			i += some
+		for _ = src[end*in-1]; end-first >= deepBlock; {
+			n := min(most, (end-first)/deepBlock*deepBlock)
+			routine(&dst[first*out], &src[first*in], n, int(t), &r.factors, uncached)
+			first += n
+		}
+		return first
+	}
+	row := func(dst, src []byte, uncached bool) {
+		n, first := len(dst)/out, 0
+		if path < isaAVX2 || n < deepBlock {
+			plain(dst, src)
+			return
+		}
+		const line, head = 64, 2 * deepBlock // one of so many pixels begins a cache line
+		for uncached && (uintptr(unsafe.Pointer(&dst[0]))+uintptr(first*out))%line != 0 {
+			if first++; first == head || n < 2*head {
+				first, uncached = 0, false
+			}
+		}
+		if first > 0 {
+			blocks(dst, src, 0, head, false)
+		}
+		if blocks(dst, src, first, n, uncached) < n {
+			blocks(dst, src, n-deepBlock, n, false) // it overlaps the block before
 		}
 	}
+	op.row = func(dst, src []byte) { row(dst, src, false) }
+	op.uncached = func(dst, src []byte) { row(dst, src, true) }
+	return op
 }
 
 // byColours returns the op that computes RGB pixels of a type in float32. f gives the same values as the routine.
 func byColours(t dtype.Type, r deepRoutine, f func(r, g, b float32) (x, y, z float32)) pointwise {
 	r.in, r.out = 3, 3
-	return pointwise{
-		row: r.or(t, func(dst, src []byte) {
+	return r.speedUp(t, pointwise{
+		row: func(dst, src []byte) {
 			const part = 3 * 128
 			var buffer [4 * part]byte
 			for size := t.Bytes(); len(dst) > 0; {
@@ -58,10 +84,10 @@ func byColours(t dtype.Type, r deepRoutine, f func(r, g, b float32) (x, y, z flo
 				}
 				dst, src = dst[n*size:], src[n*size:]
 			}
-		}),
+		},
 		pixel: func(out, in []float64) {
 			x, y, z := f(float32(in[0]), float32(in[1]), float32(in[2]))
 			out[0], out[1], out[2] = t.Nearest(float64(x)), t.Nearest(float64(y)), t.Nearest(float64(z))
 		},
-	}
+	})
 }

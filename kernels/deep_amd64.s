@@ -4,25 +4,27 @@
 
 #include "textflag.h"
 
-// func deepLineAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepLineAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, FMA3, MMX+
-TEXT ·deepLineAVX2(SB), NOSPLIT, $0-40
+TEXT ·deepLineAVX2(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	MOVQ         factors+32(FP), BX
-	MOVQ         t+24(FP), SI
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
 	SHRQ         $0x03, DX
-	CMPQ         SI, $0x01
+	CMPQ         DI, $0x01
 	JNE          not1
 	VBROADCASTSS (BX), Y0
 	VBROADCASTSS 4(BX), Y1
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VBROADCASTSS 16(BX), Y4
+	TESTB        SI, SI
+	JZ           cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VFMADD213PS  Y1, Y0, Y5
@@ -32,25 +34,45 @@ block1:
 	VCVTPS2DQ    Y5, Y5
 	VEXTRACTI128 $0x01, Y5, X6
 	VPACKUSDW    X6, X5, X6
-	VMOVDQU      X6, (AX)
+	VMOVNTPS     X6, (AX)
 	ADDQ         $0x00000010, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Y5
+	VCVTDQ2PS    Y5, Y5
+	VFMADD213PS  Y1, Y0, Y5
+	VANDPS       Y4, Y5, Y5
+	VMAXPS       Y5, Y2, Y5
+	VMINPS       Y5, Y3, Y5
+	VCVTPS2DQ    Y5, Y5
+	VEXTRACTI128 $0x01, Y5, X6
+	VPACKUSDW    X6, X5, X6
+	VMOVUPS      X6, (AX)
+	ADDQ         $0x00000010, CX
+	ADDQ         $0x00000010, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ         SI, $0x02
+	CMPQ         DI, $0x02
 	JNE          not2
 	VBROADCASTSS (BX), Y0
 	VBROADCASTSS 4(BX), Y1
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VBROADCASTSS 16(BX), Y4
+	TESTB        SI, SI
+	JZ           cached2
 
-block2:
-	PREFETCHT0   2048(CX)
+uncached2:
 	VPMOVSXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VFMADD213PS  Y1, Y0, Y5
@@ -60,25 +82,45 @@ block2:
 	VCVTPS2DQ    Y5, Y5
 	VEXTRACTI128 $0x01, Y5, X6
 	VPACKSSDW    X6, X5, X6
-	VMOVDQU      X6, (AX)
+	VMOVNTPS     X6, (AX)
 	ADDQ         $0x00000010, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Y5
+	VCVTDQ2PS    Y5, Y5
+	VFMADD213PS  Y1, Y0, Y5
+	VANDPS       Y4, Y5, Y5
+	VMAXPS       Y5, Y2, Y5
+	VMINPS       Y5, Y3, Y5
+	VCVTPS2DQ    Y5, Y5
+	VEXTRACTI128 $0x01, Y5, X6
+	VPACKSSDW    X6, X5, X6
+	VMOVUPS      X6, (AX)
+	ADDQ         $0x00000010, CX
+	ADDQ         $0x00000010, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ         SI, $0x03
+	CMPQ         DI, $0x03
 	JNE          not3
 	VBROADCASTSS (BX), Y0
 	VBROADCASTSS 4(BX), Y1
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VBROADCASTSS 16(BX), Y4
+	TESTB        SI, SI
+	JZ           cached3
 
-block3:
-	PREFETCHT0   2048(CX)
+uncached3:
 	VMOVDQU      (CX), Y5
 	VFMADD213PS  Y1, Y0, Y5
 	VANDPS       Y4, Y5, Y5
@@ -87,11 +129,29 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Y6
 	VCMPPS       $0x03, Y5, Y5, Y7
 	VBLENDVPS    Y7, Y6, Y5, Y5
-	VMOVDQU      Y5, (AX)
+	VMOVNTPS     Y5, (AX)
 	ADDQ         $0x00000020, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU      (CX), Y5
+	VFMADD213PS  Y1, Y0, Y5
+	VANDPS       Y4, Y5, Y5
+	VMAXPS       Y5, Y2, Y5
+	VMINPS       Y5, Y3, Y5
+	VBROADCASTSS real7fc00000<>+0(SB), Y6
+	VCMPPS       $0x03, Y5, Y5, Y7
+	VBLENDVPS    Y7, Y6, Y5, Y5
+	VMOVUPS      Y5, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -105,25 +165,27 @@ DATA real7fc00000<>+2(SB)/1, $0xc0
 DATA real7fc00000<>+3(SB)/1, $0x7f
 GLOBL real7fc00000<>(SB), RODATA|NOPTR, $4
 
-// func deepBetweenAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepBetweenAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·deepBetweenAVX2(SB), NOSPLIT, $0-40
+TEXT ·deepBetweenAVX2(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	MOVQ         factors+32(FP), BX
-	MOVQ         t+24(FP), SI
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
 	SHRQ         $0x03, DX
-	CMPQ         SI, $0x01
+	CMPQ         DI, $0x01
 	JNE          not1
 	VBROADCASTSS (BX), Y0
 	VBROADCASTSS 4(BX), Y1
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VPXOR        Y4, Y4, Y4
+	TESTB        SI, SI
+	JZ           cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VANDPS       Y2, Y5, Y6
@@ -135,25 +197,47 @@ block1:
 	VCVTPS2DQ    Y6, Y6
 	VEXTRACTI128 $0x01, Y6, X5
 	VPACKUSDW    X5, X6, X5
-	VMOVDQU      X5, (AX)
+	VMOVNTPS     X5, (AX)
 	ADDQ         $0x00000010, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Y5
+	VCVTDQ2PS    Y5, Y5
+	VANDPS       Y2, Y5, Y6
+	VORPS        Y3, Y6, Y6
+	VCMPPS       $0x09, Y0, Y5, Y7
+	VBLENDVPS    Y7, Y4, Y6, Y6
+	VCMPPS       $0x01, Y5, Y1, Y5
+	VBLENDVPS    Y5, Y4, Y6, Y6
+	VCVTPS2DQ    Y6, Y6
+	VEXTRACTI128 $0x01, Y6, X5
+	VPACKUSDW    X5, X6, X5
+	VMOVUPS      X5, (AX)
+	ADDQ         $0x00000010, CX
+	ADDQ         $0x00000010, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ         SI, $0x02
+	CMPQ         DI, $0x02
 	JNE          not2
 	VBROADCASTSS (BX), Y0
 	VBROADCASTSS 4(BX), Y1
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VPXOR        Y4, Y4, Y4
+	TESTB        SI, SI
+	JZ           cached2
 
-block2:
-	PREFETCHT0   2048(CX)
+uncached2:
 	VPMOVSXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VANDPS       Y2, Y5, Y6
@@ -165,25 +249,47 @@ block2:
 	VCVTPS2DQ    Y6, Y6
 	VEXTRACTI128 $0x01, Y6, X5
 	VPACKSSDW    X5, X6, X5
-	VMOVDQU      X5, (AX)
+	VMOVNTPS     X5, (AX)
 	ADDQ         $0x00000010, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Y5
+	VCVTDQ2PS    Y5, Y5
+	VANDPS       Y2, Y5, Y6
+	VORPS        Y3, Y6, Y6
+	VCMPPS       $0x09, Y0, Y5, Y7
+	VBLENDVPS    Y7, Y4, Y6, Y6
+	VCMPPS       $0x01, Y5, Y1, Y5
+	VBLENDVPS    Y5, Y4, Y6, Y6
+	VCVTPS2DQ    Y6, Y6
+	VEXTRACTI128 $0x01, Y6, X5
+	VPACKSSDW    X5, X6, X5
+	VMOVUPS      X5, (AX)
+	ADDQ         $0x00000010, CX
+	ADDQ         $0x00000010, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ         SI, $0x03
+	CMPQ         DI, $0x03
 	JNE          not3
 	VBROADCASTSS (BX), Y0
 	VBROADCASTSS 4(BX), Y1
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VPXOR        Y4, Y4, Y4
+	TESTB        SI, SI
+	JZ           cached3
 
-block3:
-	PREFETCHT0   2048(CX)
+uncached3:
 	VMOVDQU      (CX), Y5
 	VANDPS       Y2, Y5, Y6
 	VORPS        Y3, Y6, Y6
@@ -194,11 +300,31 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Y5
 	VCMPPS       $0x03, Y6, Y6, Y7
 	VBLENDVPS    Y7, Y5, Y6, Y6
-	VMOVDQU      Y6, (AX)
+	VMOVNTPS     Y6, (AX)
 	ADDQ         $0x00000020, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU      (CX), Y5
+	VANDPS       Y2, Y5, Y6
+	VORPS        Y3, Y6, Y6
+	VCMPPS       $0x09, Y0, Y5, Y7
+	VBLENDVPS    Y7, Y4, Y6, Y6
+	VCMPPS       $0x01, Y5, Y1, Y5
+	VBLENDVPS    Y5, Y4, Y6, Y6
+	VBROADCASTSS real7fc00000<>+0(SB), Y5
+	VCMPPS       $0x03, Y6, Y6, Y7
+	VBLENDVPS    Y7, Y5, Y6, Y6
+	VMOVUPS      Y6, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -206,20 +332,22 @@ not3:
 	VZEROUPPER
 	RET
 
-// func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·deepGrayAVX2(SB), NOSPLIT, $0-40
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ n+16(FP), DX
-	MOVQ factors+32(FP), BX
-	MOVQ t+24(FP), SI
-	SHRQ $0x03, DX
-	CMPQ SI, $0x01
-	JNE  not1
+TEXT ·deepGrayAVX2(SB), NOSPLIT, $0-41
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  n+16(FP), DX
+	MOVQ  factors+32(FP), BX
+	MOVB  uncached+40(FP), SI
+	MOVQ  t+24(FP), DI
+	SHRQ  $0x03, DX
+	CMPQ  DI, $0x01
+	JNE   not1
+	TESTB SI, SI
+	JZ    cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Y0
 	VPMOVZXWD    16(CX), Y1
 	VPMOVZXWD    32(CX), Y2
@@ -248,20 +376,59 @@ block1:
 	VPSRAD       $0x0f, Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, (AX)
+	VMOVNTPS     X1, (AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Y0
+	VPMOVZXWD    16(CX), Y1
+	VPMOVZXWD    32(CX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VBROADCASTSS (BX), Y0
+	VPMULLD      Y0, Y3, Y0
+	VBROADCASTSS 4(BX), Y2
+	VPMULLD      Y2, Y4, Y2
+	VPADDD       Y2, Y0, Y0
+	VBROADCASTSS 8(BX), Y2
+	VPMULLD      Y2, Y1, Y1
+	VPADDD       Y1, Y0, Y0
+	VBROADCASTSS real4000<>+0(SB), Y1
+	VPADDD       Y1, Y0, Y0
+	VPSRAD       $0x0f, Y0, Y0
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKUSDW    X1, X0, X1
+	VMOVUPS      X1, (AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000010, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ SI, $0x02
-	JNE  not2
+	CMPQ  DI, $0x02
+	JNE   not2
+	TESTB SI, SI
+	JZ    cached2
 
-block2:
-	PREFETCHT0   2048(CX)
+uncached2:
 	VPMOVSXWD    (CX), Y0
 	VPMOVSXWD    16(CX), Y1
 	VPMOVSXWD    32(CX), Y2
@@ -290,21 +457,59 @@ block2:
 	VPSRAD       $0x0f, Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, (AX)
+	VMOVNTPS     X1, (AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Y0
+	VPMOVSXWD    16(CX), Y1
+	VPMOVSXWD    32(CX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VBROADCASTSS (BX), Y0
+	VPMULLD      Y0, Y3, Y0
+	VBROADCASTSS 4(BX), Y2
+	VPMULLD      Y2, Y4, Y2
+	VPADDD       Y2, Y0, Y0
+	VBROADCASTSS 8(BX), Y2
+	VPMULLD      Y2, Y1, Y1
+	VPADDD       Y1, Y0, Y0
+	VBROADCASTSS real4000<>+0(SB), Y1
+	VPADDD       Y1, Y0, Y0
+	VPSRAD       $0x0f, Y0, Y0
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKSSDW    X1, X0, X1
+	VMOVUPS      X1, (AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000010, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ SI, $0x03
-	JNE  not3
+	CMPQ  DI, $0x03
+	JNE   not3
+	TESTB SI, SI
+	JZ    cached3
 
-block3:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached3:
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -331,11 +536,47 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Y1
 	VCMPPS       $0x03, Y0, Y0, Y2
 	VBLENDVPS    Y2, Y1, Y0, Y0
-	VMOVDQU      Y0, (AX)
+	VMOVNTPS     Y0, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU      (CX), Y0
+	VMOVDQU      32(CX), Y1
+	VMOVDQU      64(CX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VBROADCASTSS (BX), Y0
+	VMULPS       Y0, Y3, Y0
+	VBROADCASTSS 4(BX), Y2
+	VMULPS       Y2, Y4, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 8(BX), Y2
+	VMULPS       Y2, Y1, Y1
+	VADDPS       Y1, Y0, Y0
+	VBROADCASTSS real7fc00000<>+0(SB), Y1
+	VCMPPS       $0x03, Y0, Y0, Y2
+	VBLENDVPS    Y2, Y1, Y0, Y0
+	VMOVUPS      Y0, (AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -451,20 +692,22 @@ DATA real4000<>+2(SB)/1, $0x00
 DATA real4000<>+3(SB)/1, $0x00
 GLOBL real4000<>(SB), RODATA|NOPTR, $4
 
-// func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·deepMatrixAVX2(SB), NOSPLIT, $0-40
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ n+16(FP), DX
-	MOVQ factors+32(FP), BX
-	MOVQ t+24(FP), SI
-	SHRQ $0x03, DX
-	CMPQ SI, $0x01
-	JNE  not1
+TEXT ·deepMatrixAVX2(SB), NOSPLIT, $0-41
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  n+16(FP), DX
+	MOVQ  factors+32(FP), BX
+	MOVB  uncached+40(FP), SI
+	MOVQ  t+24(FP), DI
+	SHRQ  $0x03, DX
+	CMPQ  DI, $0x01
+	JNE   not1
+	TESTB SI, SI
+	JZ    cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Y0
 	VCVTDQ2PS    Y0, Y0
 	VPMOVZXWD    16(CX), Y1
@@ -518,32 +761,108 @@ block1:
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKUSDW    X4, X3, X4
-	VMOVDQU      X4, (AX)
+	VMOVNTPS     X4, (AX)
 	VBLENDPS     $0x92, Y0, Y1, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKUSDW    X4, X3, X4
-	VMOVDQU      X4, 16(AX)
+	VMOVNTPS     X4, 16(AX)
 	VBLENDPS     $0x92, Y1, Y2, Y1
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VCVTPS2DQ    Y1, Y1
 	VEXTRACTI128 $0x01, Y1, X0
 	VPACKUSDW    X0, X1, X0
-	VMOVDQU      X0, 32(AX)
+	VMOVNTPS     X0, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Y0
+	VCVTDQ2PS    Y0, Y0
+	VPMOVZXWD    16(CX), Y1
+	VCVTDQ2PS    Y1, Y1
+	VPMOVZXWD    32(CX), Y2
+	VCVTDQ2PS    Y2, Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VBROADCASTSS (BX), Y0
+	VMULPS       Y0, Y3, Y0
+	VBROADCASTSS 4(BX), Y2
+	VMULPS       Y2, Y4, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 8(BX), Y2
+	VMULPS       Y2, Y1, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 12(BX), Y2
+	VMULPS       Y2, Y3, Y2
+	VBROADCASTSS 16(BX), Y5
+	VMULPS       Y5, Y4, Y5
+	VADDPS       Y5, Y2, Y2
+	VBROADCASTSS 20(BX), Y5
+	VMULPS       Y5, Y1, Y5
+	VADDPS       Y5, Y2, Y2
+	VBROADCASTSS 24(BX), Y5
+	VMULPS       Y5, Y3, Y3
+	VBROADCASTSS 28(BX), Y5
+	VMULPS       Y5, Y4, Y4
+	VADDPS       Y4, Y3, Y3
+	VBROADCASTSS 32(BX), Y4
+	VMULPS       Y4, Y1, Y1
+	VADDPS       Y1, Y3, Y1
+	VMOVDQU      join0AVX2<>+0(SB), Y3
+	VPERMPS      Y0, Y3, Y0
+	VMOVDQU      join1AVX2<>+0(SB), Y3
+	VPERMPS      Y2, Y3, Y2
+	VMOVDQU      join2AVX2<>+0(SB), Y3
+	VPERMPS      Y1, Y3, Y1
+	VBLENDPS     $0x92, Y2, Y0, Y3
+	VBLENDPS     $0x24, Y1, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKUSDW    X4, X3, X4
+	VMOVUPS      X4, (AX)
+	VBLENDPS     $0x92, Y0, Y1, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKUSDW    X4, X3, X4
+	VMOVUPS      X4, 16(AX)
+	VBLENDPS     $0x92, Y1, Y2, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VCVTPS2DQ    Y1, Y1
+	VEXTRACTI128 $0x01, Y1, X0
+	VPACKUSDW    X0, X1, X0
+	VMOVUPS      X0, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ SI, $0x02
-	JNE  not2
+	CMPQ  DI, $0x02
+	JNE   not2
+	TESTB SI, SI
+	JZ    cached2
 
-block2:
-	PREFETCHT0   2048(CX)
+uncached2:
 	VPMOVSXWD    (CX), Y0
 	VCVTDQ2PS    Y0, Y0
 	VPMOVSXWD    16(CX), Y1
@@ -597,33 +916,108 @@ block2:
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKSSDW    X4, X3, X4
-	VMOVDQU      X4, (AX)
+	VMOVNTPS     X4, (AX)
 	VBLENDPS     $0x92, Y0, Y1, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKSSDW    X4, X3, X4
-	VMOVDQU      X4, 16(AX)
+	VMOVNTPS     X4, 16(AX)
 	VBLENDPS     $0x92, Y1, Y2, Y1
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VCVTPS2DQ    Y1, Y1
 	VEXTRACTI128 $0x01, Y1, X0
 	VPACKSSDW    X0, X1, X0
-	VMOVDQU      X0, 32(AX)
+	VMOVNTPS     X0, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Y0
+	VCVTDQ2PS    Y0, Y0
+	VPMOVSXWD    16(CX), Y1
+	VCVTDQ2PS    Y1, Y1
+	VPMOVSXWD    32(CX), Y2
+	VCVTDQ2PS    Y2, Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VBROADCASTSS (BX), Y0
+	VMULPS       Y0, Y3, Y0
+	VBROADCASTSS 4(BX), Y2
+	VMULPS       Y2, Y4, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 8(BX), Y2
+	VMULPS       Y2, Y1, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 12(BX), Y2
+	VMULPS       Y2, Y3, Y2
+	VBROADCASTSS 16(BX), Y5
+	VMULPS       Y5, Y4, Y5
+	VADDPS       Y5, Y2, Y2
+	VBROADCASTSS 20(BX), Y5
+	VMULPS       Y5, Y1, Y5
+	VADDPS       Y5, Y2, Y2
+	VBROADCASTSS 24(BX), Y5
+	VMULPS       Y5, Y3, Y3
+	VBROADCASTSS 28(BX), Y5
+	VMULPS       Y5, Y4, Y4
+	VADDPS       Y4, Y3, Y3
+	VBROADCASTSS 32(BX), Y4
+	VMULPS       Y4, Y1, Y1
+	VADDPS       Y1, Y3, Y1
+	VMOVDQU      join0AVX2<>+0(SB), Y3
+	VPERMPS      Y0, Y3, Y0
+	VMOVDQU      join1AVX2<>+0(SB), Y3
+	VPERMPS      Y2, Y3, Y2
+	VMOVDQU      join2AVX2<>+0(SB), Y3
+	VPERMPS      Y1, Y3, Y1
+	VBLENDPS     $0x92, Y2, Y0, Y3
+	VBLENDPS     $0x24, Y1, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKSSDW    X4, X3, X4
+	VMOVUPS      X4, (AX)
+	VBLENDPS     $0x92, Y0, Y1, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKSSDW    X4, X3, X4
+	VMOVUPS      X4, 16(AX)
+	VBLENDPS     $0x92, Y1, Y2, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VCVTPS2DQ    Y1, Y1
+	VEXTRACTI128 $0x01, Y1, X0
+	VPACKSSDW    X0, X1, X0
+	VMOVUPS      X0, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ SI, $0x03
-	JNE  not3
+	CMPQ  DI, $0x03
+	JNE   not3
+	TESTB SI, SI
+	JZ    cached3
 
-block3:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached3:
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -674,23 +1068,95 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Y4
 	VCMPPS       $0x03, Y3, Y3, Y5
 	VBLENDVPS    Y5, Y4, Y3, Y3
-	VMOVDQU      Y3, (AX)
+	VMOVNTPS     Y3, (AX)
 	VBLENDPS     $0x92, Y0, Y1, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VBROADCASTSS real7fc00000<>+0(SB), Y4
 	VCMPPS       $0x03, Y3, Y3, Y5
 	VBLENDVPS    Y5, Y4, Y3, Y3
-	VMOVDQU      Y3, 32(AX)
+	VMOVNTPS     Y3, 32(AX)
 	VBLENDPS     $0x92, Y1, Y2, Y1
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VBROADCASTSS real7fc00000<>+0(SB), Y0
 	VCMPPS       $0x03, Y1, Y1, Y2
 	VBLENDVPS    Y2, Y0, Y1, Y1
-	VMOVDQU      Y1, 64(AX)
+	VMOVNTPS     Y1, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU      (CX), Y0
+	VMOVDQU      32(CX), Y1
+	VMOVDQU      64(CX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VBROADCASTSS (BX), Y0
+	VMULPS       Y0, Y3, Y0
+	VBROADCASTSS 4(BX), Y2
+	VMULPS       Y2, Y4, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 8(BX), Y2
+	VMULPS       Y2, Y1, Y2
+	VADDPS       Y2, Y0, Y0
+	VBROADCASTSS 12(BX), Y2
+	VMULPS       Y2, Y3, Y2
+	VBROADCASTSS 16(BX), Y5
+	VMULPS       Y5, Y4, Y5
+	VADDPS       Y5, Y2, Y2
+	VBROADCASTSS 20(BX), Y5
+	VMULPS       Y5, Y1, Y5
+	VADDPS       Y5, Y2, Y2
+	VBROADCASTSS 24(BX), Y5
+	VMULPS       Y5, Y3, Y3
+	VBROADCASTSS 28(BX), Y5
+	VMULPS       Y5, Y4, Y4
+	VADDPS       Y4, Y3, Y3
+	VBROADCASTSS 32(BX), Y4
+	VMULPS       Y4, Y1, Y1
+	VADDPS       Y1, Y3, Y1
+	VMOVDQU      join0AVX2<>+0(SB), Y3
+	VPERMPS      Y0, Y3, Y0
+	VMOVDQU      join1AVX2<>+0(SB), Y3
+	VPERMPS      Y2, Y3, Y2
+	VMOVDQU      join2AVX2<>+0(SB), Y3
+	VPERMPS      Y1, Y3, Y1
+	VBLENDPS     $0x92, Y2, Y0, Y3
+	VBLENDPS     $0x24, Y1, Y3, Y3
+	VBROADCASTSS real7fc00000<>+0(SB), Y4
+	VCMPPS       $0x03, Y3, Y3, Y5
+	VBLENDVPS    Y5, Y4, Y3, Y3
+	VMOVUPS      Y3, (AX)
+	VBLENDPS     $0x92, Y0, Y1, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VBROADCASTSS real7fc00000<>+0(SB), Y4
+	VCMPPS       $0x03, Y3, Y3, Y5
+	VBLENDVPS    Y5, Y4, Y3, Y3
+	VMOVUPS      Y3, 32(AX)
+	VBLENDPS     $0x92, Y1, Y2, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VBROADCASTSS real7fc00000<>+0(SB), Y0
+	VCMPPS       $0x03, Y1, Y1, Y2
+	VBLENDVPS    Y2, Y0, Y1, Y1
+	VMOVUPS      Y1, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -800,20 +1266,22 @@ DATA join2AVX2<>+30(SB)/1, $0x00
 DATA join2AVX2<>+31(SB)/1, $0x00
 GLOBL join2AVX2<>(SB), RODATA|NOPTR, $32
 
-// func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·deepHSVAVX2(SB), NOSPLIT, $0-40
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ n+16(FP), DX
-	MOVQ factors+32(FP), BX
-	MOVQ t+24(FP), SI
-	SHRQ $0x03, DX
-	CMPQ SI, $0x01
-	JNE  not1
+TEXT ·deepHSVAVX2(SB), NOSPLIT, $0-41
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  n+16(FP), DX
+	MOVQ  factors+32(FP), BX
+	MOVB  uncached+40(FP), SI
+	MOVQ  t+24(FP), DI
+	SHRQ  $0x03, DX
+	CMPQ  DI, $0x01
+	JNE   not1
+	TESTB SI, SI
+	JZ    cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Y0
 	VCVTDQ2PS    Y0, Y0
 	VPMOVZXWD    16(CX), Y1
@@ -883,32 +1351,124 @@ block1:
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKUSDW    X4, X3, X4
-	VMOVDQU      X4, (AX)
+	VMOVNTPS     X4, (AX)
 	VBLENDPS     $0x92, Y0, Y2, Y3
 	VBLENDPS     $0x24, Y1, Y3, Y3
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKUSDW    X4, X3, X4
-	VMOVDQU      X4, 16(AX)
+	VMOVNTPS     X4, 16(AX)
 	VBLENDPS     $0x92, Y2, Y1, Y1
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VCVTPS2DQ    Y1, Y1
 	VEXTRACTI128 $0x01, Y1, X0
 	VPACKUSDW    X0, X1, X0
-	VMOVDQU      X0, 32(AX)
+	VMOVNTPS     X0, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Y0
+	VCVTDQ2PS    Y0, Y0
+	VPMOVZXWD    16(CX), Y1
+	VCVTDQ2PS    Y1, Y1
+	VPMOVZXWD    32(CX), Y2
+	VCVTDQ2PS    Y2, Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VMAXPS       Y4, Y3, Y0
+	VMAXPS       Y1, Y0, Y0
+	VMINPS       Y4, Y3, Y2
+	VMINPS       Y1, Y2, Y2
+	VSUBPS       Y2, Y0, Y2
+	VSUBPS       Y4, Y3, Y5
+	VBROADCASTSS real43700000<>+0(SB), Y6
+	VSUBPS       Y3, Y1, Y7
+	VCMPPS       $0x00, Y4, Y0, Y8
+	VBLENDVPS    Y8, Y7, Y5, Y5
+	VBROADCASTSS real42f00000<>+0(SB), Y7
+	VCMPPS       $0x00, Y4, Y0, Y8
+	VBLENDVPS    Y8, Y7, Y6, Y6
+	VSUBPS       Y1, Y4, Y1
+	VCMPPS       $0x00, Y3, Y0, Y4
+	VBLENDVPS    Y4, Y1, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y1
+	VCMPPS       $0x00, Y3, Y0, Y3
+	VBLENDVPS    Y3, Y1, Y6, Y6
+	VBROADCASTSS real34000000<>+0(SB), Y1
+	VBROADCASTSS real42700000<>+0(SB), Y3
+	VADDPS       Y1, Y2, Y4
+	VDIVPS       Y4, Y3, Y3
+	VMULPS       Y3, Y5, Y3
+	VADDPS       Y6, Y3, Y3
+	VBROADCASTSS real0<>+0(SB), Y4
+	VBROADCASTSS real43b40000<>+0(SB), Y5
+	VADDPS       Y5, Y3, Y5
+	VCMPPS       $0x01, Y4, Y3, Y4
+	VBLENDVPS    Y4, Y5, Y3, Y3
+	VBROADCASTSS real7fffffff<>+0(SB), Y4
+	VANDPS       Y4, Y0, Y4
+	VADDPS       Y1, Y4, Y1
+	VDIVPS       Y1, Y2, Y1
+	VBROADCASTSS real3f800000<>+0(SB), Y2
+	VMINPS       Y2, Y1, Y1
+	VBROADCASTSS (BX), Y2
+	VMULPS       Y2, Y1, Y1
+	VBROADCASTSS 4(BX), Y2
+	VMULPS       Y2, Y3, Y2
+	VMOVDQU      join0AVX2<>+0(SB), Y3
+	VPERMPS      Y0, Y3, Y0
+	VMOVDQU      join1AVX2<>+0(SB), Y3
+	VPERMPS      Y1, Y3, Y1
+	VMOVDQU      join2AVX2<>+0(SB), Y3
+	VPERMPS      Y2, Y3, Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKUSDW    X4, X3, X4
+	VMOVUPS      X4, (AX)
+	VBLENDPS     $0x92, Y0, Y2, Y3
+	VBLENDPS     $0x24, Y1, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKUSDW    X4, X3, X4
+	VMOVUPS      X4, 16(AX)
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VCVTPS2DQ    Y1, Y1
+	VEXTRACTI128 $0x01, Y1, X0
+	VPACKUSDW    X0, X1, X0
+	VMOVUPS      X0, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ SI, $0x02
-	JNE  not2
+	CMPQ  DI, $0x02
+	JNE   not2
+	TESTB SI, SI
+	JZ    cached2
 
-block2:
-	PREFETCHT0   2048(CX)
+uncached2:
 	VPMOVSXWD    (CX), Y0
 	VCVTDQ2PS    Y0, Y0
 	VPMOVSXWD    16(CX), Y1
@@ -978,33 +1538,124 @@ block2:
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKSSDW    X4, X3, X4
-	VMOVDQU      X4, (AX)
+	VMOVNTPS     X4, (AX)
 	VBLENDPS     $0x92, Y0, Y2, Y3
 	VBLENDPS     $0x24, Y1, Y3, Y3
 	VCVTPS2DQ    Y3, Y3
 	VEXTRACTI128 $0x01, Y3, X4
 	VPACKSSDW    X4, X3, X4
-	VMOVDQU      X4, 16(AX)
+	VMOVNTPS     X4, 16(AX)
 	VBLENDPS     $0x92, Y2, Y1, Y1
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VCVTPS2DQ    Y1, Y1
 	VEXTRACTI128 $0x01, Y1, X0
 	VPACKSSDW    X0, X1, X0
-	VMOVDQU      X0, 32(AX)
+	VMOVNTPS     X0, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Y0
+	VCVTDQ2PS    Y0, Y0
+	VPMOVSXWD    16(CX), Y1
+	VCVTDQ2PS    Y1, Y1
+	VPMOVSXWD    32(CX), Y2
+	VCVTDQ2PS    Y2, Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VMAXPS       Y4, Y3, Y0
+	VMAXPS       Y1, Y0, Y0
+	VMINPS       Y4, Y3, Y2
+	VMINPS       Y1, Y2, Y2
+	VSUBPS       Y2, Y0, Y2
+	VSUBPS       Y4, Y3, Y5
+	VBROADCASTSS real43700000<>+0(SB), Y6
+	VSUBPS       Y3, Y1, Y7
+	VCMPPS       $0x00, Y4, Y0, Y8
+	VBLENDVPS    Y8, Y7, Y5, Y5
+	VBROADCASTSS real42f00000<>+0(SB), Y7
+	VCMPPS       $0x00, Y4, Y0, Y8
+	VBLENDVPS    Y8, Y7, Y6, Y6
+	VSUBPS       Y1, Y4, Y1
+	VCMPPS       $0x00, Y3, Y0, Y4
+	VBLENDVPS    Y4, Y1, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y1
+	VCMPPS       $0x00, Y3, Y0, Y3
+	VBLENDVPS    Y3, Y1, Y6, Y6
+	VBROADCASTSS real34000000<>+0(SB), Y1
+	VBROADCASTSS real42700000<>+0(SB), Y3
+	VADDPS       Y1, Y2, Y4
+	VDIVPS       Y4, Y3, Y3
+	VMULPS       Y3, Y5, Y3
+	VADDPS       Y6, Y3, Y3
+	VBROADCASTSS real0<>+0(SB), Y4
+	VBROADCASTSS real43b40000<>+0(SB), Y5
+	VADDPS       Y5, Y3, Y5
+	VCMPPS       $0x01, Y4, Y3, Y4
+	VBLENDVPS    Y4, Y5, Y3, Y3
+	VBROADCASTSS real7fffffff<>+0(SB), Y4
+	VANDPS       Y4, Y0, Y4
+	VADDPS       Y1, Y4, Y1
+	VDIVPS       Y1, Y2, Y1
+	VBROADCASTSS real3f800000<>+0(SB), Y2
+	VMINPS       Y2, Y1, Y1
+	VBROADCASTSS (BX), Y2
+	VMULPS       Y2, Y1, Y1
+	VBROADCASTSS 4(BX), Y2
+	VMULPS       Y2, Y3, Y2
+	VMOVDQU      join0AVX2<>+0(SB), Y3
+	VPERMPS      Y0, Y3, Y0
+	VMOVDQU      join1AVX2<>+0(SB), Y3
+	VPERMPS      Y1, Y3, Y1
+	VMOVDQU      join2AVX2<>+0(SB), Y3
+	VPERMPS      Y2, Y3, Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKSSDW    X4, X3, X4
+	VMOVUPS      X4, (AX)
+	VBLENDPS     $0x92, Y0, Y2, Y3
+	VBLENDPS     $0x24, Y1, Y3, Y3
+	VCVTPS2DQ    Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKSSDW    X4, X3, X4
+	VMOVUPS      X4, 16(AX)
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VCVTPS2DQ    Y1, Y1
+	VEXTRACTI128 $0x01, Y1, X0
+	VPACKSSDW    X0, X1, X0
+	VMOVUPS      X0, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ SI, $0x03
-	JNE  not3
+	CMPQ  DI, $0x03
+	JNE   not3
+	TESTB SI, SI
+	JZ    cached3
 
-block3:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached3:
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -1068,23 +1719,108 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Y4
 	VCMPPS       $0x03, Y2, Y2, Y5
 	VBLENDVPS    Y5, Y4, Y2, Y2
-	VMOVDQU      Y2, (AX)
+	VMOVNTPS     Y2, (AX)
 	VBLENDPS     $0x92, Y0, Y3, Y2
 	VBLENDPS     $0x24, Y1, Y2, Y2
 	VBROADCASTSS real7fc00000<>+0(SB), Y4
 	VCMPPS       $0x03, Y2, Y2, Y5
 	VBLENDVPS    Y5, Y4, Y2, Y2
-	VMOVDQU      Y2, 32(AX)
+	VMOVNTPS     Y2, 32(AX)
 	VBLENDPS     $0x92, Y3, Y1, Y1
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VBROADCASTSS real7fc00000<>+0(SB), Y0
 	VCMPPS       $0x03, Y1, Y1, Y2
 	VBLENDVPS    Y2, Y0, Y1, Y1
-	VMOVDQU      Y1, 64(AX)
+	VMOVNTPS     Y1, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU      (CX), Y0
+	VMOVDQU      32(CX), Y1
+	VMOVDQU      64(CX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	VMOVDQU      split0AVX2<>+0(SB), Y4
+	VPERMPS      Y3, Y4, Y3
+	VBLENDPS     $0x92, Y0, Y2, Y4
+	VBLENDPS     $0x24, Y1, Y4, Y4
+	VMOVDQU      split1AVX2<>+0(SB), Y5
+	VPERMPS      Y4, Y5, Y4
+	VBLENDPS     $0x92, Y2, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMOVDQU      split2AVX2<>+0(SB), Y0
+	VPERMPS      Y1, Y0, Y1
+	VMAXPS       Y4, Y3, Y0
+	VMAXPS       Y1, Y0, Y0
+	VBROADCASTSS real7fc00000<>+0(SB), Y2
+	VCMPPS       $0x03, Y4, Y3, Y5
+	VBLENDVPS    Y5, Y2, Y0, Y0
+	VMINPS       Y4, Y3, Y2
+	VMINPS       Y1, Y2, Y2
+	VSUBPS       Y2, Y0, Y2
+	VSUBPS       Y4, Y3, Y5
+	VBROADCASTSS real43700000<>+0(SB), Y6
+	VSUBPS       Y3, Y1, Y7
+	VCMPPS       $0x00, Y4, Y0, Y8
+	VBLENDVPS    Y8, Y7, Y5, Y5
+	VBROADCASTSS real42f00000<>+0(SB), Y7
+	VCMPPS       $0x00, Y4, Y0, Y8
+	VBLENDVPS    Y8, Y7, Y6, Y6
+	VSUBPS       Y1, Y4, Y1
+	VCMPPS       $0x00, Y3, Y0, Y4
+	VBLENDVPS    Y4, Y1, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y1
+	VCMPPS       $0x00, Y3, Y0, Y3
+	VBLENDVPS    Y3, Y1, Y6, Y6
+	VBROADCASTSS real34000000<>+0(SB), Y1
+	VBROADCASTSS real42700000<>+0(SB), Y3
+	VADDPS       Y1, Y2, Y4
+	VDIVPS       Y4, Y3, Y3
+	VMULPS       Y3, Y5, Y3
+	VADDPS       Y6, Y3, Y3
+	VBROADCASTSS real0<>+0(SB), Y4
+	VBROADCASTSS real43b40000<>+0(SB), Y5
+	VADDPS       Y5, Y3, Y5
+	VCMPPS       $0x01, Y4, Y3, Y4
+	VBLENDVPS    Y4, Y5, Y3, Y3
+	VBROADCASTSS real7fffffff<>+0(SB), Y4
+	VANDPS       Y4, Y0, Y4
+	VADDPS       Y1, Y4, Y1
+	VDIVPS       Y1, Y2, Y1
+	VMOVDQU      join0AVX2<>+0(SB), Y2
+	VPERMPS      Y0, Y2, Y0
+	VMOVDQU      join1AVX2<>+0(SB), Y2
+	VPERMPS      Y1, Y2, Y1
+	VMOVDQU      join2AVX2<>+0(SB), Y2
+	VPERMPS      Y3, Y2, Y3
+	VBLENDPS     $0x92, Y1, Y0, Y2
+	VBLENDPS     $0x24, Y3, Y2, Y2
+	VBROADCASTSS real7fc00000<>+0(SB), Y4
+	VCMPPS       $0x03, Y2, Y2, Y5
+	VBLENDVPS    Y5, Y4, Y2, Y2
+	VMOVUPS      Y2, (AX)
+	VBLENDPS     $0x92, Y0, Y3, Y2
+	VBLENDPS     $0x24, Y1, Y2, Y2
+	VBROADCASTSS real7fc00000<>+0(SB), Y4
+	VCMPPS       $0x03, Y2, Y2, Y5
+	VBLENDVPS    Y5, Y4, Y2, Y2
+	VMOVUPS      Y2, 32(AX)
+	VBLENDPS     $0x92, Y3, Y1, Y1
+	VBLENDPS     $0x24, Y0, Y1, Y1
+	VBROADCASTSS real7fc00000<>+0(SB), Y0
+	VCMPPS       $0x03, Y1, Y1, Y2
+	VBLENDVPS    Y2, Y0, Y1, Y1
+	VMOVUPS      Y1, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -1140,13 +1876,14 @@ DATA real3f800000<>+2(SB)/1, $0x80
 DATA real3f800000<>+3(SB)/1, $0x3f
 GLOBL real3f800000<>(SB), RODATA|NOPTR, $4
 
-// func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32)
-// Requires: AVX, AVX2, MMX+
-TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-40
+// func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX2
+TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	MOVQ         factors+32(FP), BX
+	MOVB         uncached+40(FP), SI
 	MOVQ         t+24(FP), SI
 	SHRQ         $0x03, DX
 	CMPQ         SI, $0x01
@@ -1156,20 +1893,19 @@ TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-40
 	VBROADCASTSS real7f800000<>+0(SB), Y2
 	VBROADCASTSS realff800000<>+0(SB), Y3
 
-block1:
-	PREFETCHT0 2048(CX)
-	VPMOVZXWD  (CX), Y4
-	VCVTDQ2PS  Y4, Y4
-	VCMPPS     $0x00, Y0, Y4, Y5
-	VBLENDVPS  Y5, Y1, Y4, Y4
-	VMINPS     Y2, Y4, Y2
-	VMAXPS     Y3, Y4, Y3
-	ADDQ       $0x00000010, CX
-	ADDQ       $0x00000000, AX
-	DECQ       DX
-	JNZ        block1
-	VMOVDQU    Y2, (AX)
-	VMOVDQU    Y3, 64(AX)
+cached1:
+	VPMOVZXWD (CX), Y4
+	VCVTDQ2PS Y4, Y4
+	VCMPPS    $0x00, Y0, Y4, Y5
+	VBLENDVPS Y5, Y1, Y4, Y4
+	VMINPS    Y2, Y4, Y2
+	VMAXPS    Y3, Y4, Y3
+	ADDQ      $0x00000010, CX
+	ADDQ      $0x00000000, AX
+	DECQ      DX
+	JNZ       cached1
+	VMOVDQU   Y2, (AX)
+	VMOVDQU   Y3, 64(AX)
 	VZEROUPPER
 	RET
 
@@ -1181,20 +1917,19 @@ not1:
 	VBROADCASTSS real7f800000<>+0(SB), Y2
 	VBROADCASTSS realff800000<>+0(SB), Y3
 
-block2:
-	PREFETCHT0 2048(CX)
-	VPMOVSXWD  (CX), Y4
-	VCVTDQ2PS  Y4, Y4
-	VCMPPS     $0x00, Y0, Y4, Y5
-	VBLENDVPS  Y5, Y1, Y4, Y4
-	VMINPS     Y2, Y4, Y2
-	VMAXPS     Y3, Y4, Y3
-	ADDQ       $0x00000010, CX
-	ADDQ       $0x00000000, AX
-	DECQ       DX
-	JNZ        block2
-	VMOVDQU    Y2, (AX)
-	VMOVDQU    Y3, 64(AX)
+cached2:
+	VPMOVSXWD (CX), Y4
+	VCVTDQ2PS Y4, Y4
+	VCMPPS    $0x00, Y0, Y4, Y5
+	VBLENDVPS Y5, Y1, Y4, Y4
+	VMINPS    Y2, Y4, Y2
+	VMAXPS    Y3, Y4, Y3
+	ADDQ      $0x00000010, CX
+	ADDQ      $0x00000000, AX
+	DECQ      DX
+	JNZ       cached2
+	VMOVDQU   Y2, (AX)
+	VMOVDQU   Y3, 64(AX)
 	VZEROUPPER
 	RET
 
@@ -1206,21 +1941,20 @@ not2:
 	VBROADCASTSS real7f800000<>+0(SB), Y2
 	VBROADCASTSS realff800000<>+0(SB), Y3
 
-block3:
-	PREFETCHT0 2048(CX)
-	VMOVDQU    (CX), Y4
-	VSUBPS     Y4, Y4, Y5
-	VADDPS     Y5, Y4, Y4
-	VCMPPS     $0x00, Y0, Y4, Y5
-	VBLENDVPS  Y5, Y1, Y4, Y4
-	VMINPS     Y2, Y4, Y2
-	VMAXPS     Y3, Y4, Y3
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000000, AX
-	DECQ       DX
-	JNZ        block3
-	VMOVDQU    Y2, (AX)
-	VMOVDQU    Y3, 64(AX)
+cached3:
+	VMOVDQU   (CX), Y4
+	VSUBPS    Y4, Y4, Y5
+	VADDPS    Y5, Y4, Y4
+	VCMPPS    $0x00, Y0, Y4, Y5
+	VBLENDVPS Y5, Y1, Y4, Y4
+	VMINPS    Y2, Y4, Y2
+	VMAXPS    Y3, Y4, Y3
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000000, AX
+	DECQ      DX
+	JNZ       cached3
+	VMOVDQU   Y2, (AX)
+	VMOVDQU   Y3, 64(AX)
 	VZEROUPPER
 	RET
 
@@ -1240,25 +1974,839 @@ DATA realff800000<>+2(SB)/1, $0x80
 DATA realff800000<>+3(SB)/1, $0xff
 GLOBL realff800000<>(SB), RODATA|NOPTR, $4
 
-// func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)
-// Requires: AVX, AVX512DQ, AVX512F, MMX+
-TEXT ·deepLineAVX512(SB), NOSPLIT, $0-40
+// func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·deepKeepAVX2(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	MOVQ         factors+32(FP), BX
-	MOVQ         t+24(FP), SI
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
+	SHRQ         $0x03, DX
+	CMPQ         DI, $0x01
+	JNE          not1
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y0
+	VBLENDPS     $0x24, Y2, Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VBROADCASTSS 4(BX), Y2
+	VBROADCASTSS 8(BX), Y3
+	VBLENDPS     $0x92, Y1, Y3, Y1
+	VBLENDPS     $0x24, Y2, Y1, Y1
+	VBROADCASTSS (BX), Y2
+	VBROADCASTSS 4(BX), Y3
+	VBROADCASTSS 8(BX), Y4
+	VBLENDPS     $0x92, Y4, Y3, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	TESTB        SI, SI
+	JZ           cached1
+
+uncached1:
+	VPMOVZXWD    (CX), Y2
+	VANDPS       Y0, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKUSDW    X4, X2, X4
+	VMOVNTPS     X4, (AX)
+	VPMOVZXWD    16(CX), Y2
+	VANDPS       Y1, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKUSDW    X4, X2, X4
+	VMOVNTPS     X4, 16(AX)
+	VPMOVZXWD    32(CX), Y2
+	VANDPS       Y3, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKUSDW    X4, X2, X4
+	VMOVNTPS     X4, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Y2
+	VANDPS       Y0, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKUSDW    X4, X2, X4
+	VMOVUPS      X4, (AX)
+	VPMOVZXWD    16(CX), Y2
+	VANDPS       Y1, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKUSDW    X4, X2, X4
+	VMOVUPS      X4, 16(AX)
+	VPMOVZXWD    32(CX), Y2
+	VANDPS       Y3, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKUSDW    X4, X2, X4
+	VMOVUPS      X4, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          cached1
+	VZEROUPPER
+	RET
+
+not1:
+	CMPQ         DI, $0x02
+	JNE          not2
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y0
+	VBLENDPS     $0x24, Y2, Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VBROADCASTSS 4(BX), Y2
+	VBROADCASTSS 8(BX), Y3
+	VBLENDPS     $0x92, Y1, Y3, Y1
+	VBLENDPS     $0x24, Y2, Y1, Y1
+	VBROADCASTSS (BX), Y2
+	VBROADCASTSS 4(BX), Y3
+	VBROADCASTSS 8(BX), Y4
+	VBLENDPS     $0x92, Y4, Y3, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	TESTB        SI, SI
+	JZ           cached2
+
+uncached2:
+	VPMOVSXWD    (CX), Y2
+	VANDPS       Y0, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKSSDW    X4, X2, X4
+	VMOVNTPS     X4, (AX)
+	VPMOVSXWD    16(CX), Y2
+	VANDPS       Y1, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKSSDW    X4, X2, X4
+	VMOVNTPS     X4, 16(AX)
+	VPMOVSXWD    32(CX), Y2
+	VANDPS       Y3, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKSSDW    X4, X2, X4
+	VMOVNTPS     X4, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Y2
+	VANDPS       Y0, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKSSDW    X4, X2, X4
+	VMOVUPS      X4, (AX)
+	VPMOVSXWD    16(CX), Y2
+	VANDPS       Y1, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKSSDW    X4, X2, X4
+	VMOVUPS      X4, 16(AX)
+	VPMOVSXWD    32(CX), Y2
+	VANDPS       Y3, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X4
+	VPACKSSDW    X4, X2, X4
+	VMOVUPS      X4, 32(AX)
+	ADDQ         $0x00000030, CX
+	ADDQ         $0x00000030, AX
+	DECQ         DX
+	JNZ          cached2
+	VZEROUPPER
+	RET
+
+not2:
+	CMPQ         DI, $0x03
+	JNE          not3
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBLENDPS     $0x92, Y1, Y0, Y0
+	VBLENDPS     $0x24, Y2, Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VBROADCASTSS 4(BX), Y2
+	VBROADCASTSS 8(BX), Y3
+	VBLENDPS     $0x92, Y1, Y3, Y1
+	VBLENDPS     $0x24, Y2, Y1, Y1
+	VBROADCASTSS (BX), Y2
+	VBROADCASTSS 4(BX), Y3
+	VBROADCASTSS 8(BX), Y4
+	VBLENDPS     $0x92, Y4, Y3, Y3
+	VBLENDPS     $0x24, Y2, Y3, Y3
+	TESTB        SI, SI
+	JZ           cached3
+
+uncached3:
+	VMOVDQU  (CX), Y2
+	VANDPS   Y0, Y2, Y2
+	VMOVNTPS Y2, (AX)
+	VMOVDQU  32(CX), Y2
+	VANDPS   Y1, Y2, Y2
+	VMOVNTPS Y2, 32(AX)
+	VMOVDQU  64(CX), Y2
+	VANDPS   Y3, Y2, Y2
+	VMOVNTPS Y2, 64(AX)
+	ADDQ     $0x00000060, CX
+	ADDQ     $0x00000060, AX
+	DECQ     DX
+	JNZ      uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU (CX), Y2
+	VANDPS  Y0, Y2, Y2
+	VMOVUPS Y2, (AX)
+	VMOVDQU 32(CX), Y2
+	VANDPS  Y1, Y2, Y2
+	VMOVUPS Y2, 32(AX)
+	VMOVDQU 64(CX), Y2
+	VANDPS  Y3, Y2, Y2
+	VMOVUPS Y2, 64(AX)
+	ADDQ    $0x00000060, CX
+	ADDQ    $0x00000060, AX
+	DECQ    DX
+	JNZ     cached3
+	VZEROUPPER
+	RET
+
+not3:
+	VZEROUPPER
+	RET
+
+// func deepPowerAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX2, FMA3, MMX+
+TEXT ·deepPowerAVX2(SB), NOSPLIT, $0-41
+	MOVQ dst+0(FP), AX
+	MOVQ src+8(FP), CX
+	MOVQ n+16(FP), DX
+	MOVQ factors+32(FP), BX
+	MOVB uncached+40(FP), SI
+	MOVQ t+24(FP), DI
+	SHRQ $0x03, DX
+	CMPQ DI, $0x01
+	JNE  not1
+	VZEROUPPER
+	RET
+
+not1:
+	CMPQ DI, $0x02
+	JNE  not2
+	VZEROUPPER
+	RET
+
+not2:
+	CMPQ         DI, $0x03
+	JNE          not3
+	VBROADCASTSD (BX), Y0
+	TESTB        SI, SI
+	JZ           cached3
+
+uncached3:
+	VCVTPS2PD    (CX), Y1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Y3
+	VANDPD       Y3, Y1, Y1
+	VBROADCASTSD double95f619980c433<>+0(SB), Y3
+	VPADDQ       Y3, Y1, Y3
+	VPSRLQ       $0x34, Y3, Y1
+	VBROADCASTSD double4330000000000000<>+0(SB), Y4
+	VORPD        Y4, Y1, Y1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Y4
+	VANDPD       Y4, Y3, Y3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Y4
+	VPADDQ       Y4, Y3, Y3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VADDPD       Y5, Y3, Y3
+	VDIVPD       Y3, Y4, Y3
+	VMULPD       Y3, Y3, Y4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Y5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VFMADD231PD  Y5, Y3, Y1
+	VMULPD       Y0, Y1, Y1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Y3
+	VMAXPD       Y3, Y1, Y1
+	VBROADCASTSD double4069000000000000<>+0(SB), Y3
+	VMINPD       Y3, Y1, Y1
+	VBROADCASTSD double4338000000000000<>+0(SB), Y3
+	VADDPD       Y3, Y1, Y3
+	VBROADCASTSD double4338000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Y4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VPSLLQ       $0x34, Y3, Y3
+	VPADDQ       Y3, Y4, Y1
+	VCVTPD2PSY   Y1, X2
+	VCVTPS2PD    16(CX), Y1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Y3
+	VANDPD       Y3, Y1, Y1
+	VBROADCASTSD double95f619980c433<>+0(SB), Y3
+	VPADDQ       Y3, Y1, Y3
+	VPSRLQ       $0x34, Y3, Y1
+	VBROADCASTSD double4330000000000000<>+0(SB), Y4
+	VORPD        Y4, Y1, Y1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Y4
+	VANDPD       Y4, Y3, Y3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Y4
+	VPADDQ       Y4, Y3, Y3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VADDPD       Y5, Y3, Y3
+	VDIVPD       Y3, Y4, Y3
+	VMULPD       Y3, Y3, Y4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Y5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VFMADD231PD  Y5, Y3, Y1
+	VMULPD       Y0, Y1, Y1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Y3
+	VMAXPD       Y3, Y1, Y1
+	VBROADCASTSD double4069000000000000<>+0(SB), Y3
+	VMINPD       Y3, Y1, Y1
+	VBROADCASTSD double4338000000000000<>+0(SB), Y3
+	VADDPD       Y3, Y1, Y3
+	VBROADCASTSD double4338000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Y4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VPSLLQ       $0x34, Y3, Y3
+	VPADDQ       Y3, Y4, Y1
+	VCVTPD2PSY   Y1, X1
+	VINSERTF128  $0x01, X1, Y2, Y1
+	VMOVDQU      (CX), Y3
+	VBROADCASTSS real80000000<>+0(SB), Y4
+	VANDPS       Y4, Y3, Y4
+	VORPS        Y4, Y1, Y1
+	VSUBPS       Y3, Y3, Y4
+	VADDPS       Y4, Y3, Y4
+	VBROADCASTSS real0<>+0(SB), Y5
+	VCMPPS       $0x08, Y5, Y4, Y4
+	VBLENDVPS    Y4, Y3, Y1, Y1
+	VBROADCASTSS real7fc00000<>+0(SB), Y3
+	VCMPPS       $0x03, Y1, Y1, Y4
+	VBLENDVPS    Y4, Y3, Y1, Y1
+	VMOVNTPS     Y1, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VCVTPS2PD    (CX), Y1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Y3
+	VANDPD       Y3, Y1, Y1
+	VBROADCASTSD double95f619980c433<>+0(SB), Y3
+	VPADDQ       Y3, Y1, Y3
+	VPSRLQ       $0x34, Y3, Y1
+	VBROADCASTSD double4330000000000000<>+0(SB), Y4
+	VORPD        Y4, Y1, Y1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Y4
+	VANDPD       Y4, Y3, Y3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Y4
+	VPADDQ       Y4, Y3, Y3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VADDPD       Y5, Y3, Y3
+	VDIVPD       Y3, Y4, Y3
+	VMULPD       Y3, Y3, Y4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Y5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VFMADD231PD  Y5, Y3, Y1
+	VMULPD       Y0, Y1, Y1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Y3
+	VMAXPD       Y3, Y1, Y1
+	VBROADCASTSD double4069000000000000<>+0(SB), Y3
+	VMINPD       Y3, Y1, Y1
+	VBROADCASTSD double4338000000000000<>+0(SB), Y3
+	VADDPD       Y3, Y1, Y3
+	VBROADCASTSD double4338000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Y4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VPSLLQ       $0x34, Y3, Y3
+	VPADDQ       Y3, Y4, Y1
+	VCVTPD2PSY   Y1, X2
+	VCVTPS2PD    16(CX), Y1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Y3
+	VANDPD       Y3, Y1, Y1
+	VBROADCASTSD double95f619980c433<>+0(SB), Y3
+	VPADDQ       Y3, Y1, Y3
+	VPSRLQ       $0x34, Y3, Y1
+	VBROADCASTSD double4330000000000000<>+0(SB), Y4
+	VORPD        Y4, Y1, Y1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Y4
+	VANDPD       Y4, Y3, Y3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Y4
+	VPADDQ       Y4, Y3, Y3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VADDPD       Y5, Y3, Y3
+	VDIVPD       Y3, Y4, Y3
+	VMULPD       Y3, Y3, Y4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Y5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Y6
+	VFMADD213PD  Y6, Y4, Y5
+	VFMADD231PD  Y5, Y3, Y1
+	VMULPD       Y0, Y1, Y1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Y3
+	VMAXPD       Y3, Y1, Y1
+	VBROADCASTSD double4069000000000000<>+0(SB), Y3
+	VMINPD       Y3, Y1, Y1
+	VBROADCASTSD double4338000000000000<>+0(SB), Y3
+	VADDPD       Y3, Y1, Y3
+	VBROADCASTSD double4338000000000000<>+0(SB), Y4
+	VSUBPD       Y4, Y3, Y4
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Y4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Y5
+	VFMADD213PD  Y5, Y1, Y4
+	VPSLLQ       $0x34, Y3, Y3
+	VPADDQ       Y3, Y4, Y1
+	VCVTPD2PSY   Y1, X1
+	VINSERTF128  $0x01, X1, Y2, Y1
+	VMOVDQU      (CX), Y3
+	VBROADCASTSS real80000000<>+0(SB), Y4
+	VANDPS       Y4, Y3, Y4
+	VORPS        Y4, Y1, Y1
+	VSUBPS       Y3, Y3, Y4
+	VADDPS       Y4, Y3, Y4
+	VBROADCASTSS real0<>+0(SB), Y5
+	VCMPPS       $0x08, Y5, Y4, Y4
+	VBLENDVPS    Y4, Y3, Y1, Y1
+	VBROADCASTSS real7fc00000<>+0(SB), Y3
+	VCMPPS       $0x03, Y1, Y1, Y4
+	VBLENDVPS    Y4, Y3, Y1, Y1
+	VMOVUPS      Y1, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached3
+	VZEROUPPER
+	RET
+
+not3:
+	VZEROUPPER
+	RET
+
+DATA double7fffffffffffffff<>+0(SB)/1, $0xff
+DATA double7fffffffffffffff<>+1(SB)/1, $0xff
+DATA double7fffffffffffffff<>+2(SB)/1, $0xff
+DATA double7fffffffffffffff<>+3(SB)/1, $0xff
+DATA double7fffffffffffffff<>+4(SB)/1, $0xff
+DATA double7fffffffffffffff<>+5(SB)/1, $0xff
+DATA double7fffffffffffffff<>+6(SB)/1, $0xff
+DATA double7fffffffffffffff<>+7(SB)/1, $0x7f
+GLOBL double7fffffffffffffff<>(SB), RODATA|NOPTR, $8
+
+DATA double95f619980c433<>+0(SB)/1, $0x33
+DATA double95f619980c433<>+1(SB)/1, $0xc4
+DATA double95f619980c433<>+2(SB)/1, $0x80
+DATA double95f619980c433<>+3(SB)/1, $0x99
+DATA double95f619980c433<>+4(SB)/1, $0x61
+DATA double95f619980c433<>+5(SB)/1, $0x5f
+DATA double95f619980c433<>+6(SB)/1, $0x09
+DATA double95f619980c433<>+7(SB)/1, $0x00
+GLOBL double95f619980c433<>(SB), RODATA|NOPTR, $8
+
+DATA double4330000000000000<>+0(SB)/1, $0x00
+DATA double4330000000000000<>+1(SB)/1, $0x00
+DATA double4330000000000000<>+2(SB)/1, $0x00
+DATA double4330000000000000<>+3(SB)/1, $0x00
+DATA double4330000000000000<>+4(SB)/1, $0x00
+DATA double4330000000000000<>+5(SB)/1, $0x00
+DATA double4330000000000000<>+6(SB)/1, $0x30
+DATA double4330000000000000<>+7(SB)/1, $0x43
+GLOBL double4330000000000000<>(SB), RODATA|NOPTR, $8
+
+DATA double43300000000003ff<>+0(SB)/1, $0xff
+DATA double43300000000003ff<>+1(SB)/1, $0x03
+DATA double43300000000003ff<>+2(SB)/1, $0x00
+DATA double43300000000003ff<>+3(SB)/1, $0x00
+DATA double43300000000003ff<>+4(SB)/1, $0x00
+DATA double43300000000003ff<>+5(SB)/1, $0x00
+DATA double43300000000003ff<>+6(SB)/1, $0x30
+DATA double43300000000003ff<>+7(SB)/1, $0x43
+GLOBL double43300000000003ff<>(SB), RODATA|NOPTR, $8
+
+DATA doublefffffffffffff<>+0(SB)/1, $0xff
+DATA doublefffffffffffff<>+1(SB)/1, $0xff
+DATA doublefffffffffffff<>+2(SB)/1, $0xff
+DATA doublefffffffffffff<>+3(SB)/1, $0xff
+DATA doublefffffffffffff<>+4(SB)/1, $0xff
+DATA doublefffffffffffff<>+5(SB)/1, $0xff
+DATA doublefffffffffffff<>+6(SB)/1, $0x0f
+DATA doublefffffffffffff<>+7(SB)/1, $0x00
+GLOBL doublefffffffffffff<>(SB), RODATA|NOPTR, $8
+
+DATA double3fe6a09e667f3bcd<>+0(SB)/1, $0xcd
+DATA double3fe6a09e667f3bcd<>+1(SB)/1, $0x3b
+DATA double3fe6a09e667f3bcd<>+2(SB)/1, $0x7f
+DATA double3fe6a09e667f3bcd<>+3(SB)/1, $0x66
+DATA double3fe6a09e667f3bcd<>+4(SB)/1, $0x9e
+DATA double3fe6a09e667f3bcd<>+5(SB)/1, $0xa0
+DATA double3fe6a09e667f3bcd<>+6(SB)/1, $0xe6
+DATA double3fe6a09e667f3bcd<>+7(SB)/1, $0x3f
+GLOBL double3fe6a09e667f3bcd<>(SB), RODATA|NOPTR, $8
+
+DATA double3ff0000000000000<>+0(SB)/1, $0x00
+DATA double3ff0000000000000<>+1(SB)/1, $0x00
+DATA double3ff0000000000000<>+2(SB)/1, $0x00
+DATA double3ff0000000000000<>+3(SB)/1, $0x00
+DATA double3ff0000000000000<>+4(SB)/1, $0x00
+DATA double3ff0000000000000<>+5(SB)/1, $0x00
+DATA double3ff0000000000000<>+6(SB)/1, $0xf0
+DATA double3ff0000000000000<>+7(SB)/1, $0x3f
+GLOBL double3ff0000000000000<>(SB), RODATA|NOPTR, $8
+
+DATA double3fcc68f568d31760<>+0(SB)/1, $0x60
+DATA double3fcc68f568d31760<>+1(SB)/1, $0x17
+DATA double3fcc68f568d31760<>+2(SB)/1, $0xd3
+DATA double3fcc68f568d31760<>+3(SB)/1, $0x68
+DATA double3fcc68f568d31760<>+4(SB)/1, $0xf5
+DATA double3fcc68f568d31760<>+5(SB)/1, $0x68
+DATA double3fcc68f568d31760<>+6(SB)/1, $0xcc
+DATA double3fcc68f568d31760<>+7(SB)/1, $0x3f
+GLOBL double3fcc68f568d31760<>(SB), RODATA|NOPTR, $8
+
+DATA double3fd0c9a84994022d<>+0(SB)/1, $0x2d
+DATA double3fd0c9a84994022d<>+1(SB)/1, $0x02
+DATA double3fd0c9a84994022d<>+2(SB)/1, $0x94
+DATA double3fd0c9a84994022d<>+3(SB)/1, $0x49
+DATA double3fd0c9a84994022d<>+4(SB)/1, $0xa8
+DATA double3fd0c9a84994022d<>+5(SB)/1, $0xc9
+DATA double3fd0c9a84994022d<>+6(SB)/1, $0xd0
+DATA double3fd0c9a84994022d<>+7(SB)/1, $0x3f
+GLOBL double3fd0c9a84994022d<>(SB), RODATA|NOPTR, $8
+
+DATA double3fd484b13d7c02a9<>+0(SB)/1, $0xa9
+DATA double3fd484b13d7c02a9<>+1(SB)/1, $0x02
+DATA double3fd484b13d7c02a9<>+2(SB)/1, $0x7c
+DATA double3fd484b13d7c02a9<>+3(SB)/1, $0x3d
+DATA double3fd484b13d7c02a9<>+4(SB)/1, $0xb1
+DATA double3fd484b13d7c02a9<>+5(SB)/1, $0x84
+DATA double3fd484b13d7c02a9<>+6(SB)/1, $0xd4
+DATA double3fd484b13d7c02a9<>+7(SB)/1, $0x3f
+GLOBL double3fd484b13d7c02a9<>(SB), RODATA|NOPTR, $8
+
+DATA double3fda61762a7aded9<>+0(SB)/1, $0xd9
+DATA double3fda61762a7aded9<>+1(SB)/1, $0xde
+DATA double3fda61762a7aded9<>+2(SB)/1, $0x7a
+DATA double3fda61762a7aded9<>+3(SB)/1, $0x2a
+DATA double3fda61762a7aded9<>+4(SB)/1, $0x76
+DATA double3fda61762a7aded9<>+5(SB)/1, $0x61
+DATA double3fda61762a7aded9<>+6(SB)/1, $0xda
+DATA double3fda61762a7aded9<>+7(SB)/1, $0x3f
+GLOBL double3fda61762a7aded9<>(SB), RODATA|NOPTR, $8
+
+DATA double3fe2776c50ef9bfe<>+0(SB)/1, $0xfe
+DATA double3fe2776c50ef9bfe<>+1(SB)/1, $0x9b
+DATA double3fe2776c50ef9bfe<>+2(SB)/1, $0xef
+DATA double3fe2776c50ef9bfe<>+3(SB)/1, $0x50
+DATA double3fe2776c50ef9bfe<>+4(SB)/1, $0x6c
+DATA double3fe2776c50ef9bfe<>+5(SB)/1, $0x77
+DATA double3fe2776c50ef9bfe<>+6(SB)/1, $0xe2
+DATA double3fe2776c50ef9bfe<>+7(SB)/1, $0x3f
+GLOBL double3fe2776c50ef9bfe<>(SB), RODATA|NOPTR, $8
+
+DATA double3feec709dc3a03fd<>+0(SB)/1, $0xfd
+DATA double3feec709dc3a03fd<>+1(SB)/1, $0x03
+DATA double3feec709dc3a03fd<>+2(SB)/1, $0x3a
+DATA double3feec709dc3a03fd<>+3(SB)/1, $0xdc
+DATA double3feec709dc3a03fd<>+4(SB)/1, $0x09
+DATA double3feec709dc3a03fd<>+5(SB)/1, $0xc7
+DATA double3feec709dc3a03fd<>+6(SB)/1, $0xee
+DATA double3feec709dc3a03fd<>+7(SB)/1, $0x3f
+GLOBL double3feec709dc3a03fd<>(SB), RODATA|NOPTR, $8
+
+DATA double40071547652b82fe<>+0(SB)/1, $0xfe
+DATA double40071547652b82fe<>+1(SB)/1, $0x82
+DATA double40071547652b82fe<>+2(SB)/1, $0x2b
+DATA double40071547652b82fe<>+3(SB)/1, $0x65
+DATA double40071547652b82fe<>+4(SB)/1, $0x47
+DATA double40071547652b82fe<>+5(SB)/1, $0x15
+DATA double40071547652b82fe<>+6(SB)/1, $0x07
+DATA double40071547652b82fe<>+7(SB)/1, $0x40
+GLOBL double40071547652b82fe<>(SB), RODATA|NOPTR, $8
+
+DATA doublec069000000000000<>+0(SB)/1, $0x00
+DATA doublec069000000000000<>+1(SB)/1, $0x00
+DATA doublec069000000000000<>+2(SB)/1, $0x00
+DATA doublec069000000000000<>+3(SB)/1, $0x00
+DATA doublec069000000000000<>+4(SB)/1, $0x00
+DATA doublec069000000000000<>+5(SB)/1, $0x00
+DATA doublec069000000000000<>+6(SB)/1, $0x69
+DATA doublec069000000000000<>+7(SB)/1, $0xc0
+GLOBL doublec069000000000000<>(SB), RODATA|NOPTR, $8
+
+DATA double4069000000000000<>+0(SB)/1, $0x00
+DATA double4069000000000000<>+1(SB)/1, $0x00
+DATA double4069000000000000<>+2(SB)/1, $0x00
+DATA double4069000000000000<>+3(SB)/1, $0x00
+DATA double4069000000000000<>+4(SB)/1, $0x00
+DATA double4069000000000000<>+5(SB)/1, $0x00
+DATA double4069000000000000<>+6(SB)/1, $0x69
+DATA double4069000000000000<>+7(SB)/1, $0x40
+GLOBL double4069000000000000<>(SB), RODATA|NOPTR, $8
+
+DATA double4338000000000000<>+0(SB)/1, $0x00
+DATA double4338000000000000<>+1(SB)/1, $0x00
+DATA double4338000000000000<>+2(SB)/1, $0x00
+DATA double4338000000000000<>+3(SB)/1, $0x00
+DATA double4338000000000000<>+4(SB)/1, $0x00
+DATA double4338000000000000<>+5(SB)/1, $0x00
+DATA double4338000000000000<>+6(SB)/1, $0x38
+DATA double4338000000000000<>+7(SB)/1, $0x43
+GLOBL double4338000000000000<>(SB), RODATA|NOPTR, $8
+
+DATA double3e7b5253d395e7c3<>+0(SB)/1, $0xc3
+DATA double3e7b5253d395e7c3<>+1(SB)/1, $0xe7
+DATA double3e7b5253d395e7c3<>+2(SB)/1, $0x95
+DATA double3e7b5253d395e7c3<>+3(SB)/1, $0xd3
+DATA double3e7b5253d395e7c3<>+4(SB)/1, $0x53
+DATA double3e7b5253d395e7c3<>+5(SB)/1, $0x52
+DATA double3e7b5253d395e7c3<>+6(SB)/1, $0x7b
+DATA double3e7b5253d395e7c3<>+7(SB)/1, $0x3e
+GLOBL double3e7b5253d395e7c3<>(SB), RODATA|NOPTR, $8
+
+DATA double3eb62c0223a5c823<>+0(SB)/1, $0x23
+DATA double3eb62c0223a5c823<>+1(SB)/1, $0xc8
+DATA double3eb62c0223a5c823<>+2(SB)/1, $0xa5
+DATA double3eb62c0223a5c823<>+3(SB)/1, $0x23
+DATA double3eb62c0223a5c823<>+4(SB)/1, $0x02
+DATA double3eb62c0223a5c823<>+5(SB)/1, $0x2c
+DATA double3eb62c0223a5c823<>+6(SB)/1, $0xb6
+DATA double3eb62c0223a5c823<>+7(SB)/1, $0x3e
+GLOBL double3eb62c0223a5c823<>(SB), RODATA|NOPTR, $8
+
+DATA double3eeffcbfc588b0c6<>+0(SB)/1, $0xc6
+DATA double3eeffcbfc588b0c6<>+1(SB)/1, $0xb0
+DATA double3eeffcbfc588b0c6<>+2(SB)/1, $0x88
+DATA double3eeffcbfc588b0c6<>+3(SB)/1, $0xc5
+DATA double3eeffcbfc588b0c6<>+4(SB)/1, $0xbf
+DATA double3eeffcbfc588b0c6<>+5(SB)/1, $0xfc
+DATA double3eeffcbfc588b0c6<>+6(SB)/1, $0xef
+DATA double3eeffcbfc588b0c6<>+7(SB)/1, $0x3e
+GLOBL double3eeffcbfc588b0c6<>(SB), RODATA|NOPTR, $8
+
+DATA double3f2430912f86c787<>+0(SB)/1, $0x87
+DATA double3f2430912f86c787<>+1(SB)/1, $0xc7
+DATA double3f2430912f86c787<>+2(SB)/1, $0x86
+DATA double3f2430912f86c787<>+3(SB)/1, $0x2f
+DATA double3f2430912f86c787<>+4(SB)/1, $0x91
+DATA double3f2430912f86c787<>+5(SB)/1, $0x30
+DATA double3f2430912f86c787<>+6(SB)/1, $0x24
+DATA double3f2430912f86c787<>+7(SB)/1, $0x3f
+GLOBL double3f2430912f86c787<>(SB), RODATA|NOPTR, $8
+
+DATA double3f55d87fe78a6731<>+0(SB)/1, $0x31
+DATA double3f55d87fe78a6731<>+1(SB)/1, $0x67
+DATA double3f55d87fe78a6731<>+2(SB)/1, $0x8a
+DATA double3f55d87fe78a6731<>+3(SB)/1, $0xe7
+DATA double3f55d87fe78a6731<>+4(SB)/1, $0x7f
+DATA double3f55d87fe78a6731<>+5(SB)/1, $0xd8
+DATA double3f55d87fe78a6731<>+6(SB)/1, $0x55
+DATA double3f55d87fe78a6731<>+7(SB)/1, $0x3f
+GLOBL double3f55d87fe78a6731<>(SB), RODATA|NOPTR, $8
+
+DATA double3f83b2ab6fba4e77<>+0(SB)/1, $0x77
+DATA double3f83b2ab6fba4e77<>+1(SB)/1, $0x4e
+DATA double3f83b2ab6fba4e77<>+2(SB)/1, $0xba
+DATA double3f83b2ab6fba4e77<>+3(SB)/1, $0x6f
+DATA double3f83b2ab6fba4e77<>+4(SB)/1, $0xab
+DATA double3f83b2ab6fba4e77<>+5(SB)/1, $0xb2
+DATA double3f83b2ab6fba4e77<>+6(SB)/1, $0x83
+DATA double3f83b2ab6fba4e77<>+7(SB)/1, $0x3f
+GLOBL double3f83b2ab6fba4e77<>(SB), RODATA|NOPTR, $8
+
+DATA double3fac6b08d704a0bf<>+0(SB)/1, $0xbf
+DATA double3fac6b08d704a0bf<>+1(SB)/1, $0xa0
+DATA double3fac6b08d704a0bf<>+2(SB)/1, $0x04
+DATA double3fac6b08d704a0bf<>+3(SB)/1, $0xd7
+DATA double3fac6b08d704a0bf<>+4(SB)/1, $0x08
+DATA double3fac6b08d704a0bf<>+5(SB)/1, $0x6b
+DATA double3fac6b08d704a0bf<>+6(SB)/1, $0xac
+DATA double3fac6b08d704a0bf<>+7(SB)/1, $0x3f
+GLOBL double3fac6b08d704a0bf<>(SB), RODATA|NOPTR, $8
+
+DATA double3fcebfbdff82c58e<>+0(SB)/1, $0x8e
+DATA double3fcebfbdff82c58e<>+1(SB)/1, $0xc5
+DATA double3fcebfbdff82c58e<>+2(SB)/1, $0x82
+DATA double3fcebfbdff82c58e<>+3(SB)/1, $0xff
+DATA double3fcebfbdff82c58e<>+4(SB)/1, $0xbd
+DATA double3fcebfbdff82c58e<>+5(SB)/1, $0xbf
+DATA double3fcebfbdff82c58e<>+6(SB)/1, $0xce
+DATA double3fcebfbdff82c58e<>+7(SB)/1, $0x3f
+GLOBL double3fcebfbdff82c58e<>(SB), RODATA|NOPTR, $8
+
+DATA double3fe62e42fefa39ef<>+0(SB)/1, $0xef
+DATA double3fe62e42fefa39ef<>+1(SB)/1, $0x39
+DATA double3fe62e42fefa39ef<>+2(SB)/1, $0xfa
+DATA double3fe62e42fefa39ef<>+3(SB)/1, $0xfe
+DATA double3fe62e42fefa39ef<>+4(SB)/1, $0x42
+DATA double3fe62e42fefa39ef<>+5(SB)/1, $0x2e
+DATA double3fe62e42fefa39ef<>+6(SB)/1, $0xe6
+DATA double3fe62e42fefa39ef<>+7(SB)/1, $0x3f
+GLOBL double3fe62e42fefa39ef<>(SB), RODATA|NOPTR, $8
+
+DATA real80000000<>+0(SB)/1, $0x00
+DATA real80000000<>+1(SB)/1, $0x00
+DATA real80000000<>+2(SB)/1, $0x00
+DATA real80000000<>+3(SB)/1, $0x80
+GLOBL real80000000<>(SB), RODATA|NOPTR, $4
+
+// func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX512DQ, AVX512F, MMX+
+TEXT ·deepLineAVX512(SB), NOSPLIT, $0-41
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         factors+32(FP), BX
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
 	SHRQ         $0x04, DX
-	CMPQ         SI, $0x01
+	CMPQ         DI, $0x01
 	JNE          not1
 	VBROADCASTSS (BX), Z0
 	VBROADCASTSS 4(BX), Z1
 	VBROADCASTSS 8(BX), Z2
 	VBROADCASTSS 12(BX), Z3
 	VBROADCASTSS 16(BX), Z4
+	TESTB        SI, SI
+	JZ           cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Z5
 	VCVTDQ2PS    Z5, Z5
 	VFMADD213PS  Z1, Z0, Z5
@@ -1269,25 +2817,46 @@ block1:
 	VBROADCASTSS real0<>+0(SB), Z6
 	VPMAXSD      Z6, Z5, Z5
 	VPMOVUSDW    Z5, Y5
-	VMOVDQU      Y5, (AX)
+	VMOVNTPS     Y5, (AX)
 	ADDQ         $0x00000020, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Z5
+	VCVTDQ2PS    Z5, Z5
+	VFMADD213PS  Z1, Z0, Z5
+	VANDPS       Z4, Z5, Z5
+	VMAXPS       Z5, Z2, Z5
+	VMINPS       Z5, Z3, Z5
+	VCVTPS2DQ    Z5, Z5
+	VBROADCASTSS real0<>+0(SB), Z6
+	VPMAXSD      Z6, Z5, Z5
+	VPMOVUSDW    Z5, Y5
+	VMOVUPS      Y5, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ         SI, $0x02
+	CMPQ         DI, $0x02
 	JNE          not2
 	VBROADCASTSS (BX), Z0
 	VBROADCASTSS 4(BX), Z1
 	VBROADCASTSS 8(BX), Z2
 	VBROADCASTSS 12(BX), Z3
 	VBROADCASTSS 16(BX), Z4
+	TESTB        SI, SI
+	JZ           cached2
 
-block2:
-	PREFETCHT0  2048(CX)
+uncached2:
 	VPMOVSXWD   (CX), Z5
 	VCVTDQ2PS   Z5, Z5
 	VFMADD213PS Z1, Z0, Z5
@@ -1296,25 +2865,44 @@ block2:
 	VMINPS      Z5, Z3, Z5
 	VCVTPS2DQ   Z5, Z5
 	VPMOVSDW    Z5, Y5
-	VMOVDQU     Y5, (AX)
+	VMOVNTPS    Y5, (AX)
 	ADDQ        $0x00000020, CX
 	ADDQ        $0x00000020, AX
 	DECQ        DX
-	JNZ         block2
+	JNZ         uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD   (CX), Z5
+	VCVTDQ2PS   Z5, Z5
+	VFMADD213PS Z1, Z0, Z5
+	VANDPS      Z4, Z5, Z5
+	VMAXPS      Z5, Z2, Z5
+	VMINPS      Z5, Z3, Z5
+	VCVTPS2DQ   Z5, Z5
+	VPMOVSDW    Z5, Y5
+	VMOVUPS     Y5, (AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ         SI, $0x03
+	CMPQ         DI, $0x03
 	JNE          not3
 	VBROADCASTSS (BX), Z0
 	VBROADCASTSS 4(BX), Z1
 	VBROADCASTSS 8(BX), Z2
 	VBROADCASTSS 12(BX), Z3
 	VBROADCASTSS 16(BX), Z4
+	TESTB        SI, SI
+	JZ           cached3
 
-block3:
-	PREFETCHT0   2048(CX)
+uncached3:
 	VMOVDQU64    (CX), Z5
 	VFMADD213PS  Z1, Z0, Z5
 	VANDPS       Z4, Z5, Z5
@@ -1323,11 +2911,29 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Z6
 	VCMPPS       $0x03, Z5, Z5, K1
 	VMOVAPS      Z6, K1, Z5
-	VMOVDQU64    Z5, (AX)
+	VMOVNTPS     Z5, (AX)
 	ADDQ         $0x00000040, CX
 	ADDQ         $0x00000040, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU64    (CX), Z5
+	VFMADD213PS  Z1, Z0, Z5
+	VANDPS       Z4, Z5, Z5
+	VMAXPS       Z5, Z2, Z5
+	VMINPS       Z5, Z3, Z5
+	VBROADCASTSS real7fc00000<>+0(SB), Z6
+	VCMPPS       $0x03, Z5, Z5, K1
+	VMOVAPS      Z6, K1, Z5
+	VMOVUPS      Z5, (AX)
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000040, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -1335,25 +2941,27 @@ not3:
 	VZEROUPPER
 	RET
 
-// func deepBetweenAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepBetweenAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX512DQ, AVX512F, MMX+
-TEXT ·deepBetweenAVX512(SB), NOSPLIT, $0-40
+TEXT ·deepBetweenAVX512(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	MOVQ         factors+32(FP), BX
-	MOVQ         t+24(FP), SI
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
 	SHRQ         $0x04, DX
-	CMPQ         SI, $0x01
+	CMPQ         DI, $0x01
 	JNE          not1
 	VBROADCASTSS (BX), Z0
 	VBROADCASTSS 4(BX), Z1
 	VBROADCASTSS 8(BX), Z2
 	VBROADCASTSS 12(BX), Z3
 	VPXORQ       Z4, Z4, Z4
+	TESTB        SI, SI
+	JZ           cached1
 
-block1:
-	PREFETCHT0   2048(CX)
+uncached1:
 	VPMOVZXWD    (CX), Z5
 	VCVTDQ2PS    Z5, Z5
 	VANDPS       Z2, Z5, Z6
@@ -1366,54 +2974,98 @@ block1:
 	VBROADCASTSS real0<>+0(SB), Z5
 	VPMAXSD      Z5, Z6, Z6
 	VPMOVUSDW    Z6, Y5
-	VMOVDQU      Y5, (AX)
+	VMOVNTPS     Y5, (AX)
 	ADDQ         $0x00000020, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Z5
+	VCVTDQ2PS    Z5, Z5
+	VANDPS       Z2, Z5, Z6
+	VORPS        Z3, Z6, Z6
+	VCMPPS       $0x09, Z0, Z5, K1
+	VMOVAPS      Z4, K1, Z6
+	VCMPPS       $0x01, Z5, Z1, K1
+	VMOVAPS      Z4, K1, Z6
+	VCVTPS2DQ    Z6, Z6
+	VBROADCASTSS real0<>+0(SB), Z5
+	VPMAXSD      Z5, Z6, Z6
+	VPMOVUSDW    Z6, Y5
+	VMOVUPS      Y5, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ         SI, $0x02
+	CMPQ         DI, $0x02
 	JNE          not2
 	VBROADCASTSS (BX), Z0
 	VBROADCASTSS 4(BX), Z1
 	VBROADCASTSS 8(BX), Z2
 	VBROADCASTSS 12(BX), Z3
 	VPXORQ       Z4, Z4, Z4
+	TESTB        SI, SI
+	JZ           cached2
 
-block2:
-	PREFETCHT0 2048(CX)
-	VPMOVSXWD  (CX), Z5
-	VCVTDQ2PS  Z5, Z5
-	VANDPS     Z2, Z5, Z6
-	VORPS      Z3, Z6, Z6
-	VCMPPS     $0x09, Z0, Z5, K1
-	VMOVAPS    Z4, K1, Z6
-	VCMPPS     $0x01, Z5, Z1, K1
-	VMOVAPS    Z4, K1, Z6
-	VCVTPS2DQ  Z6, Z6
-	VPMOVSDW   Z6, Y5
-	VMOVDQU    Y5, (AX)
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000020, AX
-	DECQ       DX
-	JNZ        block2
+uncached2:
+	VPMOVSXWD (CX), Z5
+	VCVTDQ2PS Z5, Z5
+	VANDPS    Z2, Z5, Z6
+	VORPS     Z3, Z6, Z6
+	VCMPPS    $0x09, Z0, Z5, K1
+	VMOVAPS   Z4, K1, Z6
+	VCMPPS    $0x01, Z5, Z1, K1
+	VMOVAPS   Z4, K1, Z6
+	VCVTPS2DQ Z6, Z6
+	VPMOVSDW  Z6, Y5
+	VMOVNTPS  Y5, (AX)
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, AX
+	DECQ      DX
+	JNZ       uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD (CX), Z5
+	VCVTDQ2PS Z5, Z5
+	VANDPS    Z2, Z5, Z6
+	VORPS     Z3, Z6, Z6
+	VCMPPS    $0x09, Z0, Z5, K1
+	VMOVAPS   Z4, K1, Z6
+	VCMPPS    $0x01, Z5, Z1, K1
+	VMOVAPS   Z4, K1, Z6
+	VCVTPS2DQ Z6, Z6
+	VPMOVSDW  Z6, Y5
+	VMOVUPS   Y5, (AX)
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, AX
+	DECQ      DX
+	JNZ       cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ         SI, $0x03
+	CMPQ         DI, $0x03
 	JNE          not3
 	VBROADCASTSS (BX), Z0
 	VBROADCASTSS 4(BX), Z1
 	VBROADCASTSS 8(BX), Z2
 	VBROADCASTSS 12(BX), Z3
 	VPXORQ       Z4, Z4, Z4
+	TESTB        SI, SI
+	JZ           cached3
 
-block3:
-	PREFETCHT0   2048(CX)
+uncached3:
 	VMOVDQU64    (CX), Z5
 	VANDPS       Z2, Z5, Z6
 	VORPS        Z3, Z6, Z6
@@ -1424,11 +3076,31 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Z5
 	VCMPPS       $0x03, Z6, Z6, K1
 	VMOVAPS      Z5, K1, Z6
-	VMOVDQU64    Z6, (AX)
+	VMOVNTPS     Z6, (AX)
 	ADDQ         $0x00000040, CX
 	ADDQ         $0x00000040, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU64    (CX), Z5
+	VANDPS       Z2, Z5, Z6
+	VORPS        Z3, Z6, Z6
+	VCMPPS       $0x09, Z0, Z5, K1
+	VMOVAPS      Z4, K1, Z6
+	VCMPPS       $0x01, Z5, Z1, K1
+	VMOVAPS      Z4, K1, Z6
+	VBROADCASTSS real7fc00000<>+0(SB), Z5
+	VCMPPS       $0x03, Z6, Z6, K1
+	VMOVAPS      Z5, K1, Z6
+	VMOVUPS      Z6, (AX)
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000040, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -1436,27 +3108,28 @@ not3:
 	VZEROUPPER
 	RET
 
-// func deepGrayAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepGrayAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·deepGrayAVX512(SB), NOSPLIT, $0-40
+TEXT ·deepGrayAVX512(SB), NOSPLIT, $0-41
 	MOVQ  dst+0(FP), AX
 	MOVQ  src+8(FP), CX
 	MOVQ  n+16(FP), DX
 	MOVQ  factors+32(FP), BX
-	MOVQ  t+24(FP), SI
+	MOVB  uncached+40(FP), SI
+	MOVQ  t+24(FP), DI
 	SHRQ  $0x04, DX
-	CMPQ  SI, $0x01
+	CMPQ  DI, $0x01
 	JNE   not1
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached1
 
-block1:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached1:
 	VPMOVZXWD    (CX), Z0
 	VPMOVZXWD    32(CX), Z1
 	VPMOVZXWD    64(CX), Z2
@@ -1486,27 +3159,66 @@ block1:
 	VBROADCASTSS real0<>+0(SB), Z1
 	VPMAXSD      Z1, Z0, Z0
 	VPMOVUSDW    Z0, Y0
-	VMOVDQU      Y0, (AX)
+	VMOVNTPS     Y0, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Z0
+	VPMOVZXWD    32(CX), Z1
+	VPMOVZXWD    64(CX), Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VBROADCASTSS (BX), Z0
+	VPMULLD      Z0, Z3, Z0
+	VBROADCASTSS 4(BX), Z1
+	VPMULLD      Z1, Z5, Z1
+	VPADDD       Z1, Z0, Z0
+	VBROADCASTSS 8(BX), Z1
+	VPMULLD      Z1, Z6, Z1
+	VPADDD       Z1, Z0, Z0
+	VBROADCASTSS real4000<>+0(SB), Z1
+	VPADDD       Z1, Z0, Z0
+	VPSRAD       $0x0f, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVUPS      Y0, (AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ  SI, $0x02
+	CMPQ  DI, $0x02
 	JNE   not2
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached2
 
-block2:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached2:
 	VPMOVSXWD    (CX), Z0
 	VPMOVSXWD    32(CX), Z1
 	VPMOVSXWD    64(CX), Z2
@@ -1534,28 +3246,64 @@ block2:
 	VPADDD       Z1, Z0, Z0
 	VPSRAD       $0x0f, Z0, Z0
 	VPMOVSDW     Z0, Y0
-	VMOVDQU      Y0, (AX)
+	VMOVNTPS     Y0, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Z0
+	VPMOVSXWD    32(CX), Z1
+	VPMOVSXWD    64(CX), Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VBROADCASTSS (BX), Z0
+	VPMULLD      Z0, Z3, Z0
+	VBROADCASTSS 4(BX), Z1
+	VPMULLD      Z1, Z5, Z1
+	VPADDD       Z1, Z0, Z0
+	VBROADCASTSS 8(BX), Z1
+	VPMULLD      Z1, Z6, Z1
+	VPADDD       Z1, Z0, Z0
+	VBROADCASTSS real4000<>+0(SB), Z1
+	VPADDD       Z1, Z0, Z0
+	VPSRAD       $0x0f, Z0, Z0
+	VPMOVSDW     Z0, Y0
+	VMOVUPS      Y0, (AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000020, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ  SI, $0x03
+	CMPQ  DI, $0x03
 	JNE   not3
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached3
 
-block3:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	PREFETCHT0   2176(CX)
+uncached3:
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -1582,11 +3330,47 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Z1
 	VCMPPS       $0x03, Z0, Z0, K3
 	VMOVAPS      Z1, K3, Z0
-	VMOVDQU64    Z0, (AX)
+	VMOVNTPS     Z0, (AX)
 	ADDQ         $0x000000c0, CX
 	ADDQ         $0x00000040, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU64    (CX), Z0
+	VMOVDQU64    64(CX), Z1
+	VMOVDQU64    128(CX), Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VBROADCASTSS (BX), Z0
+	VMULPS       Z0, Z3, Z0
+	VBROADCASTSS 4(BX), Z1
+	VMULPS       Z1, Z5, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 8(BX), Z1
+	VMULPS       Z1, Z6, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS real7fc00000<>+0(SB), Z1
+	VCMPPS       $0x03, Z0, Z0, K3
+	VMOVAPS      Z1, K3, Z0
+	VMOVUPS      Z0, (AX)
+	ADDQ         $0x000000c0, CX
+	ADDQ         $0x00000040, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -1792,27 +3576,28 @@ DATA split2AVX512<>+62(SB)/1, $0x00
 DATA split2AVX512<>+63(SB)/1, $0x00
 GLOBL split2AVX512<>(SB), RODATA|NOPTR, $64
 
-// func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·deepMatrixAVX512(SB), NOSPLIT, $0-40
+TEXT ·deepMatrixAVX512(SB), NOSPLIT, $0-41
 	MOVQ  dst+0(FP), AX
 	MOVQ  src+8(FP), CX
 	MOVQ  n+16(FP), DX
 	MOVQ  factors+32(FP), BX
-	MOVQ  t+24(FP), SI
+	MOVB  uncached+40(FP), SI
+	MOVQ  t+24(FP), DI
 	SHRQ  $0x04, DX
-	CMPQ  SI, $0x01
+	CMPQ  DI, $0x01
 	JNE   not1
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached1
 
-block1:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached1:
 	VPMOVZXWD    (CX), Z0
 	VCVTDQ2PS    Z0, Z0
 	VPMOVZXWD    32(CX), Z1
@@ -1867,41 +3652,119 @@ block1:
 	VBROADCASTSS real0<>+0(SB), Z4
 	VPMAXSD      Z4, Z7, Z7
 	VPMOVUSDW    Z7, Y4
-	VMOVDQU      Y4, (AX)
+	VMOVNTPS     Y4, (AX)
 	VBLENDMPS    Z2, Z1, K1, Z8
 	VBLENDMPS    Z0, Z8, K2, Z8
 	VCVTPS2DQ    Z8, Z8
 	VBROADCASTSS real0<>+0(SB), Z4
 	VPMAXSD      Z4, Z8, Z8
 	VPMOVUSDW    Z8, Y4
-	VMOVDQU      Y4, 32(AX)
+	VMOVNTPS     Y4, 32(AX)
 	VBLENDMPS    Z0, Z2, K1, Z9
 	VBLENDMPS    Z1, Z9, K2, Z9
 	VCVTPS2DQ    Z9, Z9
 	VBROADCASTSS real0<>+0(SB), Z0
 	VPMAXSD      Z0, Z9, Z9
 	VPMOVUSDW    Z9, Y0
-	VMOVDQU      Y0, 64(AX)
+	VMOVNTPS     Y0, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Z0
+	VCVTDQ2PS    Z0, Z0
+	VPMOVZXWD    32(CX), Z1
+	VCVTDQ2PS    Z1, Z1
+	VPMOVZXWD    64(CX), Z2
+	VCVTDQ2PS    Z2, Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VBROADCASTSS (BX), Z0
+	VMULPS       Z0, Z3, Z0
+	VBROADCASTSS 4(BX), Z1
+	VMULPS       Z1, Z5, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 8(BX), Z1
+	VMULPS       Z1, Z6, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 12(BX), Z1
+	VMULPS       Z1, Z3, Z1
+	VBROADCASTSS 16(BX), Z2
+	VMULPS       Z2, Z5, Z2
+	VADDPS       Z2, Z1, Z1
+	VBROADCASTSS 20(BX), Z2
+	VMULPS       Z2, Z6, Z2
+	VADDPS       Z2, Z1, Z1
+	VBROADCASTSS 24(BX), Z2
+	VMULPS       Z2, Z3, Z2
+	VBROADCASTSS 28(BX), Z4
+	VMULPS       Z4, Z5, Z4
+	VADDPS       Z4, Z2, Z2
+	VBROADCASTSS 32(BX), Z4
+	VMULPS       Z4, Z6, Z4
+	VADDPS       Z4, Z2, Z2
+	VMOVDQU64    join0AVX512<>+0(SB), Z4
+	VPERMPS      Z0, Z4, Z0
+	VMOVDQU64    join1AVX512<>+0(SB), Z4
+	VPERMPS      Z1, Z4, Z1
+	VMOVDQU64    join2AVX512<>+0(SB), Z4
+	VPERMPS      Z2, Z4, Z2
+	VBLENDMPS    Z1, Z0, K1, Z7
+	VBLENDMPS    Z2, Z7, K2, Z7
+	VCVTPS2DQ    Z7, Z7
+	VBROADCASTSS real0<>+0(SB), Z4
+	VPMAXSD      Z4, Z7, Z7
+	VPMOVUSDW    Z7, Y4
+	VMOVUPS      Y4, (AX)
+	VBLENDMPS    Z2, Z1, K1, Z8
+	VBLENDMPS    Z0, Z8, K2, Z8
+	VCVTPS2DQ    Z8, Z8
+	VBROADCASTSS real0<>+0(SB), Z4
+	VPMAXSD      Z4, Z8, Z8
+	VPMOVUSDW    Z8, Y4
+	VMOVUPS      Y4, 32(AX)
+	VBLENDMPS    Z0, Z2, K1, Z9
+	VBLENDMPS    Z1, Z9, K2, Z9
+	VCVTPS2DQ    Z9, Z9
+	VBROADCASTSS real0<>+0(SB), Z0
+	VPMAXSD      Z0, Z9, Z9
+	VPMOVUSDW    Z9, Y0
+	VMOVUPS      Y0, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ  SI, $0x02
+	CMPQ  DI, $0x02
 	JNE   not2
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached2
 
-block2:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached2:
 	VPMOVSXWD    (CX), Z0
 	VCVTDQ2PS    Z0, Z0
 	VPMOVSXWD    32(CX), Z1
@@ -1954,38 +3817,109 @@ block2:
 	VBLENDMPS    Z2, Z7, K2, Z7
 	VCVTPS2DQ    Z7, Z7
 	VPMOVSDW     Z7, Y4
-	VMOVDQU      Y4, (AX)
+	VMOVNTPS     Y4, (AX)
 	VBLENDMPS    Z2, Z1, K1, Z8
 	VBLENDMPS    Z0, Z8, K2, Z8
 	VCVTPS2DQ    Z8, Z8
 	VPMOVSDW     Z8, Y4
-	VMOVDQU      Y4, 32(AX)
+	VMOVNTPS     Y4, 32(AX)
 	VBLENDMPS    Z0, Z2, K1, Z9
 	VBLENDMPS    Z1, Z9, K2, Z9
 	VCVTPS2DQ    Z9, Z9
 	VPMOVSDW     Z9, Y0
-	VMOVDQU      Y0, 64(AX)
+	VMOVNTPS     Y0, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Z0
+	VCVTDQ2PS    Z0, Z0
+	VPMOVSXWD    32(CX), Z1
+	VCVTDQ2PS    Z1, Z1
+	VPMOVSXWD    64(CX), Z2
+	VCVTDQ2PS    Z2, Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VBROADCASTSS (BX), Z0
+	VMULPS       Z0, Z3, Z0
+	VBROADCASTSS 4(BX), Z1
+	VMULPS       Z1, Z5, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 8(BX), Z1
+	VMULPS       Z1, Z6, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 12(BX), Z1
+	VMULPS       Z1, Z3, Z1
+	VBROADCASTSS 16(BX), Z2
+	VMULPS       Z2, Z5, Z2
+	VADDPS       Z2, Z1, Z1
+	VBROADCASTSS 20(BX), Z2
+	VMULPS       Z2, Z6, Z2
+	VADDPS       Z2, Z1, Z1
+	VBROADCASTSS 24(BX), Z2
+	VMULPS       Z2, Z3, Z2
+	VBROADCASTSS 28(BX), Z4
+	VMULPS       Z4, Z5, Z4
+	VADDPS       Z4, Z2, Z2
+	VBROADCASTSS 32(BX), Z4
+	VMULPS       Z4, Z6, Z4
+	VADDPS       Z4, Z2, Z2
+	VMOVDQU64    join0AVX512<>+0(SB), Z4
+	VPERMPS      Z0, Z4, Z0
+	VMOVDQU64    join1AVX512<>+0(SB), Z4
+	VPERMPS      Z1, Z4, Z1
+	VMOVDQU64    join2AVX512<>+0(SB), Z4
+	VPERMPS      Z2, Z4, Z2
+	VBLENDMPS    Z1, Z0, K1, Z7
+	VBLENDMPS    Z2, Z7, K2, Z7
+	VCVTPS2DQ    Z7, Z7
+	VPMOVSDW     Z7, Y4
+	VMOVUPS      Y4, (AX)
+	VBLENDMPS    Z2, Z1, K1, Z8
+	VBLENDMPS    Z0, Z8, K2, Z8
+	VCVTPS2DQ    Z8, Z8
+	VPMOVSDW     Z8, Y4
+	VMOVUPS      Y4, 32(AX)
+	VBLENDMPS    Z0, Z2, K1, Z9
+	VBLENDMPS    Z1, Z9, K2, Z9
+	VCVTPS2DQ    Z9, Z9
+	VPMOVSDW     Z9, Y0
+	VMOVUPS      Y0, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ  SI, $0x03
+	CMPQ  DI, $0x03
 	JNE   not3
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached3
 
-block3:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	PREFETCHT0   2176(CX)
+uncached3:
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -2036,23 +3970,95 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Z4
 	VCMPPS       $0x03, Z7, Z7, K3
 	VMOVAPS      Z4, K3, Z7
-	VMOVDQU64    Z7, (AX)
+	VMOVNTPS     Z7, (AX)
 	VBLENDMPS    Z2, Z1, K1, Z8
 	VBLENDMPS    Z0, Z8, K2, Z8
 	VBROADCASTSS real7fc00000<>+0(SB), Z4
 	VCMPPS       $0x03, Z8, Z8, K3
 	VMOVAPS      Z4, K3, Z8
-	VMOVDQU64    Z8, 64(AX)
+	VMOVNTPS     Z8, 64(AX)
 	VBLENDMPS    Z0, Z2, K1, Z9
 	VBLENDMPS    Z1, Z9, K2, Z9
 	VBROADCASTSS real7fc00000<>+0(SB), Z0
 	VCMPPS       $0x03, Z9, Z9, K3
 	VMOVAPS      Z0, K3, Z9
-	VMOVDQU64    Z9, 128(AX)
+	VMOVNTPS     Z9, 128(AX)
 	ADDQ         $0x000000c0, CX
 	ADDQ         $0x000000c0, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU64    (CX), Z0
+	VMOVDQU64    64(CX), Z1
+	VMOVDQU64    128(CX), Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VBROADCASTSS (BX), Z0
+	VMULPS       Z0, Z3, Z0
+	VBROADCASTSS 4(BX), Z1
+	VMULPS       Z1, Z5, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 8(BX), Z1
+	VMULPS       Z1, Z6, Z1
+	VADDPS       Z1, Z0, Z0
+	VBROADCASTSS 12(BX), Z1
+	VMULPS       Z1, Z3, Z1
+	VBROADCASTSS 16(BX), Z2
+	VMULPS       Z2, Z5, Z2
+	VADDPS       Z2, Z1, Z1
+	VBROADCASTSS 20(BX), Z2
+	VMULPS       Z2, Z6, Z2
+	VADDPS       Z2, Z1, Z1
+	VBROADCASTSS 24(BX), Z2
+	VMULPS       Z2, Z3, Z2
+	VBROADCASTSS 28(BX), Z4
+	VMULPS       Z4, Z5, Z4
+	VADDPS       Z4, Z2, Z2
+	VBROADCASTSS 32(BX), Z4
+	VMULPS       Z4, Z6, Z4
+	VADDPS       Z4, Z2, Z2
+	VMOVDQU64    join0AVX512<>+0(SB), Z4
+	VPERMPS      Z0, Z4, Z0
+	VMOVDQU64    join1AVX512<>+0(SB), Z4
+	VPERMPS      Z1, Z4, Z1
+	VMOVDQU64    join2AVX512<>+0(SB), Z4
+	VPERMPS      Z2, Z4, Z2
+	VBLENDMPS    Z1, Z0, K1, Z7
+	VBLENDMPS    Z2, Z7, K2, Z7
+	VBROADCASTSS real7fc00000<>+0(SB), Z4
+	VCMPPS       $0x03, Z7, Z7, K3
+	VMOVAPS      Z4, K3, Z7
+	VMOVUPS      Z7, (AX)
+	VBLENDMPS    Z2, Z1, K1, Z8
+	VBLENDMPS    Z0, Z8, K2, Z8
+	VBROADCASTSS real7fc00000<>+0(SB), Z4
+	VCMPPS       $0x03, Z8, Z8, K3
+	VMOVAPS      Z4, K3, Z8
+	VMOVUPS      Z8, 64(AX)
+	VBLENDMPS    Z0, Z2, K1, Z9
+	VBLENDMPS    Z1, Z9, K2, Z9
+	VBROADCASTSS real7fc00000<>+0(SB), Z0
+	VCMPPS       $0x03, Z9, Z9, K3
+	VMOVAPS      Z0, K3, Z9
+	VMOVUPS      Z9, 128(AX)
+	ADDQ         $0x000000c0, CX
+	ADDQ         $0x000000c0, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -2258,27 +4264,28 @@ DATA join2AVX512<>+62(SB)/1, $0x00
 DATA join2AVX512<>+63(SB)/1, $0x00
 GLOBL join2AVX512<>(SB), RODATA|NOPTR, $64
 
-// func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)
+// func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX512DQ, AVX512F, MMX+
-TEXT ·deepHSVAVX512(SB), NOSPLIT, $0-40
+TEXT ·deepHSVAVX512(SB), NOSPLIT, $0-41
 	MOVQ  dst+0(FP), AX
 	MOVQ  src+8(FP), CX
 	MOVQ  n+16(FP), DX
 	MOVQ  factors+32(FP), BX
-	MOVQ  t+24(FP), SI
+	MOVB  uncached+40(FP), SI
+	MOVQ  t+24(FP), DI
 	SHRQ  $0x04, DX
-	CMPQ  SI, $0x01
+	CMPQ  DI, $0x01
 	JNE   not1
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached1
 
-block1:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached1:
 	VPMOVZXWD    (CX), Z0
 	VCVTDQ2PS    Z0, Z0
 	VPMOVZXWD    32(CX), Z1
@@ -2349,41 +4356,135 @@ block1:
 	VBROADCASTSS real0<>+0(SB), Z4
 	VPMAXSD      Z4, Z7, Z7
 	VPMOVUSDW    Z7, Y4
-	VMOVDQU      Y4, (AX)
+	VMOVNTPS     Y4, (AX)
 	VBLENDMPS    Z2, Z1, K1, Z8
 	VBLENDMPS    Z0, Z8, K2, Z8
 	VCVTPS2DQ    Z8, Z8
 	VBROADCASTSS real0<>+0(SB), Z4
 	VPMAXSD      Z4, Z8, Z8
 	VPMOVUSDW    Z8, Y4
-	VMOVDQU      Y4, 32(AX)
+	VMOVNTPS     Y4, 32(AX)
 	VBLENDMPS    Z0, Z2, K1, Z9
 	VBLENDMPS    Z1, Z9, K2, Z9
 	VCVTPS2DQ    Z9, Z9
 	VBROADCASTSS real0<>+0(SB), Z0
 	VPMAXSD      Z0, Z9, Z9
 	VPMOVUSDW    Z9, Y0
-	VMOVDQU      Y0, 64(AX)
+	VMOVNTPS     Y0, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
-	JNZ          block1
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Z0
+	VCVTDQ2PS    Z0, Z0
+	VPMOVZXWD    32(CX), Z1
+	VCVTDQ2PS    Z1, Z1
+	VPMOVZXWD    64(CX), Z2
+	VCVTDQ2PS    Z2, Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VMAXPS       Z5, Z3, Z0
+	VMAXPS       Z6, Z0, Z0
+	VMINPS       Z5, Z3, Z1
+	VMINPS       Z6, Z1, Z1
+	VSUBPS       Z1, Z0, Z1
+	VSUBPS       Z5, Z3, Z2
+	VBROADCASTSS real43700000<>+0(SB), Z4
+	VSUBPS       Z3, Z6, Z10
+	VCMPPS       $0x00, Z5, Z0, K3
+	VMOVAPS      Z10, K3, Z2
+	VBROADCASTSS real42f00000<>+0(SB), Z10
+	VCMPPS       $0x00, Z5, Z0, K3
+	VMOVAPS      Z10, K3, Z4
+	VSUBPS       Z6, Z5, Z10
+	VCMPPS       $0x00, Z3, Z0, K3
+	VMOVAPS      Z10, K3, Z2
+	VBROADCASTSS real0<>+0(SB), Z10
+	VCMPPS       $0x00, Z3, Z0, K3
+	VMOVAPS      Z10, K3, Z4
+	VBROADCASTSS real34000000<>+0(SB), Z10
+	VBROADCASTSS real42700000<>+0(SB), Z11
+	VADDPS       Z10, Z1, Z12
+	VDIVPS       Z12, Z11, Z11
+	VMULPS       Z11, Z2, Z2
+	VADDPS       Z4, Z2, Z2
+	VBROADCASTSS real0<>+0(SB), Z4
+	VBROADCASTSS real43b40000<>+0(SB), Z11
+	VADDPS       Z11, Z2, Z11
+	VCMPPS       $0x01, Z4, Z2, K3
+	VMOVAPS      Z11, K3, Z2
+	VBROADCASTSS real7fffffff<>+0(SB), Z4
+	VANDPS       Z4, Z0, Z4
+	VADDPS       Z10, Z4, Z4
+	VDIVPS       Z4, Z1, Z1
+	VBROADCASTSS real3f800000<>+0(SB), Z4
+	VMINPS       Z4, Z1, Z1
+	VBROADCASTSS (BX), Z4
+	VMULPS       Z4, Z1, Z1
+	VBROADCASTSS 4(BX), Z4
+	VMULPS       Z4, Z2, Z2
+	VMOVDQU64    join0AVX512<>+0(SB), Z4
+	VPERMPS      Z0, Z4, Z0
+	VMOVDQU64    join1AVX512<>+0(SB), Z4
+	VPERMPS      Z1, Z4, Z1
+	VMOVDQU64    join2AVX512<>+0(SB), Z4
+	VPERMPS      Z2, Z4, Z2
+	VBLENDMPS    Z1, Z0, K1, Z7
+	VBLENDMPS    Z2, Z7, K2, Z7
+	VCVTPS2DQ    Z7, Z7
+	VBROADCASTSS real0<>+0(SB), Z4
+	VPMAXSD      Z4, Z7, Z7
+	VPMOVUSDW    Z7, Y4
+	VMOVUPS      Y4, (AX)
+	VBLENDMPS    Z2, Z1, K1, Z8
+	VBLENDMPS    Z0, Z8, K2, Z8
+	VCVTPS2DQ    Z8, Z8
+	VBROADCASTSS real0<>+0(SB), Z4
+	VPMAXSD      Z4, Z8, Z8
+	VPMOVUSDW    Z8, Y4
+	VMOVUPS      Y4, 32(AX)
+	VBLENDMPS    Z0, Z2, K1, Z9
+	VBLENDMPS    Z1, Z9, K2, Z9
+	VCVTPS2DQ    Z9, Z9
+	VBROADCASTSS real0<>+0(SB), Z0
+	VPMAXSD      Z0, Z9, Z9
+	VPMOVUSDW    Z9, Y0
+	VMOVUPS      Y0, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ  SI, $0x02
+	CMPQ  DI, $0x02
 	JNE   not2
-	MOVL  $0x00009249, SI
-	KMOVW SI, K1
-	MOVL  $0x00002492, SI
-	KMOVW SI, K1
-	MOVL  $0x00004924, SI
-	KMOVW SI, K2
+	MOVL  $0x00009249, DI
+	KMOVW DI, K1
+	MOVL  $0x00002492, DI
+	KMOVW DI, K1
+	MOVL  $0x00004924, DI
+	KMOVW DI, K2
+	TESTB SI, SI
+	JZ    cached2
 
-block2:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
+uncached2:
 	VPMOVSXWD    (CX), Z0
 	VCVTDQ2PS    Z0, Z0
 	VPMOVSXWD    32(CX), Z1
@@ -2452,26 +4553,114 @@ block2:
 	VBLENDMPS    Z2, Z7, K2, Z7
 	VCVTPS2DQ    Z7, Z7
 	VPMOVSDW     Z7, Y4
-	VMOVDQU      Y4, (AX)
+	VMOVNTPS     Y4, (AX)
 	VBLENDMPS    Z2, Z1, K1, Z8
 	VBLENDMPS    Z0, Z8, K2, Z8
 	VCVTPS2DQ    Z8, Z8
 	VPMOVSDW     Z8, Y4
-	VMOVDQU      Y4, 32(AX)
+	VMOVNTPS     Y4, 32(AX)
 	VBLENDMPS    Z0, Z2, K1, Z9
 	VBLENDMPS    Z1, Z9, K2, Z9
 	VCVTPS2DQ    Z9, Z9
 	VPMOVSDW     Z9, Y0
-	VMOVDQU      Y0, 64(AX)
+	VMOVNTPS     Y0, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
-	JNZ          block2
+	JNZ          uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD    (CX), Z0
+	VCVTDQ2PS    Z0, Z0
+	VPMOVSXWD    32(CX), Z1
+	VCVTDQ2PS    Z1, Z1
+	VPMOVSXWD    64(CX), Z2
+	VCVTDQ2PS    Z2, Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VMAXPS       Z5, Z3, Z0
+	VMAXPS       Z6, Z0, Z0
+	VMINPS       Z5, Z3, Z1
+	VMINPS       Z6, Z1, Z1
+	VSUBPS       Z1, Z0, Z1
+	VSUBPS       Z5, Z3, Z2
+	VBROADCASTSS real43700000<>+0(SB), Z4
+	VSUBPS       Z3, Z6, Z10
+	VCMPPS       $0x00, Z5, Z0, K3
+	VMOVAPS      Z10, K3, Z2
+	VBROADCASTSS real42f00000<>+0(SB), Z10
+	VCMPPS       $0x00, Z5, Z0, K3
+	VMOVAPS      Z10, K3, Z4
+	VSUBPS       Z6, Z5, Z10
+	VCMPPS       $0x00, Z3, Z0, K3
+	VMOVAPS      Z10, K3, Z2
+	VBROADCASTSS real0<>+0(SB), Z10
+	VCMPPS       $0x00, Z3, Z0, K3
+	VMOVAPS      Z10, K3, Z4
+	VBROADCASTSS real34000000<>+0(SB), Z10
+	VBROADCASTSS real42700000<>+0(SB), Z11
+	VADDPS       Z10, Z1, Z12
+	VDIVPS       Z12, Z11, Z11
+	VMULPS       Z11, Z2, Z2
+	VADDPS       Z4, Z2, Z2
+	VBROADCASTSS real0<>+0(SB), Z4
+	VBROADCASTSS real43b40000<>+0(SB), Z11
+	VADDPS       Z11, Z2, Z11
+	VCMPPS       $0x01, Z4, Z2, K3
+	VMOVAPS      Z11, K3, Z2
+	VBROADCASTSS real7fffffff<>+0(SB), Z4
+	VANDPS       Z4, Z0, Z4
+	VADDPS       Z10, Z4, Z4
+	VDIVPS       Z4, Z1, Z1
+	VBROADCASTSS real3f800000<>+0(SB), Z4
+	VMINPS       Z4, Z1, Z1
+	VBROADCASTSS (BX), Z4
+	VMULPS       Z4, Z1, Z1
+	VBROADCASTSS 4(BX), Z4
+	VMULPS       Z4, Z2, Z2
+	VMOVDQU64    join0AVX512<>+0(SB), Z4
+	VPERMPS      Z0, Z4, Z0
+	VMOVDQU64    join1AVX512<>+0(SB), Z4
+	VPERMPS      Z1, Z4, Z1
+	VMOVDQU64    join2AVX512<>+0(SB), Z4
+	VPERMPS      Z2, Z4, Z2
+	VBLENDMPS    Z1, Z0, K1, Z7
+	VBLENDMPS    Z2, Z7, K2, Z7
+	VCVTPS2DQ    Z7, Z7
+	VPMOVSDW     Z7, Y4
+	VMOVUPS      Y4, (AX)
+	VBLENDMPS    Z2, Z1, K1, Z8
+	VBLENDMPS    Z0, Z8, K2, Z8
+	VCVTPS2DQ    Z8, Z8
+	VPMOVSDW     Z8, Y4
+	VMOVUPS      Y4, 32(AX)
+	VBLENDMPS    Z0, Z2, K1, Z9
+	VBLENDMPS    Z1, Z9, K2, Z9
+	VCVTPS2DQ    Z9, Z9
+	VPMOVSDW     Z9, Y0
+	VMOVUPS      Y0, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached2
 	VZEROUPPER
 	RET
 
 not2:
-	CMPQ  SI, $0x03
+	CMPQ  DI, $0x03
 	JNE   not3
 	MOVL  $0x00009249, BX
 	KMOVW BX, K1
@@ -2479,11 +4668,10 @@ not2:
 	KMOVW BX, K1
 	MOVL  $0x00004924, BX
 	KMOVW BX, K2
+	TESTB SI, SI
+	JZ    cached3
 
-block3:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	PREFETCHT0   2176(CX)
+uncached3:
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -2547,23 +4735,108 @@ block3:
 	VBROADCASTSS real7fc00000<>+0(SB), Z4
 	VCMPPS       $0x03, Z7, Z7, K3
 	VMOVAPS      Z4, K3, Z7
-	VMOVDQU64    Z7, (AX)
+	VMOVNTPS     Z7, (AX)
 	VBLENDMPS    Z2, Z1, K1, Z8
 	VBLENDMPS    Z0, Z8, K2, Z8
 	VBROADCASTSS real7fc00000<>+0(SB), Z4
 	VCMPPS       $0x03, Z8, Z8, K3
 	VMOVAPS      Z4, K3, Z8
-	VMOVDQU64    Z8, 64(AX)
+	VMOVNTPS     Z8, 64(AX)
 	VBLENDMPS    Z0, Z2, K1, Z9
 	VBLENDMPS    Z1, Z9, K2, Z9
 	VBROADCASTSS real7fc00000<>+0(SB), Z0
 	VCMPPS       $0x03, Z9, Z9, K3
 	VMOVAPS      Z0, K3, Z9
-	VMOVDQU64    Z9, 128(AX)
+	VMOVNTPS     Z9, 128(AX)
 	ADDQ         $0x000000c0, CX
 	ADDQ         $0x000000c0, AX
 	DECQ         DX
-	JNZ          block3
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU64    (CX), Z0
+	VMOVDQU64    64(CX), Z1
+	VMOVDQU64    128(CX), Z2
+	VBLENDMPS    Z2, Z0, K1, Z3
+	VBLENDMPS    Z1, Z3, K2, Z3
+	VMOVDQU64    split0AVX512<>+0(SB), Z4
+	VPERMPS      Z3, Z4, Z3
+	VBLENDMPS    Z0, Z1, K1, Z5
+	VBLENDMPS    Z2, Z5, K2, Z5
+	VMOVDQU64    split1AVX512<>+0(SB), Z4
+	VPERMPS      Z5, Z4, Z5
+	VBLENDMPS    Z1, Z2, K1, Z6
+	VBLENDMPS    Z0, Z6, K2, Z6
+	VMOVDQU64    split2AVX512<>+0(SB), Z0
+	VPERMPS      Z6, Z0, Z6
+	VMAXPS       Z5, Z3, Z0
+	VMAXPS       Z6, Z0, Z0
+	VBROADCASTSS real7fc00000<>+0(SB), Z1
+	VCMPPS       $0x03, Z5, Z3, K3
+	VMOVAPS      Z1, K3, Z0
+	VMINPS       Z5, Z3, Z1
+	VMINPS       Z6, Z1, Z1
+	VSUBPS       Z1, Z0, Z1
+	VSUBPS       Z5, Z3, Z2
+	VBROADCASTSS real43700000<>+0(SB), Z4
+	VSUBPS       Z3, Z6, Z10
+	VCMPPS       $0x00, Z5, Z0, K3
+	VMOVAPS      Z10, K3, Z2
+	VBROADCASTSS real42f00000<>+0(SB), Z10
+	VCMPPS       $0x00, Z5, Z0, K3
+	VMOVAPS      Z10, K3, Z4
+	VSUBPS       Z6, Z5, Z10
+	VCMPPS       $0x00, Z3, Z0, K3
+	VMOVAPS      Z10, K3, Z2
+	VBROADCASTSS real0<>+0(SB), Z10
+	VCMPPS       $0x00, Z3, Z0, K3
+	VMOVAPS      Z10, K3, Z4
+	VBROADCASTSS real34000000<>+0(SB), Z10
+	VBROADCASTSS real42700000<>+0(SB), Z11
+	VADDPS       Z10, Z1, Z12
+	VDIVPS       Z12, Z11, Z11
+	VMULPS       Z11, Z2, Z2
+	VADDPS       Z4, Z2, Z2
+	VBROADCASTSS real0<>+0(SB), Z4
+	VBROADCASTSS real43b40000<>+0(SB), Z11
+	VADDPS       Z11, Z2, Z11
+	VCMPPS       $0x01, Z4, Z2, K3
+	VMOVAPS      Z11, K3, Z2
+	VBROADCASTSS real7fffffff<>+0(SB), Z4
+	VANDPS       Z4, Z0, Z4
+	VADDPS       Z10, Z4, Z4
+	VDIVPS       Z4, Z1, Z1
+	VMOVDQU64    join0AVX512<>+0(SB), Z4
+	VPERMPS      Z0, Z4, Z0
+	VMOVDQU64    join1AVX512<>+0(SB), Z4
+	VPERMPS      Z1, Z4, Z1
+	VMOVDQU64    join2AVX512<>+0(SB), Z4
+	VPERMPS      Z2, Z4, Z2
+	VBLENDMPS    Z1, Z0, K1, Z7
+	VBLENDMPS    Z2, Z7, K2, Z7
+	VBROADCASTSS real7fc00000<>+0(SB), Z4
+	VCMPPS       $0x03, Z7, Z7, K3
+	VMOVAPS      Z4, K3, Z7
+	VMOVUPS      Z7, (AX)
+	VBLENDMPS    Z2, Z1, K1, Z8
+	VBLENDMPS    Z0, Z8, K2, Z8
+	VBROADCASTSS real7fc00000<>+0(SB), Z4
+	VCMPPS       $0x03, Z8, Z8, K3
+	VMOVAPS      Z4, K3, Z8
+	VMOVUPS      Z8, 64(AX)
+	VBLENDMPS    Z0, Z2, K1, Z9
+	VBLENDMPS    Z1, Z9, K2, Z9
+	VBROADCASTSS real7fc00000<>+0(SB), Z0
+	VCMPPS       $0x03, Z9, Z9, K3
+	VMOVAPS      Z0, K3, Z9
+	VMOVUPS      Z9, 128(AX)
+	ADDQ         $0x000000c0, CX
+	ADDQ         $0x000000c0, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 
@@ -2571,13 +4844,14 @@ not3:
 	VZEROUPPER
 	RET
 
-// func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·deepExtremesAVX512(SB), NOSPLIT, $0-40
+// func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX512F
+TEXT ·deepExtremesAVX512(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	MOVQ         factors+32(FP), BX
+	MOVB         uncached+40(FP), SI
 	MOVQ         t+24(FP), SI
 	SHRQ         $0x04, DX
 	CMPQ         SI, $0x01
@@ -2587,20 +4861,19 @@ TEXT ·deepExtremesAVX512(SB), NOSPLIT, $0-40
 	VBROADCASTSS real7f800000<>+0(SB), Z2
 	VBROADCASTSS realff800000<>+0(SB), Z3
 
-block1:
-	PREFETCHT0 2048(CX)
-	VPMOVZXWD  (CX), Z4
-	VCVTDQ2PS  Z4, Z4
-	VCMPPS     $0x00, Z0, Z4, K1
-	VMOVAPS    Z1, K1, Z4
-	VMINPS     Z2, Z4, Z2
-	VMAXPS     Z3, Z4, Z3
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000000, AX
-	DECQ       DX
-	JNZ        block1
-	VMOVDQU64  Z2, (AX)
-	VMOVDQU64  Z3, 64(AX)
+cached1:
+	VPMOVZXWD (CX), Z4
+	VCVTDQ2PS Z4, Z4
+	VCMPPS    $0x00, Z0, Z4, K1
+	VMOVAPS   Z1, K1, Z4
+	VMINPS    Z2, Z4, Z2
+	VMAXPS    Z3, Z4, Z3
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000000, AX
+	DECQ      DX
+	JNZ       cached1
+	VMOVDQU64 Z2, (AX)
+	VMOVDQU64 Z3, 64(AX)
 	VZEROUPPER
 	RET
 
@@ -2612,20 +4885,19 @@ not1:
 	VBROADCASTSS real7f800000<>+0(SB), Z2
 	VBROADCASTSS realff800000<>+0(SB), Z3
 
-block2:
-	PREFETCHT0 2048(CX)
-	VPMOVSXWD  (CX), Z4
-	VCVTDQ2PS  Z4, Z4
-	VCMPPS     $0x00, Z0, Z4, K1
-	VMOVAPS    Z1, K1, Z4
-	VMINPS     Z2, Z4, Z2
-	VMAXPS     Z3, Z4, Z3
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000000, AX
-	DECQ       DX
-	JNZ        block2
-	VMOVDQU64  Z2, (AX)
-	VMOVDQU64  Z3, 64(AX)
+cached2:
+	VPMOVSXWD (CX), Z4
+	VCVTDQ2PS Z4, Z4
+	VCMPPS    $0x00, Z0, Z4, K1
+	VMOVAPS   Z1, K1, Z4
+	VMINPS    Z2, Z4, Z2
+	VMAXPS    Z3, Z4, Z3
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000000, AX
+	DECQ      DX
+	JNZ       cached2
+	VMOVDQU64 Z2, (AX)
+	VMOVDQU64 Z3, 64(AX)
 	VZEROUPPER
 	RET
 
@@ -2637,21 +4909,584 @@ not2:
 	VBROADCASTSS real7f800000<>+0(SB), Z2
 	VBROADCASTSS realff800000<>+0(SB), Z3
 
-block3:
-	PREFETCHT0 2048(CX)
-	VMOVDQU64  (CX), Z4
-	VSUBPS     Z4, Z4, Z5
-	VADDPS     Z5, Z4, Z4
-	VCMPPS     $0x00, Z0, Z4, K1
-	VMOVAPS    Z1, K1, Z4
-	VMINPS     Z2, Z4, Z2
-	VMAXPS     Z3, Z4, Z3
-	ADDQ       $0x00000040, CX
-	ADDQ       $0x00000000, AX
-	DECQ       DX
-	JNZ        block3
-	VMOVDQU64  Z2, (AX)
-	VMOVDQU64  Z3, 64(AX)
+cached3:
+	VMOVDQU64 (CX), Z4
+	VSUBPS    Z4, Z4, Z5
+	VADDPS    Z5, Z4, Z4
+	VCMPPS    $0x00, Z0, Z4, K1
+	VMOVAPS   Z1, K1, Z4
+	VMINPS    Z2, Z4, Z2
+	VMAXPS    Z3, Z4, Z3
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000000, AX
+	DECQ      DX
+	JNZ       cached3
+	VMOVDQU64 Z2, (AX)
+	VMOVDQU64 Z3, 64(AX)
+	VZEROUPPER
+	RET
+
+not3:
+	VZEROUPPER
+	RET
+
+// func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX512DQ, AVX512F, MMX+
+TEXT ·deepKeepAVX512(SB), NOSPLIT, $0-41
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         factors+32(FP), BX
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
+	SHRQ         $0x04, DX
+	CMPQ         DI, $0x01
+	JNE          not1
+	MOVL         $0x00009249, DI
+	KMOVW        DI, K1
+	MOVL         $0x00002492, DI
+	KMOVW        DI, K1
+	MOVL         $0x00004924, DI
+	KMOVW        DI, K2
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z1, Z0, K1, Z3
+	VBLENDMPS    Z2, Z3, K2, Z3
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z2, Z1, K1, Z4
+	VBLENDMPS    Z0, Z4, K2, Z4
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z0, Z2, K1, Z5
+	VBLENDMPS    Z1, Z5, K2, Z5
+	TESTB        SI, SI
+	JZ           cached1
+
+uncached1:
+	VPMOVZXWD    (CX), Z0
+	VANDPS       Z3, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVNTPS     Y0, (AX)
+	VPMOVZXWD    32(CX), Z0
+	VANDPS       Z4, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVNTPS     Y0, 32(AX)
+	VPMOVZXWD    64(CX), Z0
+	VANDPS       Z5, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVNTPS     Y0, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          uncached1
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached1:
+	VPMOVZXWD    (CX), Z0
+	VANDPS       Z3, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVUPS      Y0, (AX)
+	VPMOVZXWD    32(CX), Z0
+	VANDPS       Z4, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVUPS      Y0, 32(AX)
+	VPMOVZXWD    64(CX), Z0
+	VANDPS       Z5, Z0, Z0
+	VBROADCASTSS real0<>+0(SB), Z1
+	VPMAXSD      Z1, Z0, Z0
+	VPMOVUSDW    Z0, Y0
+	VMOVUPS      Y0, 64(AX)
+	ADDQ         $0x00000060, CX
+	ADDQ         $0x00000060, AX
+	DECQ         DX
+	JNZ          cached1
+	VZEROUPPER
+	RET
+
+not1:
+	CMPQ         DI, $0x02
+	JNE          not2
+	MOVL         $0x00009249, DI
+	KMOVW        DI, K1
+	MOVL         $0x00002492, DI
+	KMOVW        DI, K1
+	MOVL         $0x00004924, DI
+	KMOVW        DI, K2
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z1, Z0, K1, Z3
+	VBLENDMPS    Z2, Z3, K2, Z3
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z2, Z1, K1, Z4
+	VBLENDMPS    Z0, Z4, K2, Z4
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z0, Z2, K1, Z5
+	VBLENDMPS    Z1, Z5, K2, Z5
+	TESTB        SI, SI
+	JZ           cached2
+
+uncached2:
+	VPMOVSXWD (CX), Z0
+	VANDPS    Z3, Z0, Z0
+	VPMOVSDW  Z0, Y0
+	VMOVNTPS  Y0, (AX)
+	VPMOVSXWD 32(CX), Z0
+	VANDPS    Z4, Z0, Z0
+	VPMOVSDW  Z0, Y0
+	VMOVNTPS  Y0, 32(AX)
+	VPMOVSXWD 64(CX), Z0
+	VANDPS    Z5, Z0, Z0
+	VPMOVSDW  Z0, Y0
+	VMOVNTPS  Y0, 64(AX)
+	ADDQ      $0x00000060, CX
+	ADDQ      $0x00000060, AX
+	DECQ      DX
+	JNZ       uncached2
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached2:
+	VPMOVSXWD (CX), Z0
+	VANDPS    Z3, Z0, Z0
+	VPMOVSDW  Z0, Y0
+	VMOVUPS   Y0, (AX)
+	VPMOVSXWD 32(CX), Z0
+	VANDPS    Z4, Z0, Z0
+	VPMOVSDW  Z0, Y0
+	VMOVUPS   Y0, 32(AX)
+	VPMOVSXWD 64(CX), Z0
+	VANDPS    Z5, Z0, Z0
+	VPMOVSDW  Z0, Y0
+	VMOVUPS   Y0, 64(AX)
+	ADDQ      $0x00000060, CX
+	ADDQ      $0x00000060, AX
+	DECQ      DX
+	JNZ       cached2
+	VZEROUPPER
+	RET
+
+not2:
+	CMPQ         DI, $0x03
+	JNE          not3
+	MOVL         $0x00009249, DI
+	KMOVW        DI, K1
+	MOVL         $0x00002492, DI
+	KMOVW        DI, K1
+	MOVL         $0x00004924, DI
+	KMOVW        DI, K2
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z1, Z0, K1, Z3
+	VBLENDMPS    Z2, Z3, K2, Z3
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z2, Z1, K1, Z4
+	VBLENDMPS    Z0, Z4, K2, Z4
+	VBROADCASTSS (BX), Z0
+	VBROADCASTSS 4(BX), Z1
+	VBROADCASTSS 8(BX), Z2
+	VBLENDMPS    Z0, Z2, K1, Z5
+	VBLENDMPS    Z1, Z5, K2, Z5
+	TESTB        SI, SI
+	JZ           cached3
+
+uncached3:
+	VMOVDQU64 (CX), Z0
+	VANDPS    Z3, Z0, Z0
+	VMOVNTPS  Z0, (AX)
+	VMOVDQU64 64(CX), Z0
+	VANDPS    Z4, Z0, Z0
+	VMOVNTPS  Z0, 64(AX)
+	VMOVDQU64 128(CX), Z0
+	VANDPS    Z5, Z0, Z0
+	VMOVNTPS  Z0, 128(AX)
+	ADDQ      $0x000000c0, CX
+	ADDQ      $0x000000c0, AX
+	DECQ      DX
+	JNZ       uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VMOVDQU64 (CX), Z0
+	VANDPS    Z3, Z0, Z0
+	VMOVUPS   Z0, (AX)
+	VMOVDQU64 64(CX), Z0
+	VANDPS    Z4, Z0, Z0
+	VMOVUPS   Z0, 64(AX)
+	VMOVDQU64 128(CX), Z0
+	VANDPS    Z5, Z0, Z0
+	VMOVUPS   Z0, 128(AX)
+	ADDQ      $0x000000c0, CX
+	ADDQ      $0x000000c0, AX
+	DECQ      DX
+	JNZ       cached3
+	VZEROUPPER
+	RET
+
+not3:
+	VZEROUPPER
+	RET
+
+// func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+// Requires: AVX, AVX512DQ, AVX512F, MMX+
+TEXT ·deepPowerAVX512(SB), NOSPLIT, $0-41
+	MOVQ dst+0(FP), AX
+	MOVQ src+8(FP), CX
+	MOVQ n+16(FP), DX
+	MOVQ factors+32(FP), BX
+	MOVB uncached+40(FP), SI
+	MOVQ t+24(FP), DI
+	SHRQ $0x04, DX
+	CMPQ DI, $0x01
+	JNE  not1
+	VZEROUPPER
+	RET
+
+not1:
+	CMPQ DI, $0x02
+	JNE  not2
+	VZEROUPPER
+	RET
+
+not2:
+	CMPQ         DI, $0x03
+	JNE          not3
+	VBROADCASTSD (BX), Z0
+	TESTB        SI, SI
+	JZ           cached3
+
+uncached3:
+	VCVTPS2PD    (CX), Z1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Z3
+	VANDPD       Z3, Z1, Z1
+	VBROADCASTSD double95f619980c433<>+0(SB), Z3
+	VPADDQ       Z3, Z1, Z3
+	VPSRLQ       $0x34, Z3, Z1
+	VBROADCASTSD double4330000000000000<>+0(SB), Z4
+	VORPD        Z4, Z1, Z1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Z4
+	VANDPD       Z4, Z3, Z3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Z4
+	VPADDQ       Z4, Z3, Z3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VADDPD       Z5, Z3, Z3
+	VDIVPD       Z3, Z4, Z3
+	VMULPD       Z3, Z3, Z4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Z5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VFMADD231PD  Z5, Z3, Z1
+	VMULPD       Z0, Z1, Z1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Z3
+	VMAXPD       Z3, Z1, Z1
+	VBROADCASTSD double4069000000000000<>+0(SB), Z3
+	VMINPD       Z3, Z1, Z1
+	VBROADCASTSD double4338000000000000<>+0(SB), Z3
+	VADDPD       Z3, Z1, Z3
+	VBROADCASTSD double4338000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Z4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VPSLLQ       $0x34, Z3, Z3
+	VPADDQ       Z3, Z4, Z1
+	VCVTPD2PS    Z1, Y2
+	VCVTPS2PD    32(CX), Z1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Z3
+	VANDPD       Z3, Z1, Z1
+	VBROADCASTSD double95f619980c433<>+0(SB), Z3
+	VPADDQ       Z3, Z1, Z3
+	VPSRLQ       $0x34, Z3, Z1
+	VBROADCASTSD double4330000000000000<>+0(SB), Z4
+	VORPD        Z4, Z1, Z1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Z4
+	VANDPD       Z4, Z3, Z3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Z4
+	VPADDQ       Z4, Z3, Z3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VADDPD       Z5, Z3, Z3
+	VDIVPD       Z3, Z4, Z3
+	VMULPD       Z3, Z3, Z4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Z5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VFMADD231PD  Z5, Z3, Z1
+	VMULPD       Z0, Z1, Z1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Z3
+	VMAXPD       Z3, Z1, Z1
+	VBROADCASTSD double4069000000000000<>+0(SB), Z3
+	VMINPD       Z3, Z1, Z1
+	VBROADCASTSD double4338000000000000<>+0(SB), Z3
+	VADDPD       Z3, Z1, Z3
+	VBROADCASTSD double4338000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Z4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VPSLLQ       $0x34, Z3, Z3
+	VPADDQ       Z3, Z4, Z1
+	VCVTPD2PS    Z1, Y1
+	VINSERTF32X8 $0x01, Y1, Z2, Z1
+	VMOVDQU64    (CX), Z3
+	VBROADCASTSS real80000000<>+0(SB), Z4
+	VANDPS       Z4, Z3, Z4
+	VORPS        Z4, Z1, Z1
+	VSUBPS       Z3, Z3, Z4
+	VADDPS       Z4, Z3, Z4
+	VBROADCASTSS real0<>+0(SB), Z5
+	VCMPPS       $0x08, Z5, Z4, K1
+	VMOVAPS      Z3, K1, Z1
+	VBROADCASTSS real7fc00000<>+0(SB), Z3
+	VCMPPS       $0x03, Z1, Z1, K1
+	VMOVAPS      Z3, K1, Z1
+	VMOVNTPS     Z1, (AX)
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000040, AX
+	DECQ         DX
+	JNZ          uncached3
+	SFENCE
+	VZEROUPPER
+	RET
+
+cached3:
+	VCVTPS2PD    (CX), Z1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Z3
+	VANDPD       Z3, Z1, Z1
+	VBROADCASTSD double95f619980c433<>+0(SB), Z3
+	VPADDQ       Z3, Z1, Z3
+	VPSRLQ       $0x34, Z3, Z1
+	VBROADCASTSD double4330000000000000<>+0(SB), Z4
+	VORPD        Z4, Z1, Z1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Z4
+	VANDPD       Z4, Z3, Z3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Z4
+	VPADDQ       Z4, Z3, Z3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VADDPD       Z5, Z3, Z3
+	VDIVPD       Z3, Z4, Z3
+	VMULPD       Z3, Z3, Z4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Z5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VFMADD231PD  Z5, Z3, Z1
+	VMULPD       Z0, Z1, Z1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Z3
+	VMAXPD       Z3, Z1, Z1
+	VBROADCASTSD double4069000000000000<>+0(SB), Z3
+	VMINPD       Z3, Z1, Z1
+	VBROADCASTSD double4338000000000000<>+0(SB), Z3
+	VADDPD       Z3, Z1, Z3
+	VBROADCASTSD double4338000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Z4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VPSLLQ       $0x34, Z3, Z3
+	VPADDQ       Z3, Z4, Z1
+	VCVTPD2PS    Z1, Y2
+	VCVTPS2PD    32(CX), Z1
+	VBROADCASTSD double7fffffffffffffff<>+0(SB), Z3
+	VANDPD       Z3, Z1, Z1
+	VBROADCASTSD double95f619980c433<>+0(SB), Z3
+	VPADDQ       Z3, Z1, Z3
+	VPSRLQ       $0x34, Z3, Z1
+	VBROADCASTSD double4330000000000000<>+0(SB), Z4
+	VORPD        Z4, Z1, Z1
+	VBROADCASTSD double43300000000003ff<>+0(SB), Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD doublefffffffffffff<>+0(SB), Z4
+	VANDPD       Z4, Z3, Z3
+	VBROADCASTSD double3fe6a09e667f3bcd<>+0(SB), Z4
+	VPADDQ       Z4, Z3, Z3
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VADDPD       Z5, Z3, Z3
+	VDIVPD       Z3, Z4, Z3
+	VMULPD       Z3, Z3, Z4
+	VBROADCASTSD double3fcc68f568d31760<>+0(SB), Z5
+	VBROADCASTSD double3fd0c9a84994022d<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fd484b13d7c02a9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fda61762a7aded9<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3fe2776c50ef9bfe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double3feec709dc3a03fd<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VBROADCASTSD double40071547652b82fe<>+0(SB), Z6
+	VFMADD213PD  Z6, Z4, Z5
+	VFMADD231PD  Z5, Z3, Z1
+	VMULPD       Z0, Z1, Z1
+	VBROADCASTSD doublec069000000000000<>+0(SB), Z3
+	VMAXPD       Z3, Z1, Z1
+	VBROADCASTSD double4069000000000000<>+0(SB), Z3
+	VMINPD       Z3, Z1, Z1
+	VBROADCASTSD double4338000000000000<>+0(SB), Z3
+	VADDPD       Z3, Z1, Z3
+	VBROADCASTSD double4338000000000000<>+0(SB), Z4
+	VSUBPD       Z4, Z3, Z4
+	VSUBPD       Z4, Z1, Z1
+	VBROADCASTSD double3e7b5253d395e7c3<>+0(SB), Z4
+	VBROADCASTSD double3eb62c0223a5c823<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3eeffcbfc588b0c6<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f2430912f86c787<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f55d87fe78a6731<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3f83b2ab6fba4e77<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fac6b08d704a0bf<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fcebfbdff82c58e<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3fe62e42fefa39ef<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VBROADCASTSD double3ff0000000000000<>+0(SB), Z5
+	VFMADD213PD  Z5, Z1, Z4
+	VPSLLQ       $0x34, Z3, Z3
+	VPADDQ       Z3, Z4, Z1
+	VCVTPD2PS    Z1, Y1
+	VINSERTF32X8 $0x01, Y1, Z2, Z1
+	VMOVDQU64    (CX), Z3
+	VBROADCASTSS real80000000<>+0(SB), Z4
+	VANDPS       Z4, Z3, Z4
+	VORPS        Z4, Z1, Z1
+	VSUBPS       Z3, Z3, Z4
+	VADDPS       Z4, Z3, Z4
+	VBROADCASTSS real0<>+0(SB), Z5
+	VCMPPS       $0x08, Z5, Z4, K1
+	VMOVAPS      Z3, K1, Z1
+	VBROADCASTSS real7fc00000<>+0(SB), Z3
+	VCMPPS       $0x03, Z1, Z1, K1
+	VMOVAPS      Z3, K1, Z1
+	VMOVUPS      Z1, (AX)
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000040, AX
+	DECQ         DX
+	JNZ          cached3
 	VZEROUPPER
 	RET
 

@@ -16,7 +16,7 @@ import (
 // the blocks, between fences, and with NaN, infinities and both zeros.
 func TestDeepRows(t *testing.T) {
 	defer func(chosen isa) { path = chosen }(path)
-	const longest = 70
+	const longest = 100
 	rng := rand.New(rand.NewPCG(7, 7))
 	in, out := simdtest.Fenced(t, 12*longest, false), simdtest.Fenced(t, 12*longest, false)
 	special := []float64{0, math.Copysign(0, -1), 0, 1, 1, -1, 0.3, 100, 1e-42, 3e38, math.Inf(1), math.Inf(-1), math.NaN()}
@@ -38,13 +38,32 @@ func TestDeepRows(t *testing.T) {
 				}
 				var want []byte
 				for _, path = range simd.Available() {
-					if step.Op.(pointwise).row(simdtest.Fill(rng, got), src); path == isaGo {
+					row := step.Op.(pointwise).row
+					if uncached := step.Op.(pointwise).uncached; uncached != nil && path != isaGo && n%3 == 0 {
+						row = uncached
+					}
+					if row(simdtest.Fill(rng, got), src); path == isaGo {
 						want = bytes.Clone(got)
 					} else if !bytes.Equal(got, want) {
 						t.Fatalf("%s on %v with %v:\n%x becomes\n%x, want\n%x", op, kind, path, src, got, want)
 					}
 				}
 			}
+		}
+	}
+}
+
+// TestPower checks that a power is the nearest float32, or at worst its neighbour.
+func TestPower(t *testing.T) {
+	rng := rand.New(rand.NewPCG(8, 8))
+	for range 20000 {
+		v, exponent := float64(math.Float32frombits(rng.Uint32N(0x7f800000))), math.Pow(10, 4*rng.Float64()-2)
+		if rng.IntN(2) == 0 {
+			v = float64(2 * rng.Float32())
+		}
+		got, want := -powerOf(-v, exponent), math.Pow(v, exponent)
+		if float32(got) != float32(want) && !(math.Abs(got/want-1) < 1e-9) {
+			t.Fatalf("%v^%v: %v, want %v", v, exponent, got, want)
 		}
 	}
 }

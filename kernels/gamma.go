@@ -14,6 +14,9 @@ var _ = register(Definition{
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		exponent, white := 1/a.Float("value"), a.Type().White()
+		if a.Type().IsFloat() {
+			return []Op{power(exponent)}, nil
+		}
 		return []Op{byTable(a, func(v float64) float64 { return math.Copysign(white*portable.Pow(math.Abs(v)/white, exponent), v) })}, nil
 	},
 })

@@ -63,8 +63,8 @@ func grayFor(t dtype.Type) pointwise {
 			out[0] = float64(grayOfFloats(float32(in[0]), float32(in[1]), float32(in[2])))
 		}
 	}
-	op.from, op.to, op.row = t, t, routine.or(t, byType(t, gray.row, grayWhole[uint16], grayWhole[int16], grayFloats))
-	return op
+	op.from, op.to, op.row = t, t, byType(t, gray.row, grayWhole[uint16], grayWhole[int16], grayFloats)
+	return routine.speedUp(t, op)
 }
 
 func grayWhole[T uint16 | int16](to, from []byte) {

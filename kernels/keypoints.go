@@ -10,13 +10,13 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "keypoints", Order: 53, Label: "Keypoints", Group: groupEdges, Border: BorderNone, anyType: true, colours: true, Global: true,
+	Name: "keypoints", Order: 53, Label: "Keypoints", Group: groupEdges, Border: BorderNone, anyType: true, colours: true, Global: true, ownNodata: true,
 	Doc: "draws the corners by which copies of a picture are found, as green circles with their direction; the result is RGB",
 	Params: []Param{
 		{Name: "count", Label: "Number", Kind: KindInt, Default: 50, Min: 1, Max: 255, Usual: Range{1, 100}, Step: 1, Doc: "largest number of keypoints; the strongest are drawn"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inColour(a, channels, keypoints{count: a.Int("count"), sample: a.Type()}), nil
+		return inColour(a, channels, keypoints{count: a.Int("count"), pixel: a.Pixel()}), nil
 	},
 })
 
@@ -24,8 +24,8 @@ var _ = register(Definition{
 // same keypoints in the copy, and draws them on its own rows.
 type keypoints struct {
 	keep
-	count  int
-	sample dtype.Type
+	count int
+	pixel Pixel
 }
 
 // samples implements sampler. The grey copy and the marks have no vector instructions.
@@ -44,7 +44,7 @@ func (k keypoints) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 func (k keypoints) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
 	g, pixel := newGreyCopy(Shape{w, h, 3}), make([]byte, 3)
-	bytes := eightBits(k.sample).Reference(in)
+	bytes := eightBits(k.pixel.Type).Reference(in)
 	for y := range h {
 		for x := range w {
 			bytes.pixel(x, y, pixel)
@@ -56,7 +56,11 @@ func (k keypoints) Reference(in Planes) Planes {
 			}
 		}
 	}
-	return newMarks(g.keypoints(k.count), g.in).reference(in, k.sample)
+	out := newMarks(g.keypoints(k.count), g.in).reference(in, k.pixel.Type)
+	for c := 0; k.pixel.Nodata != "" && c < len(out); c++ {
+		k.pixel.restoreGaps(out[c].RawMatrix().Data, in[c].RawMatrix().Data)
+	}
+	return out
 }
 
 type keypointsDecision struct {
@@ -71,9 +75,9 @@ type keypointsDecision struct {
 // Put implements Decision.
 func (d *keypointsDecision) Put(y int, row []byte) error {
 	g, bytes := &d.grey, row
-	if d.op.sample != dtype.Uint8 {
+	if d.op.pixel.Type != dtype.Uint8 {
 		bytes = make([]byte, 3*g.in.Width)
-		eightBits(d.op.sample).row(bytes, row)
+		eightBits(d.op.pixel.Type).row(bytes, row)
 	}
 	across := g.across(bytes)
 	d.mu.Lock()
@@ -102,7 +106,13 @@ func (d *keypointsDecision) Row(y int, dst []byte) error {
 	if err := d.Decision.Row(y, dst); err != nil {
 		return err
 	}
-	d.marks.draw(y, dst, d.op.sample)
+	if d.op.pixel.Nodata == "" {
+		d.marks.draw(y, dst, d.op.pixel.Type)
+		return nil
+	}
+	before := slices.Clone(dst)
+	d.marks.draw(y, dst, d.op.pixel.Type)
+	gapRestorer(d.op.pixel)(dst, before)
 	return nil
 }
 

@@ -5,8 +5,9 @@ import "sync"
 // levels is an op that maps samples through a function. The function depends on the histogram of the
 // whole picture.
 type levels struct {
-	Op          // computes the samples that are counted and mapped
-	pixel Pixel // of these samples
+	Op           // computes the samples that are counted and mapped
+	pixel  Pixel // of these samples
+	copies bool  // they are those of the input
 
 	// mapping returns the function for the histogram of all ranks, which is not empty.
 	mapping func(*histogram) pointwise
@@ -17,14 +18,14 @@ type levels struct {
 
 // newLevels returns the op that maps the picture's own samples.
 func newLevels(a Args, mapping func(*histogram) pointwise) levels {
-	return levels{Op: identity, pixel: a.Pixel(), mapping: mapping}
+	return levels{Op: identity, pixel: a.Pixel(), copies: true, mapping: mapping}
 }
 
 // newGrayLevels returns the op that maps the picture in grey.
 func newGrayLevels(a Args, channels int, mapping func(*histogram) pointwise) levels {
 	l := newLevels(a, mapping)
 	if channels == 3 {
-		l.Op = grayFor(a.Type())
+		l.Op, l.copies = keepingGaps(l.pixel, grayFor(a.Type())), false
 	}
 	return l
 }
@@ -37,9 +38,9 @@ var identity = pointwise{
 // mappingFor returns the function for a histogram. If no sample counts, all stay as they are.
 func (l levels) mappingFor(h *histogram) pointwise {
 	if h.total() == 0 {
-		return identity
+		return keepingGaps(l.pixel, identity)
 	}
-	return l.mapping(h)
+	return keepingGaps(l.pixel, l.mapping(h))
 }
 
 // beside implements filter: the op that computes the samples reads no neighbours.
@@ -55,6 +56,12 @@ func (l levels) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 		return nil, err
 	}
 	return &levelsDecision{Kept: kept.(*Kept), levels: l}, nil
+}
+
+// decideOver returns a decision for a picture in memory, which it reads again instead of keeping a copy.
+// The op must be one that copies.
+func (l levels) decideOver(lend Lender) Decision {
+	return &levelsDecision{Kept: new(Kept), levels: l, lend: lend}
 }
 
 // Reference implements Op.
@@ -83,7 +90,8 @@ func (l levels) Reference(in Planes) Planes {
 
 // levelsDecision is the decision of levels.
 type levelsDecision struct {
-	*Kept   // the samples of this rank's rows
+	*Kept          // the samples of this rank's rows
+	lend    Lender // replaces Kept, unless it is nil
 	levels  levels
 	buffers sync.Pool
 	final   pointwise
@@ -97,14 +105,11 @@ type levelsDecision struct {
 func (d *levelsDecision) Put(y int, row []byte) error {
 	t := d.take()
 	defer d.giveBack(t)
-	if d.file == nil {
-		t.copyAndCount(d.row(y), row)
+	t.add(row)
+	if d.lend != nil {
 		return nil
 	}
-	b := d.buffer()
-	defer d.buffers.Put(b)
-	t.copyAndCount(*b, row)
-	return d.Kept.Put(y, *b)
+	return d.Kept.Put(y, row)
 }
 
 // buffer returns memory for a row of the file. Return it to d.buffers after use.
@@ -163,6 +168,10 @@ func (d *levelsDecision) Resolve(peers Peers) (err error) {
 
 // Row implements Decision.
 func (d *levelsDecision) Row(y int, dst []byte) error {
+	if d.lend != nil {
+		d.final.row(dst, d.lend(y))
+		return nil
+	}
 	if d.file == nil {
 		d.final.row(dst, d.row(y))
 		return nil

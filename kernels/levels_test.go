@@ -22,7 +22,7 @@ func histogramOf(t *tally) *histogram {
 	return h
 }
 
-// TestTally copies and counts rows of all lengths and types, and finds their extremes.
+// TestTally counts rows of all lengths and types, and finds their extremes.
 func TestTally(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	memory := simdtest.Fenced(t, 4*150, false)
@@ -35,16 +35,15 @@ func TestTally(t *testing.T) {
 		p.Type.Set(row, 1, math.Inf(1))
 		op.Reference(typedPicture{Shape{n + 2, 1, p.Type.Bytes()}, p, [][]byte{row}}.planes())
 		for _, extremes := range []bool{false, true} {
-			dst, intact := guarded(rng, len(row))
 			counted, split := newTally(p, extremes), p.Type.Bytes() // the second part widens the bins
-			counted.copyAndCount(dst[:split], row[:split])
+			counted.add(row[:split])
 			if counted.words != nil {
 				counted.room = int64(rng.IntN(300)) // sometimes less than necessary
 			}
-			counted.copyAndCount(dst[split:], row[split:])
+			counted.add(row[split:])
 			got := histogramOf(counted)
-			if fmt.Sprint(got.within(0)) != fmt.Sprint(want.within(0)) || !extremes && !slices.Equal(got.counts, want.counts) || !bytes.Equal(dst, row) || !intact() {
-				t.Fatalf("%v, only extremes %v: wrong counts or copy of %x", p, extremes, row)
+			if fmt.Sprint(got.within(0)) != fmt.Sprint(want.within(0)) || !extremes && !slices.Equal(got.counts, want.counts) {
+				t.Fatalf("%v, only extremes %v: wrong counts of %x", p, extremes, row)
 			}
 		}
 	}
@@ -55,7 +54,7 @@ func TestTallyIsWide(t *testing.T) {
 	tally := newTally(Pixel{}, false)
 	row := make([]byte, 1<<10)
 	tally.words[0], tally.room = wordsRoom, 0 // as after many such rows
-	tally.copyAndCount(make([]byte, len(row)), row)
+	tally.add(row)
 	if got, want := histogramOf(tally).counts[0], int64(2*wordsRoom+len(row)); got != want {
 		t.Errorf("counted %d, want %d", got, want)
 	}
@@ -103,6 +102,35 @@ func TestFloatLevelsOfRanks(t *testing.T) {
 			if err := errors.Join(group.Wait(), got.within(stages[0].Global().Reference(in.planes()), 0)); err != nil {
 				t.Errorf("%s of %v: %v", op, values, err)
 			}
+		}
+	}
+}
+
+// TestLevelsWithNodata checks that missing samples do not count, stay missing, and that no others become so.
+func TestLevelsWithNodata(t *testing.T) {
+	for _, c := range []struct {
+		op       string
+		pixel    Pixel
+		in, want []float64
+	}{
+		{"autocontrast", Pixel{Nodata: "0"}, []float64{0, 100, 110, 151}, []float64{0, 1, 50, 255}},
+		{"autocontrast", Pixel{Type: dtype.Int16, Nodata: "-9999"}, []float64{-9999, -10, 0, 30}, []float64{-9999, 0, 8192, 32767}},
+		{"equalize", Pixel{Type: dtype.Uint16, Nodata: "65535"}, []float64{65535, 1, 2, 3}, []float64{65535, 0, 32768, 65534}},
+		{"otsu", Pixel{Type: dtype.Float32, Nodata: "-9999"}, []float64{-9999, math.NaN(), 5, 6}, []float64{-9999, -9999, 0, 1}},
+	} {
+		const width = 64
+		in, want := typedPicture{Shape: Shape{width, 1, c.pixel.Type.Bytes()}, Pixel: c.pixel}, newPlanes(1, 1, width)
+		in.rows = makeRows(in.Shape)
+		for x := range width {
+			in.Type.Set(in.rows[0], x, c.in[x%4])
+			want[0].Set(0, x, c.want[x%4])
+		}
+		stages, err := in.stages(t, c.op)
+		if err == nil {
+			err = errors.Join(in.through(t, 1, stages...).within(want, 0), in.checkSteps(t, stages))
+		}
+		if err != nil {
+			t.Errorf("%s on %v: %v", c.op, c.pixel, err)
 		}
 	}
 }

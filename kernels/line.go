@@ -39,8 +39,7 @@ func (l line) on(t dtype.Type) pointwise {
 		mask >>= 1
 	}
 	op := byFunction(t, "", func(v float64) float64 { return t.Nearest(float64(l.at(float32(v)))) })
-	op.row = deepRoutine{deepLineAVX2, deepLineAVX512, 1, 1, [9]float32{l.gain, l.offset, l.least, l.most, math.Float32frombits(mask)}}.or(t, op.row)
-	return op
+	return deepRoutine{deepLineAVX2, deepLineAVX512, 1, 1, [9]float32{l.gain, l.offset, l.least, l.most, math.Float32frombits(mask)}}.speedUp(t, op)
 }
 
 // fused returns a·b + c, rounded once. The product is exact in float64. An inexact sum is moved to its

@@ -24,9 +24,10 @@ type lane struct {
 // tileBytes is the size of a tile's result. Ranks use the same size.
 const tileBytes = 1 << 20
 
-// uncachedBytes is the size from which a result no longer fits into the caches, so that it is
-// written past them.
-const uncachedBytes = 32 << 20
+// isLarge reports whether the stage's result cannot stay in the caches, so that it is written past them.
+func (s Stage) isLarge() bool {
+	return max(s.In.Height*s.In.RowBytes(), s.Out.Height*s.Out.RowBytes()) > 32<<20
+}
 
 // NewRunner is NewRunnerOf for 8-bit samples without alpha.
 func (c Chain) NewRunner(in Shape, threads int) (*Runner, error) {
@@ -67,7 +68,7 @@ func newRunner(stages []Stage, threads int) *Runner {
 			default:
 				l.pipeline = NewPipeline(s, read)
 			}
-			if large := s.Out.Height*s.Out.RowBytes() > uncachedBytes; large && i == len(stages)-1 && s.Global() == nil && len(s.Steps) > 0 {
+			if s.isLarge() && i == len(stages)-1 && s.Global() == nil && len(s.Steps) > 0 {
 				l.pipeline.bypassCache(s)
 			}
 			if s.Global() != nil {
@@ -102,17 +103,7 @@ func (r *Runner) Run(dst, src [][]byte) error {
 		if g == nil { // true only for the last stage
 			return r.each(i, func(l *lane, tile Rows) error { return l.pipeline.Run(tile, dst[tile.Lo:tile.Hi]) })
 		}
-		d, err := g.Decide(s.Out, []Rows{{0, s.Out.Height}}, Room{})
-		if err != nil {
-			return err
-		}
-		err = r.each(i, func(l *lane, tile Rows) error {
-			err := l.pipeline.Run(tile, l.tile[:tile.Len()])
-			for y := tile.Lo; err == nil && y < tile.Hi; y++ {
-				err = d.Put(y, l.tile[y-tile.Lo])
-			}
-			return err
-		})
+		d, err := r.collect(i, g)
 		if err != nil {
 			return err
 		}
@@ -121,6 +112,9 @@ func (r *Runner) Run(dst, src [][]byte) error {
 		}
 		r.before = d
 	}
+	if l, ok := r.before.(*levelsDecision); ok && l.final.uncached != nil && r.stages[len(r.stages)-1].isLarge() {
+		l.final.row = l.final.uncached
+	}
 	return r.each(len(r.stages)-1, func(_ *lane, tile Rows) error {
 		for y := tile.Lo; y < tile.Hi; y++ {
 			if err := r.before.Row(y, dst[y]); err != nil {
@@ -128,6 +122,26 @@ func (r *Runner) Run(dst, src [][]byte) error {
 			}
 		}
 		return nil
+	})
+}
+
+// collect returns the decision of stage i with all rows.
+func (r *Runner) collect(i int, g Global) (d Decision, err error) {
+	s, rows := r.stages[i], func(l *lane, tile Rows) ([][]byte, error) {
+		return l.tile, l.pipeline.Run(tile, l.tile[:tile.Len()])
+	}
+	if l, ok := g.(levels); ok && l.copies && i == 0 && len(s.Steps) == 1 {
+		d = l.decideOver(func(y int) []byte { return r.src[y] })
+		rows = func(_ *lane, tile Rows) ([][]byte, error) { return r.src[tile.Lo:], nil }
+	} else if d, err = g.Decide(s.Out, []Rows{{0, s.Out.Height}}, Room{}); err != nil {
+		return nil, err
+	}
+	return d, r.each(i, func(l *lane, tile Rows) error {
+		local, err := rows(l, tile)
+		for y := tile.Lo; err == nil && y < tile.Hi; y++ {
+			err = d.Put(y, local[y-tile.Lo])
+		}
+		return err
 	})
 }
 

@@ -40,33 +40,29 @@ func newTally(p Pixel, extremes bool) *tally {
 // count returns the counter of a key.
 func (t *tally) count(key int) *int64 { return &t.counts[key>>t.shift&(len(t.counts)-1)] }
 
-// copyAndCount copies a row and counts its samples.
-func (t *tally) copyAndCount(dst, row []byte) {
+// add counts the samples of a row.
+func (t *tally) add(row []byte) {
 	if t.sample.IsFloat() {
 		t.countFloats(row)
 	} else if !t.extremes || !t.countExtremes(row) {
-		t.copyAndCountWords(dst, row)
-		return
+		t.countWords(row)
 	}
-	copy(dst, row)
 }
 
-func (t *tally) copyAndCountWords(dst, row []byte) {
+func (t *tally) countWords(row []byte) {
 	if t.room < int64(len(row)) {
 		t.emptyWords()
 	}
 	t.room -= int64(len(row))
 	whole := len(row) / wordsz * wordsz
-	d, s, words := at(dst, 0, len(row)), at(row, 0, len(row)), t.words
+	s, words := at(row, 0, len(row)), t.words
 	for i := 0; i < whole; i += wordsz {
 		w := load(s, i)
-		store(d, i, w)
 		words[uint16(w)]++
 		words[uint16(w>>16)]++
 		words[uint16(w>>32)]++
 		words[uint16(w>>48)]++
 	}
-	copy(dst[whole:], row[whole:])
 	for i := whole / t.sample.Bytes(); i < len(row)/t.sample.Bytes(); i++ {
 		*t.count(int(t.sample.At(row, i)))++
 	}
@@ -123,9 +119,9 @@ func (t *tally) extremesOf(row []byte) (lowest, highest float32) {
 		some, lanes, from := min(most, (n-done)/deepBlock*deepBlock), 8, &row[done*t.sample.Bytes()]
 		if path >= isaAVX512 {
 			lanes = 16
-			deepExtremesAVX512(&ends[0], from, some, int(t.sample), &[9]float32{t.missing})
+			deepExtremesAVX512(&ends[0], from, some, int(t.sample), &[9]float32{t.missing}, false)
 		} else {
-			deepExtremesAVX2(&ends[0], from, some, int(t.sample), &[9]float32{t.missing})
+			deepExtremesAVX2(&ends[0], from, some, int(t.sample), &[9]float32{t.missing}, false)
 		}
 		lowest = min(lowest, slices.Min(typed[float32](ends[:])[:lanes]))
 		highest = max(highest, slices.Max(typed[float32](ends[64:])[:lanes]))

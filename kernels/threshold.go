@@ -48,6 +48,5 @@ func thresholding(a Args, level float64) pointwise {
 		}
 		return float64(set)
 	})
-	op.row = deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, [9]float32{least, most, math.Float32frombits(kept), set}}.or(t, op.row)
-	return op
+	return deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, [9]float32{least, most, math.Float32frombits(kept), set}}.speedUp(t, op)
 }

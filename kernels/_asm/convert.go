@@ -112,10 +112,12 @@ func (w width) storeDoublesAs(t storedType, v VecVirtual, m Mem) {
 	}
 	toDwords(v, half)
 	switch {
-	case w == avx512 && t.bytes == 1:
-		VPMOVDB(half, m)
+	case w == avx512 && t.bytes == 1: // these instructions are slow with memory
+		VPMOVDB(half, half.AsX())
+		VMOVQ(half.AsX(), m)
 	case w == avx512:
-		VPMOVDW(half, m)
+		VPMOVDW(half, half.AsX())
+		VMOVDQU(half.AsX(), m)
 	case t.bytes == 1:
 		VPSHUFB(table("lowBytes", places(16, func(i int) int { return i % 4 * 4 })), half, half)
 		VMOVD(half, m)

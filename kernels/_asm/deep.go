@@ -19,6 +19,8 @@ func deep() {
 		w.deepMatrix()
 		w.deepHSV()
 		w.deepExtremes()
+		w.deepKeep()
+		w.deepPower()
 	}
 }
 
@@ -26,13 +28,16 @@ func deep() {
 type deepLoop struct {
 	width
 	storedType
-	dst, src, blocks, factors Register
+	dst, src, blocks, factors, uncached Register
+	streams                             *bool // whether the loop that is being emitted writes past the cache
 }
 
 // deepRoutine emits a routine with a loop for each type.
 func (w width) deepRoutine(name, doc string, emit func(l deepLoop)) {
-	w.routine(name, "(dst, src *byte, n, t int, factors *[9]float32)", doc, "n is a positive multiple of 16, and t a dtype.Type.")
-	l := deepLoop{width: w, dst: arg("dst"), src: arg("src"), blocks: arg("n"), factors: arg("factors")}
+	w.routine(name, "(dst, src *byte, n, t int, factors *[9]float32, uncached bool)", doc,
+		"n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.")
+	l := deepLoop{width: w, dst: arg("dst"), src: arg("src"), blocks: arg("n"), factors: arg("factors"), streams: new(bool)}
+	l.uncached = Load(Param("uncached"), GP8())
 	t := arg("t")
 	SHRQ(Imm(uint64(2+w/avx2)), l.blocks)
 	for _, l.storedType = range []storedType{storedUint16, storedInt16, storedFloat32} {
@@ -52,17 +57,34 @@ func (l deepLoop) isFloat() bool { return l.storedType == storedFloat32 }
 // size returns the bytes in memory of the samples of one register.
 func (l deepLoop) size() int { return int(l.width) / 4 * l.storedType.bytes }
 
-// each emits the loop. Its body reads in registers of samples, and writes out.
+// each emits the loop, once for each kind of stores. Its body reads in registers of samples, and writes out.
 func (l deepLoop) each(in, out int, body func()) {
-	const ahead = 2048 // the processor's own prefetching stops at each page
-	repeat(fmt.Sprint("block", l.number()), l.blocks, func() {
-		for at := 0; at < in*l.size(); at += 64 {
-			PREFETCHT0(Mem{Base: l.src, Disp: ahead + at})
-		}
-		body()
-		advance(in*l.size(), l.src)
-		advance(out*l.size(), l.dst)
-	})
+	emit := func(label string) {
+		repeat(fmt.Sprint(label, l.number()), l.blocks, func() {
+			body()
+			advance(in*l.size(), l.src)
+			advance(out*l.size(), l.dst)
+		})
+	}
+	if cached := fmt.Sprint("cached", l.number()); out > 0 {
+		TESTB(l.uncached, l.uncached)
+		JZ(LabelRef(cached))
+		*l.streams = true
+		emit("uncached")
+		SFENCE()
+		end()
+	}
+	*l.streams = false
+	emit("cached")
+}
+
+// put stores register i of the result.
+func (l deepLoop) put(i int, v VecVirtual) {
+	if m := (Mem{Base: l.dst, Disp: i * l.size()}); *l.streams {
+		VMOVNTPS(v, m)
+	} else {
+		VMOVUPS(v, m)
+	}
 }
 
 func (l deepLoop) factor(i int) VecVirtual {
@@ -117,7 +139,7 @@ func (l deepLoop) putIntegers(i int, v VecVirtual) {
 		VEXTRACTI128(Imm(1), v, half)
 		VPACKUSDW(half, v.AsX(), half)
 	}
-	VMOVDQU(half, Mem{Base: l.dst, Disp: i * l.size()})
+	l.put(i, half)
 }
 
 // putFloats stores register i of samples. For integers, the values must fit into 32 bits.
@@ -128,13 +150,13 @@ func (l deepLoop) putFloats(i int, v VecVirtual) {
 		return
 	}
 	l.setWhere(v, isUnordered, v, v, l.whole(0x7fc00000))
-	l.move(v, Mem{Base: l.dst, Disp: i * l.size()})
+	l.put(i, v)
 }
 
 // relation is a predicate of VCMPPS.
 type relation uint64
 
-const isEqual, isLess, isUnordered, isNotAtLeast relation = 0, 1, 3, 9
+const isEqual, isLess, isUnordered, isEqualOrUnordered, isNotAtLeast relation = 0, 1, 3, 8, 9
 
 // setWhere sets the lanes of v, in which a has a relation to b, to those of to.
 func (l deepLoop) setWhere(a VecVirtual, r relation, b, v, to VecVirtual) {
@@ -301,6 +323,25 @@ func (w width) deepHSV() {
 				h = l.of(VMULPS, h, l.factor(1))
 			}
 			join([3]VecVirtual{v, s, h})
+		})
+	})
+}
+
+func (w width) deepKeep() {
+	w.deepRoutine("deepKeep", "combines the colours of n pixels by AND with the bits of three factors.", func(l deepLoop) {
+		blend, lanes := l.thirds(), int(w)/4
+		var masks [3]VecVirtual
+		for i := range masks {
+			masks[i] = blend(func(lane int) int { return (i*lanes + lane) % 3 }, [3]VecVirtual{l.factor(0), l.factor(1), l.factor(2)})
+		}
+		l.each(3, 3, func() {
+			for i, mask := range masks {
+				if l.isFloat() {
+					l.put(i, l.of(VANDPS, l.floats(i), mask))
+				} else {
+					l.putIntegers(i, l.of(VANDPS, l.integers(i), mask))
+				}
+			}
 		})
 	})
 }

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	. "github.com/mmcloughlin/avo/build"
+	. "github.com/mmcloughlin/avo/operand"
+	. "github.com/mmcloughlin/avo/reg"
+)
+
+// deepPower has the steps of powerOf, in lanes of float64.
+func (w width) deepPower() {
+	log2Series, exp2Series := make([]float64, 7), []float64{1}
+	for i := range log2Series {
+		log2Series[i] = 2 * math.Log2E / float64(2*i+1)
+	}
+	for i := 1; i < 10; i++ {
+		exp2Series = append(exp2Series, exp2Series[i-1]*math.Ln2/float64(i))
+	}
+	bits := func(b uint64) VecVirtual {
+		v := w.vec()
+		VBROADCASTSD(table(fmt.Sprintf("double%x", b), binary.LittleEndian.AppendUint64(nil, b)), v)
+		return v
+	}
+	double := func(v float64) VecVirtual { return bits(math.Float64bits(v)) }
+	horner := func(series []float64, x VecVirtual) VecVirtual {
+		sum := double(series[len(series)-1])
+		for i := len(series) - 2; i >= 0; i-- {
+			VFMADD213PD(double(series[i]), x, sum)
+		}
+		return sum
+	}
+	const one, rootOfHalf, mantissa, rounder = 0x3ff << 52, 0x3fe6a09e667f3bcd, 1<<52 - 1, 3 << 51
+	w.deepRoutine("deepPower", "is powerOf for n samples of float32. The first two factors have the bits of the exponent.", func(l deepLoop) {
+		if !l.isFloat() {
+			return
+		}
+		exponent := w.vec()
+		VBROADCASTSD(Mem{Base: l.factors}, exponent)
+		half := func(i int) VecVirtual {
+			x, k, result := w.loadAsDoubles(storedFloat32, Mem{Base: l.src, Disp: i * int(w) / 2}), w.vec(), (w / 2).vec()
+			x = l.of(VPADDQ, l.of(VANDPD, x, bits(math.MaxInt64)), bits(one-rootOfHalf))
+			VPSRLQ(Imm(52), x, k)
+			k = l.of(VSUBPD, l.of(VORPD, k, double(1<<52)), double(1<<52+1023))
+			m := l.of(VPADDQ, l.of(VANDPD, x, bits(mantissa)), bits(rootOfHalf))
+			s := l.of(VDIVPD, l.of(VSUBPD, m, double(1)), l.of(VADDPD, m, double(1)))
+			VFMADD231PD(horner(log2Series, l.of(VMULPD, s, s)), s, k)
+			u := l.of(VMINPD, l.of(VMAXPD, l.of(VMULPD, k, exponent), double(-200)), double(200))
+			whole := l.of(VADDPD, u, double(rounder))
+			part := horner(exp2Series, l.of(VSUBPD, u, l.of(VSUBPD, whole, double(rounder))))
+			VPSLLQ(Imm(52), whole, whole)
+			toFloats := VCVTPD2PS
+			if w == avx2 {
+				toFloats = VCVTPD2PSY
+			}
+			toFloats(l.of(VPADDQ, part, whole), result)
+			return result
+		}
+		l.each(1, 1, func() {
+			low, high, result := half(0), half(1), w.vec()
+			if w == avx512 {
+				VINSERTF32X8(Imm(1), high, low.AsZ(), result)
+			} else {
+				VINSERTF128(Imm(1), high, low.AsY(), result)
+			}
+			v := l.floats(0)
+			VORPS(l.of(VANDPS, v, l.whole(1<<31)), result, result)
+			l.setWhere(l.of(VADDPS, v, l.of(VSUBPS, v, v)), isEqualOrUnordered, l.real(0), result, v)
+			l.putFloats(0, result)
+		})
+	})
+}

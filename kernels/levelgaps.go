@@ -1,0 +1,59 @@
+package kernels
+
+import (
+	"slices"
+
+	"halorun/kernels/dtype"
+)
+
+// keepingGaps returns an op whose results are missing where their input is, and nowhere else. It is for
+// Globals, which get no layers. The op must keep the type, and either the bands or give only one.
+func keepingGaps(p Pixel, op pointwise) pointwise {
+	if p.Nodata == "" {
+		return op
+	}
+	restore := gapRestorer(p)
+	row, pixel := op.row, op.pixel
+	op.row, op.uncached = func(dst, src []byte) { row(dst, src); restore(dst, src) }, nil
+	op.pixel = func(out, in []float64) {
+		pixel(out, in)
+		p.restoreGaps(out, in)
+	}
+	return op
+}
+
+// gapRestorer returns the function that corrects the results dst for the samples src.
+func gapRestorer(p Pixel) func(dst, src []byte) {
+	restore := byType(p.Type, restorerOf[uint8], restorerOf[uint16], restorerOf[int16], restorerOf[float32])
+	return restore(p.Nodata)
+}
+
+func restorerOf[T sample](n dtype.Nodata) func(dst, src []byte) {
+	gap, _ := dtype.GapOf[T](n)
+	return func(to, from []byte) {
+		dst, src := typed[T](to), typed[T](from)
+		each := len(src) / len(dst)
+		for i, v := range dst {
+			dst[i] = gap.Valid(v)
+			if gap.Is(src[i*each]) || each > 1 && slices.ContainsFunc(src[i*each+1:(i+1)*each], gap.Is) {
+				dst[i] = gap.Value
+			}
+		}
+	}
+}
+
+// restoreGaps is gapRestorer's function for references.
+func (p Pixel) restoreGaps(out, in []float64) {
+	row := func(values []float64) []byte {
+		b := make([]byte, len(values)*p.Type.Bytes())
+		for i, v := range values {
+			p.Type.Set(b, i, v)
+		}
+		return b
+	}
+	dst := row(out)
+	gapRestorer(p)(dst, row(in))
+	for i := range out {
+		out[i] = p.Type.At(dst, i)
+	}
+}

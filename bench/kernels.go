@@ -80,9 +80,9 @@ func processorMS() float64 {
 
 // Deepened returns an 8-bit picture with samples of type t. They span the range of an integer, or 0 to 1.
 // Their lower bits are noise, as from a sensor: some operations are faster with only 256 levels.
-func Deepened(picture [][]byte, t dtype.Type) [][]byte {
+func Deepened(picture [][]byte, t dtype.Type) ([][]byte, error) {
 	if t == dtype.Uint8 {
-		return picture
+		return picture, nil
 	}
 	gain, offset := 1.0, 0.0
 	if t.IsFloat() {
@@ -90,18 +90,19 @@ func Deepened(picture [][]byte, t dtype.Type) [][]byte {
 	} else {
 		offset, _ = t.Range()
 	}
-	size := len(picture[0]) * t.Bytes()
-	deep, all, words := make([][]byte, len(picture)), make([]byte, len(picture)*size), make([]byte, 2*len(picture[0]))
-	noise := uint32(1)
+	deep, _, err := rows(len(picture[0])*t.Bytes(), len(picture))
+	if err != nil {
+		return nil, err
+	}
+	words, noise := make([]byte, 2*len(picture[0])), uint32(1)
 	for y, row := range picture {
 		for i, v := range row {
 			noise = noise*1664525 + 1013904223
 			words[2*i], words[2*i+1] = byte(noise>>24), v
 		}
-		deep[y] = all[y*size:][:size:size]
 		dtype.Convert(deep[y], t, words, dtype.Uint16, gain, offset)
 	}
-	return deep
+	return deep, nil
 }
 
 // Operations returns all operations, most of them with their default parameters.

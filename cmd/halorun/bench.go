@@ -102,7 +102,10 @@ func benchKernels(c *cli.Context) error {
 			return err != nil
 		})
 	}
-	results, err := measure.Kernels(subjects, measure.Deepened(picture, kind), kind, channels, threads, repeat)
+	if picture, err = measure.Deepened(picture, kind); err != nil {
+		return err
+	}
+	results, err := measure.Kernels(subjects, picture, kind, channels, threads, repeat)
 	if err != nil {
 		return usage("%v", err)
 	}
@@ -151,7 +154,8 @@ func savePicture(name string, picture [][]byte, t dtype.Type) error {
 	if t == dtype.Uint8 {
 		return errors.Join(measure.WritePPM(f, picture), f.Close())
 	}
-	for _, row := range measure.Deepened(picture, t) {
+	picture, err = measure.Deepened(picture, t)
+	for _, row := range picture {
 		if _, err = f.Write(row); err != nil {
 			break
 		}

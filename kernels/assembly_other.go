@@ -95,18 +95,46 @@ func binomial5OneAVX2(dst *[]byte, src *[]byte, state *byte, x int, step int, bl
 func binomial5FourAVX2(dst *[]byte, src *[]byte, state *byte, x int, step int, blocks int, dstAhead int, srcAhead int) {
 	panic("not amd64")
 }
-func boxColumnsAVX2(sums *uint32, plus *byte, minus *byte, blocks int) { panic("not amd64") }
+func boxColumnsAVX2(sums *uint32, plus *byte, minus *byte, blocks int)       { panic("not amd64") }
+func boxColumnsUint16AVX2(sums *uint32, plus *byte, minus *byte, blocks int) { panic("not amd64") }
+func boxColumnsInt16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)  { panic("not amd64") }
 func boxRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
-func boxColumnsAVX512(sums *uint32, plus *byte, minus *byte, blocks int) { panic("not amd64") }
+func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxColumnsAVX512(sums *uint32, plus *byte, minus *byte, blocks int)       { panic("not amd64") }
+func boxColumnsUint16AVX512(sums *uint32, plus *byte, minus *byte, blocks int) { panic("not amd64") }
+func boxColumnsInt16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)  { panic("not amd64") }
 func boxRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxDeepRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func cannyGradientsAVX2(even *byte, odd *byte, parts *byte, active *byte, above *byte, here *byte, below *byte, low int, blocks int) {

@@ -172,7 +172,7 @@ func (a *floatBilateralApplier[T]) interleave(out, own []T, middle int) {
 			continue
 		}
 		for x, v := range means { // a mean lies within the range of its samples
-			out[x*bands+c] = T(int32(math.Float32bits(v+3<<22) - math.Float32bits(3<<22)))
+			out[x*bands+c] = T(roundShort(v))
 		}
 	}
 	if a.hasGap {

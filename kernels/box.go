@@ -2,6 +2,8 @@ package kernels
 
 import (
 	"math"
+	"slices"
+	"unsafe"
 
 	"halorun/kernels/dtype"
 )
@@ -12,18 +14,34 @@ var _ = register(Definition{
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the square"},
 	},
-	Build: func(a Args, bands int) ([]Op, error) {
-		if a.Type() == dtype.Uint8 && isGreyOrRGB(bands) {
-			return []Op{boxFilter{a.Int("size")}}, nil
-		}
-		return []Op{boxFor(a.Type(), a.Int("size"))}, nil
-	},
+	Build: func(a Args, bands int) ([]Op, error) { return []Op{boxFor(a.Type(), bands, a.Int("size"))}, nil },
 })
+
+// boxFor returns the fastest op for the mean of squares.
+func boxFor(t dtype.Type, bands, size int) Op {
+	const (
+		small  = 7   // up to this size, adding up all samples is fastest
+		fits32 = 181 // up to this size, sums of 16-bit samples fit into an int32
+	)
+	running, side := boxFilter{size, t}, slices.Repeat([]float64{1}, size)
+	f := separable(t, term{side, side})
+	f.gain, f.mean = running.scale(), true
+	switch {
+	case t == dtype.Uint8 && isGreyOrRGB(bands), t.Bytes() == 2 && bands <= 4 && small <= size && size <= fits32:
+		return running
+	case size <= small:
+		return f
+	}
+	return largeBox{f, size}
+}
 
 // boxFilter returns the mean of the size × size samples around each sample. Their sum fits into 32
 // bits. As in OpenCV 4.6, the division uses float32, except for the remaining samples of a row
-// after groups of eight, which use float64.
-type boxFilter struct{ size int }
+// after groups of eight, which use float64 if they have 8 bits.
+type boxFilter struct {
+	size int
+	t    dtype.Type
+}
 
 func (b boxFilter) OutShape(in Shape) Shape { return in }
 func (b boxFilter) InRows(out Rows) Rows    { return out.Grow(b.size / 2) }
@@ -61,7 +79,7 @@ func (b boxFilter) Reference(in Planes) Planes {
 					}
 				}
 				mean := sum * b.scale()
-				if x*len(in)+c < boxEighths(w*len(in)) {
+				if b.t != dtype.Uint8 || x*len(in)+c < boxEighths(w*len(in)) {
 					mean = float64(float32(sum) * float32(b.scale()))
 				}
 				out[c].Set(y, x, math.RoundToEven(mean))
@@ -72,10 +90,18 @@ func (b boxFilter) Reference(in Planes) Planes {
 }
 
 func (b boxFilter) Bind(in Shape) Applier {
+	return byType(b.t, bindBox[uint8], bindBox[uint16], bindBox[int16], nil)(b, in)
+}
+
+// boxSample is a type of samples whose sums are exact.
+type boxSample interface{ uint8 | uint16 | int16 }
+
+func bindBox[T boxSample](b boxFilter, in Shape) Applier {
+	in.Channels /= sizeOf[T]()
 	c, n := in.Channels, in.RowBytes()
 	reach := b.size/2 + 1
-	a := &boxApplier{
-		boxFilter: b, in: in, pad: reach * c, columns: make([]uint32, n+2*reach*c), next: -1, zeros: make([]byte, n),
+	a := &boxApplier[T]{
+		boxFilter: b, in: in, pad: reach * c, columns: make([]uint32, n+2*reach*c), next: -1, zeros: make([]T, n),
 	}
 	for i := range 2 * reach {
 		x := i - reach
@@ -98,10 +124,10 @@ func (b boxFilter) Bind(in Shape) Applier {
 }
 
 // boxApplier updates the sums of columns from row to row.
-type boxApplier struct {
+type boxApplier[T boxSample] struct {
 	boxFilter
-	in  Shape
-	pad int // column sums beyond the picture on each side: one pixel more than half the square
+	in  Shape // its channels count samples
+	pad int   // column sums beyond the picture on each side: one pixel more than half the square
 	// columns holds the sums for the current row. Between calls these are the sums for row next,
 	// without its lowest input row.
 	columns []uint32
@@ -109,32 +135,32 @@ type boxApplier struct {
 	beyond  []int    // indices of the columns beyond the picture
 	mirrors []int    // indices of the columns that replace them
 	times   []uint32 // how often each of the first columns is in the square before a row
-	zeros   []byte   // a row of zeros
+	zeros   []T      // a row of zeros
 	carry   boxCarry
 }
 
 // Apply implements Applier.
-func (a *boxApplier) Apply(dst, src [][]byte, out Rows) {
+func (a *boxApplier[T]) Apply(dst, src [][]byte, out Rows) {
 	n := a.in.RowBytes()
 	sums := a.columns[a.pad : a.pad+n]
 	if out.Lo != a.next {
 		clear(sums)
 		for _, row := range src[:a.size-1] {
-			boxColumns(sums, row, a.zeros)
+			boxColumns(sums, typed[T](row), a.zeros)
 		}
 	}
 	top := a.zeros
 	for y, row := range dst {
-		boxColumns(sums, src[y+a.size-1], top)
-		top = src[y]
-		a.along(row)
+		boxColumns(sums, typed[T](src[y+a.size-1]), top)
+		top = typed[T](src[y])
+		a.along(typed[T](row))
 	}
 	boxColumns(sums, a.zeros, top)
 	a.next = out.Hi
 }
 
 // along computes a row of the result from the sums of its columns.
-func (a *boxApplier) along(dst []byte) {
+func (a *boxApplier[T]) along(dst []T) {
 	c, n := a.in.Channels, len(dst)
 	for i, to := range a.beyond {
 		a.columns[to] = a.columns[a.mirrors[i]]
@@ -154,7 +180,9 @@ func (a *boxApplier) along(dst []byte) {
 	boxRow(dst[:most], front, back, carry, float32(a.scale()), c)
 	for i := most; i < n; i++ {
 		sum := carry[i-most] + front[i] - back[i]
-		dst[i] = byte(math.RoundToEven(float64(sum) * a.scale()))
+		if dst[i] = boxMean[T](sum, float32(a.scale())); a.t == dtype.Uint8 {
+			dst[i] = T(math.RoundToEven(float64(sum) * a.scale()))
+		}
 		if i-most+c < len(carry) {
 			carry[i-most+c] = sum
 		}
@@ -165,17 +193,18 @@ func (a *boxApplier) along(dst []byte) {
 const boxChunk = 1 << 16
 
 // boxColumns adds plus and subtracts minus from the sums.
-func boxColumns(sums []uint32, plus, minus []byte) {
+func boxColumns[T boxSample](sums []uint32, plus, minus []T) {
 	n := len(sums)
 	plus, minus = plus[:n], minus[:n]
-	columns, block := boxColumnsAVX512, 32
+	t := dtype.Of[T]()
+	columns, block := byType(t, boxColumnsAVX512, boxColumnsUint16AVX512, boxColumnsInt16AVX512, nil), 32
 	if path < isaAVX512 {
-		columns, block = boxColumnsAVX2, 16
+		columns, block = byType(t, boxColumnsAVX2, boxColumnsUint16AVX2, boxColumnsInt16AVX2, nil), 16
 	}
 	done := 0
 	for path >= isaAVX2 && n-done >= block {
 		blocks := min(n-done, boxChunk) / block
-		columns(&sums[done], &plus[done], &minus[done], blocks)
+		columns(&sums[done], (*byte)(unsafe.Pointer(&plus[done])), (*byte)(unsafe.Pointer(&minus[done])), blocks)
 		done += blocks * block
 	}
 	for i := done; i < n; i++ {
@@ -186,24 +215,30 @@ func boxColumns(sums []uint32, plus, minus []byte) {
 // boxCarry holds the running sums before a block of samples. Each lane has the sum of its channel.
 type boxCarry [16]uint32
 
+// boxRows has the assembly for AVX-512 and AVX2, by size of samples and number of channels.
+var boxRows = [2][5][2]func(dst *byte, front, back, carry *uint32, scale float32, blocks int){
+	{1: {boxRow1AVX512, boxRow1AVX2}, 3: {boxRow3AVX512, boxRow3AVX2}},
+	{
+		1: {boxDeepRow1AVX512, boxDeepRow1AVX2}, 2: {boxDeepRow2AVX512, boxDeepRow2AVX2},
+		3: {boxDeepRow3AVX512, boxDeepRow3AVX2}, 4: {boxDeepRow4AVX512, boxDeepRow4AVX2},
+	},
+}
+
 // boxRow computes running sums of front − back for each channel, and their means. len(dst) must be
 // a multiple of 8.
-func boxRow(dst []byte, front, back []uint32, carry *boxCarry, scale float32, channels int) {
+func boxRow[T boxSample](dst []T, front, back []uint32, carry *boxCarry, scale float32, channels int) {
 	n := len(dst)
 	front, back = front[:n], back[:n]
-	wide, narrow := boxRow1AVX512, boxRow1AVX2
-	if channels == 3 {
-		wide, narrow = boxRow3AVX512, boxRow3AVX2
-	}
+	wide, narrow := boxRows[sizeOf[T]()-1][channels][0], boxRows[sizeOf[T]()-1][channels][1]
 	done := 0
 	for path >= isaAVX512 && n-done >= 16 {
 		blocks := min(n-done, boxChunk) / 16
-		wide(&dst[done], &front[done], &back[done], &carry[0], scale, blocks)
+		wide((*byte)(unsafe.Pointer(&dst[done])), &front[done], &back[done], &carry[0], scale, blocks)
 		done += blocks * 16
 	}
 	for path >= isaAVX2 && n-done >= 8 {
 		blocks := min(n-done, boxChunk) / 8
-		narrow(&dst[done], &front[done], &back[done], &carry[0], scale, blocks)
+		narrow((*byte)(unsafe.Pointer(&dst[done])), &front[done], &back[done], &carry[0], scale, blocks)
 		done += blocks * 8
 	}
 	if done < n {
@@ -213,19 +248,32 @@ func boxRow(dst []byte, front, back []uint32, carry *boxCarry, scale float32, ch
 
 // boxRowWords is the portable boxRow. For colour pictures it rotates the three sums after each
 // sample.
-func boxRowWords(dst []byte, front, back []uint32, carry *boxCarry, scale float32, channels int) {
+func boxRowWords[T boxSample](dst []T, front, back []uint32, carry *boxCarry, scale float32, channels int) {
 	front, back = front[:len(dst)], back[:len(dst)]
+	if !isGreyOrRGB(channels) { // 2 or 4, which divide the length
+		for c := range channels {
+			sum := carry[c]
+			for i := c; i < len(dst); i += channels {
+				sum += front[i] - back[i]
+				dst[i] = boxMean[T](sum, scale)
+			}
+			for i := c; i < len(carry); i += channels {
+				carry[i] = sum
+			}
+		}
+		return
+	}
 	s0, s1, s2 := carry[0], carry[1], carry[2]
 	if channels == 1 {
 		for i := range dst {
 			s0 += front[i] - back[i]
-			dst[i] = boxMean(s0, scale)
+			dst[i] = boxMean[T](s0, scale)
 		}
 		s1, s2 = s0, s0
 	} else {
 		for i := range dst {
 			s0, s1, s2 = s1, s2, s0+front[i]-back[i]
-			dst[i] = boxMean(s2, scale)
+			dst[i] = boxMean[T](s2, scale)
 		}
 	}
 	for i := range carry {
@@ -234,12 +282,17 @@ func boxRowWords(dst []byte, front, back []uint32, carry *boxCarry, scale float3
 }
 
 // boxMean returns sum·scale, rounded.
-func boxMean(sum uint32, scale float32) byte { return roundByte(float32(int32(sum)) * scale) }
-
-// roundByte rounds v, from 0 to 255, to the nearest integer and halves to even. Adding 1.5·2^23
-// leaves no fractional bits in a float32. The conversion prevents compilers from fusing the
-// addition with an earlier multiplication.
-func roundByte(v float32) byte {
-	const whole = 3 << 22
-	return byte(math.Float32bits(float32(v) + whole))
+func boxMean[T boxSample](sum uint32, scale float32) T {
+	return T(roundShort(float32(int32(sum)) * scale))
 }
+
+// roundShort rounds v, a value of at most 16 bits, to the nearest integer and halves to even. Adding
+// 1.5·2^23 leaves no fractional bits in a float32. The conversion prevents compilers from fusing the
+// addition with an earlier multiplication.
+func roundShort(v float32) int32 {
+	const whole = 3 << 22
+	return int32(math.Float32bits(float32(v)+whole) - math.Float32bits(whole))
+}
+
+// roundByte is roundShort for v from 0 to 255.
+func roundByte(v float32) byte { return byte(roundShort(v)) }

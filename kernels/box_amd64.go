@@ -9,6 +9,16 @@ package kernels
 //go:noescape
 func boxColumnsAVX2(sums *uint32, plus *byte, minus *byte, blocks int)
 
+// boxColumnsUint16AVX2 adds plus and subtracts minus from the sums, in blocks of 16 samples.
+//
+//go:noescape
+func boxColumnsUint16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)
+
+// boxColumnsInt16AVX2 adds plus and subtracts minus from the sums, in blocks of 16 samples.
+//
+//go:noescape
+func boxColumnsInt16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)
+
 // boxRow1AVX2 computes running sums of front − back for one channel, in blocks of 8 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
 // the sum of its channel before the block.
@@ -23,10 +33,48 @@ func boxRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale fl
 //go:noescape
 func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
+// boxDeepRow1AVX2 computes running sums of front − back for one channel, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow2AVX2 computes running sums of front − back for two channels, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow3AVX2 computes running sums of front − back for three channels, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow4AVX2 computes running sums of front − back for four channels, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
 // boxColumnsAVX512 adds plus and subtracts minus from the sums, in blocks of 32 samples.
 //
 //go:noescape
 func boxColumnsAVX512(sums *uint32, plus *byte, minus *byte, blocks int)
+
+// boxColumnsUint16AVX512 adds plus and subtracts minus from the sums, in blocks of 32 samples.
+//
+//go:noescape
+func boxColumnsUint16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)
+
+// boxColumnsInt16AVX512 adds plus and subtracts minus from the sums, in blocks of 32 samples.
+//
+//go:noescape
+func boxColumnsInt16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)
 
 // boxRow1AVX512 computes running sums of front − back for one channel, in blocks of 16 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
@@ -41,3 +89,31 @@ func boxRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale 
 //
 //go:noescape
 func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow1AVX512 computes running sums of front − back for one channel, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow2AVX512 computes running sums of front − back for two channels, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow3AVX512 computes running sums of front − back for three channels, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxDeepRow4AVX512 computes running sums of front − back for four channels, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxDeepRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)

@@ -36,6 +36,70 @@ blockDone:
 	VZEROUPPER
 	RET
 
+// func boxColumnsUint16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxColumnsUint16AVX2(SB), NOSPLIT, $0-32
+	MOVQ  sums+0(FP), AX
+	MOVQ  plus+8(FP), CX
+	MOVQ  minus+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	VPMOVZXWD (CX)(SI*2), Y0
+	VPMOVZXWD (DX)(SI*2), Y1
+	VMOVDQU   (AX)(SI*4), Y2
+	VPSUBD    Y1, Y0, Y0
+	VPADDD    Y0, Y2, Y2
+	VMOVDQU   Y2, (AX)(SI*4)
+	VPMOVZXWD 16(CX)(SI*2), Y0
+	VPMOVZXWD 16(DX)(SI*2), Y1
+	VMOVDQU   32(AX)(SI*4), Y2
+	VPSUBD    Y1, Y0, Y0
+	VPADDD    Y0, Y2, Y2
+	VMOVDQU   Y2, 32(AX)(SI*4)
+	ADDQ      $0x10, SI
+	DECQ      BX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func boxColumnsInt16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxColumnsInt16AVX2(SB), NOSPLIT, $0-32
+	MOVQ  sums+0(FP), AX
+	MOVQ  plus+8(FP), CX
+	MOVQ  minus+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	VPMOVSXWD (CX)(SI*2), Y0
+	VPMOVSXWD (DX)(SI*2), Y1
+	VMOVDQU   (AX)(SI*4), Y2
+	VPSUBD    Y1, Y0, Y0
+	VPADDD    Y0, Y2, Y2
+	VMOVDQU   Y2, (AX)(SI*4)
+	VPMOVSXWD 16(CX)(SI*2), Y0
+	VPMOVSXWD 16(DX)(SI*2), Y1
+	VMOVDQU   32(AX)(SI*4), Y2
+	VPSUBD    Y1, Y0, Y0
+	VPADDD    Y0, Y2, Y2
+	VMOVDQU   Y2, 32(AX)(SI*4)
+	ADDQ      $0x10, SI
+	DECQ      BX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
 // func boxRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX2
 TEXT ·boxRow1AVX2(SB), NOSPLIT, $0-48
@@ -370,6 +434,628 @@ DATA boxRow3Move6AVX2<>+30(SB)/1, $0x00
 DATA boxRow3Move6AVX2<>+31(SB)/1, $0x00
 GLOBL boxRow3Move6AVX2<>(SB), RODATA|NOPTR, $32
 
+// func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxDeepRow1AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxDeepRow1CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxDeepRow1Move1AVX2<>+0(SB), Y4
+	VMOVDQU      boxDeepRow1Move2AVX2<>+0(SB), Y5
+	VMOVDQU      boxDeepRow1Move4AVX2<>+0(SB), Y6
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y7
+	VPSUBD    (DX), Y7, Y7
+	VPERMD    Y7, Y4, Y8
+	VPBLENDD  $0x01, Y3, Y8, Y8
+	VPADDD    Y8, Y7, Y7
+	VPERMD    Y7, Y5, Y8
+	VPBLENDD  $0x03, Y3, Y8, Y8
+	VPADDD    Y8, Y7, Y7
+	VPERMD    Y7, Y6, Y8
+	VPBLENDD  $0x0f, Y3, Y8, Y8
+	VPADDD    Y8, Y7, Y7
+	VPADDD    Y1, Y7, Y7
+	VPERMD    Y7, Y2, Y1
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y0, Y7, Y7
+	VCVTPS2DQ Y7, Y7
+	VPSHUFB   lowHalvesAVX2<>+0(SB), Y7, Y7
+	VPERMQ    $0x08, Y7, Y7
+	VMOVDQU   X7, (AX)
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow1CarriesAVX2<>+0(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+4(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+8(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+12(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+16(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+20(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+24(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+28(SB)/1, $0x07
+DATA boxDeepRow1CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow1CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow1Move1AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+8(SB)/1, $0x01
+DATA boxDeepRow1Move1AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+12(SB)/1, $0x02
+DATA boxDeepRow1Move1AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+16(SB)/1, $0x03
+DATA boxDeepRow1Move1AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+20(SB)/1, $0x04
+DATA boxDeepRow1Move1AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+24(SB)/1, $0x05
+DATA boxDeepRow1Move1AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+28(SB)/1, $0x06
+DATA boxDeepRow1Move1AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow1Move1AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow1Move1AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow1Move2AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+12(SB)/1, $0x01
+DATA boxDeepRow1Move2AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+16(SB)/1, $0x02
+DATA boxDeepRow1Move2AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+20(SB)/1, $0x03
+DATA boxDeepRow1Move2AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+24(SB)/1, $0x04
+DATA boxDeepRow1Move2AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+28(SB)/1, $0x05
+DATA boxDeepRow1Move2AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow1Move2AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow1Move2AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow1Move4AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+12(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+16(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+20(SB)/1, $0x01
+DATA boxDeepRow1Move4AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+24(SB)/1, $0x02
+DATA boxDeepRow1Move4AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+28(SB)/1, $0x03
+DATA boxDeepRow1Move4AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow1Move4AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow1Move4AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA lowHalvesAVX2<>+0(SB)/1, $0x00
+DATA lowHalvesAVX2<>+1(SB)/1, $0x01
+DATA lowHalvesAVX2<>+2(SB)/1, $0x04
+DATA lowHalvesAVX2<>+3(SB)/1, $0x05
+DATA lowHalvesAVX2<>+4(SB)/1, $0x08
+DATA lowHalvesAVX2<>+5(SB)/1, $0x09
+DATA lowHalvesAVX2<>+6(SB)/1, $0x0c
+DATA lowHalvesAVX2<>+7(SB)/1, $0x0d
+DATA lowHalvesAVX2<>+8(SB)/1, $0x00
+DATA lowHalvesAVX2<>+9(SB)/1, $0x01
+DATA lowHalvesAVX2<>+10(SB)/1, $0x04
+DATA lowHalvesAVX2<>+11(SB)/1, $0x05
+DATA lowHalvesAVX2<>+12(SB)/1, $0x08
+DATA lowHalvesAVX2<>+13(SB)/1, $0x09
+DATA lowHalvesAVX2<>+14(SB)/1, $0x0c
+DATA lowHalvesAVX2<>+15(SB)/1, $0x0d
+DATA lowHalvesAVX2<>+16(SB)/1, $0x00
+DATA lowHalvesAVX2<>+17(SB)/1, $0x01
+DATA lowHalvesAVX2<>+18(SB)/1, $0x04
+DATA lowHalvesAVX2<>+19(SB)/1, $0x05
+DATA lowHalvesAVX2<>+20(SB)/1, $0x08
+DATA lowHalvesAVX2<>+21(SB)/1, $0x09
+DATA lowHalvesAVX2<>+22(SB)/1, $0x0c
+DATA lowHalvesAVX2<>+23(SB)/1, $0x0d
+DATA lowHalvesAVX2<>+24(SB)/1, $0x00
+DATA lowHalvesAVX2<>+25(SB)/1, $0x01
+DATA lowHalvesAVX2<>+26(SB)/1, $0x04
+DATA lowHalvesAVX2<>+27(SB)/1, $0x05
+DATA lowHalvesAVX2<>+28(SB)/1, $0x08
+DATA lowHalvesAVX2<>+29(SB)/1, $0x09
+DATA lowHalvesAVX2<>+30(SB)/1, $0x0c
+DATA lowHalvesAVX2<>+31(SB)/1, $0x0d
+GLOBL lowHalvesAVX2<>(SB), RODATA|NOPTR, $32
+
+// func boxDeepRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxDeepRow2AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxDeepRow2CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxDeepRow2Move2AVX2<>+0(SB), Y4
+	VMOVDQU      boxDeepRow2Move4AVX2<>+0(SB), Y5
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y6
+	VPSUBD    (DX), Y6, Y6
+	VPERMD    Y6, Y4, Y7
+	VPBLENDD  $0x03, Y3, Y7, Y7
+	VPADDD    Y7, Y6, Y6
+	VPERMD    Y6, Y5, Y7
+	VPBLENDD  $0x0f, Y3, Y7, Y7
+	VPADDD    Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPERMD    Y6, Y2, Y1
+	VCVTDQ2PS Y6, Y6
+	VMULPS    Y0, Y6, Y6
+	VCVTPS2DQ Y6, Y6
+	VPSHUFB   lowHalvesAVX2<>+0(SB), Y6, Y6
+	VPERMQ    $0x08, Y6, Y6
+	VMOVDQU   X6, (AX)
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow2CarriesAVX2<>+0(SB)/1, $0x06
+DATA boxDeepRow2CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+4(SB)/1, $0x07
+DATA boxDeepRow2CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+8(SB)/1, $0x06
+DATA boxDeepRow2CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+12(SB)/1, $0x07
+DATA boxDeepRow2CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+16(SB)/1, $0x06
+DATA boxDeepRow2CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+20(SB)/1, $0x07
+DATA boxDeepRow2CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+24(SB)/1, $0x06
+DATA boxDeepRow2CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+28(SB)/1, $0x07
+DATA boxDeepRow2CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow2CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow2Move2AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+12(SB)/1, $0x01
+DATA boxDeepRow2Move2AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+16(SB)/1, $0x02
+DATA boxDeepRow2Move2AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+20(SB)/1, $0x03
+DATA boxDeepRow2Move2AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+24(SB)/1, $0x04
+DATA boxDeepRow2Move2AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+28(SB)/1, $0x05
+DATA boxDeepRow2Move2AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow2Move2AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow2Move2AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow2Move4AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+12(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+16(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+20(SB)/1, $0x01
+DATA boxDeepRow2Move4AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+24(SB)/1, $0x02
+DATA boxDeepRow2Move4AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+28(SB)/1, $0x03
+DATA boxDeepRow2Move4AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow2Move4AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow2Move4AVX2<>(SB), RODATA|NOPTR, $32
+
+// func boxDeepRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxDeepRow3AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxDeepRow3CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxDeepRow3Move3AVX2<>+0(SB), Y4
+	VMOVDQU      boxDeepRow3Move6AVX2<>+0(SB), Y5
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y6
+	VPSUBD    (DX), Y6, Y6
+	VPERMD    Y6, Y4, Y7
+	VPBLENDD  $0x07, Y3, Y7, Y7
+	VPADDD    Y7, Y6, Y6
+	VPERMD    Y6, Y5, Y7
+	VPBLENDD  $0x3f, Y3, Y7, Y7
+	VPADDD    Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPERMD    Y6, Y2, Y1
+	VCVTDQ2PS Y6, Y6
+	VMULPS    Y0, Y6, Y6
+	VCVTPS2DQ Y6, Y6
+	VPSHUFB   lowHalvesAVX2<>+0(SB), Y6, Y6
+	VPERMQ    $0x08, Y6, Y6
+	VMOVDQU   X6, (AX)
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow3CarriesAVX2<>+0(SB)/1, $0x05
+DATA boxDeepRow3CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+4(SB)/1, $0x06
+DATA boxDeepRow3CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+8(SB)/1, $0x07
+DATA boxDeepRow3CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+12(SB)/1, $0x05
+DATA boxDeepRow3CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+16(SB)/1, $0x06
+DATA boxDeepRow3CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+20(SB)/1, $0x07
+DATA boxDeepRow3CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+24(SB)/1, $0x05
+DATA boxDeepRow3CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+28(SB)/1, $0x06
+DATA boxDeepRow3CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow3CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow3Move3AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+12(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+16(SB)/1, $0x01
+DATA boxDeepRow3Move3AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+20(SB)/1, $0x02
+DATA boxDeepRow3Move3AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+24(SB)/1, $0x03
+DATA boxDeepRow3Move3AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+28(SB)/1, $0x04
+DATA boxDeepRow3Move3AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow3Move3AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow3Move3AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow3Move6AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+12(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+16(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+20(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+24(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+28(SB)/1, $0x01
+DATA boxDeepRow3Move6AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow3Move6AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow3Move6AVX2<>(SB), RODATA|NOPTR, $32
+
+// func boxDeepRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxDeepRow4AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxDeepRow4CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxDeepRow4Move4AVX2<>+0(SB), Y4
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y5
+	VPSUBD    (DX), Y5, Y5
+	VPERMD    Y5, Y4, Y6
+	VPBLENDD  $0x0f, Y3, Y6, Y6
+	VPADDD    Y6, Y5, Y5
+	VPADDD    Y1, Y5, Y5
+	VPERMD    Y5, Y2, Y1
+	VCVTDQ2PS Y5, Y5
+	VMULPS    Y0, Y5, Y5
+	VCVTPS2DQ Y5, Y5
+	VPSHUFB   lowHalvesAVX2<>+0(SB), Y5, Y5
+	VPERMQ    $0x08, Y5, Y5
+	VMOVDQU   X5, (AX)
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow4CarriesAVX2<>+0(SB)/1, $0x04
+DATA boxDeepRow4CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+4(SB)/1, $0x05
+DATA boxDeepRow4CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+8(SB)/1, $0x06
+DATA boxDeepRow4CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+12(SB)/1, $0x07
+DATA boxDeepRow4CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+16(SB)/1, $0x04
+DATA boxDeepRow4CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+20(SB)/1, $0x05
+DATA boxDeepRow4CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+24(SB)/1, $0x06
+DATA boxDeepRow4CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+28(SB)/1, $0x07
+DATA boxDeepRow4CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow4CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxDeepRow4Move4AVX2<>+0(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+1(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+2(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+3(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+4(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+5(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+6(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+7(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+8(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+9(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+10(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+11(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+12(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+13(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+14(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+15(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+16(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+17(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+18(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+19(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+20(SB)/1, $0x01
+DATA boxDeepRow4Move4AVX2<>+21(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+22(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+23(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+24(SB)/1, $0x02
+DATA boxDeepRow4Move4AVX2<>+25(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+26(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+27(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+28(SB)/1, $0x03
+DATA boxDeepRow4Move4AVX2<>+29(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+30(SB)/1, $0x00
+DATA boxDeepRow4Move4AVX2<>+31(SB)/1, $0x00
+GLOBL boxDeepRow4Move4AVX2<>(SB), RODATA|NOPTR, $32
+
 // func boxColumnsAVX512(sums *uint32, plus *byte, minus *byte, blocks int)
 // Requires: AVX, AVX512F
 TEXT ·boxColumnsAVX512(SB), NOSPLIT, $0-32
@@ -390,6 +1076,70 @@ block:
 	VMOVDQU64 Z2, (AX)(SI*4)
 	VPMOVZXBD 16(CX)(SI*1), Z0
 	VPMOVZXBD 16(DX)(SI*1), Z1
+	VMOVDQU64 64(AX)(SI*4), Z2
+	VPSUBD    Z1, Z0, Z0
+	VPADDD    Z0, Z2, Z2
+	VMOVDQU64 Z2, 64(AX)(SI*4)
+	ADDQ      $0x20, SI
+	DECQ      BX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func boxColumnsUint16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxColumnsUint16AVX512(SB), NOSPLIT, $0-32
+	MOVQ  sums+0(FP), AX
+	MOVQ  plus+8(FP), CX
+	MOVQ  minus+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	VPMOVZXWD (CX)(SI*2), Z0
+	VPMOVZXWD (DX)(SI*2), Z1
+	VMOVDQU64 (AX)(SI*4), Z2
+	VPSUBD    Z1, Z0, Z0
+	VPADDD    Z0, Z2, Z2
+	VMOVDQU64 Z2, (AX)(SI*4)
+	VPMOVZXWD 32(CX)(SI*2), Z0
+	VPMOVZXWD 32(DX)(SI*2), Z1
+	VMOVDQU64 64(AX)(SI*4), Z2
+	VPSUBD    Z1, Z0, Z0
+	VPADDD    Z0, Z2, Z2
+	VMOVDQU64 Z2, 64(AX)(SI*4)
+	ADDQ      $0x20, SI
+	DECQ      BX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func boxColumnsInt16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxColumnsInt16AVX512(SB), NOSPLIT, $0-32
+	MOVQ  sums+0(FP), AX
+	MOVQ  plus+8(FP), CX
+	MOVQ  minus+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	VPMOVSXWD (CX)(SI*2), Z0
+	VPMOVSXWD (DX)(SI*2), Z1
+	VMOVDQU64 (AX)(SI*4), Z2
+	VPSUBD    Z1, Z0, Z0
+	VPADDD    Z0, Z2, Z2
+	VMOVDQU64 Z2, (AX)(SI*4)
+	VPMOVSXWD 32(CX)(SI*2), Z0
+	VPMOVSXWD 32(DX)(SI*2), Z1
 	VMOVDQU64 64(AX)(SI*4), Z2
 	VPSUBD    Z1, Z0, Z0
 	VPADDD    Z0, Z2, Z2
@@ -617,3 +1367,431 @@ DATA boxRow3CarriesAVX512<>+61(SB)/1, $0x00
 DATA boxRow3CarriesAVX512<>+62(SB)/1, $0x00
 DATA boxRow3CarriesAVX512<>+63(SB)/1, $0x00
 GLOBL boxRow3CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
+// func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxDeepRow1AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxDeepRow1CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0f, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x0e, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x0c, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x08, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDW   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000020, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow1CarriesAVX512<>+0(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+4(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+8(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+12(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+16(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+20(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+24(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+28(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+32(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+36(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+40(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+48(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+52(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+56(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+60(SB)/1, $0x0f
+DATA boxDeepRow1CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxDeepRow1CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxDeepRow1CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
+// func boxDeepRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxDeepRow2AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxDeepRow2CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0e, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x0c, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x08, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDW   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000020, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow2CarriesAVX512<>+0(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+4(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+8(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+12(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+16(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+20(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+24(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+28(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+32(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+36(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+40(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+48(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+52(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+56(SB)/1, $0x0e
+DATA boxDeepRow2CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+60(SB)/1, $0x0f
+DATA boxDeepRow2CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxDeepRow2CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxDeepRow2CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
+// func boxDeepRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxDeepRow3AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxDeepRow3CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0d, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x0a, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x04, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDW   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000020, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow3CarriesAVX512<>+0(SB)/1, $0x0d
+DATA boxDeepRow3CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+4(SB)/1, $0x0e
+DATA boxDeepRow3CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+8(SB)/1, $0x0f
+DATA boxDeepRow3CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+12(SB)/1, $0x0d
+DATA boxDeepRow3CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+16(SB)/1, $0x0e
+DATA boxDeepRow3CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+20(SB)/1, $0x0f
+DATA boxDeepRow3CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+24(SB)/1, $0x0d
+DATA boxDeepRow3CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+28(SB)/1, $0x0e
+DATA boxDeepRow3CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+32(SB)/1, $0x0f
+DATA boxDeepRow3CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+36(SB)/1, $0x0d
+DATA boxDeepRow3CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+40(SB)/1, $0x0e
+DATA boxDeepRow3CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxDeepRow3CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+48(SB)/1, $0x0d
+DATA boxDeepRow3CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+52(SB)/1, $0x0e
+DATA boxDeepRow3CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+56(SB)/1, $0x0f
+DATA boxDeepRow3CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+60(SB)/1, $0x0d
+DATA boxDeepRow3CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxDeepRow3CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxDeepRow3CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
+// func boxDeepRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxDeepRow4AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxDeepRow4CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0c, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x08, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDW   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000020, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxDeepRow4CarriesAVX512<>+0(SB)/1, $0x0c
+DATA boxDeepRow4CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+4(SB)/1, $0x0d
+DATA boxDeepRow4CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+8(SB)/1, $0x0e
+DATA boxDeepRow4CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+12(SB)/1, $0x0f
+DATA boxDeepRow4CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+16(SB)/1, $0x0c
+DATA boxDeepRow4CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+20(SB)/1, $0x0d
+DATA boxDeepRow4CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+24(SB)/1, $0x0e
+DATA boxDeepRow4CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+28(SB)/1, $0x0f
+DATA boxDeepRow4CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+32(SB)/1, $0x0c
+DATA boxDeepRow4CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+36(SB)/1, $0x0d
+DATA boxDeepRow4CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+40(SB)/1, $0x0e
+DATA boxDeepRow4CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxDeepRow4CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+48(SB)/1, $0x0c
+DATA boxDeepRow4CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+52(SB)/1, $0x0d
+DATA boxDeepRow4CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+56(SB)/1, $0x0e
+DATA boxDeepRow4CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+60(SB)/1, $0x0f
+DATA boxDeepRow4CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxDeepRow4CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxDeepRow4CarriesAVX512<>(SB), RODATA|NOPTR, $64

@@ -1,21 +1,8 @@
 package kernels
 
 import (
-	"slices"
-
 	"halorun/kernels/dtype"
 )
-
-// boxFor returns the mean of squares for a picture other than 8-bit grey or RGB.
-func boxFor(t dtype.Type, size int) Op {
-	side := slices.Repeat([]float64{1}, size)
-	f := separable(t, term{side, side})
-	f.gain, f.mean = boxFilter{size}.scale(), true
-	if size <= 7 {
-		return f
-	}
-	return largeBox{f, size}
-}
 
 // largeBox is a mean of squares whose time hardly depends on their size. The sums of columns of
 // integers are exact, so they run from row to row. Floating point is never subtracted, so that a NaN
@@ -32,7 +19,7 @@ type largeBox struct {
 
 const (
 	boxRadix     = 4
-	boxRows      = 32 // of results at a time
+	largeBoxRows = 32 // of results at a time
 	boxRoundings = 40 // at most, along a row
 )
 
@@ -45,7 +32,7 @@ func (b largeBox) numbers() dtype.Type {
 }
 
 // samples implements sampler.
-func (b largeBox) samples() int { return 8 + b.size/boxRows }
+func (b largeBox) samples() int { return 8 + b.size/largeBoxRows }
 
 // Tolerance implements Approximate.
 func (b largeBox) Tolerance() float64 {
@@ -62,7 +49,7 @@ func (b largeBox) levels() int {
 }
 
 // ends returns the number of buffers for the ends of groups.
-func (b largeBox) ends() int { return min(b.size, boxRows) * oneIf(b.t.IsFloat()) }
+func (b largeBox) ends() int { return min(b.size, largeBoxRows) * oneIf(b.t.IsFloat()) }
 
 func (b largeBox) strips(in Shape) strips {
 	return newStrips(in, b.t, b.numbers(), b.size/2, stripNumbers, 4*b.size)
@@ -116,7 +103,8 @@ type largeBoxApplier struct {
 	ends, beginning, levels [][]byte  // buffers
 	up, down                summation // of size rows
 	join, result            *summation
-	slide                   *summation   // from a column to the next one; nil for floating point
+	slide                   *summation // from a column to the next one; nil for floating point
+	uncached                bool
 	rises                   []*summation // from each level to the next
 }
 
@@ -135,6 +123,9 @@ func (a *largeBoxApplier) Apply(dst, src [][]byte, out Rows) {
 		}
 	}
 }
+
+// bypassCache implements cacheBypasser.
+func (a *largeBoxApplier) bypassCache() { a.uncached = true }
 
 // running computes rows of integers.
 func (a *largeBoxApplier) running(dst, src [][]byte, p rowPart) {
@@ -173,10 +164,14 @@ func (a *largeBoxApplier) group(dst, src [][]byte, next int, p rowPart) {
 // along computes the first row of dst from the sums of its columns.
 func (a *largeBoxApplier) along(dst, src [][]byte, p rowPart) {
 	a.mirror(a.levels[0], p)
+	out, result := dst[0][p.lo*a.samples.Bytes():], a.upcoming(dst, 0, p)
+	if a.result.streamTo(out, a.uncached) {
+		result = upcoming{}
+	}
 	length := 1
 	for i, rise := range a.rises {
 		length *= boxRadix
-		rise.run(a.levels[i+1], nil, a.levels, 0, stripUnits(p.hi-p.lo+a.beside(a.reach+1-length)), a.upcoming(dst, 0, p))
+		rise.run(a.levels[i+1], nil, a.levels, 0, stripUnits(p.hi-p.lo+a.beside(a.reach+1-length)), result)
 	}
-	a.result.run(dst[0][p.lo*a.samples.Bytes():], nil, a.levels, 0, p.hi-p.lo, a.upcoming(src, a.size, p))
+	a.result.run(out, nil, a.levels, 0, p.hi-p.lo, a.upcoming(src, a.size, p))
 }

@@ -332,12 +332,13 @@ func (f *kernelFilter) Bind(in Shape) Applier {
 // rows of the input.
 type kernelApplier struct {
 	strips
-	height  int      // of the kernel
-	rows    [][]byte // the buffers; those of a ring are listed twice
-	columns []*summation
-	load    *summation // nil if there are terms
-	result  *summation
-	then    func(out, own []byte, p rowPart) // may change a strip of the result, given that of the input
+	height   int      // of the kernel
+	rows     [][]byte // the buffers; those of a ring are listed twice
+	columns  []*summation
+	load     *summation // nil if there are terms
+	result   *summation
+	uncached bool
+	then     func(out, own []byte, p rowPart) // may change a strip of the result, given that of the input
 }
 
 // Apply implements Applier.
@@ -345,7 +346,10 @@ func (a *kernelApplier) Apply(dst, src [][]byte, _ Rows) {
 	for p := range a.all {
 		loaded := 0
 		for y, out := range dst {
-			rows, result := a.rows, a.upcoming(dst, y, p)
+			rows, result, next := a.rows, a.upcoming(dst, y, p), a.upcoming(src, y+a.height, p)
+			if a.result.streamTo(out[p.lo*a.samples.Bytes():], a.uncached) {
+				result = upcoming{}
+			}
 			if a.load != nil {
 				for ; loaded < y+a.height; loaded++ {
 					a.fill(rows[loaded%a.height], a.load, src[loaded:], p, result)
@@ -355,13 +359,16 @@ func (a *kernelApplier) Apply(dst, src [][]byte, _ Rows) {
 			for i, columns := range a.columns {
 				a.fill(rows[i], columns, src[y:], p, result)
 			}
-			a.result.run(out[p.lo*a.samples.Bytes():], nil, rows, 0, p.hi-p.lo, a.upcoming(src, y+a.height, p))
+			a.result.run(out[p.lo*a.samples.Bytes():], nil, rows, 0, p.hi-p.lo, next)
 			if a.then != nil {
 				a.then(out, src[y+a.height/2], p)
 			}
 		}
 	}
 }
+
+// bypassCache implements cacheBypasser.
+func (a *kernelApplier) bypassCache() { a.uncached = a.then == nil }
 
 func (a *kernelApplier) fill(buffer []byte, s *summation, src [][]byte, p rowPart, next upcoming) {
 	s.run(a.inside(buffer, p), nil, src, p.from, p.to-p.from, next)

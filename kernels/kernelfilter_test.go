@@ -141,7 +141,7 @@ func TestFlatStaysFlat(t *testing.T) {
 				kind.Set(row, i, kind.White()-float64(i%2*2))
 			}
 		}
-		for _, op := range []string{"box:size=255", "box:size=1023", "blur:size=1023", "bilateral:d=63", "unsharp:amount=100"} {
+		for _, op := range []string{"box:size=181", "box:size=255", "box:size=1023", "blur:size=1023", "bilateral:d=63", "unsharp:amount=100"} {
 			if diff := difference(in.filtered(t, 1, op).rows, in.rows); diff != "" {
 				t.Errorf("%s on %v: %s", op, kind, diff)
 			}

@@ -149,8 +149,14 @@ func (p *Pipeline) forget() {
 	}
 }
 
+// cacheBypasser is an Applier that can write its results past the cache.
+type cacheBypasser interface{ bypassCache() }
+
 // bypassCache makes the last op write its result past the cache, if it can.
 func (p *Pipeline) bypassCache(s Stage) {
+	if a, ok := p.final.apply.(cacheBypasser); ok {
+		a.bypassCache()
+	}
 	if op, ok := s.Steps[len(s.Steps)-1].Op.(pointwise); ok && op.uncached != nil {
 		op.row = op.uncached
 		p.final.apply = op

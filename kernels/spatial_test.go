@@ -158,7 +158,7 @@ func TestBoxSums(t *testing.T) {
 		}
 	}
 	for name, f := range map[string]func(dst []byte, front, back []uint32, carry *boxCarry, scale float32, channels int){
-		path.String(): boxRow, "words": boxRowWords,
+		path.String(): boxRow[byte], "words": boxRowWords[byte],
 	} {
 		for _, channels := range []int{1, 3} {
 			for _, n := range []int{0, 8, 16, 24, 32, 40, 128, 136, boxChunk + 24} {
@@ -396,7 +396,7 @@ func TestRowsInAnyOrder(t *testing.T) {
 		op   Op
 		a    Applier
 	}{
-		{"box", boxFilter{9}, boxFilter{9}.Bind(s)},
+		{"box", boxFilter{size: 9}, boxFilter{size: 9}.Bind(s)},
 		{"median of 5", medianFilter{size: 5}, medianFilter{size: 5}.Bind(s)},
 		{"median", medianFilter{size: 9}, medianFilter{size: 9}.Bind(s)},
 		{"tophat", morphologicalDifference{rectangle{9, 9}, nil, []bool{erosion, dilation}, Pixel{}}, nil},

@@ -42,13 +42,14 @@ func numberOf(v float64) number { return number{v, float32(v)} }
 type sumSteps uint8
 
 const (
-	sumScales sumSteps = 1 << iota // multiplies by gain
-	sumShifts                      // adds delta
-	sumLimits                      // from least to most, after all other steps
-	sumAbs                         // the absolute value
-	sumFloor                       // rounds down, not to the nearest
-	sumKeeps                       // of two summands, the first sample stays if they differ by at most threshold
-	sumOneNaN                      // gives all NaNs the same bits
+	sumScales  sumSteps = 1 << iota // multiplies by gain
+	sumShifts                       // adds delta
+	sumLimits                       // from least to most, after all other steps
+	sumAbs                          // the absolute value
+	sumFloor                        // rounds down, not to the nearest
+	sumKeeps                        // of two summands, the first sample stays if they differ by at most threshold
+	sumOneNaN                       // gives all NaNs the same bits
+	sumStreams                      // writes past the cache; see streamTo
 )
 
 func (s sumSteps) when(condition bool) sumSteps { return s * sumSteps(oneIf(condition)) }
@@ -87,6 +88,13 @@ func (s *summation) grouped() *summation {
 		}
 	}
 	return s
+}
+
+// streamTo makes s write past the cache if that is wanted and possible, and reports whether it does.
+func (s *summation) streamTo(dst []byte, wanted bool) bool {
+	streams := wanted && s.to == dtype.Float32 && s.numbers == dtype.Float32 && uintptr(unsafe.Pointer(&dst[0]))%64 == 0
+	s.steps = s.steps&^sumStreams | sumStreams.when(streams)
+	return streams
 }
 
 // upcoming is memory that a summation asks for while it computes, because the next pass uses it.

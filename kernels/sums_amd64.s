@@ -473,7 +473,7 @@ part29:
 
 part24:
 part5:
-	TESTB        $0xdf, 106(AX)
+	TESTB        $0x5f, 106(AX)
 	JZ           part30
 	TESTB        $0x01, 106(AX)
 	JZ           part31
@@ -538,59 +538,70 @@ part35:
 
 part36:
 part30:
-	CMPB    105(AX), $0x03
-	JNE     part38
+	CMPB     105(AX), $0x03
+	JNE      part38
+	TESTB    $0x80, 106(AX)
+	JZ       part40
+	VMOVNTPS Y0, (CX)(R9*4)
+	VMOVNTPS Y1, 32(CX)(R9*4)
+	VMOVNTPS Y2, 64(CX)(R9*4)
+	VMOVNTPS Y3, 96(CX)(R9*4)
+	JMP      part39
+
+part40:
 	VMOVUPS Y0, (CX)(R9*4)
 	VMOVUPS Y1, 32(CX)(R9*4)
 	VMOVUPS Y2, 64(CX)(R9*4)
 	VMOVUPS Y3, 96(CX)(R9*4)
-	JMP     part37
+
+part39:
+	JMP part37
 
 part38:
 	CMPB         105(AX), $0x01
-	JNE          part39
+	JNE          part41
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X4
 	VPACKUSDW    X4, X0, X4
-	VMOVDQU      X4, (CX)(R9*2)
+	VMOVUPS      X4, (CX)(R9*2)
 	VCVTPS2DQ    Y1, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 16(CX)(R9*2)
+	VMOVUPS      X1, 16(CX)(R9*2)
 	VCVTPS2DQ    Y2, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 32(CX)(R9*2)
+	VMOVUPS      X1, 32(CX)(R9*2)
 	VCVTPS2DQ    Y3, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, 48(CX)(R9*2)
+	VMOVUPS      X1, 48(CX)(R9*2)
 	JMP          part37
 
-part39:
+part41:
 	CMPB         105(AX), $0x02
-	JNE          part40
+	JNE          part43
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X4
 	VPACKSSDW    X4, X0, X4
-	VMOVDQU      X4, (CX)(R9*2)
+	VMOVUPS      X4, (CX)(R9*2)
 	VCVTPS2DQ    Y1, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 16(CX)(R9*2)
+	VMOVUPS      X1, 16(CX)(R9*2)
 	VCVTPS2DQ    Y2, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 32(CX)(R9*2)
+	VMOVUPS      X1, 32(CX)(R9*2)
 	VCVTPS2DQ    Y3, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, 48(CX)(R9*2)
+	VMOVUPS      X1, 48(CX)(R9*2)
 	JMP          part37
 
-part40:
+part43:
 	CMPB         105(AX), $0x00
-	JNE          part41
+	JNE          part45
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X4
 	VPACKSSDW    X4, X0, X4
@@ -613,7 +624,7 @@ part40:
 	VMOVQ        X1, 24(CX)(R9*1)
 	JMP          part37
 
-part41:
+part45:
 part37:
 	ADDQ $0x00000020, SI
 	ADDQ $0x00000020, R9
@@ -621,31 +632,31 @@ part37:
 	JMP  part1
 
 part2:
-part42:
+part47:
 	CMPQ    R10, $0x01
-	JLT     part43
+	JLT     part48
 	VPXOR   Y0, Y0, Y0
 	TESTQ   DX, DX
-	JZ      part44
+	JZ      part49
 	VMOVUPS (DX)(R9*4), Y0
 
-part44:
+part49:
 	TESTQ      DI, DI
-	JZ         part45
+	JZ         part50
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part45:
+part50:
 	CMPB 104(AX), $0x03
-	JNE  part47
+	JNE  part52
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part49
+	JEQ  part54
 
-part48:
+part53:
 	MOVLQZX (R11), R13
 	LEAQ    (R13)(R13*2), R13
 	MOVQ    (BX)(R13*8), R13
@@ -653,9 +664,9 @@ part48:
 	VMOVUPS (R13)(SI*4), Y1
 	MOVWQZX 4(R11), R13
 	TESTQ   R13, R13
-	JZ      part50Done
+	JZ      part55Done
 
-part50:
+part55:
 	ADDQ    $0x20, R11
 	MOVLQZX (R11), R14
 	LEAQ    (R14)(R14*2), R14
@@ -663,23 +674,23 @@ part50:
 	ADDQ    8(R11), R14
 	VADDPS  (R14)(SI*4), Y1, Y1
 	DECQ    R13
-	JNZ     part50
+	JNZ     part55
 
-part50Done:
+part55Done:
 	CMPB         6(R11), $0x01
-	JZ           part51
+	JZ           part56
 	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
 
-part51:
+part56:
 	VADDPS Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part48
+	JNE    part53
 
-part49:
+part54:
 	TESTB        $0x20, 106(AX)
-	JZ           part52
+	JZ           part57
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -697,20 +708,20 @@ part49:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part52:
-	JMP part46
+part57:
+	JMP part51
 
-part47:
+part52:
 	CMPB 104(AX), $0x01
-	JNE  part53
+	JNE  part58
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part55
+	JEQ  part60
 
-part54:
+part59:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -718,9 +729,9 @@ part54:
 	VPMOVZXWD (R13)(SI*2), Y1
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part56Done
+	JZ        part61Done
 
-part56:
+part61:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -729,24 +740,24 @@ part56:
 	VPMOVZXWD (R14)(SI*2), Y2
 	VPADDD    Y2, Y1, Y1
 	DECQ      R13
-	JNZ       part56
+	JNZ       part61
 
-part56Done:
+part61Done:
 	VCVTDQ2PS    Y1, Y1
 	CMPB         6(R11), $0x01
-	JZ           part57
+	JZ           part62
 	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
 
-part57:
+part62:
 	VADDPS Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part54
+	JNE    part59
 
-part55:
+part60:
 	TESTB        $0x20, 106(AX)
-	JZ           part58
+	JZ           part63
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -766,20 +777,20 @@ part55:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part58:
-	JMP part46
+part63:
+	JMP part51
 
-part53:
+part58:
 	CMPB 104(AX), $0x02
-	JNE  part59
+	JNE  part64
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part61
+	JEQ  part66
 
-part60:
+part65:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -787,9 +798,9 @@ part60:
 	VPMOVSXWD (R13)(SI*2), Y1
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part62Done
+	JZ        part67Done
 
-part62:
+part67:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -798,24 +809,24 @@ part62:
 	VPMOVSXWD (R14)(SI*2), Y2
 	VPADDD    Y2, Y1, Y1
 	DECQ      R13
-	JNZ       part62
+	JNZ       part67
 
-part62Done:
+part67Done:
 	VCVTDQ2PS    Y1, Y1
 	CMPB         6(R11), $0x01
-	JZ           part63
+	JZ           part68
 	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
 
-part63:
+part68:
 	VADDPS Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part60
+	JNE    part65
 
-part61:
+part66:
 	TESTB        $0x20, 106(AX)
-	JZ           part64
+	JZ           part69
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -835,20 +846,20 @@ part61:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part64:
-	JMP part46
+part69:
+	JMP part51
 
-part59:
+part64:
 	CMPB 104(AX), $0x00
-	JNE  part65
+	JNE  part70
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part67
+	JEQ  part72
 
-part66:
+part71:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -856,9 +867,9 @@ part66:
 	VPMOVZXBD (R13)(SI*1), Y1
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part68Done
+	JZ        part73Done
 
-part68:
+part73:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -867,24 +878,24 @@ part68:
 	VPMOVZXBD (R14)(SI*1), Y2
 	VPADDD    Y2, Y1, Y1
 	DECQ      R13
-	JNZ       part68
+	JNZ       part73
 
-part68Done:
+part73Done:
 	VCVTDQ2PS    Y1, Y1
 	CMPB         6(R11), $0x01
-	JZ           part69
+	JZ           part74
 	VBROADCASTSS 24(R11), Y2
 	VMULPS       Y2, Y1, Y1
 
-part69:
+part74:
 	VADDPS Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part66
+	JNE    part71
 
-part67:
+part72:
 	TESTB        $0x20, 106(AX)
-	JZ           part70
+	JZ           part75
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -904,93 +915,106 @@ part67:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part70:
-	JMP part46
+part75:
+	JMP part51
 
-part65:
-part46:
-	TESTB        $0xdf, 106(AX)
-	JZ           part71
+part70:
+part51:
+	TESTB        $0x5f, 106(AX)
+	JZ           part76
 	TESTB        $0x01, 106(AX)
-	JZ           part72
+	JZ           part77
 	VBROADCASTSS 32(AX), Y1
 	VMULPS       Y1, Y0, Y0
 
-part72:
+part77:
 	TESTB        $0x02, 106(AX)
-	JZ           part73
+	JZ           part78
 	VBROADCASTSS 48(AX), Y1
 	VADDPS       Y1, Y0, Y0
 
-part73:
+part78:
 	TESTB   $0x08, 106(AX)
-	JZ      part74
+	JZ      part79
 	VMOVDQU magnitude32AVX2<>+0(SB), Y1
 	VANDPS  Y1, Y0, Y0
 
-part74:
+part79:
 	TESTB    $0x10, 106(AX)
-	JZ       part75
+	JZ       part80
 	VROUNDPS $0x09, Y0, Y0
 
-part75:
+part80:
 	TESTB        $0x04, 106(AX)
-	JZ           part76
+	JZ           part81
 	VBROADCASTSS 80(AX), Y1
 	VMAXPS       Y1, Y0, Y0
 	VBROADCASTSS 96(AX), Y1
 	VMINPS       Y1, Y0, Y0
 
-part76:
+part81:
 	TESTB     $0x40, 106(AX)
-	JZ        part77
+	JZ        part82
 	VMOVDQU   nan32AVX2<>+0(SB), Y1
 	VCMPPS    $0x03, Y0, Y0, Y2
 	VBLENDVPS Y2, Y1, Y0, Y0
 
-part77:
-part71:
-	CMPB    105(AX), $0x03
-	JNE     part79
-	VMOVUPS Y0, (CX)(R9*4)
-	JMP     part78
+part82:
+part76:
+	CMPB     105(AX), $0x03
+	JNE      part84
+	TESTB    $0x80, 106(AX)
+	JZ       part86
+	VMOVNTPS Y0, (CX)(R9*4)
+	JMP      part85
 
-part79:
+part86:
+	VMOVUPS Y0, (CX)(R9*4)
+
+part85:
+	JMP part83
+
+part84:
 	CMPB         105(AX), $0x01
-	JNE          part80
+	JNE          part87
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
-	VMOVDQU      X1, (CX)(R9*2)
-	JMP          part78
+	VMOVUPS      X1, (CX)(R9*2)
+	JMP          part83
 
-part80:
+part87:
 	CMPB         105(AX), $0x02
-	JNE          part81
+	JNE          part89
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, (CX)(R9*2)
-	JMP          part78
+	VMOVUPS      X1, (CX)(R9*2)
+	JMP          part83
 
-part81:
+part89:
 	CMPB         105(AX), $0x00
-	JNE          part82
+	JNE          part91
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
 	VPACKUSWB    X1, X1, X1
 	VMOVQ        X1, (CX)(R9*1)
-	JMP          part78
+	JMP          part83
 
-part82:
-part78:
+part91:
+part83:
 	ADDQ $0x00000008, SI
 	ADDQ $0x00000008, R9
 	SUBQ $0x01, R10
-	JMP  part42
+	JMP  part47
 
-part43:
+part48:
+	TESTB $0x80, 106(AX)
+	JZ    part93
+	SFENCE
+
+part93:
 	VZEROUPPER
 	RET
 
@@ -1592,7 +1616,7 @@ part34:
 
 part29:
 part5:
-	TESTB        $0xdf, 106(AX)
+	TESTB        $0x5f, 106(AX)
 	JZ           part35
 	TESTB        $0x01, 106(AX)
 	JZ           part36
@@ -1667,7 +1691,7 @@ part35:
 
 part43:
 	CMPB       105(AX), $0x03
-	JNE        part44
+	JNE        part45
 	VCVTPD2PSY Y0, X0
 	VMOVUPS    X0, (CX)(R9*4)
 	VCVTPD2PSY Y1, X0
@@ -1678,26 +1702,26 @@ part43:
 	VMOVUPS    X0, 48(CX)(R9*4)
 	JMP        part42
 
-part44:
-	CMPB       105(AX), $0x01
-	JNE        part45
-	VCVTPD2DQY Y0, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, (CX)(R9*2)
-	VCVTPD2DQY Y1, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 8(CX)(R9*2)
-	VCVTPD2DQY Y2, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 16(CX)(R9*2)
-	VCVTPD2DQY Y3, X0
-	VPACKUSDW  X0, X0, X0
-	VMOVQ      X0, 24(CX)(R9*2)
-	JMP        part42
-
 part45:
+	CMPB       105(AX), $0x01
+	JNE        part47
+	VCVTPD2DQY Y0, X0
+	VPACKUSDW  X0, X0, X0
+	VMOVQ      X0, (CX)(R9*2)
+	VCVTPD2DQY Y1, X0
+	VPACKUSDW  X0, X0, X0
+	VMOVQ      X0, 8(CX)(R9*2)
+	VCVTPD2DQY Y2, X0
+	VPACKUSDW  X0, X0, X0
+	VMOVQ      X0, 16(CX)(R9*2)
+	VCVTPD2DQY Y3, X0
+	VPACKUSDW  X0, X0, X0
+	VMOVQ      X0, 24(CX)(R9*2)
+	JMP        part42
+
+part47:
 	CMPB       105(AX), $0x02
-	JNE        part46
+	JNE        part49
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
@@ -1712,9 +1736,9 @@ part45:
 	VMOVQ      X0, 24(CX)(R9*2)
 	JMP        part42
 
-part46:
+part49:
 	CMPB       105(AX), $0x00
-	JNE        part47
+	JNE        part51
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VPACKUSWB  X0, X0, X0
@@ -1733,7 +1757,7 @@ part46:
 	VMOVD      X0, 12(CX)(R9*1)
 	JMP        part42
 
-part47:
+part51:
 part42:
 	ADDQ $0x00000010, SI
 	ADDQ $0x00000010, R9
@@ -1741,67 +1765,22 @@ part42:
 	JMP  part1
 
 part2:
-part48:
+part53:
 	CMPQ    R10, $0x01
-	JLT     part49
+	JLT     part54
 	VPXOR   Y0, Y0, Y0
 	TESTQ   DX, DX
-	JZ      part50
+	JZ      part55
 	VMOVUPS (DX)(R9*8), Y0
 
-part50:
+part55:
 	TESTQ      DI, DI
-	JZ         part51
+	JZ         part56
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part51:
-	CMPB 104(AX), $0x09
-	JNE  part53
-	MOVQ (AX), R11
-	MOVQ 8(AX), R12
-	SHLQ $0x05, R12
-	ADDQ R11, R12
-	CMPQ R11, R12
-	JEQ  part55
-
-part54:
-	MOVLQZX (R11), R13
-	LEAQ    (R13)(R13*2), R13
-	MOVQ    (BX)(R13*8), R13
-	ADDQ    8(R11), R13
-	VMOVUPS (R13)(SI*8), Y1
-	MOVWQZX 4(R11), R13
-	TESTQ   R13, R13
-	JZ      part56Done
-
 part56:
-	ADDQ    $0x20, R11
-	MOVLQZX (R11), R14
-	LEAQ    (R14)(R14*2), R14
-	MOVQ    (BX)(R14*8), R14
-	ADDQ    8(R11), R14
-	VADDPD  (R14)(SI*8), Y1, Y1
-	DECQ    R13
-	JNZ     part56
-
-part56Done:
-	CMPB         6(R11), $0x01
-	JZ           part57
-	VBROADCASTSD 16(R11), Y2
-	VMULPD       Y2, Y1, Y1
-
-part57:
-	VADDPD Y1, Y0, Y0
-	ADDQ   $0x20, R11
-	CMPQ   R11, R12
-	JNE    part54
-
-part55:
-	JMP part52
-
-part53:
-	CMPB 104(AX), $0x03
+	CMPB 104(AX), $0x09
 	JNE  part58
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
@@ -1811,25 +1790,24 @@ part53:
 	JEQ  part60
 
 part59:
-	MOVLQZX   (R11), R13
-	LEAQ      (R13)(R13*2), R13
-	MOVQ      (BX)(R13*8), R13
-	ADDQ      8(R11), R13
-	VCVTPS2PD (R13)(SI*4), Y1
-	MOVWQZX   4(R11), R13
-	TESTQ     R13, R13
-	JZ        part61Done
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*8), Y1
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part61Done
 
 part61:
-	ADDQ      $0x20, R11
-	MOVLQZX   (R11), R14
-	LEAQ      (R14)(R14*2), R14
-	MOVQ      (BX)(R14*8), R14
-	ADDQ      8(R11), R14
-	VCVTPS2PD (R14)(SI*4), Y2
-	VADDPD    Y2, Y1, Y1
-	DECQ      R13
-	JNZ       part61
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPD  (R14)(SI*8), Y1, Y1
+	DECQ    R13
+	JNZ     part61
 
 part61Done:
 	CMPB         6(R11), $0x01
@@ -1844,8 +1822,54 @@ part62:
 	JNE    part59
 
 part60:
+	JMP part57
+
+part58:
+	CMPB 104(AX), $0x03
+	JNE  part63
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part65
+
+part64:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VCVTPS2PD (R13)(SI*4), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part66Done
+
+part66:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VCVTPS2PD (R14)(SI*4), Y2
+	VADDPD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part66
+
+part66Done:
+	CMPB         6(R11), $0x01
+	JZ           part67
+	VBROADCASTSD 16(R11), Y2
+	VMULPD       Y2, Y1, Y1
+
+part67:
+	VADDPD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part64
+
+part65:
 	TESTB        $0x20, 106(AX)
-	JZ           part63
+	JZ           part68
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -1863,20 +1887,20 @@ part60:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part63:
-	JMP part52
+part68:
+	JMP part57
 
-part58:
+part63:
 	CMPB 104(AX), $0x01
-	JNE  part64
+	JNE  part69
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part66
+	JEQ  part71
 
-part65:
+part70:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -1884,9 +1908,9 @@ part65:
 	VPMOVZXWD (R13)(SI*2), X1
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part67Done
+	JZ        part72Done
 
-part67:
+part72:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -1895,24 +1919,24 @@ part67:
 	VPMOVZXWD (R14)(SI*2), X2
 	VPADDD    X2, X1, X1
 	DECQ      R13
-	JNZ       part67
+	JNZ       part72
 
-part67Done:
+part72Done:
 	VCVTDQ2PD    X1, Y1
 	CMPB         6(R11), $0x01
-	JZ           part68
+	JZ           part73
 	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
 
-part68:
+part73:
 	VADDPD Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part65
+	JNE    part70
 
-part66:
+part71:
 	TESTB        $0x20, 106(AX)
-	JZ           part69
+	JZ           part74
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -1932,20 +1956,20 @@ part66:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part69:
-	JMP part52
+part74:
+	JMP part57
 
-part64:
+part69:
 	CMPB 104(AX), $0x02
-	JNE  part70
+	JNE  part75
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part72
+	JEQ  part77
 
-part71:
+part76:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -1953,9 +1977,9 @@ part71:
 	VPMOVSXWD (R13)(SI*2), X1
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part73Done
+	JZ        part78Done
 
-part73:
+part78:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -1964,24 +1988,24 @@ part73:
 	VPMOVSXWD (R14)(SI*2), X2
 	VPADDD    X2, X1, X1
 	DECQ      R13
-	JNZ       part73
+	JNZ       part78
 
-part73Done:
+part78Done:
 	VCVTDQ2PD    X1, Y1
 	CMPB         6(R11), $0x01
-	JZ           part74
+	JZ           part79
 	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
 
-part74:
+part79:
 	VADDPD Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part71
+	JNE    part76
 
-part72:
+part77:
 	TESTB        $0x20, 106(AX)
-	JZ           part75
+	JZ           part80
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -2001,20 +2025,20 @@ part72:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part75:
-	JMP part52
+part80:
+	JMP part57
 
-part70:
+part75:
 	CMPB 104(AX), $0x00
-	JNE  part76
+	JNE  part81
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part78
+	JEQ  part83
 
-part77:
+part82:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -2022,9 +2046,9 @@ part77:
 	VPMOVZXBD (R13)(SI*1), X1
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part79Done
+	JZ        part84Done
 
-part79:
+part84:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -2033,24 +2057,24 @@ part79:
 	VPMOVZXBD (R14)(SI*1), X2
 	VPADDD    X2, X1, X1
 	DECQ      R13
-	JNZ       part79
+	JNZ       part84
 
-part79Done:
+part84Done:
 	VCVTDQ2PD    X1, Y1
 	CMPB         6(R11), $0x01
-	JZ           part80
+	JZ           part85
 	VBROADCASTSD 16(R11), Y2
 	VMULPD       Y2, Y1, Y1
 
-part80:
+part85:
 	VADDPD Y1, Y0, Y0
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part77
+	JNE    part82
 
-part78:
+part83:
 	TESTB        $0x20, 106(AX)
-	JZ           part81
+	JZ           part86
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -2070,97 +2094,102 @@ part78:
 	VCMPPD       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part81:
-	JMP part52
+part86:
+	JMP part57
 
-part76:
-part52:
-	TESTB        $0xdf, 106(AX)
-	JZ           part82
+part81:
+part57:
+	TESTB        $0x5f, 106(AX)
+	JZ           part87
 	TESTB        $0x01, 106(AX)
-	JZ           part83
+	JZ           part88
 	VBROADCASTSD 24(AX), Y1
 	VMULPD       Y1, Y0, Y0
 
-part83:
+part88:
 	TESTB        $0x02, 106(AX)
-	JZ           part84
+	JZ           part89
 	VBROADCASTSD 40(AX), Y1
 	VADDPD       Y1, Y0, Y0
 
-part84:
+part89:
 	TESTB   $0x08, 106(AX)
-	JZ      part85
+	JZ      part90
 	VMOVDQU magnitude64AVX2<>+0(SB), Y1
 	VANDPD  Y1, Y0, Y0
 
-part85:
+part90:
 	TESTB    $0x10, 106(AX)
-	JZ       part86
+	JZ       part91
 	VROUNDPD $0x09, Y0, Y0
 
-part86:
+part91:
 	TESTB        $0x04, 106(AX)
-	JZ           part87
+	JZ           part92
 	VBROADCASTSD 72(AX), Y1
 	VMAXPD       Y1, Y0, Y0
 	VBROADCASTSD 88(AX), Y1
 	VMINPD       Y1, Y0, Y0
 
-part87:
+part92:
 	TESTB     $0x40, 106(AX)
-	JZ        part88
+	JZ        part93
 	VMOVDQU   nan64AVX2<>+0(SB), Y1
 	VCMPPD    $0x03, Y0, Y0, Y2
 	VBLENDVPS Y2, Y1, Y0, Y0
 
-part88:
-part82:
+part93:
+part87:
 	CMPB    105(AX), $0x09
-	JNE     part90
+	JNE     part95
 	VMOVUPS Y0, (CX)(R9*8)
-	JMP     part89
+	JMP     part94
 
-part90:
+part95:
 	CMPB       105(AX), $0x03
-	JNE        part91
+	JNE        part97
 	VCVTPD2PSY Y0, X0
 	VMOVUPS    X0, (CX)(R9*4)
-	JMP        part89
+	JMP        part94
 
-part91:
+part97:
 	CMPB       105(AX), $0x01
-	JNE        part92
+	JNE        part99
 	VCVTPD2DQY Y0, X0
 	VPACKUSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
-	JMP        part89
+	JMP        part94
 
-part92:
+part99:
 	CMPB       105(AX), $0x02
-	JNE        part93
+	JNE        part101
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VMOVQ      X0, (CX)(R9*2)
-	JMP        part89
+	JMP        part94
 
-part93:
+part101:
 	CMPB       105(AX), $0x00
-	JNE        part94
+	JNE        part103
 	VCVTPD2DQY Y0, X0
 	VPACKSSDW  X0, X0, X0
 	VPACKUSWB  X0, X0, X0
 	VMOVD      X0, (CX)(R9*1)
-	JMP        part89
+	JMP        part94
 
+part103:
 part94:
-part89:
 	ADDQ $0x00000004, SI
 	ADDQ $0x00000004, R9
 	SUBQ $0x01, R10
-	JMP  part48
+	JMP  part53
 
-part49:
+part54:
+	TESTB $0x80, 106(AX)
+	JZ    part105
+	SFENCE
+
+part105:
 	VZEROUPPER
 	RET
 
@@ -2925,7 +2954,7 @@ part29:
 
 part24:
 part5:
-	TESTB        $0xdf, 106(AX)
+	TESTB        $0x5f, 106(AX)
 	JZ           part30
 	TESTB        $0x01, 106(AX)
 	JZ           part31
@@ -3022,8 +3051,21 @@ part35:
 
 part36:
 part30:
-	CMPB    105(AX), $0x03
-	JNE     part38
+	CMPB     105(AX), $0x03
+	JNE      part38
+	TESTB    $0x80, 106(AX)
+	JZ       part40
+	VMOVNTPS Z0, (CX)(R9*4)
+	VMOVNTPS Z1, 64(CX)(R9*4)
+	VMOVNTPS Z2, 128(CX)(R9*4)
+	VMOVNTPS Z3, 192(CX)(R9*4)
+	VMOVNTPS Z4, 256(CX)(R9*4)
+	VMOVNTPS Z5, 320(CX)(R9*4)
+	VMOVNTPS Z6, 384(CX)(R9*4)
+	VMOVNTPS Z7, 448(CX)(R9*4)
+	JMP      part39
+
+part40:
 	VMOVUPS Z0, (CX)(R9*4)
 	VMOVUPS Z1, 64(CX)(R9*4)
 	VMOVUPS Z2, 128(CX)(R9*4)
@@ -3032,72 +3074,98 @@ part30:
 	VMOVUPS Z5, 320(CX)(R9*4)
 	VMOVUPS Z6, 384(CX)(R9*4)
 	VMOVUPS Z7, 448(CX)(R9*4)
-	JMP     part37
+
+part39:
+	JMP part37
 
 part38:
 	CMPB      105(AX), $0x01
-	JNE       part39
-	VCVTPS2DQ Z0, Z8
-	VPMOVDW   Z8, (CX)(R9*2)
-	VCVTPS2DQ Z1, Z8
-	VPMOVDW   Z8, 32(CX)(R9*2)
-	VCVTPS2DQ Z2, Z8
-	VPMOVDW   Z8, 64(CX)(R9*2)
-	VCVTPS2DQ Z3, Z8
-	VPMOVDW   Z8, 96(CX)(R9*2)
-	VCVTPS2DQ Z4, Z8
-	VPMOVDW   Z8, 128(CX)(R9*2)
-	VCVTPS2DQ Z5, Z8
-	VPMOVDW   Z8, 160(CX)(R9*2)
-	VCVTPS2DQ Z6, Z8
-	VPMOVDW   Z8, 192(CX)(R9*2)
-	VCVTPS2DQ Z7, Z8
-	VPMOVDW   Z8, 224(CX)(R9*2)
-	JMP       part37
-
-part39:
-	CMPB      105(AX), $0x02
-	JNE       part40
-	VCVTPS2DQ Z0, Z8
-	VPMOVDW   Z8, (CX)(R9*2)
-	VCVTPS2DQ Z1, Z8
-	VPMOVDW   Z8, 32(CX)(R9*2)
-	VCVTPS2DQ Z2, Z8
-	VPMOVDW   Z8, 64(CX)(R9*2)
-	VCVTPS2DQ Z3, Z8
-	VPMOVDW   Z8, 96(CX)(R9*2)
-	VCVTPS2DQ Z4, Z8
-	VPMOVDW   Z8, 128(CX)(R9*2)
-	VCVTPS2DQ Z5, Z8
-	VPMOVDW   Z8, 160(CX)(R9*2)
-	VCVTPS2DQ Z6, Z8
-	VPMOVDW   Z8, 192(CX)(R9*2)
-	VCVTPS2DQ Z7, Z8
-	VPMOVDW   Z8, 224(CX)(R9*2)
-	JMP       part37
-
-part40:
-	CMPB      105(AX), $0x00
 	JNE       part41
 	VCVTPS2DQ Z0, Z8
-	VPMOVDB   Z8, (CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, (CX)(R9*2)
 	VCVTPS2DQ Z1, Z8
-	VPMOVDB   Z8, 16(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 32(CX)(R9*2)
 	VCVTPS2DQ Z2, Z8
-	VPMOVDB   Z8, 32(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 64(CX)(R9*2)
 	VCVTPS2DQ Z3, Z8
-	VPMOVDB   Z8, 48(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 96(CX)(R9*2)
 	VCVTPS2DQ Z4, Z8
-	VPMOVDB   Z8, 64(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 128(CX)(R9*2)
 	VCVTPS2DQ Z5, Z8
-	VPMOVDB   Z8, 80(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 160(CX)(R9*2)
 	VCVTPS2DQ Z6, Z8
-	VPMOVDB   Z8, 96(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 192(CX)(R9*2)
 	VCVTPS2DQ Z7, Z8
-	VPMOVDB   Z8, 112(CX)(R9*1)
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 224(CX)(R9*2)
 	JMP       part37
 
 part41:
+	CMPB      105(AX), $0x02
+	JNE       part43
+	VCVTPS2DQ Z0, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, (CX)(R9*2)
+	VCVTPS2DQ Z1, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 32(CX)(R9*2)
+	VCVTPS2DQ Z2, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 64(CX)(R9*2)
+	VCVTPS2DQ Z3, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 96(CX)(R9*2)
+	VCVTPS2DQ Z4, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 128(CX)(R9*2)
+	VCVTPS2DQ Z5, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 160(CX)(R9*2)
+	VCVTPS2DQ Z6, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 192(CX)(R9*2)
+	VCVTPS2DQ Z7, Z8
+	VPMOVDW   Z8, Y8
+	VMOVUPS   Y8, 224(CX)(R9*2)
+	JMP       part37
+
+part43:
+	CMPB      105(AX), $0x00
+	JNE       part45
+	VCVTPS2DQ Z0, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, (CX)(R9*1)
+	VCVTPS2DQ Z1, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 16(CX)(R9*1)
+	VCVTPS2DQ Z2, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 32(CX)(R9*1)
+	VCVTPS2DQ Z3, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 48(CX)(R9*1)
+	VCVTPS2DQ Z4, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 64(CX)(R9*1)
+	VCVTPS2DQ Z5, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 80(CX)(R9*1)
+	VCVTPS2DQ Z6, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 96(CX)(R9*1)
+	VCVTPS2DQ Z7, Z8
+	VPMOVDB   Z8, X8
+	VMOVUPS   X8, 112(CX)(R9*1)
+	JMP       part37
+
+part45:
 part37:
 	ADDQ $0x00000080, SI
 	ADDQ $0x00000080, R9
@@ -3105,31 +3173,31 @@ part37:
 	JMP  part1
 
 part2:
-part42:
+part47:
 	CMPQ    R10, $0x01
-	JLT     part43
+	JLT     part48
 	VPXORQ  Z17, Z17, Z17
 	TESTQ   DX, DX
-	JZ      part44
+	JZ      part49
 	VMOVUPS (DX)(R9*4), Z17
 
-part44:
+part49:
 	TESTQ      DI, DI
-	JZ         part45
+	JZ         part50
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part45:
+part50:
 	CMPB 104(AX), $0x03
-	JNE  part47
+	JNE  part52
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part49
+	JEQ  part54
 
-part48:
+part53:
 	MOVLQZX (R11), R13
 	LEAQ    (R13)(R13*2), R13
 	MOVQ    (BX)(R13*8), R13
@@ -3137,9 +3205,9 @@ part48:
 	VMOVUPS (R13)(SI*4), Z0
 	MOVWQZX 4(R11), R13
 	TESTQ   R13, R13
-	JZ      part50Done
+	JZ      part55Done
 
-part50:
+part55:
 	ADDQ    $0x20, R11
 	MOVLQZX (R11), R14
 	LEAQ    (R14)(R14*2), R14
@@ -3147,23 +3215,23 @@ part50:
 	ADDQ    8(R11), R14
 	VADDPS  (R14)(SI*4), Z0, Z0
 	DECQ    R13
-	JNZ     part50
+	JNZ     part55
 
-part50Done:
+part55Done:
 	CMPB         6(R11), $0x01
-	JZ           part51
+	JZ           part56
 	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
 
-part51:
+part56:
 	VADDPS Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part48
+	JNE    part53
 
-part49:
+part54:
 	TESTB        $0x20, 106(AX)
-	JZ           part52
+	JZ           part57
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -3181,20 +3249,20 @@ part49:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z17
 
-part52:
-	JMP part46
+part57:
+	JMP part51
 
-part47:
+part52:
 	CMPB 104(AX), $0x01
-	JNE  part53
+	JNE  part58
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part55
+	JEQ  part60
 
-part54:
+part59:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -3202,9 +3270,9 @@ part54:
 	VPMOVZXWD (R13)(SI*2), Z0
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part56Done
+	JZ        part61Done
 
-part56:
+part61:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -3213,24 +3281,24 @@ part56:
 	VPMOVZXWD (R14)(SI*2), Z1
 	VPADDD    Z1, Z0, Z0
 	DECQ      R13
-	JNZ       part56
+	JNZ       part61
 
-part56Done:
+part61Done:
 	VCVTDQ2PS    Z0, Z0
 	CMPB         6(R11), $0x01
-	JZ           part57
+	JZ           part62
 	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
 
-part57:
+part62:
 	VADDPS Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part54
+	JNE    part59
 
-part55:
+part60:
 	TESTB        $0x20, 106(AX)
-	JZ           part58
+	JZ           part63
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -3250,20 +3318,20 @@ part55:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z17
 
-part58:
-	JMP part46
+part63:
+	JMP part51
 
-part53:
+part58:
 	CMPB 104(AX), $0x02
-	JNE  part59
+	JNE  part64
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part61
+	JEQ  part66
 
-part60:
+part65:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -3271,9 +3339,9 @@ part60:
 	VPMOVSXWD (R13)(SI*2), Z0
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part62Done
+	JZ        part67Done
 
-part62:
+part67:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -3282,24 +3350,24 @@ part62:
 	VPMOVSXWD (R14)(SI*2), Z1
 	VPADDD    Z1, Z0, Z0
 	DECQ      R13
-	JNZ       part62
+	JNZ       part67
 
-part62Done:
+part67Done:
 	VCVTDQ2PS    Z0, Z0
 	CMPB         6(R11), $0x01
-	JZ           part63
+	JZ           part68
 	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
 
-part63:
+part68:
 	VADDPS Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part60
+	JNE    part65
 
-part61:
+part66:
 	TESTB        $0x20, 106(AX)
-	JZ           part64
+	JZ           part69
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -3319,20 +3387,20 @@ part61:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z17
 
-part64:
-	JMP part46
+part69:
+	JMP part51
 
-part59:
+part64:
 	CMPB 104(AX), $0x00
-	JNE  part65
+	JNE  part70
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part67
+	JEQ  part72
 
-part66:
+part71:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -3340,9 +3408,9 @@ part66:
 	VPMOVZXBD (R13)(SI*1), Z0
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part68Done
+	JZ        part73Done
 
-part68:
+part73:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -3351,24 +3419,24 @@ part68:
 	VPMOVZXBD (R14)(SI*1), Z1
 	VPADDD    Z1, Z0, Z0
 	DECQ      R13
-	JNZ       part68
+	JNZ       part73
 
-part68Done:
+part73Done:
 	VCVTDQ2PS    Z0, Z0
 	CMPB         6(R11), $0x01
-	JZ           part69
+	JZ           part74
 	VBROADCASTSS 24(R11), Z1
 	VMULPS       Z1, Z0, Z0
 
-part69:
+part74:
 	VADDPS Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part66
+	JNE    part71
 
-part67:
+part72:
 	TESTB        $0x20, 106(AX)
-	JZ           part70
+	JZ           part75
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -3388,86 +3456,102 @@ part67:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z17
 
-part70:
-	JMP part46
+part75:
+	JMP part51
 
-part65:
-part46:
-	TESTB        $0xdf, 106(AX)
-	JZ           part71
+part70:
+part51:
+	TESTB        $0x5f, 106(AX)
+	JZ           part76
 	TESTB        $0x01, 106(AX)
-	JZ           part72
+	JZ           part77
 	VBROADCASTSS 32(AX), Z0
 	VMULPS       Z0, Z17, Z17
 
-part72:
+part77:
 	TESTB        $0x02, 106(AX)
-	JZ           part73
+	JZ           part78
 	VBROADCASTSS 48(AX), Z0
 	VADDPS       Z0, Z17, Z17
 
-part73:
+part78:
 	TESTB     $0x08, 106(AX)
-	JZ        part74
+	JZ        part79
 	VMOVDQU64 magnitude32AVX512<>+0(SB), Z0
 	VANDPS    Z0, Z17, Z17
 
-part74:
+part79:
 	TESTB       $0x10, 106(AX)
-	JZ          part75
+	JZ          part80
 	VRNDSCALEPS $0x09, Z17, Z17
 
-part75:
+part80:
 	TESTB        $0x04, 106(AX)
-	JZ           part76
+	JZ           part81
 	VBROADCASTSS 80(AX), Z0
 	VMAXPS       Z0, Z17, Z17
 	VBROADCASTSS 96(AX), Z0
 	VMINPS       Z0, Z17, Z17
 
-part76:
+part81:
 	TESTB     $0x40, 106(AX)
-	JZ        part77
+	JZ        part82
 	VMOVDQU64 nan32AVX512<>+0(SB), Z0
 	VCMPPS    $0x03, Z17, Z17, K1
 	VMOVAPS   Z0, K1, Z17
 
-part77:
-part71:
-	CMPB    105(AX), $0x03
-	JNE     part79
-	VMOVUPS Z17, (CX)(R9*4)
-	JMP     part78
-
-part79:
-	CMPB      105(AX), $0x01
-	JNE       part80
-	VCVTPS2DQ Z17, Z0
-	VPMOVDW   Z0, (CX)(R9*2)
-	JMP       part78
-
-part80:
-	CMPB      105(AX), $0x02
-	JNE       part81
-	VCVTPS2DQ Z17, Z0
-	VPMOVDW   Z0, (CX)(R9*2)
-	JMP       part78
-
-part81:
-	CMPB      105(AX), $0x00
-	JNE       part82
-	VCVTPS2DQ Z17, Z0
-	VPMOVDB   Z0, (CX)(R9*1)
-	JMP       part78
-
 part82:
-part78:
+part76:
+	CMPB     105(AX), $0x03
+	JNE      part84
+	TESTB    $0x80, 106(AX)
+	JZ       part86
+	VMOVNTPS Z17, (CX)(R9*4)
+	JMP      part85
+
+part86:
+	VMOVUPS Z17, (CX)(R9*4)
+
+part85:
+	JMP part83
+
+part84:
+	CMPB      105(AX), $0x01
+	JNE       part87
+	VCVTPS2DQ Z17, Z0
+	VPMOVDW   Z0, Y0
+	VMOVUPS   Y0, (CX)(R9*2)
+	JMP       part83
+
+part87:
+	CMPB      105(AX), $0x02
+	JNE       part89
+	VCVTPS2DQ Z17, Z0
+	VPMOVDW   Z0, Y0
+	VMOVUPS   Y0, (CX)(R9*2)
+	JMP       part83
+
+part89:
+	CMPB      105(AX), $0x00
+	JNE       part91
+	VCVTPS2DQ Z17, Z0
+	VPMOVDB   Z0, X0
+	VMOVUPS   X0, (CX)(R9*1)
+	JMP       part83
+
+part91:
+part83:
 	ADDQ $0x00000010, SI
 	ADDQ $0x00000010, R9
 	SUBQ $0x01, R10
-	JMP  part42
+	JMP  part47
 
-part43:
+part48:
+	TESTB $0x80, 106(AX)
+	JZ    part93
+	SFENCE
+
+part93:
 	VZEROUPPER
 	RET
 
@@ -4377,7 +4461,7 @@ part34:
 
 part29:
 part5:
-	TESTB        $0xdf, 106(AX)
+	TESTB        $0x5f, 106(AX)
 	JZ           part35
 	TESTB        $0x01, 106(AX)
 	JZ           part36
@@ -4488,7 +4572,7 @@ part35:
 
 part43:
 	CMPB      105(AX), $0x03
-	JNE       part44
+	JNE       part45
 	VCVTPD2PS Z0, Y8
 	VMOVUPS   Y8, (CX)(R9*4)
 	VCVTPD2PS Z1, Y8
@@ -4507,70 +4591,94 @@ part43:
 	VMOVUPS   Y8, 224(CX)(R9*4)
 	JMP       part42
 
-part44:
-	CMPB      105(AX), $0x01
-	JNE       part45
-	VCVTPD2DQ Z0, Y8
-	VPMOVDW   Y8, (CX)(R9*2)
-	VCVTPD2DQ Z1, Y8
-	VPMOVDW   Y8, 16(CX)(R9*2)
-	VCVTPD2DQ Z2, Y8
-	VPMOVDW   Y8, 32(CX)(R9*2)
-	VCVTPD2DQ Z3, Y8
-	VPMOVDW   Y8, 48(CX)(R9*2)
-	VCVTPD2DQ Z4, Y8
-	VPMOVDW   Y8, 64(CX)(R9*2)
-	VCVTPD2DQ Z5, Y8
-	VPMOVDW   Y8, 80(CX)(R9*2)
-	VCVTPD2DQ Z6, Y8
-	VPMOVDW   Y8, 96(CX)(R9*2)
-	VCVTPD2DQ Z7, Y8
-	VPMOVDW   Y8, 112(CX)(R9*2)
-	JMP       part42
-
 part45:
-	CMPB      105(AX), $0x02
-	JNE       part46
-	VCVTPD2DQ Z0, Y8
-	VPMOVDW   Y8, (CX)(R9*2)
-	VCVTPD2DQ Z1, Y8
-	VPMOVDW   Y8, 16(CX)(R9*2)
-	VCVTPD2DQ Z2, Y8
-	VPMOVDW   Y8, 32(CX)(R9*2)
-	VCVTPD2DQ Z3, Y8
-	VPMOVDW   Y8, 48(CX)(R9*2)
-	VCVTPD2DQ Z4, Y8
-	VPMOVDW   Y8, 64(CX)(R9*2)
-	VCVTPD2DQ Z5, Y8
-	VPMOVDW   Y8, 80(CX)(R9*2)
-	VCVTPD2DQ Z6, Y8
-	VPMOVDW   Y8, 96(CX)(R9*2)
-	VCVTPD2DQ Z7, Y8
-	VPMOVDW   Y8, 112(CX)(R9*2)
-	JMP       part42
-
-part46:
-	CMPB      105(AX), $0x00
+	CMPB      105(AX), $0x01
 	JNE       part47
 	VCVTPD2DQ Z0, Y8
-	VPMOVDB   Y8, (CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, (CX)(R9*2)
 	VCVTPD2DQ Z1, Y8
-	VPMOVDB   Y8, 8(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 16(CX)(R9*2)
 	VCVTPD2DQ Z2, Y8
-	VPMOVDB   Y8, 16(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 32(CX)(R9*2)
 	VCVTPD2DQ Z3, Y8
-	VPMOVDB   Y8, 24(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 48(CX)(R9*2)
 	VCVTPD2DQ Z4, Y8
-	VPMOVDB   Y8, 32(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 64(CX)(R9*2)
 	VCVTPD2DQ Z5, Y8
-	VPMOVDB   Y8, 40(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 80(CX)(R9*2)
 	VCVTPD2DQ Z6, Y8
-	VPMOVDB   Y8, 48(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 96(CX)(R9*2)
 	VCVTPD2DQ Z7, Y8
-	VPMOVDB   Y8, 56(CX)(R9*1)
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 112(CX)(R9*2)
 	JMP       part42
 
 part47:
+	CMPB      105(AX), $0x02
+	JNE       part49
+	VCVTPD2DQ Z0, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, (CX)(R9*2)
+	VCVTPD2DQ Z1, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 16(CX)(R9*2)
+	VCVTPD2DQ Z2, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 32(CX)(R9*2)
+	VCVTPD2DQ Z3, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 48(CX)(R9*2)
+	VCVTPD2DQ Z4, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 64(CX)(R9*2)
+	VCVTPD2DQ Z5, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 80(CX)(R9*2)
+	VCVTPD2DQ Z6, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 96(CX)(R9*2)
+	VCVTPD2DQ Z7, Y8
+	VPMOVDW   Y8, X8
+	VMOVUPS   X8, 112(CX)(R9*2)
+	JMP       part42
+
+part49:
+	CMPB      105(AX), $0x00
+	JNE       part51
+	VCVTPD2DQ Z0, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, (CX)(R9*1)
+	VCVTPD2DQ Z1, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 8(CX)(R9*1)
+	VCVTPD2DQ Z2, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 16(CX)(R9*1)
+	VCVTPD2DQ Z3, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 24(CX)(R9*1)
+	VCVTPD2DQ Z4, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 32(CX)(R9*1)
+	VCVTPD2DQ Z5, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 40(CX)(R9*1)
+	VCVTPD2DQ Z6, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 48(CX)(R9*1)
+	VCVTPD2DQ Z7, Y8
+	VPMOVDB   Y8, X8
+	VMOVQ     X8, 56(CX)(R9*1)
+	JMP       part42
+
+part51:
 part42:
 	ADDQ $0x00000040, SI
 	ADDQ $0x00000040, R9
@@ -4578,67 +4686,22 @@ part42:
 	JMP  part1
 
 part2:
-part48:
+part53:
 	CMPQ    R10, $0x01
-	JLT     part49
+	JLT     part54
 	VPXORQ  Z17, Z17, Z17
 	TESTQ   DX, DX
-	JZ      part50
+	JZ      part55
 	VMOVUPS (DX)(R9*8), Z17
 
-part50:
+part55:
 	TESTQ      DI, DI
-	JZ         part51
+	JZ         part56
 	PREFETCHT1 (DI)
 	ADDQ       R8, DI
 
-part51:
-	CMPB 104(AX), $0x09
-	JNE  part53
-	MOVQ (AX), R11
-	MOVQ 8(AX), R12
-	SHLQ $0x05, R12
-	ADDQ R11, R12
-	CMPQ R11, R12
-	JEQ  part55
-
-part54:
-	MOVLQZX (R11), R13
-	LEAQ    (R13)(R13*2), R13
-	MOVQ    (BX)(R13*8), R13
-	ADDQ    8(R11), R13
-	VMOVUPS (R13)(SI*8), Z0
-	MOVWQZX 4(R11), R13
-	TESTQ   R13, R13
-	JZ      part56Done
-
 part56:
-	ADDQ    $0x20, R11
-	MOVLQZX (R11), R14
-	LEAQ    (R14)(R14*2), R14
-	MOVQ    (BX)(R14*8), R14
-	ADDQ    8(R11), R14
-	VADDPD  (R14)(SI*8), Z0, Z0
-	DECQ    R13
-	JNZ     part56
-
-part56Done:
-	CMPB         6(R11), $0x01
-	JZ           part57
-	VBROADCASTSD 16(R11), Z1
-	VMULPD       Z1, Z0, Z0
-
-part57:
-	VADDPD Z0, Z17, Z17
-	ADDQ   $0x20, R11
-	CMPQ   R11, R12
-	JNE    part54
-
-part55:
-	JMP part52
-
-part53:
-	CMPB 104(AX), $0x03
+	CMPB 104(AX), $0x09
 	JNE  part58
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
@@ -4648,25 +4711,24 @@ part53:
 	JEQ  part60
 
 part59:
-	MOVLQZX   (R11), R13
-	LEAQ      (R13)(R13*2), R13
-	MOVQ      (BX)(R13*8), R13
-	ADDQ      8(R11), R13
-	VCVTPS2PD (R13)(SI*4), Z0
-	MOVWQZX   4(R11), R13
-	TESTQ     R13, R13
-	JZ        part61Done
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*8), Z0
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part61Done
 
 part61:
-	ADDQ      $0x20, R11
-	MOVLQZX   (R11), R14
-	LEAQ      (R14)(R14*2), R14
-	MOVQ      (BX)(R14*8), R14
-	ADDQ      8(R11), R14
-	VCVTPS2PD (R14)(SI*4), Z1
-	VADDPD    Z1, Z0, Z0
-	DECQ      R13
-	JNZ       part61
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VADDPD  (R14)(SI*8), Z0, Z0
+	DECQ    R13
+	JNZ     part61
 
 part61Done:
 	CMPB         6(R11), $0x01
@@ -4681,8 +4743,54 @@ part62:
 	JNE    part59
 
 part60:
+	JMP part57
+
+part58:
+	CMPB 104(AX), $0x03
+	JNE  part63
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part65
+
+part64:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VCVTPS2PD (R13)(SI*4), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part66Done
+
+part66:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VCVTPS2PD (R14)(SI*4), Z1
+	VADDPD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part66
+
+part66Done:
+	CMPB         6(R11), $0x01
+	JZ           part67
+	VBROADCASTSD 16(R11), Z1
+	VMULPD       Z1, Z0, Z0
+
+part67:
+	VADDPD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part64
+
+part65:
 	TESTB        $0x20, 106(AX)
-	JZ           part63
+	JZ           part68
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -4700,20 +4808,20 @@ part60:
 	VCMPPD       $0x02, Z0, Z3, K1
 	VMOVAPD      Z2, K1, Z17
 
-part63:
-	JMP part52
+part68:
+	JMP part57
 
-part58:
+part63:
 	CMPB 104(AX), $0x01
-	JNE  part64
+	JNE  part69
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part66
+	JEQ  part71
 
-part65:
+part70:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -4721,9 +4829,9 @@ part65:
 	VPMOVZXWD (R13)(SI*2), Y0
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part67Done
+	JZ        part72Done
 
-part67:
+part72:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -4732,24 +4840,24 @@ part67:
 	VPMOVZXWD (R14)(SI*2), Y1
 	VPADDD    Y1, Y0, Y0
 	DECQ      R13
-	JNZ       part67
+	JNZ       part72
 
-part67Done:
+part72Done:
 	VCVTDQ2PD    Y0, Z0
 	CMPB         6(R11), $0x01
-	JZ           part68
+	JZ           part73
 	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
 
-part68:
+part73:
 	VADDPD Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part65
+	JNE    part70
 
-part66:
+part71:
 	TESTB        $0x20, 106(AX)
-	JZ           part69
+	JZ           part74
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -4769,20 +4877,20 @@ part66:
 	VCMPPD       $0x02, Z0, Z3, K1
 	VMOVAPD      Z2, K1, Z17
 
-part69:
-	JMP part52
+part74:
+	JMP part57
 
-part64:
+part69:
 	CMPB 104(AX), $0x02
-	JNE  part70
+	JNE  part75
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part72
+	JEQ  part77
 
-part71:
+part76:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -4790,9 +4898,9 @@ part71:
 	VPMOVSXWD (R13)(SI*2), Y0
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part73Done
+	JZ        part78Done
 
-part73:
+part78:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -4801,24 +4909,24 @@ part73:
 	VPMOVSXWD (R14)(SI*2), Y1
 	VPADDD    Y1, Y0, Y0
 	DECQ      R13
-	JNZ       part73
+	JNZ       part78
 
-part73Done:
+part78Done:
 	VCVTDQ2PD    Y0, Z0
 	CMPB         6(R11), $0x01
-	JZ           part74
+	JZ           part79
 	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
 
-part74:
+part79:
 	VADDPD Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part71
+	JNE    part76
 
-part72:
+part77:
 	TESTB        $0x20, 106(AX)
-	JZ           part75
+	JZ           part80
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -4838,20 +4946,20 @@ part72:
 	VCMPPD       $0x02, Z0, Z3, K1
 	VMOVAPD      Z2, K1, Z17
 
-part75:
-	JMP part52
+part80:
+	JMP part57
 
-part70:
+part75:
 	CMPB 104(AX), $0x00
-	JNE  part76
+	JNE  part81
 	MOVQ (AX), R11
 	MOVQ 8(AX), R12
 	SHLQ $0x05, R12
 	ADDQ R11, R12
 	CMPQ R11, R12
-	JEQ  part78
+	JEQ  part83
 
-part77:
+part82:
 	MOVLQZX   (R11), R13
 	LEAQ      (R13)(R13*2), R13
 	MOVQ      (BX)(R13*8), R13
@@ -4859,9 +4967,9 @@ part77:
 	VPMOVZXBD (R13)(SI*1), Y0
 	MOVWQZX   4(R11), R13
 	TESTQ     R13, R13
-	JZ        part79Done
+	JZ        part84Done
 
-part79:
+part84:
 	ADDQ      $0x20, R11
 	MOVLQZX   (R11), R14
 	LEAQ      (R14)(R14*2), R14
@@ -4870,24 +4978,24 @@ part79:
 	VPMOVZXBD (R14)(SI*1), Y1
 	VPADDD    Y1, Y0, Y0
 	DECQ      R13
-	JNZ       part79
+	JNZ       part84
 
-part79Done:
+part84Done:
 	VCVTDQ2PD    Y0, Z0
 	CMPB         6(R11), $0x01
-	JZ           part80
+	JZ           part85
 	VBROADCASTSD 16(R11), Z1
 	VMULPD       Z1, Z0, Z0
 
-part80:
+part85:
 	VADDPD Z0, Z17, Z17
 	ADDQ   $0x20, R11
 	CMPQ   R11, R12
-	JNE    part77
+	JNE    part82
 
-part78:
+part83:
 	TESTB        $0x20, 106(AX)
-	JZ           part81
+	JZ           part86
 	MOVLQZX      -64(R11), R12
 	LEAQ         (R12)(R12*2), R12
 	MOVQ         (BX)(R12*8), R12
@@ -4907,93 +5015,101 @@ part78:
 	VCMPPD       $0x02, Z0, Z3, K1
 	VMOVAPD      Z2, K1, Z17
 
-part81:
-	JMP part52
+part86:
+	JMP part57
 
-part76:
-part52:
-	TESTB        $0xdf, 106(AX)
-	JZ           part82
+part81:
+part57:
+	TESTB        $0x5f, 106(AX)
+	JZ           part87
 	TESTB        $0x01, 106(AX)
-	JZ           part83
+	JZ           part88
 	VBROADCASTSD 24(AX), Z0
 	VMULPD       Z0, Z17, Z17
 
-part83:
+part88:
 	TESTB        $0x02, 106(AX)
-	JZ           part84
+	JZ           part89
 	VBROADCASTSD 40(AX), Z0
 	VADDPD       Z0, Z17, Z17
 
-part84:
+part89:
 	TESTB     $0x08, 106(AX)
-	JZ        part85
+	JZ        part90
 	VMOVDQU64 magnitude64AVX512<>+0(SB), Z0
 	VANDPD    Z0, Z17, Z17
 
-part85:
+part90:
 	TESTB       $0x10, 106(AX)
-	JZ          part86
+	JZ          part91
 	VRNDSCALEPD $0x09, Z17, Z17
 
-part86:
+part91:
 	TESTB        $0x04, 106(AX)
-	JZ           part87
+	JZ           part92
 	VBROADCASTSD 72(AX), Z0
 	VMAXPD       Z0, Z17, Z17
 	VBROADCASTSD 88(AX), Z0
 	VMINPD       Z0, Z17, Z17
 
-part87:
+part92:
 	TESTB     $0x40, 106(AX)
-	JZ        part88
+	JZ        part93
 	VMOVDQU64 nan64AVX512<>+0(SB), Z0
 	VCMPPD    $0x03, Z17, Z17, K1
 	VMOVAPD   Z0, K1, Z17
 
-part88:
-part82:
+part93:
+part87:
 	CMPB    105(AX), $0x09
-	JNE     part90
+	JNE     part95
 	VMOVUPS Z17, (CX)(R9*8)
-	JMP     part89
+	JMP     part94
 
-part90:
+part95:
 	CMPB      105(AX), $0x03
-	JNE       part91
+	JNE       part97
 	VCVTPD2PS Z17, Y0
 	VMOVUPS   Y0, (CX)(R9*4)
-	JMP       part89
+	JMP       part94
 
-part91:
+part97:
 	CMPB      105(AX), $0x01
-	JNE       part92
+	JNE       part99
 	VCVTPD2DQ Z17, Y0
-	VPMOVDW   Y0, (CX)(R9*2)
-	JMP       part89
+	VPMOVDW   Y0, X0
+	VMOVUPS   X0, (CX)(R9*2)
+	JMP       part94
 
-part92:
+part99:
 	CMPB      105(AX), $0x02
-	JNE       part93
+	JNE       part101
 	VCVTPD2DQ Z17, Y0
-	VPMOVDW   Y0, (CX)(R9*2)
-	JMP       part89
+	VPMOVDW   Y0, X0
+	VMOVUPS   X0, (CX)(R9*2)
+	JMP       part94
 
-part93:
+part101:
 	CMPB      105(AX), $0x00
-	JNE       part94
+	JNE       part103
 	VCVTPD2DQ Z17, Y0
-	VPMOVDB   Y0, (CX)(R9*1)
-	JMP       part89
+	VPMOVDB   Y0, X0
+	VMOVQ     X0, (CX)(R9*1)
+	JMP       part94
 
+part103:
 part94:
-part89:
 	ADDQ $0x00000008, SI
 	ADDQ $0x00000008, R9
 	SUBQ $0x01, R10
-	JMP  part48
+	JMP  part53
 
-part49:
+part54:
+	TESTB $0x80, 106(AX)
+	JZ    part105
+	SFENCE
+
+part105:
 	VZEROUPPER
 	RET
 

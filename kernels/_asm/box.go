@@ -12,15 +12,20 @@ import (
 // prefix sums within a register.
 func box() {
 	for _, w := range []width{avx2, avx512} {
-		w.boxColumns()
-		w.boxRow(1)
-		w.boxRow(3)
+		w.boxColumns("boxColumns", 1, VPMOVZXBD)
+		w.boxColumns("boxColumnsUint16", 2, VPMOVZXWD)
+		w.boxColumns("boxColumnsInt16", 2, VPMOVSXWD)
+		w.boxRow("boxRow", 1, 1)
+		w.boxRow("boxRow", 1, 3)
+		for channels := 1; channels <= 4; channels++ {
+			w.boxRow("boxDeepRow", 2, channels)
+		}
 	}
 }
 
-func (w width) boxColumns() {
+func (w width) boxColumns(base string, size int, widen func(...Op)) {
 	lanes := int(w) / 4
-	w.routine("boxColumns", "(sums *uint32, plus, minus *byte, blocks int)",
+	w.routine(base, "(sums *uint32, plus, minus *byte, blocks int)",
 		fmt.Sprintf("adds plus and subtracts minus from the sums, in blocks of %d samples.", 2*lanes))
 	sums, plus, minus, blocks := arg("sums"), arg("plus"), arg("minus"), arg("blocks")
 	at := GP64()
@@ -28,8 +33,8 @@ func (w width) boxColumns() {
 	each("block", blocks, func() {
 		for i := range 2 {
 			p, m := w.vec(), w.vec()
-			VPMOVZXBD(Mem{Base: plus, Index: at, Scale: 1, Disp: i * lanes}, p)
-			VPMOVZXBD(Mem{Base: minus, Index: at, Scale: 1, Disp: i * lanes}, m)
+			widen(Mem{Base: plus, Index: at, Scale: uint8(size), Disp: i * lanes * size}, p)
+			widen(Mem{Base: minus, Index: at, Scale: uint8(size), Disp: i * lanes * size}, m)
 			sum := Mem{Base: sums, Index: at, Scale: 4, Disp: i * int(w)}
 			s := w.load(sum)
 			VPSUBD(m, p, p)
@@ -41,9 +46,9 @@ func (w width) boxColumns() {
 	end()
 }
 
-func (w width) boxRow(channels int) {
+func (w width) boxRow(base string, size, channels int) {
 	lanes := int(w) / 4
-	base := fmt.Sprint("boxRow", channels)
+	base = fmt.Sprint(base, channels)
 	// indices returns a permutation in which lane i receives lane from(i).
 	indices := func(what string, from func(i int) int) VecVirtual {
 		var is []int
@@ -54,7 +59,7 @@ func (w width) boxRow(channels int) {
 	}
 	w.routine(base, "(dst *byte, front, back, carry *uint32, scale float32, blocks int)",
 		fmt.Sprintf("computes running sums of front − back for %s, in blocks of %d samples.",
-			map[int]string{1: "one channel", 3: "three channels"}[channels], lanes),
+			map[int]string{1: "one channel", 2: "two channels", 3: "three channels", 4: "four channels"}[channels], lanes),
 		"It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds",
 		"the sum of its channel before the block.")
 	dst, front, back, carry, blocks := arg("dst"), arg("front"), arg("back"), arg("carry"), arg("blocks")
@@ -92,9 +97,18 @@ func (w width) boxRow(channels int) {
 		VCVTDQ2PS(s, s)
 		VMULPS(scale, s, s)
 		VCVTPS2DQ(s, s)
-		w.storeDwords(s, dst)
+		switch {
+		case size == 1:
+			w.storeDwords(s, dst)
+		case w == avx512:
+			VPMOVDW(s, Mem{Base: dst})
+		default:
+			VPSHUFB(w.constant("lowHalves", 0, 1, 4, 5, 8, 9, 12, 13), s, s)
+			VPERMQ(Imm(2<<2), s, s)
+			VMOVDQU(s.AsX(), Mem{Base: dst})
+		}
 		advance(int(w), front, back)
-		advance(lanes, dst)
+		advance(lanes*size, dst)
 	})
 	w.move(before, Mem{Base: carry})
 	end()

@@ -39,6 +39,7 @@ const (
 	sumFloor
 	sumKeeps
 	sumOneNaN
+	sumStreams
 )
 
 // sampleType is a dtype.Type.
@@ -142,11 +143,10 @@ func (r reals) replace(v, with, a, b VecVirtual, comparison uint64) {
 	VBLENDVPS(mask, with, v, v)
 }
 
-// store writes numbers as samples. For integers they must be in the type's range.
-func (r reals) store(v VecVirtual, t sampleType, m Mem) {
+// samples converts numbers. For integers they must be in the type's range.
+func (r reals) samples(v VecVirtual, t sampleType) VecVirtual {
 	if t == r.sampleType {
-		VMOVUPS(v, m)
-		return
+		return v
 	}
 	small := r.dwordVec()
 	switch {
@@ -159,15 +159,16 @@ func (r reals) store(v VecVirtual, t sampleType, m Mem) {
 	default:
 		r.do(VCVTPS2DQ, VCVTPD2DQ, v, small)
 	}
+	packed := max(lane, width(r.count()*t.size)).vec()
 	switch {
 	case t == ofFloat32:
-		VMOVUPS(small, m)
+		return small
 	case r.width == avx512 && t == ofUint8:
-		VPMOVDB(small, m)
+		VPMOVDB(small, packed)
 	case r.width == avx512:
-		VPMOVDW(small, m)
+		VPMOVDW(small, packed)
 	default:
-		packed, pack := XMM(), VPACKSSDW
+		pack := VPACKSSDW
 		if t == ofUint16 {
 			pack = VPACKUSDW
 		}
@@ -180,8 +181,8 @@ func (r reals) store(v VecVirtual, t sampleType, m Mem) {
 		if t == ofUint8 {
 			VPACKUSWB(packed, packed, packed)
 		}
-		map[int]func(a, b Op){4: VMOVD, 8: VMOVQ, 16: VMOVDQU}[r.count()*t.size](packed, m)
 	}
+	return packed
 }
 
 // summer emits the routine. It decides on types and steps once for each block, which costs little
@@ -213,6 +214,7 @@ func (r reals) sums() {
 		JMP(LabelRef(again))
 		Label(over)
 	}
+	g.step(sumStreams, SFENCE)
 	end()
 }
 
@@ -285,11 +287,29 @@ func (g *summer) block(sums []VecVirtual) {
 		}
 	})
 	g.byType(sumFrom, func(t sampleType) { g.add(sums, t) })
-	g.step(0xff&^sumKeeps, func() { g.finish(sums) })
+	g.step(0xff&^(sumKeeps|sumStreams), func() { g.finish(sums) })
 	g.byType(sumTo, func(t sampleType) {
-		for i, v := range sums {
-			g.store(v, t, g.vectorsAt(g.dst, g.done, t)(i))
+		at, over := g.vectorsAt(g.dst, g.done, t), g.label()
+		if !g.wide() && t == ofFloat32 {
+			g.step(sumStreams, func() {
+				for i, v := range sums {
+					VMOVNTPS(v, at(i))
+				}
+				JMP(LabelRef(over))
+			})
 		}
+		for i, v := range sums {
+			samples := g.samples(v, t)
+			switch g.count() * t.size {
+			case 4:
+				VMOVD(samples, at(i))
+			case 8:
+				VMOVQ(samples, at(i))
+			default:
+				VMOVUPS(samples, at(i))
+			}
+		}
+		Label(over)
 	})
 }
 

@@ -17,6 +17,8 @@ type across struct {
 	used  func(y int) bool // reports whether down needs row y; nil: always
 	row   func(dst, src []byte)
 	table func() *rowTable // if there is a table, it computes rows instead of row
+	// bind replaces row if it is set. The row after src starts next bytes after it.
+	bind func() func(dst, src []byte, next int)
 	// plain returns a sample from its input samples, for Reference.
 	plain func(in []float64, weights []float32) float64
 }
@@ -28,6 +30,9 @@ func (a *across) Border() Border          { return BorderNone }
 // Bind implements Op.
 func (a *across) Bind(Shape) Applier {
 	applier := &acrossApplier{across: a}
+	if a.bind != nil {
+		applier.compute = a.bind()
+	}
 	if a.table != nil {
 		applier.table = a.table()
 	}
@@ -43,6 +48,7 @@ type acrossApplier struct {
 	*across
 	table     *rowTable
 	condensed []byte // for the table
+	compute   func(dst, src []byte, next int)
 }
 
 // Apply implements Applier.
@@ -51,9 +57,11 @@ func (a *acrossApplier) Apply(dst, src [][]byte, out Rows) {
 		a.table.compute(dst, src, out.Lo, a.used, a.condensed)
 		return
 	}
-	for i, row := range dst {
-		if a.used == nil || a.used(out.Lo+i) {
-			a.row(row, src[i])
+	for i, next := usedFrom(0, len(dst), out.Lo, a.used), 0; i < len(dst); i = next {
+		if next = usedFrom(i+1, len(dst), out.Lo, a.used); a.compute == nil {
+			a.row(dst[i], src[i])
+		} else {
+			a.compute(dst[i], src[i], distance(src[i], src[min(next, len(dst)-1)]))
 		}
 	}
 }
@@ -149,29 +157,18 @@ func (w windows) linear(dst []int16, src []byte, bands int) {
 
 // newFloatAcross returns the op that adds up weighted samples in float32, one after the other.
 func newFloatAcross[T sample](a *axis, bands int) *across {
-	var table func() *rowTable
-	if sizeOf[T]() == 1 {
-		table = sync.OnceValue(func() *rowTable { return newRowTable(rowCodes[path].floats, a.fixed(bitsOf), a.in, bands) })
-	}
-	return &across{
-		table: table,
-		axis:  a, bands: bands, bytes: [2]int{sizeOf[T](), 4},
-		row:   func(dst, src []byte) { floatSums(typed[float32](dst), typed[T](src), a, bands) },
+	op := &across{
+		axis: a, bands: bands, bytes: [2]int{sizeOf[T](), 4},
 		plain: func(in []float64, weights []float32) float64 { return float64(addUp(in, weights)) },
 	}
-}
-
-func floatSums[T sample](dst []float32, src []T, a *axis, bands int) {
-	for i := range a.out {
-		first, weights := a.of(i)
-		for c := range bands {
-			sum := float32(float32(src[a.inside(first)*bands+c]) * weights[0])
-			for j := 1; j < len(weights); j++ {
-				sum += float32(float32(src[a.inside(first+j)*bands+c]) * weights[j])
-			}
-			dst[i*bands+c] = sum
-		}
+	if sizeOf[T]() == 1 {
+		op.table = sync.OnceValue(func() *rowTable { return newRowTable(rowCodes[path].floats, a.fixed(bitsOf), a.in, bands) })
+		op.row = func(dst, src []byte) { floatSums(typed[float32](dst), src, a, bands, Rows{0, a.out}) }
+		return op
 	}
+	row := sync.OnceValue(func() *floatRow { return newFloatRow(path, a, bands) })
+	op.bind = func() func(dst, src []byte, next int) { return floatRowsOf[T](row()) }
+	return op
 }
 
 // addUp adds up weighted values in float32, from the first to the last.

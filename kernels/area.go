@@ -92,28 +92,83 @@ func newFloatCells(in Shape, m, n, bands int) *floatCells {
 func (f *floatCells) OutShape(Shape) Shape { return f.out }
 func (f *floatCells) InRows(out Rows) Rows { return Rows{out.Lo * f.n, out.Hi * f.n} }
 func (f *floatCells) Border() Border       { return BorderNone }
-func (f *floatCells) Bind(Shape) Applier   { return f }
 func (f *floatCells) Place() Placement     { return scaled(float64(f.m), float64(f.n)) }
 
+// Bind implements Op.
+func (f *floatCells) Bind(Shape) Applier {
+	const widest = 16 // vectors compute m times as many sums as are needed
+	a := &floatCellsApplier{floatCells: f, cell: make([]float64, f.m*f.n)}
+	if path >= isaAVX2 && f.m <= widest {
+		first := newAxis(f.in.Width, f.out.Width)
+		for x := range first.out {
+			first.add(x*f.m, 1/float32(f.m*f.n))
+		}
+		a.pick, a.sums, a.group = newFloatRow(path, first, f.bands), aligned(f.in.RowBytes()), aligned(f.in.RowBytes())
+	}
+	return a
+}
+
+// floatCellsApplier adds up the cells that begin at every column, and then picks those of the result.
+type floatCellsApplier struct {
+	*floatCells
+	cell        []float64
+	pick        *floatRow // nil for the portable code
+	sums, group []byte
+	rows        [][]byte
+}
+
 // Apply implements Applier.
-func (f *floatCells) Apply(dst, src [][]byte, _ Rows) {
-	cell := make([]float64, f.m*f.n)
+func (f *floatCellsApplier) Apply(dst, src [][]byte, _ Rows) {
 	for y, row := range dst {
-		row := typed[float32](row)
-		for i := range row {
-			for j := range cell {
-				cell[j] = float64(typed[float32](src[y*f.n+j/f.m])[(i/f.bands*f.m+j%f.m)*f.bands+i%f.bands])
+		row, src, done := typed[float32](row), src[y*f.n:], 0
+		if f.pick != nil {
+			f.addUp(src)
+			f.pick.compute(row, typed[float32](f.sums), 0)
+			done = len(row) / 4 * 4
+		}
+		for i := done; i < len(row); i++ {
+			for j, first := 0, i/f.bands*f.m*f.bands+i%f.bands; j < f.n; j++ {
+				from := typed[float32](src[j])[first:]
+				for k := range f.m {
+					f.cell[j*f.m+k] = float64(from[k*f.bands])
+				}
 			}
-			row[i] = f.mean(cell, i < len(row)/4*4)
+			row[i] = f.mean(f.cell, i < len(row)/4*4)
 		}
 	}
 }
+
+// addUp computes sums in the order of mean.
+func (f *floatCellsApplier) addUp(src [][]byte) {
+	n, ones, size := (f.in.Width-f.m+1)*f.bands, [...]float32{1, 1, 1, 1, 1}, 4
+	if f.inPairs() {
+		size = 2
+	}
+	// A routine may compute samples twice, so it must not write to a row that it reads.
+	for j := 0; j < f.m*f.n; j += size {
+		f.rows = append(f.rows[:0], f.sums)
+		for k := j; k < min(j+size, f.m*f.n); k++ {
+			f.rows = append(f.rows, src[k/f.m][k%f.m*f.in.Channels:])
+		}
+		switch {
+		case j == 0:
+			f.rows = f.rows[1:]
+		case len(f.rows) > size: // a whole group is added up first
+			f.rows = append(f.rows, f.sums)[1:]
+		}
+		mixRows(downCodes[path], typed[float32](f.group)[:n], f.rows, ones[:len(f.rows)], rounding{scale: 1})
+		f.sums, f.group = f.group, f.sums
+	}
+}
+
+// inPairs reports whether OpenCV adds up the two rows of a cell first.
+func (f *floatCells) inPairs() bool { return f.m == 2 && f.n == 2 && (f.bands == 1 || f.bands == 4) }
 
 // mean returns the mean of a cell. grouped reports whether the sample is in a whole group of four
 // of its row.
 func (f *floatCells) mean(cell []float64, grouped bool) float32 {
 	sum := float32(0)
-	if f.m == 2 && f.n == 2 && grouped && (f.bands == 1 || f.bands == 4) {
+	if grouped && f.inPairs() {
 		sum = (float32(cell[0]) + float32(cell[1])) + (float32(cell[2]) + float32(cell[3]))
 	} else {
 		for len(cell) >= 4 {

@@ -302,8 +302,30 @@ func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int,
 	panic("not amd64")
 }
 func downMeansAVX512(dst *byte, rows *byte, weights *int32, pairs int, n int) { panic("not amd64") }
-func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int)           { panic("not amd64") }
-func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)             { panic("not amd64") }
+func floatsNearAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func floatsFarAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func wordsAsFloatsAVX2(dst *float32, src *byte, n int, next int)  { panic("not amd64") }
+func shortsAsFloatsAVX2(dst *float32, src *byte, n int, next int) { panic("not amd64") }
+func floatsNearAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func floatsFarAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func wordsAsFloatsAVX512(dst *float32, src *byte, n int, next int)  { panic("not amd64") }
+func shortsAsFloatsAVX512(dst *float32, src *byte, n int, next int) { panic("not amd64") }
+func fourFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int) {
+	panic("not amd64")
+}
+func eightFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int) {
+	panic("not amd64")
+}
+func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
+func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
 func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32) {
 	panic("not amd64")
 }

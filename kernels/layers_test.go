@@ -219,7 +219,7 @@ func TestLayersByHand(t *testing.T) {
 		{"box:size=3", zero, 1, []float64{90, 30, 0, 60, 90}, []float64{50, 60, 0, 75, 70}},
 		{"box:size=3", Pixel{Nodata: "50"}, 1, []float64{90, 30}, []float64{51, 70}},
 		{"conv:kernel=0 0 0;1 0 1;0 0 0", zero, 1, []float64{0, 5, 0, 6, 7}, []float64{0, 0, 0, 14, 12}},
-		{"sharpen", zero, 1, []float64{9, 9, 9, 0, 9}, []float64{9, 9, 0, 0, 0}},
+		{"conv:kernel=0 0 0;-1 3 -1;0 0 0", zero, 1, []float64{9, 9, 9, 0, 9}, []float64{9, 9, 0, 0, 0}},
 		{"invert", zero, 3, []float64{0, 255, 5}, []float64{0, 1, 250}},
 		{"gray", zero, 3, []float64{0, 9, 9, 9, 9, 9}, []float64{0, 9}},
 		{"edges", Pixel{Nodata: "7"}, 1, []float64{200, 200, 200, 200, 7, 200, 200, 200}, []float64{0, 0, 7, 7, 7, 7, 7, 0}},

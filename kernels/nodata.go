@@ -20,21 +20,19 @@ type nodataRule struct {
 var errNodata = errors.New("cannot leave out missing samples; read the picture with nodata set to none")
 
 // withNodata returns an op for pictures with missing samples. It replaces the first n of a definition's
-// ops: an average, or else as many as possible, because rows between them may mean anything.
+// ops, as many as possible: a sample between two of them may have the value for nodata by chance.
 func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op Op, n int, err error) {
 	l, rule := &layered{in: in, from: p}, &nodataRule{}
 	l.rule = rule
 	if r, ok := ops[0].(*resampling); ok {
 		rule.resampling, l.average = r, &average{gain: 1, light: r.light}
-	} else {
+	} else if len(ops) == 1 {
 		l.average = positiveAverageOf(ops[0], p)
 	}
-	n = 1
-	for after := p.after(ops[0]); l.average == nil && n < len(ops) && !isGlobal(ops[n-1]); n++ {
-		if _, fits := ops[n].(Fitted); fits || positiveAverageOf(ops[n], after) != nil {
+	for n = 1; l.average == nil && n < len(ops) && !isGlobal(ops[n-1]); n++ {
+		if _, fits := ops[n].(Fitted); fits {
 			break
 		}
-		after = after.after(ops[n])
 	}
 	g, global := ops[n-1].(Global)
 	switch {

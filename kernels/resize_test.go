@@ -111,7 +111,7 @@ func rowTableIsPortable(t *testing.T, by isa) {
 			{"linear", codes.linear, halves, func(dst, src []byte) { halves.linear(typed[int16](dst), src, bands) }},
 			{"whole", codes.whole, whole, func(dst, src []byte) { addUpWhole(typed[int32](dst), src, whole, bands) }},
 			{"exact", codes.exact, whole, func(dst, src []byte) { addUpWhole(typed[float32](dst), src, whole, bands) }},
-			{"floats", codes.floats, cells.fixed(bitsOf), func(dst, src []byte) { floatSums(typed[float32](dst), src, cells, bands) }},
+			{"floats", codes.floats, cells.fixed(bitsOf), func(dst, src []byte) { floatSums(typed[float32](dst), src, cells, bands, Rows{0, cells.out}) }},
 			{"means", codes.means, split, func(dst, src []byte) { split.means(dst, src, bands) }},
 			{"copies", codes.copies, copied, func(dst, src []byte) { copyPixels(dst, src, offsets, bands, 0) }},
 		} {
@@ -139,5 +139,29 @@ func rowTableIsPortable(t *testing.T, by isa) {
 	}
 	if direct < 100 || condensed < 100 {
 		t.Errorf("only %d rows were computed directly and %d condensed", direct, condensed)
+	}
+}
+
+// TestFloatRow compares the routines for rows of float32 with the portable code. Memory next to all rows
+// is inaccessible.
+func TestFloatRow(t *testing.T) { eachVectorPath(t, floatRowIsPortable) }
+
+func floatRowIsPortable(t *testing.T, by isa) {
+	rng := rand.New(rand.NewPCG(1, 10))
+	for i := range 600 {
+		in, bands := 1+rng.IntN(200), 1+rng.IntN(4+i%2*7)
+		out := 1 + rng.IntN(2*in)/(1+i%3*2)
+		a := [...]*axis{cubicAxis(in, out), sincAxis(in, out, plainSinc), linearAxis(in, out, true), cellAxis(in, min(in, out))}[rng.IntN(4)]
+		src := typed[float32](simdtest.Fenced(t, 4*in*bands, rng.IntN(2) == 0))
+		for i := range src {
+			src[i] = rng.Float32()
+		}
+		src[rng.IntN(len(src))] = float32(math.NaN()) // it spreads only as far as the weights reach
+		got, want := typed[float32](simdtest.Fenced(t, 4*a.out*bands, rng.IntN(2) == 0)), make([]float32, a.out*bands)
+		newFloatRow(by, a, bands).compute(got, src, 0)
+		floatSums(want, src, a, bands, Rows{0, a.out})
+		if !slices.EqualFunc(got, want, func(a, b float32) bool { return a == b || a != a && b != b }) {
+			t.Fatalf("%d to %d pixels of %d: %v, want %v", in, a.out, bands, got, want)
+		}
 	}
 }

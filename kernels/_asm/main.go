@@ -29,6 +29,7 @@ var families = map[string]map[string]func(){
 		"deep":      deep,
 		"dots":      dots,
 		"down":      down,
+		"floatrow":  floatRow,
 		"gaps":      gaps,
 		"gauss":     gauss,
 		"halve":     halve,

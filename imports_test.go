@@ -95,6 +95,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/codec/jpeg":          {"halorun/kernels/simd"},
 	"halorun/internal/codec/metadata":      {},
 	"halorun/internal/codec/png":           {"halorun/kernels/simd"},
+	"halorun/internal/codec/samples":       {},
 	"halorun/internal/codec/tiff":          {"halorun/kernels/simd"},
 	"halorun/internal/codec/webp":          {},
 	"halorun/internal/scratch":             {},

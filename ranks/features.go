@@ -13,7 +13,7 @@ import (
 // FeatureJob returns the job whose result is a Reduced. Indexed pictures and queries must be reduced
 // in the same way.
 func FeatureJob(o raster.Options) Job {
-	o.Page, o.Strip = max(1, o.Page), true
+	o.Page, o.Strip, o.GreyOrRGB = max(1, o.Page), true, true
 	o.Alpha, o.Background = raster.AlphaKeep, &colour.RGB{255, 255, 255}
 	return Job{Recipe: Recipe{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}}
 }

@@ -184,6 +184,7 @@ func (r Recipe) Reading() raster.Options {
 	if r.flattensLast() {
 		o = o.WithAlpha()
 	}
+	o.GreyOrRGB = o.GreyOrRGB || o.Depth == "" && o.Nodata == "" && o.Project == "" && r.isFeatureJob() // JSON does not carry it
 	o.Keeps = o.Keeps || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {

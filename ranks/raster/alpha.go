@@ -3,7 +3,6 @@ package raster
 import (
 	"strings"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
 	"halorun/internal/option"
@@ -40,13 +39,13 @@ func (o Options) WithAlpha() Options {
 	return o
 }
 
-// alpha returns what becomes of alpha.
-func (o Options) alpha() alpha.Use {
-	if o.Alpha == AlphaKeep && (o.flattensLast || o.format == "" || HoldsAlpha(o.format)) {
-		return alpha.Use{Keep: true}
-	}
-	return alpha.Use{Background: o.Background}
+// keepsAlpha reports whether alpha is delivered.
+func (o Options) keepsAlpha() bool {
+	return o.Alpha == AlphaKeep && (o.flattensLast || o.format == "" || HoldsAlpha(o.format))
 }
+
+// needsAlpha reports whether a decoder must not skip alpha.
+func (o Options) needsAlpha() bool { return o.keepsAlpha() || o.Background != nil || len(o.Bands) > 0 }
 
 // explainAlpha adds to notices about dropped alpha what the user can do.
 func (o Options) explainAlpha(notices []string) {

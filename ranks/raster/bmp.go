@@ -7,8 +7,8 @@ import (
 	"io"
 	"math/bits"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 )
 
 var _ = register(Format{
@@ -69,7 +69,7 @@ func parseBMP(src *io.SectionReader, o Options) (*header, error) {
 	if err := m.readColours(src, b[14:][:binary.LittleEndian.Uint32(b[14:])], o); err != nil {
 		return nil, err
 	}
-	return m.header, m.access(src, o)
+	return m.header, m.access(src)
 }
 
 // parse reads both headers and the palette. A header of 12 bytes is that of OS/2.
@@ -119,7 +119,7 @@ func (m *bmp) parse(b []byte) error {
 }
 
 // access decides how the pixels are read.
-func (m *bmp) access(src *io.SectionReader, o Options) error {
+func (m *bmp) access(src *io.SectionReader) error {
 	coded := m.compression == bmpRLE8 && m.bits == 8 || m.compression == bmpRLE4 && m.bits == 4
 	masked := (m.compression == bmpMasks || m.compression == bmpAlphaMask) && (m.bits == 16 || m.bits == 32)
 	switch {
@@ -134,13 +134,12 @@ func (m *bmp) access(src *io.SectionReader, o Options) error {
 	case m.bits != 1 && m.bits != 4 && m.bits != 8 && m.bits != 24 && !masked:
 		return damaged("bmp", fmt.Errorf("its header says %d bits a pixel", m.bits))
 	}
-	if m.Width < 1 || m.Height < 1 {
+	if m.describe(); m.Width < 1 || m.Height < 1 {
 		return nil // the caller reports this
 	}
-	convert := m.conversion(o)
 	if coded {
-		m.header.compression = "RLE"
-		m.random = (&runLengths{bmp: m, src: src, convert: convert}).readRows
+		m.header.compression, m.stored.Bits = "RLE", 8
+		m.random = (&runLengths{bmp: m, src: src}).readRows
 		m.takes, m.expansion = need{src.Size(), src.Size()}, runExpansion
 		return nil
 	}
@@ -149,47 +148,70 @@ func (m *bmp) access(src *io.SectionReader, o Options) error {
 	if rest := src.Size() - m.data; rest < rowBytes || (rest-rowBytes)/stride < int64(m.Height-1) {
 		return damaged("bmp", fmt.Errorf("the file is too short: %d×%d pixels need %d bytes per row, and the file has %d bytes", m.Width, m.Height, stride, src.Size()))
 	}
-	m.place = &storedRows{rowBytes: int(rowBytes), convert: convert, offset: func(y int) int64 {
+	m.setPlace(int(rowBytes), func(y int) int64 {
 		if !m.topDown {
 			y = m.Height - 1 - y
 		}
 		return m.data + int64(y)*stride
-	}}
+	})
+	if m.bits > 8 {
+		m.deliver = m.deliverColours
+	}
 	return nil
 }
 
-// conversion returns the conversion of stored pixels, and sets the channels.
-func (m *bmp) conversion(o Options) *conversion {
-	m.Channels = 3
-	switch {
-	case m.bits <= 8:
-		return m.indexed()
-	case m.bits == 24:
-		return &conversion{pixels: 1, bytes: 3, channels: 3, apply: func(dst, src []byte) { pick(dst, 3, src, len(dst)/3, 3, 2, 1, 0) }}
+// describe sets the layout of the samples.
+func (m *bmp) describe() {
+	if m.stored = samples.Bytes(3, false); m.bits > 8 {
+		if m.bits != 24 && m.masks[3] != 0 {
+			m.stored = samples.Bytes(4, true)
+		}
+		return
 	}
-	use := alpha.Use{}
-	if m.masks[3] != 0 {
-		if use = o.alpha(); use.Drops() {
-			m.Notices = append(m.Notices, metadata.NoAlpha)
-		} else {
-			m.Alpha, m.Channels = use.Keep, use.Channels(3)
+	m.samples = Samples{Type: unsigned(m.bits), Bands: 1, Palette: true}
+	m.stored = samples.Layout{Bits: m.bits, Bands: 1, Colours: 1, GreyPalette: true}
+	for _, c := range m.palette[:1<<m.bits] {
+		m.stored.Palette = append(m.stored.Palette, metadata.Opaque(c))
+		m.stored.GreyPalette = m.stored.GreyPalette && c[0] == c[1] && c[0] == c[2]
+	}
+}
+
+// deliverColours is header.deliver for pixels without a palette.
+func (m *bmp) deliverColours(s *samples.Step) error {
+	size, n, out := m.bits/8, m.stored.Bands, s.PixelBytes()
+	m.place.convert = &conversion{pixels: 1, bytes: size, channels: out, apply: m.unpack}
+	if s.Copies() {
+		return nil
+	}
+	m.place.convert.apply = func(dst, src []byte) {
+		var part [4 << 10]byte
+		for len(dst) > 0 {
+			pixels := min(len(part)/n, len(dst)/out)
+			m.unpack(part[:pixels*n], src)
+			s.Row(dst[:pixels*out], [][]byte{part[:]}, 0, nil)
+			dst, src = dst[pixels*out:], src[pixels*size:]
 		}
 	}
-	n, size := m.Channels, m.bits/8
-	return &conversion{pixels: 1, bytes: size, channels: n, apply: func(dst, src []byte) {
-		for ; len(dst) >= n; dst, src = dst[n:], src[size:] {
-			v := uint32(binary.LittleEndian.Uint16(src))
-			if size == 4 {
-				v = binary.LittleEndian.Uint32(src)
-			}
-			colours := [3]uint32{masked(v, m.masks[0]), masked(v, m.masks[1]), masked(v, m.masks[2])}
-			if use.Drops() {
-				dst[0], dst[1], dst[2] = byte(colours[0]), byte(colours[1]), byte(colours[2])
-				continue
-			}
-			use.Pixel(dst[:n], colours[:], masked(v, m.masks[3]), 255, func(v uint32) byte { return byte(v) })
+	return nil
+}
+
+// unpack fills dst with red, green, blue and perhaps alpha.
+func (m *bmp) unpack(dst, src []byte) {
+	if m.bits == 24 {
+		for ; len(dst) >= 3 && len(src) >= 3; dst, src = dst[3:], src[3:] {
+			dst[0], dst[1], dst[2] = src[2], src[1], src[0]
 		}
-	}}
+		return
+	}
+	for n, size := m.stored.Bands, m.bits/8; len(dst) >= n; dst, src = dst[n:], src[size:] {
+		v := uint32(binary.LittleEndian.Uint16(src))
+		if size == 4 {
+			v = binary.LittleEndian.Uint32(src)
+		}
+		if dst[0], dst[1], dst[2] = byte(masked(v, m.masks[0])), byte(masked(v, m.masks[1])), byte(masked(v, m.masks[2])); n == 4 {
+			dst[3] = byte(masked(v, m.masks[3]))
+		}
+	}
 }
 
 // masked returns the bits of a mask as a sample of 8 bits. Like OpenCV, it leaves missing bits 0.
@@ -203,25 +225,4 @@ func masked(v, mask uint32) uint32 {
 	} else {
 		return v << (8 - top) & 255
 	}
-}
-
-// indexed returns the conversion of pixels that are indices of the palette.
-func (m *bmp) indexed() *conversion {
-	m.samples = Samples{Type: unsigned(m.bits), Bands: 1, Palette: true}
-	grey := true
-	for _, c := range m.palette[:1<<m.bits] {
-		grey = grey && c[0] == c[1] && c[0] == c[2]
-	}
-	if grey {
-		m.Channels = 1
-	}
-	n, depth, mask := m.Channels, m.bits, byte(1<<m.bits-1)
-	return &conversion{pixels: 8 / depth, bytes: 1, channels: n, apply: func(dst, src []byte) {
-		for x := 0; len(dst) >= n; x++ {
-			at := x * depth
-			c := &m.palette[src[at>>3]>>(8-depth-at&7)&mask]
-			copy(dst[:n], c[:])
-			dst = dst[n:]
-		}
-	}}
 }

@@ -9,8 +9,7 @@ import (
 // bottom to top. Pixels that the file leaves out have index 0, as in OpenCV.
 type runLengths struct {
 	*bmp
-	src     *io.SectionReader
-	convert *conversion
+	src *io.SectionReader
 
 	once  sync.Once
 	err   error
@@ -36,19 +35,11 @@ func (r *runLengths) readRows(y int, dst [][]byte) error {
 	if r.err != nil {
 		return r.err
 	}
-	row := make([]byte, r.Width) // indices, one a byte
-	packed := make([]byte, (r.Width*r.bits+7)/8)
-	for i, d := range dst {
+	for i, row := range dst {
 		clear(row)
 		if from, there := r.begin[r.Height-1-y-i]; there {
 			r.decode(from, row)
 		}
-		clear(packed)
-		for x, v := range row {
-			at := x * r.bits
-			packed[at>>3] |= v << (8 - r.bits - at&7)
-		}
-		r.convert.apply(d, packed)
 	}
 	return nil
 }

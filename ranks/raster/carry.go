@@ -1,18 +1,18 @@
 package raster
 
 import (
-	"cmp"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 )
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
-func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
+func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, o Options) {
 	if in.Meta = (metadata.Metadata{}); o.Strip {
 		return
 	}
-	m.Picture = in.picture(m.Picture, o)
+	m.Picture = in.picture(m.Picture, s)
 	m.Resolution = m.ExactResolution()
 	m, beyond := m.Limited()
 	if transposes(orientation) || transposes(m.Orientation()) { // the decoder of HEIC turns by itself
@@ -27,25 +27,29 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, o Options) {
 	if in.srgb {
 		m = m.InSRGB()
 	}
-	in.Meta, in.Recoloured = m, in.srgb || o.Scale != nil
+	in.Meta, in.Recoloured = m, in.srgb || s.Converted
 	in.Notices = slices.Concat(in.Notices, beyond, turned, damaged)
 }
 
 // picture returns what is known about the picture as it is read. k is what its decoder knows, if anything.
-func (in *Info) picture(k metadata.Picture, o Options) metadata.Picture {
-	if k.Bands == nil {
-		k = metadata.Stored(in.Channels)
+func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
+	switch {
+	case k.Bands == nil:
+		k = metadata.Stored(max(in.Channels, slices.Max(s.Picked)))
+	case s.Indexes: // the decoder has described their colours
+		k.Bands = metadata.Stored(k.StoredBands).Bands
 	}
-	k = k.Picked(in.Channels, o.Bands)
+	var numbers []int
+	if s.Chosen || s.Picked[len(s.Picked)-1] != len(s.Picked) {
+		numbers = s.Picked
+	}
+	k = k.Picked(in.Channels, numbers)
 	k.Width, k.Height = in.FullSize()
-	k.Depth = 8
-	if s := o.Scale; s != nil {
-		k = k.Scaled((s.Max-s.Min)/255, s.Min)
+	k.Depth = 8 * in.Type.Bytes()
+	if in.srgb || s.Gain == 0 {
+		return k.Computed(metadata.Maps, in.Channels)
 	}
-	if in.srgb || o.Scale == nil && cmp.Or(in.Depth, k.Depth) != k.Depth {
-		k = k.Computed(metadata.Maps, in.Channels)
-	}
-	return k
+	return k.Scaled(s.Gain, s.Offset)
 }
 
 // Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user about
@@ -57,9 +61,8 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	if m.Picture.Type = o.Type; o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
 	}
-	converted := in.Recoloured || in.Depth > 8*in.Type.Bytes()
-	if changed = changed || converted; changed || m.LosesNoData() {
-		m.Picture.Copied = m.Picture.Copied && !converted
+	if changed = changed || in.Recoloured; changed || m.LosesNoData() {
+		m.Picture.Copied = m.Picture.Copied && !in.Recoloured
 		if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
 			o.Corrections = append(o.Corrections, "nodata")
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/testfacts"
 )
 
@@ -21,9 +22,18 @@ func fullMetadata() metadata.Metadata {
 	}
 }
 
+// stepOf returns the step for RGB of 8 bits.
+func stepOf(t *testing.T, o Options) *samples.Step {
+	s, err := samples.New(bandsOf(3, 8), o.samples())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 func TestMetadataOfAnInput(t *testing.T) {
 	in := Info{Width: 3, Height: 2, Notices: []string{"before"}}
-	in.takeMeta(fullMetadata(), 6, Options{})
+	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{})
 	if (metadata.Metadata{EXIF: in.Meta.EXIF}).Orientation() != 1 || string(in.Meta.XMP) != `<a tiff:Orientation="1">` || in.Meta.Resolution.X != 150 || len(in.Meta.ICC) != 128 || in.Meta.Geo != nil {
 		t.Errorf("%+v", in.Meta)
 	}
@@ -41,7 +51,7 @@ func TestMetadataOfAnInput(t *testing.T) {
 	}
 	// With Strip, notices about metadata are not wanted either.
 	in.Notices = nil
-	in.takeMeta(fullMetadata(), 6, Options{Strip: true})
+	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{Strip: true})
 	if !reflect.DeepEqual(in.Meta, metadata.Metadata{}) || in.Notices != nil {
 		t.Errorf("%+v", in)
 	}
@@ -82,7 +92,7 @@ func TestStatisticsOfOtherSamples(t *testing.T) {
 		width int
 	}{"same": {Options{}, 3}, "crop": {Options{}, 2}, "bands": {Options{Bands: []int{3, 2, 1}}, 3}, "scale": {Options{Scale: new(Scale)}, 3}} {
 		in, o := Info{Width: 3, Height: 2, Channels: 3}, outputOf(c.width, 2, 3, "tiff", 0)
-		in.takeMeta(m, 1, c.read)
+		in.takeMeta(m, 1, stepOf(t, c.read), c.read)
 		o.Carry(in, metadata.Identity, false)
 		if reflect.DeepEqual(o.Meta.Geo, m.Geo) != (name == "same") {
 			t.Errorf("%s: %+v", name, o.Meta.Geo)
@@ -91,14 +101,14 @@ func TestStatisticsOfOtherSamples(t *testing.T) {
 }
 
 func TestMetadataOfATurnedAndConvertedInput(t *testing.T) {
-	in := Info{Width: 3, Height: 2, Meta: metadata.Metadata{
+	in := Info{Width: 3, Height: 2, Channels: 3, Meta: metadata.Metadata{
 		XMP:     []byte(`<rdf:RDF><a exif:PixelXDimension="2" exif:ColorSpace="65535"/></rdf:RDF>`),
 		Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}},
 	}}
 	if c, err := in.toSRGB(); c == nil {
 		t.Fatal(err)
 	}
-	in.takeMeta(in.Meta, 6, Options{})
+	in.takeMeta(in.Meta, 6, stepOf(t, Options{}), Options{})
 	if string(in.Meta.XMP) != `<rdf:RDF><a exif:PixelXDimension="3" /></rdf:RDF>` || in.Meta.ColourChunk("cICP") != nil {
 		t.Errorf("%s, %v", in.Meta.XMP, in.Meta.Colours)
 	}

@@ -8,7 +8,7 @@ import (
 // conversion converts stored pixels to samples of the picture.
 type conversion struct {
 	pixels, bytes int // a group of pixels takes that many bytes in the file
-	channels      int // of the picture
+	channels      int // bytes of a delivered pixel
 	// apply fills dst with the samples of len(dst)/channels pixels. src begins at the start of a
 	// group and holds enough pixels.
 	apply func(dst, src []byte)

@@ -85,7 +85,7 @@ func (d *Description) parse(f file) error {
 		return err
 	}
 	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.compression, "none")}
-	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.Channels})
+	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.stored.Bands, Palette: h.stored.Palette != nil})
 	d.Alpha, d.Orientation, d.meta = h.Alpha, h.orientation, h.Meta
 	if f.Reads.pages != nil {
 		d.Pages, err = f.Reads.pages(f.src)

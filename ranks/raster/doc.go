@@ -5,13 +5,14 @@
 //
 // Each format is one Format value, which its own file registers. Files are objects of package storage.
 //
-// Rows have 8 bits a sample and one channel (grey) or three, interleaved as red, green, blue.
+// A format describes the samples that its files store. One step, the same for all formats (samples.go),
+// turns them into rows of Info.Type, interleaved and little-endian.
 // Uncompressed formats are Direct: any number of processes read and write rows at their place in
 // the file, in any order. Strips and tiles are decoded in any order, through a Cache. Other compressed
 // formats are decoded from top to bottom. All are written in
 // segments: any process can encode a segment, and one process writes them in order.
 //
-// The samples are those that OpenCV 4.6 reads with IMREAD_COLOR, except that grey has one channel.
+// By default, the samples are those that OpenCV 4.6 reads with IMREAD_COLOR, except that grey has one channel.
 //
 // Decoding takes at most Options.Memory. Interlaced PNGs, progressive JPEGs and pictures that must
 // be rotated may need more; the excess goes into a scratch file, in large pieces.

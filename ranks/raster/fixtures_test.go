@@ -102,7 +102,7 @@ func openFileWith(t testing.TB, path string, o Options) *Reader {
 func readAll(t testing.TB, r *Reader) *pixels {
 	t.Helper()
 	in := r.Info()
-	p := newPixels(in.Width, in.Height, in.Channels)
+	p := newPixels(in.Width, in.Height, in.PixelBytes())
 	rows := make([][]byte, in.Height)
 	for y := range rows {
 		rows[y] = p.row(y)

@@ -46,7 +46,7 @@ const program = codec.Name + "/" + codec.Version
 // Decoding says how a format is read.
 type Decoding struct {
 	Code
-	Bands, Scale bool   // these options work
+	Bands, Scale bool   // these options work with Options.GreyOrRGB; without it they always do
 	Opaque       bool   // pictures never have alpha
 	Becomes      string // the default format of results if it cannot be written; "": PNG
 

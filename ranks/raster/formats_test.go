@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"halorun/internal/testfacts"
 )
 
@@ -99,8 +97,8 @@ func TestNewFormats(t *testing.T) {
 		"npy, planes":       {npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (2, 1, 3)}", []byte("adbecf")), Options{}, 1, 3, "abcdef", nil},
 		"npy, batch":        {arrayOf("|u1", "(1, 1, 1, 1, 3)", []byte("abc")), Options{}, 1, 3, "abc", nil},
 		"npy, one of many":  {arrayOf("|u1", "(1, 1, 5)", []byte("abcde")), Options{}, 5, 1, "abcde", nil},
-		"pfm":               {append([]byte("Pf\n3 1\n-1.0\n"), le([]float32{0, 0.5, 1})...), Options{}, 3, 1, "\x00\x80\xff", nil},
-		"pfm, bottom first": {append([]byte("Pf 1 2 -2\n"), le([]float32{0, 2})...), Options{}, 1, 1, "\xff\x00", nil},
+		"pfm":               {append([]byte("Pf\n3 1\n-1.0\n"), le([]float32{0, 0.5, 1})...), Options{}, 3, 1, "\x00\x80\xff", []string{"depth=keep"}},
+		"pfm, bottom first": {append([]byte("Pf 1 2 -2\n"), le([]float32{0, 2})...), Options{}, 1, 1, "\xff\x00", []string{"2 depth=keep"}},
 		"pfm, big, scaled":  {append([]byte("PF\n1 1\n1\n"), 0, 0, 0, 0, 0x3f, 0x80, 0, 0, 0x40, 0, 0, 0), scale(0, 2), 1, 3, "\x00\x80\xff", nil},
 		"npy, old Python":   {npyOf(`{"shape": (1L,3L),"fortran_order":False , "descr":"|u1"}`, []byte("abc")), Options{}, 3, 1, "abc", nil},
 		"npy version 3":     {[]byte(npyMagic + "\x03\x00\x37\x00\x00\x00{'descr':'|u1','fortran_order':False,'shape':(1,3),}  \nabc"), Options{}, 3, 1, "abc", nil},
@@ -163,8 +161,6 @@ func TestBadFormats(t *testing.T) {
 		"pam, rgb of 4":    {pamOf(1, 1, 4, 255, "RGB", []byte("abcd")), Options{}, "TUPLTYPE RGB DEPTH 4"},
 		"pam, no band":     {pamOf(1, 1, 3, 255, "RGB", []byte("abc")), Options{Bands: []int{4}}, "option bands 4 3"},
 		"pam, comments":    {append([]byte("P7\n"), bytes.Repeat([]byte("#\n"), 1<<20)...), Options{}, "ENDHDR"},
-		"bitmap, bands":    {[]byte("P4 8 1\nx"), Options{Bands: []int{1}}, "option bands"},
-		"text, bands":      {[]byte("P2 1 1 255\n1"), Options{Bands: []int{1}}, "option bands pnmtopnm"},
 		"png, scale":       {fixtureBytes(t, "palette8.png"), Options{Scale: &Scale{Min: 0, Max: 1}}, "option scale palette"},
 		"gif, scale":       {[]byte("GIF89a......"), Options{Scale: &Scale{Min: 0, Max: 1}}, "option scale GIF PNG TIFF"},
 		"png, page":        {fixtureBytes(t, "rgb8.png"), Options{Page: 2}, "option page 2"},
@@ -203,45 +199,12 @@ func TestBadFormats(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			test.options.MaxPixels = 1 << 20
+			test.options.MaxPixels, test.options.GreyOrRGB = 1<<20, true
 			if _, err := readBytes(t, test.file, test.options); !testfacts.States(err, strings.Fields(test.facts)...) {
 				t.Errorf("%v, not with %s", err, test.facts)
 			}
 		})
 	}
-}
-
-// Converted rows agree with a sample-by-sample conversion.
-func TestConversion(t *testing.T) {
-	kinds := []string{"u1", "i1", "u2", "i2", "f2", "u4", "i4", "f4", "u8", "i8", "f8"}
-	rapid.Check(t, func(rt *rapid.T) {
-		k := rapid.SampledFrom(kinds).Draw(rt, "kind")
-		f := sampleFormat{kind: kind{k[0], int(k[1] - '0')}, big: rapid.Bool().Draw(rt, "big"), samples: rapid.IntRange(1, 5).Draw(rt, "samples")}
-		if f.kind.bytes > 2 || rapid.Bool().Draw(rt, "scaled") {
-			f.scale = &Scale{Min: -3, Max: 1000}
-		}
-		for range rapid.SampledFrom([]int{1, 3}).Draw(rt, "bands") {
-			f.pick = append(f.pick, rapid.IntRange(0, f.samples-1).Draw(rt, "band"))
-		}
-		width := rapid.IntRange(1, 40).Draw(rt, "width")
-		src := rapid.SliceOfN(rapid.Byte(), width*f.pixelBytes(), width*f.pixelBytes()).Draw(rt, "src")
-		dst := make([]byte, width*len(f.pick))
-		f.conversion().apply(dst, src)
-		number := f.number()
-		for i, got := range dst {
-			b := src[i/len(f.pick)*f.pixelBytes()+f.pick[i%len(f.pick)]*f.kind.bytes:]
-			want := b[0]
-			if f.kind.bytes == 2 && !f.big {
-				want = b[1]
-			}
-			if f.scale != nil {
-				want = f.scale.apply(number(b))
-			}
-			if got != want {
-				rt.Fatalf("sample %d: %d, not %d", i, got, want)
-			}
-		}
-	})
 }
 
 // Rows longer than the buffer are read in pieces. Neither long rows nor many rows take more memory.

@@ -4,8 +4,8 @@ import (
 	"io"
 	"math"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/gif"
+	"halorun/internal/codec/samples"
 )
 
 var _ = register(Format{
@@ -24,7 +24,7 @@ var _ = register(Format{
 })
 
 func gifFrames(src *io.SectionReader) (int, error) {
-	m, err := gif.Parse(src, src.Size(), 0, alpha.Use{})
+	m, err := gif.Parse(src, src.Size(), 0, false)
 	if err != nil {
 		return 0, damaged("gif", err)
 	}
@@ -32,16 +32,20 @@ func gifFrames(src *io.SectionReader) (int, error) {
 }
 
 func parseGIF(src *io.SectionReader, o Options) (*header, error) {
-	m, err := gif.Parse(src, src.Size(), o.Page, o.alpha())
+	m, err := gif.Parse(src, src.Size(), o.Page, o.needsAlpha())
 	if err != nil {
 		return nil, damaged("gif", err)
 	}
 	n := need{m.Memory(), m.Memory()}
-	h := &header{orientation: 1, expansion: gifExpansion, takes: n, need: n}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: 8, Notices: m.Notices, Alpha: m.Alpha}
+	h := &header{stored: samples.Bytes(m.Channels, m.Alpha), orientation: 1, expansion: gifExpansion, takes: n, need: n}
+	h.Info = Info{Width: m.Width, Height: m.Height, Notices: m.Notices}
+	rows := m.Rows
+	if indexed, ok := m.Indexed(); ok {
+		h.stored, rows = indexed, m.Indexes
+	}
 	h.compression, h.samples = "LZW", Samples{Type: unsigned(8), Bands: 1, Palette: true}
 	h.stream = func(budget) (Stream, error) {
-		row, err := m.Rows()
+		row, err := rows()
 		return &rowStream{row: row}, err
 	}
 	return h, nil

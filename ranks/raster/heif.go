@@ -2,12 +2,13 @@ package raster
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/heif"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/scratch"
 	"halorun/ranks/raster/codec"
 )
@@ -43,19 +44,25 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 	if m.Codec == "avif" {
 		h.compression = "AV1"
 	}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: 3, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta}
+	h.Info = Info{Width: m.Width, Height: m.Height, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta}
 	if m.AnimatedAlpha() {
 		h.Corrections = append(h.Corrections, "alpha of animated AVIF")
 	}
-	use := alpha.Use{}
-	if m.Alpha {
-		if use = o.alpha(); use.Drops() {
-			h.Notices = append(h.Notices, metadata.NoAlpha)
-		} else {
-			h.Alpha, h.Channels = use.Keep, use.Channels(3)
-		}
+	if h.stored = samples.Bytes(3, false); m.Alpha && o.needsAlpha() {
+		h.stored = samples.Bytes(4, true)
+	} else if m.Alpha {
+		h.Notices = append(h.Notices, metadata.NoAlpha)
 	}
-	if m.Multiplied && !use.Drops() {
+	h.deliver = func(s *samples.Step) error {
+		if m.Depth > 8 { // the decoders give only 8 bits
+			s.Converted, s.Gain = true, 0
+			if o.Keeps || o.Scale != nil || o.Depth != "" && o.Depth != Depth8 {
+				h.Notices = append(h.Notices, fmt.Sprintf("%d bits reduced to 8 while decoding; 'vips copy' makes a PNG with all of them", m.Depth))
+			}
+		}
+		return h.convertDecoded(s)
+	}
+	if m.Multiplied && h.stored.Alpha > 0 {
 		h.Corrections = append(h.Corrections, "premultiplied AVIF")
 	}
 	pixels := int64(m.Width) * int64(m.Height) * 4
@@ -66,7 +73,7 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 		if err := m.CheckFrames(); err != nil {
 			return nil, refusal{err}
 		}
-		return decode(src, m.Width, use, b.scratch)
+		return decode(src, h.stored.Alpha > 0, b.scratch)
 	}
 	return h, nil
 }
@@ -75,11 +82,9 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 type decodedRows struct {
 	file *scratch.File
 	at   int64
-	use  alpha.Use
-	row  []byte // with alpha, unless that is dropped
 }
 
-func decode(src *io.SectionReader, width int, use alpha.Use, create scratch.Maker) (*decodedRows, error) {
+func decode(src *io.SectionReader, withAlpha bool, create scratch.Maker) (*decodedRows, error) {
 	if create == nil {
 		create = scratch.InMemory
 	}
@@ -95,30 +100,24 @@ func decode(src *io.SectionReader, width int, use alpha.Use, create scratch.Make
 	if err != nil {
 		return nil, err
 	}
-	do, channels := codec.Decode, 3
-	if !use.Drops() {
-		do, channels = codec.DecodeAlpha, 4
+	do := codec.Decode
+	if withAlpha {
+		do = codec.DecodeAlpha
 	}
 	if err := codec.Run(picture.Descriptor(), f, do); err != nil {
 		f.Close()
 		return nil, err
 	}
-	return &decodedRows{file: f, use: use, row: make([]byte, channels*width)}, nil
+	return &decodedRows{file: f}, nil
 }
 
 // ReadRows implements Stream.
 func (s *decodedRows) ReadRows(dst [][]byte) error {
-	for _, d := range dst {
-		row := s.row
-		if s.use.Drops() {
-			row = d
-		}
+	for _, row := range dst {
 		if _, err := s.file.ReadAt(row, s.at); err != nil {
 			return err
 		}
-		if s.at += int64(len(row)); !s.use.Drops() {
-			s.use.Row(d, row)
-		}
+		s.at += int64(len(row))
 	}
 	return nil
 }

@@ -44,10 +44,11 @@ func readBytes(t testing.TB, content []byte, l Options) (*pixels, error) {
 	if err == nil {
 		defer r.Close()
 		in := r.Info()
-		if in.Width < 1 || in.Height < 1 || int64(in.Width)*int64(in.Height) > l.MaxPixels || (in.Channels-1)&^2 != map[bool]int{true: 1}[in.Alpha] {
-			t.Errorf("a picture of %d×%d×%d passed", in.Width, in.Height, in.Channels)
+		if in.Width < 1 || in.Height < 1 || int64(in.Width)*int64(in.Height) > l.MaxPixels || in.Channels > MaxBands+1 ||
+			l.GreyOrRGB && (in.PixelBytes()-1)&^2 != map[bool]int{true: 1}[in.Alpha] {
+			t.Errorf("a picture of %d×%d×%d passed", in.Width, in.Height, in.PixelBytes())
 		}
-		p := newPixels(in.Width, in.Height, in.Channels)
+		p := newPixels(in.Width, in.Height, in.PixelBytes())
 		if err = r.ReadRows(0, p.rows(0, p.height)); err == nil {
 			first := l.Page == 0 && l.Level == 0 && l.Geometry == nil && l.Shrink == nil
 			if first && (d == nil || d.Format != in.Format || d.Width != in.Width || d.Height != in.Height) {
@@ -218,13 +219,12 @@ func TestBadInput(t *testing.T) {
 		"tiff, no kind":     {tiffEntry(tagWidth, 1<<16-1, 1, 4), "256 65535"},
 		"tiff, list far":    {tiffEntry(tagBits, 3, 3, 1<<32-1), ""},
 		"tiff, bits differ": {tiffEntry(tagBits, 3, 3, 8), ""},
-		"tiff, 5 samples":   {tiffOf(tag{tagSamples, 5}), "5 option bands"},
+		"tiff, 5 samples":   {tiffOf(tag{tagSamples, 5}), "528"},
 		"tiff, 2^31":        {tiffOf(tag{tagWidth, 1 << 31}, tag{tagHeight, 1 << 31}), "2147483647"},
 		"tiff, thin":        {tiffOf(tag{tagWidth, 1}, tag{tagHeight, 1<<32 - 1}), "2147483647"},
 		"tiff, old jpeg":    {tiffOf(tag{tagCompression, 6}), "tables"},
-		"tiff, samples":     {tiffOf(tag{tagSamples, 3}), "3 option bands"},
-		"tiff, float":       {tiffOf(tag{tagSampleFormat, 3}), "8 32 64 option scale"},
-		"tiff, signed":      {tiffOf(tag{tagSampleFormat, 2}), "option scale"},
+		"tiff, samples":     {tiffOf(tag{tagSamples, 3}), "528"},
+		"tiff, float":       {tiffOf(tag{tagSampleFormat, 3}), "8 16 32 64"},
 		"tiff, jpeg":        {tiffOf(tag{tagCompression, 7}), "0"},
 		"tiff, planes":      {tiffOf(tag{tagPlanar, 2}, tag{tagSamples, 3}, tag{tagPhotometric, 2}), "1 3"},
 		"tiff, cmyk":        {tiffOf(tag{tagSamples, 4}, tag{tagPhotometric, 5}), "0 1 528"},
@@ -388,6 +388,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add(tiffOf())
 	f.Add([]byte("P6 1 1 255 rgb"))
+	f.Add(arrayOf(">f2", "(2, 1, 5)", make([]byte, 20)))
 	for _, format := range []string{"pam", "npy"} {
 		f.Add(write(f, draw(5, 4, 3, 1), format, false, func() int { return 2 }))
 	}
@@ -395,11 +396,13 @@ func FuzzRead(f *testing.F) {
 		repairPNG(content)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		readBytes(t, content, Options{MaxPixels: 1 << 16})
+		readBytes(t, content, Options{MaxPixels: 1 << 16, GreyOrRGB: true})
 		runtime.ReadMemStats(&after)
 		// Each LZW strip needs tables of 25 KB, and takes at least 8 bytes of the file.
 		if spent, most := after.TotalAlloc-before.TotalAlloc, uint64(64<<20+4096*len(content)); spent > most {
 			t.Errorf("%d bytes took %d MiB of memory", len(content), spent>>20)
 		}
+		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthKeep, Nodata: NodataFile, Indexes: true, Alpha: AlphaKeep})
+		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthFloat, Nodata: "1", Bands: []int{1, 1}})
 	})
 }

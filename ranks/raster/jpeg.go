@@ -6,6 +6,7 @@ import (
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 )
 
 var _ = register(Format{
@@ -39,8 +40,8 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 			return nil, err
 		}
 	}
-	h := &header{orientation: m.Orientation, damage: m.Damage}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
+	h := &header{stored: samples.Bytes(m.Channels, false), orientation: m.Orientation, damage: m.Damage}
+	h.Info = Info{Width: m.Width, Height: m.Height, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
 	if m.CMYK() {
 		m.Inks = h.inks(m.InkProfile, o)
 	}

@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -8,13 +9,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/internal/codec/samples"
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Format{
 	Name: "npy", Title: ".npy", Extensions: []string{"npy"}, Data: true, order: 90,
 	Reads: Decoding{
-		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W), (H, W, 1), (H, W, 3), or any number of bands with --bands, " +
-			"also after dimensions of 1; uint8 and bool, and with --scale all other integers and floating point, in either byte order"},
+		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W) or (H, W, bands), also after dimensions of 1; " +
+			"bool, all integers and floating point, in either byte order"},
 		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
 	},
 	Writes: Encoding{
@@ -42,9 +46,8 @@ func describeNPY(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	d.Type, d.Planar, d.Compression = a.descr, a.fortran, "none"
-	var k kind
-	if _, err := fmt.Sscanf(strings.TrimLeft(a.descr, "|<>="), "%c%d", &k.letter, &k.bytes); err == nil {
-		d.Type = k.String()
+	if name, _ := typeName(a.descr); name != "" {
+		d.Type = name
 	}
 	d.Height, d.Width, d.Bands, err = a.picture(false)
 	return err
@@ -95,30 +98,26 @@ type array struct {
 // header describes the picture in an array whose values begin at byte body.
 func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, error) {
 	h := new(header)
-	f := sampleFormat{scale: o.Scale}
-	if err := f.describe(a.descr); err != nil {
-		return nil, err
-	}
-	h.Depth = 8 * f.kind.bytes
+	var bands int
 	var err error
-	h.Height, h.Width, f.samples, err = a.picture(len(o.Bands) > 0)
+	h.Height, h.Width, bands, err = a.picture(len(o.Bands) > 0)
 	switch {
 	case err != nil:
 		return nil, err
-	case h.Height < 1 || h.Width < 1 || f.samples < 1:
+	case h.Height < 1 || h.Width < 1 || bands < 1:
 		return nil, fmt.Errorf(".npy shape %s has no pixels", shapeText(a.shape))
-	case f.samples > maxSamples:
+	case bands > maxSamples:
 		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", shapeText(a.shape), maxSamples)
 	}
-	if f.pick, err = o.bands(f.samples); err != nil {
-		return nil, fmt.Errorf(".npy shape %s: %w", shapeText(a.shape), err)
+	if h.stored, err = a.layout(bands); err != nil {
+		return nil, err
+	}
+	// Columns need as many bytes as rows.
+	if err := h.setRows(body, src.Size()); err != nil {
+		return nil, damaged("npy", err)
 	}
 	if a.fortran {
-		h.setColumns(f, src, body)
-		return h, nil
-	}
-	if err := h.setRows(f, o, body, src.Size()); err != nil {
-		return nil, damaged("npy", err)
+		h.setColumns(src, body)
 	}
 	return h, nil
 }
@@ -145,53 +144,65 @@ func (a *array) dropOnes(bands bool) {
 
 // setColumns completes the header of an array in Fortran order. It has one plane for each band, in
 // which column follows column. So it is read as a picture of columns, and then transposed.
-func (h *header) setColumns(f sampleFormat, src *io.SectionReader, body int64) {
-	one := f
-	one.samples, one.pick = 1, []int{0}
-	plane := one.conversion()
+func (h *header) setColumns(src *io.SectionReader, body int64) {
 	h.Width, h.Height = h.Height, h.Width // as stored
-	h.Channels, h.orientation, h.expansion = len(f.pick), transposed, 1
-	row, all, size := int64(h.Width)*int64(f.kind.bytes), int64(h.Height), src.Size()
-	h.random = func(y int, dst [][]byte) error {
-		stored, samples := make([]byte, row), make([]byte, h.Width)
-		for i, d := range dst {
-			for c, band := range f.pick {
-				at := body + (int64(band)*all+int64(y+i))*row
-				if at+row > size {
-					return errors.New("the file is too short")
-				}
-				if _, err := src.ReadAt(stored, at); err != nil {
-					return err
-				}
-				plane.apply(samples, stored)
-				for x, v := range samples {
-					d[x*len(f.pick)+c] = v
-				}
+	h.place, h.orientation, h.stored.Planar = nil, transposed, true
+	row, all, bands := int64(h.Width)*int64(h.stored.Bits/8), int64(h.Height), h.stored.Bands
+	h.deliver = func(s *samples.Step) error {
+		read := s.Planes()
+		h.random = func(y int, dst [][]byte) error {
+			planes := make([][]byte, bands)
+			for _, band := range read {
+				planes[band] = make([]byte, row)
 			}
+			for i, d := range dst {
+				for _, band := range read {
+					if _, err := src.ReadAt(planes[band], body+(int64(band)*all+int64(y+i))*row); err != nil {
+						return err
+					}
+				}
+				s.Row(d, planes, 0, nil)
+			}
+			return nil
 		}
 		return nil
 	}
 }
 
-// describe sets the sample type from NumPy's notation: byte order, letter, number of bytes.
-func (f *sampleFormat) describe(descr string) error {
-	unknown := fmt.Errorf("unsupported .npy type %.40q; supported: integers, floating point and bool; convert the array with numpy.astype", descr)
+// typeName returns the name and the bits of a type in NumPy's notation: byte order, letter, number of
+// bytes. The name is "" for other text.
+func typeName(descr string) (name string, bits int) {
 	if len(descr) < 3 || !strings.Contains("|<>=", descr[:1]) {
-		return unknown
+		return "", 0
 	}
-	size, err := strconv.Atoi(descr[2:])
-	if err != nil || size < 1 || size > 8 {
-		return unknown
+	size, err := strconv.ParseUint(descr[2:], 10, 16)
+	if err != nil {
+		return "", 0
 	}
-	f.kind, f.big = kind{descr[1], size}, descr[0] == '>'
-	if f.kind == (kind{'b', 1}) {
-		f.kind, f.white = kind{'u', 1}, f.scale == nil
+	if name = map[byte]string{'u': "uint", 'i': "int", 'f': "float", 'c': "complex"}[descr[1]]; name != "" {
+		name += fmt.Sprint(8 * size)
 	}
-	switch {
-	case f.number() == nil:
-		return unknown
+	return cmp.Or(name, map[string]string{"b1": "bool"}[descr[1:]], "unknown"), 8 * int(size)
+}
+
+// layout describes the values as pixels of that many bands.
+func (a *array) layout(bands int) (l samples.Layout, err error) {
+	name, bits := typeName(a.descr)
+	t, ok := dtype.Parse(cmp.Or(map[string]string{"bool": "uint8", "float16": "float32"}[name], name))
+	if !ok {
+		return l, fmt.Errorf("unsupported .npy type %.40q; supported: integers, floating point and bool; convert the array with numpy.astype", a.descr)
 	}
-	return nil
+	l = bandsOf(bands, bits)
+	if l.Type, l.Big = t, a.descr[0] == '>'; name == "bool" {
+		l.White, l.Stretched = 1, true
+	}
+	if t != dtype.Uint8 {
+		l.NoRange = fmt.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", a.descr)
+	}
+	if l.NoColours != nil {
+		l.NoColours = fmt.Errorf(".npy shape %s: %w", shapeText(a.shape), l.NoColours)
+	}
+	return l, nil
 }
 
 func shapeText(shape []int) string {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/internal/scratch"
@@ -37,7 +38,7 @@ type Options struct {
 	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page
 	Level    int       `json:"level,omitempty"`    // of a pyramid, from 0 for the full size, or AutoLevel
 	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
-	Scale    *Scale    `json:"scale,omitempty"`    // how samples become 8 bits
+	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
 	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
 	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
 	Project  string    `json:"project,omitempty"`  // ProjectMax, ProjectMean or ProjectMedian; Page then counts the projections
@@ -49,6 +50,11 @@ type Options struct {
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
+	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
+	// that. Depth, Nodata and Keeps are ignored.
+	GreyOrRGB bool `json:"-"`
+	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
+	Indexes bool `json:"-"`
 
 	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
 	// 1, 2, 4 or 8. Other formats ignore it. MaxPixels limits the full size.
@@ -62,6 +68,7 @@ type Options struct {
 	Background *colour.RGB `json:"background,omitempty"`
 
 	pageAt       uint64 // as tiff.Options.At
+	measures     bool   // the samples are read to find a Scale
 	flattensLast bool   // the caller puts Background behind the result
 	format       string // of the output, if it is known; for notices about alpha
 }
@@ -70,9 +77,9 @@ type Options struct {
 const (
 	StripPlace  = "gps"
 	ProfileSRGB = "srgb"
-	NodataFile  = "file"
+	NodataFile  = samples.File
 
-	DepthKeep, Depth8, Depth16, DepthFloat = "keep", "8", "16", "float"
+	DepthKeep, Depth8, Depth16, DepthFloat = samples.Keep, samples.Eight, samples.Sixteen, samples.Float
 )
 
 // SetStrip sets which metadata is dropped: StripPlace, or "true" for all.
@@ -117,8 +124,8 @@ func (s *Scale) String() string {
 	return fmt.Sprintf("%v,%v", s.Min, s.Max)
 }
 
-// MaxBands is the most bands that a picture can have after Options.Bands.
-const MaxBands = 1024
+// MaxBands is the most bands that a picture can have after Options.Bands, without alpha.
+const MaxBands = samples.MaxBands
 
 const (
 	maxSide    = math.MaxInt32
@@ -215,52 +222,12 @@ func ParseScale(s string) (*Scale, error) {
 // check returns an error if the options choose what a format does not have.
 func (o Options) check(f *Format) error {
 	switch {
-	case len(o.Bands) > 0 && !f.Reads.Bands:
+	case o.GreyOrRGB && len(o.Bands) > 0 && !f.Reads.Bands:
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
-	case o.Scale != nil && !f.Reads.Scale:
+	case o.GreyOrRGB && o.Scale != nil && !f.Reads.Scale:
 		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
 	case o.Page > 1 && f.Reads.pages == nil:
 		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
 	}
 	return nil
-}
-
-// bands returns the samples of a pixel to read, from 0: those that the options choose, or else all.
-func (o Options) bands(samples int) ([]int, error) {
-	if len(o.Bands) == 0 {
-		if samples > MaxBands {
-			return nil, fmt.Errorf("the picture has %d bands; choose at most %d with option bands", samples, MaxBands)
-		}
-		return upTo(samples), nil
-	}
-	pick := slices.Clone(o.Bands)
-	for i, b := range pick {
-		if b < 1 || b > samples {
-			return nil, option.Errorf("bands", ": there is no band %d; the picture has %d", b, samples)
-		}
-		pick[i]--
-	}
-	return pick, nil
-}
-
-func upTo(n int) []int {
-	all := make([]int, n)
-	for i := range all {
-		all[i] = i
-	}
-	return all
-}
-
-// apply converts a sample.
-func (s *Scale) apply(v float64) byte {
-	// The conversion keeps the compiler from fusing multiplication and addition, which would round
-	// differently on some processors.
-	scaled := float64((v-s.Min)*255/(s.Max-s.Min)) + 0.5
-	switch {
-	case !(scaled >= 1): // or NaN
-		return 0
-	case scaled >= 255:
-		return 255
-	}
-	return byte(scaled)
 }

@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -26,12 +25,12 @@ func TestParseGeometry(t *testing.T) {
 }
 
 func TestParseBands(t *testing.T) {
-	for s, want := range map[string][]int{"1": {1}, "3,2,1": {3, 2, 1}, "5,5,65535": {5, 5, 65535}} {
+	for s, want := range map[string][]int{"1": {1}, "8,4": {8, 4}, "3,2,1": {3, 2, 1}, "5,5,65535": {5, 5, 65535}} {
 		if b, err := ParseBands(s); err != nil || !reflect.DeepEqual(b, want) {
 			t.Errorf("%s: %v, %v", s, b, err)
 		}
 	}
-	for _, s := range []string{"", "0", "1,2", "1,2,3,4", "a", "1,,2", "-1", "65536", "1 2 3"} {
+	for _, s := range []string{"", "0", strings.Repeat("1,", MaxBands) + "1", "a", "1,,2", "-1", "65536", "1 2 3"} {
 		if b, err := ParseBands(s); err == nil || !strings.Contains(err.Error(), "option bands") {
 			t.Errorf("%s: %v, %v", s, b, err)
 		}
@@ -39,7 +38,7 @@ func TestParseBands(t *testing.T) {
 }
 
 func TestParseScale(t *testing.T) {
-	for s, want := range map[string]Scale{"0,4095": {0, 4095}, "-1.5,1e9": {-1.5, 1e9}} {
+	for s, want := range map[string]Scale{"0,4095": {Max: 4095}, "-1.5,1e9": {Min: -1.5, Max: 1e9}, "auto": {Auto: true}} {
 		if got, err := ParseScale(s); err != nil || *got != want {
 			t.Errorf("%s: %v, %v", s, got, err)
 		}
@@ -48,30 +47,5 @@ func TestParseScale(t *testing.T) {
 		if got, err := ParseScale(s); err == nil || !strings.Contains(err.Error(), "option scale") {
 			t.Errorf("%s: %v, %v", s, got, err)
 		}
-	}
-}
-
-// Scaling 0,255 keeps 8-bit samples, and scaling 0,65535 rounds 16-bit samples to the nearest.
-func TestScale(t *testing.T) {
-	bytes, words := Scale{Min: 0, Max: 255}, Scale{Min: 0, Max: 65535}
-	for v := range 65536 {
-		if v < 256 && bytes.apply(float64(v)) != byte(v) {
-			t.Errorf("%d becomes %d", v, bytes.apply(float64(v)))
-		}
-		if want := byte(math.Floor(float64(v)/257 + 0.5)); words.apply(float64(v)) != want {
-			t.Errorf("%d becomes %d, not %d", v, words.apply(float64(v)), want)
-		}
-	}
-}
-
-func TestHalf(t *testing.T) {
-	for b, want := range map[uint16]float64{0: 0, 1: math.Ldexp(1, -24), 0x3ff: math.Ldexp(1023, -24), 0x400: math.Ldexp(1, -14), 0x3c00: 1, 0xc000: -2,
-		0x7bff: 65504, 0x7c00: math.Inf(1), 0xfc00: math.Inf(-1), 0x3555: 0.333251953125} {
-		if got := half(b); got != want {
-			t.Errorf("%#x is %v, not %v", b, got, want)
-		}
-	}
-	if !math.IsNaN(half(0x7e00)) {
-		t.Error("0x7e00 is not NaN")
 	}
 }

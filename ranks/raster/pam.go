@@ -7,14 +7,12 @@ import (
 	"io"
 	"strconv"
 	"strings"
-
-	"halorun/internal/codec/metadata"
 )
 
 var _ = register(Format{
 	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, order: 83,
 	Reads: Decoding{
-		Code:  Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, any other with --bands; 8 and 16 bits"},
+		Code:  Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, and any other bands; 8 and 16 bits"},
 		Bands: true, Scale: true, recognise: beginsWith("P7\n"), parse: parsePAM,
 	},
 	Writes: Encoding{
@@ -34,7 +32,6 @@ func parsePAM(src *io.SectionReader, o Options) (*header, error) {
 		return nil, err
 	}
 	h := new(header)
-	h.Depth = 8
 	depth, maxval := 0, 0
 	numbers := map[string]*int{"WIDTH": &h.Width, "HEIGHT": &h.Height, "DEPTH": &depth, "MAXVAL": &maxval}
 	limits := map[string]int{"WIDTH": maxSide, "HEIGHT": maxSide, "DEPTH": maxSamples, "MAXVAL": 65535}
@@ -77,40 +74,27 @@ var pamSamples = map[string]int{"BLACKANDWHITE": 1, "GRAYSCALE": 1, "RGB": 3}
 // tuples completes the header of a PAM that has depth samples per pixel and whose pixels begin at
 // byte body.
 func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, maxval int, tupleType string) (*header, error) {
-	f := sampleFormat{samples: depth, kind: kind{'u', 1}, big: true, scale: o.Scale, white: maxval == 1 && o.Scale == nil}
-	if maxval > 255 {
-		h.Depth, f.kind.bytes = 16, 2
-		if o.Scale == nil {
-			h.Notices = append(h.Notices, metadata.Reduced)
-		}
-	}
-	if maxval == 1 {
-		h.Depth = 1
+	h.stored = netpbm(depth, maxval)
+	l := &h.stored
+	if h.samples = (Samples{Type: l.Type.String(), Bands: depth}); maxval == 1 {
+		h.Depth, l.Stretched = 1, true
 	}
 	name, alpha := strings.CutSuffix(tupleType, "_ALPHA")
 	colours, known := pamSamples[name]
-	var err error
+	if alpha && depth > 1 {
+		l.Alpha = depth
+	}
 	switch {
-	case len(o.Bands) > 0 || tupleType == "":
-		f.pick, err = o.bands(depth)
-	case !known:
-		err = fmt.Errorf("unsupported PAM TUPLTYPE %.40q; supported: GRAYSCALE, RGB and BLACKANDWHITE, also with _ALPHA; for other types choose one or three bands with option bands", tupleType)
-	case !alpha && depth != colours || alpha && depth != colours+1:
-		err = damaged("pam", fmt.Errorf("its TUPLTYPE %s does not match its DEPTH %d", tupleType, depth))
+	case tupleType == "":
+	case known && (!alpha && depth == colours || alpha && depth == colours+1):
+		l.Colours, l.NoColours = colours, nil
+	case known && len(o.Bands) == 0:
+		return nil, damaged("pam", fmt.Errorf("its TUPLTYPE %s does not match its DEPTH %d", tupleType, depth))
 	default:
-		f.pick = upTo(colours)
-		if alpha && o.alpha().Drops() {
-			h.Notices = append(h.Notices, metadata.NoAlpha)
-		}
+		l.Colours, l.Unknown = 0, name == "CMYK" // other types are taken for data
+		l.NoColours = fmt.Errorf("unsupported PAM TUPLTYPE %.40q; supported: GRAYSCALE, RGB and BLACKANDWHITE, also with _ALPHA; for other types choose one or three bands with option bands", tupleType)
 	}
-	if err != nil {
-		return nil, err
-	}
-	if alpha && depth > 1 && !o.alpha().Drops() {
-		f.alpha = &alphaSamples{o.alpha(), depth - 1, uint32(maxval)}
-		h.Alpha = f.alpha.Keep
-	}
-	if err := h.setRows(f, o, body, src.Size()); err != nil {
+	if err := h.setRows(body, src.Size()); err != nil {
 		return nil, damaged("pam", err)
 	}
 	return h, nil

@@ -8,6 +8,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Format{
@@ -22,14 +24,13 @@ var _ = register(Format{
 
 // parsePFM reads the header of a PFM: PF or Pf, width, height, and a factor. The factor is white, and
 // negative if the numbers are little-endian. Rows go from bottom to top.
-func parsePFM(src *io.SectionReader, o Options) (*header, error) {
+func parsePFM(src *io.SectionReader, _ Options) (*header, error) {
 	in := &countingReader{r: bufio.NewReader(src)}
 	kind, err := in.kind()
 	if err != nil {
 		return nil, damaged("pfm", err)
 	}
 	h := new(header)
-	h.Depth = 32
 	if h.Width, err = in.number(); err == nil {
 		h.Height, err = in.number()
 	}
@@ -47,17 +48,12 @@ func parsePFM(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil || factor == 0 || math.IsInf(factor, 0) || math.IsNaN(factor) {
 		return nil, damaged("pfm", fmt.Errorf("its factor is %.20q", text))
 	}
-	f := sampleFormat{samples: 1, kind: kind32, big: factor > 0, scale: o.Scale}
-	if kind == 'F' {
-		f.samples = 3
+	if h.stored = bandsOf(1, 32); kind == 'F' {
+		h.stored = bandsOf(3, 32)
 	}
-	if f.scale == nil {
-		f.scale = &Scale{Max: math.Abs(factor)}
-	}
-	if f.pick, err = o.bands(f.samples); err != nil {
-		return nil, err
-	}
-	if err := h.setRows(f, o, in.n, src.Size()); err != nil {
+	h.stored.Type, h.stored.Big, h.stored.White = dtype.Float32, factor > 0, math.Abs(factor)
+	h.samples = Samples{Type: h.stored.Type.String(), Bands: h.stored.Bands}
+	if err := h.setRows(in.n, src.Size()); err != nil {
 		return nil, damaged("pfm", err)
 	}
 	if h.place == nil {
@@ -67,6 +63,3 @@ func parsePFM(src *io.SectionReader, o Options) (*header, error) {
 	h.place.offset = func(y int) int64 { return down(h.Height - 1 - y) }
 	return h, nil
 }
-
-// kind32 is a floating-point number of 32 bits.
-var kind32 = kind{'f', 4}

@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
+	"halorun/internal/codec/samples"
 )
 
 var _ = register(Format{
@@ -26,21 +27,18 @@ var _ = register(Format{
 	},
 })
 
-func parsePNG(src *io.SectionReader, o Options) (*header, error) {
-	m, err := png.ParseWith(src, src.Size(), o.alpha())
+func parsePNG(src *io.SectionReader, _ Options) (*header, error) {
+	m, err := png.Parse(src, src.Size())
 	if err != nil {
 		return nil, err
 	}
-	if o.Scale != nil {
-		if err := m.Scale(o.Scale.apply); err != nil {
-			return nil, err
-		}
+	h := &header{stored: m.Stored, orientation: m.Orientation, compression: "deflate"}
+	h.Info = Info{Width: m.Width, Height: m.Height, Notices: m.Notices, Meta: m.Meta}
+	h.deliver = func(s *samples.Step) error {
+		m.Deliver(s)
+		h.takes, h.need = need{m.Memory(), m.Least()}, needOf(m)
+		return nil
 	}
-	h := &header{orientation: m.Orientation, takes: need{m.Memory(), m.Least()}}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
-	h.compression, h.samples = "deflate", Samples{Type: unsigned(m.Depth)}
-	h.samples.Bands, h.samples.Palette = m.Stored()
-	h.need = needOf(m)
 	h.stream = func(r budget) (Stream, error) { return m.StreamIn(r.memory, r.scratch) }
 	return h, nil
 }

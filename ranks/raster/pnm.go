@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/option"
+	"halorun/internal/codec/samples"
 )
 
 var (
@@ -41,51 +40,42 @@ func isSpace(b byte) bool { return b == ' ' || b >= '\t' && b <= '\r' }
 
 // parsePNM reads the header of a netpbm file. P1 to P3 are text, P4 to P6 binary; each group has
 // bitmaps, grey and colour.
-func parsePNM(src *io.SectionReader, o Options) (*header, error) {
+func parsePNM(src *io.SectionReader, _ Options) (*header, error) {
 	// The limit only excludes headers with very long comments.
 	counted := &countingReader{r: bufio.NewReader(io.NewSectionReader(src, 0, min(src.Size(), 1<<20)))}
 	h := &header{orientation: 1, expansion: 1}
-	h.Channels, h.Depth = 1, 8
 	number, maxval, err := h.numbers(counted)
 	if err != nil {
 		return nil, damaged("pnm", err)
 	}
 	body := counted.n // numbers has read the single white space after the last number
 	text, bitmap := number <= '3', number == '1' || number == '4'
-	if number == '3' || number == '6' {
-		h.Channels = 3
+	if h.stored = netpbm(1, maxval); number == '3' || number == '6' {
+		h.stored = netpbm(3, maxval)
 	}
-	f := sampleFormat{samples: h.Channels, kind: kind{'u', 1}, big: true, scale: o.Scale}
-	if maxval > 255 {
-		h.Depth, f.kind.bytes = 16, 2
-		if o.Scale == nil {
-			h.Notices = append(h.Notices, metadata.Reduced)
-		}
+	l := &h.stored
+	if l.Inverted = bitmap; text {
+		l.Stretched, l.Big = true, false // OpenCV does not stretch the binary formats
+		h.stream = func(budget) (Stream, error) { return newTextStream(src, body, maxval, bitmap), nil }
+		return h, nil
 	}
-	switch {
-	case bitmap:
-		if err := o.check(&Format{Title: "PBM"}); err != nil {
-			return nil, err
-		}
-	case text && len(o.Bands) > 0:
-		return nil, option.Errorf("bands", " does not work with text formats (P2, P3); convert the file to binary with pnmtopnm")
+	if bitmap {
+		l.Bits = 1
 	}
-	switch {
-	case text:
-		h.stream = func(budget) (Stream, error) { return newTextStream(src, body, maxval, bitmap, o.Scale), nil }
-	case bitmap:
-		h.Depth = 1
-		err = h.setBitmap(body, src.Size())
-	default:
-		if f.pick, err = o.bands(f.samples); err != nil {
-			return nil, err
-		}
-		err = h.setRows(f, o, body, src.Size())
-	}
-	if err != nil {
+	if err := h.setRows(body, src.Size()); err != nil {
 		return nil, damaged("pnm", err)
 	}
 	return h, nil
+}
+
+// netpbm returns the layout of binary samples up to maxval.
+func netpbm(bands, maxval int) samples.Layout {
+	l := bandsOf(bands, 8)
+	if maxval > 255 {
+		l = bandsOf(bands, 16)
+	}
+	l.Big, l.White = true, float64(maxval)
+	return l
 }
 
 // numbers reads the numbers at the start of a netpbm file: the format, width, height and the
@@ -110,66 +100,30 @@ func (h *header) numbers(c *countingReader) (number byte, maxval int, err error)
 	return number, maxval, nil
 }
 
-// setBitmap completes the header of a bitmap whose rows begin at byte body, in a file of size
-// bytes. Each row begins with a new byte, and 1 is black.
-func (h *header) setBitmap(body, size int64) error {
-	h.expansion = 8
-	if h.Width < 1 || h.Height < 1 {
-		return nil // the caller reports this
-	}
-	rowBytes := (int64(h.Width) + 7) / 8
-	if (size-body)/int64(h.Height) < rowBytes {
-		return fmt.Errorf("the file is too short: %d×%d pixels need %d bytes per row, and the file has %d bytes", h.Width, h.Height, rowBytes, size)
-	}
-	h.place = &storedRows{
-		rowBytes: int(rowBytes),
-		offset:   func(y int) int64 { return body + int64(y)*rowBytes },
-		convert:  &conversion{pixels: 8, bytes: 1, channels: 1, apply: fromBits},
-	}
-	return nil
-}
-
-// fromBits converts bits to samples, the most significant bit first: 0 becomes 255, and 1 becomes
-// 0.
-func fromBits(dst, src []byte) {
-	for i := range dst {
-		dst[i] = byte(int(src[i/8]>>(7-i%8)&1) - 1)
-	}
-}
-
 // textStream reads the samples of P1 to P3.
 type textStream struct {
 	c      *countingReader
+	maxval int
 	bitmap bool
-	table  []byte // the delivered value of each number
 }
 
-func newTextStream(src *io.SectionReader, body int64, maxval int, bitmap bool, scale *Scale) *textStream {
+func newTextStream(src *io.SectionReader, body int64, maxval int, bitmap bool) *textStream {
 	c := &countingReader{r: bufio.NewReaderSize(io.NewSectionReader(src, body, src.Size()-body), 64<<10)}
-	t := &textStream{c: c, bitmap: bitmap, table: make([]byte, maxval+1)}
-	for v := range t.table {
-		switch {
-		case bitmap:
-			t.table[v] = byte(v - 1) // 1 is black
-		case scale != nil:
-			t.table[v] = scale.apply(float64(v))
-		case maxval > 255:
-			t.table[v] = byte(v >> 8)
-		default:
-			t.table[v] = byte(v * 255 / maxval) // OpenCV does not scale the binary formats
-		}
-	}
-	return t
+	return &textStream{c, maxval, bitmap}
 }
 
 func (t *textStream) ReadRows(dst [][]byte) error {
 	for _, row := range dst {
-		for i := range row {
+		for i := 0; i < len(row); i++ {
 			v, err := t.number()
 			if err != nil {
 				return err
 			}
-			row[i] = t.table[min(v, len(t.table)-1)]
+			v = min(v, t.maxval)
+			if row[i] = byte(v); t.maxval > 255 {
+				i++
+				row[i] = byte(v >> 8)
+			}
 		}
 	}
 	return nil

@@ -75,7 +75,7 @@ func (f file) parseProjected(in storage.File, o Options) (*header, error) {
 	}
 	p := &projection{method: o.Project, out: h.Info, gain: 1}
 	if o.Scale != nil && o.Project != ProjectMax { // the scale would cut off samples before they are averaged
-		o.Depth, p.gain = DepthFloat, h.Type.White()
+		o.Depth, o.Bands, p.gain = DepthFloat, h.step.Picked, h.Type.White()
 	}
 	var damages []func() Damage
 	for _, page := range stack {

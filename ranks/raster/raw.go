@@ -11,7 +11,7 @@ var (
 	_ = register(Format{
 		Name: "raw", Title: ".raw", Extensions: []string{"raw"}, Data: true, order: 100,
 		Reads: Decoding{
-			Code:  Code{Codec: "halorun/raw", Doc: "with --geometry: 8 bits; 1 or 3 channels, others with --bands"},
+			Code:  Code{Codec: "halorun/raw", Doc: "with --geometry: 8 bits; any number of bands"},
 			Bands: true, Scale: true, parse: parseRaw,
 		},
 		Writes: rawEncoding(0, "the result's bands and type, little-endian"),
@@ -35,17 +35,12 @@ func rawEncoding(channels int, doc string) Encoding {
 func parseRaw(src *io.SectionReader, o Options) (*header, error) {
 	g := *o.Geometry
 	h := new(header)
-	h.Width, h.Height, h.Depth = g.Width, g.Height, 8
-	f := sampleFormat{samples: g.Channels, kind: kind{'u', 1}, scale: o.Scale}
-	var err error
-	if f.pick, err = o.bands(g.Channels); err != nil {
-		return nil, err
-	}
+	h.Width, h.Height, h.stored = g.Width, g.Height, bandsOf(g.Channels, 8)
 	rowBytes := int64(g.Width) * int64(g.Channels)
 	if rest := src.Size() - g.Offset; rest < 0 || rest/int64(g.Height) < rowBytes {
 		return nil, option.Errorf("geometry", " needs %d rows of %d bytes from byte %d on, but the file has only %d bytes", g.Height, rowBytes, g.Offset, src.Size())
 	} else if left := rest - int64(g.Height)*rowBytes; left > 0 {
 		h.Notices = append(h.Notices, fmt.Sprintf("bytes ignored after the %d×%d×%d samples of option geometry: %d", g.Width, g.Height, g.Channels, left))
 	}
-	return h, h.setRows(f, o, g.Offset, src.Size())
+	return h, h.setRows(g.Offset, src.Size())
 }

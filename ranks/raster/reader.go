@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/icc"
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
 	"halorun/ranks/raster/bands"
@@ -24,15 +25,17 @@ import (
 // Info describes a picture as its header does, after the orientation was applied.
 type Info struct {
 	Width, Height int
-	Full          [2]int       // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
-	Channels      int          // bands, as ReadRows delivers them, with alpha
-	Type          dtype.Type   `json:",omitempty"` // of the samples, as ReadRows delivers them
-	Nodata        dtype.Nodata `json:",omitempty"` // operations treat such samples as missing
-	Alpha         bool         // the last sample of each pixel is alpha; colours are not multiplied by it
-	Depth         int          // bits per sample in the file
-	Format        string       // the name of a Format
-	Codec         string       // names the code that reads the file
-	Notices       []string     // for the user: what was changed or dropped
+	Full          [2]int           // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
+	Channels      int              // bands, as ReadRows delivers them, with alpha
+	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
+	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
+	Masked        bool             `json:",omitempty"` // the pixels that the file's mask hides are Nodata
+	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
+	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
+	Depth         int              // bits per sample in the file
+	Format        string           // the name of a Format
+	Codec         string           // names the code that reads the file
+	Notices       []string         // for the user: what was changed or dropped
 	Meta          metadata.Metadata
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
@@ -61,7 +64,7 @@ func (in Info) FullSize() (width, height int) {
 
 // Stream reads a picture from top to bottom.
 type Stream interface {
-	// ReadRows reads the next rows into dst, a slice of Width·Channels bytes each.
+	// ReadRows reads the next rows into dst, a slice of Width·PixelBytes bytes each.
 	ReadRows(dst [][]byte) error
 	Close() error
 }
@@ -98,16 +101,21 @@ func (a access) direct() bool {
 	return a.place != nil || a.random != nil || a.blocks != nil && !a.blocks.inOrder
 }
 
-// header is the result of parsing the header of a file.
+// header is the result of parsing the header of a file. A format sets stored, and header.convert then sets
+// what Info says about pixels.
 type header struct {
 	Info
 	access
+	stored samples.Layout
+	step   *samples.Step // from stored to Info
+	// deliver makes access use the step. If it is nil, access gives whole stored samples, which are then converted.
+	deliver     func(*samples.Step) error
 	damage      func() Damage // nil: damaged files are refused
 	decoded     func() int64  // counts pixels; nil: only those that are read are decoded
 	orientation int           // as in EXIF, 1 to 8
 	levels      [][2]int      // the stored sizes of the picture and its reduced copies; may be nil
 	downsample  [2]float64    // the size of a pixel, in those of level 0
-	samples     Samples       // for Describe; zero: as they are delivered
+	samples     Samples       // for Describe; zero: as in stored
 	compression string        // for Describe
 	// expansion is the largest number of pixels that one byte of the file can hold; 0 if the codec
 	// has already compared the size of the picture with that of the file.
@@ -145,9 +153,6 @@ func open(f storage.File, o Options) (*Reader, error) {
 			return nil, fmt.Errorf("%s: %w", known.Title, err)
 		}
 	}
-	if o.Nodata != NodataFile {
-		h.Nodata = dtype.Nodata(o.Nodata)
-	}
 	o.explainAlpha(h.Notices)
 	h.Notices = append(h.Notices, known.appendedNotices(h)...)
 	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded}
@@ -174,7 +179,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 	if !r.info.srgb && len(h.Meta.ICC) <= metadata.MaxICC {
 		r.info.Space = icc.SpaceOf(h.Meta)
 	}
-	r.info.takeMeta(h.Meta, h.orientation, o)
+	r.info.takeMeta(h.Meta, h.orientation, h.step, o)
 	r.info.followLevel(h, o)
 	r.info.Recoloured = r.info.Recoloured || h.Projected > 1
 	return r, nil
@@ -201,7 +206,7 @@ func (f file) parse(o Options) (*header, error) {
 	}
 	h.Format, h.Codec = f.Name, f.Reads.Codec
 	_, err = o.level(h.levels, h.orientation)
-	return h, cmp.Or(err, h.check(f.src.Size(), o))
+	return h, cmp.Or(h.convert(o), err, h.check(f.src.Size(), o))
 }
 
 // check compares the size in the header with the limits and with the size of the file, before
@@ -264,7 +269,7 @@ func (r *Reader) Info() Info { return r.info }
 // decodes all rows above them, unless earlier calls did.
 func (r *Reader) Direct() bool { return r.access.direct() }
 
-// ReadRows reads len(dst) rows, beginning with row y, into slices of Width·Channels bytes each.
+// ReadRows reads len(dst) rows, beginning with row y, into slices of Width·PixelBytes bytes each.
 // Errors are of type *InputError, except those of a scratch file.
 func (r *Reader) ReadRows(y int, dst [][]byte) error { return r.ReadPart(0, y, dst) }
 
@@ -279,7 +284,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	if err == nil {
 		r.count(dst)
 		for i := 0; r.colour != nil && i < len(dst); i++ {
-			r.colour.Apply(dst[i], r.info.PixelBytes())
+			r.colour.Apply(dst[i], r.info.Channels)
 		}
 		return nil
 	}

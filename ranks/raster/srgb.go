@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"halorun/internal/codec/icc"
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
 )
 
 // toSRGB returns the conversion of the picture's colours, or nil if there is nothing to convert.
@@ -19,6 +21,10 @@ func (in *Info) toSRGB() (*icc.Conversion, error) {
 		in.Notices = append(in.Notices, "colours not converted to sRGB: "+err.Error()+"; ffmpeg converts them")
 	case err != nil:
 		return nil, err
+	case c != nil && (in.Type != dtype.Uint8 || in.Channels > 4 || in.Channels%2 == 0 != in.Alpha):
+		return nil, option.Errorf("profile", " srgb converts only grey and RGB of 8 bits; add option depth=8 or choose bands with option bands, or leave it out")
+	case c != nil && in.Nodata != "":
+		return nil, option.Errorf("profile", " srgb would change the value of missing samples; leave it out, or leave out option nodata")
 	}
 	in.srgb = c != nil
 	return c, nil

@@ -2,16 +2,18 @@ package raster
 
 import (
 	"io"
+	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
 )
 
 var _ = register(Format{
 	Name: "tiff", Title: "TIFF", Extensions: []string{"tif", "tiff"}, Others: []string{"btf", "tf8", "svs", "ndpi", "qptiff"}, MediaType: "image/tiff", order: 30,
 	Reads: Decoding{
-		Code: Code{Codec: "halorun/tiff", Doc: "also BigTIFF and slides; 1 to 16 bits, others with --scale; " +
-			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, others with --bands; strips, tiles, planes; " +
+		Code: Code{Codec: "halorun/tiff", Doc: "also BigTIFF and slides; 1 to 16 bits, integers of 32 and 64, floating point of 16 to 64; " +
+			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, up to 1,024 bands; masks; strips, tiles, planes; " +
 			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
 		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, explains: true,
@@ -41,20 +43,12 @@ const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
-	want := tiff.Options{Page: o.Page, At: o.pageAt, Bands: o.Bands, Alpha: o.alpha(), Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
-	if o.Scale != nil {
-		want.Scale = &tiff.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
-	}
-	m, err := tiff.Parse(src, src.Size(), want)
+	m, err := tiff.Parse(src, src.Size(), tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block})
 	if err != nil {
 		return nil, err
 	}
-	h := &header{orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Alpha: m.Alpha}
-	h.Corrections = append(h.Corrections, m.Corrections...)
-	if m.CMYK() {
-		m.SetInks(h.inks(m.Meta.ICC, o))
-	}
+	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
+	h.Info = Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Corrections: m.Corrections}
 	if m.Sparse() {
 		h.expansion = 0
 	}
@@ -62,15 +56,21 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	if o.Level == AutoLevel {
 		h.Full = upright(m.Levels[0], m.Orientation)
 	}
-	rowBytes, offset, open := m.Place()
-	if open {
-		h.place = &storedRows{rowBytes: rowBytes, offset: offset}
-		return h, nil
+	h.deliver = func(s *samples.Step) error {
+		if err := m.Deliver(s); err != nil {
+			return err
+		}
+		h.Notices = slices.Concat(m.Notices, h.Notices)
+		if rowBytes, offset, open := m.Place(); open {
+			h.place = &storedRows{rowBytes: rowBytes, offset: offset}
+			return nil
+		}
+		b := &blocks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
+		b.Width, b.Height = m.Block()
+		h.setBlocks(b)
+		h.decoded = m.Decoded
+		return nil
 	}
-	b := &blocks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
-	b.Width, b.Height = m.Block()
-	h.setBlocks(b)
-	h.decoded = m.Decoded
 	return h, nil
 }
 

@@ -34,6 +34,13 @@ func toPixels(img image.Image, channels int) (*pixels, error) {
 	return p, nil
 }
 
+// pick copies the bytes at the offsets r, g and b of each pixel, which has size bytes.
+func pick(dst []byte, channels int, src []byte, width, size, r, g, b int) {
+	for i := range width * channels {
+		dst[i] = src[i/channels*size+[]int{r, g, b}[i%channels]]
+	}
+}
+
 func fromPalette(dst []byte, channels int, src []byte, palette color.Palette) {
 	var colours [256][3]byte
 	for i, c := range palette {

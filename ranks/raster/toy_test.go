@@ -9,17 +9,13 @@ var _ = register(Format{
 	Reads: Decoding{
 		Code:      Code{Codec: "toy", Doc: "all"},
 		recognise: beginsWith("TOY"),
-		parse: func(src *io.SectionReader, o Options) (*header, error) {
+		parse: func(src *io.SectionReader, _ Options) (*header, error) {
 			var b [6]byte
 			if _, err := src.ReadAt(b[:], 0); err != nil {
 				return nil, damaged("toy", err)
 			}
-			pick, err := o.bands(int(b[5]))
-			if err != nil {
-				return nil, err
-			}
-			h := &header{Info: Info{Width: int(b[3]), Height: int(b[4]), Depth: 8}}
-			return h, h.setRows(sampleFormat{samples: len(pick), kind: kind{'u', 1}, pick: pick}, int64(len(b)), src.Size())
+			h := &header{Info: Info{Width: int(b[3]), Height: int(b[4])}, stored: bandsOf(int(b[5]), 8)}
+			return h, h.setRows(int64(len(b)), src.Size())
 		},
 	},
 	Writes: Encoding{

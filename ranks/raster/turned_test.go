@@ -139,6 +139,9 @@ func leastOf(t *testing.T, content []byte, o Options) int64 {
 	t.Helper()
 	f := find(func(f *Format) bool { return f.Reads.recognise != nil && f.Reads.recognise(content) })
 	h, err := f.Reads.parse(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), o)
+	if err == nil {
+		err = h.convert(o)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

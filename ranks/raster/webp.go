@@ -5,8 +5,8 @@ import (
 	"io"
 	"strconv"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/webp"
 	"halorun/internal/scratch"
 	"halorun/ranks/raster/codec"
@@ -37,13 +37,13 @@ var _ = register(Format{
 })
 
 func parseWebP(src *io.SectionReader, o Options) (*header, error) {
-	m, err := webp.Parse(src, src.Size(), o.Page, o.alpha())
+	m, err := webp.Parse(src, src.Size(), o.Page, o.needsAlpha())
 	if err != nil {
 		return nil, damaged("webp", err)
 	}
 	n := need{m.Memory(), m.Memory()}
-	h := &header{orientation: m.Meta.Orientation(), compression: m.Compression(), takes: n, need: n}
-	h.Info = Info{Width: m.Width, Height: m.Height, Channels: m.Channels, Depth: 8, Notices: m.Notices, Alpha: m.Alpha, Meta: m.Meta}
+	h := &header{stored: samples.Bytes(m.Channels, m.Alpha), orientation: m.Meta.Orientation(), compression: m.Compression(), takes: n, need: n}
+	h.Info = Info{Width: m.Width, Height: m.Height, Notices: m.Notices, Meta: m.Meta}
 	h.stream = func(budget) (Stream, error) {
 		row, err := m.Rows()
 		if errors.Is(err, webp.ErrLarge) {
@@ -55,7 +55,7 @@ func parseWebP(src *io.SectionReader, o Options) (*header, error) {
 }
 
 func webpFrames(src *io.SectionReader) (int, error) {
-	m, err := webp.Parse(src, src.Size(), 0, alpha.Use{})
+	m, err := webp.Parse(src, src.Size(), 0, false)
 	if err != nil {
 		return 0, damaged("webp", err)
 	}

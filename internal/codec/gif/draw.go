@@ -36,6 +36,15 @@ func (m *Image) Rows() (func(dst []byte, y int), error) {
 	return canvas.row, nil
 }
 
+// Indexes is like Rows for the indexes of a picture that is Indexed.
+func (m *Image) Indexes() (func(dst []byte, y int), error) {
+	picture, err := m.decode(m.frames[0])
+	if err != nil {
+		return nil, fmt.Errorf("frame 1: %w", err)
+	}
+	return func(dst []byte, y int) { copy(dst, picture.Pix[y*picture.Stride:][:m.Width]) }, nil
+}
+
 // decode decodes one frame, as a file of its own.
 func (m *Image) decode(f frame) (*image.Paletted, error) {
 	b := append([]byte("GIF89a"), make([]byte, screenBytes-6)...)
@@ -105,22 +114,10 @@ func (c *canvas) draw(picture *image.Paletted, transparent int) {
 }
 
 func (c *canvas) row(dst []byte, y int) {
-	colours := 3
-	if c.Alpha {
-		colours = c.Channels - 1
-	} else if c.Channels == 1 {
-		colours = 1
-	}
-	var samples [3]uint32
 	for x := range c.Width {
 		p, to := c.at(x, y), dst[x*c.Channels:][:c.Channels]
-		if c.use.Drops() {
-			copy(to, p)
-			continue
+		if copy(to, p); c.Alpha {
+			to[len(to)-1] = p[3]
 		}
-		for i := range samples {
-			samples[i] = uint32(p[i])
-		}
-		c.use.Pixel(to, samples[:colours], uint32(p[3]), 255, func(v uint32) byte { return byte(v) })
 	}
 }

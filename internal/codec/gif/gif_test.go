@@ -10,7 +10,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
 )
 
@@ -44,9 +43,9 @@ func written(t testing.TB, o Output, pixels []byte) []byte {
 }
 
 // rowsOf returns the pixels of a frame.
-func rowsOf(t testing.TB, file []byte, number int, u alpha.Use) (*Image, []byte) {
+func rowsOf(t testing.TB, file []byte, number int, withAlpha bool) (*Image, []byte) {
 	t.Helper()
-	m, err := Parse(bytes.NewReader(file), int64(len(file)), number, u)
+	m, err := Parse(bytes.NewReader(file), int64(len(file)), number, withAlpha)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +71,7 @@ func TestExact(t *testing.T) {
 			copy(pixels[3*i:], []byte{byte(c), byte(c * 7), byte(c >> 3)})
 		}
 		b := written(t, o, pixels)
-		if _, got := rowsOf(t, b, 0, alpha.Use{}); !bytes.Equal(expanded(got, len(pixels)), pixels) {
+		if _, got := rowsOf(t, b, 0, false); !bytes.Equal(expanded(got, len(pixels)), pixels) {
 			rt.Fatal("other pixels")
 		}
 		m, err := gif.Decode(bytes.NewReader(b))
@@ -107,7 +106,7 @@ func TestPalette(t *testing.T) {
 		x, y := i%256, i/256
 		copy(pixels[3*i:], []byte{byte(x), byte(y), byte((x + y) / 2)})
 	}
-	_, got := rowsOf(t, written(t, o, pixels), 0, alpha.Use{})
+	_, got := rowsOf(t, written(t, o, pixels), 0, false)
 	sum := 0
 	for i, v := range pixels {
 		d := int(v) - int(got[i])
@@ -140,7 +139,7 @@ func TestAnimation(t *testing.T) {
 	}
 	const ink, red, green, none = "\x0a\x14\x1e\xff", "\xc8\x00\x00\xff", "\x00\xc8\x00\xff", "\x0a\x14\x1e\x00"
 	for number, want := range []string{ink + red + green, ink + red + green, ink + green + green, red + red + green, none + red + red} {
-		m, got := rowsOf(t, b.Bytes(), number, alpha.Use{Keep: true})
+		m, got := rowsOf(t, b.Bytes(), number, true)
 		if m.Frames != 4 || (number == 0) != (len(m.Notices) > 0) {
 			t.Errorf("frame %d: %+v", number, m)
 		}
@@ -148,7 +147,7 @@ func TestAnimation(t *testing.T) {
 			t.Errorf("frame %d is %x, not %x", number, got, want)
 		}
 	}
-	if _, err := Parse(bytes.NewReader(b.Bytes()), int64(b.Len()), 5, alpha.Use{}); err == nil || err.Error() != (&metadata.NoFrameError{Frame: 5, Frames: 4}).Error() {
+	if _, err := Parse(bytes.NewReader(b.Bytes()), int64(b.Len()), 5, false); err == nil || err.Error() != (&metadata.NoFrameError{Frame: 5, Frames: 4}).Error() {
 		t.Error(err)
 	}
 }
@@ -164,7 +163,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(written(f, Output{3, 2, 3}, []byte("abcdefghijklmnopqr")), byte(1))
 	f.Add([]byte("GIF89a\x02\x00\x02\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff!\xf9\x04\x01\x00\x00\x01\x00,\x00\x00\x00\x00\x02\x00\x02\x00\x00\x02\x03D\x02\x05\x00;"), byte(0))
 	f.Fuzz(func(t *testing.T, b []byte, number byte) {
-		m, err := Parse(bytes.NewReader(b), int64(len(b)), int(number), alpha.Use{Keep: number%2 == 0})
+		m, err := Parse(bytes.NewReader(b), int64(len(b)), int(number), number%2 == 0)
 		if err != nil || m.Width*m.Height > 1<<16 {
 			return
 		}

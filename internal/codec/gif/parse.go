@@ -8,8 +8,8 @@ import (
 	"io"
 	"slices"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 )
 
 // Image is a frame of a parsed GIF, as an animation shows it.
@@ -24,7 +24,6 @@ type Image struct {
 	table  []byte // the global colours, three bytes each
 	back   [3]byte
 	frames []frame // up to the one that is read
-	use    alpha.Use
 }
 
 // frame is a picture that is drawn over the one before it.
@@ -32,8 +31,8 @@ type frame struct {
 	from, to            int64 // where its descriptor begins, and its data ends
 	x, y, width, height int
 	dispose             byte
-	transparent         int  // index of the transparent colour, or -1
-	coloured            bool // it has colours of its own that are not grey
+	transparent         int    // index of the transparent colour, or -1
+	table               []byte // its own colours; may be nil
 }
 
 // What happens to a frame before the next one is drawn.
@@ -58,7 +57,7 @@ const (
 )
 
 // Parse finds the frames of a file. number is that of the frame to read, from 1; 0 means the first.
-func Parse(src io.ReaderAt, size int64, number int, u alpha.Use) (*Image, error) {
+func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, error) {
 	m := &Image{src: src}
 	p := &parser{Reader: bufio.NewReaderSize(io.NewSectionReader(src, 0, size), 64<<10)}
 	head, err := p.take(screenBytes)
@@ -86,18 +85,34 @@ func Parse(src io.ReaderAt, size int64, number int, u alpha.Use) (*Image, error)
 	first := m.frames[0]
 	m.Width, m.Height = max(m.Width, first.x+first.width), max(m.Height, first.y+first.height)
 	m.Channels = 3
-	coloured := slices.ContainsFunc(m.frames, func(f frame) bool { return f.coloured })
+	coloured := slices.ContainsFunc(m.frames, func(f frame) bool { return !isGrey(f.table) })
 	if !coloured && isGrey(m.table) && isGrey(m.back[:]) {
 		m.Channels = 1
 	}
 	if !m.opaque() {
-		if m.use = u; u.Drops() {
-			m.Notices = append(m.Notices, metadata.NoAlpha)
+		if m.Alpha = withAlpha; withAlpha {
+			m.Channels++
 		} else {
-			m.Alpha, m.Channels = u.Keep, u.Channels(m.Channels)
+			m.Notices = append(m.Notices, metadata.NoAlpha)
 		}
 	}
 	return m, nil
+}
+
+// Indexed describes the rows of Indexes. ok is false unless the picture is the first frame and nothing else.
+func (m *Image) Indexed() (l samples.Layout, ok bool) {
+	f, table := m.frames[0], m.table
+	if f.table != nil {
+		table = f.table
+	}
+	l = samples.Bytes(1, false)
+	for c := range slices.Chunk(table, 3) {
+		l.Palette = append(l.Palette, metadata.Opaque([3]byte(c)))
+	}
+	if l.GreyPalette, l.ClearPalette = m.Channels < 3, m.Alpha; m.Alpha && f.transparent >= 0 && f.transparent < len(l.Palette) {
+		l.Palette[f.transparent].A = 0
+	}
+	return l, len(m.frames) == 1 && table != nil && f.width == m.Width && f.height == m.Height
 }
 
 // opaque reports whether no pixel can be transparent.
@@ -211,11 +226,9 @@ func (p *parser) frame(f *frame) error {
 		*to = int(binary.LittleEndian.Uint16(b[2*i:]))
 	}
 	if b[8]&hasColours != 0 {
-		table, err := p.take(tableBytes(b[8]))
-		if err != nil {
+		if f.table, err = p.take(tableBytes(b[8])); err != nil {
 			return err
 		}
-		f.coloured = !isGrey(table)
 	}
 	if _, err := p.take(1); err != nil { // the size of the first codes
 		return err

@@ -37,7 +37,7 @@ func evenPasses(passes []pass) []pass {
 	return passes
 }
 
-// size returns the size of a pass in bytes, as 8-bit samples.
+// size returns the size of a pass in bytes, as it is delivered.
 func (p pass) size(channels int) int64 { return int64(p.width) * int64(channels) * int64(p.height) }
 
 // evenBytes returns how much memory the even rows take.
@@ -104,10 +104,10 @@ func (s *Stream) readEvenRows() error {
 			}
 			n := p.width * h.channels
 			if h.file == nil {
-				s.deliver(p.memory[y*n:(y+1)*n], row)
+				s.m.deliver(p.memory[y*n:(y+1)*n], row)
 				continue
 			}
-			s.deliver(h.part[:n], row)
+			s.m.deliver(h.part[:n], row)
 			if _, err := to.Write(h.part[:n]); err != nil {
 				return err
 			}

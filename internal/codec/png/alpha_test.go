@@ -9,14 +9,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
 )
 
 // decodeWith reads a complete picture with alpha used as u says.
-func decodeWith(t testing.TB, b []byte, u alpha.Use) (*Image, []byte) {
+func decodeWith(t testing.TB, b []byte, u samples.Options) (*Image, []byte) {
 	t.Helper()
-	m, err := ParseWith(bytes.NewReader(b), int64(len(b)), u)
+	m, err := parse(b, u)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,26 +76,32 @@ func TestAlpha(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				dropped, _ := decodeWith(t, file, alpha.Use{})
-				for _, u := range []alpha.Use{{Keep: true}, {Background: back}, {Background: greyBack}} {
+				dropped, _ := decodeWith(t, file, samples.Options{})
+				for _, u := range []samples.Options{{KeepAlpha: true}, {Background: back}, {Background: greyBack}} {
 					m, got := decodeWith(t, file, u)
-					if !m.hasAlpha() {
-						if m.Alpha || m.Channels != dropped.Channels {
-							t.Fatalf("%v, %+v: %d channels, alpha %v", k, u, m.Channels, m.Alpha)
+					if s := m.Stored; s.Alpha == 0 && s.Key == nil && !s.ClearPalette {
+						if m.step.Alpha || m.Channels != dropped.Channels {
+							t.Fatalf("%v, %+v: %d channels, alpha %v", k, u, m.Channels, m.step.Alpha)
 						}
 						continue
 					}
-					if m.Alpha != u.Keep || m.Channels != u.Channels(dropped.Channels) {
-						t.Fatalf("%v, %+v: %d channels, alpha %v", k, u, m.Channels, m.Alpha)
+					channels := dropped.Channels
+					if u.KeepAlpha {
+						channels++
+					} else if u.Background == back {
+						channels = 3
+					}
+					if m.step.Alpha != u.KeepAlpha || m.Channels != channels {
+						t.Fatalf("%v, %+v: %d channels, alpha %v", k, u, m.Channels, m.step.Alpha)
 					}
 					for i, v := range got {
 						x, y, c := i/m.Channels%m.Width, i/m.Channels/m.Width, i%m.Channels
 						pixel := straight(img, x, y)
 						want := pixel[c]
 						switch {
-						case u.Keep && c == m.Channels-1:
+						case u.KeepAlpha && c == m.Channels-1:
 							want = pixel[3]
-						case !u.Keep:
+						case !u.KeepAlpha:
 							scale := 257.0 // rounded in 8 bits
 							if m.Depth == 16 {
 								scale = 1
@@ -125,7 +131,7 @@ func TestWritesAlpha(t *testing.T) {
 			}
 		}
 		file := encode(t, o, rows)
-		m, got := decodeWith(t, file, alpha.Use{Keep: true})
+		m, got := decodeWith(t, file, samples.Options{KeepAlpha: true})
 		if !bytes.Equal(got, bytes.Join(rows, nil)) || m.Meta.ICC == nil {
 			t.Errorf("%d channels: other samples, or no profile", channels)
 		}

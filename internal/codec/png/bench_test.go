@@ -150,7 +150,7 @@ func BenchmarkDecode(b *testing.B) {
 	}
 	b.Run("halorun", func(b *testing.B) {
 		for b.Loop() {
-			m, err := Parse(bytes.NewReader(content), int64(len(content)))
+			m, err := parse(content)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -168,7 +168,7 @@ func BenchmarkDecode(b *testing.B) {
 	b.Run("inflate", func(b *testing.B) {
 		buffer := make([]byte, blockBytes)
 		for b.Loop() {
-			m, err := Parse(bytes.NewReader(content), int64(len(content)))
+			m, err := parse(content)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/testfacts"
 )
@@ -291,7 +292,7 @@ func (f failing) ReadAt(p []byte, at int64) (int, error) {
 func TestReadErrors(t *testing.T) {
 	file := random(rand.New(rand.NewPCG(1, 2)), kind{rgb, 8, false}, 300, 300).file(5000)
 	for from := int64(0); from < int64(len(file)); from += 1999 {
-		m, err := Parse(failing{bytes.NewReader(file), from}, int64(len(file)))
+		m, err := parseFrom(failing{bytes.NewReader(file), from}, int64(len(file)))
 		if err == nil {
 			err = m.ReadRows(299, makeRows(300, 1, 3))
 		}
@@ -377,6 +378,11 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		repair(file)
 		check(t, file)
+		for _, o := range []samples.Options{{Depth: samples.Keep, KeepAlpha: true, Indexes: true}, {Depth: samples.Float, Nodata: "1"}} {
+			if m, err := parse(file, o); err == nil && m.Width*m.Height < 1<<18 {
+				_, _ = readIn(m, 1<<30, files) // it must not panic
+			}
+		}
 		m, err := parse(file)
 		if err != nil || !m.interlaced || m.Memory() > 16<<20 {
 			return

@@ -7,8 +7,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/adler32"
+	"io"
 	"math/rand/v2"
 	"testing"
+
+	"halorun/internal/codec/samples"
 )
 
 // kind is a combination of colour type, depth and interlacing.
@@ -187,8 +190,24 @@ func deflatedZeros(begin []byte, mebibytes int) []byte {
 	return binary.BigEndian.AppendUint32(append(stream, 1, 0, 0, 0xff, 0xff), uint32(high<<16|low))
 }
 
-// parse parses a file in memory.
-func parse(b []byte) (*Image, error) { return Parse(bytes.NewReader(b), int64(len(b))) }
+// parse parses a file in memory. Without options, it becomes grey or RGB of 8 bits.
+func parse(b []byte, o ...samples.Options) (*Image, error) {
+	return parseFrom(bytes.NewReader(b), int64(len(b)), o...)
+}
+
+func parseFrom(src io.ReaderAt, size int64, o ...samples.Options) (*Image, error) {
+	m, err := Parse(src, size)
+	if err != nil {
+		return nil, err
+	}
+	step, err := samples.New(m.Stored, append(o, samples.Options{})[0])
+	if err != nil {
+		return nil, err
+	}
+	m.Deliver(step)
+	m.Notices = append(m.Notices, step.Notices...)
+	return m, nil
+}
 
 // decode reads a complete picture, some rows at a time.
 func decode(b []byte, some int) (*Image, []byte, error) {

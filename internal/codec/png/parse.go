@@ -8,8 +8,8 @@ import (
 	"math"
 	"math/bits"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 )
 
 // Colour types.
@@ -27,9 +27,9 @@ const deflateExpansion = 1032
 // Image is a parsed PNG. Its picture data has not been read.
 type Image struct {
 	Width, Height int
-	Channels      int  // 1 for grey, otherwise 3; one more if Alpha
-	Alpha         bool // alpha is delivered, as the last sample of each pixel
-	Depth         int  // bits per sample in the file
+	Stored        samples.Layout
+	Channels      int // bytes of a pixel, after Deliver
+	Depth         int // bits per sample in the file
 	Meta          metadata.Metadata
 	Orientation   int      // as in EXIF, 1 to 8
 	Notices       []string // for the user: what was changed or dropped
@@ -38,19 +38,12 @@ type Image struct {
 	size       int64 // of src
 	colour     byte
 	interlaced bool
-	palette    [256][3]byte // black after the last colour
-	data       int64        // offset of the first IDAT chunk
-
-	scaled      []byte // by stored sample, after Scale; nil: samples become 8 bits as usual
-	transparent transparency
-	alpha       alpha.Use // the zero Use also if the picture has no alpha
+	data       int64 // offset of the first IDAT chunk
+	step       *samples.Step
 }
 
-// Parse parses the chunks of a file of the given size. Alpha is dropped.
-func Parse(src io.ReaderAt, size int64) (*Image, error) { return ParseWith(src, size, alpha.Use{}) }
-
-// ParseWith is Parse for a picture whose alpha is used as u says.
-func ParseWith(src io.ReaderAt, size int64, u alpha.Use) (*Image, error) {
+// Parse parses the chunks of a file of the given size.
+func Parse(src io.ReaderAt, size int64) (*Image, error) {
 	w := &walker{src: src, size: size}
 	begin, err := w.peek(min(size, int64(len(signature))))
 	if err != nil {
@@ -68,9 +61,6 @@ func ParseWith(src io.ReaderAt, size int64, u alpha.Use) (*Image, error) {
 	if err := m.parseChunks(w, &collected); err != nil {
 		return nil, err
 	}
-	if m.use(u); u.Drops() && (m.hasAlpha() || m.transparent.seen) {
-		m.Notices = append(m.Notices, metadata.NoAlpha)
-	}
 	m.Meta, m.Orientation = collected.meta, collected.meta.Orientation()
 	m.Notices = append(m.Notices, collected.notices...)
 	return m, nil
@@ -79,7 +69,8 @@ func ParseWith(src io.ReaderAt, size int64, u alpha.Use) (*Image, error) {
 // parseChunks parses the chunks after the header, up to IEND.
 func (m *Image) parseChunks(w *walker, collected *collector) error {
 	colours, packed, apart := 0, int64(0), false
-	frames := 1 // the main picture may or may not be a part of an animation
+	transparent, ignored := false, false // by tRNS
+	frames := 1                          // the main picture may or may not be a part of an animation
 	for {
 		c, err := w.next()
 		if err != nil {
@@ -99,9 +90,13 @@ func (m *Image) parseChunks(w *walker, collected *collector) error {
 				return err
 			}
 		case "tRNS":
-			if err := m.readTransparency(w, c, colours); err != nil {
+			if transparent {
+				continue
+			}
+			if transparent, err = m.readTransparency(w, c); err != nil {
 				return err
 			}
+			ignored = !transparent && m.Stored.Alpha == 0
 		case "IDAT":
 			if m.data == 0 {
 				m.data = c.at - 8
@@ -116,6 +111,9 @@ func (m *Image) parseChunks(w *walker, collected *collector) error {
 			}
 		case "IEND":
 			m.Notices = append(m.Notices, metadata.UnreadFrames(frames)...)
+			if ignored {
+				m.Notices = append(m.Notices, metadata.NoAlpha)
+			}
 			return m.parseEnd(w, c, colours, packed)
 		default:
 			if c.critical() {
@@ -161,13 +159,7 @@ func (m *Image) parseHeader(w *walker) error {
 	case b[12] > 1:
 		return damagef("unknown interlace method %d; only 0 and 1 are defined", b[12])
 	}
-	m.Channels = 3
-	if m.colour == grey || m.colour == greyAlpha {
-		m.Channels = 1
-	}
-	if m.Depth == 16 {
-		m.Notices = append(m.Notices, metadata.Reduced)
-	}
+	m.describe()
 	return nil
 }
 
@@ -180,7 +172,7 @@ func (m *Image) parsePalette(w *walker, c chunk) (colours int, err error) {
 		return 0, err
 	}
 	for i := range len(b) / 3 {
-		m.palette[i] = [3]byte(b[3*i:])
+		m.Stored.Palette = append(m.Stored.Palette, metadata.Opaque([3]byte(b[3*i:])))
 	}
 	return len(b) / 3, nil
 }

@@ -31,7 +31,6 @@ type Stream struct {
 	m       *Image
 	passes  []pass
 	filters *unfilterer
-	deliver func(dst, row []byte) // converts a row of the file to 8-bit samples
 
 	full chan *block // decompressed, in order; the last one has an error
 	free chan *block
@@ -55,7 +54,7 @@ func (m *Image) Stream() (*Stream, error) { return m.StreamIn(math.MaxInt64, nil
 // StreamIn returns a Stream that takes about the given number of bytes, but not fewer than Least.
 // If an interlaced picture needs more, its even rows go into a scratch file.
 func (m *Image) StreamIn(memory int64, file scratch.Maker) (*Stream, error) {
-	s := &Stream{m: m, passes: m.passes(), filters: newUnfilterer(m.pixelBytes()), deliver: m.deliverer()}
+	s := &Stream{m: m, passes: m.passes(), filters: newUnfilterer(m.pixelBytes())}
 	if m.interlaced {
 		if memory >= m.Memory() {
 			file = nil
@@ -185,7 +184,7 @@ func (s *Stream) readRows(dst [][]byte) error {
 			if err != nil {
 				return err
 			}
-			s.deliver(d, row)
+			s.m.deliver(d, row)
 		}
 		s.y++
 	}

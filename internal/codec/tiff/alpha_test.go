@@ -8,12 +8,22 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
 )
 
+// channelsWith returns the bands of a picture with that many colours, after alpha was kept or flattened.
+func channelsWith(o samples.Options, colours int) int {
+	if o.KeepAlpha {
+		return colours + 1
+	} else if o.Background.Grey() {
+		return colours
+	}
+	return 3
+}
+
 // mixed returns a pixel with alpha kept or flattened, computed in floating point.
-func (p *picture) mixed(x, y int, u alpha.Use) []byte {
+func (p *picture) mixed(x, y int, u samples.Options) []byte {
 	most, sample := 255., func(s int) float64 { return float64(p.eight(p.sample(x, y, s))) }
 	if p.bits == 16 { // all other depths are mixed in 8 bits
 		most, sample = 65535, func(s int) float64 { return float64(p.sample(x, y, s)) }
@@ -27,8 +37,8 @@ func (p *picture) mixed(x, y int, u alpha.Use) []byte {
 	round := func(v float64) float64 { return min(math.Floor(v+0.5), most) }
 	a := sample(p.samples - 1)
 	var pixel []byte
-	for i := range u.Channels(p.samples - 1) {
-		if u.Keep && i == p.samples-1 {
+	for i := range channelsWith(u, p.samples-1) {
+		if u.KeepAlpha && i == p.samples-1 {
 			return append(pixel, reduce(a))
 		}
 		c := sample(min(i, p.samples-2))
@@ -37,7 +47,7 @@ func (p *picture) mixed(x, y int, u alpha.Use) []byte {
 		}
 		associated := p.extra[0] == 1
 		switch {
-		case !u.Keep:
+		case !u.KeepAlpha:
 			if !associated {
 				c = c * a / most
 			}
@@ -70,12 +80,12 @@ func TestAlpha(t *testing.T) {
 			return hash(x, y, s, p.bits)
 		}
 		file := p.file()
-		for _, u := range []alpha.Use{{Keep: true}, {Background: &colour.RGB{250, 100, 3}}, {Background: &colour.RGB{9, 9, 9}}} {
-			m, err := parse(file, Options{Alpha: u})
+		for _, u := range []samples.Options{{KeepAlpha: true}, {Background: &colour.RGB{250, 100, 3}}, {Background: &colour.RGB{9, 9, 9}}} {
+			m, err := parse(file, Options{}, u)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if m.Alpha != u.Keep || m.Channels != u.Channels(p.samples-1) || strings.Contains(strings.Join(m.Notices, ""), "alpha") {
+			if m.step.Alpha != u.KeepAlpha || m.Channels != channelsWith(u, p.samples-1) || strings.Contains(strings.Join(m.step.Notices, ""), "alpha") {
 				t.Fatalf("%+v: %+v", u, m)
 			}
 			got, err := readWhole(m)
@@ -105,19 +115,19 @@ func TestAlpha(t *testing.T) {
 // TestNotAlpha checks that only ExtraSamples makes a band alpha, also with bands and a scale.
 func TestNotAlpha(t *testing.T) {
 	for _, extra := range [][]uint16{nil, {0}} {
-		for _, u := range []alpha.Use{{}, {Keep: true}, {Background: &colour.RGB{255, 0, 0}}} {
+		for _, u := range []samples.Options{{}, {KeepAlpha: true}, {Background: &colour.RGB{255, 0, 0}}} {
 			p := kinds()["rgba"]
 			p.extra = extra
-			m, err := parse(p.file(), Options{Alpha: u})
-			if err != nil || m.Alpha || m.Channels != 3 || !strings.Contains(strings.Join(m.Notices, ""), "band 4 dropped") {
+			m, err := parse(p.file(), Options{}, u)
+			if err != nil || m.step.Alpha || m.Channels != 3 || !strings.Contains(strings.Join(m.step.Notices, ""), "band 4 dropped") {
 				t.Errorf("%v, %+v: %+v, %v", extra, u, m, err)
 			}
 		}
 	}
 	p := &picture{width: 9, height: 5, rows: 5, samples: 5, bits: 16, photometric: colourRGB, extra: []uint16{0, 2}}
 	p.sample = func(x, y, s int) uint64 { return uint64(1000*s + x) }
-	m, err := parse(p.file(), Options{Bands: []int{4, 2, 1}, Scale: &Scale{0, 4095}, Alpha: alpha.Use{Keep: true}})
-	if err != nil || !m.Alpha || m.Channels != 4 {
+	m, err := parse(p.file(), Options{}, samples.Options{Bands: []int{4, 2, 1}, Scale: &samples.Scale{Min: 0, Max: 4095}, KeepAlpha: true})
+	if err != nil || !m.step.Alpha || m.Channels != 4 {
 		t.Fatalf("%+v, %v", m, err)
 	}
 	got, err := readWhole(m)
@@ -139,8 +149,8 @@ func TestWritesAlpha(t *testing.T) {
 			if c == None {
 				b = lay(o, rows)
 			}
-			m, err := parse(b, Options{Alpha: alpha.Use{Keep: true}})
-			if err != nil || !m.Alpha {
+			m, err := parse(b, Options{}, samples.Options{KeepAlpha: true})
+			if err != nil || !m.step.Alpha {
 				t.Fatalf("%+v, %v", m, err)
 			}
 			got, err := readWhole(m)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/alpha"
+	"halorun/internal/codec/samples"
 )
 
 // units stores rows of YCbCr pixels in units of across×down samples of luma.
@@ -127,7 +127,7 @@ func TestReadsInks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if told := strings.Contains(fmt.Sprint(m.Notices), inksNotice); told != (samples > 4) {
+		if told := strings.Contains(fmt.Sprint(m.Notices), "spot colours dropped: only cyan, magenta, yellow and black were converted"); told != (samples > 4) {
 			t.Errorf("%d inks: %q", samples, m.Notices)
 		}
 		got, err := readWhole(m)
@@ -143,20 +143,20 @@ func TestReadsInks(t *testing.T) {
 // Palettes have up to 16 bits, and alpha beside each index.
 func TestReadsPalettes(t *testing.T) {
 	for _, bits := range []int{4, 8, 16} {
-		for _, samples := range []int{1, 2} {
-			p := &picture{width: 31, height: 17, samples: samples, bits: bits, photometric: colourMap, rows: 5, extra: []uint16{2}[:samples-1]}
+		for _, n := range []int{1, 2} {
+			p := &picture{width: 31, height: 17, samples: n, bits: bits, photometric: colourMap, rows: 5, extra: []uint16{2}[:n-1]}
 			for i := range 3 << bits {
 				p.palette = append(p.palette, uint16(i*71+i/256*500)|256)
 			}
 			p.sample = func(x, y, s int) uint64 { return hash(x, y, s, bits) }
 			want := p.pixels(p.eight)
-			for _, use := range []alpha.Use{{}, {Keep: true}} {
-				m, err := parse(p.file(), Options{Alpha: use})
+			for _, use := range []samples.Options{{}, {KeepAlpha: true}} {
+				m, err := parse(p.file(), Options{}, use)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if m.Alpha != (use.Keep && samples == 2) {
-					t.Errorf("%d bits, %d samples: alpha %v", bits, samples, m.Alpha)
+				if m.step.Alpha != (use.KeepAlpha && n == 2) {
+					t.Errorf("%d bits, %d samples: alpha %v", bits, n, m.step.Alpha)
 				}
 				got, err := readWhole(m)
 				if err != nil {
@@ -166,9 +166,9 @@ func TestReadsPalettes(t *testing.T) {
 					for x := range m.Width {
 						pixel := got[y][x*m.Channels:]
 						if string(pixel[:3]) != string(want[y][3*x:3*x+3]) {
-							t.Fatalf("%d bits, %d samples: % x at %d, %d, not % x", bits, samples, pixel[:3], x, y, want[y][3*x:3*x+3])
+							t.Fatalf("%d bits, %d samples: % x at %d, %d, not % x", bits, n, pixel[:3], x, y, want[y][3*x:3*x+3])
 						}
-						if v := scaled(float64(hash(x, y, 1, bits)), Scale{0, float64(int(1)<<bits - 1)}); m.Alpha && pixel[3] != v {
+						if v := scaled(float64(hash(x, y, 1, bits)), samples.Scale{Min: 0, Max: float64(int(1)<<bits - 1)}); m.step.Alpha && pixel[3] != v {
 							t.Fatalf("%d bits: alpha %d at %d, %d, not %d", bits, pixel[3], x, y, v)
 						}
 					}

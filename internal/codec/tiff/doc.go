@@ -14,9 +14,9 @@
 // and the horizontal and floating-point predictors. Colours are grey, RGB, palettes, CMYK, YCbCr
 // and CIE Lab.
 //
-// Samples are delivered with 8 bits, in one channel or three, with the same values as from
-// libtiff's RGBA interface, which OpenCV uses. Options.Bands or Options.Scale is needed for
-// floating-point and signed samples, for more than 16 bits, and for more bands than colours.
+// Image.Stored describes the decoded samples. Package samples converts them, by the step that
+// Image.Deliver gets. Of 8 bits, they have the same values as from libtiff's RGBA interface, which
+// OpenCV uses.
 //
 // Package jpeg decodes JPEG. The samples equal those of libtiff with libjpeg: chroma is
 // interpolated within each strip or tile.

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/testfacts"
 )
 
@@ -184,7 +185,7 @@ func TestRefusals(t *testing.T) {
 		"2^31":              {changed(set(tagWidth, 1<<31), set(tagHeight, 1<<31)), "2147483647"},
 		"large":             {changed(set(tagWidth, 1<<31-1), set(tagHeight, 1<<31-1)), "126"},
 		"thin":              {changed(set(tagWidth, 1), set(tagHeight, 1<<31-1)), "126"},
-		"wide samples":      {changed(set(tagSamples, 4000), set(tagWidth, 1<<31-1)), "4000"},
+		"wide samples":      {changed(set(tagSamples, 4000), set(tagWidth, 1<<31-1)), "126"},
 		"old jpeg":          {changed(set(tagCompression, 6)), "tables"},
 		"lossless old jpeg": {changed(set(tagCompression, 6), set(tagJPEGProcess, 14)), "lossless tiff2rgba"},
 		"fax":               {changed(set(tagCompression, 4)), "1 8"},
@@ -194,7 +195,7 @@ func TestRefusals(t *testing.T) {
 		"logluv, cut":       {changed(set(tagCompression, compressLogLuv), set(tagPhotometric, colourLogL), set(tagStripByteCounts, 3)), errShort.Error()},
 		"unknown":           {changed(set(tagCompression, 12345)), "12345"},
 		"float":             {changed(set(tagSampleFormat, 3), set(tagBits, 32)), "option scale"},
-		"half float":        {changed(set(tagSampleFormat, 3), set(tagBits, 16)), "16"},
+		"odd float":         {changed(set(tagSampleFormat, 3), set(tagBits, 24)), "24"},
 		"signed":            {changed(set(tagSampleFormat, 2)), "option scale"},
 		"32 bits":           {changed(set(tagBits, 32)), "32 option scale"},
 		"complex":           {changed(set(tagSampleFormat, 5)), "5"},
@@ -241,7 +242,7 @@ func TestRefusals(t *testing.T) {
 	if err := read(changed(), Options{}); err != nil {
 		t.Errorf("the picture that was changed: %v", err)
 	}
-	for _, o := range []Options{{Page: -1}, {Page: 2}, {Bands: []int{}}, {Bands: []int{1, 1}}, {Bands: []int{0}}, {Bands: []int{2}}, {Scale: &Scale{5, 5}}, {Scale: &Scale{6, 5}}} {
+	for _, o := range []Options{{Page: -1}, {Page: 2}} {
 		if err := read(changed(), o); err == nil {
 			t.Errorf("%+v: no error", o)
 		}
@@ -465,6 +466,7 @@ func FuzzRead(f *testing.F) {
 	}
 	for _, c := range unreadCases() {
 		f.Add(c.file, c.o.Page, 0, 0.)
+		f.Add(c.file, c.o.Page|1<<11, 0, 0.)
 	}
 	for _, p := range kinds() {
 		p.width, p.height = 17, 9
@@ -475,6 +477,9 @@ func FuzzRead(f *testing.F) {
 		f.Add(p.file(), 1, 1, 255.)
 		p.compression = 50000
 		f.Add(p.file(), 1, 2, 255.)
+		for choices := range 16 { // of depth, alpha and nodata
+			f.Add(p.file(), choices<<8, 0, 0.)
+		}
 	}
 	for _, compression := range []uint64{compressNone, compressLZW} {
 		f.Add(changed(set(tagCompression, compression), set(tagPhotometric, colourYCbCr), set(tagSamples, 3), set(tagHeight, 2)), 0, 0, 0.)
@@ -501,24 +506,27 @@ func FuzzRead(f *testing.F) {
 	f.Add(lay(o, noisyRows(9, 7, 3)), 0, 0, 0.)
 	f.Add(jpegStrip(f, func(b []byte) []byte { return b }), 0, 0, 0.)
 	f.Fuzz(func(t *testing.T, b []byte, page, band int, scale float64) {
-		o := Options{Page: page}
+		o := samples.Options{Depth: []string{"", samples.Keep, samples.Sixteen, samples.Float}[page>>8&3], KeepAlpha: page>>10&1 > 0, Indexes: true}
+		if o.MaskIsAlpha = o.KeepAlpha; page>>11&1 > 0 {
+			o.Nodata = samples.File
+		}
 		if band > 0 {
 			o.Bands = []int{band}
 		}
-		if scale != 0 {
-			o.Scale = &Scale{0, scale}
+		if scale > 0 {
+			o.Scale = &samples.Scale{Min: 0, Max: scale}
 		}
-		m, err := parse(b, o)
+		m, err := parse(b, Options{Page: page & 255}, o)
 		if err != nil {
 			if strings.Contains(err.Error(), "\n") {
 				t.Errorf("%q", err)
 			}
 			return
 		}
-		if m.Width < 1 || m.Height < 1 || m.Channels != 1 && m.Channels != 3 || m.Memory() < 0 {
+		if m.Width < 1 || m.Height < 1 || m.Channels < 1 || m.Memory() < 0 {
 			t.Fatalf("%+v passed", m)
 		}
-		if int64(m.Width)*int64(m.Height) > 1<<20 {
+		if int64(m.Width)*int64(m.Height) > 4<<20/int64(m.Channels) {
 			return
 		}
 		got, err := readWhole(m)

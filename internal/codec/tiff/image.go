@@ -1,22 +1,26 @@
 package tiff
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/kernels/dtype"
 )
 
-// Image is a parsed TIFF. Do not change its fields. Its methods are safe for concurrent use.
+// Image is a parsed TIFF. Do not change its fields. After Deliver, its methods are safe for concurrent use.
 type Image struct {
 	Width, Height int
-	Channels      int  // 1 or 3, as delivered; one more if Alpha
-	Alpha         bool // the last sample of each pixel is alpha
-	Depth         int  // bits per sample in the file
-	Orientation   int  // as in EXIF, 1 to 8; ReadRows does not apply it
+	Stored        samples.Layout
+	Channels      int // bytes of a pixel, after Deliver
+	Depth         int // bits per sample in the file
+	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
 	Big           bool
 	Compression   string // a name for people
 	Meta          metadata.Metadata
@@ -32,10 +36,16 @@ type Image struct {
 	file    *file
 	blocks  *blocks
 	unpack  *unpacker
-	convert *converter
-	blank   *blank // nil unless Sparse
-	mode    mode
-	open    bool // rows are stored as they are delivered
+	pyramid *pyramid
+	level   level
+	whole   int64    // as in Options
+	blank   [][]byte // 8 decoded pixels of each plane where blocks are not stored; nil unless Sparse
+
+	step   *samples.Step
+	planes []int  // that the step reads
+	mask   *Image // nil unless the step uses it
+	mode   mode
+	open   bool // rows are stored as they are delivered
 
 	decoded atomic.Int64 // pixels
 
@@ -63,8 +73,8 @@ const sharedRows = 4
 // allocates memory for the directory only after checking its size, and for the tables of blocks
 // only if the blocks are not in ascending order.
 func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
-	if err := o.check(); err != nil {
-		return nil, err
+	if o.Page < 0 {
+		return nil, fmt.Errorf("invalid page %d; the first page is 1", o.Page)
 	}
 	f, err := openFile(src, size)
 	if err != nil {
@@ -93,6 +103,23 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 	if err != nil {
 		return nil, err
 	}
+	m, err := p.open(d, o)
+	if err != nil {
+		return nil, err
+	}
+	m.Levels, m.Notices = sizes, slices.Concat(p.notices, p.levels[0].volume().notices(o.Page))
+	m.Stored.Masked = p.maskOf(d) != nil
+	m.Stored.Nodata = dtype.Nodata(p.nodata())
+	return m, nil
+}
+
+// nodata returns the text of GDAL's value for missing samples, or "".
+func (p *pyramid) nodata() string {
+	return strings.Trim(string(p.levels[0].text(tagGDALNoData, headBytes)), " \t\r\n\x00")
+}
+
+// open prepares the decoding of a level or a mask.
+func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	l := d.layout()
 	for _, tag := range []uint16{tagWidth, tagHeight, tagOrientation} {
 		d.number(tag, 0) // reports the damage that the search for levels ignores
@@ -100,11 +127,11 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 	if d.err != nil {
 		return nil, damaged(d.err)
 	}
-	if err := l.supported(o); err != nil {
+	if err := l.supported(); err != nil {
 		return nil, err
 	}
-	m := &Image{
-		Width: d.shown[0], Height: d.shown[1], Levels: sizes, Downsample: d.downsample, Notices: p.notices,
+	m = &Image{
+		Width: d.shown[0], Height: d.shown[1], Downsample: d.downsample, pyramid: p, level: d, whole: o.Whole,
 		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file,
 	}
 	planes, inBlock := l.planes()
@@ -113,7 +140,6 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 	}
 	m.blocks.volume = d.volume()
 	m.blocks.volume.chosen = p.slice
-	m.Notices = slices.Concat(m.Notices, p.levels[0].volume().notices(o.Page), p.channelNotices(l, o.Bands))
 	if d.untaggedFax() {
 		m.Corrections = append(m.Corrections, "white of faxes")
 	}
@@ -125,21 +151,20 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 	if l.chroma.some() {
 		expansion *= 3 // a pixel of three samples may be stored as little more than one
 	}
-	background := p.background(l)
+	background := p.background(d.directory, l)
 	m.blocks.sparse = background != nil
 	if err := m.blocks.check(expansion); err != nil {
 		return nil, damaged(err)
 	}
-	if l.compression == compressLERC && m.blocks.cellBytes() > maxLERC*int64(l.bits/8) {
+	if l.compression == compressLERC && m.blocks.blockBytes() > maxLERC*int64(l.bits/8) {
 		return nil, fmt.Errorf("unsupported TIFF with LERC strips or tiles of %d×%d pixels; make them smaller with gdal_translate -co TILED=YES", m.blocks.blockW, m.blocks.blockH)
 	}
 	if isFax(l.compression) && m.blocks.blockW > maxFaxWidth {
 		return nil, fmt.Errorf("unsupported TIFF with fax compression of %d pixels a row; the maximum is %d", m.blocks.blockW, maxFaxWidth)
 	}
-	if m.convert, err = d.converter(l, o, m.blocks.blockW); err != nil {
+	if m.Stored, err = d.samples(l); err != nil {
 		return nil, damaged(err)
 	}
-	m.Channels, m.Alpha = m.convert.channels, m.convert.mixer != nil && m.convert.mixer.Keep
 	if m.Sparse() {
 		m.blank = m.newBlank(background)
 	}
@@ -155,45 +180,60 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 			m.blocks.only = [2]int64{old.at, old.n}
 		}
 	}
-	m.mode, m.open = m.chooseMode(l, o.Whole), l.compression == compressNone && m.convert.copies && !l.reversed && m.blocks.across == 1 && m.blocks.blockW == m.Width
-	if m.mode == modeRows && m.rowsMemory() > rowsBytes {
-		return nil, fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",
-			m.blocks.across, m.blocks.blockW, m.blocks.blockH)
-	}
+	return m, nil
+}
+
+// Deliver sets the step that converts decoded rows, and completes the notices. It must be called once,
+// before rows are read. Planes that the step does not read are never decoded.
+func (m *Image) Deliver(step *samples.Step) (err error) {
+	l, b := m.unpack.layout, m.blocks
+	m.step, m.planes, m.Channels = step, step.Planes(), step.PixelBytes()
+	m.mode, m.open = m.chooseMode(l), l.compression == compressNone && step.Copies() && !l.reversed && !l.planar && b.across == 1 && b.blockW == m.Width
 	switch {
-	case o.Scale != nil || l.photometric == colourMap:
+	case m.mode == modeRows && m.rowsMemory() > rowsBytes:
+		return fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",
+			b.across, b.blockW, b.blockH)
+	case l.logLuv && step.Converted && step.Type == m.Stored.Type:
+		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case l.logLuv:
 		m.Notices = append(m.Notices, logLuvNotice)
-	case l.bits == 16:
-		m.Notices = append(m.Notices, metadata.Reduced)
-	case l.bits > 8:
-		m.Notices = append(m.Notices, fmt.Sprintf("%d bits reduced to 8: 0 to %d became 0 to 255; option scale chooses another range", l.bits, 1<<l.bits-1))
 	}
-	if m.convert.notice != "" {
-		m.Notices = append(m.Notices, m.convert.notice)
+	var bands []int
+	if step.Chosen {
+		bands = step.Picked
 	}
-	return m, nil
+	m.Notices = append(m.Notices, m.pyramid.channelNotices(l, bands)...)
+	if step.UsesMask {
+		m.Notices = slices.DeleteFunc(m.Notices, func(n string) bool { return n == maskNotice })
+		m.mask, err = m.openMask()
+	}
+	return err
 }
 
 // rowsBytes is the most memory for decoding large tiles side by side.
 const rowsBytes = 1 << 30
 
-func (m *Image) chooseMode(l layout, whole int64) mode {
-	switch cell := m.blocks.cellBytes() + m.pixelBytes(); {
+func (m *Image) chooseMode(l layout) mode {
+	switch cell := m.cellBytes() + m.pixelBytes(); {
 	case l.compression == compressNone && !l.chroma.some():
 		return modeRaw
 	case cell <= wholeBytes || l.compression == compressLERC || l.compression == compressWebP || int64(m.blocks.blockH) == 1:
 		return modeWhole
-	case cell <= whole && m.blocks.down >= sharedRows:
+	case cell <= m.whole && m.blocks.down >= sharedRows:
 		return modeWhole
 	case l.planar && m.Sparse(): // a cursor needs all planes
+		return modeWhole
+	case len(m.planes) > 4 && cell <= min(m.rowsMemory(), rowsBytes): // each plane would need its own decoders
 		return modeWhole
 	}
 	return modeRows
 }
 
-// cellBytes returns the decoded size of the blocks of a cell.
-func (b *blocks) cellBytes() int64 { return int64(b.planes) * b.rowBytes * int64(b.blockH) }
+// blockBytes returns the decoded size of a block.
+func (b *blocks) blockBytes() int64 { return b.rowBytes * int64(b.blockH) }
+
+// cellBytes returns the decoded size of those blocks of a cell that are read.
+func (m *Image) cellBytes() int64 { return int64(len(m.planes)) * m.blocks.blockBytes() }
 
 // pixelBytes returns the size of the pixels of a cell, as they are delivered.
 func (m *Image) pixelBytes() int64 {

@@ -10,9 +10,8 @@ import (
 // with a gamma of 2.4, in 32 bits of floating point.
 type labConverter struct {
 	white  [3]float32 // X, Y and Z of white
-	order  binary.ByteOrder
-	wide   bool // 16 bits
-	offset bool // a and b are stored with an offset instead of a sign, as in ICC profiles
+	wide   bool       // 16 bits
+	offset bool       // a and b are stored with an offset instead of a sign, as in ICC profiles
 	gamma  *[gammaSteps + 1]byte
 }
 
@@ -36,7 +35,7 @@ func (d *directory) labConverter(l layout) *labConverter {
 	}
 	return &labConverter{
 		white: [3]float32{xy[0] / xy[1] * 100, 100, (1 - xy[0] - xy[1]) / xy[1] * 100},
-		order: d.order, wide: l.bits == 16, offset: l.photometric == colourICCLab, gamma: gammaTable(),
+		wide:  l.bits == 16, offset: l.photometric == colourICCLab, gamma: gammaTable(),
 	}
 }
 
@@ -44,13 +43,20 @@ func (d *directory) labConverter(l layout) *labConverter {
 func (c *labConverter) values(l, a, b []byte) (float32, float32, float32) {
 	switch {
 	case c.wide && c.offset:
-		return float32(float32(c.order.Uint16(l))*100) / 65280, float32(c.order.Uint16(a))/256 - 128, float32(c.order.Uint16(b))/256 - 128
+		return float32(float32(binary.LittleEndian.Uint16(l))*100) / 65280, float32(binary.LittleEndian.Uint16(a))/256 - 128, float32(binary.LittleEndian.Uint16(b))/256 - 128
 	case c.wide:
-		return float32(float32(c.order.Uint16(l))*100) / 65535, float32(int16(c.order.Uint16(a))) / 256, float32(int16(c.order.Uint16(b))) / 256
+		return float32(float32(binary.LittleEndian.Uint16(l))*100) / 65535, float32(int16(binary.LittleEndian.Uint16(a))) / 256, float32(int16(binary.LittleEndian.Uint16(b))) / 256
 	case c.offset:
 		return float32(float32(l[0])*100) / 255, float32(a[0]) - 128, float32(b[0]) - 128
 	}
 	return float32(float32(l[0])*100) / 255, float32(int8(a[0])), float32(int8(b[0]))
+}
+
+// row implements samples.Layout.Model.
+func (c *labConverter) row(dst, src []byte) {
+	for size := len(src) / len(dst); len(dst) > 0; dst, src = dst[3:], src[3*size:] {
+		c.rgb(dst, src, src[size:], src[2*size:])
+	}
 }
 
 // rgb converts a pixel, whose samples begin at l, a and b.

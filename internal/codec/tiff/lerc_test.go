@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"halorun/internal/codec/samples"
 )
 
 // TestReadsLERC compares what GDAL has compressed as LERC with what GDAL decompresses.
@@ -50,9 +52,9 @@ func TestReadsLERC(t *testing.T) {
 			args := strings.Fields(test.options + " -co COMPRESS=" + compression)
 			tool(t, append(append([]string{"gdal_translate", "-q"}, args...), test.source, packed)...)
 			tool(t, "gdal_translate", "-q", packed, plain)
-			for _, o := range []Options{{Bands: []int{1, 2, 3}, Scale: &Scale{0, 255}}, {Bands: []int{3}, Scale: &Scale{-10, 60000}}} {
-				_, got := readPath(t, packed, o)
-				_, want := readPath(t, plain, o)
+			for _, o := range []samples.Options{{Bands: []int{1, 2, 3}, Scale: &samples.Scale{Min: 0, Max: 255}}, {Bands: []int{3}, Scale: &samples.Scale{Min: -10, Max: 60000}}} {
+				_, got := readPath(t, packed, Options{}, o)
+				_, want := readPath(t, plain, Options{}, o)
 				if err := equalRows(got, want); err != nil {
 					t.Errorf("%s: %v", strings.Join(args, " "), err)
 				}

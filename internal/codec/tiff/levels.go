@@ -12,8 +12,9 @@ import (
 
 // pyramid is a page with its reduced copies.
 type pyramid struct {
-	levels  []level // the page first, then by falling size
-	scanner string  // "" if the file is in no scanner's format
+	levels  []level      // the page first, then by falling size
+	masks   []*directory // of the levels
+	scanner string       // "" if the file is in no scanner's format
 	slide   metadata.Slide
 	notices []string
 	slice   int64 // of a stack with one directory, from 0
@@ -88,7 +89,8 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	}
 	below := page.subIFDs()
 	p.addLevels(page, append(p.copies(page, all), below...))
-	p.notices = append(p.notices, p.unreadNotices(all, below)...)
+	p.masks = masksAmong(page, slices.Concat(all, below))
+	p.notices = append(p.notices, p.unreadNotices(below)...)
 	return p, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/samples"
 	"halorun/internal/testfacts"
 )
 
@@ -29,10 +30,10 @@ func tool(t testing.TB, args ...string) string {
 }
 
 // readPath reads a picture from a file.
-func readPath(t testing.TB, path string, o Options) (*Image, [][]byte) {
+func readPath(t testing.TB, path string, o Options, want ...samples.Options) (*Image, [][]byte) {
 	t.Helper()
 	b := readFile(t, path)
-	m, err := parse(b, o)
+	m, err := parse(b, o, want...)
 	if err != nil {
 		t.Fatalf("%s: %v", path, err)
 	}
@@ -134,13 +135,13 @@ func TestReadsDitheredAndRaw(t *testing.T) {
 	want := make([][]byte, 30)
 	for i := range 40 * 30 {
 		values = binary.LittleEndian.AppendUint32(values, math.Float32bits(float32(i)/10))
-		want[i/40] = append(want[i/40], scaled(float64(float32(i)/10), Scale{20, 90}))
+		want[i/40] = append(want[i/40], scaled(float64(float32(i)/10), samples.Scale{Min: 20, Max: 90}))
 	}
 	tool(t, "raw2tiff", "-w", "40", "-l", "30", "-d", "float", "-c", "lzw", writeFile(t, "float", values), out)
 	if _, err := parse(readFile(t, out), Options{}); err == nil || !strings.Contains(err.Error(), "option scale") {
 		t.Error(err)
 	}
-	_, got = readPath(t, out, Options{Scale: &Scale{20, 90}})
+	_, got = readPath(t, out, Options{}, samples.Options{Scale: &samples.Scale{Min: 20, Max: 90}})
 	if err := equalRows(got, want); err != nil {
 		t.Error(err)
 	}
@@ -287,7 +288,7 @@ func TestReadsGDAL(t *testing.T) {
 			if _, err := parse(readFile(t, out), Options{}); err == nil || !strings.Contains(err.Error(), "option scale") {
 				t.Errorf("%s: %v", kind, err)
 			}
-			_, got := readPath(t, out, Options{Bands: []int{1, 2, 3}, Scale: &Scale{0, 255}})
+			_, got := readPath(t, out, Options{}, samples.Options{Bands: []int{1, 2, 3}, Scale: &samples.Scale{Min: 0, Max: 255}})
 			if err := equalRows(got, rgb.pixels(rgb.eight)); err != nil {
 				t.Errorf("%s: %v", kind, err)
 			}
@@ -460,9 +461,9 @@ func TestReadsPackedSamples(t *testing.T) {
 		p.bits, p.order = bits, order
 		packed, wide := writeFile(t, "packed.tif", p.file()), filepath.Join(t.TempDir(), "wide.tif")
 		tool(t, "gdal_translate", "-q", "-co", "NBITS=16", packed, wide)
-		o := Options{Scale: &Scale{100, 900}}
-		_, got := readPath(t, packed, o)
-		m, want := readPath(t, wide, o)
+		o := samples.Options{Scale: &samples.Scale{Min: 100, Max: 900}}
+		_, got := readPath(t, packed, Options{}, o)
+		m, want := readPath(t, wide, Options{}, o)
 		if err := equalRows(got, want); err != nil || m.Depth != 16 {
 			t.Errorf("%d bits against %d: %v", bits, m.Depth, err)
 		}

@@ -51,13 +51,17 @@ func (m *Image) ReadArea(x, y int, dst [][]byte) error {
 	s := unpackPool.Get().(*unpackScratch)
 	defer unpackPool.Put(s)
 	for len(dst) > 0 {
-		p := cellPart{row: y / b.blockH, top: y % b.blockH}
+		p := cellPart{row: y / b.blockH, top: y % b.blockH, maskTop: y % b.blockH}
 		p.dst = dst[:min(len(dst), b.rows(p.row)-p.top)]
+		var err error
+		if p.mask, err = m.readMask(x, y, end-x, len(p.dst), s); err != nil {
+			return err
+		}
 		for at := x; at < end; at += p.width {
 			p.column, p.left, p.at = at/b.blockW, at%b.blockW, (at-x)*m.Channels
 			p.width = min(b.blockW-p.left, end-at)
-			if b.emptyCell(p.row, p.column) {
-				m.fillEmpty(p)
+			if m.emptyCell(p.row, p.column) {
+				m.fillEmpty(p, s)
 			} else if err := read(p, s); err != nil {
 				return damaged(fmt.Errorf("strip or tile %d: %w", b.block(p.row, p.column, 0), err))
 			}
@@ -72,51 +76,51 @@ type cellPart struct {
 	row, column      int // of the cell
 	top, left, width int // in pixels, within the cell
 	dst              [][]byte
-	at               int // the part's first byte in the rows of dst
+	at               int      // the part's first byte in the rows of dst
+	mask             [][]byte // of the area, from row maskTop of the cell on; may be nil
+	maskTop          int
 }
 
 // deliver converts a row of a cell, given plane by plane, to row y of the part.
-func (m *Image) deliver(p cellPart, y int, planes [][]byte, s *unpackScratch) {
-	dst, skipped := p.dst[y][p.at:][:p.width*m.Channels], p.left*m.Channels
-	if m.convert.copies {
-		copy(dst, planes[0][skipped:])
-		return
+func (m *Image) deliver(p cellPart, y int, planes [][]byte) {
+	var mask []byte
+	if p.mask != nil {
+		mask = p.mask[p.top+y-p.maskTop][p.at/m.Channels:]
 	}
-	n := m.convert.scratchBytes(p.left + p.width)
-	if s.row = sized(s.row, n+skipped+len(dst)); skipped == 0 {
-		m.convert.row(dst, planes, p.width, s.row[:n])
-		return
-	}
-	// Pixels need not begin at whole bytes, so the conversion begins at the cell's edge.
-	m.convert.row(s.row[n:], planes, p.left+p.width, s.row[:n])
-	copy(dst, s.row[n+skipped:])
+	m.step.Row(p.dst[y][p.at:][:p.width*m.Channels], planes, p.left, mask)
 }
 
-// deliverAll converts all rows of a part. They begin at row first of s.raw, which holds one plane after
-// the other.
+// rowOf returns row y of each plane in s.raw, which holds the planes that are read one after the other.
+func (m *Image) rowOf(y int, s *unpackScratch) [][]byte {
+	if len(s.planes) != m.blocks.planes {
+		s.planes = make([][]byte, m.blocks.planes)
+	}
+	rowBytes, planeBytes := int(m.blocks.rowBytes), len(s.raw)/len(m.planes)
+	for i, plane := range m.planes {
+		s.planes[plane] = s.raw[i*planeBytes+y*rowBytes:][:rowBytes]
+	}
+	return s.planes
+}
+
+// deliverAll converts all rows of a part. They begin at row first of s.raw.
 func (m *Image) deliverAll(p cellPart, first int, s *unpackScratch) {
-	rowBytes, planeBytes := int(m.blocks.rowBytes), len(s.raw)/m.blocks.planes
 	for y := range p.dst {
-		s.planes = s.planes[:0]
-		for plane := range m.blocks.planes {
-			s.planes = append(s.planes, s.raw[plane*planeBytes+(first+y)*rowBytes:][:rowBytes])
-		}
-		m.deliver(p, y, s.planes, s)
+		m.deliver(p, y, m.rowOf(first+y, s))
 	}
 }
 
-// rawBytes is how much uncompressed data is read at once.
-const rawBytes = 256 << 10
+// rawBytes returns how much uncompressed data of a plane is read at once.
+func (m *Image) rawBytes() int { return min(256<<10, 4<<20/len(m.planes)) }
 
 // readRaw reads a part of uncompressed blocks.
 func (m *Image) readRaw(p cellPart, s *unpackScratch) error {
 	b := m.blocks
 	m.decoded.Add(int64(p.width) * int64(len(p.dst)))
-	for p.dst = range slices.Chunk(p.dst, max(1, rawBytes/int(b.rowBytes))) {
+	for p.dst = range slices.Chunk(p.dst, max(1, m.rawBytes()/int(b.rowBytes))) {
 		size := len(p.dst) * int(b.rowBytes)
-		s.raw = sized(s.raw, size*b.planes)
-		for plane := range b.planes {
-			raw := s.raw[plane*size:][:size]
+		s.raw = sized(s.raw, size*len(m.planes))
+		for i, plane := range m.planes {
+			raw := s.raw[i*size:][:size]
 			if m.fillUnstored(raw, p.row, p.column, plane) {
 				continue
 			}
@@ -151,17 +155,17 @@ func (m *Image) readWhole(p cellPart, s *unpackScratch) error {
 	b := m.blocks
 	full, rows := b.stored(p.row)*int(b.rowBytes), b.rows(p.row)
 	m.decoded.Add(int64(b.columns(p.column)) * int64(rows))
-	if m.convert.copies && p.width == b.blockW && len(p.dst) == b.stored(p.row) {
+	if m.step.Copies() && p.width == b.blockW && len(p.dst) == b.stored(p.row) {
 		if whole, ok := contiguous(p.dst, int(b.rowBytes)); ok {
-			return m.unpack.block(whole, b, b.block(p.row, p.column, 0), p.row, rows, s)
+			return m.unpack.block(whole, b, b.block(p.row, p.column, m.planes[0]), p.row, rows, s)
 		}
 	}
-	s.raw = sized(s.raw, b.planes*full)
-	for plane := range b.planes {
-		if !m.convert.uses(plane) || m.fillUnstored(s.raw[plane*full:][:full], p.row, p.column, plane) {
+	s.raw = sized(s.raw, len(m.planes)*full)
+	for i, plane := range m.planes {
+		if m.fillUnstored(s.raw[i*full:][:full], p.row, p.column, plane) {
 			continue
 		}
-		if err := m.unpack.block(s.raw[plane*full:][:full:full], b, b.block(p.row, p.column, plane), p.row, rows, s); err != nil {
+		if err := m.unpack.block(s.raw[i*full:][:full:full], b, b.block(p.row, p.column, plane), p.row, rows, s); err != nil {
 			return err
 		}
 	}
@@ -206,7 +210,7 @@ func (m *Image) readForward(p cellPart, s *unpackScratch) (err error) {
 	m.decoded.Add(int64(m.blocks.columns(p.column)) * int64(end-c.next))
 	for err == nil && c.next < end {
 		if err = c.row(m.unpack, s); err == nil && c.next > p.top {
-			m.deliver(p, c.next-1-p.top, c.raw, s)
+			m.deliver(p, c.next-1-p.top, c.raw)
 		}
 	}
 	if err != nil || end == m.blocks.rows(p.row) {
@@ -218,22 +222,25 @@ func (m *Image) readForward(p cellPart, s *unpackScratch) (err error) {
 
 // Memory returns about how many bytes a call of ReadArea takes: a block before and after it is decoded.
 func (m *Image) Memory() int64 {
-	scratch := int64(m.convert.scratchBytes(m.blocks.columns(0)))
+	var mask int64
+	if m.mask != nil {
+		mask = m.mask.Memory()
+	}
 	switch m.mode {
 	case modeRaw:
-		return scratch + int64(m.blocks.planes)*max(rawBytes, m.blocks.rowBytes)
+		return mask + int64(len(m.planes))*max(int64(m.rawBytes()), m.blocks.rowBytes)
 	case modeRows:
-		return scratch + m.rowsMemory()
+		return mask + m.rowsMemory()
 	}
-	cell := m.blocks.cellBytes()
+	block := m.blocks.blockBytes() // one is decoded at a time
 	if isJPEG(m.unpack.compression) {
-		cell *= 3 // its planes, and the compressed bytes
+		block *= 3 // its planes, and the compressed bytes
 	}
 	if m.unpack.compression == compressLERC {
-		cell += 4 * cell / int64(m.unpack.bits/8) // 8 bytes a sample
+		block += 4 * block / int64(m.unpack.bits/8) // 8 bytes a sample
 	}
 	if m.unpack.compression == compressWebP {
-		cell *= 4
+		block *= 4
 	}
-	return scratch + 2*cell
+	return mask + 2*block + m.cellBytes() - m.blocks.blockBytes()
 }

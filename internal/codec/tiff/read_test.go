@@ -4,15 +4,33 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"math"
 	"sync"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"halorun/internal/codec/samples"
 )
 
-// parse parses a file in memory.
-func parse(b []byte, o Options) (*Image, error) { return Parse(bytes.NewReader(b), int64(len(b)), o) }
+// parse parses a file in memory. Without further options, it becomes grey or RGB of 8 bits.
+func parse(b []byte, o Options, want ...samples.Options) (*Image, error) {
+	return parseFrom(bytes.NewReader(b), int64(len(b)), o, want...)
+}
+
+func parseFrom(src io.ReaderAt, size int64, o Options, want ...samples.Options) (*Image, error) {
+	m, err := Parse(src, size, o)
+	if err != nil {
+		return nil, err
+	}
+	step, err := samples.New(m.Stored, append(want, samples.Options{GreyOrRGB: true})[0])
+	if err != nil {
+		return nil, err
+	}
+	m.Notices = append(m.Notices, step.Notices...)
+	return m, m.Deliver(step)
+}
 
 // rowsOf returns n empty rows.
 func rowsOf(m *Image, n int) [][]byte {
@@ -262,7 +280,7 @@ func TestTilesUnderArea(t *testing.T) {
 }
 
 // scaled computes Options.Scale as documented.
-func scaled(v float64, s Scale) byte {
+func scaled(v float64, s samples.Scale) byte {
 	v = math.Floor((v-s.Min)*255/(s.Max-s.Min) + 0.5)
 	switch {
 	case !(v > 0):
@@ -320,11 +338,11 @@ func TestBandsAndScale(t *testing.T) {
 			}
 			return uint64(int64(v))
 		}
-		o := Options{Scale: &Scale{Min: rapid.Float64Range(-30, 10).Draw(t, "min"), Max: rapid.Float64Range(11, 90).Draw(t, "max")}}
+		o := samples.Options{Scale: &samples.Scale{Min: rapid.Float64Range(-30, 10).Draw(t, "min"), Max: rapid.Float64Range(11, 90).Draw(t, "max")}}
 		for range rapid.SampledFrom([]int{1, 3}).Draw(t, "channels") {
 			o.Bands = append(o.Bands, rapid.IntRange(1, p.samples).Draw(t, "band"))
 		}
-		m, err := parse(p.file(), o)
+		m, err := parse(p.file(), Options{}, o)
 		if err != nil {
 			t.Fatal(err)
 		}

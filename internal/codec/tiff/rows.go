@@ -20,8 +20,8 @@ const bufferBytes = 64 << 10
 
 // cursor reads the rows of a cell whose blocks are too large to be decoded completely.
 type cursor struct {
-	next   int // the next row
-	planes []io.Reader
+	next   int         // the next row
+	planes []io.Reader // nil for those that are not read
 	done   func()
 	raw    [][]byte // one row of each plane
 }
@@ -41,7 +41,7 @@ func (m *Image) cursorBytes() int64 {
 	case compressJPEG, compressOldJPEG:
 		decoder = 512<<10 + 96*int64(m.blocks.blockW)*int64(m.unpack.inBlock) // two rows of MCUs
 	}
-	return int64(m.blocks.planes) * (decoder + bufferBytes + m.blocks.rowBytes)
+	return int64(len(m.planes)) * (decoder + bufferBytes + m.blocks.rowBytes)
 }
 
 // rowsMemory returns how much memory the cursors of a row of cells take.
@@ -55,14 +55,14 @@ func (m *Image) rowsMemory() int64 {
 
 // newCursor returns a cursor at the first row of a cell.
 func (m *Image) newCursor(row, column int) (*cursor, error) {
-	c := &cursor{}
+	c := &cursor{planes: make([]io.Reader, m.blocks.planes), raw: make([][]byte, m.blocks.planes)}
 	var closers []func()
 	c.done = func() {
 		for _, f := range closers {
 			f()
 		}
 	}
-	for p := range m.blocks.planes {
+	for _, p := range m.planes {
 		at, n, err := m.blocks.place(m.blocks.block(row, column, p))
 		if err == nil && int64(m.blocks.stored(row))*m.blocks.rowBytes/m.unpack.expansion > n {
 			err = errors.New("its data is too short for its pixels")
@@ -79,8 +79,7 @@ func (m *Image) newCursor(row, column int) (*cursor, error) {
 		if done != nil {
 			closers = append(closers, done)
 		}
-		c.planes = append(c.planes, r)
-		c.raw = append(c.raw, make([]byte, m.blocks.rowBytes))
+		c.planes[p], c.raw[p] = r, make([]byte, m.blocks.rowBytes)
 	}
 	return c, nil
 }
@@ -135,6 +134,9 @@ func (u *unpacker) stream(src io.Reader) (r io.Reader, done func(), err error) {
 // row decodes the next row into raw.
 func (c *cursor) row(u *unpacker, s *unpackScratch) error {
 	for p, r := range c.planes {
+		if r == nil {
+			continue
+		}
 		if _, err := io.ReadFull(r, c.raw[p]); err != nil {
 			return err
 		}

@@ -182,7 +182,7 @@ func TestNDPIBeyond4GiB(t *testing.T) {
 	if _, err := f.WriteAt(b, far); err != nil {
 		t.Fatal(err)
 	}
-	m, err := Parse(f, far+int64(len(b)), Options{})
+	m, err := parseFrom(f, far+int64(len(b)), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

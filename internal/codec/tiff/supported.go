@@ -6,18 +6,12 @@ import (
 	"slices"
 )
 
-// chooseBands is the advice in errors about bands.
-const chooseBands = "choose one band for grey, or three for red, green and blue, with option bands"
-
 // supported returns an error for unsupported variants. The error says what is supported and how to
 // convert the file. It is one long table of cases because each case relies on those before it.
-func (l layout) supported(o Options) error {
-	colours := map[uint64]int{whiteIsZero: 1, blackIsZero: 1, colourMap: 1, colourRGB: 3, colourYCbCr: 3, colourInks: 4, colourCIELab: 3, colourICCLab: 3}[l.photometric]
+func (l layout) supported() error {
 	switch {
 	case l.compression == compressLogLuv24 || l.compression == compressLogLuv && !l.logLuv:
 		return errors.New("unsupported TIFF with SGI LogLuv of 24 bits or in an unusual layout; convert the file with tiff2rgba")
-	case l.logLuv && o.Scale != nil:
-		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case schemes[l.compression].expansion == 0:
 		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, LogLuv and fax; convert the file with gdal_translate, vips or tiffcp -c lzw", compressionName(l.compression))
 	case l.around == 0 || l.compression == compressLERC && (l.bits%8 != 0 || l.bits == 64 && l.format != sampleFloat):
@@ -48,40 +42,14 @@ func (l layout) supported(o Options) error {
 		return fmt.Errorf("unsupported TIFF with %d bits per sample; supported: 1 to 16, 32 and 64; convert the file with gdal_translate -co NBITS=32", l.bits)
 	case l.format == sampleSigned && !slices.Contains([]int{8, 16, 32, 64}, l.bits):
 		return fmt.Errorf("unsupported TIFF with signed samples of %d bits; supported: 8, 16, 32 and 64; convert the file with gdal_translate -ot Int32", l.bits)
-	case l.format == sampleFloat && l.bits != 32 && l.bits != 64:
-		return fmt.Errorf("unsupported TIFF with floating-point samples of %d bits; supported: 32 and 64, with option scale; convert the file with gdal_translate -ot Float32", l.bits)
+	case l.format == sampleFloat && l.bits != 16 && l.bits != 32 && l.bits != 64:
+		return fmt.Errorf("unsupported TIFF with floating-point samples of %d bits; supported: 16, 32 and 64; convert the file with gdal_translate -ot Float32", l.bits)
 	case l.format > sampleFloat:
 		return fmt.Errorf("unsupported TIFF sample format %d; supported: integers and floating point; convert the file with gdal_translate -ot Float32", l.format)
 	case l.predictor == 2 && l.bits%8 != 0 || l.predictor == 3 && l.format != sampleFloat || l.predictor < 1 || l.predictor > 3:
 		return fmt.Errorf("unsupported TIFF predictor %d for samples of %d bits; save the picture again without a predictor", l.predictor, l.bits)
 	case l.photometric == colourMap && l.bits > 8 && l.bits != 16:
 		return fmt.Errorf("unsupported TIFF palette for %d bits; supported: 1 to 8 and 16 bits; convert the file with gdal_translate -expand rgb", l.bits)
-	case l.photometric == colourMap && (o.Bands != nil || o.Scale != nil):
-		return errors.New("option bands and option scale do not work with a TIFF palette; leave them out")
-	case o.Bands != nil && slices.Max(o.Bands) > l.samples:
-		return fmt.Errorf("there is no band %d; the picture has %d", slices.Max(o.Bands), l.samples)
-	case l.format == sampleFloat && o.Scale == nil:
-		return errors.New("TIFF with floating-point samples needs option scale=MIN,MAX: MIN becomes black and MAX white")
-	case l.format == sampleSigned && o.Scale == nil:
-		return errors.New("TIFF with signed samples needs option scale=MIN,MAX: MIN becomes black and MAX white")
-	case l.bits > 16 && o.Scale == nil:
-		return fmt.Errorf("TIFF with %d bits per sample needs option scale=MIN,MAX: MIN becomes black and MAX white", l.bits)
-	case o.Bands != nil:
-		return nil
-	case colours == 0:
-		return fmt.Errorf("unsupported TIFF photometric interpretation %d; supported: grey, RGB, palettes, CMYK, YCbCr and CIE Lab; convert the file to RGB with tiff2rgba, or %s", l.photometric, chooseBands)
-	case l.photometric == colourInks && (l.bits != 8 && l.bits != 16 || l.samples < 4 || !l.cmyk || o.Scale != nil):
-		return fmt.Errorf("unsupported TIFF with %d inks of %d bits; supported: CMYK with 8 or 16 bits, without option scale; otherwise %s", l.samples, l.bits, chooseBands)
-	case (l.lab() || l.photometric == colourYCbCr && l.compression != compressJPEG) && o.Scale != nil:
-		return errors.New("option scale works with the colours of this TIFF only if option bands chooses some of them")
-	case l.lab() && l.bits != 8 && l.bits != 16:
-		return fmt.Errorf("unsupported TIFF with CIE Lab colours of %d bits; supported: 8 and 16; otherwise %s", l.bits, chooseBands)
-	case l.samples < colours:
-		return fmt.Errorf("TIFF with only %d samples per pixel, but photometric interpretation %d needs %d; read one band as grey with option bands=1", l.samples, l.photometric, colours)
-	case l.photometric == colourInks || l.photometric == colourMap && l.samples == 2:
-		return nil
-	case l.samples > colours+1 || l.samples == 2 && len(l.extra) > 0 && !l.alpha(): // ExtraSamples says that band 2 is data
-		return fmt.Errorf("the TIFF has %d bands; %s", l.samples, chooseBands)
 	}
 	return nil
 }

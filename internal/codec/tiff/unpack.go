@@ -42,6 +42,7 @@ type unpackScratch struct {
 	packed  []byte
 	units   []byte // of subsampled YCbCr
 	raw     []byte // decoded blocks of a cell
+	mask    []byte
 	row     []byte // buffer for the samples of a row
 	inflate *inflate.Decoder
 	lzw     *lzwReader

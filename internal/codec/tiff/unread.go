@@ -1,19 +1,12 @@
 package tiff
 
-import (
-	"slices"
+import "halorun/internal/codec/metadata"
 
-	"halorun/internal/codec/metadata"
-)
-
-// unreadNotices tells of masks among the directories that follow a page or lie below it, and of
-// pictures below it that are not its levels.
-func (p *pyramid) unreadNotices(linked, below []*directory) (notices []string) {
+// unreadNotices tells of masks, and of pictures below a page that are not its levels.
+func (p *pyramid) unreadNotices(below []*directory) (notices []string) {
 	page := p.levels[0].directory
-	if slices.ContainsFunc(slices.Concat(linked, below), func(d *directory) bool {
-		return d.at != page.at && d.peek(tagNewSubfileType, 0)&subfileMask != 0
-	}) {
-		notices = append(notices, "mask dropped: masked pixels now count as valid; gdalwarp -dstalpha makes alpha of a mask")
+	if len(p.masks) > 0 {
+		notices = append(notices, maskNotice)
 	}
 	pictures := 1
 	for _, d := range below {

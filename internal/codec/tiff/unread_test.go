@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/testfacts"
 )
 
@@ -73,7 +74,6 @@ func unreadCases() map[string]unreadCase {
 		"missing slices":  {with(imageJ), Options{Page: 1}, []string{"2 slices"}},
 		"slices in pages": {linkedParts(inStrip(4, 4, imageJ), inStrip(4, 4)), Options{Page: 1}, nil},
 		"LSM":             {file: lsm, facts: []string{"bands=3,2,1"}},
-		"LSM as declared": {lsm, Options{Bands: []int{3, 2, 1}}, nil},
 		"ImageJ":          {file: luts, facts: []string{"channel green"}},
 		"OME":             {linkedParts(inStrip(4, 4, ome("-16776961")), inStrip(4, 4)), Options{Page: 2}, []string{"channel red"}},
 		"white OME":       {file: with(ome("-1"))},
@@ -87,6 +87,9 @@ func TestUnreadPartsHaveNotices(t *testing.T) {
 		} else if !testfacts.StateEach(m.Notices, c.facts...) {
 			t.Errorf("%s: %q", name, m.Notices)
 		}
+	}
+	if m, err := parse(unreadCases()["LSM"].file, Options{}, samples.Options{Bands: []int{3, 2, 1}}); err != nil || len(m.Notices) > 0 {
+		t.Errorf("LSM as declared: %+v, %v", m, err)
 	}
 }
 

@@ -5,7 +5,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
+
+	"halorun/internal/codec/samples"
 )
 
 // maxUnstored is the largest decoded size of a block that may be left out. Without a limit, a few
@@ -14,14 +15,16 @@ const maxUnstored = 1 << 28
 
 // background returns the samples of a pixel in a block that is not stored, or nil if this kind of
 // file must store all blocks.
-func (p *pyramid) background(l layout) []uint64 {
+func (p *pyramid) background(d *directory, l layout) []uint64 {
 	page := p.levels[0]
 	all := func(v uint64) []uint64 { return slices.Repeat([]uint64{v}, l.samples) }
 	colour := l.photometric == colourRGB || l.photometric == colourYCbCr
 	var pixel []uint64
 	switch {
+	case slices.Contains(p.masks, d):
+		return all(0)
 	case page.geo() || page.isCOG():
-		pixel = all(l.sample(strings.TrimSpace(string(page.text(tagGDALNoData, headBytes)))))
+		pixel = all(l.sample(p.nodata()))
 	case !page.tiled() || l.format != sampleUnsigned:
 		return nil
 	case p.scanner == qptiff && !colour: // fluorescence
@@ -49,20 +52,18 @@ func (l layout) sample(text string) uint64 {
 		return unsigned
 	case l.format == sampleSigned:
 		return uint64(signed)
+	case l.bits == 16:
+		half, _ := samples.NearestHalf(v)
+		return uint64(half)
 	case l.bits == 32:
 		return uint64(math.Float32bits(float32(v)))
 	}
 	return math.Float64bits(v)
 }
 
-// blank is the content of blocks that are not stored.
-type blank struct {
-	planes [][]byte // 8 decoded pixels of each plane, which fill whole bytes
-	pixel  []byte   // as it is delivered
-}
-
-func (m *Image) newBlank(background []uint64) *blank {
-	b, bits := &blank{pixel: make([]byte, m.Channels)}, m.Depth
+// newBlank returns 8 decoded pixels of each plane, which fill whole bytes.
+func (m *Image) newBlank(background []uint64) (planes [][]byte) {
+	bits := m.Depth
 	for samples := range slices.Chunk(background, len(background)/m.blocks.planes) {
 		plane := make([]byte, len(samples)*bits)
 		for i := range 8 * len(plane) {
@@ -71,10 +72,9 @@ func (m *Image) newBlank(background []uint64) *blank {
 		if bits%8 == 0 && m.file.order == binary.LittleEndian {
 			reverseNumbers(plane, bits/8)
 		}
-		b.planes = append(b.planes, plane)
+		planes = append(planes, plane)
 	}
-	m.convert.row(b.pixel, b.planes, 1, make([]byte, m.convert.scratchBytes(1)))
-	return b
+	return planes
 }
 
 // unstored reports whether the file has left out a block. Errors are left to the code that reads it.
@@ -86,20 +86,24 @@ func (b *blocks) unstored(row, column, plane int) bool {
 	return n == 0 && err == nil
 }
 
-// emptyCell reports whether the file has left out all blocks of a cell.
-func (b *blocks) emptyCell(row, column int) bool {
-	for plane := range b.planes {
-		if !b.unstored(row, column, plane) {
-			return false
-		}
-	}
-	return true
+// emptyCell reports whether the file has left out all blocks of a cell that are read.
+func (m *Image) emptyCell(row, column int) bool {
+	return !slices.ContainsFunc(m.planes, func(plane int) bool { return !m.blocks.unstored(row, column, plane) })
 }
 
 // fillEmpty delivers a part of an empty cell.
-func (m *Image) fillEmpty(p cellPart) {
-	for _, row := range p.dst {
-		fillWith(row[p.at:][:p.width*m.Channels], m.blank.pixel)
+func (m *Image) fillEmpty(p cellPart, s *unpackScratch) {
+	s.raw = sized(s.raw, len(m.planes)*int(m.blocks.rowBytes))
+	planes := m.rowOf(0, s)
+	for _, plane := range m.planes {
+		fillWith(planes[plane], m.blank[plane])
+	}
+	for y, row := range p.dst {
+		if y == 0 || p.mask != nil {
+			m.deliver(p, y, planes)
+		} else {
+			copy(row[p.at:], p.dst[0][p.at:][:p.width*m.Channels])
+		}
 	}
 }
 
@@ -109,7 +113,7 @@ func (m *Image) fillUnstored(dst []byte, row, column, plane int) bool {
 		return false
 	}
 	for r := range slices.Chunk(dst, int(m.blocks.rowBytes)) {
-		fillWith(r, m.blank.planes[plane])
+		fillWith(r, m.blank[plane])
 	}
 	return true
 }

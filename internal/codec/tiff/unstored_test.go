@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"halorun/internal/codec/samples"
 )
 
 func TestOnlyMarkedBlocksMayBeMissing(t *testing.T) {
@@ -46,9 +48,9 @@ func TestSparseFilesEqualFilledOnes(t *testing.T) {
 	} {
 		tool(t, append(strings.Fields("gdal_translate -q -srcwin -32 -32 99 99 -co SPARSE_OK=YES -co BLOCKYSIZE=16 "+kind), plain, sparse)...)
 		tool(t, "gdal_translate", "-q", sparse, filled)
-		o := Options{Bands: []int{1, 2, 3}, Scale: &Scale{-5, 5}}
-		m, got := readPath(t, sparse, o)
-		_, want := readPath(t, filled, o)
+		o := samples.Options{Bands: []int{1, 2, 3}, Scale: &samples.Scale{Min: -5, Max: 5}}
+		m, got := readPath(t, sparse, Options{}, o)
+		_, want := readPath(t, filled, Options{}, o)
 		if err := equalRows(got, want); err != nil || !m.Sparse() {
 			t.Errorf("%s: sparse: %v, %v", kind, m.Sparse(), err)
 		}
@@ -59,9 +61,9 @@ func TestNoDataOfAnyDepthEqualsAStoredSample(t *testing.T) {
 	for bits := 2; bits <= 16; bits++ {
 		p := &picture{width: 9, height: 2, samples: 3, bits: bits, photometric: colourRGB, sample: func(_, _, _ int) uint64 { return 2 }}
 		empty := linkedParts(inStrip(9, 2, set(tagBits, uint64(bits)), ascii(tagGDALNoData, "2"), set(tagStripOffsets, 0), set(tagStripByteCounts, 0)))
-		o := Options{Scale: &Scale{0, 9}}
-		_, got := readPath(t, writeFile(t, "empty.tif", empty), o)
-		_, want := readPath(t, writeFile(t, "stored.tif", p.file()), o)
+		o := samples.Options{Scale: &samples.Scale{Min: 0, Max: 9}}
+		_, got := readPath(t, writeFile(t, "empty.tif", empty), Options{}, o)
+		_, want := readPath(t, writeFile(t, "stored.tif", p.file()), Options{}, o)
 		if err := equalRows(got, want); err != nil {
 			t.Errorf("%d bits: %v", bits, err)
 		}

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"fmt"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/webp"
 )
 
 // unpackWebP decodes the first rows of a strip or tile that is a WebP. The whole block has size bytes.
 func (u *unpacker) unpackWebP(dst, packed []byte, size int) error {
-	m, err := webp.Parse(bytes.NewReader(packed), int64(len(packed)), 1, alpha.Use{Keep: u.inBlock == 4})
+	m, err := webp.Parse(bytes.NewReader(packed), int64(len(packed)), 1, u.inBlock == 4)
 	if err != nil {
 		return err
 	}

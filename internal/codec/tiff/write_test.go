@@ -176,7 +176,7 @@ func TestBigWhereNeeded(t *testing.T) {
 		o := Output{Width: test.width, Height: test.height, Channels: 3}
 		header, rowBytes := o.Layout()
 		z := zeros{header, int64(len(header)) + int64(rowBytes)*int64(o.Height)}
-		m, err := Parse(z, z.size, Options{})
+		m, err := parseFrom(z, z.size, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

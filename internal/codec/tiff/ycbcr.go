@@ -108,6 +108,13 @@ func (t *yccTables) rgb(dst []byte, y, cb, cr byte) {
 	dst[2] = clamped(l + t.blue[cb])
 }
 
+// row implements samples.Layout.Model.
+func (t *yccTables) row(dst, src []byte) {
+	for ; len(dst) >= 3 && len(src) >= 3; dst, src = dst[3:], src[3:] {
+		t.rgb(dst, src[0], src[1], src[2])
+	}
+}
+
 func clamped(v int) byte { return byte(min(max(v, 0), 255)) }
 
 // fractions returns the rational values of a tag, or missing if the directory does not have as

@@ -45,19 +45,9 @@ func (m *Image) Rows() (func(dst []byte, y int), error) {
 	return m.convert(p), nil
 }
 
-// convert returns a function that writes row y of a picture as m.use says.
+// convert returns a function that writes row y of a picture.
 func (m *Image) convert(p *picture) func(dst []byte, y int) {
-	if m.use.Drops() {
-		return func(dst []byte, y int) { p.row(dst, y, 3) }
-	}
-	if m.use.Keep {
-		return func(dst []byte, y int) { p.row(dst, y, 4) }
-	}
-	row := make([]byte, 4*m.Width)
-	return func(dst []byte, y int) {
-		p.row(row, y, 4)
-		m.use.Row(dst, row)
-	}
+	return func(dst []byte, y int) { p.row(dst, y, m.Channels) }
 }
 
 // decode decodes a frame.

@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"testing"
-
-	"halorun/internal/codec/alpha"
 )
 
 // TestLargePartition checks that a picture beyond the decoder's limit is told from a damaged one.
@@ -16,7 +14,7 @@ func TestLargePartition(t *testing.T) {
 	binary.LittleEndian.PutUint32(b[4:], uint32(len(b)-8))
 	binary.LittleEndian.PutUint32(b[16:], uint32(len(b)-20))
 	for _, size := range []int{len(b), 1000} {
-		m, err := Parse(bytes.NewReader(b[:size]), int64(size), 0, alpha.Use{})
+		m, err := Parse(bytes.NewReader(b[:size]), int64(size), 0, false)
 		if err == nil {
 			_, err = m.Rows()
 		}

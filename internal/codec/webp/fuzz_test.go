@@ -5,9 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"halorun/internal/codec/alpha"
-	"halorun/internal/colour"
 )
 
 func FuzzRead(f *testing.F) {
@@ -23,8 +20,7 @@ func FuzzRead(f *testing.F) {
 		f.Add(b, byte(i))
 	}
 	f.Fuzz(func(t *testing.T, b []byte, number byte) {
-		use := [...]alpha.Use{{}, {Keep: true}, {Background: &colour.RGB{1, 2, 3}}}[number%3]
-		m, err := Parse(bytes.NewReader(b), int64(len(b)), int(number/3), use)
+		m, err := Parse(bytes.NewReader(b), int64(len(b)), int(number/2), number%2 == 1)
 		if err != nil || m.Width*m.Height > 1<<16 || m.Width*m.Height < 1 {
 			return
 		}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"strings"
 
-	"halorun/internal/codec/alpha"
 	"halorun/internal/codec/metadata"
 )
 
@@ -23,7 +22,6 @@ type Image struct {
 	src      io.ReaderAt
 	animated bool
 	frames   []frame // up to the one that is read
-	use      alpha.Use
 }
 
 // frame is a picture that is drawn over the one before it.
@@ -62,7 +60,7 @@ const (
 )
 
 // Parse finds the frames of a file. number is that of the frame to read, from 1; 0 means the first.
-func Parse(src io.ReaderAt, size int64, number int, u alpha.Use) (*Image, error) {
+func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, error) {
 	m := &Image{src: src, Channels: 3}
 	var head [riffBytes]byte
 	if _, err := src.ReadAt(head[:], 0); err != nil {
@@ -93,10 +91,10 @@ func Parse(src io.ReaderAt, size int64, number int, u alpha.Use) (*Image, error)
 	m.Notices = append(m.Notices, metadata.FrameNotices(number, m.Frames, cut && m.animated)...)
 	m.frames = all[:max(1, number)]
 	if !m.opaque() {
-		if m.use = u; u.Drops() {
-			m.Notices = append(m.Notices, metadata.NoAlpha)
+		if m.Alpha = withAlpha; withAlpha {
+			m.Channels++
 		} else {
-			m.Alpha, m.Channels = u.Keep, u.Channels(3)
+			m.Notices = append(m.Notices, metadata.NoAlpha)
 		}
 	}
 	return m, nil

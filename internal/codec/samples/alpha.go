@@ -1,0 +1,176 @@
+package samples
+
+import (
+	"math"
+	"slices"
+
+	"halorun/internal/colour"
+	"halorun/kernels/dtype"
+)
+
+// opacity says where alpha comes from.
+type opacity struct {
+	used       bool // by a stage of its own
+	fromMask   bool
+	multiplies bool // the user has dropped alpha, and the colours are put in front of black
+}
+
+// alphaChain returns the chain for alpha of the given type, in which white is opaque.
+func (p *plan) alphaChain(to dtype.Type) *chain {
+	l, opaque := p.l, to.White()
+	c := l.gathered(max(l.Alpha, 1))
+	switch {
+	case p.opacity.fromMask:
+		c = l.gathered(p.Picked[0]) // which is decoded anyway
+		c.add(to, 1, func(dst, _ []byte, w *work) {
+			for x, v := range w.mask {
+				w.values[x] = float64(min(v, 1)) * opaque
+			}
+			store(dst, to, w.values[:w.pixels])
+		})
+	case l.Key != nil:
+		c = l.gathered(upTo(l.Bands)...)
+		c.add(to, 1, func(dst, src []byte, w *work) {
+			values := w.load(src, l.Type)
+			for x := range w.pixels {
+				keyed := slices.EqualFunc(values[x*l.Bands:][:l.Bands], l.Key, func(v float64, key uint16) bool { return v == float64(key) })
+				if w.opacities[x] = opaque; keyed {
+					w.opacities[x] = 0
+				}
+			}
+			store(dst, to, w.opacities[:w.pixels])
+		})
+	case l.Alpha == 0:
+		c.add(to, 1, byTable(l.Type, to, func(v int) float64 {
+			if v >= len(l.Palette) {
+				return opaque
+			}
+			return float64(l.Palette[v].A) * opaque / 0xffff
+		}))
+	case to == l.Type && l.white() == opaque:
+	case to == dtype.Uint8 && l.Type == dtype.Uint16 && l.Bits < 16 && p.o.Scale == nil:
+		c.add(to, 1, shifted(l.Bits-8))
+	case to == dtype.Uint8 && l.Type == dtype.Uint16 && l.Manner == Libpng:
+		c.add(to, 1, byTable(l.Type, to, func(v int) float64 { return float64(v / 257) }))
+	default:
+		c.add(to, 1, scaled(l.Type, to, Scale{0, l.white()}, false))
+	}
+	return &c
+}
+
+// mix adds the stages that keep alpha or flatten it. wide says that 16 bits will become 8 afterwards.
+func (p *plan) mix(wide bool) {
+	if !p.opacity.used {
+		return
+	}
+	c, back := &p.colours, p.o.Background
+	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && !p.opacity.fromMask, opaque: c.kind.White()}
+	if wide || c.kind == dtype.Uint8 {
+		p.white = m.opaque // whatever the greatest sample of a PAM is
+	}
+	if m.clear = m.opaque; wide { // colours keep their bytes wherever alpha becomes 255
+		m.clear = map[bool]float64{false: 255 << 8, true: 255*257 - 128}[p.rounds()]
+	}
+	p.alpha = p.alphaChain(c.kind)
+	if p.Alpha {
+		if m.associated {
+			c.add(c.kind, c.bands, m.divide)
+		}
+		c.add(c.kind, c.bands+1, m.join)
+		return
+	}
+	if c.bands == 1 && !back.Grey() {
+		m.bands = 3
+		c.add(c.kind, 3, func(dst, src []byte, _ *work) { spreadAny(dst, [][]byte{src}, make([]source, 3), 0, 1, m.kind.Bytes()) })
+	}
+	if c.kind == dtype.Uint8 && m.bands == 3 && !m.associated {
+		c.add(c.kind, 3, func(dst, src []byte, w *work) { flattenRGB(dst, src, w.alpha, *back) })
+		return
+	}
+	for i := range m.bands {
+		m.back = append(m.back, float64(back[i%3])*p.white/255)
+	}
+	c.add(c.kind, m.bands, m.flatten)
+}
+
+// mixer has the stages that use alpha, for any type.
+type mixer struct {
+	kind          dtype.Type
+	bands         int
+	associated    bool
+	opaque, clear float64 // alpha below clear counts as not opaque
+	back          []float64
+}
+
+// join appends alpha to each pixel.
+func (m *mixer) join(dst, src []byte, w *work) {
+	size, n := m.kind.Bytes(), m.bands*m.kind.Bytes()
+	switch {
+	case m.bands == 1:
+		spreadAny(dst, [][]byte{src, w.alpha}, []source{{0, 0}, {1, 0}}, 0, 1, size)
+	case n == 3:
+		for x, a := range w.alpha {
+			d, s := dst[4*x:4*x+4], src[3*x:3*x+3]
+			d[0], d[1], d[2], d[3] = s[0], s[1], s[2], a
+		}
+	default:
+		for x := range w.pixels {
+			dst = dst[copy(dst, src[x*n:][:n]):]
+			dst = dst[copy(dst, w.alpha[x*size:][:size]):]
+		}
+	}
+}
+
+// divide undoes the multiplication of colours by alpha.
+func (m *mixer) divide(dst, src []byte, w *work) {
+	values, integers := w.load(src, m.kind), !m.kind.IsFloat()
+	for x, a := range load(w.opacities[:], w.alpha, m.kind) {
+		for i := x * m.bands; a < m.clear && i < (x+1)*m.bands; i++ {
+			switch {
+			case a <= 0:
+				values[i] = 0
+			case integers:
+				values[i] = math.Floor(values[i]*m.opaque/a + 0.5)
+			default:
+				values[i] /= a
+			}
+		}
+	}
+	store(dst, m.kind, values)
+}
+
+// flatten puts the picture in front of the background.
+func (m *mixer) flatten(dst, src []byte, w *work) {
+	values := w.load(src, m.kind)
+	for x, a := range load(w.opacities[:], w.alpha, m.kind) {
+		if a >= m.opaque {
+			continue
+		}
+		a = max(a, 0)
+		pixel, weight := values[x*m.bands:][:m.bands], a
+		if m.associated {
+			weight = m.opaque
+		}
+		for i, back := range m.back {
+			if weight == 0 {
+				pixel[i] = 0 // NaN may lie under transparent pixels
+			}
+			pixel[i] = (float64(pixel[i]*weight) + float64(back*(m.opaque-a))) / m.opaque
+		}
+	}
+	store(dst, m.kind, values)
+}
+
+// flattenRGB is flatten for the most frequent pictures.
+func flattenRGB(dst, src, alpha []byte, back colour.RGB) {
+	copy(dst, src)
+	for x, a := range alpha {
+		if a == 255 {
+			continue
+		}
+		d, front, rest := (*[3]byte)(dst[3*x:]), uint32(a), uint32(^a)
+		d[0] = byte((uint32(d[0])*front + uint32(back[0])*rest + 127) / 255)
+		d[1] = byte((uint32(d[1])*front + uint32(back[1])*rest + 127) / 255)
+		d[2] = byte((uint32(d[2])*front + uint32(back[2])*rest + 127) / 255)
+	}
+}

@@ -1,0 +1,128 @@
+// Package samples is the one step between the samples that a file stores and those that operations get.
+//
+//	decoder ─► rows as a Layout describes them ─► Step.Row ─► rows of Step.Type
+//
+// A Step picks bands, looks up palettes, converts the type, marks missing samples, and keeps, drops or
+// flattens alpha. Decoders call it for each row while that row is in the processor's cache, so no copy of
+// the stored picture exists.
+package samples
+
+import (
+	"math"
+
+	"halorun/internal/codec/icc"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/colour"
+	"halorun/kernels/dtype"
+)
+
+// Layout describes pixels as a file stores them, after decompression.
+type Layout struct {
+	Type dtype.Type // holds each stored sample exactly
+	// Bits is the size of a stored sample. Samples that do not fill whole bytes are packed, the highest
+	// bit first. A Float32 of 16 bits is IEEE's binary16.
+	Bits   int
+	Big    bool // big-endian
+	Bands  int  // with alpha
+	Planar bool // each band has rows of its own
+
+	// Colours is the number of first bands that give a pixel its colour: 1 for grey or an index, 3, or 4
+	// for CMYK. It is 0 if NoColours is set.
+	Colours      int
+	Inverted     bool                     // 0 is white
+	Palette      metadata.Palette         // of the indexes in the first band; others are black
+	ClearPalette bool                     // the colours of Palette have alpha
+	GreyPalette  bool                     // Palette gives one band instead of three
+	Model        func(rgb, stored []byte) // converts a row of three bands, little-endian, to RGB of 8 bits
+
+	Alpha      int      // the band, from 1; 0: none
+	Associated bool     // colours were multiplied by alpha
+	Key        []uint16 // the one colour that is transparent; may be nil
+	Masked     bool     // Step.Row can get a mask
+	Nodata     dtype.Nodata
+
+	White     float64 // the sample that is white and opaque; 0: the greatest integer, or 1
+	Stretched bool    // samples of a byte are stretched, so that White becomes 255
+
+	// Without these errors, a picture becomes grey or RGB of 8 bits unless the options say otherwise.
+	// With one of them it keeps its samples, or is refused if that is not allowed.
+	NoRange   error // it is unknown which samples are black and white
+	NoColours error // the bands are neither grey nor RGB
+	Unknown   bool  // NoColours always refuses the picture: it has colours that cannot be converted
+
+	Manner Manner
+}
+
+// Manner is a way to reduce samples to 8 bits. Each format has that of the library with which OpenCV reads it.
+type Manner int
+
+const (
+	// Netpbm takes the upper 8 of 16 bits.
+	Netpbm Manner = iota
+	// Libpng also rounds alpha of 16 bits down beside scaled colours.
+	Libpng
+	// Libtiff rounds colours of 16 bits, but not grey. It multiplies RGB by alpha that is dropped.
+	Libtiff
+)
+
+// Bytes returns the Layout of grey or RGB with 8 bits, perhaps with alpha as the last of the bands.
+func Bytes(bands int, alpha bool) Layout {
+	l := Layout{Bits: 8, Bands: bands, Colours: bands}
+	if alpha {
+		l.Colours, l.Alpha = bands-1, bands
+	}
+	return l
+}
+
+// Unsigned returns the smallest type for up to 16 bits.
+func Unsigned(bits int) dtype.Type {
+	if bits > 8 {
+		return dtype.Uint16
+	}
+	return dtype.Uint8
+}
+
+func (l Layout) white() float64 {
+	switch {
+	case l.White != 0:
+		return l.White
+	case l.Bits%8 != 0:
+		return math.Ldexp(1, l.Bits) - 1
+	}
+	return l.Type.White()
+}
+
+// Options say which samples a Step delivers.
+type Options struct {
+	Bands  []int  // from 1; empty: all except alpha
+	Depth  string // Keep, Eight, Sixteen or Float; "": see Keeps
+	Scale  *Scale
+	Nodata string // File, or a dtype.Nodata in the units of the file
+
+	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
+	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
+	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
+	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept
+	Clear     bool // that Palette may have alpha
+
+	KeepAlpha   bool        // alpha is delivered as the last band
+	Background  *colour.RGB // otherwise the picture is put in front of this colour; nil: alpha is dropped
+	MaskIsAlpha bool
+	Inks        icc.Inks // converts CMYK; nil: a plain formula
+}
+
+// Values of Options.Depth and Options.Nodata.
+const (
+	Keep, Eight, Sixteen, Float = "keep", "8", "16", "float"
+	File                        = "file"
+)
+
+// MaxBands is the most bands that a Step delivers, without alpha.
+const MaxBands = 1024
+
+// Scale is the range of samples that becomes 0 to white: (v − Min)·white / (Max − Min), in float64.
+// Integers are rounded, halves up, and end at the limits of their type. NaN becomes 0 in them.
+type Scale struct{ Min, Max float64 }
+
+// DropsAlpha reports whether alpha is ignored.
+func (o Options) DropsAlpha() bool { return !o.KeepAlpha && o.Background == nil }

@@ -1,0 +1,153 @@
+package samples
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
+)
+
+// missing follows the value of missing samples through the stages.
+type missing struct {
+	value    float64 // among the samples of the last stage
+	stored   bool    // the file may have samples of that value
+	declared bool    // only the result can have them
+	masks    bool    // the file's mask counts, if it has one
+	moves    bool    // a stage may give that value for other samples, too
+}
+
+func (m missing) any() bool { return m.stored || m.declared }
+
+func (m missing) text() dtype.Nodata {
+	if !m.any() {
+		return ""
+	}
+	return dtype.NodataOf(m.value)
+}
+
+// held returns the sample of a type that stands for v, and reports whether there is one.
+func held(t dtype.Type, v float64) (float64, bool) {
+	sample := t.Nearest(v)
+	return sample, sample == v || t.IsFloat() && !math.IsInf(sample, 0)
+}
+
+func (p *plan) chooseNodata() error {
+	l, m, text := p.l, &p.missing, p.o.Nodata
+	if m.masks = text == File || text == "" && !p.usual; m.masks {
+		text = string(l.Nodata)
+	}
+	v, ok := dtype.Nodata(text).Value()
+	if !ok {
+		if p.o.Nodata == File && !l.Masked {
+			p.notice("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask")
+		}
+		return nil
+	}
+	from := l.Type
+	if p.expands && l.Palette == nil {
+		from = dtype.Uint8 // the value is one of the converted colours
+	}
+	if from.IsFloat() && l.Bits == 16 {
+		_, v = NearestHalf(v)
+	}
+	if m.value, m.stored = held(from, v); l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()) {
+		m.stored = false
+	}
+	if !m.stored && p.Type.IsFloat() {
+		m.value, m.declared = held(p.Type, v)
+	}
+	name := from.String()
+	if l.Bits%8 != 0 {
+		name = fmt.Sprint("uint", l.Bits)
+	}
+	switch {
+	case m.any():
+	case m.masks:
+		p.notice("GDAL's value for missing samples ignored: no sample of type %s can be %s", name, text)
+	default:
+		return option.Errorf("nodata", " %s: no sample of type %s can have this value", text, name)
+	}
+	return nil
+}
+
+// chooseMask decides what becomes of the file's mask.
+func (p *plan) chooseMask() {
+	p.FromMask = p.l.Masked && p.missing.masks && !p.opacity.fromMask
+	p.UsesMask = p.FromMask || p.opacity.fromMask && p.opacity.used
+	if p.FromMask && !p.missing.any() {
+		p.missing.declared, p.missing.value = true, p.Type.White()
+		if p.Type.IsFloat() {
+			p.missing.value = math.NaN()
+		} else if p.Type.IsSigned() {
+			p.missing.value, _ = p.Type.Range()
+		}
+	}
+}
+
+// neighbour returns the integer that valid samples get instead of the value of missing ones.
+func neighbour(t dtype.Type, v float64) float64 {
+	if v == t.White() {
+		return math.Floor(math.Nextafter(v, 0))
+	}
+	return math.Ceil(math.Nextafter(v, math.Inf(1)))
+}
+
+func sampleOf(t dtype.Type, v float64) []byte {
+	b := make([]byte, t.Bytes())
+	t.Set(b, 0, v)
+	return b
+}
+
+// through converts the value with a stage. It returns a stage that gives the new value for missing samples
+// and NaN, and for no others.
+func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applier {
+	w, old, now := pool.Get().(*work), m.value, make([]byte, to.Bytes())
+	defer pool.Put(w)
+	apply(now, sampleOf(from, old), w)
+	if m.value = to.At(now, 0); to.IsFloat() || !lossy {
+		return apply
+	}
+	m.moves = true
+	value, size, other := m.value, to.Bytes(), sampleOf(to, neighbour(to, m.value))
+	return func(dst, src []byte, w *work) {
+		apply(dst, src, w)
+		for i, v := range w.load(src, from) {
+			if d := dst[i*size:][:size]; v != v {
+				copy(d, now)
+			} else if d[0] == now[0] && v != old && to.At(d, 0) == value {
+				copy(d, other)
+			}
+		}
+	}
+}
+
+// applyMask adds the stage that makes masked pixels missing.
+func (p *plan) applyMask() {
+	if !p.FromMask {
+		return
+	}
+	m, c := p.missing, &p.colours
+	sample := sampleOf(p.Type, m.value)
+	pixel, other := bytes.Repeat(sample, c.bands), []byte(nil)
+	if m.stored || p.Type.IsFloat() {
+		p.notice("masked pixels became %s", m.text())
+	} else {
+		other = sampleOf(p.Type, neighbour(p.Type, m.value))
+		p.notice("masked pixels became %s, and valid samples of that value %s", m.text(), dtype.NodataOf(p.Type.At(other, 0)))
+	}
+	c.add(c.kind, c.bands, func(dst, src []byte, w *work) {
+		copy(dst, src)
+		for at, size := 0, len(sample); other != nil && at < len(dst); at += size {
+			if dst[at] == sample[0] && bytes.Equal(dst[at:at+size], sample) {
+				copy(dst[at:], other)
+			}
+		}
+		for x, valid := range w.mask {
+			if valid == 0 {
+				copy(dst[x*len(pixel):], pixel)
+			}
+		}
+	})
+}

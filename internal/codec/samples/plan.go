@@ -1,0 +1,209 @@
+package samples
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/colour"
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
+)
+
+// plan is a Step while it is put together.
+type plan struct {
+	*Step
+	l Layout
+	o Options
+
+	keeps   bool    // the depth
+	usual   bool    // the picture can become grey or RGB of 8 bits with these options
+	expands bool    // a palette or a model of colours gives RGB or grey of 8 bits
+	white   float64 // among the samples of the last stage
+	opacity opacity
+	missing missing
+}
+
+// New returns the Step from a Layout to what the options ask for.
+func New(l Layout, o Options) (*Step, error) {
+	if o.GreyOrRGB {
+		o.Depth, o.Nodata, o.Keeps = "", "", false
+	}
+	if l.isRamp() {
+		l.Palette = nil
+	}
+	p := &plan{Step: &Step{Gain: 1, Chosen: len(o.Bands) > 0}, l: l, o: o, white: l.white()}
+	for _, decide := range []func() error{p.chooseDepth, p.chooseBands, p.chooseType, p.chooseNodata, p.chooseAlpha} {
+		if err := decide(); err != nil {
+			return nil, err
+		}
+	}
+	p.build()
+	p.Bands = p.colours.bands
+	return p.Step, nil
+}
+
+func (p *plan) notice(format string, args ...any) {
+	p.Notices = append(p.Notices, fmt.Sprintf(format, args...))
+}
+
+func (p *plan) chooseDepth() error {
+	l, o, n := p.l, p.o, len(p.o.Bands)
+	coloured := n == 0 && l.NoColours == nil || n == 1 || n == 3
+	ranged := l.NoRange == nil && !(p.Chosen && l.Palette != nil)
+	p.usual = coloured && (ranged || o.Scale != nil && (o.Depth == "" || o.Depth == Eight))
+	p.keeps = o.Depth == Keep || o.Depth == "" && o.Scale == nil && (o.Keeps || o.Nodata != "" || !p.usual)
+	switch {
+	case o.GreyOrRGB && l.Palette != nil && (p.Chosen || o.Scale != nil):
+		return errors.New("option bands and option scale do not work with a palette; leave them out")
+	case o.GreyOrRGB && l.NoRange != nil && o.Scale == nil:
+		return l.NoRange
+	case n == 0 && l.NoColours != nil && (o.GreyOrRGB || l.Unknown):
+		return l.NoColours
+	case o.GreyOrRGB && !coloured:
+		return option.Errorf("bands", ": use one band or three, not %d", n)
+	}
+	return nil
+}
+
+func (p *plan) chooseBands() error {
+	l, o := p.l, p.o
+	p.expands = !p.Chosen && (l.Palette != nil || l.Model != nil || l.Colours == 4)
+	switch {
+	case p.Chosen:
+		p.Picked = o.Bands
+	case p.expands || l.Colours > 0 && !p.keeps && (o.Depth == "" || o.Depth == Eight):
+		p.Picked = upTo(l.Colours)
+	default:
+		p.Picked = slices.DeleteFunc(upTo(l.Bands), func(b int) bool { return b == l.Alpha })
+	}
+	for _, b := range p.Picked {
+		if b < 1 || b > l.Bands {
+			return option.Errorf("bands", ": there is no band %d; the picture has %d", b, l.Bands)
+		}
+	}
+	switch {
+	case len(p.Picked) > MaxBands:
+		return fmt.Errorf("the picture has %d bands; choose at most %d with option bands", len(p.Picked), MaxBands)
+	case p.expands && o.Scale != nil && l.Palette != nil:
+		return errors.New("option scale does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")
+	case p.expands && o.Scale != nil:
+		return errors.New("option scale works with the colours of this picture only if option bands chooses some of them")
+	}
+	if l.Palette != nil && o.Indexes && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
+		p.keepIndexes()
+	}
+	p.Indexes = l.Palette != nil && !p.expands
+	return nil
+}
+
+// keepIndexes delivers the Palette, unless alpha needs the colours.
+func (p *plan) keepIndexes() {
+	l, o := p.l, p.o
+	if l.Masked && o.MaskIsAlpha || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !(o.KeepAlpha && o.Clear)) {
+		return
+	}
+	p.expands, p.Palette = false, slices.Clone(l.Palette)
+	for i := 0; o.DropsAlpha() && i < len(p.Palette); i++ {
+		p.Palette[i].A = 0xffff
+	}
+}
+
+func (p *plan) chooseType() error {
+	from := p.l.Type
+	if p.expands {
+		from = dtype.Uint8
+	}
+	p.Type = map[string]dtype.Type{Sixteen: dtype.Uint16, Float: dtype.Float32}[p.o.Depth]
+	if p.keeps {
+		p.Type = from
+	}
+	p.Converted = p.o.Scale != nil || p.Type != p.l.Type
+	if p.o.Scale != nil || p.keeps || p.Type == dtype.Float32 || from == dtype.Uint8 || from == dtype.Uint16 {
+		return nil
+	}
+	if p.l.NoRange != nil {
+		return p.l.NoRange
+	}
+	if p.o.Scale = (&Scale{0, p.white}); !p.o.GreyOrRGB {
+		p.notice("floating point reduced to %d bits: 0 to %v became 0 to %v%s", 8*p.Type.Bytes(), p.white, p.Type.White(), p.advice())
+	}
+	return nil
+}
+
+// advice ends a notice about bits that are lost.
+func (p *plan) advice() string {
+	switch {
+	case p.o.GreyOrRGB:
+		return ""
+	case p.expands:
+		return "; option depth=keep keeps the samples if option bands chooses them"
+	}
+	return "; option depth=keep keeps the samples as they are"
+}
+
+// build adds the stages. Alpha of 16 bits is used before both become 8 bits; in all other cases after
+// the conversion.
+func (p *plan) build() {
+	l, o := p.l, p.o
+	reduces := l.Type == dtype.Uint16 && p.Type == dtype.Uint8 && o.Scale == nil && !p.expands
+	mixesFirst := reduces && l.Bits == 16 && !p.missing.any() && !p.opacity.multiplies && !p.UsesMask
+	// Alpha that needs no rule of its own is one more band.
+	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && p.white == l.Type.White() &&
+		(!p.Converted || mixesFirst)
+	if p.colours = l.gathered(p.Picked...); asBand {
+		p.colours, p.opacity.used = l.gathered(append(slices.Clip(p.Picked), l.Alpha)...), false
+	}
+	p.expand()
+	p.invert()
+	if mixesFirst {
+		p.mix(true)
+	}
+	p.convert()
+	p.applyMask()
+	if !mixesFirst {
+		p.mix(false)
+	}
+	p.Nodata = p.missing.text()
+	p.Notices = append(p.Notices, p.dropped()...)
+}
+
+// chooseAlpha decides what becomes of alpha.
+func (p *plan) chooseAlpha() error {
+	l, o := p.l, &p.o
+	has := l.Alpha > 0 || l.Key != nil || l.ClearPalette && p.Palette == nil
+	switch {
+	case p.expands && l.Palette == nil: // as in libtiff
+		has = false
+	case o.DropsAlpha() && l.Manner == Libtiff && l.Colours == 3 && l.Alpha == 4 && !l.Associated && p.usual && !p.Chosen &&
+		!p.keeps && o.Scale == nil && p.Type == dtype.Uint8:
+		p.opacity.multiplies, o.Background = true, new(colour.RGB)
+	}
+	p.opacity.fromMask = l.Masked && o.MaskIsAlpha && !has
+	p.opacity.used = (has || p.opacity.fromMask) && !o.DropsAlpha()
+	p.Alpha = p.opacity.used && o.KeepAlpha
+	p.chooseMask()
+	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !o.Background.Grey() {
+		return option.Errorf("background", ": a picture of %d bands has no colours; use black, white or a grey", n)
+	}
+	return nil
+}
+
+// dropped returns the notices about bands that are left out although the user did not choose any.
+func (p *plan) dropped() (notices []string) {
+	l := p.l
+	hasAlpha, others := l.Alpha > 0 || l.Key != nil || l.ClearPalette, l.Bands-len(p.Picked)-min(l.Alpha, 1)
+	switch {
+	case p.Chosen:
+	case p.opacity.multiplies:
+		notices = append(notices, metadata.AlphaDropped+"the colours were multiplied by it, so transparent parts became black")
+	case hasAlpha && (p.o.DropsAlpha() || p.expands && l.Palette == nil):
+		notices = append(notices, metadata.NoAlpha)
+	case others > 0 && l.Colours == 4:
+		notices = append(notices, "spot colours dropped: only cyan, magenta, yellow and black were converted")
+	case others > 0 && l.Palette == nil:
+		notices = append(notices, fmt.Sprintf("band %d dropped: the file does not call it alpha; option bands=%[1]d reads it", l.Bands))
+	}
+	return notices
+}

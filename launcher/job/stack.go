@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"halorun/internal/codec/tiff"
 	"halorun/ranks"
@@ -19,8 +21,9 @@ import (
 // stacking is a job with Many.Stack. Ranks write each page as a TIFF of its own, and the launcher joins them.
 type stacking struct {
 	*manyRun
-	stack tiff.Stack
-	input *ranks.InputID
+	stack        tiff.Stack
+	input        *ranks.InputID
+	keepsColours bool // of the channels, which are pages
 }
 
 // newStacking adapts the recipe and the names of outputs.
@@ -54,7 +57,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	s.stack.Changes = p.Changes()
+	s.stack.Changes, s.keepsColours = p.Changes(), p.Output.Meta.IsPlane() && p.Input.Channels == 1
 	s.stack.Stored = func(page int) int { return page }
 	if s.Read.Project != "" {
 		first, err := raster.FirstPages(in)
@@ -77,6 +80,9 @@ func (s *stacking) collect(r *folder.Record) {
 	page := max(1, r.Page)
 	s.stack.Pages = append(s.stack.Pages, make([]string, max(0, page-len(s.stack.Pages)))...)
 	s.stack.Pages[page-1] = filepath.Join(s.into, r.Out)
+	if s.keepsColours {
+		r.Notices = slices.DeleteFunc(slices.Clone(r.Notices), func(n string) bool { return strings.HasPrefix(n, tiff.ColoursNotApplied) })
+	}
 	if r.State == folder.Failed && r.Kind == folder.BadData {
 		s.over = true
 	}

@@ -164,12 +164,12 @@ type PictureLine struct {
 
 // detail collects a picture's notices and writes its line of Many.Log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
-	t.notices.add(r)
 	out := r.Out
 	if t.joiner != nil {
 		t.joiner.collect(r)
 		out = t.file
 	}
+	t.notices.add(r)
 	if t.details == nil || t.lost != nil {
 		return
 	}

@@ -54,6 +54,9 @@ func (s *Stack) Add(p StackPage, description []byte) (stays bool) {
 	return !describesAxes(description)
 }
 
+// IsPlane reports whether the description is that of a plane, by OME or ImageJ.
+func (m Metadata) IsPlane() bool { return DescribesStack(m.description()) }
+
 func describesAxes(text []byte) bool {
 	return DescribesStack(text) || bytes.HasPrefix(text, []byte("shape=(")) || bytes.HasPrefix(text, []byte("{")) && bytes.Contains(text, []byte(`"shape":`))
 }

@@ -17,6 +17,9 @@ const (
 	tagImageJ       = 50839
 )
 
+// ColoursNotApplied begins the notice about colours that a file declares for its channels.
+const ColoursNotApplied = "channel colours not applied: "
+
 // maxChannels is the most declared colours that are read.
 const maxChannels = 256
 
@@ -52,7 +55,7 @@ func (p *pyramid) channelNotices(l layout, bands []int) []string {
 	if len(declared) > 8 {
 		declared = append(declared[:8], "…")
 	}
-	return []string{fmt.Sprintf("channel colours not applied: the file declares %s; %s", strings.Join(declared, ", "), advice)}
+	return []string{fmt.Sprintf(ColoursNotApplied+"the file declares %s; %s", strings.Join(declared, ", "), advice)}
 }
 
 // channelColours returns the names of the declared colours, or nil.

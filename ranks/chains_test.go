@@ -12,6 +12,8 @@ import (
 
 	"halorun/kernels"
 	"halorun/ranks"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // reshaping are operations that change a picture's shape, with parameters that suit any picture.
@@ -74,6 +76,44 @@ func TestAnyChain(t *testing.T) {
 		}
 		if got := run(t, job, s); !bytes.Equal(got, want) {
 			r.Fatalf("%s on %d×%d×%d, %+v: the file differs from that of one rank", ops, width, height, channels, s)
+		}
+	})
+}
+
+// TestAnyChainOfAnyType is TestAnyChain for deep samples and any number of bands, also with missing data.
+func TestAnyChainOfAnyType(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	rapid.Check(t, func(r *rapid.T) {
+		bytePicture, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.tif")
+		width, height := rapid.SampledFrom([]int{1, 5, 31, 65, 130}).Draw(r, "width"), rapid.IntRange(1, 70).Draw(r, "height")
+		picture(t, bytePicture, width, height, 3, rapid.Uint64().Draw(r, "seed"))
+		bands := []string{"b1*b2/3.1", "b2*101.7-999", "where(b3>60,b3*33.3,0)", "b1", "b3-b2"}[:rapid.IntRange(1, 5).Draw(r, "bands")]
+		deepen := []string{"calc:expr=" + strings.Join(bands, ";"), "cast:type=" + rapid.SampledFrom([]string{"uint8", "uint16", "int16", "float32"}).Draw(r, "type")}
+		file := run(t, ranks.Job{Input: ranks.File{Name: bytePicture, Path: bytePicture}, Recipe: ranks.Recipe{Ops: deepen, Format: "tiff"}}, setup{size: 1})
+		if err := os.WriteFile(in, file, 0o666); err != nil {
+			t.Fatal(err)
+		}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{
+			Ops: rapid.SliceOfN(rapid.Custom(drawOp), 1, 3).Draw(r, "ops"), Format: "tiff", Compression: rapid.SampledFrom([]string{"", "lzw"}).Draw(r, "compression"),
+			Read: raster.Options{MaxPixels: 1 << 30, Depth: raster.DepthKeep, Nodata: rapid.SampledFrom([]string{"", "0"}).Draw(r, "nodata")},
+		}}
+		f, err := local.Open(t.Context(), in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if _, err := job.Inspect(t.Context(), f); err != nil {
+			r.Skip(err) // such as colours for five bands
+		}
+		want := run(t, job, setup{size: 1})
+		n := rapid.IntRange(1, 5).Draw(r, "n")
+		s := setup{
+			size: n, threads: rapid.IntRange(1, 3).Draw(r, "threads"), tileRows: rapid.SampledFrom([]int{0, 1, 3, 7}).Draw(r, "tileRows"),
+			private: rapid.Bool().Draw(r, "private"), hosts: 1, tight: rapid.Bool().Draw(r, "tight"),
+		}
+		if got := run(t, job, s); !bytes.Equal(got, want) {
+			r.Fatalf("%s on %d×%d of %s, %+v: the file differs from that of one rank", job.Ops, width, height, deepen, s)
 		}
 	})
 }

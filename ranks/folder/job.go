@@ -186,7 +186,7 @@ type Record struct {
 
 	Revisions ranks.Revisions `json:"revisions,omitempty"` // of the code that made the output
 	Build     string          `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
-	// Chain is the ChainSum of the operations if the picture is deeper than 8 bits. The identity of a job may
+	// Chain is the ChainSum of the operations if the picture is deep or has nodata. The identity of a job may
 	// not tell an omitted level from its default for 8 bits.
 	Chain string `json:"chain,omitempty"`
 

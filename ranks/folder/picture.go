@@ -135,7 +135,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
 	w.picture.Input.Notices = append(w.picture.Input.Notices, notices...)
-	if w.picture.Input.Type != dtype.Uint8 {
+	if in := w.picture.Input; in.Type != dtype.Uint8 || in.Nodata != "" {
 		w.chain = ChainSum(recipe.Ops)
 	}
 	if w.remote {

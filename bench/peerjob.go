@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -37,6 +38,9 @@ func newPeerJob(chain kernels.Chain, shape kernels.Shape) (*peerJob, error) {
 	j := &peerJob{chain: chain, shape: shape, out: stages[len(stages)-1].Out}
 	j.outputPixels = int64(j.out.Width) * int64(j.out.Height)
 	for i, call := range chain {
+		if call.Def.KeepsDepth {
+			return nil, fmt.Errorf("%s cannot be compared: the peers compute with 8 bits", call.Def.Name)
+		}
 		stages, err := chain[i : i+1].Stages(shape)
 		if err != nil {
 			return nil, err

@@ -290,7 +290,7 @@ func TestEveryOperationIsKnown(t *testing.T) {
 	}
 	has := map[string]int{}
 	for _, d := range kernels.Definitions() {
-		if d.Content {
+		if d.Content || d.KeepsDepth {
 			continue
 		}
 		chain, err := kernels.Parse([]string{d.Call()})

@@ -33,7 +33,7 @@ func (m medianFilter) Border() Border          { return BorderReplicate }
 
 // samples implements sampler. Ranks have no vector instructions.
 func (m medianFilter) samples() int {
-	if m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8 && m.size > medianLargest {
+	if m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8 && m.size > squareLargest {
 		return 16 * (m.size + 8)
 	}
 	return m.size + 1
@@ -42,8 +42,8 @@ func (m medianFilter) samples() int {
 // scratchBytes implements scratcher.
 func (m medianFilter) scratchBytes(in Shape) int64 {
 	n := int64(0)
-	if hasMedianNetwork(m.size, in, path) {
-		n = int64(m.size * rankStride)
+	if hasMedianNetwork(m.size) {
+		n = int64(squareSpill + 2*m.size*(m.size+2*squareRows)*in.Channels)
 	} else if m.pixel.Type == dtype.Uint8 {
 		n = histogramBytes(m.size, in)
 	}
@@ -57,8 +57,8 @@ func (m medianFilter) scratchBytes(in Shape) int64 {
 // histograms for 8 bits. Ranks do the rest, and all that is near missing samples.
 func (m medianFilter) Bind(in Shape) Applier {
 	var fast Applier
-	if hasMedianNetwork(m.size, in, path) {
-		fast = newMedianNetwork(m.size, m.pixel.Type, in, path)
+	if hasMedianNetwork(m.size) {
+		fast = newMedianNetwork(m.size, m.pixel.Type, in)
 	} else if m.pixel.Type == dtype.Uint8 {
 		fast = newMedianHistograms(m.size, in)
 	}

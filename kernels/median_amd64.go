@@ -4,353 +4,125 @@
 
 package kernels
 
-// sort3RowsAVX2 sorts the samples of 3 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf3RowsAVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func sort3RowsAVX2(dst *byte, rows **byte, n int)
+func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf3RowsAVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func median3AVX2(dst *byte, columns *byte, channels int, n int)
+func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// medianOf3RowsAVX2 computes the medians of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// medianOf3RowsUint16AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
+func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsAVX512 sorts the samples of 3 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf3RowsUint16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func sort3RowsAVX512(dst *byte, rows **byte, n int)
+func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf3RowsInt16AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func median3AVX512(dst *byte, columns *byte, channels int, n int)
+func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// medianOf3RowsAVX512 computes the medians of n squares directly from three rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// medianOf3RowsInt16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsUint16AVX2 sorts the samples of 3 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf3RowsFloat32AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func sort3RowsUint16AVX2(dst *byte, rows **byte, n int)
+func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3Uint16AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf3RowsFloat32AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func median3Uint16AVX2(dst *byte, columns *byte, channels int, n int)
+func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// medianOf3RowsUint16AVX2 computes the medians of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// medianOf5RowsAVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsUint16AVX512 sorts the samples of 3 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf5RowsAVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func sort3RowsUint16AVX512(dst *byte, rows **byte, n int)
+func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3Uint16AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf5RowsUint16AVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func median3Uint16AVX512(dst *byte, columns *byte, channels int, n int)
+func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// medianOf3RowsUint16AVX512 computes the medians of n squares directly from three rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// medianOf5RowsUint16AVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsInt16AVX2 sorts the samples of 3 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf5RowsInt16AVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func sort3RowsInt16AVX2(dst *byte, rows **byte, n int)
+func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3Int16AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf5RowsInt16AVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func median3Int16AVX2(dst *byte, columns *byte, channels int, n int)
+func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// medianOf3RowsInt16AVX2 computes the medians of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// medianOf5RowsFloat32AVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsInt16AVX512 sorts the samples of 3 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf5RowsFloat32AVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func sort3RowsInt16AVX512(dst *byte, rows **byte, n int)
+func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3Int16AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf7RowsAVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func median3Int16AVX512(dst *byte, columns *byte, channels int, n int)
+func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// medianOf3RowsInt16AVX512 computes the medians of n squares directly from three rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// medianOf7RowsAVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsFloat32AVX2 sorts the samples of 3 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf7RowsUint16AVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func sort3RowsFloat32AVX2(dst *byte, rows **byte, n int)
+func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3Float32AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf7RowsUint16AVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func median3Float32AVX2(dst *byte, columns *byte, channels int, n int)
+func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort3RowsFloat32AVX512 sorts the samples of 3 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf7RowsInt16AVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func sort3RowsFloat32AVX512(dst *byte, rows **byte, n int)
+func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median3Float32AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf7RowsInt16AVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func median3Float32AVX512(dst *byte, columns *byte, channels int, n int)
+func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// sort5RowsAVX2 sorts the samples of 5 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
+// medianOf7RowsFloat32AVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func sort5RowsAVX2(dst *byte, rows **byte, n int)
+func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// median5AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
+// medianOf7RowsFloat32AVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func median5AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsAVX512 sorts the samples of 5 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsAVX512(dst *byte, rows **byte, n int)
-
-// median5AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsUint16AVX2 sorts the samples of 5 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsUint16AVX2(dst *byte, rows **byte, n int)
-
-// median5Uint16AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5Uint16AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsUint16AVX512 sorts the samples of 5 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsUint16AVX512(dst *byte, rows **byte, n int)
-
-// median5Uint16AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5Uint16AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsInt16AVX2 sorts the samples of 5 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsInt16AVX2(dst *byte, rows **byte, n int)
-
-// median5Int16AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5Int16AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsInt16AVX512 sorts the samples of 5 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsInt16AVX512(dst *byte, rows **byte, n int)
-
-// median5Int16AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5Int16AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsFloat32AVX2 sorts the samples of 5 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsFloat32AVX2(dst *byte, rows **byte, n int)
-
-// median5Float32AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5Float32AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort5RowsFloat32AVX512 sorts the samples of 5 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort5RowsFloat32AVX512(dst *byte, rows **byte, n int)
-
-// median5Float32AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median5Float32AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsAVX2 sorts the samples of 7 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsAVX2(dst *byte, rows **byte, n int)
-
-// median7AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsAVX512 sorts the samples of 7 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsAVX512(dst *byte, rows **byte, n int)
-
-// median7AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsUint16AVX2 sorts the samples of 7 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsUint16AVX2(dst *byte, rows **byte, n int)
-
-// median7Uint16AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7Uint16AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsUint16AVX512 sorts the samples of 7 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsUint16AVX512(dst *byte, rows **byte, n int)
-
-// median7Uint16AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7Uint16AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsInt16AVX2 sorts the samples of 7 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsInt16AVX2(dst *byte, rows **byte, n int)
-
-// median7Int16AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7Int16AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsInt16AVX512 sorts the samples of 7 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsInt16AVX512(dst *byte, rows **byte, n int)
-
-// median7Int16AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7Int16AVX512(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsFloat32AVX2 sorts the samples of 7 rows for n bytes. n is at least 32.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsFloat32AVX2(dst *byte, rows **byte, n int)
-
-// median7Float32AVX2 computes the medians of squares with sorted columns for n bytes. n is at least 32.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7Float32AVX2(dst *byte, columns *byte, channels int, n int)
-
-// sort7RowsFloat32AVX512 sorts the samples of 7 rows for n bytes.
-// It writes the least ones to dst, and those of each next rank 51264 bytes later.
-//
-//go:noescape
-func sort7RowsFloat32AVX512(dst *byte, rows **byte, n int)
-
-// median7Float32AVX512 computes the medians of squares with sorted columns for n bytes.
-// The ranks are 51264 bytes apart, the columns of a square channels bytes. The routine reads whole
-// registers, and may overwrite 1280 bytes after the ranks.
-//
-//go:noescape
-func median7Float32AVX512(dst *byte, columns *byte, channels int, n int)
+func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // slideColumnsAVX2 adds the samples plus to the histograms of n columns and removes minus.
 // The planes of the histograms are stride bytes apart.

@@ -12,11 +12,11 @@ type extremeRoutines struct {
 	greatest     bool
 	portable     func(dst *byte, rows []*byte, n int, greatest bool)
 	avx2, avx512 func(dst *byte, rows **byte, count, n int)
-	// For squares of 3 with AVX2, and of 3, 5 and 7 with AVX-512.
-	squares squaresRoutines
+	squares      squaresRoutines
 }
 
-type squaresRoutines = [4]func(dst *byte, rows **byte, channels, n int)
+// squaresRoutines are for squares of 3 with AVX2, and of 3, 5 and 7 with AVX-512.
+type squaresRoutines [4]squaresRoutine
 
 // extremeTable has the routines by type, for the minimum and the maximum.
 var extremeTable = [...][2]extremeRoutines{
@@ -71,7 +71,7 @@ func (r *extremeRoutines) ofRows(dst *byte, rows []*byte, n int) {
 func extremeSamples[T sample](dst *byte, rows []*byte, n int, greatest bool) {
 	to := typed[T](unsafe.Slice(dst, n))
 	copy(to, typed[T](unsafe.Slice(rows[0], n)))
-	for _, row := range rows[1:] {
+	for _, row := range rows[min(1, len(rows)-1):] { // a single row may have NaNs with other bits
 		for i, v := range typed[T](unsafe.Slice(row, n))[:len(to)] {
 			if greatest {
 				v = max(v, to[i])
@@ -139,13 +139,12 @@ type extremes struct {
 	rows     []*byte
 	// squares computes square windows in a single step, away from the picture's edges. It is nil if
 	// there is no such routine.
-	squares func(dst *byte, rows **byte, channels, n int)
+	squares *smallSquares
 }
 
 const (
 	extremeBlock = 32   // rows at a time
 	extremeStrip = 3072 // bytes of a row at a time, unless pixels are large
-	squaresLeast = 32   // smallest number of bytes for squares
 	fewRows      = 7    // for windows with up to this many rows, each row is read separately
 )
 
@@ -163,17 +162,16 @@ func newExtremes(r rectangle, routines *extremeRoutines, in Shape, bytes int) *e
 	}
 	e.prefixes = [2][]byte{make([]byte, padded), make([]byte, padded)}
 	e.rows = make([]*byte, max(r.height, fewRows))
-	if r.width == r.height && pixels == r.width/2 {
-		e.squares = routines.ofSquares(r.width, in.Channels)
+	if f := routines.ofSquares(r.width, in.Channels); f != nil && r.width == r.height && in.RowBytes() > shortRow {
+		e.squares = newSmallSquares(f, r.width, in.Channels)
 	}
 	return e
 }
 
 // ofSquares returns the routine for squares of pixels with the given number of bytes, or nil.
-func (r *extremeRoutines) ofSquares(size, channels int) func(dst *byte, rows **byte, channels, n int) {
-	const register = 64
+func (r *extremeRoutines) ofSquares(size, channels int) squaresRoutine {
 	switch {
-	case path >= isaAVX512 && size >= 3 && size <= 7 && (size-1)*channels <= register:
+	case path >= isaAVX512 && size >= 3 && size <= squareLargest && size/2*channels <= squareBlock:
 		return r.squares[size/2]
 	case path >= isaAVX2 && size == 3:
 		return r.squares[0]
@@ -202,22 +200,19 @@ func windowPasses(size, channels int) (passes [][]int) {
 
 // apply computes the bytes lo to hi of consecutive rows. Byte x is at index x−dstFirst in the
 // rows of dst, and at x−srcFirst in those of src. src starts height/2 rows above dst and ends as
-// many rows below.
+// many rows below. It has the sides of these bytes, rounded up by wholeBlocks.
 func (e *extremes) apply(dst [][]byte, dstFirst int, src [][]byte, srcFirst, lo, hi int) {
-	from, to := max(lo, e.reach), min(hi, e.in.RowBytes()-e.reach)
-	if e.squares == nil || to-from < squaresLeast || e.in.RowBytes() <= shortRow {
+	inside := Rows{}
+	if e.squares != nil {
+		inside = e.squares.inside(lo, hi, e.in.RowBytes())
+	}
+	if inside.Len() == 0 {
 		e.inTwoPasses(dst, dstFirst, src, srcFirst, lo, hi)
 		return
 	}
-	for y, out := range dst {
-		first := from - e.reach - srcFirst
-		for i, row := range src[y : y+e.height] {
-			e.rows[i] = at(row, first, to-from+2*e.reach)
-		}
-		e.squares(at(out, from-dstFirst, to-from), unsafe.SliceData(e.rows), e.in.Channels, to-from)
-	}
-	e.inTwoPasses(dst, dstFirst, src, srcFirst, lo, from)
-	e.inTwoPasses(dst, dstFirst, src, srcFirst, to, hi)
+	e.squares.apply(dst, inside.Lo-dstFirst, src, inside.Lo-srcFirst, inside.Len())
+	e.inTwoPasses(dst, dstFirst, src, srcFirst, lo, inside.Lo)
+	e.inTwoPasses(dst, dstFirst, src, srcFirst, inside.Hi, hi)
 }
 
 // inTwoPasses does what apply does, first along columns and then along rows.

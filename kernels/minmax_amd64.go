@@ -15,32 +15,25 @@ func minRowsAVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsAVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsAVX2 computes the minimum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// minOf3RowsAVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf3RowsAVX512 computes the minimum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf3RowsAVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf5RowsAVX512 computes the minimum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf5RowsAVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
 //
 //go:noescape
-func minOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func minOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf7RowsAVX512 computes the minimum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf7RowsAVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
 //
 //go:noescape
-func minOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func minOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // maxRowsAVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -53,32 +46,25 @@ func maxRowsAVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsAVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsAVX2 computes the maximum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// maxOf3RowsAVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf3RowsAVX512 computes the maximum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf3RowsAVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf5RowsAVX512 computes the maximum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf5RowsAVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
 //
 //go:noescape
-func maxOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf7RowsAVX512 computes the maximum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf7RowsAVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
 //
 //go:noescape
-func maxOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // subtractRowsAVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //
@@ -101,32 +87,25 @@ func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsUint16AVX2 computes the minimum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// minOf3RowsUint16AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf3RowsUint16AVX512 computes the minimum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf3RowsUint16AVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf5RowsUint16AVX512 computes the minimum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf5RowsUint16AVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
 //
 //go:noescape
-func minOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf7RowsUint16AVX512 computes the minimum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf7RowsUint16AVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
 //
 //go:noescape
-func minOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // maxRowsUint16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -139,32 +118,25 @@ func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsUint16AVX2 computes the maximum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// maxOf3RowsUint16AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf3RowsUint16AVX512 computes the maximum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf3RowsUint16AVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf5RowsUint16AVX512 computes the maximum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf5RowsUint16AVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
 //
 //go:noescape
-func maxOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf7RowsUint16AVX512 computes the maximum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf7RowsUint16AVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
 //
 //go:noescape
-func maxOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // subtractRowsUint16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //
@@ -187,32 +159,25 @@ func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsInt16AVX2 computes the minimum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// minOf3RowsInt16AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf3RowsInt16AVX512 computes the minimum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf3RowsInt16AVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf5RowsInt16AVX512 computes the minimum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf5RowsInt16AVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
 //
 //go:noescape
-func minOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf7RowsInt16AVX512 computes the minimum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf7RowsInt16AVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
 //
 //go:noescape
-func minOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // maxRowsInt16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -225,32 +190,25 @@ func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsInt16AVX2 computes the maximum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// maxOf3RowsInt16AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf3RowsInt16AVX512 computes the maximum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf3RowsInt16AVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf5RowsInt16AVX512 computes the maximum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf5RowsInt16AVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
 //
 //go:noescape
-func maxOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf7RowsInt16AVX512 computes the maximum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf7RowsInt16AVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
 //
 //go:noescape
-func maxOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // subtractRowsInt16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //
@@ -273,32 +231,25 @@ func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsFloat32AVX2 computes the minimum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// minOf3RowsFloat32AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf3RowsFloat32AVX512 computes the minimum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf3RowsFloat32AVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf5RowsFloat32AVX512 computes the minimum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf5RowsFloat32AVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
 //
 //go:noescape
-func minOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// minOf7RowsFloat32AVX512 computes the minimum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// minOf7RowsFloat32AVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
 //
 //go:noescape
-func minOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+func minOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // maxRowsFloat32AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -311,32 +262,25 @@ func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsFloat32AVX2 computes the maximum of n squares directly from three rows. n is at least 32.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
+// maxOf3RowsFloat32AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf3RowsFloat32AVX512 computes the maximum of n squares directly from 3 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf3RowsFloat32AVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf5RowsFloat32AVX512 computes the maximum of n squares directly from 5 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf5RowsFloat32AVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
 //
 //go:noescape
-func maxOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// maxOf7RowsFloat32AVX512 computes the maximum of n squares directly from 7 rows.
-// The rows start at the first column of the first square. Columns are channels bytes apart.
-// The first and the last column are at most 64 bytes apart.
+// maxOf7RowsFloat32AVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
 //
 //go:noescape
-func maxOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
+func maxOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // subtractRowsFloat32AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //

@@ -167,123 +167,227 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX2
-TEXT ·minOf3RowsAVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ channels+16(FP), DX
-	MOVQ n+24(FP), BX
-	MOVQ (CX), SI
-	MOVQ 8(CX), DI
-	MOVQ 16(CX), CX
-	XORQ R8, R8
+// func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·minOf3RowsAVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ    (R8)(DX*1), R9
-	LEAQ    (R8)(DX*2), R10
-	VMOVDQU (SI)(R8*1), Y0
-	VMOVDQU (SI)(R9*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (SI)(R10*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (DI)(R8*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (DI)(R9*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (DI)(R10*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (CX)(R8*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (CX)(R9*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU (CX)(R10*1), Y1
-	VPMINUB Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(R8*1)
-	ADDQ    $0x20, R8
-	MOVQ    BX, R9
-	SUBQ    R8, R9
-	JLE     done
-	CMPQ    R9, $0x20
-	JGE     block
-	LEAQ    -32(BX), R8
-	JMP     block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y0
+	VMOVDQU    (BX)(DI*1), Y1
+	VPMINUB    Y1, Y0, Y2
+	VMOVDQU    (BX)(R8*1), Y3
+	VPMINUB    Y2, Y3, Y4
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y5
+	VMOVDQU    (BX)(DI*1), Y6
+	VPMINUB    Y6, Y5, Y7
+	VMOVDQU    (BX)(R8*1), Y8
+	VPMINUB    Y7, Y8, Y9
+	VPMINUB    Y9, Y4, Y10
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y11
+	VMOVDQU    (BX)(DI*1), Y12
+	VPMINUB    Y12, Y11, Y13
+	VMOVDQU    (BX)(R8*1), Y14
+	VPMINUB    Y13, Y14, Y15
+	VPMINUB    Y15, Y10, Y0
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMINUB    Y3, Y1, Y2
+	VMOVDQU    (BX)(R8*1), Y5
+	VPMINUB    Y2, Y5, Y6
+	VPMINUB    Y6, Y10, Y8
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VMOVDQU    (BX)(DI*1), Y9
+	VPMINUB    Y9, Y7, Y11
+	VMOVDQU    (BX)(R8*1), Y12
+	VPMINUB    Y11, Y12, Y14
+	VPMINUB    Y14, Y6, Y13
+	VPMINUB    Y13, Y4, Y15
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMINUB    Y3, Y1, Y5
+	VMOVDQU    (BX)(R8*1), Y2
+	VPMINUB    Y5, Y2, Y10
+	VPMINUB    Y10, Y13, Y7
+	MOVQ       24(AX), BX
+	VMOVDQU    Y0, (BX)(DI*1)
+	MOVQ       16(AX), BX
+	VMOVDQU    Y8, (BX)(DI*1)
+	MOVQ       8(AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	MOVQ       (AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf3RowsAVX512(SB), NOSPLIT, $0-32
+// func minOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf3RowsAVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z0
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
-	VPMINUB      Z3, Z2, Z2
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
-	VPMINUB      Z3, Z2, Z2
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPMINUB      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPMINUB      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMINUB      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMINUB      Z5, Z6, Z5
+	VPMINUB      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMINUB      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPMINUB      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPMINUB      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMINUB      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMINUB      Z9, Z10, Z9
+	VPMINUB      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMINUB      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
-	VPMINUB    Z4, Z3, Z3
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
-	VPMINUB    Z4, Z3, Z3
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z2, Z4
-	VMOVDQA64  Z1, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMINUB    Z5, Z4, Z4
-	VMOVDQA64  Z0, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMINUB    Z5, Z4, Z4
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z4, K1, (AX)(R8*1)
-	VMOVDQA64  Z3, Z2
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPMINUB    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPMINUB    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMINUB    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMINUB    Z13, Z14, Z13
+	VPMINUB    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMINUB    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMINUB    Z15, Z16, Z16
+	VPMINUB    Z16, Z14, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMINUB    Z14, Z15, Z15
+	VPMINUB    Z15, Z13, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMINUB    Z13, Z14, Z14
+	VPMINUB    Z14, Z11, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMINUB    Z11, Z13, Z13
+	VPMINUB    Z13, Z10, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
@@ -351,207 +455,482 @@ DATA squaresFirst<>+60(SB)/1, $0x3c
 DATA squaresFirst<>+61(SB)/1, $0x3d
 DATA squaresFirst<>+62(SB)/1, $0x3e
 DATA squaresFirst<>+63(SB)/1, $0x3f
-GLOBL squaresFirst<>(SB), RODATA|NOPTR, $64
+DATA squaresFirst<>+64(SB)/1, $0x40
+DATA squaresFirst<>+65(SB)/1, $0x41
+DATA squaresFirst<>+66(SB)/1, $0x42
+DATA squaresFirst<>+67(SB)/1, $0x43
+DATA squaresFirst<>+68(SB)/1, $0x44
+DATA squaresFirst<>+69(SB)/1, $0x45
+DATA squaresFirst<>+70(SB)/1, $0x46
+DATA squaresFirst<>+71(SB)/1, $0x47
+DATA squaresFirst<>+72(SB)/1, $0x48
+DATA squaresFirst<>+73(SB)/1, $0x49
+DATA squaresFirst<>+74(SB)/1, $0x4a
+DATA squaresFirst<>+75(SB)/1, $0x4b
+DATA squaresFirst<>+76(SB)/1, $0x4c
+DATA squaresFirst<>+77(SB)/1, $0x4d
+DATA squaresFirst<>+78(SB)/1, $0x4e
+DATA squaresFirst<>+79(SB)/1, $0x4f
+DATA squaresFirst<>+80(SB)/1, $0x50
+DATA squaresFirst<>+81(SB)/1, $0x51
+DATA squaresFirst<>+82(SB)/1, $0x52
+DATA squaresFirst<>+83(SB)/1, $0x53
+DATA squaresFirst<>+84(SB)/1, $0x54
+DATA squaresFirst<>+85(SB)/1, $0x55
+DATA squaresFirst<>+86(SB)/1, $0x56
+DATA squaresFirst<>+87(SB)/1, $0x57
+DATA squaresFirst<>+88(SB)/1, $0x58
+DATA squaresFirst<>+89(SB)/1, $0x59
+DATA squaresFirst<>+90(SB)/1, $0x5a
+DATA squaresFirst<>+91(SB)/1, $0x5b
+DATA squaresFirst<>+92(SB)/1, $0x5c
+DATA squaresFirst<>+93(SB)/1, $0x5d
+DATA squaresFirst<>+94(SB)/1, $0x5e
+DATA squaresFirst<>+95(SB)/1, $0x5f
+DATA squaresFirst<>+96(SB)/1, $0x60
+DATA squaresFirst<>+97(SB)/1, $0x61
+DATA squaresFirst<>+98(SB)/1, $0x62
+DATA squaresFirst<>+99(SB)/1, $0x63
+DATA squaresFirst<>+100(SB)/1, $0x64
+DATA squaresFirst<>+101(SB)/1, $0x65
+DATA squaresFirst<>+102(SB)/1, $0x66
+DATA squaresFirst<>+103(SB)/1, $0x67
+DATA squaresFirst<>+104(SB)/1, $0x68
+DATA squaresFirst<>+105(SB)/1, $0x69
+DATA squaresFirst<>+106(SB)/1, $0x6a
+DATA squaresFirst<>+107(SB)/1, $0x6b
+DATA squaresFirst<>+108(SB)/1, $0x6c
+DATA squaresFirst<>+109(SB)/1, $0x6d
+DATA squaresFirst<>+110(SB)/1, $0x6e
+DATA squaresFirst<>+111(SB)/1, $0x6f
+DATA squaresFirst<>+112(SB)/1, $0x70
+DATA squaresFirst<>+113(SB)/1, $0x71
+DATA squaresFirst<>+114(SB)/1, $0x72
+DATA squaresFirst<>+115(SB)/1, $0x73
+DATA squaresFirst<>+116(SB)/1, $0x74
+DATA squaresFirst<>+117(SB)/1, $0x75
+DATA squaresFirst<>+118(SB)/1, $0x76
+DATA squaresFirst<>+119(SB)/1, $0x77
+DATA squaresFirst<>+120(SB)/1, $0x78
+DATA squaresFirst<>+121(SB)/1, $0x79
+DATA squaresFirst<>+122(SB)/1, $0x7a
+DATA squaresFirst<>+123(SB)/1, $0x7b
+DATA squaresFirst<>+124(SB)/1, $0x7c
+DATA squaresFirst<>+125(SB)/1, $0x7d
+DATA squaresFirst<>+126(SB)/1, $0x7e
+DATA squaresFirst<>+127(SB)/1, $0x7f
+GLOBL squaresFirst<>(SB), RODATA|NOPTR, $128
 
-// func minOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf5RowsAVX512(SB), NOSPLIT, $0-32
+// func minOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf5RowsAVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z0
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
-	VPMINUB      Z5, Z4, Z4
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
-	VPMINUB      Z5, Z4, Z4
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
-	VPMINUB      Z5, Z4, Z4
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
-	VPMINUB      Z5, Z4, Z4
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMINUB      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINUB      Z6, Z7, Z6
+	VPMINUB      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINUB      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMINUB      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINUB      Z8, Z9, Z8
+	VPMINUB      Z6, Z8, Z6
+	VPMINUB      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMINUB      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMINUB      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINUB      Z10, Z11, Z10
+	VPMINUB      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINUB      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMINUB      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINUB      Z12, Z13, Z12
+	VPMINUB      Z10, Z12, Z10
+	VPMINUB      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMINUB      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
-	VPMINUB    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
-	VPMINUB    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
-	VPMINUB    Z6, Z5, Z5
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
-	VPMINUB    Z6, Z5, Z5
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z4, Z6
-	VMOVDQA64  Z1, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUB    Z7, Z6, Z6
-	VMOVDQA64  Z2, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUB    Z7, Z6, Z6
-	VMOVDQA64  Z3, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUB    Z7, Z6, Z6
-	VMOVDQA64  Z0, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUB    Z7, Z6, Z6
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z6, K1, (AX)(R10*1)
-	VMOVDQA64  Z5, Z4
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMINUB    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINUB    Z14, Z15, Z14
+	VPMINUB    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINUB    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMINUB    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINUB    Z16, Z17, Z16
+	VPMINUB    Z14, Z16, Z14
+	VPMINUB    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMINUB    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINUB    Z17, Z18, Z18
+	VPMINUB    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINUB    Z17, Z18, Z18
+	VPMINUB    Z18, Z16, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUB    Z16, Z17, Z17
+	VPMINUB    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUB    Z16, Z17, Z17
+	VPMINUB    Z17, Z14, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINUB    Z14, Z16, Z16
+	VPMINUB    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINUB    Z14, Z16, Z16
+	VPMINUB    Z16, Z13, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINUB    Z13, Z14, Z14
+	VPMINUB    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINUB    Z13, Z14, Z14
+	VPMINUB    Z14, Z12, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf7RowsAVX512(SB), NOSPLIT, $0-32
+// func minOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf7RowsAVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z4
-	VPADDB       Z0, Z4, Z5
-	VPADDB       Z0, Z5, Z0
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
-	VPMINUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
-	VPMINUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
-	VPMINUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
-	VPMINUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
-	VPMINUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
-	VPMINUB      Z7, Z6, Z6
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINUB      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINUB      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMINUB      Z9, Z10, Z9
+	VPMINUB      Z6, Z8, Z6
+	VPMINUB      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMINUB      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPMINUB      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPMINUB      Z11, Z12, Z11
+	VPMINUB      Z8, Z9, Z8
+	VPMINUB      Z11, Z8, Z8
+	VPMINUB      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINUB      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINUB      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINUB      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMINUB      Z13, Z14, Z13
+	VPMINUB      Z9, Z12, Z9
+	VPMINUB      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMINUB      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPMINUB      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPMINUB      Z15, Z16, Z15
+	VPMINUB      Z12, Z13, Z12
+	VPMINUB      Z15, Z12, Z12
+	VPMINUB      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINUB      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
-	VPMINUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
-	VPMINUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
-	VPMINUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
-	VPMINUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
-	VPMINUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
-	VPMINUB    Z8, Z7, Z7
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z6, Z8
-	VMOVDQA64  Z1, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUB    Z9, Z8, Z8
-	VMOVDQA64  Z2, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUB    Z9, Z8, Z8
-	VMOVDQA64  Z3, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUB    Z9, Z8, Z8
-	VMOVDQA64  Z4, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUB    Z9, Z8, Z8
-	VMOVDQA64  Z5, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUB    Z9, Z8, Z8
-	VMOVDQA64  Z0, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUB    Z9, Z8, Z8
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z8, K1, (AX)(R12*1)
-	VMOVDQA64  Z7, Z6
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINUB    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINUB    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMINUB    Z17, Z18, Z17
+	VPMINUB    Z13, Z16, Z13
+	VPMINUB    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMINUB    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPMINUB    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPMINUB    Z19, Z20, Z19
+	VPMINUB    Z16, Z17, Z16
+	VPMINUB    Z19, Z16, Z16
+	VPMINUB    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINUB    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINUB    Z19, Z20, Z20
+	VPMINUB    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINUB    Z19, Z20, Z20
+	VPMINUB    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINUB    Z19, Z20, Z20
+	VPMINUB    Z20, Z17, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINUB    Z17, Z19, Z19
+	VPMINUB    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINUB    Z17, Z19, Z19
+	VPMINUB    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINUB    Z17, Z19, Z19
+	VPMINUB    Z19, Z16, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUB    Z16, Z17, Z17
+	VPMINUB    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUB    Z16, Z17, Z17
+	VPMINUB    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUB    Z16, Z17, Z17
+	VPMINUB    Z17, Z15, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINUB    Z15, Z16, Z16
+	VPMINUB    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINUB    Z15, Z16, Z16
+	VPMINUB    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINUB    Z15, Z16, Z16
+	VPMINUB    Z16, Z13, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
@@ -718,330 +1097,645 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsAVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX2
-TEXT ·maxOf3RowsAVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ channels+16(FP), DX
-	MOVQ n+24(FP), BX
-	MOVQ (CX), SI
-	MOVQ 8(CX), DI
-	MOVQ 16(CX), CX
-	XORQ R8, R8
+// func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·maxOf3RowsAVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ    (R8)(DX*1), R9
-	LEAQ    (R8)(DX*2), R10
-	VMOVDQU (SI)(R8*1), Y0
-	VMOVDQU (SI)(R9*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (SI)(R10*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (DI)(R8*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (DI)(R9*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (DI)(R10*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (CX)(R8*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (CX)(R9*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU (CX)(R10*1), Y1
-	VPMAXUB Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(R8*1)
-	ADDQ    $0x20, R8
-	MOVQ    BX, R9
-	SUBQ    R8, R9
-	JLE     done
-	CMPQ    R9, $0x20
-	JGE     block
-	LEAQ    -32(BX), R8
-	JMP     block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y0
+	VMOVDQU    (BX)(DI*1), Y1
+	VPMAXUB    Y1, Y0, Y2
+	VMOVDQU    (BX)(R8*1), Y3
+	VPMAXUB    Y2, Y3, Y4
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y5
+	VMOVDQU    (BX)(DI*1), Y6
+	VPMAXUB    Y6, Y5, Y7
+	VMOVDQU    (BX)(R8*1), Y8
+	VPMAXUB    Y7, Y8, Y9
+	VPMAXUB    Y9, Y4, Y10
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y11
+	VMOVDQU    (BX)(DI*1), Y12
+	VPMAXUB    Y12, Y11, Y13
+	VMOVDQU    (BX)(R8*1), Y14
+	VPMAXUB    Y13, Y14, Y15
+	VPMAXUB    Y15, Y10, Y0
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMAXUB    Y3, Y1, Y2
+	VMOVDQU    (BX)(R8*1), Y5
+	VPMAXUB    Y2, Y5, Y6
+	VPMAXUB    Y6, Y10, Y8
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VMOVDQU    (BX)(DI*1), Y9
+	VPMAXUB    Y9, Y7, Y11
+	VMOVDQU    (BX)(R8*1), Y12
+	VPMAXUB    Y11, Y12, Y14
+	VPMAXUB    Y14, Y6, Y13
+	VPMAXUB    Y13, Y4, Y15
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMAXUB    Y3, Y1, Y5
+	VMOVDQU    (BX)(R8*1), Y2
+	VPMAXUB    Y5, Y2, Y10
+	VPMAXUB    Y10, Y13, Y7
+	MOVQ       24(AX), BX
+	VMOVDQU    Y0, (BX)(DI*1)
+	MOVQ       16(AX), BX
+	VMOVDQU    Y8, (BX)(DI*1)
+	MOVQ       8(AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	MOVQ       (AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsAVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf3RowsAVX512(SB), NOSPLIT, $0-32
+// func maxOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf3RowsAVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z0
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
-	VPMAXUB      Z3, Z2, Z2
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
-	VPMAXUB      Z3, Z2, Z2
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPMAXUB      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPMAXUB      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMAXUB      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMAXUB      Z5, Z6, Z5
+	VPMAXUB      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMAXUB      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPMAXUB      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPMAXUB      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMAXUB      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMAXUB      Z9, Z10, Z9
+	VPMAXUB      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMAXUB      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
-	VPMAXUB    Z4, Z3, Z3
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
-	VPMAXUB    Z4, Z3, Z3
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z2, Z4
-	VMOVDQA64  Z1, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMAXUB    Z5, Z4, Z4
-	VMOVDQA64  Z0, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMAXUB    Z5, Z4, Z4
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z4, K1, (AX)(R8*1)
-	VMOVDQA64  Z3, Z2
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPMAXUB    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPMAXUB    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMAXUB    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMAXUB    Z13, Z14, Z13
+	VPMAXUB    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMAXUB    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMAXUB    Z15, Z16, Z16
+	VPMAXUB    Z16, Z14, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMAXUB    Z14, Z15, Z15
+	VPMAXUB    Z15, Z13, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMAXUB    Z13, Z14, Z14
+	VPMAXUB    Z14, Z11, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMAXUB    Z11, Z13, Z13
+	VPMAXUB    Z13, Z10, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf5RowsAVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf5RowsAVX512(SB), NOSPLIT, $0-32
+// func maxOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf5RowsAVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z0
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
-	VPMAXUB      Z5, Z4, Z4
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
-	VPMAXUB      Z5, Z4, Z4
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
-	VPMAXUB      Z5, Z4, Z4
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
-	VPMAXUB      Z5, Z4, Z4
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMAXUB      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXUB      Z6, Z7, Z6
+	VPMAXUB      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXUB      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMAXUB      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXUB      Z8, Z9, Z8
+	VPMAXUB      Z6, Z8, Z6
+	VPMAXUB      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMAXUB      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMAXUB      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXUB      Z10, Z11, Z10
+	VPMAXUB      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXUB      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMAXUB      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXUB      Z12, Z13, Z12
+	VPMAXUB      Z10, Z12, Z10
+	VPMAXUB      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMAXUB      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
-	VPMAXUB    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
-	VPMAXUB    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
-	VPMAXUB    Z6, Z5, Z5
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
-	VPMAXUB    Z6, Z5, Z5
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z4, Z6
-	VMOVDQA64  Z1, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUB    Z7, Z6, Z6
-	VMOVDQA64  Z2, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUB    Z7, Z6, Z6
-	VMOVDQA64  Z3, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUB    Z7, Z6, Z6
-	VMOVDQA64  Z0, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUB    Z7, Z6, Z6
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z6, K1, (AX)(R10*1)
-	VMOVDQA64  Z5, Z4
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMAXUB    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXUB    Z14, Z15, Z14
+	VPMAXUB    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXUB    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMAXUB    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXUB    Z16, Z17, Z16
+	VPMAXUB    Z14, Z16, Z14
+	VPMAXUB    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMAXUB    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXUB    Z17, Z18, Z18
+	VPMAXUB    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXUB    Z17, Z18, Z18
+	VPMAXUB    Z18, Z16, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUB    Z16, Z17, Z17
+	VPMAXUB    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUB    Z16, Z17, Z17
+	VPMAXUB    Z17, Z14, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXUB    Z14, Z16, Z16
+	VPMAXUB    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXUB    Z14, Z16, Z16
+	VPMAXUB    Z16, Z13, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXUB    Z13, Z14, Z14
+	VPMAXUB    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXUB    Z13, Z14, Z14
+	VPMAXUB    Z14, Z12, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf7RowsAVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf7RowsAVX512(SB), NOSPLIT, $0-32
+// func maxOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf7RowsAVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z4
-	VPADDB       Z0, Z4, Z5
-	VPADDB       Z0, Z5, Z0
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
-	VPMAXUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
-	VPMAXUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
-	VPMAXUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
-	VPMAXUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
-	VPMAXUB      Z7, Z6, Z6
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
-	VPMAXUB      Z7, Z6, Z6
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXUB      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXUB      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMAXUB      Z9, Z10, Z9
+	VPMAXUB      Z6, Z8, Z6
+	VPMAXUB      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMAXUB      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPMAXUB      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPMAXUB      Z11, Z12, Z11
+	VPMAXUB      Z8, Z9, Z8
+	VPMAXUB      Z11, Z8, Z8
+	VPMAXUB      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXUB      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXUB      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXUB      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMAXUB      Z13, Z14, Z13
+	VPMAXUB      Z9, Z12, Z9
+	VPMAXUB      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMAXUB      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPMAXUB      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPMAXUB      Z15, Z16, Z15
+	VPMAXUB      Z12, Z13, Z12
+	VPMAXUB      Z15, Z12, Z12
+	VPMAXUB      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXUB      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
-	VPMAXUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
-	VPMAXUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
-	VPMAXUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
-	VPMAXUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
-	VPMAXUB    Z8, Z7, Z7
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
-	VPMAXUB    Z8, Z7, Z7
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z6, Z8
-	VMOVDQA64  Z1, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUB    Z9, Z8, Z8
-	VMOVDQA64  Z2, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUB    Z9, Z8, Z8
-	VMOVDQA64  Z3, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUB    Z9, Z8, Z8
-	VMOVDQA64  Z4, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUB    Z9, Z8, Z8
-	VMOVDQA64  Z5, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUB    Z9, Z8, Z8
-	VMOVDQA64  Z0, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUB    Z9, Z8, Z8
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z8, K1, (AX)(R12*1)
-	VMOVDQA64  Z7, Z6
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXUB    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXUB    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMAXUB    Z17, Z18, Z17
+	VPMAXUB    Z13, Z16, Z13
+	VPMAXUB    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMAXUB    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPMAXUB    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPMAXUB    Z19, Z20, Z19
+	VPMAXUB    Z16, Z17, Z16
+	VPMAXUB    Z19, Z16, Z16
+	VPMAXUB    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXUB    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXUB    Z19, Z20, Z20
+	VPMAXUB    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXUB    Z19, Z20, Z20
+	VPMAXUB    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXUB    Z19, Z20, Z20
+	VPMAXUB    Z20, Z17, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXUB    Z17, Z19, Z19
+	VPMAXUB    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXUB    Z17, Z19, Z19
+	VPMAXUB    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXUB    Z17, Z19, Z19
+	VPMAXUB    Z19, Z16, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUB    Z16, Z17, Z17
+	VPMAXUB    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUB    Z16, Z17, Z17
+	VPMAXUB    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUB    Z16, Z17, Z17
+	VPMAXUB    Z17, Z15, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXUB    Z15, Z16, Z16
+	VPMAXUB    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXUB    Z15, Z16, Z16
+	VPMAXUB    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXUB    Z15, Z16, Z16
+	VPMAXUB    Z16, Z13, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
 // func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·subtractRowsAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -1050,25 +1744,26 @@ TEXT ·subtractRowsAVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU  (CX)(SI*1), Y0
-	VMOVDQU  (DX)(SI*1), Y1
-	VPSUBUSB Y1, Y0, Y0
-	VMOVDQU  Y0, (AX)(SI*1)
-	ADDQ     $0x20, SI
-	MOVQ     BX, DI
-	SUBQ     SI, DI
-	JLE      done
-	CMPQ     DI, $0x20
-	JGE      block
-	LEAQ     -32(BX), SI
-	JMP      block
+	VMOVDQU    (CX)(SI*1), Y0
+	VMOVDQU    (DX)(SI*1), Y1
+	VPSUBUSB   Y1, Y0, Y0
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	ADDQ       $0x20, SI
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	JLE        done
+	CMPQ       DI, $0x20
+	JGE        block
+	LEAQ       -32(BX), SI
+	JMP        block
 
 done:
 	VZEROUPPER
 	RET
 
 // func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, BMI2, CMOV
+// Requires: AVX, AVX512BW, BMI2, CMOV, MMX+
 TEXT ·subtractRowsAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -1088,6 +1783,7 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VPSUBUSB   Z1, Z0, Z0
+	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
 	ADDQ       $0x40, SI
 	CMPQ       SI, BX
@@ -1258,325 +1954,640 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX2
-TEXT ·minOf3RowsUint16AVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ channels+16(FP), DX
-	MOVQ n+24(FP), BX
-	MOVQ (CX), SI
-	MOVQ 8(CX), DI
-	MOVQ 16(CX), CX
-	XORQ R8, R8
+// func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·minOf3RowsUint16AVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ    (R8)(DX*1), R9
-	LEAQ    (R8)(DX*2), R10
-	VMOVDQU (SI)(R8*1), Y0
-	VMOVDQU (SI)(R9*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (SI)(R10*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (DI)(R8*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (DI)(R9*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (DI)(R10*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (CX)(R8*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (CX)(R9*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU (CX)(R10*1), Y1
-	VPMINUW Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(R8*1)
-	ADDQ    $0x20, R8
-	MOVQ    BX, R9
-	SUBQ    R8, R9
-	JLE     done
-	CMPQ    R9, $0x20
-	JGE     block
-	LEAQ    -32(BX), R8
-	JMP     block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y0
+	VMOVDQU    (BX)(DI*1), Y1
+	VPMINUW    Y1, Y0, Y2
+	VMOVDQU    (BX)(R8*1), Y3
+	VPMINUW    Y2, Y3, Y4
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y5
+	VMOVDQU    (BX)(DI*1), Y6
+	VPMINUW    Y6, Y5, Y7
+	VMOVDQU    (BX)(R8*1), Y8
+	VPMINUW    Y7, Y8, Y9
+	VPMINUW    Y9, Y4, Y10
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y11
+	VMOVDQU    (BX)(DI*1), Y12
+	VPMINUW    Y12, Y11, Y13
+	VMOVDQU    (BX)(R8*1), Y14
+	VPMINUW    Y13, Y14, Y15
+	VPMINUW    Y15, Y10, Y0
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMINUW    Y3, Y1, Y2
+	VMOVDQU    (BX)(R8*1), Y5
+	VPMINUW    Y2, Y5, Y6
+	VPMINUW    Y6, Y10, Y8
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VMOVDQU    (BX)(DI*1), Y9
+	VPMINUW    Y9, Y7, Y11
+	VMOVDQU    (BX)(R8*1), Y12
+	VPMINUW    Y11, Y12, Y14
+	VPMINUW    Y14, Y6, Y13
+	VPMINUW    Y13, Y4, Y15
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMINUW    Y3, Y1, Y5
+	VMOVDQU    (BX)(R8*1), Y2
+	VPMINUW    Y5, Y2, Y10
+	VPMINUW    Y10, Y13, Y7
+	MOVQ       24(AX), BX
+	VMOVDQU    Y0, (BX)(DI*1)
+	MOVQ       16(AX), BX
+	VMOVDQU    Y8, (BX)(DI*1)
+	MOVQ       8(AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	MOVQ       (AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf3RowsUint16AVX512(SB), NOSPLIT, $0-32
+// func minOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf3RowsUint16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z0
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
-	VPMINUW      Z3, Z2, Z2
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
-	VPMINUW      Z3, Z2, Z2
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPMINUW      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPMINUW      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMINUW      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMINUW      Z5, Z6, Z5
+	VPMINUW      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMINUW      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPMINUW      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPMINUW      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMINUW      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMINUW      Z9, Z10, Z9
+	VPMINUW      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMINUW      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
-	VPMINUW    Z4, Z3, Z3
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
-	VPMINUW    Z4, Z3, Z3
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z2, Z4
-	VMOVDQA64  Z1, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMINUW    Z5, Z4, Z4
-	VMOVDQA64  Z0, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMINUW    Z5, Z4, Z4
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z4, K1, (AX)(R8*1)
-	VMOVDQA64  Z3, Z2
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPMINUW    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPMINUW    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMINUW    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMINUW    Z13, Z14, Z13
+	VPMINUW    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMINUW    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMINUW    Z15, Z16, Z16
+	VPMINUW    Z16, Z14, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMINUW    Z14, Z15, Z15
+	VPMINUW    Z15, Z13, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMINUW    Z13, Z14, Z14
+	VPMINUW    Z14, Z11, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMINUW    Z11, Z13, Z13
+	VPMINUW    Z13, Z10, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf5RowsUint16AVX512(SB), NOSPLIT, $0-32
+// func minOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf5RowsUint16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z0
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
-	VPMINUW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
-	VPMINUW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
-	VPMINUW      Z5, Z4, Z4
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
-	VPMINUW      Z5, Z4, Z4
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMINUW      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINUW      Z6, Z7, Z6
+	VPMINUW      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINUW      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMINUW      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINUW      Z8, Z9, Z8
+	VPMINUW      Z6, Z8, Z6
+	VPMINUW      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMINUW      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMINUW      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINUW      Z10, Z11, Z10
+	VPMINUW      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINUW      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMINUW      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINUW      Z12, Z13, Z12
+	VPMINUW      Z10, Z12, Z10
+	VPMINUW      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMINUW      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
-	VPMINUW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
-	VPMINUW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
-	VPMINUW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
-	VPMINUW    Z6, Z5, Z5
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z4, Z6
-	VMOVDQA64  Z1, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUW    Z7, Z6, Z6
-	VMOVDQA64  Z2, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUW    Z7, Z6, Z6
-	VMOVDQA64  Z3, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUW    Z7, Z6, Z6
-	VMOVDQA64  Z0, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINUW    Z7, Z6, Z6
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z6, K1, (AX)(R10*1)
-	VMOVDQA64  Z5, Z4
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMINUW    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINUW    Z14, Z15, Z14
+	VPMINUW    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINUW    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMINUW    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINUW    Z16, Z17, Z16
+	VPMINUW    Z14, Z16, Z14
+	VPMINUW    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMINUW    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINUW    Z17, Z18, Z18
+	VPMINUW    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINUW    Z17, Z18, Z18
+	VPMINUW    Z18, Z16, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUW    Z16, Z17, Z17
+	VPMINUW    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUW    Z16, Z17, Z17
+	VPMINUW    Z17, Z14, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINUW    Z14, Z16, Z16
+	VPMINUW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINUW    Z14, Z16, Z16
+	VPMINUW    Z16, Z13, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINUW    Z13, Z14, Z14
+	VPMINUW    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINUW    Z13, Z14, Z14
+	VPMINUW    Z14, Z12, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf7RowsUint16AVX512(SB), NOSPLIT, $0-32
+// func minOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf7RowsUint16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z4
-	VPADDB       Z0, Z4, Z5
-	VPADDB       Z0, Z5, Z0
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
-	VPMINUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
-	VPMINUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
-	VPMINUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
-	VPMINUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
-	VPMINUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
-	VPMINUW      Z7, Z6, Z6
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINUW      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINUW      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMINUW      Z9, Z10, Z9
+	VPMINUW      Z6, Z8, Z6
+	VPMINUW      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMINUW      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPMINUW      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPMINUW      Z11, Z12, Z11
+	VPMINUW      Z8, Z9, Z8
+	VPMINUW      Z11, Z8, Z8
+	VPMINUW      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINUW      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINUW      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINUW      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMINUW      Z13, Z14, Z13
+	VPMINUW      Z9, Z12, Z9
+	VPMINUW      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMINUW      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPMINUW      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPMINUW      Z15, Z16, Z15
+	VPMINUW      Z12, Z13, Z12
+	VPMINUW      Z15, Z12, Z12
+	VPMINUW      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINUW      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
-	VPMINUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
-	VPMINUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
-	VPMINUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
-	VPMINUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
-	VPMINUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
-	VPMINUW    Z8, Z7, Z7
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z6, Z8
-	VMOVDQA64  Z1, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUW    Z9, Z8, Z8
-	VMOVDQA64  Z2, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUW    Z9, Z8, Z8
-	VMOVDQA64  Z3, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUW    Z9, Z8, Z8
-	VMOVDQA64  Z4, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUW    Z9, Z8, Z8
-	VMOVDQA64  Z5, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUW    Z9, Z8, Z8
-	VMOVDQA64  Z0, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINUW    Z9, Z8, Z8
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z8, K1, (AX)(R12*1)
-	VMOVDQA64  Z7, Z6
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINUW    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINUW    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMINUW    Z17, Z18, Z17
+	VPMINUW    Z13, Z16, Z13
+	VPMINUW    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMINUW    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPMINUW    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPMINUW    Z19, Z20, Z19
+	VPMINUW    Z16, Z17, Z16
+	VPMINUW    Z19, Z16, Z16
+	VPMINUW    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINUW    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINUW    Z19, Z20, Z20
+	VPMINUW    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINUW    Z19, Z20, Z20
+	VPMINUW    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINUW    Z19, Z20, Z20
+	VPMINUW    Z20, Z17, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINUW    Z17, Z19, Z19
+	VPMINUW    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINUW    Z17, Z19, Z19
+	VPMINUW    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINUW    Z17, Z19, Z19
+	VPMINUW    Z19, Z16, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUW    Z16, Z17, Z17
+	VPMINUW    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUW    Z16, Z17, Z17
+	VPMINUW    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINUW    Z16, Z17, Z17
+	VPMINUW    Z17, Z15, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINUW    Z15, Z16, Z16
+	VPMINUW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINUW    Z15, Z16, Z16
+	VPMINUW    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINUW    Z15, Z16, Z16
+	VPMINUW    Z16, Z13, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
@@ -1743,330 +2754,645 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsUint16AVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX2
-TEXT ·maxOf3RowsUint16AVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ channels+16(FP), DX
-	MOVQ n+24(FP), BX
-	MOVQ (CX), SI
-	MOVQ 8(CX), DI
-	MOVQ 16(CX), CX
-	XORQ R8, R8
+// func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·maxOf3RowsUint16AVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ    (R8)(DX*1), R9
-	LEAQ    (R8)(DX*2), R10
-	VMOVDQU (SI)(R8*1), Y0
-	VMOVDQU (SI)(R9*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (SI)(R10*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (DI)(R8*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (DI)(R9*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (DI)(R10*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (CX)(R8*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (CX)(R9*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU (CX)(R10*1), Y1
-	VPMAXUW Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(R8*1)
-	ADDQ    $0x20, R8
-	MOVQ    BX, R9
-	SUBQ    R8, R9
-	JLE     done
-	CMPQ    R9, $0x20
-	JGE     block
-	LEAQ    -32(BX), R8
-	JMP     block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y0
+	VMOVDQU    (BX)(DI*1), Y1
+	VPMAXUW    Y1, Y0, Y2
+	VMOVDQU    (BX)(R8*1), Y3
+	VPMAXUW    Y2, Y3, Y4
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y5
+	VMOVDQU    (BX)(DI*1), Y6
+	VPMAXUW    Y6, Y5, Y7
+	VMOVDQU    (BX)(R8*1), Y8
+	VPMAXUW    Y7, Y8, Y9
+	VPMAXUW    Y9, Y4, Y10
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y11
+	VMOVDQU    (BX)(DI*1), Y12
+	VPMAXUW    Y12, Y11, Y13
+	VMOVDQU    (BX)(R8*1), Y14
+	VPMAXUW    Y13, Y14, Y15
+	VPMAXUW    Y15, Y10, Y0
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMAXUW    Y3, Y1, Y2
+	VMOVDQU    (BX)(R8*1), Y5
+	VPMAXUW    Y2, Y5, Y6
+	VPMAXUW    Y6, Y10, Y8
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VMOVDQU    (BX)(DI*1), Y9
+	VPMAXUW    Y9, Y7, Y11
+	VMOVDQU    (BX)(R8*1), Y12
+	VPMAXUW    Y11, Y12, Y14
+	VPMAXUW    Y14, Y6, Y13
+	VPMAXUW    Y13, Y4, Y15
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMAXUW    Y3, Y1, Y5
+	VMOVDQU    (BX)(R8*1), Y2
+	VPMAXUW    Y5, Y2, Y10
+	VPMAXUW    Y10, Y13, Y7
+	MOVQ       24(AX), BX
+	VMOVDQU    Y0, (BX)(DI*1)
+	MOVQ       16(AX), BX
+	VMOVDQU    Y8, (BX)(DI*1)
+	MOVQ       8(AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	MOVQ       (AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf3RowsUint16AVX512(SB), NOSPLIT, $0-32
+// func maxOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf3RowsUint16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z0
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
-	VPMAXUW      Z3, Z2, Z2
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
-	VPMAXUW      Z3, Z2, Z2
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPMAXUW      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPMAXUW      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMAXUW      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMAXUW      Z5, Z6, Z5
+	VPMAXUW      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMAXUW      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPMAXUW      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPMAXUW      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMAXUW      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMAXUW      Z9, Z10, Z9
+	VPMAXUW      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMAXUW      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
-	VPMAXUW    Z4, Z3, Z3
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
-	VPMAXUW    Z4, Z3, Z3
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z2, Z4
-	VMOVDQA64  Z1, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMAXUW    Z5, Z4, Z4
-	VMOVDQA64  Z0, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMAXUW    Z5, Z4, Z4
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z4, K1, (AX)(R8*1)
-	VMOVDQA64  Z3, Z2
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPMAXUW    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPMAXUW    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMAXUW    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMAXUW    Z13, Z14, Z13
+	VPMAXUW    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMAXUW    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMAXUW    Z15, Z16, Z16
+	VPMAXUW    Z16, Z14, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMAXUW    Z14, Z15, Z15
+	VPMAXUW    Z15, Z13, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMAXUW    Z13, Z14, Z14
+	VPMAXUW    Z14, Z11, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMAXUW    Z11, Z13, Z13
+	VPMAXUW    Z13, Z10, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf5RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf5RowsUint16AVX512(SB), NOSPLIT, $0-32
+// func maxOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf5RowsUint16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z0
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
-	VPMAXUW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
-	VPMAXUW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
-	VPMAXUW      Z5, Z4, Z4
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
-	VPMAXUW      Z5, Z4, Z4
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMAXUW      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXUW      Z6, Z7, Z6
+	VPMAXUW      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXUW      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMAXUW      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXUW      Z8, Z9, Z8
+	VPMAXUW      Z6, Z8, Z6
+	VPMAXUW      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMAXUW      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMAXUW      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXUW      Z10, Z11, Z10
+	VPMAXUW      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXUW      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMAXUW      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXUW      Z12, Z13, Z12
+	VPMAXUW      Z10, Z12, Z10
+	VPMAXUW      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMAXUW      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
-	VPMAXUW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
-	VPMAXUW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
-	VPMAXUW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
-	VPMAXUW    Z6, Z5, Z5
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z4, Z6
-	VMOVDQA64  Z1, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUW    Z7, Z6, Z6
-	VMOVDQA64  Z2, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUW    Z7, Z6, Z6
-	VMOVDQA64  Z3, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUW    Z7, Z6, Z6
-	VMOVDQA64  Z0, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXUW    Z7, Z6, Z6
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z6, K1, (AX)(R10*1)
-	VMOVDQA64  Z5, Z4
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMAXUW    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXUW    Z14, Z15, Z14
+	VPMAXUW    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXUW    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMAXUW    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXUW    Z16, Z17, Z16
+	VPMAXUW    Z14, Z16, Z14
+	VPMAXUW    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMAXUW    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXUW    Z17, Z18, Z18
+	VPMAXUW    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXUW    Z17, Z18, Z18
+	VPMAXUW    Z18, Z16, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUW    Z16, Z17, Z17
+	VPMAXUW    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUW    Z16, Z17, Z17
+	VPMAXUW    Z17, Z14, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXUW    Z14, Z16, Z16
+	VPMAXUW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXUW    Z14, Z16, Z16
+	VPMAXUW    Z16, Z13, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXUW    Z13, Z14, Z14
+	VPMAXUW    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXUW    Z13, Z14, Z14
+	VPMAXUW    Z14, Z12, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf7RowsUint16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf7RowsUint16AVX512(SB), NOSPLIT, $0-32
+// func maxOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf7RowsUint16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z4
-	VPADDB       Z0, Z4, Z5
-	VPADDB       Z0, Z5, Z0
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
-	VPMAXUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
-	VPMAXUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
-	VPMAXUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
-	VPMAXUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
-	VPMAXUW      Z7, Z6, Z6
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
-	VPMAXUW      Z7, Z6, Z6
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXUW      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXUW      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMAXUW      Z9, Z10, Z9
+	VPMAXUW      Z6, Z8, Z6
+	VPMAXUW      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMAXUW      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPMAXUW      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPMAXUW      Z11, Z12, Z11
+	VPMAXUW      Z8, Z9, Z8
+	VPMAXUW      Z11, Z8, Z8
+	VPMAXUW      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXUW      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXUW      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXUW      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMAXUW      Z13, Z14, Z13
+	VPMAXUW      Z9, Z12, Z9
+	VPMAXUW      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMAXUW      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPMAXUW      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPMAXUW      Z15, Z16, Z15
+	VPMAXUW      Z12, Z13, Z12
+	VPMAXUW      Z15, Z12, Z12
+	VPMAXUW      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXUW      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
-	VPMAXUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
-	VPMAXUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
-	VPMAXUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
-	VPMAXUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
-	VPMAXUW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
-	VPMAXUW    Z8, Z7, Z7
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z6, Z8
-	VMOVDQA64  Z1, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUW    Z9, Z8, Z8
-	VMOVDQA64  Z2, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUW    Z9, Z8, Z8
-	VMOVDQA64  Z3, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUW    Z9, Z8, Z8
-	VMOVDQA64  Z4, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUW    Z9, Z8, Z8
-	VMOVDQA64  Z5, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUW    Z9, Z8, Z8
-	VMOVDQA64  Z0, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXUW    Z9, Z8, Z8
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z8, K1, (AX)(R12*1)
-	VMOVDQA64  Z7, Z6
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXUW    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXUW    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMAXUW    Z17, Z18, Z17
+	VPMAXUW    Z13, Z16, Z13
+	VPMAXUW    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMAXUW    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPMAXUW    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPMAXUW    Z19, Z20, Z19
+	VPMAXUW    Z16, Z17, Z16
+	VPMAXUW    Z19, Z16, Z16
+	VPMAXUW    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXUW    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXUW    Z19, Z20, Z20
+	VPMAXUW    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXUW    Z19, Z20, Z20
+	VPMAXUW    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXUW    Z19, Z20, Z20
+	VPMAXUW    Z20, Z17, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXUW    Z17, Z19, Z19
+	VPMAXUW    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXUW    Z17, Z19, Z19
+	VPMAXUW    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXUW    Z17, Z19, Z19
+	VPMAXUW    Z19, Z16, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUW    Z16, Z17, Z17
+	VPMAXUW    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUW    Z16, Z17, Z17
+	VPMAXUW    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXUW    Z16, Z17, Z17
+	VPMAXUW    Z17, Z15, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXUW    Z15, Z16, Z16
+	VPMAXUW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXUW    Z15, Z16, Z16
+	VPMAXUW    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXUW    Z15, Z16, Z16
+	VPMAXUW    Z16, Z13, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
 // func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·subtractRowsUint16AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -2075,25 +3401,26 @@ TEXT ·subtractRowsUint16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU  (CX)(SI*1), Y0
-	VMOVDQU  (DX)(SI*1), Y1
-	VPSUBUSW Y1, Y0, Y0
-	VMOVDQU  Y0, (AX)(SI*1)
-	ADDQ     $0x20, SI
-	MOVQ     BX, DI
-	SUBQ     SI, DI
-	JLE      done
-	CMPQ     DI, $0x20
-	JGE      block
-	LEAQ     -32(BX), SI
-	JMP      block
+	VMOVDQU    (CX)(SI*1), Y0
+	VMOVDQU    (DX)(SI*1), Y1
+	VPSUBUSW   Y1, Y0, Y0
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	ADDQ       $0x20, SI
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	JLE        done
+	CMPQ       DI, $0x20
+	JGE        block
+	LEAQ       -32(BX), SI
+	JMP        block
 
 done:
 	VZEROUPPER
 	RET
 
 // func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, BMI2, CMOV
+// Requires: AVX, AVX512BW, BMI2, CMOV, MMX+
 TEXT ·subtractRowsUint16AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -2113,6 +3440,7 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VPSUBUSW   Z1, Z0, Z0
+	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
 	ADDQ       $0x40, SI
 	CMPQ       SI, BX
@@ -2283,325 +3611,640 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX2
-TEXT ·minOf3RowsInt16AVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ channels+16(FP), DX
-	MOVQ n+24(FP), BX
-	MOVQ (CX), SI
-	MOVQ 8(CX), DI
-	MOVQ 16(CX), CX
-	XORQ R8, R8
+// func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·minOf3RowsInt16AVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ    (R8)(DX*1), R9
-	LEAQ    (R8)(DX*2), R10
-	VMOVDQU (SI)(R8*1), Y0
-	VMOVDQU (SI)(R9*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (SI)(R10*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (DI)(R8*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (DI)(R9*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (DI)(R10*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (CX)(R8*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (CX)(R9*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU (CX)(R10*1), Y1
-	VPMINSW Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(R8*1)
-	ADDQ    $0x20, R8
-	MOVQ    BX, R9
-	SUBQ    R8, R9
-	JLE     done
-	CMPQ    R9, $0x20
-	JGE     block
-	LEAQ    -32(BX), R8
-	JMP     block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y0
+	VMOVDQU    (BX)(DI*1), Y1
+	VPMINSW    Y1, Y0, Y2
+	VMOVDQU    (BX)(R8*1), Y3
+	VPMINSW    Y2, Y3, Y4
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y5
+	VMOVDQU    (BX)(DI*1), Y6
+	VPMINSW    Y6, Y5, Y7
+	VMOVDQU    (BX)(R8*1), Y8
+	VPMINSW    Y7, Y8, Y9
+	VPMINSW    Y9, Y4, Y10
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y11
+	VMOVDQU    (BX)(DI*1), Y12
+	VPMINSW    Y12, Y11, Y13
+	VMOVDQU    (BX)(R8*1), Y14
+	VPMINSW    Y13, Y14, Y15
+	VPMINSW    Y15, Y10, Y0
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMINSW    Y3, Y1, Y2
+	VMOVDQU    (BX)(R8*1), Y5
+	VPMINSW    Y2, Y5, Y6
+	VPMINSW    Y6, Y10, Y8
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VMOVDQU    (BX)(DI*1), Y9
+	VPMINSW    Y9, Y7, Y11
+	VMOVDQU    (BX)(R8*1), Y12
+	VPMINSW    Y11, Y12, Y14
+	VPMINSW    Y14, Y6, Y13
+	VPMINSW    Y13, Y4, Y15
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMINSW    Y3, Y1, Y5
+	VMOVDQU    (BX)(R8*1), Y2
+	VPMINSW    Y5, Y2, Y10
+	VPMINSW    Y10, Y13, Y7
+	MOVQ       24(AX), BX
+	VMOVDQU    Y0, (BX)(DI*1)
+	MOVQ       16(AX), BX
+	VMOVDQU    Y8, (BX)(DI*1)
+	MOVQ       8(AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	MOVQ       (AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf3RowsInt16AVX512(SB), NOSPLIT, $0-32
+// func minOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf3RowsInt16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z0
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
-	VPMINSW      Z3, Z2, Z2
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
-	VPMINSW      Z3, Z2, Z2
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPMINSW      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPMINSW      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMINSW      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMINSW      Z5, Z6, Z5
+	VPMINSW      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMINSW      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPMINSW      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPMINSW      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMINSW      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMINSW      Z9, Z10, Z9
+	VPMINSW      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMINSW      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
-	VPMINSW    Z4, Z3, Z3
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
-	VPMINSW    Z4, Z3, Z3
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z2, Z4
-	VMOVDQA64  Z1, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMINSW    Z5, Z4, Z4
-	VMOVDQA64  Z0, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMINSW    Z5, Z4, Z4
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z4, K1, (AX)(R8*1)
-	VMOVDQA64  Z3, Z2
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPMINSW    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPMINSW    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMINSW    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMINSW    Z13, Z14, Z13
+	VPMINSW    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMINSW    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMINSW    Z15, Z16, Z16
+	VPMINSW    Z16, Z14, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMINSW    Z14, Z15, Z15
+	VPMINSW    Z15, Z13, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMINSW    Z13, Z14, Z14
+	VPMINSW    Z14, Z11, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMINSW    Z11, Z13, Z13
+	VPMINSW    Z13, Z10, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf5RowsInt16AVX512(SB), NOSPLIT, $0-32
+// func minOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf5RowsInt16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z0
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
-	VPMINSW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
-	VPMINSW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
-	VPMINSW      Z5, Z4, Z4
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
-	VPMINSW      Z5, Z4, Z4
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMINSW      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINSW      Z6, Z7, Z6
+	VPMINSW      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINSW      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMINSW      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINSW      Z8, Z9, Z8
+	VPMINSW      Z6, Z8, Z6
+	VPMINSW      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMINSW      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMINSW      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINSW      Z10, Z11, Z10
+	VPMINSW      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINSW      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMINSW      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINSW      Z12, Z13, Z12
+	VPMINSW      Z10, Z12, Z10
+	VPMINSW      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMINSW      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
-	VPMINSW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
-	VPMINSW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
-	VPMINSW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
-	VPMINSW    Z6, Z5, Z5
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z4, Z6
-	VMOVDQA64  Z1, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINSW    Z7, Z6, Z6
-	VMOVDQA64  Z2, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINSW    Z7, Z6, Z6
-	VMOVDQA64  Z3, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINSW    Z7, Z6, Z6
-	VMOVDQA64  Z0, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMINSW    Z7, Z6, Z6
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z6, K1, (AX)(R10*1)
-	VMOVDQA64  Z5, Z4
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMINSW    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINSW    Z14, Z15, Z14
+	VPMINSW    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINSW    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMINSW    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINSW    Z16, Z17, Z16
+	VPMINSW    Z14, Z16, Z14
+	VPMINSW    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMINSW    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINSW    Z17, Z18, Z18
+	VPMINSW    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINSW    Z17, Z18, Z18
+	VPMINSW    Z18, Z16, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSW    Z16, Z17, Z17
+	VPMINSW    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSW    Z16, Z17, Z17
+	VPMINSW    Z17, Z14, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINSW    Z14, Z16, Z16
+	VPMINSW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINSW    Z14, Z16, Z16
+	VPMINSW    Z16, Z13, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINSW    Z13, Z14, Z14
+	VPMINSW    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINSW    Z13, Z14, Z14
+	VPMINSW    Z14, Z12, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf7RowsInt16AVX512(SB), NOSPLIT, $0-32
+// func minOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf7RowsInt16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z4
-	VPADDB       Z0, Z4, Z5
-	VPADDB       Z0, Z5, Z0
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
-	VPMINSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
-	VPMINSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
-	VPMINSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
-	VPMINSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
-	VPMINSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
-	VPMINSW      Z7, Z6, Z6
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMINSW      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINSW      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMINSW      Z9, Z10, Z9
+	VPMINSW      Z6, Z8, Z6
+	VPMINSW      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMINSW      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPMINSW      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPMINSW      Z11, Z12, Z11
+	VPMINSW      Z8, Z9, Z8
+	VPMINSW      Z11, Z8, Z8
+	VPMINSW      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMINSW      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMINSW      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINSW      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMINSW      Z13, Z14, Z13
+	VPMINSW      Z9, Z12, Z9
+	VPMINSW      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMINSW      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPMINSW      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPMINSW      Z15, Z16, Z15
+	VPMINSW      Z12, Z13, Z12
+	VPMINSW      Z15, Z12, Z12
+	VPMINSW      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMINSW      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
-	VPMINSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
-	VPMINSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
-	VPMINSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
-	VPMINSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
-	VPMINSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
-	VPMINSW    Z8, Z7, Z7
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z6, Z8
-	VMOVDQA64  Z1, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINSW    Z9, Z8, Z8
-	VMOVDQA64  Z2, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINSW    Z9, Z8, Z8
-	VMOVDQA64  Z3, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINSW    Z9, Z8, Z8
-	VMOVDQA64  Z4, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINSW    Z9, Z8, Z8
-	VMOVDQA64  Z5, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINSW    Z9, Z8, Z8
-	VMOVDQA64  Z0, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMINSW    Z9, Z8, Z8
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z8, K1, (AX)(R12*1)
-	VMOVDQA64  Z7, Z6
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMINSW    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINSW    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMINSW    Z17, Z18, Z17
+	VPMINSW    Z13, Z16, Z13
+	VPMINSW    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMINSW    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPMINSW    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPMINSW    Z19, Z20, Z19
+	VPMINSW    Z16, Z17, Z16
+	VPMINSW    Z19, Z16, Z16
+	VPMINSW    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMINSW    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINSW    Z19, Z20, Z20
+	VPMINSW    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINSW    Z19, Z20, Z20
+	VPMINSW    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINSW    Z19, Z20, Z20
+	VPMINSW    Z20, Z17, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINSW    Z17, Z19, Z19
+	VPMINSW    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINSW    Z17, Z19, Z19
+	VPMINSW    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINSW    Z17, Z19, Z19
+	VPMINSW    Z19, Z16, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSW    Z16, Z17, Z17
+	VPMINSW    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSW    Z16, Z17, Z17
+	VPMINSW    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSW    Z16, Z17, Z17
+	VPMINSW    Z17, Z15, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINSW    Z15, Z16, Z16
+	VPMINSW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINSW    Z15, Z16, Z16
+	VPMINSW    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINSW    Z15, Z16, Z16
+	VPMINSW    Z16, Z13, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
@@ -2768,330 +4411,645 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsInt16AVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX2
-TEXT ·maxOf3RowsInt16AVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ channels+16(FP), DX
-	MOVQ n+24(FP), BX
-	MOVQ (CX), SI
-	MOVQ 8(CX), DI
-	MOVQ 16(CX), CX
-	XORQ R8, R8
+// func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·maxOf3RowsInt16AVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ    (R8)(DX*1), R9
-	LEAQ    (R8)(DX*2), R10
-	VMOVDQU (SI)(R8*1), Y0
-	VMOVDQU (SI)(R9*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (SI)(R10*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (DI)(R8*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (DI)(R9*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (DI)(R10*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (CX)(R8*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (CX)(R9*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU (CX)(R10*1), Y1
-	VPMAXSW Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(R8*1)
-	ADDQ    $0x20, R8
-	MOVQ    BX, R9
-	SUBQ    R8, R9
-	JLE     done
-	CMPQ    R9, $0x20
-	JGE     block
-	LEAQ    -32(BX), R8
-	JMP     block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y0
+	VMOVDQU    (BX)(DI*1), Y1
+	VPMAXSW    Y1, Y0, Y2
+	VMOVDQU    (BX)(R8*1), Y3
+	VPMAXSW    Y2, Y3, Y4
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y5
+	VMOVDQU    (BX)(DI*1), Y6
+	VPMAXSW    Y6, Y5, Y7
+	VMOVDQU    (BX)(R8*1), Y8
+	VPMAXSW    Y7, Y8, Y9
+	VPMAXSW    Y9, Y4, Y10
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y11
+	VMOVDQU    (BX)(DI*1), Y12
+	VPMAXSW    Y12, Y11, Y13
+	VMOVDQU    (BX)(R8*1), Y14
+	VPMAXSW    Y13, Y14, Y15
+	VPMAXSW    Y15, Y10, Y0
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMAXSW    Y3, Y1, Y2
+	VMOVDQU    (BX)(R8*1), Y5
+	VPMAXSW    Y2, Y5, Y6
+	VPMAXSW    Y6, Y10, Y8
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VMOVDQU    (BX)(DI*1), Y9
+	VPMAXSW    Y9, Y7, Y11
+	VMOVDQU    (BX)(R8*1), Y12
+	VPMAXSW    Y11, Y12, Y14
+	VPMAXSW    Y14, Y6, Y13
+	VPMAXSW    Y13, Y4, Y15
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y1
+	VMOVDQU    (BX)(DI*1), Y3
+	VPMAXSW    Y3, Y1, Y5
+	VMOVDQU    (BX)(R8*1), Y2
+	VPMAXSW    Y5, Y2, Y10
+	VPMAXSW    Y10, Y13, Y7
+	MOVQ       24(AX), BX
+	VMOVDQU    Y0, (BX)(DI*1)
+	MOVQ       16(AX), BX
+	VMOVDQU    Y8, (BX)(DI*1)
+	MOVQ       8(AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	MOVQ       (AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf3RowsInt16AVX512(SB), NOSPLIT, $0-32
+// func maxOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf3RowsInt16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z0
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z2
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z3
-	VPMAXSW      Z3, Z2, Z2
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z3
-	VPMAXSW      Z3, Z2, Z2
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPMAXSW      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPMAXSW      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMAXSW      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMAXSW      Z5, Z6, Z5
+	VPMAXSW      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPMAXSW      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPMAXSW      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPMAXSW      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMAXSW      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMAXSW      Z9, Z10, Z9
+	VPMAXSW      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPMAXSW      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z3
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z4
-	VPMAXSW    Z4, Z3, Z3
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z4
-	VPMAXSW    Z4, Z3, Z3
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z2, Z4
-	VMOVDQA64  Z1, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMAXSW    Z5, Z4, Z4
-	VMOVDQA64  Z0, Z5
-	VPERMI2B   Z3, Z2, Z5
-	VPMAXSW    Z5, Z4, Z4
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z4, K1, (AX)(R8*1)
-	VMOVDQA64  Z3, Z2
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPMAXSW    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPMAXSW    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMAXSW    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMAXSW    Z13, Z14, Z13
+	VPMAXSW    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPMAXSW    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMAXSW    Z15, Z16, Z16
+	VPMAXSW    Z16, Z14, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMAXSW    Z14, Z15, Z15
+	VPMAXSW    Z15, Z13, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMAXSW    Z13, Z14, Z14
+	VPMAXSW    Z14, Z11, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMAXSW    Z11, Z13, Z13
+	VPMAXSW    Z13, Z10, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf5RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf5RowsInt16AVX512(SB), NOSPLIT, $0-32
+// func maxOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf5RowsInt16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z0
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z4
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z5
-	VPMAXSW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z5
-	VPMAXSW      Z5, Z4, Z4
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z5
-	VPMAXSW      Z5, Z4, Z4
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z5
-	VPMAXSW      Z5, Z4, Z4
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPMAXSW      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXSW      Z6, Z7, Z6
+	VPMAXSW      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXSW      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMAXSW      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXSW      Z8, Z9, Z8
+	VPMAXSW      Z6, Z8, Z6
+	VPMAXSW      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPMAXSW      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPMAXSW      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXSW      Z10, Z11, Z10
+	VPMAXSW      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXSW      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMAXSW      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXSW      Z12, Z13, Z12
+	VPMAXSW      Z10, Z12, Z10
+	VPMAXSW      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPMAXSW      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z5
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z6
-	VPMAXSW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z6
-	VPMAXSW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z6
-	VPMAXSW    Z6, Z5, Z5
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z6
-	VPMAXSW    Z6, Z5, Z5
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z4, Z6
-	VMOVDQA64  Z1, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXSW    Z7, Z6, Z6
-	VMOVDQA64  Z2, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXSW    Z7, Z6, Z6
-	VMOVDQA64  Z3, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXSW    Z7, Z6, Z6
-	VMOVDQA64  Z0, Z7
-	VPERMI2B   Z5, Z4, Z7
-	VPMAXSW    Z7, Z6, Z6
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z6, K1, (AX)(R10*1)
-	VMOVDQA64  Z5, Z4
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPMAXSW    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXSW    Z14, Z15, Z14
+	VPMAXSW    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXSW    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMAXSW    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXSW    Z16, Z17, Z16
+	VPMAXSW    Z14, Z16, Z14
+	VPMAXSW    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPMAXSW    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXSW    Z17, Z18, Z18
+	VPMAXSW    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXSW    Z17, Z18, Z18
+	VPMAXSW    Z18, Z16, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSW    Z16, Z17, Z17
+	VPMAXSW    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSW    Z16, Z17, Z17
+	VPMAXSW    Z17, Z14, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXSW    Z14, Z16, Z16
+	VPMAXSW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXSW    Z14, Z16, Z16
+	VPMAXSW    Z16, Z13, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXSW    Z13, Z14, Z14
+	VPMAXSW    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXSW    Z13, Z14, Z14
+	VPMAXSW    Z14, Z12, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf7RowsInt16AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf7RowsInt16AVX512(SB), NOSPLIT, $0-32
+// func maxOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf7RowsInt16AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X0
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+0(SB), Z1
-	VPADDB       Z0, Z1, Z1
-	VPADDB       Z0, Z1, Z2
-	VPADDB       Z0, Z2, Z3
-	VPADDB       Z0, Z3, Z4
-	VPADDB       Z0, Z4, Z5
-	VPADDB       Z0, Z5, Z0
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z6
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z7
-	VPMAXSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z7
-	VPMAXSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z7
-	VPMAXSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z7
-	VPMAXSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z7
-	VPMAXSW      Z7, Z6, Z6
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z7
-	VPMAXSW      Z7, Z6, Z6
-	SUBQ         $0x40, DX
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
+	VMOVDQU64    squaresFirst<>+0(SB), Z2
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPMAXSW      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXSW      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMAXSW      Z9, Z10, Z9
+	VPMAXSW      Z6, Z8, Z6
+	VPMAXSW      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPMAXSW      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPMAXSW      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPMAXSW      Z11, Z12, Z11
+	VPMAXSW      Z8, Z9, Z8
+	VPMAXSW      Z11, Z8, Z8
+	VPMAXSW      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPMAXSW      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPMAXSW      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXSW      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMAXSW      Z13, Z14, Z13
+	VPMAXSW      Z9, Z12, Z9
+	VPMAXSW      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPMAXSW      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPMAXSW      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPMAXSW      Z15, Z16, Z15
+	VPMAXSW      Z12, Z13, Z12
+	VPMAXSW      Z15, Z12, Z12
+	VPMAXSW      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPMAXSW      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z7
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z8
-	VPMAXSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z8
-	VPMAXSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z8
-	VPMAXSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z8
-	VPMAXSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z8
-	VPMAXSW    Z8, Z7, Z7
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z8
-	VPMAXSW    Z8, Z7, Z7
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z6, Z8
-	VMOVDQA64  Z1, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXSW    Z9, Z8, Z8
-	VMOVDQA64  Z2, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXSW    Z9, Z8, Z8
-	VMOVDQA64  Z3, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXSW    Z9, Z8, Z8
-	VMOVDQA64  Z4, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXSW    Z9, Z8, Z8
-	VMOVDQA64  Z5, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXSW    Z9, Z8, Z8
-	VMOVDQA64  Z0, Z9
-	VPERMI2B   Z7, Z6, Z9
-	VPMAXSW    Z9, Z8, Z8
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z8, K1, (AX)(R12*1)
-	VMOVDQA64  Z7, Z6
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPMAXSW    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXSW    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMAXSW    Z17, Z18, Z17
+	VPMAXSW    Z13, Z16, Z13
+	VPMAXSW    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPMAXSW    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPMAXSW    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPMAXSW    Z19, Z20, Z19
+	VPMAXSW    Z16, Z17, Z16
+	VPMAXSW    Z19, Z16, Z16
+	VPMAXSW    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPMAXSW    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXSW    Z19, Z20, Z20
+	VPMAXSW    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXSW    Z19, Z20, Z20
+	VPMAXSW    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXSW    Z19, Z20, Z20
+	VPMAXSW    Z20, Z17, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXSW    Z17, Z19, Z19
+	VPMAXSW    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXSW    Z17, Z19, Z19
+	VPMAXSW    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXSW    Z17, Z19, Z19
+	VPMAXSW    Z19, Z16, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSW    Z16, Z17, Z17
+	VPMAXSW    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSW    Z16, Z17, Z17
+	VPMAXSW    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSW    Z16, Z17, Z17
+	VPMAXSW    Z17, Z15, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXSW    Z15, Z16, Z16
+	VPMAXSW    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXSW    Z15, Z16, Z16
+	VPMAXSW    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXSW    Z15, Z16, Z16
+	VPMAXSW    Z16, Z13, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
 // func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·subtractRowsInt16AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -3100,25 +5058,26 @@ TEXT ·subtractRowsInt16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU (CX)(SI*1), Y0
-	VMOVDQU (DX)(SI*1), Y1
-	VPSUBSW Y1, Y0, Y0
-	VMOVDQU Y0, (AX)(SI*1)
-	ADDQ    $0x20, SI
-	MOVQ    BX, DI
-	SUBQ    SI, DI
-	JLE     done
-	CMPQ    DI, $0x20
-	JGE     block
-	LEAQ    -32(BX), SI
-	JMP     block
+	VMOVDQU    (CX)(SI*1), Y0
+	VMOVDQU    (DX)(SI*1), Y1
+	VPSUBSW    Y1, Y0, Y0
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	ADDQ       $0x20, SI
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	JLE        done
+	CMPQ       DI, $0x20
+	JGE        block
+	LEAQ       -32(BX), SI
+	JMP        block
 
 done:
 	VZEROUPPER
 	RET
 
 // func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, BMI2, CMOV
+// Requires: AVX, AVX512BW, BMI2, CMOV, MMX+
 TEXT ·subtractRowsInt16AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -3138,6 +5097,7 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VPSUBSW    Z1, Z0, Z0
+	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
 	ADDQ       $0x40, SI
 	CMPQ       SI, BX
@@ -3146,14 +5106,13 @@ block:
 	RET
 
 // func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX
+// Requires: AVX, AVX2
 TEXT ·minRowsFloat32AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    count+16(FP), DX
-	MOVQ    n+24(FP), BX
-	VMOVDQU orderNaNAVX2<>+0(SB), Y0
-	XORQ    SI, SI
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
 
 four:
 	LEAQ    128(SI), DI
@@ -3162,49 +5121,89 @@ four:
 	MOVQ    CX, R8
 	MOVQ    DX, R9
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y1
-	VMOVDQU 32(R10)(SI*1), Y2
-	VMOVDQU 64(R10)(SI*1), Y3
-	VMOVDQU 96(R10)(SI*1), Y4
+	VMOVDQU (R10)(SI*1), Y0
+	VPSRAD  $0x1f, Y0, Y1
+	VPSRLD  $0x01, Y1, Y1
+	VPXOR   Y1, Y0, Y0
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y0, Y0
+	VMOVDQU 32(R10)(SI*1), Y1
+	VPSRAD  $0x1f, Y1, Y2
+	VPSRLD  $0x01, Y2, Y2
+	VPXOR   Y2, Y1, Y1
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y1, Y1
+	VMOVDQU 64(R10)(SI*1), Y2
+	VPSRAD  $0x1f, Y2, Y3
+	VPSRLD  $0x01, Y3, Y3
+	VPXOR   Y3, Y2, Y2
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y2, Y2
+	VMOVDQU 96(R10)(SI*1), Y3
+	VPSRAD  $0x1f, Y3, Y4
+	VPSRLD  $0x01, Y4, Y4
+	VPXOR   Y4, Y3, Y3
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y3, Y3
 	JMP     fourNext
 
 fourRow:
-	MOVQ      (R8), R10
-	VMOVDQU   (R10)(SI*1), Y5
-	VMINPS    Y5, Y1, Y6
-	VMINPS    Y1, Y5, Y7
-	VORPS     Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y1, Y7
-	VBLENDVPS Y7, Y0, Y6, Y1
-	VMOVDQU   32(R10)(SI*1), Y5
-	VMINPS    Y5, Y2, Y6
-	VMINPS    Y2, Y5, Y7
-	VORPS     Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y2, Y7
-	VBLENDVPS Y7, Y0, Y6, Y2
-	VMOVDQU   64(R10)(SI*1), Y5
-	VMINPS    Y5, Y3, Y6
-	VMINPS    Y3, Y5, Y7
-	VORPS     Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y3, Y7
-	VBLENDVPS Y7, Y0, Y6, Y3
-	VMOVDQU   96(R10)(SI*1), Y5
-	VMINPS    Y5, Y4, Y6
-	VMINPS    Y4, Y5, Y7
-	VORPS     Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y4, Y7
-	VBLENDVPS Y7, Y0, Y6, Y4
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
+	VPMINSD Y4, Y0, Y0
+	VMOVDQU 32(R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
+	VPMINSD Y4, Y1, Y1
+	VMOVDQU 64(R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
+	VPMINSD Y4, Y2, Y2
+	VMOVDQU 96(R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
+	VPMINSD Y4, Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y1, (AX)(SI*1)
-	VMOVDQU Y2, 32(AX)(SI*1)
-	VMOVDQU Y3, 64(AX)(SI*1)
-	VMOVDQU Y4, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y0, Y0
+	VPSRAD    $0x1f, Y0, Y4
+	VPSRLD    $0x01, Y4, Y4
+	VPXOR     Y4, Y0, Y0
+	VCMPPS    $0x03, Y0, Y0, Y4
+	VBLENDVPS Y4, orderNaNAVX2<>+0(SB), Y0, Y0
+	VMOVDQU   Y0, (AX)(SI*1)
+	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y1, Y1
+	VPSRAD    $0x1f, Y1, Y0
+	VPSRLD    $0x01, Y0, Y0
+	VPXOR     Y0, Y1, Y1
+	VCMPPS    $0x03, Y1, Y1, Y0
+	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y1, Y1
+	VMOVDQU   Y1, 32(AX)(SI*1)
+	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y2, Y2
+	VPSRAD    $0x1f, Y2, Y0
+	VPSRLD    $0x01, Y0, Y0
+	VPXOR     Y0, Y2, Y2
+	VCMPPS    $0x03, Y2, Y2, Y0
+	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU   Y2, 64(AX)(SI*1)
+	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y3, Y3
+	VPSRAD    $0x1f, Y3, Y0
+	VPSRLD    $0x01, Y0, Y0
+	VPXOR     Y0, Y3, Y3
+	VCMPPS    $0x03, Y3, Y3, Y0
+	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y3, Y3
+	VMOVDQU   Y3, 96(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
 
 fourDone:
 one:
@@ -3214,25 +5213,35 @@ one:
 	MOVQ    CX, R8
 	MOVQ    DX, R9
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y1
+	VMOVDQU (R10)(SI*1), Y0
+	VPSRAD  $0x1f, Y0, Y1
+	VPSRLD  $0x01, Y1, Y1
+	VPXOR   Y1, Y0, Y0
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y0, Y0
 	JMP     oneNext
 
 oneRow:
-	MOVQ      (R8), R10
-	VMOVDQU   (R10)(SI*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y1
+	VPSRAD  $0x1f, Y1, Y2
+	VPSRLD  $0x01, Y2, Y2
+	VPXOR   Y2, Y1, Y1
+	VPADDD  keyRotation8388607AVX2<>+0(SB), Y1, Y1
+	VPMINSD Y1, Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y1, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y0, Y0
+	VPSRAD    $0x1f, Y0, Y1
+	VPSRLD    $0x01, Y1, Y1
+	VPXOR     Y1, Y0, Y0
+	VCMPPS    $0x03, Y0, Y0, Y1
+	VBLENDVPS Y1, orderNaNAVX2<>+0(SB), Y0, Y0
+	VMOVDQU   Y0, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
 
 oneDone:
 	CMPQ SI, BX
@@ -3243,6 +5252,40 @@ oneDone:
 done:
 	VZEROUPPER
 	RET
+
+DATA keyRotation8388607AVX2<>+0(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+1(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+2(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+3(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+4(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+5(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+6(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+7(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+8(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+9(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+10(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+11(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+12(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+13(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+14(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+15(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+16(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+17(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+18(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+19(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+20(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+21(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+22(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+23(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+24(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+25(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+26(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+27(SB)/1, $0x00
+DATA keyRotation8388607AVX2<>+28(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+29(SB)/1, $0xff
+DATA keyRotation8388607AVX2<>+30(SB)/1, $0x7f
+DATA keyRotation8388607AVX2<>+31(SB)/1, $0x00
+GLOBL keyRotation8388607AVX2<>(SB), RODATA|NOPTR, $32
 
 DATA orderNaNAVX2<>+0(SB)/1, $0x00
 DATA orderNaNAVX2<>+1(SB)/1, $0x00
@@ -3279,88 +5322,127 @@ DATA orderNaNAVX2<>+31(SB)/1, $0x7f
 GLOBL orderNaNAVX2<>(SB), RODATA|NOPTR, $32
 
 // func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2
 TEXT ·minRowsFloat32AVX512(SB), NOSPLIT, $0-32
-	MOVQ      dst+0(FP), AX
-	MOVQ      rows+8(FP), CX
-	MOVQ      count+16(FP), DX
-	MOVQ      n+24(FP), BX
-	VMOVDQU64 orderNaNAVX512<>+0(SB), Z0
-	XORQ      SI, SI
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z1
-	VMOVDQU64 64(R10)(SI*1), Z2
-	VMOVDQU64 128(R10)(SI*1), Z3
-	VMOVDQU64 192(R10)(SI*1), Z4
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	VMOVDQU64  64(R10)(SI*1), Z1
+	VPSRAD     $0x1f, Z1, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
+	VMOVDQU64  128(R10)(SI*1), Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z2, Z2
+	VMOVDQU64  192(R10)(SI*1), Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z3, Z3
+	JMP        fourNext
 
 fourRow:
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z1, K1
-	VRANGEPS  $0x04, Z5, Z1, K1, Z6
-	VMOVDQA64 Z6, Z1
-	VMOVDQU64 64(R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z2, K1
-	VRANGEPS  $0x04, Z5, Z2, K1, Z6
-	VMOVDQA64 Z6, Z2
-	VMOVDQU64 128(R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z3, K1
-	VRANGEPS  $0x04, Z5, Z3, K1, Z6
-	VMOVDQA64 Z6, Z3
-	VMOVDQU64 192(R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z4, K1
-	VRANGEPS  $0x04, Z5, Z4, K1, Z6
-	VMOVDQA64 Z6, Z4
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
+	VPMINSD    Z4, Z0, Z0
+	VMOVDQU64  64(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
+	VPMINSD    Z4, Z1, Z1
+	VMOVDQU64  128(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
+	VPMINSD    Z4, Z2, Z2
+	VMOVDQU64  192(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
+	VPMINSD    Z4, Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z1, (AX)(SI*1)
-	VMOVDQU64 Z2, 64(AX)(SI*1)
-	VMOVDQU64 Z3, 128(AX)(SI*1)
-	VMOVDQU64 Z4, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	VPSRAD     $0x1f, Z0, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z0
+	VCMPPS     $0x03, Z0, Z0, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
+	VMOVDQU64  Z0, (AX)(SI*1)
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
+	VPSRAD     $0x1f, Z1, Z0
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z1
+	VCMPPS     $0x03, Z1, Z1, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z1
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z2, Z2
+	VPSRAD     $0x1f, Z2, Z0
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
+	VCMPPS     $0x03, Z2, Z2, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z2
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z3, Z3
+	VPSRAD     $0x1f, Z3, Z0
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z3
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z1
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	JMP        oneNext
 
 oneRow:
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z2
-	VMOVDQA64 Z0, Z3
-	VCMPPS    $0x07, Z2, Z1, K1
-	VRANGEPS  $0x04, Z2, Z1, K1, Z3
-	VMOVDQA64 Z3, Z1
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z1
+	VPSRAD     $0x1f, Z1, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
+	VPMINSD    Z1, Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z1, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VCMPPS     $0x03, Z0, Z0, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -3371,26 +5453,166 @@ oneDone:
 	KMOVQ      DI, K1
 	MOVQ       DX, DX
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VMOVDQU8.Z (BX)(SI*1), K1, Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
 	JMP        tailNext
 
 tailRow:
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z2
-	VMOVDQA64  Z0, Z3
-	VCMPPS     $0x07, Z2, Z1, K2
-	VRANGEPS   $0x04, Z2, Z1, K2, Z3
-	VMOVDQA64  Z3, Z1
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VPSRAD     $0x1f, Z1, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
+	VPMINSD    Z1, Z0, Z0
 
 tailNext:
-	ADDQ     $0x08, CX
-	DECQ     DX
-	JNZ      tailRow
-	VMOVDQU8 Z1, K1, (AX)(SI*1)
+	ADDQ       $0x08, CX
+	DECQ       DX
+	JNZ        tailRow
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VCMPPS     $0x03, Z0, Z0, K2
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K2, Z0
+	VMOVDQU8   Z0, K1, (AX)(SI*1)
 
 done:
 	VZEROUPPER
 	RET
+
+DATA keyBitsAVX512<>+0(SB)/1, $0xff
+DATA keyBitsAVX512<>+1(SB)/1, $0xff
+DATA keyBitsAVX512<>+2(SB)/1, $0xff
+DATA keyBitsAVX512<>+3(SB)/1, $0x7f
+DATA keyBitsAVX512<>+4(SB)/1, $0xff
+DATA keyBitsAVX512<>+5(SB)/1, $0xff
+DATA keyBitsAVX512<>+6(SB)/1, $0xff
+DATA keyBitsAVX512<>+7(SB)/1, $0x7f
+DATA keyBitsAVX512<>+8(SB)/1, $0xff
+DATA keyBitsAVX512<>+9(SB)/1, $0xff
+DATA keyBitsAVX512<>+10(SB)/1, $0xff
+DATA keyBitsAVX512<>+11(SB)/1, $0x7f
+DATA keyBitsAVX512<>+12(SB)/1, $0xff
+DATA keyBitsAVX512<>+13(SB)/1, $0xff
+DATA keyBitsAVX512<>+14(SB)/1, $0xff
+DATA keyBitsAVX512<>+15(SB)/1, $0x7f
+DATA keyBitsAVX512<>+16(SB)/1, $0xff
+DATA keyBitsAVX512<>+17(SB)/1, $0xff
+DATA keyBitsAVX512<>+18(SB)/1, $0xff
+DATA keyBitsAVX512<>+19(SB)/1, $0x7f
+DATA keyBitsAVX512<>+20(SB)/1, $0xff
+DATA keyBitsAVX512<>+21(SB)/1, $0xff
+DATA keyBitsAVX512<>+22(SB)/1, $0xff
+DATA keyBitsAVX512<>+23(SB)/1, $0x7f
+DATA keyBitsAVX512<>+24(SB)/1, $0xff
+DATA keyBitsAVX512<>+25(SB)/1, $0xff
+DATA keyBitsAVX512<>+26(SB)/1, $0xff
+DATA keyBitsAVX512<>+27(SB)/1, $0x7f
+DATA keyBitsAVX512<>+28(SB)/1, $0xff
+DATA keyBitsAVX512<>+29(SB)/1, $0xff
+DATA keyBitsAVX512<>+30(SB)/1, $0xff
+DATA keyBitsAVX512<>+31(SB)/1, $0x7f
+DATA keyBitsAVX512<>+32(SB)/1, $0xff
+DATA keyBitsAVX512<>+33(SB)/1, $0xff
+DATA keyBitsAVX512<>+34(SB)/1, $0xff
+DATA keyBitsAVX512<>+35(SB)/1, $0x7f
+DATA keyBitsAVX512<>+36(SB)/1, $0xff
+DATA keyBitsAVX512<>+37(SB)/1, $0xff
+DATA keyBitsAVX512<>+38(SB)/1, $0xff
+DATA keyBitsAVX512<>+39(SB)/1, $0x7f
+DATA keyBitsAVX512<>+40(SB)/1, $0xff
+DATA keyBitsAVX512<>+41(SB)/1, $0xff
+DATA keyBitsAVX512<>+42(SB)/1, $0xff
+DATA keyBitsAVX512<>+43(SB)/1, $0x7f
+DATA keyBitsAVX512<>+44(SB)/1, $0xff
+DATA keyBitsAVX512<>+45(SB)/1, $0xff
+DATA keyBitsAVX512<>+46(SB)/1, $0xff
+DATA keyBitsAVX512<>+47(SB)/1, $0x7f
+DATA keyBitsAVX512<>+48(SB)/1, $0xff
+DATA keyBitsAVX512<>+49(SB)/1, $0xff
+DATA keyBitsAVX512<>+50(SB)/1, $0xff
+DATA keyBitsAVX512<>+51(SB)/1, $0x7f
+DATA keyBitsAVX512<>+52(SB)/1, $0xff
+DATA keyBitsAVX512<>+53(SB)/1, $0xff
+DATA keyBitsAVX512<>+54(SB)/1, $0xff
+DATA keyBitsAVX512<>+55(SB)/1, $0x7f
+DATA keyBitsAVX512<>+56(SB)/1, $0xff
+DATA keyBitsAVX512<>+57(SB)/1, $0xff
+DATA keyBitsAVX512<>+58(SB)/1, $0xff
+DATA keyBitsAVX512<>+59(SB)/1, $0x7f
+DATA keyBitsAVX512<>+60(SB)/1, $0xff
+DATA keyBitsAVX512<>+61(SB)/1, $0xff
+DATA keyBitsAVX512<>+62(SB)/1, $0xff
+DATA keyBitsAVX512<>+63(SB)/1, $0x7f
+GLOBL keyBitsAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA keyRotation8388607AVX512<>+0(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+1(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+2(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+3(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+4(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+5(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+6(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+7(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+8(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+9(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+10(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+11(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+12(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+13(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+14(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+15(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+16(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+17(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+18(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+19(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+20(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+21(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+22(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+23(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+24(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+25(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+26(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+27(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+28(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+29(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+30(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+31(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+32(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+33(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+34(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+35(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+36(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+37(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+38(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+39(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+40(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+41(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+42(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+43(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+44(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+45(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+46(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+47(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+48(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+49(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+50(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+51(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+52(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+53(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+54(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+55(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+56(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+57(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+58(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+59(SB)/1, $0x00
+DATA keyRotation8388607AVX512<>+60(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+61(SB)/1, $0xff
+DATA keyRotation8388607AVX512<>+62(SB)/1, $0x7f
+DATA keyRotation8388607AVX512<>+63(SB)/1, $0x00
+GLOBL keyRotation8388607AVX512<>(SB), RODATA|NOPTR, $64
 
 DATA orderNaNAVX512<>+0(SB)/1, $0x00
 DATA orderNaNAVX512<>+1(SB)/1, $0x00
@@ -3458,481 +5680,1113 @@ DATA orderNaNAVX512<>+62(SB)/1, $0xc0
 DATA orderNaNAVX512<>+63(SB)/1, $0x7f
 GLOBL orderNaNAVX512<>(SB), RODATA|NOPTR, $64
 
-// func minOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX
-TEXT ·minOf3RowsFloat32AVX2(SB), NOSPLIT, $0-32
-	VMOVDQU orderNaNAVX2<>+0(SB), Y0
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    channels+16(FP), DX
-	MOVQ    n+24(FP), BX
-	MOVQ    (CX), SI
-	MOVQ    8(CX), DI
-	MOVQ    16(CX), CX
-	XORQ    R8, R8
+// func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·minOf3RowsFloat32AVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ      (R8)(DX*1), R9
-	LEAQ      (R8)(DX*2), R10
-	VMOVDQU   (SI)(R8*1), Y1
-	VMOVDQU   (SI)(R9*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (SI)(R10*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (DI)(R8*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (DI)(R9*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (DI)(R10*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (CX)(R8*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (CX)(R9*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (CX)(R10*1), Y2
-	VMINPS    Y2, Y1, Y3
-	VMINPS    Y1, Y2, Y4
-	VORPS     Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   Y1, (AX)(R8*1)
-	ADDQ      $0x20, R8
-	MOVQ      BX, R9
-	SUBQ      R8, R9
-	JLE       done
-	CMPQ      R9, $0x20
-	JGE       block
-	LEAQ      -32(BX), R8
-	JMP       block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y2
+	VPSRAD     $0x1f, Y2, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y2, Y2
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VMOVDQU    (BX)(DI*1), Y3
+	VPSRAD     $0x1f, Y3, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y3, Y3
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
+	VPMINSD    Y3, Y2, Y4
+	VMOVDQU    (BX)(R8*1), Y5
+	VPSRAD     $0x1f, Y5, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y5, Y5
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
+	VPMINSD    Y4, Y5, Y6
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VPSRAD     $0x1f, Y7, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y7, Y7
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
+	VMOVDQU    (BX)(DI*1), Y8
+	VPSRAD     $0x1f, Y8, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y8, Y8
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
+	VPMINSD    Y8, Y7, Y9
+	VMOVDQU    (BX)(R8*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VPMINSD    Y9, Y10, Y11
+	VPMINSD    Y11, Y6, Y12
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VMOVDQU    (BX)(DI*1), Y14
+	VPSRAD     $0x1f, Y14, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y14, Y14
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
+	VPMINSD    Y14, Y13, Y15
+	VMOVDQU    (BX)(R8*1), Y4
+	VPSRAD     $0x1f, Y4, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y4, Y4
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VPMINSD    Y15, Y4, Y9
+	VPMINSD    Y9, Y12, Y11
+	VPMAXSD    Y3, Y2, Y15
+	VPMAXSD    Y15, Y5, Y9
+	VPMAXSD    Y8, Y7, Y2
+	VPMAXSD    Y2, Y10, Y3
+	VPMAXSD    Y3, Y9, Y5
+	VPMAXSD    Y14, Y13, Y15
+	VPMAXSD    Y15, Y4, Y7
+	VPMAXSD    Y7, Y5, Y8
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VMOVDQU    (BX)(DI*1), Y2
+	VPSRAD     $0x1f, Y2, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y2, Y2
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VPMINSD    Y2, Y10, Y3
+	VMOVDQU    (BX)(R8*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VPMINSD    Y3, Y13, Y14
+	VPMINSD    Y14, Y12, Y4
+	VPMAXSD    Y2, Y10, Y15
+	VPMAXSD    Y15, Y13, Y7
+	VPMAXSD    Y7, Y5, Y3
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y12
+	VPSRAD     $0x1f, Y12, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y12, Y12
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
+	VMOVDQU    (BX)(DI*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VPMINSD    Y10, Y12, Y2
+	VMOVDQU    (BX)(R8*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VPMINSD    Y2, Y13, Y15
+	VPMINSD    Y15, Y14, Y5
+	VPMINSD    Y5, Y6, Y2
+	VPMAXSD    Y10, Y12, Y14
+	VPMAXSD    Y14, Y13, Y15
+	VPMAXSD    Y15, Y7, Y6
+	VPMAXSD    Y6, Y9, Y12
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VMOVDQU    (BX)(DI*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VPMINSD    Y13, Y10, Y14
+	VMOVDQU    (BX)(R8*1), Y7
+	VPSRAD     $0x1f, Y7, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y7, Y7
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
+	VPMINSD    Y14, Y7, Y15
+	VPMINSD    Y15, Y5, Y9
+	VPMAXSD    Y13, Y10, Y14
+	VPMAXSD    Y14, Y7, Y5
+	VPMAXSD    Y5, Y6, Y15
+	VMOVDQU    Y8, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
+	VPSRAD     $0x1f, Y11, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y11, Y11
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y11, Y11
+	MOVQ       24(AX), BX
+	VMOVDQU    Y11, (BX)(DI*1)
+	VMOVDQU    Y3, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VPSRAD     $0x1f, Y4, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y4, Y4
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y4, Y4
+	MOVQ       16(AX), BX
+	VMOVDQU    Y4, (BX)(DI*1)
+	VMOVDQU    Y12, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VPSRAD     $0x1f, Y2, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y2, Y2
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y2, Y2
+	MOVQ       8(AX), BX
+	VMOVDQU    Y2, (BX)(DI*1)
+	VMOVDQU    Y15, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
+	VPSRAD     $0x1f, Y9, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y9, Y9
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y9, Y9
+	MOVQ       (AX), BX
+	VMOVDQU    Y9, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf3RowsFloat32AVX512(SB), NOSPLIT, $0-32
-	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+DATA keyRotation4286578689AVX2<>+0(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+1(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+2(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+3(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+4(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+5(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+6(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+7(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+8(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+9(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+10(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+11(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+12(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+13(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+14(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+15(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+16(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+17(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+18(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+19(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+20(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+21(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+22(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+23(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+24(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+25(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+26(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+27(SB)/1, $0xff
+DATA keyRotation4286578689AVX2<>+28(SB)/1, $0x01
+DATA keyRotation4286578689AVX2<>+29(SB)/1, $0x00
+DATA keyRotation4286578689AVX2<>+30(SB)/1, $0x80
+DATA keyRotation4286578689AVX2<>+31(SB)/1, $0xff
+GLOBL keyRotation4286578689AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA infinityKeyAVX2<>+0(SB)/1, $0x01
+DATA infinityKeyAVX2<>+1(SB)/1, $0x00
+DATA infinityKeyAVX2<>+2(SB)/1, $0x00
+DATA infinityKeyAVX2<>+3(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+4(SB)/1, $0x01
+DATA infinityKeyAVX2<>+5(SB)/1, $0x00
+DATA infinityKeyAVX2<>+6(SB)/1, $0x00
+DATA infinityKeyAVX2<>+7(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+8(SB)/1, $0x01
+DATA infinityKeyAVX2<>+9(SB)/1, $0x00
+DATA infinityKeyAVX2<>+10(SB)/1, $0x00
+DATA infinityKeyAVX2<>+11(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+12(SB)/1, $0x01
+DATA infinityKeyAVX2<>+13(SB)/1, $0x00
+DATA infinityKeyAVX2<>+14(SB)/1, $0x00
+DATA infinityKeyAVX2<>+15(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+16(SB)/1, $0x01
+DATA infinityKeyAVX2<>+17(SB)/1, $0x00
+DATA infinityKeyAVX2<>+18(SB)/1, $0x00
+DATA infinityKeyAVX2<>+19(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+20(SB)/1, $0x01
+DATA infinityKeyAVX2<>+21(SB)/1, $0x00
+DATA infinityKeyAVX2<>+22(SB)/1, $0x00
+DATA infinityKeyAVX2<>+23(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+24(SB)/1, $0x01
+DATA infinityKeyAVX2<>+25(SB)/1, $0x00
+DATA infinityKeyAVX2<>+26(SB)/1, $0x00
+DATA infinityKeyAVX2<>+27(SB)/1, $0x7f
+DATA infinityKeyAVX2<>+28(SB)/1, $0x01
+DATA infinityKeyAVX2<>+29(SB)/1, $0x00
+DATA infinityKeyAVX2<>+30(SB)/1, $0x00
+DATA infinityKeyAVX2<>+31(SB)/1, $0x7f
+GLOBL infinityKeyAVX2<>(SB), RODATA|NOPTR, $32
+
+// func minOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf3RowsFloat32AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X1
-	VPBROADCASTB X1, Z1
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
 	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPADDB       Z1, Z2, Z2
-	VPADDB       Z1, Z2, Z1
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z3
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z4
-	VMOVDQA64    Z0, Z5
-	VCMPPS       $0x07, Z4, Z3, K2
-	VRANGEPS     $0x04, Z4, Z3, K2, Z5
-	VMOVDQA64    Z5, Z3
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z4
-	VMOVDQA64    Z0, Z5
-	VCMPPS       $0x07, Z4, Z3, K1
-	VRANGEPS     $0x04, Z4, Z3, K1, Z5
-	VMOVDQA64    Z5, Z3
-	SUBQ         $0x40, DX
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	VPSRAD       $0x1f, Z2, Z3
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z2, Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPSRAD       $0x1f, Z3, Z4
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z3, Z3
+	VPMINSD      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPSRAD       $0x1f, Z4, Z5
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z4, Z4
+	VPMINSD      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPSRAD       $0x1f, Z5, Z6
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z5, Z5
+	VPMINSD      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
+	VPMINSD      Z5, Z6, Z5
+	VPMINSD      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
+	VPMINSD      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
+	VPMINSD      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
+	VPMINSD      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	VPMINSD      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	VPMINSD      Z9, Z10, Z9
+	VPMINSD      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	VPMINSD      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z4
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z5
-	VMOVDQA64  Z0, Z6
-	VCMPPS     $0x07, Z5, Z4, K2
-	VRANGEPS   $0x04, Z5, Z4, K2, Z6
-	VMOVDQA64  Z6, Z4
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z5
-	VMOVDQA64  Z0, Z6
-	VCMPPS     $0x07, Z5, Z4, K1
-	VRANGEPS   $0x04, Z5, Z4, K1, Z6
-	VMOVDQA64  Z6, Z4
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z3, Z5
-	VMOVDQA64  Z2, Z6
-	VPERMI2B   Z4, Z3, Z6
-	VMOVDQA64  Z0, Z7
-	VCMPPS     $0x07, Z6, Z5, K1
-	VRANGEPS   $0x04, Z6, Z5, K1, Z7
-	VMOVDQA64  Z7, Z5
-	VMOVDQA64  Z1, Z6
-	VPERMI2B   Z4, Z3, Z6
-	VMOVDQA64  Z0, Z3
-	VCMPPS     $0x07, Z6, Z5, K1
-	VRANGEPS   $0x04, Z6, Z5, K1, Z3
-	VMOVDQA64  Z3, Z5
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z5, K1, (AX)(R8*1)
-	VMOVDQA64  Z4, Z3
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	VPSRAD     $0x1f, Z10, Z11
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPSRAD     $0x1f, Z11, Z12
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z11, Z11
+	VPMINSD    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPSRAD     $0x1f, Z12, Z13
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	VPMINSD    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPSRAD     $0x1f, Z13, Z14
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPMINSD    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPSRAD     $0x1f, Z14, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPMINSD    Z13, Z14, Z13
+	VPMINSD    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPSRAD     $0x1f, Z14, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPMINSD    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMINSD    Z15, Z16, Z16
+	VPMINSD    Z16, Z14, Z14
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPSRAD     $0x1f, Z14, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
+	VCMPPS     $0x03, Z14, Z14, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMINSD    Z14, Z15, Z15
+	VPMINSD    Z15, Z13, Z13
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPSRAD     $0x1f, Z13, Z3
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z13
+	VCMPPS     $0x03, Z13, Z13, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMINSD    Z13, Z14, Z14
+	VPMINSD    Z14, Z11, Z11
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z11, Z11
+	VPSRAD     $0x1f, Z11, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z11
+	VCMPPS     $0x03, Z11, Z11, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMINSD    Z11, Z13, Z13
+	VPMINSD    Z13, Z10, Z10
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	VPSRAD     $0x1f, Z10, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z10
+	VCMPPS     $0x03, Z10, Z10, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf5RowsFloat32AVX512(SB), NOSPLIT, $0-32
-	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+// func minOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf5RowsFloat32AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X1
-	VPBROADCASTB X1, Z1
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
 	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPADDB       Z1, Z2, Z2
-	VPADDB       Z1, Z2, Z3
-	VPADDB       Z1, Z3, Z4
-	VPADDB       Z1, Z4, Z1
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z5
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K2
-	VRANGEPS     $0x04, Z6, Z5, K2, Z7
-	VMOVDQA64    Z7, Z5
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K2
-	VRANGEPS     $0x04, Z6, Z5, K2, Z7
-	VMOVDQA64    Z7, Z5
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K2
-	VRANGEPS     $0x04, Z6, Z5, K2, Z7
-	VMOVDQA64    Z7, Z5
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K1
-	VRANGEPS     $0x04, Z6, Z5, K1, Z7
-	VMOVDQA64    Z7, Z5
-	SUBQ         $0x40, DX
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPSRAD       $0x1f, Z4, Z5
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z4, Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPSRAD       $0x1f, Z5, Z6
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z5, Z5
+	VPMINSD      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
+	VPMINSD      Z6, Z7, Z6
+	VPMINSD      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
+	VPMINSD      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
+	VPMINSD      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	VPMINSD      Z8, Z9, Z8
+	VPMINSD      Z6, Z8, Z6
+	VPMINSD      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
+	VPMINSD      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	VPMINSD      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
+	VPMINSD      Z10, Z11, Z10
+	VPMINSD      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
+	VPMINSD      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	VPMINSD      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z14
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPMINSD      Z12, Z13, Z12
+	VPMINSD      Z10, Z12, Z10
+	VPMINSD      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	VPMINSD      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z6
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K2
-	VRANGEPS   $0x04, Z7, Z6, K2, Z8
-	VMOVDQA64  Z8, Z6
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K2
-	VRANGEPS   $0x04, Z7, Z6, K2, Z8
-	VMOVDQA64  Z8, Z6
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K2
-	VRANGEPS   $0x04, Z7, Z6, K2, Z8
-	VMOVDQA64  Z8, Z6
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K1
-	VRANGEPS   $0x04, Z7, Z6, K1, Z8
-	VMOVDQA64  Z8, Z6
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z5, Z7
-	VMOVDQA64  Z2, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z9
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x04, Z8, Z7, K1, Z9
-	VMOVDQA64  Z9, Z7
-	VMOVDQA64  Z3, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z9
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x04, Z8, Z7, K1, Z9
-	VMOVDQA64  Z9, Z7
-	VMOVDQA64  Z4, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z9
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x04, Z8, Z7, K1, Z9
-	VMOVDQA64  Z9, Z7
-	VMOVDQA64  Z1, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z5
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x04, Z8, Z7, K1, Z5
-	VMOVDQA64  Z5, Z7
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z7, K1, (AX)(R10*1)
-	VMOVDQA64  Z6, Z5
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPSRAD     $0x1f, Z12, Z13
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPSRAD     $0x1f, Z13, Z14
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPMINSD    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPSRAD     $0x1f, Z14, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPSRAD     $0x1f, Z15, Z16
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
+	VPMINSD    Z14, Z15, Z14
+	VPMINSD    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPSRAD     $0x1f, Z15, Z16
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
+	VPMINSD    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPSRAD     $0x1f, Z16, Z17
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
+	VPMINSD    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
+	VPMINSD    Z16, Z17, Z16
+	VPMINSD    Z14, Z16, Z14
+	VPMINSD    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPSRAD     $0x1f, Z16, Z17
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
+	VPMINSD    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINSD    Z17, Z18, Z18
+	VPMINSD    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMINSD    Z17, Z18, Z18
+	VPMINSD    Z18, Z16, Z16
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
+	VPSRAD     $0x1f, Z16, Z6
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z16
+	VCMPPS     $0x03, Z16, Z16, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSD    Z16, Z17, Z17
+	VPMINSD    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSD    Z16, Z17, Z17
+	VPMINSD    Z17, Z14, Z14
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPSRAD     $0x1f, Z14, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
+	VCMPPS     $0x03, Z14, Z14, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINSD    Z14, Z16, Z16
+	VPMINSD    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMINSD    Z14, Z16, Z16
+	VPMINSD    Z16, Z13, Z13
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPSRAD     $0x1f, Z13, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z13
+	VCMPPS     $0x03, Z13, Z13, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINSD    Z13, Z14, Z14
+	VPMINSD    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMINSD    Z13, Z14, Z14
+	VPMINSD    Z14, Z12, Z12
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	VPSRAD     $0x1f, Z12, Z7
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z12
+	VCMPPS     $0x03, Z12, Z12, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·minOf7RowsFloat32AVX512(SB), NOSPLIT, $0-32
-	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+// func minOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·minOf7RowsFloat32AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X1
-	VPBROADCASTB X1, Z1
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
 	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPADDB       Z1, Z2, Z2
-	VPADDB       Z1, Z2, Z3
-	VPADDB       Z1, Z3, Z4
-	VPADDB       Z1, Z4, Z5
-	VPADDB       Z1, Z5, Z6
-	VPADDB       Z1, Z6, Z1
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z7
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x04, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x04, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x04, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x04, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x04, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K1
-	VRANGEPS     $0x04, Z8, Z7, K1, Z9
-	VMOVDQA64    Z9, Z7
-	SUBQ         $0x40, DX
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
+	VPMINSD      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	VPMINSD      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	VPMINSD      Z9, Z10, Z9
+	VPMINSD      Z6, Z8, Z6
+	VPMINSD      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
+	VPMINSD      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
+	VPMINSD      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	VPMINSD      Z11, Z12, Z11
+	VPMINSD      Z8, Z9, Z8
+	VPMINSD      Z11, Z8, Z8
+	VPMINSD      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	VPMINSD      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
+	VPMINSD      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z14
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPMINSD      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z14
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPSRAD       $0x1f, Z14, Z15
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPMINSD      Z13, Z14, Z13
+	VPMINSD      Z9, Z12, Z9
+	VPMINSD      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPSRAD       $0x1f, Z14, Z15
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPMINSD      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPSRAD       $0x1f, Z15, Z16
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z15, Z15
+	VPMINSD      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPSRAD       $0x1f, Z16, Z17
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z16, Z16
+	VPMINSD      Z15, Z16, Z15
+	VPMINSD      Z12, Z13, Z12
+	VPMINSD      Z15, Z12, Z12
+	VPMINSD      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z15
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
+	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPMINSD      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z8
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x04, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x04, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x04, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x04, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x04, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K1
-	VRANGEPS   $0x04, Z9, Z8, K1, Z10
-	VMOVDQA64  Z10, Z8
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z7, Z9
-	VMOVDQA64  Z2, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x04, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z3, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x04, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z4, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x04, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z5, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x04, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z6, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x04, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z1, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z7
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x04, Z10, Z9, K1, Z7
-	VMOVDQA64  Z7, Z9
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z9, K1, (AX)(R12*1)
-	VMOVDQA64  Z8, Z7
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPSRAD     $0x1f, Z13, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPSRAD     $0x1f, Z15, Z16
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
+	VPMINSD    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPSRAD     $0x1f, Z16, Z17
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
+	VPMINSD    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPSRAD     $0x1f, Z18, Z19
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z18, Z18
+	VPMINSD    Z17, Z18, Z17
+	VPMINSD    Z13, Z16, Z13
+	VPMINSD    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPSRAD     $0x1f, Z18, Z19
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z18, Z18
+	VPMINSD    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPSRAD     $0x1f, Z19, Z20
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z20, Z19
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z19, Z19
+	VPMINSD    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPSRAD     $0x1f, Z20, Z21
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z21, Z20
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z20, Z20
+	VPMINSD    Z19, Z20, Z19
+	VPMINSD    Z16, Z17, Z16
+	VPMINSD    Z19, Z16, Z16
+	VPMINSD    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z19
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z17
+	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
+	VPMINSD    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINSD    Z19, Z20, Z20
+	VPMINSD    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINSD    Z19, Z20, Z20
+	VPMINSD    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMINSD    Z19, Z20, Z20
+	VPMINSD    Z20, Z17, Z17
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
+	VPSRAD     $0x1f, Z17, Z8
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z8, Z17
+	VCMPPS     $0x03, Z17, Z17, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINSD    Z17, Z19, Z19
+	VPMINSD    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINSD    Z17, Z19, Z19
+	VPMINSD    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMINSD    Z17, Z19, Z19
+	VPMINSD    Z19, Z16, Z16
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
+	VPSRAD     $0x1f, Z16, Z7
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z16
+	VCMPPS     $0x03, Z16, Z16, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSD    Z16, Z17, Z17
+	VPMINSD    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSD    Z16, Z17, Z17
+	VPMINSD    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMINSD    Z16, Z17, Z17
+	VPMINSD    Z17, Z15, Z15
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
+	VPSRAD     $0x1f, Z15, Z6
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z15
+	VCMPPS     $0x03, Z15, Z15, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINSD    Z15, Z16, Z16
+	VPMINSD    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINSD    Z15, Z16, Z16
+	VPMINSD    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMINSD    Z15, Z16, Z16
+	VPMINSD    Z16, Z13, Z13
+	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
+	VPSRAD     $0x1f, Z13, Z10
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z10, Z13
+	VCMPPS     $0x03, Z13, Z13, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
 // func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX
+// Requires: AVX, AVX2
 TEXT ·maxRowsFloat32AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    count+16(FP), DX
-	MOVQ    n+24(FP), BX
-	VMOVDQU orderNaNAVX2<>+0(SB), Y0
-	XORQ    SI, SI
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
 
 four:
 	LEAQ    128(SI), DI
@@ -3941,49 +6795,89 @@ four:
 	MOVQ    CX, R8
 	MOVQ    DX, R9
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y1
-	VMOVDQU 32(R10)(SI*1), Y2
-	VMOVDQU 64(R10)(SI*1), Y3
-	VMOVDQU 96(R10)(SI*1), Y4
+	VMOVDQU (R10)(SI*1), Y0
+	VPSRAD  $0x1f, Y0, Y1
+	VPSRLD  $0x01, Y1, Y1
+	VPXOR   Y1, Y0, Y0
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y0, Y0
+	VMOVDQU 32(R10)(SI*1), Y1
+	VPSRAD  $0x1f, Y1, Y2
+	VPSRLD  $0x01, Y2, Y2
+	VPXOR   Y2, Y1, Y1
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y1, Y1
+	VMOVDQU 64(R10)(SI*1), Y2
+	VPSRAD  $0x1f, Y2, Y3
+	VPSRLD  $0x01, Y3, Y3
+	VPXOR   Y3, Y2, Y2
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VMOVDQU 96(R10)(SI*1), Y3
+	VPSRAD  $0x1f, Y3, Y4
+	VPSRLD  $0x01, Y4, Y4
+	VPXOR   Y4, Y3, Y3
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y3, Y3
 	JMP     fourNext
 
 fourRow:
-	MOVQ      (R8), R10
-	VMOVDQU   (R10)(SI*1), Y5
-	VMAXPS    Y5, Y1, Y6
-	VMAXPS    Y1, Y5, Y7
-	VANDPS    Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y1, Y7
-	VBLENDVPS Y7, Y0, Y6, Y1
-	VMOVDQU   32(R10)(SI*1), Y5
-	VMAXPS    Y5, Y2, Y6
-	VMAXPS    Y2, Y5, Y7
-	VANDPS    Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y2, Y7
-	VBLENDVPS Y7, Y0, Y6, Y2
-	VMOVDQU   64(R10)(SI*1), Y5
-	VMAXPS    Y5, Y3, Y6
-	VMAXPS    Y3, Y5, Y7
-	VANDPS    Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y3, Y7
-	VBLENDVPS Y7, Y0, Y6, Y3
-	VMOVDQU   96(R10)(SI*1), Y5
-	VMAXPS    Y5, Y4, Y6
-	VMAXPS    Y4, Y5, Y7
-	VANDPS    Y7, Y6, Y6
-	VCMPPS    $0x03, Y5, Y4, Y7
-	VBLENDVPS Y7, Y0, Y6, Y4
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VPMAXSD Y4, Y0, Y0
+	VMOVDQU 32(R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VPMAXSD Y4, Y1, Y1
+	VMOVDQU 64(R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VPMAXSD Y4, Y2, Y2
+	VMOVDQU 96(R10)(SI*1), Y4
+	VPSRAD  $0x1f, Y4, Y5
+	VPSRLD  $0x01, Y5, Y5
+	VPXOR   Y5, Y4, Y4
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VPMAXSD Y4, Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y1, (AX)(SI*1)
-	VMOVDQU Y2, 32(AX)(SI*1)
-	VMOVDQU Y3, 64(AX)(SI*1)
-	VMOVDQU Y4, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       fourRow
+	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y0, Y0
+	VPSRAD    $0x1f, Y0, Y4
+	VPSRLD    $0x01, Y4, Y4
+	VPXOR     Y4, Y0, Y0
+	VCMPPS    $0x03, Y0, Y0, Y4
+	VBLENDVPS Y4, orderNaNAVX2<>+0(SB), Y0, Y0
+	VMOVDQU   Y0, (AX)(SI*1)
+	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y1, Y1
+	VPSRAD    $0x1f, Y1, Y0
+	VPSRLD    $0x01, Y0, Y0
+	VPXOR     Y0, Y1, Y1
+	VCMPPS    $0x03, Y1, Y1, Y0
+	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y1, Y1
+	VMOVDQU   Y1, 32(AX)(SI*1)
+	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VPSRAD    $0x1f, Y2, Y0
+	VPSRLD    $0x01, Y0, Y0
+	VPXOR     Y0, Y2, Y2
+	VCMPPS    $0x03, Y2, Y2, Y0
+	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU   Y2, 64(AX)(SI*1)
+	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y3, Y3
+	VPSRAD    $0x1f, Y3, Y0
+	VPSRLD    $0x01, Y0, Y0
+	VPXOR     Y0, Y3, Y3
+	VCMPPS    $0x03, Y3, Y3, Y0
+	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y3, Y3
+	VMOVDQU   Y3, 96(AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       four
 
 fourDone:
 one:
@@ -3993,25 +6887,35 @@ one:
 	MOVQ    CX, R8
 	MOVQ    DX, R9
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y1
+	VMOVDQU (R10)(SI*1), Y0
+	VPSRAD  $0x1f, Y0, Y1
+	VPSRLD  $0x01, Y1, Y1
+	VPXOR   Y1, Y0, Y0
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y0, Y0
 	JMP     oneNext
 
 oneRow:
-	MOVQ      (R8), R10
-	VMOVDQU   (R10)(SI*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
+	MOVQ    (R8), R10
+	VMOVDQU (R10)(SI*1), Y1
+	VPSRAD  $0x1f, Y1, Y2
+	VPSRLD  $0x01, Y2, Y2
+	VPXOR   Y2, Y1, Y1
+	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y1, Y1
+	VPMAXSD Y1, Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y1, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ      $0x08, R8
+	DECQ      R9
+	JNZ       oneRow
+	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y0, Y0
+	VPSRAD    $0x1f, Y0, Y1
+	VPSRLD    $0x01, Y1, Y1
+	VPXOR     Y1, Y0, Y0
+	VCMPPS    $0x03, Y0, Y0, Y1
+	VBLENDVPS Y1, orderNaNAVX2<>+0(SB), Y0, Y0
+	VMOVDQU   Y0, (AX)(SI*1)
+	MOVQ      DI, SI
+	JMP       one
 
 oneDone:
 	CMPQ SI, BX
@@ -4024,88 +6928,127 @@ done:
 	RET
 
 // func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2
 TEXT ·maxRowsFloat32AVX512(SB), NOSPLIT, $0-32
-	MOVQ      dst+0(FP), AX
-	MOVQ      rows+8(FP), CX
-	MOVQ      count+16(FP), DX
-	MOVQ      n+24(FP), BX
-	VMOVDQU64 orderNaNAVX512<>+0(SB), Z0
-	XORQ      SI, SI
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ count+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z1
-	VMOVDQU64 64(R10)(SI*1), Z2
-	VMOVDQU64 128(R10)(SI*1), Z3
-	VMOVDQU64 192(R10)(SI*1), Z4
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	VMOVDQU64  64(R10)(SI*1), Z1
+	VPSRAD     $0x1f, Z1, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
+	VMOVDQU64  128(R10)(SI*1), Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
+	VMOVDQU64  192(R10)(SI*1), Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
+	JMP        fourNext
 
 fourRow:
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z1, K1
-	VRANGEPS  $0x05, Z5, Z1, K1, Z6
-	VMOVDQA64 Z6, Z1
-	VMOVDQU64 64(R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z2, K1
-	VRANGEPS  $0x05, Z5, Z2, K1, Z6
-	VMOVDQA64 Z6, Z2
-	VMOVDQU64 128(R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z3, K1
-	VRANGEPS  $0x05, Z5, Z3, K1, Z6
-	VMOVDQA64 Z6, Z3
-	VMOVDQU64 192(R10)(SI*1), Z5
-	VMOVDQA64 Z0, Z6
-	VCMPPS    $0x07, Z5, Z4, K1
-	VRANGEPS  $0x05, Z5, Z4, K1, Z6
-	VMOVDQA64 Z6, Z4
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
+	VPMAXSD    Z4, Z0, Z0
+	VMOVDQU64  64(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
+	VPMAXSD    Z4, Z1, Z1
+	VMOVDQU64  128(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
+	VPMAXSD    Z4, Z2, Z2
+	VMOVDQU64  192(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
+	VPMAXSD    Z4, Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z1, (AX)(SI*1)
-	VMOVDQU64 Z2, 64(AX)(SI*1)
-	VMOVDQU64 Z3, 128(AX)(SI*1)
-	VMOVDQU64 Z4, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	VPSRAD     $0x1f, Z0, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z0
+	VCMPPS     $0x03, Z0, Z0, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
+	VMOVDQU64  Z0, (AX)(SI*1)
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
+	VPSRAD     $0x1f, Z1, Z0
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z1
+	VCMPPS     $0x03, Z1, Z1, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z1
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
+	VPSRAD     $0x1f, Z2, Z0
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
+	VCMPPS     $0x03, Z2, Z2, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z2
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
+	VPSRAD     $0x1f, Z3, Z0
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z3
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z1
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	JMP        oneNext
 
 oneRow:
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z2
-	VMOVDQA64 Z0, Z3
-	VCMPPS    $0x07, Z2, Z1, K1
-	VRANGEPS  $0x05, Z2, Z1, K1, Z3
-	VMOVDQA64 Z3, Z1
+	MOVQ       (R8), R10
+	VMOVDQU64  (R10)(SI*1), Z1
+	VPSRAD     $0x1f, Z1, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
+	VPMAXSD    Z1, Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z1, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VCMPPS     $0x03, Z0, Z0, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -4116,495 +7059,1116 @@ oneDone:
 	KMOVQ      DI, K1
 	MOVQ       DX, DX
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VMOVDQU8.Z (BX)(SI*1), K1, Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
 	JMP        tailNext
 
 tailRow:
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z2
-	VMOVDQA64  Z0, Z3
-	VCMPPS     $0x07, Z2, Z1, K2
-	VRANGEPS   $0x05, Z2, Z1, K2, Z3
-	VMOVDQA64  Z3, Z1
+	VMOVDQU8.Z (BX)(SI*1), K1, Z1
+	VPSRAD     $0x1f, Z1, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
+	VPMAXSD    Z1, Z0, Z0
 
 tailNext:
-	ADDQ     $0x08, CX
-	DECQ     DX
-	JNZ      tailRow
-	VMOVDQU8 Z1, K1, (AX)(SI*1)
+	ADDQ       $0x08, CX
+	DECQ       DX
+	JNZ        tailRow
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	VPSRAD     $0x1f, Z0, Z1
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
+	VCMPPS     $0x03, Z0, Z0, K2
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K2, Z0
+	VMOVDQU8   Z0, K1, (AX)(SI*1)
 
 done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsFloat32AVX2(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX
-TEXT ·maxOf3RowsFloat32AVX2(SB), NOSPLIT, $0-32
-	VMOVDQU orderNaNAVX2<>+0(SB), Y0
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    channels+16(FP), DX
-	MOVQ    n+24(FP), BX
-	MOVQ    (CX), SI
-	MOVQ    8(CX), DI
-	MOVQ    16(CX), CX
-	XORQ    R8, R8
+DATA keyRotation4286578689AVX512<>+0(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+1(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+2(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+3(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+4(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+5(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+6(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+7(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+8(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+9(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+10(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+11(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+12(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+13(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+14(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+15(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+16(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+17(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+18(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+19(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+20(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+21(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+22(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+23(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+24(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+25(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+26(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+27(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+28(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+29(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+30(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+31(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+32(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+33(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+34(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+35(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+36(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+37(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+38(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+39(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+40(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+41(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+42(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+43(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+44(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+45(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+46(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+47(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+48(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+49(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+50(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+51(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+52(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+53(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+54(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+55(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+56(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+57(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+58(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+59(SB)/1, $0xff
+DATA keyRotation4286578689AVX512<>+60(SB)/1, $0x01
+DATA keyRotation4286578689AVX512<>+61(SB)/1, $0x00
+DATA keyRotation4286578689AVX512<>+62(SB)/1, $0x80
+DATA keyRotation4286578689AVX512<>+63(SB)/1, $0xff
+GLOBL keyRotation4286578689AVX512<>(SB), RODATA|NOPTR, $64
+
+// func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·maxOf3RowsFloat32AVX2(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   rows+8(FP), CX
+	MOVQ   n+32(FP), DX
+	MOVQ   spill+16(FP), BX
+	MOVQ   channels+24(FP), BX
+	IMUL3Q $0x00000001, BX, SI
+	NEGQ   SI
+	IMUL3Q $0x00000000, BX, DI
+	IMUL3Q $0x00000001, BX, R8
 
 block:
-	LEAQ      (R8)(DX*1), R9
-	LEAQ      (R8)(DX*2), R10
-	VMOVDQU   (SI)(R8*1), Y1
-	VMOVDQU   (SI)(R9*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (SI)(R10*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (DI)(R8*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (DI)(R9*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (DI)(R10*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (CX)(R8*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (CX)(R9*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   (CX)(R10*1), Y2
-	VMAXPS    Y2, Y1, Y3
-	VMAXPS    Y1, Y2, Y4
-	VANDPS    Y4, Y3, Y3
-	VCMPPS    $0x03, Y2, Y1, Y4
-	VBLENDVPS Y4, Y0, Y3, Y1
-	VMOVDQU   Y1, (AX)(R8*1)
-	ADDQ      $0x20, R8
-	MOVQ      BX, R9
-	SUBQ      R8, R9
-	JLE       done
-	CMPQ      R9, $0x20
-	JGE       block
-	LEAQ      -32(BX), R8
-	JMP       block
-
-done:
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(DI*1)
+	MOVQ       24(CX), BX
+	VMOVDQU    (BX)(SI*1), Y2
+	VPSRAD     $0x1f, Y2, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y2, Y2
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VMOVDQU    (BX)(DI*1), Y3
+	VPSRAD     $0x1f, Y3, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y3, Y3
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
+	VPMAXSD    Y3, Y2, Y4
+	VMOVDQU    (BX)(R8*1), Y5
+	VPSRAD     $0x1f, Y5, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y5, Y5
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
+	VPMAXSD    Y4, Y5, Y6
+	MOVQ       32(CX), BX
+	VMOVDQU    (BX)(SI*1), Y7
+	VPSRAD     $0x1f, Y7, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y7, Y7
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
+	VMOVDQU    (BX)(DI*1), Y8
+	VPSRAD     $0x1f, Y8, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y8, Y8
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
+	VPMAXSD    Y8, Y7, Y9
+	VMOVDQU    (BX)(R8*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VPMAXSD    Y9, Y10, Y11
+	VPMAXSD    Y11, Y6, Y12
+	MOVQ       40(CX), BX
+	VMOVDQU    (BX)(SI*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VMOVDQU    (BX)(DI*1), Y14
+	VPSRAD     $0x1f, Y14, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y14, Y14
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
+	VPMAXSD    Y14, Y13, Y15
+	VMOVDQU    (BX)(R8*1), Y2
+	VPSRAD     $0x1f, Y2, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y2, Y2
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
+	VPMAXSD    Y15, Y2, Y3
+	VPMAXSD    Y3, Y12, Y5
+	MOVQ       16(CX), BX
+	VMOVDQU    (BX)(SI*1), Y4
+	VPSRAD     $0x1f, Y4, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y4, Y4
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
+	VMOVDQU    (BX)(DI*1), Y7
+	VPSRAD     $0x1f, Y7, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y7, Y7
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
+	VPMAXSD    Y7, Y4, Y8
+	VMOVDQU    (BX)(R8*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VPMAXSD    Y8, Y10, Y9
+	VPMAXSD    Y9, Y12, Y11
+	MOVQ       8(CX), BX
+	VMOVDQU    (BX)(SI*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VMOVDQU    (BX)(DI*1), Y14
+	VPSRAD     $0x1f, Y14, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y14, Y14
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
+	VPMAXSD    Y14, Y13, Y2
+	VMOVDQU    (BX)(R8*1), Y15
+	VPSRAD     $0x1f, Y15, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y15, Y15
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y15, Y15
+	VPMAXSD    Y2, Y15, Y3
+	VPMAXSD    Y3, Y9, Y4
+	VPMAXSD    Y4, Y6, Y7
+	MOVQ       (CX), BX
+	VMOVDQU    (BX)(SI*1), Y10
+	VPSRAD     $0x1f, Y10, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y10, Y10
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
+	VMOVDQU    (BX)(DI*1), Y8
+	VPSRAD     $0x1f, Y8, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y8, Y8
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
+	VPMAXSD    Y8, Y10, Y12
+	VMOVDQU    (BX)(R8*1), Y13
+	VPSRAD     $0x1f, Y13, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y13, Y13
+	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
+	VPMAXSD    Y12, Y13, Y14
+	VPMAXSD    Y14, Y4, Y15
+	VMOVDQU    Y5, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
+	VPSRAD     $0x1f, Y5, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y5, Y5
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y5, Y5
+	MOVQ       24(AX), BX
+	VMOVDQU    Y5, (BX)(DI*1)
+	VMOVDQU    Y11, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
+	VPSRAD     $0x1f, Y11, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y11, Y11
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y11, Y11
+	MOVQ       16(AX), BX
+	VMOVDQU    Y11, (BX)(DI*1)
+	VMOVDQU    Y7, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
+	VPSRAD     $0x1f, Y7, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y7, Y7
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y7, Y7
+	MOVQ       8(AX), BX
+	VMOVDQU    Y7, (BX)(DI*1)
+	VMOVDQU    Y15, Y1
+	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y15, Y15
+	VPSRAD     $0x1f, Y15, Y0
+	VPSRLD     $0x01, Y0, Y0
+	VPXOR      Y0, Y15, Y15
+	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y15, Y15
+	MOVQ       (AX), BX
+	VMOVDQU    Y15, (BX)(DI*1)
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, SI
+	ADDQ       $0x00000020, R8
+	CMPQ       DI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf3RowsFloat32AVX512(SB), NOSPLIT, $0-32
-	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+// func maxOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf3RowsFloat32AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), CX
-	VMOVD        DX, X1
-	VPBROADCASTB X1, Z1
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
 	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPADDB       Z1, Z2, Z2
-	VPADDB       Z1, Z2, Z1
-	IMUL3Q       $0x00000002, DX, DX
-	ADDQ         BX, DX
-	XORQ         R8, R8
-	MOVQ         $+64, R9
-	CMPQ         DX, R9
-	CMOVQLT      DX, R9
-	XORQ         R10, R10
-	CMPQ         R9, R10
-	CMOVQLT      R10, R9
-	MOVQ         $-1, R10
-	BZHIQ        R9, R10, R10
-	KMOVQ        R10, K1
-	VMOVDQU8.Z   (SI)(R8*1), K1, Z3
-	VMOVDQU8.Z   (DI)(R8*1), K1, Z4
-	VMOVDQA64    Z0, Z5
-	VCMPPS       $0x07, Z4, Z3, K2
-	VRANGEPS     $0x05, Z4, Z3, K2, Z5
-	VMOVDQA64    Z5, Z3
-	VMOVDQU8.Z   (CX)(R8*1), K1, Z4
-	VMOVDQA64    Z0, Z5
-	VCMPPS       $0x07, Z4, Z3, K1
-	VRANGEPS     $0x05, Z4, Z3, K1, Z5
-	VMOVDQA64    Z5, Z3
-	SUBQ         $0x40, DX
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z2
+	VPSRAD       $0x1f, Z2, Z3
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z2, Z2
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z3
+	VPSRAD       $0x1f, Z3, Z4
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z3, Z3
+	VPMAXSD      Z2, Z3, Z2
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPSRAD       $0x1f, Z4, Z5
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z4, Z4
+	VPMAXSD      Z4, Z2, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPSRAD       $0x1f, Z5, Z6
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z5, Z5
+	VPMAXSD      Z5, Z2, Z2
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
+	VPMAXSD      Z5, Z6, Z5
+	VPMAXSD      Z3, Z5, Z3
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
+	VPMAXSD      Z6, Z5, Z5
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
+	VPMAXSD      Z6, Z7, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
+	VPMAXSD      Z8, Z6, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	VPMAXSD      Z9, Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	VPMAXSD      Z9, Z10, Z9
+	VPMAXSD      Z7, Z9, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	VPMAXSD      Z10, Z9, Z9
 
 block:
-	MOVQ       $+64, R9
-	CMPQ       DX, R9
-	CMOVQLT    DX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8.Z 64(SI)(R8*1), K1, Z4
-	VMOVDQU8.Z 64(DI)(R8*1), K1, Z5
-	VMOVDQA64  Z0, Z6
-	VCMPPS     $0x07, Z5, Z4, K2
-	VRANGEPS   $0x05, Z5, Z4, K2, Z6
-	VMOVDQA64  Z6, Z4
-	VMOVDQU8.Z 64(CX)(R8*1), K1, Z5
-	VMOVDQA64  Z0, Z6
-	VCMPPS     $0x07, Z5, Z4, K1
-	VRANGEPS   $0x05, Z5, Z4, K1, Z6
-	VMOVDQA64  Z6, Z4
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z3, Z5
-	VMOVDQA64  Z2, Z6
-	VPERMI2B   Z4, Z3, Z6
-	VMOVDQA64  Z0, Z7
-	VCMPPS     $0x07, Z6, Z5, K1
-	VRANGEPS   $0x05, Z6, Z5, K1, Z7
-	VMOVDQA64  Z7, Z5
-	VMOVDQA64  Z1, Z6
-	VPERMI2B   Z4, Z3, Z6
-	VMOVDQA64  Z0, Z3
-	VCMPPS     $0x07, Z6, Z5, K1
-	VRANGEPS   $0x05, Z6, Z5, K1, Z3
-	VMOVDQA64  Z3, Z5
-	MOVQ       $+64, R9
-	CMPQ       BX, R9
-	CMOVQLT    BX, R9
-	XORQ       R10, R10
-	CMPQ       R9, R10
-	CMOVQLT    R10, R9
-	MOVQ       $-1, R10
-	BZHIQ      R9, R10, R10
-	KMOVQ      R10, K1
-	VMOVDQU8   Z5, K1, (AX)(R8*1)
-	VMOVDQA64  Z4, Z3
-	ADDQ       $0x40, R8
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       16(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z10
+	VPSRAD     $0x1f, Z10, Z11
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z11
+	VPSRAD     $0x1f, Z11, Z12
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
+	VPMAXSD    Z10, Z11, Z10
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPSRAD     $0x1f, Z12, Z13
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	VPMAXSD    Z12, Z10, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPSRAD     $0x1f, Z13, Z14
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPMAXSD    Z13, Z10, Z10
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPSRAD     $0x1f, Z14, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPMAXSD    Z13, Z14, Z13
+	VPMAXSD    Z11, Z13, Z11
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPSRAD     $0x1f, Z14, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPMAXSD    Z14, Z13, Z13
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z9, Z5, Z15
+	VPERMI2B   Z13, Z9, Z16
+	VPMAXSD    Z15, Z16, Z16
+	VPMAXSD    Z16, Z14, Z14
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPSRAD     $0x1f, Z14, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
+	VCMPPS     $0x03, Z14, Z14, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z7, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z0, Z15
+	VPERMI2B   Z7, Z3, Z14
+	VPERMI2B   Z11, Z7, Z15
+	VPMAXSD    Z14, Z15, Z15
+	VPMAXSD    Z15, Z13, Z13
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPSRAD     $0x1f, Z13, Z3
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z13
+	VCMPPS     $0x03, Z13, Z13, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z7, Z3
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z6, Z11
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z6, Z2, Z13
+	VPERMI2B   Z10, Z6, Z14
+	VPMAXSD    Z13, Z14, Z14
+	VPMAXSD    Z14, Z11, Z11
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
+	VPSRAD     $0x1f, Z11, Z2
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z11
+	VCMPPS     $0x03, Z11, Z11, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z11
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z11, (BX)(SI*1)
+	VMOVDQA64  Z6, Z2
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z8, Z10
+	VMOVDQA64  Z1, Z11
+	VMOVDQA64  Z0, Z13
+	VPERMI2B   Z8, Z4, Z11
+	VPERMI2B   Z12, Z8, Z13
+	VPMAXSD    Z11, Z13, Z13
+	VPMAXSD    Z13, Z10, Z10
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	VPSRAD     $0x1f, Z10, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z10
+	VCMPPS     $0x03, Z10, Z10, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z10
+	MOVQ       (AX), BX
+	VMOVDQU64  Z10, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf5RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf5RowsFloat32AVX512(SB), NOSPLIT, $0-32
-	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+// func maxOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf5RowsFloat32AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), CX
-	VMOVD        DX, X1
-	VPBROADCASTB X1, Z1
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
 	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPADDB       Z1, Z2, Z2
-	VPADDB       Z1, Z2, Z3
-	VPADDB       Z1, Z3, Z4
-	VPADDB       Z1, Z4, Z1
-	IMUL3Q       $0x00000004, DX, DX
-	ADDQ         BX, DX
-	XORQ         R10, R10
-	MOVQ         $+64, R11
-	CMPQ         DX, R11
-	CMOVQLT      DX, R11
-	XORQ         R12, R12
-	CMPQ         R11, R12
-	CMOVQLT      R12, R11
-	MOVQ         $-1, R12
-	BZHIQ        R11, R12, R12
-	KMOVQ        R12, K1
-	VMOVDQU8.Z   (SI)(R10*1), K1, Z5
-	VMOVDQU8.Z   (DI)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K2
-	VRANGEPS     $0x05, Z6, Z5, K2, Z7
-	VMOVDQA64    Z7, Z5
-	VMOVDQU8.Z   (R8)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K2
-	VRANGEPS     $0x05, Z6, Z5, K2, Z7
-	VMOVDQA64    Z7, Z5
-	VMOVDQU8.Z   (R9)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K2
-	VRANGEPS     $0x05, Z6, Z5, K2, Z7
-	VMOVDQA64    Z7, Z5
-	VMOVDQU8.Z   (CX)(R10*1), K1, Z6
-	VMOVDQA64    Z0, Z7
-	VCMPPS       $0x07, Z6, Z5, K1
-	VRANGEPS     $0x05, Z6, Z5, K1, Z7
-	VMOVDQA64    Z7, Z5
-	SUBQ         $0x40, DX
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z4
+	VPSRAD       $0x1f, Z4, Z5
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z4, Z4
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z5
+	VPSRAD       $0x1f, Z5, Z6
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z5, Z5
+	VPMAXSD      Z4, Z5, Z4
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
+	VPMAXSD      Z6, Z7, Z6
+	VPMAXSD      Z4, Z6, Z4
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
+	VPMAXSD      Z7, Z4, Z7
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
+	VPMAXSD      Z8, Z4, Z4
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	VPMAXSD      Z8, Z9, Z8
+	VPMAXSD      Z6, Z8, Z6
+	VPMAXSD      Z5, Z6, Z5
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
+	VPMAXSD      Z8, Z6, Z6
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	VPMAXSD      Z8, Z9, Z8
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
+	VPMAXSD      Z10, Z11, Z10
+	VPMAXSD      Z8, Z10, Z8
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
+	VPMAXSD      Z11, Z8, Z11
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	VPMAXSD      Z12, Z8, Z8
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z14
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPMAXSD      Z12, Z13, Z12
+	VPMAXSD      Z10, Z12, Z10
+	VPMAXSD      Z9, Z10, Z9
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	VPMAXSD      Z12, Z10, Z10
 
 block:
-	MOVQ       $+64, R11
-	CMPQ       DX, R11
-	CMOVQLT    DX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8.Z 64(SI)(R10*1), K1, Z6
-	VMOVDQU8.Z 64(DI)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K2
-	VRANGEPS   $0x05, Z7, Z6, K2, Z8
-	VMOVDQA64  Z8, Z6
-	VMOVDQU8.Z 64(R8)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K2
-	VRANGEPS   $0x05, Z7, Z6, K2, Z8
-	VMOVDQA64  Z8, Z6
-	VMOVDQU8.Z 64(R9)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K2
-	VRANGEPS   $0x05, Z7, Z6, K2, Z8
-	VMOVDQA64  Z8, Z6
-	VMOVDQU8.Z 64(CX)(R10*1), K1, Z7
-	VMOVDQA64  Z0, Z8
-	VCMPPS     $0x07, Z7, Z6, K1
-	VRANGEPS   $0x05, Z7, Z6, K1, Z8
-	VMOVDQA64  Z8, Z6
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z5, Z7
-	VMOVDQA64  Z2, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z9
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x05, Z8, Z7, K1, Z9
-	VMOVDQA64  Z9, Z7
-	VMOVDQA64  Z3, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z9
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x05, Z8, Z7, K1, Z9
-	VMOVDQA64  Z9, Z7
-	VMOVDQA64  Z4, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z9
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x05, Z8, Z7, K1, Z9
-	VMOVDQA64  Z9, Z7
-	VMOVDQA64  Z1, Z8
-	VPERMI2B   Z6, Z5, Z8
-	VMOVDQA64  Z0, Z5
-	VCMPPS     $0x07, Z8, Z7, K1
-	VRANGEPS   $0x05, Z8, Z7, K1, Z5
-	VMOVDQA64  Z5, Z7
-	MOVQ       $+64, R11
-	CMPQ       BX, R11
-	CMOVQLT    BX, R11
-	XORQ       R12, R12
-	CMPQ       R11, R12
-	CMOVQLT    R12, R11
-	MOVQ       $-1, R12
-	BZHIQ      R11, R12, R12
-	KMOVQ      R12, K1
-	VMOVDQU8   Z7, K1, (AX)(R10*1)
-	VMOVDQA64  Z6, Z5
-	ADDQ       $0x40, R10
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       32(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       40(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z12
+	VPSRAD     $0x1f, Z12, Z13
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPSRAD     $0x1f, Z13, Z14
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPMAXSD    Z12, Z13, Z12
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z14
+	VPSRAD     $0x1f, Z14, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPSRAD     $0x1f, Z15, Z16
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
+	VPMAXSD    Z14, Z15, Z14
+	VPMAXSD    Z12, Z14, Z12
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPSRAD     $0x1f, Z15, Z16
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
+	VPMAXSD    Z15, Z12, Z15
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPSRAD     $0x1f, Z16, Z17
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
+	VPMAXSD    Z16, Z12, Z12
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
+	VPMAXSD    Z16, Z17, Z16
+	VPMAXSD    Z14, Z16, Z14
+	VPMAXSD    Z13, Z14, Z13
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPSRAD     $0x1f, Z16, Z17
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
+	VPMAXSD    Z16, Z14, Z14
+	VMOVDQA64  Z10, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXSD    Z17, Z18, Z18
+	VPMAXSD    Z18, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z0, Z18
+	VPERMI2B   Z10, Z6, Z17
+	VPERMI2B   Z14, Z10, Z18
+	VPMAXSD    Z17, Z18, Z18
+	VPMAXSD    Z18, Z16, Z16
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
+	VPSRAD     $0x1f, Z16, Z6
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z16
+	VCMPPS     $0x03, Z16, Z16, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z10, Z6
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z9, Z14
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSD    Z16, Z17, Z17
+	VPMAXSD    Z17, Z14, Z14
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z5, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSD    Z16, Z17, Z17
+	VPMAXSD    Z17, Z14, Z14
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPSRAD     $0x1f, Z14, Z5
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
+	VCMPPS     $0x03, Z14, Z14, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z14, (BX)(SI*1)
+	VMOVDQA64  Z9, Z5
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z8, Z13
+	VMOVDQA64  Z1, Z14
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXSD    Z14, Z16, Z16
+	VPMAXSD    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z14
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z8, Z4, Z14
+	VPERMI2B   Z12, Z8, Z16
+	VPMAXSD    Z14, Z16, Z16
+	VPMAXSD    Z16, Z13, Z13
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPSRAD     $0x1f, Z13, Z4
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z13
+	VCMPPS     $0x03, Z13, Z13, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z8, Z4
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z11, Z12
+	VMOVDQA64  Z1, Z13
+	VMOVDQA64  Z2, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXSD    Z13, Z14, Z14
+	VPMAXSD    Z14, Z12, Z12
+	VMOVDQA64  Z3, Z13
+	VMOVDQA64  Z0, Z14
+	VPERMI2B   Z11, Z7, Z13
+	VPERMI2B   Z15, Z11, Z14
+	VPMAXSD    Z13, Z14, Z14
+	VPMAXSD    Z14, Z12, Z12
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	VPSRAD     $0x1f, Z12, Z7
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z12
+	VCMPPS     $0x03, Z12, Z12, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z12
+	MOVQ       (AX), BX
+	VMOVDQU64  Z12, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf7RowsFloat32AVX512(dst *byte, rows **byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VBMI, BMI2, CMOV
-TEXT ·maxOf7RowsFloat32AVX512(SB), NOSPLIT, $0-32
-	VMOVDQU64    orderNaNAVX512<>+0(SB), Z0
+// func maxOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·maxOf7RowsFloat32AVX512(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         channels+16(FP), DX
-	MOVQ         n+24(FP), BX
-	MOVQ         (CX), SI
-	MOVQ         8(CX), DI
-	MOVQ         16(CX), R8
-	MOVQ         24(CX), R9
-	MOVQ         32(CX), R10
-	MOVQ         40(CX), R11
-	MOVQ         48(CX), CX
-	VMOVD        DX, X1
-	VPBROADCASTB X1, Z1
+	MOVQ         n+32(FP), DX
+	MOVQ         channels+24(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Z0
+	VMOVDQU64    squaresFirst<>+64(SB), Z1
 	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPADDB       Z1, Z2, Z2
-	VPADDB       Z1, Z2, Z3
-	VPADDB       Z1, Z3, Z4
-	VPADDB       Z1, Z4, Z5
-	VPADDB       Z1, Z5, Z6
-	VPADDB       Z1, Z6, Z1
-	IMUL3Q       $0x00000006, DX, DX
-	ADDQ         BX, DX
-	XORQ         R12, R12
-	MOVQ         $+64, R13
-	CMPQ         DX, R13
-	CMOVQLT      DX, R13
-	XORQ         R14, R14
-	CMPQ         R13, R14
-	CMOVQLT      R14, R13
-	MOVQ         $-1, R14
-	BZHIQ        R13, R14, R14
-	KMOVQ        R14, K1
-	VMOVDQU8.Z   (SI)(R12*1), K1, Z7
-	VMOVDQU8.Z   (DI)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x05, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R8)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x05, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R9)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x05, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R10)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x05, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (R11)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K2
-	VRANGEPS     $0x05, Z8, Z7, K2, Z9
-	VMOVDQA64    Z9, Z7
-	VMOVDQU8.Z   (CX)(R12*1), K1, Z8
-	VMOVDQA64    Z0, Z9
-	VCMPPS       $0x07, Z8, Z7, K1
-	VRANGEPS     $0x05, Z8, Z7, K1, Z9
-	VMOVDQA64    Z9, Z7
-	SUBQ         $0x40, DX
+	VPSUBB       Z0, Z1, Z1
+	VPADDB       Z0, Z2, Z2
+	VPSUBB       Z0, Z1, Z3
+	VPADDB       Z0, Z2, Z4
+	VPSUBB       Z0, Z3, Z5
+	VPADDB       Z0, Z4, Z0
+	XORQ         SI, SI
+	MOVQ         8(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPSRAD       $0x1f, Z6, Z7
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
+	MOVQ         16(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z7
+	VPSRAD       $0x1f, Z7, Z8
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
+	VPMAXSD      Z6, Z7, Z6
+	MOVQ         24(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z8
+	VPSRAD       $0x1f, Z8, Z9
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
+	MOVQ         32(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	VPMAXSD      Z8, Z9, Z8
+	MOVQ         40(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z10
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	MOVQ         48(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	VPMAXSD      Z9, Z10, Z9
+	VPMAXSD      Z6, Z8, Z6
+	VPMAXSD      Z9, Z6, Z6
+	MOVQ         (CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z10
+	VPSRAD       $0x1f, Z10, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
+	VPMAXSD      Z10, Z6, Z10
+	MOVQ         56(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
+	VPMAXSD      Z11, Z6, Z6
+	MOVQ         64(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	VPMAXSD      Z11, Z12, Z11
+	VPMAXSD      Z8, Z9, Z8
+	VPMAXSD      Z11, Z8, Z8
+	VPMAXSD      Z7, Z8, Z7
+	MOVQ         72(CX), BX
+	VMOVDQU64    -64(BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	VPMAXSD      Z9, Z8, Z8
+	MOVQ         8(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z9
+	VPSRAD       $0x1f, Z9, Z11
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
+	MOVQ         16(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z11
+	VPSRAD       $0x1f, Z11, Z12
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
+	VPMAXSD      Z9, Z11, Z9
+	MOVQ         24(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z12
+	VPSRAD       $0x1f, Z12, Z13
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
+	MOVQ         32(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z14
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPMAXSD      Z12, Z13, Z12
+	MOVQ         40(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z14
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	MOVQ         48(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPSRAD       $0x1f, Z14, Z15
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPMAXSD      Z13, Z14, Z13
+	VPMAXSD      Z9, Z12, Z9
+	VPMAXSD      Z13, Z9, Z9
+	MOVQ         (CX), BX
+	VMOVDQU64    (BX)(SI*1), Z14
+	VPSRAD       $0x1f, Z14, Z15
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPMAXSD      Z14, Z9, Z14
+	MOVQ         56(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z15
+	VPSRAD       $0x1f, Z15, Z16
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z15, Z15
+	VPMAXSD      Z15, Z9, Z9
+	MOVQ         64(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z16
+	VPSRAD       $0x1f, Z16, Z17
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z16, Z16
+	VPMAXSD      Z15, Z16, Z15
+	VPMAXSD      Z12, Z13, Z12
+	VPMAXSD      Z15, Z12, Z12
+	VPMAXSD      Z11, Z12, Z11
+	MOVQ         72(CX), BX
+	VMOVDQU64    (BX)(SI*1), Z13
+	VPSRAD       $0x1f, Z13, Z15
+	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
+	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPMAXSD      Z13, Z12, Z12
 
 block:
-	MOVQ       $+64, R13
-	CMPQ       DX, R13
-	CMOVQLT    DX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8.Z 64(SI)(R12*1), K1, Z8
-	VMOVDQU8.Z 64(DI)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x05, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R8)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x05, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R9)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x05, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R10)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x05, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(R11)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K2
-	VRANGEPS   $0x05, Z9, Z8, K2, Z10
-	VMOVDQA64  Z10, Z8
-	VMOVDQU8.Z 64(CX)(R12*1), K1, Z9
-	VMOVDQA64  Z0, Z10
-	VCMPPS     $0x07, Z9, Z8, K1
-	VRANGEPS   $0x05, Z9, Z8, K1, Z10
-	VMOVDQA64  Z10, Z8
-	SUBQ       $0x40, DX
-	VMOVDQA64  Z7, Z9
-	VMOVDQA64  Z2, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x05, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z3, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x05, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z4, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x05, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z5, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x05, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z6, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z11
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x05, Z10, Z9, K1, Z11
-	VMOVDQA64  Z11, Z9
-	VMOVDQA64  Z1, Z10
-	VPERMI2B   Z8, Z7, Z10
-	VMOVDQA64  Z0, Z7
-	VCMPPS     $0x07, Z10, Z9, K1
-	VRANGEPS   $0x05, Z10, Z9, K1, Z7
-	VMOVDQA64  Z7, Z9
-	MOVQ       $+64, R13
-	CMPQ       BX, R13
-	CMOVQLT    BX, R13
-	XORQ       R14, R14
-	CMPQ       R13, R14
-	CMOVQLT    R14, R13
-	MOVQ       $-1, R14
-	BZHIQ      R13, R14, R14
-	KMOVQ      R14, K1
-	VMOVDQU8   Z9, K1, (AX)(R12*1)
-	VMOVDQA64  Z8, Z7
-	ADDQ       $0x40, R12
-	SUBQ       $0x40, BX
-	JG         block
+	MOVQ       48(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       (AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       56(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       64(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       16(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       72(CX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       24(AX), BX
+	PREFETCHT1 1024(BX)(SI*1)
+	MOVQ       8(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z13
+	VPSRAD     $0x1f, Z13, Z15
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	MOVQ       16(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z15
+	VPSRAD     $0x1f, Z15, Z16
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
+	VPMAXSD    Z13, Z15, Z13
+	MOVQ       24(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z16
+	VPSRAD     $0x1f, Z16, Z17
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
+	MOVQ       32(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
+	VPMAXSD    Z16, Z17, Z16
+	MOVQ       40(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
+	MOVQ       48(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPSRAD     $0x1f, Z18, Z19
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z18, Z18
+	VPMAXSD    Z17, Z18, Z17
+	VPMAXSD    Z13, Z16, Z13
+	VPMAXSD    Z17, Z13, Z13
+	MOVQ       (CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z18
+	VPSRAD     $0x1f, Z18, Z19
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z18, Z18
+	VPMAXSD    Z18, Z13, Z18
+	MOVQ       56(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z19
+	VPSRAD     $0x1f, Z19, Z20
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z20, Z19
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z19, Z19
+	VPMAXSD    Z19, Z13, Z13
+	MOVQ       64(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z20
+	VPSRAD     $0x1f, Z20, Z21
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z21, Z20
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z20, Z20
+	VPMAXSD    Z19, Z20, Z19
+	VPMAXSD    Z16, Z17, Z16
+	VPMAXSD    Z19, Z16, Z16
+	VPMAXSD    Z15, Z16, Z15
+	MOVQ       72(CX), BX
+	VMOVDQU64  64(BX)(SI*1), Z17
+	VPSRAD     $0x1f, Z17, Z19
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z17
+	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
+	VPMAXSD    Z17, Z16, Z16
+	VMOVDQA64  Z12, Z17
+	VMOVDQA64  Z1, Z19
+	VMOVDQA64  Z2, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXSD    Z19, Z20, Z20
+	VPMAXSD    Z20, Z17, Z17
+	VMOVDQA64  Z3, Z19
+	VMOVDQA64  Z4, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXSD    Z19, Z20, Z20
+	VPMAXSD    Z20, Z17, Z17
+	VMOVDQA64  Z5, Z19
+	VMOVDQA64  Z0, Z20
+	VPERMI2B   Z12, Z8, Z19
+	VPERMI2B   Z16, Z12, Z20
+	VPMAXSD    Z19, Z20, Z20
+	VPMAXSD    Z20, Z17, Z17
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
+	VPSRAD     $0x1f, Z17, Z8
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z8, Z17
+	VCMPPS     $0x03, Z17, Z17, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z17
+	MOVQ       24(AX), BX
+	VMOVDQU64  Z17, (BX)(SI*1)
+	VMOVDQA64  Z12, Z8
+	VMOVDQA64  Z16, Z12
+	VMOVDQA64  Z11, Z16
+	VMOVDQA64  Z1, Z17
+	VMOVDQA64  Z2, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXSD    Z17, Z19, Z19
+	VPMAXSD    Z19, Z16, Z16
+	VMOVDQA64  Z3, Z17
+	VMOVDQA64  Z4, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXSD    Z17, Z19, Z19
+	VPMAXSD    Z19, Z16, Z16
+	VMOVDQA64  Z5, Z17
+	VMOVDQA64  Z0, Z19
+	VPERMI2B   Z11, Z7, Z17
+	VPERMI2B   Z15, Z11, Z19
+	VPMAXSD    Z17, Z19, Z19
+	VPMAXSD    Z19, Z16, Z16
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
+	VPSRAD     $0x1f, Z16, Z7
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z16
+	VCMPPS     $0x03, Z16, Z16, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
+	MOVQ       16(AX), BX
+	VMOVDQU64  Z16, (BX)(SI*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VMOVDQA64  Z9, Z15
+	VMOVDQA64  Z1, Z16
+	VMOVDQA64  Z2, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSD    Z16, Z17, Z17
+	VPMAXSD    Z17, Z15, Z15
+	VMOVDQA64  Z3, Z16
+	VMOVDQA64  Z4, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSD    Z16, Z17, Z17
+	VPMAXSD    Z17, Z15, Z15
+	VMOVDQA64  Z5, Z16
+	VMOVDQA64  Z0, Z17
+	VPERMI2B   Z9, Z6, Z16
+	VPERMI2B   Z13, Z9, Z17
+	VPMAXSD    Z16, Z17, Z17
+	VPMAXSD    Z17, Z15, Z15
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
+	VPSRAD     $0x1f, Z15, Z6
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z15
+	VCMPPS     $0x03, Z15, Z15, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z15
+	MOVQ       8(AX), BX
+	VMOVDQU64  Z15, (BX)(SI*1)
+	VMOVDQA64  Z9, Z6
+	VMOVDQA64  Z13, Z9
+	VMOVDQA64  Z14, Z13
+	VMOVDQA64  Z1, Z15
+	VMOVDQA64  Z2, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXSD    Z15, Z16, Z16
+	VPMAXSD    Z16, Z13, Z13
+	VMOVDQA64  Z3, Z15
+	VMOVDQA64  Z4, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXSD    Z15, Z16, Z16
+	VPMAXSD    Z16, Z13, Z13
+	VMOVDQA64  Z5, Z15
+	VMOVDQA64  Z0, Z16
+	VPERMI2B   Z14, Z10, Z15
+	VPERMI2B   Z18, Z14, Z16
+	VPMAXSD    Z15, Z16, Z16
+	VPMAXSD    Z16, Z13, Z13
+	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
+	VPSRAD     $0x1f, Z13, Z10
+	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z10, Z13
+	VCMPPS     $0x03, Z13, Z13, K1
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
+	MOVQ       (AX), BX
+	VMOVDQU64  Z13, (BX)(SI*1)
+	VMOVDQA64  Z14, Z10
+	VMOVDQA64  Z18, Z14
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, DX
+	JLT        block
 	VZEROUPPER
 	RET
 
 // func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·subtractRowsFloat32AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -4613,31 +8177,28 @@ TEXT ·subtractRowsFloat32AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU   (CX)(SI*1), Y0
-	VMOVDQU   (DX)(SI*1), Y1
-	VSUBPS    Y1, Y0, Y0
-	VMOVDQU   orderNaNAVX2<>+0(SB), Y1
-	VMINPS    Y0, Y0, Y2
-	VMINPS    Y0, Y0, Y3
-	VORPS     Y3, Y2, Y2
-	VCMPPS    $0x03, Y0, Y0, Y3
-	VBLENDVPS Y3, Y1, Y2, Y0
-	VMOVDQU   Y0, (AX)(SI*1)
-	ADDQ      $0x20, SI
-	MOVQ      BX, DI
-	SUBQ      SI, DI
-	JLE       done
-	CMPQ      DI, $0x20
-	JGE       block
-	LEAQ      -32(BX), SI
-	JMP       block
+	VMOVDQU    (CX)(SI*1), Y0
+	VMOVDQU    (DX)(SI*1), Y1
+	VSUBPS     Y1, Y0, Y0
+	VCMPPS     $0x03, Y0, Y0, Y1
+	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y0, Y0
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	ADDQ       $0x20, SI
+	MOVQ       BX, DI
+	SUBQ       SI, DI
+	JLE        done
+	CMPQ       DI, $0x20
+	JGE        block
+	LEAQ       -32(BX), SI
+	JMP        block
 
 done:
 	VZEROUPPER
 	RET
 
 // func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, BMI2, CMOV
+// Requires: AVX, AVX512BW, AVX512F, BMI2, CMOV, MMX+
 TEXT ·subtractRowsFloat32AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
@@ -4657,11 +8218,9 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VSUBPS     Z1, Z0, Z0
-	VMOVDQU64  orderNaNAVX512<>+0(SB), Z1
-	VMOVDQA64  Z1, Z1
-	VCMPPS     $0x07, Z0, Z0, K2
-	VRANGEPS   $0x04, Z0, Z0, K2, Z1
-	VMOVDQA64  Z1, Z0
+	VCMPPS     $0x03, Z0, Z0, K2
+	VMOVDQU32  orderNaNAVX512<>+0(SB), K2, Z0
+	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
 	ADDQ       $0x40, SI
 	CMPQ       SI, BX

@@ -5,11 +5,13 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"testing"
 
 	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
+	"halorun/kernels/simd/simdtest"
 )
 
 // awkwardFloats are the bits of both zeros, infinities, denormal and greatest numbers, and NaNs of all kinds.
@@ -54,7 +56,7 @@ func TestOrderBits(t *testing.T) {
 	} {
 		for kind := range dtype.Float32 + 1 {
 			for _, nodata := range []dtype.Nodata{"", "0", dtype.NodataOf(kind.White()), "nan"} {
-				for _, s := range []Shape{{75, 37, 1}, {2, 3, 1}, {810, 8, 1}, {41, 9, 2}, {43, 8, 3}, {33, 8, 4}, {29, 8, 5}, {25, 8, 7}, {15, 7, 22}, {14, 2, 301}, {9, 1, 1024}} {
+				for _, s := range []Shape{{75, 37, 1}, {2, 3, 1}, {1700, 7, 1}, {270, 10, 3}, {41, 9, 2}, {43, 8, 3}, {33, 8, 4}, {29, 8, 5}, {25, 8, 7}, {15, 7, 22}, {14, 2, 301}, {9, 1, 1024}} {
 					if edges := op[:5] == "edges"; (nodata != "nan" || kind.IsFloat()) && (!edges || s.Channels == 1 && nodata == "") {
 						all = append(all, test{op, Pixel{Type: kind, Nodata: nodata}, s})
 					}
@@ -142,4 +144,49 @@ func TestOrderMemory(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestSquares compares the routines for small squares with sorted samples. It checks that nothing beyond
+// the margins is read, and nothing beyond the results is written.
+func TestSquares(t *testing.T) {
+	defer func(p isa) { path = p }(path)
+	rng := rand.New(rand.NewPCG(10, 10))
+	eachVectorPath(t, func(t *testing.T, by isa) {
+		path = by
+		for i := range 3 * 3 * 4 * 3 {
+			size, channels, kind := 3+i%3*2, []int{1, 3, 20}[i/3%3], dtype.Type(i/9%4)
+			channels *= kind.Bytes()
+			routine, rank := medianTable[kind][by-isaAVX2][size/2-1], size*size/2
+			if greatest := i/36 == 1; i/36 < 2 {
+				routine, rank = extremeOf(kind, greatest).ofSquares(size, channels), i/36*(size*size-1)
+			}
+			if routine == nil {
+				continue
+			}
+			s, n := newSmallSquares(routine, size, channels), squareBlock*(1+rng.IntN(3))
+			dst := make([][]byte, 1+rng.IntN(2*squareRows))
+			src := make([][]byte, len(dst)+size-1)
+			for y := range src {
+				src[y] = simdtest.Fenced(t, n+2*s.margin, y%2 == 0)
+				for x := range len(src[y]) / kind.Bytes() {
+					kind.Set(src[y], x, (rng.Float64()*1.5-0.5)*kind.White())
+				}
+			}
+			for y := range dst {
+				dst[y] = simdtest.Fenced(t, n, y%2 == 0)
+			}
+			s.apply(dst, 0, src, s.margin, n)
+			for y, row := range dst {
+				for x := 0; x < n; x += kind.Bytes() {
+					var square []float64
+					for j := range size * size {
+						square = append(square, kind.At(src[y+j/size][s.margin+x+(j%size-size/2)*channels:], 0))
+					}
+					if slices.Sort(square); kind.At(row[x:], 0) != square[rank] {
+						t.Fatalf("rank %d of %d² %v, %d bytes a pixel: wrong at row %d, byte %d", rank, size, kind, channels, y, x)
+					}
+				}
+			}
+		}
+	})
 }

@@ -8,11 +8,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"unsafe"
 
 	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
-	"halorun/kernels/simd/simdtest"
 )
 
 // awkwardLengths are close to the sizes of registers and blocks.
@@ -63,54 +61,6 @@ func TestExtremeRows(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// TestSquares compares the extremes of squares with those of their samples. It checks that nothing
-// outside the rows is read.
-func TestSquares(t *testing.T) {
-	rng := rand.New(rand.NewPCG(10, 10))
-	for _, size := range []int{3, 5, 7} {
-		for _, greatest := range []bool{false, true} {
-			squares := extremeOf(dtype.Uint8, greatest).ofSquares(size, 3)
-			if squares == nil {
-				continue
-			}
-			memory := make([][]byte, size)
-			for i := range memory {
-				memory[i] = simdtest.Fenced(t, 800, false)
-			}
-			for _, n := range awkwardLengths {
-				for _, channels := range []int{1, 3} {
-					if n < squaresLeast {
-						continue
-					}
-					rows, first := make([][]byte, size), make([]*byte, size)
-					for i := range rows {
-						rows[i] = memory[i][800-n-(size-1)*channels:]
-						first[i] = &rows[i][0]
-						for x := range rows[i] {
-							rows[i][x] = byte(rng.IntN(256))
-						}
-					}
-					dst, intact := guarded(rng, n)
-					squares(&dst[0], &first[0], channels, n)
-					for x, got := range dst {
-						want := rows[0][x]
-						for _, row := range rows {
-							for j := range size {
-								if v := row[x+j*channels]; (v > want) == greatest {
-									want = v
-								}
-							}
-						}
-						if got != want || !intact() {
-							t.Fatalf("size %d, %d channels, sample %d of %d, greatest %t: %d, want %d", size, channels, x, n, greatest, got, want)
-						}
-					}
-				}
-			}
-		}
 	}
 }
 
@@ -195,59 +145,6 @@ func TestBoxSums(t *testing.T) {
 					if want := sums[(n+i)%channels]; carry[i] != want {
 						t.Fatalf("%s, %d channels, %d samples: carry %d is %d, want %d", name, channels, n, i, carry[i], want)
 					}
-				}
-			}
-		}
-	}
-}
-
-// TestMedianNetworks checks the sorted columns, and compares the medians with those of all samples.
-func TestMedianNetworks(t *testing.T) { eachVectorPath(t, medianNetworks) }
-
-func medianNetworks(t *testing.T, by isa) {
-	rng := rand.New(rand.NewPCG(3, 3))
-	for _, size := range []int{3, 5, 7} {
-		m := newMedianNetwork(size, dtype.Uint8, Shape{1000, 9, 3}, by)
-		for _, n := range awkwardLengths {
-			if n < medianLeast {
-				continue
-			}
-			for _, channels := range []int{1, 3} {
-				width := n + (size-1)*channels
-				rows := make([][]byte, size)
-				for i := range rows {
-					rows[i], _ = guarded(rng, width)
-					m.rows[i] = &rows[i][0]
-				}
-				m.sort(&m.ranks[0], unsafe.SliceData(m.rows), width)
-				column, square := make([]byte, size), []byte{}
-				for x := range width {
-					for i, row := range rows {
-						column[i] = row[x]
-					}
-					slices.Sort(column)
-					for rank, want := range column {
-						if got := m.ranks[rank*rankStride+x]; got != want {
-							t.Fatalf("size %d, sample %d of %d, rank %d: %d, want %d", size, x, width, rank, got, want)
-						}
-					}
-				}
-				dst, intact := guarded(rng, n)
-				m.merge(&dst[0], &m.ranks[0], channels, n)
-				for x, got := range dst {
-					square = square[:0]
-					for _, row := range rows {
-						for j := range size {
-							square = append(square, row[x+j*channels])
-						}
-					}
-					slices.Sort(square)
-					if want := square[len(square)/2]; got != want {
-						t.Fatalf("size %d, %d channels, sample %d of %d: %d, want %d", size, channels, x, n, got, want)
-					}
-				}
-				if !intact() {
-					t.Fatalf("size %d, %d samples: writes beyond the end", size, n)
 				}
 			}
 		}

@@ -1,28 +1,23 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 
-	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// median generates the medians of small squares. It uses sorting networks: the samples of
-// each column are sorted once for all squares that contain the column. Then the columns are merged
-// only as far as the median requires.
+// median generates the medians of small squares with sorting networks, and the parts of larger ones.
 func median() {
 	for _, size := range []int{3, 5, 7} {
-		es, wire := medianNetwork(size)
+		n := newNetwork(size)
+		for y := range squareRows { // in this order, the fewest values are needed at a time
+			n.median(y)
+			n.greatest(y)
+		}
 		for _, t := range orderedTypes {
-			for _, w := range []width{avx2, avx512} {
-				w.sortRows(t, size)
-				w.mergeColumns(t, size, es, wire)
-				if size == 3 && !t.float { // which would convert each sample to a key nine times
-					w.medianOfRows(t)
-				}
-			}
+			avx2.squaresByNetwork("medianOf", "median", t, n, n.median, n.greatest)
+			avx512.squaresByNetwork("medianOf", "median", t, n, n.median, n.greatest)
 		}
 	}
 	slideColumns()
@@ -40,8 +35,8 @@ func (w width) registers() []Register {
 	return []Register{Y0, Y1, Y2, Y3, Y4, Y5, Y6, Y7, Y8, Y9, Y10, Y11, Y12, Y13, Y14, Y15}
 }
 
-// spare returns the register that schedule does not use for floats.
-func (w width) spare() Register { return w.registers()[len(w.registers())-1] }
+// spares returns the registers that schedule does not use for floats.
+func (w width) spares() (a, b Register) { return w.registers()[0], w.registers()[1] }
 
 // schedule assigns registers to the steps of a network. It returns a function that emits the
 // instructions, and the number of registers that it spills to memory. Inputs are loaded when they
@@ -60,7 +55,10 @@ func (w width) schedule(
 	}
 	var code []func(spill Mem)
 	held, slots := map[int]Register{}, map[int]int{}
-	free := slices.DeleteFunc(w.registers(), func(r Register) bool { return t.float && r == w.spare() })
+	free := w.registers()
+	if t.float {
+		free = free[2:]
+	}
 	release := func(value, now int) {
 		for len(uses[value]) > 0 && uses[value][0] <= now {
 			uses[value] = uses[value][1:]
@@ -133,97 +131,4 @@ func (w width) schedule(
 			c(spill)
 		}
 	}, spills
-}
-
-const (
-	rankStride  = 2112 + 12*4096 // distance in bytes between the ranks of sorted columns
-	medianSpill = 1280           // bytes after the ranks that may hold spilled registers
-)
-
-// sortRows generates the routine that sorts the samples of several rows at each position. Floats
-// become keys.
-func (w width) sortRows(t ordered, size int) {
-	w.routine(fmt.Sprintf("sort%dRows%s", size, t.name), "(dst *byte, rows **byte, n int)",
-		fmt.Sprintf("sorts the samples of %d rows for n bytes.%s", size, w.atLeast()),
-		fmt.Sprintf("It writes the least ones to dst, and those of each next rank %d bytes later.", rankStride))
-	dst, rows, n := arg("dst"), arg("rows"), arg("n")
-	var all []int
-	for i := range size {
-		all = append(all, i)
-	}
-	ss, results := networkSteps(smallSorters[size], size, all)
-	w.parts(n, func(at, mask Register) {
-		load := func(value int, r Register) {
-			p := GP64()
-			MOVQ(Mem{Base: rows, Disp: 8 * value}, p)
-			w.loadPart(Mem{Base: p, Index: at, Scale: 1}, mask, r)
-			if t.float {
-				w.toKey(r, w.spare())
-			}
-		}
-		write, _ := w.schedule(t, ss, size, results, load, func(i int, r Register) {
-			w.storePart(r, mask, Mem{Base: dst, Index: at, Scale: 1, Disp: i * rankStride})
-		})
-		write(Mem{})
-	})
-	end()
-}
-
-// mergeColumns generates the routine that computes the medians of squares with sorted columns.
-func (w width) mergeColumns(t ordered, size int, es []networkExchange, wire int) {
-	ss, results := networkSteps(es, size*size, []int{wire})
-	w.routine(fmt.Sprint("median", size, t.name), "(dst, columns *byte, channels, n int)",
-		fmt.Sprintf("computes the medians of squares with sorted columns for n bytes.%s", w.atLeast()),
-		fmt.Sprintf("The ranks are %d bytes apart, the columns of a square channels bytes. The routine reads whole", rankStride),
-		fmt.Sprintf("registers, and may overwrite %d bytes after the ranks.", medianSpill))
-	dst, first, channels, n := arg("dst"), arg("columns"), arg("channels"), arg("n")
-	columns := []Register{first}
-	for i := range size - 1 {
-		next := GP64()
-		LEAQ(Mem{Base: columns[i], Index: channels, Scale: 1}, next)
-		columns = append(columns, next)
-	}
-	w.parts(n, func(at, mask Register) {
-		load := func(value int, r Register) {
-			w.move(Mem{Base: columns[value%size], Index: at, Scale: 1, Disp: value / size * rankStride}, r)
-		}
-		write, spills := w.schedule(t, ss, size*size, results, load, func(_ int, r Register) {
-			if greatest := w.spare(); t.float {
-				w.fromKey(r, greatest)
-				load((size-1)*size, greatest)
-				for _, column := range columns[1:] {
-					t.max(Mem{Base: column, Index: at, Scale: 1, Disp: (size - 1) * rankStride}, greatest, greatest)
-				}
-				w.spreadNaN(r, greatest)
-			}
-			w.storePart(r, mask, Mem{Base: dst, Index: at, Scale: 1})
-		})
-		write(Mem{Base: first, Disp: size * rankStride})
-		if spills*int(w) > medianSpill {
-			panic("too many spilled registers")
-		}
-	})
-	end()
-}
-
-// medianOfRows generates the routine that computes the medians of squares directly from three rows.
-// It sorts every column three times, which is faster than storing and loading the sorted columns.
-func (w width) medianOfRows(t ordered) {
-	const size = 3
-	var es []networkExchange
-	for column := range size {
-		for _, e := range smallSorters[size] {
-			es = append(es, networkExchange{e.lo*size + column, e.hi*size + column})
-		}
-	}
-	merge, wire := medianNetwork(size)
-	ss, results := networkSteps(append(es, merge...), size*size, []int{wire})
-	w.routine("medianOf3Rows"+t.name, "(dst *byte, rows **byte, channels, n int)",
-		"computes the medians of n squares directly from three rows."+w.atLeast(),
-		"The rows start at the first column of the first square. Columns are channels bytes apart.")
-	w.squares(func(dst Mem, samples []Mem, mask Register) {
-		load := func(value int, r Register) { w.loadPart(samples[value], mask, r) }
-		write, _ := w.schedule(t, ss, size*size, results, load, func(_ int, r Register) { w.storePart(r, mask, dst) })
-		write(Mem{})
-	})
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
@@ -16,7 +14,7 @@ func minmax() {
 		for _, e := range []extreme{{t, true, "min", "minimum"}, {t, false, "max", "maximum"}} {
 			avx2.minmaxRows(e)
 			avx512.minmaxRows(e)
-			avx2.minmaxSquares(e)
+			avx2.minmaxSquares(3, e)
 			for _, size := range []int{3, 5, 7} {
 				minmaxColumns(size, e)
 			}
@@ -33,6 +31,45 @@ type extreme struct {
 	prefix, what string
 }
 
+// rotation returns that of the keys with which a NaN wins.
+func (e extreme) rotation() int {
+	if e.least {
+		return nanLeast
+	}
+	return nanGreatest
+}
+
+// prepare converts samples to what combine compares, and finish converts them back.
+func (e extreme) prepare(w width, v VecVirtual) {
+	if e.of.float {
+		w.toKey(v, w.vec(), e.rotation())
+	}
+}
+
+func (e extreme) finish(w width, v VecVirtual) {
+	if e.of.float {
+		w.fromKey(v, w.vec(), e.rotation())
+		w.unifyNaN(v)
+	}
+}
+
+// load returns a new register with the prepared samples at m.
+func (e extreme) load(w width, m Mem) VecVirtual {
+	v := w.load(m)
+	e.prepare(w, v)
+	return v
+}
+
+func (e extreme) combine(a, b, to Op) {
+	if e.least {
+		e.of.min(a, b, to)
+	} else {
+		e.of.max(a, b, to)
+	}
+}
+
+const subtractAhead = 3072 // bytes that are prefetched: the next strip
+
 // subtractRows generates the difference of two rows.
 func (w width) subtractRows(t ordered) {
 	w.routine("subtractRows"+t.name, "(dst, a, b *byte, n int)", "computes a − b for n bytes, limited to the type's range."+w.atLeast())
@@ -43,31 +80,12 @@ func (w width) subtractRows(t ordered) {
 		w.loadPart(Mem{Base: b, Index: at, Scale: 1}, mask, v)
 		t.subtract(v, u, u)
 		if t.float {
-			w.extremeOf(t, true)(u, u, u) // which changes only NaNs
+			w.unifyNaN(u)
 		}
+		PREFETCHT1(Mem{Base: dst, Index: at, Scale: 1, Disp: subtractAhead})
 		w.storePart(u, mask, Mem{Base: dst, Index: at, Scale: 1})
 	})
 	end()
-}
-
-// minmaxSquares generates the minimum or maximum of squares directly from three rows.
-func (w width) minmaxSquares(e extreme) {
-	w.routine(e.prefix+"Of3Rows"+e.of.name, "(dst *byte, rows **byte, channels, n int)",
-		fmt.Sprintf("computes the %s of n squares directly from three rows.%s", e.what, w.atLeast()),
-		"The rows start at the first column of the first square. Columns are channels bytes apart.")
-	combine := w.extremeOf(e.of, e.least)
-	w.squares(func(dst Mem, samples []Mem, mask Register) {
-		found, v := w.vec(), w.vec()
-		for i, m := range samples {
-			if i == 0 {
-				w.loadPart(m, mask, found)
-				continue
-			}
-			w.loadPart(m, mask, v)
-			combine(v, found, found)
-		}
-		w.storePart(found, mask, dst)
-	})
 }
 
 func (w width) minmaxRows(e extreme) {
@@ -79,7 +97,7 @@ func (w width) minmaxRows(e extreme) {
 			"dst may be the first row, but must not overlap the others.")
 	}
 	dst, rows, count, n := arg("dst"), arg("rows"), arg("count"), arg("n")
-	at, next, combine := GP64(), GP64(), w.extremeOf(e.of, e.least)
+	at, next := GP64(), GP64()
 	XORQ(at, at)
 	for _, vectors := range []int{4, 1} {
 		label := map[int]string{4: "four", 1: "one"}[vectors]
@@ -88,8 +106,18 @@ func (w width) minmaxRows(e extreme) {
 		CMPQ(next, n)
 		JGT(LabelRef(label + "Done"))
 		vs := w.vecs(vectors)
-		w.minmaxBlock(label, rows, count, at, vs, func(m Mem, v VecVirtual) { w.move(m, v) }, func(m Mem, v VecVirtual) { combine(m, v, v) })
+		w.minmaxBlock(label, rows, count, at, vs, func(m Mem, v VecVirtual) {
+			w.move(m, v)
+			e.prepare(w, v)
+		}, func(m Mem, v VecVirtual) {
+			if e.of.float {
+				e.combine(e.load(w, m), v, v)
+			} else {
+				e.combine(m, v, v)
+			}
+		})
 		for i, v := range vs {
+			e.finish(w, v)
 			w.move(v, Mem{Base: dst, Index: at, Scale: 1, Disp: int(w) * i})
 		}
 		MOVQ(next, at)
@@ -104,12 +132,16 @@ func (w width) minmaxRows(e extreme) {
 		SUBQ(at, left)
 		firstBytes(left, GP64(), mask)
 		rest := w.vec()
-		load := func(m Mem, v VecVirtual) { w.loadPart(m, mask, v) }
+		load := func(m Mem, v VecVirtual) {
+			w.loadPart(m, mask, v)
+			e.prepare(w, v)
+		}
 		w.minmaxBlock("tail", rows, count, at, []VecVirtual{rest}, load, func(m Mem, v VecVirtual) {
 			other := w.vec()
 			load(m, other)
-			combine(other, v, v)
+			e.combine(other, v, v)
 		})
+		e.finish(w, rest)
 		w.storePart(rest, mask, Mem{Base: dst, Index: at, Scale: 1})
 	} else {
 		LEAQ(Mem{Base: n, Disp: -int(w)}, at)

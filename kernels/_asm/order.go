@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
@@ -23,7 +25,6 @@ var orderedTypes = []ordered{
 // Predicates of VCMPPS and VCMPPD.
 const (
 	ifUnordered = 0x03
-	ifOrdered   = 0x07
 	ifLess      = 0x11
 	ifAtLeast   = 0x1d
 	ifGreater   = 0x1e
@@ -32,62 +33,26 @@ const (
 // orderNaN returns memory with the only NaN that results may have.
 func (w width) orderNaN() Mem { return w.constant("orderNaN", dwords(0x7fc00000)...) }
 
-// extremeOf returns a function that emits the minimum or maximum of two vectors. For float32, these are
-// the operations of IEEE 754-2019: −0 is less than 0, and a NaN gives NaN. Call it at a routine's start.
-func (w width) extremeOf(t ordered, least bool) func(a Op, b, to VecVirtual) {
-	if !t.float {
-		f := t.max
-		if least {
-			f = t.min
-		}
-		return func(a Op, b, to VecVirtual) { f(a, b, to) }
-	}
-	nan := w.load(w.orderNaN())
-	return func(a Op, b, to VecVirtual) {
-		if m, ok := a.(Mem); ok {
-			a = w.load(m)
-		}
-		if w == avx512 {
-			numbers, v, mode := K(), w.copy(nan), uint64(5) // the maximum, with its own sign
-			if least {
-				mode = 4
-			}
-			VCMPPS(Imm(ifOrdered), a, b, numbers)
-			VRANGEPS(Imm(mode), a, b, numbers, v)
-			VMOVDQA64(v, to)
-			return
-		}
-		// Of two zeros, these instructions return the second one.
-		u, v := w.vec(), w.vec()
-		if least {
-			VMINPS(a, b, u)
-			VMINPS(b, a, v)
-			VORPS(v, u, u)
-		} else {
-			VMAXPS(a, b, u)
-			VMAXPS(b, a, v)
-			VANDPS(v, u, u)
-		}
-		VCMPPS(Imm(ifUnordered), a, b, v)
-		VBLENDVPS(v, nan, u, to)
-	}
-}
-
-// Keys are signed integers in the order of floats, with −0 before 0 and all NaNs after infinity.
+// Keys are signed integers in the order of floats, with −0 before 0. NaNs of both signs lie at the same
+// end, because keys are rotated by one of these amounts.
 const (
-	keyShift    = 0x007fffff // moves negative NaNs from the lower end to the upper one
-	infinityKey = 0x7f800000 - keyShift
+	nanLeast    = 0x007fffff
+	nanGreatest = -nanLeast
 )
 
+func (w width) rotation(by int) Mem {
+	return w.constant(fmt.Sprint("keyRotation", uint32(by)), dwords(by)...)
+}
+
 // toKey converts floats to keys. It overwrites spare.
-func (w width) toKey(v, spare Register) {
+func (w width) toKey(v, spare Register, rotation int) {
 	w.mirrorNegative(v, spare)
-	VPSUBD(w.constant("keyShift", dwords(keyShift)...), v, v)
+	VPADDD(w.rotation(rotation), v, v)
 }
 
 // fromKey is the inverse of toKey.
-func (w width) fromKey(v, spare Register) {
-	VPADDD(w.constant("keyShift", dwords(keyShift)...), v, v)
+func (w width) fromKey(v, spare Register, rotation int) {
+	VPSUBD(w.rotation(rotation), v, v)
 	w.mirrorNegative(v, spare)
 }
 
@@ -102,15 +67,25 @@ func (w width) mirrorNegative(v, spare Register) {
 	VPXOR(spare, v, v)
 }
 
-// spreadNaN makes the floats in v NaN where key is that of a NaN. It overwrites key.
+// spreadNaN makes the floats in v NaN where key, with nanGreatest, is that of a NaN. It overwrites key.
 func (w width) spreadNaN(v, key Register) {
-	infinity := w.constant("infinityKey", dwords(infinityKey)...)
+	infinity := w.constant("infinityKey", dwords(0x7f800000+nanGreatest)...)
+	w.selectNaN(v, key, func(to Register) { VPCMPGTD(infinity, key, to) })
+}
+
+// unifyNaN gives all NaNs in v the same bits.
+func (w width) unifyNaN(v Register) {
+	w.selectNaN(v, w.vec(), func(to Register) { VCMPPS(Imm(ifUnordered), v, v, to) })
+}
+
+// selectNaN makes the floats in v NaN where a comparison is true. It overwrites spare.
+func (w width) selectNaN(v, spare Register, compare func(to Register)) {
 	if w == avx512 {
 		nans := K()
-		VPCMPGTD(infinity, key, nans)
+		compare(nans)
 		VMOVDQU32(w.orderNaN(), nans, v)
 		return
 	}
-	VPCMPGTD(infinity, key, key)
-	VBLENDVPS(key, w.orderNaN(), v, v)
+	compare(spare)
+	VBLENDVPS(spare, w.orderNaN(), v, v)
 }

@@ -127,28 +127,3 @@ func (w width) atLeast() string {
 	}
 	return fmt.Sprintf(" n is at least %d.", w)
 }
-
-// squares emits a whole routine with the signature (dst *byte, rows **byte, channels, n int). body
-// receives the nine samples of a 3 × 3 square, row by row, and computes the result.
-func (w width) squares(body func(dst Mem, samples []Mem, mask Register)) {
-	dst, rows, channels, n := arg("dst"), arg("rows"), arg("channels"), arg("n")
-	var starts []Register
-	for i := range 3 {
-		p := GP64()
-		MOVQ(Mem{Base: rows, Disp: 8 * i}, p)
-		starts = append(starts, p)
-	}
-	w.parts(n, func(at, mask Register) {
-		second, third := GP64(), GP64()
-		LEAQ(Mem{Base: at, Index: channels, Scale: 1}, second)
-		LEAQ(Mem{Base: at, Index: channels, Scale: 2}, third)
-		var samples []Mem
-		for _, start := range starts {
-			for _, index := range []Register{at, second, third} {
-				samples = append(samples, Mem{Base: start, Index: index, Scale: 1})
-			}
-		}
-		body(Mem{Base: dst, Index: at, Scale: 1}, samples, mask)
-	})
-	end()
-}

@@ -1,0 +1,56 @@
+package kernels
+
+// squaresRoutine computes n bytes of squareRows rows, each sample from the square around it. rows has the
+// rows of all these squares, from the middle column of the first ones on. n is a multiple of squareBlock.
+// The routine may read the margins of the rows. It writes its first row last. Columns are channels bytes
+// apart. spill is scratch memory of squareSpill bytes.
+type squaresRoutine func(dst, rows **byte, spill *byte, channels, n int)
+
+// The assembly shares the first two constants.
+const (
+	squareRows    = 4
+	squareSpill   = 16 << 10
+	squareBlock   = 64
+	squareLargest = 7        // size
+	squareChunk   = 64 << 10 // bytes for one call of assembly, which cannot be preempted
+)
+
+// smallSquares applies a squaresRoutine away from the left and right edges of a picture.
+type smallSquares struct {
+	routine        squaresRoutine
+	size, channels int
+	margin         int // bytes on each side of the results that the routine may read
+	spill          []byte
+	dst            [squareRows]*byte
+	rows           [squareRows + squareLargest - 1]*byte
+}
+
+func newSmallSquares(routine squaresRoutine, size, channels int) *smallSquares {
+	return &smallSquares{routine: routine, size: size, channels: channels, margin: wholeBlocks(size / 2 * channels), spill: aligned(squareSpill)}
+}
+
+// wholeBlocks rounds a number of bytes up to a multiple of squareBlock.
+func wholeBlocks(n int) int { return (n + squareBlock - 1) / squareBlock * squareBlock }
+
+// inside returns the part of the bytes lo to hi of a row that apply can compute. It may be empty.
+func (s *smallSquares) inside(lo, hi, rowBytes int) Rows {
+	from := max(lo, s.margin)
+	return Rows{from, from + (min(hi, rowBytes-s.margin)-from)/squareBlock*squareBlock}
+}
+
+// apply computes n bytes of the rows dst from dstAt on. They belong to the bytes of src from srcAt on.
+func (s *smallSquares) apply(dst [][]byte, dstAt int, src [][]byte, srcAt, n int) {
+	for y := 0; y < len(dst); y += squareRows {
+		for x := 0; x < n; x += squareChunk {
+			// The last row stands for those beyond it, and its own result overwrites theirs.
+			count := min(squareChunk, n-x)
+			for i := range s.dst {
+				s.dst[i] = at(dst[min(y+i, len(dst)-1)], dstAt+x, count)
+			}
+			for i := range squareRows + s.size - 1 {
+				s.rows[i] = add(at(src[min(y+i, len(dst)+s.size-2)], srcAt+x-s.margin, count+2*s.margin), s.margin)
+			}
+			s.routine(&s.dst[0], &s.rows[0], &s.spill[0], s.channels, count)
+		}
+	}
+}

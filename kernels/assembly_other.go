@@ -352,180 +352,154 @@ func halveAVX2(dst *byte, upper *byte, lower *byte, order *byte, lane int, block
 func halveAVX512(dst *byte, upper *byte, lower *byte, order *byte, block int, n int) {
 	panic("not amd64")
 }
-func extremesAVX2(row *byte, n int) (lowest int, highest int)                     { panic("not amd64") }
-func extremesAVX512(row *byte, n int) (lowest int, highest int)                   { panic("not amd64") }
-func transformAVX2(dst *byte, src *byte, m *[3][4]int16, blocks int)              { panic("not amd64") }
-func transformAVX512(dst *byte, src *byte, m *[3][4]int16, n int)                 { panic("not amd64") }
-func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func extremesAVX2(row *byte, n int) (lowest int, highest int)        { panic("not amd64") }
+func extremesAVX512(row *byte, n int) (lowest int, highest int)      { panic("not amd64") }
+func transformAVX2(dst *byte, src *byte, m *[3][4]int16, blocks int) { panic("not amd64") }
+func transformAVX512(dst *byte, src *byte, m *[3][4]int16, n int)    { panic("not amd64") }
+func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int) { panic("not amd64") }
 func histogramRowAVX2(dst *byte, channels int, planes *byte, stride int, size int, window *byte, n int) {
 	panic("not amd64")
 }
-func minRowsAVX2(dst *byte, rows **byte, count int, n int)                       { panic("not amd64") }
-func minRowsAVX512(dst *byte, rows **byte, count int, n int)                     { panic("not amd64") }
-func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)   { panic("not amd64") }
-func minOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func minOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func minOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func maxRowsAVX2(dst *byte, rows **byte, count int, n int)                       { panic("not amd64") }
-func maxRowsAVX512(dst *byte, rows **byte, count int, n int)                     { panic("not amd64") }
-func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)   { panic("not amd64") }
-func maxOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func maxOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func maxOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
-func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)                        { panic("not amd64") }
-func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)                      { panic("not amd64") }
-func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)                 { panic("not amd64") }
-func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)               { panic("not amd64") }
-func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func minRowsAVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
+func minRowsAVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
+func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func minOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func minOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func minOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxRowsAVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
+func maxRowsAVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
+func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func minOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)          { panic("not amd64") }
+func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)        { panic("not amd64") }
+func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
+func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
+func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func minOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func maxOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func maxOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func maxOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)   { panic("not amd64") }
 func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int) { panic("not amd64") }
 func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func minOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func minOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func minOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func minOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func maxOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func maxOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func maxOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)      { panic("not amd64") }
 func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)    { panic("not amd64") }
 func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func minOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func minOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func minOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func maxOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func maxOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
-	panic("not amd64")
-}
-func maxOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
+func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)          { panic("not amd64") }

@@ -33,7 +33,7 @@ func (m medianFilter) Border() Border          { return BorderReplicate }
 
 // samples implements sampler. Ranks have no vector instructions.
 func (m medianFilter) samples() int {
-	if m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8 && m.size > squareLargest {
+	if m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8 && m.size > medianLargest {
 		return 16 * (m.size + 8)
 	}
 	return m.size + 1

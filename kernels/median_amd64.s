@@ -4,52 +4,52 @@
 
 #include "textflag.h"
 
-// func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf3RowsAVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsAVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(R8*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(R8*1), Y1
 	VPMINUB    Y1, Y0, Y2
 	VPMAXUB    Y1, Y0, Y3
-	VMOVDQU    (BX)(DI*1), Y4
+	VMOVDQU    (DX)(DI*1), Y4
 	VPMINUB    Y2, Y4, Y5
 	VPMAXUB    Y2, Y4, Y6
 	VPMINUB    Y6, Y3, Y7
 	VPMAXUB    Y6, Y3, Y8
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y9
-	VMOVDQU    (BX)(R8*1), Y10
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y9
+	VMOVDQU    (DX)(R8*1), Y10
 	VPMINUB    Y10, Y9, Y11
 	VPMAXUB    Y10, Y9, Y12
-	VMOVDQU    (BX)(DI*1), Y13
+	VMOVDQU    (DX)(DI*1), Y13
 	VPMINUB    Y11, Y13, Y14
 	VPMAXUB    Y11, Y13, Y15
 	VPMINUB    Y15, Y12, Y0
@@ -64,12 +64,12 @@ block:
 	VPMAXUB    Y9, Y3, Y11
 	VPMINUB    Y10, Y6, Y12
 	VPMAXUB    Y10, Y6, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(R8*1), Y8
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINUB    Y8, Y5, Y4
 	VPMAXUB    Y8, Y5, Y2
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPMINUB    Y4, Y7, Y3
 	VPMAXUB    Y4, Y7, Y9
 	VPMINUB    Y9, Y2, Y6
@@ -80,12 +80,12 @@ block:
 	VPMINUB    Y7, Y8, Y4
 	VPMAXUB    Y10, Y13, Y2
 	VPMINUB    Y2, Y4, Y9
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y3
-	VMOVDQU    (BX)(R8*1), Y5
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y3
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINUB    Y5, Y3, Y6
 	VPMAXUB    Y5, Y3, Y8
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPMINUB    Y6, Y7, Y10
 	VPMAXUB    Y6, Y7, Y4
 	VPMINUB    Y4, Y8, Y2
@@ -96,12 +96,12 @@ block:
 	VPMINUB    Y6, Y7, Y8
 	VPMAXUB    Y3, Y13, Y4
 	VPMINUB    Y4, Y8, Y12
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y15
-	VMOVDQU    (BX)(R8*1), Y5
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y15
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINUB    Y5, Y15, Y11
 	VPMAXUB    Y5, Y15, Y7
-	VMOVDQU    (BX)(DI*1), Y6
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMINUB    Y11, Y6, Y13
 	VPMAXUB    Y11, Y6, Y8
 	VPMINUB    Y8, Y7, Y4
@@ -122,12 +122,12 @@ block:
 	VPMINUB    Y4, Y2, Y11
 	VPMAXUB    Y13, Y1, Y8
 	VPMINUB    Y8, Y11, Y7
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y10
-	VMOVDQU    (BX)(R8*1), Y14
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y10
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINUB    Y14, Y10, Y6
 	VPMAXUB    Y14, Y10, Y0
-	VMOVDQU    (BX)(DI*1), Y2
+	VMOVDQU    (DX)(DI*1), Y2
 	VPMINUB    Y6, Y2, Y4
 	VPMAXUB    Y6, Y2, Y1
 	VPMINUB    Y1, Y0, Y11
@@ -138,68 +138,68 @@ block:
 	VPMINUB    Y2, Y14, Y6
 	VPMAXUB    Y8, Y13, Y0
 	VPMINUB    Y0, Y6, Y1
-	MOVQ       24(AX), BX
-	VMOVDQU    Y1, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y12, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y9, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y1, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y12, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf3RowsAVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsAVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z0
-	VMOVDQU64  (BX)(R8*1), Z1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z0
+	VMOVDQU64  (DX)(R8*1), Z1
 	VPMINUB    Z1, Z0, Z2
 	VPMAXUB    Z1, Z0, Z3
-	VMOVDQU64  (BX)(DI*1), Z4
+	VMOVDQU64  (DX)(DI*1), Z4
 	VPMINUB    Z2, Z4, Z5
 	VPMAXUB    Z2, Z4, Z6
 	VPMINUB    Z6, Z3, Z7
 	VPMAXUB    Z6, Z3, Z8
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z9
-	VMOVDQU64  (BX)(R8*1), Z10
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z9
+	VMOVDQU64  (DX)(R8*1), Z10
 	VPMINUB    Z10, Z9, Z11
 	VPMAXUB    Z10, Z9, Z12
-	VMOVDQU64  (BX)(DI*1), Z13
+	VMOVDQU64  (DX)(DI*1), Z13
 	VPMINUB    Z11, Z13, Z14
 	VPMAXUB    Z11, Z13, Z15
 	VPMINUB    Z15, Z12, Z16
@@ -214,12 +214,12 @@ block:
 	VPMAXUB    Z22, Z20, Z25
 	VPMINUB    Z23, Z21, Z26
 	VPMAXUB    Z23, Z21, Z27
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z28
-	VMOVDQU64  (BX)(R8*1), Z29
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(SI*1), Z28
+	VMOVDQU64  (DX)(R8*1), Z29
 	VPMINUB    Z29, Z28, Z30
 	VPMAXUB    Z29, Z28, Z31
-	VMOVDQU64  (BX)(DI*1), Z0
+	VMOVDQU64  (DX)(DI*1), Z0
 	VPMINUB    Z30, Z0, Z1
 	VPMAXUB    Z30, Z0, Z4
 	VPMINUB    Z4, Z31, Z2
@@ -230,12 +230,12 @@ block:
 	VPMINUB    Z10, Z9, Z13
 	VPMAXUB    Z3, Z24, Z11
 	VPMINUB    Z11, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z15
-	VMOVDQU64  (BX)(R8*1), Z5
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z15
+	VMOVDQU64  (DX)(R8*1), Z5
 	VPMINUB    Z5, Z15, Z8
 	VPMAXUB    Z5, Z15, Z18
-	VMOVDQU64  (BX)(DI*1), Z19
+	VMOVDQU64  (DX)(DI*1), Z19
 	VPMINUB    Z8, Z19, Z7
 	VPMAXUB    Z8, Z19, Z20
 	VPMINUB    Z20, Z18, Z22
@@ -246,12 +246,12 @@ block:
 	VPMINUB    Z29, Z28, Z0
 	VPMAXUB    Z21, Z24, Z30
 	VPMINUB    Z30, Z0, Z31
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z4
-	VMOVDQU64  (BX)(R8*1), Z1
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z4
+	VMOVDQU64  (DX)(R8*1), Z1
 	VPMINUB    Z1, Z4, Z6
 	VPMAXUB    Z1, Z4, Z2
-	VMOVDQU64  (BX)(DI*1), Z9
+	VMOVDQU64  (DX)(DI*1), Z9
 	VPMINUB    Z6, Z9, Z10
 	VPMAXUB    Z6, Z9, Z3
 	VPMINUB    Z3, Z2, Z13
@@ -272,12 +272,12 @@ block:
 	VPMINUB    Z24, Z29, Z0
 	VPMAXUB    Z26, Z17, Z30
 	VPMINUB    Z30, Z0, Z4
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z1
-	VMOVDQU64  (BX)(R8*1), Z9
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z1
+	VMOVDQU64  (DX)(R8*1), Z9
 	VPMINUB    Z9, Z1, Z6
 	VPMAXUB    Z9, Z1, Z2
-	VMOVDQU64  (BX)(DI*1), Z3
+	VMOVDQU64  (DX)(DI*1), Z3
 	VPMINUB    Z6, Z3, Z7
 	VPMAXUB    Z6, Z3, Z10
 	VPMINUB    Z10, Z2, Z21
@@ -288,68 +288,68 @@ block:
 	VPMINUB    Z22, Z5, Z13
 	VPMAXUB    Z11, Z26, Z19
 	VPMINUB    Z19, Z13, Z18
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z18, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z4, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z31, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z18, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z4, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z31, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z12, (DX)(DI*1)
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf3RowsUint16AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsUint16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(R8*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(R8*1), Y1
 	VPMINUW    Y1, Y0, Y2
 	VPMAXUW    Y1, Y0, Y3
-	VMOVDQU    (BX)(DI*1), Y4
+	VMOVDQU    (DX)(DI*1), Y4
 	VPMINUW    Y2, Y4, Y5
 	VPMAXUW    Y2, Y4, Y6
 	VPMINUW    Y6, Y3, Y7
 	VPMAXUW    Y6, Y3, Y8
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y9
-	VMOVDQU    (BX)(R8*1), Y10
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y9
+	VMOVDQU    (DX)(R8*1), Y10
 	VPMINUW    Y10, Y9, Y11
 	VPMAXUW    Y10, Y9, Y12
-	VMOVDQU    (BX)(DI*1), Y13
+	VMOVDQU    (DX)(DI*1), Y13
 	VPMINUW    Y11, Y13, Y14
 	VPMAXUW    Y11, Y13, Y15
 	VPMINUW    Y15, Y12, Y0
@@ -364,12 +364,12 @@ block:
 	VPMAXUW    Y9, Y3, Y11
 	VPMINUW    Y10, Y6, Y12
 	VPMAXUW    Y10, Y6, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(R8*1), Y8
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINUW    Y8, Y5, Y4
 	VPMAXUW    Y8, Y5, Y2
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPMINUW    Y4, Y7, Y3
 	VPMAXUW    Y4, Y7, Y9
 	VPMINUW    Y9, Y2, Y6
@@ -380,12 +380,12 @@ block:
 	VPMINUW    Y7, Y8, Y4
 	VPMAXUW    Y10, Y13, Y2
 	VPMINUW    Y2, Y4, Y9
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y3
-	VMOVDQU    (BX)(R8*1), Y5
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y3
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINUW    Y5, Y3, Y6
 	VPMAXUW    Y5, Y3, Y8
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPMINUW    Y6, Y7, Y10
 	VPMAXUW    Y6, Y7, Y4
 	VPMINUW    Y4, Y8, Y2
@@ -396,12 +396,12 @@ block:
 	VPMINUW    Y6, Y7, Y8
 	VPMAXUW    Y3, Y13, Y4
 	VPMINUW    Y4, Y8, Y12
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y15
-	VMOVDQU    (BX)(R8*1), Y5
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y15
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINUW    Y5, Y15, Y11
 	VPMAXUW    Y5, Y15, Y7
-	VMOVDQU    (BX)(DI*1), Y6
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMINUW    Y11, Y6, Y13
 	VPMAXUW    Y11, Y6, Y8
 	VPMINUW    Y8, Y7, Y4
@@ -422,12 +422,12 @@ block:
 	VPMINUW    Y4, Y2, Y11
 	VPMAXUW    Y13, Y1, Y8
 	VPMINUW    Y8, Y11, Y7
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y10
-	VMOVDQU    (BX)(R8*1), Y14
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y10
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINUW    Y14, Y10, Y6
 	VPMAXUW    Y14, Y10, Y0
-	VMOVDQU    (BX)(DI*1), Y2
+	VMOVDQU    (DX)(DI*1), Y2
 	VPMINUW    Y6, Y2, Y4
 	VPMAXUW    Y6, Y2, Y1
 	VPMINUW    Y1, Y0, Y11
@@ -438,68 +438,68 @@ block:
 	VPMINUW    Y2, Y14, Y6
 	VPMAXUW    Y8, Y13, Y0
 	VPMINUW    Y0, Y6, Y1
-	MOVQ       24(AX), BX
-	VMOVDQU    Y1, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y12, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y9, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y1, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y12, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf3RowsUint16AVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z0
-	VMOVDQU64  (BX)(R8*1), Z1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z0
+	VMOVDQU64  (DX)(R8*1), Z1
 	VPMINUW    Z1, Z0, Z2
 	VPMAXUW    Z1, Z0, Z3
-	VMOVDQU64  (BX)(DI*1), Z4
+	VMOVDQU64  (DX)(DI*1), Z4
 	VPMINUW    Z2, Z4, Z5
 	VPMAXUW    Z2, Z4, Z6
 	VPMINUW    Z6, Z3, Z7
 	VPMAXUW    Z6, Z3, Z8
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z9
-	VMOVDQU64  (BX)(R8*1), Z10
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z9
+	VMOVDQU64  (DX)(R8*1), Z10
 	VPMINUW    Z10, Z9, Z11
 	VPMAXUW    Z10, Z9, Z12
-	VMOVDQU64  (BX)(DI*1), Z13
+	VMOVDQU64  (DX)(DI*1), Z13
 	VPMINUW    Z11, Z13, Z14
 	VPMAXUW    Z11, Z13, Z15
 	VPMINUW    Z15, Z12, Z16
@@ -514,12 +514,12 @@ block:
 	VPMAXUW    Z22, Z20, Z25
 	VPMINUW    Z23, Z21, Z26
 	VPMAXUW    Z23, Z21, Z27
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z28
-	VMOVDQU64  (BX)(R8*1), Z29
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(SI*1), Z28
+	VMOVDQU64  (DX)(R8*1), Z29
 	VPMINUW    Z29, Z28, Z30
 	VPMAXUW    Z29, Z28, Z31
-	VMOVDQU64  (BX)(DI*1), Z0
+	VMOVDQU64  (DX)(DI*1), Z0
 	VPMINUW    Z30, Z0, Z1
 	VPMAXUW    Z30, Z0, Z4
 	VPMINUW    Z4, Z31, Z2
@@ -530,12 +530,12 @@ block:
 	VPMINUW    Z10, Z9, Z13
 	VPMAXUW    Z3, Z24, Z11
 	VPMINUW    Z11, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z15
-	VMOVDQU64  (BX)(R8*1), Z5
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z15
+	VMOVDQU64  (DX)(R8*1), Z5
 	VPMINUW    Z5, Z15, Z8
 	VPMAXUW    Z5, Z15, Z18
-	VMOVDQU64  (BX)(DI*1), Z19
+	VMOVDQU64  (DX)(DI*1), Z19
 	VPMINUW    Z8, Z19, Z7
 	VPMAXUW    Z8, Z19, Z20
 	VPMINUW    Z20, Z18, Z22
@@ -546,12 +546,12 @@ block:
 	VPMINUW    Z29, Z28, Z0
 	VPMAXUW    Z21, Z24, Z30
 	VPMINUW    Z30, Z0, Z31
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z4
-	VMOVDQU64  (BX)(R8*1), Z1
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z4
+	VMOVDQU64  (DX)(R8*1), Z1
 	VPMINUW    Z1, Z4, Z6
 	VPMAXUW    Z1, Z4, Z2
-	VMOVDQU64  (BX)(DI*1), Z9
+	VMOVDQU64  (DX)(DI*1), Z9
 	VPMINUW    Z6, Z9, Z10
 	VPMAXUW    Z6, Z9, Z3
 	VPMINUW    Z3, Z2, Z13
@@ -572,12 +572,12 @@ block:
 	VPMINUW    Z24, Z29, Z0
 	VPMAXUW    Z26, Z17, Z30
 	VPMINUW    Z30, Z0, Z4
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z1
-	VMOVDQU64  (BX)(R8*1), Z9
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z1
+	VMOVDQU64  (DX)(R8*1), Z9
 	VPMINUW    Z9, Z1, Z6
 	VPMAXUW    Z9, Z1, Z2
-	VMOVDQU64  (BX)(DI*1), Z3
+	VMOVDQU64  (DX)(DI*1), Z3
 	VPMINUW    Z6, Z3, Z7
 	VPMAXUW    Z6, Z3, Z10
 	VPMINUW    Z10, Z2, Z21
@@ -588,68 +588,68 @@ block:
 	VPMINUW    Z22, Z5, Z13
 	VPMAXUW    Z11, Z26, Z19
 	VPMINUW    Z19, Z13, Z18
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z18, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z4, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z31, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z18, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z4, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z31, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z12, (DX)(DI*1)
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf3RowsInt16AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsInt16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(R8*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(R8*1), Y1
 	VPMINSW    Y1, Y0, Y2
 	VPMAXSW    Y1, Y0, Y3
-	VMOVDQU    (BX)(DI*1), Y4
+	VMOVDQU    (DX)(DI*1), Y4
 	VPMINSW    Y2, Y4, Y5
 	VPMAXSW    Y2, Y4, Y6
 	VPMINSW    Y6, Y3, Y7
 	VPMAXSW    Y6, Y3, Y8
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y9
-	VMOVDQU    (BX)(R8*1), Y10
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y9
+	VMOVDQU    (DX)(R8*1), Y10
 	VPMINSW    Y10, Y9, Y11
 	VPMAXSW    Y10, Y9, Y12
-	VMOVDQU    (BX)(DI*1), Y13
+	VMOVDQU    (DX)(DI*1), Y13
 	VPMINSW    Y11, Y13, Y14
 	VPMAXSW    Y11, Y13, Y15
 	VPMINSW    Y15, Y12, Y0
@@ -664,12 +664,12 @@ block:
 	VPMAXSW    Y9, Y3, Y11
 	VPMINSW    Y10, Y6, Y12
 	VPMAXSW    Y10, Y6, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(R8*1), Y8
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINSW    Y8, Y5, Y4
 	VPMAXSW    Y8, Y5, Y2
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPMINSW    Y4, Y7, Y3
 	VPMAXSW    Y4, Y7, Y9
 	VPMINSW    Y9, Y2, Y6
@@ -680,12 +680,12 @@ block:
 	VPMINSW    Y7, Y8, Y4
 	VPMAXSW    Y10, Y13, Y2
 	VPMINSW    Y2, Y4, Y9
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y3
-	VMOVDQU    (BX)(R8*1), Y5
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y3
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINSW    Y5, Y3, Y6
 	VPMAXSW    Y5, Y3, Y8
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPMINSW    Y6, Y7, Y10
 	VPMAXSW    Y6, Y7, Y4
 	VPMINSW    Y4, Y8, Y2
@@ -696,12 +696,12 @@ block:
 	VPMINSW    Y6, Y7, Y8
 	VPMAXSW    Y3, Y13, Y4
 	VPMINSW    Y4, Y8, Y12
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y15
-	VMOVDQU    (BX)(R8*1), Y5
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y15
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINSW    Y5, Y15, Y11
 	VPMAXSW    Y5, Y15, Y7
-	VMOVDQU    (BX)(DI*1), Y6
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMINSW    Y11, Y6, Y13
 	VPMAXSW    Y11, Y6, Y8
 	VPMINSW    Y8, Y7, Y4
@@ -722,12 +722,12 @@ block:
 	VPMINSW    Y4, Y2, Y11
 	VPMAXSW    Y13, Y1, Y8
 	VPMINSW    Y8, Y11, Y7
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y10
-	VMOVDQU    (BX)(R8*1), Y14
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y10
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINSW    Y14, Y10, Y6
 	VPMAXSW    Y14, Y10, Y0
-	VMOVDQU    (BX)(DI*1), Y2
+	VMOVDQU    (DX)(DI*1), Y2
 	VPMINSW    Y6, Y2, Y4
 	VPMAXSW    Y6, Y2, Y1
 	VPMINSW    Y1, Y0, Y11
@@ -738,68 +738,68 @@ block:
 	VPMINSW    Y2, Y14, Y6
 	VPMAXSW    Y8, Y13, Y0
 	VPMINSW    Y0, Y6, Y1
-	MOVQ       24(AX), BX
-	VMOVDQU    Y1, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y12, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y9, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y1, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y12, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf3RowsInt16AVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z0
-	VMOVDQU64  (BX)(R8*1), Z1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z0
+	VMOVDQU64  (DX)(R8*1), Z1
 	VPMINSW    Z1, Z0, Z2
 	VPMAXSW    Z1, Z0, Z3
-	VMOVDQU64  (BX)(DI*1), Z4
+	VMOVDQU64  (DX)(DI*1), Z4
 	VPMINSW    Z2, Z4, Z5
 	VPMAXSW    Z2, Z4, Z6
 	VPMINSW    Z6, Z3, Z7
 	VPMAXSW    Z6, Z3, Z8
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z9
-	VMOVDQU64  (BX)(R8*1), Z10
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z9
+	VMOVDQU64  (DX)(R8*1), Z10
 	VPMINSW    Z10, Z9, Z11
 	VPMAXSW    Z10, Z9, Z12
-	VMOVDQU64  (BX)(DI*1), Z13
+	VMOVDQU64  (DX)(DI*1), Z13
 	VPMINSW    Z11, Z13, Z14
 	VPMAXSW    Z11, Z13, Z15
 	VPMINSW    Z15, Z12, Z16
@@ -814,12 +814,12 @@ block:
 	VPMAXSW    Z22, Z20, Z25
 	VPMINSW    Z23, Z21, Z26
 	VPMAXSW    Z23, Z21, Z27
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z28
-	VMOVDQU64  (BX)(R8*1), Z29
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(SI*1), Z28
+	VMOVDQU64  (DX)(R8*1), Z29
 	VPMINSW    Z29, Z28, Z30
 	VPMAXSW    Z29, Z28, Z31
-	VMOVDQU64  (BX)(DI*1), Z0
+	VMOVDQU64  (DX)(DI*1), Z0
 	VPMINSW    Z30, Z0, Z1
 	VPMAXSW    Z30, Z0, Z4
 	VPMINSW    Z4, Z31, Z2
@@ -830,12 +830,12 @@ block:
 	VPMINSW    Z10, Z9, Z13
 	VPMAXSW    Z3, Z24, Z11
 	VPMINSW    Z11, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z15
-	VMOVDQU64  (BX)(R8*1), Z5
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z15
+	VMOVDQU64  (DX)(R8*1), Z5
 	VPMINSW    Z5, Z15, Z8
 	VPMAXSW    Z5, Z15, Z18
-	VMOVDQU64  (BX)(DI*1), Z19
+	VMOVDQU64  (DX)(DI*1), Z19
 	VPMINSW    Z8, Z19, Z7
 	VPMAXSW    Z8, Z19, Z20
 	VPMINSW    Z20, Z18, Z22
@@ -846,12 +846,12 @@ block:
 	VPMINSW    Z29, Z28, Z0
 	VPMAXSW    Z21, Z24, Z30
 	VPMINSW    Z30, Z0, Z31
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z4
-	VMOVDQU64  (BX)(R8*1), Z1
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z4
+	VMOVDQU64  (DX)(R8*1), Z1
 	VPMINSW    Z1, Z4, Z6
 	VPMAXSW    Z1, Z4, Z2
-	VMOVDQU64  (BX)(DI*1), Z9
+	VMOVDQU64  (DX)(DI*1), Z9
 	VPMINSW    Z6, Z9, Z10
 	VPMAXSW    Z6, Z9, Z3
 	VPMINSW    Z3, Z2, Z13
@@ -872,12 +872,12 @@ block:
 	VPMINSW    Z24, Z29, Z0
 	VPMAXSW    Z26, Z17, Z30
 	VPMINSW    Z30, Z0, Z4
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z1
-	VMOVDQU64  (BX)(R8*1), Z9
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z1
+	VMOVDQU64  (DX)(R8*1), Z9
 	VPMINSW    Z9, Z1, Z6
 	VPMAXSW    Z9, Z1, Z2
-	VMOVDQU64  (BX)(DI*1), Z3
+	VMOVDQU64  (DX)(DI*1), Z3
 	VPMINSW    Z6, Z3, Z7
 	VPMAXSW    Z6, Z3, Z10
 	VPMINSW    Z10, Z2, Z21
@@ -888,66 +888,66 @@ block:
 	VPMINSW    Z22, Z5, Z13
 	VPMAXSW    Z11, Z26, Z19
 	VPMINSW    Z19, Z13, Z18
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z18, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z4, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z31, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z18, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z4, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z31, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z12, (DX)(DI*1)
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf3RowsFloat32AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf3RowsFloat32AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000000, BX, R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000000, DX, R8
+	IMUL3Q $0x00000001, DX, R9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y2
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (BX)(R9*1), Y3
+	VMOVDQU    (DX)(R9*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
 	VPMINSD    Y3, Y2, Y4
 	VPMAXSD    Y3, Y2, Y5
-	VMOVDQU    (BX)(R8*1), Y6
+	VMOVDQU    (DX)(R8*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
@@ -956,20 +956,20 @@ block:
 	VPMAXSD    Y4, Y6, Y8
 	VPMINSD    Y8, Y5, Y9
 	VPMAXSD    Y8, Y5, Y10
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y11
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
-	VMOVDQU    (BX)(R9*1), Y12
+	VMOVDQU    (DX)(R9*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
 	VPMINSD    Y12, Y11, Y13
 	VPMAXSD    Y12, Y11, Y14
-	VMOVDQU    (BX)(R8*1), Y15
+	VMOVDQU    (DX)(R8*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -989,20 +989,20 @@ block:
 	VPMAXSD    Y13, Y12, Y7
 	VPMINSD    Y14, Y15, Y10
 	VPMAXSD    Y14, Y15, Y5
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y8
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VPMINSD    Y9, Y8, Y12
 	VPMAXSD    Y9, Y8, Y13
-	VMOVDQU    (BX)(R8*1), Y15
+	VMOVDQU    (DX)(R8*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -1018,20 +1018,20 @@ block:
 	VPMAXSD    Y15, Y3, Y12
 	VPMINSD    Y12, Y14, Y9
 	VPMAXSD    Y15, Y11, Y13
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y8
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
-	VMOVDQU    (BX)(R9*1), Y14
+	VMOVDQU    (DX)(R9*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMINSD    Y14, Y8, Y12
 	VPMAXSD    Y14, Y8, Y15
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -1047,20 +1047,20 @@ block:
 	VPMAXSD    Y15, Y3, Y7
 	VPMINSD    Y7, Y8, Y10
 	VPMAXSD    Y15, Y11, Y5
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VPMINSD    Y8, Y3, Y7
 	VPMAXSD    Y8, Y3, Y11
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
@@ -1087,20 +1087,20 @@ block:
 	VPMAXSD    Y12, Y4, Y6
 	VPMINSD    Y6, Y11, Y14
 	VPMAXSD    Y8, Y4, Y2
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y11
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
-	VMOVDQU    (BX)(R9*1), Y6
+	VMOVDQU    (DX)(R9*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y6, Y6
 	VPMINSD    Y6, Y11, Y4
 	VPMAXSD    Y6, Y11, Y11
-	VMOVDQU    (BX)(R8*1), Y6
+	VMOVDQU    (DX)(R8*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
@@ -1123,27 +1123,27 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y7, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y7, (BX)(R8*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y7, Y7
+	MOVQ       24(AX), DX
+	VMOVDQU    Y7, (DX)(R8*1)
 	VMOVDQU    Y2, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y14, Y14
-	MOVQ       16(AX), BX
-	VMOVDQU    Y14, (BX)(R8*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y14, Y14
+	MOVQ       16(AX), DX
+	VMOVDQU    Y14, (DX)(R8*1)
 	VMOVDQU    Y5, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y10, Y10
-	MOVQ       8(AX), BX
-	VMOVDQU    Y10, (BX)(R8*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y10, Y10
+	MOVQ       8(AX), DX
+	VMOVDQU    Y10, (DX)(R8*1)
 	VMOVDQU    Y13, Y1
 	VMOVDQU    (SI), Y15
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y15, Y15
@@ -1151,16 +1151,50 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y15, Y15
-	MOVQ       (AX), BX
-	VMOVDQU    Y15, (BX)(R8*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y15, Y15
+	MOVQ       (AX), DX
+	VMOVDQU    Y15, (DX)(R8*1)
 	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R9
-	CMPQ       R8, DX
+	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
 	RET
+
+DATA keyBitsAVX2<>+0(SB)/1, $0xff
+DATA keyBitsAVX2<>+1(SB)/1, $0xff
+DATA keyBitsAVX2<>+2(SB)/1, $0xff
+DATA keyBitsAVX2<>+3(SB)/1, $0x7f
+DATA keyBitsAVX2<>+4(SB)/1, $0xff
+DATA keyBitsAVX2<>+5(SB)/1, $0xff
+DATA keyBitsAVX2<>+6(SB)/1, $0xff
+DATA keyBitsAVX2<>+7(SB)/1, $0x7f
+DATA keyBitsAVX2<>+8(SB)/1, $0xff
+DATA keyBitsAVX2<>+9(SB)/1, $0xff
+DATA keyBitsAVX2<>+10(SB)/1, $0xff
+DATA keyBitsAVX2<>+11(SB)/1, $0x7f
+DATA keyBitsAVX2<>+12(SB)/1, $0xff
+DATA keyBitsAVX2<>+13(SB)/1, $0xff
+DATA keyBitsAVX2<>+14(SB)/1, $0xff
+DATA keyBitsAVX2<>+15(SB)/1, $0x7f
+DATA keyBitsAVX2<>+16(SB)/1, $0xff
+DATA keyBitsAVX2<>+17(SB)/1, $0xff
+DATA keyBitsAVX2<>+18(SB)/1, $0xff
+DATA keyBitsAVX2<>+19(SB)/1, $0x7f
+DATA keyBitsAVX2<>+20(SB)/1, $0xff
+DATA keyBitsAVX2<>+21(SB)/1, $0xff
+DATA keyBitsAVX2<>+22(SB)/1, $0xff
+DATA keyBitsAVX2<>+23(SB)/1, $0x7f
+DATA keyBitsAVX2<>+24(SB)/1, $0xff
+DATA keyBitsAVX2<>+25(SB)/1, $0xff
+DATA keyBitsAVX2<>+26(SB)/1, $0xff
+DATA keyBitsAVX2<>+27(SB)/1, $0x7f
+DATA keyBitsAVX2<>+28(SB)/1, $0xff
+DATA keyBitsAVX2<>+29(SB)/1, $0xff
+DATA keyBitsAVX2<>+30(SB)/1, $0xff
+DATA keyBitsAVX2<>+31(SB)/1, $0x7f
+GLOBL keyBitsAVX2<>(SB), RODATA|NOPTR, $32
 
 DATA keyRotation4286578689AVX2<>+0(SB)/1, $0x01
 DATA keyRotation4286578689AVX2<>+1(SB)/1, $0x00
@@ -1230,271 +1264,273 @@ DATA infinityKeyAVX2<>+30(SB)/1, $0x00
 DATA infinityKeyAVX2<>+31(SB)/1, $0x7f
 GLOBL infinityKeyAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA orderNaNAVX2<>+0(SB)/1, $0x00
-DATA orderNaNAVX2<>+1(SB)/1, $0x00
-DATA orderNaNAVX2<>+2(SB)/1, $0xc0
-DATA orderNaNAVX2<>+3(SB)/1, $0x7f
-DATA orderNaNAVX2<>+4(SB)/1, $0x00
-DATA orderNaNAVX2<>+5(SB)/1, $0x00
-DATA orderNaNAVX2<>+6(SB)/1, $0xc0
-DATA orderNaNAVX2<>+7(SB)/1, $0x7f
-DATA orderNaNAVX2<>+8(SB)/1, $0x00
-DATA orderNaNAVX2<>+9(SB)/1, $0x00
-DATA orderNaNAVX2<>+10(SB)/1, $0xc0
-DATA orderNaNAVX2<>+11(SB)/1, $0x7f
-DATA orderNaNAVX2<>+12(SB)/1, $0x00
-DATA orderNaNAVX2<>+13(SB)/1, $0x00
-DATA orderNaNAVX2<>+14(SB)/1, $0xc0
-DATA orderNaNAVX2<>+15(SB)/1, $0x7f
-DATA orderNaNAVX2<>+16(SB)/1, $0x00
-DATA orderNaNAVX2<>+17(SB)/1, $0x00
-DATA orderNaNAVX2<>+18(SB)/1, $0xc0
-DATA orderNaNAVX2<>+19(SB)/1, $0x7f
-DATA orderNaNAVX2<>+20(SB)/1, $0x00
-DATA orderNaNAVX2<>+21(SB)/1, $0x00
-DATA orderNaNAVX2<>+22(SB)/1, $0xc0
-DATA orderNaNAVX2<>+23(SB)/1, $0x7f
-DATA orderNaNAVX2<>+24(SB)/1, $0x00
-DATA orderNaNAVX2<>+25(SB)/1, $0x00
-DATA orderNaNAVX2<>+26(SB)/1, $0xc0
-DATA orderNaNAVX2<>+27(SB)/1, $0x7f
-DATA orderNaNAVX2<>+28(SB)/1, $0x00
-DATA orderNaNAVX2<>+29(SB)/1, $0x00
-DATA orderNaNAVX2<>+30(SB)/1, $0xc0
-DATA orderNaNAVX2<>+31(SB)/1, $0x7f
-GLOBL orderNaNAVX2<>(SB), RODATA|NOPTR, $32
+DATA sameNaNAVX2<>+0(SB)/1, $0x00
+DATA sameNaNAVX2<>+1(SB)/1, $0x00
+DATA sameNaNAVX2<>+2(SB)/1, $0xc0
+DATA sameNaNAVX2<>+3(SB)/1, $0x7f
+DATA sameNaNAVX2<>+4(SB)/1, $0x00
+DATA sameNaNAVX2<>+5(SB)/1, $0x00
+DATA sameNaNAVX2<>+6(SB)/1, $0xc0
+DATA sameNaNAVX2<>+7(SB)/1, $0x7f
+DATA sameNaNAVX2<>+8(SB)/1, $0x00
+DATA sameNaNAVX2<>+9(SB)/1, $0x00
+DATA sameNaNAVX2<>+10(SB)/1, $0xc0
+DATA sameNaNAVX2<>+11(SB)/1, $0x7f
+DATA sameNaNAVX2<>+12(SB)/1, $0x00
+DATA sameNaNAVX2<>+13(SB)/1, $0x00
+DATA sameNaNAVX2<>+14(SB)/1, $0xc0
+DATA sameNaNAVX2<>+15(SB)/1, $0x7f
+DATA sameNaNAVX2<>+16(SB)/1, $0x00
+DATA sameNaNAVX2<>+17(SB)/1, $0x00
+DATA sameNaNAVX2<>+18(SB)/1, $0xc0
+DATA sameNaNAVX2<>+19(SB)/1, $0x7f
+DATA sameNaNAVX2<>+20(SB)/1, $0x00
+DATA sameNaNAVX2<>+21(SB)/1, $0x00
+DATA sameNaNAVX2<>+22(SB)/1, $0xc0
+DATA sameNaNAVX2<>+23(SB)/1, $0x7f
+DATA sameNaNAVX2<>+24(SB)/1, $0x00
+DATA sameNaNAVX2<>+25(SB)/1, $0x00
+DATA sameNaNAVX2<>+26(SB)/1, $0xc0
+DATA sameNaNAVX2<>+27(SB)/1, $0x7f
+DATA sameNaNAVX2<>+28(SB)/1, $0x00
+DATA sameNaNAVX2<>+29(SB)/1, $0x00
+DATA sameNaNAVX2<>+30(SB)/1, $0xc0
+DATA sameNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
 
-// func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·medianOf3RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+TEXT ·medianOf3RowsFloat32AVX512(SB), NOSPLIT, $0-56
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      n+48(FP), BX
+	MOVQ      spill+16(FP), DX
+	MOVQ      channels+24(FP), DX
+	IMUL3Q    $0x00000001, DX, SI
+	NEGQ      SI
+	IMUL3Q    $0x00000000, DX, DI
+	IMUL3Q    $0x00000001, DX, R8
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  (BX)(R8*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPMINSD    Z3, Z2, Z4
-	VPMAXSD    Z3, Z2, Z5
-	VMOVDQU64  (BX)(DI*1), Z6
-	VPSRAD     $0x1f, Z6, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z6
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	VPMINSD    Z4, Z6, Z7
-	VPMAXSD    Z4, Z6, Z8
-	VPMINSD    Z8, Z5, Z9
-	VPMAXSD    Z8, Z5, Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VMOVDQU64  (BX)(R8*1), Z12
-	VPSRAD     $0x1f, Z12, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z12
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPMINSD    Z12, Z11, Z13
-	VPMAXSD    Z12, Z11, Z14
-	VMOVDQU64  (BX)(DI*1), Z15
-	VPSRAD     $0x1f, Z15, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z15
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VPMINSD    Z13, Z15, Z16
-	VPMAXSD    Z13, Z15, Z17
-	VPMINSD    Z17, Z14, Z18
-	VPMAXSD    Z17, Z14, Z19
-	VPMAXSD    Z16, Z7, Z20
-	VPMINSD    Z19, Z10, Z21
-	VPMAXSD    Z19, Z10, Z22
-	VPMINSD    Z21, Z20, Z23
-	VPMAXSD    Z21, Z20, Z24
-	VPMINSD    Z18, Z9, Z25
-	VPMAXSD    Z18, Z9, Z26
-	VPMINSD    Z25, Z23, Z27
-	VPMAXSD    Z25, Z23, Z28
-	VPMINSD    Z26, Z24, Z29
-	VPMAXSD    Z26, Z24, Z30
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z31
-	VPSRAD     $0x1f, Z31, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z31
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z31, Z31
-	VMOVDQU64  (BX)(R8*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VPMINSD    Z2, Z31, Z3
-	VPMAXSD    Z2, Z31, Z6
-	VMOVDQU64  (BX)(DI*1), Z4
-	VPSRAD     $0x1f, Z4, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z3, Z4, Z5
-	VPMAXSD    Z3, Z4, Z8
-	VPMINSD    Z8, Z6, Z11
-	VPMAXSD    Z8, Z6, Z12
-	VPMAXSD    Z5, Z29, Z15
-	VPMINSD    Z15, Z30, Z13
-	VPMAXSD    Z11, Z28, Z14
-	VPMINSD    Z14, Z13, Z17
-	VPMAXSD    Z12, Z27, Z7
-	VPMINSD    Z7, Z17, Z10
-	VPMAXSD    Z12, Z22, Z20
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VMOVDQU64  (BX)(R8*1), Z9
-	VPSRAD     $0x1f, Z9, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z9
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMINSD    Z9, Z21, Z23
-	VPMAXSD    Z9, Z21, Z25
-	VMOVDQU64  (BX)(DI*1), Z24
-	VPSRAD     $0x1f, Z24, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z24
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z24, Z24
-	VPMINSD    Z23, Z24, Z26
-	VPMAXSD    Z23, Z24, Z31
-	VPMINSD    Z31, Z25, Z2
-	VPMAXSD    Z31, Z25, Z4
-	VPMAXSD    Z26, Z29, Z3
-	VPMINSD    Z3, Z30, Z6
-	VPMAXSD    Z2, Z28, Z8
-	VPMINSD    Z8, Z6, Z5
-	VPMAXSD    Z4, Z27, Z15
-	VPMINSD    Z15, Z5, Z11
-	VPMAXSD    Z4, Z22, Z13
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z14
-	VPSRAD     $0x1f, Z14, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z14
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VMOVDQU64  (BX)(R8*1), Z17
-	VPSRAD     $0x1f, Z17, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPMINSD    Z17, Z14, Z7
-	VPMAXSD    Z17, Z14, Z12
-	VMOVDQU64  (BX)(DI*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VPMINSD    Z7, Z21, Z9
-	VPMAXSD    Z7, Z21, Z24
-	VPMINSD    Z24, Z12, Z23
-	VPMAXSD    Z24, Z12, Z25
-	VPMAXSD    Z9, Z26, Z31
-	VPMINSD    Z25, Z4, Z29
-	VPMAXSD    Z25, Z4, Z30
-	VPMINSD    Z29, Z31, Z3
-	VPMAXSD    Z29, Z31, Z28
-	VPMINSD    Z23, Z2, Z6
-	VPMAXSD    Z23, Z2, Z8
-	VPMINSD    Z6, Z3, Z27
-	VPMAXSD    Z6, Z3, Z5
-	VPMINSD    Z8, Z28, Z15
-	VPMAXSD    Z8, Z28, Z22
-	VPMAXSD    Z15, Z16, Z14
-	VPMINSD    Z14, Z22, Z17
-	VPMAXSD    Z5, Z18, Z21
-	VPMINSD    Z21, Z17, Z7
-	VPMAXSD    Z27, Z19, Z12
-	VPMINSD    Z12, Z7, Z24
-	VPMAXSD    Z30, Z19, Z26
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z9
-	VPSRAD     $0x1f, Z9, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z9
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VMOVDQU64  (BX)(R8*1), Z4
-	VPSRAD     $0x1f, Z4, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z4, Z9, Z25
-	VPMAXSD    Z4, Z9, Z31
-	VMOVDQU64  (BX)(DI*1), Z29
-	VPSRAD     $0x1f, Z29, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z29
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z29, Z29
-	VPMINSD    Z25, Z29, Z2
-	VPMAXSD    Z25, Z29, Z23
-	VPMINSD    Z23, Z31, Z3
-	VPMAXSD    Z23, Z31, Z6
-	VPMAXSD    Z2, Z15, Z28
-	VPMINSD    Z28, Z22, Z8
-	VPMAXSD    Z3, Z5, Z16
-	VPMINSD    Z16, Z8, Z14
-	VPMAXSD    Z6, Z27, Z18
-	VPMINSD    Z18, Z14, Z17
-	VPMAXSD    Z6, Z30, Z21
-	VMOVDQU64  Z21, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPSRAD     $0x1f, Z17, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z17
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(DI*1)
-	VMOVDQU64  Z26, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z24, Z24
-	VPSRAD     $0x1f, Z24, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z24
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z24
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z24, (BX)(DI*1)
-	VMOVDQU64  Z13, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(DI*1)
-	VMOVDQU64  Z20, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPSRAD     $0x1f, Z10, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z10
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(DI*1)
-	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, SI
-	ADDQ       $0x00000040, R8
-	CMPQ       DI, DX
-	JLT        block
+	MOVQ          16(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          (AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          24(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          8(AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          32(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          16(AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          40(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          24(AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          8(CX), DX
+	VMOVDQU64     (DX)(SI*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VMOVDQU64     (DX)(R8*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VPMINSD       Z5, Z4, Z6
+	VPMAXSD       Z5, Z4, Z7
+	VMOVDQU64     (DX)(DI*1), Z8
+	VPSRAD        $0x1f, Z8, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z8
+	VPADDD        Z3, Z8, Z8
+	VPMINSD       Z6, Z8, Z9
+	VPMAXSD       Z6, Z8, Z10
+	VPMINSD       Z10, Z7, Z11
+	VPMAXSD       Z10, Z7, Z12
+	MOVQ          16(CX), DX
+	VMOVDQU64     (DX)(SI*1), Z13
+	VPSRAD        $0x1f, Z13, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z13
+	VPADDD        Z3, Z13, Z13
+	VMOVDQU64     (DX)(R8*1), Z14
+	VPSRAD        $0x1f, Z14, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z14
+	VPADDD        Z3, Z14, Z14
+	VPMINSD       Z14, Z13, Z15
+	VPMAXSD       Z14, Z13, Z16
+	VMOVDQU64     (DX)(DI*1), Z17
+	VPSRAD        $0x1f, Z17, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z17
+	VPADDD        Z3, Z17, Z17
+	VPMINSD       Z15, Z17, Z18
+	VPMAXSD       Z15, Z17, Z19
+	VPMINSD       Z19, Z16, Z20
+	VPMAXSD       Z19, Z16, Z21
+	VPMAXSD       Z18, Z9, Z22
+	VPMINSD       Z21, Z12, Z23
+	VPMAXSD       Z21, Z12, Z24
+	VPMINSD       Z23, Z22, Z25
+	VPMAXSD       Z23, Z22, Z26
+	VPMINSD       Z20, Z11, Z27
+	VPMAXSD       Z20, Z11, Z28
+	VPMINSD       Z27, Z25, Z29
+	VPMAXSD       Z27, Z25, Z30
+	VPMINSD       Z28, Z26, Z31
+	VPMAXSD       Z28, Z26, Z4
+	MOVQ          (CX), DX
+	VMOVDQU64     (DX)(SI*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VMOVDQU64     (DX)(R8*1), Z8
+	VPSRAD        $0x1f, Z8, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z8
+	VPADDD        Z3, Z8, Z8
+	VPMINSD       Z8, Z5, Z6
+	VPMAXSD       Z8, Z5, Z7
+	VMOVDQU64     (DX)(DI*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VPMINSD       Z6, Z10, Z13
+	VPMAXSD       Z6, Z10, Z14
+	VPMINSD       Z14, Z7, Z17
+	VPMAXSD       Z14, Z7, Z15
+	VPMAXSD       Z13, Z31, Z16
+	VPMINSD       Z16, Z4, Z19
+	VPMAXSD       Z17, Z30, Z9
+	VPMINSD       Z9, Z19, Z12
+	VPMAXSD       Z15, Z29, Z22
+	VPMINSD       Z22, Z12, Z23
+	VPMAXSD       Z15, Z24, Z11
+	MOVQ          24(CX), DX
+	VMOVDQU64     (DX)(SI*1), Z25
+	VPSRAD        $0x1f, Z25, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z25
+	VPADDD        Z3, Z25, Z25
+	VMOVDQU64     (DX)(R8*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VPMINSD       Z27, Z25, Z26
+	VPMAXSD       Z27, Z25, Z28
+	VMOVDQU64     (DX)(DI*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VPMINSD       Z26, Z5, Z8
+	VPMAXSD       Z26, Z5, Z10
+	VPMINSD       Z10, Z28, Z6
+	VPMAXSD       Z10, Z28, Z7
+	VPMAXSD       Z8, Z31, Z14
+	VPMINSD       Z14, Z4, Z13
+	VPMAXSD       Z6, Z30, Z16
+	VPMINSD       Z16, Z13, Z17
+	VPMAXSD       Z7, Z29, Z19
+	VPMINSD       Z19, Z17, Z9
+	VPMAXSD       Z7, Z24, Z12
+	MOVQ          32(CX), DX
+	VMOVDQU64     (DX)(SI*1), Z22
+	VPSRAD        $0x1f, Z22, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z22
+	VPADDD        Z3, Z22, Z22
+	VMOVDQU64     (DX)(R8*1), Z15
+	VPSRAD        $0x1f, Z15, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z15
+	VPADDD        Z3, Z15, Z15
+	VPMINSD       Z15, Z22, Z25
+	VPMAXSD       Z15, Z22, Z27
+	VMOVDQU64     (DX)(DI*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VPMINSD       Z25, Z5, Z26
+	VPMAXSD       Z25, Z5, Z28
+	VPMINSD       Z28, Z27, Z10
+	VPMAXSD       Z28, Z27, Z31
+	VPMAXSD       Z26, Z8, Z4
+	VPMINSD       Z31, Z7, Z14
+	VPMAXSD       Z31, Z7, Z30
+	VPMINSD       Z14, Z4, Z13
+	VPMAXSD       Z14, Z4, Z16
+	VPMINSD       Z10, Z6, Z29
+	VPMAXSD       Z10, Z6, Z17
+	VPMINSD       Z29, Z13, Z19
+	VPMAXSD       Z29, Z13, Z24
+	VPMINSD       Z17, Z16, Z22
+	VPMAXSD       Z17, Z16, Z15
+	VPMAXSD       Z22, Z18, Z5
+	VPMINSD       Z5, Z15, Z25
+	VPMAXSD       Z24, Z20, Z27
+	VPMINSD       Z27, Z25, Z28
+	VPMAXSD       Z19, Z21, Z8
+	VPMINSD       Z8, Z28, Z26
+	VPMAXSD       Z30, Z21, Z7
+	MOVQ          40(CX), DX
+	VMOVDQU64     (DX)(SI*1), Z31
+	VPSRAD        $0x1f, Z31, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z31
+	VPADDD        Z3, Z31, Z31
+	VMOVDQU64     (DX)(R8*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VPMINSD       Z4, Z31, Z14
+	VPMAXSD       Z4, Z31, Z6
+	VMOVDQU64     (DX)(DI*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VPMINSD       Z14, Z10, Z13
+	VPMAXSD       Z14, Z10, Z29
+	VPMINSD       Z29, Z6, Z16
+	VPMAXSD       Z29, Z6, Z17
+	VPMAXSD       Z13, Z22, Z18
+	VPMINSD       Z18, Z15, Z5
+	VPMAXSD       Z16, Z24, Z20
+	VPMINSD       Z20, Z5, Z25
+	VPMAXSD       Z17, Z19, Z27
+	VPMINSD       Z27, Z25, Z28
+	VPMAXSD       Z17, Z30, Z8
+	VMOVDQU64     Z8, Z1
+	VPSUBD        Z3, Z28, Z28
+	VPSRAD        $0x1f, Z28, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z28
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z28
+	MOVQ          24(AX), DX
+	VMOVDQU64     Z28, (DX)(DI*1)
+	VMOVDQU64     Z7, Z1
+	VPSUBD        Z3, Z26, Z26
+	VPSRAD        $0x1f, Z26, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z26
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z26
+	MOVQ          16(AX), DX
+	VMOVDQU64     Z26, (DX)(DI*1)
+	VMOVDQU64     Z12, Z1
+	VPSUBD        Z3, Z9, Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z9
+	MOVQ          8(AX), DX
+	VMOVDQU64     Z9, (DX)(DI*1)
+	VMOVDQU64     Z11, Z1
+	VPSUBD        Z3, Z23, Z23
+	VPSRAD        $0x1f, Z23, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z23
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z23
+	MOVQ          (AX), DX
+	VMOVDQU64     Z23, (DX)(DI*1)
+	ADDQ          $0x00000040, DI
+	ADDQ          $0x00000040, SI
+	ADDQ          $0x00000040, R8
+	CMPQ          DI, BX
+	JLT           block
 	VZEROUPPER
 	RET
 
@@ -1696,115 +1732,115 @@ DATA infinityKeyAVX512<>+62(SB)/1, $0x00
 DATA infinityKeyAVX512<>+63(SB)/1, $0x7f
 GLOBL infinityKeyAVX512<>(SB), RODATA|NOPTR, $64
 
-DATA orderNaNAVX512<>+0(SB)/1, $0x00
-DATA orderNaNAVX512<>+1(SB)/1, $0x00
-DATA orderNaNAVX512<>+2(SB)/1, $0xc0
-DATA orderNaNAVX512<>+3(SB)/1, $0x7f
-DATA orderNaNAVX512<>+4(SB)/1, $0x00
-DATA orderNaNAVX512<>+5(SB)/1, $0x00
-DATA orderNaNAVX512<>+6(SB)/1, $0xc0
-DATA orderNaNAVX512<>+7(SB)/1, $0x7f
-DATA orderNaNAVX512<>+8(SB)/1, $0x00
-DATA orderNaNAVX512<>+9(SB)/1, $0x00
-DATA orderNaNAVX512<>+10(SB)/1, $0xc0
-DATA orderNaNAVX512<>+11(SB)/1, $0x7f
-DATA orderNaNAVX512<>+12(SB)/1, $0x00
-DATA orderNaNAVX512<>+13(SB)/1, $0x00
-DATA orderNaNAVX512<>+14(SB)/1, $0xc0
-DATA orderNaNAVX512<>+15(SB)/1, $0x7f
-DATA orderNaNAVX512<>+16(SB)/1, $0x00
-DATA orderNaNAVX512<>+17(SB)/1, $0x00
-DATA orderNaNAVX512<>+18(SB)/1, $0xc0
-DATA orderNaNAVX512<>+19(SB)/1, $0x7f
-DATA orderNaNAVX512<>+20(SB)/1, $0x00
-DATA orderNaNAVX512<>+21(SB)/1, $0x00
-DATA orderNaNAVX512<>+22(SB)/1, $0xc0
-DATA orderNaNAVX512<>+23(SB)/1, $0x7f
-DATA orderNaNAVX512<>+24(SB)/1, $0x00
-DATA orderNaNAVX512<>+25(SB)/1, $0x00
-DATA orderNaNAVX512<>+26(SB)/1, $0xc0
-DATA orderNaNAVX512<>+27(SB)/1, $0x7f
-DATA orderNaNAVX512<>+28(SB)/1, $0x00
-DATA orderNaNAVX512<>+29(SB)/1, $0x00
-DATA orderNaNAVX512<>+30(SB)/1, $0xc0
-DATA orderNaNAVX512<>+31(SB)/1, $0x7f
-DATA orderNaNAVX512<>+32(SB)/1, $0x00
-DATA orderNaNAVX512<>+33(SB)/1, $0x00
-DATA orderNaNAVX512<>+34(SB)/1, $0xc0
-DATA orderNaNAVX512<>+35(SB)/1, $0x7f
-DATA orderNaNAVX512<>+36(SB)/1, $0x00
-DATA orderNaNAVX512<>+37(SB)/1, $0x00
-DATA orderNaNAVX512<>+38(SB)/1, $0xc0
-DATA orderNaNAVX512<>+39(SB)/1, $0x7f
-DATA orderNaNAVX512<>+40(SB)/1, $0x00
-DATA orderNaNAVX512<>+41(SB)/1, $0x00
-DATA orderNaNAVX512<>+42(SB)/1, $0xc0
-DATA orderNaNAVX512<>+43(SB)/1, $0x7f
-DATA orderNaNAVX512<>+44(SB)/1, $0x00
-DATA orderNaNAVX512<>+45(SB)/1, $0x00
-DATA orderNaNAVX512<>+46(SB)/1, $0xc0
-DATA orderNaNAVX512<>+47(SB)/1, $0x7f
-DATA orderNaNAVX512<>+48(SB)/1, $0x00
-DATA orderNaNAVX512<>+49(SB)/1, $0x00
-DATA orderNaNAVX512<>+50(SB)/1, $0xc0
-DATA orderNaNAVX512<>+51(SB)/1, $0x7f
-DATA orderNaNAVX512<>+52(SB)/1, $0x00
-DATA orderNaNAVX512<>+53(SB)/1, $0x00
-DATA orderNaNAVX512<>+54(SB)/1, $0xc0
-DATA orderNaNAVX512<>+55(SB)/1, $0x7f
-DATA orderNaNAVX512<>+56(SB)/1, $0x00
-DATA orderNaNAVX512<>+57(SB)/1, $0x00
-DATA orderNaNAVX512<>+58(SB)/1, $0xc0
-DATA orderNaNAVX512<>+59(SB)/1, $0x7f
-DATA orderNaNAVX512<>+60(SB)/1, $0x00
-DATA orderNaNAVX512<>+61(SB)/1, $0x00
-DATA orderNaNAVX512<>+62(SB)/1, $0xc0
-DATA orderNaNAVX512<>+63(SB)/1, $0x7f
-GLOBL orderNaNAVX512<>(SB), RODATA|NOPTR, $64
+DATA sameNaNAVX512<>+0(SB)/1, $0x00
+DATA sameNaNAVX512<>+1(SB)/1, $0x00
+DATA sameNaNAVX512<>+2(SB)/1, $0xc0
+DATA sameNaNAVX512<>+3(SB)/1, $0x7f
+DATA sameNaNAVX512<>+4(SB)/1, $0x00
+DATA sameNaNAVX512<>+5(SB)/1, $0x00
+DATA sameNaNAVX512<>+6(SB)/1, $0xc0
+DATA sameNaNAVX512<>+7(SB)/1, $0x7f
+DATA sameNaNAVX512<>+8(SB)/1, $0x00
+DATA sameNaNAVX512<>+9(SB)/1, $0x00
+DATA sameNaNAVX512<>+10(SB)/1, $0xc0
+DATA sameNaNAVX512<>+11(SB)/1, $0x7f
+DATA sameNaNAVX512<>+12(SB)/1, $0x00
+DATA sameNaNAVX512<>+13(SB)/1, $0x00
+DATA sameNaNAVX512<>+14(SB)/1, $0xc0
+DATA sameNaNAVX512<>+15(SB)/1, $0x7f
+DATA sameNaNAVX512<>+16(SB)/1, $0x00
+DATA sameNaNAVX512<>+17(SB)/1, $0x00
+DATA sameNaNAVX512<>+18(SB)/1, $0xc0
+DATA sameNaNAVX512<>+19(SB)/1, $0x7f
+DATA sameNaNAVX512<>+20(SB)/1, $0x00
+DATA sameNaNAVX512<>+21(SB)/1, $0x00
+DATA sameNaNAVX512<>+22(SB)/1, $0xc0
+DATA sameNaNAVX512<>+23(SB)/1, $0x7f
+DATA sameNaNAVX512<>+24(SB)/1, $0x00
+DATA sameNaNAVX512<>+25(SB)/1, $0x00
+DATA sameNaNAVX512<>+26(SB)/1, $0xc0
+DATA sameNaNAVX512<>+27(SB)/1, $0x7f
+DATA sameNaNAVX512<>+28(SB)/1, $0x00
+DATA sameNaNAVX512<>+29(SB)/1, $0x00
+DATA sameNaNAVX512<>+30(SB)/1, $0xc0
+DATA sameNaNAVX512<>+31(SB)/1, $0x7f
+DATA sameNaNAVX512<>+32(SB)/1, $0x00
+DATA sameNaNAVX512<>+33(SB)/1, $0x00
+DATA sameNaNAVX512<>+34(SB)/1, $0xc0
+DATA sameNaNAVX512<>+35(SB)/1, $0x7f
+DATA sameNaNAVX512<>+36(SB)/1, $0x00
+DATA sameNaNAVX512<>+37(SB)/1, $0x00
+DATA sameNaNAVX512<>+38(SB)/1, $0xc0
+DATA sameNaNAVX512<>+39(SB)/1, $0x7f
+DATA sameNaNAVX512<>+40(SB)/1, $0x00
+DATA sameNaNAVX512<>+41(SB)/1, $0x00
+DATA sameNaNAVX512<>+42(SB)/1, $0xc0
+DATA sameNaNAVX512<>+43(SB)/1, $0x7f
+DATA sameNaNAVX512<>+44(SB)/1, $0x00
+DATA sameNaNAVX512<>+45(SB)/1, $0x00
+DATA sameNaNAVX512<>+46(SB)/1, $0xc0
+DATA sameNaNAVX512<>+47(SB)/1, $0x7f
+DATA sameNaNAVX512<>+48(SB)/1, $0x00
+DATA sameNaNAVX512<>+49(SB)/1, $0x00
+DATA sameNaNAVX512<>+50(SB)/1, $0xc0
+DATA sameNaNAVX512<>+51(SB)/1, $0x7f
+DATA sameNaNAVX512<>+52(SB)/1, $0x00
+DATA sameNaNAVX512<>+53(SB)/1, $0x00
+DATA sameNaNAVX512<>+54(SB)/1, $0xc0
+DATA sameNaNAVX512<>+55(SB)/1, $0x7f
+DATA sameNaNAVX512<>+56(SB)/1, $0x00
+DATA sameNaNAVX512<>+57(SB)/1, $0x00
+DATA sameNaNAVX512<>+58(SB)/1, $0xc0
+DATA sameNaNAVX512<>+59(SB)/1, $0x7f
+DATA sameNaNAVX512<>+60(SB)/1, $0x00
+DATA sameNaNAVX512<>+61(SB)/1, $0x00
+DATA sameNaNAVX512<>+62(SB)/1, $0xc0
+DATA sameNaNAVX512<>+63(SB)/1, $0x7f
+GLOBL sameNaNAVX512<>(SB), RODATA|NOPTR, $64
 
-// func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf5RowsAVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsAVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000001, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000000, BX, R9
-	IMUL3Q $0x00000001, BX, R10
-	IMUL3Q $0x00000002, BX, R11
+	IMUL3Q $0x00000000, DX, R9
+	IMUL3Q $0x00000001, DX, R10
+	IMUL3Q $0x00000002, DX, R11
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R10*1), Y1
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R10*1), Y1
 	VPMINUB    Y1, Y0, Y2
 	VPMAXUB    Y1, Y0, Y3
-	VMOVDQU    (BX)(R8*1), Y4
-	VMOVDQU    (BX)(R11*1), Y5
+	VMOVDQU    (DX)(R8*1), Y4
+	VMOVDQU    (DX)(R11*1), Y5
 	VPMINUB    Y5, Y4, Y6
 	VPMAXUB    Y5, Y4, Y7
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VPMINUB    Y2, Y8, Y9
 	VPMAXUB    Y2, Y8, Y10
 	VPMINUB    Y6, Y3, Y11
@@ -1819,16 +1855,16 @@ block:
 	VPMAXUB    Y0, Y12, Y8
 	VPMINUB    Y5, Y4, Y2
 	VPMAXUB    Y5, Y4, Y3
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
-	VMOVDQU    (BX)(R10*1), Y9
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
+	VMOVDQU    (DX)(R10*1), Y9
 	VPMINUB    Y9, Y6, Y11
 	VPMAXUB    Y9, Y6, Y7
-	VMOVDQU    (BX)(R8*1), Y10
-	VMOVDQU    (BX)(R11*1), Y14
+	VMOVDQU    (DX)(R8*1), Y10
+	VMOVDQU    (DX)(R11*1), Y14
 	VPMINUB    Y14, Y10, Y15
 	VPMAXUB    Y14, Y10, Y12
-	VMOVDQU    (BX)(R9*1), Y0
+	VMOVDQU    (DX)(R9*1), Y0
 	VPMINUB    Y11, Y0, Y4
 	VPMAXUB    Y11, Y0, Y5
 	VPMINUB    Y15, Y7, Y6
@@ -1869,20 +1905,20 @@ block:
 	VPMAXUB    Y4, Y2, Y2
 	VPMINUB    Y1, Y15, Y4
 	VPMAXUB    Y1, Y15, Y15
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y1
 	VMOVDQU    Y6, (SI)
-	VMOVDQU    (BX)(R10*1), Y6
+	VMOVDQU    (DX)(R10*1), Y6
 	VMOVDQU    Y5, 32(SI)
 	VPMINUB    Y6, Y1, Y5
 	VPMAXUB    Y6, Y1, Y1
-	VMOVDQU    (BX)(R8*1), Y6
+	VMOVDQU    (DX)(R8*1), Y6
 	VMOVDQU    Y12, 64(SI)
-	VMOVDQU    (BX)(R11*1), Y12
+	VMOVDQU    (DX)(R11*1), Y12
 	VMOVDQU    Y7, 96(SI)
 	VPMINUB    Y12, Y6, Y7
 	VPMAXUB    Y12, Y6, Y6
-	VMOVDQU    (BX)(R9*1), Y12
+	VMOVDQU    (DX)(R9*1), Y12
 	VMOVDQU    Y10, 128(SI)
 	VPMINUB    Y5, Y12, Y10
 	VPMAXUB    Y5, Y12, Y12
@@ -1898,20 +1934,20 @@ block:
 	VPMAXUB    Y6, Y1, Y1
 	VPMINUB    Y5, Y10, Y6
 	VPMAXUB    Y5, Y10, Y10
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
 	VMOVDQU    Y4, 160(SI)
-	VMOVDQU    (BX)(R10*1), Y4
+	VMOVDQU    (DX)(R10*1), Y4
 	VMOVDQU    Y13, 192(SI)
 	VPMINUB    Y4, Y5, Y13
 	VPMAXUB    Y4, Y5, Y5
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VMOVDQU    Y3, 224(SI)
-	VMOVDQU    (BX)(R11*1), Y3
+	VMOVDQU    (DX)(R11*1), Y3
 	VMOVDQU    Y11, 256(SI)
 	VPMINUB    Y3, Y4, Y11
 	VPMAXUB    Y3, Y4, Y4
-	VMOVDQU    (BX)(R9*1), Y3
+	VMOVDQU    (DX)(R9*1), Y3
 	VMOVDQU    Y8, 288(SI)
 	VPMINUB    Y13, Y3, Y8
 	VPMAXUB    Y13, Y3, Y3
@@ -1996,19 +2032,19 @@ block:
 	VPMAXUB    Y2, Y9, Y14
 	VPMINUB    Y12, Y15, Y9
 	VPMAXUB    Y12, Y15, Y2
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y15
-	VMOVDQU    (BX)(R10*1), Y12
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y15
+	VMOVDQU    (DX)(R10*1), Y12
 	VMOVDQU    Y6, 384(SI)
 	VPMINUB    Y12, Y15, Y6
 	VPMAXUB    Y12, Y15, Y15
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y8, 416(SI)
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VMOVDQU    Y3, 448(SI)
 	VPMINUB    Y8, Y12, Y3
 	VPMAXUB    Y8, Y12, Y12
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VMOVDQU    Y11, 480(SI)
 	VPMINUB    Y6, Y8, Y11
 	VPMAXUB    Y6, Y8, Y8
@@ -2034,16 +2070,16 @@ block:
 	VPMINUB    Y12, Y6, Y8
 	VPMAXUB    Y15, Y1, Y3
 	VPMINUB    Y3, Y8, Y11
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
-	VMOVDQU    (BX)(R10*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
+	VMOVDQU    (DX)(R10*1), Y12
 	VPMINUB    Y12, Y6, Y15
 	VPMAXUB    Y12, Y6, Y8
-	VMOVDQU    (BX)(R8*1), Y3
-	VMOVDQU    (BX)(R11*1), Y6
+	VMOVDQU    (DX)(R8*1), Y3
+	VMOVDQU    (DX)(R11*1), Y6
 	VPMINUB    Y6, Y3, Y12
 	VPMAXUB    Y6, Y3, Y3
-	VMOVDQU    (BX)(R9*1), Y6
+	VMOVDQU    (DX)(R9*1), Y6
 	VMOVDQU    Y11, 512(SI)
 	VPMINUB    Y15, Y6, Y11
 	VPMAXUB    Y15, Y6, Y6
@@ -2069,16 +2105,16 @@ block:
 	VPMINUB    Y2, Y9, Y10
 	VPMAXUB    Y8, Y1, Y15
 	VPMINUB    Y15, Y10, Y14
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R10*1), Y9
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R10*1), Y9
 	VPMINUB    Y9, Y0, Y2
 	VPMAXUB    Y9, Y0, Y1
-	VMOVDQU    (BX)(R8*1), Y10
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R8*1), Y10
+	VMOVDQU    (DX)(R11*1), Y15
 	VPMINUB    Y15, Y10, Y0
 	VPMAXUB    Y15, Y10, Y9
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VPMINUB    Y2, Y10, Y15
 	VPMAXUB    Y2, Y10, Y10
 	VPMINUB    Y0, Y1, Y2
@@ -2176,16 +2212,16 @@ block:
 	VMOVDQU    (SI), Y0
 	VPMAXUB    Y3, Y0, Y5
 	VPMINUB    Y5, Y4, Y10
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y9
-	VMOVDQU    (BX)(R10*1), Y2
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y9
+	VMOVDQU    (DX)(R10*1), Y2
 	VPMINUB    Y2, Y9, Y7
 	VPMAXUB    Y2, Y9, Y1
-	VMOVDQU    (BX)(R8*1), Y8
-	VMOVDQU    (BX)(R11*1), Y0
+	VMOVDQU    (DX)(R8*1), Y8
+	VMOVDQU    (DX)(R11*1), Y0
 	VPMINUB    Y0, Y8, Y4
 	VPMAXUB    Y0, Y8, Y5
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VPMINUB    Y7, Y9, Y2
 	VPMAXUB    Y7, Y9, Y8
 	VPMINUB    Y4, Y1, Y0
@@ -2210,68 +2246,68 @@ block:
 	VPMINUB    Y2, Y12, Y13
 	VPMAXUB    Y1, Y3, Y0
 	VPMINUB    Y0, Y13, Y5
-	MOVQ       24(AX), BX
-	VMOVDQU    Y5, (BX)(R9*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y10, (BX)(R9*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y14, (BX)(R9*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y5, (DX)(R9*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y10, (DX)(R9*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y14, (DX)(R9*1)
 	VMOVDQU    512(SI), Y8
-	MOVQ       (AX), BX
-	VMOVDQU    Y8, (BX)(R9*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y8, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
-	CMPQ       R9, DX
+	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf5RowsAVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsAVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000001, BX, DI
+	IMUL3Q $0x00000001, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000000, BX, R8
-	IMUL3Q $0x00000001, BX, R9
-	IMUL3Q $0x00000002, BX, R10
+	IMUL3Q $0x00000000, DX, R8
+	IMUL3Q $0x00000001, DX, R9
+	IMUL3Q $0x00000002, DX, R10
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z0
-	VMOVDQU64  (BX)(R9*1), Z1
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z0
+	VMOVDQU64  (DX)(R9*1), Z1
 	VPMINUB    Z1, Z0, Z2
 	VPMAXUB    Z1, Z0, Z3
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z5
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z5
 	VPMINUB    Z5, Z4, Z6
 	VPMAXUB    Z5, Z4, Z7
-	VMOVDQU64  (BX)(R8*1), Z8
+	VMOVDQU64  (DX)(R8*1), Z8
 	VPMINUB    Z2, Z8, Z9
 	VPMAXUB    Z2, Z8, Z10
 	VPMINUB    Z6, Z3, Z11
@@ -2286,16 +2322,16 @@ block:
 	VPMAXUB    Z16, Z12, Z20
 	VPMINUB    Z19, Z18, Z21
 	VPMAXUB    Z19, Z18, Z22
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z23
-	VMOVDQU64  (BX)(R9*1), Z24
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z23
+	VMOVDQU64  (DX)(R9*1), Z24
 	VPMINUB    Z24, Z23, Z25
 	VPMAXUB    Z24, Z23, Z26
-	VMOVDQU64  (BX)(DI*1), Z27
-	VMOVDQU64  (BX)(R10*1), Z28
+	VMOVDQU64  (DX)(DI*1), Z27
+	VMOVDQU64  (DX)(R10*1), Z28
 	VPMINUB    Z28, Z27, Z29
 	VPMAXUB    Z28, Z27, Z30
-	VMOVDQU64  (BX)(R8*1), Z31
+	VMOVDQU64  (DX)(R8*1), Z31
 	VPMINUB    Z25, Z31, Z0
 	VPMAXUB    Z25, Z31, Z1
 	VPMINUB    Z29, Z26, Z4
@@ -2336,16 +2372,16 @@ block:
 	VPMAXUB    Z3, Z26, Z20
 	VPMINUB    Z1, Z29, Z16
 	VPMAXUB    Z1, Z29, Z18
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z21
-	VMOVDQU64  (BX)(R9*1), Z23
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z21
+	VMOVDQU64  (DX)(R9*1), Z23
 	VPMINUB    Z23, Z21, Z27
 	VPMAXUB    Z23, Z21, Z24
-	VMOVDQU64  (BX)(DI*1), Z28
-	VMOVDQU64  (BX)(R10*1), Z17
+	VMOVDQU64  (DX)(DI*1), Z28
+	VMOVDQU64  (DX)(R10*1), Z17
 	VPMINUB    Z17, Z28, Z22
 	VPMAXUB    Z17, Z28, Z4
-	VMOVDQU64  (BX)(R8*1), Z30
+	VMOVDQU64  (DX)(R8*1), Z30
 	VPMINUB    Z27, Z30, Z31
 	VPMAXUB    Z27, Z30, Z0
 	VPMINUB    Z22, Z24, Z25
@@ -2360,16 +2396,16 @@ block:
 	VPMAXUB    Z1, Z2, Z17
 	VPMINUB    Z28, Z23, Z30
 	VPMAXUB    Z28, Z23, Z27
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z24
-	VMOVDQU64  (BX)(R9*1), Z22
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z24
+	VMOVDQU64  (DX)(R9*1), Z22
 	VPMINUB    Z22, Z24, Z31
 	VPMAXUB    Z22, Z24, Z25
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z0
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z0
 	VPMINUB    Z0, Z4, Z3
 	VPMAXUB    Z0, Z4, Z29
-	VMOVDQU64  (BX)(R8*1), Z2
+	VMOVDQU64  (DX)(R8*1), Z2
 	VPMINUB    Z31, Z2, Z1
 	VPMAXUB    Z31, Z2, Z23
 	VPMINUB    Z3, Z25, Z28
@@ -2446,16 +2482,16 @@ block:
 	VPMAXUB    Z13, Z25, Z11
 	VPMINUB    Z20, Z1, Z16
 	VPMAXUB    Z20, Z1, Z7
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z5
-	VMOVDQU64  (BX)(R9*1), Z17
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(SI*1), Z5
+	VMOVDQU64  (DX)(R9*1), Z17
 	VPMINUB    Z17, Z5, Z19
 	VPMAXUB    Z17, Z5, Z12
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z3
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z3
 	VPMINUB    Z3, Z4, Z6
 	VPMAXUB    Z3, Z4, Z25
-	VMOVDQU64  (BX)(R8*1), Z13
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPMINUB    Z19, Z13, Z1
 	VPMAXUB    Z19, Z13, Z20
 	VPMINUB    Z6, Z12, Z5
@@ -2480,16 +2516,16 @@ block:
 	VPMINUB    Z4, Z1, Z3
 	VPMAXUB    Z5, Z0, Z12
 	VPMINUB    Z12, Z3, Z13
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z17
-	VMOVDQU64  (BX)(R9*1), Z25
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z17
+	VMOVDQU64  (DX)(R9*1), Z25
 	VPMINUB    Z25, Z17, Z19
 	VPMAXUB    Z25, Z17, Z6
-	VMOVDQU64  (BX)(DI*1), Z20
-	VMOVDQU64  (BX)(R10*1), Z1
+	VMOVDQU64  (DX)(DI*1), Z20
+	VMOVDQU64  (DX)(R10*1), Z1
 	VPMINUB    Z1, Z20, Z4
 	VPMAXUB    Z1, Z20, Z5
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VPMINUB    Z19, Z3, Z12
 	VPMAXUB    Z19, Z3, Z17
 	VPMINUB    Z4, Z6, Z25
@@ -2514,16 +2550,16 @@ block:
 	VPMINUB    Z7, Z16, Z19
 	VPMAXUB    Z5, Z0, Z11
 	VPMINUB    Z11, Z19, Z20
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z6
-	VMOVDQU64  (BX)(R9*1), Z2
+	MOVQ       48(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z6
+	VMOVDQU64  (DX)(R9*1), Z2
 	VPMINUB    Z2, Z6, Z12
 	VPMAXUB    Z2, Z6, Z25
-	VMOVDQU64  (BX)(DI*1), Z18
-	VMOVDQU64  (BX)(R10*1), Z16
+	VMOVDQU64  (DX)(DI*1), Z18
+	VMOVDQU64  (DX)(R10*1), Z16
 	VPMINUB    Z16, Z18, Z7
 	VPMAXUB    Z16, Z18, Z0
-	VMOVDQU64  (BX)(R8*1), Z19
+	VMOVDQU64  (DX)(R8*1), Z19
 	VPMINUB    Z12, Z19, Z11
 	VPMAXUB    Z12, Z19, Z6
 	VPMINUB    Z7, Z25, Z2
@@ -2610,16 +2646,16 @@ block:
 	VPMINUB    Z6, Z28, Z12
 	VPMAXUB    Z11, Z10, Z25
 	VPMINUB    Z25, Z12, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z22
-	VMOVDQU64  (BX)(R9*1), Z5
+	MOVQ       56(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z22
+	VMOVDQU64  (DX)(R9*1), Z5
 	VPMINUB    Z5, Z22, Z27
 	VPMAXUB    Z5, Z22, Z2
-	VMOVDQU64  (BX)(DI*1), Z26
-	VMOVDQU64  (BX)(R10*1), Z4
+	VMOVDQU64  (DX)(DI*1), Z26
+	VMOVDQU64  (DX)(R10*1), Z4
 	VPMINUB    Z4, Z26, Z7
 	VPMAXUB    Z4, Z26, Z1
-	VMOVDQU64  (BX)(R8*1), Z24
+	VMOVDQU64  (DX)(R8*1), Z24
 	VPMINUB    Z27, Z24, Z8
 	VPMAXUB    Z27, Z24, Z30
 	VPMINUB    Z7, Z2, Z9
@@ -2644,67 +2680,67 @@ block:
 	VPMINUB    Z2, Z27, Z7
 	VPMAXUB    Z10, Z11, Z8
 	VPMINUB    Z8, Z7, Z9
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z9, (BX)(R8*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z18, (BX)(R8*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z20, (BX)(R8*1)
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(R8*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z9, (DX)(R8*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z18, (DX)(R8*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z20, (DX)(R8*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z13, (DX)(R8*1)
 	ADDQ       $0x00000040, R8
 	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R10
-	CMPQ       R8, DX
+	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf5RowsUint16AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsUint16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000001, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000000, BX, R9
-	IMUL3Q $0x00000001, BX, R10
-	IMUL3Q $0x00000002, BX, R11
+	IMUL3Q $0x00000000, DX, R9
+	IMUL3Q $0x00000001, DX, R10
+	IMUL3Q $0x00000002, DX, R11
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R10*1), Y1
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R10*1), Y1
 	VPMINUW    Y1, Y0, Y2
 	VPMAXUW    Y1, Y0, Y3
-	VMOVDQU    (BX)(R8*1), Y4
-	VMOVDQU    (BX)(R11*1), Y5
+	VMOVDQU    (DX)(R8*1), Y4
+	VMOVDQU    (DX)(R11*1), Y5
 	VPMINUW    Y5, Y4, Y6
 	VPMAXUW    Y5, Y4, Y7
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VPMINUW    Y2, Y8, Y9
 	VPMAXUW    Y2, Y8, Y10
 	VPMINUW    Y6, Y3, Y11
@@ -2719,16 +2755,16 @@ block:
 	VPMAXUW    Y0, Y12, Y8
 	VPMINUW    Y5, Y4, Y2
 	VPMAXUW    Y5, Y4, Y3
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
-	VMOVDQU    (BX)(R10*1), Y9
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
+	VMOVDQU    (DX)(R10*1), Y9
 	VPMINUW    Y9, Y6, Y11
 	VPMAXUW    Y9, Y6, Y7
-	VMOVDQU    (BX)(R8*1), Y10
-	VMOVDQU    (BX)(R11*1), Y14
+	VMOVDQU    (DX)(R8*1), Y10
+	VMOVDQU    (DX)(R11*1), Y14
 	VPMINUW    Y14, Y10, Y15
 	VPMAXUW    Y14, Y10, Y12
-	VMOVDQU    (BX)(R9*1), Y0
+	VMOVDQU    (DX)(R9*1), Y0
 	VPMINUW    Y11, Y0, Y4
 	VPMAXUW    Y11, Y0, Y5
 	VPMINUW    Y15, Y7, Y6
@@ -2769,20 +2805,20 @@ block:
 	VPMAXUW    Y4, Y2, Y2
 	VPMINUW    Y1, Y15, Y4
 	VPMAXUW    Y1, Y15, Y15
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y1
 	VMOVDQU    Y6, (SI)
-	VMOVDQU    (BX)(R10*1), Y6
+	VMOVDQU    (DX)(R10*1), Y6
 	VMOVDQU    Y5, 32(SI)
 	VPMINUW    Y6, Y1, Y5
 	VPMAXUW    Y6, Y1, Y1
-	VMOVDQU    (BX)(R8*1), Y6
+	VMOVDQU    (DX)(R8*1), Y6
 	VMOVDQU    Y12, 64(SI)
-	VMOVDQU    (BX)(R11*1), Y12
+	VMOVDQU    (DX)(R11*1), Y12
 	VMOVDQU    Y7, 96(SI)
 	VPMINUW    Y12, Y6, Y7
 	VPMAXUW    Y12, Y6, Y6
-	VMOVDQU    (BX)(R9*1), Y12
+	VMOVDQU    (DX)(R9*1), Y12
 	VMOVDQU    Y10, 128(SI)
 	VPMINUW    Y5, Y12, Y10
 	VPMAXUW    Y5, Y12, Y12
@@ -2798,20 +2834,20 @@ block:
 	VPMAXUW    Y6, Y1, Y1
 	VPMINUW    Y5, Y10, Y6
 	VPMAXUW    Y5, Y10, Y10
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
 	VMOVDQU    Y4, 160(SI)
-	VMOVDQU    (BX)(R10*1), Y4
+	VMOVDQU    (DX)(R10*1), Y4
 	VMOVDQU    Y13, 192(SI)
 	VPMINUW    Y4, Y5, Y13
 	VPMAXUW    Y4, Y5, Y5
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VMOVDQU    Y3, 224(SI)
-	VMOVDQU    (BX)(R11*1), Y3
+	VMOVDQU    (DX)(R11*1), Y3
 	VMOVDQU    Y11, 256(SI)
 	VPMINUW    Y3, Y4, Y11
 	VPMAXUW    Y3, Y4, Y4
-	VMOVDQU    (BX)(R9*1), Y3
+	VMOVDQU    (DX)(R9*1), Y3
 	VMOVDQU    Y8, 288(SI)
 	VPMINUW    Y13, Y3, Y8
 	VPMAXUW    Y13, Y3, Y3
@@ -2896,19 +2932,19 @@ block:
 	VPMAXUW    Y2, Y9, Y14
 	VPMINUW    Y12, Y15, Y9
 	VPMAXUW    Y12, Y15, Y2
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y15
-	VMOVDQU    (BX)(R10*1), Y12
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y15
+	VMOVDQU    (DX)(R10*1), Y12
 	VMOVDQU    Y6, 384(SI)
 	VPMINUW    Y12, Y15, Y6
 	VPMAXUW    Y12, Y15, Y15
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y8, 416(SI)
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VMOVDQU    Y3, 448(SI)
 	VPMINUW    Y8, Y12, Y3
 	VPMAXUW    Y8, Y12, Y12
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VMOVDQU    Y11, 480(SI)
 	VPMINUW    Y6, Y8, Y11
 	VPMAXUW    Y6, Y8, Y8
@@ -2934,16 +2970,16 @@ block:
 	VPMINUW    Y12, Y6, Y8
 	VPMAXUW    Y15, Y1, Y3
 	VPMINUW    Y3, Y8, Y11
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
-	VMOVDQU    (BX)(R10*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
+	VMOVDQU    (DX)(R10*1), Y12
 	VPMINUW    Y12, Y6, Y15
 	VPMAXUW    Y12, Y6, Y8
-	VMOVDQU    (BX)(R8*1), Y3
-	VMOVDQU    (BX)(R11*1), Y6
+	VMOVDQU    (DX)(R8*1), Y3
+	VMOVDQU    (DX)(R11*1), Y6
 	VPMINUW    Y6, Y3, Y12
 	VPMAXUW    Y6, Y3, Y3
-	VMOVDQU    (BX)(R9*1), Y6
+	VMOVDQU    (DX)(R9*1), Y6
 	VMOVDQU    Y11, 512(SI)
 	VPMINUW    Y15, Y6, Y11
 	VPMAXUW    Y15, Y6, Y6
@@ -2969,16 +3005,16 @@ block:
 	VPMINUW    Y2, Y9, Y10
 	VPMAXUW    Y8, Y1, Y15
 	VPMINUW    Y15, Y10, Y14
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R10*1), Y9
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R10*1), Y9
 	VPMINUW    Y9, Y0, Y2
 	VPMAXUW    Y9, Y0, Y1
-	VMOVDQU    (BX)(R8*1), Y10
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R8*1), Y10
+	VMOVDQU    (DX)(R11*1), Y15
 	VPMINUW    Y15, Y10, Y0
 	VPMAXUW    Y15, Y10, Y9
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VPMINUW    Y2, Y10, Y15
 	VPMAXUW    Y2, Y10, Y10
 	VPMINUW    Y0, Y1, Y2
@@ -3076,16 +3112,16 @@ block:
 	VMOVDQU    (SI), Y0
 	VPMAXUW    Y3, Y0, Y5
 	VPMINUW    Y5, Y4, Y10
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y9
-	VMOVDQU    (BX)(R10*1), Y2
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y9
+	VMOVDQU    (DX)(R10*1), Y2
 	VPMINUW    Y2, Y9, Y7
 	VPMAXUW    Y2, Y9, Y1
-	VMOVDQU    (BX)(R8*1), Y8
-	VMOVDQU    (BX)(R11*1), Y0
+	VMOVDQU    (DX)(R8*1), Y8
+	VMOVDQU    (DX)(R11*1), Y0
 	VPMINUW    Y0, Y8, Y4
 	VPMAXUW    Y0, Y8, Y5
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VPMINUW    Y7, Y9, Y2
 	VPMAXUW    Y7, Y9, Y8
 	VPMINUW    Y4, Y1, Y0
@@ -3110,68 +3146,68 @@ block:
 	VPMINUW    Y2, Y12, Y13
 	VPMAXUW    Y1, Y3, Y0
 	VPMINUW    Y0, Y13, Y5
-	MOVQ       24(AX), BX
-	VMOVDQU    Y5, (BX)(R9*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y10, (BX)(R9*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y14, (BX)(R9*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y5, (DX)(R9*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y10, (DX)(R9*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y14, (DX)(R9*1)
 	VMOVDQU    512(SI), Y8
-	MOVQ       (AX), BX
-	VMOVDQU    Y8, (BX)(R9*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y8, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
-	CMPQ       R9, DX
+	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf5RowsUint16AVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000001, BX, DI
+	IMUL3Q $0x00000001, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000000, BX, R8
-	IMUL3Q $0x00000001, BX, R9
-	IMUL3Q $0x00000002, BX, R10
+	IMUL3Q $0x00000000, DX, R8
+	IMUL3Q $0x00000001, DX, R9
+	IMUL3Q $0x00000002, DX, R10
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z0
-	VMOVDQU64  (BX)(R9*1), Z1
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z0
+	VMOVDQU64  (DX)(R9*1), Z1
 	VPMINUW    Z1, Z0, Z2
 	VPMAXUW    Z1, Z0, Z3
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z5
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z5
 	VPMINUW    Z5, Z4, Z6
 	VPMAXUW    Z5, Z4, Z7
-	VMOVDQU64  (BX)(R8*1), Z8
+	VMOVDQU64  (DX)(R8*1), Z8
 	VPMINUW    Z2, Z8, Z9
 	VPMAXUW    Z2, Z8, Z10
 	VPMINUW    Z6, Z3, Z11
@@ -3186,16 +3222,16 @@ block:
 	VPMAXUW    Z16, Z12, Z20
 	VPMINUW    Z19, Z18, Z21
 	VPMAXUW    Z19, Z18, Z22
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z23
-	VMOVDQU64  (BX)(R9*1), Z24
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z23
+	VMOVDQU64  (DX)(R9*1), Z24
 	VPMINUW    Z24, Z23, Z25
 	VPMAXUW    Z24, Z23, Z26
-	VMOVDQU64  (BX)(DI*1), Z27
-	VMOVDQU64  (BX)(R10*1), Z28
+	VMOVDQU64  (DX)(DI*1), Z27
+	VMOVDQU64  (DX)(R10*1), Z28
 	VPMINUW    Z28, Z27, Z29
 	VPMAXUW    Z28, Z27, Z30
-	VMOVDQU64  (BX)(R8*1), Z31
+	VMOVDQU64  (DX)(R8*1), Z31
 	VPMINUW    Z25, Z31, Z0
 	VPMAXUW    Z25, Z31, Z1
 	VPMINUW    Z29, Z26, Z4
@@ -3236,16 +3272,16 @@ block:
 	VPMAXUW    Z3, Z26, Z20
 	VPMINUW    Z1, Z29, Z16
 	VPMAXUW    Z1, Z29, Z18
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z21
-	VMOVDQU64  (BX)(R9*1), Z23
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z21
+	VMOVDQU64  (DX)(R9*1), Z23
 	VPMINUW    Z23, Z21, Z27
 	VPMAXUW    Z23, Z21, Z24
-	VMOVDQU64  (BX)(DI*1), Z28
-	VMOVDQU64  (BX)(R10*1), Z17
+	VMOVDQU64  (DX)(DI*1), Z28
+	VMOVDQU64  (DX)(R10*1), Z17
 	VPMINUW    Z17, Z28, Z22
 	VPMAXUW    Z17, Z28, Z4
-	VMOVDQU64  (BX)(R8*1), Z30
+	VMOVDQU64  (DX)(R8*1), Z30
 	VPMINUW    Z27, Z30, Z31
 	VPMAXUW    Z27, Z30, Z0
 	VPMINUW    Z22, Z24, Z25
@@ -3260,16 +3296,16 @@ block:
 	VPMAXUW    Z1, Z2, Z17
 	VPMINUW    Z28, Z23, Z30
 	VPMAXUW    Z28, Z23, Z27
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z24
-	VMOVDQU64  (BX)(R9*1), Z22
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z24
+	VMOVDQU64  (DX)(R9*1), Z22
 	VPMINUW    Z22, Z24, Z31
 	VPMAXUW    Z22, Z24, Z25
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z0
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z0
 	VPMINUW    Z0, Z4, Z3
 	VPMAXUW    Z0, Z4, Z29
-	VMOVDQU64  (BX)(R8*1), Z2
+	VMOVDQU64  (DX)(R8*1), Z2
 	VPMINUW    Z31, Z2, Z1
 	VPMAXUW    Z31, Z2, Z23
 	VPMINUW    Z3, Z25, Z28
@@ -3346,16 +3382,16 @@ block:
 	VPMAXUW    Z13, Z25, Z11
 	VPMINUW    Z20, Z1, Z16
 	VPMAXUW    Z20, Z1, Z7
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z5
-	VMOVDQU64  (BX)(R9*1), Z17
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(SI*1), Z5
+	VMOVDQU64  (DX)(R9*1), Z17
 	VPMINUW    Z17, Z5, Z19
 	VPMAXUW    Z17, Z5, Z12
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z3
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z3
 	VPMINUW    Z3, Z4, Z6
 	VPMAXUW    Z3, Z4, Z25
-	VMOVDQU64  (BX)(R8*1), Z13
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPMINUW    Z19, Z13, Z1
 	VPMAXUW    Z19, Z13, Z20
 	VPMINUW    Z6, Z12, Z5
@@ -3380,16 +3416,16 @@ block:
 	VPMINUW    Z4, Z1, Z3
 	VPMAXUW    Z5, Z0, Z12
 	VPMINUW    Z12, Z3, Z13
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z17
-	VMOVDQU64  (BX)(R9*1), Z25
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z17
+	VMOVDQU64  (DX)(R9*1), Z25
 	VPMINUW    Z25, Z17, Z19
 	VPMAXUW    Z25, Z17, Z6
-	VMOVDQU64  (BX)(DI*1), Z20
-	VMOVDQU64  (BX)(R10*1), Z1
+	VMOVDQU64  (DX)(DI*1), Z20
+	VMOVDQU64  (DX)(R10*1), Z1
 	VPMINUW    Z1, Z20, Z4
 	VPMAXUW    Z1, Z20, Z5
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VPMINUW    Z19, Z3, Z12
 	VPMAXUW    Z19, Z3, Z17
 	VPMINUW    Z4, Z6, Z25
@@ -3414,16 +3450,16 @@ block:
 	VPMINUW    Z7, Z16, Z19
 	VPMAXUW    Z5, Z0, Z11
 	VPMINUW    Z11, Z19, Z20
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z6
-	VMOVDQU64  (BX)(R9*1), Z2
+	MOVQ       48(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z6
+	VMOVDQU64  (DX)(R9*1), Z2
 	VPMINUW    Z2, Z6, Z12
 	VPMAXUW    Z2, Z6, Z25
-	VMOVDQU64  (BX)(DI*1), Z18
-	VMOVDQU64  (BX)(R10*1), Z16
+	VMOVDQU64  (DX)(DI*1), Z18
+	VMOVDQU64  (DX)(R10*1), Z16
 	VPMINUW    Z16, Z18, Z7
 	VPMAXUW    Z16, Z18, Z0
-	VMOVDQU64  (BX)(R8*1), Z19
+	VMOVDQU64  (DX)(R8*1), Z19
 	VPMINUW    Z12, Z19, Z11
 	VPMAXUW    Z12, Z19, Z6
 	VPMINUW    Z7, Z25, Z2
@@ -3510,16 +3546,16 @@ block:
 	VPMINUW    Z6, Z28, Z12
 	VPMAXUW    Z11, Z10, Z25
 	VPMINUW    Z25, Z12, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z22
-	VMOVDQU64  (BX)(R9*1), Z5
+	MOVQ       56(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z22
+	VMOVDQU64  (DX)(R9*1), Z5
 	VPMINUW    Z5, Z22, Z27
 	VPMAXUW    Z5, Z22, Z2
-	VMOVDQU64  (BX)(DI*1), Z26
-	VMOVDQU64  (BX)(R10*1), Z4
+	VMOVDQU64  (DX)(DI*1), Z26
+	VMOVDQU64  (DX)(R10*1), Z4
 	VPMINUW    Z4, Z26, Z7
 	VPMAXUW    Z4, Z26, Z1
-	VMOVDQU64  (BX)(R8*1), Z24
+	VMOVDQU64  (DX)(R8*1), Z24
 	VPMINUW    Z27, Z24, Z8
 	VPMAXUW    Z27, Z24, Z30
 	VPMINUW    Z7, Z2, Z9
@@ -3544,67 +3580,67 @@ block:
 	VPMINUW    Z2, Z27, Z7
 	VPMAXUW    Z10, Z11, Z8
 	VPMINUW    Z8, Z7, Z9
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z9, (BX)(R8*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z18, (BX)(R8*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z20, (BX)(R8*1)
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(R8*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z9, (DX)(R8*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z18, (DX)(R8*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z20, (DX)(R8*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z13, (DX)(R8*1)
 	ADDQ       $0x00000040, R8
 	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R10
-	CMPQ       R8, DX
+	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf5RowsInt16AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsInt16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000001, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000000, BX, R9
-	IMUL3Q $0x00000001, BX, R10
-	IMUL3Q $0x00000002, BX, R11
+	IMUL3Q $0x00000000, DX, R9
+	IMUL3Q $0x00000001, DX, R10
+	IMUL3Q $0x00000002, DX, R11
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R10*1), Y1
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R10*1), Y1
 	VPMINSW    Y1, Y0, Y2
 	VPMAXSW    Y1, Y0, Y3
-	VMOVDQU    (BX)(R8*1), Y4
-	VMOVDQU    (BX)(R11*1), Y5
+	VMOVDQU    (DX)(R8*1), Y4
+	VMOVDQU    (DX)(R11*1), Y5
 	VPMINSW    Y5, Y4, Y6
 	VPMAXSW    Y5, Y4, Y7
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VPMINSW    Y2, Y8, Y9
 	VPMAXSW    Y2, Y8, Y10
 	VPMINSW    Y6, Y3, Y11
@@ -3619,16 +3655,16 @@ block:
 	VPMAXSW    Y0, Y12, Y8
 	VPMINSW    Y5, Y4, Y2
 	VPMAXSW    Y5, Y4, Y3
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
-	VMOVDQU    (BX)(R10*1), Y9
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
+	VMOVDQU    (DX)(R10*1), Y9
 	VPMINSW    Y9, Y6, Y11
 	VPMAXSW    Y9, Y6, Y7
-	VMOVDQU    (BX)(R8*1), Y10
-	VMOVDQU    (BX)(R11*1), Y14
+	VMOVDQU    (DX)(R8*1), Y10
+	VMOVDQU    (DX)(R11*1), Y14
 	VPMINSW    Y14, Y10, Y15
 	VPMAXSW    Y14, Y10, Y12
-	VMOVDQU    (BX)(R9*1), Y0
+	VMOVDQU    (DX)(R9*1), Y0
 	VPMINSW    Y11, Y0, Y4
 	VPMAXSW    Y11, Y0, Y5
 	VPMINSW    Y15, Y7, Y6
@@ -3669,20 +3705,20 @@ block:
 	VPMAXSW    Y4, Y2, Y2
 	VPMINSW    Y1, Y15, Y4
 	VPMAXSW    Y1, Y15, Y15
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y1
 	VMOVDQU    Y6, (SI)
-	VMOVDQU    (BX)(R10*1), Y6
+	VMOVDQU    (DX)(R10*1), Y6
 	VMOVDQU    Y5, 32(SI)
 	VPMINSW    Y6, Y1, Y5
 	VPMAXSW    Y6, Y1, Y1
-	VMOVDQU    (BX)(R8*1), Y6
+	VMOVDQU    (DX)(R8*1), Y6
 	VMOVDQU    Y12, 64(SI)
-	VMOVDQU    (BX)(R11*1), Y12
+	VMOVDQU    (DX)(R11*1), Y12
 	VMOVDQU    Y7, 96(SI)
 	VPMINSW    Y12, Y6, Y7
 	VPMAXSW    Y12, Y6, Y6
-	VMOVDQU    (BX)(R9*1), Y12
+	VMOVDQU    (DX)(R9*1), Y12
 	VMOVDQU    Y10, 128(SI)
 	VPMINSW    Y5, Y12, Y10
 	VPMAXSW    Y5, Y12, Y12
@@ -3698,20 +3734,20 @@ block:
 	VPMAXSW    Y6, Y1, Y1
 	VPMINSW    Y5, Y10, Y6
 	VPMAXSW    Y5, Y10, Y10
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
 	VMOVDQU    Y4, 160(SI)
-	VMOVDQU    (BX)(R10*1), Y4
+	VMOVDQU    (DX)(R10*1), Y4
 	VMOVDQU    Y13, 192(SI)
 	VPMINSW    Y4, Y5, Y13
 	VPMAXSW    Y4, Y5, Y5
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VMOVDQU    Y3, 224(SI)
-	VMOVDQU    (BX)(R11*1), Y3
+	VMOVDQU    (DX)(R11*1), Y3
 	VMOVDQU    Y11, 256(SI)
 	VPMINSW    Y3, Y4, Y11
 	VPMAXSW    Y3, Y4, Y4
-	VMOVDQU    (BX)(R9*1), Y3
+	VMOVDQU    (DX)(R9*1), Y3
 	VMOVDQU    Y8, 288(SI)
 	VPMINSW    Y13, Y3, Y8
 	VPMAXSW    Y13, Y3, Y3
@@ -3796,19 +3832,19 @@ block:
 	VPMAXSW    Y2, Y9, Y14
 	VPMINSW    Y12, Y15, Y9
 	VPMAXSW    Y12, Y15, Y2
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y15
-	VMOVDQU    (BX)(R10*1), Y12
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y15
+	VMOVDQU    (DX)(R10*1), Y12
 	VMOVDQU    Y6, 384(SI)
 	VPMINSW    Y12, Y15, Y6
 	VPMAXSW    Y12, Y15, Y15
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y8, 416(SI)
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VMOVDQU    Y3, 448(SI)
 	VPMINSW    Y8, Y12, Y3
 	VPMAXSW    Y8, Y12, Y12
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VMOVDQU    Y11, 480(SI)
 	VPMINSW    Y6, Y8, Y11
 	VPMAXSW    Y6, Y8, Y8
@@ -3834,16 +3870,16 @@ block:
 	VPMINSW    Y12, Y6, Y8
 	VPMAXSW    Y15, Y1, Y3
 	VPMINSW    Y3, Y8, Y11
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
-	VMOVDQU    (BX)(R10*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
+	VMOVDQU    (DX)(R10*1), Y12
 	VPMINSW    Y12, Y6, Y15
 	VPMAXSW    Y12, Y6, Y8
-	VMOVDQU    (BX)(R8*1), Y3
-	VMOVDQU    (BX)(R11*1), Y6
+	VMOVDQU    (DX)(R8*1), Y3
+	VMOVDQU    (DX)(R11*1), Y6
 	VPMINSW    Y6, Y3, Y12
 	VPMAXSW    Y6, Y3, Y3
-	VMOVDQU    (BX)(R9*1), Y6
+	VMOVDQU    (DX)(R9*1), Y6
 	VMOVDQU    Y11, 512(SI)
 	VPMINSW    Y15, Y6, Y11
 	VPMAXSW    Y15, Y6, Y6
@@ -3869,16 +3905,16 @@ block:
 	VPMINSW    Y2, Y9, Y10
 	VPMAXSW    Y8, Y1, Y15
 	VPMINSW    Y15, Y10, Y14
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R10*1), Y9
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R10*1), Y9
 	VPMINSW    Y9, Y0, Y2
 	VPMAXSW    Y9, Y0, Y1
-	VMOVDQU    (BX)(R8*1), Y10
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R8*1), Y10
+	VMOVDQU    (DX)(R11*1), Y15
 	VPMINSW    Y15, Y10, Y0
 	VPMAXSW    Y15, Y10, Y9
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VPMINSW    Y2, Y10, Y15
 	VPMAXSW    Y2, Y10, Y10
 	VPMINSW    Y0, Y1, Y2
@@ -3976,16 +4012,16 @@ block:
 	VMOVDQU    (SI), Y0
 	VPMAXSW    Y3, Y0, Y5
 	VPMINSW    Y5, Y4, Y10
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y9
-	VMOVDQU    (BX)(R10*1), Y2
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y9
+	VMOVDQU    (DX)(R10*1), Y2
 	VPMINSW    Y2, Y9, Y7
 	VPMAXSW    Y2, Y9, Y1
-	VMOVDQU    (BX)(R8*1), Y8
-	VMOVDQU    (BX)(R11*1), Y0
+	VMOVDQU    (DX)(R8*1), Y8
+	VMOVDQU    (DX)(R11*1), Y0
 	VPMINSW    Y0, Y8, Y4
 	VPMAXSW    Y0, Y8, Y5
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VPMINSW    Y7, Y9, Y2
 	VPMAXSW    Y7, Y9, Y8
 	VPMINSW    Y4, Y1, Y0
@@ -4010,68 +4046,68 @@ block:
 	VPMINSW    Y2, Y12, Y13
 	VPMAXSW    Y1, Y3, Y0
 	VPMINSW    Y0, Y13, Y5
-	MOVQ       24(AX), BX
-	VMOVDQU    Y5, (BX)(R9*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y10, (BX)(R9*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y14, (BX)(R9*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y5, (DX)(R9*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y10, (DX)(R9*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y14, (DX)(R9*1)
 	VMOVDQU    512(SI), Y8
-	MOVQ       (AX), BX
-	VMOVDQU    Y8, (BX)(R9*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y8, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
-	CMPQ       R9, DX
+	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf5RowsInt16AVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000001, BX, DI
+	IMUL3Q $0x00000001, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000000, BX, R8
-	IMUL3Q $0x00000001, BX, R9
-	IMUL3Q $0x00000002, BX, R10
+	IMUL3Q $0x00000000, DX, R8
+	IMUL3Q $0x00000001, DX, R9
+	IMUL3Q $0x00000002, DX, R10
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z0
-	VMOVDQU64  (BX)(R9*1), Z1
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z0
+	VMOVDQU64  (DX)(R9*1), Z1
 	VPMINSW    Z1, Z0, Z2
 	VPMAXSW    Z1, Z0, Z3
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z5
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z5
 	VPMINSW    Z5, Z4, Z6
 	VPMAXSW    Z5, Z4, Z7
-	VMOVDQU64  (BX)(R8*1), Z8
+	VMOVDQU64  (DX)(R8*1), Z8
 	VPMINSW    Z2, Z8, Z9
 	VPMAXSW    Z2, Z8, Z10
 	VPMINSW    Z6, Z3, Z11
@@ -4086,16 +4122,16 @@ block:
 	VPMAXSW    Z16, Z12, Z20
 	VPMINSW    Z19, Z18, Z21
 	VPMAXSW    Z19, Z18, Z22
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z23
-	VMOVDQU64  (BX)(R9*1), Z24
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z23
+	VMOVDQU64  (DX)(R9*1), Z24
 	VPMINSW    Z24, Z23, Z25
 	VPMAXSW    Z24, Z23, Z26
-	VMOVDQU64  (BX)(DI*1), Z27
-	VMOVDQU64  (BX)(R10*1), Z28
+	VMOVDQU64  (DX)(DI*1), Z27
+	VMOVDQU64  (DX)(R10*1), Z28
 	VPMINSW    Z28, Z27, Z29
 	VPMAXSW    Z28, Z27, Z30
-	VMOVDQU64  (BX)(R8*1), Z31
+	VMOVDQU64  (DX)(R8*1), Z31
 	VPMINSW    Z25, Z31, Z0
 	VPMAXSW    Z25, Z31, Z1
 	VPMINSW    Z29, Z26, Z4
@@ -4136,16 +4172,16 @@ block:
 	VPMAXSW    Z3, Z26, Z20
 	VPMINSW    Z1, Z29, Z16
 	VPMAXSW    Z1, Z29, Z18
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z21
-	VMOVDQU64  (BX)(R9*1), Z23
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z21
+	VMOVDQU64  (DX)(R9*1), Z23
 	VPMINSW    Z23, Z21, Z27
 	VPMAXSW    Z23, Z21, Z24
-	VMOVDQU64  (BX)(DI*1), Z28
-	VMOVDQU64  (BX)(R10*1), Z17
+	VMOVDQU64  (DX)(DI*1), Z28
+	VMOVDQU64  (DX)(R10*1), Z17
 	VPMINSW    Z17, Z28, Z22
 	VPMAXSW    Z17, Z28, Z4
-	VMOVDQU64  (BX)(R8*1), Z30
+	VMOVDQU64  (DX)(R8*1), Z30
 	VPMINSW    Z27, Z30, Z31
 	VPMAXSW    Z27, Z30, Z0
 	VPMINSW    Z22, Z24, Z25
@@ -4160,16 +4196,16 @@ block:
 	VPMAXSW    Z1, Z2, Z17
 	VPMINSW    Z28, Z23, Z30
 	VPMAXSW    Z28, Z23, Z27
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z24
-	VMOVDQU64  (BX)(R9*1), Z22
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z24
+	VMOVDQU64  (DX)(R9*1), Z22
 	VPMINSW    Z22, Z24, Z31
 	VPMAXSW    Z22, Z24, Z25
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z0
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z0
 	VPMINSW    Z0, Z4, Z3
 	VPMAXSW    Z0, Z4, Z29
-	VMOVDQU64  (BX)(R8*1), Z2
+	VMOVDQU64  (DX)(R8*1), Z2
 	VPMINSW    Z31, Z2, Z1
 	VPMAXSW    Z31, Z2, Z23
 	VPMINSW    Z3, Z25, Z28
@@ -4246,16 +4282,16 @@ block:
 	VPMAXSW    Z13, Z25, Z11
 	VPMINSW    Z20, Z1, Z16
 	VPMAXSW    Z20, Z1, Z7
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z5
-	VMOVDQU64  (BX)(R9*1), Z17
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(SI*1), Z5
+	VMOVDQU64  (DX)(R9*1), Z17
 	VPMINSW    Z17, Z5, Z19
 	VPMAXSW    Z17, Z5, Z12
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z3
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z3
 	VPMINSW    Z3, Z4, Z6
 	VPMAXSW    Z3, Z4, Z25
-	VMOVDQU64  (BX)(R8*1), Z13
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPMINSW    Z19, Z13, Z1
 	VPMAXSW    Z19, Z13, Z20
 	VPMINSW    Z6, Z12, Z5
@@ -4280,16 +4316,16 @@ block:
 	VPMINSW    Z4, Z1, Z3
 	VPMAXSW    Z5, Z0, Z12
 	VPMINSW    Z12, Z3, Z13
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z17
-	VMOVDQU64  (BX)(R9*1), Z25
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z17
+	VMOVDQU64  (DX)(R9*1), Z25
 	VPMINSW    Z25, Z17, Z19
 	VPMAXSW    Z25, Z17, Z6
-	VMOVDQU64  (BX)(DI*1), Z20
-	VMOVDQU64  (BX)(R10*1), Z1
+	VMOVDQU64  (DX)(DI*1), Z20
+	VMOVDQU64  (DX)(R10*1), Z1
 	VPMINSW    Z1, Z20, Z4
 	VPMAXSW    Z1, Z20, Z5
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VPMINSW    Z19, Z3, Z12
 	VPMAXSW    Z19, Z3, Z17
 	VPMINSW    Z4, Z6, Z25
@@ -4314,16 +4350,16 @@ block:
 	VPMINSW    Z7, Z16, Z19
 	VPMAXSW    Z5, Z0, Z11
 	VPMINSW    Z11, Z19, Z20
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z6
-	VMOVDQU64  (BX)(R9*1), Z2
+	MOVQ       48(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z6
+	VMOVDQU64  (DX)(R9*1), Z2
 	VPMINSW    Z2, Z6, Z12
 	VPMAXSW    Z2, Z6, Z25
-	VMOVDQU64  (BX)(DI*1), Z18
-	VMOVDQU64  (BX)(R10*1), Z16
+	VMOVDQU64  (DX)(DI*1), Z18
+	VMOVDQU64  (DX)(R10*1), Z16
 	VPMINSW    Z16, Z18, Z7
 	VPMAXSW    Z16, Z18, Z0
-	VMOVDQU64  (BX)(R8*1), Z19
+	VMOVDQU64  (DX)(R8*1), Z19
 	VPMINSW    Z12, Z19, Z11
 	VPMAXSW    Z12, Z19, Z6
 	VPMINSW    Z7, Z25, Z2
@@ -4410,16 +4446,16 @@ block:
 	VPMINSW    Z6, Z28, Z12
 	VPMAXSW    Z11, Z10, Z25
 	VPMINSW    Z25, Z12, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z22
-	VMOVDQU64  (BX)(R9*1), Z5
+	MOVQ       56(CX), DX
+	VMOVDQU64  (DX)(SI*1), Z22
+	VMOVDQU64  (DX)(R9*1), Z5
 	VPMINSW    Z5, Z22, Z27
 	VPMAXSW    Z5, Z22, Z2
-	VMOVDQU64  (BX)(DI*1), Z26
-	VMOVDQU64  (BX)(R10*1), Z4
+	VMOVDQU64  (DX)(DI*1), Z26
+	VMOVDQU64  (DX)(R10*1), Z4
 	VPMINSW    Z4, Z26, Z7
 	VPMAXSW    Z4, Z26, Z1
-	VMOVDQU64  (BX)(R8*1), Z24
+	VMOVDQU64  (DX)(R8*1), Z24
 	VPMINSW    Z27, Z24, Z8
 	VPMAXSW    Z27, Z24, Z30
 	VPMINSW    Z7, Z2, Z9
@@ -4444,83 +4480,83 @@ block:
 	VPMINSW    Z2, Z27, Z7
 	VPMAXSW    Z10, Z11, Z8
 	VPMINSW    Z8, Z7, Z9
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z9, (BX)(R8*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z18, (BX)(R8*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z20, (BX)(R8*1)
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(R8*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z9, (DX)(R8*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z18, (DX)(R8*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z20, (DX)(R8*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z13, (DX)(R8*1)
 	ADDQ       $0x00000040, R8
 	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R10
-	CMPQ       R8, DX
+	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf5RowsFloat32AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf5RowsFloat32AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000002, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000001, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000000, BX, R9
-	IMUL3Q $0x00000001, BX, R10
-	IMUL3Q $0x00000002, BX, R11
+	IMUL3Q $0x00000000, DX, R9
+	IMUL3Q $0x00000001, DX, R10
+	IMUL3Q $0x00000002, DX, R11
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R9*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y2
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R9*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (BX)(R10*1), Y3
+	VMOVDQU    (DX)(R10*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
 	VPMINSD    Y3, Y2, Y4
 	VPMAXSD    Y3, Y2, Y5
-	VMOVDQU    (BX)(R8*1), Y6
+	VMOVDQU    (DX)(R8*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y6, Y6
-	VMOVDQU    (BX)(R11*1), Y7
+	VMOVDQU    (DX)(R11*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
 	VPMINSD    Y7, Y6, Y8
 	VPMAXSD    Y7, Y6, Y9
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
@@ -4539,32 +4575,32 @@ block:
 	VPMAXSD    Y6, Y14, Y5
 	VPMINSD    Y4, Y10, Y8
 	VPMAXSD    Y4, Y10, Y11
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y13
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (BX)(R10*1), Y9
+	VMOVDQU    (DX)(R10*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VPMINSD    Y9, Y13, Y12
 	VPMAXSD    Y9, Y13, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	VMOVDQU    (BX)(R11*1), Y14
+	VMOVDQU    (DX)(R11*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMINSD    Y14, Y3, Y6
 	VPMAXSD    Y14, Y3, Y10
-	VMOVDQU    (BX)(R9*1), Y4
+	VMOVDQU    (DX)(R9*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -4611,14 +4647,14 @@ block:
 	VPMAXSD    Y7, Y6, Y6
 	VPMINSD    Y11, Y5, Y7
 	VPMAXSD    Y11, Y5, Y5
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y11
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
 	VMOVDQU    Y12, 64(SI)
-	VMOVDQU    (BX)(R10*1), Y12
+	VMOVDQU    (DX)(R10*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
@@ -4626,13 +4662,13 @@ block:
 	VMOVDQU    Y13, 96(SI)
 	VPMINSD    Y12, Y11, Y13
 	VPMAXSD    Y12, Y11, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
 	VMOVDQU    Y4, 128(SI)
-	VMOVDQU    (BX)(R11*1), Y4
+	VMOVDQU    (DX)(R11*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -4640,7 +4676,7 @@ block:
 	VMOVDQU    Y7, 160(SI)
 	VPMINSD    Y4, Y12, Y7
 	VPMAXSD    Y4, Y12, Y12
-	VMOVDQU    (BX)(R9*1), Y4
+	VMOVDQU    (DX)(R9*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -4660,14 +4696,14 @@ block:
 	VPMAXSD    Y12, Y11, Y11
 	VPMINSD    Y13, Y3, Y12
 	VPMAXSD    Y13, Y3, Y3
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y13
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
 	VMOVDQU    Y2, 224(SI)
-	VMOVDQU    (BX)(R10*1), Y2
+	VMOVDQU    (DX)(R10*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
@@ -4675,13 +4711,13 @@ block:
 	VMOVDQU    Y10, 256(SI)
 	VPMINSD    Y2, Y13, Y10
 	VPMAXSD    Y2, Y13, Y13
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
 	VMOVDQU    Y9, 288(SI)
-	VMOVDQU    (BX)(R11*1), Y9
+	VMOVDQU    (DX)(R11*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
@@ -4689,7 +4725,7 @@ block:
 	VMOVDQU    Y6, 320(SI)
 	VPMINSD    Y9, Y2, Y6
 	VPMAXSD    Y9, Y2, Y2
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
@@ -4784,13 +4820,13 @@ block:
 	VPMAXSD    Y11, Y5, Y15
 	VPMINSD    Y4, Y6, Y5
 	VPMAXSD    Y4, Y6, Y11
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y6, Y6
-	VMOVDQU    (BX)(R10*1), Y4
+	VMOVDQU    (DX)(R10*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -4798,13 +4834,13 @@ block:
 	VMOVDQU    Y12, 544(SI)
 	VPMINSD    Y4, Y6, Y12
 	VPMAXSD    Y4, Y6, Y6
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
 	VMOVDQU    Y8, 576(SI)
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -4812,7 +4848,7 @@ block:
 	VMOVDQU    Y13, 608(SI)
 	VPMINSD    Y8, Y4, Y13
 	VPMAXSD    Y8, Y4, Y4
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -4843,25 +4879,25 @@ block:
 	VPMAXSD    Y6, Y2, Y13
 	VPMINSD    Y13, Y8, Y7
 	VPMAXSD    Y6, Y14, Y12
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y4
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VMOVDQU    (BX)(R10*1), Y8
+	VMOVDQU    (DX)(R10*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VPMINSD    Y8, Y4, Y13
 	VPMAXSD    Y8, Y4, Y6
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -4869,7 +4905,7 @@ block:
 	VMOVDQU    Y7, 672(SI)
 	VPMINSD    Y8, Y4, Y7
 	VPMAXSD    Y8, Y4, Y4
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -4900,32 +4936,32 @@ block:
 	VPMAXSD    Y6, Y2, Y13
 	VPMINSD    Y13, Y3, Y15
 	VPMAXSD    Y6, Y14, Y9
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
-	VMOVDQU    (BX)(R10*1), Y11
+	VMOVDQU    (DX)(R10*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
 	VPMINSD    Y11, Y5, Y2
 	VPMAXSD    Y11, Y5, Y3
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (BX)(R11*1), Y14
+	VMOVDQU    (DX)(R11*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMINSD    Y14, Y13, Y5
 	VPMAXSD    Y14, Y13, Y11
-	VMOVDQU    (BX)(R9*1), Y13
+	VMOVDQU    (DX)(R9*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
@@ -5032,26 +5068,26 @@ block:
 	VPMAXSD    Y12, Y2, Y11
 	VPMINSD    Y11, Y10, Y8
 	VPMAXSD    Y3, Y2, Y7
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y10
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(R10*1), Y11
+	VMOVDQU    (DX)(R10*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
 	VPMINSD    Y11, Y10, Y2
 	VPMAXSD    Y11, Y10, Y10
-	VMOVDQU    (BX)(R8*1), Y11
+	VMOVDQU    (DX)(R8*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
 	VMOVDQU    Y15, 736(SI)
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R11*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -5059,7 +5095,7 @@ block:
 	VMOVDQU    Y9, 768(SI)
 	VPMINSD    Y15, Y11, Y9
 	VPMAXSD    Y15, Y11, Y11
-	VMOVDQU    (BX)(R9*1), Y15
+	VMOVDQU    (DX)(R9*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -5096,9 +5132,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y13, Y13
-	MOVQ       24(AX), BX
-	VMOVDQU    Y13, (BX)(R9*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y13, Y13
+	MOVQ       24(AX), DX
+	VMOVDQU    Y13, (DX)(R9*1)
 	VMOVDQU    Y7, Y1
 	VMOVDQU    800(SI), Y5
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
@@ -5106,9 +5142,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y5, Y5
-	MOVQ       16(AX), BX
-	VMOVDQU    Y5, (BX)(R9*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y5, Y5
+	MOVQ       16(AX), DX
+	VMOVDQU    Y5, (DX)(R9*1)
 	VMOVDQU    768(SI), Y2
 	VMOVDQU    Y2, Y1
 	VMOVDQU    736(SI), Y6
@@ -5117,9 +5153,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y6, Y6
-	MOVQ       8(AX), BX
-	VMOVDQU    Y6, (BX)(R9*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y6, Y6
+	MOVQ       8(AX), DX
+	VMOVDQU    Y6, (DX)(R9*1)
 	VMOVDQU    704(SI), Y8
 	VMOVDQU    Y8, Y1
 	VMOVDQU    672(SI), Y14
@@ -5128,654 +5164,660 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y14, Y14
-	MOVQ       (AX), BX
-	VMOVDQU    Y14, (BX)(R9*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y14, Y14
+	MOVQ       (AX), DX
+	VMOVDQU    Y14, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
-	CMPQ       R9, DX
+	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·medianOf5RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000002, BX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000001, BX, DI
-	NEGQ   DI
-	IMUL3Q $0x00000000, BX, R8
-	IMUL3Q $0x00000001, BX, R9
-	IMUL3Q $0x00000002, BX, R10
+TEXT ·medianOf5RowsFloat32AVX512(SB), NOSPLIT, $0-56
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      n+48(FP), BX
+	MOVQ      spill+16(FP), SI
+	MOVQ      channels+24(FP), DX
+	IMUL3Q    $0x00000002, DX, DI
+	NEGQ      DI
+	IMUL3Q    $0x00000001, DX, R8
+	NEGQ      R8
+	IMUL3Q    $0x00000000, DX, R9
+	IMUL3Q    $0x00000001, DX, R10
+	IMUL3Q    $0x00000002, DX, R11
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R8*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  (BX)(R9*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPMINSD    Z3, Z2, Z4
-	VPMAXSD    Z3, Z2, Z5
-	VMOVDQU64  (BX)(DI*1), Z6
-	VPSRAD     $0x1f, Z6, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z6
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	VMOVDQU64  (BX)(R10*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMINSD    Z7, Z6, Z8
-	VPMAXSD    Z7, Z6, Z9
-	VMOVDQU64  (BX)(R8*1), Z10
-	VPSRAD     $0x1f, Z10, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z10
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPMINSD    Z4, Z10, Z11
-	VPMAXSD    Z4, Z10, Z12
-	VPMINSD    Z8, Z5, Z13
-	VPMAXSD    Z8, Z5, Z14
-	VPMINSD    Z13, Z11, Z15
-	VPMAXSD    Z13, Z11, Z16
-	VPMINSD    Z12, Z9, Z17
-	VPMAXSD    Z12, Z9, Z18
-	VPMINSD    Z17, Z16, Z19
-	VPMAXSD    Z17, Z16, Z20
-	VPMINSD    Z18, Z14, Z21
-	VPMAXSD    Z18, Z14, Z22
-	VPMINSD    Z21, Z20, Z23
-	VPMAXSD    Z21, Z20, Z24
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z25
-	VPSRAD     $0x1f, Z25, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z25
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z25, Z25
-	VMOVDQU64  (BX)(R9*1), Z26
-	VPSRAD     $0x1f, Z26, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z26
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z26, Z26
-	VPMINSD    Z26, Z25, Z27
-	VPMAXSD    Z26, Z25, Z28
-	VMOVDQU64  (BX)(DI*1), Z29
-	VPSRAD     $0x1f, Z29, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z29
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z29, Z29
-	VMOVDQU64  (BX)(R10*1), Z30
-	VPSRAD     $0x1f, Z30, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z30
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z30, Z30
-	VPMINSD    Z30, Z29, Z31
-	VPMAXSD    Z30, Z29, Z2
-	VMOVDQU64  (BX)(R8*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPMINSD    Z27, Z3, Z6
-	VPMAXSD    Z27, Z3, Z7
-	VPMINSD    Z31, Z28, Z10
-	VPMAXSD    Z31, Z28, Z4
-	VPMINSD    Z10, Z6, Z5
-	VPMAXSD    Z10, Z6, Z8
-	VPMINSD    Z7, Z2, Z11
-	VPMAXSD    Z7, Z2, Z13
-	VPMINSD    Z11, Z8, Z9
-	VPMAXSD    Z11, Z8, Z12
-	VPMINSD    Z13, Z4, Z16
-	VPMAXSD    Z13, Z4, Z17
-	VPMINSD    Z16, Z12, Z14
-	VPMAXSD    Z16, Z12, Z18
-	VPMINSD    Z5, Z15, Z20
-	VPMAXSD    Z5, Z15, Z21
-	VPMINSD    Z17, Z22, Z25
-	VPMAXSD    Z17, Z22, Z26
-	VPMINSD    Z25, Z21, Z29
-	VPMAXSD    Z25, Z21, Z30
-	VPMINSD    Z14, Z23, Z3
-	VPMAXSD    Z14, Z23, Z27
-	VPMINSD    Z3, Z29, Z28
-	VPMAXSD    Z3, Z29, Z31
-	VPMINSD    Z27, Z30, Z6
-	VPMAXSD    Z27, Z30, Z10
-	VPMINSD    Z9, Z19, Z2
-	VPMAXSD    Z9, Z19, Z7
-	VPMINSD    Z18, Z24, Z8
-	VPMAXSD    Z18, Z24, Z11
-	VPMINSD    Z8, Z7, Z4
-	VPMAXSD    Z8, Z7, Z13
-	VPMINSD    Z2, Z28, Z12
-	VPMAXSD    Z2, Z28, Z16
-	VPMINSD    Z4, Z31, Z15
-	VPMAXSD    Z4, Z31, Z22
-	VPMINSD    Z13, Z6, Z21
-	VPMAXSD    Z13, Z6, Z25
-	VPMINSD    Z11, Z10, Z23
-	VPMAXSD    Z11, Z10, Z29
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VMOVDQU64  (BX)(R9*1), Z30
-	VPSRAD     $0x1f, Z30, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z30
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z30, Z30
-	VPMINSD    Z30, Z3, Z27
-	VPMAXSD    Z30, Z3, Z19
-	VMOVDQU64  (BX)(DI*1), Z24
-	VPSRAD     $0x1f, Z24, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z24
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z24, Z24
-	VMOVDQU64  (BX)(R10*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMINSD    Z7, Z24, Z8
-	VPMAXSD    Z7, Z24, Z28
-	VMOVDQU64  (BX)(R8*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VPMINSD    Z27, Z2, Z31
-	VPMAXSD    Z27, Z2, Z4
-	VPMINSD    Z8, Z19, Z6
-	VPMAXSD    Z8, Z19, Z13
-	VPMINSD    Z6, Z31, Z10
-	VPMAXSD    Z6, Z31, Z11
-	VPMINSD    Z4, Z28, Z3
-	VPMAXSD    Z4, Z28, Z30
-	VPMINSD    Z3, Z11, Z24
-	VPMAXSD    Z3, Z11, Z7
-	VPMINSD    Z30, Z13, Z2
-	VPMAXSD    Z30, Z13, Z27
-	VPMINSD    Z2, Z7, Z19
-	VPMAXSD    Z2, Z7, Z8
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z31
-	VPSRAD     $0x1f, Z31, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z31
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z31, Z31
-	VMOVDQU64  (BX)(R9*1), Z6
-	VPSRAD     $0x1f, Z6, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z6
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	VPMINSD    Z6, Z31, Z28
-	VPMAXSD    Z6, Z31, Z4
-	VMOVDQU64  (BX)(DI*1), Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VMOVDQU64  (BX)(R10*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPMINSD    Z3, Z11, Z13
-	VPMAXSD    Z3, Z11, Z30
-	VMOVDQU64  (BX)(R8*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMINSD    Z28, Z7, Z2
-	VPMAXSD    Z28, Z7, Z31
-	VPMINSD    Z13, Z4, Z6
-	VPMAXSD    Z13, Z4, Z11
-	VPMINSD    Z6, Z2, Z3
-	VPMAXSD    Z6, Z2, Z7
-	VPMINSD    Z31, Z30, Z28
-	VPMAXSD    Z31, Z30, Z4
-	VPMINSD    Z28, Z7, Z13
-	VPMAXSD    Z28, Z7, Z2
-	VPMINSD    Z4, Z11, Z6
-	VPMAXSD    Z4, Z11, Z30
-	VPMINSD    Z6, Z2, Z31
-	VPMAXSD    Z6, Z2, Z7
-	VPMINSD    Z3, Z10, Z28
-	VPMAXSD    Z3, Z10, Z11
-	VPMINSD    Z30, Z27, Z4
-	VPMAXSD    Z30, Z27, Z2
-	VPMINSD    Z4, Z11, Z6
-	VPMAXSD    Z4, Z11, Z10
-	VPMINSD    Z31, Z19, Z3
-	VPMAXSD    Z31, Z19, Z27
-	VPMINSD    Z3, Z6, Z30
-	VPMAXSD    Z3, Z6, Z11
-	VPMINSD    Z27, Z10, Z4
-	VPMAXSD    Z27, Z10, Z19
-	VPMINSD    Z13, Z24, Z31
-	VPMAXSD    Z13, Z24, Z6
-	VPMINSD    Z7, Z8, Z3
-	VPMAXSD    Z7, Z8, Z10
-	VPMINSD    Z3, Z6, Z27
-	VPMAXSD    Z3, Z6, Z24
-	VPMINSD    Z31, Z30, Z13
-	VPMAXSD    Z31, Z30, Z8
-	VPMINSD    Z27, Z11, Z7
-	VPMAXSD    Z27, Z11, Z6
-	VPMINSD    Z24, Z4, Z3
-	VPMAXSD    Z24, Z4, Z30
-	VPMINSD    Z10, Z19, Z31
-	VPMAXSD    Z10, Z19, Z11
-	VPMAXSD    Z28, Z20, Z27
-	VPMINSD    Z11, Z29, Z4
-	VPMINSD    Z4, Z27, Z24
-	VPMAXSD    Z4, Z27, Z19
-	VPMINSD    Z6, Z22, Z10
-	VPMAXSD    Z6, Z22, Z20
-	VPMAXSD    Z10, Z24, Z29
-	VPMINSD    Z20, Z19, Z27
-	VPMAXSD    Z8, Z16, Z4
-	VPMINSD    Z30, Z25, Z22
-	VPMINSD    Z22, Z4, Z24
-	VPMAXSD    Z22, Z4, Z10
-	VPMAXSD    Z24, Z29, Z19
-	VPMINSD    Z10, Z27, Z20
-	VPMAXSD    Z10, Z27, Z16
-	VPMAXSD    Z13, Z12, Z25
-	VPMINSD    Z2, Z26, Z4
-	VPMAXSD    Z2, Z26, Z22
-	VPMINSD    Z4, Z25, Z29
-	VPMAXSD    Z4, Z25, Z24
-	VPMINSD    Z3, Z21, Z27
-	VPMAXSD    Z3, Z21, Z10
-	VPMAXSD    Z27, Z29, Z12
-	VPMINSD    Z10, Z24, Z26
-	VPMAXSD    Z7, Z15, Z25
-	VPMINSD    Z31, Z23, Z4
-	VPMINSD    Z4, Z25, Z21
-	VPMAXSD    Z4, Z25, Z29
-	VPMINSD    Z21, Z12, Z27
-	VPMAXSD    Z21, Z12, Z24
-	VPMINSD    Z29, Z26, Z10
-	VPMINSD    Z27, Z19, Z15
-	VPMAXSD    Z27, Z19, Z23
-	VPMINSD    Z24, Z20, Z25
-	VPMAXSD    Z24, Z20, Z4
-	VPMINSD    Z10, Z16, Z12
-	VPMAXSD    Z10, Z16, Z21
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(SI*1), Z26
-	VPSRAD     $0x1f, Z26, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z26
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z26, Z26
-	VMOVDQU64  (BX)(R9*1), Z29
-	VPSRAD     $0x1f, Z29, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z29
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z29, Z29
-	VPMINSD    Z29, Z26, Z19
-	VPMAXSD    Z29, Z26, Z27
-	VMOVDQU64  (BX)(DI*1), Z20
-	VPSRAD     $0x1f, Z20, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z20
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z20, Z20
-	VMOVDQU64  (BX)(R10*1), Z24
-	VPSRAD     $0x1f, Z24, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z24
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z24, Z24
-	VPMINSD    Z24, Z20, Z16
-	VPMAXSD    Z24, Z20, Z10
-	VMOVDQU64  (BX)(R8*1), Z26
-	VPSRAD     $0x1f, Z26, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z26
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z26, Z26
-	VPMINSD    Z19, Z26, Z29
-	VPMAXSD    Z19, Z26, Z20
-	VPMINSD    Z16, Z27, Z24
-	VPMAXSD    Z16, Z27, Z26
-	VPMINSD    Z24, Z29, Z19
-	VPMAXSD    Z24, Z29, Z27
-	VPMINSD    Z20, Z10, Z16
-	VPMAXSD    Z20, Z10, Z29
-	VPMINSD    Z16, Z27, Z24
-	VPMAXSD    Z16, Z27, Z10
-	VPMINSD    Z29, Z26, Z20
-	VPMAXSD    Z29, Z26, Z27
-	VPMINSD    Z20, Z10, Z16
-	VPMAXSD    Z20, Z10, Z26
-	VPMAXSD    Z19, Z12, Z29
-	VPMINSD    Z29, Z21, Z10
-	VPMAXSD    Z24, Z4, Z20
-	VPMINSD    Z20, Z10, Z19
-	VPMAXSD    Z16, Z25, Z29
-	VPMINSD    Z29, Z19, Z24
-	VPMAXSD    Z26, Z23, Z10
-	VPMINSD    Z10, Z24, Z20
-	VPMAXSD    Z27, Z15, Z16
-	VPMINSD    Z16, Z20, Z19
-	VPMAXSD    Z27, Z22, Z29
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z26
-	VPSRAD     $0x1f, Z26, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z26
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z26, Z26
-	VMOVDQU64  (BX)(R9*1), Z24
-	VPSRAD     $0x1f, Z24, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z24
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z24, Z24
-	VPMINSD    Z24, Z26, Z10
-	VPMAXSD    Z24, Z26, Z20
-	VMOVDQU64  (BX)(DI*1), Z16
-	VPSRAD     $0x1f, Z16, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VMOVDQU64  (BX)(R10*1), Z27
-	VPSRAD     $0x1f, Z27, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z27
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z27, Z27
-	VPMINSD    Z27, Z16, Z26
-	VPMAXSD    Z27, Z16, Z24
-	VMOVDQU64  (BX)(R8*1), Z16
-	VPSRAD     $0x1f, Z16, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPMINSD    Z10, Z16, Z27
-	VPMAXSD    Z10, Z16, Z16
-	VPMINSD    Z26, Z20, Z10
-	VPMAXSD    Z26, Z20, Z20
-	VPMINSD    Z10, Z27, Z26
-	VPMAXSD    Z10, Z27, Z27
-	VPMINSD    Z16, Z24, Z10
-	VPMAXSD    Z16, Z24, Z24
-	VPMINSD    Z10, Z27, Z16
-	VPMAXSD    Z10, Z27, Z27
-	VPMINSD    Z24, Z20, Z10
-	VPMAXSD    Z24, Z20, Z20
-	VPMINSD    Z10, Z27, Z24
-	VPMAXSD    Z10, Z27, Z27
-	VPMAXSD    Z26, Z12, Z10
-	VPMINSD    Z10, Z21, Z12
-	VPMAXSD    Z16, Z4, Z21
-	VPMINSD    Z21, Z12, Z10
-	VPMAXSD    Z24, Z25, Z4
-	VPMINSD    Z4, Z10, Z12
-	VPMAXSD    Z27, Z23, Z21
-	VPMINSD    Z21, Z12, Z25
-	VPMAXSD    Z20, Z15, Z10
-	VPMINSD    Z10, Z25, Z4
-	VPMAXSD    Z20, Z22, Z23
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z12
-	VPSRAD     $0x1f, Z12, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z12
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VMOVDQU64  (BX)(R9*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VPMINSD    Z21, Z12, Z15
-	VPMAXSD    Z21, Z12, Z25
-	VMOVDQU64  (BX)(DI*1), Z10
-	VPSRAD     $0x1f, Z10, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z10
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VMOVDQU64  (BX)(R10*1), Z22
-	VPSRAD     $0x1f, Z22, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z22
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z22, Z22
-	VPMINSD    Z22, Z10, Z12
-	VPMAXSD    Z22, Z10, Z21
-	VMOVDQU64  (BX)(R8*1), Z10
-	VPSRAD     $0x1f, Z10, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z10
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPMINSD    Z15, Z10, Z22
-	VPMAXSD    Z15, Z10, Z10
-	VPMINSD    Z12, Z25, Z15
-	VPMAXSD    Z12, Z25, Z25
-	VPMINSD    Z15, Z22, Z12
-	VPMAXSD    Z15, Z22, Z22
-	VPMINSD    Z10, Z21, Z15
-	VPMAXSD    Z10, Z21, Z21
-	VPMINSD    Z15, Z22, Z10
-	VPMAXSD    Z15, Z22, Z22
-	VPMINSD    Z21, Z25, Z15
-	VPMAXSD    Z21, Z25, Z25
-	VPMINSD    Z15, Z22, Z21
-	VPMAXSD    Z15, Z22, Z22
-	VPMINSD    Z12, Z26, Z15
-	VPMAXSD    Z12, Z26, Z26
-	VPMINSD    Z25, Z20, Z12
-	VPMAXSD    Z25, Z20, Z20
-	VPMINSD    Z12, Z26, Z25
-	VPMAXSD    Z12, Z26, Z26
-	VPMINSD    Z21, Z24, Z12
-	VPMAXSD    Z21, Z24, Z24
-	VPMINSD    Z12, Z25, Z21
-	VPMAXSD    Z12, Z25, Z25
-	VPMINSD    Z24, Z26, Z12
-	VPMAXSD    Z24, Z26, Z26
-	VPMINSD    Z10, Z16, Z24
-	VPMAXSD    Z10, Z16, Z16
-	VPMINSD    Z22, Z27, Z10
-	VPMAXSD    Z22, Z27, Z27
-	VPMINSD    Z10, Z16, Z22
-	VPMAXSD    Z10, Z16, Z16
-	VPMINSD    Z24, Z21, Z10
-	VPMAXSD    Z24, Z21, Z21
-	VPMINSD    Z22, Z25, Z24
-	VPMAXSD    Z22, Z25, Z25
-	VPMINSD    Z16, Z12, Z22
-	VPMAXSD    Z16, Z12, Z12
-	VPMINSD    Z27, Z26, Z16
-	VPMAXSD    Z27, Z26, Z26
-	VPMAXSD    Z15, Z28, Z27
-	VPMINSD    Z26, Z11, Z28
-	VPMINSD    Z28, Z27, Z15
-	VPMAXSD    Z28, Z27, Z11
-	VPMINSD    Z25, Z6, Z26
-	VPMAXSD    Z25, Z6, Z27
-	VPMAXSD    Z26, Z15, Z28
-	VPMINSD    Z27, Z11, Z6
-	VPMAXSD    Z21, Z8, Z25
-	VPMINSD    Z12, Z30, Z15
-	VPMINSD    Z15, Z25, Z26
-	VPMAXSD    Z15, Z25, Z11
-	VPMAXSD    Z26, Z28, Z27
-	VPMINSD    Z11, Z6, Z8
-	VPMAXSD    Z11, Z6, Z21
-	VPMAXSD    Z10, Z13, Z30
-	VPMINSD    Z20, Z2, Z12
-	VPMAXSD    Z20, Z2, Z25
-	VPMINSD    Z12, Z30, Z15
-	VPMAXSD    Z12, Z30, Z28
-	VPMINSD    Z22, Z3, Z26
-	VPMAXSD    Z22, Z3, Z6
-	VPMAXSD    Z26, Z15, Z11
-	VPMINSD    Z6, Z28, Z13
-	VPMAXSD    Z24, Z7, Z10
-	VPMINSD    Z16, Z31, Z2
-	VPMINSD    Z2, Z10, Z20
-	VPMAXSD    Z2, Z10, Z30
-	VPMINSD    Z20, Z11, Z12
-	VPMAXSD    Z20, Z11, Z3
-	VPMINSD    Z30, Z13, Z22
-	VPMINSD    Z12, Z27, Z15
-	VPMAXSD    Z12, Z27, Z26
-	VPMINSD    Z3, Z8, Z28
-	VPMAXSD    Z3, Z8, Z6
-	VPMINSD    Z22, Z21, Z7
-	VPMAXSD    Z22, Z21, Z24
-	VPMAXSD    Z7, Z5, Z31
-	VPMINSD    Z31, Z24, Z16
-	VPMAXSD    Z6, Z9, Z10
-	VPMINSD    Z10, Z16, Z2
-	VPMAXSD    Z28, Z14, Z11
-	VPMINSD    Z11, Z2, Z20
-	VPMAXSD    Z26, Z18, Z13
-	VPMINSD    Z13, Z20, Z30
-	VPMAXSD    Z15, Z17, Z27
-	VPMINSD    Z27, Z30, Z12
-	VPMAXSD    Z25, Z17, Z8
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(SI*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VMOVDQU64  (BX)(R9*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VPMINSD    Z21, Z3, Z22
-	VPMAXSD    Z21, Z3, Z5
-	VMOVDQU64  (BX)(DI*1), Z31
-	VPSRAD     $0x1f, Z31, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z31
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z31, Z31
-	VMOVDQU64  (BX)(R10*1), Z9
-	VPSRAD     $0x1f, Z9, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z9
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMINSD    Z9, Z31, Z16
-	VPMAXSD    Z9, Z31, Z10
-	VMOVDQU64  (BX)(R8*1), Z14
-	VPSRAD     $0x1f, Z14, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z14
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VPMINSD    Z22, Z14, Z2
-	VPMAXSD    Z22, Z14, Z11
-	VPMINSD    Z16, Z5, Z18
-	VPMAXSD    Z16, Z5, Z20
-	VPMINSD    Z18, Z2, Z13
-	VPMAXSD    Z18, Z2, Z30
-	VPMINSD    Z11, Z10, Z27
-	VPMAXSD    Z11, Z10, Z17
-	VPMINSD    Z27, Z30, Z3
-	VPMAXSD    Z27, Z30, Z21
-	VPMINSD    Z17, Z20, Z31
-	VPMAXSD    Z17, Z20, Z9
-	VPMINSD    Z31, Z21, Z14
-	VPMAXSD    Z31, Z21, Z22
-	VPMAXSD    Z13, Z7, Z5
-	VPMINSD    Z5, Z24, Z16
-	VPMAXSD    Z3, Z6, Z2
-	VPMINSD    Z2, Z16, Z18
-	VPMAXSD    Z14, Z28, Z10
-	VPMINSD    Z10, Z18, Z11
-	VPMAXSD    Z22, Z26, Z30
-	VPMINSD    Z30, Z11, Z27
-	VPMAXSD    Z9, Z15, Z20
-	VPMINSD    Z20, Z27, Z17
-	VPMAXSD    Z9, Z25, Z21
-	VMOVDQU64  Z21, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPSRAD     $0x1f, Z17, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z17
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(R8*1)
-	VMOVDQU64  Z8, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPSRAD     $0x1f, Z12, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z12
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z12
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z12, (BX)(R8*1)
-	VMOVDQU64  Z23, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPSRAD     $0x1f, Z4, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z4
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z4
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z4, (BX)(R8*1)
-	VMOVDQU64  Z29, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z19, Z19
-	VPSRAD     $0x1f, Z19, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z19
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z19
-	MOVQ       (AX), BX
-	VMOVDQU64  Z19, (BX)(R8*1)
-	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, SI
-	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, R9
-	ADDQ       $0x00000040, R10
-	CMPQ       R8, DX
-	JLT        block
+	MOVQ          32(CX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          (AX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          40(CX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          8(AX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          48(CX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          16(AX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          56(CX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          24(AX), DX
+	PREFETCHT1    1024(DX)(R9*1)
+	MOVQ          8(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VMOVDQU64     (DX)(R10*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VPMINSD       Z5, Z4, Z6
+	VPMAXSD       Z5, Z4, Z7
+	VMOVDQU64     (DX)(R8*1), Z8
+	VPSRAD        $0x1f, Z8, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z8
+	VPADDD        Z3, Z8, Z8
+	VMOVDQU64     (DX)(R11*1), Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPADDD        Z3, Z9, Z9
+	VPMINSD       Z9, Z8, Z10
+	VPMAXSD       Z9, Z8, Z11
+	VMOVDQU64     (DX)(R9*1), Z12
+	VPSRAD        $0x1f, Z12, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z12
+	VPADDD        Z3, Z12, Z12
+	VPMINSD       Z6, Z12, Z13
+	VPMAXSD       Z6, Z12, Z14
+	VPMINSD       Z10, Z7, Z15
+	VPMAXSD       Z10, Z7, Z16
+	VPMINSD       Z15, Z13, Z17
+	VPMAXSD       Z15, Z13, Z18
+	VPMINSD       Z14, Z11, Z19
+	VPMAXSD       Z14, Z11, Z20
+	VPMINSD       Z19, Z18, Z21
+	VPMAXSD       Z19, Z18, Z22
+	VPMINSD       Z20, Z16, Z23
+	VPMAXSD       Z20, Z16, Z24
+	VPMINSD       Z23, Z22, Z25
+	VPMAXSD       Z23, Z22, Z26
+	MOVQ          16(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VMOVDQU64     (DX)(R10*1), Z28
+	VPSRAD        $0x1f, Z28, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z28
+	VPADDD        Z3, Z28, Z28
+	VPMINSD       Z28, Z27, Z29
+	VPMAXSD       Z28, Z27, Z30
+	VMOVDQU64     (DX)(R8*1), Z31
+	VPSRAD        $0x1f, Z31, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z31
+	VPADDD        Z3, Z31, Z31
+	VMOVDQU64     (DX)(R11*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VPMINSD       Z4, Z31, Z5
+	VPMAXSD       Z4, Z31, Z8
+	VMOVDQU64     (DX)(R9*1), Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPADDD        Z3, Z9, Z9
+	VPMINSD       Z29, Z9, Z12
+	VPMAXSD       Z29, Z9, Z6
+	VPMINSD       Z5, Z30, Z7
+	VPMAXSD       Z5, Z30, Z10
+	VPMINSD       Z7, Z12, Z13
+	VPMAXSD       Z7, Z12, Z15
+	VPMINSD       Z6, Z8, Z11
+	VPMAXSD       Z6, Z8, Z14
+	VPMINSD       Z11, Z15, Z18
+	VPMAXSD       Z11, Z15, Z19
+	VPMINSD       Z14, Z10, Z16
+	VPMAXSD       Z14, Z10, Z20
+	VPMINSD       Z16, Z19, Z22
+	VPMAXSD       Z16, Z19, Z23
+	VPMINSD       Z13, Z17, Z27
+	VPMAXSD       Z13, Z17, Z28
+	VPMINSD       Z20, Z24, Z31
+	VPMAXSD       Z20, Z24, Z4
+	VPMINSD       Z31, Z28, Z9
+	VPMAXSD       Z31, Z28, Z29
+	VPMINSD       Z22, Z25, Z30
+	VPMAXSD       Z22, Z25, Z5
+	VPMINSD       Z30, Z9, Z12
+	VPMAXSD       Z30, Z9, Z7
+	VPMINSD       Z5, Z29, Z8
+	VPMAXSD       Z5, Z29, Z6
+	VPMINSD       Z18, Z21, Z15
+	VPMAXSD       Z18, Z21, Z11
+	VPMINSD       Z23, Z26, Z10
+	VPMAXSD       Z23, Z26, Z14
+	VPMINSD       Z10, Z11, Z19
+	VPMAXSD       Z10, Z11, Z16
+	VPMINSD       Z15, Z12, Z17
+	VPMAXSD       Z15, Z12, Z24
+	VPMINSD       Z19, Z7, Z28
+	VPMAXSD       Z19, Z7, Z31
+	VPMINSD       Z16, Z8, Z25
+	VPMAXSD       Z16, Z8, Z9
+	VPMINSD       Z14, Z6, Z30
+	VPMAXSD       Z14, Z6, Z29
+	MOVQ          24(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VMOVDQU64     (DX)(R10*1), Z21
+	VPSRAD        $0x1f, Z21, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z21
+	VPADDD        Z3, Z21, Z21
+	VPMINSD       Z21, Z5, Z26
+	VPMAXSD       Z21, Z5, Z11
+	VMOVDQU64     (DX)(R8*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VMOVDQU64     (DX)(R11*1), Z12
+	VPSRAD        $0x1f, Z12, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z12
+	VPADDD        Z3, Z12, Z12
+	VPMINSD       Z12, Z10, Z15
+	VPMAXSD       Z12, Z10, Z7
+	VMOVDQU64     (DX)(R9*1), Z19
+	VPSRAD        $0x1f, Z19, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z19
+	VPADDD        Z3, Z19, Z19
+	VPMINSD       Z26, Z19, Z8
+	VPMAXSD       Z26, Z19, Z16
+	VPMINSD       Z15, Z11, Z6
+	VPMAXSD       Z15, Z11, Z14
+	VPMINSD       Z6, Z8, Z5
+	VPMAXSD       Z6, Z8, Z21
+	VPMINSD       Z16, Z7, Z10
+	VPMAXSD       Z16, Z7, Z12
+	VPMINSD       Z10, Z21, Z19
+	VPMAXSD       Z10, Z21, Z26
+	VPMINSD       Z12, Z14, Z11
+	VPMAXSD       Z12, Z14, Z15
+	VPMINSD       Z11, Z26, Z8
+	VPMAXSD       Z11, Z26, Z6
+	MOVQ          32(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z7
+	VPSRAD        $0x1f, Z7, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z7
+	VPADDD        Z3, Z7, Z7
+	VMOVDQU64     (DX)(R10*1), Z16
+	VPSRAD        $0x1f, Z16, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z16
+	VPADDD        Z3, Z16, Z16
+	VPMINSD       Z16, Z7, Z21
+	VPMAXSD       Z16, Z7, Z10
+	VMOVDQU64     (DX)(R8*1), Z14
+	VPSRAD        $0x1f, Z14, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z14
+	VPADDD        Z3, Z14, Z14
+	VMOVDQU64     (DX)(R11*1), Z12
+	VPSRAD        $0x1f, Z12, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z12
+	VPADDD        Z3, Z12, Z12
+	VPMINSD       Z12, Z14, Z26
+	VPMAXSD       Z12, Z14, Z11
+	VMOVDQU64     (DX)(R9*1), Z7
+	VPSRAD        $0x1f, Z7, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z7
+	VPADDD        Z3, Z7, Z7
+	VPMINSD       Z21, Z7, Z16
+	VPMAXSD       Z21, Z7, Z14
+	VPMINSD       Z26, Z10, Z12
+	VPMAXSD       Z26, Z10, Z7
+	VPMINSD       Z12, Z16, Z21
+	VPMAXSD       Z12, Z16, Z10
+	VPMINSD       Z14, Z11, Z26
+	VPMAXSD       Z14, Z11, Z16
+	VPMINSD       Z26, Z10, Z12
+	VPMAXSD       Z26, Z10, Z11
+	VPMINSD       Z16, Z7, Z14
+	VPMAXSD       Z16, Z7, Z10
+	VPMINSD       Z14, Z11, Z26
+	VPMAXSD       Z14, Z11, Z7
+	VPMINSD       Z21, Z5, Z16
+	VPMAXSD       Z21, Z5, Z11
+	VPMINSD       Z10, Z15, Z14
+	VPMAXSD       Z10, Z15, Z5
+	VPMINSD       Z14, Z11, Z21
+	VPMAXSD       Z14, Z11, Z15
+	VPMINSD       Z26, Z8, Z10
+	VPMAXSD       Z26, Z8, Z11
+	VPMINSD       Z10, Z21, Z14
+	VPMAXSD       Z10, Z21, Z8
+	VPMINSD       Z11, Z15, Z26
+	VPMAXSD       Z11, Z15, Z21
+	VPMINSD       Z12, Z19, Z10
+	VPMAXSD       Z12, Z19, Z15
+	VPMINSD       Z7, Z6, Z11
+	VPMAXSD       Z7, Z6, Z19
+	VPMINSD       Z11, Z15, Z12
+	VPMAXSD       Z11, Z15, Z6
+	VPMINSD       Z10, Z14, Z7
+	VPMAXSD       Z10, Z14, Z15
+	VPMINSD       Z12, Z8, Z11
+	VPMAXSD       Z12, Z8, Z14
+	VPMINSD       Z6, Z26, Z10
+	VPMAXSD       Z6, Z26, Z8
+	VPMINSD       Z19, Z21, Z12
+	VPMAXSD       Z19, Z21, Z26
+	VPMAXSD       Z16, Z27, Z6
+	VPMINSD       Z26, Z29, Z21
+	VPMINSD       Z21, Z6, Z19
+	VPMAXSD       Z21, Z6, Z27
+	VPMINSD       Z14, Z31, Z29
+	VPMAXSD       Z14, Z31, Z6
+	VPMAXSD       Z29, Z19, Z21
+	VPMINSD       Z6, Z27, Z31
+	VPMAXSD       Z15, Z24, Z19
+	VPMINSD       Z8, Z9, Z29
+	VPMINSD       Z29, Z19, Z27
+	VPMAXSD       Z29, Z19, Z6
+	VPMAXSD       Z27, Z21, Z24
+	VPMINSD       Z6, Z31, Z9
+	VPMAXSD       Z6, Z31, Z19
+	VPMAXSD       Z7, Z17, Z29
+	VPMINSD       Z5, Z4, Z21
+	VPMAXSD       Z5, Z4, Z27
+	VPMINSD       Z21, Z29, Z31
+	VPMAXSD       Z21, Z29, Z6
+	VPMINSD       Z10, Z25, Z17
+	VPMAXSD       Z10, Z25, Z4
+	VPMAXSD       Z17, Z31, Z29
+	VPMINSD       Z4, Z6, Z21
+	VPMAXSD       Z11, Z28, Z25
+	VPMINSD       Z12, Z30, Z31
+	VPMINSD       Z31, Z25, Z17
+	VPMAXSD       Z31, Z25, Z6
+	VPMINSD       Z17, Z29, Z4
+	VPMAXSD       Z17, Z29, Z28
+	VPMINSD       Z6, Z21, Z30
+	VPMINSD       Z4, Z24, Z25
+	VPMAXSD       Z4, Z24, Z31
+	VPMINSD       Z28, Z9, Z29
+	VPMAXSD       Z28, Z9, Z17
+	VPMINSD       Z30, Z19, Z21
+	VPMAXSD       Z30, Z19, Z6
+	MOVQ          (CX), DX
+	VMOVDQU64     (DX)(DI*1), Z24
+	VPSRAD        $0x1f, Z24, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z24
+	VPADDD        Z3, Z24, Z24
+	VMOVDQU64     (DX)(R10*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VPMINSD       Z4, Z24, Z9
+	VPMAXSD       Z4, Z24, Z28
+	VMOVDQU64     (DX)(R8*1), Z19
+	VPSRAD        $0x1f, Z19, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z19
+	VPADDD        Z3, Z19, Z19
+	VMOVDQU64     (DX)(R11*1), Z30
+	VPSRAD        $0x1f, Z30, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z30
+	VPADDD        Z3, Z30, Z30
+	VPMINSD       Z30, Z19, Z24
+	VPMAXSD       Z30, Z19, Z4
+	VMOVDQU64     (DX)(R9*1), Z19
+	VPSRAD        $0x1f, Z19, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z19
+	VPADDD        Z3, Z19, Z19
+	VPMINSD       Z9, Z19, Z30
+	VPMAXSD       Z9, Z19, Z19
+	VPMINSD       Z24, Z28, Z9
+	VPMAXSD       Z24, Z28, Z28
+	VPMINSD       Z9, Z30, Z24
+	VPMAXSD       Z9, Z30, Z30
+	VPMINSD       Z19, Z4, Z9
+	VPMAXSD       Z19, Z4, Z4
+	VPMINSD       Z9, Z30, Z19
+	VPMAXSD       Z9, Z30, Z30
+	VPMINSD       Z4, Z28, Z9
+	VPMAXSD       Z4, Z28, Z28
+	VPMINSD       Z9, Z30, Z4
+	VPMAXSD       Z9, Z30, Z30
+	VPMAXSD       Z24, Z21, Z9
+	VPMINSD       Z9, Z6, Z24
+	VPMAXSD       Z19, Z17, Z9
+	VPMINSD       Z9, Z24, Z19
+	VPMAXSD       Z4, Z29, Z24
+	VPMINSD       Z24, Z19, Z9
+	VPMAXSD       Z30, Z31, Z4
+	VPMINSD       Z4, Z9, Z19
+	VPMAXSD       Z28, Z25, Z24
+	VPMINSD       Z24, Z19, Z30
+	VPMAXSD       Z28, Z27, Z9
+	MOVQ          40(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VMOVDQU64     (DX)(R10*1), Z19
+	VPSRAD        $0x1f, Z19, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z19
+	VPADDD        Z3, Z19, Z19
+	VPMINSD       Z19, Z4, Z24
+	VPMAXSD       Z19, Z4, Z28
+	VMOVDQU64     (DX)(R8*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VMOVDQU64     (DX)(R11*1), Z19
+	VPSRAD        $0x1f, Z19, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z19
+	VPADDD        Z3, Z19, Z19
+	VMOVDQU64     Z30, (SI)
+	VPMINSD       Z19, Z4, Z30
+	VPMAXSD       Z19, Z4, Z4
+	VMOVDQU64     (DX)(R9*1), Z19
+	VPSRAD        $0x1f, Z19, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z19
+	VPADDD        Z3, Z19, Z19
+	VMOVDQU64     Z9, 64(SI)
+	VPMINSD       Z24, Z19, Z9
+	VPMAXSD       Z24, Z19, Z19
+	VPMINSD       Z30, Z28, Z24
+	VPMAXSD       Z30, Z28, Z28
+	VPMINSD       Z24, Z9, Z30
+	VPMAXSD       Z24, Z9, Z9
+	VPMINSD       Z19, Z4, Z24
+	VPMAXSD       Z19, Z4, Z4
+	VPMINSD       Z24, Z9, Z19
+	VPMAXSD       Z24, Z9, Z9
+	VPMINSD       Z4, Z28, Z24
+	VPMAXSD       Z4, Z28, Z28
+	VPMINSD       Z24, Z9, Z4
+	VPMAXSD       Z24, Z9, Z9
+	VPMAXSD       Z30, Z21, Z24
+	VPMINSD       Z24, Z6, Z21
+	VPMAXSD       Z19, Z17, Z6
+	VPMINSD       Z6, Z21, Z24
+	VPMAXSD       Z4, Z29, Z17
+	VPMINSD       Z17, Z24, Z21
+	VPMAXSD       Z9, Z31, Z6
+	VPMINSD       Z6, Z21, Z29
+	VPMAXSD       Z28, Z25, Z24
+	VPMINSD       Z24, Z29, Z17
+	VPMAXSD       Z28, Z27, Z31
+	MOVQ          48(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z21
+	VPSRAD        $0x1f, Z21, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z21
+	VPADDD        Z3, Z21, Z21
+	VMOVDQU64     (DX)(R10*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VPMINSD       Z6, Z21, Z25
+	VPMAXSD       Z6, Z21, Z29
+	VMOVDQU64     (DX)(R8*1), Z24
+	VPSRAD        $0x1f, Z24, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z24
+	VPADDD        Z3, Z24, Z24
+	VMOVDQU64     (DX)(R11*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VPMINSD       Z27, Z24, Z21
+	VPMAXSD       Z27, Z24, Z6
+	VMOVDQU64     (DX)(R9*1), Z24
+	VPSRAD        $0x1f, Z24, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z24
+	VPADDD        Z3, Z24, Z24
+	VPMINSD       Z25, Z24, Z27
+	VPMAXSD       Z25, Z24, Z24
+	VPMINSD       Z21, Z29, Z25
+	VPMAXSD       Z21, Z29, Z29
+	VPMINSD       Z25, Z27, Z21
+	VPMAXSD       Z25, Z27, Z27
+	VPMINSD       Z24, Z6, Z25
+	VPMAXSD       Z24, Z6, Z6
+	VPMINSD       Z25, Z27, Z24
+	VPMAXSD       Z25, Z27, Z27
+	VPMINSD       Z6, Z29, Z25
+	VPMAXSD       Z6, Z29, Z29
+	VPMINSD       Z25, Z27, Z6
+	VPMAXSD       Z25, Z27, Z27
+	VPMINSD       Z21, Z30, Z25
+	VPMAXSD       Z21, Z30, Z30
+	VPMINSD       Z29, Z28, Z21
+	VPMAXSD       Z29, Z28, Z28
+	VPMINSD       Z21, Z30, Z29
+	VPMAXSD       Z21, Z30, Z30
+	VPMINSD       Z6, Z4, Z21
+	VPMAXSD       Z6, Z4, Z4
+	VPMINSD       Z21, Z29, Z6
+	VPMAXSD       Z21, Z29, Z29
+	VPMINSD       Z4, Z30, Z21
+	VPMAXSD       Z4, Z30, Z30
+	VPMINSD       Z24, Z19, Z4
+	VPMAXSD       Z24, Z19, Z19
+	VPMINSD       Z27, Z9, Z24
+	VPMAXSD       Z27, Z9, Z9
+	VPMINSD       Z24, Z19, Z27
+	VPMAXSD       Z24, Z19, Z19
+	VPMINSD       Z4, Z6, Z24
+	VPMAXSD       Z4, Z6, Z6
+	VPMINSD       Z27, Z29, Z4
+	VPMAXSD       Z27, Z29, Z29
+	VPMINSD       Z19, Z21, Z27
+	VPMAXSD       Z19, Z21, Z21
+	VPMINSD       Z9, Z30, Z19
+	VPMAXSD       Z9, Z30, Z30
+	VPMAXSD       Z25, Z16, Z9
+	VPMINSD       Z30, Z26, Z16
+	VPMINSD       Z16, Z9, Z25
+	VPMAXSD       Z16, Z9, Z26
+	VPMINSD       Z29, Z14, Z30
+	VPMAXSD       Z29, Z14, Z9
+	VPMAXSD       Z30, Z25, Z16
+	VPMINSD       Z9, Z26, Z14
+	VPMAXSD       Z6, Z15, Z29
+	VPMINSD       Z21, Z8, Z25
+	VPMINSD       Z25, Z29, Z30
+	VPMAXSD       Z25, Z29, Z26
+	VPMAXSD       Z30, Z16, Z9
+	VPMINSD       Z26, Z14, Z15
+	VPMAXSD       Z26, Z14, Z6
+	VPMAXSD       Z24, Z7, Z8
+	VPMINSD       Z28, Z5, Z21
+	VPMAXSD       Z28, Z5, Z29
+	VPMINSD       Z21, Z8, Z25
+	VPMAXSD       Z21, Z8, Z16
+	VPMINSD       Z27, Z10, Z30
+	VPMAXSD       Z27, Z10, Z14
+	VPMAXSD       Z30, Z25, Z26
+	VPMINSD       Z14, Z16, Z7
+	VPMAXSD       Z4, Z11, Z24
+	VPMINSD       Z19, Z12, Z5
+	VPMINSD       Z5, Z24, Z28
+	VPMAXSD       Z5, Z24, Z8
+	VPMINSD       Z28, Z26, Z21
+	VPMAXSD       Z28, Z26, Z10
+	VPMINSD       Z8, Z7, Z27
+	VPMINSD       Z21, Z9, Z25
+	VPMAXSD       Z21, Z9, Z30
+	VPMINSD       Z10, Z15, Z16
+	VPMAXSD       Z10, Z15, Z14
+	VPMINSD       Z27, Z6, Z11
+	VPMAXSD       Z27, Z6, Z4
+	VPMAXSD       Z11, Z13, Z12
+	VPMINSD       Z12, Z4, Z19
+	VPMAXSD       Z14, Z18, Z24
+	VPMINSD       Z24, Z19, Z5
+	VPMAXSD       Z16, Z22, Z26
+	VPMINSD       Z26, Z5, Z28
+	VPMAXSD       Z30, Z23, Z7
+	VPMINSD       Z7, Z28, Z8
+	VPMAXSD       Z25, Z20, Z9
+	VPMINSD       Z9, Z8, Z21
+	VPMAXSD       Z29, Z20, Z15
+	MOVQ          56(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VMOVDQU64     (DX)(R10*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VPMINSD       Z6, Z10, Z27
+	VPMAXSD       Z6, Z10, Z13
+	VMOVDQU64     (DX)(R8*1), Z12
+	VPSRAD        $0x1f, Z12, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z12
+	VPADDD        Z3, Z12, Z12
+	VMOVDQU64     (DX)(R11*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VPMINSD       Z18, Z12, Z19
+	VPMAXSD       Z18, Z12, Z24
+	VMOVDQU64     (DX)(R9*1), Z22
+	VPSRAD        $0x1f, Z22, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z22
+	VPADDD        Z3, Z22, Z22
+	VPMINSD       Z27, Z22, Z5
+	VPMAXSD       Z27, Z22, Z26
+	VPMINSD       Z19, Z13, Z23
+	VPMAXSD       Z19, Z13, Z28
+	VPMINSD       Z23, Z5, Z7
+	VPMAXSD       Z23, Z5, Z8
+	VPMINSD       Z26, Z24, Z9
+	VPMAXSD       Z26, Z24, Z20
+	VPMINSD       Z9, Z8, Z10
+	VPMAXSD       Z9, Z8, Z6
+	VPMINSD       Z20, Z28, Z12
+	VPMAXSD       Z20, Z28, Z18
+	VPMINSD       Z12, Z6, Z22
+	VPMAXSD       Z12, Z6, Z27
+	VPMAXSD       Z7, Z11, Z13
+	VPMINSD       Z13, Z4, Z19
+	VPMAXSD       Z10, Z14, Z5
+	VPMINSD       Z5, Z19, Z23
+	VPMAXSD       Z22, Z16, Z24
+	VPMINSD       Z24, Z23, Z26
+	VPMAXSD       Z27, Z30, Z8
+	VPMINSD       Z8, Z26, Z9
+	VPMAXSD       Z18, Z25, Z28
+	VPMINSD       Z28, Z9, Z20
+	VPMAXSD       Z18, Z29, Z6
+	VMOVDQU64     Z6, Z1
+	VPSUBD        Z3, Z20, Z20
+	VPSRAD        $0x1f, Z20, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z20
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z20
+	MOVQ          24(AX), DX
+	VMOVDQU64     Z20, (DX)(R9*1)
+	VMOVDQU64     Z15, Z1
+	VPSUBD        Z3, Z21, Z21
+	VPSRAD        $0x1f, Z21, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z21
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z21
+	MOVQ          16(AX), DX
+	VMOVDQU64     Z21, (DX)(R9*1)
+	VMOVDQU64     Z31, Z1
+	VPSUBD        Z3, Z17, Z17
+	VPSRAD        $0x1f, Z17, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z17
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z17
+	MOVQ          8(AX), DX
+	VMOVDQU64     Z17, (DX)(R9*1)
+	VMOVDQU64     64(SI), Z12
+	VMOVDQU64     Z12, Z1
+	VMOVDQU64     (SI), Z11
+	VPSUBD        Z3, Z11, Z11
+	VPSRAD        $0x1f, Z11, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z11
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z11
+	MOVQ          (AX), DX
+	VMOVDQU64     Z11, (DX)(R9*1)
+	ADDQ          $0x00000040, R9
+	ADDQ          $0x00000040, DI
+	ADDQ          $0x00000040, R8
+	ADDQ          $0x00000040, R10
+	ADDQ          $0x00000040, R11
+	CMPQ          R9, BX
+	JLT           block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf7RowsAVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsAVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R13*1), Y1
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R13*1), Y1
 	VPMINUB    Y1, Y0, Y2
 	VPMAXUB    Y1, Y0, Y3
-	VMOVDQU    (BX)(R9*1), Y4
-	VMOVDQU    (BX)(R10*1), Y5
+	VMOVDQU    (DX)(R9*1), Y4
+	VMOVDQU    (DX)(R10*1), Y5
 	VPMINUB    Y5, Y4, Y6
 	VPMAXUB    Y5, Y4, Y7
-	VMOVDQU    (BX)(R11*1), Y8
-	VMOVDQU    (BX)(R12*1), Y9
+	VMOVDQU    (DX)(R11*1), Y8
+	VMOVDQU    (DX)(R12*1), Y9
 	VPMINUB    Y9, Y8, Y10
 	VPMAXUB    Y9, Y8, Y11
 	VPMINUB    Y6, Y2, Y12
 	VPMAXUB    Y6, Y2, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINUB    Y10, Y14, Y15
 	VPMAXUB    Y10, Y14, Y0
 	VPMINUB    Y7, Y3, Y1
@@ -5800,22 +5842,22 @@ block:
 	VPMAXUB    Y13, Y11, Y4
 	VPMINUB    Y0, Y12, Y14
 	VPMAXUB    Y0, Y12, Y6
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y3
-	VMOVDQU    (BX)(R13*1), Y2
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y3
+	VMOVDQU    (DX)(R13*1), Y2
 	VPMINUB    Y2, Y3, Y7
 	VPMAXUB    Y2, Y3, Y10
-	VMOVDQU    (BX)(R9*1), Y15
-	VMOVDQU    (BX)(R10*1), Y11
+	VMOVDQU    (DX)(R9*1), Y15
+	VMOVDQU    (DX)(R10*1), Y11
 	VPMINUB    Y11, Y15, Y13
 	VPMAXUB    Y11, Y15, Y12
-	VMOVDQU    (BX)(R11*1), Y0
-	VMOVDQU    (BX)(R12*1), Y3
+	VMOVDQU    (DX)(R11*1), Y0
+	VMOVDQU    (DX)(R12*1), Y3
 	VPMINUB    Y3, Y0, Y2
 	VPMAXUB    Y3, Y0, Y15
 	VPMINUB    Y13, Y7, Y11
 	VPMAXUB    Y13, Y7, Y0
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINUB    Y2, Y3, Y7
 	VPMAXUB    Y2, Y3, Y13
 	VPMINUB    Y12, Y10, Y3
@@ -5888,28 +5930,28 @@ block:
 	VPMAXUB    Y1, Y15, Y15
 	VPMINUB    Y14, Y4, Y1
 	VPMAXUB    Y14, Y4, Y4
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y14
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y14
 	VMOVDQU    Y10, 192(SI)
-	VMOVDQU    (BX)(R13*1), Y10
+	VMOVDQU    (DX)(R13*1), Y10
 	VMOVDQU    Y0, 224(SI)
 	VPMINUB    Y10, Y14, Y0
 	VPMAXUB    Y10, Y14, Y14
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VMOVDQU    Y1, 256(SI)
-	VMOVDQU    (BX)(R10*1), Y1
+	VMOVDQU    (DX)(R10*1), Y1
 	VMOVDQU    Y8, 288(SI)
 	VPMINUB    Y1, Y10, Y8
 	VPMAXUB    Y1, Y10, Y10
-	VMOVDQU    (BX)(R11*1), Y1
+	VMOVDQU    (DX)(R11*1), Y1
 	VMOVDQU    Y6, 320(SI)
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R12*1), Y6
 	VMOVDQU    Y13, 352(SI)
 	VPMINUB    Y6, Y1, Y13
 	VPMAXUB    Y6, Y1, Y1
 	VPMINUB    Y8, Y0, Y6
 	VPMAXUB    Y8, Y0, Y0
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VMOVDQU    Y7, 384(SI)
 	VPMINUB    Y13, Y8, Y7
 	VPMAXUB    Y13, Y8, Y8
@@ -5935,28 +5977,28 @@ block:
 	VPMAXUB    Y6, Y0, Y0
 	VPMINUB    Y1, Y14, Y6
 	VPMAXUB    Y1, Y14, Y14
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y1
 	VMOVDQU    Y9, 416(SI)
-	VMOVDQU    (BX)(R13*1), Y9
+	VMOVDQU    (DX)(R13*1), Y9
 	VMOVDQU    Y5, 448(SI)
 	VPMINUB    Y9, Y1, Y5
 	VPMAXUB    Y9, Y1, Y1
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VMOVDQU    Y15, 480(SI)
-	VMOVDQU    (BX)(R10*1), Y15
+	VMOVDQU    (DX)(R10*1), Y15
 	VMOVDQU    Y12, 512(SI)
 	VPMINUB    Y15, Y9, Y12
 	VPMAXUB    Y15, Y9, Y9
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R11*1), Y15
 	VMOVDQU    Y4, 544(SI)
-	VMOVDQU    (BX)(R12*1), Y4
+	VMOVDQU    (DX)(R12*1), Y4
 	VMOVDQU    Y2, 576(SI)
 	VPMINUB    Y4, Y15, Y2
 	VPMAXUB    Y4, Y15, Y15
 	VPMINUB    Y12, Y5, Y4
 	VPMAXUB    Y12, Y5, Y5
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y3, 608(SI)
 	VPMINUB    Y2, Y12, Y3
 	VPMAXUB    Y2, Y12, Y12
@@ -6024,28 +6066,28 @@ block:
 	VPMAXUB    Y7, Y1, Y1
 	VPMINUB    Y6, Y0, Y7
 	VPMAXUB    Y6, Y0, Y0
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
 	VMOVDQU    Y11, 640(SI)
-	VMOVDQU    (BX)(R13*1), Y11
+	VMOVDQU    (DX)(R13*1), Y11
 	VMOVDQU    Y4, 672(SI)
 	VPMINUB    Y11, Y6, Y4
 	VPMAXUB    Y11, Y6, Y6
-	VMOVDQU    (BX)(R9*1), Y11
+	VMOVDQU    (DX)(R9*1), Y11
 	VMOVDQU    Y7, 704(SI)
-	VMOVDQU    (BX)(R10*1), Y7
+	VMOVDQU    (DX)(R10*1), Y7
 	VMOVDQU    Y13, 736(SI)
 	VPMINUB    Y7, Y11, Y13
 	VPMAXUB    Y7, Y11, Y11
-	VMOVDQU    (BX)(R11*1), Y7
+	VMOVDQU    (DX)(R11*1), Y7
 	VMOVDQU    Y14, 768(SI)
-	VMOVDQU    (BX)(R12*1), Y14
+	VMOVDQU    (DX)(R12*1), Y14
 	VMOVDQU    Y12, 800(SI)
 	VPMINUB    Y14, Y7, Y12
 	VPMAXUB    Y14, Y7, Y7
 	VPMINUB    Y13, Y4, Y14
 	VPMAXUB    Y13, Y4, Y4
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VMOVDQU    Y3, 832(SI)
 	VPMINUB    Y12, Y13, Y3
 	VPMAXUB    Y12, Y13, Y13
@@ -6071,28 +6113,28 @@ block:
 	VPMAXUB    Y14, Y4, Y4
 	VPMINUB    Y7, Y6, Y14
 	VPMAXUB    Y7, Y6, Y6
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y7
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y7
 	VMOVDQU    Y8, 864(SI)
-	VMOVDQU    (BX)(R13*1), Y8
+	VMOVDQU    (DX)(R13*1), Y8
 	VMOVDQU    Y9, 896(SI)
 	VPMINUB    Y8, Y7, Y9
 	VPMAXUB    Y8, Y7, Y7
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VMOVDQU    Y1, 928(SI)
-	VMOVDQU    (BX)(R10*1), Y1
+	VMOVDQU    (DX)(R10*1), Y1
 	VMOVDQU    Y2, 960(SI)
 	VPMINUB    Y1, Y8, Y2
 	VPMAXUB    Y1, Y8, Y8
-	VMOVDQU    (BX)(R11*1), Y1
+	VMOVDQU    (DX)(R11*1), Y1
 	VMOVDQU    Y0, 992(SI)
-	VMOVDQU    (BX)(R12*1), Y0
+	VMOVDQU    (DX)(R12*1), Y0
 	VMOVDQU    Y5, 1024(SI)
 	VPMINUB    Y0, Y1, Y5
 	VPMAXUB    Y0, Y1, Y1
 	VPMINUB    Y2, Y9, Y0
 	VPMAXUB    Y2, Y9, Y9
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VMOVDQU    Y10, 1056(SI)
 	VPMINUB    Y5, Y2, Y10
 	VPMAXUB    Y5, Y2, Y2
@@ -6438,25 +6480,25 @@ block:
 	VPMAXUB    Y13, Y5, Y7
 	VPMINUB    Y0, Y12, Y4
 	VPMAXUB    Y0, Y12, Y9
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y13
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y13
 	VPMINUB    Y13, Y5, Y12
 	VPMAXUB    Y13, Y5, Y0
-	VMOVDQU    (BX)(R9*1), Y5
-	VMOVDQU    (BX)(R10*1), Y13
+	VMOVDQU    (DX)(R9*1), Y5
+	VMOVDQU    (DX)(R10*1), Y13
 	VMOVDQU    Y3, 2368(SI)
 	VPMINUB    Y13, Y5, Y3
 	VPMAXUB    Y13, Y5, Y5
-	VMOVDQU    (BX)(R11*1), Y13
+	VMOVDQU    (DX)(R11*1), Y13
 	VMOVDQU    Y6, 2400(SI)
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R12*1), Y6
 	VMOVDQU    Y15, 2432(SI)
 	VPMINUB    Y6, Y13, Y15
 	VPMAXUB    Y6, Y13, Y13
 	VPMINUB    Y3, Y12, Y6
 	VPMAXUB    Y3, Y12, Y12
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINUB    Y15, Y3, Y1
 	VPMAXUB    Y15, Y3, Y3
 	VPMINUB    Y5, Y0, Y15
@@ -6495,22 +6537,22 @@ block:
 	VPMINUB    Y13, Y3, Y15
 	VPMAXUB    Y0, Y2, Y12
 	VPMINUB    Y12, Y15, Y1
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINUB    Y6, Y5, Y3
 	VPMAXUB    Y6, Y5, Y13
-	VMOVDQU    (BX)(R9*1), Y0
-	VMOVDQU    (BX)(R10*1), Y15
+	VMOVDQU    (DX)(R9*1), Y0
+	VMOVDQU    (DX)(R10*1), Y15
 	VPMINUB    Y15, Y0, Y12
 	VPMAXUB    Y15, Y0, Y5
-	VMOVDQU    (BX)(R11*1), Y6
-	VMOVDQU    (BX)(R12*1), Y0
+	VMOVDQU    (DX)(R11*1), Y6
+	VMOVDQU    (DX)(R12*1), Y0
 	VPMINUB    Y0, Y6, Y15
 	VPMAXUB    Y0, Y6, Y6
 	VPMINUB    Y12, Y3, Y0
 	VPMAXUB    Y12, Y3, Y3
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y1, 2464(SI)
 	VPMINUB    Y15, Y12, Y1
 	VPMAXUB    Y15, Y12, Y12
@@ -6550,22 +6592,22 @@ block:
 	VPMINUB    Y14, Y7, Y4
 	VPMAXUB    Y13, Y2, Y9
 	VPMINUB    Y9, Y4, Y11
-	MOVQ       64(CX), BX
-	VMOVDQU    (BX)(DI*1), Y10
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       64(CX), DX
+	VMOVDQU    (DX)(DI*1), Y10
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINUB    Y6, Y10, Y8
 	VPMAXUB    Y6, Y10, Y7
-	VMOVDQU    (BX)(R9*1), Y14
-	VMOVDQU    (BX)(R10*1), Y2
+	VMOVDQU    (DX)(R9*1), Y14
+	VMOVDQU    (DX)(R10*1), Y2
 	VPMINUB    Y2, Y14, Y4
 	VPMAXUB    Y2, Y14, Y9
-	VMOVDQU    (BX)(R11*1), Y10
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R11*1), Y10
+	VMOVDQU    (DX)(R12*1), Y6
 	VPMINUB    Y6, Y10, Y14
 	VPMAXUB    Y6, Y10, Y2
 	VPMINUB    Y4, Y8, Y10
 	VPMAXUB    Y4, Y8, Y6
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINUB    Y14, Y8, Y4
 	VPMAXUB    Y14, Y8, Y8
 	VPMINUB    Y9, Y7, Y14
@@ -6753,23 +6795,23 @@ block:
 	VMOVDQU    64(SI), Y12
 	VPMAXUB    Y10, Y12, Y3
 	VPMINUB    Y3, Y1, Y14
-	MOVQ       72(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       72(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINUB    Y6, Y5, Y7
 	VPMAXUB    Y6, Y5, Y12
-	VMOVDQU    (BX)(R9*1), Y1
-	VMOVDQU    (BX)(R10*1), Y3
+	VMOVDQU    (DX)(R9*1), Y1
+	VMOVDQU    (DX)(R10*1), Y3
 	VPMINUB    Y3, Y1, Y5
 	VPMAXUB    Y3, Y1, Y6
-	VMOVDQU    (BX)(R11*1), Y1
-	VMOVDQU    (BX)(R12*1), Y3
+	VMOVDQU    (DX)(R11*1), Y1
+	VMOVDQU    (DX)(R12*1), Y3
 	VMOVDQU    Y11, 2496(SI)
 	VPMINUB    Y3, Y1, Y11
 	VPMAXUB    Y3, Y1, Y1
 	VPMINUB    Y5, Y7, Y3
 	VPMAXUB    Y5, Y7, Y7
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VMOVDQU    Y14, 2528(SI)
 	VPMINUB    Y11, Y5, Y14
 	VPMAXUB    Y11, Y5, Y5
@@ -6809,17 +6851,17 @@ block:
 	VPMINUB    Y11, Y9, Y2
 	VPMAXUB    Y12, Y10, Y1
 	VPMINUB    Y1, Y2, Y13
-	MOVQ       24(AX), BX
-	VMOVDQU    Y13, (BX)(R10*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y13, (DX)(R10*1)
 	VMOVDQU    2528(SI), Y5
-	MOVQ       16(AX), BX
-	VMOVDQU    Y5, (BX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y5, (DX)(R10*1)
 	VMOVDQU    2496(SI), Y4
-	MOVQ       8(AX), BX
-	VMOVDQU    Y4, (BX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y4, (DX)(R10*1)
 	VMOVDQU    2464(SI), Y14
-	MOVQ       (AX), BX
-	VMOVDQU    Y14, (BX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
@@ -6827,63 +6869,63 @@ block:
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf7RowsAVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsAVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z0
-	VMOVDQU64  (BX)(R13*1), Z1
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z0
+	VMOVDQU64  (DX)(R13*1), Z1
 	VPMINUB    Z1, Z0, Z2
 	VPMAXUB    Z1, Z0, Z3
-	VMOVDQU64  (BX)(R9*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z5
+	VMOVDQU64  (DX)(R9*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z5
 	VPMINUB    Z5, Z4, Z6
 	VPMAXUB    Z5, Z4, Z7
-	VMOVDQU64  (BX)(R11*1), Z8
-	VMOVDQU64  (BX)(R12*1), Z9
+	VMOVDQU64  (DX)(R11*1), Z8
+	VMOVDQU64  (DX)(R12*1), Z9
 	VPMINUB    Z9, Z8, Z10
 	VPMAXUB    Z9, Z8, Z11
 	VPMINUB    Z6, Z2, Z12
 	VPMAXUB    Z6, Z2, Z13
-	VMOVDQU64  (BX)(R8*1), Z14
+	VMOVDQU64  (DX)(R8*1), Z14
 	VPMINUB    Z10, Z14, Z15
 	VPMAXUB    Z10, Z14, Z16
 	VPMINUB    Z7, Z3, Z17
@@ -6908,22 +6950,22 @@ block:
 	VPMAXUB    Z31, Z30, Z8
 	VPMINUB    Z0, Z28, Z9
 	VPMAXUB    Z0, Z28, Z2
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z6
-	VMOVDQU64  (BX)(R13*1), Z14
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z6
+	VMOVDQU64  (DX)(R13*1), Z14
 	VPMINUB    Z14, Z6, Z10
 	VPMAXUB    Z14, Z6, Z3
-	VMOVDQU64  (BX)(R9*1), Z7
-	VMOVDQU64  (BX)(R10*1), Z12
+	VMOVDQU64  (DX)(R9*1), Z7
+	VMOVDQU64  (DX)(R10*1), Z12
 	VPMINUB    Z12, Z7, Z15
 	VPMAXUB    Z12, Z7, Z11
-	VMOVDQU64  (BX)(R11*1), Z13
-	VMOVDQU64  (BX)(R12*1), Z16
+	VMOVDQU64  (DX)(R11*1), Z13
+	VMOVDQU64  (DX)(R12*1), Z16
 	VPMINUB    Z16, Z13, Z17
 	VPMAXUB    Z16, Z13, Z20
 	VPMINUB    Z15, Z10, Z21
 	VPMAXUB    Z15, Z10, Z18
-	VMOVDQU64  (BX)(R8*1), Z24
+	VMOVDQU64  (DX)(R8*1), Z24
 	VPMINUB    Z17, Z24, Z23
 	VPMAXUB    Z17, Z24, Z26
 	VPMINUB    Z11, Z3, Z22
@@ -6990,22 +7032,22 @@ block:
 	VPMAXUB    Z31, Z12, Z2
 	VPMINUB    Z26, Z15, Z28
 	VPMAXUB    Z26, Z15, Z6
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VMOVDQU64  (BX)(R13*1), Z13
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
+	VMOVDQU64  (DX)(R13*1), Z13
 	VPMINUB    Z13, Z19, Z29
 	VPMAXUB    Z13, Z19, Z16
-	VMOVDQU64  (BX)(R9*1), Z27
-	VMOVDQU64  (BX)(R10*1), Z10
+	VMOVDQU64  (DX)(R9*1), Z27
+	VMOVDQU64  (DX)(R10*1), Z10
 	VPMINUB    Z10, Z27, Z30
 	VPMAXUB    Z10, Z27, Z12
-	VMOVDQU64  (BX)(R11*1), Z31
-	VMOVDQU64  (BX)(R12*1), Z15
+	VMOVDQU64  (DX)(R11*1), Z31
+	VMOVDQU64  (DX)(R12*1), Z15
 	VPMINUB    Z15, Z31, Z26
 	VPMAXUB    Z15, Z31, Z19
 	VPMINUB    Z30, Z29, Z13
 	VPMAXUB    Z30, Z29, Z27
-	VMOVDQU64  (BX)(R8*1), Z10
+	VMOVDQU64  (DX)(R8*1), Z10
 	VPMINUB    Z26, Z10, Z31
 	VPMAXUB    Z26, Z10, Z15
 	VPMINUB    Z12, Z16, Z29
@@ -7030,25 +7072,25 @@ block:
 	VPMAXUB    Z30, Z16, Z15
 	VPMINUB    Z31, Z29, Z19
 	VPMAXUB    Z31, Z29, Z26
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VMOVDQU64  (BX)(R13*1), Z30
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z16
+	VMOVDQU64  (DX)(R13*1), Z30
 	VPMINUB    Z30, Z16, Z29
 	VPMAXUB    Z30, Z16, Z31
-	VMOVDQU64  (BX)(R9*1), Z16
-	VMOVDQU64  (BX)(R10*1), Z30
+	VMOVDQU64  (DX)(R9*1), Z16
+	VMOVDQU64  (DX)(R10*1), Z30
 	VMOVDQU64  Z23, (SI)
 	VPMINUB    Z30, Z16, Z23
 	VPMAXUB    Z30, Z16, Z16
-	VMOVDQU64  (BX)(R11*1), Z30
+	VMOVDQU64  (DX)(R11*1), Z30
 	VMOVDQU64  Z21, 64(SI)
-	VMOVDQU64  (BX)(R12*1), Z21
+	VMOVDQU64  (DX)(R12*1), Z21
 	VMOVDQU64  Z11, 128(SI)
 	VPMINUB    Z21, Z30, Z11
 	VPMAXUB    Z21, Z30, Z30
 	VPMINUB    Z23, Z29, Z21
 	VPMAXUB    Z23, Z29, Z29
-	VMOVDQU64  (BX)(R8*1), Z23
+	VMOVDQU64  (DX)(R8*1), Z23
 	VMOVDQU64  Z3, 192(SI)
 	VPMINUB    Z11, Z23, Z3
 	VPMAXUB    Z11, Z23, Z23
@@ -7116,28 +7158,28 @@ block:
 	VPMAXUB    Z13, Z31, Z31
 	VPMINUB    Z19, Z15, Z13
 	VPMAXUB    Z19, Z15, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
 	VMOVDQU64  Z17, 256(SI)
-	VMOVDQU64  (BX)(R13*1), Z17
+	VMOVDQU64  (DX)(R13*1), Z17
 	VMOVDQU64  Z24, 320(SI)
 	VPMINUB    Z17, Z19, Z24
 	VPMAXUB    Z17, Z19, Z19
-	VMOVDQU64  (BX)(R9*1), Z17
+	VMOVDQU64  (DX)(R9*1), Z17
 	VMOVDQU64  Z25, 384(SI)
-	VMOVDQU64  (BX)(R10*1), Z25
+	VMOVDQU64  (DX)(R10*1), Z25
 	VMOVDQU64  Z5, 448(SI)
 	VPMINUB    Z25, Z17, Z5
 	VPMAXUB    Z25, Z17, Z17
-	VMOVDQU64  (BX)(R11*1), Z25
+	VMOVDQU64  (DX)(R11*1), Z25
 	VMOVDQU64  Z28, 512(SI)
-	VMOVDQU64  (BX)(R12*1), Z28
+	VMOVDQU64  (DX)(R12*1), Z28
 	VMOVDQU64  Z1, 576(SI)
 	VPMINUB    Z28, Z25, Z1
 	VPMAXUB    Z28, Z25, Z25
 	VPMINUB    Z5, Z24, Z28
 	VPMAXUB    Z5, Z24, Z24
-	VMOVDQU64  (BX)(R8*1), Z5
+	VMOVDQU64  (DX)(R8*1), Z5
 	VMOVDQU64  Z14, 640(SI)
 	VPMINUB    Z1, Z5, Z14
 	VPMAXUB    Z1, Z5, Z5
@@ -7163,28 +7205,28 @@ block:
 	VPMAXUB    Z28, Z24, Z24
 	VPMINUB    Z25, Z19, Z28
 	VPMAXUB    Z25, Z19, Z19
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z25
+	MOVQ       48(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z25
 	VMOVDQU64  Z8, 704(SI)
-	VMOVDQU64  (BX)(R13*1), Z8
+	VMOVDQU64  (DX)(R13*1), Z8
 	VMOVDQU64  Z0, 768(SI)
 	VPMINUB    Z8, Z25, Z0
 	VPMAXUB    Z8, Z25, Z25
-	VMOVDQU64  (BX)(R9*1), Z8
+	VMOVDQU64  (DX)(R9*1), Z8
 	VMOVDQU64  Z22, 832(SI)
-	VMOVDQU64  (BX)(R10*1), Z22
+	VMOVDQU64  (DX)(R10*1), Z22
 	VMOVDQU64  Z18, 896(SI)
 	VPMINUB    Z22, Z8, Z18
 	VPMAXUB    Z22, Z8, Z8
-	VMOVDQU64  (BX)(R11*1), Z22
+	VMOVDQU64  (DX)(R11*1), Z22
 	VMOVDQU64  Z2, 960(SI)
-	VMOVDQU64  (BX)(R12*1), Z2
+	VMOVDQU64  (DX)(R12*1), Z2
 	VMOVDQU64  Z7, 1024(SI)
 	VPMINUB    Z2, Z22, Z7
 	VPMAXUB    Z2, Z22, Z22
 	VPMINUB    Z18, Z0, Z2
 	VPMAXUB    Z18, Z0, Z0
-	VMOVDQU64  (BX)(R8*1), Z18
+	VMOVDQU64  (DX)(R8*1), Z18
 	VMOVDQU64  Z6, 1088(SI)
 	VPMINUB    Z7, Z18, Z6
 	VPMAXUB    Z7, Z18, Z18
@@ -7453,25 +7495,25 @@ block:
 	VPMAXUB    Z14, Z4, Z31
 	VPMINUB    Z5, Z3, Z9
 	VPMAXUB    Z5, Z3, Z7
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R13*1), Z14
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R13*1), Z14
 	VPMINUB    Z14, Z4, Z3
 	VPMAXUB    Z14, Z4, Z5
-	VMOVDQU64  (BX)(R9*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z14
+	VMOVDQU64  (DX)(R9*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z14
 	VMOVDQU64  Z19, 1664(SI)
 	VPMINUB    Z14, Z4, Z19
 	VPMAXUB    Z14, Z4, Z4
-	VMOVDQU64  (BX)(R11*1), Z14
+	VMOVDQU64  (DX)(R11*1), Z14
 	VMOVDQU64  Z18, 1728(SI)
-	VMOVDQU64  (BX)(R12*1), Z18
+	VMOVDQU64  (DX)(R12*1), Z18
 	VMOVDQU64  Z26, 1792(SI)
 	VPMINUB    Z18, Z14, Z26
 	VPMAXUB    Z18, Z14, Z14
 	VPMINUB    Z19, Z3, Z18
 	VPMAXUB    Z19, Z3, Z3
-	VMOVDQU64  (BX)(R8*1), Z19
+	VMOVDQU64  (DX)(R8*1), Z19
 	VMOVDQU64  Z6, 1856(SI)
 	VPMINUB    Z26, Z19, Z6
 	VPMAXUB    Z26, Z19, Z19
@@ -7511,22 +7553,22 @@ block:
 	VPMINUB    Z14, Z19, Z26
 	VPMAXUB    Z5, Z20, Z3
 	VPMINUB    Z3, Z26, Z6
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R13*1), Z18
+	MOVQ       56(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R13*1), Z18
 	VPMINUB    Z18, Z4, Z19
 	VPMAXUB    Z18, Z4, Z14
-	VMOVDQU64  (BX)(R9*1), Z5
-	VMOVDQU64  (BX)(R10*1), Z26
+	VMOVDQU64  (DX)(R9*1), Z5
+	VMOVDQU64  (DX)(R10*1), Z26
 	VPMINUB    Z26, Z5, Z3
 	VPMAXUB    Z26, Z5, Z4
-	VMOVDQU64  (BX)(R11*1), Z18
-	VMOVDQU64  (BX)(R12*1), Z5
+	VMOVDQU64  (DX)(R11*1), Z18
+	VMOVDQU64  (DX)(R12*1), Z5
 	VPMINUB    Z5, Z18, Z26
 	VPMAXUB    Z5, Z18, Z18
 	VPMINUB    Z3, Z19, Z5
 	VPMAXUB    Z3, Z19, Z19
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VMOVDQU64  Z6, 1920(SI)
 	VPMINUB    Z26, Z3, Z6
 	VPMAXUB    Z26, Z3, Z3
@@ -7566,22 +7608,22 @@ block:
 	VPMINUB    Z12, Z31, Z9
 	VPMAXUB    Z14, Z20, Z7
 	VPMINUB    Z7, Z9, Z2
-	MOVQ       64(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VMOVDQU64  (BX)(R13*1), Z18
+	MOVQ       64(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z16
+	VMOVDQU64  (DX)(R13*1), Z18
 	VPMINUB    Z18, Z16, Z13
 	VPMAXUB    Z18, Z16, Z31
-	VMOVDQU64  (BX)(R9*1), Z12
-	VMOVDQU64  (BX)(R10*1), Z20
+	VMOVDQU64  (DX)(R9*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z20
 	VPMINUB    Z20, Z12, Z9
 	VPMAXUB    Z20, Z12, Z7
-	VMOVDQU64  (BX)(R11*1), Z16
-	VMOVDQU64  (BX)(R12*1), Z18
+	VMOVDQU64  (DX)(R11*1), Z16
+	VMOVDQU64  (DX)(R12*1), Z18
 	VPMINUB    Z18, Z16, Z12
 	VPMAXUB    Z18, Z16, Z20
 	VPMINUB    Z9, Z13, Z16
 	VPMAXUB    Z9, Z13, Z18
-	VMOVDQU64  (BX)(R8*1), Z13
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPMINUB    Z12, Z13, Z9
 	VPMAXUB    Z12, Z13, Z13
 	VPMINUB    Z7, Z31, Z12
@@ -7753,22 +7795,22 @@ block:
 	VMOVDQU64  (SI), Z9
 	VPMAXUB    Z6, Z9, Z17
 	VPMINUB    Z17, Z4, Z23
-	MOVQ       72(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VMOVDQU64  (BX)(R13*1), Z7
+	MOVQ       72(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
+	VMOVDQU64  (DX)(R13*1), Z7
 	VPMINUB    Z7, Z19, Z16
 	VPMAXUB    Z7, Z19, Z14
-	VMOVDQU64  (BX)(R9*1), Z8
-	VMOVDQU64  (BX)(R10*1), Z28
+	VMOVDQU64  (DX)(R9*1), Z8
+	VMOVDQU64  (DX)(R10*1), Z28
 	VPMINUB    Z28, Z8, Z18
 	VPMAXUB    Z28, Z8, Z5
-	VMOVDQU64  (BX)(R11*1), Z13
-	VMOVDQU64  (BX)(R12*1), Z1
+	VMOVDQU64  (DX)(R11*1), Z13
+	VMOVDQU64  (DX)(R12*1), Z1
 	VPMINUB    Z1, Z13, Z22
 	VPMAXUB    Z1, Z13, Z30
 	VPMINUB    Z18, Z16, Z24
 	VPMAXUB    Z18, Z16, Z31
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VPMINUB    Z22, Z3, Z29
 	VPMAXUB    Z22, Z3, Z15
 	VPMINUB    Z5, Z14, Z10
@@ -7807,15 +7849,15 @@ block:
 	VPMINUB    Z18, Z28, Z3
 	VPMAXUB    Z15, Z6, Z22
 	VPMINUB    Z22, Z3, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(R10*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z23, (BX)(R10*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z2, (BX)(R10*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z16, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z23, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z2, (DX)(R10*1)
 	VMOVDQU64  1920(SI), Z14
-	MOVQ       (AX), BX
-	VMOVDQU64  Z14, (BX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z14, (DX)(R10*1)
 	ADDQ       $0x00000040, R10
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R8
@@ -7823,63 +7865,63 @@ block:
 	ADDQ       $0x00000040, R11
 	ADDQ       $0x00000040, R12
 	ADDQ       $0x00000040, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf7RowsUint16AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsUint16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R13*1), Y1
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R13*1), Y1
 	VPMINUW    Y1, Y0, Y2
 	VPMAXUW    Y1, Y0, Y3
-	VMOVDQU    (BX)(R9*1), Y4
-	VMOVDQU    (BX)(R10*1), Y5
+	VMOVDQU    (DX)(R9*1), Y4
+	VMOVDQU    (DX)(R10*1), Y5
 	VPMINUW    Y5, Y4, Y6
 	VPMAXUW    Y5, Y4, Y7
-	VMOVDQU    (BX)(R11*1), Y8
-	VMOVDQU    (BX)(R12*1), Y9
+	VMOVDQU    (DX)(R11*1), Y8
+	VMOVDQU    (DX)(R12*1), Y9
 	VPMINUW    Y9, Y8, Y10
 	VPMAXUW    Y9, Y8, Y11
 	VPMINUW    Y6, Y2, Y12
 	VPMAXUW    Y6, Y2, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINUW    Y10, Y14, Y15
 	VPMAXUW    Y10, Y14, Y0
 	VPMINUW    Y7, Y3, Y1
@@ -7904,22 +7946,22 @@ block:
 	VPMAXUW    Y13, Y11, Y4
 	VPMINUW    Y0, Y12, Y14
 	VPMAXUW    Y0, Y12, Y6
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y3
-	VMOVDQU    (BX)(R13*1), Y2
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y3
+	VMOVDQU    (DX)(R13*1), Y2
 	VPMINUW    Y2, Y3, Y7
 	VPMAXUW    Y2, Y3, Y10
-	VMOVDQU    (BX)(R9*1), Y15
-	VMOVDQU    (BX)(R10*1), Y11
+	VMOVDQU    (DX)(R9*1), Y15
+	VMOVDQU    (DX)(R10*1), Y11
 	VPMINUW    Y11, Y15, Y13
 	VPMAXUW    Y11, Y15, Y12
-	VMOVDQU    (BX)(R11*1), Y0
-	VMOVDQU    (BX)(R12*1), Y3
+	VMOVDQU    (DX)(R11*1), Y0
+	VMOVDQU    (DX)(R12*1), Y3
 	VPMINUW    Y3, Y0, Y2
 	VPMAXUW    Y3, Y0, Y15
 	VPMINUW    Y13, Y7, Y11
 	VPMAXUW    Y13, Y7, Y0
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINUW    Y2, Y3, Y7
 	VPMAXUW    Y2, Y3, Y13
 	VPMINUW    Y12, Y10, Y3
@@ -7992,28 +8034,28 @@ block:
 	VPMAXUW    Y1, Y15, Y15
 	VPMINUW    Y14, Y4, Y1
 	VPMAXUW    Y14, Y4, Y4
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y14
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y14
 	VMOVDQU    Y10, 192(SI)
-	VMOVDQU    (BX)(R13*1), Y10
+	VMOVDQU    (DX)(R13*1), Y10
 	VMOVDQU    Y0, 224(SI)
 	VPMINUW    Y10, Y14, Y0
 	VPMAXUW    Y10, Y14, Y14
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VMOVDQU    Y1, 256(SI)
-	VMOVDQU    (BX)(R10*1), Y1
+	VMOVDQU    (DX)(R10*1), Y1
 	VMOVDQU    Y8, 288(SI)
 	VPMINUW    Y1, Y10, Y8
 	VPMAXUW    Y1, Y10, Y10
-	VMOVDQU    (BX)(R11*1), Y1
+	VMOVDQU    (DX)(R11*1), Y1
 	VMOVDQU    Y6, 320(SI)
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R12*1), Y6
 	VMOVDQU    Y13, 352(SI)
 	VPMINUW    Y6, Y1, Y13
 	VPMAXUW    Y6, Y1, Y1
 	VPMINUW    Y8, Y0, Y6
 	VPMAXUW    Y8, Y0, Y0
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VMOVDQU    Y7, 384(SI)
 	VPMINUW    Y13, Y8, Y7
 	VPMAXUW    Y13, Y8, Y8
@@ -8039,28 +8081,28 @@ block:
 	VPMAXUW    Y6, Y0, Y0
 	VPMINUW    Y1, Y14, Y6
 	VPMAXUW    Y1, Y14, Y14
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y1
 	VMOVDQU    Y9, 416(SI)
-	VMOVDQU    (BX)(R13*1), Y9
+	VMOVDQU    (DX)(R13*1), Y9
 	VMOVDQU    Y5, 448(SI)
 	VPMINUW    Y9, Y1, Y5
 	VPMAXUW    Y9, Y1, Y1
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VMOVDQU    Y15, 480(SI)
-	VMOVDQU    (BX)(R10*1), Y15
+	VMOVDQU    (DX)(R10*1), Y15
 	VMOVDQU    Y12, 512(SI)
 	VPMINUW    Y15, Y9, Y12
 	VPMAXUW    Y15, Y9, Y9
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R11*1), Y15
 	VMOVDQU    Y4, 544(SI)
-	VMOVDQU    (BX)(R12*1), Y4
+	VMOVDQU    (DX)(R12*1), Y4
 	VMOVDQU    Y2, 576(SI)
 	VPMINUW    Y4, Y15, Y2
 	VPMAXUW    Y4, Y15, Y15
 	VPMINUW    Y12, Y5, Y4
 	VPMAXUW    Y12, Y5, Y5
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y3, 608(SI)
 	VPMINUW    Y2, Y12, Y3
 	VPMAXUW    Y2, Y12, Y12
@@ -8128,28 +8170,28 @@ block:
 	VPMAXUW    Y7, Y1, Y1
 	VPMINUW    Y6, Y0, Y7
 	VPMAXUW    Y6, Y0, Y0
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
 	VMOVDQU    Y11, 640(SI)
-	VMOVDQU    (BX)(R13*1), Y11
+	VMOVDQU    (DX)(R13*1), Y11
 	VMOVDQU    Y4, 672(SI)
 	VPMINUW    Y11, Y6, Y4
 	VPMAXUW    Y11, Y6, Y6
-	VMOVDQU    (BX)(R9*1), Y11
+	VMOVDQU    (DX)(R9*1), Y11
 	VMOVDQU    Y7, 704(SI)
-	VMOVDQU    (BX)(R10*1), Y7
+	VMOVDQU    (DX)(R10*1), Y7
 	VMOVDQU    Y13, 736(SI)
 	VPMINUW    Y7, Y11, Y13
 	VPMAXUW    Y7, Y11, Y11
-	VMOVDQU    (BX)(R11*1), Y7
+	VMOVDQU    (DX)(R11*1), Y7
 	VMOVDQU    Y14, 768(SI)
-	VMOVDQU    (BX)(R12*1), Y14
+	VMOVDQU    (DX)(R12*1), Y14
 	VMOVDQU    Y12, 800(SI)
 	VPMINUW    Y14, Y7, Y12
 	VPMAXUW    Y14, Y7, Y7
 	VPMINUW    Y13, Y4, Y14
 	VPMAXUW    Y13, Y4, Y4
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VMOVDQU    Y3, 832(SI)
 	VPMINUW    Y12, Y13, Y3
 	VPMAXUW    Y12, Y13, Y13
@@ -8175,28 +8217,28 @@ block:
 	VPMAXUW    Y14, Y4, Y4
 	VPMINUW    Y7, Y6, Y14
 	VPMAXUW    Y7, Y6, Y6
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y7
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y7
 	VMOVDQU    Y8, 864(SI)
-	VMOVDQU    (BX)(R13*1), Y8
+	VMOVDQU    (DX)(R13*1), Y8
 	VMOVDQU    Y9, 896(SI)
 	VPMINUW    Y8, Y7, Y9
 	VPMAXUW    Y8, Y7, Y7
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VMOVDQU    Y1, 928(SI)
-	VMOVDQU    (BX)(R10*1), Y1
+	VMOVDQU    (DX)(R10*1), Y1
 	VMOVDQU    Y2, 960(SI)
 	VPMINUW    Y1, Y8, Y2
 	VPMAXUW    Y1, Y8, Y8
-	VMOVDQU    (BX)(R11*1), Y1
+	VMOVDQU    (DX)(R11*1), Y1
 	VMOVDQU    Y0, 992(SI)
-	VMOVDQU    (BX)(R12*1), Y0
+	VMOVDQU    (DX)(R12*1), Y0
 	VMOVDQU    Y5, 1024(SI)
 	VPMINUW    Y0, Y1, Y5
 	VPMAXUW    Y0, Y1, Y1
 	VPMINUW    Y2, Y9, Y0
 	VPMAXUW    Y2, Y9, Y9
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VMOVDQU    Y10, 1056(SI)
 	VPMINUW    Y5, Y2, Y10
 	VPMAXUW    Y5, Y2, Y2
@@ -8542,25 +8584,25 @@ block:
 	VPMAXUW    Y13, Y5, Y7
 	VPMINUW    Y0, Y12, Y4
 	VPMAXUW    Y0, Y12, Y9
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y13
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y13
 	VPMINUW    Y13, Y5, Y12
 	VPMAXUW    Y13, Y5, Y0
-	VMOVDQU    (BX)(R9*1), Y5
-	VMOVDQU    (BX)(R10*1), Y13
+	VMOVDQU    (DX)(R9*1), Y5
+	VMOVDQU    (DX)(R10*1), Y13
 	VMOVDQU    Y3, 2368(SI)
 	VPMINUW    Y13, Y5, Y3
 	VPMAXUW    Y13, Y5, Y5
-	VMOVDQU    (BX)(R11*1), Y13
+	VMOVDQU    (DX)(R11*1), Y13
 	VMOVDQU    Y6, 2400(SI)
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R12*1), Y6
 	VMOVDQU    Y15, 2432(SI)
 	VPMINUW    Y6, Y13, Y15
 	VPMAXUW    Y6, Y13, Y13
 	VPMINUW    Y3, Y12, Y6
 	VPMAXUW    Y3, Y12, Y12
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINUW    Y15, Y3, Y1
 	VPMAXUW    Y15, Y3, Y3
 	VPMINUW    Y5, Y0, Y15
@@ -8599,22 +8641,22 @@ block:
 	VPMINUW    Y13, Y3, Y15
 	VPMAXUW    Y0, Y2, Y12
 	VPMINUW    Y12, Y15, Y1
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINUW    Y6, Y5, Y3
 	VPMAXUW    Y6, Y5, Y13
-	VMOVDQU    (BX)(R9*1), Y0
-	VMOVDQU    (BX)(R10*1), Y15
+	VMOVDQU    (DX)(R9*1), Y0
+	VMOVDQU    (DX)(R10*1), Y15
 	VPMINUW    Y15, Y0, Y12
 	VPMAXUW    Y15, Y0, Y5
-	VMOVDQU    (BX)(R11*1), Y6
-	VMOVDQU    (BX)(R12*1), Y0
+	VMOVDQU    (DX)(R11*1), Y6
+	VMOVDQU    (DX)(R12*1), Y0
 	VPMINUW    Y0, Y6, Y15
 	VPMAXUW    Y0, Y6, Y6
 	VPMINUW    Y12, Y3, Y0
 	VPMAXUW    Y12, Y3, Y3
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y1, 2464(SI)
 	VPMINUW    Y15, Y12, Y1
 	VPMAXUW    Y15, Y12, Y12
@@ -8654,22 +8696,22 @@ block:
 	VPMINUW    Y14, Y7, Y4
 	VPMAXUW    Y13, Y2, Y9
 	VPMINUW    Y9, Y4, Y11
-	MOVQ       64(CX), BX
-	VMOVDQU    (BX)(DI*1), Y10
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       64(CX), DX
+	VMOVDQU    (DX)(DI*1), Y10
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINUW    Y6, Y10, Y8
 	VPMAXUW    Y6, Y10, Y7
-	VMOVDQU    (BX)(R9*1), Y14
-	VMOVDQU    (BX)(R10*1), Y2
+	VMOVDQU    (DX)(R9*1), Y14
+	VMOVDQU    (DX)(R10*1), Y2
 	VPMINUW    Y2, Y14, Y4
 	VPMAXUW    Y2, Y14, Y9
-	VMOVDQU    (BX)(R11*1), Y10
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R11*1), Y10
+	VMOVDQU    (DX)(R12*1), Y6
 	VPMINUW    Y6, Y10, Y14
 	VPMAXUW    Y6, Y10, Y2
 	VPMINUW    Y4, Y8, Y10
 	VPMAXUW    Y4, Y8, Y6
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINUW    Y14, Y8, Y4
 	VPMAXUW    Y14, Y8, Y8
 	VPMINUW    Y9, Y7, Y14
@@ -8857,23 +8899,23 @@ block:
 	VMOVDQU    64(SI), Y12
 	VPMAXUW    Y10, Y12, Y3
 	VPMINUW    Y3, Y1, Y14
-	MOVQ       72(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       72(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINUW    Y6, Y5, Y7
 	VPMAXUW    Y6, Y5, Y12
-	VMOVDQU    (BX)(R9*1), Y1
-	VMOVDQU    (BX)(R10*1), Y3
+	VMOVDQU    (DX)(R9*1), Y1
+	VMOVDQU    (DX)(R10*1), Y3
 	VPMINUW    Y3, Y1, Y5
 	VPMAXUW    Y3, Y1, Y6
-	VMOVDQU    (BX)(R11*1), Y1
-	VMOVDQU    (BX)(R12*1), Y3
+	VMOVDQU    (DX)(R11*1), Y1
+	VMOVDQU    (DX)(R12*1), Y3
 	VMOVDQU    Y11, 2496(SI)
 	VPMINUW    Y3, Y1, Y11
 	VPMAXUW    Y3, Y1, Y1
 	VPMINUW    Y5, Y7, Y3
 	VPMAXUW    Y5, Y7, Y7
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VMOVDQU    Y14, 2528(SI)
 	VPMINUW    Y11, Y5, Y14
 	VPMAXUW    Y11, Y5, Y5
@@ -8913,17 +8955,17 @@ block:
 	VPMINUW    Y11, Y9, Y2
 	VPMAXUW    Y12, Y10, Y1
 	VPMINUW    Y1, Y2, Y13
-	MOVQ       24(AX), BX
-	VMOVDQU    Y13, (BX)(R10*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y13, (DX)(R10*1)
 	VMOVDQU    2528(SI), Y5
-	MOVQ       16(AX), BX
-	VMOVDQU    Y5, (BX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y5, (DX)(R10*1)
 	VMOVDQU    2496(SI), Y4
-	MOVQ       8(AX), BX
-	VMOVDQU    Y4, (BX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y4, (DX)(R10*1)
 	VMOVDQU    2464(SI), Y14
-	MOVQ       (AX), BX
-	VMOVDQU    Y14, (BX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
@@ -8931,63 +8973,63 @@ block:
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf7RowsUint16AVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z0
-	VMOVDQU64  (BX)(R13*1), Z1
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z0
+	VMOVDQU64  (DX)(R13*1), Z1
 	VPMINUW    Z1, Z0, Z2
 	VPMAXUW    Z1, Z0, Z3
-	VMOVDQU64  (BX)(R9*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z5
+	VMOVDQU64  (DX)(R9*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z5
 	VPMINUW    Z5, Z4, Z6
 	VPMAXUW    Z5, Z4, Z7
-	VMOVDQU64  (BX)(R11*1), Z8
-	VMOVDQU64  (BX)(R12*1), Z9
+	VMOVDQU64  (DX)(R11*1), Z8
+	VMOVDQU64  (DX)(R12*1), Z9
 	VPMINUW    Z9, Z8, Z10
 	VPMAXUW    Z9, Z8, Z11
 	VPMINUW    Z6, Z2, Z12
 	VPMAXUW    Z6, Z2, Z13
-	VMOVDQU64  (BX)(R8*1), Z14
+	VMOVDQU64  (DX)(R8*1), Z14
 	VPMINUW    Z10, Z14, Z15
 	VPMAXUW    Z10, Z14, Z16
 	VPMINUW    Z7, Z3, Z17
@@ -9012,22 +9054,22 @@ block:
 	VPMAXUW    Z31, Z30, Z8
 	VPMINUW    Z0, Z28, Z9
 	VPMAXUW    Z0, Z28, Z2
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z6
-	VMOVDQU64  (BX)(R13*1), Z14
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z6
+	VMOVDQU64  (DX)(R13*1), Z14
 	VPMINUW    Z14, Z6, Z10
 	VPMAXUW    Z14, Z6, Z3
-	VMOVDQU64  (BX)(R9*1), Z7
-	VMOVDQU64  (BX)(R10*1), Z12
+	VMOVDQU64  (DX)(R9*1), Z7
+	VMOVDQU64  (DX)(R10*1), Z12
 	VPMINUW    Z12, Z7, Z15
 	VPMAXUW    Z12, Z7, Z11
-	VMOVDQU64  (BX)(R11*1), Z13
-	VMOVDQU64  (BX)(R12*1), Z16
+	VMOVDQU64  (DX)(R11*1), Z13
+	VMOVDQU64  (DX)(R12*1), Z16
 	VPMINUW    Z16, Z13, Z17
 	VPMAXUW    Z16, Z13, Z20
 	VPMINUW    Z15, Z10, Z21
 	VPMAXUW    Z15, Z10, Z18
-	VMOVDQU64  (BX)(R8*1), Z24
+	VMOVDQU64  (DX)(R8*1), Z24
 	VPMINUW    Z17, Z24, Z23
 	VPMAXUW    Z17, Z24, Z26
 	VPMINUW    Z11, Z3, Z22
@@ -9094,22 +9136,22 @@ block:
 	VPMAXUW    Z31, Z12, Z2
 	VPMINUW    Z26, Z15, Z28
 	VPMAXUW    Z26, Z15, Z6
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VMOVDQU64  (BX)(R13*1), Z13
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
+	VMOVDQU64  (DX)(R13*1), Z13
 	VPMINUW    Z13, Z19, Z29
 	VPMAXUW    Z13, Z19, Z16
-	VMOVDQU64  (BX)(R9*1), Z27
-	VMOVDQU64  (BX)(R10*1), Z10
+	VMOVDQU64  (DX)(R9*1), Z27
+	VMOVDQU64  (DX)(R10*1), Z10
 	VPMINUW    Z10, Z27, Z30
 	VPMAXUW    Z10, Z27, Z12
-	VMOVDQU64  (BX)(R11*1), Z31
-	VMOVDQU64  (BX)(R12*1), Z15
+	VMOVDQU64  (DX)(R11*1), Z31
+	VMOVDQU64  (DX)(R12*1), Z15
 	VPMINUW    Z15, Z31, Z26
 	VPMAXUW    Z15, Z31, Z19
 	VPMINUW    Z30, Z29, Z13
 	VPMAXUW    Z30, Z29, Z27
-	VMOVDQU64  (BX)(R8*1), Z10
+	VMOVDQU64  (DX)(R8*1), Z10
 	VPMINUW    Z26, Z10, Z31
 	VPMAXUW    Z26, Z10, Z15
 	VPMINUW    Z12, Z16, Z29
@@ -9134,25 +9176,25 @@ block:
 	VPMAXUW    Z30, Z16, Z15
 	VPMINUW    Z31, Z29, Z19
 	VPMAXUW    Z31, Z29, Z26
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VMOVDQU64  (BX)(R13*1), Z30
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z16
+	VMOVDQU64  (DX)(R13*1), Z30
 	VPMINUW    Z30, Z16, Z29
 	VPMAXUW    Z30, Z16, Z31
-	VMOVDQU64  (BX)(R9*1), Z16
-	VMOVDQU64  (BX)(R10*1), Z30
+	VMOVDQU64  (DX)(R9*1), Z16
+	VMOVDQU64  (DX)(R10*1), Z30
 	VMOVDQU64  Z23, (SI)
 	VPMINUW    Z30, Z16, Z23
 	VPMAXUW    Z30, Z16, Z16
-	VMOVDQU64  (BX)(R11*1), Z30
+	VMOVDQU64  (DX)(R11*1), Z30
 	VMOVDQU64  Z21, 64(SI)
-	VMOVDQU64  (BX)(R12*1), Z21
+	VMOVDQU64  (DX)(R12*1), Z21
 	VMOVDQU64  Z11, 128(SI)
 	VPMINUW    Z21, Z30, Z11
 	VPMAXUW    Z21, Z30, Z30
 	VPMINUW    Z23, Z29, Z21
 	VPMAXUW    Z23, Z29, Z29
-	VMOVDQU64  (BX)(R8*1), Z23
+	VMOVDQU64  (DX)(R8*1), Z23
 	VMOVDQU64  Z3, 192(SI)
 	VPMINUW    Z11, Z23, Z3
 	VPMAXUW    Z11, Z23, Z23
@@ -9220,28 +9262,28 @@ block:
 	VPMAXUW    Z13, Z31, Z31
 	VPMINUW    Z19, Z15, Z13
 	VPMAXUW    Z19, Z15, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
 	VMOVDQU64  Z17, 256(SI)
-	VMOVDQU64  (BX)(R13*1), Z17
+	VMOVDQU64  (DX)(R13*1), Z17
 	VMOVDQU64  Z24, 320(SI)
 	VPMINUW    Z17, Z19, Z24
 	VPMAXUW    Z17, Z19, Z19
-	VMOVDQU64  (BX)(R9*1), Z17
+	VMOVDQU64  (DX)(R9*1), Z17
 	VMOVDQU64  Z25, 384(SI)
-	VMOVDQU64  (BX)(R10*1), Z25
+	VMOVDQU64  (DX)(R10*1), Z25
 	VMOVDQU64  Z5, 448(SI)
 	VPMINUW    Z25, Z17, Z5
 	VPMAXUW    Z25, Z17, Z17
-	VMOVDQU64  (BX)(R11*1), Z25
+	VMOVDQU64  (DX)(R11*1), Z25
 	VMOVDQU64  Z28, 512(SI)
-	VMOVDQU64  (BX)(R12*1), Z28
+	VMOVDQU64  (DX)(R12*1), Z28
 	VMOVDQU64  Z1, 576(SI)
 	VPMINUW    Z28, Z25, Z1
 	VPMAXUW    Z28, Z25, Z25
 	VPMINUW    Z5, Z24, Z28
 	VPMAXUW    Z5, Z24, Z24
-	VMOVDQU64  (BX)(R8*1), Z5
+	VMOVDQU64  (DX)(R8*1), Z5
 	VMOVDQU64  Z14, 640(SI)
 	VPMINUW    Z1, Z5, Z14
 	VPMAXUW    Z1, Z5, Z5
@@ -9267,28 +9309,28 @@ block:
 	VPMAXUW    Z28, Z24, Z24
 	VPMINUW    Z25, Z19, Z28
 	VPMAXUW    Z25, Z19, Z19
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z25
+	MOVQ       48(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z25
 	VMOVDQU64  Z8, 704(SI)
-	VMOVDQU64  (BX)(R13*1), Z8
+	VMOVDQU64  (DX)(R13*1), Z8
 	VMOVDQU64  Z0, 768(SI)
 	VPMINUW    Z8, Z25, Z0
 	VPMAXUW    Z8, Z25, Z25
-	VMOVDQU64  (BX)(R9*1), Z8
+	VMOVDQU64  (DX)(R9*1), Z8
 	VMOVDQU64  Z22, 832(SI)
-	VMOVDQU64  (BX)(R10*1), Z22
+	VMOVDQU64  (DX)(R10*1), Z22
 	VMOVDQU64  Z18, 896(SI)
 	VPMINUW    Z22, Z8, Z18
 	VPMAXUW    Z22, Z8, Z8
-	VMOVDQU64  (BX)(R11*1), Z22
+	VMOVDQU64  (DX)(R11*1), Z22
 	VMOVDQU64  Z2, 960(SI)
-	VMOVDQU64  (BX)(R12*1), Z2
+	VMOVDQU64  (DX)(R12*1), Z2
 	VMOVDQU64  Z7, 1024(SI)
 	VPMINUW    Z2, Z22, Z7
 	VPMAXUW    Z2, Z22, Z22
 	VPMINUW    Z18, Z0, Z2
 	VPMAXUW    Z18, Z0, Z0
-	VMOVDQU64  (BX)(R8*1), Z18
+	VMOVDQU64  (DX)(R8*1), Z18
 	VMOVDQU64  Z6, 1088(SI)
 	VPMINUW    Z7, Z18, Z6
 	VPMAXUW    Z7, Z18, Z18
@@ -9557,25 +9599,25 @@ block:
 	VPMAXUW    Z14, Z4, Z31
 	VPMINUW    Z5, Z3, Z9
 	VPMAXUW    Z5, Z3, Z7
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R13*1), Z14
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R13*1), Z14
 	VPMINUW    Z14, Z4, Z3
 	VPMAXUW    Z14, Z4, Z5
-	VMOVDQU64  (BX)(R9*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z14
+	VMOVDQU64  (DX)(R9*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z14
 	VMOVDQU64  Z19, 1664(SI)
 	VPMINUW    Z14, Z4, Z19
 	VPMAXUW    Z14, Z4, Z4
-	VMOVDQU64  (BX)(R11*1), Z14
+	VMOVDQU64  (DX)(R11*1), Z14
 	VMOVDQU64  Z18, 1728(SI)
-	VMOVDQU64  (BX)(R12*1), Z18
+	VMOVDQU64  (DX)(R12*1), Z18
 	VMOVDQU64  Z26, 1792(SI)
 	VPMINUW    Z18, Z14, Z26
 	VPMAXUW    Z18, Z14, Z14
 	VPMINUW    Z19, Z3, Z18
 	VPMAXUW    Z19, Z3, Z3
-	VMOVDQU64  (BX)(R8*1), Z19
+	VMOVDQU64  (DX)(R8*1), Z19
 	VMOVDQU64  Z6, 1856(SI)
 	VPMINUW    Z26, Z19, Z6
 	VPMAXUW    Z26, Z19, Z19
@@ -9615,22 +9657,22 @@ block:
 	VPMINUW    Z14, Z19, Z26
 	VPMAXUW    Z5, Z20, Z3
 	VPMINUW    Z3, Z26, Z6
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R13*1), Z18
+	MOVQ       56(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R13*1), Z18
 	VPMINUW    Z18, Z4, Z19
 	VPMAXUW    Z18, Z4, Z14
-	VMOVDQU64  (BX)(R9*1), Z5
-	VMOVDQU64  (BX)(R10*1), Z26
+	VMOVDQU64  (DX)(R9*1), Z5
+	VMOVDQU64  (DX)(R10*1), Z26
 	VPMINUW    Z26, Z5, Z3
 	VPMAXUW    Z26, Z5, Z4
-	VMOVDQU64  (BX)(R11*1), Z18
-	VMOVDQU64  (BX)(R12*1), Z5
+	VMOVDQU64  (DX)(R11*1), Z18
+	VMOVDQU64  (DX)(R12*1), Z5
 	VPMINUW    Z5, Z18, Z26
 	VPMAXUW    Z5, Z18, Z18
 	VPMINUW    Z3, Z19, Z5
 	VPMAXUW    Z3, Z19, Z19
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VMOVDQU64  Z6, 1920(SI)
 	VPMINUW    Z26, Z3, Z6
 	VPMAXUW    Z26, Z3, Z3
@@ -9670,22 +9712,22 @@ block:
 	VPMINUW    Z12, Z31, Z9
 	VPMAXUW    Z14, Z20, Z7
 	VPMINUW    Z7, Z9, Z2
-	MOVQ       64(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VMOVDQU64  (BX)(R13*1), Z18
+	MOVQ       64(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z16
+	VMOVDQU64  (DX)(R13*1), Z18
 	VPMINUW    Z18, Z16, Z13
 	VPMAXUW    Z18, Z16, Z31
-	VMOVDQU64  (BX)(R9*1), Z12
-	VMOVDQU64  (BX)(R10*1), Z20
+	VMOVDQU64  (DX)(R9*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z20
 	VPMINUW    Z20, Z12, Z9
 	VPMAXUW    Z20, Z12, Z7
-	VMOVDQU64  (BX)(R11*1), Z16
-	VMOVDQU64  (BX)(R12*1), Z18
+	VMOVDQU64  (DX)(R11*1), Z16
+	VMOVDQU64  (DX)(R12*1), Z18
 	VPMINUW    Z18, Z16, Z12
 	VPMAXUW    Z18, Z16, Z20
 	VPMINUW    Z9, Z13, Z16
 	VPMAXUW    Z9, Z13, Z18
-	VMOVDQU64  (BX)(R8*1), Z13
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPMINUW    Z12, Z13, Z9
 	VPMAXUW    Z12, Z13, Z13
 	VPMINUW    Z7, Z31, Z12
@@ -9857,22 +9899,22 @@ block:
 	VMOVDQU64  (SI), Z9
 	VPMAXUW    Z6, Z9, Z17
 	VPMINUW    Z17, Z4, Z23
-	MOVQ       72(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VMOVDQU64  (BX)(R13*1), Z7
+	MOVQ       72(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
+	VMOVDQU64  (DX)(R13*1), Z7
 	VPMINUW    Z7, Z19, Z16
 	VPMAXUW    Z7, Z19, Z14
-	VMOVDQU64  (BX)(R9*1), Z8
-	VMOVDQU64  (BX)(R10*1), Z28
+	VMOVDQU64  (DX)(R9*1), Z8
+	VMOVDQU64  (DX)(R10*1), Z28
 	VPMINUW    Z28, Z8, Z18
 	VPMAXUW    Z28, Z8, Z5
-	VMOVDQU64  (BX)(R11*1), Z13
-	VMOVDQU64  (BX)(R12*1), Z1
+	VMOVDQU64  (DX)(R11*1), Z13
+	VMOVDQU64  (DX)(R12*1), Z1
 	VPMINUW    Z1, Z13, Z22
 	VPMAXUW    Z1, Z13, Z30
 	VPMINUW    Z18, Z16, Z24
 	VPMAXUW    Z18, Z16, Z31
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VPMINUW    Z22, Z3, Z29
 	VPMAXUW    Z22, Z3, Z15
 	VPMINUW    Z5, Z14, Z10
@@ -9911,15 +9953,15 @@ block:
 	VPMINUW    Z18, Z28, Z3
 	VPMAXUW    Z15, Z6, Z22
 	VPMINUW    Z22, Z3, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(R10*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z23, (BX)(R10*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z2, (BX)(R10*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z16, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z23, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z2, (DX)(R10*1)
 	VMOVDQU64  1920(SI), Z14
-	MOVQ       (AX), BX
-	VMOVDQU64  Z14, (BX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z14, (DX)(R10*1)
 	ADDQ       $0x00000040, R10
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R8
@@ -9927,63 +9969,63 @@ block:
 	ADDQ       $0x00000040, R11
 	ADDQ       $0x00000040, R12
 	ADDQ       $0x00000040, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf7RowsInt16AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsInt16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y0
-	VMOVDQU    (BX)(R13*1), Y1
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y0
+	VMOVDQU    (DX)(R13*1), Y1
 	VPMINSW    Y1, Y0, Y2
 	VPMAXSW    Y1, Y0, Y3
-	VMOVDQU    (BX)(R9*1), Y4
-	VMOVDQU    (BX)(R10*1), Y5
+	VMOVDQU    (DX)(R9*1), Y4
+	VMOVDQU    (DX)(R10*1), Y5
 	VPMINSW    Y5, Y4, Y6
 	VPMAXSW    Y5, Y4, Y7
-	VMOVDQU    (BX)(R11*1), Y8
-	VMOVDQU    (BX)(R12*1), Y9
+	VMOVDQU    (DX)(R11*1), Y8
+	VMOVDQU    (DX)(R12*1), Y9
 	VPMINSW    Y9, Y8, Y10
 	VPMAXSW    Y9, Y8, Y11
 	VPMINSW    Y6, Y2, Y12
 	VPMAXSW    Y6, Y2, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINSW    Y10, Y14, Y15
 	VPMAXSW    Y10, Y14, Y0
 	VPMINSW    Y7, Y3, Y1
@@ -10008,22 +10050,22 @@ block:
 	VPMAXSW    Y13, Y11, Y4
 	VPMINSW    Y0, Y12, Y14
 	VPMAXSW    Y0, Y12, Y6
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y3
-	VMOVDQU    (BX)(R13*1), Y2
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y3
+	VMOVDQU    (DX)(R13*1), Y2
 	VPMINSW    Y2, Y3, Y7
 	VPMAXSW    Y2, Y3, Y10
-	VMOVDQU    (BX)(R9*1), Y15
-	VMOVDQU    (BX)(R10*1), Y11
+	VMOVDQU    (DX)(R9*1), Y15
+	VMOVDQU    (DX)(R10*1), Y11
 	VPMINSW    Y11, Y15, Y13
 	VPMAXSW    Y11, Y15, Y12
-	VMOVDQU    (BX)(R11*1), Y0
-	VMOVDQU    (BX)(R12*1), Y3
+	VMOVDQU    (DX)(R11*1), Y0
+	VMOVDQU    (DX)(R12*1), Y3
 	VPMINSW    Y3, Y0, Y2
 	VPMAXSW    Y3, Y0, Y15
 	VPMINSW    Y13, Y7, Y11
 	VPMAXSW    Y13, Y7, Y0
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINSW    Y2, Y3, Y7
 	VPMAXSW    Y2, Y3, Y13
 	VPMINSW    Y12, Y10, Y3
@@ -10096,28 +10138,28 @@ block:
 	VPMAXSW    Y1, Y15, Y15
 	VPMINSW    Y14, Y4, Y1
 	VPMAXSW    Y14, Y4, Y4
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y14
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y14
 	VMOVDQU    Y10, 192(SI)
-	VMOVDQU    (BX)(R13*1), Y10
+	VMOVDQU    (DX)(R13*1), Y10
 	VMOVDQU    Y0, 224(SI)
 	VPMINSW    Y10, Y14, Y0
 	VPMAXSW    Y10, Y14, Y14
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VMOVDQU    Y1, 256(SI)
-	VMOVDQU    (BX)(R10*1), Y1
+	VMOVDQU    (DX)(R10*1), Y1
 	VMOVDQU    Y8, 288(SI)
 	VPMINSW    Y1, Y10, Y8
 	VPMAXSW    Y1, Y10, Y10
-	VMOVDQU    (BX)(R11*1), Y1
+	VMOVDQU    (DX)(R11*1), Y1
 	VMOVDQU    Y6, 320(SI)
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R12*1), Y6
 	VMOVDQU    Y13, 352(SI)
 	VPMINSW    Y6, Y1, Y13
 	VPMAXSW    Y6, Y1, Y1
 	VPMINSW    Y8, Y0, Y6
 	VPMAXSW    Y8, Y0, Y0
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VMOVDQU    Y7, 384(SI)
 	VPMINSW    Y13, Y8, Y7
 	VPMAXSW    Y13, Y8, Y8
@@ -10143,28 +10185,28 @@ block:
 	VPMAXSW    Y6, Y0, Y0
 	VPMINSW    Y1, Y14, Y6
 	VPMAXSW    Y1, Y14, Y14
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y1
 	VMOVDQU    Y9, 416(SI)
-	VMOVDQU    (BX)(R13*1), Y9
+	VMOVDQU    (DX)(R13*1), Y9
 	VMOVDQU    Y5, 448(SI)
 	VPMINSW    Y9, Y1, Y5
 	VPMAXSW    Y9, Y1, Y1
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VMOVDQU    Y15, 480(SI)
-	VMOVDQU    (BX)(R10*1), Y15
+	VMOVDQU    (DX)(R10*1), Y15
 	VMOVDQU    Y12, 512(SI)
 	VPMINSW    Y15, Y9, Y12
 	VPMAXSW    Y15, Y9, Y9
-	VMOVDQU    (BX)(R11*1), Y15
+	VMOVDQU    (DX)(R11*1), Y15
 	VMOVDQU    Y4, 544(SI)
-	VMOVDQU    (BX)(R12*1), Y4
+	VMOVDQU    (DX)(R12*1), Y4
 	VMOVDQU    Y2, 576(SI)
 	VPMINSW    Y4, Y15, Y2
 	VPMAXSW    Y4, Y15, Y15
 	VPMINSW    Y12, Y5, Y4
 	VPMAXSW    Y12, Y5, Y5
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y3, 608(SI)
 	VPMINSW    Y2, Y12, Y3
 	VPMAXSW    Y2, Y12, Y12
@@ -10232,28 +10274,28 @@ block:
 	VPMAXSW    Y7, Y1, Y1
 	VPMINSW    Y6, Y0, Y7
 	VPMAXSW    Y6, Y0, Y0
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y6
 	VMOVDQU    Y11, 640(SI)
-	VMOVDQU    (BX)(R13*1), Y11
+	VMOVDQU    (DX)(R13*1), Y11
 	VMOVDQU    Y4, 672(SI)
 	VPMINSW    Y11, Y6, Y4
 	VPMAXSW    Y11, Y6, Y6
-	VMOVDQU    (BX)(R9*1), Y11
+	VMOVDQU    (DX)(R9*1), Y11
 	VMOVDQU    Y7, 704(SI)
-	VMOVDQU    (BX)(R10*1), Y7
+	VMOVDQU    (DX)(R10*1), Y7
 	VMOVDQU    Y13, 736(SI)
 	VPMINSW    Y7, Y11, Y13
 	VPMAXSW    Y7, Y11, Y11
-	VMOVDQU    (BX)(R11*1), Y7
+	VMOVDQU    (DX)(R11*1), Y7
 	VMOVDQU    Y14, 768(SI)
-	VMOVDQU    (BX)(R12*1), Y14
+	VMOVDQU    (DX)(R12*1), Y14
 	VMOVDQU    Y12, 800(SI)
 	VPMINSW    Y14, Y7, Y12
 	VPMAXSW    Y14, Y7, Y7
 	VPMINSW    Y13, Y4, Y14
 	VPMAXSW    Y13, Y4, Y4
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VMOVDQU    Y3, 832(SI)
 	VPMINSW    Y12, Y13, Y3
 	VPMAXSW    Y12, Y13, Y13
@@ -10279,28 +10321,28 @@ block:
 	VPMAXSW    Y14, Y4, Y4
 	VPMINSW    Y7, Y6, Y14
 	VPMAXSW    Y7, Y6, Y6
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y7
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y7
 	VMOVDQU    Y8, 864(SI)
-	VMOVDQU    (BX)(R13*1), Y8
+	VMOVDQU    (DX)(R13*1), Y8
 	VMOVDQU    Y9, 896(SI)
 	VPMINSW    Y8, Y7, Y9
 	VPMAXSW    Y8, Y7, Y7
-	VMOVDQU    (BX)(R9*1), Y8
+	VMOVDQU    (DX)(R9*1), Y8
 	VMOVDQU    Y1, 928(SI)
-	VMOVDQU    (BX)(R10*1), Y1
+	VMOVDQU    (DX)(R10*1), Y1
 	VMOVDQU    Y2, 960(SI)
 	VPMINSW    Y1, Y8, Y2
 	VPMAXSW    Y1, Y8, Y8
-	VMOVDQU    (BX)(R11*1), Y1
+	VMOVDQU    (DX)(R11*1), Y1
 	VMOVDQU    Y0, 992(SI)
-	VMOVDQU    (BX)(R12*1), Y0
+	VMOVDQU    (DX)(R12*1), Y0
 	VMOVDQU    Y5, 1024(SI)
 	VPMINSW    Y0, Y1, Y5
 	VPMAXSW    Y0, Y1, Y1
 	VPMINSW    Y2, Y9, Y0
 	VPMAXSW    Y2, Y9, Y9
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VMOVDQU    Y10, 1056(SI)
 	VPMINSW    Y5, Y2, Y10
 	VPMAXSW    Y5, Y2, Y2
@@ -10646,25 +10688,25 @@ block:
 	VPMAXSW    Y13, Y5, Y7
 	VPMINSW    Y0, Y12, Y4
 	VPMAXSW    Y0, Y12, Y9
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y13
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y13
 	VPMINSW    Y13, Y5, Y12
 	VPMAXSW    Y13, Y5, Y0
-	VMOVDQU    (BX)(R9*1), Y5
-	VMOVDQU    (BX)(R10*1), Y13
+	VMOVDQU    (DX)(R9*1), Y5
+	VMOVDQU    (DX)(R10*1), Y13
 	VMOVDQU    Y3, 2368(SI)
 	VPMINSW    Y13, Y5, Y3
 	VPMAXSW    Y13, Y5, Y5
-	VMOVDQU    (BX)(R11*1), Y13
+	VMOVDQU    (DX)(R11*1), Y13
 	VMOVDQU    Y6, 2400(SI)
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R12*1), Y6
 	VMOVDQU    Y15, 2432(SI)
 	VPMINSW    Y6, Y13, Y15
 	VPMAXSW    Y6, Y13, Y13
 	VPMINSW    Y3, Y12, Y6
 	VPMAXSW    Y3, Y12, Y12
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINSW    Y15, Y3, Y1
 	VPMAXSW    Y15, Y3, Y3
 	VPMINSW    Y5, Y0, Y15
@@ -10703,22 +10745,22 @@ block:
 	VPMINSW    Y13, Y3, Y15
 	VPMAXSW    Y0, Y2, Y12
 	VPMINSW    Y12, Y15, Y1
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINSW    Y6, Y5, Y3
 	VPMAXSW    Y6, Y5, Y13
-	VMOVDQU    (BX)(R9*1), Y0
-	VMOVDQU    (BX)(R10*1), Y15
+	VMOVDQU    (DX)(R9*1), Y0
+	VMOVDQU    (DX)(R10*1), Y15
 	VPMINSW    Y15, Y0, Y12
 	VPMAXSW    Y15, Y0, Y5
-	VMOVDQU    (BX)(R11*1), Y6
-	VMOVDQU    (BX)(R12*1), Y0
+	VMOVDQU    (DX)(R11*1), Y6
+	VMOVDQU    (DX)(R12*1), Y0
 	VPMINSW    Y0, Y6, Y15
 	VPMAXSW    Y0, Y6, Y6
 	VPMINSW    Y12, Y3, Y0
 	VPMAXSW    Y12, Y3, Y3
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VMOVDQU    Y1, 2464(SI)
 	VPMINSW    Y15, Y12, Y1
 	VPMAXSW    Y15, Y12, Y12
@@ -10758,22 +10800,22 @@ block:
 	VPMINSW    Y14, Y7, Y4
 	VPMAXSW    Y13, Y2, Y9
 	VPMINSW    Y9, Y4, Y11
-	MOVQ       64(CX), BX
-	VMOVDQU    (BX)(DI*1), Y10
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       64(CX), DX
+	VMOVDQU    (DX)(DI*1), Y10
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINSW    Y6, Y10, Y8
 	VPMAXSW    Y6, Y10, Y7
-	VMOVDQU    (BX)(R9*1), Y14
-	VMOVDQU    (BX)(R10*1), Y2
+	VMOVDQU    (DX)(R9*1), Y14
+	VMOVDQU    (DX)(R10*1), Y2
 	VPMINSW    Y2, Y14, Y4
 	VPMAXSW    Y2, Y14, Y9
-	VMOVDQU    (BX)(R11*1), Y10
-	VMOVDQU    (BX)(R12*1), Y6
+	VMOVDQU    (DX)(R11*1), Y10
+	VMOVDQU    (DX)(R12*1), Y6
 	VPMINSW    Y6, Y10, Y14
 	VPMAXSW    Y6, Y10, Y2
 	VPMINSW    Y4, Y8, Y10
 	VPMAXSW    Y4, Y8, Y6
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINSW    Y14, Y8, Y4
 	VPMAXSW    Y14, Y8, Y8
 	VPMINSW    Y9, Y7, Y14
@@ -10961,23 +11003,23 @@ block:
 	VMOVDQU    64(SI), Y12
 	VPMAXSW    Y10, Y12, Y3
 	VPMINSW    Y3, Y1, Y14
-	MOVQ       72(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
-	VMOVDQU    (BX)(R13*1), Y6
+	MOVQ       72(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
+	VMOVDQU    (DX)(R13*1), Y6
 	VPMINSW    Y6, Y5, Y7
 	VPMAXSW    Y6, Y5, Y12
-	VMOVDQU    (BX)(R9*1), Y1
-	VMOVDQU    (BX)(R10*1), Y3
+	VMOVDQU    (DX)(R9*1), Y1
+	VMOVDQU    (DX)(R10*1), Y3
 	VPMINSW    Y3, Y1, Y5
 	VPMAXSW    Y3, Y1, Y6
-	VMOVDQU    (BX)(R11*1), Y1
-	VMOVDQU    (BX)(R12*1), Y3
+	VMOVDQU    (DX)(R11*1), Y1
+	VMOVDQU    (DX)(R12*1), Y3
 	VMOVDQU    Y11, 2496(SI)
 	VPMINSW    Y3, Y1, Y11
 	VPMAXSW    Y3, Y1, Y1
 	VPMINSW    Y5, Y7, Y3
 	VPMAXSW    Y5, Y7, Y7
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VMOVDQU    Y14, 2528(SI)
 	VPMINSW    Y11, Y5, Y14
 	VPMAXSW    Y11, Y5, Y5
@@ -11017,17 +11059,17 @@ block:
 	VPMINSW    Y11, Y9, Y2
 	VPMAXSW    Y12, Y10, Y1
 	VPMINSW    Y1, Y2, Y13
-	MOVQ       24(AX), BX
-	VMOVDQU    Y13, (BX)(R10*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y13, (DX)(R10*1)
 	VMOVDQU    2528(SI), Y5
-	MOVQ       16(AX), BX
-	VMOVDQU    Y5, (BX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y5, (DX)(R10*1)
 	VMOVDQU    2496(SI), Y4
-	MOVQ       8(AX), BX
-	VMOVDQU    Y4, (BX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y4, (DX)(R10*1)
 	VMOVDQU    2464(SI), Y14
-	MOVQ       (AX), BX
-	VMOVDQU    Y14, (BX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
@@ -11035,63 +11077,63 @@ block:
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·medianOf7RowsInt16AVX512(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z0
-	VMOVDQU64  (BX)(R13*1), Z1
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z0
+	VMOVDQU64  (DX)(R13*1), Z1
 	VPMINSW    Z1, Z0, Z2
 	VPMAXSW    Z1, Z0, Z3
-	VMOVDQU64  (BX)(R9*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z5
+	VMOVDQU64  (DX)(R9*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z5
 	VPMINSW    Z5, Z4, Z6
 	VPMAXSW    Z5, Z4, Z7
-	VMOVDQU64  (BX)(R11*1), Z8
-	VMOVDQU64  (BX)(R12*1), Z9
+	VMOVDQU64  (DX)(R11*1), Z8
+	VMOVDQU64  (DX)(R12*1), Z9
 	VPMINSW    Z9, Z8, Z10
 	VPMAXSW    Z9, Z8, Z11
 	VPMINSW    Z6, Z2, Z12
 	VPMAXSW    Z6, Z2, Z13
-	VMOVDQU64  (BX)(R8*1), Z14
+	VMOVDQU64  (DX)(R8*1), Z14
 	VPMINSW    Z10, Z14, Z15
 	VPMAXSW    Z10, Z14, Z16
 	VPMINSW    Z7, Z3, Z17
@@ -11116,22 +11158,22 @@ block:
 	VPMAXSW    Z31, Z30, Z8
 	VPMINSW    Z0, Z28, Z9
 	VPMAXSW    Z0, Z28, Z2
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z6
-	VMOVDQU64  (BX)(R13*1), Z14
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z6
+	VMOVDQU64  (DX)(R13*1), Z14
 	VPMINSW    Z14, Z6, Z10
 	VPMAXSW    Z14, Z6, Z3
-	VMOVDQU64  (BX)(R9*1), Z7
-	VMOVDQU64  (BX)(R10*1), Z12
+	VMOVDQU64  (DX)(R9*1), Z7
+	VMOVDQU64  (DX)(R10*1), Z12
 	VPMINSW    Z12, Z7, Z15
 	VPMAXSW    Z12, Z7, Z11
-	VMOVDQU64  (BX)(R11*1), Z13
-	VMOVDQU64  (BX)(R12*1), Z16
+	VMOVDQU64  (DX)(R11*1), Z13
+	VMOVDQU64  (DX)(R12*1), Z16
 	VPMINSW    Z16, Z13, Z17
 	VPMAXSW    Z16, Z13, Z20
 	VPMINSW    Z15, Z10, Z21
 	VPMAXSW    Z15, Z10, Z18
-	VMOVDQU64  (BX)(R8*1), Z24
+	VMOVDQU64  (DX)(R8*1), Z24
 	VPMINSW    Z17, Z24, Z23
 	VPMAXSW    Z17, Z24, Z26
 	VPMINSW    Z11, Z3, Z22
@@ -11198,22 +11240,22 @@ block:
 	VPMAXSW    Z31, Z12, Z2
 	VPMINSW    Z26, Z15, Z28
 	VPMAXSW    Z26, Z15, Z6
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VMOVDQU64  (BX)(R13*1), Z13
+	MOVQ       24(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
+	VMOVDQU64  (DX)(R13*1), Z13
 	VPMINSW    Z13, Z19, Z29
 	VPMAXSW    Z13, Z19, Z16
-	VMOVDQU64  (BX)(R9*1), Z27
-	VMOVDQU64  (BX)(R10*1), Z10
+	VMOVDQU64  (DX)(R9*1), Z27
+	VMOVDQU64  (DX)(R10*1), Z10
 	VPMINSW    Z10, Z27, Z30
 	VPMAXSW    Z10, Z27, Z12
-	VMOVDQU64  (BX)(R11*1), Z31
-	VMOVDQU64  (BX)(R12*1), Z15
+	VMOVDQU64  (DX)(R11*1), Z31
+	VMOVDQU64  (DX)(R12*1), Z15
 	VPMINSW    Z15, Z31, Z26
 	VPMAXSW    Z15, Z31, Z19
 	VPMINSW    Z30, Z29, Z13
 	VPMAXSW    Z30, Z29, Z27
-	VMOVDQU64  (BX)(R8*1), Z10
+	VMOVDQU64  (DX)(R8*1), Z10
 	VPMINSW    Z26, Z10, Z31
 	VPMAXSW    Z26, Z10, Z15
 	VPMINSW    Z12, Z16, Z29
@@ -11238,25 +11280,25 @@ block:
 	VPMAXSW    Z30, Z16, Z15
 	VPMINSW    Z31, Z29, Z19
 	VPMAXSW    Z31, Z29, Z26
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VMOVDQU64  (BX)(R13*1), Z30
+	MOVQ       32(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z16
+	VMOVDQU64  (DX)(R13*1), Z30
 	VPMINSW    Z30, Z16, Z29
 	VPMAXSW    Z30, Z16, Z31
-	VMOVDQU64  (BX)(R9*1), Z16
-	VMOVDQU64  (BX)(R10*1), Z30
+	VMOVDQU64  (DX)(R9*1), Z16
+	VMOVDQU64  (DX)(R10*1), Z30
 	VMOVDQU64  Z23, (SI)
 	VPMINSW    Z30, Z16, Z23
 	VPMAXSW    Z30, Z16, Z16
-	VMOVDQU64  (BX)(R11*1), Z30
+	VMOVDQU64  (DX)(R11*1), Z30
 	VMOVDQU64  Z21, 64(SI)
-	VMOVDQU64  (BX)(R12*1), Z21
+	VMOVDQU64  (DX)(R12*1), Z21
 	VMOVDQU64  Z11, 128(SI)
 	VPMINSW    Z21, Z30, Z11
 	VPMAXSW    Z21, Z30, Z30
 	VPMINSW    Z23, Z29, Z21
 	VPMAXSW    Z23, Z29, Z29
-	VMOVDQU64  (BX)(R8*1), Z23
+	VMOVDQU64  (DX)(R8*1), Z23
 	VMOVDQU64  Z3, 192(SI)
 	VPMINSW    Z11, Z23, Z3
 	VPMAXSW    Z11, Z23, Z23
@@ -11324,28 +11366,28 @@ block:
 	VPMAXSW    Z13, Z31, Z31
 	VPMINSW    Z19, Z15, Z13
 	VPMAXSW    Z19, Z15, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
+	MOVQ       40(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
 	VMOVDQU64  Z17, 256(SI)
-	VMOVDQU64  (BX)(R13*1), Z17
+	VMOVDQU64  (DX)(R13*1), Z17
 	VMOVDQU64  Z24, 320(SI)
 	VPMINSW    Z17, Z19, Z24
 	VPMAXSW    Z17, Z19, Z19
-	VMOVDQU64  (BX)(R9*1), Z17
+	VMOVDQU64  (DX)(R9*1), Z17
 	VMOVDQU64  Z25, 384(SI)
-	VMOVDQU64  (BX)(R10*1), Z25
+	VMOVDQU64  (DX)(R10*1), Z25
 	VMOVDQU64  Z5, 448(SI)
 	VPMINSW    Z25, Z17, Z5
 	VPMAXSW    Z25, Z17, Z17
-	VMOVDQU64  (BX)(R11*1), Z25
+	VMOVDQU64  (DX)(R11*1), Z25
 	VMOVDQU64  Z28, 512(SI)
-	VMOVDQU64  (BX)(R12*1), Z28
+	VMOVDQU64  (DX)(R12*1), Z28
 	VMOVDQU64  Z1, 576(SI)
 	VPMINSW    Z28, Z25, Z1
 	VPMAXSW    Z28, Z25, Z25
 	VPMINSW    Z5, Z24, Z28
 	VPMAXSW    Z5, Z24, Z24
-	VMOVDQU64  (BX)(R8*1), Z5
+	VMOVDQU64  (DX)(R8*1), Z5
 	VMOVDQU64  Z14, 640(SI)
 	VPMINSW    Z1, Z5, Z14
 	VPMAXSW    Z1, Z5, Z5
@@ -11371,28 +11413,28 @@ block:
 	VPMAXSW    Z28, Z24, Z24
 	VPMINSW    Z25, Z19, Z28
 	VPMAXSW    Z25, Z19, Z19
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z25
+	MOVQ       48(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z25
 	VMOVDQU64  Z8, 704(SI)
-	VMOVDQU64  (BX)(R13*1), Z8
+	VMOVDQU64  (DX)(R13*1), Z8
 	VMOVDQU64  Z0, 768(SI)
 	VPMINSW    Z8, Z25, Z0
 	VPMAXSW    Z8, Z25, Z25
-	VMOVDQU64  (BX)(R9*1), Z8
+	VMOVDQU64  (DX)(R9*1), Z8
 	VMOVDQU64  Z22, 832(SI)
-	VMOVDQU64  (BX)(R10*1), Z22
+	VMOVDQU64  (DX)(R10*1), Z22
 	VMOVDQU64  Z18, 896(SI)
 	VPMINSW    Z22, Z8, Z18
 	VPMAXSW    Z22, Z8, Z8
-	VMOVDQU64  (BX)(R11*1), Z22
+	VMOVDQU64  (DX)(R11*1), Z22
 	VMOVDQU64  Z2, 960(SI)
-	VMOVDQU64  (BX)(R12*1), Z2
+	VMOVDQU64  (DX)(R12*1), Z2
 	VMOVDQU64  Z7, 1024(SI)
 	VPMINSW    Z2, Z22, Z7
 	VPMAXSW    Z2, Z22, Z22
 	VPMINSW    Z18, Z0, Z2
 	VPMAXSW    Z18, Z0, Z0
-	VMOVDQU64  (BX)(R8*1), Z18
+	VMOVDQU64  (DX)(R8*1), Z18
 	VMOVDQU64  Z6, 1088(SI)
 	VPMINSW    Z7, Z18, Z6
 	VPMAXSW    Z7, Z18, Z18
@@ -11661,25 +11703,25 @@ block:
 	VPMAXSW    Z14, Z4, Z31
 	VPMINSW    Z5, Z3, Z9
 	VPMAXSW    Z5, Z3, Z7
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R13*1), Z14
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R13*1), Z14
 	VPMINSW    Z14, Z4, Z3
 	VPMAXSW    Z14, Z4, Z5
-	VMOVDQU64  (BX)(R9*1), Z4
-	VMOVDQU64  (BX)(R10*1), Z14
+	VMOVDQU64  (DX)(R9*1), Z4
+	VMOVDQU64  (DX)(R10*1), Z14
 	VMOVDQU64  Z19, 1664(SI)
 	VPMINSW    Z14, Z4, Z19
 	VPMAXSW    Z14, Z4, Z4
-	VMOVDQU64  (BX)(R11*1), Z14
+	VMOVDQU64  (DX)(R11*1), Z14
 	VMOVDQU64  Z18, 1728(SI)
-	VMOVDQU64  (BX)(R12*1), Z18
+	VMOVDQU64  (DX)(R12*1), Z18
 	VMOVDQU64  Z26, 1792(SI)
 	VPMINSW    Z18, Z14, Z26
 	VPMAXSW    Z18, Z14, Z14
 	VPMINSW    Z19, Z3, Z18
 	VPMAXSW    Z19, Z3, Z3
-	VMOVDQU64  (BX)(R8*1), Z19
+	VMOVDQU64  (DX)(R8*1), Z19
 	VMOVDQU64  Z6, 1856(SI)
 	VPMINSW    Z26, Z19, Z6
 	VPMAXSW    Z26, Z19, Z19
@@ -11719,22 +11761,22 @@ block:
 	VPMINSW    Z14, Z19, Z26
 	VPMAXSW    Z5, Z20, Z3
 	VPMINSW    Z3, Z26, Z6
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z4
-	VMOVDQU64  (BX)(R13*1), Z18
+	MOVQ       56(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z4
+	VMOVDQU64  (DX)(R13*1), Z18
 	VPMINSW    Z18, Z4, Z19
 	VPMAXSW    Z18, Z4, Z14
-	VMOVDQU64  (BX)(R9*1), Z5
-	VMOVDQU64  (BX)(R10*1), Z26
+	VMOVDQU64  (DX)(R9*1), Z5
+	VMOVDQU64  (DX)(R10*1), Z26
 	VPMINSW    Z26, Z5, Z3
 	VPMAXSW    Z26, Z5, Z4
-	VMOVDQU64  (BX)(R11*1), Z18
-	VMOVDQU64  (BX)(R12*1), Z5
+	VMOVDQU64  (DX)(R11*1), Z18
+	VMOVDQU64  (DX)(R12*1), Z5
 	VPMINSW    Z5, Z18, Z26
 	VPMAXSW    Z5, Z18, Z18
 	VPMINSW    Z3, Z19, Z5
 	VPMAXSW    Z3, Z19, Z19
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VMOVDQU64  Z6, 1920(SI)
 	VPMINSW    Z26, Z3, Z6
 	VPMAXSW    Z26, Z3, Z3
@@ -11774,22 +11816,22 @@ block:
 	VPMINSW    Z12, Z31, Z9
 	VPMAXSW    Z14, Z20, Z7
 	VPMINSW    Z7, Z9, Z2
-	MOVQ       64(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VMOVDQU64  (BX)(R13*1), Z18
+	MOVQ       64(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z16
+	VMOVDQU64  (DX)(R13*1), Z18
 	VPMINSW    Z18, Z16, Z13
 	VPMAXSW    Z18, Z16, Z31
-	VMOVDQU64  (BX)(R9*1), Z12
-	VMOVDQU64  (BX)(R10*1), Z20
+	VMOVDQU64  (DX)(R9*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z20
 	VPMINSW    Z20, Z12, Z9
 	VPMAXSW    Z20, Z12, Z7
-	VMOVDQU64  (BX)(R11*1), Z16
-	VMOVDQU64  (BX)(R12*1), Z18
+	VMOVDQU64  (DX)(R11*1), Z16
+	VMOVDQU64  (DX)(R12*1), Z18
 	VPMINSW    Z18, Z16, Z12
 	VPMAXSW    Z18, Z16, Z20
 	VPMINSW    Z9, Z13, Z16
 	VPMAXSW    Z9, Z13, Z18
-	VMOVDQU64  (BX)(R8*1), Z13
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPMINSW    Z12, Z13, Z9
 	VPMAXSW    Z12, Z13, Z13
 	VPMINSW    Z7, Z31, Z12
@@ -11961,22 +12003,22 @@ block:
 	VMOVDQU64  (SI), Z9
 	VPMAXSW    Z6, Z9, Z17
 	VPMINSW    Z17, Z4, Z23
-	MOVQ       72(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VMOVDQU64  (BX)(R13*1), Z7
+	MOVQ       72(CX), DX
+	VMOVDQU64  (DX)(DI*1), Z19
+	VMOVDQU64  (DX)(R13*1), Z7
 	VPMINSW    Z7, Z19, Z16
 	VPMAXSW    Z7, Z19, Z14
-	VMOVDQU64  (BX)(R9*1), Z8
-	VMOVDQU64  (BX)(R10*1), Z28
+	VMOVDQU64  (DX)(R9*1), Z8
+	VMOVDQU64  (DX)(R10*1), Z28
 	VPMINSW    Z28, Z8, Z18
 	VPMAXSW    Z28, Z8, Z5
-	VMOVDQU64  (BX)(R11*1), Z13
-	VMOVDQU64  (BX)(R12*1), Z1
+	VMOVDQU64  (DX)(R11*1), Z13
+	VMOVDQU64  (DX)(R12*1), Z1
 	VPMINSW    Z1, Z13, Z22
 	VPMAXSW    Z1, Z13, Z30
 	VPMINSW    Z18, Z16, Z24
 	VPMAXSW    Z18, Z16, Z31
-	VMOVDQU64  (BX)(R8*1), Z3
+	VMOVDQU64  (DX)(R8*1), Z3
 	VPMINSW    Z22, Z3, Z29
 	VPMAXSW    Z22, Z3, Z15
 	VPMINSW    Z5, Z14, Z10
@@ -12015,15 +12057,15 @@ block:
 	VPMINSW    Z18, Z28, Z3
 	VPMAXSW    Z15, Z6, Z22
 	VPMINSW    Z22, Z3, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(R10*1)
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z23, (BX)(R10*1)
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z2, (BX)(R10*1)
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z16, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z23, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z2, (DX)(R10*1)
 	VMOVDQU64  1920(SI), Z14
-	MOVQ       (AX), BX
-	VMOVDQU64  Z14, (BX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z14, (DX)(R10*1)
 	ADDQ       $0x00000040, R10
 	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R8
@@ -12031,78 +12073,78 @@ block:
 	ADDQ       $0x00000040, R11
 	ADDQ       $0x00000040, R12
 	ADDQ       $0x00000040, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·medianOf7RowsFloat32AVX2(SB), NOSPLIT, $0-40
+TEXT ·medianOf7RowsFloat32AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
+	MOVQ   n+48(FP), BX
 	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000003, DX, DI
 	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
+	IMUL3Q $0x00000002, DX, R8
 	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
+	IMUL3Q $0x00000001, DX, R9
 	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+	IMUL3Q $0x00000000, DX, R10
+	IMUL3Q $0x00000001, DX, R11
+	IMUL3Q $0x00000002, DX, R12
+	IMUL3Q $0x00000003, DX, R13
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(DI*1), Y2
+	MOVQ       48(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       56(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       64(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       72(CX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(DI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (BX)(R13*1), Y3
+	VMOVDQU    (DX)(R13*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
 	VPMINSD    Y3, Y2, Y4
 	VPMAXSD    Y3, Y2, Y5
-	VMOVDQU    (BX)(R9*1), Y6
+	VMOVDQU    (DX)(R9*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y6, Y6
-	VMOVDQU    (BX)(R10*1), Y7
+	VMOVDQU    (DX)(R10*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
 	VPMINSD    Y7, Y6, Y8
 	VPMAXSD    Y7, Y6, Y9
-	VMOVDQU    (BX)(R11*1), Y10
+	VMOVDQU    (DX)(R11*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(R12*1), Y11
+	VMOVDQU    (DX)(R12*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
@@ -12111,7 +12153,7 @@ block:
 	VPMAXSD    Y11, Y10, Y13
 	VPMINSD    Y8, Y4, Y14
 	VPMAXSD    Y8, Y4, Y15
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
@@ -12140,37 +12182,37 @@ block:
 	VPMAXSD    Y7, Y6, Y12
 	VPMINSD    Y4, Y13, Y14
 	VPMAXSD    Y4, Y13, Y2
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(DI*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	VMOVDQU    (BX)(R13*1), Y9
+	VMOVDQU    (DX)(R13*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VPMINSD    Y9, Y3, Y15
 	VPMAXSD    Y9, Y3, Y6
-	VMOVDQU    (BX)(R9*1), Y7
+	VMOVDQU    (DX)(R9*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VMOVDQU    (BX)(R10*1), Y13
+	VMOVDQU    (DX)(R10*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
 	VPMINSD    Y13, Y7, Y4
 	VPMAXSD    Y13, Y7, Y3
-	VMOVDQU    (BX)(R11*1), Y9
+	VMOVDQU    (DX)(R11*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
-	VMOVDQU    (BX)(R12*1), Y7
+	VMOVDQU    (DX)(R12*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
@@ -12179,7 +12221,7 @@ block:
 	VPMAXSD    Y7, Y9, Y9
 	VPMINSD    Y4, Y15, Y7
 	VPMAXSD    Y4, Y15, Y15
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -12260,14 +12302,14 @@ block:
 	VPMAXSD    Y8, Y6, Y6
 	VPMINSD    Y14, Y12, Y8
 	VPMAXSD    Y14, Y12, Y12
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(DI*1), Y14
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(DI*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VMOVDQU    Y7, 288(SI)
-	VMOVDQU    (BX)(R13*1), Y7
+	VMOVDQU    (DX)(R13*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
@@ -12275,13 +12317,13 @@ block:
 	VMOVDQU    Y8, 320(SI)
 	VPMINSD    Y7, Y14, Y8
 	VPMAXSD    Y7, Y14, Y14
-	VMOVDQU    (BX)(R9*1), Y7
+	VMOVDQU    (DX)(R9*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
 	VMOVDQU    Y10, 352(SI)
-	VMOVDQU    (BX)(R10*1), Y10
+	VMOVDQU    (DX)(R10*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
@@ -12289,13 +12331,13 @@ block:
 	VMOVDQU    Y4, 384(SI)
 	VPMINSD    Y10, Y7, Y4
 	VPMAXSD    Y10, Y7, Y7
-	VMOVDQU    (BX)(R11*1), Y10
+	VMOVDQU    (DX)(R11*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VMOVDQU    Y2, 416(SI)
-	VMOVDQU    (BX)(R12*1), Y2
+	VMOVDQU    (DX)(R12*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
@@ -12305,7 +12347,7 @@ block:
 	VPMAXSD    Y2, Y10, Y10
 	VPMINSD    Y4, Y8, Y2
 	VPMAXSD    Y4, Y8, Y8
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -12335,14 +12377,14 @@ block:
 	VPMAXSD    Y2, Y8, Y8
 	VPMINSD    Y10, Y14, Y2
 	VPMAXSD    Y10, Y14, Y14
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(DI*1), Y10
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(DI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VMOVDQU    Y6, 512(SI)
-	VMOVDQU    (BX)(R13*1), Y6
+	VMOVDQU    (DX)(R13*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
@@ -12350,13 +12392,13 @@ block:
 	VMOVDQU    Y13, 544(SI)
 	VPMINSD    Y6, Y10, Y13
 	VPMAXSD    Y6, Y10, Y10
-	VMOVDQU    (BX)(R9*1), Y6
+	VMOVDQU    (DX)(R9*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y6, Y6
 	VMOVDQU    Y12, 576(SI)
-	VMOVDQU    (BX)(R10*1), Y12
+	VMOVDQU    (DX)(R10*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
@@ -12364,13 +12406,13 @@ block:
 	VMOVDQU    Y15, 608(SI)
 	VPMINSD    Y12, Y6, Y15
 	VPMAXSD    Y12, Y6, Y6
-	VMOVDQU    (BX)(R11*1), Y12
+	VMOVDQU    (DX)(R11*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
 	VMOVDQU    Y11, 640(SI)
-	VMOVDQU    (BX)(R12*1), Y11
+	VMOVDQU    (DX)(R12*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
@@ -12380,7 +12422,7 @@ block:
 	VPMAXSD    Y11, Y12, Y12
 	VPMINSD    Y15, Y13, Y11
 	VPMAXSD    Y15, Y13, Y13
-	VMOVDQU    (BX)(R8*1), Y15
+	VMOVDQU    (DX)(R8*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -12454,14 +12496,14 @@ block:
 	VPMAXSD    Y3, Y10, Y10
 	VPMINSD    Y2, Y8, Y3
 	VPMAXSD    Y2, Y8, Y8
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(DI*1), Y2
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(DI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
 	VMOVDQU    Y11, 768(SI)
-	VMOVDQU    (BX)(R13*1), Y11
+	VMOVDQU    (DX)(R13*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
@@ -12469,13 +12511,13 @@ block:
 	VMOVDQU    Y3, 800(SI)
 	VPMINSD    Y11, Y2, Y3
 	VPMAXSD    Y11, Y2, Y2
-	VMOVDQU    (BX)(R9*1), Y11
+	VMOVDQU    (DX)(R9*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
 	VMOVDQU    Y5, 832(SI)
-	VMOVDQU    (BX)(R10*1), Y5
+	VMOVDQU    (DX)(R10*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
@@ -12483,13 +12525,13 @@ block:
 	VMOVDQU    Y15, 864(SI)
 	VPMINSD    Y5, Y11, Y15
 	VPMAXSD    Y5, Y11, Y11
-	VMOVDQU    (BX)(R11*1), Y5
+	VMOVDQU    (DX)(R11*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
 	VMOVDQU    Y14, 896(SI)
-	VMOVDQU    (BX)(R12*1), Y14
+	VMOVDQU    (DX)(R12*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
@@ -12499,7 +12541,7 @@ block:
 	VPMAXSD    Y14, Y5, Y5
 	VPMINSD    Y15, Y3, Y14
 	VPMAXSD    Y15, Y3, Y3
-	VMOVDQU    (BX)(R8*1), Y15
+	VMOVDQU    (DX)(R8*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -12529,14 +12571,14 @@ block:
 	VPMAXSD    Y14, Y3, Y3
 	VPMINSD    Y5, Y2, Y14
 	VPMAXSD    Y5, Y2, Y2
-	MOVQ       48(CX), BX
-	VMOVDQU    (BX)(DI*1), Y5
+	MOVQ       48(CX), DX
+	VMOVDQU    (DX)(DI*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
 	VMOVDQU    Y10, 992(SI)
-	VMOVDQU    (BX)(R13*1), Y10
+	VMOVDQU    (DX)(R13*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
@@ -12544,13 +12586,13 @@ block:
 	VMOVDQU    Y9, 1024(SI)
 	VPMINSD    Y10, Y5, Y9
 	VPMAXSD    Y10, Y5, Y5
-	VMOVDQU    (BX)(R9*1), Y10
+	VMOVDQU    (DX)(R9*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VMOVDQU    Y8, 1056(SI)
-	VMOVDQU    (BX)(R10*1), Y8
+	VMOVDQU    (DX)(R10*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -12558,13 +12600,13 @@ block:
 	VMOVDQU    Y13, 1088(SI)
 	VPMINSD    Y8, Y10, Y13
 	VPMAXSD    Y8, Y10, Y10
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VMOVDQU    Y7, 1120(SI)
-	VMOVDQU    (BX)(R12*1), Y7
+	VMOVDQU    (DX)(R12*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
@@ -12574,7 +12616,7 @@ block:
 	VPMAXSD    Y7, Y8, Y8
 	VPMINSD    Y13, Y9, Y7
 	VPMAXSD    Y13, Y9, Y9
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
@@ -12941,37 +12983,37 @@ block:
 	VPMAXSD    Y10, Y12, Y6
 	VPMINSD    Y15, Y13, Y14
 	VPMAXSD    Y15, Y13, Y3
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(DI*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
-	VMOVDQU    (BX)(R13*1), Y10
+	VMOVDQU    (DX)(R13*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPMINSD    Y10, Y12, Y13
 	VPMAXSD    Y10, Y12, Y15
-	VMOVDQU    (BX)(R9*1), Y12
+	VMOVDQU    (DX)(R9*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
-	VMOVDQU    (BX)(R10*1), Y10
+	VMOVDQU    (DX)(R10*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPMINSD    Y10, Y12, Y4
 	VPMAXSD    Y10, Y12, Y12
-	VMOVDQU    (BX)(R11*1), Y10
+	VMOVDQU    (DX)(R11*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(R12*1), Y8
+	VMOVDQU    (DX)(R12*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -12981,7 +13023,7 @@ block:
 	VPMAXSD    Y8, Y10, Y10
 	VPMINSD    Y4, Y13, Y8
 	VPMAXSD    Y4, Y13, Y13
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -13033,26 +13075,26 @@ block:
 	VMOVDQU    1216(SI), Y12
 	VPMAXSD    Y13, Y12, Y4
 	VPMAXSD    Y4, Y15, Y11
-	MOVQ       56(CX), BX
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       56(CX), DX
+	VMOVDQU    (DX)(DI*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
-	VMOVDQU    (BX)(R13*1), Y13
+	VMOVDQU    (DX)(R13*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
 	VPMINSD    Y13, Y12, Y15
 	VPMAXSD    Y13, Y12, Y12
-	VMOVDQU    (BX)(R9*1), Y13
+	VMOVDQU    (DX)(R9*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
 	VMOVDQU    Y8, 2816(SI)
-	VMOVDQU    (BX)(R10*1), Y8
+	VMOVDQU    (DX)(R10*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -13060,13 +13102,13 @@ block:
 	VMOVDQU    Y11, 2848(SI)
 	VPMINSD    Y8, Y13, Y11
 	VPMAXSD    Y8, Y13, Y13
-	VMOVDQU    (BX)(R11*1), Y8
+	VMOVDQU    (DX)(R11*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VMOVDQU    Y4, 2880(SI)
-	VMOVDQU    (BX)(R12*1), Y4
+	VMOVDQU    (DX)(R12*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -13075,7 +13117,7 @@ block:
 	VPMAXSD    Y4, Y8, Y8
 	VPMINSD    Y11, Y15, Y4
 	VPMAXSD    Y11, Y15, Y15
-	VMOVDQU    (BX)(R8*1), Y11
+	VMOVDQU    (DX)(R8*1), Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
@@ -13122,38 +13164,38 @@ block:
 	VPMINSD    Y7, Y3, Y8
 	VMOVDQU    2880(SI), Y5
 	VPMAXSD    Y12, Y5, Y6
-	MOVQ       64(CX), BX
-	VMOVDQU    (BX)(DI*1), Y14
+	MOVQ       64(CX), DX
+	VMOVDQU    (DX)(DI*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
-	VMOVDQU    (BX)(R13*1), Y9
+	VMOVDQU    (DX)(R13*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VPMINSD    Y9, Y14, Y3
 	VPMAXSD    Y9, Y14, Y7
-	VMOVDQU    (BX)(R9*1), Y5
+	VMOVDQU    (DX)(R9*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
-	VMOVDQU    (BX)(R10*1), Y14
+	VMOVDQU    (DX)(R10*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMINSD    Y14, Y5, Y9
 	VPMAXSD    Y14, Y5, Y5
-	VMOVDQU    (BX)(R11*1), Y14
+	VMOVDQU    (DX)(R11*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VMOVDQU    Y8, 2912(SI)
-	VMOVDQU    (BX)(R12*1), Y8
+	VMOVDQU    (DX)(R12*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
@@ -13163,7 +13205,7 @@ block:
 	VPMAXSD    Y8, Y14, Y14
 	VPMINSD    Y9, Y3, Y8
 	VPMAXSD    Y9, Y3, Y3
-	VMOVDQU    (BX)(R8*1), Y9
+	VMOVDQU    (DX)(R8*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
@@ -13361,26 +13403,26 @@ block:
 	VPMINSD    Y12, Y13, Y6
 	VPMAXSD    Y9, Y10, Y13
 	VPMAXSD    Y13, Y8, Y12
-	MOVQ       72(CX), BX
-	VMOVDQU    (BX)(DI*1), Y10
+	MOVQ       72(CX), DX
+	VMOVDQU    (DX)(DI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(R13*1), Y9
+	VMOVDQU    (DX)(R13*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VPMINSD    Y9, Y10, Y8
 	VPMAXSD    Y9, Y10, Y10
-	VMOVDQU    (BX)(R9*1), Y9
+	VMOVDQU    (DX)(R9*1), Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VMOVDQU    Y6, 3040(SI)
-	VMOVDQU    (BX)(R10*1), Y6
+	VMOVDQU    (DX)(R10*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
@@ -13388,13 +13430,13 @@ block:
 	VMOVDQU    Y12, 3072(SI)
 	VPMINSD    Y6, Y9, Y12
 	VPMAXSD    Y6, Y9, Y9
-	VMOVDQU    (BX)(R11*1), Y6
+	VMOVDQU    (DX)(R11*1), Y6
 	VPSRAD     $0x1f, Y6, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y6, Y6
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y6, Y6
 	VMOVDQU    Y13, 3104(SI)
-	VMOVDQU    (BX)(R12*1), Y13
+	VMOVDQU    (DX)(R12*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
@@ -13404,7 +13446,7 @@ block:
 	VPMAXSD    Y13, Y6, Y6
 	VPMINSD    Y12, Y8, Y13
 	VPMAXSD    Y12, Y8, Y8
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
@@ -13458,9 +13500,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y5, Y5
-	MOVQ       24(AX), BX
-	VMOVDQU    Y5, (BX)(R10*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y5, Y5
+	MOVQ       24(AX), DX
+	VMOVDQU    Y5, (DX)(R10*1)
 	VMOVDQU    3072(SI), Y8
 	VMOVDQU    Y8, Y1
 	VMOVDQU    3040(SI), Y7
@@ -13469,9 +13511,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y7, Y7
-	MOVQ       16(AX), BX
-	VMOVDQU    Y7, (BX)(R10*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y7, Y7
+	MOVQ       16(AX), DX
+	VMOVDQU    Y7, (DX)(R10*1)
 	VMOVDQU    2944(SI), Y9
 	VMOVDQU    Y9, Y1
 	VMOVDQU    2912(SI), Y15
@@ -13480,9 +13522,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y15, Y15
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(R10*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y15, Y15
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(R10*1)
 	VMOVDQU    2848(SI), Y13
 	VMOVDQU    Y13, Y1
 	VMOVDQU    2816(SI), Y14
@@ -13491,9 +13533,9 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y14, Y14
-	MOVQ       (AX), BX
-	VMOVDQU    Y14, (BX)(R10*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y14, Y14
+	MOVQ       (AX), DX
+	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R8
@@ -13501,1261 +13543,1274 @@ block:
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
-	CMPQ       R10, DX
+	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·medianOf7RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), SI
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000003, BX, DI
-	NEGQ   DI
-	IMUL3Q $0x00000002, BX, R8
-	NEGQ   R8
-	IMUL3Q $0x00000001, BX, R9
-	NEGQ   R9
-	IMUL3Q $0x00000000, BX, R10
-	IMUL3Q $0x00000001, BX, R11
-	IMUL3Q $0x00000002, BX, R12
-	IMUL3Q $0x00000003, BX, R13
+TEXT ·medianOf7RowsFloat32AVX512(SB), NOSPLIT, $0-56
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      n+48(FP), BX
+	MOVQ      spill+16(FP), SI
+	MOVQ      channels+24(FP), DX
+	IMUL3Q    $0x00000003, DX, DI
+	NEGQ      DI
+	IMUL3Q    $0x00000002, DX, R8
+	NEGQ      R8
+	IMUL3Q    $0x00000001, DX, R9
+	NEGQ      R9
+	IMUL3Q    $0x00000000, DX, R10
+	IMUL3Q    $0x00000001, DX, R11
+	IMUL3Q    $0x00000002, DX, R12
+	IMUL3Q    $0x00000003, DX, R13
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 
 block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(R10*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  (BX)(R13*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPMINSD    Z3, Z2, Z4
-	VPMAXSD    Z3, Z2, Z5
-	VMOVDQU64  (BX)(R9*1), Z6
-	VPSRAD     $0x1f, Z6, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z6
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	VMOVDQU64  (BX)(R10*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMINSD    Z7, Z6, Z8
-	VPMAXSD    Z7, Z6, Z9
-	VMOVDQU64  (BX)(R11*1), Z10
-	VPSRAD     $0x1f, Z10, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z10
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VMOVDQU64  (BX)(R12*1), Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMINSD    Z11, Z10, Z12
-	VPMAXSD    Z11, Z10, Z13
-	VPMINSD    Z8, Z4, Z14
-	VPMAXSD    Z8, Z4, Z15
-	VMOVDQU64  (BX)(R8*1), Z16
-	VPSRAD     $0x1f, Z16, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPMINSD    Z12, Z16, Z17
-	VPMAXSD    Z12, Z16, Z18
-	VPMINSD    Z9, Z5, Z19
-	VPMAXSD    Z9, Z5, Z20
-	VPMINSD    Z17, Z14, Z21
-	VPMAXSD    Z17, Z14, Z22
-	VPMINSD    Z15, Z13, Z23
-	VPMAXSD    Z15, Z13, Z24
-	VPMINSD    Z19, Z18, Z25
-	VPMAXSD    Z19, Z18, Z26
-	VPMINSD    Z23, Z22, Z27
-	VPMAXSD    Z23, Z22, Z28
-	VPMINSD    Z26, Z20, Z29
-	VPMAXSD    Z26, Z20, Z30
-	VPMINSD    Z28, Z25, Z31
-	VPMAXSD    Z28, Z25, Z2
-	VPMINSD    Z29, Z24, Z3
-	VPMAXSD    Z29, Z24, Z6
-	VPMINSD    Z31, Z27, Z7
-	VPMAXSD    Z31, Z27, Z10
-	VPMINSD    Z3, Z2, Z11
-	VPMAXSD    Z3, Z2, Z4
-	VPMINSD    Z6, Z30, Z8
-	VPMAXSD    Z6, Z30, Z16
-	MOVQ       16(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z12
-	VPSRAD     $0x1f, Z12, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z12
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VMOVDQU64  (BX)(R13*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VPMINSD    Z5, Z12, Z9
-	VPMAXSD    Z5, Z12, Z14
-	VMOVDQU64  (BX)(R9*1), Z17
-	VPSRAD     $0x1f, Z17, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VMOVDQU64  (BX)(R10*1), Z13
-	VPSRAD     $0x1f, Z13, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z13
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPMINSD    Z13, Z17, Z15
-	VPMAXSD    Z13, Z17, Z18
-	VMOVDQU64  (BX)(R11*1), Z19
-	VPSRAD     $0x1f, Z19, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z19
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z19, Z19
-	VMOVDQU64  (BX)(R12*1), Z22
-	VPSRAD     $0x1f, Z22, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z22
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z22, Z22
-	VPMINSD    Z22, Z19, Z23
-	VPMAXSD    Z22, Z19, Z20
-	VPMINSD    Z15, Z9, Z26
-	VPMAXSD    Z15, Z9, Z25
-	VMOVDQU64  (BX)(R8*1), Z28
-	VPSRAD     $0x1f, Z28, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z28
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z28, Z28
-	VPMINSD    Z23, Z28, Z24
-	VPMAXSD    Z23, Z28, Z29
-	VPMINSD    Z18, Z14, Z27
-	VPMAXSD    Z18, Z14, Z31
-	VPMINSD    Z24, Z26, Z2
-	VPMAXSD    Z24, Z26, Z3
-	VPMINSD    Z25, Z20, Z30
-	VPMAXSD    Z25, Z20, Z6
-	VPMINSD    Z27, Z29, Z12
-	VPMAXSD    Z27, Z29, Z5
-	VPMINSD    Z30, Z3, Z17
-	VPMAXSD    Z30, Z3, Z13
-	VPMINSD    Z5, Z31, Z19
-	VPMAXSD    Z5, Z31, Z22
-	VPMINSD    Z13, Z12, Z9
-	VPMAXSD    Z13, Z12, Z15
-	VPMINSD    Z19, Z6, Z28
-	VPMAXSD    Z19, Z6, Z23
-	VPMINSD    Z9, Z17, Z14
-	VPMAXSD    Z9, Z17, Z18
-	VPMINSD    Z28, Z15, Z26
-	VPMAXSD    Z28, Z15, Z24
-	VPMINSD    Z23, Z22, Z20
-	VPMAXSD    Z23, Z22, Z25
-	VPMINSD    Z2, Z21, Z29
-	VPMAXSD    Z2, Z21, Z27
-	VPMINSD    Z24, Z4, Z3
-	VPMAXSD    Z24, Z4, Z30
-	VPMINSD    Z3, Z27, Z31
-	VPMAXSD    Z3, Z27, Z5
-	VPMINSD    Z18, Z10, Z12
-	VPMAXSD    Z18, Z10, Z13
-	VPMINSD    Z25, Z16, Z6
-	VPMAXSD    Z25, Z16, Z19
-	VPMINSD    Z6, Z13, Z17
-	VPMAXSD    Z6, Z13, Z9
-	VPMINSD    Z12, Z31, Z15
-	VPMAXSD    Z12, Z31, Z28
-	VPMINSD    Z17, Z5, Z22
-	VPMAXSD    Z17, Z5, Z23
-	VPMINSD    Z9, Z30, Z21
-	VPMAXSD    Z9, Z30, Z4
-	VPMINSD    Z14, Z7, Z27
-	VPMAXSD    Z14, Z7, Z3
-	VPMINSD    Z20, Z8, Z10
-	VPMAXSD    Z20, Z8, Z16
-	VPMINSD    Z10, Z3, Z13
-	VPMAXSD    Z10, Z3, Z6
-	VPMINSD    Z26, Z11, Z31
-	VPMAXSD    Z26, Z11, Z12
-	VPMINSD    Z31, Z13, Z5
-	VPMAXSD    Z31, Z13, Z17
-	VPMINSD    Z12, Z6, Z30
-	VPMAXSD    Z12, Z6, Z9
-	VPMINSD    Z27, Z15, Z7
-	VPMAXSD    Z27, Z15, Z8
-	VPMINSD    Z5, Z28, Z3
-	VPMAXSD    Z5, Z28, Z10
-	VPMINSD    Z17, Z22, Z11
-	VPMAXSD    Z17, Z22, Z13
-	VPMINSD    Z30, Z23, Z31
-	VPMAXSD    Z30, Z23, Z6
-	VPMINSD    Z9, Z21, Z12
-	VPMAXSD    Z9, Z21, Z15
-	VPMINSD    Z16, Z4, Z27
-	VPMAXSD    Z16, Z4, Z28
-	MOVQ       24(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VMOVDQU64  (BX)(R13*1), Z22
-	VPSRAD     $0x1f, Z22, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z22
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z22, Z22
-	VPMINSD    Z22, Z5, Z17
-	VPMAXSD    Z22, Z5, Z23
-	VMOVDQU64  (BX)(R9*1), Z30
-	VPSRAD     $0x1f, Z30, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z30
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z30, Z30
-	VMOVDQU64  (BX)(R10*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VPMINSD    Z21, Z30, Z9
-	VPMAXSD    Z21, Z30, Z4
-	VMOVDQU64  (BX)(R11*1), Z16
-	VPSRAD     $0x1f, Z16, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VMOVDQU64  (BX)(R12*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VPMINSD    Z5, Z16, Z22
-	VPMAXSD    Z5, Z16, Z30
-	VPMINSD    Z9, Z17, Z21
-	VPMAXSD    Z9, Z17, Z16
-	VMOVDQU64  (BX)(R8*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VPMINSD    Z22, Z5, Z17
-	VPMAXSD    Z22, Z5, Z9
-	VPMINSD    Z4, Z23, Z5
-	VPMAXSD    Z4, Z23, Z22
-	VPMINSD    Z17, Z21, Z23
-	VPMAXSD    Z17, Z21, Z4
-	VPMINSD    Z16, Z30, Z21
-	VPMAXSD    Z16, Z30, Z17
-	VPMINSD    Z5, Z9, Z30
-	VPMAXSD    Z5, Z9, Z16
-	VPMINSD    Z21, Z4, Z9
-	VPMAXSD    Z21, Z4, Z5
-	VPMINSD    Z16, Z22, Z4
-	VPMAXSD    Z16, Z22, Z21
-	VPMINSD    Z5, Z30, Z22
-	VPMAXSD    Z5, Z30, Z16
-	VPMINSD    Z4, Z17, Z30
-	VPMAXSD    Z4, Z17, Z5
-	VPMINSD    Z22, Z9, Z17
-	VPMAXSD    Z22, Z9, Z4
-	VPMINSD    Z30, Z16, Z9
-	VPMAXSD    Z30, Z16, Z22
-	VPMINSD    Z5, Z21, Z16
-	VPMAXSD    Z5, Z21, Z30
-	MOVQ       32(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VMOVDQU64  (BX)(R13*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VMOVDQU64  Z25, (SI)
-	VPMINSD    Z5, Z21, Z25
-	VPMAXSD    Z5, Z21, Z21
-	VMOVDQU64  (BX)(R9*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VMOVDQU64  Z20, 64(SI)
-	VMOVDQU64  (BX)(R10*1), Z20
-	VPSRAD     $0x1f, Z20, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z20
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z20, Z20
-	VMOVDQU64  Z24, 128(SI)
-	VPMINSD    Z20, Z5, Z24
-	VPMAXSD    Z20, Z5, Z5
-	VMOVDQU64  (BX)(R11*1), Z20
-	VPSRAD     $0x1f, Z20, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z20
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z20, Z20
-	VMOVDQU64  Z26, 192(SI)
-	VMOVDQU64  (BX)(R12*1), Z26
-	VPSRAD     $0x1f, Z26, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z26
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z26, Z26
-	VMOVDQU64  Z18, 256(SI)
-	VPMINSD    Z26, Z20, Z18
-	VPMAXSD    Z26, Z20, Z20
-	VPMINSD    Z24, Z25, Z26
-	VPMAXSD    Z24, Z25, Z25
-	VMOVDQU64  (BX)(R8*1), Z24
-	VPSRAD     $0x1f, Z24, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z24
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z24, Z24
-	VMOVDQU64  Z14, 320(SI)
-	VPMINSD    Z18, Z24, Z14
-	VPMAXSD    Z18, Z24, Z24
-	VPMINSD    Z5, Z21, Z18
-	VPMAXSD    Z5, Z21, Z21
-	VPMINSD    Z14, Z26, Z5
-	VPMAXSD    Z14, Z26, Z26
-	VPMINSD    Z25, Z20, Z14
-	VPMAXSD    Z25, Z20, Z20
-	VPMINSD    Z18, Z24, Z25
-	VPMAXSD    Z18, Z24, Z24
-	VPMINSD    Z14, Z26, Z18
-	VPMAXSD    Z14, Z26, Z26
-	VPMINSD    Z24, Z21, Z14
-	VPMAXSD    Z24, Z21, Z21
-	VPMINSD    Z26, Z25, Z24
-	VPMAXSD    Z26, Z25, Z25
-	VPMINSD    Z14, Z20, Z26
-	VPMAXSD    Z14, Z20, Z20
-	VPMINSD    Z24, Z18, Z14
-	VPMAXSD    Z24, Z18, Z18
-	VPMINSD    Z26, Z25, Z24
-	VPMAXSD    Z26, Z25, Z25
-	VPMINSD    Z20, Z21, Z26
-	VPMAXSD    Z20, Z21, Z21
-	VPMINSD    Z5, Z23, Z20
-	VPMAXSD    Z5, Z23, Z23
-	VPMINSD    Z25, Z22, Z5
-	VPMAXSD    Z25, Z22, Z22
-	VPMINSD    Z5, Z23, Z25
-	VPMAXSD    Z5, Z23, Z23
-	VPMINSD    Z18, Z4, Z5
-	VPMAXSD    Z18, Z4, Z4
-	VPMINSD    Z21, Z30, Z18
-	VPMAXSD    Z21, Z30, Z30
-	VPMINSD    Z18, Z4, Z21
-	VPMAXSD    Z18, Z4, Z4
-	VPMINSD    Z5, Z25, Z18
-	VPMAXSD    Z5, Z25, Z25
-	VPMINSD    Z21, Z23, Z5
-	VPMAXSD    Z21, Z23, Z23
-	VPMINSD    Z4, Z22, Z21
-	VPMAXSD    Z4, Z22, Z22
-	VPMINSD    Z14, Z17, Z4
-	VPMAXSD    Z14, Z17, Z17
-	VPMINSD    Z26, Z16, Z14
-	VPMAXSD    Z26, Z16, Z16
-	VPMINSD    Z14, Z17, Z26
-	VPMAXSD    Z14, Z17, Z17
-	VPMINSD    Z24, Z9, Z14
-	VPMAXSD    Z24, Z9, Z9
-	VPMINSD    Z14, Z26, Z24
-	VPMAXSD    Z14, Z26, Z26
-	VPMINSD    Z9, Z17, Z14
-	VPMAXSD    Z9, Z17, Z17
-	VPMINSD    Z4, Z18, Z9
-	VPMAXSD    Z4, Z18, Z18
-	VPMINSD    Z24, Z25, Z4
-	VPMAXSD    Z24, Z25, Z25
-	VPMINSD    Z26, Z5, Z24
-	VPMAXSD    Z26, Z5, Z5
-	VPMINSD    Z14, Z23, Z26
-	VPMAXSD    Z14, Z23, Z23
-	VPMINSD    Z17, Z21, Z14
-	VPMAXSD    Z17, Z21, Z21
-	VPMINSD    Z16, Z22, Z17
-	VPMAXSD    Z16, Z22, Z22
-	MOVQ       40(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z16
-	VPSRAD     $0x1f, Z16, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VMOVDQU64  Z2, 384(SI)
-	VMOVDQU64  (BX)(R13*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  Z31, 448(SI)
-	VPMINSD    Z2, Z16, Z31
-	VPMAXSD    Z2, Z16, Z16
-	VMOVDQU64  (BX)(R9*1), Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  Z27, 512(SI)
-	VMOVDQU64  (BX)(R10*1), Z27
-	VPSRAD     $0x1f, Z27, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z27
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z27, Z27
-	VMOVDQU64  Z3, 576(SI)
-	VPMINSD    Z27, Z2, Z3
-	VPMAXSD    Z27, Z2, Z2
-	VMOVDQU64  (BX)(R11*1), Z27
-	VPSRAD     $0x1f, Z27, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z27
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z27, Z27
-	VMOVDQU64  Z19, 640(SI)
-	VMOVDQU64  (BX)(R12*1), Z19
-	VPSRAD     $0x1f, Z19, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z19
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z19, Z19
-	VMOVDQU64  Z11, 704(SI)
-	VPMINSD    Z19, Z27, Z11
-	VPMAXSD    Z19, Z27, Z27
-	VPMINSD    Z3, Z31, Z19
-	VPMAXSD    Z3, Z31, Z31
-	VMOVDQU64  (BX)(R8*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VMOVDQU64  Z12, 768(SI)
-	VPMINSD    Z11, Z3, Z12
-	VPMAXSD    Z11, Z3, Z3
-	VPMINSD    Z2, Z16, Z11
-	VPMAXSD    Z2, Z16, Z16
-	VPMINSD    Z12, Z19, Z2
-	VPMAXSD    Z12, Z19, Z19
-	VPMINSD    Z31, Z27, Z12
-	VPMAXSD    Z31, Z27, Z27
-	VPMINSD    Z11, Z3, Z31
-	VPMAXSD    Z11, Z3, Z3
-	VPMINSD    Z12, Z19, Z11
-	VPMAXSD    Z12, Z19, Z19
-	VPMINSD    Z3, Z16, Z12
-	VPMAXSD    Z3, Z16, Z16
-	VPMINSD    Z19, Z31, Z3
-	VPMAXSD    Z19, Z31, Z31
-	VPMINSD    Z12, Z27, Z19
-	VPMAXSD    Z12, Z27, Z27
-	VPMINSD    Z3, Z11, Z12
-	VPMAXSD    Z3, Z11, Z11
-	VPMINSD    Z19, Z31, Z3
-	VPMAXSD    Z19, Z31, Z31
-	VPMINSD    Z27, Z16, Z19
-	VPMAXSD    Z27, Z16, Z16
-	MOVQ       48(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z27
-	VPSRAD     $0x1f, Z27, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z27
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z27, Z27
-	VMOVDQU64  Z7, 832(SI)
-	VMOVDQU64  (BX)(R13*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VMOVDQU64  Z13, 896(SI)
-	VPMINSD    Z7, Z27, Z13
-	VPMAXSD    Z7, Z27, Z27
-	VMOVDQU64  (BX)(R9*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VMOVDQU64  Z15, 960(SI)
-	VMOVDQU64  (BX)(R10*1), Z15
-	VPSRAD     $0x1f, Z15, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z15
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VMOVDQU64  Z8, 1024(SI)
-	VPMINSD    Z15, Z7, Z8
-	VPMAXSD    Z15, Z7, Z7
-	VMOVDQU64  (BX)(R11*1), Z15
-	VPSRAD     $0x1f, Z15, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z15
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VMOVDQU64  Z28, 1088(SI)
-	VMOVDQU64  (BX)(R12*1), Z28
-	VPSRAD     $0x1f, Z28, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z28
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z28, Z28
-	VMOVDQU64  Z10, 1152(SI)
-	VPMINSD    Z28, Z15, Z10
-	VPMAXSD    Z28, Z15, Z15
-	VPMINSD    Z8, Z13, Z28
-	VPMAXSD    Z8, Z13, Z13
-	VMOVDQU64  (BX)(R8*1), Z8
-	VPSRAD     $0x1f, Z8, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z8
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VMOVDQU64  Z6, 1216(SI)
-	VPMINSD    Z10, Z8, Z6
-	VPMAXSD    Z10, Z8, Z8
-	VPMINSD    Z7, Z27, Z10
-	VPMAXSD    Z7, Z27, Z27
-	VPMINSD    Z6, Z28, Z7
-	VPMAXSD    Z6, Z28, Z28
-	VPMINSD    Z13, Z15, Z6
-	VPMAXSD    Z13, Z15, Z15
-	VPMINSD    Z10, Z8, Z13
-	VPMAXSD    Z10, Z8, Z8
-	VPMINSD    Z6, Z28, Z10
-	VPMAXSD    Z6, Z28, Z28
-	VPMINSD    Z8, Z27, Z6
-	VPMAXSD    Z8, Z27, Z27
-	VPMINSD    Z28, Z13, Z8
-	VPMAXSD    Z28, Z13, Z13
-	VPMINSD    Z6, Z15, Z28
-	VPMAXSD    Z6, Z15, Z15
-	VPMINSD    Z8, Z10, Z6
-	VPMAXSD    Z8, Z10, Z10
-	VPMINSD    Z28, Z13, Z8
-	VPMAXSD    Z28, Z13, Z13
-	VPMINSD    Z15, Z27, Z28
-	VPMAXSD    Z15, Z27, Z27
-	VPMINSD    Z7, Z2, Z15
-	VPMAXSD    Z7, Z2, Z2
-	VPMINSD    Z13, Z31, Z7
-	VPMAXSD    Z13, Z31, Z31
-	VPMINSD    Z7, Z2, Z13
-	VPMAXSD    Z7, Z2, Z2
-	VPMINSD    Z10, Z11, Z7
-	VPMAXSD    Z10, Z11, Z11
-	VPMINSD    Z27, Z16, Z10
-	VPMAXSD    Z27, Z16, Z16
-	VPMINSD    Z10, Z11, Z27
-	VPMAXSD    Z10, Z11, Z11
-	VPMINSD    Z7, Z13, Z10
-	VPMAXSD    Z7, Z13, Z13
-	VPMINSD    Z27, Z2, Z7
-	VPMAXSD    Z27, Z2, Z2
-	VPMINSD    Z11, Z31, Z27
-	VPMAXSD    Z11, Z31, Z31
-	VPMINSD    Z6, Z12, Z11
-	VPMAXSD    Z6, Z12, Z12
-	VPMINSD    Z28, Z19, Z6
-	VPMAXSD    Z28, Z19, Z19
-	VPMINSD    Z6, Z12, Z28
-	VPMAXSD    Z6, Z12, Z12
-	VPMINSD    Z8, Z3, Z6
-	VPMAXSD    Z8, Z3, Z3
-	VPMINSD    Z6, Z28, Z8
-	VPMAXSD    Z6, Z28, Z28
-	VPMINSD    Z3, Z12, Z6
-	VPMAXSD    Z3, Z12, Z12
-	VPMINSD    Z11, Z10, Z3
-	VPMAXSD    Z11, Z10, Z10
-	VPMINSD    Z8, Z13, Z11
-	VPMAXSD    Z8, Z13, Z13
-	VPMINSD    Z28, Z7, Z8
-	VPMAXSD    Z28, Z7, Z7
-	VPMINSD    Z6, Z2, Z28
-	VPMAXSD    Z6, Z2, Z2
-	VPMINSD    Z12, Z27, Z6
-	VPMAXSD    Z12, Z27, Z27
-	VPMINSD    Z19, Z31, Z12
-	VPMAXSD    Z19, Z31, Z31
-	VPMINSD    Z15, Z20, Z19
-	VPMAXSD    Z15, Z20, Z20
-	VPMINSD    Z2, Z23, Z15
-	VPMAXSD    Z2, Z23, Z23
-	VPMINSD    Z15, Z20, Z2
-	VPMAXSD    Z15, Z20, Z20
-	VPMINSD    Z13, Z25, Z15
-	VPMAXSD    Z13, Z25, Z25
-	VPMINSD    Z31, Z22, Z13
-	VPMAXSD    Z31, Z22, Z22
-	VPMINSD    Z13, Z25, Z31
-	VPMAXSD    Z13, Z25, Z25
-	VPMINSD    Z15, Z2, Z13
-	VPMAXSD    Z15, Z2, Z2
-	VPMINSD    Z31, Z20, Z15
-	VPMAXSD    Z31, Z20, Z20
-	VPMINSD    Z25, Z23, Z31
-	VPMAXSD    Z25, Z23, Z23
-	VPMINSD    Z10, Z18, Z25
-	VPMAXSD    Z10, Z18, Z18
-	VPMINSD    Z27, Z21, Z10
-	VPMAXSD    Z27, Z21, Z21
-	VPMINSD    Z10, Z18, Z27
-	VPMAXSD    Z10, Z18, Z18
-	VPMINSD    Z7, Z5, Z10
-	VPMAXSD    Z7, Z5, Z5
-	VPMINSD    Z10, Z27, Z7
-	VPMAXSD    Z10, Z27, Z27
-	VPMINSD    Z5, Z18, Z10
-	VPMAXSD    Z5, Z18, Z18
-	VPMINSD    Z25, Z13, Z5
-	VPMAXSD    Z25, Z13, Z13
-	VPMINSD    Z7, Z2, Z25
-	VPMAXSD    Z7, Z2, Z2
-	VPMINSD    Z27, Z15, Z7
-	VPMAXSD    Z27, Z15, Z15
-	VPMINSD    Z10, Z20, Z27
-	VPMAXSD    Z10, Z20, Z20
-	VPMINSD    Z18, Z31, Z10
-	VPMAXSD    Z18, Z31, Z31
-	VPMINSD    Z21, Z23, Z18
-	VPMAXSD    Z21, Z23, Z23
-	VPMINSD    Z3, Z9, Z21
-	VPMAXSD    Z3, Z9, Z9
-	VPMINSD    Z6, Z14, Z3
-	VPMAXSD    Z6, Z14, Z14
-	VPMINSD    Z3, Z9, Z6
-	VPMAXSD    Z3, Z9, Z9
-	VPMINSD    Z8, Z24, Z3
-	VPMAXSD    Z8, Z24, Z24
-	VPMINSD    Z16, Z30, Z8
-	VMOVDQU64  Z19, 1280(SI)
-	VPMAXSD    Z16, Z30, Z19
-	VMOVDQU64  Z16, 1344(SI)
-	VPMINSD    Z8, Z24, Z16
-	VPMAXSD    Z8, Z24, Z24
-	VPMINSD    Z3, Z6, Z8
-	VPMAXSD    Z3, Z6, Z6
-	VPMINSD    Z16, Z9, Z3
-	VPMAXSD    Z16, Z9, Z9
-	VPMINSD    Z24, Z14, Z16
-	VPMAXSD    Z24, Z14, Z14
-	VPMINSD    Z11, Z4, Z24
-	VPMAXSD    Z11, Z4, Z4
-	VPMINSD    Z12, Z17, Z11
-	VPMAXSD    Z12, Z17, Z17
-	VPMINSD    Z11, Z4, Z12
-	VPMAXSD    Z11, Z4, Z4
-	VPMINSD    Z28, Z26, Z11
-	VPMAXSD    Z28, Z26, Z26
-	VPMINSD    Z11, Z12, Z28
-	VPMAXSD    Z11, Z12, Z12
-	VPMINSD    Z26, Z4, Z11
-	VPMAXSD    Z26, Z4, Z4
-	VPMINSD    Z24, Z8, Z26
-	VPMAXSD    Z24, Z8, Z8
-	VPMINSD    Z28, Z6, Z24
-	VPMAXSD    Z28, Z6, Z6
-	VPMINSD    Z12, Z3, Z28
-	VPMAXSD    Z12, Z3, Z3
-	VPMINSD    Z11, Z9, Z12
-	VPMAXSD    Z11, Z9, Z9
-	VPMINSD    Z4, Z16, Z11
-	VPMAXSD    Z4, Z16, Z16
-	VPMINSD    Z17, Z14, Z4
-	VPMAXSD    Z17, Z14, Z14
-	VPMINSD    Z21, Z5, Z17
-	VPMAXSD    Z21, Z5, Z5
-	VPMINSD    Z26, Z13, Z21
-	VPMAXSD    Z26, Z13, Z13
-	VPMINSD    Z8, Z25, Z26
-	VPMAXSD    Z8, Z25, Z25
-	VPMINSD    Z24, Z2, Z8
-	VPMAXSD    Z24, Z2, Z2
-	VPMINSD    Z6, Z7, Z24
-	VPMAXSD    Z6, Z7, Z7
-	VPMINSD    Z28, Z15, Z6
-	VPMAXSD    Z28, Z15, Z15
-	VPMINSD    Z3, Z27, Z28
-	VPMAXSD    Z3, Z27, Z27
-	VPMINSD    Z12, Z20, Z3
-	VPMAXSD    Z12, Z20, Z20
-	VPMINSD    Z9, Z10, Z12
-	VPMAXSD    Z9, Z10, Z10
-	VPMINSD    Z11, Z31, Z9
-	VPMAXSD    Z11, Z31, Z31
-	VPMINSD    Z16, Z18, Z11
-	VPMAXSD    Z16, Z18, Z18
-	VPMINSD    Z4, Z23, Z16
-	VPMAXSD    Z4, Z23, Z23
-	VPMINSD    Z14, Z22, Z4
-	VPMAXSD    Z14, Z22, Z22
-	VMOVDQU64  1280(SI), Z14
-	VPMAXSD    Z14, Z29, Z29
-	VPMAXSD    Z29, Z20, Z29
-	VMOVDQU64  Z20, 1408(SI)
-	VMOVDQU64  1216(SI), Z20
-	VPMAXSD    Z2, Z20, Z20
-	VPMINSD    Z20, Z23, Z20
-	VPMINSD    Z20, Z29, Z29
-	VMOVDQU64  1152(SI), Z20
-	VPMAXSD    Z13, Z20, Z20
-	VPMINSD    Z20, Z31, Z20
-	VMOVDQU64  Z31, 1472(SI)
-	VMOVDQU64  1088(SI), Z31
-	VPMINSD    Z15, Z31, Z31
-	VPMAXSD    Z31, Z20, Z20
-	VPMINSD    Z20, Z29, Z31
-	VPMAXSD    Z20, Z29, Z29
-	VMOVDQU64  1024(SI), Z20
-	VPMAXSD    Z5, Z20, Z20
-	VMOVDQU64  Z5, 1536(SI)
-	VPMINSD    Z20, Z10, Z5
-	VPMAXSD    Z20, Z10, Z20
-	VMOVDQU64  Z10, 1600(SI)
-	VMOVDQU64  960(SI), Z10
-	VMOVDQU64  Z15, 1664(SI)
-	VPMINSD    Z7, Z10, Z15
-	VPMAXSD    Z7, Z10, Z10
-	VPMINSD    Z10, Z22, Z10
-	VPMAXSD    Z15, Z5, Z5
-	VPMINSD    Z10, Z20, Z15
-	VMOVDQU64  896(SI), Z20
-	VPMAXSD    Z25, Z20, Z10
-	VPMINSD    Z10, Z18, Z20
-	VPMINSD    Z20, Z27, Z10
-	VPMAXSD    Z20, Z27, Z20
-	VPMAXSD    Z10, Z5, Z5
-	VPMINSD    Z20, Z15, Z10
-	VPMINSD    Z5, Z31, Z15
-	VPMAXSD    Z5, Z31, Z20
-	VPMINSD    Z10, Z29, Z31
-	VPMAXSD    Z10, Z29, Z5
-	VMOVDQU64  832(SI), Z29
-	VPMAXSD    Z17, Z29, Z10
-	VPMINSD    Z10, Z12, Z29
-	VPMAXSD    Z10, Z12, Z10
-	VMOVDQU64  Z12, 1728(SI)
-	VMOVDQU64  768(SI), Z12
-	VMOVDQU64  Z17, 1792(SI)
-	VPMINSD    Z24, Z12, Z17
-	VPMAXSD    Z24, Z12, Z12
-	VPMINSD    Z12, Z4, Z12
-	VPMAXSD    Z17, Z29, Z29
-	VPMINSD    Z12, Z10, Z17
-	VMOVDQU64  704(SI), Z10
-	VPMAXSD    Z26, Z10, Z12
-	VPMINSD    Z12, Z11, Z10
-	VMOVDQU64  640(SI), Z12
-	VMOVDQU64  Z11, 1856(SI)
-	VPMINSD    Z28, Z12, Z11
-	VMOVDQU64  Z28, 1920(SI)
-	VPMINSD    Z11, Z10, Z28
-	VPMAXSD    Z11, Z10, Z10
-	VPMAXSD    Z28, Z29, Z11
-	VPMINSD    Z10, Z17, Z29
-	VPMAXSD    Z10, Z17, Z28
-	VMOVDQU64  576(SI), Z17
-	VPMAXSD    Z21, Z17, Z10
-	VPMINSD    Z10, Z9, Z17
-	VPMAXSD    Z10, Z9, Z10
-	VMOVDQU64  Z9, 1984(SI)
-	VMOVDQU64  512(SI), Z9
-	VMOVDQU64  Z21, 2048(SI)
-	VPMINSD    Z6, Z9, Z21
-	VPMAXSD    Z6, Z9, Z9
-	VPMINSD    Z9, Z19, Z9
-	VPMAXSD    Z21, Z17, Z17
-	VPMINSD    Z9, Z10, Z21
-	VMOVDQU64  448(SI), Z10
-	VPMAXSD    Z8, Z10, Z9
-	VPMINSD    Z9, Z16, Z10
-	VPMINSD    Z10, Z3, Z9
-	VPMAXSD    Z10, Z3, Z10
-	VMOVDQU64  Z3, 2112(SI)
-	VPMINSD    Z9, Z17, Z3
-	VPMAXSD    Z9, Z17, Z17
-	VPMINSD    Z10, Z21, Z9
-	VPMAXSD    Z3, Z11, Z21
-	VPMINSD    Z17, Z29, Z10
-	VPMAXSD    Z17, Z29, Z11
-	VPMINSD    Z9, Z28, Z3
-	VPMINSD    Z21, Z15, Z29
-	VPMAXSD    Z21, Z15, Z17
-	VPMINSD    Z10, Z20, Z28
-	VPMAXSD    Z10, Z20, Z9
-	VPMINSD    Z11, Z31, Z15
-	VPMAXSD    Z11, Z31, Z21
-	VPMINSD    Z3, Z5, Z20
-	VPMAXSD    Z3, Z5, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  (BX)(DI*1), Z31
-	VPSRAD     $0x1f, Z31, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z31
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z31, Z31
-	VMOVDQU64  (BX)(R13*1), Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMINSD    Z11, Z31, Z5
-	VPMAXSD    Z11, Z31, Z3
-	VMOVDQU64  (BX)(R9*1), Z31
-	VPSRAD     $0x1f, Z31, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z31
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z31, Z31
-	VMOVDQU64  (BX)(R10*1), Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VMOVDQU64  Z16, 2176(SI)
-	VPMINSD    Z11, Z31, Z16
-	VPMAXSD    Z11, Z31, Z31
-	VMOVDQU64  (BX)(R11*1), Z11
-	VPSRAD     $0x1f, Z11, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VMOVDQU64  Z8, 2240(SI)
-	VMOVDQU64  (BX)(R12*1), Z8
-	VPSRAD     $0x1f, Z8, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z8
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VMOVDQU64  Z19, 2304(SI)
-	VPMINSD    Z8, Z11, Z19
-	VPMAXSD    Z8, Z11, Z11
-	VPMINSD    Z16, Z5, Z8
-	VPMAXSD    Z16, Z5, Z5
-	VMOVDQU64  (BX)(R8*1), Z16
-	VPSRAD     $0x1f, Z16, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VMOVDQU64  Z6, 2368(SI)
-	VPMINSD    Z19, Z16, Z6
-	VPMAXSD    Z19, Z16, Z16
-	VPMINSD    Z31, Z3, Z19
-	VPMAXSD    Z31, Z3, Z3
-	VPMINSD    Z6, Z8, Z31
-	VPMAXSD    Z6, Z8, Z8
-	VPMINSD    Z5, Z11, Z6
-	VPMAXSD    Z5, Z11, Z11
-	VPMINSD    Z19, Z16, Z5
-	VPMAXSD    Z19, Z16, Z16
-	VPMINSD    Z6, Z8, Z19
-	VPMAXSD    Z6, Z8, Z8
-	VPMINSD    Z16, Z3, Z6
-	VPMAXSD    Z16, Z3, Z3
-	VPMINSD    Z8, Z5, Z16
-	VPMAXSD    Z8, Z5, Z5
-	VPMINSD    Z6, Z11, Z8
-	VPMAXSD    Z6, Z11, Z11
-	VPMINSD    Z16, Z19, Z6
-	VPMAXSD    Z16, Z19, Z19
-	VPMINSD    Z8, Z5, Z16
-	VPMAXSD    Z8, Z5, Z5
-	VPMINSD    Z11, Z3, Z8
-	VPMAXSD    Z11, Z3, Z3
-	VPMAXSD    Z31, Z20, Z11
-	VPMINSD    Z11, Z10, Z31
-	VPMAXSD    Z6, Z21, Z11
-	VPMINSD    Z11, Z31, Z6
-	VPMAXSD    Z19, Z15, Z31
-	VPMINSD    Z31, Z6, Z11
-	VPMAXSD    Z16, Z9, Z19
-	VPMINSD    Z19, Z11, Z6
-	VPMAXSD    Z5, Z28, Z31
-	VPMINSD    Z31, Z6, Z16
-	VPMAXSD    Z8, Z17, Z11
-	VPMINSD    Z11, Z16, Z19
-	VPMAXSD    Z3, Z29, Z5
-	VPMINSD    Z5, Z19, Z6
-	VPMAXSD    Z30, Z12, Z31
-	VMOVDQU64  1344(SI), Z8
-	VPMAXSD    Z31, Z8, Z16
-	VPMAXSD    Z16, Z3, Z11
-	MOVQ       56(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z19
-	VPSRAD     $0x1f, Z19, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z19
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z19, Z19
-	VMOVDQU64  (BX)(R13*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VPMINSD    Z5, Z19, Z12
-	VPMAXSD    Z5, Z19, Z30
-	VMOVDQU64  (BX)(R9*1), Z8
-	VPSRAD     $0x1f, Z8, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z8
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VMOVDQU64  (BX)(R10*1), Z31
-	VPSRAD     $0x1f, Z31, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z31
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z31, Z31
-	VPMINSD    Z31, Z8, Z3
-	VPMAXSD    Z31, Z8, Z19
-	VMOVDQU64  (BX)(R11*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VMOVDQU64  (BX)(R12*1), Z8
-	VPSRAD     $0x1f, Z8, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z8
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VPMINSD    Z8, Z5, Z31
-	VPMAXSD    Z8, Z5, Z5
-	VPMINSD    Z3, Z12, Z8
-	VPMAXSD    Z3, Z12, Z12
-	VMOVDQU64  (BX)(R8*1), Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VMOVDQU64  Z6, 2432(SI)
-	VPMINSD    Z31, Z3, Z6
-	VPMAXSD    Z31, Z3, Z3
-	VPMINSD    Z19, Z30, Z31
-	VPMAXSD    Z19, Z30, Z30
-	VPMINSD    Z6, Z8, Z19
-	VPMAXSD    Z6, Z8, Z8
-	VPMINSD    Z12, Z5, Z6
-	VPMAXSD    Z12, Z5, Z5
-	VPMINSD    Z31, Z3, Z12
-	VPMAXSD    Z31, Z3, Z3
-	VPMINSD    Z6, Z8, Z31
-	VPMAXSD    Z6, Z8, Z8
-	VPMINSD    Z3, Z30, Z6
-	VPMAXSD    Z3, Z30, Z30
-	VPMINSD    Z8, Z12, Z3
-	VPMAXSD    Z8, Z12, Z12
-	VPMINSD    Z6, Z5, Z8
-	VPMAXSD    Z6, Z5, Z5
-	VPMINSD    Z3, Z31, Z6
-	VPMAXSD    Z3, Z31, Z31
-	VPMINSD    Z8, Z12, Z3
-	VPMAXSD    Z8, Z12, Z12
-	VPMINSD    Z5, Z30, Z8
-	VPMAXSD    Z5, Z30, Z30
-	VPMAXSD    Z19, Z20, Z5
-	VPMINSD    Z5, Z10, Z20
-	VPMAXSD    Z6, Z21, Z10
-	VPMINSD    Z10, Z20, Z5
-	VPMAXSD    Z31, Z15, Z21
-	VPMINSD    Z21, Z5, Z20
-	VPMAXSD    Z3, Z9, Z10
-	VPMINSD    Z10, Z20, Z15
-	VPMAXSD    Z12, Z28, Z5
-	VPMINSD    Z5, Z15, Z21
-	VPMAXSD    Z8, Z17, Z9
-	VPMINSD    Z9, Z21, Z20
-	VPMAXSD    Z30, Z29, Z10
-	VPMINSD    Z10, Z20, Z28
-	VPMAXSD    Z30, Z16, Z15
-	MOVQ       64(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VMOVDQU64  (BX)(R13*1), Z17
-	VPSRAD     $0x1f, Z17, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPMINSD    Z17, Z5, Z21
-	VPMAXSD    Z17, Z5, Z9
-	VMOVDQU64  (BX)(R9*1), Z29
-	VPSRAD     $0x1f, Z29, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z29
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z29, Z29
-	VMOVDQU64  (BX)(R10*1), Z20
-	VPSRAD     $0x1f, Z20, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z20
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z20, Z20
-	VPMINSD    Z20, Z29, Z10
-	VPMAXSD    Z20, Z29, Z16
-	VMOVDQU64  (BX)(R11*1), Z5
-	VPSRAD     $0x1f, Z5, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z5
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VMOVDQU64  (BX)(R12*1), Z17
-	VPSRAD     $0x1f, Z17, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPMINSD    Z17, Z5, Z29
-	VPMAXSD    Z17, Z5, Z20
-	VPMINSD    Z10, Z21, Z5
-	VPMAXSD    Z10, Z21, Z17
-	VMOVDQU64  (BX)(R8*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VPMINSD    Z29, Z21, Z10
-	VPMAXSD    Z29, Z21, Z21
-	VPMINSD    Z16, Z9, Z29
-	VPMAXSD    Z16, Z9, Z9
-	VPMINSD    Z10, Z5, Z16
-	VPMAXSD    Z10, Z5, Z5
-	VPMINSD    Z17, Z20, Z10
-	VPMAXSD    Z17, Z20, Z20
-	VPMINSD    Z29, Z21, Z17
-	VPMAXSD    Z29, Z21, Z21
-	VPMINSD    Z10, Z5, Z29
-	VPMAXSD    Z10, Z5, Z5
-	VPMINSD    Z21, Z9, Z10
-	VPMAXSD    Z21, Z9, Z9
-	VPMINSD    Z5, Z17, Z21
-	VPMAXSD    Z5, Z17, Z17
-	VPMINSD    Z10, Z20, Z5
-	VPMAXSD    Z10, Z20, Z20
-	VPMINSD    Z21, Z29, Z10
-	VPMAXSD    Z21, Z29, Z29
-	VPMINSD    Z5, Z17, Z21
-	VPMAXSD    Z5, Z17, Z17
-	VPMINSD    Z20, Z9, Z5
-	VPMAXSD    Z20, Z9, Z9
-	VPMINSD    Z16, Z19, Z20
-	VPMAXSD    Z16, Z19, Z19
-	VPMINSD    Z17, Z12, Z16
-	VPMAXSD    Z17, Z12, Z12
-	VPMINSD    Z16, Z19, Z17
-	VPMAXSD    Z16, Z19, Z19
-	VPMINSD    Z29, Z31, Z16
-	VPMAXSD    Z29, Z31, Z31
-	VPMINSD    Z9, Z30, Z29
-	VPMAXSD    Z9, Z30, Z30
-	VPMINSD    Z29, Z31, Z9
-	VPMAXSD    Z29, Z31, Z31
-	VPMINSD    Z16, Z17, Z29
-	VPMAXSD    Z16, Z17, Z17
-	VPMINSD    Z9, Z19, Z16
-	VPMAXSD    Z9, Z19, Z19
-	VPMINSD    Z31, Z12, Z9
-	VPMAXSD    Z31, Z12, Z12
-	VPMINSD    Z10, Z6, Z31
-	VPMAXSD    Z10, Z6, Z6
-	VPMINSD    Z5, Z8, Z10
-	VPMAXSD    Z5, Z8, Z8
-	VPMINSD    Z10, Z6, Z5
-	VPMAXSD    Z10, Z6, Z6
-	VPMINSD    Z21, Z3, Z10
-	VPMAXSD    Z21, Z3, Z3
-	VPMINSD    Z10, Z5, Z21
-	VPMAXSD    Z10, Z5, Z5
-	VPMINSD    Z3, Z6, Z10
-	VPMAXSD    Z3, Z6, Z6
-	VPMINSD    Z31, Z29, Z3
-	VPMAXSD    Z31, Z29, Z29
-	VPMINSD    Z21, Z17, Z31
-	VPMAXSD    Z21, Z17, Z17
-	VPMINSD    Z5, Z16, Z21
-	VPMAXSD    Z5, Z16, Z16
-	VPMINSD    Z10, Z19, Z5
-	VPMAXSD    Z10, Z19, Z19
-	VPMINSD    Z6, Z9, Z10
-	VPMAXSD    Z6, Z9, Z9
-	VPMINSD    Z8, Z12, Z6
-	VPMAXSD    Z8, Z12, Z12
-	VPMAXSD    Z20, Z14, Z8
-	VMOVDQU64  1408(SI), Z14
-	VPMAXSD    Z8, Z14, Z20
-	VPMAXSD    Z19, Z2, Z14
-	VPMINSD    Z14, Z23, Z8
-	VPMINSD    Z8, Z20, Z2
-	VPMAXSD    Z17, Z13, Z19
-	VMOVDQU64  1472(SI), Z23
-	VPMINSD    Z19, Z23, Z14
-	VMOVDQU64  1664(SI), Z20
-	VPMINSD    Z12, Z20, Z8
-	VPMAXSD    Z8, Z14, Z13
-	VPMINSD    Z13, Z2, Z17
-	VPMAXSD    Z13, Z2, Z23
-	VMOVDQU64  1536(SI), Z19
-	VPMAXSD    Z29, Z19, Z20
-	VMOVDQU64  1600(SI), Z12
-	VPMINSD    Z20, Z12, Z14
-	VPMAXSD    Z20, Z12, Z8
-	VPMINSD    Z9, Z7, Z2
-	VPMAXSD    Z9, Z7, Z13
-	VPMINSD    Z13, Z22, Z19
-	VPMAXSD    Z2, Z14, Z29
-	VPMINSD    Z19, Z8, Z12
-	VPMAXSD    Z16, Z25, Z20
-	VPMINSD    Z20, Z18, Z7
-	VPMINSD    Z7, Z27, Z9
-	VPMAXSD    Z7, Z27, Z22
-	VPMAXSD    Z9, Z29, Z13
-	VPMINSD    Z22, Z12, Z14
-	VPMINSD    Z13, Z17, Z2
-	VPMAXSD    Z13, Z17, Z8
-	VPMINSD    Z14, Z23, Z19
-	VPMAXSD    Z14, Z23, Z25
-	VMOVDQU64  1792(SI), Z16
-	VPMAXSD    Z3, Z16, Z18
-	VMOVDQU64  1728(SI), Z20
-	VPMINSD    Z18, Z20, Z27
-	VPMAXSD    Z18, Z20, Z7
-	VPMINSD    Z10, Z24, Z29
-	VPMAXSD    Z10, Z24, Z9
-	VPMINSD    Z9, Z4, Z12
-	VPMAXSD    Z29, Z27, Z22
-	VPMINSD    Z12, Z7, Z17
-	VPMAXSD    Z21, Z26, Z13
-	VMOVDQU64  1856(SI), Z23
-	VPMINSD    Z13, Z23, Z14
-	VMOVDQU64  1920(SI), Z16
-	VPMINSD    Z30, Z16, Z3
-	VPMINSD    Z3, Z14, Z20
-	VPMAXSD    Z3, Z14, Z18
-	VPMAXSD    Z20, Z22, Z24
-	VPMINSD    Z18, Z17, Z10
-	VPMAXSD    Z18, Z17, Z4
-	VMOVDQU64  2048(SI), Z9
-	VPMAXSD    Z31, Z9, Z27
-	VMOVDQU64  1984(SI), Z29
-	VPMINSD    Z27, Z29, Z7
-	VPMAXSD    Z27, Z29, Z12
-	VMOVDQU64  2368(SI), Z26
-	VPMINSD    Z6, Z26, Z21
-	VPMAXSD    Z6, Z26, Z23
-	VMOVDQU64  2304(SI), Z13
-	VPMINSD    Z23, Z13, Z16
-	VPMAXSD    Z21, Z7, Z14
-	VPMINSD    Z16, Z12, Z3
-	VMOVDQU64  2240(SI), Z22
-	VPMAXSD    Z5, Z22, Z20
-	VMOVDQU64  2176(SI), Z17
-	VPMINSD    Z20, Z17, Z18
-	VMOVDQU64  2112(SI), Z9
-	VPMINSD    Z18, Z9, Z31
-	VPMAXSD    Z18, Z9, Z29
-	VPMINSD    Z31, Z14, Z27
-	VPMAXSD    Z31, Z14, Z26
-	VPMINSD    Z29, Z3, Z6
-	VPMAXSD    Z27, Z24, Z23
-	VPMINSD    Z26, Z10, Z7
-	VPMAXSD    Z26, Z10, Z21
-	VPMINSD    Z6, Z4, Z12
-	VPMINSD    Z23, Z2, Z16
-	VPMAXSD    Z23, Z2, Z22
-	VPMINSD    Z7, Z8, Z5
-	VPMAXSD    Z7, Z8, Z17
-	VPMINSD    Z21, Z19, Z20
-	VPMAXSD    Z21, Z19, Z9
-	VPMINSD    Z12, Z25, Z18
-	VPMAXSD    Z12, Z25, Z14
-	VMOVDQU64  384(SI), Z31
-	VPMAXSD    Z18, Z31, Z3
-	VPMINSD    Z3, Z14, Z29
-	VMOVDQU64  320(SI), Z24
-	VPMAXSD    Z9, Z24, Z27
-	VPMINSD    Z27, Z29, Z10
-	VMOVDQU64  256(SI), Z26
-	VPMAXSD    Z20, Z26, Z4
-	VPMINSD    Z4, Z10, Z6
-	VMOVDQU64  192(SI), Z2
-	VPMAXSD    Z17, Z2, Z23
-	VPMINSD    Z23, Z6, Z8
-	VMOVDQU64  128(SI), Z7
-	VPMAXSD    Z5, Z7, Z19
-	VPMINSD    Z19, Z8, Z21
-	VMOVDQU64  64(SI), Z25
-	VPMAXSD    Z22, Z25, Z12
-	VPMINSD    Z12, Z21, Z31
-	VMOVDQU64  (SI), Z3
-	VPMAXSD    Z16, Z3, Z24
-	VPMINSD    Z24, Z31, Z29
-	VPMAXSD    Z30, Z13, Z27
-	VPMAXSD    Z27, Z3, Z26
-	MOVQ       72(CX), BX
-	VMOVDQU64  (BX)(DI*1), Z10
-	VPSRAD     $0x1f, Z10, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z10
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VMOVDQU64  (BX)(R13*1), Z4
-	VPSRAD     $0x1f, Z4, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z4, Z10, Z2
-	VPMAXSD    Z4, Z10, Z6
-	VMOVDQU64  (BX)(R9*1), Z23
-	VPSRAD     $0x1f, Z23, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z23
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z23, Z23
-	VMOVDQU64  (BX)(R10*1), Z7
-	VPSRAD     $0x1f, Z7, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z7
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMINSD    Z7, Z23, Z8
-	VPMAXSD    Z7, Z23, Z19
-	VMOVDQU64  (BX)(R11*1), Z25
-	VPSRAD     $0x1f, Z25, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z25
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z25, Z25
-	VMOVDQU64  (BX)(R12*1), Z21
-	VPSRAD     $0x1f, Z21, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z21
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z21, Z21
-	VPMINSD    Z21, Z25, Z12
-	VPMAXSD    Z21, Z25, Z31
-	VPMINSD    Z8, Z2, Z24
-	VPMAXSD    Z8, Z2, Z13
-	VMOVDQU64  (BX)(R8*1), Z30
-	VPSRAD     $0x1f, Z30, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z30
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z30, Z30
-	VPMINSD    Z12, Z30, Z3
-	VPMAXSD    Z12, Z30, Z10
-	VPMINSD    Z19, Z6, Z4
-	VPMAXSD    Z19, Z6, Z23
-	VPMINSD    Z3, Z24, Z7
-	VPMAXSD    Z3, Z24, Z25
-	VPMINSD    Z13, Z31, Z21
-	VPMAXSD    Z13, Z31, Z2
-	VPMINSD    Z4, Z10, Z8
-	VPMAXSD    Z4, Z10, Z30
-	VPMINSD    Z21, Z25, Z12
-	VPMAXSD    Z21, Z25, Z6
-	VPMINSD    Z30, Z23, Z19
-	VPMAXSD    Z30, Z23, Z24
-	VPMINSD    Z6, Z8, Z3
-	VPMAXSD    Z6, Z8, Z31
-	VPMINSD    Z19, Z2, Z13
-	VPMAXSD    Z19, Z2, Z10
-	VPMINSD    Z3, Z12, Z4
-	VPMAXSD    Z3, Z12, Z25
-	VPMINSD    Z13, Z31, Z21
-	VPMAXSD    Z13, Z31, Z23
-	VPMINSD    Z10, Z24, Z30
-	VPMAXSD    Z10, Z24, Z8
-	VPMAXSD    Z7, Z18, Z6
-	VPMINSD    Z6, Z14, Z2
-	VPMAXSD    Z4, Z9, Z19
-	VPMINSD    Z19, Z2, Z12
-	VPMAXSD    Z25, Z20, Z3
-	VPMINSD    Z3, Z12, Z31
-	VPMAXSD    Z21, Z17, Z13
-	VPMINSD    Z13, Z31, Z24
-	VPMAXSD    Z23, Z5, Z10
-	VPMINSD    Z10, Z24, Z18
-	VPMAXSD    Z30, Z22, Z7
-	VPMINSD    Z7, Z18, Z14
-	VPMAXSD    Z8, Z16, Z6
-	VPMINSD    Z6, Z14, Z9
-	VPMAXSD    Z8, Z27, Z4
-	VMOVDQU64  Z4, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPSRAD     $0x1f, Z9, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z9
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z9
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z9, (BX)(R10*1)
-	VMOVDQU64  Z26, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z29, Z29
-	VPSRAD     $0x1f, Z29, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z29
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z29
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z29, (BX)(R10*1)
-	VMOVDQU64  Z15, Z1
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z28, Z28
-	VPSRAD     $0x1f, Z28, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z28
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z28
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z28, (BX)(R10*1)
-	VMOVDQU64  Z11, Z1
-	VMOVDQU64  2432(SI), Z2
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
-	VPCMPGTD   infinityKeyAVX512<>+0(SB), Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z2
-	MOVQ       (AX), BX
-	VMOVDQU64  Z2, (BX)(R10*1)
-	ADDQ       $0x00000040, R10
-	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, R9
-	ADDQ       $0x00000040, R11
-	ADDQ       $0x00000040, R12
-	ADDQ       $0x00000040, R13
-	CMPQ       R10, DX
-	JLT        block
+	MOVQ          48(CX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          (AX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          56(CX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          8(AX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          64(CX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          16(AX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          72(CX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          24(AX), DX
+	PREFETCHT1    1024(DX)(R10*1)
+	MOVQ          8(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z4
+	VPSRAD        $0x1f, Z4, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z4
+	VPADDD        Z3, Z4, Z4
+	VMOVDQU64     (DX)(R13*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VPMINSD       Z5, Z4, Z6
+	VPMAXSD       Z5, Z4, Z7
+	VMOVDQU64     (DX)(R9*1), Z8
+	VPSRAD        $0x1f, Z8, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z8
+	VPADDD        Z3, Z8, Z8
+	VMOVDQU64     (DX)(R10*1), Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPADDD        Z3, Z9, Z9
+	VPMINSD       Z9, Z8, Z10
+	VPMAXSD       Z9, Z8, Z11
+	VMOVDQU64     (DX)(R11*1), Z12
+	VPSRAD        $0x1f, Z12, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z12
+	VPADDD        Z3, Z12, Z12
+	VMOVDQU64     (DX)(R12*1), Z13
+	VPSRAD        $0x1f, Z13, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z13
+	VPADDD        Z3, Z13, Z13
+	VPMINSD       Z13, Z12, Z14
+	VPMAXSD       Z13, Z12, Z15
+	VPMINSD       Z10, Z6, Z16
+	VPMAXSD       Z10, Z6, Z17
+	VMOVDQU64     (DX)(R8*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VPMINSD       Z14, Z18, Z19
+	VPMAXSD       Z14, Z18, Z20
+	VPMINSD       Z11, Z7, Z21
+	VPMAXSD       Z11, Z7, Z22
+	VPMINSD       Z19, Z16, Z23
+	VPMAXSD       Z19, Z16, Z24
+	VPMINSD       Z17, Z15, Z25
+	VPMAXSD       Z17, Z15, Z26
+	VPMINSD       Z21, Z20, Z27
+	VPMAXSD       Z21, Z20, Z28
+	VPMINSD       Z25, Z24, Z29
+	VPMAXSD       Z25, Z24, Z30
+	VPMINSD       Z28, Z22, Z31
+	VPMAXSD       Z28, Z22, Z4
+	VPMINSD       Z30, Z27, Z5
+	VPMAXSD       Z30, Z27, Z8
+	VPMINSD       Z31, Z26, Z9
+	VPMAXSD       Z31, Z26, Z12
+	VPMINSD       Z5, Z29, Z13
+	VPMAXSD       Z5, Z29, Z6
+	VPMINSD       Z9, Z8, Z10
+	VPMAXSD       Z9, Z8, Z18
+	VPMINSD       Z12, Z4, Z14
+	VPMAXSD       Z12, Z4, Z7
+	MOVQ          16(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z11
+	VPSRAD        $0x1f, Z11, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z11
+	VPADDD        Z3, Z11, Z11
+	VMOVDQU64     (DX)(R13*1), Z16
+	VPSRAD        $0x1f, Z16, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z16
+	VPADDD        Z3, Z16, Z16
+	VPMINSD       Z16, Z11, Z19
+	VPMAXSD       Z16, Z11, Z15
+	VMOVDQU64     (DX)(R9*1), Z17
+	VPSRAD        $0x1f, Z17, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z17
+	VPADDD        Z3, Z17, Z17
+	VMOVDQU64     (DX)(R10*1), Z20
+	VPSRAD        $0x1f, Z20, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z20
+	VPADDD        Z3, Z20, Z20
+	VPMINSD       Z20, Z17, Z21
+	VPMAXSD       Z20, Z17, Z24
+	VMOVDQU64     (DX)(R11*1), Z25
+	VPSRAD        $0x1f, Z25, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z25
+	VPADDD        Z3, Z25, Z25
+	VMOVDQU64     (DX)(R12*1), Z22
+	VPSRAD        $0x1f, Z22, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z22
+	VPADDD        Z3, Z22, Z22
+	VPMINSD       Z22, Z25, Z28
+	VPMAXSD       Z22, Z25, Z27
+	VPMINSD       Z21, Z19, Z30
+	VPMAXSD       Z21, Z19, Z26
+	VMOVDQU64     (DX)(R8*1), Z31
+	VPSRAD        $0x1f, Z31, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z31
+	VPADDD        Z3, Z31, Z31
+	VPMINSD       Z28, Z31, Z29
+	VPMAXSD       Z28, Z31, Z5
+	VPMINSD       Z24, Z15, Z8
+	VPMAXSD       Z24, Z15, Z9
+	VPMINSD       Z29, Z30, Z4
+	VPMAXSD       Z29, Z30, Z12
+	VPMINSD       Z26, Z27, Z11
+	VPMAXSD       Z26, Z27, Z16
+	VPMINSD       Z8, Z5, Z17
+	VPMAXSD       Z8, Z5, Z20
+	VPMINSD       Z11, Z12, Z25
+	VPMAXSD       Z11, Z12, Z22
+	VPMINSD       Z20, Z9, Z19
+	VPMAXSD       Z20, Z9, Z21
+	VPMINSD       Z22, Z17, Z31
+	VPMAXSD       Z22, Z17, Z28
+	VPMINSD       Z19, Z16, Z15
+	VPMAXSD       Z19, Z16, Z24
+	VPMINSD       Z31, Z25, Z30
+	VPMAXSD       Z31, Z25, Z29
+	VPMINSD       Z15, Z28, Z27
+	VPMAXSD       Z15, Z28, Z26
+	VPMINSD       Z24, Z21, Z5
+	VPMAXSD       Z24, Z21, Z8
+	VPMINSD       Z4, Z23, Z12
+	VPMAXSD       Z4, Z23, Z11
+	VPMINSD       Z26, Z18, Z9
+	VPMAXSD       Z26, Z18, Z20
+	VPMINSD       Z9, Z11, Z17
+	VPMAXSD       Z9, Z11, Z22
+	VPMINSD       Z29, Z6, Z16
+	VPMAXSD       Z29, Z6, Z19
+	VPMINSD       Z8, Z7, Z25
+	VPMAXSD       Z8, Z7, Z31
+	VPMINSD       Z25, Z19, Z28
+	VPMAXSD       Z25, Z19, Z15
+	VPMINSD       Z16, Z17, Z21
+	VPMAXSD       Z16, Z17, Z24
+	VPMINSD       Z28, Z22, Z23
+	VPMAXSD       Z28, Z22, Z18
+	VPMINSD       Z15, Z20, Z11
+	VPMAXSD       Z15, Z20, Z9
+	VPMINSD       Z30, Z13, Z6
+	VPMAXSD       Z30, Z13, Z7
+	VPMINSD       Z5, Z14, Z19
+	VPMAXSD       Z5, Z14, Z25
+	VPMINSD       Z19, Z7, Z17
+	VPMAXSD       Z19, Z7, Z16
+	VPMINSD       Z27, Z10, Z22
+	VPMAXSD       Z27, Z10, Z28
+	VPMINSD       Z22, Z17, Z20
+	VPMAXSD       Z22, Z17, Z15
+	VPMINSD       Z28, Z16, Z13
+	VPMAXSD       Z28, Z16, Z14
+	VPMINSD       Z6, Z21, Z7
+	VPMAXSD       Z6, Z21, Z19
+	VPMINSD       Z20, Z24, Z10
+	VPMAXSD       Z20, Z24, Z17
+	VPMINSD       Z15, Z23, Z22
+	VPMAXSD       Z15, Z23, Z16
+	VPMINSD       Z13, Z18, Z28
+	VPMAXSD       Z13, Z18, Z21
+	VPMINSD       Z14, Z11, Z6
+	VPMAXSD       Z14, Z11, Z24
+	VPMINSD       Z25, Z9, Z20
+	VPMAXSD       Z25, Z9, Z23
+	MOVQ          24(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z15
+	VPSRAD        $0x1f, Z15, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z15
+	VPADDD        Z3, Z15, Z15
+	VMOVDQU64     (DX)(R13*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VPMINSD       Z18, Z15, Z13
+	VPMAXSD       Z18, Z15, Z11
+	VMOVDQU64     (DX)(R9*1), Z14
+	VPSRAD        $0x1f, Z14, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z14
+	VPADDD        Z3, Z14, Z14
+	VMOVDQU64     (DX)(R10*1), Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPADDD        Z3, Z9, Z9
+	VPMINSD       Z9, Z14, Z25
+	VPMAXSD       Z9, Z14, Z15
+	VMOVDQU64     (DX)(R11*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VMOVDQU64     (DX)(R12*1), Z14
+	VPSRAD        $0x1f, Z14, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z14
+	VPADDD        Z3, Z14, Z14
+	VPMINSD       Z14, Z18, Z9
+	VPMAXSD       Z14, Z18, Z18
+	VPMINSD       Z25, Z13, Z14
+	VPMAXSD       Z25, Z13, Z13
+	VMOVDQU64     (DX)(R8*1), Z25
+	VPSRAD        $0x1f, Z25, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z25
+	VPADDD        Z3, Z25, Z25
+	VMOVDQU64     Z8, (SI)
+	VPMINSD       Z9, Z25, Z8
+	VPMAXSD       Z9, Z25, Z25
+	VPMINSD       Z15, Z11, Z9
+	VPMAXSD       Z15, Z11, Z11
+	VPMINSD       Z8, Z14, Z15
+	VPMAXSD       Z8, Z14, Z14
+	VPMINSD       Z13, Z18, Z8
+	VPMAXSD       Z13, Z18, Z18
+	VPMINSD       Z9, Z25, Z13
+	VPMAXSD       Z9, Z25, Z25
+	VPMINSD       Z8, Z14, Z9
+	VPMAXSD       Z8, Z14, Z14
+	VPMINSD       Z25, Z11, Z8
+	VPMAXSD       Z25, Z11, Z11
+	VPMINSD       Z14, Z13, Z25
+	VPMAXSD       Z14, Z13, Z13
+	VPMINSD       Z8, Z18, Z14
+	VPMAXSD       Z8, Z18, Z18
+	VPMINSD       Z25, Z9, Z8
+	VPMAXSD       Z25, Z9, Z9
+	VPMINSD       Z14, Z13, Z25
+	VPMAXSD       Z14, Z13, Z13
+	VPMINSD       Z18, Z11, Z14
+	VPMAXSD       Z18, Z11, Z11
+	MOVQ          32(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VMOVDQU64     Z5, 64(SI)
+	VMOVDQU64     (DX)(R13*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VMOVDQU64     Z26, 128(SI)
+	VPMINSD       Z5, Z18, Z26
+	VPMAXSD       Z5, Z18, Z18
+	VMOVDQU64     (DX)(R9*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VMOVDQU64     Z27, 192(SI)
+	VMOVDQU64     (DX)(R10*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VMOVDQU64     Z29, 256(SI)
+	VPMINSD       Z27, Z5, Z29
+	VPMAXSD       Z27, Z5, Z5
+	VMOVDQU64     (DX)(R11*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VMOVDQU64     Z30, 320(SI)
+	VMOVDQU64     (DX)(R12*1), Z30
+	VPSRAD        $0x1f, Z30, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z30
+	VPADDD        Z3, Z30, Z30
+	VMOVDQU64     Z4, 384(SI)
+	VPMINSD       Z30, Z27, Z4
+	VPMAXSD       Z30, Z27, Z27
+	VPMINSD       Z29, Z26, Z30
+	VPMAXSD       Z29, Z26, Z26
+	VMOVDQU64     (DX)(R8*1), Z29
+	VPSRAD        $0x1f, Z29, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z29
+	VPADDD        Z3, Z29, Z29
+	VMOVDQU64     Z28, 448(SI)
+	VPMINSD       Z4, Z29, Z28
+	VPMAXSD       Z4, Z29, Z29
+	VPMINSD       Z5, Z18, Z4
+	VPMAXSD       Z5, Z18, Z18
+	VPMINSD       Z28, Z30, Z5
+	VPMAXSD       Z28, Z30, Z30
+	VPMINSD       Z26, Z27, Z28
+	VPMAXSD       Z26, Z27, Z27
+	VPMINSD       Z4, Z29, Z26
+	VPMAXSD       Z4, Z29, Z29
+	VPMINSD       Z28, Z30, Z4
+	VPMAXSD       Z28, Z30, Z30
+	VPMINSD       Z29, Z18, Z28
+	VPMAXSD       Z29, Z18, Z18
+	VPMINSD       Z30, Z26, Z29
+	VPMAXSD       Z30, Z26, Z26
+	VPMINSD       Z28, Z27, Z30
+	VPMAXSD       Z28, Z27, Z27
+	VPMINSD       Z29, Z4, Z28
+	VPMAXSD       Z29, Z4, Z4
+	VPMINSD       Z30, Z26, Z29
+	VPMAXSD       Z30, Z26, Z26
+	VPMINSD       Z27, Z18, Z30
+	VPMAXSD       Z27, Z18, Z18
+	VPMINSD       Z5, Z15, Z27
+	VPMAXSD       Z5, Z15, Z15
+	VPMINSD       Z26, Z13, Z5
+	VPMAXSD       Z26, Z13, Z13
+	VPMINSD       Z5, Z15, Z26
+	VPMAXSD       Z5, Z15, Z15
+	VPMINSD       Z4, Z9, Z5
+	VPMAXSD       Z4, Z9, Z9
+	VPMINSD       Z18, Z11, Z4
+	VPMAXSD       Z18, Z11, Z11
+	VPMINSD       Z4, Z9, Z18
+	VPMAXSD       Z4, Z9, Z9
+	VPMINSD       Z5, Z26, Z4
+	VPMAXSD       Z5, Z26, Z26
+	VPMINSD       Z18, Z15, Z5
+	VPMAXSD       Z18, Z15, Z15
+	VPMINSD       Z9, Z13, Z18
+	VPMAXSD       Z9, Z13, Z13
+	VPMINSD       Z28, Z8, Z9
+	VPMAXSD       Z28, Z8, Z8
+	VPMINSD       Z30, Z14, Z28
+	VPMAXSD       Z30, Z14, Z14
+	VPMINSD       Z28, Z8, Z30
+	VPMAXSD       Z28, Z8, Z8
+	VPMINSD       Z29, Z25, Z28
+	VPMAXSD       Z29, Z25, Z25
+	VPMINSD       Z28, Z30, Z29
+	VPMAXSD       Z28, Z30, Z30
+	VPMINSD       Z25, Z8, Z28
+	VPMAXSD       Z25, Z8, Z8
+	VPMINSD       Z9, Z4, Z25
+	VPMAXSD       Z9, Z4, Z4
+	VPMINSD       Z29, Z26, Z9
+	VPMAXSD       Z29, Z26, Z26
+	VPMINSD       Z30, Z5, Z29
+	VPMAXSD       Z30, Z5, Z5
+	VPMINSD       Z28, Z15, Z30
+	VPMAXSD       Z28, Z15, Z15
+	VPMINSD       Z8, Z18, Z28
+	VPMAXSD       Z8, Z18, Z18
+	VPMINSD       Z14, Z13, Z8
+	VPMAXSD       Z14, Z13, Z13
+	MOVQ          40(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z14
+	VPSRAD        $0x1f, Z14, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z14
+	VPADDD        Z3, Z14, Z14
+	VMOVDQU64     Z20, 512(SI)
+	VMOVDQU64     (DX)(R13*1), Z20
+	VPSRAD        $0x1f, Z20, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z20
+	VPADDD        Z3, Z20, Z20
+	VMOVDQU64     Z10, 576(SI)
+	VPMINSD       Z20, Z14, Z10
+	VPMAXSD       Z20, Z14, Z14
+	VMOVDQU64     (DX)(R9*1), Z20
+	VPSRAD        $0x1f, Z20, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z20
+	VPADDD        Z3, Z20, Z20
+	VMOVDQU64     Z31, 640(SI)
+	VMOVDQU64     (DX)(R10*1), Z31
+	VPSRAD        $0x1f, Z31, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z31
+	VPADDD        Z3, Z31, Z31
+	VMOVDQU64     Z22, 704(SI)
+	VPMINSD       Z31, Z20, Z22
+	VPMAXSD       Z31, Z20, Z20
+	VMOVDQU64     (DX)(R11*1), Z31
+	VPSRAD        $0x1f, Z31, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z31
+	VPADDD        Z3, Z31, Z31
+	VMOVDQU64     Z6, 768(SI)
+	VMOVDQU64     (DX)(R12*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VMOVDQU64     Z7, 832(SI)
+	VPMINSD       Z6, Z31, Z7
+	VPMAXSD       Z6, Z31, Z31
+	VPMINSD       Z22, Z10, Z6
+	VPMAXSD       Z22, Z10, Z10
+	VMOVDQU64     (DX)(R8*1), Z22
+	VPSRAD        $0x1f, Z22, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z22
+	VPADDD        Z3, Z22, Z22
+	VMOVDQU64     Z16, 896(SI)
+	VPMINSD       Z7, Z22, Z16
+	VPMAXSD       Z7, Z22, Z22
+	VPMINSD       Z20, Z14, Z7
+	VPMAXSD       Z20, Z14, Z14
+	VPMINSD       Z16, Z6, Z20
+	VPMAXSD       Z16, Z6, Z6
+	VPMINSD       Z10, Z31, Z16
+	VPMAXSD       Z10, Z31, Z31
+	VPMINSD       Z7, Z22, Z10
+	VPMAXSD       Z7, Z22, Z22
+	VPMINSD       Z16, Z6, Z7
+	VPMAXSD       Z16, Z6, Z6
+	VPMINSD       Z22, Z14, Z16
+	VPMAXSD       Z22, Z14, Z14
+	VPMINSD       Z6, Z10, Z22
+	VPMAXSD       Z6, Z10, Z10
+	VPMINSD       Z16, Z31, Z6
+	VPMAXSD       Z16, Z31, Z31
+	VPMINSD       Z22, Z7, Z16
+	VPMAXSD       Z22, Z7, Z7
+	VPMINSD       Z6, Z10, Z22
+	VPMAXSD       Z6, Z10, Z10
+	VPMINSD       Z31, Z14, Z6
+	VPMAXSD       Z31, Z14, Z14
+	MOVQ          48(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z31
+	VPSRAD        $0x1f, Z31, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z31
+	VPADDD        Z3, Z31, Z31
+	VMOVDQU64     Z24, 960(SI)
+	VMOVDQU64     (DX)(R13*1), Z24
+	VPSRAD        $0x1f, Z24, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z24
+	VPADDD        Z3, Z24, Z24
+	VMOVDQU64     Z19, 1024(SI)
+	VPMINSD       Z24, Z31, Z19
+	VPMAXSD       Z24, Z31, Z31
+	VMOVDQU64     (DX)(R9*1), Z24
+	VPSRAD        $0x1f, Z24, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z24
+	VPADDD        Z3, Z24, Z24
+	VMOVDQU64     Z23, 1088(SI)
+	VMOVDQU64     (DX)(R10*1), Z23
+	VPSRAD        $0x1f, Z23, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z23
+	VPADDD        Z3, Z23, Z23
+	VMOVDQU64     Z17, 1152(SI)
+	VPMINSD       Z23, Z24, Z17
+	VPMAXSD       Z23, Z24, Z24
+	VMOVDQU64     (DX)(R11*1), Z23
+	VPSRAD        $0x1f, Z23, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z23
+	VPADDD        Z3, Z23, Z23
+	VMOVDQU64     Z21, 1216(SI)
+	VMOVDQU64     (DX)(R12*1), Z21
+	VPSRAD        $0x1f, Z21, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z21
+	VPADDD        Z3, Z21, Z21
+	VMOVDQU64     Z12, 1280(SI)
+	VPMINSD       Z21, Z23, Z12
+	VPMAXSD       Z21, Z23, Z23
+	VPMINSD       Z17, Z19, Z21
+	VPMAXSD       Z17, Z19, Z19
+	VMOVDQU64     (DX)(R8*1), Z17
+	VPSRAD        $0x1f, Z17, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z17
+	VPADDD        Z3, Z17, Z17
+	VMOVDQU64     Z30, 1344(SI)
+	VPMINSD       Z12, Z17, Z30
+	VPMAXSD       Z12, Z17, Z17
+	VPMINSD       Z24, Z31, Z12
+	VPMAXSD       Z24, Z31, Z31
+	VPMINSD       Z30, Z21, Z24
+	VPMAXSD       Z30, Z21, Z21
+	VPMINSD       Z19, Z23, Z30
+	VPMAXSD       Z19, Z23, Z23
+	VPMINSD       Z12, Z17, Z19
+	VPMAXSD       Z12, Z17, Z17
+	VPMINSD       Z30, Z21, Z12
+	VPMAXSD       Z30, Z21, Z21
+	VPMINSD       Z17, Z31, Z30
+	VPMAXSD       Z17, Z31, Z31
+	VPMINSD       Z21, Z19, Z17
+	VPMAXSD       Z21, Z19, Z19
+	VPMINSD       Z30, Z23, Z21
+	VPMAXSD       Z30, Z23, Z23
+	VPMINSD       Z17, Z12, Z30
+	VPMAXSD       Z17, Z12, Z12
+	VPMINSD       Z21, Z19, Z17
+	VPMAXSD       Z21, Z19, Z19
+	VPMINSD       Z23, Z31, Z21
+	VPMAXSD       Z23, Z31, Z31
+	VPMINSD       Z24, Z20, Z23
+	VPMAXSD       Z24, Z20, Z20
+	VPMINSD       Z19, Z10, Z24
+	VPMAXSD       Z19, Z10, Z10
+	VPMINSD       Z24, Z20, Z19
+	VPMAXSD       Z24, Z20, Z20
+	VPMINSD       Z12, Z7, Z24
+	VPMAXSD       Z12, Z7, Z7
+	VPMINSD       Z31, Z14, Z12
+	VPMAXSD       Z31, Z14, Z14
+	VPMINSD       Z12, Z7, Z31
+	VPMAXSD       Z12, Z7, Z7
+	VPMINSD       Z24, Z19, Z12
+	VPMAXSD       Z24, Z19, Z19
+	VPMINSD       Z31, Z20, Z24
+	VPMAXSD       Z31, Z20, Z20
+	VPMINSD       Z7, Z10, Z31
+	VPMAXSD       Z7, Z10, Z10
+	VPMINSD       Z30, Z16, Z7
+	VPMAXSD       Z30, Z16, Z16
+	VPMINSD       Z21, Z6, Z30
+	VPMAXSD       Z21, Z6, Z6
+	VPMINSD       Z30, Z16, Z21
+	VPMAXSD       Z30, Z16, Z16
+	VPMINSD       Z17, Z22, Z30
+	VPMAXSD       Z17, Z22, Z22
+	VPMINSD       Z30, Z21, Z17
+	VPMAXSD       Z30, Z21, Z21
+	VPMINSD       Z22, Z16, Z30
+	VPMAXSD       Z22, Z16, Z16
+	VPMINSD       Z7, Z12, Z22
+	VPMAXSD       Z7, Z12, Z12
+	VPMINSD       Z17, Z19, Z7
+	VPMAXSD       Z17, Z19, Z19
+	VPMINSD       Z21, Z24, Z17
+	VPMAXSD       Z21, Z24, Z24
+	VPMINSD       Z30, Z20, Z21
+	VPMAXSD       Z30, Z20, Z20
+	VPMINSD       Z16, Z31, Z30
+	VPMAXSD       Z16, Z31, Z31
+	VPMINSD       Z6, Z10, Z16
+	VPMAXSD       Z6, Z10, Z10
+	VPMINSD       Z23, Z27, Z6
+	VPMAXSD       Z23, Z27, Z27
+	VPMINSD       Z20, Z15, Z23
+	VPMAXSD       Z20, Z15, Z15
+	VPMINSD       Z23, Z27, Z20
+	VPMAXSD       Z23, Z27, Z27
+	VPMINSD       Z19, Z26, Z23
+	VPMAXSD       Z19, Z26, Z26
+	VPMINSD       Z10, Z13, Z19
+	VPMAXSD       Z10, Z13, Z13
+	VPMINSD       Z19, Z26, Z10
+	VPMAXSD       Z19, Z26, Z26
+	VPMINSD       Z23, Z20, Z19
+	VPMAXSD       Z23, Z20, Z20
+	VPMINSD       Z10, Z27, Z23
+	VPMAXSD       Z10, Z27, Z27
+	VPMINSD       Z26, Z15, Z10
+	VPMAXSD       Z26, Z15, Z15
+	VPMINSD       Z12, Z4, Z26
+	VPMAXSD       Z12, Z4, Z4
+	VPMINSD       Z31, Z18, Z12
+	VPMAXSD       Z31, Z18, Z18
+	VPMINSD       Z12, Z4, Z31
+	VPMAXSD       Z12, Z4, Z4
+	VPMINSD       Z24, Z5, Z12
+	VPMAXSD       Z24, Z5, Z5
+	VPMINSD       Z12, Z31, Z24
+	VPMAXSD       Z12, Z31, Z31
+	VPMINSD       Z5, Z4, Z12
+	VPMAXSD       Z5, Z4, Z4
+	VPMINSD       Z26, Z19, Z5
+	VPMAXSD       Z26, Z19, Z19
+	VPMINSD       Z24, Z20, Z26
+	VPMAXSD       Z24, Z20, Z20
+	VPMINSD       Z31, Z23, Z24
+	VPMAXSD       Z31, Z23, Z23
+	VPMINSD       Z12, Z27, Z31
+	VPMAXSD       Z12, Z27, Z27
+	VPMINSD       Z4, Z10, Z12
+	VPMAXSD       Z4, Z10, Z10
+	VPMINSD       Z18, Z15, Z4
+	VPMAXSD       Z18, Z15, Z15
+	VPMINSD       Z22, Z25, Z18
+	VPMAXSD       Z22, Z25, Z25
+	VPMINSD       Z30, Z28, Z22
+	VPMAXSD       Z30, Z28, Z28
+	VPMINSD       Z22, Z25, Z30
+	VPMAXSD       Z22, Z25, Z25
+	VPMINSD       Z17, Z29, Z22
+	VPMAXSD       Z17, Z29, Z29
+	VPMINSD       Z14, Z11, Z17
+	VMOVDQU64     Z6, 1408(SI)
+	VPMAXSD       Z14, Z11, Z6
+	VMOVDQU64     Z14, 1472(SI)
+	VPMINSD       Z17, Z29, Z14
+	VPMAXSD       Z17, Z29, Z29
+	VPMINSD       Z22, Z30, Z17
+	VPMAXSD       Z22, Z30, Z30
+	VPMINSD       Z14, Z25, Z22
+	VPMAXSD       Z14, Z25, Z25
+	VPMINSD       Z29, Z28, Z14
+	VPMAXSD       Z29, Z28, Z28
+	VPMINSD       Z7, Z9, Z29
+	VPMAXSD       Z7, Z9, Z9
+	VPMINSD       Z16, Z8, Z7
+	VPMAXSD       Z16, Z8, Z8
+	VPMINSD       Z7, Z9, Z16
+	VPMAXSD       Z7, Z9, Z9
+	VMOVDQU64     1344(SI), Z7
+	VMOVDQU64     Z11, 1536(SI)
+	VPMINSD       Z21, Z7, Z11
+	VPMAXSD       Z21, Z7, Z7
+	VPMINSD       Z11, Z16, Z21
+	VPMAXSD       Z11, Z16, Z16
+	VPMINSD       Z7, Z9, Z11
+	VPMAXSD       Z7, Z9, Z9
+	VPMINSD       Z29, Z17, Z7
+	VPMAXSD       Z29, Z17, Z17
+	VPMINSD       Z21, Z30, Z29
+	VPMAXSD       Z21, Z30, Z30
+	VPMINSD       Z16, Z22, Z21
+	VPMAXSD       Z16, Z22, Z22
+	VPMINSD       Z11, Z25, Z16
+	VPMAXSD       Z11, Z25, Z25
+	VPMINSD       Z9, Z14, Z11
+	VPMAXSD       Z9, Z14, Z14
+	VPMINSD       Z8, Z28, Z9
+	VPMAXSD       Z8, Z28, Z28
+	VPMINSD       Z18, Z5, Z8
+	VPMAXSD       Z18, Z5, Z5
+	VPMINSD       Z7, Z19, Z18
+	VPMAXSD       Z7, Z19, Z19
+	VPMINSD       Z17, Z26, Z7
+	VPMAXSD       Z17, Z26, Z26
+	VPMINSD       Z29, Z20, Z17
+	VPMAXSD       Z29, Z20, Z20
+	VPMINSD       Z30, Z24, Z29
+	VPMAXSD       Z30, Z24, Z24
+	VPMINSD       Z21, Z23, Z30
+	VPMAXSD       Z21, Z23, Z23
+	VPMINSD       Z22, Z31, Z21
+	VPMAXSD       Z22, Z31, Z31
+	VPMINSD       Z16, Z27, Z22
+	VPMAXSD       Z16, Z27, Z27
+	VPMINSD       Z25, Z12, Z16
+	VPMAXSD       Z25, Z12, Z12
+	VPMINSD       Z11, Z10, Z25
+	VPMAXSD       Z11, Z10, Z10
+	VPMINSD       Z14, Z4, Z11
+	VPMAXSD       Z14, Z4, Z4
+	VPMINSD       Z9, Z15, Z14
+	VPMAXSD       Z9, Z15, Z15
+	VPMINSD       Z28, Z13, Z9
+	VPMAXSD       Z28, Z13, Z13
+	VMOVDQU64     1280(SI), Z28
+	VMOVDQU64     Z22, 1600(SI)
+	VMOVDQU64     1408(SI), Z22
+	VPMAXSD       Z22, Z28, Z28
+	VPMAXSD       Z28, Z27, Z28
+	VMOVDQU64     Z27, 1664(SI)
+	VMOVDQU64     1216(SI), Z27
+	VPMAXSD       Z20, Z27, Z27
+	VPMINSD       Z27, Z15, Z27
+	VPMINSD       Z27, Z28, Z28
+	VMOVDQU64     1152(SI), Z27
+	VPMAXSD       Z19, Z27, Z27
+	VPMINSD       Z27, Z10, Z27
+	VMOVDQU64     Z10, 1728(SI)
+	VMOVDQU64     1088(SI), Z10
+	VPMINSD       Z23, Z10, Z10
+	VPMAXSD       Z10, Z27, Z27
+	VPMINSD       Z27, Z28, Z10
+	VPMAXSD       Z27, Z28, Z28
+	VMOVDQU64     1024(SI), Z27
+	VPMAXSD       Z5, Z27, Z27
+	VMOVDQU64     Z5, 1792(SI)
+	VPMINSD       Z27, Z12, Z5
+	VPMAXSD       Z27, Z12, Z27
+	VMOVDQU64     Z12, 1856(SI)
+	VMOVDQU64     960(SI), Z12
+	VMOVDQU64     Z23, 1920(SI)
+	VPMINSD       Z24, Z12, Z23
+	VPMAXSD       Z24, Z12, Z12
+	VPMINSD       Z12, Z13, Z12
+	VPMAXSD       Z23, Z5, Z5
+	VPMINSD       Z12, Z27, Z23
+	VMOVDQU64     896(SI), Z27
+	VPMAXSD       Z26, Z27, Z12
+	VPMINSD       Z12, Z4, Z27
+	VPMINSD       Z27, Z31, Z12
+	VPMAXSD       Z27, Z31, Z27
+	VPMAXSD       Z12, Z5, Z5
+	VPMINSD       Z27, Z23, Z12
+	VPMINSD       Z5, Z10, Z23
+	VPMAXSD       Z5, Z10, Z27
+	VPMINSD       Z12, Z28, Z10
+	VPMAXSD       Z12, Z28, Z5
+	VMOVDQU64     832(SI), Z28
+	VPMAXSD       Z8, Z28, Z12
+	VPMINSD       Z12, Z16, Z28
+	VPMAXSD       Z12, Z16, Z12
+	VMOVDQU64     Z16, 1984(SI)
+	VMOVDQU64     768(SI), Z16
+	VMOVDQU64     Z8, 2048(SI)
+	VPMINSD       Z29, Z16, Z8
+	VPMAXSD       Z29, Z16, Z16
+	VPMINSD       Z16, Z9, Z16
+	VPMAXSD       Z8, Z28, Z28
+	VPMINSD       Z16, Z12, Z8
+	VMOVDQU64     704(SI), Z12
+	VPMAXSD       Z7, Z12, Z16
+	VPMINSD       Z16, Z11, Z12
+	VMOVDQU64     640(SI), Z16
+	VMOVDQU64     Z11, 2112(SI)
+	VPMINSD       Z21, Z16, Z11
+	VMOVDQU64     Z21, 2176(SI)
+	VPMINSD       Z11, Z12, Z21
+	VPMAXSD       Z11, Z12, Z12
+	VPMAXSD       Z21, Z28, Z11
+	VPMINSD       Z12, Z8, Z28
+	VPMAXSD       Z12, Z8, Z21
+	VMOVDQU64     576(SI), Z8
+	VPMAXSD       Z18, Z8, Z12
+	VPMINSD       Z12, Z25, Z8
+	VPMAXSD       Z12, Z25, Z12
+	VMOVDQU64     Z25, 2240(SI)
+	VMOVDQU64     512(SI), Z25
+	VMOVDQU64     Z18, 2304(SI)
+	VPMINSD       Z30, Z25, Z18
+	VPMAXSD       Z30, Z25, Z25
+	VPMINSD       Z25, Z6, Z25
+	VPMAXSD       Z18, Z8, Z8
+	VPMINSD       Z25, Z12, Z18
+	VMOVDQU64     448(SI), Z12
+	VPMAXSD       Z17, Z12, Z25
+	VPMINSD       Z25, Z14, Z12
+	VMOVDQU64     1600(SI), Z25
+	VMOVDQU64     Z14, 2368(SI)
+	VPMINSD       Z12, Z25, Z14
+	VPMAXSD       Z12, Z25, Z12
+	VPMINSD       Z14, Z8, Z25
+	VPMAXSD       Z14, Z8, Z8
+	VPMINSD       Z12, Z18, Z14
+	VPMAXSD       Z25, Z11, Z18
+	VPMINSD       Z8, Z28, Z12
+	VPMAXSD       Z8, Z28, Z11
+	VPMINSD       Z14, Z21, Z25
+	VPMINSD       Z18, Z23, Z28
+	VPMAXSD       Z18, Z23, Z8
+	VPMINSD       Z12, Z27, Z21
+	VPMAXSD       Z12, Z27, Z14
+	VPMINSD       Z11, Z10, Z23
+	VPMAXSD       Z11, Z10, Z18
+	VPMINSD       Z25, Z5, Z27
+	VPMAXSD       Z25, Z5, Z12
+	MOVQ          (CX), DX
+	VMOVDQU64     (DX)(DI*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VMOVDQU64     (DX)(R13*1), Z11
+	VPSRAD        $0x1f, Z11, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z11
+	VPADDD        Z3, Z11, Z11
+	VPMINSD       Z11, Z10, Z5
+	VPMAXSD       Z11, Z10, Z25
+	VMOVDQU64     (DX)(R9*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VMOVDQU64     (DX)(R10*1), Z11
+	VPSRAD        $0x1f, Z11, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z11
+	VPADDD        Z3, Z11, Z11
+	VMOVDQU64     Z17, 2432(SI)
+	VPMINSD       Z11, Z10, Z17
+	VPMAXSD       Z11, Z10, Z10
+	VMOVDQU64     (DX)(R11*1), Z11
+	VPSRAD        $0x1f, Z11, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z11
+	VPADDD        Z3, Z11, Z11
+	VMOVDQU64     Z6, 2496(SI)
+	VMOVDQU64     (DX)(R12*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VMOVDQU64     Z30, 2560(SI)
+	VPMINSD       Z6, Z11, Z30
+	VPMAXSD       Z6, Z11, Z11
+	VPMINSD       Z17, Z5, Z6
+	VPMAXSD       Z17, Z5, Z5
+	VMOVDQU64     (DX)(R8*1), Z17
+	VPSRAD        $0x1f, Z17, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z17
+	VPADDD        Z3, Z17, Z17
+	VMOVDQU64     Z7, 2624(SI)
+	VPMINSD       Z30, Z17, Z7
+	VPMAXSD       Z30, Z17, Z17
+	VPMINSD       Z10, Z25, Z30
+	VPMAXSD       Z10, Z25, Z25
+	VPMINSD       Z7, Z6, Z10
+	VPMAXSD       Z7, Z6, Z6
+	VPMINSD       Z5, Z11, Z7
+	VPMAXSD       Z5, Z11, Z11
+	VPMINSD       Z30, Z17, Z5
+	VPMAXSD       Z30, Z17, Z17
+	VPMINSD       Z7, Z6, Z30
+	VPMAXSD       Z7, Z6, Z6
+	VPMINSD       Z17, Z25, Z7
+	VPMAXSD       Z17, Z25, Z25
+	VPMINSD       Z6, Z5, Z17
+	VPMAXSD       Z6, Z5, Z5
+	VPMINSD       Z7, Z11, Z6
+	VPMAXSD       Z7, Z11, Z11
+	VPMINSD       Z17, Z30, Z7
+	VPMAXSD       Z17, Z30, Z30
+	VPMINSD       Z6, Z5, Z17
+	VPMAXSD       Z6, Z5, Z5
+	VPMINSD       Z11, Z25, Z6
+	VPMAXSD       Z11, Z25, Z25
+	VPMAXSD       Z10, Z27, Z11
+	VPMINSD       Z11, Z12, Z10
+	VPMAXSD       Z7, Z18, Z11
+	VPMINSD       Z11, Z10, Z7
+	VPMAXSD       Z30, Z23, Z10
+	VPMINSD       Z10, Z7, Z11
+	VPMAXSD       Z17, Z14, Z30
+	VPMINSD       Z30, Z11, Z7
+	VPMAXSD       Z5, Z21, Z10
+	VPMINSD       Z10, Z7, Z17
+	VPMAXSD       Z6, Z8, Z11
+	VPMINSD       Z11, Z17, Z30
+	VPMAXSD       Z25, Z28, Z5
+	VPMINSD       Z5, Z30, Z7
+	VMOVDQU64     1536(SI), Z10
+	VPMAXSD       Z10, Z16, Z6
+	VMOVDQU64     1472(SI), Z17
+	VPMAXSD       Z6, Z17, Z11
+	VPMAXSD       Z11, Z25, Z30
+	MOVQ          56(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VMOVDQU64     (DX)(R13*1), Z16
+	VPSRAD        $0x1f, Z16, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z16
+	VPADDD        Z3, Z16, Z16
+	VPMINSD       Z16, Z5, Z10
+	VPMAXSD       Z16, Z5, Z17
+	VMOVDQU64     (DX)(R9*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VMOVDQU64     (DX)(R10*1), Z25
+	VPSRAD        $0x1f, Z25, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z25
+	VPADDD        Z3, Z25, Z25
+	VPMINSD       Z25, Z6, Z5
+	VPMAXSD       Z25, Z6, Z16
+	VMOVDQU64     (DX)(R11*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VMOVDQU64     (DX)(R12*1), Z25
+	VPSRAD        $0x1f, Z25, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z25
+	VPADDD        Z3, Z25, Z25
+	VMOVDQU64     Z7, 2688(SI)
+	VPMINSD       Z25, Z6, Z7
+	VPMAXSD       Z25, Z6, Z6
+	VPMINSD       Z5, Z10, Z25
+	VPMAXSD       Z5, Z10, Z10
+	VMOVDQU64     (DX)(R8*1), Z5
+	VPSRAD        $0x1f, Z5, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z5
+	VPADDD        Z3, Z5, Z5
+	VMOVDQU64     Z30, 2752(SI)
+	VPMINSD       Z7, Z5, Z30
+	VPMAXSD       Z7, Z5, Z5
+	VPMINSD       Z16, Z17, Z7
+	VPMAXSD       Z16, Z17, Z17
+	VPMINSD       Z30, Z25, Z16
+	VPMAXSD       Z30, Z25, Z25
+	VPMINSD       Z10, Z6, Z30
+	VPMAXSD       Z10, Z6, Z6
+	VPMINSD       Z7, Z5, Z10
+	VPMAXSD       Z7, Z5, Z5
+	VPMINSD       Z30, Z25, Z7
+	VPMAXSD       Z30, Z25, Z25
+	VPMINSD       Z5, Z17, Z30
+	VPMAXSD       Z5, Z17, Z17
+	VPMINSD       Z25, Z10, Z5
+	VPMAXSD       Z25, Z10, Z10
+	VPMINSD       Z30, Z6, Z25
+	VPMAXSD       Z30, Z6, Z6
+	VPMINSD       Z5, Z7, Z30
+	VPMAXSD       Z5, Z7, Z7
+	VPMINSD       Z25, Z10, Z5
+	VPMAXSD       Z25, Z10, Z10
+	VPMINSD       Z6, Z17, Z25
+	VPMAXSD       Z6, Z17, Z17
+	VPMAXSD       Z16, Z27, Z6
+	VPMINSD       Z6, Z12, Z27
+	VPMAXSD       Z30, Z18, Z12
+	VPMINSD       Z12, Z27, Z6
+	VPMAXSD       Z7, Z23, Z18
+	VPMINSD       Z18, Z6, Z27
+	VPMAXSD       Z5, Z14, Z12
+	VPMINSD       Z12, Z27, Z23
+	VPMAXSD       Z10, Z21, Z6
+	VPMINSD       Z6, Z23, Z18
+	VPMAXSD       Z25, Z8, Z14
+	VPMINSD       Z14, Z18, Z27
+	VPMAXSD       Z17, Z28, Z12
+	VPMINSD       Z12, Z27, Z21
+	VPMAXSD       Z17, Z11, Z23
+	MOVQ          64(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VMOVDQU64     (DX)(R13*1), Z8
+	VPSRAD        $0x1f, Z8, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z8
+	VPADDD        Z3, Z8, Z8
+	VPMINSD       Z8, Z6, Z18
+	VPMAXSD       Z8, Z6, Z14
+	VMOVDQU64     (DX)(R9*1), Z28
+	VPSRAD        $0x1f, Z28, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z28
+	VPADDD        Z3, Z28, Z28
+	VMOVDQU64     (DX)(R10*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VPMINSD       Z27, Z28, Z12
+	VPMAXSD       Z27, Z28, Z11
+	VMOVDQU64     (DX)(R11*1), Z6
+	VPSRAD        $0x1f, Z6, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z6
+	VPADDD        Z3, Z6, Z6
+	VMOVDQU64     (DX)(R12*1), Z8
+	VPSRAD        $0x1f, Z8, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z8
+	VPADDD        Z3, Z8, Z8
+	VPMINSD       Z8, Z6, Z28
+	VPMAXSD       Z8, Z6, Z27
+	VPMINSD       Z12, Z18, Z6
+	VPMAXSD       Z12, Z18, Z8
+	VMOVDQU64     (DX)(R8*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VPMINSD       Z28, Z18, Z12
+	VPMAXSD       Z28, Z18, Z18
+	VPMINSD       Z11, Z14, Z28
+	VPMAXSD       Z11, Z14, Z14
+	VPMINSD       Z12, Z6, Z11
+	VPMAXSD       Z12, Z6, Z6
+	VPMINSD       Z8, Z27, Z12
+	VPMAXSD       Z8, Z27, Z27
+	VPMINSD       Z28, Z18, Z8
+	VPMAXSD       Z28, Z18, Z18
+	VPMINSD       Z12, Z6, Z28
+	VPMAXSD       Z12, Z6, Z6
+	VPMINSD       Z18, Z14, Z12
+	VPMAXSD       Z18, Z14, Z14
+	VPMINSD       Z6, Z8, Z18
+	VPMAXSD       Z6, Z8, Z8
+	VPMINSD       Z12, Z27, Z6
+	VPMAXSD       Z12, Z27, Z27
+	VPMINSD       Z18, Z28, Z12
+	VPMAXSD       Z18, Z28, Z28
+	VPMINSD       Z6, Z8, Z18
+	VPMAXSD       Z6, Z8, Z8
+	VPMINSD       Z27, Z14, Z6
+	VPMAXSD       Z27, Z14, Z14
+	VPMINSD       Z11, Z16, Z27
+	VPMAXSD       Z11, Z16, Z16
+	VPMINSD       Z8, Z10, Z11
+	VPMAXSD       Z8, Z10, Z10
+	VPMINSD       Z11, Z16, Z8
+	VPMAXSD       Z11, Z16, Z16
+	VPMINSD       Z28, Z7, Z11
+	VPMAXSD       Z28, Z7, Z7
+	VPMINSD       Z14, Z17, Z28
+	VPMAXSD       Z14, Z17, Z17
+	VPMINSD       Z28, Z7, Z14
+	VPMAXSD       Z28, Z7, Z7
+	VPMINSD       Z11, Z8, Z28
+	VPMAXSD       Z11, Z8, Z8
+	VPMINSD       Z14, Z16, Z11
+	VPMAXSD       Z14, Z16, Z16
+	VPMINSD       Z7, Z10, Z14
+	VPMAXSD       Z7, Z10, Z10
+	VPMINSD       Z12, Z30, Z7
+	VPMAXSD       Z12, Z30, Z30
+	VPMINSD       Z6, Z25, Z12
+	VPMAXSD       Z6, Z25, Z25
+	VPMINSD       Z12, Z30, Z6
+	VPMAXSD       Z12, Z30, Z30
+	VPMINSD       Z18, Z5, Z12
+	VPMAXSD       Z18, Z5, Z5
+	VPMINSD       Z12, Z6, Z18
+	VPMAXSD       Z12, Z6, Z6
+	VPMINSD       Z5, Z30, Z12
+	VPMAXSD       Z5, Z30, Z30
+	VPMINSD       Z7, Z28, Z5
+	VPMAXSD       Z7, Z28, Z28
+	VPMINSD       Z18, Z8, Z7
+	VPMAXSD       Z18, Z8, Z8
+	VPMINSD       Z6, Z11, Z18
+	VPMAXSD       Z6, Z11, Z11
+	VPMINSD       Z12, Z16, Z6
+	VPMAXSD       Z12, Z16, Z16
+	VPMINSD       Z30, Z14, Z12
+	VPMAXSD       Z30, Z14, Z14
+	VPMINSD       Z25, Z10, Z30
+	VPMAXSD       Z25, Z10, Z10
+	VPMAXSD       Z27, Z22, Z25
+	VMOVDQU64     1664(SI), Z22
+	VPMAXSD       Z25, Z22, Z27
+	VPMAXSD       Z16, Z20, Z22
+	VPMINSD       Z22, Z15, Z25
+	VPMINSD       Z25, Z27, Z20
+	VPMAXSD       Z8, Z19, Z16
+	VMOVDQU64     1728(SI), Z15
+	VPMINSD       Z16, Z15, Z22
+	VMOVDQU64     1920(SI), Z27
+	VPMINSD       Z10, Z27, Z25
+	VPMAXSD       Z25, Z22, Z19
+	VPMINSD       Z19, Z20, Z8
+	VPMAXSD       Z19, Z20, Z15
+	VMOVDQU64     1792(SI), Z16
+	VPMAXSD       Z28, Z16, Z27
+	VMOVDQU64     1856(SI), Z10
+	VPMINSD       Z27, Z10, Z22
+	VPMAXSD       Z27, Z10, Z25
+	VPMINSD       Z14, Z24, Z20
+	VPMAXSD       Z14, Z24, Z19
+	VPMINSD       Z19, Z13, Z16
+	VPMAXSD       Z20, Z22, Z28
+	VPMINSD       Z16, Z25, Z10
+	VPMAXSD       Z11, Z26, Z27
+	VPMINSD       Z27, Z4, Z24
+	VPMINSD       Z24, Z31, Z14
+	VPMAXSD       Z24, Z31, Z13
+	VPMAXSD       Z14, Z28, Z19
+	VPMINSD       Z13, Z10, Z22
+	VPMINSD       Z19, Z8, Z20
+	VPMAXSD       Z19, Z8, Z25
+	VPMINSD       Z22, Z15, Z16
+	VPMAXSD       Z22, Z15, Z26
+	VMOVDQU64     2048(SI), Z11
+	VPMAXSD       Z5, Z11, Z4
+	VMOVDQU64     1984(SI), Z27
+	VPMINSD       Z4, Z27, Z31
+	VPMAXSD       Z4, Z27, Z24
+	VPMINSD       Z12, Z29, Z28
+	VPMAXSD       Z12, Z29, Z14
+	VPMINSD       Z14, Z9, Z10
+	VPMAXSD       Z28, Z31, Z13
+	VPMINSD       Z10, Z24, Z8
+	VMOVDQU64     2624(SI), Z19
+	VPMAXSD       Z18, Z19, Z15
+	VMOVDQU64     2112(SI), Z22
+	VPMINSD       Z15, Z22, Z11
+	VMOVDQU64     2176(SI), Z5
+	VPMINSD       Z17, Z5, Z27
+	VPMINSD       Z27, Z11, Z4
+	VPMAXSD       Z27, Z11, Z29
+	VPMAXSD       Z4, Z13, Z12
+	VPMINSD       Z29, Z8, Z9
+	VPMAXSD       Z29, Z8, Z14
+	VMOVDQU64     2304(SI), Z31
+	VPMAXSD       Z7, Z31, Z28
+	VMOVDQU64     2240(SI), Z24
+	VPMINSD       Z28, Z24, Z10
+	VPMAXSD       Z28, Z24, Z19
+	VMOVDQU64     2560(SI), Z18
+	VPMINSD       Z30, Z18, Z22
+	VPMAXSD       Z30, Z18, Z15
+	VMOVDQU64     2496(SI), Z5
+	VPMINSD       Z15, Z5, Z11
+	VPMAXSD       Z22, Z10, Z27
+	VPMINSD       Z11, Z19, Z13
+	VMOVDQU64     2432(SI), Z4
+	VPMAXSD       Z6, Z4, Z8
+	VMOVDQU64     2368(SI), Z29
+	VPMINSD       Z8, Z29, Z31
+	VMOVDQU64     1600(SI), Z7
+	VPMINSD       Z31, Z7, Z24
+	VPMAXSD       Z31, Z7, Z28
+	VPMINSD       Z24, Z27, Z18
+	VPMAXSD       Z24, Z27, Z30
+	VPMINSD       Z28, Z13, Z15
+	VPMAXSD       Z18, Z12, Z10
+	VPMINSD       Z30, Z9, Z22
+	VPMAXSD       Z30, Z9, Z19
+	VPMINSD       Z15, Z14, Z11
+	VPMINSD       Z10, Z20, Z4
+	VPMAXSD       Z10, Z20, Z6
+	VPMINSD       Z22, Z25, Z29
+	VPMAXSD       Z22, Z25, Z8
+	VPMINSD       Z19, Z16, Z7
+	VPMAXSD       Z19, Z16, Z31
+	VPMINSD       Z11, Z26, Z27
+	VPMAXSD       Z11, Z26, Z24
+	VMOVDQU64     384(SI), Z13
+	VPMAXSD       Z27, Z13, Z28
+	VPMINSD       Z28, Z24, Z12
+	VMOVDQU64     320(SI), Z18
+	VPMAXSD       Z31, Z18, Z9
+	VPMINSD       Z9, Z12, Z30
+	VMOVDQU64     256(SI), Z14
+	VPMAXSD       Z7, Z14, Z15
+	VPMINSD       Z15, Z30, Z20
+	VMOVDQU64     192(SI), Z10
+	VPMAXSD       Z8, Z10, Z25
+	VPMINSD       Z25, Z20, Z22
+	VMOVDQU64     128(SI), Z16
+	VPMAXSD       Z29, Z16, Z19
+	VPMINSD       Z19, Z22, Z26
+	VMOVDQU64     64(SI), Z11
+	VPMAXSD       Z6, Z11, Z13
+	VPMINSD       Z13, Z26, Z28
+	VMOVDQU64     (SI), Z18
+	VPMAXSD       Z4, Z18, Z12
+	VPMINSD       Z12, Z28, Z9
+	VPMAXSD       Z17, Z5, Z14
+	VPMAXSD       Z14, Z18, Z30
+	MOVQ          72(CX), DX
+	VMOVDQU64     (DX)(DI*1), Z15
+	VPSRAD        $0x1f, Z15, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z15
+	VPADDD        Z3, Z15, Z15
+	VMOVDQU64     (DX)(R13*1), Z10
+	VPSRAD        $0x1f, Z10, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z10
+	VPADDD        Z3, Z10, Z10
+	VPMINSD       Z10, Z15, Z20
+	VPMAXSD       Z10, Z15, Z25
+	VMOVDQU64     (DX)(R9*1), Z16
+	VPSRAD        $0x1f, Z16, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z16
+	VPADDD        Z3, Z16, Z16
+	VMOVDQU64     (DX)(R10*1), Z22
+	VPSRAD        $0x1f, Z22, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z22
+	VPADDD        Z3, Z22, Z22
+	VPMINSD       Z22, Z16, Z19
+	VPMAXSD       Z22, Z16, Z11
+	VMOVDQU64     (DX)(R11*1), Z26
+	VPSRAD        $0x1f, Z26, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z26
+	VPADDD        Z3, Z26, Z26
+	VMOVDQU64     (DX)(R12*1), Z13
+	VPSRAD        $0x1f, Z13, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z13
+	VPADDD        Z3, Z13, Z13
+	VPMINSD       Z13, Z26, Z28
+	VPMAXSD       Z13, Z26, Z12
+	VPMINSD       Z19, Z20, Z5
+	VPMAXSD       Z19, Z20, Z17
+	VMOVDQU64     (DX)(R8*1), Z18
+	VPSRAD        $0x1f, Z18, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z18
+	VPADDD        Z3, Z18, Z18
+	VPMINSD       Z28, Z18, Z15
+	VPMAXSD       Z28, Z18, Z10
+	VPMINSD       Z11, Z25, Z16
+	VPMAXSD       Z11, Z25, Z22
+	VPMINSD       Z15, Z5, Z26
+	VPMAXSD       Z15, Z5, Z13
+	VPMINSD       Z17, Z12, Z20
+	VPMAXSD       Z17, Z12, Z19
+	VPMINSD       Z16, Z10, Z18
+	VPMAXSD       Z16, Z10, Z28
+	VPMINSD       Z20, Z13, Z25
+	VPMAXSD       Z20, Z13, Z11
+	VPMINSD       Z28, Z22, Z5
+	VPMAXSD       Z28, Z22, Z15
+	VPMINSD       Z11, Z18, Z12
+	VPMAXSD       Z11, Z18, Z17
+	VPMINSD       Z5, Z19, Z10
+	VPMAXSD       Z5, Z19, Z16
+	VPMINSD       Z12, Z25, Z13
+	VPMAXSD       Z12, Z25, Z20
+	VPMINSD       Z10, Z17, Z22
+	VPMAXSD       Z10, Z17, Z28
+	VPMINSD       Z16, Z15, Z18
+	VPMAXSD       Z16, Z15, Z11
+	VPMAXSD       Z26, Z27, Z19
+	VPMINSD       Z19, Z24, Z5
+	VPMAXSD       Z13, Z31, Z25
+	VPMINSD       Z25, Z5, Z12
+	VPMAXSD       Z20, Z7, Z17
+	VPMINSD       Z17, Z12, Z10
+	VPMAXSD       Z22, Z8, Z15
+	VPMINSD       Z15, Z10, Z16
+	VPMAXSD       Z28, Z29, Z27
+	VPMINSD       Z27, Z16, Z26
+	VPMAXSD       Z18, Z6, Z24
+	VPMINSD       Z24, Z26, Z19
+	VPMAXSD       Z11, Z4, Z31
+	VPMINSD       Z31, Z19, Z13
+	VPMAXSD       Z11, Z14, Z5
+	VMOVDQU64     Z5, Z1
+	VPSUBD        Z3, Z13, Z13
+	VPSRAD        $0x1f, Z13, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z13
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z13
+	MOVQ          24(AX), DX
+	VMOVDQU64     Z13, (DX)(R10*1)
+	VMOVDQU64     Z30, Z1
+	VPSUBD        Z3, Z9, Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z9
+	MOVQ          16(AX), DX
+	VMOVDQU64     Z9, (DX)(R10*1)
+	VMOVDQU64     Z23, Z1
+	VPSUBD        Z3, Z21, Z21
+	VPSRAD        $0x1f, Z21, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z21
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z21
+	MOVQ          8(AX), DX
+	VMOVDQU64     Z21, (DX)(R10*1)
+	VMOVDQU64     2752(SI), Z25
+	VMOVDQU64     Z25, Z1
+	VMOVDQU64     2688(SI), Z7
+	VPSUBD        Z3, Z7, Z7
+	VPSRAD        $0x1f, Z7, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z7
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z7
+	MOVQ          (AX), DX
+	VMOVDQU64     Z7, (DX)(R10*1)
+	ADDQ          $0x00000040, R10
+	ADDQ          $0x00000040, DI
+	ADDQ          $0x00000040, R8
+	ADDQ          $0x00000040, R9
+	ADDQ          $0x00000040, R11
+	ADDQ          $0x00000040, R12
+	ADDQ          $0x00000040, R13
+	CMPQ          R10, BX
+	JLT           block
 	VZEROUPPER
 	RET
 

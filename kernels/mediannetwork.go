@@ -10,6 +10,8 @@ type medianNetwork struct {
 	ends, to [][]byte // the samples near an edge with their margins, and their results
 }
 
+const medianLargest = 7 // size
+
 // medianTable has the routines by type, then for AVX2 and AVX-512, then for sizes 3, 5 and 7.
 var medianTable = [...][2][3]squaresRoutine{
 	{
@@ -31,10 +33,10 @@ var medianTable = [...][2][3]squaresRoutine{
 }
 
 // hasMedianNetwork reports whether the instruction set has a network for the size.
-func hasMedianNetwork(size int) bool { return size <= squareLargest && path >= isaAVX2 }
+func hasMedianNetwork(size int) bool { return size <= medianLargest && path >= isaAVX2 }
 
 func newMedianNetwork(size int, t dtype.Type, in Shape) *medianNetwork {
-	m := &medianNetwork{smallSquares: newSmallSquares(medianTable[t][path-isaAVX2][size/2-1], size, in.Channels), in: in}
+	m := &medianNetwork{smallSquares: newSmallSquares(medianTable[t][path-isaAVX2][size/2-1], rectangle{size, size}, in.Channels), in: in}
 	longest := 2*m.margin + squareBlock // of a row without an inside
 	m.ends, m.to = makeRows(Shape{longest + 2*m.margin, squareRows + size - 1, 1}), makeRows(Shape{longest, squareRows, 1})
 	return m
@@ -46,7 +48,7 @@ func (m *medianNetwork) Apply(dst, src [][]byte, _ Rows) {
 	inside := m.inside(0, n, n)
 	for y := 0; y < len(dst); y += squareRows {
 		to := dst[y:min(y+squareRows, len(dst))]
-		from := src[y:][:len(to)+m.size-1]
+		from := src[y:][:len(to)+m.height-1]
 		if inside.Len() == 0 {
 			m.edge(to, from, 0, n)
 			continue
@@ -60,7 +62,7 @@ func (m *medianNetwork) Apply(dst, src [][]byte, _ Rows) {
 // edge computes the bytes lo to hi from copies, in which the pixels at the picture's edges replace those
 // beyond them.
 func (m *medianNetwork) edge(dst, src [][]byte, lo, hi int) {
-	side := m.size / 2 * m.channels
+	side := m.width / 2 * m.channels
 	from, to := max(0, lo-side), min(m.in.RowBytes(), hi+side)
 	for i, row := range src {
 		line, start := m.ends[i][m.margin-side:][:hi-lo+2*side], side-(lo-from)

@@ -9,40 +9,29 @@ import (
 // extremeRoutines compute the minimum or the maximum of one type. For floats, −0 is less than 0, and a NaN
 // gives NaN.
 type extremeRoutines struct {
-	greatest     bool
-	portable     func(dst *byte, rows []*byte, n int, greatest bool)
-	avx2, avx512 func(dst *byte, rows **byte, count, n int)
-	squares      squaresRoutines
+	greatest               bool
+	portable               func(dst *byte, rows []*byte, n int, greatest bool)
+	avx2, avx512           func(dst *byte, rows **byte, count, n int)
+	squaresOf3, rectangles squaresRoutine // with AVX2 and AVX-512
 }
-
-// squaresRoutines are for squares of 3 with AVX2, and of 3, 5 and 7 with AVX-512.
-type squaresRoutines [4]squaresRoutine
 
 // extremeTable has the routines by type, for the minimum and the maximum.
 var extremeTable = [...][2]extremeRoutines{
 	{
-		{erosion, extremeRowsWords, minRowsAVX2, minRowsAVX512,
-			squaresRoutines{minOf3RowsAVX2, minOf3RowsAVX512, minOf5RowsAVX512, minOf7RowsAVX512}},
-		{dilation, extremeRowsWords, maxRowsAVX2, maxRowsAVX512,
-			squaresRoutines{maxOf3RowsAVX2, maxOf3RowsAVX512, maxOf5RowsAVX512, maxOf7RowsAVX512}},
+		{erosion, extremeRowsWords, minRowsAVX2, minRowsAVX512, minOf3RowsAVX2, minOfRectanglesAVX512},
+		{dilation, extremeRowsWords, maxRowsAVX2, maxRowsAVX512, maxOf3RowsAVX2, maxOfRectanglesAVX512},
 	},
 	{
-		{erosion, extremeSamples[uint16], minRowsUint16AVX2, minRowsUint16AVX512,
-			squaresRoutines{minOf3RowsUint16AVX2, minOf3RowsUint16AVX512, minOf5RowsUint16AVX512, minOf7RowsUint16AVX512}},
-		{dilation, extremeSamples[uint16], maxRowsUint16AVX2, maxRowsUint16AVX512,
-			squaresRoutines{maxOf3RowsUint16AVX2, maxOf3RowsUint16AVX512, maxOf5RowsUint16AVX512, maxOf7RowsUint16AVX512}},
+		{erosion, extremeSamples[uint16], minRowsUint16AVX2, minRowsUint16AVX512, minOf3RowsUint16AVX2, minOfRectanglesUint16AVX512},
+		{dilation, extremeSamples[uint16], maxRowsUint16AVX2, maxRowsUint16AVX512, maxOf3RowsUint16AVX2, maxOfRectanglesUint16AVX512},
 	},
 	{
-		{erosion, extremeSamples[int16], minRowsInt16AVX2, minRowsInt16AVX512,
-			squaresRoutines{minOf3RowsInt16AVX2, minOf3RowsInt16AVX512, minOf5RowsInt16AVX512, minOf7RowsInt16AVX512}},
-		{dilation, extremeSamples[int16], maxRowsInt16AVX2, maxRowsInt16AVX512,
-			squaresRoutines{maxOf3RowsInt16AVX2, maxOf3RowsInt16AVX512, maxOf5RowsInt16AVX512, maxOf7RowsInt16AVX512}},
+		{erosion, extremeSamples[int16], minRowsInt16AVX2, minRowsInt16AVX512, minOf3RowsInt16AVX2, minOfRectanglesInt16AVX512},
+		{dilation, extremeSamples[int16], maxRowsInt16AVX2, maxRowsInt16AVX512, maxOf3RowsInt16AVX2, maxOfRectanglesInt16AVX512},
 	},
 	{
-		{erosion, extremeSamples[float32], minRowsFloat32AVX2, minRowsFloat32AVX512,
-			squaresRoutines{minOf3RowsFloat32AVX2, minOf3RowsFloat32AVX512, minOf5RowsFloat32AVX512, minOf7RowsFloat32AVX512}},
-		{dilation, extremeSamples[float32], maxRowsFloat32AVX2, maxRowsFloat32AVX512,
-			squaresRoutines{maxOf3RowsFloat32AVX2, maxOf3RowsFloat32AVX512, maxOf5RowsFloat32AVX512, maxOf7RowsFloat32AVX512}},
+		{erosion, extremeSamples[float32], minRowsFloat32AVX2, minRowsFloat32AVX512, minOf3RowsFloat32AVX2, minOfRectanglesFloat32AVX512},
+		{dilation, extremeSamples[float32], maxRowsFloat32AVX2, maxRowsFloat32AVX512, maxOf3RowsFloat32AVX2, maxOfRectanglesFloat32AVX512},
 	},
 }
 
@@ -137,7 +126,7 @@ type extremes struct {
 	lines    [][]byte
 	prefixes [2][]byte
 	rows     []*byte
-	// squares computes square windows in a single step, away from the picture's edges. It is nil if
+	// squares computes small windows in a single step, away from the picture's edges. It is nil if
 	// there is no such routine.
 	squares *smallSquares
 }
@@ -145,6 +134,7 @@ type extremes struct {
 const (
 	extremeBlock = 32   // rows at a time
 	extremeStrip = 3072 // bytes of a row at a time, unless pixels are large
+	smallWindow  = 15   // for larger windows, two passes are faster than one
 	fewRows      = 7    // for windows with up to this many rows, each row is read separately
 )
 
@@ -158,23 +148,23 @@ func newExtremes(r rectangle, routines *extremeRoutines, in Shape, bytes int) *e
 		lines = 1
 	}
 	for range lines {
-		e.lines = append(e.lines, make([]byte, padded))
+		e.lines = append(e.lines, aligned(padded))
 	}
-	e.prefixes = [2][]byte{make([]byte, padded), make([]byte, padded)}
+	e.prefixes = [2][]byte{aligned(padded), aligned(padded)}
 	e.rows = make([]*byte, max(r.height, fewRows))
-	if f := routines.ofSquares(r.width, in.Channels); f != nil && r.width == r.height && in.RowBytes() > shortRow {
-		e.squares = newSmallSquares(f, r.width, in.Channels)
+	if f := routines.ofSquares(r, in.Channels); f != nil && in.RowBytes() > shortRow {
+		e.squares = newSmallSquares(f, r, in.Channels)
 	}
 	return e
 }
 
-// ofSquares returns the routine for squares of pixels with the given number of bytes, or nil.
-func (r *extremeRoutines) ofSquares(size, channels int) squaresRoutine {
+// ofSquares returns the routine for small windows of pixels with the given number of bytes, or nil.
+func (r *extremeRoutines) ofSquares(window rectangle, channels int) squaresRoutine {
 	switch {
-	case path >= isaAVX512 && size >= 3 && size <= squareLargest && size/2*channels <= squareBlock:
-		return r.squares[size/2]
-	case path >= isaAVX2 && size == 3:
-		return r.squares[0]
+	case path >= isaAVX512 && window.height > 1 && max(window.width, window.height) <= smallWindow && window.width/2*channels <= squareBlock:
+		return r.rectangles
+	case path >= isaAVX2 && window == rectangle{3, 3}:
+		return r.squaresOf3
 	}
 	return nil
 }
@@ -200,7 +190,7 @@ func windowPasses(size, channels int) (passes [][]int) {
 
 // apply computes the bytes lo to hi of consecutive rows. Byte x is at index x−dstFirst in the
 // rows of dst, and at x−srcFirst in those of src. src starts height/2 rows above dst and ends as
-// many rows below. It has the sides of these bytes, rounded up by wholeBlocks.
+// many rows below. It has a squareMargin on each side of these bytes.
 func (e *extremes) apply(dst [][]byte, dstFirst int, src [][]byte, srcFirst, lo, hi int) {
 	inside := Rows{}
 	if e.squares != nil {
@@ -268,7 +258,7 @@ func (e *extremes) down(src [][]byte, first, start, n int) {
 		if i == 1 {
 			below = row
 		} else {
-			two[0], two[1] = below, row
+			two[0], two[1] = row, below // the first row is prefetched
 			below = at(e.prefixes[i%2], 0, n)
 			e.routines.ofRows(below, two, n)
 		}

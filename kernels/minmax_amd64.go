@@ -18,22 +18,12 @@ func minRowsAVX512(dst *byte, rows **byte, count int, n int)
 // minOf3RowsAVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// minOf3RowsAVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesAVX512 is the squaresRoutine for the minimum of at least three rows.
 //
 //go:noescape
-func minOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf5RowsAVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
-//
-//go:noescape
-func minOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf7RowsAVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
-//
-//go:noescape
-func minOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // maxRowsAVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -49,22 +39,12 @@ func maxRowsAVX512(dst *byte, rows **byte, count int, n int)
 // maxOf3RowsAVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// maxOf3RowsAVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesAVX512 is the squaresRoutine for the maximum of at least three rows.
 //
 //go:noescape
-func maxOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf5RowsAVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
-//
-//go:noescape
-func maxOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf7RowsAVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
-//
-//go:noescape
-func maxOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // subtractRowsAVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //
@@ -90,22 +70,12 @@ func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
 // minOf3RowsUint16AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// minOf3RowsUint16AVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesUint16AVX512 is the squaresRoutine for the minimum of at least three rows.
 //
 //go:noescape
-func minOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf5RowsUint16AVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
-//
-//go:noescape
-func minOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf7RowsUint16AVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
-//
-//go:noescape
-func minOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // maxRowsUint16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -121,22 +91,12 @@ func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
 // maxOf3RowsUint16AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// maxOf3RowsUint16AVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesUint16AVX512 is the squaresRoutine for the maximum of at least three rows.
 //
 //go:noescape
-func maxOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf5RowsUint16AVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
-//
-//go:noescape
-func maxOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf7RowsUint16AVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
-//
-//go:noescape
-func maxOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // subtractRowsUint16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //
@@ -162,22 +122,12 @@ func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
 // minOf3RowsInt16AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// minOf3RowsInt16AVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesInt16AVX512 is the squaresRoutine for the minimum of at least three rows.
 //
 //go:noescape
-func minOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf5RowsInt16AVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
-//
-//go:noescape
-func minOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf7RowsInt16AVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
-//
-//go:noescape
-func minOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // maxRowsInt16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -193,22 +143,12 @@ func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
 // maxOf3RowsInt16AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// maxOf3RowsInt16AVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesInt16AVX512 is the squaresRoutine for the maximum of at least three rows.
 //
 //go:noescape
-func maxOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf5RowsInt16AVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
-//
-//go:noescape
-func maxOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf7RowsInt16AVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
-//
-//go:noescape
-func maxOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // subtractRowsInt16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //
@@ -234,22 +174,12 @@ func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 // minOf3RowsFloat32AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
 //
 //go:noescape
-func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// minOf3RowsFloat32AVX512 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesFloat32AVX512 is the squaresRoutine for the minimum of at least three rows.
 //
 //go:noescape
-func minOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf5RowsFloat32AVX512 is the squaresRoutine for the minimum of 5 × 5 samples.
-//
-//go:noescape
-func minOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// minOf7RowsFloat32AVX512 is the squaresRoutine for the minimum of 7 × 7 samples.
-//
-//go:noescape
-func minOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // maxRowsFloat32AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -265,22 +195,12 @@ func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 // maxOf3RowsFloat32AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
 //
 //go:noescape
-func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
-// maxOf3RowsFloat32AVX512 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesFloat32AVX512 is the squaresRoutine for the maximum of at least three rows.
 //
 //go:noescape
-func maxOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf5RowsFloat32AVX512 is the squaresRoutine for the maximum of 5 × 5 samples.
-//
-//go:noescape
-func maxOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-
-// maxOf7RowsFloat32AVX512 is the squaresRoutine for the maximum of 7 × 7 samples.
-//
-//go:noescape
-func maxOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // subtractRowsFloat32AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
 //

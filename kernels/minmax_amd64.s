@@ -5,7 +5,7 @@
 #include "textflag.h"
 
 // func minRowsAVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·minRowsAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -14,17 +14,21 @@ TEXT ·minRowsAVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y1
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y2
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -34,38 +38,44 @@ fourRow:
 	VPMINUB 96(R10)(SI*1), Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y0, (AX)(SI*1)
-	VMOVDQU Y1, 32(AX)(SI*1)
-	VMOVDQU Y2, 64(AX)(SI*1)
-	VMOVDQU Y3, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y1, 32(AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y2, 64(AX)(SI*1)
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y3, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMINUB (R10)(SI*1), Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y0, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -78,7 +88,7 @@ done:
 	RET
 
 // func minRowsAVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·minRowsAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -87,17 +97,21 @@ TEXT ·minRowsAVX512(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	VMOVDQU64 64(R10)(SI*1), Z1
-	VMOVDQU64 128(R10)(SI*1), Z2
-	VMOVDQU64 192(R10)(SI*1), Z3
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z1
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -107,38 +121,44 @@ fourRow:
 	VPMINUB 192(R10)(SI*1), Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	VMOVDQU64 Z1, 64(AX)(SI*1)
-	VMOVDQU64 Z2, 128(AX)(SI*1)
-	VMOVDQU64 Z3, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMINUB (R10)(SI*1), Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -167,775 +187,424 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsAVX2(SB), NOSPLIT, $0-40
+TEXT ·minOf3RowsAVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(DI*1), Y1
 	VPMINUB    Y1, Y0, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINUB    Y2, Y3, Y4
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMINUB    Y6, Y5, Y7
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINUB    Y7, Y8, Y9
 	VPMINUB    Y9, Y4, Y10
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y11
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y11
+	VMOVDQU    (DX)(DI*1), Y12
 	VPMINUB    Y12, Y11, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINUB    Y13, Y14, Y15
 	VPMINUB    Y15, Y10, Y0
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMINUB    Y3, Y1, Y2
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINUB    Y2, Y5, Y6
 	VPMINUB    Y6, Y10, Y8
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
-	VMOVDQU    (BX)(DI*1), Y9
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y9
 	VPMINUB    Y9, Y7, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPMINUB    Y11, Y12, Y14
 	VPMINUB    Y14, Y6, Y13
 	VPMINUB    Y13, Y4, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMINUB    Y3, Y1, Y5
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPMINUB    Y5, Y2, Y10
 	VPMINUB    Y10, Y13, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y0, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y8, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y0, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y8, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf3RowsAVX512(SB), NOSPLIT, $0-40
+TEXT ·minOfRectanglesAVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
+	MOVQ         n+48(FP), BX
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPMINUB      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPMINUB      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMINUB      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMINUB      Z5, Z6, Z5
-	VPMINUB      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMINUB      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
-	VPMINUB      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPMINUB      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMINUB      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMINUB      Z9, Z10, Z9
-	VPMINUB      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMINUB      Z10, Z9, Z9
+	VMOVDQU64    squaresIndexes<>+0(SB), Z1
+	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z3
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z4
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
+	VPMINUB      Z5, Z3, Z5
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
+	VPMINUB      Z4, Z6, Z6
+	MOVQ         $+3, R9
+	JMP          beforeTest
+
+before:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z8
+	VPMINUB   Z7, Z8, Z7
+	VPMINUB   Z7, Z5, Z5
+	VPMINUB   Z7, Z6, Z6
+	ADDQ      $0x02, R9
+
+beforeTest:
+	CMPQ      R9, SI
+	JLT       before
+	MOVQ      (CX), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	VPMINUB   Z5, Z7, Z7
+	VPMINUB   Z5, Z4, Z4
+	VPMINUB   Z6, Z3, Z3
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z5
+	VPMINUB   Z6, Z5, Z5
+	MOVQ      16(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z6
+	MOVQ      (CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z8
+	MOVQ      8(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMINUB   Z9, Z6, Z9
+	MOVQ      8(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z10
+	VPMINUB   Z8, Z10, Z10
+	MOVQ      $+3, R9
+	JMP       hereTest
+
+here:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z12
+	VPMINUB   Z11, Z12, Z11
+	VPMINUB   Z11, Z9, Z9
+	VPMINUB   Z11, Z10, Z10
+	ADDQ      $0x02, R9
+
+hereTest:
+	CMPQ      R9, SI
+	JLT       here
+	MOVQ      (CX), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	VPMINUB   Z9, Z11, Z11
+	VPMINUB   Z9, Z8, Z8
+	VPMINUB   Z10, Z6, Z6
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMINUB   Z10, Z9, Z9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
-	VPMINUB    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPMINUB    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMINUB    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMINUB    Z13, Z14, Z13
-	VPMINUB    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMINUB    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMINUB    Z15, Z16, Z16
-	VPMINUB    Z16, Z14, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMINUB    Z14, Z15, Z15
-	VPMINUB    Z15, Z13, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMINUB    Z13, Z14, Z14
-	VPMINUB    Z14, Z11, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
-	VPMINUB    Z11, Z13, Z13
-	VPMINUB    Z13, Z10, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z10
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z13
+	VPMINUB    Z13, Z10, Z13
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
+	VPMINUB    Z12, Z14, Z14
+	MOVQ       $+3, R9
+	JMP        afterTest
+
+after:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z16
+	VPMINUB   Z15, Z16, Z15
+	VPMINUB   Z15, Z13, Z13
+	VPMINUB   Z15, Z14, Z14
+	ADDQ      $0x02, R9
+
+afterTest:
+	CMPQ      R9, SI
+	JLT       after
+	MOVQ      (CX), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	VPMINUB   Z13, Z15, Z15
+	VPMINUB   Z13, Z12, Z12
+	VPMINUB   Z14, Z10, Z10
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z13
+	VPMINUB   Z14, Z13, Z13
+	VMOVDQA64 Z2, Z14
+	VMOVDQA64 Z1, Z16
+	VMOVDQA64 Z11, Z17
+	VMOVDQA64 Z8, Z18
+	VMOVDQA64 Z6, Z19
+	VMOVDQA64 Z9, Z20
+	MOVQ      DI, DX
+	TESTQ     DX, DX
+	JZ        columnDone
+
+column:
+	VPSUBB    Z0, Z14, Z14
+	VPADDB    Z0, Z16, Z16
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z11, Z7, Z21
+	VPERMI2B  Z15, Z11, Z22
+	VPMINUB   Z21, Z22, Z21
+	VPMINUB   Z21, Z17, Z17
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z8, Z4, Z21
+	VPERMI2B  Z12, Z8, Z22
+	VPMINUB   Z21, Z22, Z21
+	VPMINUB   Z21, Z18, Z18
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z6, Z3, Z21
+	VPERMI2B  Z10, Z6, Z22
+	VPMINUB   Z21, Z22, Z21
+	VPMINUB   Z21, Z19, Z19
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z9, Z5, Z21
+	VPERMI2B  Z13, Z9, Z22
+	VPMINUB   Z21, Z22, Z21
+	VPMINUB   Z21, Z20, Z20
+	DECQ      DX
+	JNZ       column
+
+columnDone:
+	MOVQ      24(AX), DX
+	VMOVDQU64 Z20, (DX)(R8*1)
+	VMOVDQA64 Z9, Z5
+	VMOVDQA64 Z13, Z9
+	MOVQ      16(AX), DX
+	VMOVDQU64 Z19, (DX)(R8*1)
+	VMOVDQA64 Z6, Z3
+	VMOVDQA64 Z10, Z6
+	MOVQ      8(AX), DX
+	VMOVDQU64 Z18, (DX)(R8*1)
+	VMOVDQA64 Z8, Z4
+	VMOVDQA64 Z12, Z8
+	MOVQ      (AX), DX
+	VMOVDQU64 Z17, (DX)(R8*1)
+	VMOVDQA64 Z11, Z7
+	VMOVDQA64 Z15, Z11
+	ADDQ      $0x00000040, R8
+	CMPQ      R8, BX
+	JLT       block
 	VZEROUPPER
 	RET
 
-DATA squaresFirst<>+0(SB)/1, $0x00
-DATA squaresFirst<>+1(SB)/1, $0x01
-DATA squaresFirst<>+2(SB)/1, $0x02
-DATA squaresFirst<>+3(SB)/1, $0x03
-DATA squaresFirst<>+4(SB)/1, $0x04
-DATA squaresFirst<>+5(SB)/1, $0x05
-DATA squaresFirst<>+6(SB)/1, $0x06
-DATA squaresFirst<>+7(SB)/1, $0x07
-DATA squaresFirst<>+8(SB)/1, $0x08
-DATA squaresFirst<>+9(SB)/1, $0x09
-DATA squaresFirst<>+10(SB)/1, $0x0a
-DATA squaresFirst<>+11(SB)/1, $0x0b
-DATA squaresFirst<>+12(SB)/1, $0x0c
-DATA squaresFirst<>+13(SB)/1, $0x0d
-DATA squaresFirst<>+14(SB)/1, $0x0e
-DATA squaresFirst<>+15(SB)/1, $0x0f
-DATA squaresFirst<>+16(SB)/1, $0x10
-DATA squaresFirst<>+17(SB)/1, $0x11
-DATA squaresFirst<>+18(SB)/1, $0x12
-DATA squaresFirst<>+19(SB)/1, $0x13
-DATA squaresFirst<>+20(SB)/1, $0x14
-DATA squaresFirst<>+21(SB)/1, $0x15
-DATA squaresFirst<>+22(SB)/1, $0x16
-DATA squaresFirst<>+23(SB)/1, $0x17
-DATA squaresFirst<>+24(SB)/1, $0x18
-DATA squaresFirst<>+25(SB)/1, $0x19
-DATA squaresFirst<>+26(SB)/1, $0x1a
-DATA squaresFirst<>+27(SB)/1, $0x1b
-DATA squaresFirst<>+28(SB)/1, $0x1c
-DATA squaresFirst<>+29(SB)/1, $0x1d
-DATA squaresFirst<>+30(SB)/1, $0x1e
-DATA squaresFirst<>+31(SB)/1, $0x1f
-DATA squaresFirst<>+32(SB)/1, $0x20
-DATA squaresFirst<>+33(SB)/1, $0x21
-DATA squaresFirst<>+34(SB)/1, $0x22
-DATA squaresFirst<>+35(SB)/1, $0x23
-DATA squaresFirst<>+36(SB)/1, $0x24
-DATA squaresFirst<>+37(SB)/1, $0x25
-DATA squaresFirst<>+38(SB)/1, $0x26
-DATA squaresFirst<>+39(SB)/1, $0x27
-DATA squaresFirst<>+40(SB)/1, $0x28
-DATA squaresFirst<>+41(SB)/1, $0x29
-DATA squaresFirst<>+42(SB)/1, $0x2a
-DATA squaresFirst<>+43(SB)/1, $0x2b
-DATA squaresFirst<>+44(SB)/1, $0x2c
-DATA squaresFirst<>+45(SB)/1, $0x2d
-DATA squaresFirst<>+46(SB)/1, $0x2e
-DATA squaresFirst<>+47(SB)/1, $0x2f
-DATA squaresFirst<>+48(SB)/1, $0x30
-DATA squaresFirst<>+49(SB)/1, $0x31
-DATA squaresFirst<>+50(SB)/1, $0x32
-DATA squaresFirst<>+51(SB)/1, $0x33
-DATA squaresFirst<>+52(SB)/1, $0x34
-DATA squaresFirst<>+53(SB)/1, $0x35
-DATA squaresFirst<>+54(SB)/1, $0x36
-DATA squaresFirst<>+55(SB)/1, $0x37
-DATA squaresFirst<>+56(SB)/1, $0x38
-DATA squaresFirst<>+57(SB)/1, $0x39
-DATA squaresFirst<>+58(SB)/1, $0x3a
-DATA squaresFirst<>+59(SB)/1, $0x3b
-DATA squaresFirst<>+60(SB)/1, $0x3c
-DATA squaresFirst<>+61(SB)/1, $0x3d
-DATA squaresFirst<>+62(SB)/1, $0x3e
-DATA squaresFirst<>+63(SB)/1, $0x3f
-DATA squaresFirst<>+64(SB)/1, $0x40
-DATA squaresFirst<>+65(SB)/1, $0x41
-DATA squaresFirst<>+66(SB)/1, $0x42
-DATA squaresFirst<>+67(SB)/1, $0x43
-DATA squaresFirst<>+68(SB)/1, $0x44
-DATA squaresFirst<>+69(SB)/1, $0x45
-DATA squaresFirst<>+70(SB)/1, $0x46
-DATA squaresFirst<>+71(SB)/1, $0x47
-DATA squaresFirst<>+72(SB)/1, $0x48
-DATA squaresFirst<>+73(SB)/1, $0x49
-DATA squaresFirst<>+74(SB)/1, $0x4a
-DATA squaresFirst<>+75(SB)/1, $0x4b
-DATA squaresFirst<>+76(SB)/1, $0x4c
-DATA squaresFirst<>+77(SB)/1, $0x4d
-DATA squaresFirst<>+78(SB)/1, $0x4e
-DATA squaresFirst<>+79(SB)/1, $0x4f
-DATA squaresFirst<>+80(SB)/1, $0x50
-DATA squaresFirst<>+81(SB)/1, $0x51
-DATA squaresFirst<>+82(SB)/1, $0x52
-DATA squaresFirst<>+83(SB)/1, $0x53
-DATA squaresFirst<>+84(SB)/1, $0x54
-DATA squaresFirst<>+85(SB)/1, $0x55
-DATA squaresFirst<>+86(SB)/1, $0x56
-DATA squaresFirst<>+87(SB)/1, $0x57
-DATA squaresFirst<>+88(SB)/1, $0x58
-DATA squaresFirst<>+89(SB)/1, $0x59
-DATA squaresFirst<>+90(SB)/1, $0x5a
-DATA squaresFirst<>+91(SB)/1, $0x5b
-DATA squaresFirst<>+92(SB)/1, $0x5c
-DATA squaresFirst<>+93(SB)/1, $0x5d
-DATA squaresFirst<>+94(SB)/1, $0x5e
-DATA squaresFirst<>+95(SB)/1, $0x5f
-DATA squaresFirst<>+96(SB)/1, $0x60
-DATA squaresFirst<>+97(SB)/1, $0x61
-DATA squaresFirst<>+98(SB)/1, $0x62
-DATA squaresFirst<>+99(SB)/1, $0x63
-DATA squaresFirst<>+100(SB)/1, $0x64
-DATA squaresFirst<>+101(SB)/1, $0x65
-DATA squaresFirst<>+102(SB)/1, $0x66
-DATA squaresFirst<>+103(SB)/1, $0x67
-DATA squaresFirst<>+104(SB)/1, $0x68
-DATA squaresFirst<>+105(SB)/1, $0x69
-DATA squaresFirst<>+106(SB)/1, $0x6a
-DATA squaresFirst<>+107(SB)/1, $0x6b
-DATA squaresFirst<>+108(SB)/1, $0x6c
-DATA squaresFirst<>+109(SB)/1, $0x6d
-DATA squaresFirst<>+110(SB)/1, $0x6e
-DATA squaresFirst<>+111(SB)/1, $0x6f
-DATA squaresFirst<>+112(SB)/1, $0x70
-DATA squaresFirst<>+113(SB)/1, $0x71
-DATA squaresFirst<>+114(SB)/1, $0x72
-DATA squaresFirst<>+115(SB)/1, $0x73
-DATA squaresFirst<>+116(SB)/1, $0x74
-DATA squaresFirst<>+117(SB)/1, $0x75
-DATA squaresFirst<>+118(SB)/1, $0x76
-DATA squaresFirst<>+119(SB)/1, $0x77
-DATA squaresFirst<>+120(SB)/1, $0x78
-DATA squaresFirst<>+121(SB)/1, $0x79
-DATA squaresFirst<>+122(SB)/1, $0x7a
-DATA squaresFirst<>+123(SB)/1, $0x7b
-DATA squaresFirst<>+124(SB)/1, $0x7c
-DATA squaresFirst<>+125(SB)/1, $0x7d
-DATA squaresFirst<>+126(SB)/1, $0x7e
-DATA squaresFirst<>+127(SB)/1, $0x7f
-GLOBL squaresFirst<>(SB), RODATA|NOPTR, $128
-
-// func minOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf5RowsAVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMINUB      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINUB      Z6, Z7, Z6
-	VPMINUB      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINUB      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMINUB      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINUB      Z8, Z9, Z8
-	VPMINUB      Z6, Z8, Z6
-	VPMINUB      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMINUB      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMINUB      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINUB      Z10, Z11, Z10
-	VPMINUB      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINUB      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMINUB      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINUB      Z12, Z13, Z12
-	VPMINUB      Z10, Z12, Z10
-	VPMINUB      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMINUB      Z12, Z10, Z10
-
-block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMINUB    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINUB    Z14, Z15, Z14
-	VPMINUB    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINUB    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMINUB    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINUB    Z16, Z17, Z16
-	VPMINUB    Z14, Z16, Z14
-	VPMINUB    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMINUB    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINUB    Z17, Z18, Z18
-	VPMINUB    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINUB    Z17, Z18, Z18
-	VPMINUB    Z18, Z16, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUB    Z16, Z17, Z17
-	VPMINUB    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUB    Z16, Z17, Z17
-	VPMINUB    Z17, Z14, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINUB    Z14, Z16, Z16
-	VPMINUB    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINUB    Z14, Z16, Z16
-	VPMINUB    Z16, Z13, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINUB    Z13, Z14, Z14
-	VPMINUB    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINUB    Z13, Z14, Z14
-	VPMINUB    Z14, Z12, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
-
-// func minOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf7RowsAVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINUB      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINUB      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMINUB      Z9, Z10, Z9
-	VPMINUB      Z6, Z8, Z6
-	VPMINUB      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMINUB      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPMINUB      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPMINUB      Z11, Z12, Z11
-	VPMINUB      Z8, Z9, Z8
-	VPMINUB      Z11, Z8, Z8
-	VPMINUB      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINUB      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINUB      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINUB      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMINUB      Z13, Z14, Z13
-	VPMINUB      Z9, Z12, Z9
-	VPMINUB      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMINUB      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPMINUB      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPMINUB      Z15, Z16, Z15
-	VPMINUB      Z12, Z13, Z12
-	VPMINUB      Z15, Z12, Z12
-	VPMINUB      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINUB      Z13, Z12, Z12
-
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINUB    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINUB    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMINUB    Z17, Z18, Z17
-	VPMINUB    Z13, Z16, Z13
-	VPMINUB    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMINUB    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPMINUB    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPMINUB    Z19, Z20, Z19
-	VPMINUB    Z16, Z17, Z16
-	VPMINUB    Z19, Z16, Z16
-	VPMINUB    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINUB    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINUB    Z19, Z20, Z20
-	VPMINUB    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINUB    Z19, Z20, Z20
-	VPMINUB    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINUB    Z19, Z20, Z20
-	VPMINUB    Z20, Z17, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINUB    Z17, Z19, Z19
-	VPMINUB    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINUB    Z17, Z19, Z19
-	VPMINUB    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINUB    Z17, Z19, Z19
-	VPMINUB    Z19, Z16, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUB    Z16, Z17, Z17
-	VPMINUB    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUB    Z16, Z17, Z17
-	VPMINUB    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUB    Z16, Z17, Z17
-	VPMINUB    Z17, Z15, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINUB    Z15, Z16, Z16
-	VPMINUB    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINUB    Z15, Z16, Z16
-	VPMINUB    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINUB    Z15, Z16, Z16
-	VPMINUB    Z16, Z13, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+DATA squaresIndexes<>+0(SB)/1, $0x00
+DATA squaresIndexes<>+1(SB)/1, $0x01
+DATA squaresIndexes<>+2(SB)/1, $0x02
+DATA squaresIndexes<>+3(SB)/1, $0x03
+DATA squaresIndexes<>+4(SB)/1, $0x04
+DATA squaresIndexes<>+5(SB)/1, $0x05
+DATA squaresIndexes<>+6(SB)/1, $0x06
+DATA squaresIndexes<>+7(SB)/1, $0x07
+DATA squaresIndexes<>+8(SB)/1, $0x08
+DATA squaresIndexes<>+9(SB)/1, $0x09
+DATA squaresIndexes<>+10(SB)/1, $0x0a
+DATA squaresIndexes<>+11(SB)/1, $0x0b
+DATA squaresIndexes<>+12(SB)/1, $0x0c
+DATA squaresIndexes<>+13(SB)/1, $0x0d
+DATA squaresIndexes<>+14(SB)/1, $0x0e
+DATA squaresIndexes<>+15(SB)/1, $0x0f
+DATA squaresIndexes<>+16(SB)/1, $0x10
+DATA squaresIndexes<>+17(SB)/1, $0x11
+DATA squaresIndexes<>+18(SB)/1, $0x12
+DATA squaresIndexes<>+19(SB)/1, $0x13
+DATA squaresIndexes<>+20(SB)/1, $0x14
+DATA squaresIndexes<>+21(SB)/1, $0x15
+DATA squaresIndexes<>+22(SB)/1, $0x16
+DATA squaresIndexes<>+23(SB)/1, $0x17
+DATA squaresIndexes<>+24(SB)/1, $0x18
+DATA squaresIndexes<>+25(SB)/1, $0x19
+DATA squaresIndexes<>+26(SB)/1, $0x1a
+DATA squaresIndexes<>+27(SB)/1, $0x1b
+DATA squaresIndexes<>+28(SB)/1, $0x1c
+DATA squaresIndexes<>+29(SB)/1, $0x1d
+DATA squaresIndexes<>+30(SB)/1, $0x1e
+DATA squaresIndexes<>+31(SB)/1, $0x1f
+DATA squaresIndexes<>+32(SB)/1, $0x20
+DATA squaresIndexes<>+33(SB)/1, $0x21
+DATA squaresIndexes<>+34(SB)/1, $0x22
+DATA squaresIndexes<>+35(SB)/1, $0x23
+DATA squaresIndexes<>+36(SB)/1, $0x24
+DATA squaresIndexes<>+37(SB)/1, $0x25
+DATA squaresIndexes<>+38(SB)/1, $0x26
+DATA squaresIndexes<>+39(SB)/1, $0x27
+DATA squaresIndexes<>+40(SB)/1, $0x28
+DATA squaresIndexes<>+41(SB)/1, $0x29
+DATA squaresIndexes<>+42(SB)/1, $0x2a
+DATA squaresIndexes<>+43(SB)/1, $0x2b
+DATA squaresIndexes<>+44(SB)/1, $0x2c
+DATA squaresIndexes<>+45(SB)/1, $0x2d
+DATA squaresIndexes<>+46(SB)/1, $0x2e
+DATA squaresIndexes<>+47(SB)/1, $0x2f
+DATA squaresIndexes<>+48(SB)/1, $0x30
+DATA squaresIndexes<>+49(SB)/1, $0x31
+DATA squaresIndexes<>+50(SB)/1, $0x32
+DATA squaresIndexes<>+51(SB)/1, $0x33
+DATA squaresIndexes<>+52(SB)/1, $0x34
+DATA squaresIndexes<>+53(SB)/1, $0x35
+DATA squaresIndexes<>+54(SB)/1, $0x36
+DATA squaresIndexes<>+55(SB)/1, $0x37
+DATA squaresIndexes<>+56(SB)/1, $0x38
+DATA squaresIndexes<>+57(SB)/1, $0x39
+DATA squaresIndexes<>+58(SB)/1, $0x3a
+DATA squaresIndexes<>+59(SB)/1, $0x3b
+DATA squaresIndexes<>+60(SB)/1, $0x3c
+DATA squaresIndexes<>+61(SB)/1, $0x3d
+DATA squaresIndexes<>+62(SB)/1, $0x3e
+DATA squaresIndexes<>+63(SB)/1, $0x3f
+DATA squaresIndexes<>+64(SB)/1, $0x40
+DATA squaresIndexes<>+65(SB)/1, $0x41
+DATA squaresIndexes<>+66(SB)/1, $0x42
+DATA squaresIndexes<>+67(SB)/1, $0x43
+DATA squaresIndexes<>+68(SB)/1, $0x44
+DATA squaresIndexes<>+69(SB)/1, $0x45
+DATA squaresIndexes<>+70(SB)/1, $0x46
+DATA squaresIndexes<>+71(SB)/1, $0x47
+DATA squaresIndexes<>+72(SB)/1, $0x48
+DATA squaresIndexes<>+73(SB)/1, $0x49
+DATA squaresIndexes<>+74(SB)/1, $0x4a
+DATA squaresIndexes<>+75(SB)/1, $0x4b
+DATA squaresIndexes<>+76(SB)/1, $0x4c
+DATA squaresIndexes<>+77(SB)/1, $0x4d
+DATA squaresIndexes<>+78(SB)/1, $0x4e
+DATA squaresIndexes<>+79(SB)/1, $0x4f
+DATA squaresIndexes<>+80(SB)/1, $0x50
+DATA squaresIndexes<>+81(SB)/1, $0x51
+DATA squaresIndexes<>+82(SB)/1, $0x52
+DATA squaresIndexes<>+83(SB)/1, $0x53
+DATA squaresIndexes<>+84(SB)/1, $0x54
+DATA squaresIndexes<>+85(SB)/1, $0x55
+DATA squaresIndexes<>+86(SB)/1, $0x56
+DATA squaresIndexes<>+87(SB)/1, $0x57
+DATA squaresIndexes<>+88(SB)/1, $0x58
+DATA squaresIndexes<>+89(SB)/1, $0x59
+DATA squaresIndexes<>+90(SB)/1, $0x5a
+DATA squaresIndexes<>+91(SB)/1, $0x5b
+DATA squaresIndexes<>+92(SB)/1, $0x5c
+DATA squaresIndexes<>+93(SB)/1, $0x5d
+DATA squaresIndexes<>+94(SB)/1, $0x5e
+DATA squaresIndexes<>+95(SB)/1, $0x5f
+DATA squaresIndexes<>+96(SB)/1, $0x60
+DATA squaresIndexes<>+97(SB)/1, $0x61
+DATA squaresIndexes<>+98(SB)/1, $0x62
+DATA squaresIndexes<>+99(SB)/1, $0x63
+DATA squaresIndexes<>+100(SB)/1, $0x64
+DATA squaresIndexes<>+101(SB)/1, $0x65
+DATA squaresIndexes<>+102(SB)/1, $0x66
+DATA squaresIndexes<>+103(SB)/1, $0x67
+DATA squaresIndexes<>+104(SB)/1, $0x68
+DATA squaresIndexes<>+105(SB)/1, $0x69
+DATA squaresIndexes<>+106(SB)/1, $0x6a
+DATA squaresIndexes<>+107(SB)/1, $0x6b
+DATA squaresIndexes<>+108(SB)/1, $0x6c
+DATA squaresIndexes<>+109(SB)/1, $0x6d
+DATA squaresIndexes<>+110(SB)/1, $0x6e
+DATA squaresIndexes<>+111(SB)/1, $0x6f
+DATA squaresIndexes<>+112(SB)/1, $0x70
+DATA squaresIndexes<>+113(SB)/1, $0x71
+DATA squaresIndexes<>+114(SB)/1, $0x72
+DATA squaresIndexes<>+115(SB)/1, $0x73
+DATA squaresIndexes<>+116(SB)/1, $0x74
+DATA squaresIndexes<>+117(SB)/1, $0x75
+DATA squaresIndexes<>+118(SB)/1, $0x76
+DATA squaresIndexes<>+119(SB)/1, $0x77
+DATA squaresIndexes<>+120(SB)/1, $0x78
+DATA squaresIndexes<>+121(SB)/1, $0x79
+DATA squaresIndexes<>+122(SB)/1, $0x7a
+DATA squaresIndexes<>+123(SB)/1, $0x7b
+DATA squaresIndexes<>+124(SB)/1, $0x7c
+DATA squaresIndexes<>+125(SB)/1, $0x7d
+DATA squaresIndexes<>+126(SB)/1, $0x7e
+DATA squaresIndexes<>+127(SB)/1, $0x7f
+GLOBL squaresIndexes<>(SB), RODATA|NOPTR, $128
 
 // func maxRowsAVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·maxRowsAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -944,17 +613,21 @@ TEXT ·maxRowsAVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y1
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y2
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -964,38 +637,44 @@ fourRow:
 	VPMAXUB 96(R10)(SI*1), Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y0, (AX)(SI*1)
-	VMOVDQU Y1, 32(AX)(SI*1)
-	VMOVDQU Y2, 64(AX)(SI*1)
-	VMOVDQU Y3, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y1, 32(AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y2, 64(AX)(SI*1)
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y3, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMAXUB (R10)(SI*1), Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y0, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -1008,7 +687,7 @@ done:
 	RET
 
 // func maxRowsAVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·maxRowsAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -1017,17 +696,21 @@ TEXT ·maxRowsAVX512(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	VMOVDQU64 64(R10)(SI*1), Z1
-	VMOVDQU64 128(R10)(SI*1), Z2
-	VMOVDQU64 192(R10)(SI*1), Z3
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z1
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -1037,38 +720,44 @@ fourRow:
 	VPMAXUB 192(R10)(SI*1), Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	VMOVDQU64 Z1, 64(AX)(SI*1)
-	VMOVDQU64 Z2, 128(AX)(SI*1)
-	VMOVDQU64 Z3, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMAXUB (R10)(SI*1), Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -1097,640 +786,289 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsAVX2(SB), NOSPLIT, $0-40
+TEXT ·maxOf3RowsAVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(DI*1), Y1
 	VPMAXUB    Y1, Y0, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMAXUB    Y2, Y3, Y4
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMAXUB    Y6, Y5, Y7
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMAXUB    Y7, Y8, Y9
 	VPMAXUB    Y9, Y4, Y10
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y11
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y11
+	VMOVDQU    (DX)(DI*1), Y12
 	VPMAXUB    Y12, Y11, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMAXUB    Y13, Y14, Y15
 	VPMAXUB    Y15, Y10, Y0
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMAXUB    Y3, Y1, Y2
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMAXUB    Y2, Y5, Y6
 	VPMAXUB    Y6, Y10, Y8
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
-	VMOVDQU    (BX)(DI*1), Y9
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y9
 	VPMAXUB    Y9, Y7, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPMAXUB    Y11, Y12, Y14
 	VPMAXUB    Y14, Y6, Y13
 	VPMAXUB    Y13, Y4, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMAXUB    Y3, Y1, Y5
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPMAXUB    Y5, Y2, Y10
 	VPMAXUB    Y10, Y13, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y0, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y8, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y0, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y8, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf3RowsAVX512(SB), NOSPLIT, $0-40
+TEXT ·maxOfRectanglesAVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
+	MOVQ         n+48(FP), BX
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPMAXUB      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPMAXUB      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMAXUB      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMAXUB      Z5, Z6, Z5
-	VPMAXUB      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMAXUB      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
-	VPMAXUB      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPMAXUB      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMAXUB      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMAXUB      Z9, Z10, Z9
-	VPMAXUB      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMAXUB      Z10, Z9, Z9
+	VMOVDQU64    squaresIndexes<>+0(SB), Z1
+	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z3
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z4
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
+	VPMAXUB      Z5, Z3, Z5
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
+	VPMAXUB      Z4, Z6, Z6
+	MOVQ         $+3, R9
+	JMP          beforeTest
+
+before:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z8
+	VPMAXUB   Z7, Z8, Z7
+	VPMAXUB   Z7, Z5, Z5
+	VPMAXUB   Z7, Z6, Z6
+	ADDQ      $0x02, R9
+
+beforeTest:
+	CMPQ      R9, SI
+	JLT       before
+	MOVQ      (CX), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	VPMAXUB   Z5, Z7, Z7
+	VPMAXUB   Z5, Z4, Z4
+	VPMAXUB   Z6, Z3, Z3
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z5
+	VPMAXUB   Z6, Z5, Z5
+	MOVQ      16(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z6
+	MOVQ      (CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z8
+	MOVQ      8(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMAXUB   Z9, Z6, Z9
+	MOVQ      8(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z10
+	VPMAXUB   Z8, Z10, Z10
+	MOVQ      $+3, R9
+	JMP       hereTest
+
+here:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z12
+	VPMAXUB   Z11, Z12, Z11
+	VPMAXUB   Z11, Z9, Z9
+	VPMAXUB   Z11, Z10, Z10
+	ADDQ      $0x02, R9
+
+hereTest:
+	CMPQ      R9, SI
+	JLT       here
+	MOVQ      (CX), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	VPMAXUB   Z9, Z11, Z11
+	VPMAXUB   Z9, Z8, Z8
+	VPMAXUB   Z10, Z6, Z6
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMAXUB   Z10, Z9, Z9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
-	VPMAXUB    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPMAXUB    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMAXUB    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMAXUB    Z13, Z14, Z13
-	VPMAXUB    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMAXUB    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMAXUB    Z15, Z16, Z16
-	VPMAXUB    Z16, Z14, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMAXUB    Z14, Z15, Z15
-	VPMAXUB    Z15, Z13, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMAXUB    Z13, Z14, Z14
-	VPMAXUB    Z14, Z11, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
-	VPMAXUB    Z11, Z13, Z13
-	VPMAXUB    Z13, Z10, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z10
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z13
+	VPMAXUB    Z13, Z10, Z13
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
+	VPMAXUB    Z12, Z14, Z14
+	MOVQ       $+3, R9
+	JMP        afterTest
 
-// func maxOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf5RowsAVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMAXUB      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXUB      Z6, Z7, Z6
-	VPMAXUB      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXUB      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMAXUB      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXUB      Z8, Z9, Z8
-	VPMAXUB      Z6, Z8, Z6
-	VPMAXUB      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMAXUB      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMAXUB      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXUB      Z10, Z11, Z10
-	VPMAXUB      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXUB      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMAXUB      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXUB      Z12, Z13, Z12
-	VPMAXUB      Z10, Z12, Z10
-	VPMAXUB      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMAXUB      Z12, Z10, Z10
+after:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z16
+	VPMAXUB   Z15, Z16, Z15
+	VPMAXUB   Z15, Z13, Z13
+	VPMAXUB   Z15, Z14, Z14
+	ADDQ      $0x02, R9
 
-block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMAXUB    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXUB    Z14, Z15, Z14
-	VPMAXUB    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXUB    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMAXUB    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXUB    Z16, Z17, Z16
-	VPMAXUB    Z14, Z16, Z14
-	VPMAXUB    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMAXUB    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXUB    Z17, Z18, Z18
-	VPMAXUB    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXUB    Z17, Z18, Z18
-	VPMAXUB    Z18, Z16, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUB    Z16, Z17, Z17
-	VPMAXUB    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUB    Z16, Z17, Z17
-	VPMAXUB    Z17, Z14, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXUB    Z14, Z16, Z16
-	VPMAXUB    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXUB    Z14, Z16, Z16
-	VPMAXUB    Z16, Z13, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXUB    Z13, Z14, Z14
-	VPMAXUB    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXUB    Z13, Z14, Z14
-	VPMAXUB    Z14, Z12, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+afterTest:
+	CMPQ      R9, SI
+	JLT       after
+	MOVQ      (CX), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	VPMAXUB   Z13, Z15, Z15
+	VPMAXUB   Z13, Z12, Z12
+	VPMAXUB   Z14, Z10, Z10
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z13
+	VPMAXUB   Z14, Z13, Z13
+	VMOVDQA64 Z2, Z14
+	VMOVDQA64 Z1, Z16
+	VMOVDQA64 Z11, Z17
+	VMOVDQA64 Z8, Z18
+	VMOVDQA64 Z6, Z19
+	VMOVDQA64 Z9, Z20
+	MOVQ      DI, DX
+	TESTQ     DX, DX
+	JZ        columnDone
 
-// func maxOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf7RowsAVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXUB      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXUB      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMAXUB      Z9, Z10, Z9
-	VPMAXUB      Z6, Z8, Z6
-	VPMAXUB      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMAXUB      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPMAXUB      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPMAXUB      Z11, Z12, Z11
-	VPMAXUB      Z8, Z9, Z8
-	VPMAXUB      Z11, Z8, Z8
-	VPMAXUB      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXUB      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXUB      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXUB      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMAXUB      Z13, Z14, Z13
-	VPMAXUB      Z9, Z12, Z9
-	VPMAXUB      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMAXUB      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPMAXUB      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPMAXUB      Z15, Z16, Z15
-	VPMAXUB      Z12, Z13, Z12
-	VPMAXUB      Z15, Z12, Z12
-	VPMAXUB      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXUB      Z13, Z12, Z12
+column:
+	VPSUBB    Z0, Z14, Z14
+	VPADDB    Z0, Z16, Z16
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z11, Z7, Z21
+	VPERMI2B  Z15, Z11, Z22
+	VPMAXUB   Z21, Z22, Z21
+	VPMAXUB   Z21, Z17, Z17
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z8, Z4, Z21
+	VPERMI2B  Z12, Z8, Z22
+	VPMAXUB   Z21, Z22, Z21
+	VPMAXUB   Z21, Z18, Z18
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z6, Z3, Z21
+	VPERMI2B  Z10, Z6, Z22
+	VPMAXUB   Z21, Z22, Z21
+	VPMAXUB   Z21, Z19, Z19
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z9, Z5, Z21
+	VPERMI2B  Z13, Z9, Z22
+	VPMAXUB   Z21, Z22, Z21
+	VPMAXUB   Z21, Z20, Z20
+	DECQ      DX
+	JNZ       column
 
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXUB    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXUB    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMAXUB    Z17, Z18, Z17
-	VPMAXUB    Z13, Z16, Z13
-	VPMAXUB    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMAXUB    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPMAXUB    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPMAXUB    Z19, Z20, Z19
-	VPMAXUB    Z16, Z17, Z16
-	VPMAXUB    Z19, Z16, Z16
-	VPMAXUB    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXUB    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXUB    Z19, Z20, Z20
-	VPMAXUB    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXUB    Z19, Z20, Z20
-	VPMAXUB    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXUB    Z19, Z20, Z20
-	VPMAXUB    Z20, Z17, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXUB    Z17, Z19, Z19
-	VPMAXUB    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXUB    Z17, Z19, Z19
-	VPMAXUB    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXUB    Z17, Z19, Z19
-	VPMAXUB    Z19, Z16, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUB    Z16, Z17, Z17
-	VPMAXUB    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUB    Z16, Z17, Z17
-	VPMAXUB    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUB    Z16, Z17, Z17
-	VPMAXUB    Z17, Z15, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXUB    Z15, Z16, Z16
-	VPMAXUB    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXUB    Z15, Z16, Z16
-	VPMAXUB    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXUB    Z15, Z16, Z16
-	VPMAXUB    Z16, Z13, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
+columnDone:
+	MOVQ      24(AX), DX
+	VMOVDQU64 Z20, (DX)(R8*1)
+	VMOVDQA64 Z9, Z5
+	VMOVDQA64 Z13, Z9
+	MOVQ      16(AX), DX
+	VMOVDQU64 Z19, (DX)(R8*1)
+	VMOVDQA64 Z6, Z3
+	VMOVDQA64 Z10, Z6
+	MOVQ      8(AX), DX
+	VMOVDQU64 Z18, (DX)(R8*1)
+	VMOVDQA64 Z8, Z4
+	VMOVDQA64 Z12, Z8
+	MOVQ      (AX), DX
+	VMOVDQU64 Z17, (DX)(R8*1)
+	VMOVDQA64 Z11, Z7
+	VMOVDQA64 Z15, Z11
+	ADDQ      $0x00000040, R8
+	CMPQ      R8, BX
+	JLT       block
 	VZEROUPPER
 	RET
 
@@ -1792,7 +1130,7 @@ block:
 	RET
 
 // func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·minRowsUint16AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -1801,17 +1139,21 @@ TEXT ·minRowsUint16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y1
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y2
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -1821,38 +1163,44 @@ fourRow:
 	VPMINUW 96(R10)(SI*1), Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y0, (AX)(SI*1)
-	VMOVDQU Y1, 32(AX)(SI*1)
-	VMOVDQU Y2, 64(AX)(SI*1)
-	VMOVDQU Y3, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y1, 32(AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y2, 64(AX)(SI*1)
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y3, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMINUW (R10)(SI*1), Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y0, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -1865,7 +1213,7 @@ done:
 	RET
 
 // func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·minRowsUint16AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -1874,17 +1222,21 @@ TEXT ·minRowsUint16AVX512(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	VMOVDQU64 64(R10)(SI*1), Z1
-	VMOVDQU64 128(R10)(SI*1), Z2
-	VMOVDQU64 192(R10)(SI*1), Z3
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z1
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -1894,38 +1246,44 @@ fourRow:
 	VPMINUW 192(R10)(SI*1), Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	VMOVDQU64 Z1, 64(AX)(SI*1)
-	VMOVDQU64 Z2, 128(AX)(SI*1)
-	VMOVDQU64 Z3, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMINUW (R10)(SI*1), Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -1954,645 +1312,294 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsUint16AVX2(SB), NOSPLIT, $0-40
+TEXT ·minOf3RowsUint16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(DI*1), Y1
 	VPMINUW    Y1, Y0, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINUW    Y2, Y3, Y4
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMINUW    Y6, Y5, Y7
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINUW    Y7, Y8, Y9
 	VPMINUW    Y9, Y4, Y10
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y11
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y11
+	VMOVDQU    (DX)(DI*1), Y12
 	VPMINUW    Y12, Y11, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINUW    Y13, Y14, Y15
 	VPMINUW    Y15, Y10, Y0
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMINUW    Y3, Y1, Y2
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINUW    Y2, Y5, Y6
 	VPMINUW    Y6, Y10, Y8
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
-	VMOVDQU    (BX)(DI*1), Y9
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y9
 	VPMINUW    Y9, Y7, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPMINUW    Y11, Y12, Y14
 	VPMINUW    Y14, Y6, Y13
 	VPMINUW    Y13, Y4, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMINUW    Y3, Y1, Y5
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPMINUW    Y5, Y2, Y10
 	VPMINUW    Y10, Y13, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y0, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y8, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y0, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y8, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf3RowsUint16AVX512(SB), NOSPLIT, $0-40
+TEXT ·minOfRectanglesUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
+	MOVQ         n+48(FP), BX
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPMINUW      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPMINUW      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMINUW      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMINUW      Z5, Z6, Z5
-	VPMINUW      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMINUW      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
-	VPMINUW      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPMINUW      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMINUW      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMINUW      Z9, Z10, Z9
-	VPMINUW      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMINUW      Z10, Z9, Z9
+	VMOVDQU64    squaresIndexes<>+0(SB), Z1
+	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z3
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z4
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
+	VPMINUW      Z5, Z3, Z5
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
+	VPMINUW      Z4, Z6, Z6
+	MOVQ         $+3, R9
+	JMP          beforeTest
+
+before:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z8
+	VPMINUW   Z7, Z8, Z7
+	VPMINUW   Z7, Z5, Z5
+	VPMINUW   Z7, Z6, Z6
+	ADDQ      $0x02, R9
+
+beforeTest:
+	CMPQ      R9, SI
+	JLT       before
+	MOVQ      (CX), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	VPMINUW   Z5, Z7, Z7
+	VPMINUW   Z5, Z4, Z4
+	VPMINUW   Z6, Z3, Z3
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z5
+	VPMINUW   Z6, Z5, Z5
+	MOVQ      16(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z6
+	MOVQ      (CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z8
+	MOVQ      8(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMINUW   Z9, Z6, Z9
+	MOVQ      8(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z10
+	VPMINUW   Z8, Z10, Z10
+	MOVQ      $+3, R9
+	JMP       hereTest
+
+here:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z12
+	VPMINUW   Z11, Z12, Z11
+	VPMINUW   Z11, Z9, Z9
+	VPMINUW   Z11, Z10, Z10
+	ADDQ      $0x02, R9
+
+hereTest:
+	CMPQ      R9, SI
+	JLT       here
+	MOVQ      (CX), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	VPMINUW   Z9, Z11, Z11
+	VPMINUW   Z9, Z8, Z8
+	VPMINUW   Z10, Z6, Z6
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMINUW   Z10, Z9, Z9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
-	VPMINUW    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPMINUW    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMINUW    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMINUW    Z13, Z14, Z13
-	VPMINUW    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMINUW    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMINUW    Z15, Z16, Z16
-	VPMINUW    Z16, Z14, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMINUW    Z14, Z15, Z15
-	VPMINUW    Z15, Z13, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMINUW    Z13, Z14, Z14
-	VPMINUW    Z14, Z11, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
-	VPMINUW    Z11, Z13, Z13
-	VPMINUW    Z13, Z10, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z10
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z13
+	VPMINUW    Z13, Z10, Z13
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
+	VPMINUW    Z12, Z14, Z14
+	MOVQ       $+3, R9
+	JMP        afterTest
 
-// func minOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf5RowsUint16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMINUW      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINUW      Z6, Z7, Z6
-	VPMINUW      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINUW      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMINUW      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINUW      Z8, Z9, Z8
-	VPMINUW      Z6, Z8, Z6
-	VPMINUW      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMINUW      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMINUW      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINUW      Z10, Z11, Z10
-	VPMINUW      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINUW      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMINUW      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINUW      Z12, Z13, Z12
-	VPMINUW      Z10, Z12, Z10
-	VPMINUW      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMINUW      Z12, Z10, Z10
+after:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z16
+	VPMINUW   Z15, Z16, Z15
+	VPMINUW   Z15, Z13, Z13
+	VPMINUW   Z15, Z14, Z14
+	ADDQ      $0x02, R9
 
-block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMINUW    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINUW    Z14, Z15, Z14
-	VPMINUW    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINUW    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMINUW    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINUW    Z16, Z17, Z16
-	VPMINUW    Z14, Z16, Z14
-	VPMINUW    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMINUW    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINUW    Z17, Z18, Z18
-	VPMINUW    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINUW    Z17, Z18, Z18
-	VPMINUW    Z18, Z16, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUW    Z16, Z17, Z17
-	VPMINUW    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUW    Z16, Z17, Z17
-	VPMINUW    Z17, Z14, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINUW    Z14, Z16, Z16
-	VPMINUW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINUW    Z14, Z16, Z16
-	VPMINUW    Z16, Z13, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINUW    Z13, Z14, Z14
-	VPMINUW    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINUW    Z13, Z14, Z14
-	VPMINUW    Z14, Z12, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+afterTest:
+	CMPQ      R9, SI
+	JLT       after
+	MOVQ      (CX), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	VPMINUW   Z13, Z15, Z15
+	VPMINUW   Z13, Z12, Z12
+	VPMINUW   Z14, Z10, Z10
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z13
+	VPMINUW   Z14, Z13, Z13
+	VMOVDQA64 Z2, Z14
+	VMOVDQA64 Z1, Z16
+	VMOVDQA64 Z11, Z17
+	VMOVDQA64 Z8, Z18
+	VMOVDQA64 Z6, Z19
+	VMOVDQA64 Z9, Z20
+	MOVQ      DI, DX
+	TESTQ     DX, DX
+	JZ        columnDone
 
-// func minOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf7RowsUint16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINUW      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINUW      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMINUW      Z9, Z10, Z9
-	VPMINUW      Z6, Z8, Z6
-	VPMINUW      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMINUW      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPMINUW      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPMINUW      Z11, Z12, Z11
-	VPMINUW      Z8, Z9, Z8
-	VPMINUW      Z11, Z8, Z8
-	VPMINUW      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINUW      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINUW      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINUW      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMINUW      Z13, Z14, Z13
-	VPMINUW      Z9, Z12, Z9
-	VPMINUW      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMINUW      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPMINUW      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPMINUW      Z15, Z16, Z15
-	VPMINUW      Z12, Z13, Z12
-	VPMINUW      Z15, Z12, Z12
-	VPMINUW      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINUW      Z13, Z12, Z12
+column:
+	VPSUBB    Z0, Z14, Z14
+	VPADDB    Z0, Z16, Z16
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z11, Z7, Z21
+	VPERMI2B  Z15, Z11, Z22
+	VPMINUW   Z21, Z22, Z21
+	VPMINUW   Z21, Z17, Z17
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z8, Z4, Z21
+	VPERMI2B  Z12, Z8, Z22
+	VPMINUW   Z21, Z22, Z21
+	VPMINUW   Z21, Z18, Z18
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z6, Z3, Z21
+	VPERMI2B  Z10, Z6, Z22
+	VPMINUW   Z21, Z22, Z21
+	VPMINUW   Z21, Z19, Z19
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z9, Z5, Z21
+	VPERMI2B  Z13, Z9, Z22
+	VPMINUW   Z21, Z22, Z21
+	VPMINUW   Z21, Z20, Z20
+	DECQ      DX
+	JNZ       column
 
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINUW    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINUW    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMINUW    Z17, Z18, Z17
-	VPMINUW    Z13, Z16, Z13
-	VPMINUW    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMINUW    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPMINUW    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPMINUW    Z19, Z20, Z19
-	VPMINUW    Z16, Z17, Z16
-	VPMINUW    Z19, Z16, Z16
-	VPMINUW    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINUW    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINUW    Z19, Z20, Z20
-	VPMINUW    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINUW    Z19, Z20, Z20
-	VPMINUW    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINUW    Z19, Z20, Z20
-	VPMINUW    Z20, Z17, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINUW    Z17, Z19, Z19
-	VPMINUW    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINUW    Z17, Z19, Z19
-	VPMINUW    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINUW    Z17, Z19, Z19
-	VPMINUW    Z19, Z16, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUW    Z16, Z17, Z17
-	VPMINUW    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUW    Z16, Z17, Z17
-	VPMINUW    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINUW    Z16, Z17, Z17
-	VPMINUW    Z17, Z15, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINUW    Z15, Z16, Z16
-	VPMINUW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINUW    Z15, Z16, Z16
-	VPMINUW    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINUW    Z15, Z16, Z16
-	VPMINUW    Z16, Z13, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
+columnDone:
+	MOVQ      24(AX), DX
+	VMOVDQU64 Z20, (DX)(R8*1)
+	VMOVDQA64 Z9, Z5
+	VMOVDQA64 Z13, Z9
+	MOVQ      16(AX), DX
+	VMOVDQU64 Z19, (DX)(R8*1)
+	VMOVDQA64 Z6, Z3
+	VMOVDQA64 Z10, Z6
+	MOVQ      8(AX), DX
+	VMOVDQU64 Z18, (DX)(R8*1)
+	VMOVDQA64 Z8, Z4
+	VMOVDQA64 Z12, Z8
+	MOVQ      (AX), DX
+	VMOVDQU64 Z17, (DX)(R8*1)
+	VMOVDQA64 Z11, Z7
+	VMOVDQA64 Z15, Z11
+	ADDQ      $0x00000040, R8
+	CMPQ      R8, BX
+	JLT       block
 	VZEROUPPER
 	RET
 
 // func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·maxRowsUint16AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -2601,17 +1608,21 @@ TEXT ·maxRowsUint16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y1
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y2
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -2621,38 +1632,44 @@ fourRow:
 	VPMAXUW 96(R10)(SI*1), Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y0, (AX)(SI*1)
-	VMOVDQU Y1, 32(AX)(SI*1)
-	VMOVDQU Y2, 64(AX)(SI*1)
-	VMOVDQU Y3, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y1, 32(AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y2, 64(AX)(SI*1)
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y3, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMAXUW (R10)(SI*1), Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y0, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -2665,7 +1682,7 @@ done:
 	RET
 
 // func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·maxRowsUint16AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -2674,17 +1691,21 @@ TEXT ·maxRowsUint16AVX512(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	VMOVDQU64 64(R10)(SI*1), Z1
-	VMOVDQU64 128(R10)(SI*1), Z2
-	VMOVDQU64 192(R10)(SI*1), Z3
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z1
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -2694,38 +1715,44 @@ fourRow:
 	VPMAXUW 192(R10)(SI*1), Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	VMOVDQU64 Z1, 64(AX)(SI*1)
-	VMOVDQU64 Z2, 128(AX)(SI*1)
-	VMOVDQU64 Z3, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMAXUW (R10)(SI*1), Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -2754,640 +1781,289 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsUint16AVX2(SB), NOSPLIT, $0-40
+TEXT ·maxOf3RowsUint16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(DI*1), Y1
 	VPMAXUW    Y1, Y0, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMAXUW    Y2, Y3, Y4
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMAXUW    Y6, Y5, Y7
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMAXUW    Y7, Y8, Y9
 	VPMAXUW    Y9, Y4, Y10
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y11
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y11
+	VMOVDQU    (DX)(DI*1), Y12
 	VPMAXUW    Y12, Y11, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMAXUW    Y13, Y14, Y15
 	VPMAXUW    Y15, Y10, Y0
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMAXUW    Y3, Y1, Y2
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMAXUW    Y2, Y5, Y6
 	VPMAXUW    Y6, Y10, Y8
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
-	VMOVDQU    (BX)(DI*1), Y9
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y9
 	VPMAXUW    Y9, Y7, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPMAXUW    Y11, Y12, Y14
 	VPMAXUW    Y14, Y6, Y13
 	VPMAXUW    Y13, Y4, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMAXUW    Y3, Y1, Y5
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPMAXUW    Y5, Y2, Y10
 	VPMAXUW    Y10, Y13, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y0, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y8, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y0, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y8, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf3RowsUint16AVX512(SB), NOSPLIT, $0-40
+TEXT ·maxOfRectanglesUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
+	MOVQ         n+48(FP), BX
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPMAXUW      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPMAXUW      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMAXUW      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMAXUW      Z5, Z6, Z5
-	VPMAXUW      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMAXUW      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
-	VPMAXUW      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPMAXUW      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMAXUW      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMAXUW      Z9, Z10, Z9
-	VPMAXUW      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMAXUW      Z10, Z9, Z9
+	VMOVDQU64    squaresIndexes<>+0(SB), Z1
+	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z3
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z4
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
+	VPMAXUW      Z5, Z3, Z5
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
+	VPMAXUW      Z4, Z6, Z6
+	MOVQ         $+3, R9
+	JMP          beforeTest
+
+before:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z8
+	VPMAXUW   Z7, Z8, Z7
+	VPMAXUW   Z7, Z5, Z5
+	VPMAXUW   Z7, Z6, Z6
+	ADDQ      $0x02, R9
+
+beforeTest:
+	CMPQ      R9, SI
+	JLT       before
+	MOVQ      (CX), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	VPMAXUW   Z5, Z7, Z7
+	VPMAXUW   Z5, Z4, Z4
+	VPMAXUW   Z6, Z3, Z3
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z5
+	VPMAXUW   Z6, Z5, Z5
+	MOVQ      16(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z6
+	MOVQ      (CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z8
+	MOVQ      8(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMAXUW   Z9, Z6, Z9
+	MOVQ      8(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z10
+	VPMAXUW   Z8, Z10, Z10
+	MOVQ      $+3, R9
+	JMP       hereTest
+
+here:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z12
+	VPMAXUW   Z11, Z12, Z11
+	VPMAXUW   Z11, Z9, Z9
+	VPMAXUW   Z11, Z10, Z10
+	ADDQ      $0x02, R9
+
+hereTest:
+	CMPQ      R9, SI
+	JLT       here
+	MOVQ      (CX), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	VPMAXUW   Z9, Z11, Z11
+	VPMAXUW   Z9, Z8, Z8
+	VPMAXUW   Z10, Z6, Z6
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMAXUW   Z10, Z9, Z9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
-	VPMAXUW    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPMAXUW    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMAXUW    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMAXUW    Z13, Z14, Z13
-	VPMAXUW    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMAXUW    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMAXUW    Z15, Z16, Z16
-	VPMAXUW    Z16, Z14, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMAXUW    Z14, Z15, Z15
-	VPMAXUW    Z15, Z13, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMAXUW    Z13, Z14, Z14
-	VPMAXUW    Z14, Z11, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
-	VPMAXUW    Z11, Z13, Z13
-	VPMAXUW    Z13, Z10, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z10
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z13
+	VPMAXUW    Z13, Z10, Z13
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
+	VPMAXUW    Z12, Z14, Z14
+	MOVQ       $+3, R9
+	JMP        afterTest
 
-// func maxOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf5RowsUint16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMAXUW      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXUW      Z6, Z7, Z6
-	VPMAXUW      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXUW      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMAXUW      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXUW      Z8, Z9, Z8
-	VPMAXUW      Z6, Z8, Z6
-	VPMAXUW      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMAXUW      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMAXUW      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXUW      Z10, Z11, Z10
-	VPMAXUW      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXUW      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMAXUW      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXUW      Z12, Z13, Z12
-	VPMAXUW      Z10, Z12, Z10
-	VPMAXUW      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMAXUW      Z12, Z10, Z10
+after:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z16
+	VPMAXUW   Z15, Z16, Z15
+	VPMAXUW   Z15, Z13, Z13
+	VPMAXUW   Z15, Z14, Z14
+	ADDQ      $0x02, R9
 
-block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMAXUW    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXUW    Z14, Z15, Z14
-	VPMAXUW    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXUW    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMAXUW    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXUW    Z16, Z17, Z16
-	VPMAXUW    Z14, Z16, Z14
-	VPMAXUW    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMAXUW    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXUW    Z17, Z18, Z18
-	VPMAXUW    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXUW    Z17, Z18, Z18
-	VPMAXUW    Z18, Z16, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUW    Z16, Z17, Z17
-	VPMAXUW    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUW    Z16, Z17, Z17
-	VPMAXUW    Z17, Z14, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXUW    Z14, Z16, Z16
-	VPMAXUW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXUW    Z14, Z16, Z16
-	VPMAXUW    Z16, Z13, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXUW    Z13, Z14, Z14
-	VPMAXUW    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXUW    Z13, Z14, Z14
-	VPMAXUW    Z14, Z12, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+afterTest:
+	CMPQ      R9, SI
+	JLT       after
+	MOVQ      (CX), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	VPMAXUW   Z13, Z15, Z15
+	VPMAXUW   Z13, Z12, Z12
+	VPMAXUW   Z14, Z10, Z10
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z13
+	VPMAXUW   Z14, Z13, Z13
+	VMOVDQA64 Z2, Z14
+	VMOVDQA64 Z1, Z16
+	VMOVDQA64 Z11, Z17
+	VMOVDQA64 Z8, Z18
+	VMOVDQA64 Z6, Z19
+	VMOVDQA64 Z9, Z20
+	MOVQ      DI, DX
+	TESTQ     DX, DX
+	JZ        columnDone
 
-// func maxOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf7RowsUint16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXUW      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXUW      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMAXUW      Z9, Z10, Z9
-	VPMAXUW      Z6, Z8, Z6
-	VPMAXUW      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMAXUW      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPMAXUW      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPMAXUW      Z11, Z12, Z11
-	VPMAXUW      Z8, Z9, Z8
-	VPMAXUW      Z11, Z8, Z8
-	VPMAXUW      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXUW      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXUW      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXUW      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMAXUW      Z13, Z14, Z13
-	VPMAXUW      Z9, Z12, Z9
-	VPMAXUW      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMAXUW      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPMAXUW      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPMAXUW      Z15, Z16, Z15
-	VPMAXUW      Z12, Z13, Z12
-	VPMAXUW      Z15, Z12, Z12
-	VPMAXUW      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXUW      Z13, Z12, Z12
+column:
+	VPSUBB    Z0, Z14, Z14
+	VPADDB    Z0, Z16, Z16
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z11, Z7, Z21
+	VPERMI2B  Z15, Z11, Z22
+	VPMAXUW   Z21, Z22, Z21
+	VPMAXUW   Z21, Z17, Z17
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z8, Z4, Z21
+	VPERMI2B  Z12, Z8, Z22
+	VPMAXUW   Z21, Z22, Z21
+	VPMAXUW   Z21, Z18, Z18
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z6, Z3, Z21
+	VPERMI2B  Z10, Z6, Z22
+	VPMAXUW   Z21, Z22, Z21
+	VPMAXUW   Z21, Z19, Z19
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z9, Z5, Z21
+	VPERMI2B  Z13, Z9, Z22
+	VPMAXUW   Z21, Z22, Z21
+	VPMAXUW   Z21, Z20, Z20
+	DECQ      DX
+	JNZ       column
 
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXUW    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXUW    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMAXUW    Z17, Z18, Z17
-	VPMAXUW    Z13, Z16, Z13
-	VPMAXUW    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMAXUW    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPMAXUW    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPMAXUW    Z19, Z20, Z19
-	VPMAXUW    Z16, Z17, Z16
-	VPMAXUW    Z19, Z16, Z16
-	VPMAXUW    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXUW    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXUW    Z19, Z20, Z20
-	VPMAXUW    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXUW    Z19, Z20, Z20
-	VPMAXUW    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXUW    Z19, Z20, Z20
-	VPMAXUW    Z20, Z17, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXUW    Z17, Z19, Z19
-	VPMAXUW    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXUW    Z17, Z19, Z19
-	VPMAXUW    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXUW    Z17, Z19, Z19
-	VPMAXUW    Z19, Z16, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUW    Z16, Z17, Z17
-	VPMAXUW    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUW    Z16, Z17, Z17
-	VPMAXUW    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXUW    Z16, Z17, Z17
-	VPMAXUW    Z17, Z15, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXUW    Z15, Z16, Z16
-	VPMAXUW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXUW    Z15, Z16, Z16
-	VPMAXUW    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXUW    Z15, Z16, Z16
-	VPMAXUW    Z16, Z13, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
+columnDone:
+	MOVQ      24(AX), DX
+	VMOVDQU64 Z20, (DX)(R8*1)
+	VMOVDQA64 Z9, Z5
+	VMOVDQA64 Z13, Z9
+	MOVQ      16(AX), DX
+	VMOVDQU64 Z19, (DX)(R8*1)
+	VMOVDQA64 Z6, Z3
+	VMOVDQA64 Z10, Z6
+	MOVQ      8(AX), DX
+	VMOVDQU64 Z18, (DX)(R8*1)
+	VMOVDQA64 Z8, Z4
+	VMOVDQA64 Z12, Z8
+	MOVQ      (AX), DX
+	VMOVDQU64 Z17, (DX)(R8*1)
+	VMOVDQA64 Z11, Z7
+	VMOVDQA64 Z15, Z11
+	ADDQ      $0x00000040, R8
+	CMPQ      R8, BX
+	JLT       block
 	VZEROUPPER
 	RET
 
@@ -3449,7 +2125,7 @@ block:
 	RET
 
 // func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·minRowsInt16AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -3458,17 +2134,21 @@ TEXT ·minRowsInt16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y1
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y2
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -3478,38 +2158,44 @@ fourRow:
 	VPMINSW 96(R10)(SI*1), Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y0, (AX)(SI*1)
-	VMOVDQU Y1, 32(AX)(SI*1)
-	VMOVDQU Y2, 64(AX)(SI*1)
-	VMOVDQU Y3, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y1, 32(AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y2, 64(AX)(SI*1)
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y3, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMINSW (R10)(SI*1), Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y0, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -3522,7 +2208,7 @@ done:
 	RET
 
 // func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·minRowsInt16AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -3531,17 +2217,21 @@ TEXT ·minRowsInt16AVX512(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	VMOVDQU64 64(R10)(SI*1), Z1
-	VMOVDQU64 128(R10)(SI*1), Z2
-	VMOVDQU64 192(R10)(SI*1), Z3
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z1
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -3551,38 +2241,44 @@ fourRow:
 	VPMINSW 192(R10)(SI*1), Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	VMOVDQU64 Z1, 64(AX)(SI*1)
-	VMOVDQU64 Z2, 128(AX)(SI*1)
-	VMOVDQU64 Z3, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMINSW (R10)(SI*1), Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -3611,645 +2307,294 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsInt16AVX2(SB), NOSPLIT, $0-40
+TEXT ·minOf3RowsInt16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(DI*1), Y1
 	VPMINSW    Y1, Y0, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMINSW    Y2, Y3, Y4
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMINSW    Y6, Y5, Y7
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMINSW    Y7, Y8, Y9
 	VPMINSW    Y9, Y4, Y10
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y11
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y11
+	VMOVDQU    (DX)(DI*1), Y12
 	VPMINSW    Y12, Y11, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMINSW    Y13, Y14, Y15
 	VPMINSW    Y15, Y10, Y0
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMINSW    Y3, Y1, Y2
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMINSW    Y2, Y5, Y6
 	VPMINSW    Y6, Y10, Y8
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
-	VMOVDQU    (BX)(DI*1), Y9
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y9
 	VPMINSW    Y9, Y7, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPMINSW    Y11, Y12, Y14
 	VPMINSW    Y14, Y6, Y13
 	VPMINSW    Y13, Y4, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMINSW    Y3, Y1, Y5
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPMINSW    Y5, Y2, Y10
 	VPMINSW    Y10, Y13, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y0, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y8, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y0, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y8, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func minOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf3RowsInt16AVX512(SB), NOSPLIT, $0-40
+TEXT ·minOfRectanglesInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
+	MOVQ         n+48(FP), BX
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPMINSW      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPMINSW      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMINSW      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMINSW      Z5, Z6, Z5
-	VPMINSW      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMINSW      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
-	VPMINSW      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPMINSW      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMINSW      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMINSW      Z9, Z10, Z9
-	VPMINSW      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMINSW      Z10, Z9, Z9
+	VMOVDQU64    squaresIndexes<>+0(SB), Z1
+	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z3
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z4
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
+	VPMINSW      Z5, Z3, Z5
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
+	VPMINSW      Z4, Z6, Z6
+	MOVQ         $+3, R9
+	JMP          beforeTest
+
+before:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z8
+	VPMINSW   Z7, Z8, Z7
+	VPMINSW   Z7, Z5, Z5
+	VPMINSW   Z7, Z6, Z6
+	ADDQ      $0x02, R9
+
+beforeTest:
+	CMPQ      R9, SI
+	JLT       before
+	MOVQ      (CX), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	VPMINSW   Z5, Z7, Z7
+	VPMINSW   Z5, Z4, Z4
+	VPMINSW   Z6, Z3, Z3
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z5
+	VPMINSW   Z6, Z5, Z5
+	MOVQ      16(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z6
+	MOVQ      (CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z8
+	MOVQ      8(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMINSW   Z9, Z6, Z9
+	MOVQ      8(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z10
+	VPMINSW   Z8, Z10, Z10
+	MOVQ      $+3, R9
+	JMP       hereTest
+
+here:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z12
+	VPMINSW   Z11, Z12, Z11
+	VPMINSW   Z11, Z9, Z9
+	VPMINSW   Z11, Z10, Z10
+	ADDQ      $0x02, R9
+
+hereTest:
+	CMPQ      R9, SI
+	JLT       here
+	MOVQ      (CX), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	VPMINSW   Z9, Z11, Z11
+	VPMINSW   Z9, Z8, Z8
+	VPMINSW   Z10, Z6, Z6
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMINSW   Z10, Z9, Z9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
-	VPMINSW    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPMINSW    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMINSW    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMINSW    Z13, Z14, Z13
-	VPMINSW    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMINSW    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMINSW    Z15, Z16, Z16
-	VPMINSW    Z16, Z14, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMINSW    Z14, Z15, Z15
-	VPMINSW    Z15, Z13, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMINSW    Z13, Z14, Z14
-	VPMINSW    Z14, Z11, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
-	VPMINSW    Z11, Z13, Z13
-	VPMINSW    Z13, Z10, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z10
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z13
+	VPMINSW    Z13, Z10, Z13
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
+	VPMINSW    Z12, Z14, Z14
+	MOVQ       $+3, R9
+	JMP        afterTest
 
-// func minOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf5RowsInt16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMINSW      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINSW      Z6, Z7, Z6
-	VPMINSW      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINSW      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMINSW      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINSW      Z8, Z9, Z8
-	VPMINSW      Z6, Z8, Z6
-	VPMINSW      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMINSW      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMINSW      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINSW      Z10, Z11, Z10
-	VPMINSW      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINSW      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMINSW      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINSW      Z12, Z13, Z12
-	VPMINSW      Z10, Z12, Z10
-	VPMINSW      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMINSW      Z12, Z10, Z10
+after:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z16
+	VPMINSW   Z15, Z16, Z15
+	VPMINSW   Z15, Z13, Z13
+	VPMINSW   Z15, Z14, Z14
+	ADDQ      $0x02, R9
 
-block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMINSW    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINSW    Z14, Z15, Z14
-	VPMINSW    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINSW    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMINSW    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINSW    Z16, Z17, Z16
-	VPMINSW    Z14, Z16, Z14
-	VPMINSW    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMINSW    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINSW    Z17, Z18, Z18
-	VPMINSW    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINSW    Z17, Z18, Z18
-	VPMINSW    Z18, Z16, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSW    Z16, Z17, Z17
-	VPMINSW    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSW    Z16, Z17, Z17
-	VPMINSW    Z17, Z14, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINSW    Z14, Z16, Z16
-	VPMINSW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINSW    Z14, Z16, Z16
-	VPMINSW    Z16, Z13, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINSW    Z13, Z14, Z14
-	VPMINSW    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINSW    Z13, Z14, Z14
-	VPMINSW    Z14, Z12, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+afterTest:
+	CMPQ      R9, SI
+	JLT       after
+	MOVQ      (CX), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	VPMINSW   Z13, Z15, Z15
+	VPMINSW   Z13, Z12, Z12
+	VPMINSW   Z14, Z10, Z10
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z13
+	VPMINSW   Z14, Z13, Z13
+	VMOVDQA64 Z2, Z14
+	VMOVDQA64 Z1, Z16
+	VMOVDQA64 Z11, Z17
+	VMOVDQA64 Z8, Z18
+	VMOVDQA64 Z6, Z19
+	VMOVDQA64 Z9, Z20
+	MOVQ      DI, DX
+	TESTQ     DX, DX
+	JZ        columnDone
 
-// func minOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf7RowsInt16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMINSW      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINSW      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMINSW      Z9, Z10, Z9
-	VPMINSW      Z6, Z8, Z6
-	VPMINSW      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMINSW      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPMINSW      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPMINSW      Z11, Z12, Z11
-	VPMINSW      Z8, Z9, Z8
-	VPMINSW      Z11, Z8, Z8
-	VPMINSW      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMINSW      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMINSW      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINSW      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMINSW      Z13, Z14, Z13
-	VPMINSW      Z9, Z12, Z9
-	VPMINSW      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMINSW      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPMINSW      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPMINSW      Z15, Z16, Z15
-	VPMINSW      Z12, Z13, Z12
-	VPMINSW      Z15, Z12, Z12
-	VPMINSW      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMINSW      Z13, Z12, Z12
+column:
+	VPSUBB    Z0, Z14, Z14
+	VPADDB    Z0, Z16, Z16
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z11, Z7, Z21
+	VPERMI2B  Z15, Z11, Z22
+	VPMINSW   Z21, Z22, Z21
+	VPMINSW   Z21, Z17, Z17
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z8, Z4, Z21
+	VPERMI2B  Z12, Z8, Z22
+	VPMINSW   Z21, Z22, Z21
+	VPMINSW   Z21, Z18, Z18
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z6, Z3, Z21
+	VPERMI2B  Z10, Z6, Z22
+	VPMINSW   Z21, Z22, Z21
+	VPMINSW   Z21, Z19, Z19
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z9, Z5, Z21
+	VPERMI2B  Z13, Z9, Z22
+	VPMINSW   Z21, Z22, Z21
+	VPMINSW   Z21, Z20, Z20
+	DECQ      DX
+	JNZ       column
 
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMINSW    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINSW    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMINSW    Z17, Z18, Z17
-	VPMINSW    Z13, Z16, Z13
-	VPMINSW    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMINSW    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPMINSW    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPMINSW    Z19, Z20, Z19
-	VPMINSW    Z16, Z17, Z16
-	VPMINSW    Z19, Z16, Z16
-	VPMINSW    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMINSW    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINSW    Z19, Z20, Z20
-	VPMINSW    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINSW    Z19, Z20, Z20
-	VPMINSW    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINSW    Z19, Z20, Z20
-	VPMINSW    Z20, Z17, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINSW    Z17, Z19, Z19
-	VPMINSW    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINSW    Z17, Z19, Z19
-	VPMINSW    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINSW    Z17, Z19, Z19
-	VPMINSW    Z19, Z16, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSW    Z16, Z17, Z17
-	VPMINSW    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSW    Z16, Z17, Z17
-	VPMINSW    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSW    Z16, Z17, Z17
-	VPMINSW    Z17, Z15, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINSW    Z15, Z16, Z16
-	VPMINSW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINSW    Z15, Z16, Z16
-	VPMINSW    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINSW    Z15, Z16, Z16
-	VPMINSW    Z16, Z13, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
+columnDone:
+	MOVQ      24(AX), DX
+	VMOVDQU64 Z20, (DX)(R8*1)
+	VMOVDQA64 Z9, Z5
+	VMOVDQA64 Z13, Z9
+	MOVQ      16(AX), DX
+	VMOVDQU64 Z19, (DX)(R8*1)
+	VMOVDQA64 Z6, Z3
+	VMOVDQA64 Z10, Z6
+	MOVQ      8(AX), DX
+	VMOVDQU64 Z18, (DX)(R8*1)
+	VMOVDQA64 Z8, Z4
+	VMOVDQA64 Z12, Z8
+	MOVQ      (AX), DX
+	VMOVDQU64 Z17, (DX)(R8*1)
+	VMOVDQA64 Z11, Z7
+	VMOVDQA64 Z15, Z11
+	ADDQ      $0x00000040, R8
+	CMPQ      R8, BX
+	JLT       block
 	VZEROUPPER
 	RET
 
 // func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·maxRowsInt16AVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -4258,17 +2603,21 @@ TEXT ·maxRowsInt16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y1
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y2
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -4278,38 +2627,44 @@ fourRow:
 	VPMAXSW 96(R10)(SI*1), Y3, Y3
 
 fourNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     fourRow
-	VMOVDQU Y0, (AX)(SI*1)
-	VMOVDQU Y1, 32(AX)(SI*1)
-	VMOVDQU Y2, 64(AX)(SI*1)
-	VMOVDQU Y3, 96(AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y1, 32(AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y2, 64(AX)(SI*1)
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y3, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMAXSW (R10)(SI*1), Y0, Y0
 
 oneNext:
-	ADDQ    $0x08, R8
-	DECQ    R9
-	JNZ     oneRow
-	VMOVDQU Y0, (AX)(SI*1)
-	MOVQ    DI, SI
-	JMP     one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -4322,7 +2677,7 @@ done:
 	RET
 
 // func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·maxRowsInt16AVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ rows+8(FP), CX
@@ -4331,17 +2686,21 @@ TEXT ·maxRowsInt16AVX512(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 four:
-	LEAQ      256(SI), DI
-	CMPQ      DI, BX
-	JGT       fourDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	VMOVDQU64 64(R10)(SI*1), Z1
-	VMOVDQU64 128(R10)(SI*1), Z2
-	VMOVDQU64 192(R10)(SI*1), Z3
-	JMP       fourNext
+	LEAQ       256(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z1
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z3
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
@@ -4351,38 +2710,44 @@ fourRow:
 	VPMAXSW 192(R10)(SI*1), Z3, Z3
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	VMOVDQU64 Z1, 64(AX)(SI*1)
-	VMOVDQU64 Z2, 128(AX)(SI*1)
-	VMOVDQU64 Z3, 192(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z1, 64(AX)(SI*1)
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z2, 128(AX)(SI*1)
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z3, 192(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ      64(SI), DI
-	CMPQ      DI, BX
-	JGT       oneDone
-	MOVQ      CX, R8
-	MOVQ      DX, R9
-	MOVQ      (R8), R10
-	VMOVDQU64 (R10)(SI*1), Z0
-	JMP       oneNext
+	LEAQ       64(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z0
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
 	VPMAXSW (R10)(SI*1), Z0, Z0
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VMOVDQU64 Z0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z0, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ       SI, BX
@@ -4411,640 +2776,289 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsInt16AVX2(SB), NOSPLIT, $0-40
+TEXT ·maxOf3RowsInt16AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y0
-	VMOVDQU    (BX)(DI*1), Y1
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y0
+	VMOVDQU    (DX)(DI*1), Y1
 	VPMAXSW    Y1, Y0, Y2
-	VMOVDQU    (BX)(R8*1), Y3
+	VMOVDQU    (DX)(R8*1), Y3
 	VPMAXSW    Y2, Y3, Y4
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y5
-	VMOVDQU    (BX)(DI*1), Y6
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y5
+	VMOVDQU    (DX)(DI*1), Y6
 	VPMAXSW    Y6, Y5, Y7
-	VMOVDQU    (BX)(R8*1), Y8
+	VMOVDQU    (DX)(R8*1), Y8
 	VPMAXSW    Y7, Y8, Y9
 	VPMAXSW    Y9, Y4, Y10
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y11
-	VMOVDQU    (BX)(DI*1), Y12
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y11
+	VMOVDQU    (DX)(DI*1), Y12
 	VPMAXSW    Y12, Y11, Y13
-	VMOVDQU    (BX)(R8*1), Y14
+	VMOVDQU    (DX)(R8*1), Y14
 	VPMAXSW    Y13, Y14, Y15
 	VPMAXSW    Y15, Y10, Y0
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMAXSW    Y3, Y1, Y2
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPMAXSW    Y2, Y5, Y6
 	VPMAXSW    Y6, Y10, Y8
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
-	VMOVDQU    (BX)(DI*1), Y9
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y9
 	VPMAXSW    Y9, Y7, Y11
-	VMOVDQU    (BX)(R8*1), Y12
+	VMOVDQU    (DX)(R8*1), Y12
 	VPMAXSW    Y11, Y12, Y14
 	VPMAXSW    Y14, Y6, Y13
 	VPMAXSW    Y13, Y4, Y15
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y1
-	VMOVDQU    (BX)(DI*1), Y3
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y1
+	VMOVDQU    (DX)(DI*1), Y3
 	VPMAXSW    Y3, Y1, Y5
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPMAXSW    Y5, Y2, Y10
 	VPMAXSW    Y10, Y13, Y7
-	MOVQ       24(AX), BX
-	VMOVDQU    Y0, (BX)(DI*1)
-	MOVQ       16(AX), BX
-	VMOVDQU    Y8, (BX)(DI*1)
-	MOVQ       8(AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
-	MOVQ       (AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	MOVQ       24(AX), DX
+	VMOVDQU    Y0, (DX)(DI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU    Y8, (DX)(DI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
+	MOVQ       (AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf3RowsInt16AVX512(SB), NOSPLIT, $0-40
+TEXT ·maxOfRectanglesInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
+	MOVQ         n+48(FP), BX
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPMAXSW      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPMAXSW      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMAXSW      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMAXSW      Z5, Z6, Z5
-	VPMAXSW      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPMAXSW      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
-	VPMAXSW      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPMAXSW      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMAXSW      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMAXSW      Z9, Z10, Z9
-	VPMAXSW      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPMAXSW      Z10, Z9, Z9
+	VMOVDQU64    squaresIndexes<>+0(SB), Z1
+	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z3
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z4
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
+	VPMAXSW      Z5, Z3, Z5
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
+	VPMAXSW      Z4, Z6, Z6
+	MOVQ         $+3, R9
+	JMP          beforeTest
+
+before:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z8
+	VPMAXSW   Z7, Z8, Z7
+	VPMAXSW   Z7, Z5, Z5
+	VPMAXSW   Z7, Z6, Z6
+	ADDQ      $0x02, R9
+
+beforeTest:
+	CMPQ      R9, SI
+	JLT       before
+	MOVQ      (CX), DX
+	VMOVDQU64 -64(DX)(R8*1), Z7
+	VPMAXSW   Z5, Z7, Z7
+	VPMAXSW   Z5, Z4, Z4
+	VPMAXSW   Z6, Z3, Z3
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 -64(DX)(R8*1), Z5
+	VPMAXSW   Z6, Z5, Z5
+	MOVQ      16(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z6
+	MOVQ      (CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z8
+	MOVQ      8(CX), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMAXSW   Z9, Z6, Z9
+	MOVQ      8(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z10
+	VPMAXSW   Z8, Z10, Z10
+	MOVQ      $+3, R9
+	JMP       hereTest
+
+here:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 (DX)(R8*1), Z12
+	VPMAXSW   Z11, Z12, Z11
+	VPMAXSW   Z11, Z9, Z9
+	VPMAXSW   Z11, Z10, Z10
+	ADDQ      $0x02, R9
+
+hereTest:
+	CMPQ      R9, SI
+	JLT       here
+	MOVQ      (CX), DX
+	VMOVDQU64 (DX)(R8*1), Z11
+	VPMAXSW   Z9, Z11, Z11
+	VPMAXSW   Z9, Z8, Z8
+	VPMAXSW   Z10, Z6, Z6
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 (DX)(R8*1), Z9
+	VPMAXSW   Z10, Z9, Z9
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
-	VPMAXSW    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPMAXSW    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMAXSW    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMAXSW    Z13, Z14, Z13
-	VPMAXSW    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPMAXSW    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMAXSW    Z15, Z16, Z16
-	VPMAXSW    Z16, Z14, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMAXSW    Z14, Z15, Z15
-	VPMAXSW    Z15, Z13, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMAXSW    Z13, Z14, Z14
-	VPMAXSW    Z14, Z11, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
-	VPMAXSW    Z11, Z13, Z13
-	VPMAXSW    Z13, Z10, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z10
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z13
+	VPMAXSW    Z13, Z10, Z13
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
+	VPMAXSW    Z12, Z14, Z14
+	MOVQ       $+3, R9
+	JMP        afterTest
 
-// func maxOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf5RowsInt16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPMAXSW      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXSW      Z6, Z7, Z6
-	VPMAXSW      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXSW      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMAXSW      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXSW      Z8, Z9, Z8
-	VPMAXSW      Z6, Z8, Z6
-	VPMAXSW      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPMAXSW      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPMAXSW      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXSW      Z10, Z11, Z10
-	VPMAXSW      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXSW      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMAXSW      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXSW      Z12, Z13, Z12
-	VPMAXSW      Z10, Z12, Z10
-	VPMAXSW      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPMAXSW      Z12, Z10, Z10
+after:
+	MOVQ      (CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	MOVQ      8(CX)(R9*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z16
+	VPMAXSW   Z15, Z16, Z15
+	VPMAXSW   Z15, Z13, Z13
+	VPMAXSW   Z15, Z14, Z14
+	ADDQ      $0x02, R9
 
-block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPMAXSW    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXSW    Z14, Z15, Z14
-	VPMAXSW    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXSW    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMAXSW    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXSW    Z16, Z17, Z16
-	VPMAXSW    Z14, Z16, Z14
-	VPMAXSW    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPMAXSW    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXSW    Z17, Z18, Z18
-	VPMAXSW    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXSW    Z17, Z18, Z18
-	VPMAXSW    Z18, Z16, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSW    Z16, Z17, Z17
-	VPMAXSW    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSW    Z16, Z17, Z17
-	VPMAXSW    Z17, Z14, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXSW    Z14, Z16, Z16
-	VPMAXSW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXSW    Z14, Z16, Z16
-	VPMAXSW    Z16, Z13, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXSW    Z13, Z14, Z14
-	VPMAXSW    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXSW    Z13, Z14, Z14
-	VPMAXSW    Z14, Z12, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
+afterTest:
+	CMPQ      R9, SI
+	JLT       after
+	MOVQ      (CX), DX
+	VMOVDQU64 64(DX)(R8*1), Z15
+	VPMAXSW   Z13, Z15, Z15
+	VPMAXSW   Z13, Z12, Z12
+	VPMAXSW   Z14, Z10, Z10
+	MOVQ      16(CX)(SI*8), DX
+	VMOVDQU64 64(DX)(R8*1), Z13
+	VPMAXSW   Z14, Z13, Z13
+	VMOVDQA64 Z2, Z14
+	VMOVDQA64 Z1, Z16
+	VMOVDQA64 Z11, Z17
+	VMOVDQA64 Z8, Z18
+	VMOVDQA64 Z6, Z19
+	VMOVDQA64 Z9, Z20
+	MOVQ      DI, DX
+	TESTQ     DX, DX
+	JZ        columnDone
 
-// func maxOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf7RowsInt16AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPMAXSW      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXSW      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMAXSW      Z9, Z10, Z9
-	VPMAXSW      Z6, Z8, Z6
-	VPMAXSW      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPMAXSW      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPMAXSW      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPMAXSW      Z11, Z12, Z11
-	VPMAXSW      Z8, Z9, Z8
-	VPMAXSW      Z11, Z8, Z8
-	VPMAXSW      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPMAXSW      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPMAXSW      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXSW      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMAXSW      Z13, Z14, Z13
-	VPMAXSW      Z9, Z12, Z9
-	VPMAXSW      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPMAXSW      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPMAXSW      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPMAXSW      Z15, Z16, Z15
-	VPMAXSW      Z12, Z13, Z12
-	VPMAXSW      Z15, Z12, Z12
-	VPMAXSW      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPMAXSW      Z13, Z12, Z12
+column:
+	VPSUBB    Z0, Z14, Z14
+	VPADDB    Z0, Z16, Z16
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z11, Z7, Z21
+	VPERMI2B  Z15, Z11, Z22
+	VPMAXSW   Z21, Z22, Z21
+	VPMAXSW   Z21, Z17, Z17
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z8, Z4, Z21
+	VPERMI2B  Z12, Z8, Z22
+	VPMAXSW   Z21, Z22, Z21
+	VPMAXSW   Z21, Z18, Z18
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z6, Z3, Z21
+	VPERMI2B  Z10, Z6, Z22
+	VPMAXSW   Z21, Z22, Z21
+	VPMAXSW   Z21, Z19, Z19
+	VMOVDQA64 Z14, Z21
+	VMOVDQA64 Z16, Z22
+	VPERMI2B  Z9, Z5, Z21
+	VPERMI2B  Z13, Z9, Z22
+	VPMAXSW   Z21, Z22, Z21
+	VPMAXSW   Z21, Z20, Z20
+	DECQ      DX
+	JNZ       column
 
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPMAXSW    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXSW    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMAXSW    Z17, Z18, Z17
-	VPMAXSW    Z13, Z16, Z13
-	VPMAXSW    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPMAXSW    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPMAXSW    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPMAXSW    Z19, Z20, Z19
-	VPMAXSW    Z16, Z17, Z16
-	VPMAXSW    Z19, Z16, Z16
-	VPMAXSW    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPMAXSW    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXSW    Z19, Z20, Z20
-	VPMAXSW    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXSW    Z19, Z20, Z20
-	VPMAXSW    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXSW    Z19, Z20, Z20
-	VPMAXSW    Z20, Z17, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXSW    Z17, Z19, Z19
-	VPMAXSW    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXSW    Z17, Z19, Z19
-	VPMAXSW    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXSW    Z17, Z19, Z19
-	VPMAXSW    Z19, Z16, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSW    Z16, Z17, Z17
-	VPMAXSW    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSW    Z16, Z17, Z17
-	VPMAXSW    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSW    Z16, Z17, Z17
-	VPMAXSW    Z17, Z15, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXSW    Z15, Z16, Z16
-	VPMAXSW    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXSW    Z15, Z16, Z16
-	VPMAXSW    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXSW    Z15, Z16, Z16
-	VPMAXSW    Z16, Z13, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
+columnDone:
+	MOVQ      24(AX), DX
+	VMOVDQU64 Z20, (DX)(R8*1)
+	VMOVDQA64 Z9, Z5
+	VMOVDQA64 Z13, Z9
+	MOVQ      16(AX), DX
+	VMOVDQU64 Z19, (DX)(R8*1)
+	VMOVDQA64 Z6, Z3
+	VMOVDQA64 Z10, Z6
+	MOVQ      8(AX), DX
+	VMOVDQU64 Z18, (DX)(R8*1)
+	VMOVDQA64 Z8, Z4
+	VMOVDQA64 Z12, Z8
+	MOVQ      (AX), DX
+	VMOVDQU64 Z17, (DX)(R8*1)
+	VMOVDQA64 Z11, Z7
+	VMOVDQA64 Z15, Z11
+	ADDQ      $0x00000040, R8
+	CMPQ      R8, BX
+	JLT       block
 	VZEROUPPER
 	RET
 
@@ -5106,142 +3120,154 @@ block:
 	RET
 
 // func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·minRowsFloat32AVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ count+16(FP), DX
-	MOVQ n+24(FP), BX
-	XORQ SI, SI
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    count+16(FP), DX
+	MOVQ    n+24(FP), BX
+	VMOVDQU keyBitsAVX2<>+0(SB), Y0
+	VMOVDQU keyRotation8388607AVX2<>+0(SB), Y0
+	XORQ    SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VPSRAD  $0x1f, Y0, Y1
-	VPSRLD  $0x01, Y1, Y1
-	VPXOR   Y1, Y0, Y0
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y0, Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VPSRAD  $0x1f, Y1, Y2
-	VPSRLD  $0x01, Y2, Y2
-	VPXOR   Y2, Y1, Y1
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y1, Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VPSRAD  $0x1f, Y2, Y3
-	VPSRLD  $0x01, Y3, Y3
-	VPXOR   Y3, Y2, Y2
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y2, Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	VPSRAD  $0x1f, Y3, Y4
-	VPSRLD  $0x01, Y4, Y4
-	VPXOR   Y4, Y3, Y3
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y3, Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y1
+	VPSRAD     $0x1f, Y1, Y2
+	VPSRLD     $0x01, Y2, Y2
+	VPXOR      Y2, Y1, Y1
+	VPADDD     Y0, Y1, Y1
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y2
+	VPSRAD     $0x1f, Y2, Y3
+	VPSRLD     $0x01, Y3, Y3
+	VPXOR      Y3, Y2, Y2
+	VPADDD     Y0, Y2, Y2
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y3
+	VPSRAD     $0x1f, Y3, Y4
+	VPSRLD     $0x01, Y4, Y4
+	VPXOR      Y4, Y3, Y3
+	VPADDD     Y0, Y3, Y3
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y4
+	VPSRAD     $0x1f, Y4, Y5
+	VPSRLD     $0x01, Y5, Y5
+	VPXOR      Y5, Y4, Y4
+	VPADDD     Y0, Y4, Y4
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
-	VPMINSD Y4, Y0, Y0
-	VMOVDQU 32(R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
-	VPMINSD Y4, Y1, Y1
-	VMOVDQU 64(R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
-	VPMINSD Y4, Y2, Y2
-	VMOVDQU 96(R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y4, Y4
-	VPMINSD Y4, Y3, Y3
+	VMOVDQU (R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMINSD Y5, Y1, Y1
+	VMOVDQU 32(R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMINSD Y5, Y2, Y2
+	VMOVDQU 64(R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMINSD Y5, Y3, Y3
+	VMOVDQU 96(R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMINSD Y5, Y4, Y4
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y0, Y0
-	VPSRAD    $0x1f, Y0, Y4
-	VPSRLD    $0x01, Y4, Y4
-	VPXOR     Y4, Y0, Y0
-	VCMPPS    $0x03, Y0, Y0, Y4
-	VBLENDVPS Y4, orderNaNAVX2<>+0(SB), Y0, Y0
-	VMOVDQU   Y0, (AX)(SI*1)
-	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y1, Y1
-	VPSRAD    $0x1f, Y1, Y0
-	VPSRLD    $0x01, Y0, Y0
-	VPXOR     Y0, Y1, Y1
-	VCMPPS    $0x03, Y1, Y1, Y0
-	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y1, Y1
-	VMOVDQU   Y1, 32(AX)(SI*1)
-	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y2, Y2
-	VPSRAD    $0x1f, Y2, Y0
-	VPSRLD    $0x01, Y0, Y0
-	VPXOR     Y0, Y2, Y2
-	VCMPPS    $0x03, Y2, Y2, Y0
-	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y2, Y2
-	VMOVDQU   Y2, 64(AX)(SI*1)
-	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y3, Y3
-	VPSRAD    $0x1f, Y3, Y0
-	VPSRLD    $0x01, Y0, Y0
-	VPXOR     Y0, Y3, Y3
-	VCMPPS    $0x03, Y3, Y3, Y0
-	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y3, Y3
-	VMOVDQU   Y3, 96(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	VPSUBD     Y0, Y1, Y1
+	VPSRAD     $0x1f, Y1, Y5
+	VPSRLD     $0x01, Y5, Y5
+	VPXOR      Y5, Y1, Y1
+	VCMPPS     $0x03, Y1, Y1, Y5
+	VBLENDVPS  Y5, sameNaNAVX2<>+0(SB), Y1, Y1
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y1, (AX)(SI*1)
+	VPSUBD     Y0, Y2, Y2
+	VPSRAD     $0x1f, Y2, Y1
+	VPSRLD     $0x01, Y1, Y1
+	VPXOR      Y1, Y2, Y2
+	VCMPPS     $0x03, Y2, Y2, Y1
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y2, Y2
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y2, 32(AX)(SI*1)
+	VPSUBD     Y0, Y3, Y3
+	VPSRAD     $0x1f, Y3, Y1
+	VPSRLD     $0x01, Y1, Y1
+	VPXOR      Y1, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y1
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y3, Y3
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y3, 64(AX)(SI*1)
+	VPSUBD     Y0, Y4, Y4
+	VPSRAD     $0x1f, Y4, Y1
+	VPSRLD     $0x01, Y1, Y1
+	VPXOR      Y1, Y4, Y4
+	VCMPPS     $0x03, Y4, Y4, Y1
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y4, Y4
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y4, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VPSRAD  $0x1f, Y0, Y1
-	VPSRLD  $0x01, Y1, Y1
-	VPXOR   Y1, Y0, Y0
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y0, Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y1
+	VPSRAD     $0x1f, Y1, Y2
+	VPSRLD     $0x01, Y2, Y2
+	VPXOR      Y2, Y1, Y1
+	VPADDD     Y0, Y1, Y1
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y1
-	VPSRAD  $0x1f, Y1, Y2
-	VPSRLD  $0x01, Y2, Y2
-	VPXOR   Y2, Y1, Y1
-	VPADDD  keyRotation8388607AVX2<>+0(SB), Y1, Y1
-	VPMINSD Y1, Y0, Y0
+	VMOVDQU (R10)(SI*1), Y2
+	VPSRAD  $0x1f, Y2, Y3
+	VPSRLD  $0x01, Y3, Y3
+	VPXOR   Y3, Y2, Y2
+	VPADDD  Y0, Y2, Y2
+	VPMINSD Y2, Y1, Y1
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VPSUBD    keyRotation8388607AVX2<>+0(SB), Y0, Y0
-	VPSRAD    $0x1f, Y0, Y1
-	VPSRLD    $0x01, Y1, Y1
-	VPXOR     Y1, Y0, Y0
-	VCMPPS    $0x03, Y0, Y0, Y1
-	VBLENDVPS Y1, orderNaNAVX2<>+0(SB), Y0, Y0
-	VMOVDQU   Y0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	VPSUBD     Y0, Y1, Y1
+	VPSRAD     $0x1f, Y1, Y2
+	VPSRLD     $0x01, Y2, Y2
+	VPXOR      Y2, Y1, Y1
+	VCMPPS     $0x03, Y1, Y1, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y1, Y1
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y1, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -5252,6 +3278,40 @@ oneDone:
 done:
 	VZEROUPPER
 	RET
+
+DATA keyBitsAVX2<>+0(SB)/1, $0xff
+DATA keyBitsAVX2<>+1(SB)/1, $0xff
+DATA keyBitsAVX2<>+2(SB)/1, $0xff
+DATA keyBitsAVX2<>+3(SB)/1, $0x7f
+DATA keyBitsAVX2<>+4(SB)/1, $0xff
+DATA keyBitsAVX2<>+5(SB)/1, $0xff
+DATA keyBitsAVX2<>+6(SB)/1, $0xff
+DATA keyBitsAVX2<>+7(SB)/1, $0x7f
+DATA keyBitsAVX2<>+8(SB)/1, $0xff
+DATA keyBitsAVX2<>+9(SB)/1, $0xff
+DATA keyBitsAVX2<>+10(SB)/1, $0xff
+DATA keyBitsAVX2<>+11(SB)/1, $0x7f
+DATA keyBitsAVX2<>+12(SB)/1, $0xff
+DATA keyBitsAVX2<>+13(SB)/1, $0xff
+DATA keyBitsAVX2<>+14(SB)/1, $0xff
+DATA keyBitsAVX2<>+15(SB)/1, $0x7f
+DATA keyBitsAVX2<>+16(SB)/1, $0xff
+DATA keyBitsAVX2<>+17(SB)/1, $0xff
+DATA keyBitsAVX2<>+18(SB)/1, $0xff
+DATA keyBitsAVX2<>+19(SB)/1, $0x7f
+DATA keyBitsAVX2<>+20(SB)/1, $0xff
+DATA keyBitsAVX2<>+21(SB)/1, $0xff
+DATA keyBitsAVX2<>+22(SB)/1, $0xff
+DATA keyBitsAVX2<>+23(SB)/1, $0x7f
+DATA keyBitsAVX2<>+24(SB)/1, $0xff
+DATA keyBitsAVX2<>+25(SB)/1, $0xff
+DATA keyBitsAVX2<>+26(SB)/1, $0xff
+DATA keyBitsAVX2<>+27(SB)/1, $0x7f
+DATA keyBitsAVX2<>+28(SB)/1, $0xff
+DATA keyBitsAVX2<>+29(SB)/1, $0xff
+DATA keyBitsAVX2<>+30(SB)/1, $0xff
+DATA keyBitsAVX2<>+31(SB)/1, $0x7f
+GLOBL keyBitsAVX2<>(SB), RODATA|NOPTR, $32
 
 DATA keyRotation8388607AVX2<>+0(SB)/1, $0xff
 DATA keyRotation8388607AVX2<>+1(SB)/1, $0xff
@@ -5287,48 +3347,50 @@ DATA keyRotation8388607AVX2<>+30(SB)/1, $0x7f
 DATA keyRotation8388607AVX2<>+31(SB)/1, $0x00
 GLOBL keyRotation8388607AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA orderNaNAVX2<>+0(SB)/1, $0x00
-DATA orderNaNAVX2<>+1(SB)/1, $0x00
-DATA orderNaNAVX2<>+2(SB)/1, $0xc0
-DATA orderNaNAVX2<>+3(SB)/1, $0x7f
-DATA orderNaNAVX2<>+4(SB)/1, $0x00
-DATA orderNaNAVX2<>+5(SB)/1, $0x00
-DATA orderNaNAVX2<>+6(SB)/1, $0xc0
-DATA orderNaNAVX2<>+7(SB)/1, $0x7f
-DATA orderNaNAVX2<>+8(SB)/1, $0x00
-DATA orderNaNAVX2<>+9(SB)/1, $0x00
-DATA orderNaNAVX2<>+10(SB)/1, $0xc0
-DATA orderNaNAVX2<>+11(SB)/1, $0x7f
-DATA orderNaNAVX2<>+12(SB)/1, $0x00
-DATA orderNaNAVX2<>+13(SB)/1, $0x00
-DATA orderNaNAVX2<>+14(SB)/1, $0xc0
-DATA orderNaNAVX2<>+15(SB)/1, $0x7f
-DATA orderNaNAVX2<>+16(SB)/1, $0x00
-DATA orderNaNAVX2<>+17(SB)/1, $0x00
-DATA orderNaNAVX2<>+18(SB)/1, $0xc0
-DATA orderNaNAVX2<>+19(SB)/1, $0x7f
-DATA orderNaNAVX2<>+20(SB)/1, $0x00
-DATA orderNaNAVX2<>+21(SB)/1, $0x00
-DATA orderNaNAVX2<>+22(SB)/1, $0xc0
-DATA orderNaNAVX2<>+23(SB)/1, $0x7f
-DATA orderNaNAVX2<>+24(SB)/1, $0x00
-DATA orderNaNAVX2<>+25(SB)/1, $0x00
-DATA orderNaNAVX2<>+26(SB)/1, $0xc0
-DATA orderNaNAVX2<>+27(SB)/1, $0x7f
-DATA orderNaNAVX2<>+28(SB)/1, $0x00
-DATA orderNaNAVX2<>+29(SB)/1, $0x00
-DATA orderNaNAVX2<>+30(SB)/1, $0xc0
-DATA orderNaNAVX2<>+31(SB)/1, $0x7f
-GLOBL orderNaNAVX2<>(SB), RODATA|NOPTR, $32
+DATA sameNaNAVX2<>+0(SB)/1, $0x00
+DATA sameNaNAVX2<>+1(SB)/1, $0x00
+DATA sameNaNAVX2<>+2(SB)/1, $0xc0
+DATA sameNaNAVX2<>+3(SB)/1, $0x7f
+DATA sameNaNAVX2<>+4(SB)/1, $0x00
+DATA sameNaNAVX2<>+5(SB)/1, $0x00
+DATA sameNaNAVX2<>+6(SB)/1, $0xc0
+DATA sameNaNAVX2<>+7(SB)/1, $0x7f
+DATA sameNaNAVX2<>+8(SB)/1, $0x00
+DATA sameNaNAVX2<>+9(SB)/1, $0x00
+DATA sameNaNAVX2<>+10(SB)/1, $0xc0
+DATA sameNaNAVX2<>+11(SB)/1, $0x7f
+DATA sameNaNAVX2<>+12(SB)/1, $0x00
+DATA sameNaNAVX2<>+13(SB)/1, $0x00
+DATA sameNaNAVX2<>+14(SB)/1, $0xc0
+DATA sameNaNAVX2<>+15(SB)/1, $0x7f
+DATA sameNaNAVX2<>+16(SB)/1, $0x00
+DATA sameNaNAVX2<>+17(SB)/1, $0x00
+DATA sameNaNAVX2<>+18(SB)/1, $0xc0
+DATA sameNaNAVX2<>+19(SB)/1, $0x7f
+DATA sameNaNAVX2<>+20(SB)/1, $0x00
+DATA sameNaNAVX2<>+21(SB)/1, $0x00
+DATA sameNaNAVX2<>+22(SB)/1, $0xc0
+DATA sameNaNAVX2<>+23(SB)/1, $0x7f
+DATA sameNaNAVX2<>+24(SB)/1, $0x00
+DATA sameNaNAVX2<>+25(SB)/1, $0x00
+DATA sameNaNAVX2<>+26(SB)/1, $0xc0
+DATA sameNaNAVX2<>+27(SB)/1, $0x7f
+DATA sameNaNAVX2<>+28(SB)/1, $0x00
+DATA sameNaNAVX2<>+29(SB)/1, $0x00
+DATA sameNaNAVX2<>+30(SB)/1, $0xc0
+DATA sameNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
 
 // func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·minRowsFloat32AVX512(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ count+16(FP), DX
-	MOVQ n+24(FP), BX
-	XORQ SI, SI
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      count+16(FP), DX
+	MOVQ      n+24(FP), BX
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z0
+	VMOVDQU64 keyRotation8388607AVX512<>+0(SB), Z1
+	XORQ      SI, SI
 
 four:
 	LEAQ       256(SI), DI
@@ -5337,75 +3399,83 @@ four:
 	MOVQ       CX, R8
 	MOVQ       DX, R9
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
-	VMOVDQU64  64(R10)(SI*1), Z1
-	VPSRAD     $0x1f, Z1, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
-	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z2
 	VPSRAD     $0x1f, Z2, Z3
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  192(R10)(SI*1), Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z3
 	VPSRAD     $0x1f, Z3, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z3, Z3
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z4
+	VPADDD     Z1, Z4, Z4
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z5
+	VPSRAD     $0x1f, Z5, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z5
+	VPADDD     Z1, Z5, Z5
 	JMP        fourNext
 
 fourRow:
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z4, Z0, Z0
-	VMOVDQU64  64(R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z4, Z1, Z1
-	VMOVDQU64  128(R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z4, Z2, Z2
-	VMOVDQU64  192(R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z4, Z4
-	VPMINSD    Z4, Z3, Z3
+	VMOVDQU64  (R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMINSD    Z6, Z2, Z2
+	VMOVDQU64  64(R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMINSD    Z6, Z3, Z3
+	VMOVDQU64  128(R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMINSD    Z6, Z4, Z4
+	VMOVDQU64  192(R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMINSD    Z6, Z5, Z5
 
 fourNext:
 	ADDQ       $0x08, R8
 	DECQ       R9
 	JNZ        fourRow
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
-	VPSRAD     $0x1f, Z0, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z0
-	VCMPPS     $0x03, Z0, Z0, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
-	VMOVDQU64  Z0, (AX)(SI*1)
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
-	VPSRAD     $0x1f, Z1, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z1
-	VCMPPS     $0x03, Z1, Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z1
-	VMOVDQU64  Z1, 64(AX)(SI*1)
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z2, Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z2
 	VCMPPS     $0x03, Z2, Z2, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z2
-	VMOVDQU64  Z2, 128(AX)(SI*1)
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z3, Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z2
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z2, (AX)(SI*1)
+	VPSUBD     Z1, Z3, Z3
+	VPSRAD     $0x1f, Z3, Z2
+	VPTERNLOGD $0x78, Z0, Z2, Z3
 	VCMPPS     $0x03, Z3, Z3, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z3
-	VMOVDQU64  Z3, 192(AX)(SI*1)
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z3
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z3, 64(AX)(SI*1)
+	VPSUBD     Z1, Z4, Z4
+	VPSRAD     $0x1f, Z4, Z2
+	VPTERNLOGD $0x78, Z0, Z2, Z4
+	VCMPPS     $0x03, Z4, Z4, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z4
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z4, 128(AX)(SI*1)
+	VPSUBD     Z1, Z5, Z5
+	VPSRAD     $0x1f, Z5, Z2
+	VPTERNLOGD $0x78, Z0, Z2, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z5
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z5, 192(AX)(SI*1)
 	MOVQ       DI, SI
 	JMP        four
 
@@ -5417,30 +3487,32 @@ one:
 	MOVQ       CX, R8
 	MOVQ       DX, R9
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
 	JMP        oneNext
 
 oneRow:
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z1
-	VPSRAD     $0x1f, Z1, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
-	VPMINSD    Z1, Z0, Z0
+	VMOVDQU64  (R10)(SI*1), Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMINSD    Z3, Z2, Z2
 
 oneNext:
 	ADDQ       $0x08, R8
 	DECQ       R9
 	JNZ        oneRow
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VCMPPS     $0x03, Z0, Z0, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
-	VMOVDQU64  Z0, (AX)(SI*1)
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VCMPPS     $0x03, Z2, Z2, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z2
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z2, (AX)(SI*1)
 	MOVQ       DI, SI
 	JMP        one
 
@@ -5453,30 +3525,30 @@ oneDone:
 	KMOVQ      DI, K1
 	MOVQ       DX, DX
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
+	VMOVDQU8.Z (BX)(SI*1), K1, Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
 	JMP        tailNext
 
 tailRow:
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z1
-	VPSRAD     $0x1f, Z1, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z1, Z1
-	VPMINSD    Z1, Z0, Z0
+	VMOVDQU8.Z (BX)(SI*1), K1, Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMINSD    Z3, Z2, Z2
 
 tailNext:
 	ADDQ       $0x08, CX
 	DECQ       DX
 	JNZ        tailRow
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z0, Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VCMPPS     $0x03, Z0, Z0, K2
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K2, Z0
-	VMOVDQU8   Z0, K1, (AX)(SI*1)
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z1
+	VPTERNLOGD $0x78, Z0, Z1, Z2
+	VCMPPS     $0x03, Z2, Z2, K2
+	VMOVUPS    sameNaNAVX512<>+0(SB), K2, Z2
+	VMOVDQU8   Z2, K1, (AX)(SI*1)
 
 done:
 	VZEROUPPER
@@ -5614,152 +3686,152 @@ DATA keyRotation8388607AVX512<>+62(SB)/1, $0x7f
 DATA keyRotation8388607AVX512<>+63(SB)/1, $0x00
 GLOBL keyRotation8388607AVX512<>(SB), RODATA|NOPTR, $64
 
-DATA orderNaNAVX512<>+0(SB)/1, $0x00
-DATA orderNaNAVX512<>+1(SB)/1, $0x00
-DATA orderNaNAVX512<>+2(SB)/1, $0xc0
-DATA orderNaNAVX512<>+3(SB)/1, $0x7f
-DATA orderNaNAVX512<>+4(SB)/1, $0x00
-DATA orderNaNAVX512<>+5(SB)/1, $0x00
-DATA orderNaNAVX512<>+6(SB)/1, $0xc0
-DATA orderNaNAVX512<>+7(SB)/1, $0x7f
-DATA orderNaNAVX512<>+8(SB)/1, $0x00
-DATA orderNaNAVX512<>+9(SB)/1, $0x00
-DATA orderNaNAVX512<>+10(SB)/1, $0xc0
-DATA orderNaNAVX512<>+11(SB)/1, $0x7f
-DATA orderNaNAVX512<>+12(SB)/1, $0x00
-DATA orderNaNAVX512<>+13(SB)/1, $0x00
-DATA orderNaNAVX512<>+14(SB)/1, $0xc0
-DATA orderNaNAVX512<>+15(SB)/1, $0x7f
-DATA orderNaNAVX512<>+16(SB)/1, $0x00
-DATA orderNaNAVX512<>+17(SB)/1, $0x00
-DATA orderNaNAVX512<>+18(SB)/1, $0xc0
-DATA orderNaNAVX512<>+19(SB)/1, $0x7f
-DATA orderNaNAVX512<>+20(SB)/1, $0x00
-DATA orderNaNAVX512<>+21(SB)/1, $0x00
-DATA orderNaNAVX512<>+22(SB)/1, $0xc0
-DATA orderNaNAVX512<>+23(SB)/1, $0x7f
-DATA orderNaNAVX512<>+24(SB)/1, $0x00
-DATA orderNaNAVX512<>+25(SB)/1, $0x00
-DATA orderNaNAVX512<>+26(SB)/1, $0xc0
-DATA orderNaNAVX512<>+27(SB)/1, $0x7f
-DATA orderNaNAVX512<>+28(SB)/1, $0x00
-DATA orderNaNAVX512<>+29(SB)/1, $0x00
-DATA orderNaNAVX512<>+30(SB)/1, $0xc0
-DATA orderNaNAVX512<>+31(SB)/1, $0x7f
-DATA orderNaNAVX512<>+32(SB)/1, $0x00
-DATA orderNaNAVX512<>+33(SB)/1, $0x00
-DATA orderNaNAVX512<>+34(SB)/1, $0xc0
-DATA orderNaNAVX512<>+35(SB)/1, $0x7f
-DATA orderNaNAVX512<>+36(SB)/1, $0x00
-DATA orderNaNAVX512<>+37(SB)/1, $0x00
-DATA orderNaNAVX512<>+38(SB)/1, $0xc0
-DATA orderNaNAVX512<>+39(SB)/1, $0x7f
-DATA orderNaNAVX512<>+40(SB)/1, $0x00
-DATA orderNaNAVX512<>+41(SB)/1, $0x00
-DATA orderNaNAVX512<>+42(SB)/1, $0xc0
-DATA orderNaNAVX512<>+43(SB)/1, $0x7f
-DATA orderNaNAVX512<>+44(SB)/1, $0x00
-DATA orderNaNAVX512<>+45(SB)/1, $0x00
-DATA orderNaNAVX512<>+46(SB)/1, $0xc0
-DATA orderNaNAVX512<>+47(SB)/1, $0x7f
-DATA orderNaNAVX512<>+48(SB)/1, $0x00
-DATA orderNaNAVX512<>+49(SB)/1, $0x00
-DATA orderNaNAVX512<>+50(SB)/1, $0xc0
-DATA orderNaNAVX512<>+51(SB)/1, $0x7f
-DATA orderNaNAVX512<>+52(SB)/1, $0x00
-DATA orderNaNAVX512<>+53(SB)/1, $0x00
-DATA orderNaNAVX512<>+54(SB)/1, $0xc0
-DATA orderNaNAVX512<>+55(SB)/1, $0x7f
-DATA orderNaNAVX512<>+56(SB)/1, $0x00
-DATA orderNaNAVX512<>+57(SB)/1, $0x00
-DATA orderNaNAVX512<>+58(SB)/1, $0xc0
-DATA orderNaNAVX512<>+59(SB)/1, $0x7f
-DATA orderNaNAVX512<>+60(SB)/1, $0x00
-DATA orderNaNAVX512<>+61(SB)/1, $0x00
-DATA orderNaNAVX512<>+62(SB)/1, $0xc0
-DATA orderNaNAVX512<>+63(SB)/1, $0x7f
-GLOBL orderNaNAVX512<>(SB), RODATA|NOPTR, $64
+DATA sameNaNAVX512<>+0(SB)/1, $0x00
+DATA sameNaNAVX512<>+1(SB)/1, $0x00
+DATA sameNaNAVX512<>+2(SB)/1, $0xc0
+DATA sameNaNAVX512<>+3(SB)/1, $0x7f
+DATA sameNaNAVX512<>+4(SB)/1, $0x00
+DATA sameNaNAVX512<>+5(SB)/1, $0x00
+DATA sameNaNAVX512<>+6(SB)/1, $0xc0
+DATA sameNaNAVX512<>+7(SB)/1, $0x7f
+DATA sameNaNAVX512<>+8(SB)/1, $0x00
+DATA sameNaNAVX512<>+9(SB)/1, $0x00
+DATA sameNaNAVX512<>+10(SB)/1, $0xc0
+DATA sameNaNAVX512<>+11(SB)/1, $0x7f
+DATA sameNaNAVX512<>+12(SB)/1, $0x00
+DATA sameNaNAVX512<>+13(SB)/1, $0x00
+DATA sameNaNAVX512<>+14(SB)/1, $0xc0
+DATA sameNaNAVX512<>+15(SB)/1, $0x7f
+DATA sameNaNAVX512<>+16(SB)/1, $0x00
+DATA sameNaNAVX512<>+17(SB)/1, $0x00
+DATA sameNaNAVX512<>+18(SB)/1, $0xc0
+DATA sameNaNAVX512<>+19(SB)/1, $0x7f
+DATA sameNaNAVX512<>+20(SB)/1, $0x00
+DATA sameNaNAVX512<>+21(SB)/1, $0x00
+DATA sameNaNAVX512<>+22(SB)/1, $0xc0
+DATA sameNaNAVX512<>+23(SB)/1, $0x7f
+DATA sameNaNAVX512<>+24(SB)/1, $0x00
+DATA sameNaNAVX512<>+25(SB)/1, $0x00
+DATA sameNaNAVX512<>+26(SB)/1, $0xc0
+DATA sameNaNAVX512<>+27(SB)/1, $0x7f
+DATA sameNaNAVX512<>+28(SB)/1, $0x00
+DATA sameNaNAVX512<>+29(SB)/1, $0x00
+DATA sameNaNAVX512<>+30(SB)/1, $0xc0
+DATA sameNaNAVX512<>+31(SB)/1, $0x7f
+DATA sameNaNAVX512<>+32(SB)/1, $0x00
+DATA sameNaNAVX512<>+33(SB)/1, $0x00
+DATA sameNaNAVX512<>+34(SB)/1, $0xc0
+DATA sameNaNAVX512<>+35(SB)/1, $0x7f
+DATA sameNaNAVX512<>+36(SB)/1, $0x00
+DATA sameNaNAVX512<>+37(SB)/1, $0x00
+DATA sameNaNAVX512<>+38(SB)/1, $0xc0
+DATA sameNaNAVX512<>+39(SB)/1, $0x7f
+DATA sameNaNAVX512<>+40(SB)/1, $0x00
+DATA sameNaNAVX512<>+41(SB)/1, $0x00
+DATA sameNaNAVX512<>+42(SB)/1, $0xc0
+DATA sameNaNAVX512<>+43(SB)/1, $0x7f
+DATA sameNaNAVX512<>+44(SB)/1, $0x00
+DATA sameNaNAVX512<>+45(SB)/1, $0x00
+DATA sameNaNAVX512<>+46(SB)/1, $0xc0
+DATA sameNaNAVX512<>+47(SB)/1, $0x7f
+DATA sameNaNAVX512<>+48(SB)/1, $0x00
+DATA sameNaNAVX512<>+49(SB)/1, $0x00
+DATA sameNaNAVX512<>+50(SB)/1, $0xc0
+DATA sameNaNAVX512<>+51(SB)/1, $0x7f
+DATA sameNaNAVX512<>+52(SB)/1, $0x00
+DATA sameNaNAVX512<>+53(SB)/1, $0x00
+DATA sameNaNAVX512<>+54(SB)/1, $0xc0
+DATA sameNaNAVX512<>+55(SB)/1, $0x7f
+DATA sameNaNAVX512<>+56(SB)/1, $0x00
+DATA sameNaNAVX512<>+57(SB)/1, $0x00
+DATA sameNaNAVX512<>+58(SB)/1, $0xc0
+DATA sameNaNAVX512<>+59(SB)/1, $0x7f
+DATA sameNaNAVX512<>+60(SB)/1, $0x00
+DATA sameNaNAVX512<>+61(SB)/1, $0x00
+DATA sameNaNAVX512<>+62(SB)/1, $0xc0
+DATA sameNaNAVX512<>+63(SB)/1, $0x7f
+GLOBL sameNaNAVX512<>(SB), RODATA|NOPTR, $64
 
-// func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsFloat32AVX2(SB), NOSPLIT, $0-40
+TEXT ·minOf3RowsFloat32AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y2
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (BX)(DI*1), Y3
+	VMOVDQU    (DX)(DI*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
 	VPMINSD    Y3, Y2, Y4
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
 	VPMINSD    Y4, Y5, Y6
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VMOVDQU    (BX)(DI*1), Y8
+	VMOVDQU    (DX)(DI*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VPMINSD    Y8, Y7, Y9
-	VMOVDQU    (BX)(R8*1), Y10
+	VMOVDQU    (DX)(R8*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPMINSD    Y9, Y10, Y11
 	VPMINSD    Y11, Y6, Y12
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y13
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (BX)(DI*1), Y14
+	VMOVDQU    (DX)(DI*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMINSD    Y14, Y13, Y15
-	VMOVDQU    (BX)(R8*1), Y4
+	VMOVDQU    (DX)(R8*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
@@ -5774,19 +3846,19 @@ block:
 	VPMAXSD    Y14, Y13, Y15
 	VPMAXSD    Y15, Y4, Y7
 	VPMAXSD    Y7, Y5, Y8
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y10
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(DI*1), Y2
+	VMOVDQU    (DX)(DI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
 	VPMINSD    Y2, Y10, Y3
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
@@ -5796,19 +3868,19 @@ block:
 	VPMAXSD    Y2, Y10, Y15
 	VPMAXSD    Y15, Y13, Y7
 	VPMAXSD    Y7, Y5, Y3
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y12
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y12
 	VPSRAD     $0x1f, Y12, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y12, Y12
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
-	VMOVDQU    (BX)(DI*1), Y10
+	VMOVDQU    (DX)(DI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPMINSD    Y10, Y12, Y2
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
@@ -5820,19 +3892,19 @@ block:
 	VPMAXSD    Y14, Y13, Y15
 	VPMAXSD    Y15, Y7, Y6
 	VPMAXSD    Y6, Y9, Y12
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y10
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(DI*1), Y13
+	VMOVDQU    (DX)(DI*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
 	VPMINSD    Y13, Y10, Y14
-	VMOVDQU    (BX)(R8*1), Y7
+	VMOVDQU    (DX)(R8*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
@@ -5848,40 +3920,40 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y11, Y11
-	MOVQ       24(AX), BX
-	VMOVDQU    Y11, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y11, Y11
+	MOVQ       24(AX), DX
+	VMOVDQU    Y11, (DX)(DI*1)
 	VMOVDQU    Y3, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y4, Y4
-	MOVQ       16(AX), BX
-	VMOVDQU    Y4, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y4, Y4
+	MOVQ       16(AX), DX
+	VMOVDQU    Y4, (DX)(DI*1)
 	VMOVDQU    Y12, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y2, Y2
-	MOVQ       8(AX), BX
-	VMOVDQU    Y2, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y2, Y2
+	MOVQ       8(AX), DX
+	VMOVDQU    Y2, (DX)(DI*1)
 	VMOVDQU    Y15, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
 	VPSRAD     $0x1f, Y9, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y9, Y9
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y9, Y9
-	MOVQ       (AX), BX
-	VMOVDQU    Y9, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y9, Y9
+	MOVQ       (AX), DX
+	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
@@ -5954,968 +4026,447 @@ DATA infinityKeyAVX2<>+30(SB)/1, $0x00
 DATA infinityKeyAVX2<>+31(SB)/1, $0x7f
 GLOBL infinityKeyAVX2<>(SB), RODATA|NOPTR, $32
 
-// func minOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf3RowsFloat32AVX512(SB), NOSPLIT, $0-40
+TEXT ·minOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	VPSRAD       $0x1f, Z2, Z3
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z2, Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPSRAD       $0x1f, Z3, Z4
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z3, Z3
-	VPMINSD      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPSRAD       $0x1f, Z4, Z5
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z4, Z4
-	VPMINSD      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
+	MOVQ         n+48(FP), BX
+	VMOVDQU64    keyBitsAVX512<>+0(SB), Z0
+	VMOVDQU64    keyRotation8388607AVX512<>+0(SB), Z1
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X2
+	VPBROADCASTB X2, Z2
+	VMOVDQU64    squaresIndexes<>+0(SB), Z3
+	VMOVDQU64    squaresIndexes<>+64(SB), Z4
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
 	VPSRAD       $0x1f, Z5, Z6
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z5, Z5
-	VPMINSD      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPTERNLOGD   $0x78, Z0, Z6, Z5
+	VPADDD       Z1, Z5, Z5
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
 	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
-	VPMINSD      Z5, Z6, Z5
-	VPMINSD      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
-	VPMINSD      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
+	VPTERNLOGD   $0x78, Z0, Z7, Z6
+	VPADDD       Z1, Z6, Z6
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z7
 	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
-	VPMINSD      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
+	VPTERNLOGD   $0x78, Z0, Z8, Z7
+	VPADDD       Z1, Z7, Z7
+	VPMINSD      Z7, Z5, Z7
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z8
 	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
-	VPMINSD      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	VPMINSD      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	VPMINSD      Z9, Z10, Z9
-	VPMINSD      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	VPMINSD      Z10, Z9, Z9
+	VPTERNLOGD   $0x78, Z0, Z9, Z8
+	VPADDD       Z1, Z8, Z8
+	VPMINSD      Z6, Z8, Z8
+	MOVQ         $+3, R9
+	JMP          beforeTest
 
-block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
+before:
+	MOVQ       (CX)(R9*8), DX
+	VMOVDQU64  -64(DX)(R8*1), Z9
+	VPSRAD     $0x1f, Z9, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z9
+	VPADDD     Z1, Z9, Z9
+	MOVQ       8(CX)(R9*8), DX
+	VMOVDQU64  -64(DX)(R8*1), Z10
 	VPSRAD     $0x1f, Z10, Z11
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
+	VPTERNLOGD $0x78, Z0, Z11, Z10
+	VPADDD     Z1, Z10, Z10
+	VPMINSD    Z9, Z10, Z9
+	VPMINSD    Z9, Z7, Z7
+	VPMINSD    Z9, Z8, Z8
+	ADDQ       $0x02, R9
+
+beforeTest:
+	CMPQ       R9, SI
+	JLT        before
+	MOVQ       (CX), DX
+	VMOVDQU64  -64(DX)(R8*1), Z9
+	VPSRAD     $0x1f, Z9, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z9
+	VPADDD     Z1, Z9, Z9
+	VPMINSD    Z7, Z9, Z9
+	VPMINSD    Z7, Z6, Z6
+	VPMINSD    Z8, Z5, Z5
+	MOVQ       16(CX)(SI*8), DX
+	VMOVDQU64  -64(DX)(R8*1), Z7
+	VPSRAD     $0x1f, Z7, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z7
+	VPADDD     Z1, Z7, Z7
+	VPMINSD    Z8, Z7, Z7
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(R8*1), Z8
+	VPSRAD     $0x1f, Z8, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z8
+	VPADDD     Z1, Z8, Z8
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  (DX)(R8*1), Z10
+	VPSRAD     $0x1f, Z10, Z11
+	VPTERNLOGD $0x78, Z0, Z11, Z10
+	VPADDD     Z1, Z10, Z10
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(R8*1), Z11
 	VPSRAD     $0x1f, Z11, Z12
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z11, Z11
-	VPMINSD    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
+	VPTERNLOGD $0x78, Z0, Z12, Z11
+	VPADDD     Z1, Z11, Z11
+	VPMINSD    Z11, Z8, Z11
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  (DX)(R8*1), Z12
 	VPSRAD     $0x1f, Z12, Z13
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	VPMINSD    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
+	VPTERNLOGD $0x78, Z0, Z13, Z12
+	VPADDD     Z1, Z12, Z12
+	VPMINSD    Z10, Z12, Z12
+	MOVQ       $+3, R9
+	JMP        hereTest
+
+here:
+	MOVQ       (CX)(R9*8), DX
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPMINSD    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z13
+	VPADDD     Z1, Z13, Z13
+	MOVQ       8(CX)(R9*8), DX
+	VMOVDQU64  (DX)(R8*1), Z14
 	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
+	VPTERNLOGD $0x78, Z0, Z15, Z14
+	VPADDD     Z1, Z14, Z14
 	VPMINSD    Z13, Z14, Z13
-	VPMINSD    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
-	VPMINSD    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMINSD    Z15, Z16, Z16
-	VPMINSD    Z16, Z14, Z14
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
-	VPSRAD     $0x1f, Z14, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
-	VCMPPS     $0x03, Z14, Z14, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMINSD    Z14, Z15, Z15
-	VPMINSD    Z15, Z13, Z13
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPSRAD     $0x1f, Z13, Z3
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z13
-	VCMPPS     $0x03, Z13, Z13, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMINSD    Z13, Z14, Z14
-	VPMINSD    Z14, Z11, Z11
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z11, Z11
-	VPSRAD     $0x1f, Z11, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z11
-	VCMPPS     $0x03, Z11, Z11, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
+	VPMINSD    Z13, Z11, Z11
+	VPMINSD    Z13, Z12, Z12
+	ADDQ       $0x02, R9
+
+hereTest:
+	CMPQ       R9, SI
+	JLT        here
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R8*1), Z13
+	VPSRAD     $0x1f, Z13, Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z13
+	VPADDD     Z1, Z13, Z13
 	VPMINSD    Z11, Z13, Z13
-	VPMINSD    Z13, Z10, Z10
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	VPSRAD     $0x1f, Z10, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z10
-	VCMPPS     $0x03, Z10, Z10, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
-
-// func minOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf5RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPSRAD       $0x1f, Z4, Z5
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z4, Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPSRAD       $0x1f, Z5, Z6
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z5, Z5
-	VPMINSD      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
-	VPMINSD      Z6, Z7, Z6
-	VPMINSD      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
-	VPMINSD      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
-	VPMINSD      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	VPMINSD      Z8, Z9, Z8
-	VPMINSD      Z6, Z8, Z6
-	VPMINSD      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
-	VPMINSD      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	VPMINSD      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
-	VPMINSD      Z10, Z11, Z10
-	VPMINSD      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
-	VPMINSD      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	VPMINSD      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z14
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPMINSD      Z12, Z13, Z12
-	VPMINSD      Z10, Z12, Z10
-	VPMINSD      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	VPMINSD      Z12, Z10, Z10
+	VPMINSD    Z11, Z10, Z10
+	VPMINSD    Z12, Z8, Z8
+	MOVQ       16(CX)(SI*8), DX
+	VMOVDQU64  (DX)(R8*1), Z11
+	VPSRAD     $0x1f, Z11, Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z11
+	VPADDD     Z1, Z11, Z11
+	VPMINSD    Z12, Z11, Z11
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPSRAD     $0x1f, Z12, Z13
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPMINSD    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	VPSRAD     $0x1f, Z12, Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z12
+	VPADDD     Z1, Z12, Z12
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
 	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
+	VPTERNLOGD $0x78, Z0, Z15, Z14
+	VPADDD     Z1, Z14, Z14
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z15
 	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
-	VPMINSD    Z14, Z15, Z14
-	VPMINSD    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
+	VPTERNLOGD $0x78, Z0, Z16, Z15
+	VPADDD     Z1, Z15, Z15
 	VPMINSD    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z16
 	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
-	VPMINSD    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
+	VPTERNLOGD $0x78, Z0, Z17, Z16
+	VPADDD     Z1, Z16, Z16
+	VPMINSD    Z14, Z16, Z16
+	MOVQ       $+3, R9
+	JMP        afterTest
+
+after:
+	MOVQ       (CX)(R9*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z17
 	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
-	VPMINSD    Z16, Z17, Z16
-	VPMINSD    Z14, Z16, Z14
-	VPMINSD    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
-	VPMINSD    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINSD    Z17, Z18, Z18
-	VPMINSD    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMINSD    Z17, Z18, Z18
-	VPMINSD    Z18, Z16, Z16
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
-	VPSRAD     $0x1f, Z16, Z6
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z16
-	VCMPPS     $0x03, Z16, Z16, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
+	VPTERNLOGD $0x78, Z0, Z18, Z17
+	VPADDD     Z1, Z17, Z17
+	MOVQ       8(CX)(R9*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z18
+	VPSRAD     $0x1f, Z18, Z19
+	VPTERNLOGD $0x78, Z0, Z19, Z18
+	VPADDD     Z1, Z18, Z18
+	VPMINSD    Z17, Z18, Z17
+	VPMINSD    Z17, Z15, Z15
+	VPMINSD    Z17, Z16, Z16
+	ADDQ       $0x02, R9
+
+afterTest:
+	CMPQ       R9, SI
+	JLT        after
+	MOVQ       (CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, Z0, Z18, Z17
+	VPADDD     Z1, Z17, Z17
+	VPMINSD    Z15, Z17, Z17
+	VPMINSD    Z15, Z14, Z14
+	VPMINSD    Z16, Z12, Z12
+	MOVQ       16(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z15
+	VPSRAD     $0x1f, Z15, Z18
+	VPTERNLOGD $0x78, Z0, Z18, Z15
+	VPADDD     Z1, Z15, Z15
+	VPMINSD    Z16, Z15, Z15
+	VMOVDQA64  Z4, Z16
+	VMOVDQA64  Z3, Z18
+	VMOVDQA64  Z13, Z19
+	VMOVDQA64  Z10, Z20
+	VMOVDQA64  Z8, Z21
+	VMOVDQA64  Z11, Z22
+	MOVQ       DI, DX
+	TESTQ      DX, DX
+	JZ         columnDone
+
+column:
+	VPSUBB    Z2, Z16, Z16
+	VPADDB    Z2, Z18, Z18
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z13, Z9, Z23
+	VPERMI2B  Z17, Z13, Z24
+	VPMINSD   Z23, Z24, Z23
+	VPMINSD   Z23, Z19, Z19
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z10, Z6, Z23
+	VPERMI2B  Z14, Z10, Z24
+	VPMINSD   Z23, Z24, Z23
+	VPMINSD   Z23, Z20, Z20
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z8, Z5, Z23
+	VPERMI2B  Z12, Z8, Z24
+	VPMINSD   Z23, Z24, Z23
+	VPMINSD   Z23, Z21, Z21
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z11, Z7, Z23
+	VPERMI2B  Z15, Z11, Z24
+	VPMINSD   Z23, Z24, Z23
+	VPMINSD   Z23, Z22, Z22
+	DECQ      DX
+	JNZ       column
+
+columnDone:
+	VPSUBD     Z1, Z22, Z22
+	VPSRAD     $0x1f, Z22, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z22
+	VCMPPS     $0x03, Z22, Z22, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z22
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z22, (DX)(R8*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VPSUBD     Z1, Z21, Z21
+	VPSRAD     $0x1f, Z21, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z21
+	VCMPPS     $0x03, Z21, Z21, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z21
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z21, (DX)(R8*1)
+	VMOVDQA64  Z8, Z5
+	VMOVDQA64  Z12, Z8
+	VPSUBD     Z1, Z20, Z20
+	VPSRAD     $0x1f, Z20, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z20
+	VCMPPS     $0x03, Z20, Z20, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z20
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z20, (DX)(R8*1)
 	VMOVDQA64  Z10, Z6
 	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSD    Z16, Z17, Z17
-	VPMINSD    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSD    Z16, Z17, Z17
-	VPMINSD    Z17, Z14, Z14
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z14, Z14
-	VPSRAD     $0x1f, Z14, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
-	VCMPPS     $0x03, Z14, Z14, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
+	VPSUBD     Z1, Z19, Z19
+	VPSRAD     $0x1f, Z19, Z9
+	VPTERNLOGD $0x78, Z0, Z9, Z19
+	VCMPPS     $0x03, Z19, Z19, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z19
+	MOVQ       (AX), DX
+	VMOVDQU64  Z19, (DX)(R8*1)
 	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINSD    Z14, Z16, Z16
-	VPMINSD    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMINSD    Z14, Z16, Z16
-	VPMINSD    Z16, Z13, Z13
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPSRAD     $0x1f, Z13, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z13
-	VCMPPS     $0x03, Z13, Z13, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINSD    Z13, Z14, Z14
-	VPMINSD    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMINSD    Z13, Z14, Z14
-	VPMINSD    Z14, Z12, Z12
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	VPSRAD     $0x1f, Z12, Z7
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z12
-	VCMPPS     $0x03, Z12, Z12, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
-
-// func minOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOf7RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z6, Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z7, Z7
-	VPMINSD      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z8, Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	VPMINSD      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	VPMINSD      Z9, Z10, Z9
-	VPMINSD      Z6, Z8, Z6
-	VPMINSD      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z10, Z10
-	VPMINSD      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
-	VPMINSD      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	VPMINSD      Z11, Z12, Z11
-	VPMINSD      Z8, Z9, Z8
-	VPMINSD      Z11, Z8, Z8
-	VPMINSD      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	VPMINSD      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z9, Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z11, Z11
-	VPMINSD      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z12, Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z14
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPMINSD      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z14
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPSRAD       $0x1f, Z14, Z15
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z14, Z14
-	VPMINSD      Z13, Z14, Z13
-	VPMINSD      Z9, Z12, Z9
-	VPMINSD      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPSRAD       $0x1f, Z14, Z15
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z14, Z14
-	VPMINSD      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPSRAD       $0x1f, Z15, Z16
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z15, Z15
-	VPMINSD      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPSRAD       $0x1f, Z16, Z17
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z16, Z16
-	VPMINSD      Z15, Z16, Z15
-	VPMINSD      Z12, Z13, Z12
-	VPMINSD      Z15, Z12, Z12
-	VPMINSD      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z15
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
-	VPADDD       keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPMINSD      Z13, Z12, Z12
-
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPSRAD     $0x1f, Z13, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
-	VPMINSD    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
-	VPMINSD    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPSRAD     $0x1f, Z18, Z19
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z18, Z18
-	VPMINSD    Z17, Z18, Z17
-	VPMINSD    Z13, Z16, Z13
-	VPMINSD    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPSRAD     $0x1f, Z18, Z19
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z18, Z18
-	VPMINSD    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPSRAD     $0x1f, Z19, Z20
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z20, Z19
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z19, Z19
-	VPMINSD    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPSRAD     $0x1f, Z20, Z21
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z21, Z20
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z20, Z20
-	VPMINSD    Z19, Z20, Z19
-	VPMINSD    Z16, Z17, Z16
-	VPMINSD    Z19, Z16, Z16
-	VPMINSD    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPSRAD     $0x1f, Z17, Z19
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z17
-	VPADDD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
-	VPMINSD    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINSD    Z19, Z20, Z20
-	VPMINSD    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINSD    Z19, Z20, Z20
-	VPMINSD    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMINSD    Z19, Z20, Z20
-	VPMINSD    Z20, Z17, Z17
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z17, Z17
-	VPSRAD     $0x1f, Z17, Z8
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z8, Z17
-	VCMPPS     $0x03, Z17, Z17, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINSD    Z17, Z19, Z19
-	VPMINSD    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINSD    Z17, Z19, Z19
-	VPMINSD    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMINSD    Z17, Z19, Z19
-	VPMINSD    Z19, Z16, Z16
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z16, Z16
-	VPSRAD     $0x1f, Z16, Z7
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z16
-	VCMPPS     $0x03, Z16, Z16, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSD    Z16, Z17, Z17
-	VPMINSD    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSD    Z16, Z17, Z17
-	VPMINSD    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMINSD    Z16, Z17, Z17
-	VPMINSD    Z17, Z15, Z15
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z15, Z15
-	VPSRAD     $0x1f, Z15, Z6
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z15
-	VCMPPS     $0x03, Z15, Z15, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINSD    Z15, Z16, Z16
-	VPMINSD    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINSD    Z15, Z16, Z16
-	VPMINSD    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMINSD    Z15, Z16, Z16
-	VPMINSD    Z16, Z13, Z13
-	VPSUBD     keyRotation8388607AVX512<>+0(SB), Z13, Z13
-	VPSRAD     $0x1f, Z13, Z10
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z10, Z13
-	VCMPPS     $0x03, Z13, Z13, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
+	VMOVDQA64  Z17, Z13
+	ADDQ       $0x00000040, R8
+	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
 // func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·maxRowsFloat32AVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ count+16(FP), DX
-	MOVQ n+24(FP), BX
-	XORQ SI, SI
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    count+16(FP), DX
+	MOVQ    n+24(FP), BX
+	VMOVDQU keyBitsAVX2<>+0(SB), Y0
+	VMOVDQU keyRotation4286578689AVX2<>+0(SB), Y0
+	XORQ    SI, SI
 
 four:
-	LEAQ    128(SI), DI
-	CMPQ    DI, BX
-	JGT     fourDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VPSRAD  $0x1f, Y0, Y1
-	VPSRLD  $0x01, Y1, Y1
-	VPXOR   Y1, Y0, Y0
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y0, Y0
-	VMOVDQU 32(R10)(SI*1), Y1
-	VPSRAD  $0x1f, Y1, Y2
-	VPSRLD  $0x01, Y2, Y2
-	VPXOR   Y2, Y1, Y1
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y1, Y1
-	VMOVDQU 64(R10)(SI*1), Y2
-	VPSRAD  $0x1f, Y2, Y3
-	VPSRLD  $0x01, Y3, Y3
-	VPXOR   Y3, Y2, Y2
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU 96(R10)(SI*1), Y3
-	VPSRAD  $0x1f, Y3, Y4
-	VPSRLD  $0x01, Y4, Y4
-	VPXOR   Y4, Y3, Y3
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	JMP     fourNext
+	LEAQ       128(SI), DI
+	CMPQ       DI, BX
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y1
+	VPSRAD     $0x1f, Y1, Y2
+	VPSRLD     $0x01, Y2, Y2
+	VPXOR      Y2, Y1, Y1
+	VPADDD     Y0, Y1, Y1
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y2
+	VPSRAD     $0x1f, Y2, Y3
+	VPSRLD     $0x01, Y3, Y3
+	VPXOR      Y3, Y2, Y2
+	VPADDD     Y0, Y2, Y2
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y3
+	VPSRAD     $0x1f, Y3, Y4
+	VPSRLD     $0x01, Y4, Y4
+	VPXOR      Y4, Y3, Y3
+	VPADDD     Y0, Y3, Y3
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y4
+	VPSRAD     $0x1f, Y4, Y5
+	VPSRLD     $0x01, Y5, Y5
+	VPXOR      Y5, Y4, Y4
+	VPADDD     Y0, Y4, Y4
+	JMP        fourNext
 
 fourRow:
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VPMAXSD Y4, Y0, Y0
-	VMOVDQU 32(R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VPMAXSD Y4, Y1, Y1
-	VMOVDQU 64(R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VPMAXSD Y4, Y2, Y2
-	VMOVDQU 96(R10)(SI*1), Y4
-	VPSRAD  $0x1f, Y4, Y5
-	VPSRLD  $0x01, Y5, Y5
-	VPXOR   Y5, Y4, Y4
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VPMAXSD Y4, Y3, Y3
+	VMOVDQU (R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMAXSD Y5, Y1, Y1
+	VMOVDQU 32(R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMAXSD Y5, Y2, Y2
+	VMOVDQU 64(R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMAXSD Y5, Y3, Y3
+	VMOVDQU 96(R10)(SI*1), Y5
+	VPSRAD  $0x1f, Y5, Y6
+	VPSRLD  $0x01, Y6, Y6
+	VPXOR   Y6, Y5, Y5
+	VPADDD  Y0, Y5, Y5
+	VPMAXSD Y5, Y4, Y4
 
 fourNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       fourRow
-	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y0, Y0
-	VPSRAD    $0x1f, Y0, Y4
-	VPSRLD    $0x01, Y4, Y4
-	VPXOR     Y4, Y0, Y0
-	VCMPPS    $0x03, Y0, Y0, Y4
-	VBLENDVPS Y4, orderNaNAVX2<>+0(SB), Y0, Y0
-	VMOVDQU   Y0, (AX)(SI*1)
-	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y1, Y1
-	VPSRAD    $0x1f, Y1, Y0
-	VPSRLD    $0x01, Y0, Y0
-	VPXOR     Y0, Y1, Y1
-	VCMPPS    $0x03, Y1, Y1, Y0
-	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y1, Y1
-	VMOVDQU   Y1, 32(AX)(SI*1)
-	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VPSRAD    $0x1f, Y2, Y0
-	VPSRLD    $0x01, Y0, Y0
-	VPXOR     Y0, Y2, Y2
-	VCMPPS    $0x03, Y2, Y2, Y0
-	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y2, Y2
-	VMOVDQU   Y2, 64(AX)(SI*1)
-	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	VPSRAD    $0x1f, Y3, Y0
-	VPSRLD    $0x01, Y0, Y0
-	VPXOR     Y0, Y3, Y3
-	VCMPPS    $0x03, Y3, Y3, Y0
-	VBLENDVPS Y0, orderNaNAVX2<>+0(SB), Y3, Y3
-	VMOVDQU   Y3, 96(AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       four
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	VPSUBD     Y0, Y1, Y1
+	VPSRAD     $0x1f, Y1, Y5
+	VPSRLD     $0x01, Y5, Y5
+	VPXOR      Y5, Y1, Y1
+	VCMPPS     $0x03, Y1, Y1, Y5
+	VBLENDVPS  Y5, sameNaNAVX2<>+0(SB), Y1, Y1
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y1, (AX)(SI*1)
+	VPSUBD     Y0, Y2, Y2
+	VPSRAD     $0x1f, Y2, Y1
+	VPSRLD     $0x01, Y1, Y1
+	VPXOR      Y1, Y2, Y2
+	VCMPPS     $0x03, Y2, Y2, Y1
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y2, Y2
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y2, 32(AX)(SI*1)
+	VPSUBD     Y0, Y3, Y3
+	VPSRAD     $0x1f, Y3, Y1
+	VPSRLD     $0x01, Y1, Y1
+	VPXOR      Y1, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y1
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y3, Y3
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y3, 64(AX)(SI*1)
+	VPSUBD     Y0, Y4, Y4
+	VPSRAD     $0x1f, Y4, Y1
+	VPSRLD     $0x01, Y1, Y1
+	VPXOR      Y1, Y4, Y4
+	VCMPPS     $0x03, Y4, Y4, Y1
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y4, Y4
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y4, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
 
 fourDone:
 one:
-	LEAQ    32(SI), DI
-	CMPQ    DI, BX
-	JGT     oneDone
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y0
-	VPSRAD  $0x1f, Y0, Y1
-	VPSRLD  $0x01, Y1, Y1
-	VPXOR   Y1, Y0, Y0
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y0, Y0
-	JMP     oneNext
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y1
+	VPSRAD     $0x1f, Y1, Y2
+	VPSRLD     $0x01, Y2, Y2
+	VPXOR      Y2, Y1, Y1
+	VPADDD     Y0, Y1, Y1
+	JMP        oneNext
 
 oneRow:
 	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y1
-	VPSRAD  $0x1f, Y1, Y2
-	VPSRLD  $0x01, Y2, Y2
-	VPXOR   Y2, Y1, Y1
-	VPADDD  keyRotation4286578689AVX2<>+0(SB), Y1, Y1
-	VPMAXSD Y1, Y0, Y0
+	VMOVDQU (R10)(SI*1), Y2
+	VPSRAD  $0x1f, Y2, Y3
+	VPSRLD  $0x01, Y3, Y3
+	VPXOR   Y3, Y2, Y2
+	VPADDD  Y0, Y2, Y2
+	VPMAXSD Y2, Y1, Y1
 
 oneNext:
-	ADDQ      $0x08, R8
-	DECQ      R9
-	JNZ       oneRow
-	VPSUBD    keyRotation4286578689AVX2<>+0(SB), Y0, Y0
-	VPSRAD    $0x1f, Y0, Y1
-	VPSRLD    $0x01, Y1, Y1
-	VPXOR     Y1, Y0, Y0
-	VCMPPS    $0x03, Y0, Y0, Y1
-	VBLENDVPS Y1, orderNaNAVX2<>+0(SB), Y0, Y0
-	VMOVDQU   Y0, (AX)(SI*1)
-	MOVQ      DI, SI
-	JMP       one
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	VPSUBD     Y0, Y1, Y1
+	VPSRAD     $0x1f, Y1, Y2
+	VPSRLD     $0x01, Y2, Y2
+	VPXOR      Y2, Y1, Y1
+	VCMPPS     $0x03, Y1, Y1, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y1, Y1
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y1, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
 
 oneDone:
 	CMPQ SI, BX
@@ -6928,13 +4479,15 @@ done:
 	RET
 
 // func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX512BW, AVX512F, BMI2
+// Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
 TEXT ·maxRowsFloat32AVX512(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ rows+8(FP), CX
-	MOVQ count+16(FP), DX
-	MOVQ n+24(FP), BX
-	XORQ SI, SI
+	MOVQ      dst+0(FP), AX
+	MOVQ      rows+8(FP), CX
+	MOVQ      count+16(FP), DX
+	MOVQ      n+24(FP), BX
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z0
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z1
+	XORQ      SI, SI
 
 four:
 	LEAQ       256(SI), DI
@@ -6943,75 +4496,83 @@ four:
 	MOVQ       CX, R8
 	MOVQ       DX, R9
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
-	VMOVDQU64  64(R10)(SI*1), Z1
-	VPSRAD     $0x1f, Z1, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
-	VMOVDQU64  128(R10)(SI*1), Z2
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z2
 	VPSRAD     $0x1f, Z2, Z3
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VMOVDQU64  192(R10)(SI*1), Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU64  64(R10)(SI*1), Z3
 	VPSRAD     $0x1f, Z3, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	PREFETCHT1 3200(R10)(SI*1)
+	VMOVDQU64  128(R10)(SI*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z4
+	VPADDD     Z1, Z4, Z4
+	PREFETCHT1 3264(R10)(SI*1)
+	VMOVDQU64  192(R10)(SI*1), Z5
+	VPSRAD     $0x1f, Z5, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z5
+	VPADDD     Z1, Z5, Z5
 	JMP        fourNext
 
 fourRow:
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMAXSD    Z4, Z0, Z0
-	VMOVDQU64  64(R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMAXSD    Z4, Z1, Z1
-	VMOVDQU64  128(R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMAXSD    Z4, Z2, Z2
-	VMOVDQU64  192(R10)(SI*1), Z4
-	VPSRAD     $0x1f, Z4, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMAXSD    Z4, Z3, Z3
+	VMOVDQU64  (R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMAXSD    Z6, Z2, Z2
+	VMOVDQU64  64(R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMAXSD    Z6, Z3, Z3
+	VMOVDQU64  128(R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMAXSD    Z6, Z4, Z4
+	VMOVDQU64  192(R10)(SI*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMAXSD    Z6, Z5, Z5
 
 fourNext:
 	ADDQ       $0x08, R8
 	DECQ       R9
 	JNZ        fourRow
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
-	VPSRAD     $0x1f, Z0, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z0
-	VCMPPS     $0x03, Z0, Z0, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
-	VMOVDQU64  Z0, (AX)(SI*1)
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
-	VPSRAD     $0x1f, Z1, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z1
-	VCMPPS     $0x03, Z1, Z1, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z1
-	VMOVDQU64  Z1, 64(AX)(SI*1)
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	VPSRAD     $0x1f, Z2, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z2
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z2
 	VCMPPS     $0x03, Z2, Z2, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z2
-	VMOVDQU64  Z2, 128(AX)(SI*1)
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPSRAD     $0x1f, Z3, Z0
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z0, Z3
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z2
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z2, (AX)(SI*1)
+	VPSUBD     Z1, Z3, Z3
+	VPSRAD     $0x1f, Z3, Z2
+	VPTERNLOGD $0x78, Z0, Z2, Z3
 	VCMPPS     $0x03, Z3, Z3, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z3
-	VMOVDQU64  Z3, 192(AX)(SI*1)
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z3
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU64  Z3, 64(AX)(SI*1)
+	VPSUBD     Z1, Z4, Z4
+	VPSRAD     $0x1f, Z4, Z2
+	VPTERNLOGD $0x78, Z0, Z2, Z4
+	VCMPPS     $0x03, Z4, Z4, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z4
+	PREFETCHT1 3200(AX)(SI*1)
+	VMOVDQU64  Z4, 128(AX)(SI*1)
+	VPSUBD     Z1, Z5, Z5
+	VPSRAD     $0x1f, Z5, Z2
+	VPTERNLOGD $0x78, Z0, Z2, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z5
+	PREFETCHT1 3264(AX)(SI*1)
+	VMOVDQU64  Z5, 192(AX)(SI*1)
 	MOVQ       DI, SI
 	JMP        four
 
@@ -7023,30 +4584,32 @@ one:
 	MOVQ       CX, R8
 	MOVQ       DX, R9
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU64  (R10)(SI*1), Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
 	JMP        oneNext
 
 oneRow:
 	MOVQ       (R8), R10
-	VMOVDQU64  (R10)(SI*1), Z1
-	VPSRAD     $0x1f, Z1, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
-	VPMAXSD    Z1, Z0, Z0
+	VMOVDQU64  (R10)(SI*1), Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMAXSD    Z3, Z2, Z2
 
 oneNext:
 	ADDQ       $0x08, R8
 	DECQ       R9
 	JNZ        oneRow
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VCMPPS     $0x03, Z0, Z0, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z0
-	VMOVDQU64  Z0, (AX)(SI*1)
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VCMPPS     $0x03, Z2, Z2, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z2
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU64  Z2, (AX)(SI*1)
 	MOVQ       DI, SI
 	JMP        one
 
@@ -7059,30 +4622,30 @@ oneDone:
 	KMOVQ      DI, K1
 	MOVQ       DX, DX
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
+	VMOVDQU8.Z (BX)(SI*1), K1, Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
 	JMP        tailNext
 
 tailRow:
 	MOVQ       (CX), BX
-	VMOVDQU8.Z (BX)(SI*1), K1, Z1
-	VPSRAD     $0x1f, Z1, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z1
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z1, Z1
-	VPMAXSD    Z1, Z0, Z0
+	VMOVDQU8.Z (BX)(SI*1), K1, Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMAXSD    Z3, Z2, Z2
 
 tailNext:
 	ADDQ       $0x08, CX
 	DECQ       DX
 	JNZ        tailRow
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z0, Z0
-	VPSRAD     $0x1f, Z0, Z1
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z1, Z0
-	VCMPPS     $0x03, Z0, Z0, K2
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K2, Z0
-	VMOVDQU8   Z0, K1, (AX)(SI*1)
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z1
+	VPTERNLOGD $0x78, Z0, Z1, Z2
+	VCMPPS     $0x03, Z2, Z2, K2
+	VMOVUPS    sameNaNAVX512<>+0(SB), K2, Z2
+	VMOVDQU8   Z2, K1, (AX)(SI*1)
 
 done:
 	VZEROUPPER
@@ -7154,124 +4717,124 @@ DATA keyRotation4286578689AVX512<>+62(SB)/1, $0x80
 DATA keyRotation4286578689AVX512<>+63(SB)/1, $0xff
 GLOBL keyRotation4286578689AVX512<>(SB), RODATA|NOPTR, $64
 
-// func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsFloat32AVX2(SB), NOSPLIT, $0-40
+TEXT ·maxOf3RowsFloat32AVX2(SB), NOSPLIT, $0-56
 	MOVQ   dst+0(FP), AX
 	MOVQ   rows+8(FP), CX
-	MOVQ   n+32(FP), DX
-	MOVQ   spill+16(FP), BX
-	MOVQ   channels+24(FP), BX
-	IMUL3Q $0x00000001, BX, SI
+	MOVQ   n+48(FP), BX
+	MOVQ   spill+16(FP), DX
+	MOVQ   channels+24(FP), DX
+	IMUL3Q $0x00000001, DX, SI
 	NEGQ   SI
-	IMUL3Q $0x00000000, BX, DI
-	IMUL3Q $0x00000001, BX, R8
+	IMUL3Q $0x00000000, DX, DI
+	IMUL3Q $0x00000001, DX, R8
 
 block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(DI*1)
-	MOVQ       24(CX), BX
-	VMOVDQU    (BX)(SI*1), Y2
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(DI*1)
+	MOVQ       24(CX), DX
+	VMOVDQU    (DX)(SI*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (BX)(DI*1), Y3
+	VMOVDQU    (DX)(DI*1), Y3
 	VPSRAD     $0x1f, Y3, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y3, Y3
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
 	VPMAXSD    Y3, Y2, Y4
-	VMOVDQU    (BX)(R8*1), Y5
+	VMOVDQU    (DX)(R8*1), Y5
 	VPSRAD     $0x1f, Y5, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
 	VPMAXSD    Y4, Y5, Y6
-	MOVQ       32(CX), BX
-	VMOVDQU    (BX)(SI*1), Y7
+	MOVQ       32(CX), DX
+	VMOVDQU    (DX)(SI*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VMOVDQU    (BX)(DI*1), Y8
+	VMOVDQU    (DX)(DI*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VPMAXSD    Y8, Y7, Y9
-	VMOVDQU    (BX)(R8*1), Y10
+	VMOVDQU    (DX)(R8*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPMAXSD    Y9, Y10, Y11
 	VPMAXSD    Y11, Y6, Y12
-	MOVQ       40(CX), BX
-	VMOVDQU    (BX)(SI*1), Y13
+	MOVQ       40(CX), DX
+	VMOVDQU    (DX)(SI*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (BX)(DI*1), Y14
+	VMOVDQU    (DX)(DI*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMAXSD    Y14, Y13, Y15
-	VMOVDQU    (BX)(R8*1), Y2
+	VMOVDQU    (DX)(R8*1), Y2
 	VPSRAD     $0x1f, Y2, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y2, Y2
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
 	VPMAXSD    Y15, Y2, Y3
 	VPMAXSD    Y3, Y12, Y5
-	MOVQ       16(CX), BX
-	VMOVDQU    (BX)(SI*1), Y4
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(SI*1), Y4
 	VPSRAD     $0x1f, Y4, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y4, Y4
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VMOVDQU    (BX)(DI*1), Y7
+	VMOVDQU    (DX)(DI*1), Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
 	VPMAXSD    Y7, Y4, Y8
-	VMOVDQU    (BX)(R8*1), Y10
+	VMOVDQU    (DX)(R8*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
 	VPMAXSD    Y8, Y10, Y9
 	VPMAXSD    Y9, Y12, Y11
-	MOVQ       8(CX), BX
-	VMOVDQU    (BX)(SI*1), Y13
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(SI*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (BX)(DI*1), Y14
+	VMOVDQU    (DX)(DI*1), Y14
 	VPSRAD     $0x1f, Y14, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y14, Y14
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
 	VPMAXSD    Y14, Y13, Y2
-	VMOVDQU    (BX)(R8*1), Y15
+	VMOVDQU    (DX)(R8*1), Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
@@ -7279,19 +4842,19 @@ block:
 	VPMAXSD    Y2, Y15, Y3
 	VPMAXSD    Y3, Y9, Y4
 	VPMAXSD    Y4, Y6, Y7
-	MOVQ       (CX), BX
-	VMOVDQU    (BX)(SI*1), Y10
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(SI*1), Y10
 	VPSRAD     $0x1f, Y10, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y10, Y10
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (BX)(DI*1), Y8
+	VMOVDQU    (DX)(DI*1), Y8
 	VPSRAD     $0x1f, Y8, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y8, Y8
 	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
 	VPMAXSD    Y8, Y10, Y12
-	VMOVDQU    (BX)(R8*1), Y13
+	VMOVDQU    (DX)(R8*1), Y13
 	VPSRAD     $0x1f, Y13, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y13, Y13
@@ -7304,865 +4867,332 @@ block:
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y5, Y5
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y5, Y5
-	MOVQ       24(AX), BX
-	VMOVDQU    Y5, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y5, Y5
+	MOVQ       24(AX), DX
+	VMOVDQU    Y5, (DX)(DI*1)
 	VMOVDQU    Y11, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
 	VPSRAD     $0x1f, Y11, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y11, Y11
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y11, Y11
-	MOVQ       16(AX), BX
-	VMOVDQU    Y11, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y11, Y11
+	MOVQ       16(AX), DX
+	VMOVDQU    Y11, (DX)(DI*1)
 	VMOVDQU    Y7, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
 	VPSRAD     $0x1f, Y7, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y7, Y7
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y7, Y7
-	MOVQ       8(AX), BX
-	VMOVDQU    Y7, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y7, Y7
+	MOVQ       8(AX), DX
+	VMOVDQU    Y7, (DX)(DI*1)
 	VMOVDQU    Y15, Y1
 	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y15, Y15
 	VPSRAD     $0x1f, Y15, Y0
 	VPSRLD     $0x01, Y0, Y0
 	VPXOR      Y0, Y15, Y15
 	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y15, Y15
-	MOVQ       (AX), BX
-	VMOVDQU    Y15, (BX)(DI*1)
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y15, Y15
+	MOVQ       (AX), DX
+	VMOVDQU    Y15, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
-	CMPQ       DI, DX
+	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
+// func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf3RowsFloat32AVX512(SB), NOSPLIT, $0-40
+TEXT ·maxOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ         dst+0(FP), AX
 	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z2
-	VPSRAD       $0x1f, Z2, Z3
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z3, Z2
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z2, Z2
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z3
-	VPSRAD       $0x1f, Z3, Z4
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z4, Z3
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z3, Z3
-	VPMAXSD      Z2, Z3, Z2
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPSRAD       $0x1f, Z4, Z5
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	VPMAXSD      Z4, Z2, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
+	MOVQ         n+48(FP), BX
+	VMOVDQU64    keyBitsAVX512<>+0(SB), Z0
+	VMOVDQU64    keyRotation4286578689AVX512<>+0(SB), Z1
+	MOVQ         height+40(FP), SI
+	MOVQ         width+32(FP), DI
+	SHRQ         $0x01, DI
+	XORQ         R8, R8
+	MOVQ         channels+24(FP), DX
+	VMOVD        DX, X2
+	VPBROADCASTB X2, Z2
+	VMOVDQU64    squaresIndexes<>+0(SB), Z3
+	VMOVDQU64    squaresIndexes<>+64(SB), Z4
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z5
 	VPSRAD       $0x1f, Z5, Z6
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VPMAXSD      Z5, Z2, Z2
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
+	VPTERNLOGD   $0x78, Z0, Z6, Z5
+	VPADDD       Z1, Z5, Z5
+	MOVQ         (CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z6
 	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	VPMAXSD      Z5, Z6, Z5
-	VPMAXSD      Z3, Z5, Z3
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	VPMAXSD      Z6, Z5, Z5
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z7
+	VPTERNLOGD   $0x78, Z0, Z7, Z6
+	VPADDD       Z1, Z6, Z6
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(R8*1), Z7
 	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMAXSD      Z6, Z7, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
+	VPTERNLOGD   $0x78, Z0, Z8, Z7
+	VPADDD       Z1, Z7, Z7
+	VPMAXSD      Z7, Z5, Z7
+	MOVQ         8(CX)(SI*8), DX
+	VMOVDQU64    -64(DX)(R8*1), Z8
 	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VPMAXSD      Z8, Z6, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMAXSD      Z9, Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPMAXSD      Z9, Z10, Z9
-	VPMAXSD      Z7, Z9, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPMAXSD      Z10, Z9, Z9
+	VPTERNLOGD   $0x78, Z0, Z9, Z8
+	VPADDD       Z1, Z8, Z8
+	VPMAXSD      Z6, Z8, Z8
+	MOVQ         $+3, R9
+	JMP          beforeTest
 
-block:
-	MOVQ       16(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z10
+before:
+	MOVQ       (CX)(R9*8), DX
+	VMOVDQU64  -64(DX)(R8*1), Z9
+	VPSRAD     $0x1f, Z9, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z9
+	VPADDD     Z1, Z9, Z9
+	MOVQ       8(CX)(R9*8), DX
+	VMOVDQU64  -64(DX)(R8*1), Z10
 	VPSRAD     $0x1f, Z10, Z11
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z11
+	VPTERNLOGD $0x78, Z0, Z11, Z10
+	VPADDD     Z1, Z10, Z10
+	VPMAXSD    Z9, Z10, Z9
+	VPMAXSD    Z9, Z7, Z7
+	VPMAXSD    Z9, Z8, Z8
+	ADDQ       $0x02, R9
+
+beforeTest:
+	CMPQ       R9, SI
+	JLT        before
+	MOVQ       (CX), DX
+	VMOVDQU64  -64(DX)(R8*1), Z9
+	VPSRAD     $0x1f, Z9, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z9
+	VPADDD     Z1, Z9, Z9
+	VPMAXSD    Z7, Z9, Z9
+	VPMAXSD    Z7, Z6, Z6
+	VPMAXSD    Z8, Z5, Z5
+	MOVQ       16(CX)(SI*8), DX
+	VMOVDQU64  -64(DX)(R8*1), Z7
+	VPSRAD     $0x1f, Z7, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z7
+	VPADDD     Z1, Z7, Z7
+	VPMAXSD    Z8, Z7, Z7
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(R8*1), Z8
+	VPSRAD     $0x1f, Z8, Z10
+	VPTERNLOGD $0x78, Z0, Z10, Z8
+	VPADDD     Z1, Z8, Z8
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  (DX)(R8*1), Z10
+	VPSRAD     $0x1f, Z10, Z11
+	VPTERNLOGD $0x78, Z0, Z11, Z10
+	VPADDD     Z1, Z10, Z10
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(R8*1), Z11
 	VPSRAD     $0x1f, Z11, Z12
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMAXSD    Z10, Z11, Z10
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
+	VPTERNLOGD $0x78, Z0, Z12, Z11
+	VPADDD     Z1, Z11, Z11
+	VPMAXSD    Z11, Z8, Z11
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  (DX)(R8*1), Z12
 	VPSRAD     $0x1f, Z12, Z13
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPMAXSD    Z12, Z10, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
+	VPTERNLOGD $0x78, Z0, Z13, Z12
+	VPADDD     Z1, Z12, Z12
+	VPMAXSD    Z10, Z12, Z12
+	MOVQ       $+3, R9
+	JMP        hereTest
+
+here:
+	MOVQ       (CX)(R9*8), DX
+	VMOVDQU64  (DX)(R8*1), Z13
 	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPMAXSD    Z13, Z10, Z10
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z13
+	VPADDD     Z1, Z13, Z13
+	MOVQ       8(CX)(R9*8), DX
+	VMOVDQU64  (DX)(R8*1), Z14
 	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
+	VPTERNLOGD $0x78, Z0, Z15, Z14
+	VPADDD     Z1, Z14, Z14
 	VPMAXSD    Z13, Z14, Z13
-	VPMAXSD    Z11, Z13, Z11
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
-	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VPMAXSD    Z14, Z13, Z13
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z9, Z5, Z15
-	VPERMI2B   Z13, Z9, Z16
-	VPMAXSD    Z15, Z16, Z16
-	VPMAXSD    Z16, Z14, Z14
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VPSRAD     $0x1f, Z14, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
-	VCMPPS     $0x03, Z14, Z14, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z7, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z0, Z15
-	VPERMI2B   Z7, Z3, Z14
-	VPERMI2B   Z11, Z7, Z15
-	VPMAXSD    Z14, Z15, Z15
-	VPMAXSD    Z15, Z13, Z13
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPSRAD     $0x1f, Z13, Z3
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z3, Z13
-	VCMPPS     $0x03, Z13, Z13, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z7, Z3
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z6, Z11
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z6, Z2, Z13
-	VPERMI2B   Z10, Z6, Z14
-	VPMAXSD    Z13, Z14, Z14
-	VPMAXSD    Z14, Z11, Z11
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPSRAD     $0x1f, Z11, Z2
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z2, Z11
-	VCMPPS     $0x03, Z11, Z11, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z11
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z11, (BX)(SI*1)
-	VMOVDQA64  Z6, Z2
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z8, Z10
-	VMOVDQA64  Z1, Z11
-	VMOVDQA64  Z0, Z13
-	VPERMI2B   Z8, Z4, Z11
-	VPERMI2B   Z12, Z8, Z13
+	VPMAXSD    Z13, Z11, Z11
+	VPMAXSD    Z13, Z12, Z12
+	ADDQ       $0x02, R9
+
+hereTest:
+	CMPQ       R9, SI
+	JLT        here
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R8*1), Z13
+	VPSRAD     $0x1f, Z13, Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z13
+	VPADDD     Z1, Z13, Z13
 	VPMAXSD    Z11, Z13, Z13
-	VPMAXSD    Z13, Z10, Z10
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPSRAD     $0x1f, Z10, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z10
-	VCMPPS     $0x03, Z10, Z10, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z10
-	MOVQ       (AX), BX
-	VMOVDQU64  Z10, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
-
-// func maxOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf5RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z4
-	VPSRAD       $0x1f, Z4, Z5
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z5, Z4
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z4, Z4
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z5
-	VPSRAD       $0x1f, Z5, Z6
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z6, Z5
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z5, Z5
-	VPMAXSD      Z4, Z5, Z4
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMAXSD      Z6, Z7, Z6
-	VPMAXSD      Z4, Z6, Z4
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMAXSD      Z7, Z4, Z7
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VPMAXSD      Z8, Z4, Z4
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMAXSD      Z8, Z9, Z8
-	VPMAXSD      Z6, Z8, Z6
-	VPMAXSD      Z5, Z6, Z5
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	VPMAXSD      Z8, Z6, Z6
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMAXSD      Z8, Z9, Z8
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMAXSD      Z10, Z11, Z10
-	VPMAXSD      Z8, Z10, Z8
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMAXSD      Z11, Z8, Z11
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPMAXSD      Z12, Z8, Z8
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z14
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPMAXSD      Z12, Z13, Z12
-	VPMAXSD      Z10, Z12, Z10
-	VPMAXSD      Z9, Z10, Z9
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPMAXSD      Z12, Z10, Z10
+	VPMAXSD    Z11, Z10, Z10
+	VPMAXSD    Z12, Z8, Z8
+	MOVQ       16(CX)(SI*8), DX
+	VMOVDQU64  (DX)(R8*1), Z11
+	VPSRAD     $0x1f, Z11, Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z11
+	VPADDD     Z1, Z11, Z11
+	VPMAXSD    Z12, Z11, Z11
 
 block:
-	MOVQ       32(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       40(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z12
-	VPSRAD     $0x1f, Z12, Z13
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPMAXSD    Z12, Z13, Z12
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z14
+	MOVQ       -8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       (CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       8(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX)(SI*8), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z12
+	VPSRAD     $0x1f, Z12, Z14
+	VPTERNLOGD $0x78, Z0, Z14, Z12
+	VPADDD     Z1, Z12, Z12
+	MOVQ       (CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z14
 	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
+	VPTERNLOGD $0x78, Z0, Z15, Z14
+	VPADDD     Z1, Z14, Z14
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z15
 	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VPMAXSD    Z14, Z15, Z14
-	VPMAXSD    Z12, Z14, Z12
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
+	VPTERNLOGD $0x78, Z0, Z16, Z15
+	VPADDD     Z1, Z15, Z15
 	VPMAXSD    Z15, Z12, Z15
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
+	MOVQ       8(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z16
 	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPMAXSD    Z16, Z12, Z12
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
+	VPTERNLOGD $0x78, Z0, Z17, Z16
+	VPADDD     Z1, Z16, Z16
+	VPMAXSD    Z14, Z16, Z16
+	MOVQ       $+3, R9
+	JMP        afterTest
+
+after:
+	MOVQ       (CX)(R9*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z17
 	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPMAXSD    Z16, Z17, Z16
-	VPMAXSD    Z14, Z16, Z14
-	VPMAXSD    Z13, Z14, Z13
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPMAXSD    Z16, Z14, Z14
-	VMOVDQA64  Z10, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXSD    Z17, Z18, Z18
-	VPMAXSD    Z18, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z0, Z18
-	VPERMI2B   Z10, Z6, Z17
-	VPERMI2B   Z14, Z10, Z18
-	VPMAXSD    Z17, Z18, Z18
-	VPMAXSD    Z18, Z16, Z16
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPSRAD     $0x1f, Z16, Z6
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z16
-	VCMPPS     $0x03, Z16, Z16, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
+	VPTERNLOGD $0x78, Z0, Z18, Z17
+	VPADDD     Z1, Z17, Z17
+	MOVQ       8(CX)(R9*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z18
+	VPSRAD     $0x1f, Z18, Z19
+	VPTERNLOGD $0x78, Z0, Z19, Z18
+	VPADDD     Z1, Z18, Z18
+	VPMAXSD    Z17, Z18, Z17
+	VPMAXSD    Z17, Z15, Z15
+	VPMAXSD    Z17, Z16, Z16
+	ADDQ       $0x02, R9
+
+afterTest:
+	CMPQ       R9, SI
+	JLT        after
+	MOVQ       (CX), DX
+	VMOVDQU64  64(DX)(R8*1), Z17
+	VPSRAD     $0x1f, Z17, Z18
+	VPTERNLOGD $0x78, Z0, Z18, Z17
+	VPADDD     Z1, Z17, Z17
+	VPMAXSD    Z15, Z17, Z17
+	VPMAXSD    Z15, Z14, Z14
+	VPMAXSD    Z16, Z12, Z12
+	MOVQ       16(CX)(SI*8), DX
+	VMOVDQU64  64(DX)(R8*1), Z15
+	VPSRAD     $0x1f, Z15, Z18
+	VPTERNLOGD $0x78, Z0, Z18, Z15
+	VPADDD     Z1, Z15, Z15
+	VPMAXSD    Z16, Z15, Z15
+	VMOVDQA64  Z4, Z16
+	VMOVDQA64  Z3, Z18
+	VMOVDQA64  Z13, Z19
+	VMOVDQA64  Z10, Z20
+	VMOVDQA64  Z8, Z21
+	VMOVDQA64  Z11, Z22
+	MOVQ       DI, DX
+	TESTQ      DX, DX
+	JZ         columnDone
+
+column:
+	VPSUBB    Z2, Z16, Z16
+	VPADDB    Z2, Z18, Z18
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z13, Z9, Z23
+	VPERMI2B  Z17, Z13, Z24
+	VPMAXSD   Z23, Z24, Z23
+	VPMAXSD   Z23, Z19, Z19
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z10, Z6, Z23
+	VPERMI2B  Z14, Z10, Z24
+	VPMAXSD   Z23, Z24, Z23
+	VPMAXSD   Z23, Z20, Z20
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z8, Z5, Z23
+	VPERMI2B  Z12, Z8, Z24
+	VPMAXSD   Z23, Z24, Z23
+	VPMAXSD   Z23, Z21, Z21
+	VMOVDQA64 Z16, Z23
+	VMOVDQA64 Z18, Z24
+	VPERMI2B  Z11, Z7, Z23
+	VPERMI2B  Z15, Z11, Z24
+	VPMAXSD   Z23, Z24, Z23
+	VPMAXSD   Z23, Z22, Z22
+	DECQ      DX
+	JNZ       column
+
+columnDone:
+	VPSUBD     Z1, Z22, Z22
+	VPSRAD     $0x1f, Z22, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z22
+	VCMPPS     $0x03, Z22, Z22, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z22
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z22, (DX)(R8*1)
+	VMOVDQA64  Z11, Z7
+	VMOVDQA64  Z15, Z11
+	VPSUBD     Z1, Z21, Z21
+	VPSRAD     $0x1f, Z21, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z21
+	VCMPPS     $0x03, Z21, Z21, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z21
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z21, (DX)(R8*1)
+	VMOVDQA64  Z8, Z5
+	VMOVDQA64  Z12, Z8
+	VPSUBD     Z1, Z20, Z20
+	VPSRAD     $0x1f, Z20, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z20
+	VCMPPS     $0x03, Z20, Z20, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z20
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z20, (DX)(R8*1)
 	VMOVDQA64  Z10, Z6
 	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z9, Z14
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSD    Z16, Z17, Z17
-	VPMAXSD    Z17, Z14, Z14
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z5, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSD    Z16, Z17, Z17
-	VPMAXSD    Z17, Z14, Z14
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VPSRAD     $0x1f, Z14, Z5
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z5, Z14
-	VCMPPS     $0x03, Z14, Z14, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z14
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z14, (BX)(SI*1)
-	VMOVDQA64  Z9, Z5
+	VPSUBD     Z1, Z19, Z19
+	VPSRAD     $0x1f, Z19, Z9
+	VPTERNLOGD $0x78, Z0, Z9, Z19
+	VCMPPS     $0x03, Z19, Z19, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z19
+	MOVQ       (AX), DX
+	VMOVDQU64  Z19, (DX)(R8*1)
 	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z8, Z13
-	VMOVDQA64  Z1, Z14
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXSD    Z14, Z16, Z16
-	VPMAXSD    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z14
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z8, Z4, Z14
-	VPERMI2B   Z12, Z8, Z16
-	VPMAXSD    Z14, Z16, Z16
-	VPMAXSD    Z16, Z13, Z13
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPSRAD     $0x1f, Z13, Z4
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z4, Z13
-	VCMPPS     $0x03, Z13, Z13, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z8, Z4
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z11, Z12
-	VMOVDQA64  Z1, Z13
-	VMOVDQA64  Z2, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXSD    Z13, Z14, Z14
-	VPMAXSD    Z14, Z12, Z12
-	VMOVDQA64  Z3, Z13
-	VMOVDQA64  Z0, Z14
-	VPERMI2B   Z11, Z7, Z13
-	VPERMI2B   Z15, Z11, Z14
-	VPMAXSD    Z13, Z14, Z14
-	VPMAXSD    Z14, Z12, Z12
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPSRAD     $0x1f, Z12, Z7
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z12
-	VCMPPS     $0x03, Z12, Z12, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z12
-	MOVQ       (AX), BX
-	VMOVDQU64  Z12, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
-	JLT        block
-	VZEROUPPER
-	RET
-
-// func maxOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOf7RowsFloat32AVX512(SB), NOSPLIT, $0-40
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+32(FP), DX
-	MOVQ         channels+24(FP), BX
-	VMOVD        BX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresFirst<>+64(SB), Z1
-	VMOVDQU64    squaresFirst<>+0(SB), Z2
-	VPSUBB       Z0, Z1, Z1
-	VPADDB       Z0, Z2, Z2
-	VPSUBB       Z0, Z1, Z3
-	VPADDB       Z0, Z2, Z4
-	VPSUBB       Z0, Z3, Z5
-	VPADDB       Z0, Z4, Z0
-	XORQ         SI, SI
-	MOVQ         8(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z7, Z6
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z6, Z6
-	MOVQ         16(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z8, Z7
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z7, Z7
-	VPMAXSD      Z6, Z7, Z6
-	MOVQ         24(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z9, Z8
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z8, Z8
-	MOVQ         32(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMAXSD      Z8, Z9, Z8
-	MOVQ         40(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z10
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z10, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	MOVQ         48(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPMAXSD      Z9, Z10, Z9
-	VPMAXSD      Z6, Z8, Z6
-	VPMAXSD      Z9, Z6, Z6
-	MOVQ         (CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z10
-	VPSRAD       $0x1f, Z10, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z10
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z10, Z10
-	VPMAXSD      Z10, Z6, Z10
-	MOVQ         56(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMAXSD      Z11, Z6, Z6
-	MOVQ         64(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	VPMAXSD      Z11, Z12, Z11
-	VPMAXSD      Z8, Z9, Z8
-	VPMAXSD      Z11, Z8, Z8
-	VPMAXSD      Z7, Z8, Z7
-	MOVQ         72(CX), BX
-	VMOVDQU64    -64(BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	VPMAXSD      Z9, Z8, Z8
-	MOVQ         8(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z9
-	VPSRAD       $0x1f, Z9, Z11
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z11, Z9
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z9, Z9
-	MOVQ         16(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z11
-	VPSRAD       $0x1f, Z11, Z12
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z12, Z11
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z11, Z11
-	VPMAXSD      Z9, Z11, Z9
-	MOVQ         24(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z12
-	VPSRAD       $0x1f, Z12, Z13
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z13, Z12
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z12, Z12
-	MOVQ         32(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z14
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPMAXSD      Z12, Z13, Z12
-	MOVQ         40(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z14
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z14, Z13
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	MOVQ         48(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPSRAD       $0x1f, Z14, Z15
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VPMAXSD      Z13, Z14, Z13
-	VPMAXSD      Z9, Z12, Z9
-	VPMAXSD      Z13, Z9, Z9
-	MOVQ         (CX), BX
-	VMOVDQU64    (BX)(SI*1), Z14
-	VPSRAD       $0x1f, Z14, Z15
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z14
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z14, Z14
-	VPMAXSD      Z14, Z9, Z14
-	MOVQ         56(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z15
-	VPSRAD       $0x1f, Z15, Z16
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VPMAXSD      Z15, Z9, Z9
-	MOVQ         64(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z16
-	VPSRAD       $0x1f, Z16, Z17
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPMAXSD      Z15, Z16, Z15
-	VPMAXSD      Z12, Z13, Z12
-	VPMAXSD      Z15, Z12, Z12
-	VPMAXSD      Z11, Z12, Z11
-	MOVQ         72(CX), BX
-	VMOVDQU64    (BX)(SI*1), Z13
-	VPSRAD       $0x1f, Z13, Z15
-	VPTERNLOGD   $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
-	VPADDD       keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPMAXSD      Z13, Z12, Z12
-
-block:
-	MOVQ       48(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       (AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       56(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       64(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       16(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       72(CX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       24(AX), BX
-	PREFETCHT1 1024(BX)(SI*1)
-	MOVQ       8(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z13
-	VPSRAD     $0x1f, Z13, Z15
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z15, Z13
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	MOVQ       16(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z15
-	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z16, Z15
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VPMAXSD    Z13, Z15, Z13
-	MOVQ       24(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z16
-	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z17, Z16
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	MOVQ       32(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPMAXSD    Z16, Z17, Z16
-	MOVQ       40(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z18, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	MOVQ       48(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPSRAD     $0x1f, Z18, Z19
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z18, Z18
-	VPMAXSD    Z17, Z18, Z17
-	VPMAXSD    Z13, Z16, Z13
-	VPMAXSD    Z17, Z13, Z13
-	MOVQ       (CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z18
-	VPSRAD     $0x1f, Z18, Z19
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z18
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z18, Z18
-	VPMAXSD    Z18, Z13, Z18
-	MOVQ       56(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z19
-	VPSRAD     $0x1f, Z19, Z20
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z20, Z19
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z19, Z19
-	VPMAXSD    Z19, Z13, Z13
-	MOVQ       64(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z20
-	VPSRAD     $0x1f, Z20, Z21
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z21, Z20
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z20, Z20
-	VPMAXSD    Z19, Z20, Z19
-	VPMAXSD    Z16, Z17, Z16
-	VPMAXSD    Z19, Z16, Z16
-	VPMAXSD    Z15, Z16, Z15
-	MOVQ       72(CX), BX
-	VMOVDQU64  64(BX)(SI*1), Z17
-	VPSRAD     $0x1f, Z17, Z19
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z19, Z17
-	VPADDD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPMAXSD    Z17, Z16, Z16
-	VMOVDQA64  Z12, Z17
-	VMOVDQA64  Z1, Z19
-	VMOVDQA64  Z2, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXSD    Z19, Z20, Z20
-	VPMAXSD    Z20, Z17, Z17
-	VMOVDQA64  Z3, Z19
-	VMOVDQA64  Z4, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXSD    Z19, Z20, Z20
-	VPMAXSD    Z20, Z17, Z17
-	VMOVDQA64  Z5, Z19
-	VMOVDQA64  Z0, Z20
-	VPERMI2B   Z12, Z8, Z19
-	VPERMI2B   Z16, Z12, Z20
-	VPMAXSD    Z19, Z20, Z20
-	VPMAXSD    Z20, Z17, Z17
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z17, Z17
-	VPSRAD     $0x1f, Z17, Z8
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z8, Z17
-	VCMPPS     $0x03, Z17, Z17, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z17
-	MOVQ       24(AX), BX
-	VMOVDQU64  Z17, (BX)(SI*1)
-	VMOVDQA64  Z12, Z8
-	VMOVDQA64  Z16, Z12
-	VMOVDQA64  Z11, Z16
-	VMOVDQA64  Z1, Z17
-	VMOVDQA64  Z2, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXSD    Z17, Z19, Z19
-	VPMAXSD    Z19, Z16, Z16
-	VMOVDQA64  Z3, Z17
-	VMOVDQA64  Z4, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXSD    Z17, Z19, Z19
-	VPMAXSD    Z19, Z16, Z16
-	VMOVDQA64  Z5, Z17
-	VMOVDQA64  Z0, Z19
-	VPERMI2B   Z11, Z7, Z17
-	VPERMI2B   Z15, Z11, Z19
-	VPMAXSD    Z17, Z19, Z19
-	VPMAXSD    Z19, Z16, Z16
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z16, Z16
-	VPSRAD     $0x1f, Z16, Z7
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z7, Z16
-	VCMPPS     $0x03, Z16, Z16, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z16
-	MOVQ       16(AX), BX
-	VMOVDQU64  Z16, (BX)(SI*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VMOVDQA64  Z9, Z15
-	VMOVDQA64  Z1, Z16
-	VMOVDQA64  Z2, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSD    Z16, Z17, Z17
-	VPMAXSD    Z17, Z15, Z15
-	VMOVDQA64  Z3, Z16
-	VMOVDQA64  Z4, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSD    Z16, Z17, Z17
-	VPMAXSD    Z17, Z15, Z15
-	VMOVDQA64  Z5, Z16
-	VMOVDQA64  Z0, Z17
-	VPERMI2B   Z9, Z6, Z16
-	VPERMI2B   Z13, Z9, Z17
-	VPMAXSD    Z16, Z17, Z17
-	VPMAXSD    Z17, Z15, Z15
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z15, Z15
-	VPSRAD     $0x1f, Z15, Z6
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z6, Z15
-	VCMPPS     $0x03, Z15, Z15, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z15
-	MOVQ       8(AX), BX
-	VMOVDQU64  Z15, (BX)(SI*1)
-	VMOVDQA64  Z9, Z6
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z14, Z13
-	VMOVDQA64  Z1, Z15
-	VMOVDQA64  Z2, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXSD    Z15, Z16, Z16
-	VPMAXSD    Z16, Z13, Z13
-	VMOVDQA64  Z3, Z15
-	VMOVDQA64  Z4, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXSD    Z15, Z16, Z16
-	VPMAXSD    Z16, Z13, Z13
-	VMOVDQA64  Z5, Z15
-	VMOVDQA64  Z0, Z16
-	VPERMI2B   Z14, Z10, Z15
-	VPERMI2B   Z18, Z14, Z16
-	VPMAXSD    Z15, Z16, Z16
-	VPMAXSD    Z16, Z13, Z13
-	VPSUBD     keyRotation4286578689AVX512<>+0(SB), Z13, Z13
-	VPSRAD     $0x1f, Z13, Z10
-	VPTERNLOGD $0x78, keyBitsAVX512<>+0(SB), Z10, Z13
-	VCMPPS     $0x03, Z13, Z13, K1
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K1, Z13
-	MOVQ       (AX), BX
-	VMOVDQU64  Z13, (BX)(SI*1)
-	VMOVDQA64  Z14, Z10
-	VMOVDQA64  Z18, Z14
-	ADDQ       $0x00000040, SI
-	CMPQ       SI, DX
+	VMOVDQA64  Z17, Z13
+	ADDQ       $0x00000040, R8
+	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
 	RET
@@ -8181,7 +5211,7 @@ block:
 	VMOVDQU    (DX)(SI*1), Y1
 	VSUBPS     Y1, Y0, Y0
 	VCMPPS     $0x03, Y0, Y0, Y1
-	VBLENDVPS  Y1, orderNaNAVX2<>+0(SB), Y0, Y0
+	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y0, Y0
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU    Y0, (AX)(SI*1)
 	ADDQ       $0x20, SI
@@ -8219,7 +5249,7 @@ block:
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VSUBPS     Z1, Z0, Z0
 	VCMPPS     $0x03, Z0, Z0, K2
-	VMOVDQU32  orderNaNAVX512<>+0(SB), K2, Z0
+	VMOVUPS    sameNaNAVX512<>+0(SB), K2, Z0
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
 	ADDQ       $0x40, SI

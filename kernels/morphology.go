@@ -114,7 +114,7 @@ func (e extremesApplier) Apply(dst, src [][]byte, _ Rows) {
 	n := e.in.RowBytes()
 	block, strip := extremeBlock, e.strip(e.in, extremeStrip)
 	switch {
-	case e.squares != nil:
+	case e.squares != nil && e.height <= fewRows:
 		block, strip = squareRows, n
 	case e.height <= fewRows:
 		block, strip = 2, e.strip(e.in, 768)
@@ -180,7 +180,7 @@ func (m morphologicalDifference) scratchBytes(in Shape) int64 {
 	if m.pixel.Nodata != "" {
 		return m.gapBytes(in)
 	}
-	sides := 2 * wholeBlocks(m.side(in))
+	sides := 2 * squareMargin(m.side(in))
 	strip := min(m.strip(in, extremeStrip)+sides, in.RowBytes())
 	steps := len(m.upper) + len(m.lower)
 	n := int64(steps*(extremeBlock+2)) * int64(strip+sides) // the lines of extremes
@@ -285,7 +285,7 @@ type extremesChain struct {
 func (m morphologicalDifference) chain(steps []bool, in Shape) extremesChain {
 	c := extremesChain{in: in, reach: m.reach()}
 	strip := min(m.strip(in, extremeStrip), in.RowBytes())
-	bytes := strip + (len(steps)-1)*2*wholeBlocks(m.side(in))
+	bytes := strip + (len(steps)-1)*2*squareMargin(m.side(in))
 	for i, greatest := range steps {
 		c.steps = append(c.steps, newExtremes(m.rectangle, extremeOf(m.pixel.Type, greatest), in, bytes))
 		if i < len(steps)-1 {
@@ -312,7 +312,7 @@ func (c *extremesChain) apply(src [][]byte, out Rows, lo, hi int) {
 		e.apply(c.out[:count], lo, src[c.reach-e.height/2:][:count+e.height-1], 0, lo, hi)
 	case 2:
 		first, second := c.steps[0], c.steps[1]
-		from, to := max(0, lo-wholeBlocks(second.reach)), min(c.in.RowBytes(), hi+wholeBlocks(second.reach))
+		from, to := max(0, lo-squareMargin(second.reach)), min(c.in.RowBytes(), hi+squareMargin(second.reach))
 		// The first step has no results beyond the picture's edge. The rows at the edge replace
 		// them.
 		all := out.Grow(second.height / 2)

@@ -52,7 +52,8 @@ func TestOrderBits(t *testing.T) {
 	var all []test
 	for _, op := range []string{
 		"median:size=3", "median:size=5", "median:size=7", "median:size=11", "erode:size=3", "dilate:size=3", "erode:size=5", "dilate:size=5",
-		"open:size=7", "close:width=9,height=3", "gradient:size=3", "tophat:size=9", "blackhat:width=1,height=5", "edges", "edges:low=200%,high=300%,l2=true",
+		"open:size=7", "close:width=9,height=3", "gradient:size=3", "tophat:size=9", "blackhat:width=1,height=5",
+		"erode:width=17,height=1", "dilate:width=1,height=15", "open:width=3,height=35", "gradient:width=15,height=3", "edges", "edges:low=200%,high=300%,l2=true",
 	} {
 		for kind := range dtype.Float32 + 1 {
 			for _, nodata := range []dtype.Nodata{"", "0", dtype.NodataOf(kind.White()), "nan"} {
@@ -158,12 +159,12 @@ func TestSquares(t *testing.T) {
 			channels *= kind.Bytes()
 			routine, rank := medianTable[kind][by-isaAVX2][size/2-1], size*size/2
 			if greatest := i/36 == 1; i/36 < 2 {
-				routine, rank = extremeOf(kind, greatest).ofSquares(size, channels), i/36*(size*size-1)
+				routine, rank = extremeOf(kind, greatest).ofSquares(rectangle{size, size}, channels), i/36*(size*size-1)
 			}
 			if routine == nil {
 				continue
 			}
-			s, n := newSmallSquares(routine, size, channels), squareBlock*(1+rng.IntN(3))
+			s, n := newSmallSquares(routine, rectangle{size, size}, channels), squareBlock*(1+rng.IntN(3))
 			dst := make([][]byte, 1+rng.IntN(2*squareRows))
 			src := make([][]byte, len(dst)+size-1)
 			for y := range src {

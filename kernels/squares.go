@@ -1,33 +1,39 @@
 package kernels
 
-// squaresRoutine computes n bytes of squareRows rows, each sample from the square around it. rows has the
-// rows of all these squares, from the middle column of the first ones on. n is a multiple of squareBlock.
+// squaresRoutine computes n bytes of squareRows rows, each sample from the window around it. rows has the
+// rows of all these windows, from the middle column of the first ones on. n is a multiple of squareBlock.
 // The routine may read the margins of the rows. It writes its first row last. Columns are channels bytes
 // apart. spill is scratch memory of squareSpill bytes.
-type squaresRoutine func(dst, rows **byte, spill *byte, channels, n int)
+type squaresRoutine func(dst, rows **byte, spill *byte, channels, width, height, n int)
 
 // The assembly shares the first two constants.
 const (
-	squareRows    = 4
-	squareSpill   = 16 << 10
-	squareBlock   = 64
-	squareLargest = 7        // size
-	squareChunk   = 64 << 10 // bytes for one call of assembly, which cannot be preempted
+	squareRows  = 4
+	squareSpill = 16 << 10
+	squareBlock = 64
+	squareChunk = 64 << 10 // bytes for one call of assembly, which cannot be preempted
 )
 
 // smallSquares applies a squaresRoutine away from the left and right edges of a picture.
 type smallSquares struct {
-	routine        squaresRoutine
-	size, channels int
-	margin         int // bytes on each side of the results that the routine may read
-	spill          []byte
-	dst            [squareRows]*byte
-	rows           [squareRows + squareLargest - 1]*byte
+	rectangle
+	routine  squaresRoutine
+	channels int
+	margin   int // bytes on each side of the results that the routine may read
+	spill    []byte
+	dst      [squareRows]*byte
+	rows     []*byte
 }
 
-func newSmallSquares(routine squaresRoutine, size, channels int) *smallSquares {
-	return &smallSquares{routine: routine, size: size, channels: channels, margin: wholeBlocks(size / 2 * channels), spill: aligned(squareSpill)}
+func newSmallSquares(routine squaresRoutine, r rectangle, channels int) *smallSquares {
+	return &smallSquares{
+		rectangle: r, routine: routine, channels: channels, margin: squareMargin(r.width / 2 * channels),
+		spill: aligned(squareSpill), rows: make([]*byte, squareRows+r.height-1),
+	}
 }
+
+// squareMargin returns how many bytes beside its results a routine may read, if its windows reach side bytes.
+func squareMargin(side int) int { return wholeBlocks(max(1, side)) }
 
 // wholeBlocks rounds a number of bytes up to a multiple of squareBlock.
 func wholeBlocks(n int) int { return (n + squareBlock - 1) / squareBlock * squareBlock }
@@ -47,10 +53,10 @@ func (s *smallSquares) apply(dst [][]byte, dstAt int, src [][]byte, srcAt, n int
 			for i := range s.dst {
 				s.dst[i] = at(dst[min(y+i, len(dst)-1)], dstAt+x, count)
 			}
-			for i := range squareRows + s.size - 1 {
-				s.rows[i] = add(at(src[min(y+i, len(dst)+s.size-2)], srcAt+x-s.margin, count+2*s.margin), s.margin)
+			for i := range s.rows {
+				s.rows[i] = add(at(src[min(y+i, len(dst)+s.height-2)], srcAt+x-s.margin, count+2*s.margin), s.margin)
 			}
-			s.routine(&s.dst[0], &s.rows[0], &s.spill[0], s.channels, count)
+			s.routine(&s.dst[0], &s.rows[0], &s.spill[0], s.channels, s.width, s.height, count)
 		}
 	}
 }

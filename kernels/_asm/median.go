@@ -36,7 +36,7 @@ func (w width) registers() []Register {
 }
 
 // spares returns the registers that schedule does not use for floats.
-func (w width) spares() (a, b Register) { return w.registers()[0], w.registers()[1] }
+func (w width) spares() []Register { return w.registers()[:len(w.registers())/8] }
 
 // schedule assigns registers to the steps of a network. It returns a function that emits the
 // instructions, and the number of registers that it spills to memory. Inputs are loaded when they
@@ -57,7 +57,7 @@ func (w width) schedule(
 	held, slots := map[int]Register{}, map[int]int{}
 	free := w.registers()
 	if t.float {
-		free = free[2:]
+		free = free[len(w.spares()):]
 	}
 	release := func(value, now int) {
 		for len(uses[value]) > 0 && uses[value][0] <= now {

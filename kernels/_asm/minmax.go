@@ -11,13 +11,11 @@ import (
 // operation twice gives the same result.
 func minmax() {
 	for _, t := range orderedTypes {
-		for _, e := range []extreme{{t, true, "min", "minimum"}, {t, false, "max", "maximum"}} {
+		for _, e := range []extreme{{of: t, least: true, prefix: "min", what: "minimum"}, {of: t, prefix: "max", what: "maximum"}} {
 			avx2.minmaxRows(e)
 			avx512.minmaxRows(e)
 			avx2.minmaxSquares(3, e)
-			for _, size := range []int{3, 5, 7} {
-				minmaxColumns(size, e)
-			}
+			minmaxRectangles(e)
 		}
 		avx2.subtractRows(t)
 		avx512.subtractRows(t)
@@ -29,27 +27,31 @@ type extreme struct {
 	of           ordered
 	least        bool
 	prefix, what string
+	keys         keys
 }
 
-// rotation returns that of the keys with which a NaN wins.
-func (e extreme) rotation() int {
+// begin loads the constants of a routine. Keys are those with which a NaN wins.
+func (e *extreme) begin(w width) {
+	rotation := nanGreatest
 	if e.least {
-		return nanLeast
+		rotation = nanLeast
 	}
-	return nanGreatest
+	if e.of.float {
+		e.keys = w.keys(rotation).in(w.vec(), w.vec())
+	}
 }
 
 // prepare converts samples to what combine compares, and finish converts them back.
 func (e extreme) prepare(w width, v VecVirtual) {
 	if e.of.float {
-		w.toKey(v, w.vec(), e.rotation())
+		e.keys.encode(v, w.vec())
 	}
 }
 
 func (e extreme) finish(w width, v VecVirtual) {
 	if e.of.float {
-		w.fromKey(v, w.vec(), e.rotation())
-		w.unifyNaN(v)
+		e.keys.decode(v, w.vec())
+		w.sameNaN(v)
 	}
 }
 
@@ -68,7 +70,7 @@ func (e extreme) combine(a, b, to Op) {
 	}
 }
 
-const subtractAhead = 3072 // bytes that are prefetched: the next strip
+const stripAhead = 3072 // bytes that are prefetched: the next strip
 
 // subtractRows generates the difference of two rows.
 func (w width) subtractRows(t ordered) {
@@ -80,9 +82,9 @@ func (w width) subtractRows(t ordered) {
 		w.loadPart(Mem{Base: b, Index: at, Scale: 1}, mask, v)
 		t.subtract(v, u, u)
 		if t.float {
-			w.unifyNaN(u)
+			w.sameNaN(u)
 		}
-		PREFETCHT1(Mem{Base: dst, Index: at, Scale: 1, Disp: subtractAhead})
+		PREFETCHT1(Mem{Base: dst, Index: at, Scale: 1, Disp: stripAhead})
 		w.storePart(u, mask, Mem{Base: dst, Index: at, Scale: 1})
 	})
 	end()
@@ -97,6 +99,7 @@ func (w width) minmaxRows(e extreme) {
 			"dst may be the first row, but must not overlap the others.")
 	}
 	dst, rows, count, n := arg("dst"), arg("rows"), arg("count"), arg("n")
+	e.begin(w)
 	at, next := GP64(), GP64()
 	XORQ(at, at)
 	for _, vectors := range []int{4, 1} {
@@ -107,6 +110,7 @@ func (w width) minmaxRows(e extreme) {
 		JGT(LabelRef(label + "Done"))
 		vs := w.vecs(vectors)
 		w.minmaxBlock(label, rows, count, at, vs, func(m Mem, v VecVirtual) {
+			PREFETCHT1(m.Offset(stripAhead))
 			w.move(m, v)
 			e.prepare(w, v)
 		}, func(m Mem, v VecVirtual) {
@@ -118,6 +122,7 @@ func (w width) minmaxRows(e extreme) {
 		})
 		for i, v := range vs {
 			e.finish(w, v)
+			PREFETCHT1(Mem{Base: dst, Index: at, Scale: 1, Disp: int(w)*i + stripAhead})
 			w.move(v, Mem{Base: dst, Index: at, Scale: 1, Disp: int(w) * i})
 		}
 		MOVQ(next, at)

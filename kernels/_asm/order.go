@@ -12,7 +12,7 @@ import (
 type ordered struct {
 	name               string // the part of a routine's name before the instruction set
 	min, max, subtract func(...Op)
-	float              bool // min and max then compare keys; see toKey
+	float              bool // min and max then compare keys; see keys
 }
 
 var orderedTypes = []ordered{
@@ -22,16 +22,12 @@ var orderedTypes = []ordered{
 	{"Float32", VPMINSD, VPMAXSD, func(ops ...Op) { VSUBPS(ops...) }, true},
 }
 
-// Predicates of VCMPPS and VCMPPD.
+// Predicates of VCMPPD.
 const (
-	ifUnordered = 0x03
-	ifLess      = 0x11
-	ifAtLeast   = 0x1d
-	ifGreater   = 0x1e
+	ifLess    = 0x11
+	ifAtLeast = 0x1d
+	ifGreater = 0x1e
 )
-
-// orderNaN returns memory with the only NaN that results may have.
-func (w width) orderNaN() Mem { return w.constant("orderNaN", dwords(0x7fc00000)...) }
 
 // Keys are signed integers in the order of floats, with −0 before 0. NaNs of both signs lie at the same
 // end, because keys are rotated by one of these amounts.
@@ -40,27 +36,40 @@ const (
 	nanGreatest = -nanLeast
 )
 
-func (w width) rotation(by int) Mem {
-	return w.constant(fmt.Sprint("keyRotation", uint32(by)), dwords(by)...)
+// keys converts floats to keys and back. Its constants are in memory or in registers.
+type keys struct {
+	w              width
+	bits, rotation Op
 }
 
-// toKey converts floats to keys. It overwrites spare.
-func (w width) toKey(v, spare Register, rotation int) {
-	w.mirrorNegative(v, spare)
-	VPADDD(w.rotation(rotation), v, v)
+func (w width) keys(rotation int) keys {
+	return keys{w, w.constant("keyBits", dwords(0x7fffffff)...), w.constant(fmt.Sprint("keyRotation", uint32(rotation)), dwords(rotation)...)}
 }
 
-// fromKey is the inverse of toKey.
-func (w width) fromKey(v, spare Register, rotation int) {
-	VPSUBD(w.rotation(rotation), v, v)
-	w.mirrorNegative(v, spare)
+// in loads the constants into registers.
+func (k keys) in(bits, rotation Register) keys {
+	k.w.move(k.bits, bits)
+	k.w.move(k.rotation, rotation)
+	return keys{k.w, bits, rotation}
+}
+
+// encode converts floats to keys. It overwrites spare.
+func (k keys) encode(v, spare Register) {
+	k.mirrorNegative(v, spare)
+	VPADDD(k.rotation, v, v)
+}
+
+// decode is the inverse of encode.
+func (k keys) decode(v, spare Register) {
+	VPSUBD(k.rotation, v, v)
+	k.mirrorNegative(v, spare)
 }
 
 // mirrorNegative inverts all bits of negative numbers except the sign.
-func (w width) mirrorNegative(v, spare Register) {
+func (k keys) mirrorNegative(v, spare Register) {
 	VPSRAD(Imm(31), v, spare)
-	if w == avx512 {
-		VPTERNLOGD(Imm(0x78), w.constant("keyBits", dwords(0x7fffffff)...), spare, v) // v ^ spare&bits
+	if k.w == avx512 {
+		VPTERNLOGD(Imm(0x78), k.bits, spare, v) // v ^ spare&bits
 		return
 	}
 	VPSRLD(Imm(1), spare, spare)
@@ -69,23 +78,13 @@ func (w width) mirrorNegative(v, spare Register) {
 
 // spreadNaN makes the floats in v NaN where key, with nanGreatest, is that of a NaN. It overwrites key.
 func (w width) spreadNaN(v, key Register) {
-	infinity := w.constant("infinityKey", dwords(0x7f800000+nanGreatest)...)
-	w.selectNaN(v, key, func(to Register) { VPCMPGTD(infinity, key, to) })
-}
-
-// unifyNaN gives all NaNs in v the same bits.
-func (w width) unifyNaN(v Register) {
-	w.selectNaN(v, w.vec(), func(to Register) { VCMPPS(Imm(ifUnordered), v, v, to) })
-}
-
-// selectNaN makes the floats in v NaN where a comparison is true. It overwrites spare.
-func (w width) selectNaN(v, spare Register, compare func(to Register)) {
+	infinity, nan := w.constant("infinityKey", dwords(0x7f800000+nanGreatest)...), w.constant("sameNaN", dwords(0x7fc00000)...)
 	if w == avx512 {
 		nans := K()
-		compare(nans)
-		VMOVDQU32(w.orderNaN(), nans, v)
+		VPCMPGTD_BCST(infinity, key, nans)
+		VPBROADCASTD(nan, nans, v)
 		return
 	}
-	compare(spare)
-	VBLENDVPS(spare, w.orderNaN(), v, v)
+	VPCMPGTD(infinity, key, key)
+	VBLENDVPS(key, nan, v, v)
 }

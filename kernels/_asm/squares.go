@@ -18,20 +18,20 @@ const (
 
 // squaresArgs are the arguments of a routine for squares.
 type squaresArgs struct {
-	size            int
-	dst, rows, n, p GPVirtual
-	holds           Mem // the pointer that is in p
+	dst, rows Mem // the first pointers
+	newest    Mem // the pointer to the last row of the first square
+	p, n      GPVirtual
+	holds     Mem // the pointer that is in p
 }
 
-func (w width) squaresRoutine(base, what string, size int, t ordered) *squaresArgs {
-	w.routine(fmt.Sprint(base, size, "Rows", t.name), "(dst, rows **byte, spill *byte, channels, n int)",
-		fmt.Sprintf("is the squaresRoutine for the %s of %d × %d samples.", what, size, size))
-	return &squaresArgs{size: size, dst: arg("dst"), rows: arg("rows"), n: arg("n"), p: GP64()}
+func (w width) squaresRoutine(base, what string, t ordered) *squaresArgs {
+	w.routine(base+t.name, "(dst, rows **byte, spill *byte, channels, width, height, n int)", "is the squaresRoutine for the "+what+".")
+	return &squaresArgs{dst: Mem{Base: arg("dst")}, rows: Mem{Base: arg("rows")}, p: GP64(), n: arg("n")}
 }
 
 // at returns the memory at byte x of row y. There are too few registers for the pointers to all rows.
-func (a *squaresArgs) at(rows Register, y int, x Register) Mem {
-	if pointer := (Mem{Base: rows, Disp: 8 * y}); pointer != a.holds {
+func (a *squaresArgs) at(rows Mem, y int, x Register) Mem {
+	if pointer := rows.Offset(8 * y); pointer != a.holds {
 		MOVQ(pointer, a.p)
 		a.holds = pointer
 	}
@@ -44,7 +44,7 @@ func (a *squaresArgs) loop(w width, xs []Register, body func()) {
 	Label("block")
 	a.holds = Mem{}
 	for y := range squareRows {
-		PREFETCHT1(a.at(a.rows, a.size-1+y, xs[0]).Offset(squareAhead))
+		PREFETCHT1(a.at(a.newest, y, xs[0]).Offset(squareAhead))
 		PREFETCHT1(a.at(a.dst, y, xs[0]).Offset(squareAhead))
 	}
 	body()
@@ -65,7 +65,8 @@ func (w width) squaresByNetwork(base, what string, t ordered, n *network, result
 			results = append(results, r)
 		}
 	}
-	a := w.squaresRoutine(base, what, n.size, t)
+	a := w.squaresRoutine(fmt.Sprint(base, n.size, "Rows"), fmt.Sprintf("%s of %d × %[2]d samples", what, n.size), t)
+	a.newest = a.rows.Offset(8 * (n.size - 1))
 	spill, channels, side := arg("spill"), arg("channels"), n.size/2
 	columns := make([]Register, n.size)
 	for x := range columns {
@@ -75,18 +76,24 @@ func (w width) squaresByNetwork(base, what string, t ordered, n *network, result
 			NEGQ(columns[x])
 		}
 	}
-	spare, top := w.spares()
+	spare, top := w.spares()[0], w.spares()[1]
+	var k keys
+	if t.float {
+		if k = w.keys(nanGreatest); w == avx512 {
+			k = k.in(w.spares()[2], w.spares()[3])
+		}
+	}
 	write, spills := w.schedule(t, n.needed(results), n.inputs(), results, func(value int, r Register) {
 		w.move(a.at(a.rows, value/n.size, columns[value%n.size]), r)
 		if t.float {
-			w.toKey(r, spare, nanGreatest)
+			k.encode(r, spare)
 		}
 	}, func(i int, r Register) {
 		if t.float && i%2 == 0 {
 			w.move(r, top)
 			return
 		} else if t.float {
-			w.fromKey(r, spare, nanGreatest)
+			k.decode(r, spare)
 			w.spreadNaN(r, top)
 			i /= 2
 		}
@@ -109,56 +116,63 @@ func (w width) minmaxSquares(size int, e extreme) {
 	w.squaresByNetwork(e.prefix+"Of", e.what, e.of, n, of(!e.least), of(true))
 }
 
-// minmaxColumns generates the minimum or maximum of squares that reach at most a register to each side. It
-// loads each sample once, combines those of each column, and then shifts the columns in registers.
-func minmaxColumns(size int, e extreme) {
+// minmaxRectangles generates the minimum or maximum of rectangles that reach at most a register to each
+// side. It loads each sample once, combines those of each column, and then shifts the columns in registers.
+func minmaxRectangles(e extreme) {
 	w := avx512
-	a := w.squaresRoutine(e.prefix+"Of", e.what, size, e.of)
-	// Within two adjacent registers, the next column is channels bytes later.
-	step, first := w.lanes(8, arg("channels")), table("squaresFirst", places(128, func(i int) int { return i }))
-	left, right := []VecVirtual{w.load(first.Offset(64))}, []VecVirtual{w.load(first)}
-	for i := range size / 2 {
-		left, right = append(left, w.vec()), append(right, w.vec())
-		VPSUBB(step, left[i], left[i+1])
-		VPADDB(step, right[i], right[i+1])
-	}
-	x := GP64()
+	a := w.squaresRoutine(e.prefix+"OfRectangles", e.what+" of at least three rows", e.of)
+	e.begin(w)
+	height, side, x := arg("height"), arg("width"), GP64()
+	a.newest = Mem{Base: a.rows.Base, Index: height, Scale: 8, Disp: -8}
+	SHRQ(Imm(1), side)
 	XORQ(x, x)
-	columns := func(disp int) (found [squareRows]VecVirtual) {
-		n, values := newNetwork(size), map[int]VecVirtual{}
-		var results []int
-		for y := range found {
-			results = append(results, n.extreme(y, !e.least, func(row int) int { return row }))
-		}
-		value := func(i int) VecVirtual {
-			if values[i] == nil {
-				values[i] = e.load(w, a.at(a.rows, i, x).Offset(disp))
-			}
-			return values[i]
-		}
-		for _, s := range n.steps {
-			values[s.out] = w.vec()
-			e.combine(value(s.a), value(s.b), values[s.out])
-		}
-		for y, r := range results {
-			found[y] = values[r]
-		}
-		return found
+	both := func(u, v VecVirtual) VecVirtual {
+		to := w.vec()
+		e.combine(u, v, to)
+		return to
 	}
-	before, here := columns(-64), columns(0)
+	columns := func(label string, disp int) [squareRows]VecVirtual {
+		row := func(rows Mem, y int) VecVirtual { return e.load(w, a.at(rows, y, x).Offset(disp)) }
+		third, next := row(a.rows, 2), row(a.newest, 1)
+		upper, lower := both(row(a.rows, 1), third), both(next, row(a.newest, 2))
+		y := GP64() // of the rows that all four rectangles have, two at a time
+		MOVQ(I32(3), y)
+		JMP(LabelRef(label + "Test"))
+		Label(label)
+		shared := Mem{Base: a.rows.Base, Index: y, Scale: 8}
+		two := both(row(shared, 0), row(shared, 1))
+		e.combine(two, upper, upper)
+		e.combine(two, lower, lower)
+		ADDQ(Imm(2), y)
+		Label(label + "Test")
+		CMPQ(y, height)
+		JLT(LabelRef(label))
+		return [...]VecVirtual{both(upper, row(a.rows, 0)), both(upper, next), both(lower, third), both(lower, row(a.newest, 3))}
+	}
+	// Within two adjacent registers, the next column is channels bytes later.
+	step, indexes := w.lanes(8, arg("channels")), table("squaresIndexes", places(128, func(i int) int { return i }))
+	first, second := w.load(indexes), w.load(indexes.Offset(64))
+	before, here := columns("before", -64), columns("here", 0)
 	a.loop(w, []Register{x}, func() {
-		after := columns(64)
-		for y := squareRows - 1; y >= 0; y-- {
-			out := w.copy(here[y])
-			for i := 1; i <= size/2; i++ {
-				u, v := w.copy(left[i]), w.copy(right[i])
+		after, left, right, count := columns("after", 64), w.copy(second), w.copy(first), GP64()
+		var out [squareRows]VecVirtual
+		for y := range out {
+			out[y] = w.copy(here[y])
+		}
+		MOVQ(side, count)
+		each("column", count, func() {
+			VPSUBB(step, left, left)
+			VPADDB(step, right, right)
+			for y := range out {
+				u, v := w.copy(left), w.copy(right)
 				VPERMI2B(here[y], before[y], u)
 				VPERMI2B(after[y], here[y], v)
-				e.combine(u, v, v)
-				e.combine(v, out, out)
+				e.combine(both(u, v), out[y], out[y])
 			}
-			e.finish(w, out)
-			w.move(out, a.at(a.dst, y, x))
+		})
+		for y := squareRows - 1; y >= 0; y-- {
+			e.finish(w, out[y])
+			w.move(out[y], a.at(a.dst, y, x))
 			VMOVDQA64(here[y], before[y])
 			VMOVDQA64(after[y], here[y])
 		}

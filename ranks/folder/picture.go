@@ -228,7 +228,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 		r.Ops = ops
 		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}}
 		bare := info
-		bare.Notices, bare.Meta = nil, raster.Info{}.Meta
+		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		made, err := job.Describe(bare, in.Reading())
 		if err != nil {
 			return nil, err

@@ -45,7 +45,6 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 	}
 	k = k.Picked(in.Channels, numbers)
 	k.Width, k.Height = in.FullSize()
-	k.Depth = 8 * in.Type.Bytes()
 	if in.srgb || s.Gain == 0 {
 		return k.Computed(metadata.Maps, in.Channels)
 	}
@@ -56,7 +55,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 // the rest. Places and scales become those of the result, which lies on the input as p says. changed
 // says that it has other samples.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
-	o.Fineness, o.Corrections = in.Fineness, nil
+	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	m := in.Meta
 	if m.Picture.Type = o.Type; o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
@@ -79,8 +78,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
 	colours := o.colours()
-	if o.Palette != nil {
-		colours = 3
+	if o.Palette = nil; in.Palette != nil && o.writes().HoldsPalette(o.Type, o.Channels) {
+		o.Palette, colours = in.Palette, 3
+	} else if in.Palette != nil {
+		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold it; the samples are its indexes; option depth=8 gives the colours")
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
 	return append(notices, lost...)

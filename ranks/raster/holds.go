@@ -58,8 +58,6 @@ func (o Output) checkSamples() error {
 		}
 		return fmt.Errorf("%s cannot hold %s samples; write %s, or convert them with option depth=%s or with cast:type=%s at the end of the chain",
 			title, o.Type, o.holders(), depth, types[0])
-	case o.Palette != nil && !w.HoldsPalette(o.Type, o.Channels):
-		return fmt.Errorf("%s cannot hold this picture's palette; write TIFF, or use option depth=8 for its colours", title)
 	}
 	return nil
 }

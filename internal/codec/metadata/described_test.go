@@ -15,7 +15,7 @@ var holdsAll = Capacity{EXIF: MaxEXIF, XMP: MaxXMP, Geo: MaxGeo, Texts: AllTexts
 
 func small(bands int) Picture {
 	k := Stored(bands)
-	k.Width, k.Height, k.Depth = 6, 4, 8
+	k.Width, k.Height = 6, 4
 	return k
 }
 

@@ -10,7 +10,6 @@ import (
 // operations update it, and Metadata.Described writes descriptions from it.
 type Picture struct {
 	Width, Height int
-	Depth         int        // bits of a sample, which is unsigned
 	Type          dtype.Type // of the samples that are written
 	Bands         []Band     // with alpha
 	StoredBands   int

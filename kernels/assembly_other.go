@@ -524,10 +524,16 @@ func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors in
 func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
+func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+	panic("not amd64")
+}
 func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
 func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+	panic("not amd64")
+}
+func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
 func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)      { panic("not amd64") }

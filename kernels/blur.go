@@ -67,7 +67,7 @@ func gaussian(size int, sigma float64) (*Convolution, error) {
 // gaussianTaps returns the weights of one pass in 8-bit fixed point.
 func gaussianTaps(size int, sigma float64) []int { return fixedGaussian(size, sigma, 256) }
 
-// fixedGaussian returns the weights of one pass as integers whose sum is one. As in OpenCV
+// fixedGaussian returns the weights of one pass as integers that add up to one. As in OpenCV
 // 4.6 (getGaussianKernelBitExact, getGaussianKernelFixedPoint_ED), the rounding error of each
 // weight is carried to the next one, from the ends to the middle, and the middle weight takes the
 // remainder. The float64 conversions prevent compilers from fusing multiplications and additions,

@@ -1,6 +1,8 @@
 package kernels
 
 import (
+	"slices"
+
 	"halorun/kernels/dtype"
 )
 
@@ -66,16 +68,16 @@ func (b largeBox) Bind(in Shape) Applier {
 	s := b.strips(in)
 	a := &largeBoxApplier{
 		strips: s, size: b.size, ends: s.buffers(b.ends()), beginning: s.buffers(1), levels: s.buffers(b.levels()),
-		up: *partialSums(b.t, s.numbers), down: *partialSums(b.t, s.numbers), join: partialSums(s.numbers, s.numbers),
+		columns: partialSums(b.t, s.numbers), join: partialSums(s.numbers, s.numbers),
 		result: finalSums(s.numbers, s.numbers, b.t, b.gain, 0, 0),
 	}
 	for i := range b.size {
-		a.up.add(b.size-1-i, 0, 1)
-		a.down.add(i, 0, 1)
+		a.columns.add(i, 0, 1)
 	}
+	a.down, a.up = a.columns.summands, slices.Clone(a.columns.summands)
+	slices.Reverse(a.up)
 	a.join.add(0, 0, 1)
 	if !b.t.IsFloat() {
-		a.down.grouped()
 		a.slide = partialSums(b.t, s.numbers)
 		a.slide.add(0, 0, -1)
 		a.slide.add(b.size, 0, 1)
@@ -101,8 +103,8 @@ type largeBoxApplier struct {
 	strips
 	size                    int
 	ends, beginning, levels [][]byte  // buffers
-	up, down                summation // of size rows
-	join, result            *summation
+	up, down                []summand // of size rows
+	columns, join, result   *summation
 	slide                   *summation // from a column to the next one; nil for floating point
 	uncached                bool
 	rises                   []*summation // from each level to the next
@@ -127,10 +129,20 @@ func (a *largeBoxApplier) Apply(dst, src [][]byte, out Rows) {
 // bypassCache implements cacheBypasser.
 func (a *largeBoxApplier) bypassCache() { a.uncached = true }
 
+// add adds rows to start, or to 0. It takes a few at a time, which the processor can read ahead.
+func (a *largeBoxApplier) add(to, start []byte, rows []summand, src [][]byte, p rowPart) {
+	const few = 4
+	for first := true; first || len(rows) > 0; first, start = false, to {
+		n := min(few, len(rows))
+		a.columns.summands, rows = rows[:n], rows[n:]
+		a.columns.run(to, start, src, p.from, p.to-p.from, upcoming{})
+	}
+}
+
 // running computes rows of integers.
 func (a *largeBoxApplier) running(dst, src [][]byte, p rowPart) {
 	columns := a.inside(a.levels[0], p)
-	a.down.run(columns, nil, src, p.from, p.to-p.from, upcoming{})
+	a.add(columns, nil, a.down, src, p)
 	for y := range dst {
 		if y > 0 {
 			a.slide.run(columns, columns, src[y-1:], p.from, p.to-p.from, upcoming{})
@@ -141,22 +153,17 @@ func (a *largeBoxApplier) running(dst, src [][]byte, p rowPart) {
 
 // group computes rows whose squares begin in the same group, which ends before src[next].
 func (a *largeBoxApplier) group(dst, src [][]byte, next int, p rowPart) {
-	n := p.to - p.from
-	add := func(to, start []byte, s summation, summands []summand, rows [][]byte) {
-		s.summands = summands
-		s.run(to, start, rows, p.from, n, upcoming{})
-	}
-	last, one := len(dst)-1, a.down.summands[:1]
-	add(a.ends[last], nil, a.up, a.up.summands[a.size-next:a.size-last], src)
+	last, one := len(dst)-1, a.down[:1]
+	a.add(a.ends[last], nil, a.up[a.size-next:a.size-last], src, p)
 	for y := last - 1; y >= 0; y-- {
-		add(a.ends[y], a.ends[y+1], a.down, one, src[y:])
+		a.add(a.ends[y], a.ends[y+1], one, src[y:], p)
 	}
-	add(a.beginning[0], nil, a.down, a.down.summands[next:], src)
+	a.add(a.beginning[0], nil, a.down[next:], src, p)
 	for y := range dst {
 		if y > 0 {
-			add(a.beginning[0], a.beginning[0], a.down, one, src[y+a.size-1:])
+			a.add(a.beginning[0], a.beginning[0], one, src[y+a.size-1:], p)
 		}
-		a.join.run(a.inside(a.levels[0], p), a.ends[y], a.beginning, 0, n, upcoming{})
+		a.join.run(a.inside(a.levels[0], p), a.ends[y], a.beginning, 0, p.to-p.from, upcoming{})
 		a.along(dst[y:], src[y:], p)
 	}
 }

@@ -182,7 +182,7 @@ func (k *Convolution) isBlur() bool {
 // forBands returns a blur for any number of bands.
 func (k *Convolution) forBands() *kernelFilter {
 	f := separable(dtype.Uint8, termOf(outer{k.column, k.row}, 1.0/256))
-	f.halvesUp = true
+	f.halvesUp, f.mean = true, true
 	return f
 }
 

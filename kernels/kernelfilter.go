@@ -274,11 +274,17 @@ func changed(planes Planes, change func(v float64) float64) Planes {
 	return planes
 }
 
+// isFixed reports whether the filter is a blur in fixed point, whose columns add up in uint32.
+func (f *kernelFilter) isFixed() bool { return f.halvesUp && f.mean }
+
 // strips returns the strips of the fast path, and the number of its buffers.
 func (f *kernelFilter) strips(in Shape) (s strips, buffers int) {
 	const cachedBytes = 512 << 10 // of all rows that a result needs; long strips read memory faster
 	r, c := f.dims()
 	numbers := f.numbers()
+	if _, unit := f.weights(); f.isFixed() && (f.largest()+1)/unit <= 1<<32 {
+		numbers = dtype.Uint32
+	}
 	if f.terms == nil {
 		return newStrips(in, f.t, numbers, c/2, max(512, cachedBytes/((r+2)*numbers.Bytes())), c), r
 	}
@@ -298,6 +304,10 @@ func (f *kernelFilter) Bind(in Shape) Applier {
 	r, c := f.dims()
 	steps := sumAbs.when(f.abs) | sumFloor.when(f.halvesUp)
 	a := &kernelApplier{strips: s, height: r, rows: s.buffers(buffers), result: finalSums(s.numbers, s.numbers, f.t, f.gain, f.offset(), steps)}
+	if f.isFixed() {
+		a.addFixed(f.terms[0])
+		return a
+	}
 	counts := func(w float64) bool { return w != 0 || f.zeros && f.t.IsFloat() }
 	addRow := func(i int, weights []float64) {
 		for j, w := range weights {
@@ -325,6 +335,30 @@ func (f *kernelFilter) Bind(in Shape) Applier {
 	}
 	a.result.grouped().steps &^= sumLimits.when(f.mean)
 	return a
+}
+
+// addFixed adds the passes of a blur in fixed point, with integers as weights.
+func (a *kernelApplier) addFixed(t term) {
+	columnUnit, rowUnit := lowestBitOf(t.column), lowestBitOf(t.row)
+	columns := partialSums(a.samples, dtype.Uint32)
+	columns.to = a.numbers
+	if a.numbers == dtype.Uint32 {
+		a.result = fixedSums(a.samples, -math.Ilogb(columnUnit*rowUnit))
+	} else {
+		rowUnit = 1 / columnUnit
+	}
+	for i, w := range t.column {
+		if w != 0 {
+			columns.add(i, 0, w/columnUnit)
+		}
+	}
+	for j, w := range t.row {
+		if w != 0 {
+			a.result.add(0, a.beside(j-a.reach), w/rowUnit)
+		}
+	}
+	a.columns = []*summation{columns.grouped()}
+	a.result.grouped().steps &^= sumLimits
 }
 
 // kernelApplier fills buffers with numbers, and adds up their neighbours in one more pass. With

@@ -48,7 +48,7 @@ func kernelText(size int, entry func(i, j int) float64) string {
 // Rows of several strips, and hundreds of bands, give the reference's result on every path.
 func TestFiltersOfLongRows(t *testing.T) {
 	ops := []string{
-		"blur:size=3", "blur:size=5", "blur:size=13", "box:size=5", "box:size=9", "box:size=35", "emboss", "unsharp:threshold=3",
+		"blur:size=3", "blur:size=9", "blur:size=13", "box:size=5", "box:size=9", "box:size=35", "emboss", "unsharp:threshold=3",
 		"unsharp:amount=90", "bilateral:d=3", "conv:kernel=0.1 0 0.3;0.2 -0.7 0;0 1 0.05,delta=3", "conv:kernel=1 -2 3 0 500",
 		kernelText(13, func(i, j int) float64 { return float64(i*j%2 - oneIf(i == 6 && j == 6)*30) }),
 	}

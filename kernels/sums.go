@@ -9,7 +9,7 @@ import (
 )
 
 // summation adds up weighted rows, sample by sample. Each pass of a kernelFilter is one. It computes
-// in float32 or float64, in the order of its summands, and rounds each product. So all paths give
+// in float32, float64 or uint32, in the order of its summands, and rounds each product. So all paths give
 // the same bytes. The assembly depends on its layout.
 type summation struct {
 	summands               []summand
@@ -18,6 +18,7 @@ type summation struct {
 	from, to               dtype.Type // of the rows, and of the sums
 	steps                  sumSteps
 	numbers                dtype.Type // in which it computes
+	half, shift            uint32     // in uint32, all steps together give (sum + half) >> shift
 }
 
 // summand is a row with a weight. The samples of a group of summands are added up before they are
@@ -30,13 +31,14 @@ type summand struct {
 	weight number
 }
 
-// number is a value in both precisions.
+// number is a value in all types in which a summation may compute.
 type number struct {
 	wide   float64
 	narrow float32
+	whole  uint32
 }
 
-func numberOf(v float64) number { return number{v, float32(v)} }
+func numberOf(v float64) number { return number{v, float32(v), uint32(int64(v))} }
 
 // sumSteps says what happens to a sum.
 type sumSteps uint8
@@ -67,6 +69,14 @@ func finalSums(from, numbers, to dtype.Type, gain, delta float64, steps sumSteps
 		from: from, to: to, numbers: numbers, steps: steps,
 		gain: numberOf(gain), delta: numberOf(delta), least: numberOf(least), most: numberOf(most),
 	}
+}
+
+// fixedSums returns a summation in uint32 without summands. Its sums have fractional bits, which
+// are rounded, halves up. They must not exceed the range of the samples.
+func fixedSums(to dtype.Type, bits int) *summation {
+	s := finalSums(dtype.Uint32, dtype.Uint32, to, math.Ldexp(1, -bits), 0.5, sumFloor)
+	s.half, s.shift = 1<<bits/2, uint32(bits)
+	return s
 }
 
 // add adds the summand that begins at the given sample of a row.
@@ -103,8 +113,13 @@ type upcoming struct {
 	size int // of a sample
 }
 
+// sumCodes has the assembly for AVX2 and AVX-512, by type of numbers.
+var sumCodes = [...][2]func(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int){
+	dtype.Float32: {sums32AVX2, sums32AVX512}, dtype.Float64: {sums64AVX2, sums64AVX512}, dtype.Uint32: {sumsWholeAVX2, sumsWholeAVX512},
+}
+
 // run computes n sums into dst, from sample x of the rows on. They begin with the numbers in start,
-// which may be dst, or with 0 if it is nil.
+// which may be dst, or with 0 if it is nil, as it must be for uint32.
 func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcoming) {
 	const (
 		block    = 128
@@ -112,9 +127,10 @@ func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcomin
 	)
 	size, done := s.numbers.Bytes(), 0
 	if path >= isaAVX2 {
-		code, lanes := [...]func(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int){
-			sums32AVX2, sums64AVX2, sums32AVX512, sums64AVX512,
-		}[size/8+2*oneIf(path >= isaAVX512)], 32<<oneIf(path >= isaAVX512)>>(2+size/8)
+		code, lanes := sumCodes[s.numbers][0], 32/size
+		if path >= isaAVX512 {
+			code, lanes = sumCodes[s.numbers][1], 64/size
+		}
 		for most := block + products/(len(s.summands)+1)&^(block-1); n-done >= lanes; {
 			count := min(n-done, most) &^ (lanes - 1)
 			code((*byte)(unsafe.Pointer(s)), &dst[done*s.to.Bytes()], byteAt(start, done*size), &rows[0], x+done, count/lanes,
@@ -123,7 +139,7 @@ func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcomin
 		}
 	}
 	portable := sumSpan[float32]
-	if s.numbers == dtype.Float64 {
+	if s.numbers != dtype.Float32 { // sums of uint32 are exact in float64
 		portable = sumSpan[float64]
 	}
 	for ; done < n; done += span {
@@ -153,10 +169,12 @@ func sumSpan[F float32 | float64](s *summation, dst, start []byte, rows [][]byte
 		addSummands[int16](s, sums, rows, x)
 	case dtype.Float32:
 		addSummands[float32](s, sums, rows, x)
+	case dtype.Uint32:
+		addSummands[uint32](s, sums, rows, x)
 	default:
 		addSummands[float64](s, sums, rows, x)
 	}
-	if s.steps == 0 && s.to == s.numbers {
+	if s.steps == 0 && s.to.IsFloat() && s.to.Bytes() == sizeOf[F]() {
 		copy(typed[F](dst), sums)
 		return
 	}
@@ -183,6 +201,11 @@ func sumSpan[F float32 | float64](s *summation, dst, start []byte, rows [][]byte
 		storeSums(s, typed[uint16](dst), sums)
 	case dtype.Int16:
 		storeSums(s, typed[int16](dst), sums)
+	case dtype.Uint32:
+		out := typed[uint32](dst)[:n]
+		for i, v := range sums {
+			out[i] = uint32(v)
+		}
 	default:
 		out := typed[float32](dst)[:n]
 		for i, v := range sums {
@@ -191,7 +214,7 @@ func sumSpan[F float32 | float64](s *summation, dst, start []byte, rows [][]byte
 	}
 }
 
-func addSummands[S sample | float64, F float32 | float64](s *summation, sums []F, rows [][]byte, x int) {
+func addSummands[S sample | uint32 | float64, F float32 | float64](s *summation, sums []F, rows [][]byte, x int) {
 	of := func(t summand) ([]S, F) { return typed[S](rows[t.row][t.offset:])[x:][:len(sums)], F(t.weight.wide) }
 	var all [span]F
 	for rest := s.summands; len(rest) > 0; rest = rest[rest[0].more+1:] {

@@ -16,6 +16,12 @@ func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors in
 //go:noescape
 func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
 
+// sumsWholeAVX2 computes a summation for vectors of 8 samples, from sample x of the rows on.
+// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+//
+//go:noescape
+func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+
 // sums32AVX512 computes a summation for vectors of 16 samples, from sample x of the rows on.
 // start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
 //
@@ -27,3 +33,9 @@ func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors 
 //
 //go:noescape
 func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+
+// sumsWholeAVX512 computes a summation for vectors of 16 samples, from sample x of the rows on.
+// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+//
+//go:noescape
+func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)

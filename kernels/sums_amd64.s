@@ -2261,6 +2261,611 @@ DATA nan64AVX2<>+30(SB)/1, $0xf8
 DATA nan64AVX2<>+31(SB)/1, $0x7f
 GLOBL nan64AVX2<>(SB), RODATA|NOPTR, $32
 
+// func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·sumsWholeAVX2(SB), NOSPLIT, $0-64
+	MOVQ s+0(FP), AX
+	MOVQ dst+8(FP), CX
+	MOVQ start+16(FP), DX
+	MOVQ rows+24(FP), BX
+	MOVQ x+32(FP), SI
+	MOVQ ahead+48(FP), DI
+	MOVQ aheadStep+56(FP), R8
+	XORQ R9, R9
+	MOVQ vectors+40(FP), R10
+
+part1:
+	CMPQ    R10, $0x04
+	JLT     part2
+	VPXOR   Y0, Y0, Y0
+	VPXOR   Y1, Y1, Y1
+	VPXOR   Y2, Y2, Y2
+	VPXOR   Y3, Y3, Y3
+	TESTQ   DX, DX
+	JZ      part3
+	VMOVUPS (DX)(R9*4), Y0
+	VMOVUPS 32(DX)(R9*4), Y1
+	VMOVUPS 64(DX)(R9*4), Y2
+	VMOVUPS 96(DX)(R9*4), Y3
+
+part3:
+	TESTQ      DI, DI
+	JZ         part4
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+
+part4:
+	CMPB 104(AX), $0x05
+	JNE  part6
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part8
+
+part7:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Y4
+	VMOVUPS 32(R13)(SI*4), Y5
+	VMOVUPS 64(R13)(SI*4), Y6
+	VMOVUPS 96(R13)(SI*4), Y7
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part9Done
+
+part9:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VPADDD  (R14)(SI*4), Y4, Y4
+	VPADDD  32(R14)(SI*4), Y5, Y5
+	VPADDD  64(R14)(SI*4), Y6, Y6
+	VPADDD  96(R14)(SI*4), Y7, Y7
+	DECQ    R13
+	JNZ     part9
+
+part9Done:
+	CMPB         6(R11), $0x01
+	JZ           part10
+	VBROADCASTSS 28(R11), Y8
+	VPMULLD      Y8, Y4, Y4
+	VPMULLD      Y8, Y5, Y5
+	VPMULLD      Y8, Y6, Y6
+	VPMULLD      Y8, Y7, Y7
+
+part10:
+	VPADDD Y4, Y0, Y0
+	VPADDD Y5, Y1, Y1
+	VPADDD Y6, Y2, Y2
+	VPADDD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part7
+
+part8:
+	JMP part5
+
+part6:
+	CMPB 104(AX), $0x01
+	JNE  part11
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part13
+
+part12:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Y4
+	VPMOVZXWD 16(R13)(SI*2), Y5
+	VPMOVZXWD 32(R13)(SI*2), Y6
+	VPMOVZXWD 48(R13)(SI*2), Y7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part14Done
+
+part14:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Y8
+	VPADDD    Y8, Y4, Y4
+	VPMOVZXWD 16(R14)(SI*2), Y8
+	VPADDD    Y8, Y5, Y5
+	VPMOVZXWD 32(R14)(SI*2), Y8
+	VPADDD    Y8, Y6, Y6
+	VPMOVZXWD 48(R14)(SI*2), Y8
+	VPADDD    Y8, Y7, Y7
+	DECQ      R13
+	JNZ       part14
+
+part14Done:
+	CMPB         6(R11), $0x01
+	JZ           part15
+	VBROADCASTSS 28(R11), Y8
+	VPMULLD      Y8, Y4, Y4
+	VPMULLD      Y8, Y5, Y5
+	VPMULLD      Y8, Y6, Y6
+	VPMULLD      Y8, Y7, Y7
+
+part15:
+	VPADDD Y4, Y0, Y0
+	VPADDD Y5, Y1, Y1
+	VPADDD Y6, Y2, Y2
+	VPADDD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part12
+
+part13:
+	JMP part5
+
+part11:
+	CMPB 104(AX), $0x00
+	JNE  part16
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part18
+
+part17:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Y4
+	VPMOVZXBD 8(R13)(SI*1), Y5
+	VPMOVZXBD 16(R13)(SI*1), Y6
+	VPMOVZXBD 24(R13)(SI*1), Y7
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part19Done
+
+part19:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Y8
+	VPADDD    Y8, Y4, Y4
+	VPMOVZXBD 8(R14)(SI*1), Y8
+	VPADDD    Y8, Y5, Y5
+	VPMOVZXBD 16(R14)(SI*1), Y8
+	VPADDD    Y8, Y6, Y6
+	VPMOVZXBD 24(R14)(SI*1), Y8
+	VPADDD    Y8, Y7, Y7
+	DECQ      R13
+	JNZ       part19
+
+part19Done:
+	CMPB         6(R11), $0x01
+	JZ           part20
+	VBROADCASTSS 28(R11), Y8
+	VPMULLD      Y8, Y4, Y4
+	VPMULLD      Y8, Y5, Y5
+	VPMULLD      Y8, Y6, Y6
+	VPMULLD      Y8, Y7, Y7
+
+part20:
+	VPADDD Y4, Y0, Y0
+	VPADDD Y5, Y1, Y1
+	VPADDD Y6, Y2, Y2
+	VPADDD Y7, Y3, Y3
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part17
+
+part18:
+	JMP part5
+
+part16:
+part5:
+	TESTB        $0x5f, 106(AX)
+	JZ           part21
+	VBROADCASTSS 108(AX), Y4
+	VBROADCASTSS 112(AX), Y5
+	VPADDD       Y4, Y0, Y0
+	VPSRLVD      Y5, Y0, Y0
+	VPADDD       Y4, Y1, Y1
+	VPSRLVD      Y5, Y1, Y1
+	VPADDD       Y4, Y2, Y2
+	VPSRLVD      Y5, Y2, Y2
+	VPADDD       Y4, Y3, Y3
+	VPSRLVD      Y5, Y3, Y3
+
+part21:
+	CMPB    105(AX), $0x05
+	JNE     part23
+	VMOVUPS Y0, (CX)(R9*4)
+	VMOVUPS Y1, 32(CX)(R9*4)
+	VMOVUPS Y2, 64(CX)(R9*4)
+	VMOVUPS Y3, 96(CX)(R9*4)
+	JMP     part22
+
+part23:
+	CMPB         105(AX), $0x01
+	JNE          part25
+	VEXTRACTI128 $0x01, Y0, X4
+	VPACKUSDW    X4, X0, X4
+	VMOVUPS      X4, (CX)(R9*2)
+	VEXTRACTI128 $0x01, Y1, X0
+	VPACKUSDW    X0, X1, X0
+	VMOVUPS      X0, 16(CX)(R9*2)
+	VEXTRACTI128 $0x01, Y2, X0
+	VPACKUSDW    X0, X2, X0
+	VMOVUPS      X0, 32(CX)(R9*2)
+	VEXTRACTI128 $0x01, Y3, X0
+	VPACKUSDW    X0, X3, X0
+	VMOVUPS      X0, 48(CX)(R9*2)
+	JMP          part22
+
+part25:
+	CMPB         105(AX), $0x00
+	JNE          part27
+	VEXTRACTI128 $0x01, Y0, X4
+	VPACKSSDW    X4, X0, X4
+	VPACKUSWB    X4, X4, X4
+	VMOVQ        X4, (CX)(R9*1)
+	VEXTRACTI128 $0x01, Y1, X0
+	VPACKSSDW    X0, X1, X0
+	VPACKUSWB    X0, X0, X0
+	VMOVQ        X0, 8(CX)(R9*1)
+	VEXTRACTI128 $0x01, Y2, X0
+	VPACKSSDW    X0, X2, X0
+	VPACKUSWB    X0, X0, X0
+	VMOVQ        X0, 16(CX)(R9*1)
+	VEXTRACTI128 $0x01, Y3, X0
+	VPACKSSDW    X0, X3, X0
+	VPACKUSWB    X0, X0, X0
+	VMOVQ        X0, 24(CX)(R9*1)
+	JMP          part22
+
+part27:
+	CMPB         105(AX), $0x09
+	JNE          part29
+	VPXOR        signAVX2<>+0(SB), Y0, Y0
+	VEXTRACTI128 $0x01, Y0, X4
+	VCVTDQ2PD    X0, Y0
+	VCVTDQ2PD    X4, Y4
+	VADDPD       biasAVX2<>+0(SB), Y0, Y0
+	VADDPD       biasAVX2<>+0(SB), Y4, Y4
+	VMOVUPS      Y0, (CX)(R9*8)
+	VMOVUPS      Y4, 32(CX)(R9*8)
+	VPXOR        signAVX2<>+0(SB), Y1, Y1
+	VEXTRACTI128 $0x01, Y1, X0
+	VCVTDQ2PD    X1, Y1
+	VCVTDQ2PD    X0, Y0
+	VADDPD       biasAVX2<>+0(SB), Y1, Y1
+	VADDPD       biasAVX2<>+0(SB), Y0, Y0
+	VMOVUPS      Y1, 64(CX)(R9*8)
+	VMOVUPS      Y0, 96(CX)(R9*8)
+	VPXOR        signAVX2<>+0(SB), Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X0
+	VCVTDQ2PD    X2, Y1
+	VCVTDQ2PD    X0, Y0
+	VADDPD       biasAVX2<>+0(SB), Y1, Y1
+	VADDPD       biasAVX2<>+0(SB), Y0, Y0
+	VMOVUPS      Y1, 128(CX)(R9*8)
+	VMOVUPS      Y0, 160(CX)(R9*8)
+	VPXOR        signAVX2<>+0(SB), Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X0
+	VCVTDQ2PD    X3, Y1
+	VCVTDQ2PD    X0, Y0
+	VADDPD       biasAVX2<>+0(SB), Y1, Y1
+	VADDPD       biasAVX2<>+0(SB), Y0, Y0
+	VMOVUPS      Y1, 192(CX)(R9*8)
+	VMOVUPS      Y0, 224(CX)(R9*8)
+	JMP          part22
+
+part29:
+part22:
+	ADDQ $0x00000020, SI
+	ADDQ $0x00000020, R9
+	SUBQ $0x04, R10
+	JMP  part1
+
+part2:
+part31:
+	CMPQ    R10, $0x01
+	JLT     part32
+	VPXOR   Y0, Y0, Y0
+	TESTQ   DX, DX
+	JZ      part33
+	VMOVUPS (DX)(R9*4), Y0
+
+part33:
+	TESTQ      DI, DI
+	JZ         part34
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+
+part34:
+	CMPB 104(AX), $0x05
+	JNE  part36
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part38
+
+part37:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Y1
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part39Done
+
+part39:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VPADDD  (R14)(SI*4), Y1, Y1
+	DECQ    R13
+	JNZ     part39
+
+part39Done:
+	CMPB         6(R11), $0x01
+	JZ           part40
+	VBROADCASTSS 28(R11), Y2
+	VPMULLD      Y2, Y1, Y1
+
+part40:
+	VPADDD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part37
+
+part38:
+	JMP part35
+
+part36:
+	CMPB 104(AX), $0x01
+	JNE  part41
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part43
+
+part42:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part44Done
+
+part44:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Y2
+	VPADDD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part44
+
+part44Done:
+	CMPB         6(R11), $0x01
+	JZ           part45
+	VBROADCASTSS 28(R11), Y2
+	VPMULLD      Y2, Y1, Y1
+
+part45:
+	VPADDD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part42
+
+part43:
+	JMP part35
+
+part41:
+	CMPB 104(AX), $0x00
+	JNE  part46
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part48
+
+part47:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Y1
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part49Done
+
+part49:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Y2
+	VPADDD    Y2, Y1, Y1
+	DECQ      R13
+	JNZ       part49
+
+part49Done:
+	CMPB         6(R11), $0x01
+	JZ           part50
+	VBROADCASTSS 28(R11), Y2
+	VPMULLD      Y2, Y1, Y1
+
+part50:
+	VPADDD Y1, Y0, Y0
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part47
+
+part48:
+	JMP part35
+
+part46:
+part35:
+	TESTB        $0x5f, 106(AX)
+	JZ           part51
+	VBROADCASTSS 108(AX), Y1
+	VBROADCASTSS 112(AX), Y2
+	VPADDD       Y1, Y0, Y0
+	VPSRLVD      Y2, Y0, Y0
+
+part51:
+	CMPB    105(AX), $0x05
+	JNE     part53
+	VMOVUPS Y0, (CX)(R9*4)
+	JMP     part52
+
+part53:
+	CMPB         105(AX), $0x01
+	JNE          part55
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKUSDW    X1, X0, X1
+	VMOVUPS      X1, (CX)(R9*2)
+	JMP          part52
+
+part55:
+	CMPB         105(AX), $0x00
+	JNE          part57
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKSSDW    X1, X0, X1
+	VPACKUSWB    X1, X1, X1
+	VMOVQ        X1, (CX)(R9*1)
+	JMP          part52
+
+part57:
+	CMPB         105(AX), $0x09
+	JNE          part59
+	VPXOR        signAVX2<>+0(SB), Y0, Y0
+	VEXTRACTI128 $0x01, Y0, X1
+	VCVTDQ2PD    X0, Y0
+	VCVTDQ2PD    X1, Y1
+	VADDPD       biasAVX2<>+0(SB), Y0, Y0
+	VADDPD       biasAVX2<>+0(SB), Y1, Y1
+	VMOVUPS      Y0, (CX)(R9*8)
+	VMOVUPS      Y1, 32(CX)(R9*8)
+	JMP          part52
+
+part59:
+part52:
+	ADDQ $0x00000008, SI
+	ADDQ $0x00000008, R9
+	SUBQ $0x01, R10
+	JMP  part31
+
+part32:
+	TESTB $0x80, 106(AX)
+	JZ    part61
+	SFENCE
+
+part61:
+	VZEROUPPER
+	RET
+
+DATA biasAVX2<>+0(SB)/1, $0x00
+DATA biasAVX2<>+1(SB)/1, $0x00
+DATA biasAVX2<>+2(SB)/1, $0x00
+DATA biasAVX2<>+3(SB)/1, $0x00
+DATA biasAVX2<>+4(SB)/1, $0x00
+DATA biasAVX2<>+5(SB)/1, $0x00
+DATA biasAVX2<>+6(SB)/1, $0xe0
+DATA biasAVX2<>+7(SB)/1, $0x41
+DATA biasAVX2<>+8(SB)/1, $0x00
+DATA biasAVX2<>+9(SB)/1, $0x00
+DATA biasAVX2<>+10(SB)/1, $0x00
+DATA biasAVX2<>+11(SB)/1, $0x00
+DATA biasAVX2<>+12(SB)/1, $0x00
+DATA biasAVX2<>+13(SB)/1, $0x00
+DATA biasAVX2<>+14(SB)/1, $0xe0
+DATA biasAVX2<>+15(SB)/1, $0x41
+DATA biasAVX2<>+16(SB)/1, $0x00
+DATA biasAVX2<>+17(SB)/1, $0x00
+DATA biasAVX2<>+18(SB)/1, $0x00
+DATA biasAVX2<>+19(SB)/1, $0x00
+DATA biasAVX2<>+20(SB)/1, $0x00
+DATA biasAVX2<>+21(SB)/1, $0x00
+DATA biasAVX2<>+22(SB)/1, $0xe0
+DATA biasAVX2<>+23(SB)/1, $0x41
+DATA biasAVX2<>+24(SB)/1, $0x00
+DATA biasAVX2<>+25(SB)/1, $0x00
+DATA biasAVX2<>+26(SB)/1, $0x00
+DATA biasAVX2<>+27(SB)/1, $0x00
+DATA biasAVX2<>+28(SB)/1, $0x00
+DATA biasAVX2<>+29(SB)/1, $0x00
+DATA biasAVX2<>+30(SB)/1, $0xe0
+DATA biasAVX2<>+31(SB)/1, $0x41
+GLOBL biasAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA signAVX2<>+0(SB)/1, $0x00
+DATA signAVX2<>+1(SB)/1, $0x00
+DATA signAVX2<>+2(SB)/1, $0x00
+DATA signAVX2<>+3(SB)/1, $0x80
+DATA signAVX2<>+4(SB)/1, $0x00
+DATA signAVX2<>+5(SB)/1, $0x00
+DATA signAVX2<>+6(SB)/1, $0x00
+DATA signAVX2<>+7(SB)/1, $0x80
+DATA signAVX2<>+8(SB)/1, $0x00
+DATA signAVX2<>+9(SB)/1, $0x00
+DATA signAVX2<>+10(SB)/1, $0x00
+DATA signAVX2<>+11(SB)/1, $0x80
+DATA signAVX2<>+12(SB)/1, $0x00
+DATA signAVX2<>+13(SB)/1, $0x00
+DATA signAVX2<>+14(SB)/1, $0x00
+DATA signAVX2<>+15(SB)/1, $0x80
+DATA signAVX2<>+16(SB)/1, $0x00
+DATA signAVX2<>+17(SB)/1, $0x00
+DATA signAVX2<>+18(SB)/1, $0x00
+DATA signAVX2<>+19(SB)/1, $0x80
+DATA signAVX2<>+20(SB)/1, $0x00
+DATA signAVX2<>+21(SB)/1, $0x00
+DATA signAVX2<>+22(SB)/1, $0x00
+DATA signAVX2<>+23(SB)/1, $0x80
+DATA signAVX2<>+24(SB)/1, $0x00
+DATA signAVX2<>+25(SB)/1, $0x00
+DATA signAVX2<>+26(SB)/1, $0x00
+DATA signAVX2<>+27(SB)/1, $0x80
+DATA signAVX2<>+28(SB)/1, $0x00
+DATA signAVX2<>+29(SB)/1, $0x00
+DATA signAVX2<>+30(SB)/1, $0x00
+DATA signAVX2<>+31(SB)/1, $0x80
+GLOBL signAVX2<>(SB), RODATA|NOPTR, $32
+
 // func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
 // Requires: AVX, AVX512DQ, AVX512F, MMX+
 TEXT ·sums32AVX512(SB), NOSPLIT, $0-64
@@ -5244,3 +5849,630 @@ DATA nan64AVX512<>+61(SB)/1, $0x00
 DATA nan64AVX512<>+62(SB)/1, $0xf8
 DATA nan64AVX512<>+63(SB)/1, $0x7f
 GLOBL nan64AVX512<>(SB), RODATA|NOPTR, $64
+
+// func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·sumsWholeAVX512(SB), NOSPLIT, $0-64
+	MOVQ s+0(FP), AX
+	MOVQ dst+8(FP), CX
+	MOVQ start+16(FP), DX
+	MOVQ rows+24(FP), BX
+	MOVQ x+32(FP), SI
+	MOVQ ahead+48(FP), DI
+	MOVQ aheadStep+56(FP), R8
+	XORQ R9, R9
+	MOVQ vectors+40(FP), R10
+
+part1:
+	CMPQ    R10, $0x08
+	JLT     part2
+	VPXORQ  Z0, Z0, Z0
+	VPXORQ  Z1, Z1, Z1
+	VPXORQ  Z2, Z2, Z2
+	VPXORQ  Z3, Z3, Z3
+	VPXORQ  Z4, Z4, Z4
+	VPXORQ  Z5, Z5, Z5
+	VPXORQ  Z6, Z6, Z6
+	VPXORQ  Z7, Z7, Z7
+	TESTQ   DX, DX
+	JZ      part3
+	VMOVUPS (DX)(R9*4), Z0
+	VMOVUPS 64(DX)(R9*4), Z1
+	VMOVUPS 128(DX)(R9*4), Z2
+	VMOVUPS 192(DX)(R9*4), Z3
+	VMOVUPS 256(DX)(R9*4), Z4
+	VMOVUPS 320(DX)(R9*4), Z5
+	VMOVUPS 384(DX)(R9*4), Z6
+	VMOVUPS 448(DX)(R9*4), Z7
+
+part3:
+	TESTQ      DI, DI
+	JZ         part4
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+
+part4:
+	CMPB 104(AX), $0x05
+	JNE  part6
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part8
+
+part7:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Z8
+	VMOVUPS 64(R13)(SI*4), Z9
+	VMOVUPS 128(R13)(SI*4), Z10
+	VMOVUPS 192(R13)(SI*4), Z11
+	VMOVUPS 256(R13)(SI*4), Z12
+	VMOVUPS 320(R13)(SI*4), Z13
+	VMOVUPS 384(R13)(SI*4), Z14
+	VMOVUPS 448(R13)(SI*4), Z15
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part9Done
+
+part9:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VPADDD  (R14)(SI*4), Z8, Z8
+	VPADDD  64(R14)(SI*4), Z9, Z9
+	VPADDD  128(R14)(SI*4), Z10, Z10
+	VPADDD  192(R14)(SI*4), Z11, Z11
+	VPADDD  256(R14)(SI*4), Z12, Z12
+	VPADDD  320(R14)(SI*4), Z13, Z13
+	VPADDD  384(R14)(SI*4), Z14, Z14
+	VPADDD  448(R14)(SI*4), Z15, Z15
+	DECQ    R13
+	JNZ     part9
+
+part9Done:
+	CMPB         6(R11), $0x01
+	JZ           part10
+	VBROADCASTSS 28(R11), Z16
+	VPMULLD      Z16, Z8, Z8
+	VPMULLD      Z16, Z9, Z9
+	VPMULLD      Z16, Z10, Z10
+	VPMULLD      Z16, Z11, Z11
+	VPMULLD      Z16, Z12, Z12
+	VPMULLD      Z16, Z13, Z13
+	VPMULLD      Z16, Z14, Z14
+	VPMULLD      Z16, Z15, Z15
+
+part10:
+	VPADDD Z8, Z0, Z0
+	VPADDD Z9, Z1, Z1
+	VPADDD Z10, Z2, Z2
+	VPADDD Z11, Z3, Z3
+	VPADDD Z12, Z4, Z4
+	VPADDD Z13, Z5, Z5
+	VPADDD Z14, Z6, Z6
+	VPADDD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part7
+
+part8:
+	JMP part5
+
+part6:
+	CMPB 104(AX), $0x01
+	JNE  part11
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part13
+
+part12:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Z8
+	VPMOVZXWD 32(R13)(SI*2), Z9
+	VPMOVZXWD 64(R13)(SI*2), Z10
+	VPMOVZXWD 96(R13)(SI*2), Z11
+	VPMOVZXWD 128(R13)(SI*2), Z12
+	VPMOVZXWD 160(R13)(SI*2), Z13
+	VPMOVZXWD 192(R13)(SI*2), Z14
+	VPMOVZXWD 224(R13)(SI*2), Z15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part14Done
+
+part14:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Z16
+	VPADDD    Z16, Z8, Z8
+	VPMOVZXWD 32(R14)(SI*2), Z16
+	VPADDD    Z16, Z9, Z9
+	VPMOVZXWD 64(R14)(SI*2), Z16
+	VPADDD    Z16, Z10, Z10
+	VPMOVZXWD 96(R14)(SI*2), Z16
+	VPADDD    Z16, Z11, Z11
+	VPMOVZXWD 128(R14)(SI*2), Z16
+	VPADDD    Z16, Z12, Z12
+	VPMOVZXWD 160(R14)(SI*2), Z16
+	VPADDD    Z16, Z13, Z13
+	VPMOVZXWD 192(R14)(SI*2), Z16
+	VPADDD    Z16, Z14, Z14
+	VPMOVZXWD 224(R14)(SI*2), Z16
+	VPADDD    Z16, Z15, Z15
+	DECQ      R13
+	JNZ       part14
+
+part14Done:
+	CMPB         6(R11), $0x01
+	JZ           part15
+	VBROADCASTSS 28(R11), Z16
+	VPMULLD      Z16, Z8, Z8
+	VPMULLD      Z16, Z9, Z9
+	VPMULLD      Z16, Z10, Z10
+	VPMULLD      Z16, Z11, Z11
+	VPMULLD      Z16, Z12, Z12
+	VPMULLD      Z16, Z13, Z13
+	VPMULLD      Z16, Z14, Z14
+	VPMULLD      Z16, Z15, Z15
+
+part15:
+	VPADDD Z8, Z0, Z0
+	VPADDD Z9, Z1, Z1
+	VPADDD Z10, Z2, Z2
+	VPADDD Z11, Z3, Z3
+	VPADDD Z12, Z4, Z4
+	VPADDD Z13, Z5, Z5
+	VPADDD Z14, Z6, Z6
+	VPADDD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part12
+
+part13:
+	JMP part5
+
+part11:
+	CMPB 104(AX), $0x00
+	JNE  part16
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part18
+
+part17:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Z8
+	VPMOVZXBD 16(R13)(SI*1), Z9
+	VPMOVZXBD 32(R13)(SI*1), Z10
+	VPMOVZXBD 48(R13)(SI*1), Z11
+	VPMOVZXBD 64(R13)(SI*1), Z12
+	VPMOVZXBD 80(R13)(SI*1), Z13
+	VPMOVZXBD 96(R13)(SI*1), Z14
+	VPMOVZXBD 112(R13)(SI*1), Z15
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part19Done
+
+part19:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Z16
+	VPADDD    Z16, Z8, Z8
+	VPMOVZXBD 16(R14)(SI*1), Z16
+	VPADDD    Z16, Z9, Z9
+	VPMOVZXBD 32(R14)(SI*1), Z16
+	VPADDD    Z16, Z10, Z10
+	VPMOVZXBD 48(R14)(SI*1), Z16
+	VPADDD    Z16, Z11, Z11
+	VPMOVZXBD 64(R14)(SI*1), Z16
+	VPADDD    Z16, Z12, Z12
+	VPMOVZXBD 80(R14)(SI*1), Z16
+	VPADDD    Z16, Z13, Z13
+	VPMOVZXBD 96(R14)(SI*1), Z16
+	VPADDD    Z16, Z14, Z14
+	VPMOVZXBD 112(R14)(SI*1), Z16
+	VPADDD    Z16, Z15, Z15
+	DECQ      R13
+	JNZ       part19
+
+part19Done:
+	CMPB         6(R11), $0x01
+	JZ           part20
+	VBROADCASTSS 28(R11), Z16
+	VPMULLD      Z16, Z8, Z8
+	VPMULLD      Z16, Z9, Z9
+	VPMULLD      Z16, Z10, Z10
+	VPMULLD      Z16, Z11, Z11
+	VPMULLD      Z16, Z12, Z12
+	VPMULLD      Z16, Z13, Z13
+	VPMULLD      Z16, Z14, Z14
+	VPMULLD      Z16, Z15, Z15
+
+part20:
+	VPADDD Z8, Z0, Z0
+	VPADDD Z9, Z1, Z1
+	VPADDD Z10, Z2, Z2
+	VPADDD Z11, Z3, Z3
+	VPADDD Z12, Z4, Z4
+	VPADDD Z13, Z5, Z5
+	VPADDD Z14, Z6, Z6
+	VPADDD Z15, Z7, Z7
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part17
+
+part18:
+	JMP part5
+
+part16:
+part5:
+	TESTB        $0x5f, 106(AX)
+	JZ           part21
+	VBROADCASTSS 108(AX), Z8
+	VBROADCASTSS 112(AX), Z9
+	VPADDD       Z8, Z0, Z0
+	VPSRLVD      Z9, Z0, Z0
+	VPADDD       Z8, Z1, Z1
+	VPSRLVD      Z9, Z1, Z1
+	VPADDD       Z8, Z2, Z2
+	VPSRLVD      Z9, Z2, Z2
+	VPADDD       Z8, Z3, Z3
+	VPSRLVD      Z9, Z3, Z3
+	VPADDD       Z8, Z4, Z4
+	VPSRLVD      Z9, Z4, Z4
+	VPADDD       Z8, Z5, Z5
+	VPSRLVD      Z9, Z5, Z5
+	VPADDD       Z8, Z6, Z6
+	VPSRLVD      Z9, Z6, Z6
+	VPADDD       Z8, Z7, Z7
+	VPSRLVD      Z9, Z7, Z7
+
+part21:
+	CMPB    105(AX), $0x05
+	JNE     part23
+	VMOVUPS Z0, (CX)(R9*4)
+	VMOVUPS Z1, 64(CX)(R9*4)
+	VMOVUPS Z2, 128(CX)(R9*4)
+	VMOVUPS Z3, 192(CX)(R9*4)
+	VMOVUPS Z4, 256(CX)(R9*4)
+	VMOVUPS Z5, 320(CX)(R9*4)
+	VMOVUPS Z6, 384(CX)(R9*4)
+	VMOVUPS Z7, 448(CX)(R9*4)
+	JMP     part22
+
+part23:
+	CMPB    105(AX), $0x01
+	JNE     part25
+	VPMOVDW Z0, Y8
+	VMOVUPS Y8, (CX)(R9*2)
+	VPMOVDW Z1, Y8
+	VMOVUPS Y8, 32(CX)(R9*2)
+	VPMOVDW Z2, Y8
+	VMOVUPS Y8, 64(CX)(R9*2)
+	VPMOVDW Z3, Y8
+	VMOVUPS Y8, 96(CX)(R9*2)
+	VPMOVDW Z4, Y8
+	VMOVUPS Y8, 128(CX)(R9*2)
+	VPMOVDW Z5, Y8
+	VMOVUPS Y8, 160(CX)(R9*2)
+	VPMOVDW Z6, Y8
+	VMOVUPS Y8, 192(CX)(R9*2)
+	VPMOVDW Z7, Y8
+	VMOVUPS Y8, 224(CX)(R9*2)
+	JMP     part22
+
+part25:
+	CMPB    105(AX), $0x00
+	JNE     part27
+	VPMOVDB Z0, X8
+	VMOVUPS X8, (CX)(R9*1)
+	VPMOVDB Z1, X8
+	VMOVUPS X8, 16(CX)(R9*1)
+	VPMOVDB Z2, X8
+	VMOVUPS X8, 32(CX)(R9*1)
+	VPMOVDB Z3, X8
+	VMOVUPS X8, 48(CX)(R9*1)
+	VPMOVDB Z4, X8
+	VMOVUPS X8, 64(CX)(R9*1)
+	VPMOVDB Z5, X8
+	VMOVUPS X8, 80(CX)(R9*1)
+	VPMOVDB Z6, X8
+	VMOVUPS X8, 96(CX)(R9*1)
+	VPMOVDB Z7, X8
+	VMOVUPS X8, 112(CX)(R9*1)
+	JMP     part22
+
+part27:
+	CMPB          105(AX), $0x09
+	JNE           part29
+	VEXTRACTI64X4 $0x01, Z0, Y9
+	VCVTUDQ2PD    Y0, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, (CX)(R9*8)
+	VMOVUPS       Z9, 64(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z1, Y9
+	VCVTUDQ2PD    Y1, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 128(CX)(R9*8)
+	VMOVUPS       Z9, 192(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z2, Y9
+	VCVTUDQ2PD    Y2, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 256(CX)(R9*8)
+	VMOVUPS       Z9, 320(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z3, Y9
+	VCVTUDQ2PD    Y3, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 384(CX)(R9*8)
+	VMOVUPS       Z9, 448(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z4, Y9
+	VCVTUDQ2PD    Y4, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 512(CX)(R9*8)
+	VMOVUPS       Z9, 576(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z5, Y9
+	VCVTUDQ2PD    Y5, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 640(CX)(R9*8)
+	VMOVUPS       Z9, 704(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z6, Y9
+	VCVTUDQ2PD    Y6, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 768(CX)(R9*8)
+	VMOVUPS       Z9, 832(CX)(R9*8)
+	VEXTRACTI64X4 $0x01, Z7, Y9
+	VCVTUDQ2PD    Y7, Z8
+	VCVTUDQ2PD    Y9, Z9
+	VMOVUPS       Z8, 896(CX)(R9*8)
+	VMOVUPS       Z9, 960(CX)(R9*8)
+	JMP           part22
+
+part29:
+part22:
+	ADDQ $0x00000080, SI
+	ADDQ $0x00000080, R9
+	SUBQ $0x08, R10
+	JMP  part1
+
+part2:
+part31:
+	CMPQ    R10, $0x01
+	JLT     part32
+	VPXORQ  Z17, Z17, Z17
+	TESTQ   DX, DX
+	JZ      part33
+	VMOVUPS (DX)(R9*4), Z17
+
+part33:
+	TESTQ      DI, DI
+	JZ         part34
+	PREFETCHT1 (DI)
+	ADDQ       R8, DI
+
+part34:
+	CMPB 104(AX), $0x05
+	JNE  part36
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part38
+
+part37:
+	MOVLQZX (R11), R13
+	LEAQ    (R13)(R13*2), R13
+	MOVQ    (BX)(R13*8), R13
+	ADDQ    8(R11), R13
+	VMOVUPS (R13)(SI*4), Z0
+	MOVWQZX 4(R11), R13
+	TESTQ   R13, R13
+	JZ      part39Done
+
+part39:
+	ADDQ    $0x20, R11
+	MOVLQZX (R11), R14
+	LEAQ    (R14)(R14*2), R14
+	MOVQ    (BX)(R14*8), R14
+	ADDQ    8(R11), R14
+	VPADDD  (R14)(SI*4), Z0, Z0
+	DECQ    R13
+	JNZ     part39
+
+part39Done:
+	CMPB         6(R11), $0x01
+	JZ           part40
+	VBROADCASTSS 28(R11), Z1
+	VPMULLD      Z1, Z0, Z0
+
+part40:
+	VPADDD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part37
+
+part38:
+	JMP part35
+
+part36:
+	CMPB 104(AX), $0x01
+	JNE  part41
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part43
+
+part42:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXWD (R13)(SI*2), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part44Done
+
+part44:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXWD (R14)(SI*2), Z1
+	VPADDD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part44
+
+part44Done:
+	CMPB         6(R11), $0x01
+	JZ           part45
+	VBROADCASTSS 28(R11), Z1
+	VPMULLD      Z1, Z0, Z0
+
+part45:
+	VPADDD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part42
+
+part43:
+	JMP part35
+
+part41:
+	CMPB 104(AX), $0x00
+	JNE  part46
+	MOVQ (AX), R11
+	MOVQ 8(AX), R12
+	SHLQ $0x05, R12
+	ADDQ R11, R12
+	CMPQ R11, R12
+	JEQ  part48
+
+part47:
+	MOVLQZX   (R11), R13
+	LEAQ      (R13)(R13*2), R13
+	MOVQ      (BX)(R13*8), R13
+	ADDQ      8(R11), R13
+	VPMOVZXBD (R13)(SI*1), Z0
+	MOVWQZX   4(R11), R13
+	TESTQ     R13, R13
+	JZ        part49Done
+
+part49:
+	ADDQ      $0x20, R11
+	MOVLQZX   (R11), R14
+	LEAQ      (R14)(R14*2), R14
+	MOVQ      (BX)(R14*8), R14
+	ADDQ      8(R11), R14
+	VPMOVZXBD (R14)(SI*1), Z1
+	VPADDD    Z1, Z0, Z0
+	DECQ      R13
+	JNZ       part49
+
+part49Done:
+	CMPB         6(R11), $0x01
+	JZ           part50
+	VBROADCASTSS 28(R11), Z1
+	VPMULLD      Z1, Z0, Z0
+
+part50:
+	VPADDD Z0, Z17, Z17
+	ADDQ   $0x20, R11
+	CMPQ   R11, R12
+	JNE    part47
+
+part48:
+	JMP part35
+
+part46:
+part35:
+	TESTB        $0x5f, 106(AX)
+	JZ           part51
+	VBROADCASTSS 108(AX), Z0
+	VBROADCASTSS 112(AX), Z1
+	VPADDD       Z0, Z17, Z17
+	VPSRLVD      Z1, Z17, Z17
+
+part51:
+	CMPB    105(AX), $0x05
+	JNE     part53
+	VMOVUPS Z17, (CX)(R9*4)
+	JMP     part52
+
+part53:
+	CMPB    105(AX), $0x01
+	JNE     part55
+	VPMOVDW Z17, Y0
+	VMOVUPS Y0, (CX)(R9*2)
+	JMP     part52
+
+part55:
+	CMPB    105(AX), $0x00
+	JNE     part57
+	VPMOVDB Z17, X0
+	VMOVUPS X0, (CX)(R9*1)
+	JMP     part52
+
+part57:
+	CMPB          105(AX), $0x09
+	JNE           part59
+	VEXTRACTI64X4 $0x01, Z17, Y1
+	VCVTUDQ2PD    Y17, Z0
+	VCVTUDQ2PD    Y1, Z1
+	VMOVUPS       Z0, (CX)(R9*8)
+	VMOVUPS       Z1, 64(CX)(R9*8)
+	JMP           part52
+
+part59:
+part52:
+	ADDQ $0x00000010, SI
+	ADDQ $0x00000010, R9
+	SUBQ $0x01, R10
+	JMP  part31
+
+part32:
+	TESTB $0x80, 106(AX)
+	JZ    part61
+	SFENCE
+
+part61:
+	VZEROUPPER
+	RET

@@ -9,7 +9,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// The layouts of types summand and summation. A number has its float32 after its float64.
+// The layouts of types summand and summation. A number is a float64, a float32 and a uint32.
 const (
 	summandRow    = 0
 	summandMore   = 4
@@ -28,6 +28,8 @@ const (
 	sumFrom      = 104
 	sumTo        = 105
 	sumSteps     = 106
+	sumHalf      = 108
+	sumShift     = 112
 )
 
 // The bits of summation.steps.
@@ -50,18 +52,20 @@ var (
 	ofUint16  = sampleType{1, 2}
 	ofInt16   = sampleType{2, 2}
 	ofFloat32 = sampleType{3, 4}
+	ofUint32  = sampleType{5, 4}
 	ofFloat64 = sampleType{9, 8}
 )
 
-// sums generates weighted sums of rows for all types of samples, in float32 and in float64.
+// sums generates weighted sums of rows for all types of samples, in float32, float64 and uint32.
 func sums() {
 	for _, w := range []width{avx2, avx512} {
 		reals{w, ofFloat32}.sums()
 		reals{w, ofFloat64}.sums()
+		reals{w, ofUint32}.sums()
 	}
 }
 
-// reals emits instructions for vectors of float32 or float64.
+// reals emits instructions for vectors of float32, float64 or uint32.
 type reals struct {
 	width
 	sampleType
@@ -70,7 +74,27 @@ type reals struct {
 func (r reals) count() int { return int(r.width) / r.size }
 func (r reals) wide() bool { return r.size == 8 }
 
-// do emits the instruction for the type of the numbers.
+func (r reals) whole() bool { return r.sampleType == ofUint32 }
+
+// plus adds a to v.
+func (r reals) plus(a, v Op) {
+	if r.whole() {
+		VPADDD(a, v, v)
+	} else {
+		r.do(VADDPS, VADDPD, a, v, v)
+	}
+}
+
+// times multiplies v by a.
+func (r reals) times(a, v Op) {
+	if r.whole() {
+		VPMULLD(a, v, v)
+	} else {
+		r.do(VMULPS, VMULPD, a, v, v)
+	}
+}
+
+// do emits the instruction for the type of floating point.
 func (r reals) do(single, double func(...Op), ops ...Op) {
 	if r.wide() {
 		single = double
@@ -84,7 +108,7 @@ func (r reals) spread(base Register, field int) VecVirtual {
 	if r.wide() {
 		VBROADCASTSD(Mem{Base: base, Disp: field}, v)
 	} else {
-		VBROADCASTSS(Mem{Base: base, Disp: field + 8}, v)
+		VBROADCASTSS(Mem{Base: base, Disp: field + map[bool]int{false: 8, true: 12}[r.whole()]}, v)
 	}
 	return v
 }
@@ -122,7 +146,7 @@ func (r reals) fetch(t sampleType, m Mem) VecVirtual {
 
 // numbers converts what fetch has returned.
 func (r reals) numbers(t sampleType, fetched VecVirtual) VecVirtual {
-	if t.size >= 4 {
+	if t.size >= 4 || r.whole() {
 		return fetched
 	}
 	v := r.vec()
@@ -150,6 +174,8 @@ func (r reals) samples(v VecVirtual, t sampleType) VecVirtual {
 	}
 	small := r.dwordVec()
 	switch {
+	case r.whole():
+		small = v
 	case t == ofFloat32 && r.width == avx2:
 		VCVTPD2PSY(v, small)
 	case t == ofFloat32:
@@ -194,7 +220,7 @@ type summer struct {
 }
 
 func (r reals) sums() {
-	r.routine(fmt.Sprint("sums", 8*r.size), "(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int)",
+	r.routine(map[sampleType]string{ofFloat32: "sums32", ofFloat64: "sums64", ofUint32: "sumsWhole"}[r.sampleType], "(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int)",
 		fmt.Sprintf("computes a summation for vectors of %d samples, from sample x of the rows on.", r.count()),
 		"start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.")
 	g := &summer{
@@ -240,8 +266,14 @@ func (g *summer) step(bits uint64, body func()) {
 // byType emits the body for each type that a field of the summation may have.
 func (g *summer) byType(field int, body func(t sampleType)) {
 	over, types := g.label(), []sampleType{ofFloat32, ofUint16, ofInt16, ofUint8}
-	if g.wide() {
+	switch {
+	case g.wide():
 		types = append([]sampleType{ofFloat64}, types...)
+	case g.whole():
+		types = []sampleType{ofUint32, ofUint16, ofUint8}
+		if field == sumTo {
+			types = append(types, ofFloat64)
+		}
 	}
 	for _, t := range types {
 		next := g.label()
@@ -290,6 +322,10 @@ func (g *summer) block(sums []VecVirtual) {
 	g.step(0xff&^(sumKeeps|sumStreams), func() { g.finish(sums) })
 	g.byType(sumTo, func(t sampleType) {
 		at, over := g.vectorsAt(g.dst, g.done, t), g.label()
+		if g.whole() && t == ofFloat64 {
+			g.storeWide(sums, at)
+			return
+		}
 		if !g.wide() && t == ofFloat32 {
 			g.step(sumStreams, func() {
 				for i, v := range sums {
@@ -313,6 +349,28 @@ func (g *summer) block(sums []VecVirtual) {
 	})
 }
 
+// storeWide stores vectors of uint32 as float64.
+func (g *summer) storeWide(sums []VecVirtual, at func(i int) Mem) {
+	for i, v := range sums {
+		low, high, upper := g.vec(), g.vec(), (g.width / 2).vec()
+		if g.width == avx512 {
+			VEXTRACTI64X4(Imm(1), v, upper)
+			VCVTUDQ2PD(v.AsY(), low)
+			VCVTUDQ2PD(upper, high)
+		} else { // which converts only signed integers
+			bias := g.constant("bias", dwords(0, 0x41e00000)...) // 2^31
+			VPXOR(g.constant("sign", dwords(1<<31)...), v, v)
+			VEXTRACTI128(Imm(1), v, upper)
+			VCVTDQ2PD(v.AsX(), low)
+			VCVTDQ2PD(upper, high)
+			VADDPD(bias, low, low)
+			VADDPD(bias, high, high)
+		}
+		VMOVUPS(low, at(i))
+		VMOVUPS(high, at(i).Offset(int(g.width)))
+	}
+}
+
 // add adds all summands to the sums.
 func (g *summer) add(sums []VecVirtual, t sampleType) {
 	summand, last := GP64(), GP64()
@@ -329,17 +387,17 @@ func (g *summer) add(sums []VecVirtual, t sampleType) {
 	g.unlessZero(func() {
 		weight := g.spread(summand, summandWeight)
 		for _, v := range group {
-			g.do(VMULPS, VMULPD, weight, v, v)
+			g.times(weight, v)
 		}
 	})
 	for i, v := range sums {
-		g.do(VADDPS, VADDPD, group[i], v, v)
+		g.plus(group[i], v)
 	}
 	ADDQ(Imm(summandSize), summand)
 	CMPQ(summand, last)
 	JNE(LabelRef(again))
 	Label(over)
-	if t == ofFloat64 {
+	if t == ofFloat64 || g.whole() {
 		return
 	}
 	g.step(sumKeeps, func() {
@@ -370,7 +428,7 @@ func (g *summer) group(summand GPVirtual, n int, t sampleType) (group []VecVirtu
 			case t.size < 4:
 				VPADDD(g.fetch(t, at(i)), v, v)
 			case t == g.sampleType:
-				g.do(VADDPS, VADDPD, at(i), v, v)
+				g.plus(at(i), v)
 			default:
 				VADDPD(g.fetch(t, at(i)), v, v)
 			}
@@ -387,6 +445,16 @@ func (r reals) magnitude() VecVirtual { return r.pattern("magnitude", math.MaxIn
 
 // finish turns sums into numbers that only need rounding.
 func (g *summer) finish(sums []VecVirtual) {
+	if g.whole() {
+		half, shift := g.vec(), g.vec()
+		VBROADCASTSS(Mem{Base: g.s, Disp: sumHalf}, half)
+		VBROADCASTSS(Mem{Base: g.s, Disp: sumShift}, shift)
+		for _, v := range sums {
+			VPADDD(half, v, v)
+			VPSRLVD(shift, v, v)
+		}
+		return
+	}
 	all := func(single, double func(...Op), with Op) {
 		for _, v := range sums {
 			g.do(single, double, with, v, v)

@@ -12,13 +12,12 @@ import (
 // across resizes rows. Its result is of type float32, int32 or int16, or has 8 bits.
 type across struct {
 	*axis
-	bands int              // samples in a pixel
-	bytes [2]int           // in a sample of the input and of the result
-	used  func(y int) bool // reports whether down needs row y; nil: always
-	row   func(dst, src []byte)
-	table func() *rowTable // if there is a table, it computes rows instead of row
-	// bind replaces row if it is set. The row after src starts next bytes after it.
-	bind func() func(dst, src []byte, next int)
+	bands  int              // samples in a pixel
+	bytes  [2]int           // in a sample of the input and of the result
+	used   func(y int) bool // reports whether down needs row y; nil: always
+	row    func(dst, src []byte)
+	table  func() *rowTable // if there is a table, it computes rows instead of row
+	floats func() *floatRow // the same for larger samples
 	// plain returns a sample from its input samples, for Reference.
 	plain func(in []float64, weights []float32) float64
 }
@@ -30,9 +29,6 @@ func (a *across) Border() Border          { return BorderNone }
 // Bind implements Op.
 func (a *across) Bind(Shape) Applier {
 	applier := &acrossApplier{across: a}
-	if a.bind != nil {
-		applier.compute = a.bind()
-	}
 	if a.table != nil {
 		applier.table = a.table()
 	}
@@ -48,7 +44,6 @@ type acrossApplier struct {
 	*across
 	table     *rowTable
 	condensed []byte // for the table
-	compute   func(dst, src []byte, next int)
 }
 
 // Apply implements Applier.
@@ -57,11 +52,13 @@ func (a *acrossApplier) Apply(dst, src [][]byte, out Rows) {
 		a.table.compute(dst, src, out.Lo, a.used, a.condensed)
 		return
 	}
-	for i, next := usedFrom(0, len(dst), out.Lo, a.used), 0; i < len(dst); i = next {
-		if next = usedFrom(i+1, len(dst), out.Lo, a.used); a.compute == nil {
-			a.row(dst[i], src[i])
-		} else {
-			a.compute(dst[i], src[i], distance(src[i], src[min(next, len(dst)-1)]))
+	if a.floats != nil {
+		a.floats().compute(dst, src, out.Lo, a.used)
+		return
+	}
+	for i, row := range dst {
+		if a.used == nil || a.used(out.Lo+i) {
+			a.row(row, src[i])
 		}
 	}
 }
@@ -166,8 +163,7 @@ func newFloatAcross[T sample](a *axis, bands int) *across {
 		op.row = func(dst, src []byte) { floatSums(typed[float32](dst), src, a, bands, Rows{0, a.out}) }
 		return op
 	}
-	row := sync.OnceValue(func() *floatRow { return newFloatRow(path, a, bands) })
-	op.bind = func() func(dst, src []byte, next int) { return floatRowsOf[T](row()) }
+	op.floats = sync.OnceValue(func() *floatRow { return newFloatRow[T](path, a, bands) })
 	return op
 }
 

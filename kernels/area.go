@@ -1,6 +1,10 @@
 package kernels
 
-import "slices"
+import (
+	"slices"
+
+	"halorun/kernels/dtype"
+)
 
 // newCells returns the ops of filter area for m × n whole samples of the input per sample of the
 // result.
@@ -10,12 +14,9 @@ func newCells[T sample](in Shape, columns, rows *axis, bands int) []Op {
 		return []Op{newFloatCells(in, m, n, bands)}
 	}
 	sums, cells, mean := sumAxis(columns, m), sumAxis(rows, n), rounding{scale: 1 / float32(m*n)}
-	if m == 2 && n == 2 && hasHalves(bands) {
-		mean.bias, mean.floor = 2, true
-	}
 	switch exact := m*n <= 1<<(24-8*sizeOf[T]()); { // float32 holds the sums
-	case sizeOf[T]() == 1 && mean.floor:
-		return []Op{newHalved(bands)}
+	case m == 2 && n == 2 && hasHalves(bands):
+		return []Op{newHalved(dtype.Of[T](), bands)}
 	case sizeOf[T]() == 1 && exact:
 		return []Op{newAcross[float32](sums, bands, func(w float32) int32 { return int32(w) }), newFloatDown[T](cells, bands, sumOrder{rounding: mean})}
 	case exact:
@@ -98,12 +99,14 @@ func (f *floatCells) Place() Placement     { return scaled(float64(f.m), float64
 func (f *floatCells) Bind(Shape) Applier {
 	const widest = 16 // vectors compute m times as many sums as are needed
 	a := &floatCellsApplier{floatCells: f, cell: make([]float64, f.m*f.n)}
-	if path >= isaAVX2 && f.m <= widest {
+	if f.m == 2 && f.n == 2 && f.bands <= 4 {
+		a.halver = newHalver(dtype.Float32, f.bands)
+	} else if path >= isaAVX2 && f.m <= widest {
 		first := newAxis(f.in.Width, f.out.Width)
 		for x := range first.out {
 			first.add(x*f.m, 1/float32(f.m*f.n))
 		}
-		a.pick, a.sums, a.group = newFloatRow(path, first, f.bands), aligned(f.in.RowBytes()), aligned(f.in.RowBytes())
+		a.pick, a.sums, a.group = newFloatRow[float32](path, first, f.bands), aligned(f.in.RowBytes()), aligned(f.in.RowBytes())
 	}
 	return a
 }
@@ -112,7 +115,8 @@ func (f *floatCells) Bind(Shape) Applier {
 type floatCellsApplier struct {
 	*floatCells
 	cell        []float64
-	pick        *floatRow // nil for the portable code
+	halver      halver
+	pick        *floatRow // nil unless vectors add up
 	sums, group []byte
 	rows        [][]byte
 }
@@ -120,11 +124,13 @@ type floatCellsApplier struct {
 // Apply implements Applier.
 func (f *floatCellsApplier) Apply(dst, src [][]byte, _ Rows) {
 	for y, row := range dst {
-		row, src, done := typed[float32](row), src[y*f.n:], 0
+		src, row, done := src[y*f.n:], typed[float32](row), 0
 		if f.pick != nil {
 			f.addUp(src)
-			f.pick.compute(row, typed[float32](f.sums), 0)
-			done = len(row) / 4 * 4
+			f.pick.compute(dst[y:y+1], append(f.rows[:0], f.sums), 0, nil)
+			done = len(row)
+		} else if f.halver.lanes > 0 {
+			done = min(f.halver.begin(dst[y], src[0], src[1], f.inPairs()), len(row)/4*4)
 		}
 		for i := done; i < len(row); i++ {
 			for j, first := 0, i/f.bands*f.m*f.bands+i%f.bands; j < f.n; j++ {
@@ -140,10 +146,8 @@ func (f *floatCellsApplier) Apply(dst, src [][]byte, _ Rows) {
 
 // addUp computes sums in the order of mean.
 func (f *floatCellsApplier) addUp(src [][]byte) {
-	n, ones, size := (f.in.Width-f.m+1)*f.bands, [...]float32{1, 1, 1, 1, 1}, 4
-	if f.inPairs() {
-		size = 2
-	}
+	const size = 4 // of a group
+	n, ones := (f.in.Width-f.m+1)*f.bands, [size + 1]float32{1, 1, 1, 1, 1}
 	// A routine may compute samples twice, so it must not write to a row that it reads.
 	for j := 0; j < f.m*f.n; j += size {
 		f.rows = append(f.rows[:0], f.sums)
@@ -152,9 +156,9 @@ func (f *floatCellsApplier) addUp(src [][]byte) {
 		}
 		switch {
 		case j == 0:
-			f.rows = f.rows[1:]
+			f.rows = slices.Delete(f.rows, 0, 1)
 		case len(f.rows) > size: // a whole group is added up first
-			f.rows = append(f.rows, f.sums)[1:]
+			f.rows = append(slices.Delete(f.rows, 0, 1), f.sums)
 		}
 		mixRows(downCodes[path], typed[float32](f.group)[:n], f.rows, ones[:len(f.rows)], rounding{scale: 1})
 		f.sums, f.group = f.group, f.sums

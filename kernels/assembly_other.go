@@ -302,26 +302,85 @@ func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int,
 	panic("not amd64")
 }
 func downMeansAVX512(dst *byte, rows *byte, weights *int32, pairs int, n int) { panic("not amd64") }
-func floatsNearAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
 	panic("not amd64")
 }
-func floatsFarAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
 	panic("not amd64")
 }
-func wordsAsFloatsAVX2(dst *float32, src *byte, n int, next int)  { panic("not amd64") }
-func shortsAsFloatsAVX2(dst *float32, src *byte, n int, next int) { panic("not amd64") }
-func floatsNearAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
 	panic("not amd64")
 }
-func floatsFarAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func halveWordsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
 	panic("not amd64")
 }
-func wordsAsFloatsAVX512(dst *float32, src *byte, n int, next int)  { panic("not amd64") }
-func shortsAsFloatsAVX512(dst *float32, src *byte, n int, next int) { panic("not amd64") }
-func fourFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int) {
+func nearWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
 	panic("not amd64")
 }
-func eightFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int) {
+func farGreyWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farPixelsWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func halveWordsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
+	panic("not amd64")
+}
+func manyBandsWordsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int) {
+	panic("not amd64")
+}
+func nearShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farGreyShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func halveShortsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
+	panic("not amd64")
+}
+func nearShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farGreyShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farPixelsShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func halveShortsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
+	panic("not amd64")
+}
+func manyBandsShortsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int) {
+	panic("not amd64")
+}
+func nearFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farGreyFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func halveFloatsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
+	panic("not amd64")
+}
+func nearFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farGreyFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func farPixelsFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+	panic("not amd64")
+}
+func halveFloatsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
+	panic("not amd64")
+}
+func manyBandsFloatsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int) {
 	panic("not amd64")
 }
 func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }

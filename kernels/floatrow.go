@@ -7,106 +7,165 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// floatRow computes weighted sums along rows of float32, from the first sample to the last. Assembly
-// computes the pixels inner, in one of three ways. If pixels are small, a block is a vector of results,
-// whose samples are picked from two vectors or, if they lie further apart, gathered. Otherwise vectors
-// take the bands of one pixel.
+// floatRow computes weighted sums in float32 along rows of 16 bits or of float32, from the first sample to
+// the last. Assembly computes the pixels inner. With up to four bands, it works on blocks, which are
+// vectors of results. Their samples are picked from two vectors or, if they lie further apart, are read
+// four at a time. With more bands, vectors take the bands of one pixel.
 type floatRow struct {
 	*axis
-	bands int
-	inner Rows
-	// For blocks: their routine, the pixels and taps of each, the first sample that each reads, and their table.
-	run          func(dst, src *float32, starts *int32, table *byte, count, taps, step, results, next int)
-	pixels, taps int
-	starts       []int32
-	table        []byte
+	bands, size int // size is that of a sample
+	code        floatCode
+	sums        func(dst, src []byte, pixels Rows) // the portable code
+	inner       Rows
+	// For blocks: their routine, number, and the pixels and taps of each; where they read; and their weights.
+	run                 blockRoutine
+	count, pixels, taps int
+	starts              []int32
+	table               []byte
 }
 
-func newFloatRow(by isa, a *axis, bands int) *floatRow {
-	f := &floatRow{axis: a, bands: bands}
-	if by < isaAVX2 {
+type blockRoutine func(dst, src *byte, starts *int32, table *byte, count, taps, step, results, next int)
+
+// floatCode has the routines for an instruction set and a type of samples.
+type floatCode struct {
+	lanes                    int
+	near, farGrey, farPixels blockRoutine
+	manyBands                func(dst, src *byte, weights *float32, firsts, ends *int, count, bands int)
+	halve                    func(dst, upper, lower *byte, index *int32, count, step, results int, pairs bool)
+}
+
+var floatCodes = map[isa][dtype.Float32 + 1]floatCode{
+	isaAVX2: {
+		dtype.Uint16:  {8, nearWordsAVX2, farGreyWordsAVX2, farPixelsWordsAVX2, manyBandsWordsAVX2, halveWordsAVX2},
+		dtype.Int16:   {8, nearShortsAVX2, farGreyShortsAVX2, farPixelsShortsAVX2, manyBandsShortsAVX2, halveShortsAVX2},
+		dtype.Float32: {8, nearFloatsAVX2, farGreyFloatsAVX2, farPixelsFloatsAVX2, manyBandsFloatsAVX2, halveFloatsAVX2},
+	},
+	isaAVX512: {
+		dtype.Uint16:  {16, nearWordsAVX512, farGreyWordsAVX512, farPixelsWordsAVX512, manyBandsWordsAVX2, halveWordsAVX512},
+		dtype.Int16:   {16, nearShortsAVX512, farGreyShortsAVX512, farPixelsShortsAVX512, manyBandsShortsAVX2, halveShortsAVX512},
+		dtype.Float32: {16, nearFloatsAVX512, farGreyFloatsAVX512, farPixelsFloatsAVX512, manyBandsFloatsAVX2, halveFloatsAVX512},
+	},
+}
+
+// bothHalves turns an index of a sample into one for routines that pick 16 or 32 bits.
+const bothHalves = 0x10001
+
+func newFloatRow[T sample](by isa, a *axis, bands int) *floatRow {
+	f := &floatRow{axis: a, bands: bands, size: sizeOf[T](), code: floatCodes[by][dtype.Of[T]()]}
+	f.sums = func(dst, src []byte, pixels Rows) { floatSums(typed[float32](dst), typed[T](src), a, bands, pixels) }
+	if f.code.lanes == 0 {
 		return f
 	}
 	for i := range a.out {
 		_, weights := a.of(i)
 		f.taps = max(f.taps, len(weights))
 	}
-	lanes, near, far := 8, floatsNearAVX2, floatsFarAVX2
-	if by == isaAVX512 {
-		lanes, near, far = 16, floatsNearAVX512, floatsFarAVX512
-	}
-	// Vectors must stay within both rows.
-	for f.inner.Lo < a.out && a.first[f.inner.Lo] < 0 {
-		f.inner.Lo++
-	}
-	for f.inner.Hi = f.inner.Lo; f.inner.Hi < a.out && a.first[f.inner.Hi]+f.taps <= a.in; {
-		f.inner.Hi++
-	}
-	switch {
-	case bands <= 4 && f.fill(lanes, 2*lanes):
-		f.run = near
-	case bands <= 2 && f.fill(lanes, 0):
-		f.run = far
+	switch lanes := f.code.lanes; {
+	case bands > 4:
+		f.within(1, 8, 8)
+	case f.fillNear():
+	case bands == 1:
+		f.run, f.taps = f.code.farGrey, (f.taps+3)/4*4
+		f.within(lanes, 16/f.size-4, 0)
+		f.fillWeights(1, 0, 0)
 	default:
-		spare := (7 + bands - 1) / bands
-		for f.inner.Len() > 0 && (f.inner.Hi+spare > a.out || a.first[f.inner.Hi-1]+f.taps+spare > a.in) {
-			f.inner.Hi--
+		f.run = f.code.farPixels
+		f.within(lanes/4, 16/f.size-bands, lanes/4*(4-bands))
+		for block := range slices.Chunk(f.fillWeights(4, 0, 1), (f.taps+1)*lanes) {
+			for i := range f.pixels * bands {
+				block[f.taps*lanes+i] = uint32(i/bands*4 + i%bands)
+			}
 		}
 	}
 	return f
 }
 
-// fill computes the table for blocks that pick from reach samples; 0 means from all. It returns false
-// if that is not enough.
-func (f *floatRow) fill(lanes, reach int) bool {
-	f.pixels = lanes / f.bands
-	count := min(f.inner.Len(), f.out-f.inner.Lo-min(1, lanes%f.bands)) / f.pixels
-	last := (f.in-f.taps+1)*f.bands - reach
-	if count <= 0 || last < 0 {
-		return false
+// within chooses inner as blocks of some pixels, so that routines stay within both rows. They read and
+// write the given numbers of samples too many.
+func (f *floatRow) within(pixels, reads, writes int) {
+	lo := 0
+	for lo < f.out && f.first[lo] < 0 {
+		lo++
 	}
-	f.starts = make([]int32, count)
-	for b := range f.starts {
-		first := f.first[f.inner.Lo+b*f.pixels:][:f.pixels]
-		start := min(slices.Min(first)*f.bands, last)
-		if f.starts[b] = int32(start); reach > 0 && (slices.Max(first)+1)*f.bands-start > reach {
-			return false
-		}
+	hi := lo
+	for hi < f.out && (f.first[hi]+f.taps)*f.bands+reads <= f.in*f.bands && (hi+1)*f.bands+writes <= f.out*f.bands {
+		hi++
 	}
-	f.table, f.inner.Hi = aligned(count*(1+f.taps)*lanes*4), f.inner.Lo+count*f.pixels
-	for i := range f.inner.Len() {
+	f.pixels, f.count = pixels, (hi-lo)/pixels
+	f.inner = Rows{lo, lo + f.count*pixels}
+}
+
+// fillWeights makes the table, with room for some vectors before and after the weights of each block, and
+// gives each pixel a start. Pixels lie step lanes apart.
+func (f *floatRow) fillWeights(step, before, after int) []uint32 {
+	lanes := f.code.lanes
+	size := (before + f.taps + after) * lanes
+	f.table, f.starts = aligned(4*f.count*size), make([]int32, f.inner.Len())
+	for i := range f.starts {
 		first, weights := f.of(f.inner.Lo + i)
-		b := i / f.pixels
-		block := f.table[b*(1+f.taps)*lanes*4:]
-		for c := range f.bands {
-			lane := i%f.pixels*f.bands + c
-			typed[int32](block)[lane] = int32(first*f.bands+c) - f.starts[b]
-			for j := range f.taps {
-				weight := float32(math.NaN())
-				if j < len(weights) {
-					weight = weights[j]
-				}
-				typed[float32](block)[(1+j)*lanes+lane] = weight
+		f.starts[i] = int32(first * f.bands * f.size)
+		block := typed[float32](f.table)[i/f.pixels*size+before*lanes+i%f.pixels*step:]
+		for j := range f.taps {
+			weight := float32(math.NaN())
+			if j < len(weights) {
+				weight = weights[j]
+			}
+			for c := range f.bands {
+				block[j*lanes+c] = weight
 			}
 		}
 	}
+	return typed[uint32](f.table)
+}
+
+// fillNear prepares blocks that pick from two vectors. It returns false if that is not enough.
+func (f *floatRow) fillNear() bool {
+	lanes := f.code.lanes
+	f.within(lanes/f.bands, 0, lanes%f.bands)
+	last, firsts := (f.in-f.taps+1)*f.bands-2*lanes, f.first[f.inner.Lo:f.inner.Hi]
+	var starts []int32
+	for block := range slices.Chunk(firsts, f.pixels) {
+		start := min(slices.Min(block)*f.bands, last)
+		if start < 0 || (slices.Max(block)+1)*f.bands-start > 2*lanes {
+			return false
+		}
+		starts = append(starts, int32(start*f.size))
+	}
+	table := f.fillWeights(f.bands, 1, 0)
+	for i, first := range firsts {
+		b := i / f.pixels
+		for c := range f.bands {
+			table[b*(1+f.taps)*lanes+i%f.pixels*f.bands+c] = uint32(first*f.bands+c-int(starts[b])/f.size) * bothHalves
+		}
+	}
+	f.run, f.starts = f.code.near, starts
 	return true
 }
 
-// compute computes a row. The row that comes next starts next bytes after src.
-func (f *floatRow) compute(dst, src []float32, next int) {
-	_, _ = dst[f.out*f.bands-1], src[f.in*f.bands-1] // the assembly does not check
-	switch lo, step := f.inner.Lo, 4*f.bands; {
-	case f.inner.Len() == 0:
-	case f.run != nil:
-		f.run(&dst[lo*f.bands], &src[0], &f.starts[0], &f.table[0], len(f.starts), f.taps, step, f.pixels*step, next)
-	case f.bands <= 4:
-		fourFloatsAVX2(&dst[lo*f.bands], &src[0], &f.weights[0], &f.first[lo], &f.ends[lo], f.inner.Len(), step, next)
-	default:
-		eightFloatsAVX2(&dst[lo*f.bands], &src[0], &f.weights[0], &f.first[lo], &f.ends[lo], f.inner.Len(), step, next)
+// compute computes the rows from row y on. used reports whether a row is needed; nil: all are.
+func (f *floatRow) compute(dst, src [][]byte, y int, used func(y int) bool) {
+	first, result := usedFrom(0, len(dst), y, used), 4*f.bands
+	if f.run != nil && f.count > 0 && first < len(dst) {
+		size, starts := len(f.table)/f.count, len(f.starts)/f.count
+		strip := max(1, stripBytes/size)
+		for b := 0; b < f.count; b += strip {
+			for i, next := first, 0; i < len(dst); i = next {
+				to, from := dst[i][:f.out*result], src[i][:f.in*f.bands*f.size] // the assembly does not check
+				ahead := distance(from, src[first]) + int(f.starts[min(b+strip, f.count-1)*starts]-f.starts[b*starts])
+				if next = usedFrom(i+1, len(dst), y, used); next < len(dst) {
+					ahead = distance(from, src[next])
+				}
+				f.run(&to[(f.inner.Lo+b*f.pixels)*result], &from[0], &f.starts[b*starts], &f.table[b*size], min(strip, f.count-b), f.taps, f.bands*f.size, f.pixels*result, ahead)
+			}
+		}
 	}
-	floatSums(dst, src, f.axis, f.bands, Rows{0, f.inner.Lo})
-	floatSums(dst, src, f.axis, f.bands, Rows{f.inner.Hi, f.out})
+	for i, lo := first, f.inner.Lo; i < len(dst); i = usedFrom(i+1, len(dst), y, used) {
+		if f.run == nil && f.count > 0 {
+			f.code.manyBands(&dst[i][:f.out*result][lo*result], &src[i][:f.in*f.bands*f.size][0], &f.weights[0], &f.first[lo], &f.ends[lo], f.count, f.bands)
+		}
+		f.sums(dst[i], src[i], Rows{0, lo})
+		f.sums(dst[i], src[i], Rows{f.inner.Hi, f.out})
+	}
 }
 
 // floatSums is the portable code for some pixels of a row.
@@ -123,24 +182,28 @@ func floatSums[T sample](dst []float32, src []T, a *axis, bands int, pixels Rows
 	}
 }
 
-// floatRowsOf returns a function that computes rows from samples of type T. It has its own scratch memory.
-func floatRowsOf[T sample](f *floatRow) func(dst, src []byte, next int) {
-	n := f.in * f.bands
-	switch {
-	case isFloat[T]():
-		return func(dst, src []byte, next int) { f.compute(typed[float32](dst), typed[float32](src), next) }
-	case f.inner.Len() == 0 || n < 64:
-		return func(dst, src []byte, _ int) {
-			floatSums(typed[float32](dst), typed[T](src), f.axis, f.bands, Rows{0, f.out})
-		}
+// halver computes means of 2 × 2 pixels with up to four bands of 16 bits or of float32.
+type halver struct {
+	floatCode
+	bands, size int
+	index       []int32
+}
+
+func newHalver(t dtype.Type, bands int) halver {
+	h := halver{floatCode: floatCodes[path][t], bands: bands, size: t.Bytes()}
+	for i := range h.lanes {
+		h.index = append(h.index, int32(i/bands*2*bands+i%bands)%int32(2*h.lanes)*bothHalves)
 	}
-	convert := [2]func(dst *float32, src *byte, n, next int){wordsAsFloatsAVX2, shortsAsFloatsAVX2}
-	if path == isaAVX512 {
-		convert[0], convert[1] = wordsAsFloatsAVX512, shortsAsFloatsAVX512
+	return h
+}
+
+// begin computes the beginning of a row, and returns the number of its samples.
+func (h halver) begin(dst, upper, lower []byte, pairs bool) int {
+	n, results := len(dst)/h.size, h.lanes/h.bands*h.bands
+	if results == 0 || n < h.lanes+h.bands {
+		return 0
 	}
-	floats, widen := typed[float32](aligned(4*n)), convert[dtype.Of[T]()-dtype.Uint16]
-	return func(dst, src []byte, next int) {
-		widen(&floats[0], &src[:2*n][0], n, next)
-		f.compute(typed[float32](dst), floats, 0)
-	}
+	count := (n-h.lanes-h.bands)/results + 1
+	h.halve(&dst[0], &upper[:2*len(dst)][0], &lower[:2*len(dst)][0], &h.index[0], count, h.bands*h.size, results*h.size, pairs)
+	return count * results
 }

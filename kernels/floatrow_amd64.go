@@ -4,66 +4,179 @@
 
 package kernels
 
-// floatsNearAVX2 computes count blocks of Σ weight·sample, whose samples lie within two vectors after their start.
-// table has a vector of indexes and taps vectors of weights for each block. Weights that are NaN are left out.
+// nearWordsAVX2 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
 // Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
 //
 //go:noescape
-func floatsNearAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 
-// floatsFarAVX2 computes count blocks of Σ weight·sample, whose samples lie within anywhere after their start.
-// table has a vector of indexes and taps vectors of weights for each block. Weights that are NaN are left out.
+// farGreyWordsAVX2 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
 // Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
 //
 //go:noescape
-func floatsFarAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 
-// wordsAsFloatsAVX2 converts n samples of 16 bits. The next row starts next bytes after src.
-// n is at least the size of a vector.
-//
-//go:noescape
-func wordsAsFloatsAVX2(dst *float32, src *byte, n int, next int)
-
-// shortsAsFloatsAVX2 converts n samples of 16 bits. The next row starts next bytes after src.
-// n is at least the size of a vector.
-//
-//go:noescape
-func shortsAsFloatsAVX2(dst *float32, src *byte, n int, next int)
-
-// floatsNearAVX512 computes count blocks of Σ weight·sample, whose samples lie within two vectors after their start.
-// table has a vector of indexes and taps vectors of weights for each block. Weights that are NaN are left out.
+// farPixelsWordsAVX2 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
 // Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
 //
 //go:noescape
-func floatsNearAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 
-// floatsFarAVX512 computes count blocks of Σ weight·sample, whose samples lie within anywhere after their start.
-// table has a vector of indexes and taps vectors of weights for each block. Weights that are NaN are left out.
+// halveWordsAVX2 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
+// index picks the left samples. pairs says that floats of the lower row are added up first.
+//
+//go:noescape
+func halveWordsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+
+// nearWordsAVX512 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
 // Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
 //
 //go:noescape
-func floatsFarAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 
-// wordsAsFloatsAVX512 converts n samples of 16 bits. The next row starts next bytes after src.
-// n is at least the size of a vector.
+// farGreyWordsAVX512 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
 //
 //go:noescape
-func wordsAsFloatsAVX512(dst *float32, src *byte, n int, next int)
+func farGreyWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 
-// shortsAsFloatsAVX512 converts n samples of 16 bits. The next row starts next bytes after src.
-// n is at least the size of a vector.
+// farPixelsWordsAVX512 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
 //
 //go:noescape
-func shortsAsFloatsAVX512(dst *float32, src *byte, n int, next int)
+func farPixelsWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 
-// fourFloatsAVX2 computes count pixels of step bytes as Σ weight·pixel; see type axis. It reads and writes whole vectors.
-// The next row starts next bytes after src.
+// halveWordsAVX512 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
+// index picks the left samples. pairs says that floats of the lower row are added up first.
 //
 //go:noescape
-func fourFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int)
+func halveWordsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
 
-// eightFloatsAVX2 computes count pixels of step bytes as Σ weight·pixel; see type axis. It reads and writes whole vectors.
-// The next row starts next bytes after src.
+// manyBandsWordsAVX2 computes count pixels as Σ weight·pixel in float32; see type axis. It reads and writes whole vectors.
 //
 //go:noescape
-func eightFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int)
+func manyBandsWordsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
+
+// nearShortsAVX2 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func nearShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farGreyShortsAVX2 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farGreyShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farPixelsShortsAVX2 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// halveShortsAVX2 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
+// index picks the left samples. pairs says that floats of the lower row are added up first.
+//
+//go:noescape
+func halveShortsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+
+// nearShortsAVX512 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func nearShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farGreyShortsAVX512 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farGreyShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farPixelsShortsAVX512 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farPixelsShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// halveShortsAVX512 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
+// index picks the left samples. pairs says that floats of the lower row are added up first.
+//
+//go:noescape
+func halveShortsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+
+// manyBandsShortsAVX2 computes count pixels as Σ weight·pixel in float32; see type axis. It reads and writes whole vectors.
+//
+//go:noescape
+func manyBandsShortsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
+
+// nearFloatsAVX2 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func nearFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farGreyFloatsAVX2 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farGreyFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farPixelsFloatsAVX2 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// halveFloatsAVX2 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
+// index picks the left samples. pairs says that floats of the lower row are added up first.
+//
+//go:noescape
+func halveFloatsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+
+// nearFloatsAVX512 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func nearFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farGreyFloatsAVX512 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farGreyFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// farPixelsFloatsAVX512 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
+// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+//
+//go:noescape
+func farPixelsFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+
+// halveFloatsAVX512 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
+// index picks the left samples. pairs says that floats of the lower row are added up first.
+//
+//go:noescape
+func halveFloatsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+
+// manyBandsFloatsAVX2 computes count pixels as Σ weight·pixel in float32; see type axis. It reads and writes whole vectors.
+//
+//go:noescape
+func manyBandsFloatsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)

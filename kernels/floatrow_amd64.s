@@ -4,386 +4,1779 @@
 
 #include "textflag.h"
 
-// func floatsNearAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·floatsNearAVX2(SB), NOSPLIT, $0-72
+TEXT ·nearWordsAVX2(SB), NOSPLIT, $0-72
 	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ starts+16(FP), DX
-	MOVQ table+24(FP), BX
-	MOVQ taps+40(FP), SI
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
 	MOVQ step+48(FP), DI
-	MOVQ results+56(FP), R8
-	MOVQ next+64(FP), R9
-	MOVQ count+32(FP), R10
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
 
 block:
-	MOVLQSX    (DX), R11
-	LEAQ       (CX)(R11*4), R11
-	PREFETCHT1 (R11)(R9*1)
-	PREFETCHT1 64(R11)(R9*1)
-	VMOVDQU    (BX), Y0
-	VPXOR      Y1, Y1, Y1
-	MOVQ       SI, R12
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	VMOVDQU    (SI), Y1
+	ADDQ       $0x00000020, SI
+	PREFETCHT0 (R11)(R8*1)
 
 tap:
-	ADDQ      $0x00000020, BX
-	VMOVDQU   (R11), Y2
-	VPERMPS   Y2, Y0, Y2
-	VPERMPS   32(R11), Y0, Y3
-	VPSLLD    $0x1c, Y0, Y4
+	VPMOVZXWD (R11), Y2
+	VPMOVZXWD 16(R11), Y3
+	VPERMPS   Y2, Y1, Y2
+	VPERMPS   Y3, Y1, Y3
+	VPSLLD    $0x1c, Y1, Y4
 	VBLENDVPS Y4, Y3, Y2, Y2
-	VMOVDQU   (BX), Y3
+	VCVTDQ2PS Y2, Y2
+	VMOVDQU   (SI), Y3
+	ADDQ      $0x00000020, SI
 	VMULPS    Y3, Y2, Y2
 	VCMPPS    $0x07, Y3, Y3, Y3
 	VANDPS    Y3, Y2, Y2
-	VADDPS    Y2, Y1, Y1
+	VADDPS    Y2, Y0, Y0
 	ADDQ      DI, R11
-	DECQ      R12
-	JNZ       tap
-	VMOVDQU   Y1, (AX)
-	ADDQ      R8, AX
-	ADDQ      $0x00000020, BX
-	ADDQ      $0x00000004, DX
 	DECQ      R10
+	JNZ       tap
+	VMOVDQU   Y0, (AX)
+	ADDQ      CX, AX
+	ADDQ      $0x00000004, BX
+	DECQ      R9
 	JNZ       block
 	VZEROUPPER
 	RET
 
-// func floatsFarAVX2(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·floatsFarAVX2(SB), NOSPLIT, $0-72
+TEXT ·farGreyWordsAVX2(SB), NOSPLIT, $0-72
 	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ starts+16(FP), DX
-	MOVQ table+24(FP), BX
-	MOVQ taps+40(FP), SI
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
 	MOVQ step+48(FP), DI
-	MOVQ results+56(FP), R8
-	MOVQ next+64(FP), R9
-	MOVQ count+32(FP), R10
+	MOVQ next+64(FP), DI
+	MOVQ count+32(FP), R8
 
 block:
-	MOVLQSX    (DX), R11
-	LEAQ       (CX)(R11*4), R11
-	PREFETCHT1 (R11)(R9*1)
-	PREFETCHT1 64(R11)(R9*1)
-	VMOVDQU    (BX), Y0
-	VPXOR      Y1, Y1, Y1
-	MOVQ       SI, R12
+	VPXOR Y0, Y0, Y0
+	MOVQ  taps+40(FP), R9
+	MOVQ  DX, R10
+	SHRQ  $0x02, R9
 
-tap:
-	ADDQ       $0x00000020, BX
-	VPXOR      Y2, Y2, Y2
-	VPCMPEQD   Y2, Y2, Y3
-	VGATHERDPS Y3, (R11)(Y0*4), Y2
-	VMOVDQU    (BX), Y3
-	VMULPS     Y3, Y2, Y2
-	VCMPPS     $0x07, Y3, Y3, Y3
-	VANDPS     Y3, Y2, Y2
-	VADDPS     Y2, Y1, Y1
-	ADDQ       DI, R11
-	DECQ       R12
-	JNZ        tap
-	VMOVDQU    Y1, (AX)
-	ADDQ       R8, AX
-	ADDQ       $0x00000020, BX
-	ADDQ       $0x00000004, DX
-	DECQ       R10
-	JNZ        block
+taps:
+	MOVL        (BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VMOVDQU     (R11), X1
+	MOVL        16(BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VINSERTI128 $0x01, (R11), Y1, Y1
+	VPUNPCKLWD  Y1, Y1, Y1
+	VPSRLD      $0x10, Y1, Y1
+	VCVTDQ2PS   Y1, Y1
+	MOVL        4(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X2
+	MOVL        20(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y2, Y2
+	VPUNPCKLWD  Y2, Y2, Y2
+	VPSRLD      $0x10, Y2, Y2
+	VCVTDQ2PS   Y2, Y2
+	MOVL        8(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X3
+	MOVL        24(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y3, Y3
+	VPUNPCKLWD  Y3, Y3, Y3
+	VPSRLD      $0x10, Y3, Y3
+	VCVTDQ2PS   Y3, Y3
+	MOVL        12(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X4
+	MOVL        28(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y4, Y4
+	VPUNPCKLWD  Y4, Y4, Y4
+	VPSRLD      $0x10, Y4, Y4
+	VCVTDQ2PS   Y4, Y4
+	VUNPCKLPS   Y2, Y1, Y5
+	VUNPCKLPS   Y4, Y3, Y6
+	VUNPCKLPD   Y6, Y5, Y7
+	VMOVDQU     (SI), Y8
+	ADDQ        $0x00000020, SI
+	VMULPS      Y8, Y7, Y7
+	VCMPPS      $0x07, Y8, Y8, Y8
+	VANDPS      Y8, Y7, Y7
+	VADDPS      Y7, Y0, Y0
+	VUNPCKHPD   Y6, Y5, Y5
+	VMOVDQU     (SI), Y6
+	ADDQ        $0x00000020, SI
+	VMULPS      Y6, Y5, Y5
+	VCMPPS      $0x07, Y6, Y6, Y6
+	VANDPS      Y6, Y5, Y5
+	VADDPS      Y5, Y0, Y0
+	VUNPCKHPS   Y2, Y1, Y5
+	VUNPCKHPS   Y4, Y3, Y6
+	VUNPCKLPD   Y6, Y5, Y7
+	VMOVDQU     (SI), Y8
+	ADDQ        $0x00000020, SI
+	VMULPS      Y8, Y7, Y7
+	VCMPPS      $0x07, Y8, Y8, Y8
+	VANDPS      Y8, Y7, Y7
+	VADDPS      Y7, Y0, Y0
+	VUNPCKHPD   Y6, Y5, Y5
+	VMOVDQU     (SI), Y6
+	ADDQ        $0x00000020, SI
+	VMULPS      Y6, Y5, Y5
+	VCMPPS      $0x07, Y6, Y6, Y6
+	VANDPS      Y6, Y5, Y5
+	VADDPS      Y5, Y0, Y0
+	ADDQ        $0x00000008, R10
+	DECQ        R9
+	JNZ         taps
+	VMOVDQU     Y0, (AX)
+	ADDQ        CX, AX
+	ADDQ        $0x00000020, BX
+	DECQ        R8
+	JNZ         block
 	VZEROUPPER
 	RET
 
-// func wordsAsFloatsAVX2(dst *float32, src *byte, n int, next int)
+// func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·wordsAsFloatsAVX2(SB), NOSPLIT, $0-32
+TEXT ·farPixelsWordsAVX2(SB), NOSPLIT, $0-72
 	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ next+24(FP), DX
-	ADDQ CX, DX
-	MOVQ n+16(FP), BX
-	XORQ SI, SI
-	LEAQ -16(BX), BX
-
-span:
-	PREFETCHT1 (DX)(SI*2)
-	VPMOVZXWD  (CX)(SI*2), Y0
-	VCVTDQ2PS  Y0, Y0
-	VMOVDQU    Y0, (AX)(SI*4)
-	VPMOVZXWD  16(CX)(SI*2), Y0
-	VCVTDQ2PS  Y0, Y0
-	VMOVDQU    Y0, 32(AX)(SI*4)
-	CMPQ       SI, BX
-	JGE        done
-	ADDQ       $0x00000010, SI
-	CMPQ       SI, BX
-	JLE        span
-	MOVQ       BX, SI
-	JMP        span
-
-done:
-	VZEROUPPER
-	RET
-
-// func shortsAsFloatsAVX2(dst *float32, src *byte, n int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·shortsAsFloatsAVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ next+24(FP), DX
-	ADDQ CX, DX
-	MOVQ n+16(FP), BX
-	XORQ SI, SI
-	LEAQ -16(BX), BX
-
-span:
-	PREFETCHT1 (DX)(SI*2)
-	VPMOVSXWD  (CX)(SI*2), Y0
-	VCVTDQ2PS  Y0, Y0
-	VMOVDQU    Y0, (AX)(SI*4)
-	VPMOVSXWD  16(CX)(SI*2), Y0
-	VCVTDQ2PS  Y0, Y0
-	VMOVDQU    Y0, 32(AX)(SI*4)
-	CMPQ       SI, BX
-	JGE        done
-	ADDQ       $0x00000010, SI
-	CMPQ       SI, BX
-	JLE        span
-	MOVQ       BX, SI
-	JMP        span
-
-done:
-	VZEROUPPER
-	RET
-
-// func floatsNearAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·floatsNearAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ starts+16(FP), DX
-	MOVQ table+24(FP), BX
-	MOVQ taps+40(FP), SI
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
 	MOVQ step+48(FP), DI
-	MOVQ results+56(FP), R8
-	MOVQ next+64(FP), R9
-	MOVQ count+32(FP), R10
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
 
 block:
-	MOVLQSX    (DX), R11
-	LEAQ       (CX)(R11*4), R11
-	PREFETCHT1 (R11)(R9*1)
-	PREFETCHT1 64(R11)(R9*1)
-	VMOVDQU64  (BX), Z0
-	VPXORQ     Z1, Z1, Z1
-	MOVQ       SI, R12
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	PREFETCHT0 (R11)(R8*1)
+	MOVL       4(BX), R12
+	ADDQ       DX, R12
+	PREFETCHT0 (R12)(R8*1)
 
 tap:
-	ADDQ      $0x00000040, BX
-	VMOVDQU64 (R11), Z2
-	VPERMT2PS 64(R11), Z0, Z2
-	VMOVDQU64 (BX), Z3
+	VMOVDQU     (R11), X1
+	VINSERTI128 $0x01, (R12), Y1, Y1
+	VPUNPCKLWD  Y1, Y1, Y1
+	VPSRLD      $0x10, Y1, Y1
+	VCVTDQ2PS   Y1, Y1
+	VMOVDQU     (SI), Y2
+	ADDQ        $0x00000020, SI
+	VMULPS      Y2, Y1, Y1
+	VCMPPS      $0x07, Y2, Y2, Y2
+	VANDPS      Y2, Y1, Y1
+	VADDPS      Y1, Y0, Y0
+	ADDQ        DI, R11
+	ADDQ        DI, R12
+	DECQ        R10
+	JNZ         tap
+	VMOVDQU     (SI), Y2
+	VPERMPS     Y0, Y2, Y0
+	ADDQ        $0x00000020, SI
+	VMOVDQU     Y0, (AX)
+	ADDQ        CX, AX
+	ADDQ        $0x00000008, BX
+	DECQ        R9
+	JNZ         block
+	VZEROUPPER
+	RET
+
+// func halveWordsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·halveWordsAVX2(SB), NOSPLIT, $0-57
+	MOVQ         dst+0(FP), AX
+	MOVQ         upper+8(FP), CX
+	MOVQ         lower+16(FP), DX
+	MOVQ         index+24(FP), BX
+	VMOVDQU      (BX), Y0
+	MOVQ         step+40(FP), BX
+	MOVQ         results+48(FP), SI
+	MOVB         pairs+56(FP), DI
+	MOVL         $0x00000002, DI
+	VMOVD        DI, X1
+	VPBROADCASTD X1, Y1
+	MOVQ         count+32(FP), DI
+
+block:
+	PREFETCHT0   1024(CX)
+	VPMOVZXWD    (CX), Y2
+	VPMOVZXWD    16(CX), Y3
+	VPERMPS      Y2, Y0, Y2
+	VPERMPS      Y3, Y0, Y3
+	VPSLLD       $0x1c, Y0, Y4
+	VBLENDVPS    Y4, Y3, Y2, Y2
+	VPMOVZXWD    (CX)(BX*1), Y3
+	VPMOVZXWD    16(CX)(BX*1), Y4
+	VPERMPS      Y3, Y0, Y3
+	VPERMPS      Y4, Y0, Y4
+	VPSLLD       $0x1c, Y0, Y5
+	VBLENDVPS    Y5, Y4, Y3, Y3
+	LEAQ         (CX)(SI*2), CX
+	PREFETCHT0   1024(DX)
+	VPMOVZXWD    (DX), Y4
+	VPMOVZXWD    16(DX), Y5
+	VPERMPS      Y4, Y0, Y4
+	VPERMPS      Y5, Y0, Y5
+	VPSLLD       $0x1c, Y0, Y6
+	VBLENDVPS    Y6, Y5, Y4, Y4
+	VPMOVZXWD    (DX)(BX*1), Y5
+	VPMOVZXWD    16(DX)(BX*1), Y6
+	VPERMPS      Y5, Y0, Y5
+	VPERMPS      Y6, Y0, Y6
+	VPSLLD       $0x1c, Y0, Y7
+	VBLENDVPS    Y7, Y6, Y5, Y5
+	LEAQ         (DX)(SI*2), DX
+	VPADDD       Y3, Y2, Y2
+	VPADDD       Y4, Y2, Y2
+	VPADDD       Y5, Y2, Y2
+	VPADDD       Y1, Y2, Y2
+	VPSRAD       $0x02, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X3
+	VPACKUSDW    X3, X2, X3
+	VMOVDQU      X3, (AX)
+	ADDQ         SI, AX
+	DECQ         DI
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func nearWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·nearWordsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	VMOVDQU64  (SI), Z1
+	ADDQ       $0x00000040, SI
+	PREFETCHT0 (R11)(R8*1)
+
+tap:
+	VPERMW    (R11), Z1, Z2
+	VPSRLD    $0x10, Z2, Z2
+	VCVTDQ2PS Z2, Z2
+	VMOVDQU64 (SI), Z3
+	ADDQ      $0x00000040, SI
 	VMULPS    Z3, Z2, Z2
 	VCMPPS    $0x07, Z3, Z3, K1
-	VADDPS    Z2, Z1, K1, Z1
+	VADDPS    Z2, Z0, K1, Z0
 	ADDQ      DI, R11
-	DECQ      R12
-	JNZ       tap
-	VMOVDQU64 Z1, (AX)
-	ADDQ      R8, AX
-	ADDQ      $0x00000040, BX
-	ADDQ      $0x00000004, DX
 	DECQ      R10
+	JNZ       tap
+	VMOVDQU64 Z0, (AX)
+	ADDQ      CX, AX
+	ADDQ      $0x00000004, BX
+	DECQ      R9
 	JNZ       block
 	VZEROUPPER
 	RET
 
-// func floatsFarAVX512(dst *float32, src *float32, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·floatsFarAVX512(SB), NOSPLIT, $0-72
+// func farGreyWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farGreyWordsAVX512(SB), NOSPLIT, $0-72
 	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ starts+16(FP), DX
-	MOVQ table+24(FP), BX
-	MOVQ taps+40(FP), SI
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
 	MOVQ step+48(FP), DI
-	MOVQ results+56(FP), R8
-	MOVQ next+64(FP), R9
-	MOVQ count+32(FP), R10
+	MOVQ next+64(FP), DI
+	MOVQ count+32(FP), R8
 
 block:
-	MOVLQSX    (DX), R11
-	LEAQ       (CX)(R11*4), R11
-	PREFETCHT1 (R11)(R9*1)
-	PREFETCHT1 64(R11)(R9*1)
-	VMOVDQU64  (BX), Z0
-	VPXORQ     Z1, Z1, Z1
-	MOVQ       SI, R12
+	VPXORQ Z0, Z0, Z0
+	MOVQ   taps+40(FP), R9
+	MOVQ   DX, R10
+	SHRQ   $0x02, R9
+
+taps:
+	MOVL         (BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VMOVDQU      (R11), X1
+	MOVL         16(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x01, (R11), Z1, Z1
+	MOVL         32(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x02, (R11), Z1, Z1
+	MOVL         48(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x03, (R11), Z1, Z1
+	VPUNPCKLWD   Z1, Z1, Z1
+	VPSRLD       $0x10, Z1, Z1
+	VCVTDQ2PS    Z1, Z1
+	MOVL         4(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X2
+	MOVL         20(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z2, Z2
+	MOVL         36(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z2, Z2
+	MOVL         52(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z2, Z2
+	VPUNPCKLWD   Z2, Z2, Z2
+	VPSRLD       $0x10, Z2, Z2
+	VCVTDQ2PS    Z2, Z2
+	MOVL         8(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X3
+	MOVL         24(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z3, Z3
+	MOVL         40(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z3, Z3
+	MOVL         56(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z3, Z3
+	VPUNPCKLWD   Z3, Z3, Z3
+	VPSRLD       $0x10, Z3, Z3
+	VCVTDQ2PS    Z3, Z3
+	MOVL         12(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X4
+	MOVL         28(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z4, Z4
+	MOVL         44(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z4, Z4
+	MOVL         60(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z4, Z4
+	VPUNPCKLWD   Z4, Z4, Z4
+	VPSRLD       $0x10, Z4, Z4
+	VCVTDQ2PS    Z4, Z4
+	VUNPCKLPS    Z2, Z1, Z5
+	VUNPCKLPS    Z4, Z3, Z6
+	VUNPCKLPD    Z6, Z5, Z7
+	VMOVDQU64    (SI), Z8
+	ADDQ         $0x00000040, SI
+	VMULPS       Z8, Z7, Z7
+	VCMPPS       $0x07, Z8, Z8, K1
+	VADDPS       Z7, Z0, K1, Z0
+	VUNPCKHPD    Z6, Z5, Z5
+	VMOVDQU64    (SI), Z6
+	ADDQ         $0x00000040, SI
+	VMULPS       Z6, Z5, Z5
+	VCMPPS       $0x07, Z6, Z6, K1
+	VADDPS       Z5, Z0, K1, Z0
+	VUNPCKHPS    Z2, Z1, Z5
+	VUNPCKHPS    Z4, Z3, Z6
+	VUNPCKLPD    Z6, Z5, Z7
+	VMOVDQU64    (SI), Z8
+	ADDQ         $0x00000040, SI
+	VMULPS       Z8, Z7, Z7
+	VCMPPS       $0x07, Z8, Z8, K1
+	VADDPS       Z7, Z0, K1, Z0
+	VUNPCKHPD    Z6, Z5, Z5
+	VMOVDQU64    (SI), Z6
+	ADDQ         $0x00000040, SI
+	VMULPS       Z6, Z5, Z5
+	VCMPPS       $0x07, Z6, Z6, K1
+	VADDPS       Z5, Z0, K1, Z0
+	ADDQ         $0x00000008, R10
+	DECQ         R9
+	JNZ          taps
+	VMOVDQU64    Z0, (AX)
+	ADDQ         CX, AX
+	ADDQ         $0x00000040, BX
+	DECQ         R8
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func farPixelsWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farPixelsWordsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	PREFETCHT0 (R11)(R8*1)
+	MOVL       4(BX), R12
+	ADDQ       DX, R12
+	PREFETCHT0 (R12)(R8*1)
+	MOVL       8(BX), R13
+	ADDQ       DX, R13
+	PREFETCHT0 (R13)(R8*1)
+	MOVL       12(BX), R14
+	ADDQ       DX, R14
+	PREFETCHT0 (R14)(R8*1)
 
 tap:
-	ADDQ       $0x00000040, BX
-	VPXORQ     Z2, Z2, Z2
-	KXNORW     K0, K0, K1
-	VGATHERDPS (R11)(Z0*4), K1, Z2
-	VMOVDQU64  (BX), Z3
-	VMULPS     Z3, Z2, Z2
-	VCMPPS     $0x07, Z3, Z3, K1
-	VADDPS     Z2, Z1, K1, Z1
-	ADDQ       DI, R11
-	DECQ       R12
-	JNZ        tap
-	VMOVDQU64  Z1, (AX)
-	ADDQ       R8, AX
-	ADDQ       $0x00000040, BX
-	ADDQ       $0x00000004, DX
-	DECQ       R10
+	VMOVDQU      (R11), X1
+	VINSERTI32X4 $0x01, (R12), Z1, Z1
+	VINSERTI32X4 $0x02, (R13), Z1, Z1
+	VINSERTI32X4 $0x03, (R14), Z1, Z1
+	VPUNPCKLWD   Z1, Z1, Z1
+	VPSRLD       $0x10, Z1, Z1
+	VCVTDQ2PS    Z1, Z1
+	VMOVDQU64    (SI), Z2
+	ADDQ         $0x00000040, SI
+	VMULPS       Z2, Z1, Z1
+	VCMPPS       $0x07, Z2, Z2, K1
+	VADDPS       Z1, Z0, K1, Z0
+	ADDQ         DI, R11
+	ADDQ         DI, R12
+	ADDQ         DI, R13
+	ADDQ         DI, R14
+	DECQ         R10
+	JNZ          tap
+	VMOVDQU64    (SI), Z2
+	VPERMPS      Z0, Z2, Z0
+	ADDQ         $0x00000040, SI
+	VMOVDQU64    Z0, (AX)
+	ADDQ         CX, AX
+	ADDQ         $0x00000010, BX
+	DECQ         R9
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func halveWordsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·halveWordsAVX512(SB), NOSPLIT, $0-57
+	MOVQ         dst+0(FP), AX
+	MOVQ         upper+8(FP), CX
+	MOVQ         lower+16(FP), DX
+	MOVQ         index+24(FP), BX
+	VMOVDQU64    (BX), Z0
+	MOVQ         step+40(FP), BX
+	MOVQ         results+48(FP), SI
+	MOVB         pairs+56(FP), DI
+	MOVL         $0x00000002, DI
+	VMOVD        DI, X1
+	VPBROADCASTD X1, Z1
+	MOVQ         count+32(FP), DI
+
+block:
+	PREFETCHT0 1024(CX)
+	VPERMW     (CX), Z0, Z2
+	VPSRLD     $0x10, Z2, Z2
+	VPERMW     (CX)(BX*1), Z0, Z3
+	VPSRLD     $0x10, Z3, Z3
+	LEAQ       (CX)(SI*2), CX
+	PREFETCHT0 1024(DX)
+	VPERMW     (DX), Z0, Z4
+	VPSRLD     $0x10, Z4, Z4
+	VPERMW     (DX)(BX*1), Z0, Z5
+	VPSRLD     $0x10, Z5, Z5
+	LEAQ       (DX)(SI*2), DX
+	VPADDD     Z3, Z2, Z2
+	VPADDD     Z4, Z2, Z2
+	VPADDD     Z5, Z2, Z2
+	VPADDD     Z1, Z2, Z2
+	VPSRAD     $0x02, Z2, Z2
+	VPMOVDW    Z2, (AX)
+	ADDQ       SI, AX
+	DECQ       DI
 	JNZ        block
 	VZEROUPPER
 	RET
 
-// func wordsAsFloatsAVX512(dst *float32, src *byte, n int, next int)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·wordsAsFloatsAVX512(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ next+24(FP), DX
-	ADDQ CX, DX
-	MOVQ n+16(FP), BX
-	XORQ SI, SI
-	LEAQ -32(BX), BX
-
-span:
-	PREFETCHT1 (DX)(SI*2)
-	VPMOVZXWD  (CX)(SI*2), Z0
-	VCVTDQ2PS  Z0, Z0
-	VMOVDQU64  Z0, (AX)(SI*4)
-	VPMOVZXWD  32(CX)(SI*2), Z0
-	VCVTDQ2PS  Z0, Z0
-	VMOVDQU64  Z0, 64(AX)(SI*4)
-	CMPQ       SI, BX
-	JGE        done
-	ADDQ       $0x00000020, SI
-	CMPQ       SI, BX
-	JLE        span
-	MOVQ       BX, SI
-	JMP        span
-
-done:
-	VZEROUPPER
-	RET
-
-// func shortsAsFloatsAVX512(dst *float32, src *byte, n int, next int)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·shortsAsFloatsAVX512(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ next+24(FP), DX
-	ADDQ CX, DX
-	MOVQ n+16(FP), BX
-	XORQ SI, SI
-	LEAQ -32(BX), BX
-
-span:
-	PREFETCHT1 (DX)(SI*2)
-	VPMOVSXWD  (CX)(SI*2), Z0
-	VCVTDQ2PS  Z0, Z0
-	VMOVDQU64  Z0, (AX)(SI*4)
-	VPMOVSXWD  32(CX)(SI*2), Z0
-	VCVTDQ2PS  Z0, Z0
-	VMOVDQU64  Z0, 64(AX)(SI*4)
-	CMPQ       SI, BX
-	JGE        done
-	ADDQ       $0x00000020, SI
-	CMPQ       SI, BX
-	JLE        span
-	MOVQ       BX, SI
-	JMP        span
-
-done:
-	VZEROUPPER
-	RET
-
-// func fourFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int)
-// Requires: AVX, MMX+
-TEXT ·fourFloatsAVX2(SB), NOSPLIT, $0-64
+// func manyBandsWordsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
+// Requires: AVX, AVX2
+TEXT ·manyBandsWordsAVX2(SB), NOSPLIT, $0-56
 	MOVQ dst+0(FP), AX
 	MOVQ src+8(FP), CX
 	MOVQ weights+16(FP), DX
 	MOVQ firsts+24(FP), BX
 	MOVQ ends+32(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+56(FP), R8
-	MOVQ count+40(FP), R9
+	MOVQ bands+48(FP), DI
+	MOVQ count+40(FP), R8
 
 pixel:
-	MOVQ       (BX), R10
-	IMULQ      DI, R10
-	ADDQ       CX, R10
-	PREFETCHT1 (R10)(R8*1)
-	MOVQ       8(SI), R11
-	XORQ       R12, R12
-	VPXOR      X0, X0, X0
-	LEAQ       (R10)(R12*1), R10
-	MOVQ       (SI), R13
+	MOVQ  (BX), R9
+	IMULQ DI, R9
+	LEAQ  (CX)(R9*2), R9
+	MOVQ  8(SI), R10
+	XORQ  R11, R11
+
+part:
+	VPXOR Y0, Y0, Y0
+	LEAQ  (R9)(R11*2), R12
+	MOVQ  (SI), R13
 
 tap:
-	VBROADCASTSS (DX)(R13*4), X1
-	VMULPS       (R10), X1, X1
-	VADDPS       X1, X0, X0
-	ADDQ         DI, R10
+	VBROADCASTSS (DX)(R13*4), Y1
+	VPMOVZXWD    (R12), Y2
+	VCVTDQ2PS    Y2, Y2
+	VMULPS       Y2, Y1, Y1
+	VADDPS       Y1, Y0, Y0
+	LEAQ         (R12)(DI*2), R12
 	INCQ         R13
-	CMPQ         R13, R11
+	CMPQ         R13, R10
 	JLT          tap
-	VMOVDQU      X0, (AX)(R12*1)
-	ADDQ         DI, AX
+	VMOVDQU      Y0, (AX)(R11*4)
+	ADDQ         $0x00000008, R11
+	CMPQ         R11, DI
+	JLT          part
+	LEAQ         (AX)(DI*4), AX
 	ADDQ         $0x00000008, BX
 	ADDQ         $0x00000008, SI
-	DECQ         R9
+	DECQ         R8
 	JNZ          pixel
 	VZEROUPPER
 	RET
 
-// func eightFloatsAVX2(dst *float32, src *float32, weights *float32, firsts *int, ends *int, count int, step int, next int)
+// func nearShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·eightFloatsAVX2(SB), NOSPLIT, $0-64
+TEXT ·nearShortsAVX2(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	VMOVDQU    (SI), Y1
+	ADDQ       $0x00000020, SI
+	PREFETCHT0 (R11)(R8*1)
+
+tap:
+	VPMOVSXWD (R11), Y2
+	VPMOVSXWD 16(R11), Y3
+	VPERMPS   Y2, Y1, Y2
+	VPERMPS   Y3, Y1, Y3
+	VPSLLD    $0x1c, Y1, Y4
+	VBLENDVPS Y4, Y3, Y2, Y2
+	VCVTDQ2PS Y2, Y2
+	VMOVDQU   (SI), Y3
+	ADDQ      $0x00000020, SI
+	VMULPS    Y3, Y2, Y2
+	VCMPPS    $0x07, Y3, Y3, Y3
+	VANDPS    Y3, Y2, Y2
+	VADDPS    Y2, Y0, Y0
+	ADDQ      DI, R11
+	DECQ      R10
+	JNZ       tap
+	VMOVDQU   Y0, (AX)
+	ADDQ      CX, AX
+	ADDQ      $0x00000004, BX
+	DECQ      R9
+	JNZ       block
+	VZEROUPPER
+	RET
+
+// func farGreyShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farGreyShortsAVX2(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), DI
+	MOVQ count+32(FP), R8
+
+block:
+	VPXOR Y0, Y0, Y0
+	MOVQ  taps+40(FP), R9
+	MOVQ  DX, R10
+	SHRQ  $0x02, R9
+
+taps:
+	MOVL        (BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VMOVDQU     (R11), X1
+	MOVL        16(BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VINSERTI128 $0x01, (R11), Y1, Y1
+	VPUNPCKLWD  Y1, Y1, Y1
+	VPSRAD      $0x10, Y1, Y1
+	VCVTDQ2PS   Y1, Y1
+	MOVL        4(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X2
+	MOVL        20(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y2, Y2
+	VPUNPCKLWD  Y2, Y2, Y2
+	VPSRAD      $0x10, Y2, Y2
+	VCVTDQ2PS   Y2, Y2
+	MOVL        8(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X3
+	MOVL        24(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y3, Y3
+	VPUNPCKLWD  Y3, Y3, Y3
+	VPSRAD      $0x10, Y3, Y3
+	VCVTDQ2PS   Y3, Y3
+	MOVL        12(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X4
+	MOVL        28(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y4, Y4
+	VPUNPCKLWD  Y4, Y4, Y4
+	VPSRAD      $0x10, Y4, Y4
+	VCVTDQ2PS   Y4, Y4
+	VUNPCKLPS   Y2, Y1, Y5
+	VUNPCKLPS   Y4, Y3, Y6
+	VUNPCKLPD   Y6, Y5, Y7
+	VMOVDQU     (SI), Y8
+	ADDQ        $0x00000020, SI
+	VMULPS      Y8, Y7, Y7
+	VCMPPS      $0x07, Y8, Y8, Y8
+	VANDPS      Y8, Y7, Y7
+	VADDPS      Y7, Y0, Y0
+	VUNPCKHPD   Y6, Y5, Y5
+	VMOVDQU     (SI), Y6
+	ADDQ        $0x00000020, SI
+	VMULPS      Y6, Y5, Y5
+	VCMPPS      $0x07, Y6, Y6, Y6
+	VANDPS      Y6, Y5, Y5
+	VADDPS      Y5, Y0, Y0
+	VUNPCKHPS   Y2, Y1, Y5
+	VUNPCKHPS   Y4, Y3, Y6
+	VUNPCKLPD   Y6, Y5, Y7
+	VMOVDQU     (SI), Y8
+	ADDQ        $0x00000020, SI
+	VMULPS      Y8, Y7, Y7
+	VCMPPS      $0x07, Y8, Y8, Y8
+	VANDPS      Y8, Y7, Y7
+	VADDPS      Y7, Y0, Y0
+	VUNPCKHPD   Y6, Y5, Y5
+	VMOVDQU     (SI), Y6
+	ADDQ        $0x00000020, SI
+	VMULPS      Y6, Y5, Y5
+	VCMPPS      $0x07, Y6, Y6, Y6
+	VANDPS      Y6, Y5, Y5
+	VADDPS      Y5, Y0, Y0
+	ADDQ        $0x00000008, R10
+	DECQ        R9
+	JNZ         taps
+	VMOVDQU     Y0, (AX)
+	ADDQ        CX, AX
+	ADDQ        $0x00000020, BX
+	DECQ        R8
+	JNZ         block
+	VZEROUPPER
+	RET
+
+// func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farPixelsShortsAVX2(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	PREFETCHT0 (R11)(R8*1)
+	MOVL       4(BX), R12
+	ADDQ       DX, R12
+	PREFETCHT0 (R12)(R8*1)
+
+tap:
+	VMOVDQU     (R11), X1
+	VINSERTI128 $0x01, (R12), Y1, Y1
+	VPUNPCKLWD  Y1, Y1, Y1
+	VPSRAD      $0x10, Y1, Y1
+	VCVTDQ2PS   Y1, Y1
+	VMOVDQU     (SI), Y2
+	ADDQ        $0x00000020, SI
+	VMULPS      Y2, Y1, Y1
+	VCMPPS      $0x07, Y2, Y2, Y2
+	VANDPS      Y2, Y1, Y1
+	VADDPS      Y1, Y0, Y0
+	ADDQ        DI, R11
+	ADDQ        DI, R12
+	DECQ        R10
+	JNZ         tap
+	VMOVDQU     (SI), Y2
+	VPERMPS     Y0, Y2, Y0
+	ADDQ        $0x00000020, SI
+	VMOVDQU     Y0, (AX)
+	ADDQ        CX, AX
+	ADDQ        $0x00000008, BX
+	DECQ        R9
+	JNZ         block
+	VZEROUPPER
+	RET
+
+// func halveShortsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·halveShortsAVX2(SB), NOSPLIT, $0-57
+	MOVQ         dst+0(FP), AX
+	MOVQ         upper+8(FP), CX
+	MOVQ         lower+16(FP), DX
+	MOVQ         index+24(FP), BX
+	VMOVDQU      (BX), Y0
+	MOVQ         step+40(FP), BX
+	MOVQ         results+48(FP), SI
+	MOVB         pairs+56(FP), DI
+	MOVL         $0x00000002, DI
+	VMOVD        DI, X1
+	VPBROADCASTD X1, Y1
+	MOVQ         count+32(FP), DI
+
+block:
+	PREFETCHT0   1024(CX)
+	VPMOVSXWD    (CX), Y2
+	VPMOVSXWD    16(CX), Y3
+	VPERMPS      Y2, Y0, Y2
+	VPERMPS      Y3, Y0, Y3
+	VPSLLD       $0x1c, Y0, Y4
+	VBLENDVPS    Y4, Y3, Y2, Y2
+	VPMOVSXWD    (CX)(BX*1), Y3
+	VPMOVSXWD    16(CX)(BX*1), Y4
+	VPERMPS      Y3, Y0, Y3
+	VPERMPS      Y4, Y0, Y4
+	VPSLLD       $0x1c, Y0, Y5
+	VBLENDVPS    Y5, Y4, Y3, Y3
+	LEAQ         (CX)(SI*2), CX
+	PREFETCHT0   1024(DX)
+	VPMOVSXWD    (DX), Y4
+	VPMOVSXWD    16(DX), Y5
+	VPERMPS      Y4, Y0, Y4
+	VPERMPS      Y5, Y0, Y5
+	VPSLLD       $0x1c, Y0, Y6
+	VBLENDVPS    Y6, Y5, Y4, Y4
+	VPMOVSXWD    (DX)(BX*1), Y5
+	VPMOVSXWD    16(DX)(BX*1), Y6
+	VPERMPS      Y5, Y0, Y5
+	VPERMPS      Y6, Y0, Y6
+	VPSLLD       $0x1c, Y0, Y7
+	VBLENDVPS    Y7, Y6, Y5, Y5
+	LEAQ         (DX)(SI*2), DX
+	VPADDD       Y3, Y2, Y2
+	VPADDD       Y4, Y2, Y2
+	VPADDD       Y5, Y2, Y2
+	VPADDD       Y1, Y2, Y2
+	VPSRAD       $0x02, Y2, Y2
+	VEXTRACTI128 $0x01, Y2, X3
+	VPACKSSDW    X3, X2, X3
+	VMOVDQU      X3, (AX)
+	ADDQ         SI, AX
+	DECQ         DI
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func nearShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·nearShortsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	VMOVDQU64  (SI), Z1
+	ADDQ       $0x00000040, SI
+	PREFETCHT0 (R11)(R8*1)
+
+tap:
+	VPERMW    (R11), Z1, Z2
+	VPSRAD    $0x10, Z2, Z2
+	VCVTDQ2PS Z2, Z2
+	VMOVDQU64 (SI), Z3
+	ADDQ      $0x00000040, SI
+	VMULPS    Z3, Z2, Z2
+	VCMPPS    $0x07, Z3, Z3, K1
+	VADDPS    Z2, Z0, K1, Z0
+	ADDQ      DI, R11
+	DECQ      R10
+	JNZ       tap
+	VMOVDQU64 Z0, (AX)
+	ADDQ      CX, AX
+	ADDQ      $0x00000004, BX
+	DECQ      R9
+	JNZ       block
+	VZEROUPPER
+	RET
+
+// func farGreyShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farGreyShortsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), DI
+	MOVQ count+32(FP), R8
+
+block:
+	VPXORQ Z0, Z0, Z0
+	MOVQ   taps+40(FP), R9
+	MOVQ   DX, R10
+	SHRQ   $0x02, R9
+
+taps:
+	MOVL         (BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VMOVDQU      (R11), X1
+	MOVL         16(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x01, (R11), Z1, Z1
+	MOVL         32(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x02, (R11), Z1, Z1
+	MOVL         48(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x03, (R11), Z1, Z1
+	VPUNPCKLWD   Z1, Z1, Z1
+	VPSRAD       $0x10, Z1, Z1
+	VCVTDQ2PS    Z1, Z1
+	MOVL         4(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X2
+	MOVL         20(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z2, Z2
+	MOVL         36(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z2, Z2
+	MOVL         52(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z2, Z2
+	VPUNPCKLWD   Z2, Z2, Z2
+	VPSRAD       $0x10, Z2, Z2
+	VCVTDQ2PS    Z2, Z2
+	MOVL         8(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X3
+	MOVL         24(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z3, Z3
+	MOVL         40(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z3, Z3
+	MOVL         56(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z3, Z3
+	VPUNPCKLWD   Z3, Z3, Z3
+	VPSRAD       $0x10, Z3, Z3
+	VCVTDQ2PS    Z3, Z3
+	MOVL         12(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X4
+	MOVL         28(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z4, Z4
+	MOVL         44(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z4, Z4
+	MOVL         60(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z4, Z4
+	VPUNPCKLWD   Z4, Z4, Z4
+	VPSRAD       $0x10, Z4, Z4
+	VCVTDQ2PS    Z4, Z4
+	VUNPCKLPS    Z2, Z1, Z5
+	VUNPCKLPS    Z4, Z3, Z6
+	VUNPCKLPD    Z6, Z5, Z7
+	VMOVDQU64    (SI), Z8
+	ADDQ         $0x00000040, SI
+	VMULPS       Z8, Z7, Z7
+	VCMPPS       $0x07, Z8, Z8, K1
+	VADDPS       Z7, Z0, K1, Z0
+	VUNPCKHPD    Z6, Z5, Z5
+	VMOVDQU64    (SI), Z6
+	ADDQ         $0x00000040, SI
+	VMULPS       Z6, Z5, Z5
+	VCMPPS       $0x07, Z6, Z6, K1
+	VADDPS       Z5, Z0, K1, Z0
+	VUNPCKHPS    Z2, Z1, Z5
+	VUNPCKHPS    Z4, Z3, Z6
+	VUNPCKLPD    Z6, Z5, Z7
+	VMOVDQU64    (SI), Z8
+	ADDQ         $0x00000040, SI
+	VMULPS       Z8, Z7, Z7
+	VCMPPS       $0x07, Z8, Z8, K1
+	VADDPS       Z7, Z0, K1, Z0
+	VUNPCKHPD    Z6, Z5, Z5
+	VMOVDQU64    (SI), Z6
+	ADDQ         $0x00000040, SI
+	VMULPS       Z6, Z5, Z5
+	VCMPPS       $0x07, Z6, Z6, K1
+	VADDPS       Z5, Z0, K1, Z0
+	ADDQ         $0x00000008, R10
+	DECQ         R9
+	JNZ          taps
+	VMOVDQU64    Z0, (AX)
+	ADDQ         CX, AX
+	ADDQ         $0x00000040, BX
+	DECQ         R8
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func farPixelsShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farPixelsShortsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	PREFETCHT0 (R11)(R8*1)
+	MOVL       4(BX), R12
+	ADDQ       DX, R12
+	PREFETCHT0 (R12)(R8*1)
+	MOVL       8(BX), R13
+	ADDQ       DX, R13
+	PREFETCHT0 (R13)(R8*1)
+	MOVL       12(BX), R14
+	ADDQ       DX, R14
+	PREFETCHT0 (R14)(R8*1)
+
+tap:
+	VMOVDQU      (R11), X1
+	VINSERTI32X4 $0x01, (R12), Z1, Z1
+	VINSERTI32X4 $0x02, (R13), Z1, Z1
+	VINSERTI32X4 $0x03, (R14), Z1, Z1
+	VPUNPCKLWD   Z1, Z1, Z1
+	VPSRAD       $0x10, Z1, Z1
+	VCVTDQ2PS    Z1, Z1
+	VMOVDQU64    (SI), Z2
+	ADDQ         $0x00000040, SI
+	VMULPS       Z2, Z1, Z1
+	VCMPPS       $0x07, Z2, Z2, K1
+	VADDPS       Z1, Z0, K1, Z0
+	ADDQ         DI, R11
+	ADDQ         DI, R12
+	ADDQ         DI, R13
+	ADDQ         DI, R14
+	DECQ         R10
+	JNZ          tap
+	VMOVDQU64    (SI), Z2
+	VPERMPS      Z0, Z2, Z0
+	ADDQ         $0x00000040, SI
+	VMOVDQU64    Z0, (AX)
+	ADDQ         CX, AX
+	ADDQ         $0x00000010, BX
+	DECQ         R9
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func halveShortsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·halveShortsAVX512(SB), NOSPLIT, $0-57
+	MOVQ         dst+0(FP), AX
+	MOVQ         upper+8(FP), CX
+	MOVQ         lower+16(FP), DX
+	MOVQ         index+24(FP), BX
+	VMOVDQU64    (BX), Z0
+	MOVQ         step+40(FP), BX
+	MOVQ         results+48(FP), SI
+	MOVB         pairs+56(FP), DI
+	MOVL         $0x00000002, DI
+	VMOVD        DI, X1
+	VPBROADCASTD X1, Z1
+	MOVQ         count+32(FP), DI
+
+block:
+	PREFETCHT0 1024(CX)
+	VPERMW     (CX), Z0, Z2
+	VPSRAD     $0x10, Z2, Z2
+	VPERMW     (CX)(BX*1), Z0, Z3
+	VPSRAD     $0x10, Z3, Z3
+	LEAQ       (CX)(SI*2), CX
+	PREFETCHT0 1024(DX)
+	VPERMW     (DX), Z0, Z4
+	VPSRAD     $0x10, Z4, Z4
+	VPERMW     (DX)(BX*1), Z0, Z5
+	VPSRAD     $0x10, Z5, Z5
+	LEAQ       (DX)(SI*2), DX
+	VPADDD     Z3, Z2, Z2
+	VPADDD     Z4, Z2, Z2
+	VPADDD     Z5, Z2, Z2
+	VPADDD     Z1, Z2, Z2
+	VPSRAD     $0x02, Z2, Z2
+	VPMOVDW    Z2, (AX)
+	ADDQ       SI, AX
+	DECQ       DI
+	JNZ        block
+	VZEROUPPER
+	RET
+
+// func manyBandsShortsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
+// Requires: AVX, AVX2
+TEXT ·manyBandsShortsAVX2(SB), NOSPLIT, $0-56
 	MOVQ dst+0(FP), AX
 	MOVQ src+8(FP), CX
 	MOVQ weights+16(FP), DX
 	MOVQ firsts+24(FP), BX
 	MOVQ ends+32(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+56(FP), R8
-	MOVQ count+40(FP), R9
+	MOVQ bands+48(FP), DI
+	MOVQ count+40(FP), R8
 
 pixel:
-	MOVQ       (BX), R10
-	IMULQ      DI, R10
-	ADDQ       CX, R10
-	PREFETCHT1 (R10)(R8*1)
-	MOVQ       8(SI), R11
-	XORQ       R12, R12
+	MOVQ  (BX), R9
+	IMULQ DI, R9
+	LEAQ  (CX)(R9*2), R9
+	MOVQ  8(SI), R10
+	XORQ  R11, R11
 
 part:
 	VPXOR Y0, Y0, Y0
-	LEAQ  (R10)(R12*1), R13
-	MOVQ  (SI), R14
+	LEAQ  (R9)(R11*2), R12
+	MOVQ  (SI), R13
 
 tap:
-	VBROADCASTSS (DX)(R14*4), Y1
-	VMULPS       (R13), Y1, Y1
+	VBROADCASTSS (DX)(R13*4), Y1
+	VPMOVSXWD    (R12), Y2
+	VCVTDQ2PS    Y2, Y2
+	VMULPS       Y2, Y1, Y1
 	VADDPS       Y1, Y0, Y0
-	ADDQ         DI, R13
-	INCQ         R14
-	CMPQ         R14, R11
+	LEAQ         (R12)(DI*2), R12
+	INCQ         R13
+	CMPQ         R13, R10
 	JLT          tap
-	VMOVDQU      Y0, (AX)(R12*1)
-	ADDQ         $0x00000020, R12
-	CMPQ         R12, DI
+	VMOVDQU      Y0, (AX)(R11*4)
+	ADDQ         $0x00000008, R11
+	CMPQ         R11, DI
 	JLT          part
-	ADDQ         DI, AX
+	LEAQ         (AX)(DI*4), AX
 	ADDQ         $0x00000008, BX
 	ADDQ         $0x00000008, SI
+	DECQ         R8
+	JNZ          pixel
+	VZEROUPPER
+	RET
+
+// func nearFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·nearFloatsAVX2(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	VMOVDQU    (SI), Y1
+	ADDQ       $0x00000020, SI
+	PREFETCHT0 (R11)(R8*1)
+
+tap:
+	VMOVDQU   (R11), Y2
+	VMOVDQU   32(R11), Y3
+	VPERMPS   Y2, Y1, Y2
+	VPERMPS   Y3, Y1, Y3
+	VPSLLD    $0x1c, Y1, Y4
+	VBLENDVPS Y4, Y3, Y2, Y2
+	VMOVDQU   (SI), Y3
+	ADDQ      $0x00000020, SI
+	VMULPS    Y3, Y2, Y2
+	VCMPPS    $0x07, Y3, Y3, Y3
+	VANDPS    Y3, Y2, Y2
+	VADDPS    Y2, Y0, Y0
+	ADDQ      DI, R11
+	DECQ      R10
+	JNZ       tap
+	VMOVDQU   Y0, (AX)
+	ADDQ      CX, AX
+	ADDQ      $0x00000004, BX
+	DECQ      R9
+	JNZ       block
+	VZEROUPPER
+	RET
+
+// func farGreyFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farGreyFloatsAVX2(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), DI
+	MOVQ count+32(FP), R8
+
+block:
+	VPXOR Y0, Y0, Y0
+	MOVQ  taps+40(FP), R9
+	MOVQ  DX, R10
+	SHRQ  $0x02, R9
+
+taps:
+	MOVL        (BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VMOVDQU     (R11), X1
+	MOVL        16(BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VINSERTI128 $0x01, (R11), Y1, Y1
+	MOVL        4(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X2
+	MOVL        20(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y2, Y2
+	MOVL        8(BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VMOVDQU     (R11), X3
+	MOVL        24(BX), R11
+	ADDQ        R10, R11
+	PREFETCHT0  (R11)(DI*1)
+	VINSERTI128 $0x01, (R11), Y3, Y3
+	MOVL        12(BX), R11
+	ADDQ        R10, R11
+	VMOVDQU     (R11), X4
+	MOVL        28(BX), R11
+	ADDQ        R10, R11
+	VINSERTI128 $0x01, (R11), Y4, Y4
+	VUNPCKLPS   Y2, Y1, Y5
+	VUNPCKLPS   Y4, Y3, Y6
+	VUNPCKLPD   Y6, Y5, Y7
+	VMOVDQU     (SI), Y8
+	ADDQ        $0x00000020, SI
+	VMULPS      Y8, Y7, Y7
+	VCMPPS      $0x07, Y8, Y8, Y8
+	VANDPS      Y8, Y7, Y7
+	VADDPS      Y7, Y0, Y0
+	VUNPCKHPD   Y6, Y5, Y5
+	VMOVDQU     (SI), Y6
+	ADDQ        $0x00000020, SI
+	VMULPS      Y6, Y5, Y5
+	VCMPPS      $0x07, Y6, Y6, Y6
+	VANDPS      Y6, Y5, Y5
+	VADDPS      Y5, Y0, Y0
+	VUNPCKHPS   Y2, Y1, Y5
+	VUNPCKHPS   Y4, Y3, Y6
+	VUNPCKLPD   Y6, Y5, Y7
+	VMOVDQU     (SI), Y8
+	ADDQ        $0x00000020, SI
+	VMULPS      Y8, Y7, Y7
+	VCMPPS      $0x07, Y8, Y8, Y8
+	VANDPS      Y8, Y7, Y7
+	VADDPS      Y7, Y0, Y0
+	VUNPCKHPD   Y6, Y5, Y5
+	VMOVDQU     (SI), Y6
+	ADDQ        $0x00000020, SI
+	VMULPS      Y6, Y5, Y5
+	VCMPPS      $0x07, Y6, Y6, Y6
+	VANDPS      Y6, Y5, Y5
+	VADDPS      Y5, Y0, Y0
+	ADDQ        $0x00000010, R10
+	DECQ        R9
+	JNZ         taps
+	VMOVDQU     Y0, (AX)
+	ADDQ        CX, AX
+	ADDQ        $0x00000020, BX
+	DECQ        R8
+	JNZ         block
+	VZEROUPPER
+	RET
+
+// func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farPixelsFloatsAVX2(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	PREFETCHT0 (R11)(R8*1)
+	MOVL       4(BX), R12
+	ADDQ       DX, R12
+	PREFETCHT0 (R12)(R8*1)
+
+tap:
+	VMOVDQU     (R11), X1
+	VINSERTI128 $0x01, (R12), Y1, Y1
+	VMOVDQU     (SI), Y2
+	ADDQ        $0x00000020, SI
+	VMULPS      Y2, Y1, Y1
+	VCMPPS      $0x07, Y2, Y2, Y2
+	VANDPS      Y2, Y1, Y1
+	VADDPS      Y1, Y0, Y0
+	ADDQ        DI, R11
+	ADDQ        DI, R12
+	DECQ        R10
+	JNZ         tap
+	VMOVDQU     (SI), Y2
+	VPERMPS     Y0, Y2, Y0
+	ADDQ        $0x00000020, SI
+	VMOVDQU     Y0, (AX)
+	ADDQ        CX, AX
+	ADDQ        $0x00000008, BX
+	DECQ        R9
+	JNZ         block
+	VZEROUPPER
+	RET
+
+// func halveFloatsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·halveFloatsAVX2(SB), NOSPLIT, $0-57
+	MOVQ         dst+0(FP), AX
+	MOVQ         upper+8(FP), CX
+	MOVQ         lower+16(FP), DX
+	MOVQ         index+24(FP), BX
+	VMOVDQU      (BX), Y0
+	MOVQ         step+40(FP), BX
+	MOVQ         results+48(FP), SI
+	MOVB         pairs+56(FP), DI
+	MOVL         $0x3e800000, R8
+	VMOVD        R8, X1
+	VPBROADCASTD X1, Y1
+	MOVQ         count+32(FP), R8
+
+block:
+	PREFETCHT0 1024(CX)
+	VMOVDQU    (CX), Y2
+	VMOVDQU    32(CX), Y3
+	VPERMPS    Y2, Y0, Y2
+	VPERMPS    Y3, Y0, Y3
+	VPSLLD     $0x1c, Y0, Y4
+	VBLENDVPS  Y4, Y3, Y2, Y2
+	VMOVDQU    (CX)(BX*1), Y3
+	VMOVDQU    32(CX)(BX*1), Y4
+	VPERMPS    Y3, Y0, Y3
+	VPERMPS    Y4, Y0, Y4
+	VPSLLD     $0x1c, Y0, Y5
+	VBLENDVPS  Y5, Y4, Y3, Y3
+	LEAQ       (CX)(SI*2), CX
+	PREFETCHT0 1024(DX)
+	VMOVDQU    (DX), Y4
+	VMOVDQU    32(DX), Y5
+	VPERMPS    Y4, Y0, Y4
+	VPERMPS    Y5, Y0, Y5
+	VPSLLD     $0x1c, Y0, Y6
+	VBLENDVPS  Y6, Y5, Y4, Y4
+	VMOVDQU    (DX)(BX*1), Y5
+	VMOVDQU    32(DX)(BX*1), Y6
+	VPERMPS    Y5, Y0, Y5
+	VPERMPS    Y6, Y0, Y6
+	VPSLLD     $0x1c, Y0, Y7
+	VBLENDVPS  Y7, Y6, Y5, Y5
+	LEAQ       (DX)(SI*2), DX
+	VADDPS     Y3, Y2, Y2
+	TESTB      DI, DI
+	JZ         inTurn
+	VADDPS     Y5, Y4, Y5
+	JMP        last
+
+inTurn:
+	VADDPS Y4, Y2, Y2
+
+last:
+	VADDPS    Y5, Y2, Y2
+	VPXOR     Y3, Y3, Y3
+	VADDPS    Y3, Y2, Y2
+	VMULPS    Y1, Y2, Y2
+	VCMPPS    $0x03, Y2, Y2, Y3
+	VBLENDVPS Y3, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU   Y2, (AX)
+	ADDQ      SI, AX
+	DECQ      R8
+	JNZ       block
+	VZEROUPPER
+	RET
+
+DATA sameNaNAVX2<>+0(SB)/1, $0x00
+DATA sameNaNAVX2<>+1(SB)/1, $0x00
+DATA sameNaNAVX2<>+2(SB)/1, $0xc0
+DATA sameNaNAVX2<>+3(SB)/1, $0x7f
+DATA sameNaNAVX2<>+4(SB)/1, $0x00
+DATA sameNaNAVX2<>+5(SB)/1, $0x00
+DATA sameNaNAVX2<>+6(SB)/1, $0xc0
+DATA sameNaNAVX2<>+7(SB)/1, $0x7f
+DATA sameNaNAVX2<>+8(SB)/1, $0x00
+DATA sameNaNAVX2<>+9(SB)/1, $0x00
+DATA sameNaNAVX2<>+10(SB)/1, $0xc0
+DATA sameNaNAVX2<>+11(SB)/1, $0x7f
+DATA sameNaNAVX2<>+12(SB)/1, $0x00
+DATA sameNaNAVX2<>+13(SB)/1, $0x00
+DATA sameNaNAVX2<>+14(SB)/1, $0xc0
+DATA sameNaNAVX2<>+15(SB)/1, $0x7f
+DATA sameNaNAVX2<>+16(SB)/1, $0x00
+DATA sameNaNAVX2<>+17(SB)/1, $0x00
+DATA sameNaNAVX2<>+18(SB)/1, $0xc0
+DATA sameNaNAVX2<>+19(SB)/1, $0x7f
+DATA sameNaNAVX2<>+20(SB)/1, $0x00
+DATA sameNaNAVX2<>+21(SB)/1, $0x00
+DATA sameNaNAVX2<>+22(SB)/1, $0xc0
+DATA sameNaNAVX2<>+23(SB)/1, $0x7f
+DATA sameNaNAVX2<>+24(SB)/1, $0x00
+DATA sameNaNAVX2<>+25(SB)/1, $0x00
+DATA sameNaNAVX2<>+26(SB)/1, $0xc0
+DATA sameNaNAVX2<>+27(SB)/1, $0x7f
+DATA sameNaNAVX2<>+28(SB)/1, $0x00
+DATA sameNaNAVX2<>+29(SB)/1, $0x00
+DATA sameNaNAVX2<>+30(SB)/1, $0xc0
+DATA sameNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
+
+// func nearFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·nearFloatsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	VMOVDQU64  (SI), Z1
+	ADDQ       $0x00000040, SI
+	PREFETCHT0 (R11)(R8*1)
+	PREFETCHT0 64(R11)(R8*1)
+
+tap:
+	VMOVDQU64 (R11), Z2
+	VPERMT2PS 64(R11), Z1, Z2
+	VMOVDQU64 (SI), Z3
+	ADDQ      $0x00000040, SI
+	VMULPS    Z3, Z2, Z2
+	VCMPPS    $0x07, Z3, Z3, K1
+	VADDPS    Z2, Z0, K1, Z0
+	ADDQ      DI, R11
+	DECQ      R10
+	JNZ       tap
+	VMOVDQU64 Z0, (AX)
+	ADDQ      CX, AX
+	ADDQ      $0x00000004, BX
+	DECQ      R9
+	JNZ       block
+	VZEROUPPER
+	RET
+
+// func farGreyFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·farGreyFloatsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), DI
+	MOVQ count+32(FP), R8
+
+block:
+	VPXORQ Z0, Z0, Z0
+	MOVQ   taps+40(FP), R9
+	MOVQ   DX, R10
+	SHRQ   $0x02, R9
+
+taps:
+	MOVL         (BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VMOVDQU      (R11), X1
+	MOVL         16(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x01, (R11), Z1, Z1
+	MOVL         32(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x02, (R11), Z1, Z1
+	MOVL         48(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x03, (R11), Z1, Z1
+	MOVL         4(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X2
+	MOVL         20(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z2, Z2
+	MOVL         36(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z2, Z2
+	MOVL         52(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z2, Z2
+	MOVL         8(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VMOVDQU      (R11), X3
+	MOVL         24(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x01, (R11), Z3, Z3
+	MOVL         40(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x02, (R11), Z3, Z3
+	MOVL         56(BX), R11
+	ADDQ         R10, R11
+	PREFETCHT0   (R11)(DI*1)
+	VINSERTI32X4 $0x03, (R11), Z3, Z3
+	MOVL         12(BX), R11
+	ADDQ         R10, R11
+	VMOVDQU      (R11), X4
+	MOVL         28(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x01, (R11), Z4, Z4
+	MOVL         44(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x02, (R11), Z4, Z4
+	MOVL         60(BX), R11
+	ADDQ         R10, R11
+	VINSERTI32X4 $0x03, (R11), Z4, Z4
+	VUNPCKLPS    Z2, Z1, Z5
+	VUNPCKLPS    Z4, Z3, Z6
+	VUNPCKLPD    Z6, Z5, Z7
+	VMOVDQU64    (SI), Z8
+	ADDQ         $0x00000040, SI
+	VMULPS       Z8, Z7, Z7
+	VCMPPS       $0x07, Z8, Z8, K1
+	VADDPS       Z7, Z0, K1, Z0
+	VUNPCKHPD    Z6, Z5, Z5
+	VMOVDQU64    (SI), Z6
+	ADDQ         $0x00000040, SI
+	VMULPS       Z6, Z5, Z5
+	VCMPPS       $0x07, Z6, Z6, K1
+	VADDPS       Z5, Z0, K1, Z0
+	VUNPCKHPS    Z2, Z1, Z5
+	VUNPCKHPS    Z4, Z3, Z6
+	VUNPCKLPD    Z6, Z5, Z7
+	VMOVDQU64    (SI), Z8
+	ADDQ         $0x00000040, SI
+	VMULPS       Z8, Z7, Z7
+	VCMPPS       $0x07, Z8, Z8, K1
+	VADDPS       Z7, Z0, K1, Z0
+	VUNPCKHPD    Z6, Z5, Z5
+	VMOVDQU64    (SI), Z6
+	ADDQ         $0x00000040, SI
+	VMULPS       Z6, Z5, Z5
+	VCMPPS       $0x07, Z6, Z6, K1
+	VADDPS       Z5, Z0, K1, Z0
+	ADDQ         $0x00000010, R10
 	DECQ         R9
+	JNZ          taps
+	VMOVDQU64    Z0, (AX)
+	ADDQ         CX, AX
+	ADDQ         $0x00000040, BX
+	DECQ         R8
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func farPixelsFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·farPixelsFloatsAVX512(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), AX
+	MOVQ results+56(FP), CX
+	MOVQ src+8(FP), DX
+	MOVQ starts+16(FP), BX
+	MOVQ table+24(FP), SI
+	MOVQ step+48(FP), DI
+	MOVQ next+64(FP), R8
+	MOVQ count+32(FP), R9
+
+block:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+40(FP), R10
+	MOVL       (BX), R11
+	ADDQ       DX, R11
+	PREFETCHT0 (R11)(R8*1)
+	MOVL       4(BX), R12
+	ADDQ       DX, R12
+	PREFETCHT0 (R12)(R8*1)
+	MOVL       8(BX), R13
+	ADDQ       DX, R13
+	PREFETCHT0 (R13)(R8*1)
+	MOVL       12(BX), R14
+	ADDQ       DX, R14
+	PREFETCHT0 (R14)(R8*1)
+
+tap:
+	VMOVDQU      (R11), X1
+	VINSERTI32X4 $0x01, (R12), Z1, Z1
+	VINSERTI32X4 $0x02, (R13), Z1, Z1
+	VINSERTI32X4 $0x03, (R14), Z1, Z1
+	VMOVDQU64    (SI), Z2
+	ADDQ         $0x00000040, SI
+	VMULPS       Z2, Z1, Z1
+	VCMPPS       $0x07, Z2, Z2, K1
+	VADDPS       Z1, Z0, K1, Z0
+	ADDQ         DI, R11
+	ADDQ         DI, R12
+	ADDQ         DI, R13
+	ADDQ         DI, R14
+	DECQ         R10
+	JNZ          tap
+	VMOVDQU64    (SI), Z2
+	VPERMPS      Z0, Z2, Z0
+	ADDQ         $0x00000040, SI
+	VMOVDQU64    Z0, (AX)
+	ADDQ         CX, AX
+	ADDQ         $0x00000010, BX
+	DECQ         R9
+	JNZ          block
+	VZEROUPPER
+	RET
+
+// func halveFloatsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·halveFloatsAVX512(SB), NOSPLIT, $0-57
+	MOVQ         dst+0(FP), AX
+	MOVQ         upper+8(FP), CX
+	MOVQ         lower+16(FP), DX
+	MOVQ         index+24(FP), BX
+	VMOVDQU64    (BX), Z0
+	MOVQ         step+40(FP), BX
+	MOVQ         results+48(FP), SI
+	MOVB         pairs+56(FP), DI
+	MOVL         $0x3e800000, R8
+	VMOVD        R8, X1
+	VPBROADCASTD X1, Z1
+	MOVQ         count+32(FP), R8
+
+block:
+	PREFETCHT0 1024(CX)
+	VMOVDQU64  (CX), Z3
+	VPERMT2PS  64(CX), Z0, Z3
+	VMOVDQU64  (CX)(BX*1), Z4
+	VPERMT2PS  64(CX)(BX*1), Z0, Z4
+	LEAQ       (CX)(SI*2), CX
+	PREFETCHT0 1024(DX)
+	VMOVDQU64  (DX), Z5
+	VPERMT2PS  64(DX), Z0, Z5
+	VMOVDQU64  (DX)(BX*1), Z6
+	VPERMT2PS  64(DX)(BX*1), Z0, Z6
+	LEAQ       (DX)(SI*2), DX
+	VADDPS     Z4, Z3, Z3
+	TESTB      DI, DI
+	JZ         inTurn
+	VADDPS     Z6, Z5, Z6
+	JMP        last
+
+inTurn:
+	VADDPS Z5, Z3, Z3
+
+last:
+	VADDPS    Z6, Z3, Z3
+	VPXORQ    Z2, Z2, Z2
+	VADDPS    Z2, Z3, Z3
+	VMULPS    Z1, Z3, Z3
+	VCMPPS    $0x03, Z3, Z3, K1
+	VMOVUPS   sameNaNAVX512<>+0(SB), K1, Z3
+	VMOVDQU64 Z3, (AX)
+	ADDQ      SI, AX
+	DECQ      R8
+	JNZ       block
+	VZEROUPPER
+	RET
+
+DATA sameNaNAVX512<>+0(SB)/1, $0x00
+DATA sameNaNAVX512<>+1(SB)/1, $0x00
+DATA sameNaNAVX512<>+2(SB)/1, $0xc0
+DATA sameNaNAVX512<>+3(SB)/1, $0x7f
+DATA sameNaNAVX512<>+4(SB)/1, $0x00
+DATA sameNaNAVX512<>+5(SB)/1, $0x00
+DATA sameNaNAVX512<>+6(SB)/1, $0xc0
+DATA sameNaNAVX512<>+7(SB)/1, $0x7f
+DATA sameNaNAVX512<>+8(SB)/1, $0x00
+DATA sameNaNAVX512<>+9(SB)/1, $0x00
+DATA sameNaNAVX512<>+10(SB)/1, $0xc0
+DATA sameNaNAVX512<>+11(SB)/1, $0x7f
+DATA sameNaNAVX512<>+12(SB)/1, $0x00
+DATA sameNaNAVX512<>+13(SB)/1, $0x00
+DATA sameNaNAVX512<>+14(SB)/1, $0xc0
+DATA sameNaNAVX512<>+15(SB)/1, $0x7f
+DATA sameNaNAVX512<>+16(SB)/1, $0x00
+DATA sameNaNAVX512<>+17(SB)/1, $0x00
+DATA sameNaNAVX512<>+18(SB)/1, $0xc0
+DATA sameNaNAVX512<>+19(SB)/1, $0x7f
+DATA sameNaNAVX512<>+20(SB)/1, $0x00
+DATA sameNaNAVX512<>+21(SB)/1, $0x00
+DATA sameNaNAVX512<>+22(SB)/1, $0xc0
+DATA sameNaNAVX512<>+23(SB)/1, $0x7f
+DATA sameNaNAVX512<>+24(SB)/1, $0x00
+DATA sameNaNAVX512<>+25(SB)/1, $0x00
+DATA sameNaNAVX512<>+26(SB)/1, $0xc0
+DATA sameNaNAVX512<>+27(SB)/1, $0x7f
+DATA sameNaNAVX512<>+28(SB)/1, $0x00
+DATA sameNaNAVX512<>+29(SB)/1, $0x00
+DATA sameNaNAVX512<>+30(SB)/1, $0xc0
+DATA sameNaNAVX512<>+31(SB)/1, $0x7f
+DATA sameNaNAVX512<>+32(SB)/1, $0x00
+DATA sameNaNAVX512<>+33(SB)/1, $0x00
+DATA sameNaNAVX512<>+34(SB)/1, $0xc0
+DATA sameNaNAVX512<>+35(SB)/1, $0x7f
+DATA sameNaNAVX512<>+36(SB)/1, $0x00
+DATA sameNaNAVX512<>+37(SB)/1, $0x00
+DATA sameNaNAVX512<>+38(SB)/1, $0xc0
+DATA sameNaNAVX512<>+39(SB)/1, $0x7f
+DATA sameNaNAVX512<>+40(SB)/1, $0x00
+DATA sameNaNAVX512<>+41(SB)/1, $0x00
+DATA sameNaNAVX512<>+42(SB)/1, $0xc0
+DATA sameNaNAVX512<>+43(SB)/1, $0x7f
+DATA sameNaNAVX512<>+44(SB)/1, $0x00
+DATA sameNaNAVX512<>+45(SB)/1, $0x00
+DATA sameNaNAVX512<>+46(SB)/1, $0xc0
+DATA sameNaNAVX512<>+47(SB)/1, $0x7f
+DATA sameNaNAVX512<>+48(SB)/1, $0x00
+DATA sameNaNAVX512<>+49(SB)/1, $0x00
+DATA sameNaNAVX512<>+50(SB)/1, $0xc0
+DATA sameNaNAVX512<>+51(SB)/1, $0x7f
+DATA sameNaNAVX512<>+52(SB)/1, $0x00
+DATA sameNaNAVX512<>+53(SB)/1, $0x00
+DATA sameNaNAVX512<>+54(SB)/1, $0xc0
+DATA sameNaNAVX512<>+55(SB)/1, $0x7f
+DATA sameNaNAVX512<>+56(SB)/1, $0x00
+DATA sameNaNAVX512<>+57(SB)/1, $0x00
+DATA sameNaNAVX512<>+58(SB)/1, $0xc0
+DATA sameNaNAVX512<>+59(SB)/1, $0x7f
+DATA sameNaNAVX512<>+60(SB)/1, $0x00
+DATA sameNaNAVX512<>+61(SB)/1, $0x00
+DATA sameNaNAVX512<>+62(SB)/1, $0xc0
+DATA sameNaNAVX512<>+63(SB)/1, $0x7f
+GLOBL sameNaNAVX512<>(SB), RODATA|NOPTR, $64
+
+// func manyBandsFloatsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
+// Requires: AVX, AVX2
+TEXT ·manyBandsFloatsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ src+8(FP), CX
+	MOVQ weights+16(FP), DX
+	MOVQ firsts+24(FP), BX
+	MOVQ ends+32(FP), SI
+	MOVQ bands+48(FP), DI
+	MOVQ count+40(FP), R8
+
+pixel:
+	MOVQ  (BX), R9
+	IMULQ DI, R9
+	LEAQ  (CX)(R9*4), R9
+	MOVQ  8(SI), R10
+	XORQ  R11, R11
+
+part:
+	VPXOR Y0, Y0, Y0
+	LEAQ  (R9)(R11*4), R12
+	MOVQ  (SI), R13
+
+tap:
+	VBROADCASTSS (DX)(R13*4), Y1
+	VMOVDQU      (R12), Y2
+	VMULPS       Y2, Y1, Y1
+	VADDPS       Y1, Y0, Y0
+	LEAQ         (R12)(DI*4), R12
+	INCQ         R13
+	CMPQ         R13, R10
+	JLT          tap
+	VMOVDQU      Y0, (AX)(R11*4)
+	ADDQ         $0x00000008, R11
+	CMPQ         R11, DI
+	JLT          part
+	LEAQ         (AX)(DI*4), AX
+	ADDQ         $0x00000008, BX
+	ADDQ         $0x00000008, SI
+	DECQ         R8
 	JNZ          pixel
 	VZEROUPPER
 	RET

@@ -1,15 +1,21 @@
 package kernels
 
-import "gonum.org/v1/gonum/mat"
+import (
+	"gonum.org/v1/gonum/mat"
 
-// halved computes the means of 2 × 2 pixels of 8 bits, rounded half up.
+	"halorun/kernels/dtype"
+)
+
+// halved computes the means of 2 × 2 pixels of integers, rounded half up.
 type halved struct {
+	kind  dtype.Type
 	bands int
+	words halver // for 16 bits
 	order []byte // for the assembly: where the bytes of a vector find the samples to add
 }
 
-func newHalved(bands int) halved {
-	h := halved{bands: bands}
+func newHalved(t dtype.Type, bands int) halved {
+	h := halved{kind: t, bands: bands, words: newHalver(t, bands)}
 	reach, parts := 64, 1
 	if path == isaAVX2 {
 		reach, parts = 16, 2
@@ -32,6 +38,11 @@ func (h halved) Place() Placement        { return scaled(2, 2) }
 // Apply implements Applier.
 func (h halved) Apply(dst, src [][]byte, _ Rows) {
 	for y, row := range dst {
+		if h.kind != dtype.Uint8 {
+			done := h.words.begin(row, src[2*y], src[2*y+1], false)
+			byType(h.kind, nil, halveRest[uint16], halveRest[int16], nil)(row, src[2*y], src[2*y+1], done, h.bands)
+			continue
+		}
 		touch(src[2*y])
 		touch(src[2*y+1])
 		h.row(row, src[2*y], src[2*y+1])
@@ -53,11 +64,15 @@ func (h halved) row(dst, upper, lower []byte) {
 			done = blocks * 2 * lane
 		}
 	}
-	n := h.bands
-	for i := done; i < len(dst); i += n {
-		u, l := upper[2*i:][:2*n], lower[2*i:][:2*n]
+	halveRest[uint8](dst, upper, lower, done, h.bands)
+}
+
+// halveRest is the portable code for a row of pixels with n bands, from sample done on.
+func halveRest[T uint8 | uint16 | int16](row, upper, lower []byte, done, n int) {
+	for dst, i := typed[T](row), done; i < len(dst); i += n {
+		u, l := typed[T](upper)[2*i:][:2*n], typed[T](lower)[2*i:][:2*n]
 		for c := range n {
-			dst[i+c] = byte((int(u[c]) + int(u[c+n]) + int(l[c]) + int(l[c+n]) + 2) >> 2)
+			dst[i+c] = T((int(u[c]) + int(u[c+n]) + int(l[c]) + int(l[c+n]) + 2) >> 2)
 		}
 	}
 }
@@ -68,7 +83,7 @@ func (h halved) Reference(in Planes) Planes {
 	out := newPlanes(len(in), height/2, width/2)
 	for c, plane := range out {
 		plane.Apply(func(y, x int, _ float64) float64 {
-			return float64(int(mat.Sum(in[c].Slice(2*y, 2*y+2, 2*x, 2*x+2))+2) / 4)
+			return float64(int(mat.Sum(in[c].Slice(2*y, 2*y+2, 2*x, 2*x+2))+2) >> 2)
 		}, plane)
 	}
 	return out

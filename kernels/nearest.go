@@ -81,7 +81,10 @@ func (n *nearest) Apply(dst, src [][]byte, out Rows) {
 // next bytes after src.
 func copyPixels(dst, src []byte, offsets []int32, size, next int) {
 	words := len(offsets)
-	for words > 0 && (size > wordsz || (words-1)*size+wordsz > len(dst) || int(offsets[words-1])+wordsz > len(src)) {
+	if size > wordsz {
+		words = 0
+	}
+	for words > 0 && ((words-1)*size+wordsz > len(dst) || int(offsets[words-1])+wordsz > len(src)) {
 		words--
 	}
 	x := 0
@@ -92,6 +95,10 @@ func copyPixels(dst, src []byte, offsets []int32, size, next int) {
 	to, from := unsafe.SliceData(dst), unsafe.SliceData(src)
 	for ; x < words; x++ {
 		store(to, x*size, load(from, int(offsets[x])))
+	}
+	const long = 2 * wordsz
+	for ; size <= long && x < len(offsets) && x*size+long <= len(dst) && int(offsets[x])+long <= len(src); x++ {
+		*(*[long]byte)(unsafe.Add(unsafe.Pointer(to), x*size)) = *(*[long]byte)(unsafe.Add(unsafe.Pointer(from), offsets[x]))
 	}
 	for ; x < len(offsets); x++ {
 		copy(dst[x*size:(x+1)*size], src[offsets[x]:])

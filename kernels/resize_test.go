@@ -142,26 +142,38 @@ func rowTableIsPortable(t *testing.T, by isa) {
 	}
 }
 
-// TestFloatRow compares the routines for rows of float32 with the portable code. Memory next to all rows
-// is inaccessible.
-func TestFloatRow(t *testing.T) { eachVectorPath(t, floatRowIsPortable) }
+// TestFloatRow compares the routines for rows of larger samples with the portable code. Memory next to all
+// rows is inaccessible.
+func TestFloatRow(t *testing.T) {
+	for _, check := range []func(*testing.T, isa){floatRowIsPortable[uint16], floatRowIsPortable[int16], floatRowIsPortable[float32]} {
+		eachVectorPath(t, check)
+	}
+}
 
-func floatRowIsPortable(t *testing.T, by isa) {
+func floatRowIsPortable[T sample](t *testing.T, by isa) {
 	rng := rand.New(rand.NewPCG(1, 10))
-	for i := range 600 {
-		in, bands := 1+rng.IntN(200), 1+rng.IntN(4+i%2*7)
+	fenced := func(n int) []byte { return simdtest.Fill(rng, simdtest.Fenced(t, n, rng.IntN(2) == 0)) }
+	same := func(a, b float32) bool { return a == b || a != a && b != b } // a NaN spreads only as far as weights reach
+	for i := range 500 {
+		in, bands := 1+rng.IntN(300), 1+rng.IntN(4+i%2*7)
 		out := 1 + rng.IntN(2*in)/(1+i%3*2)
 		a := [...]*axis{cubicAxis(in, out), sincAxis(in, out, plainSinc), linearAxis(in, out, true), cellAxis(in, min(in, out))}[rng.IntN(4)]
-		src := typed[float32](simdtest.Fenced(t, 4*in*bands, rng.IntN(2) == 0))
-		for i := range src {
-			src[i] = rng.Float32()
+		src, got, want := fenced(sizeOf[T]()*in*bands), fenced(4*a.out*bands), make([]float32, a.out*bands)
+		newFloatRow[T](by, a, bands).compute([][]byte{got}, [][]byte{src}, 0, nil)
+		if floatSums(want, typed[T](src), a, bands, Rows{0, a.out}); !slices.EqualFunc(typed[float32](got), want, same) {
+			t.Fatalf("%d to %d pixels of %d: %v, want %v", in, a.out, bands, typed[float32](got), want)
 		}
-		src[rng.IntN(len(src))] = float32(math.NaN()) // it spreads only as far as the weights reach
-		got, want := typed[float32](simdtest.Fenced(t, 4*a.out*bands, rng.IntN(2) == 0)), make([]float32, a.out*bands)
-		newFloatRow(by, a, bands).compute(got, src, 0)
-		floatSums(want, src, a, bands, Rows{0, a.out})
-		if !slices.EqualFunc(got, want, func(a, b float32) bool { return a == b || a != a && b != b }) {
-			t.Fatalf("%d to %d pixels of %d: %v, want %v", in, a.out, bands, got, want)
+		shape, halves := Shape{2 * in, 2, (1 + bands%4) * sizeOf[T]()}, [2][]byte{}
+		rows := [][]byte{fenced(shape.RowBytes()), fenced(shape.RowBytes())}
+		if op := resized[T]("area", shape, Shape{in, 1, shape.Channels}, false); len(op) == 1 {
+			before := path
+			for j, by := range []isa{by, isaGo} {
+				path, halves[j] = by, fenced(shape.RowBytes()/2)
+				resized[T]("area", shape, Shape{in, 1, shape.Channels}, false)[0].Bind(shape).Apply(halves[j:j+1], rows, Rows{0, 1})
+			}
+			if path = before; !bytes.Equal(halves[0], halves[1]) {
+				t.Fatalf("halves of %v: %v, want %v", shape, halves[0], halves[1])
+			}
 		}
 	}
 }

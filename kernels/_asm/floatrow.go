@@ -6,137 +6,303 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// floatRow generates the passes of resize along rows of float32.
+// floatRow generates the passes of resize along rows of 16 bits and of float32.
 func floatRow() {
-	for _, w := range []width{avx2, avx512} {
-		w.floatBlocks("floatsNear", "two vectors", w.permuted)
-		w.floatBlocks("floatsFar", "anywhere", w.gathered)
-		w.wordsAsFloats("wordsAsFloats", VPMOVZXWD)
-		w.wordsAsFloats("shortsAsFloats", VPMOVSXWD)
+	for _, s := range []rowSamples{{name: "Words", size: 2}, {name: "Shorts", size: 2, signed: true}, {name: "Floats", size: 4}} {
+		for _, s.width = range []width{avx2, avx512} {
+			s.near()
+			s.farGrey()
+			s.farPixels()
+			s.halves()
+		}
+		s.width = avx2
+		s.manyBands()
 	}
-	lane.floatPixels("fourFloats")
-	avx2.floatPixels("eightFloats")
 }
 
-// permuted returns the samples that index selects from the two vectors at from.
-func (w width) permuted(from Register, index VecVirtual) VecVirtual {
-	v := w.load(Mem{Base: from})
-	if w == avx512 {
-		VPERMT2PS(Mem{Base: from, Disp: int(w)}, index, v)
+// rowSamples is the type of samples that a routine reads.
+type rowSamples struct {
+	width
+	name   string
+	size   int
+	signed bool
+}
+
+// widened returns a vector of 32-bit lanes with the samples at m.
+func (s rowSamples) widened(m Mem) VecVirtual {
+	if s.size == 4 {
+		return s.load(m)
+	}
+	v := s.vec()
+	if s.signed {
+		VPMOVSXWD(m, v)
+	} else {
+		VPMOVZXWD(m, v)
+	}
+	return v
+}
+
+// upperHalves moves the samples in the upper halves of 32-bit lanes down.
+func (s rowSamples) upperHalves(v VecVirtual) VecVirtual {
+	if s.signed {
+		VPSRAD(Imm(16), v, v)
+	} else {
+		VPSRLD(Imm(16), v, v)
+	}
+	return v
+}
+
+// floats converts lanes of whole numbers.
+func (s rowSamples) floats(v VecVirtual) VecVirtual {
+	if s.size == 2 {
+		VCVTDQ2PS(v, v)
+	}
+	return v
+}
+
+// permuted returns the samples that index selects from twice as many as a vector has lanes. Both
+// halves of its lanes have the index.
+func (s rowSamples) permuted(m Mem, index VecVirtual) VecVirtual {
+	if s.width == avx512 && s.size == 2 {
+		v := s.vec()
+		VPERMW(m, index, v)
+		return s.upperHalves(v)
+	}
+	v, next := s.widened(m), m.Offset(int(s.width)/4*s.size)
+	if s.width == avx512 {
+		VPERMT2PS(next, index, v)
 		return v
 	}
-	second, choice := w.vec(), w.vec()
+	second, choice := s.widened(next), s.vec()
 	VPERMPS(v, index, v)
-	VPERMPS(Mem{Base: from, Disp: int(w)}, index, second)
+	VPERMPS(second, index, second)
 	VPSLLD(Imm(28), index, choice)
 	VBLENDVPS(choice, second, v, v)
 	return v
 }
 
-// gathered returns the samples that index selects after from.
-func (w width) gathered(from Register, index VecVirtual) VecVirtual {
-	v, at := w.zero(), Mem{Base: from, Index: index, Scale: 4}
-	if w == avx512 {
-		all := K()
-		KXNORW(K0, K0, all)
-		VGATHERDPS(at, all, v)
-	} else {
-		all := w.vec()
-		VPCMPEQD(v, v, all)
-		VGATHERDPS(all, at, v)
+// quarters returns four samples from each of the places, of which there is one for each 16 bytes of a vector.
+func (s rowSamples) quarters(place func(i int) Mem) VecVirtual {
+	v := s.vec()
+	VMOVDQU(place(0), v.AsX())
+	for i := 1; i < int(s.width/lane); i++ {
+		if s.width == avx512 {
+			VINSERTI32X4(Imm(uint64(i)), place(i), v, v)
+		} else {
+			VINSERTI128(Imm(1), place(i), v, v)
+		}
 	}
-	return v
+	if s.size == 2 {
+		VPUNPCKLWD(v, v, v)
+		s.upperHalves(v)
+	}
+	return s.floats(v)
 }
 
-func (w width) floatBlocks(base, reach string, pick func(from Register, index VecVirtual) VecVirtual) {
-	const ordered = 7
-	w.routine(base, "(dst, src *float32, starts *int32, table *byte, count, taps, step, results, next int)",
-		"computes count blocks of Σ weight·sample, whose samples lie within "+reach+" after their start.",
-		"table has a vector of indexes and taps vectors of weights for each block. Weights that are NaN are left out.",
+// blockRow is the state of a routine that computes blocks of a row.
+type blockRow struct {
+	rowSamples
+	src, starts, table, taps, step, next Register
+	sum                                  VecVirtual
+}
+
+// blocks emits a routine whose body adds up a block. A block has the given number of starts.
+func (s rowSamples) blocks(base, what string, starts int, body func(r *blockRow)) {
+	s.routine(base+s.name, "(dst, src *byte, starts *int32, table *byte, count, taps, step, results, next int)",
+		"computes count blocks of Σ weight·sample in float32: "+what+".",
+		"starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.",
 		"Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.")
-	dst, src, starts, table := arg("dst"), arg("src"), arg("starts"), arg("table")
-	taps, step, results, next := arg("taps"), arg("step"), arg("results"), arg("next")
+	dst, results := arg("dst"), arg("results")
+	r := &blockRow{rowSamples: s, src: arg("src"), starts: arg("starts"), table: arg("table"), step: arg("step"), next: arg("next")}
 	repeat("block", arg("count"), func() {
-		from, left := GP64(), GP64()
-		MOVLQSX(Mem{Base: starts}, from)
-		LEAQ(Mem{Base: src, Index: from, Scale: 4}, from)
-		PREFETCHT1(Mem{Base: from, Index: next, Scale: 1})
-		PREFETCHT1(Mem{Base: from, Index: next, Scale: 1, Disp: 64})
-		index, sum := w.load(Mem{Base: table}), w.zero()
-		MOVQ(taps, left)
-		repeat("tap", left, func() {
-			advance(int(w), table)
-			v, weights := pick(from, index), w.load(Mem{Base: table})
-			VMULPS(weights, v, v)
-			if w == avx512 {
-				used := K()
-				VCMPPS(Imm(ordered), weights, weights, used)
-				VADDPS(v, sum, used, sum)
-			} else {
-				VCMPPS(Imm(ordered), weights, weights, weights)
-				VANDPS(weights, v, v)
-				VADDPS(v, sum, sum)
-			}
-			ADDQ(step, from)
-		})
-		w.move(sum, Mem{Base: dst})
+		r.sum, r.taps = s.zero(), arg("taps")
+		body(r)
+		s.move(r.sum, Mem{Base: dst})
 		ADDQ(results, dst)
-		advance(int(w), table)
-		advance(4, starts)
+		advance(4*starts, r.starts)
 	})
 	end()
 }
 
-func (w width) floatPixels(base string) {
-	w.routine(base, "(dst, src, weights *float32, firsts, ends *int, count, step, next int)",
-		"computes count pixels of step bytes as Σ weight·pixel; see type axis. It reads and writes whole vectors.",
-		"The next row starts next bytes after src.")
-	dst, src, weights, firsts, ends, step, next := arg("dst"), arg("src"), arg("weights"), arg("firsts"), arg("ends"), arg("step"), arg("next")
+// start returns start i of the block, in the row at src.
+func (r *blockRow) start(i int, src Register) Register {
+	from := GP64()
+	MOVL(Mem{Base: r.starts, Disp: 4 * i}, from.As32())
+	ADDQ(src, from)
+	return from
+}
+
+func (r *blockRow) prefetch(from Register, disp int) {
+	PREFETCHT0(Mem{Base: from, Index: r.next, Scale: 1, Disp: disp})
+}
+
+// add adds samples times the next weights.
+func (r *blockRow) add(v VecVirtual) {
+	const ordered = 7
+	weights := r.load(Mem{Base: r.table})
+	advance(int(r.width), r.table)
+	VMULPS(weights, v, v)
+	if r.width == avx512 {
+		used := K()
+		VCMPPS(Imm(ordered), weights, weights, used)
+		VADDPS(v, r.sum, used, r.sum)
+		return
+	}
+	VCMPPS(Imm(ordered), weights, weights, weights)
+	VANDPS(weights, v, v)
+	VADDPS(v, r.sum, r.sum)
+}
+
+func (s rowSamples) near() {
+	s.blocks("near", "a vector of indexes before the weights picks their samples", 1, func(r *blockRow) {
+		from, index := r.start(0, r.src), s.load(Mem{Base: r.table})
+		advance(int(s.width), r.table)
+		for line := 0; line < int(s.width)/2*s.size; line += 64 {
+			r.prefetch(from, line)
+		}
+		repeat("tap", r.taps, func() {
+			r.add(s.floats(s.permuted(Mem{Base: from}, index)))
+			ADDQ(r.step, from)
+		})
+	})
+}
+
+// farGrey reads four taps of each result at a time, and transposes them.
+func (s rowSamples) farGrey() {
+	s.blocks("farGrey", "each result has a start, and taps are a multiple of four", int(s.width)/4, func(r *blockRow) {
+		src := GP64()
+		MOVQ(r.src, src)
+		SHRQ(Imm(2), r.taps)
+		repeat("taps", r.taps, func() {
+			var q [4]VecVirtual
+			for j := range q {
+				q[j] = s.quarters(func(i int) Mem {
+					from := r.start(4*i+j, src)
+					if j%(4/s.size*2) == 0 {
+						r.prefetch(from, 0)
+					}
+					return Mem{Base: from}
+				})
+			}
+			for _, unpack := range []func(...Op){VUNPCKLPS, VUNPCKHPS} {
+				a, b := s.vec(), s.vec()
+				unpack(q[1], q[0], a)
+				unpack(q[3], q[2], b)
+				for _, unpack := range []func(...Op){VUNPCKLPD, VUNPCKHPD} {
+					tap := s.vec()
+					unpack(b, a, tap)
+					r.add(tap)
+				}
+			}
+			advance(4*s.size, src)
+		})
+	})
+}
+
+func (s rowSamples) farPixels() {
+	pixels := int(s.width / lane)
+	s.blocks("farPixels", "each pixel has a start and four lanes, and a vector of indexes after the weights packs them", pixels, func(r *blockRow) {
+		var from []Register
+		for i := range pixels {
+			from = append(from, r.start(i, r.src))
+			r.prefetch(from[i], 0)
+		}
+		repeat("tap", r.taps, func() {
+			r.add(s.quarters(func(i int) Mem { return Mem{Base: from[i]} }))
+			for _, p := range from {
+				ADDQ(r.step, p)
+			}
+		})
+		VPERMPS(r.sum, s.load(Mem{Base: r.table}), r.sum)
+		advance(int(s.width), r.table)
+	})
+}
+
+func (s rowSamples) manyBands() {
+	s.routine("manyBands"+s.name, "(dst, src *byte, weights *float32, firsts, ends *int, count, bands int)",
+		"computes count pixels as Σ weight·pixel in float32; see type axis. It reads and writes whole vectors.")
+	dst, src, weights, firsts, ends, bands := arg("dst"), arg("src"), arg("weights"), arg("firsts"), arg("ends"), arg("bands")
+	scale := uint8(s.size)
 	repeat("pixel", arg("count"), func() {
 		first, last, at := GP64(), GP64(), GP64()
 		MOVQ(Mem{Base: firsts}, first)
-		IMULQ(step, first)
-		ADDQ(src, first)
-		PREFETCHT1(Mem{Base: first, Index: next, Scale: 1})
+		IMULQ(bands, first)
+		LEAQ(Mem{Base: src, Index: first, Scale: scale}, first)
 		MOVQ(Mem{Base: ends, Disp: 8}, last)
 		XORQ(at, at)
 		Label("part")
-		from, tap, sum := GP64(), GP64(), w.zero()
-		LEAQ(Mem{Base: first, Index: at, Scale: 1}, from)
+		from, tap, sum := GP64(), GP64(), s.zero()
+		LEAQ(Mem{Base: first, Index: at, Scale: scale}, from)
 		MOVQ(Mem{Base: ends}, tap)
 		Label("tap")
-		v := w.vec()
+		v := s.vec()
 		VBROADCASTSS(Mem{Base: weights, Index: tap, Scale: 4}, v)
-		VMULPS(Mem{Base: from}, v, v)
+		VMULPS(s.floats(s.widened(Mem{Base: from})), v, v)
 		VADDPS(v, sum, sum)
-		ADDQ(step, from)
+		LEAQ(Mem{Base: from, Index: bands, Scale: scale}, from)
 		INCQ(tap)
 		CMPQ(tap, last)
 		JLT(LabelRef("tap"))
-		w.move(sum, Mem{Base: dst, Index: at, Scale: 1})
-		if w != lane {
-			advance(int(w), at)
-			CMPQ(at, step)
-			JLT(LabelRef("part"))
-		}
-		ADDQ(step, dst)
+		s.move(sum, Mem{Base: dst, Index: at, Scale: 4})
+		advance(int(s.width)/4, at)
+		CMPQ(at, bands)
+		JLT(LabelRef("part"))
+		LEAQ(Mem{Base: dst, Index: bands, Scale: 4}, dst)
 		advance(8, firsts, ends)
 	})
 	end()
 }
 
-func (w width) wordsAsFloats(base string, widen func(...Op)) {
-	w.routine(base, "(dst *float32, src *byte, n, next int)", "converts n samples of 16 bits. The next row starts next bytes after src.", atLeastVector)
-	dst, src, next := arg("dst"), arg("src"), arg("next")
-	ADDQ(src, next)
-	spans(arg("n"), int(w)/2, func(at Register) {
-		PREFETCHT1(Mem{Base: next, Index: at, Scale: 2})
-		for i := range 2 {
-			v := w.vec()
-			widen(Mem{Base: src, Index: at, Scale: 2, Disp: i * int(w) / 2}, v)
-			VCVTDQ2PS(v, v)
-			w.move(v, Mem{Base: dst, Index: at, Scale: 4, Disp: i * int(w)})
+func (s rowSamples) halves() {
+	s.routine("halve"+s.name, "(dst, upper, lower *byte, index *int32, count, step, results int, pairs bool)",
+		"computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.",
+		"index picks the left samples. pairs says that floats of the lower row are added up first.")
+	dst, upper, lower, index, step, results := arg("dst"), arg("upper"), arg("lower"), s.load(Mem{Base: arg("index")}), arg("step"), arg("results")
+	pairs, constant := Load(Param("pairs"), GP8()), s.number(map[int]uint32{2: 2, 4: 0x3e800000}[s.size]) // half, or the factor 1/4
+	repeat("block", arg("count"), func() {
+		var q []VecVirtual
+		for _, row := range []Register{upper, lower} {
+			PREFETCHT0(Mem{Base: row, Disp: 1024})
+			q = append(q, s.permuted(Mem{Base: row}, index), s.permuted(Mem{Base: row, Index: step, Scale: 1}, index))
+			LEAQ(Mem{Base: row, Index: results, Scale: 2}, row)
 		}
+		sum := q[0]
+		if s.size == 4 {
+			VADDPS(q[1], sum, sum)
+			TESTB(pairs, pairs)
+			JZ(LabelRef("inTurn"))
+			VADDPS(q[3], q[2], q[3])
+			JMP(LabelRef("last"))
+			Label("inTurn")
+			VADDPS(q[2], sum, sum)
+			Label("last")
+			VADDPS(q[3], sum, sum)
+			VADDPS(s.zero(), sum, sum) // sums begin with 0, so none is −0
+			VMULPS(constant, sum, sum)
+			s.sameNaN(sum)
+			s.move(sum, Mem{Base: dst})
+		} else {
+			for _, v := range append(q[1:], constant) {
+				VPADDD(v, sum, sum)
+			}
+			VPSRAD(Imm(2), sum, sum)
+			s.storeWords(sum, Mem{Base: dst})
+		}
+		ADDQ(results, dst)
 	})
 	end()
+}
+
+// storeWords stores 32-bit lanes as samples of 16 bits.
+func (s rowSamples) storeWords(v VecVirtual, dst Mem) {
+	if s.width == avx512 {
+		VPMOVDW(v, dst)
+		return
+	}
+	half, pack := XMM(), VPACKUSDW
+	if VEXTRACTI128(Imm(1), v, half); s.signed {
+		pack = VPACKSSDW
+	}
+	pack(half, v.AsX(), half)
+	VMOVDQU(half, dst)
 }

@@ -239,9 +239,6 @@ func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, unc
 func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
-func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
-	panic("not amd64")
-}
 func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
@@ -263,13 +260,13 @@ func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, u
 func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
-func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
-	panic("not amd64")
-}
 func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
 func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepExtremesAVX2(ends *[64]byte, a *byte, b *byte, n int, t int, missing float32) {
 	panic("not amd64")
 }
 func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {

@@ -34,12 +34,6 @@ func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, unc
 //go:noescape
 func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
-// deepExtremesAVX2 writes two vectors of float32, 64 bytes apart, with the extremes of the finite samples that differ from factor 0.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
-//
-//go:noescape
-func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-
 // deepKeepAVX2 combines the colours of n pixels by AND with the bits of three factors.
 // n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
@@ -82,12 +76,6 @@ func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, u
 //go:noescape
 func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
-// deepExtremesAVX512 writes two vectors of float32, 64 bytes apart, with the extremes of the finite samples that differ from factor 0.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
-//
-//go:noescape
-func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-
 // deepKeepAVX512 combines the colours of n pixels by AND with the bits of three factors.
 // n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
@@ -99,3 +87,9 @@ func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, unc
 //
 //go:noescape
 func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+
+// deepExtremesAVX2 writes a vector with the lowest samples of n bytes at a and at b, and one with the highest.
+// n is a positive multiple of 32. Floats that are missing or not finite are left out.
+//
+//go:noescape
+func deepExtremesAVX2(ends *[64]byte, a *byte, b *byte, n int, t int, missing float32)

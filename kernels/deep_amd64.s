@@ -25,6 +25,7 @@ TEXT ·deepLineAVX2(SB), NOSPLIT, $0-41
 	JZ           cached1
 
 uncached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VFMADD213PS  Y1, Y0, Y5
@@ -44,6 +45,7 @@ uncached1:
 	RET
 
 cached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VFMADD213PS  Y1, Y0, Y5
@@ -73,6 +75,7 @@ not1:
 	JZ           cached2
 
 uncached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VFMADD213PS  Y1, Y0, Y5
@@ -92,6 +95,7 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VFMADD213PS  Y1, Y0, Y5
@@ -121,6 +125,7 @@ not2:
 	JZ           cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU      (CX), Y5
 	VFMADD213PS  Y1, Y0, Y5
 	VANDPS       Y4, Y5, Y5
@@ -139,6 +144,7 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU      (CX), Y5
 	VFMADD213PS  Y1, Y0, Y5
 	VANDPS       Y4, Y5, Y5
@@ -186,6 +192,7 @@ TEXT ·deepBetweenAVX2(SB), NOSPLIT, $0-41
 	JZ           cached1
 
 uncached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VANDPS       Y2, Y5, Y6
@@ -207,6 +214,7 @@ uncached1:
 	RET
 
 cached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VANDPS       Y2, Y5, Y6
@@ -238,6 +246,7 @@ not1:
 	JZ           cached2
 
 uncached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VANDPS       Y2, Y5, Y6
@@ -259,6 +268,7 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y5
 	VCVTDQ2PS    Y5, Y5
 	VANDPS       Y2, Y5, Y6
@@ -290,6 +300,7 @@ not2:
 	JZ           cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU      (CX), Y5
 	VANDPS       Y2, Y5, Y6
 	VORPS        Y3, Y6, Y6
@@ -310,6 +321,7 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU      (CX), Y5
 	VANDPS       Y2, Y5, Y6
 	VORPS        Y3, Y6, Y6
@@ -348,6 +360,7 @@ TEXT ·deepGrayAVX2(SB), NOSPLIT, $0-41
 	JZ    cached1
 
 uncached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y0
 	VPMOVZXWD    16(CX), Y1
 	VPMOVZXWD    32(CX), Y2
@@ -386,6 +399,7 @@ uncached1:
 	RET
 
 cached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y0
 	VPMOVZXWD    16(CX), Y1
 	VPMOVZXWD    32(CX), Y2
@@ -429,6 +443,7 @@ not1:
 	JZ    cached2
 
 uncached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y0
 	VPMOVSXWD    16(CX), Y1
 	VPMOVSXWD    32(CX), Y2
@@ -467,6 +482,7 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y0
 	VPMOVSXWD    16(CX), Y1
 	VPMOVSXWD    32(CX), Y2
@@ -510,6 +526,8 @@ not2:
 	JZ    cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -546,6 +564,8 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -708,12 +728,10 @@ TEXT ·deepMatrixAVX2(SB), NOSPLIT, $0-41
 	JZ    cached1
 
 uncached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVZXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVZXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -726,6 +744,9 @@ uncached1:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VBROADCASTSS (BX), Y0
 	VMULPS       Y0, Y3, Y0
 	VBROADCASTSS 4(BX), Y2
@@ -783,12 +804,10 @@ uncached1:
 	RET
 
 cached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVZXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVZXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -801,6 +820,9 @@ cached1:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VBROADCASTSS (BX), Y0
 	VMULPS       Y0, Y3, Y0
 	VBROADCASTSS 4(BX), Y2
@@ -863,12 +885,10 @@ not1:
 	JZ    cached2
 
 uncached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVSXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVSXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -881,6 +901,9 @@ uncached2:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VBROADCASTSS (BX), Y0
 	VMULPS       Y0, Y3, Y0
 	VBROADCASTSS 4(BX), Y2
@@ -938,12 +961,10 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVSXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVSXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -956,6 +977,9 @@ cached2:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VBROADCASTSS (BX), Y0
 	VMULPS       Y0, Y3, Y0
 	VBROADCASTSS 4(BX), Y2
@@ -1018,6 +1042,8 @@ not2:
 	JZ    cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -1090,6 +1116,8 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -1282,12 +1310,10 @@ TEXT ·deepHSVAVX2(SB), NOSPLIT, $0-41
 	JZ    cached1
 
 uncached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVZXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVZXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -1300,6 +1326,9 @@ uncached1:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VMAXPS       Y4, Y3, Y0
 	VMAXPS       Y1, Y0, Y0
 	VMINPS       Y4, Y3, Y2
@@ -1373,12 +1402,10 @@ uncached1:
 	RET
 
 cached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVZXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVZXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -1391,6 +1418,9 @@ cached1:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VMAXPS       Y4, Y3, Y0
 	VMAXPS       Y1, Y0, Y0
 	VMINPS       Y4, Y3, Y2
@@ -1469,12 +1499,10 @@ not1:
 	JZ    cached2
 
 uncached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVSXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVSXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -1487,6 +1515,9 @@ uncached2:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VMAXPS       Y4, Y3, Y0
 	VMAXPS       Y1, Y0, Y0
 	VMINPS       Y4, Y3, Y2
@@ -1560,12 +1591,10 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y0
-	VCVTDQ2PS    Y0, Y0
 	VPMOVSXWD    16(CX), Y1
-	VCVTDQ2PS    Y1, Y1
 	VPMOVSXWD    32(CX), Y2
-	VCVTDQ2PS    Y2, Y2
 	VBLENDPS     $0x92, Y1, Y0, Y3
 	VBLENDPS     $0x24, Y2, Y3, Y3
 	VMOVDQU      split0AVX2<>+0(SB), Y4
@@ -1578,6 +1607,9 @@ cached2:
 	VBLENDPS     $0x24, Y0, Y1, Y1
 	VMOVDQU      split2AVX2<>+0(SB), Y0
 	VPERMPS      Y1, Y0, Y1
+	VCVTDQ2PS    Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VCVTDQ2PS    Y1, Y1
 	VMAXPS       Y4, Y3, Y0
 	VMAXPS       Y1, Y0, Y0
 	VMINPS       Y4, Y3, Y2
@@ -1656,6 +1688,8 @@ not2:
 	JZ    cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -1741,6 +1775,8 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
 	VMOVDQU      (CX), Y0
 	VMOVDQU      32(CX), Y1
 	VMOVDQU      64(CX), Y2
@@ -1876,104 +1912,6 @@ DATA real3f800000<>+2(SB)/1, $0x80
 DATA real3f800000<>+3(SB)/1, $0x3f
 GLOBL real3f800000<>(SB), RODATA|NOPTR, $4
 
-// func deepExtremesAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-// Requires: AVX, AVX2
-TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-41
-	MOVQ         dst+0(FP), AX
-	MOVQ         src+8(FP), CX
-	MOVQ         n+16(FP), DX
-	MOVQ         factors+32(FP), BX
-	MOVB         uncached+40(FP), SI
-	MOVQ         t+24(FP), SI
-	SHRQ         $0x03, DX
-	CMPQ         SI, $0x01
-	JNE          not1
-	VBROADCASTSS (BX), Y0
-	VBROADCASTSS real7fc00000<>+0(SB), Y1
-	VBROADCASTSS real7f800000<>+0(SB), Y2
-	VBROADCASTSS realff800000<>+0(SB), Y3
-
-cached1:
-	VPMOVZXWD (CX), Y4
-	VCVTDQ2PS Y4, Y4
-	VCMPPS    $0x00, Y0, Y4, Y5
-	VBLENDVPS Y5, Y1, Y4, Y4
-	VMINPS    Y2, Y4, Y2
-	VMAXPS    Y3, Y4, Y3
-	ADDQ      $0x00000010, CX
-	ADDQ      $0x00000000, AX
-	DECQ      DX
-	JNZ       cached1
-	VMOVDQU   Y2, (AX)
-	VMOVDQU   Y3, 64(AX)
-	VZEROUPPER
-	RET
-
-not1:
-	CMPQ         SI, $0x02
-	JNE          not2
-	VBROADCASTSS (BX), Y0
-	VBROADCASTSS real7fc00000<>+0(SB), Y1
-	VBROADCASTSS real7f800000<>+0(SB), Y2
-	VBROADCASTSS realff800000<>+0(SB), Y3
-
-cached2:
-	VPMOVSXWD (CX), Y4
-	VCVTDQ2PS Y4, Y4
-	VCMPPS    $0x00, Y0, Y4, Y5
-	VBLENDVPS Y5, Y1, Y4, Y4
-	VMINPS    Y2, Y4, Y2
-	VMAXPS    Y3, Y4, Y3
-	ADDQ      $0x00000010, CX
-	ADDQ      $0x00000000, AX
-	DECQ      DX
-	JNZ       cached2
-	VMOVDQU   Y2, (AX)
-	VMOVDQU   Y3, 64(AX)
-	VZEROUPPER
-	RET
-
-not2:
-	CMPQ         SI, $0x03
-	JNE          not3
-	VBROADCASTSS (BX), Y0
-	VBROADCASTSS real7fc00000<>+0(SB), Y1
-	VBROADCASTSS real7f800000<>+0(SB), Y2
-	VBROADCASTSS realff800000<>+0(SB), Y3
-
-cached3:
-	VMOVDQU   (CX), Y4
-	VSUBPS    Y4, Y4, Y5
-	VADDPS    Y5, Y4, Y4
-	VCMPPS    $0x00, Y0, Y4, Y5
-	VBLENDVPS Y5, Y1, Y4, Y4
-	VMINPS    Y2, Y4, Y2
-	VMAXPS    Y3, Y4, Y3
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000000, AX
-	DECQ      DX
-	JNZ       cached3
-	VMOVDQU   Y2, (AX)
-	VMOVDQU   Y3, 64(AX)
-	VZEROUPPER
-	RET
-
-not3:
-	VZEROUPPER
-	RET
-
-DATA real7f800000<>+0(SB)/1, $0x00
-DATA real7f800000<>+1(SB)/1, $0x00
-DATA real7f800000<>+2(SB)/1, $0x80
-DATA real7f800000<>+3(SB)/1, $0x7f
-GLOBL real7f800000<>(SB), RODATA|NOPTR, $4
-
-DATA realff800000<>+0(SB)/1, $0x00
-DATA realff800000<>+1(SB)/1, $0x00
-DATA realff800000<>+2(SB)/1, $0x80
-DATA realff800000<>+3(SB)/1, $0xff
-GLOBL realff800000<>(SB), RODATA|NOPTR, $4
-
 // func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
 TEXT ·deepKeepAVX2(SB), NOSPLIT, $0-41
@@ -2005,6 +1943,7 @@ TEXT ·deepKeepAVX2(SB), NOSPLIT, $0-41
 	JZ           cached1
 
 uncached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y2
 	VANDPS       Y0, Y2, Y2
 	VEXTRACTI128 $0x01, Y2, X4
@@ -2029,6 +1968,7 @@ uncached1:
 	RET
 
 cached1:
+	PREFETCHT0   2048(CX)
 	VPMOVZXWD    (CX), Y2
 	VANDPS       Y0, Y2, Y2
 	VEXTRACTI128 $0x01, Y2, X4
@@ -2073,6 +2013,7 @@ not1:
 	JZ           cached2
 
 uncached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y2
 	VANDPS       Y0, Y2, Y2
 	VEXTRACTI128 $0x01, Y2, X4
@@ -2097,6 +2038,7 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0   2048(CX)
 	VPMOVSXWD    (CX), Y2
 	VANDPS       Y0, Y2, Y2
 	VEXTRACTI128 $0x01, Y2, X4
@@ -2141,37 +2083,41 @@ not2:
 	JZ           cached3
 
 uncached3:
-	VMOVDQU  (CX), Y2
-	VANDPS   Y0, Y2, Y2
-	VMOVNTPS Y2, (AX)
-	VMOVDQU  32(CX), Y2
-	VANDPS   Y1, Y2, Y2
-	VMOVNTPS Y2, 32(AX)
-	VMOVDQU  64(CX), Y2
-	VANDPS   Y3, Y2, Y2
-	VMOVNTPS Y2, 64(AX)
-	ADDQ     $0x00000060, CX
-	ADDQ     $0x00000060, AX
-	DECQ     DX
-	JNZ      uncached3
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VMOVDQU    (CX), Y2
+	VANDPS     Y0, Y2, Y2
+	VMOVNTPS   Y2, (AX)
+	VMOVDQU    32(CX), Y2
+	VANDPS     Y1, Y2, Y2
+	VMOVNTPS   Y2, 32(AX)
+	VMOVDQU    64(CX), Y2
+	VANDPS     Y3, Y2, Y2
+	VMOVNTPS   Y2, 64(AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000060, AX
+	DECQ       DX
+	JNZ        uncached3
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached3:
-	VMOVDQU (CX), Y2
-	VANDPS  Y0, Y2, Y2
-	VMOVUPS Y2, (AX)
-	VMOVDQU 32(CX), Y2
-	VANDPS  Y1, Y2, Y2
-	VMOVUPS Y2, 32(AX)
-	VMOVDQU 64(CX), Y2
-	VANDPS  Y3, Y2, Y2
-	VMOVUPS Y2, 64(AX)
-	ADDQ    $0x00000060, CX
-	ADDQ    $0x00000060, AX
-	DECQ    DX
-	JNZ     cached3
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VMOVDQU    (CX), Y2
+	VANDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (AX)
+	VMOVDQU    32(CX), Y2
+	VANDPS     Y1, Y2, Y2
+	VMOVUPS    Y2, 32(AX)
+	VMOVDQU    64(CX), Y2
+	VANDPS     Y3, Y2, Y2
+	VMOVUPS    Y2, 64(AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000060, AX
+	DECQ       DX
+	JNZ        cached3
 	VZEROUPPER
 	RET
 
@@ -2208,6 +2154,7 @@ not2:
 	JZ           cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
 	VCVTPS2PD    (CX), Y1
 	VBROADCASTSD double7fffffffffffffff<>+0(SB), Y3
 	VANDPD       Y3, Y1, Y1
@@ -2363,6 +2310,7 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
 	VCVTPS2PD    (CX), Y1
 	VBROADCASTSD double7fffffffffffffff<>+0(SB), Y3
 	VANDPD       Y3, Y1, Y1
@@ -2807,41 +2755,39 @@ TEXT ·deepLineAVX512(SB), NOSPLIT, $0-41
 	JZ           cached1
 
 uncached1:
-	VPMOVZXWD    (CX), Z5
-	VCVTDQ2PS    Z5, Z5
-	VFMADD213PS  Z1, Z0, Z5
-	VANDPS       Z4, Z5, Z5
-	VMAXPS       Z5, Z2, Z5
-	VMINPS       Z5, Z3, Z5
-	VCVTPS2DQ    Z5, Z5
-	VBROADCASTSS real0<>+0(SB), Z6
-	VPMAXSD      Z6, Z5, Z5
-	VPMOVUSDW    Z5, Y5
-	VMOVNTPS     Y5, (AX)
-	ADDQ         $0x00000020, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0  2048(CX)
+	VPMOVZXWD   (CX), Z5
+	VCVTDQ2PS   Z5, Z5
+	VFMADD213PS Z1, Z0, Z5
+	VANDPS      Z4, Z5, Z5
+	VMAXPS      Z5, Z2, Z5
+	VMINPS      Z5, Z3, Z5
+	VCVTPS2DQ   Z5, Z5
+	VPMOVDW     Z5, Y5
+	VMOVNTPS    Y5, (AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         uncached1
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached1:
-	VPMOVZXWD    (CX), Z5
-	VCVTDQ2PS    Z5, Z5
-	VFMADD213PS  Z1, Z0, Z5
-	VANDPS       Z4, Z5, Z5
-	VMAXPS       Z5, Z2, Z5
-	VMINPS       Z5, Z3, Z5
-	VCVTPS2DQ    Z5, Z5
-	VBROADCASTSS real0<>+0(SB), Z6
-	VPMAXSD      Z6, Z5, Z5
-	VPMOVUSDW    Z5, Y5
-	VMOVUPS      Y5, (AX)
-	ADDQ         $0x00000020, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0  2048(CX)
+	VPMOVZXWD   (CX), Z5
+	VCVTDQ2PS   Z5, Z5
+	VFMADD213PS Z1, Z0, Z5
+	VANDPS      Z4, Z5, Z5
+	VMAXPS      Z5, Z2, Z5
+	VMINPS      Z5, Z3, Z5
+	VCVTPS2DQ   Z5, Z5
+	VPMOVDW     Z5, Y5
+	VMOVUPS     Y5, (AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         cached1
 	VZEROUPPER
 	RET
 
@@ -2857,6 +2803,7 @@ not1:
 	JZ           cached2
 
 uncached2:
+	PREFETCHT0  2048(CX)
 	VPMOVSXWD   (CX), Z5
 	VCVTDQ2PS   Z5, Z5
 	VFMADD213PS Z1, Z0, Z5
@@ -2864,7 +2811,7 @@ uncached2:
 	VMAXPS      Z5, Z2, Z5
 	VMINPS      Z5, Z3, Z5
 	VCVTPS2DQ   Z5, Z5
-	VPMOVSDW    Z5, Y5
+	VPMOVDW     Z5, Y5
 	VMOVNTPS    Y5, (AX)
 	ADDQ        $0x00000020, CX
 	ADDQ        $0x00000020, AX
@@ -2875,6 +2822,7 @@ uncached2:
 	RET
 
 cached2:
+	PREFETCHT0  2048(CX)
 	VPMOVSXWD   (CX), Z5
 	VCVTDQ2PS   Z5, Z5
 	VFMADD213PS Z1, Z0, Z5
@@ -2882,7 +2830,7 @@ cached2:
 	VMAXPS      Z5, Z2, Z5
 	VMINPS      Z5, Z3, Z5
 	VCVTPS2DQ   Z5, Z5
-	VPMOVSDW    Z5, Y5
+	VPMOVDW     Z5, Y5
 	VMOVUPS     Y5, (AX)
 	ADDQ        $0x00000020, CX
 	ADDQ        $0x00000020, AX
@@ -2903,6 +2851,7 @@ not2:
 	JZ           cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU64    (CX), Z5
 	VFMADD213PS  Z1, Z0, Z5
 	VANDPS       Z4, Z5, Z5
@@ -2921,6 +2870,7 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU64    (CX), Z5
 	VFMADD213PS  Z1, Z0, Z5
 	VANDPS       Z4, Z5, Z5
@@ -2962,45 +2912,43 @@ TEXT ·deepBetweenAVX512(SB), NOSPLIT, $0-41
 	JZ           cached1
 
 uncached1:
-	VPMOVZXWD    (CX), Z5
-	VCVTDQ2PS    Z5, Z5
-	VANDPS       Z2, Z5, Z6
-	VORPS        Z3, Z6, Z6
-	VCMPPS       $0x09, Z0, Z5, K1
-	VMOVAPS      Z4, K1, Z6
-	VCMPPS       $0x01, Z5, Z1, K1
-	VMOVAPS      Z4, K1, Z6
-	VCVTPS2DQ    Z6, Z6
-	VBROADCASTSS real0<>+0(SB), Z5
-	VPMAXSD      Z5, Z6, Z6
-	VPMOVUSDW    Z6, Y5
-	VMOVNTPS     Y5, (AX)
-	ADDQ         $0x00000020, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0 2048(CX)
+	VPMOVZXWD  (CX), Z5
+	VCVTDQ2PS  Z5, Z5
+	VANDPS     Z2, Z5, Z6
+	VORPS      Z3, Z6, Z6
+	VCMPPS     $0x09, Z0, Z5, K1
+	VMOVAPS    Z4, K1, Z6
+	VCMPPS     $0x01, Z5, Z1, K1
+	VMOVAPS    Z4, K1, Z6
+	VCVTPS2DQ  Z6, Z6
+	VPMOVDW    Z6, Y5
+	VMOVNTPS   Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        uncached1
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached1:
-	VPMOVZXWD    (CX), Z5
-	VCVTDQ2PS    Z5, Z5
-	VANDPS       Z2, Z5, Z6
-	VORPS        Z3, Z6, Z6
-	VCMPPS       $0x09, Z0, Z5, K1
-	VMOVAPS      Z4, K1, Z6
-	VCMPPS       $0x01, Z5, Z1, K1
-	VMOVAPS      Z4, K1, Z6
-	VCVTPS2DQ    Z6, Z6
-	VBROADCASTSS real0<>+0(SB), Z5
-	VPMAXSD      Z5, Z6, Z6
-	VPMOVUSDW    Z6, Y5
-	VMOVUPS      Y5, (AX)
-	ADDQ         $0x00000020, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0 2048(CX)
+	VPMOVZXWD  (CX), Z5
+	VCVTDQ2PS  Z5, Z5
+	VANDPS     Z2, Z5, Z6
+	VORPS      Z3, Z6, Z6
+	VCMPPS     $0x09, Z0, Z5, K1
+	VMOVAPS    Z4, K1, Z6
+	VCMPPS     $0x01, Z5, Z1, K1
+	VMOVAPS    Z4, K1, Z6
+	VCVTPS2DQ  Z6, Z6
+	VPMOVDW    Z6, Y5
+	VMOVUPS    Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        cached1
 	VZEROUPPER
 	RET
 
@@ -3016,41 +2964,43 @@ not1:
 	JZ           cached2
 
 uncached2:
-	VPMOVSXWD (CX), Z5
-	VCVTDQ2PS Z5, Z5
-	VANDPS    Z2, Z5, Z6
-	VORPS     Z3, Z6, Z6
-	VCMPPS    $0x09, Z0, Z5, K1
-	VMOVAPS   Z4, K1, Z6
-	VCMPPS    $0x01, Z5, Z1, K1
-	VMOVAPS   Z4, K1, Z6
-	VCVTPS2DQ Z6, Z6
-	VPMOVSDW  Z6, Y5
-	VMOVNTPS  Y5, (AX)
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000020, AX
-	DECQ      DX
-	JNZ       uncached2
+	PREFETCHT0 2048(CX)
+	VPMOVSXWD  (CX), Z5
+	VCVTDQ2PS  Z5, Z5
+	VANDPS     Z2, Z5, Z6
+	VORPS      Z3, Z6, Z6
+	VCMPPS     $0x09, Z0, Z5, K1
+	VMOVAPS    Z4, K1, Z6
+	VCMPPS     $0x01, Z5, Z1, K1
+	VMOVAPS    Z4, K1, Z6
+	VCVTPS2DQ  Z6, Z6
+	VPMOVDW    Z6, Y5
+	VMOVNTPS   Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        uncached2
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached2:
-	VPMOVSXWD (CX), Z5
-	VCVTDQ2PS Z5, Z5
-	VANDPS    Z2, Z5, Z6
-	VORPS     Z3, Z6, Z6
-	VCMPPS    $0x09, Z0, Z5, K1
-	VMOVAPS   Z4, K1, Z6
-	VCMPPS    $0x01, Z5, Z1, K1
-	VMOVAPS   Z4, K1, Z6
-	VCVTPS2DQ Z6, Z6
-	VPMOVSDW  Z6, Y5
-	VMOVUPS   Y5, (AX)
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000020, AX
-	DECQ      DX
-	JNZ       cached2
+	PREFETCHT0 2048(CX)
+	VPMOVSXWD  (CX), Z5
+	VCVTDQ2PS  Z5, Z5
+	VANDPS     Z2, Z5, Z6
+	VORPS      Z3, Z6, Z6
+	VCMPPS     $0x09, Z0, Z5, K1
+	VMOVAPS    Z4, K1, Z6
+	VCMPPS     $0x01, Z5, Z1, K1
+	VMOVAPS    Z4, K1, Z6
+	VCVTPS2DQ  Z6, Z6
+	VPMOVDW    Z6, Y5
+	VMOVUPS    Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        cached2
 	VZEROUPPER
 	RET
 
@@ -3066,6 +3016,7 @@ not2:
 	JZ           cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU64    (CX), Z5
 	VANDPS       Z2, Z5, Z6
 	VORPS        Z3, Z6, Z6
@@ -3086,6 +3037,7 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
 	VMOVDQU64    (CX), Z5
 	VANDPS       Z2, Z5, Z6
 	VORPS        Z3, Z6, Z6
@@ -3109,57 +3061,52 @@ not3:
 	RET
 
 // func deepGrayAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-// Requires: AVX, AVX512F, MMX+
+// Requires: AVX, AVX512BW, AVX512F, AVX512VL, MMX+
 TEXT ·deepGrayAVX512(SB), NOSPLIT, $0-41
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  n+16(FP), DX
-	MOVQ  factors+32(FP), BX
-	MOVB  uncached+40(FP), SI
-	MOVQ  t+24(FP), DI
-	SHRQ  $0x04, DX
-	CMPQ  DI, $0x01
-	JNE   not1
-	MOVL  $0x00009249, DI
-	KMOVW DI, K1
-	MOVL  $0x00002492, DI
-	KMOVW DI, K1
-	MOVL  $0x00004924, DI
-	KMOVW DI, K2
-	TESTB SI, SI
-	JZ    cached1
+	MOVQ      dst+0(FP), AX
+	MOVQ      src+8(FP), CX
+	MOVQ      n+16(FP), DX
+	MOVQ      factors+32(FP), BX
+	MOVB      uncached+40(FP), SI
+	MOVQ      t+24(FP), DI
+	SHRQ      $0x04, DX
+	CMPQ      DI, $0x01
+	JNE       not1
+	VMOVDQU64 splitWords0<>+0(SB), Z0
+	VMOVDQU64 splitWords1<>+0(SB), Z1
+	VMOVDQU64 splitWords2<>+0(SB), Z2
+	VMOVDQU64 joinWords0<>+0(SB), Z3
+	VMOVDQU64 joinWords1<>+0(SB), Z3
+	TESTB     SI, SI
+	JZ        cached1
 
 uncached1:
-	VPMOVZXWD    (CX), Z0
-	VPMOVZXWD    32(CX), Z1
-	VPMOVZXWD    64(CX), Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VPMULLD      Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VPMULLD      Z1, Z5, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VPMULLD      Z1, Z6, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS real4000<>+0(SB), Z1
-	VPADDD       Z1, Z0, Z0
-	VPSRAD       $0x0f, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVNTPS     Y0, (AX)
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	VMOVDQU64    (CX), Z3
+	VMOVDQU64    64(CX), Y4
+	VMOVDQA64    Z0, Z5
+	VPERMI2W     Z4, Z3, Z5
+	VPSRLD       $0x10, Z5, Z5
+	VMOVDQA64    Z1, Z6
+	VPERMI2W     Z4, Z3, Z6
+	VPSRLD       $0x10, Z6, Z6
+	VMOVDQA64    Z2, Z7
+	VPERMI2W     Z4, Z3, Z7
+	VPSRLD       $0x10, Z7, Z7
+	VBROADCASTSS (BX), Z3
+	VPMULLD      Z3, Z5, Z3
+	VBROADCASTSS 4(BX), Z5
+	VPMULLD      Z5, Z6, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS 8(BX), Z5
+	VPMULLD      Z5, Z7, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS real4000<>+0(SB), Z5
+	VPADDD       Z5, Z3, Z3
+	VPSRAD       $0x0f, Z3, Z3
+	VPMOVDW      Z3, Y3
+	VMOVNTPS     Y3, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
@@ -3169,36 +3116,32 @@ uncached1:
 	RET
 
 cached1:
-	VPMOVZXWD    (CX), Z0
-	VPMOVZXWD    32(CX), Z1
-	VPMOVZXWD    64(CX), Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VPMULLD      Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VPMULLD      Z1, Z5, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VPMULLD      Z1, Z6, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS real4000<>+0(SB), Z1
-	VPADDD       Z1, Z0, Z0
-	VPSRAD       $0x0f, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVUPS      Y0, (AX)
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	VMOVDQU64    (CX), Z3
+	VMOVDQU64    64(CX), Y4
+	VMOVDQA64    Z0, Z5
+	VPERMI2W     Z4, Z3, Z5
+	VPSRLD       $0x10, Z5, Z5
+	VMOVDQA64    Z1, Z6
+	VPERMI2W     Z4, Z3, Z6
+	VPSRLD       $0x10, Z6, Z6
+	VMOVDQA64    Z2, Z7
+	VPERMI2W     Z4, Z3, Z7
+	VPSRLD       $0x10, Z7, Z7
+	VBROADCASTSS (BX), Z3
+	VPMULLD      Z3, Z5, Z3
+	VBROADCASTSS 4(BX), Z5
+	VPMULLD      Z5, Z6, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS 8(BX), Z5
+	VPMULLD      Z5, Z7, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS real4000<>+0(SB), Z5
+	VPADDD       Z5, Z3, Z3
+	VPSRAD       $0x0f, Z3, Z3
+	VPMOVDW      Z3, Y3
+	VMOVUPS      Y3, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
@@ -3207,46 +3150,43 @@ cached1:
 	RET
 
 not1:
-	CMPQ  DI, $0x02
-	JNE   not2
-	MOVL  $0x00009249, DI
-	KMOVW DI, K1
-	MOVL  $0x00002492, DI
-	KMOVW DI, K1
-	MOVL  $0x00004924, DI
-	KMOVW DI, K2
-	TESTB SI, SI
-	JZ    cached2
+	CMPQ      DI, $0x02
+	JNE       not2
+	VMOVDQU64 splitWords0<>+0(SB), Z0
+	VMOVDQU64 splitWords1<>+0(SB), Z1
+	VMOVDQU64 splitWords2<>+0(SB), Z2
+	VMOVDQU64 joinWords0<>+0(SB), Z3
+	VMOVDQU64 joinWords1<>+0(SB), Z3
+	TESTB     SI, SI
+	JZ        cached2
 
 uncached2:
-	VPMOVSXWD    (CX), Z0
-	VPMOVSXWD    32(CX), Z1
-	VPMOVSXWD    64(CX), Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VPMULLD      Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VPMULLD      Z1, Z5, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VPMULLD      Z1, Z6, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS real4000<>+0(SB), Z1
-	VPADDD       Z1, Z0, Z0
-	VPSRAD       $0x0f, Z0, Z0
-	VPMOVSDW     Z0, Y0
-	VMOVNTPS     Y0, (AX)
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	VMOVDQU64    (CX), Z3
+	VMOVDQU64    64(CX), Y4
+	VMOVDQA64    Z0, Z5
+	VPERMI2W     Z4, Z3, Z5
+	VPSRAD       $0x10, Z5, Z5
+	VMOVDQA64    Z1, Z6
+	VPERMI2W     Z4, Z3, Z6
+	VPSRAD       $0x10, Z6, Z6
+	VMOVDQA64    Z2, Z7
+	VPERMI2W     Z4, Z3, Z7
+	VPSRAD       $0x10, Z7, Z7
+	VBROADCASTSS (BX), Z3
+	VPMULLD      Z3, Z5, Z3
+	VBROADCASTSS 4(BX), Z5
+	VPMULLD      Z5, Z6, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS 8(BX), Z5
+	VPMULLD      Z5, Z7, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS real4000<>+0(SB), Z5
+	VPADDD       Z5, Z3, Z3
+	VPSRAD       $0x0f, Z3, Z3
+	VPMOVDW      Z3, Y3
+	VMOVNTPS     Y3, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
@@ -3256,34 +3196,32 @@ uncached2:
 	RET
 
 cached2:
-	VPMOVSXWD    (CX), Z0
-	VPMOVSXWD    32(CX), Z1
-	VPMOVSXWD    64(CX), Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VPMULLD      Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VPMULLD      Z1, Z5, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VPMULLD      Z1, Z6, Z1
-	VPADDD       Z1, Z0, Z0
-	VBROADCASTSS real4000<>+0(SB), Z1
-	VPADDD       Z1, Z0, Z0
-	VPSRAD       $0x0f, Z0, Z0
-	VPMOVSDW     Z0, Y0
-	VMOVUPS      Y0, (AX)
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	VMOVDQU64    (CX), Z3
+	VMOVDQU64    64(CX), Y4
+	VMOVDQA64    Z0, Z5
+	VPERMI2W     Z4, Z3, Z5
+	VPSRAD       $0x10, Z5, Z5
+	VMOVDQA64    Z1, Z6
+	VPERMI2W     Z4, Z3, Z6
+	VPSRAD       $0x10, Z6, Z6
+	VMOVDQA64    Z2, Z7
+	VPERMI2W     Z4, Z3, Z7
+	VPSRAD       $0x10, Z7, Z7
+	VBROADCASTSS (BX), Z3
+	VPMULLD      Z3, Z5, Z3
+	VBROADCASTSS 4(BX), Z5
+	VPMULLD      Z5, Z6, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS 8(BX), Z5
+	VPMULLD      Z5, Z7, Z5
+	VPADDD       Z5, Z3, Z3
+	VBROADCASTSS real4000<>+0(SB), Z5
+	VPADDD       Z5, Z3, Z3
+	VPSRAD       $0x0f, Z3, Z3
+	VPMOVDW      Z3, Y3
+	VMOVUPS      Y3, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
@@ -3304,6 +3242,9 @@ not2:
 	JZ    cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	PREFETCHT0   2176(CX)
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -3340,6 +3281,9 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	PREFETCHT0   2176(CX)
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -3377,6 +3321,336 @@ cached3:
 not3:
 	VZEROUPPER
 	RET
+
+DATA splitWords0<>+0(SB)/1, $0x00
+DATA splitWords0<>+1(SB)/1, $0x00
+DATA splitWords0<>+2(SB)/1, $0x00
+DATA splitWords0<>+3(SB)/1, $0x00
+DATA splitWords0<>+4(SB)/1, $0x03
+DATA splitWords0<>+5(SB)/1, $0x00
+DATA splitWords0<>+6(SB)/1, $0x03
+DATA splitWords0<>+7(SB)/1, $0x00
+DATA splitWords0<>+8(SB)/1, $0x06
+DATA splitWords0<>+9(SB)/1, $0x00
+DATA splitWords0<>+10(SB)/1, $0x06
+DATA splitWords0<>+11(SB)/1, $0x00
+DATA splitWords0<>+12(SB)/1, $0x09
+DATA splitWords0<>+13(SB)/1, $0x00
+DATA splitWords0<>+14(SB)/1, $0x09
+DATA splitWords0<>+15(SB)/1, $0x00
+DATA splitWords0<>+16(SB)/1, $0x0c
+DATA splitWords0<>+17(SB)/1, $0x00
+DATA splitWords0<>+18(SB)/1, $0x0c
+DATA splitWords0<>+19(SB)/1, $0x00
+DATA splitWords0<>+20(SB)/1, $0x0f
+DATA splitWords0<>+21(SB)/1, $0x00
+DATA splitWords0<>+22(SB)/1, $0x0f
+DATA splitWords0<>+23(SB)/1, $0x00
+DATA splitWords0<>+24(SB)/1, $0x12
+DATA splitWords0<>+25(SB)/1, $0x00
+DATA splitWords0<>+26(SB)/1, $0x12
+DATA splitWords0<>+27(SB)/1, $0x00
+DATA splitWords0<>+28(SB)/1, $0x15
+DATA splitWords0<>+29(SB)/1, $0x00
+DATA splitWords0<>+30(SB)/1, $0x15
+DATA splitWords0<>+31(SB)/1, $0x00
+DATA splitWords0<>+32(SB)/1, $0x18
+DATA splitWords0<>+33(SB)/1, $0x00
+DATA splitWords0<>+34(SB)/1, $0x18
+DATA splitWords0<>+35(SB)/1, $0x00
+DATA splitWords0<>+36(SB)/1, $0x1b
+DATA splitWords0<>+37(SB)/1, $0x00
+DATA splitWords0<>+38(SB)/1, $0x1b
+DATA splitWords0<>+39(SB)/1, $0x00
+DATA splitWords0<>+40(SB)/1, $0x1e
+DATA splitWords0<>+41(SB)/1, $0x00
+DATA splitWords0<>+42(SB)/1, $0x1e
+DATA splitWords0<>+43(SB)/1, $0x00
+DATA splitWords0<>+44(SB)/1, $0x21
+DATA splitWords0<>+45(SB)/1, $0x00
+DATA splitWords0<>+46(SB)/1, $0x21
+DATA splitWords0<>+47(SB)/1, $0x00
+DATA splitWords0<>+48(SB)/1, $0x24
+DATA splitWords0<>+49(SB)/1, $0x00
+DATA splitWords0<>+50(SB)/1, $0x24
+DATA splitWords0<>+51(SB)/1, $0x00
+DATA splitWords0<>+52(SB)/1, $0x27
+DATA splitWords0<>+53(SB)/1, $0x00
+DATA splitWords0<>+54(SB)/1, $0x27
+DATA splitWords0<>+55(SB)/1, $0x00
+DATA splitWords0<>+56(SB)/1, $0x2a
+DATA splitWords0<>+57(SB)/1, $0x00
+DATA splitWords0<>+58(SB)/1, $0x2a
+DATA splitWords0<>+59(SB)/1, $0x00
+DATA splitWords0<>+60(SB)/1, $0x2d
+DATA splitWords0<>+61(SB)/1, $0x00
+DATA splitWords0<>+62(SB)/1, $0x2d
+DATA splitWords0<>+63(SB)/1, $0x00
+GLOBL splitWords0<>(SB), RODATA|NOPTR, $64
+
+DATA splitWords1<>+0(SB)/1, $0x01
+DATA splitWords1<>+1(SB)/1, $0x00
+DATA splitWords1<>+2(SB)/1, $0x01
+DATA splitWords1<>+3(SB)/1, $0x00
+DATA splitWords1<>+4(SB)/1, $0x04
+DATA splitWords1<>+5(SB)/1, $0x00
+DATA splitWords1<>+6(SB)/1, $0x04
+DATA splitWords1<>+7(SB)/1, $0x00
+DATA splitWords1<>+8(SB)/1, $0x07
+DATA splitWords1<>+9(SB)/1, $0x00
+DATA splitWords1<>+10(SB)/1, $0x07
+DATA splitWords1<>+11(SB)/1, $0x00
+DATA splitWords1<>+12(SB)/1, $0x0a
+DATA splitWords1<>+13(SB)/1, $0x00
+DATA splitWords1<>+14(SB)/1, $0x0a
+DATA splitWords1<>+15(SB)/1, $0x00
+DATA splitWords1<>+16(SB)/1, $0x0d
+DATA splitWords1<>+17(SB)/1, $0x00
+DATA splitWords1<>+18(SB)/1, $0x0d
+DATA splitWords1<>+19(SB)/1, $0x00
+DATA splitWords1<>+20(SB)/1, $0x10
+DATA splitWords1<>+21(SB)/1, $0x00
+DATA splitWords1<>+22(SB)/1, $0x10
+DATA splitWords1<>+23(SB)/1, $0x00
+DATA splitWords1<>+24(SB)/1, $0x13
+DATA splitWords1<>+25(SB)/1, $0x00
+DATA splitWords1<>+26(SB)/1, $0x13
+DATA splitWords1<>+27(SB)/1, $0x00
+DATA splitWords1<>+28(SB)/1, $0x16
+DATA splitWords1<>+29(SB)/1, $0x00
+DATA splitWords1<>+30(SB)/1, $0x16
+DATA splitWords1<>+31(SB)/1, $0x00
+DATA splitWords1<>+32(SB)/1, $0x19
+DATA splitWords1<>+33(SB)/1, $0x00
+DATA splitWords1<>+34(SB)/1, $0x19
+DATA splitWords1<>+35(SB)/1, $0x00
+DATA splitWords1<>+36(SB)/1, $0x1c
+DATA splitWords1<>+37(SB)/1, $0x00
+DATA splitWords1<>+38(SB)/1, $0x1c
+DATA splitWords1<>+39(SB)/1, $0x00
+DATA splitWords1<>+40(SB)/1, $0x1f
+DATA splitWords1<>+41(SB)/1, $0x00
+DATA splitWords1<>+42(SB)/1, $0x1f
+DATA splitWords1<>+43(SB)/1, $0x00
+DATA splitWords1<>+44(SB)/1, $0x22
+DATA splitWords1<>+45(SB)/1, $0x00
+DATA splitWords1<>+46(SB)/1, $0x22
+DATA splitWords1<>+47(SB)/1, $0x00
+DATA splitWords1<>+48(SB)/1, $0x25
+DATA splitWords1<>+49(SB)/1, $0x00
+DATA splitWords1<>+50(SB)/1, $0x25
+DATA splitWords1<>+51(SB)/1, $0x00
+DATA splitWords1<>+52(SB)/1, $0x28
+DATA splitWords1<>+53(SB)/1, $0x00
+DATA splitWords1<>+54(SB)/1, $0x28
+DATA splitWords1<>+55(SB)/1, $0x00
+DATA splitWords1<>+56(SB)/1, $0x2b
+DATA splitWords1<>+57(SB)/1, $0x00
+DATA splitWords1<>+58(SB)/1, $0x2b
+DATA splitWords1<>+59(SB)/1, $0x00
+DATA splitWords1<>+60(SB)/1, $0x2e
+DATA splitWords1<>+61(SB)/1, $0x00
+DATA splitWords1<>+62(SB)/1, $0x2e
+DATA splitWords1<>+63(SB)/1, $0x00
+GLOBL splitWords1<>(SB), RODATA|NOPTR, $64
+
+DATA splitWords2<>+0(SB)/1, $0x02
+DATA splitWords2<>+1(SB)/1, $0x00
+DATA splitWords2<>+2(SB)/1, $0x02
+DATA splitWords2<>+3(SB)/1, $0x00
+DATA splitWords2<>+4(SB)/1, $0x05
+DATA splitWords2<>+5(SB)/1, $0x00
+DATA splitWords2<>+6(SB)/1, $0x05
+DATA splitWords2<>+7(SB)/1, $0x00
+DATA splitWords2<>+8(SB)/1, $0x08
+DATA splitWords2<>+9(SB)/1, $0x00
+DATA splitWords2<>+10(SB)/1, $0x08
+DATA splitWords2<>+11(SB)/1, $0x00
+DATA splitWords2<>+12(SB)/1, $0x0b
+DATA splitWords2<>+13(SB)/1, $0x00
+DATA splitWords2<>+14(SB)/1, $0x0b
+DATA splitWords2<>+15(SB)/1, $0x00
+DATA splitWords2<>+16(SB)/1, $0x0e
+DATA splitWords2<>+17(SB)/1, $0x00
+DATA splitWords2<>+18(SB)/1, $0x0e
+DATA splitWords2<>+19(SB)/1, $0x00
+DATA splitWords2<>+20(SB)/1, $0x11
+DATA splitWords2<>+21(SB)/1, $0x00
+DATA splitWords2<>+22(SB)/1, $0x11
+DATA splitWords2<>+23(SB)/1, $0x00
+DATA splitWords2<>+24(SB)/1, $0x14
+DATA splitWords2<>+25(SB)/1, $0x00
+DATA splitWords2<>+26(SB)/1, $0x14
+DATA splitWords2<>+27(SB)/1, $0x00
+DATA splitWords2<>+28(SB)/1, $0x17
+DATA splitWords2<>+29(SB)/1, $0x00
+DATA splitWords2<>+30(SB)/1, $0x17
+DATA splitWords2<>+31(SB)/1, $0x00
+DATA splitWords2<>+32(SB)/1, $0x1a
+DATA splitWords2<>+33(SB)/1, $0x00
+DATA splitWords2<>+34(SB)/1, $0x1a
+DATA splitWords2<>+35(SB)/1, $0x00
+DATA splitWords2<>+36(SB)/1, $0x1d
+DATA splitWords2<>+37(SB)/1, $0x00
+DATA splitWords2<>+38(SB)/1, $0x1d
+DATA splitWords2<>+39(SB)/1, $0x00
+DATA splitWords2<>+40(SB)/1, $0x20
+DATA splitWords2<>+41(SB)/1, $0x00
+DATA splitWords2<>+42(SB)/1, $0x20
+DATA splitWords2<>+43(SB)/1, $0x00
+DATA splitWords2<>+44(SB)/1, $0x23
+DATA splitWords2<>+45(SB)/1, $0x00
+DATA splitWords2<>+46(SB)/1, $0x23
+DATA splitWords2<>+47(SB)/1, $0x00
+DATA splitWords2<>+48(SB)/1, $0x26
+DATA splitWords2<>+49(SB)/1, $0x00
+DATA splitWords2<>+50(SB)/1, $0x26
+DATA splitWords2<>+51(SB)/1, $0x00
+DATA splitWords2<>+52(SB)/1, $0x29
+DATA splitWords2<>+53(SB)/1, $0x00
+DATA splitWords2<>+54(SB)/1, $0x29
+DATA splitWords2<>+55(SB)/1, $0x00
+DATA splitWords2<>+56(SB)/1, $0x2c
+DATA splitWords2<>+57(SB)/1, $0x00
+DATA splitWords2<>+58(SB)/1, $0x2c
+DATA splitWords2<>+59(SB)/1, $0x00
+DATA splitWords2<>+60(SB)/1, $0x2f
+DATA splitWords2<>+61(SB)/1, $0x00
+DATA splitWords2<>+62(SB)/1, $0x2f
+DATA splitWords2<>+63(SB)/1, $0x00
+GLOBL splitWords2<>(SB), RODATA|NOPTR, $64
+
+DATA joinWords0<>+0(SB)/1, $0x00
+DATA joinWords0<>+1(SB)/1, $0x00
+DATA joinWords0<>+2(SB)/1, $0x04
+DATA joinWords0<>+3(SB)/1, $0x00
+DATA joinWords0<>+4(SB)/1, $0x20
+DATA joinWords0<>+5(SB)/1, $0x00
+DATA joinWords0<>+6(SB)/1, $0x01
+DATA joinWords0<>+7(SB)/1, $0x00
+DATA joinWords0<>+8(SB)/1, $0x05
+DATA joinWords0<>+9(SB)/1, $0x00
+DATA joinWords0<>+10(SB)/1, $0x21
+DATA joinWords0<>+11(SB)/1, $0x00
+DATA joinWords0<>+12(SB)/1, $0x02
+DATA joinWords0<>+13(SB)/1, $0x00
+DATA joinWords0<>+14(SB)/1, $0x06
+DATA joinWords0<>+15(SB)/1, $0x00
+DATA joinWords0<>+16(SB)/1, $0x22
+DATA joinWords0<>+17(SB)/1, $0x00
+DATA joinWords0<>+18(SB)/1, $0x03
+DATA joinWords0<>+19(SB)/1, $0x00
+DATA joinWords0<>+20(SB)/1, $0x07
+DATA joinWords0<>+21(SB)/1, $0x00
+DATA joinWords0<>+22(SB)/1, $0x23
+DATA joinWords0<>+23(SB)/1, $0x00
+DATA joinWords0<>+24(SB)/1, $0x08
+DATA joinWords0<>+25(SB)/1, $0x00
+DATA joinWords0<>+26(SB)/1, $0x0c
+DATA joinWords0<>+27(SB)/1, $0x00
+DATA joinWords0<>+28(SB)/1, $0x28
+DATA joinWords0<>+29(SB)/1, $0x00
+DATA joinWords0<>+30(SB)/1, $0x09
+DATA joinWords0<>+31(SB)/1, $0x00
+DATA joinWords0<>+32(SB)/1, $0x0d
+DATA joinWords0<>+33(SB)/1, $0x00
+DATA joinWords0<>+34(SB)/1, $0x29
+DATA joinWords0<>+35(SB)/1, $0x00
+DATA joinWords0<>+36(SB)/1, $0x0a
+DATA joinWords0<>+37(SB)/1, $0x00
+DATA joinWords0<>+38(SB)/1, $0x0e
+DATA joinWords0<>+39(SB)/1, $0x00
+DATA joinWords0<>+40(SB)/1, $0x2a
+DATA joinWords0<>+41(SB)/1, $0x00
+DATA joinWords0<>+42(SB)/1, $0x0b
+DATA joinWords0<>+43(SB)/1, $0x00
+DATA joinWords0<>+44(SB)/1, $0x0f
+DATA joinWords0<>+45(SB)/1, $0x00
+DATA joinWords0<>+46(SB)/1, $0x2b
+DATA joinWords0<>+47(SB)/1, $0x00
+DATA joinWords0<>+48(SB)/1, $0x10
+DATA joinWords0<>+49(SB)/1, $0x00
+DATA joinWords0<>+50(SB)/1, $0x14
+DATA joinWords0<>+51(SB)/1, $0x00
+DATA joinWords0<>+52(SB)/1, $0x30
+DATA joinWords0<>+53(SB)/1, $0x00
+DATA joinWords0<>+54(SB)/1, $0x11
+DATA joinWords0<>+55(SB)/1, $0x00
+DATA joinWords0<>+56(SB)/1, $0x15
+DATA joinWords0<>+57(SB)/1, $0x00
+DATA joinWords0<>+58(SB)/1, $0x31
+DATA joinWords0<>+59(SB)/1, $0x00
+DATA joinWords0<>+60(SB)/1, $0x12
+DATA joinWords0<>+61(SB)/1, $0x00
+DATA joinWords0<>+62(SB)/1, $0x16
+DATA joinWords0<>+63(SB)/1, $0x00
+GLOBL joinWords0<>(SB), RODATA|NOPTR, $64
+
+DATA joinWords1<>+0(SB)/1, $0x32
+DATA joinWords1<>+1(SB)/1, $0x00
+DATA joinWords1<>+2(SB)/1, $0x13
+DATA joinWords1<>+3(SB)/1, $0x00
+DATA joinWords1<>+4(SB)/1, $0x17
+DATA joinWords1<>+5(SB)/1, $0x00
+DATA joinWords1<>+6(SB)/1, $0x33
+DATA joinWords1<>+7(SB)/1, $0x00
+DATA joinWords1<>+8(SB)/1, $0x18
+DATA joinWords1<>+9(SB)/1, $0x00
+DATA joinWords1<>+10(SB)/1, $0x1c
+DATA joinWords1<>+11(SB)/1, $0x00
+DATA joinWords1<>+12(SB)/1, $0x38
+DATA joinWords1<>+13(SB)/1, $0x00
+DATA joinWords1<>+14(SB)/1, $0x19
+DATA joinWords1<>+15(SB)/1, $0x00
+DATA joinWords1<>+16(SB)/1, $0x1d
+DATA joinWords1<>+17(SB)/1, $0x00
+DATA joinWords1<>+18(SB)/1, $0x39
+DATA joinWords1<>+19(SB)/1, $0x00
+DATA joinWords1<>+20(SB)/1, $0x1a
+DATA joinWords1<>+21(SB)/1, $0x00
+DATA joinWords1<>+22(SB)/1, $0x1e
+DATA joinWords1<>+23(SB)/1, $0x00
+DATA joinWords1<>+24(SB)/1, $0x3a
+DATA joinWords1<>+25(SB)/1, $0x00
+DATA joinWords1<>+26(SB)/1, $0x1b
+DATA joinWords1<>+27(SB)/1, $0x00
+DATA joinWords1<>+28(SB)/1, $0x1f
+DATA joinWords1<>+29(SB)/1, $0x00
+DATA joinWords1<>+30(SB)/1, $0x3b
+DATA joinWords1<>+31(SB)/1, $0x00
+DATA joinWords1<>+32(SB)/1, $0x00
+DATA joinWords1<>+33(SB)/1, $0x00
+DATA joinWords1<>+34(SB)/1, $0x04
+DATA joinWords1<>+35(SB)/1, $0x00
+DATA joinWords1<>+36(SB)/1, $0x20
+DATA joinWords1<>+37(SB)/1, $0x00
+DATA joinWords1<>+38(SB)/1, $0x01
+DATA joinWords1<>+39(SB)/1, $0x00
+DATA joinWords1<>+40(SB)/1, $0x05
+DATA joinWords1<>+41(SB)/1, $0x00
+DATA joinWords1<>+42(SB)/1, $0x21
+DATA joinWords1<>+43(SB)/1, $0x00
+DATA joinWords1<>+44(SB)/1, $0x02
+DATA joinWords1<>+45(SB)/1, $0x00
+DATA joinWords1<>+46(SB)/1, $0x06
+DATA joinWords1<>+47(SB)/1, $0x00
+DATA joinWords1<>+48(SB)/1, $0x22
+DATA joinWords1<>+49(SB)/1, $0x00
+DATA joinWords1<>+50(SB)/1, $0x03
+DATA joinWords1<>+51(SB)/1, $0x00
+DATA joinWords1<>+52(SB)/1, $0x07
+DATA joinWords1<>+53(SB)/1, $0x00
+DATA joinWords1<>+54(SB)/1, $0x23
+DATA joinWords1<>+55(SB)/1, $0x00
+DATA joinWords1<>+56(SB)/1, $0x08
+DATA joinWords1<>+57(SB)/1, $0x00
+DATA joinWords1<>+58(SB)/1, $0x0c
+DATA joinWords1<>+59(SB)/1, $0x00
+DATA joinWords1<>+60(SB)/1, $0x28
+DATA joinWords1<>+61(SB)/1, $0x00
+DATA joinWords1<>+62(SB)/1, $0x09
+DATA joinWords1<>+63(SB)/1, $0x00
+GLOBL joinWords1<>(SB), RODATA|NOPTR, $64
 
 DATA split0AVX512<>+0(SB)/1, $0x00
 DATA split0AVX512<>+1(SB)/1, $0x00
@@ -3577,333 +3851,279 @@ DATA split2AVX512<>+63(SB)/1, $0x00
 GLOBL split2AVX512<>(SB), RODATA|NOPTR, $64
 
 // func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-// Requires: AVX, AVX512F, MMX+
+// Requires: AVX, AVX512BW, AVX512F, AVX512VL, MMX+
 TEXT ·deepMatrixAVX512(SB), NOSPLIT, $0-41
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  n+16(FP), DX
-	MOVQ  factors+32(FP), BX
-	MOVB  uncached+40(FP), SI
-	MOVQ  t+24(FP), DI
-	SHRQ  $0x04, DX
-	CMPQ  DI, $0x01
-	JNE   not1
-	MOVL  $0x00009249, DI
-	KMOVW DI, K1
-	MOVL  $0x00002492, DI
-	KMOVW DI, K1
-	MOVL  $0x00004924, DI
-	KMOVW DI, K2
-	TESTB SI, SI
-	JZ    cached1
+	MOVQ      dst+0(FP), AX
+	MOVQ      src+8(FP), CX
+	MOVQ      n+16(FP), DX
+	MOVQ      factors+32(FP), BX
+	MOVB      uncached+40(FP), SI
+	MOVQ      t+24(FP), DI
+	SHRQ      $0x04, DX
+	CMPQ      DI, $0x01
+	JNE       not1
+	VMOVDQU64 splitWords0<>+0(SB), Z0
+	VMOVDQU64 splitWords1<>+0(SB), Z1
+	VMOVDQU64 splitWords2<>+0(SB), Z2
+	VMOVDQU64 joinWords0<>+0(SB), Z3
+	VMOVDQU64 joinWords1<>+0(SB), Z4
+	TESTB     SI, SI
+	JZ        cached1
 
 uncached1:
-	VPMOVZXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVZXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVZXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VMULPS       Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VMULPS       Z1, Z5, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VMULPS       Z1, Z6, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 12(BX), Z1
-	VMULPS       Z1, Z3, Z1
-	VBROADCASTSS 16(BX), Z2
-	VMULPS       Z2, Z5, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 20(BX), Z2
-	VMULPS       Z2, Z6, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 24(BX), Z2
-	VMULPS       Z2, Z3, Z2
-	VBROADCASTSS 28(BX), Z4
-	VMULPS       Z4, Z5, Z4
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS 32(BX), Z4
-	VMULPS       Z4, Z6, Z4
-	VADDPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z7, Z7
-	VPMOVUSDW    Z7, Y4
-	VMOVNTPS     Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z8, Z8
-	VPMOVUSDW    Z8, Y4
-	VMOVNTPS     Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VBROADCASTSS real0<>+0(SB), Z0
-	VPMAXSD      Z0, Z9, Z9
-	VPMOVUSDW    Z9, Y0
-	VMOVNTPS     Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRLD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRLD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRLD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VBROADCASTSS  (BX), Z5
+	VMULPS        Z5, Z7, Z5
+	VBROADCASTSS  4(BX), Z10
+	VMULPS        Z10, Z8, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  8(BX), Z10
+	VMULPS        Z10, Z9, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  12(BX), Z10
+	VMULPS        Z10, Z7, Z10
+	VBROADCASTSS  16(BX), Z11
+	VMULPS        Z11, Z8, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  20(BX), Z11
+	VMULPS        Z11, Z9, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  24(BX), Z11
+	VMULPS        Z11, Z7, Z7
+	VBROADCASTSS  28(BX), Z11
+	VMULPS        Z11, Z8, Z8
+	VADDPS        Z8, Z7, Z7
+	VBROADCASTSS  32(BX), Z8
+	VMULPS        Z8, Z9, Z8
+	VADDPS        Z8, Z7, Z7
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z10, Z10
+	VCVTPS2DQ     Z7, Z7
+	VPACKUSDW     Z10, Z5, Z5
+	VPACKUSDW     Z7, Z7, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVNTPS      Y8, (AX)
+	VMOVNTPS      Y5, 32(AX)
+	VMOVNTPS      Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           uncached1
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached1:
-	VPMOVZXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVZXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVZXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VMULPS       Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VMULPS       Z1, Z5, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VMULPS       Z1, Z6, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 12(BX), Z1
-	VMULPS       Z1, Z3, Z1
-	VBROADCASTSS 16(BX), Z2
-	VMULPS       Z2, Z5, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 20(BX), Z2
-	VMULPS       Z2, Z6, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 24(BX), Z2
-	VMULPS       Z2, Z3, Z2
-	VBROADCASTSS 28(BX), Z4
-	VMULPS       Z4, Z5, Z4
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS 32(BX), Z4
-	VMULPS       Z4, Z6, Z4
-	VADDPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z7, Z7
-	VPMOVUSDW    Z7, Y4
-	VMOVUPS      Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z8, Z8
-	VPMOVUSDW    Z8, Y4
-	VMOVUPS      Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VBROADCASTSS real0<>+0(SB), Z0
-	VPMAXSD      Z0, Z9, Z9
-	VPMOVUSDW    Z9, Y0
-	VMOVUPS      Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRLD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRLD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRLD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VBROADCASTSS  (BX), Z5
+	VMULPS        Z5, Z7, Z5
+	VBROADCASTSS  4(BX), Z10
+	VMULPS        Z10, Z8, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  8(BX), Z10
+	VMULPS        Z10, Z9, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  12(BX), Z10
+	VMULPS        Z10, Z7, Z10
+	VBROADCASTSS  16(BX), Z11
+	VMULPS        Z11, Z8, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  20(BX), Z11
+	VMULPS        Z11, Z9, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  24(BX), Z11
+	VMULPS        Z11, Z7, Z7
+	VBROADCASTSS  28(BX), Z11
+	VMULPS        Z11, Z8, Z8
+	VADDPS        Z8, Z7, Z7
+	VBROADCASTSS  32(BX), Z8
+	VMULPS        Z8, Z9, Z8
+	VADDPS        Z8, Z7, Z7
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z10, Z10
+	VCVTPS2DQ     Z7, Z7
+	VPACKUSDW     Z10, Z5, Z5
+	VPACKUSDW     Z7, Z7, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVUPS       Y8, (AX)
+	VMOVUPS       Y5, 32(AX)
+	VMOVUPS       Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ  DI, $0x02
-	JNE   not2
-	MOVL  $0x00009249, DI
-	KMOVW DI, K1
-	MOVL  $0x00002492, DI
-	KMOVW DI, K1
-	MOVL  $0x00004924, DI
-	KMOVW DI, K2
-	TESTB SI, SI
-	JZ    cached2
+	CMPQ      DI, $0x02
+	JNE       not2
+	VMOVDQU64 splitWords0<>+0(SB), Z0
+	VMOVDQU64 splitWords1<>+0(SB), Z1
+	VMOVDQU64 splitWords2<>+0(SB), Z2
+	VMOVDQU64 joinWords0<>+0(SB), Z3
+	VMOVDQU64 joinWords1<>+0(SB), Z4
+	TESTB     SI, SI
+	JZ        cached2
 
 uncached2:
-	VPMOVSXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVSXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVSXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VMULPS       Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VMULPS       Z1, Z5, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VMULPS       Z1, Z6, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 12(BX), Z1
-	VMULPS       Z1, Z3, Z1
-	VBROADCASTSS 16(BX), Z2
-	VMULPS       Z2, Z5, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 20(BX), Z2
-	VMULPS       Z2, Z6, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 24(BX), Z2
-	VMULPS       Z2, Z3, Z2
-	VBROADCASTSS 28(BX), Z4
-	VMULPS       Z4, Z5, Z4
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS 32(BX), Z4
-	VMULPS       Z4, Z6, Z4
-	VADDPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VPMOVSDW     Z7, Y4
-	VMOVNTPS     Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VPMOVSDW     Z8, Y4
-	VMOVNTPS     Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VPMOVSDW     Z9, Y0
-	VMOVNTPS     Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          uncached2
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRAD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRAD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRAD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VBROADCASTSS  (BX), Z5
+	VMULPS        Z5, Z7, Z5
+	VBROADCASTSS  4(BX), Z10
+	VMULPS        Z10, Z8, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  8(BX), Z10
+	VMULPS        Z10, Z9, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  12(BX), Z10
+	VMULPS        Z10, Z7, Z10
+	VBROADCASTSS  16(BX), Z11
+	VMULPS        Z11, Z8, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  20(BX), Z11
+	VMULPS        Z11, Z9, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  24(BX), Z11
+	VMULPS        Z11, Z7, Z7
+	VBROADCASTSS  28(BX), Z11
+	VMULPS        Z11, Z8, Z8
+	VADDPS        Z8, Z7, Z7
+	VBROADCASTSS  32(BX), Z8
+	VMULPS        Z8, Z9, Z8
+	VADDPS        Z8, Z7, Z7
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z10, Z10
+	VCVTPS2DQ     Z7, Z7
+	VPACKSSDW     Z10, Z5, Z5
+	VPACKSSDW     Z7, Z7, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVNTPS      Y8, (AX)
+	VMOVNTPS      Y5, 32(AX)
+	VMOVNTPS      Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           uncached2
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached2:
-	VPMOVSXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVSXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVSXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VBROADCASTSS (BX), Z0
-	VMULPS       Z0, Z3, Z0
-	VBROADCASTSS 4(BX), Z1
-	VMULPS       Z1, Z5, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 8(BX), Z1
-	VMULPS       Z1, Z6, Z1
-	VADDPS       Z1, Z0, Z0
-	VBROADCASTSS 12(BX), Z1
-	VMULPS       Z1, Z3, Z1
-	VBROADCASTSS 16(BX), Z2
-	VMULPS       Z2, Z5, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 20(BX), Z2
-	VMULPS       Z2, Z6, Z2
-	VADDPS       Z2, Z1, Z1
-	VBROADCASTSS 24(BX), Z2
-	VMULPS       Z2, Z3, Z2
-	VBROADCASTSS 28(BX), Z4
-	VMULPS       Z4, Z5, Z4
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS 32(BX), Z4
-	VMULPS       Z4, Z6, Z4
-	VADDPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VPMOVSDW     Z7, Y4
-	VMOVUPS      Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VPMOVSDW     Z8, Y4
-	VMOVUPS      Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VPMOVSDW     Z9, Y0
-	VMOVUPS      Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          cached2
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRAD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRAD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRAD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VBROADCASTSS  (BX), Z5
+	VMULPS        Z5, Z7, Z5
+	VBROADCASTSS  4(BX), Z10
+	VMULPS        Z10, Z8, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  8(BX), Z10
+	VMULPS        Z10, Z9, Z10
+	VADDPS        Z10, Z5, Z5
+	VBROADCASTSS  12(BX), Z10
+	VMULPS        Z10, Z7, Z10
+	VBROADCASTSS  16(BX), Z11
+	VMULPS        Z11, Z8, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  20(BX), Z11
+	VMULPS        Z11, Z9, Z11
+	VADDPS        Z11, Z10, Z10
+	VBROADCASTSS  24(BX), Z11
+	VMULPS        Z11, Z7, Z7
+	VBROADCASTSS  28(BX), Z11
+	VMULPS        Z11, Z8, Z8
+	VADDPS        Z8, Z7, Z7
+	VBROADCASTSS  32(BX), Z8
+	VMULPS        Z8, Z9, Z8
+	VADDPS        Z8, Z7, Z7
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z10, Z10
+	VCVTPS2DQ     Z7, Z7
+	VPACKSSDW     Z10, Z5, Z5
+	VPACKSSDW     Z7, Z7, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVUPS       Y8, (AX)
+	VMOVUPS       Y5, 32(AX)
+	VMOVUPS       Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           cached2
 	VZEROUPPER
 	RET
 
@@ -3920,6 +4140,9 @@ not2:
 	JZ    cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	PREFETCHT0   2176(CX)
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -3992,6 +4215,9 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	PREFETCHT0   2176(CX)
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -4265,397 +4491,343 @@ DATA join2AVX512<>+63(SB)/1, $0x00
 GLOBL join2AVX512<>(SB), RODATA|NOPTR, $64
 
 // func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-// Requires: AVX, AVX512DQ, AVX512F, MMX+
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, AVX512VL, MMX+
 TEXT ·deepHSVAVX512(SB), NOSPLIT, $0-41
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  n+16(FP), DX
-	MOVQ  factors+32(FP), BX
-	MOVB  uncached+40(FP), SI
-	MOVQ  t+24(FP), DI
-	SHRQ  $0x04, DX
-	CMPQ  DI, $0x01
-	JNE   not1
-	MOVL  $0x00009249, DI
-	KMOVW DI, K1
-	MOVL  $0x00002492, DI
-	KMOVW DI, K1
-	MOVL  $0x00004924, DI
-	KMOVW DI, K2
-	TESTB SI, SI
-	JZ    cached1
+	MOVQ      dst+0(FP), AX
+	MOVQ      src+8(FP), CX
+	MOVQ      n+16(FP), DX
+	MOVQ      factors+32(FP), BX
+	MOVB      uncached+40(FP), SI
+	MOVQ      t+24(FP), DI
+	SHRQ      $0x04, DX
+	CMPQ      DI, $0x01
+	JNE       not1
+	VMOVDQU64 splitWords0<>+0(SB), Z0
+	VMOVDQU64 splitWords1<>+0(SB), Z1
+	VMOVDQU64 splitWords2<>+0(SB), Z2
+	VMOVDQU64 joinWords0<>+0(SB), Z3
+	VMOVDQU64 joinWords1<>+0(SB), Z4
+	TESTB     SI, SI
+	JZ        cached1
 
 uncached1:
-	VPMOVZXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVZXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVZXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VMAXPS       Z5, Z3, Z0
-	VMAXPS       Z6, Z0, Z0
-	VMINPS       Z5, Z3, Z1
-	VMINPS       Z6, Z1, Z1
-	VSUBPS       Z1, Z0, Z1
-	VSUBPS       Z5, Z3, Z2
-	VBROADCASTSS real43700000<>+0(SB), Z4
-	VSUBPS       Z3, Z6, Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real42f00000<>+0(SB), Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VSUBPS       Z6, Z5, Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real0<>+0(SB), Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VBROADCASTSS real34000000<>+0(SB), Z10
-	VBROADCASTSS real42700000<>+0(SB), Z11
-	VADDPS       Z10, Z1, Z12
-	VDIVPS       Z12, Z11, Z11
-	VMULPS       Z11, Z2, Z2
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS real0<>+0(SB), Z4
-	VBROADCASTSS real43b40000<>+0(SB), Z11
-	VADDPS       Z11, Z2, Z11
-	VCMPPS       $0x01, Z4, Z2, K3
-	VMOVAPS      Z11, K3, Z2
-	VBROADCASTSS real7fffffff<>+0(SB), Z4
-	VANDPS       Z4, Z0, Z4
-	VADDPS       Z10, Z4, Z4
-	VDIVPS       Z4, Z1, Z1
-	VBROADCASTSS real3f800000<>+0(SB), Z4
-	VMINPS       Z4, Z1, Z1
-	VBROADCASTSS (BX), Z4
-	VMULPS       Z4, Z1, Z1
-	VBROADCASTSS 4(BX), Z4
-	VMULPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z7, Z7
-	VPMOVUSDW    Z7, Y4
-	VMOVNTPS     Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z8, Z8
-	VPMOVUSDW    Z8, Y4
-	VMOVNTPS     Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VBROADCASTSS real0<>+0(SB), Z0
-	VPMAXSD      Z0, Z9, Z9
-	VPMOVUSDW    Z9, Y0
-	VMOVNTPS     Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRLD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRLD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRLD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VMAXPS        Z8, Z7, Z5
+	VMAXPS        Z9, Z5, Z5
+	VMINPS        Z8, Z7, Z10
+	VMINPS        Z9, Z10, Z10
+	VSUBPS        Z10, Z5, Z10
+	VSUBPS        Z8, Z7, Z11
+	VBROADCASTSS  real43700000<>+0(SB), Z12
+	VSUBPS        Z7, Z9, Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z11
+	VBROADCASTSS  real42f00000<>+0(SB), Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z12
+	VSUBPS        Z9, Z8, Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z11
+	VBROADCASTSS  real0<>+0(SB), Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z12
+	VBROADCASTSS  real34000000<>+0(SB), Z7
+	VBROADCASTSS  real42700000<>+0(SB), Z8
+	VADDPS        Z7, Z10, Z9
+	VDIVPS        Z9, Z8, Z8
+	VMULPS        Z8, Z11, Z8
+	VADDPS        Z12, Z8, Z8
+	VBROADCASTSS  real0<>+0(SB), Z9
+	VBROADCASTSS  real43b40000<>+0(SB), Z11
+	VADDPS        Z11, Z8, Z11
+	VCMPPS        $0x01, Z9, Z8, K1
+	VMOVAPS       Z11, K1, Z8
+	VBROADCASTSS  real7fffffff<>+0(SB), Z9
+	VANDPS        Z9, Z5, Z9
+	VADDPS        Z7, Z9, Z7
+	VDIVPS        Z7, Z10, Z7
+	VBROADCASTSS  real3f800000<>+0(SB), Z9
+	VMINPS        Z9, Z7, Z7
+	VBROADCASTSS  (BX), Z9
+	VMULPS        Z9, Z7, Z7
+	VBROADCASTSS  4(BX), Z9
+	VMULPS        Z9, Z8, Z8
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z7, Z7
+	VCVTPS2DQ     Z8, Z8
+	VPACKUSDW     Z7, Z5, Z5
+	VPACKUSDW     Z8, Z8, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVNTPS      Y8, (AX)
+	VMOVNTPS      Y5, 32(AX)
+	VMOVNTPS      Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           uncached1
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached1:
-	VPMOVZXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVZXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVZXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VMAXPS       Z5, Z3, Z0
-	VMAXPS       Z6, Z0, Z0
-	VMINPS       Z5, Z3, Z1
-	VMINPS       Z6, Z1, Z1
-	VSUBPS       Z1, Z0, Z1
-	VSUBPS       Z5, Z3, Z2
-	VBROADCASTSS real43700000<>+0(SB), Z4
-	VSUBPS       Z3, Z6, Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real42f00000<>+0(SB), Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VSUBPS       Z6, Z5, Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real0<>+0(SB), Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VBROADCASTSS real34000000<>+0(SB), Z10
-	VBROADCASTSS real42700000<>+0(SB), Z11
-	VADDPS       Z10, Z1, Z12
-	VDIVPS       Z12, Z11, Z11
-	VMULPS       Z11, Z2, Z2
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS real0<>+0(SB), Z4
-	VBROADCASTSS real43b40000<>+0(SB), Z11
-	VADDPS       Z11, Z2, Z11
-	VCMPPS       $0x01, Z4, Z2, K3
-	VMOVAPS      Z11, K3, Z2
-	VBROADCASTSS real7fffffff<>+0(SB), Z4
-	VANDPS       Z4, Z0, Z4
-	VADDPS       Z10, Z4, Z4
-	VDIVPS       Z4, Z1, Z1
-	VBROADCASTSS real3f800000<>+0(SB), Z4
-	VMINPS       Z4, Z1, Z1
-	VBROADCASTSS (BX), Z4
-	VMULPS       Z4, Z1, Z1
-	VBROADCASTSS 4(BX), Z4
-	VMULPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z7, Z7
-	VPMOVUSDW    Z7, Y4
-	VMOVUPS      Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VBROADCASTSS real0<>+0(SB), Z4
-	VPMAXSD      Z4, Z8, Z8
-	VPMOVUSDW    Z8, Y4
-	VMOVUPS      Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VBROADCASTSS real0<>+0(SB), Z0
-	VPMAXSD      Z0, Z9, Z9
-	VPMOVUSDW    Z9, Y0
-	VMOVUPS      Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRLD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRLD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRLD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VMAXPS        Z8, Z7, Z5
+	VMAXPS        Z9, Z5, Z5
+	VMINPS        Z8, Z7, Z10
+	VMINPS        Z9, Z10, Z10
+	VSUBPS        Z10, Z5, Z10
+	VSUBPS        Z8, Z7, Z11
+	VBROADCASTSS  real43700000<>+0(SB), Z12
+	VSUBPS        Z7, Z9, Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z11
+	VBROADCASTSS  real42f00000<>+0(SB), Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z12
+	VSUBPS        Z9, Z8, Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z11
+	VBROADCASTSS  real0<>+0(SB), Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z12
+	VBROADCASTSS  real34000000<>+0(SB), Z7
+	VBROADCASTSS  real42700000<>+0(SB), Z8
+	VADDPS        Z7, Z10, Z9
+	VDIVPS        Z9, Z8, Z8
+	VMULPS        Z8, Z11, Z8
+	VADDPS        Z12, Z8, Z8
+	VBROADCASTSS  real0<>+0(SB), Z9
+	VBROADCASTSS  real43b40000<>+0(SB), Z11
+	VADDPS        Z11, Z8, Z11
+	VCMPPS        $0x01, Z9, Z8, K1
+	VMOVAPS       Z11, K1, Z8
+	VBROADCASTSS  real7fffffff<>+0(SB), Z9
+	VANDPS        Z9, Z5, Z9
+	VADDPS        Z7, Z9, Z7
+	VDIVPS        Z7, Z10, Z7
+	VBROADCASTSS  real3f800000<>+0(SB), Z9
+	VMINPS        Z9, Z7, Z7
+	VBROADCASTSS  (BX), Z9
+	VMULPS        Z9, Z7, Z7
+	VBROADCASTSS  4(BX), Z9
+	VMULPS        Z9, Z8, Z8
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z7, Z7
+	VCVTPS2DQ     Z8, Z8
+	VPACKUSDW     Z7, Z5, Z5
+	VPACKUSDW     Z8, Z8, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVUPS       Y8, (AX)
+	VMOVUPS       Y5, 32(AX)
+	VMOVUPS       Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           cached1
 	VZEROUPPER
 	RET
 
 not1:
-	CMPQ  DI, $0x02
-	JNE   not2
-	MOVL  $0x00009249, DI
-	KMOVW DI, K1
-	MOVL  $0x00002492, DI
-	KMOVW DI, K1
-	MOVL  $0x00004924, DI
-	KMOVW DI, K2
-	TESTB SI, SI
-	JZ    cached2
+	CMPQ      DI, $0x02
+	JNE       not2
+	VMOVDQU64 splitWords0<>+0(SB), Z0
+	VMOVDQU64 splitWords1<>+0(SB), Z1
+	VMOVDQU64 splitWords2<>+0(SB), Z2
+	VMOVDQU64 joinWords0<>+0(SB), Z3
+	VMOVDQU64 joinWords1<>+0(SB), Z4
+	TESTB     SI, SI
+	JZ        cached2
 
 uncached2:
-	VPMOVSXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVSXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVSXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VMAXPS       Z5, Z3, Z0
-	VMAXPS       Z6, Z0, Z0
-	VMINPS       Z5, Z3, Z1
-	VMINPS       Z6, Z1, Z1
-	VSUBPS       Z1, Z0, Z1
-	VSUBPS       Z5, Z3, Z2
-	VBROADCASTSS real43700000<>+0(SB), Z4
-	VSUBPS       Z3, Z6, Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real42f00000<>+0(SB), Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VSUBPS       Z6, Z5, Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real0<>+0(SB), Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VBROADCASTSS real34000000<>+0(SB), Z10
-	VBROADCASTSS real42700000<>+0(SB), Z11
-	VADDPS       Z10, Z1, Z12
-	VDIVPS       Z12, Z11, Z11
-	VMULPS       Z11, Z2, Z2
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS real0<>+0(SB), Z4
-	VBROADCASTSS real43b40000<>+0(SB), Z11
-	VADDPS       Z11, Z2, Z11
-	VCMPPS       $0x01, Z4, Z2, K3
-	VMOVAPS      Z11, K3, Z2
-	VBROADCASTSS real7fffffff<>+0(SB), Z4
-	VANDPS       Z4, Z0, Z4
-	VADDPS       Z10, Z4, Z4
-	VDIVPS       Z4, Z1, Z1
-	VBROADCASTSS real3f800000<>+0(SB), Z4
-	VMINPS       Z4, Z1, Z1
-	VBROADCASTSS (BX), Z4
-	VMULPS       Z4, Z1, Z1
-	VBROADCASTSS 4(BX), Z4
-	VMULPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VPMOVSDW     Z7, Y4
-	VMOVNTPS     Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VPMOVSDW     Z8, Y4
-	VMOVNTPS     Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VPMOVSDW     Z9, Y0
-	VMOVNTPS     Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          uncached2
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRAD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRAD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRAD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VMAXPS        Z8, Z7, Z5
+	VMAXPS        Z9, Z5, Z5
+	VMINPS        Z8, Z7, Z10
+	VMINPS        Z9, Z10, Z10
+	VSUBPS        Z10, Z5, Z10
+	VSUBPS        Z8, Z7, Z11
+	VBROADCASTSS  real43700000<>+0(SB), Z12
+	VSUBPS        Z7, Z9, Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z11
+	VBROADCASTSS  real42f00000<>+0(SB), Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z12
+	VSUBPS        Z9, Z8, Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z11
+	VBROADCASTSS  real0<>+0(SB), Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z12
+	VBROADCASTSS  real34000000<>+0(SB), Z7
+	VBROADCASTSS  real42700000<>+0(SB), Z8
+	VADDPS        Z7, Z10, Z9
+	VDIVPS        Z9, Z8, Z8
+	VMULPS        Z8, Z11, Z8
+	VADDPS        Z12, Z8, Z8
+	VBROADCASTSS  real0<>+0(SB), Z9
+	VBROADCASTSS  real43b40000<>+0(SB), Z11
+	VADDPS        Z11, Z8, Z11
+	VCMPPS        $0x01, Z9, Z8, K1
+	VMOVAPS       Z11, K1, Z8
+	VBROADCASTSS  real7fffffff<>+0(SB), Z9
+	VANDPS        Z9, Z5, Z9
+	VADDPS        Z7, Z9, Z7
+	VDIVPS        Z7, Z10, Z7
+	VBROADCASTSS  real3f800000<>+0(SB), Z9
+	VMINPS        Z9, Z7, Z7
+	VBROADCASTSS  (BX), Z9
+	VMULPS        Z9, Z7, Z7
+	VBROADCASTSS  4(BX), Z9
+	VMULPS        Z9, Z8, Z8
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z7, Z7
+	VCVTPS2DQ     Z8, Z8
+	VPACKSSDW     Z7, Z5, Z5
+	VPACKSSDW     Z8, Z8, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVNTPS      Y8, (AX)
+	VMOVNTPS      Y5, 32(AX)
+	VMOVNTPS      Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           uncached2
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached2:
-	VPMOVSXWD    (CX), Z0
-	VCVTDQ2PS    Z0, Z0
-	VPMOVSXWD    32(CX), Z1
-	VCVTDQ2PS    Z1, Z1
-	VPMOVSXWD    64(CX), Z2
-	VCVTDQ2PS    Z2, Z2
-	VBLENDMPS    Z2, Z0, K1, Z3
-	VBLENDMPS    Z1, Z3, K2, Z3
-	VMOVDQU64    split0AVX512<>+0(SB), Z4
-	VPERMPS      Z3, Z4, Z3
-	VBLENDMPS    Z0, Z1, K1, Z5
-	VBLENDMPS    Z2, Z5, K2, Z5
-	VMOVDQU64    split1AVX512<>+0(SB), Z4
-	VPERMPS      Z5, Z4, Z5
-	VBLENDMPS    Z1, Z2, K1, Z6
-	VBLENDMPS    Z0, Z6, K2, Z6
-	VMOVDQU64    split2AVX512<>+0(SB), Z0
-	VPERMPS      Z6, Z0, Z6
-	VMAXPS       Z5, Z3, Z0
-	VMAXPS       Z6, Z0, Z0
-	VMINPS       Z5, Z3, Z1
-	VMINPS       Z6, Z1, Z1
-	VSUBPS       Z1, Z0, Z1
-	VSUBPS       Z5, Z3, Z2
-	VBROADCASTSS real43700000<>+0(SB), Z4
-	VSUBPS       Z3, Z6, Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real42f00000<>+0(SB), Z10
-	VCMPPS       $0x00, Z5, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VSUBPS       Z6, Z5, Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z2
-	VBROADCASTSS real0<>+0(SB), Z10
-	VCMPPS       $0x00, Z3, Z0, K3
-	VMOVAPS      Z10, K3, Z4
-	VBROADCASTSS real34000000<>+0(SB), Z10
-	VBROADCASTSS real42700000<>+0(SB), Z11
-	VADDPS       Z10, Z1, Z12
-	VDIVPS       Z12, Z11, Z11
-	VMULPS       Z11, Z2, Z2
-	VADDPS       Z4, Z2, Z2
-	VBROADCASTSS real0<>+0(SB), Z4
-	VBROADCASTSS real43b40000<>+0(SB), Z11
-	VADDPS       Z11, Z2, Z11
-	VCMPPS       $0x01, Z4, Z2, K3
-	VMOVAPS      Z11, K3, Z2
-	VBROADCASTSS real7fffffff<>+0(SB), Z4
-	VANDPS       Z4, Z0, Z4
-	VADDPS       Z10, Z4, Z4
-	VDIVPS       Z4, Z1, Z1
-	VBROADCASTSS real3f800000<>+0(SB), Z4
-	VMINPS       Z4, Z1, Z1
-	VBROADCASTSS (BX), Z4
-	VMULPS       Z4, Z1, Z1
-	VBROADCASTSS 4(BX), Z4
-	VMULPS       Z4, Z2, Z2
-	VMOVDQU64    join0AVX512<>+0(SB), Z4
-	VPERMPS      Z0, Z4, Z0
-	VMOVDQU64    join1AVX512<>+0(SB), Z4
-	VPERMPS      Z1, Z4, Z1
-	VMOVDQU64    join2AVX512<>+0(SB), Z4
-	VPERMPS      Z2, Z4, Z2
-	VBLENDMPS    Z1, Z0, K1, Z7
-	VBLENDMPS    Z2, Z7, K2, Z7
-	VCVTPS2DQ    Z7, Z7
-	VPMOVSDW     Z7, Y4
-	VMOVUPS      Y4, (AX)
-	VBLENDMPS    Z2, Z1, K1, Z8
-	VBLENDMPS    Z0, Z8, K2, Z8
-	VCVTPS2DQ    Z8, Z8
-	VPMOVSDW     Z8, Y4
-	VMOVUPS      Y4, 32(AX)
-	VBLENDMPS    Z0, Z2, K1, Z9
-	VBLENDMPS    Z1, Z9, K2, Z9
-	VCVTPS2DQ    Z9, Z9
-	VPMOVSDW     Z9, Y0
-	VMOVUPS      Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          cached2
+	PREFETCHT0    2048(CX)
+	PREFETCHT0    2112(CX)
+	VMOVDQU64     (CX), Z5
+	VMOVDQU64     64(CX), Y6
+	VMOVDQA64     Z0, Z7
+	VPERMI2W      Z6, Z5, Z7
+	VPSRAD        $0x10, Z7, Z7
+	VMOVDQA64     Z1, Z8
+	VPERMI2W      Z6, Z5, Z8
+	VPSRAD        $0x10, Z8, Z8
+	VMOVDQA64     Z2, Z9
+	VPERMI2W      Z6, Z5, Z9
+	VPSRAD        $0x10, Z9, Z9
+	VCVTDQ2PS     Z7, Z7
+	VCVTDQ2PS     Z8, Z8
+	VCVTDQ2PS     Z9, Z9
+	VMAXPS        Z8, Z7, Z5
+	VMAXPS        Z9, Z5, Z5
+	VMINPS        Z8, Z7, Z10
+	VMINPS        Z9, Z10, Z10
+	VSUBPS        Z10, Z5, Z10
+	VSUBPS        Z8, Z7, Z11
+	VBROADCASTSS  real43700000<>+0(SB), Z12
+	VSUBPS        Z7, Z9, Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z11
+	VBROADCASTSS  real42f00000<>+0(SB), Z13
+	VCMPPS        $0x00, Z8, Z5, K1
+	VMOVAPS       Z13, K1, Z12
+	VSUBPS        Z9, Z8, Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z11
+	VBROADCASTSS  real0<>+0(SB), Z8
+	VCMPPS        $0x00, Z7, Z5, K1
+	VMOVAPS       Z8, K1, Z12
+	VBROADCASTSS  real34000000<>+0(SB), Z7
+	VBROADCASTSS  real42700000<>+0(SB), Z8
+	VADDPS        Z7, Z10, Z9
+	VDIVPS        Z9, Z8, Z8
+	VMULPS        Z8, Z11, Z8
+	VADDPS        Z12, Z8, Z8
+	VBROADCASTSS  real0<>+0(SB), Z9
+	VBROADCASTSS  real43b40000<>+0(SB), Z11
+	VADDPS        Z11, Z8, Z11
+	VCMPPS        $0x01, Z9, Z8, K1
+	VMOVAPS       Z11, K1, Z8
+	VBROADCASTSS  real7fffffff<>+0(SB), Z9
+	VANDPS        Z9, Z5, Z9
+	VADDPS        Z7, Z9, Z7
+	VDIVPS        Z7, Z10, Z7
+	VBROADCASTSS  real3f800000<>+0(SB), Z9
+	VMINPS        Z9, Z7, Z7
+	VBROADCASTSS  (BX), Z9
+	VMULPS        Z9, Z7, Z7
+	VBROADCASTSS  4(BX), Z9
+	VMULPS        Z9, Z8, Z8
+	VCVTPS2DQ     Z5, Z5
+	VCVTPS2DQ     Z7, Z7
+	VCVTPS2DQ     Z8, Z8
+	VPACKSSDW     Z7, Z5, Z5
+	VPACKSSDW     Z8, Z8, Z7
+	VMOVDQA64     Z3, Z8
+	VMOVDQA64     Z4, Z9
+	VPERMI2W      Z7, Z5, Z8
+	VPERMI2W      Z7, Z5, Z9
+	VEXTRACTI64X4 $0x01, Z8, Y5
+	VMOVUPS       Y8, (AX)
+	VMOVUPS       Y5, 32(AX)
+	VMOVUPS       Y9, 64(AX)
+	ADDQ          $0x00000060, CX
+	ADDQ          $0x00000060, AX
+	DECQ          DX
+	JNZ           cached2
 	VZEROUPPER
 	RET
 
@@ -4672,6 +4844,9 @@ not2:
 	JZ    cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	PREFETCHT0   2176(CX)
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -4757,6 +4932,9 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
+	PREFETCHT0   2112(CX)
+	PREFETCHT0   2176(CX)
 	VMOVDQU64    (CX), Z0
 	VMOVDQU64    64(CX), Z1
 	VMOVDQU64    128(CX), Z2
@@ -4844,92 +5022,6 @@ not3:
 	VZEROUPPER
 	RET
 
-// func deepExtremesAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-// Requires: AVX, AVX512F
-TEXT ·deepExtremesAVX512(SB), NOSPLIT, $0-41
-	MOVQ         dst+0(FP), AX
-	MOVQ         src+8(FP), CX
-	MOVQ         n+16(FP), DX
-	MOVQ         factors+32(FP), BX
-	MOVB         uncached+40(FP), SI
-	MOVQ         t+24(FP), SI
-	SHRQ         $0x04, DX
-	CMPQ         SI, $0x01
-	JNE          not1
-	VBROADCASTSS (BX), Z0
-	VBROADCASTSS real7fc00000<>+0(SB), Z1
-	VBROADCASTSS real7f800000<>+0(SB), Z2
-	VBROADCASTSS realff800000<>+0(SB), Z3
-
-cached1:
-	VPMOVZXWD (CX), Z4
-	VCVTDQ2PS Z4, Z4
-	VCMPPS    $0x00, Z0, Z4, K1
-	VMOVAPS   Z1, K1, Z4
-	VMINPS    Z2, Z4, Z2
-	VMAXPS    Z3, Z4, Z3
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000000, AX
-	DECQ      DX
-	JNZ       cached1
-	VMOVDQU64 Z2, (AX)
-	VMOVDQU64 Z3, 64(AX)
-	VZEROUPPER
-	RET
-
-not1:
-	CMPQ         SI, $0x02
-	JNE          not2
-	VBROADCASTSS (BX), Z0
-	VBROADCASTSS real7fc00000<>+0(SB), Z1
-	VBROADCASTSS real7f800000<>+0(SB), Z2
-	VBROADCASTSS realff800000<>+0(SB), Z3
-
-cached2:
-	VPMOVSXWD (CX), Z4
-	VCVTDQ2PS Z4, Z4
-	VCMPPS    $0x00, Z0, Z4, K1
-	VMOVAPS   Z1, K1, Z4
-	VMINPS    Z2, Z4, Z2
-	VMAXPS    Z3, Z4, Z3
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000000, AX
-	DECQ      DX
-	JNZ       cached2
-	VMOVDQU64 Z2, (AX)
-	VMOVDQU64 Z3, 64(AX)
-	VZEROUPPER
-	RET
-
-not2:
-	CMPQ         SI, $0x03
-	JNE          not3
-	VBROADCASTSS (BX), Z0
-	VBROADCASTSS real7fc00000<>+0(SB), Z1
-	VBROADCASTSS real7f800000<>+0(SB), Z2
-	VBROADCASTSS realff800000<>+0(SB), Z3
-
-cached3:
-	VMOVDQU64 (CX), Z4
-	VSUBPS    Z4, Z4, Z5
-	VADDPS    Z5, Z4, Z4
-	VCMPPS    $0x00, Z0, Z4, K1
-	VMOVAPS   Z1, K1, Z4
-	VMINPS    Z2, Z4, Z2
-	VMAXPS    Z3, Z4, Z3
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000000, AX
-	DECQ      DX
-	JNZ       cached3
-	VMOVDQU64 Z2, (AX)
-	VMOVDQU64 Z3, 64(AX)
-	VZEROUPPER
-	RET
-
-not3:
-	VZEROUPPER
-	RET
-
 // func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX512DQ, AVX512F, MMX+
 TEXT ·deepKeepAVX512(SB), NOSPLIT, $0-41
@@ -4967,55 +5059,47 @@ TEXT ·deepKeepAVX512(SB), NOSPLIT, $0-41
 	JZ           cached1
 
 uncached1:
-	VPMOVZXWD    (CX), Z0
-	VANDPS       Z3, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVNTPS     Y0, (AX)
-	VPMOVZXWD    32(CX), Z0
-	VANDPS       Z4, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVNTPS     Y0, 32(AX)
-	VPMOVZXWD    64(CX), Z0
-	VANDPS       Z5, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVNTPS     Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VPMOVZXWD  (CX), Z0
+	VANDPS     Z3, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVNTPS   Y0, (AX)
+	VPMOVZXWD  32(CX), Z0
+	VANDPS     Z4, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVNTPS   Y0, 32(AX)
+	VPMOVZXWD  64(CX), Z0
+	VANDPS     Z5, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVNTPS   Y0, 64(AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000060, AX
+	DECQ       DX
+	JNZ        uncached1
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached1:
-	VPMOVZXWD    (CX), Z0
-	VANDPS       Z3, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVUPS      Y0, (AX)
-	VPMOVZXWD    32(CX), Z0
-	VANDPS       Z4, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVUPS      Y0, 32(AX)
-	VPMOVZXWD    64(CX), Z0
-	VANDPS       Z5, Z0, Z0
-	VBROADCASTSS real0<>+0(SB), Z1
-	VPMAXSD      Z1, Z0, Z0
-	VPMOVUSDW    Z0, Y0
-	VMOVUPS      Y0, 64(AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000060, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VPMOVZXWD  (CX), Z0
+	VANDPS     Z3, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVUPS    Y0, (AX)
+	VPMOVZXWD  32(CX), Z0
+	VANDPS     Z4, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVUPS    Y0, 32(AX)
+	VPMOVZXWD  64(CX), Z0
+	VANDPS     Z5, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVUPS    Y0, 64(AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000060, AX
+	DECQ       DX
+	JNZ        cached1
 	VZEROUPPER
 	RET
 
@@ -5047,43 +5131,47 @@ not1:
 	JZ           cached2
 
 uncached2:
-	VPMOVSXWD (CX), Z0
-	VANDPS    Z3, Z0, Z0
-	VPMOVSDW  Z0, Y0
-	VMOVNTPS  Y0, (AX)
-	VPMOVSXWD 32(CX), Z0
-	VANDPS    Z4, Z0, Z0
-	VPMOVSDW  Z0, Y0
-	VMOVNTPS  Y0, 32(AX)
-	VPMOVSXWD 64(CX), Z0
-	VANDPS    Z5, Z0, Z0
-	VPMOVSDW  Z0, Y0
-	VMOVNTPS  Y0, 64(AX)
-	ADDQ      $0x00000060, CX
-	ADDQ      $0x00000060, AX
-	DECQ      DX
-	JNZ       uncached2
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VPMOVSXWD  (CX), Z0
+	VANDPS     Z3, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVNTPS   Y0, (AX)
+	VPMOVSXWD  32(CX), Z0
+	VANDPS     Z4, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVNTPS   Y0, 32(AX)
+	VPMOVSXWD  64(CX), Z0
+	VANDPS     Z5, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVNTPS   Y0, 64(AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000060, AX
+	DECQ       DX
+	JNZ        uncached2
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached2:
-	VPMOVSXWD (CX), Z0
-	VANDPS    Z3, Z0, Z0
-	VPMOVSDW  Z0, Y0
-	VMOVUPS   Y0, (AX)
-	VPMOVSXWD 32(CX), Z0
-	VANDPS    Z4, Z0, Z0
-	VPMOVSDW  Z0, Y0
-	VMOVUPS   Y0, 32(AX)
-	VPMOVSXWD 64(CX), Z0
-	VANDPS    Z5, Z0, Z0
-	VPMOVSDW  Z0, Y0
-	VMOVUPS   Y0, 64(AX)
-	ADDQ      $0x00000060, CX
-	ADDQ      $0x00000060, AX
-	DECQ      DX
-	JNZ       cached2
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VPMOVSXWD  (CX), Z0
+	VANDPS     Z3, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVUPS    Y0, (AX)
+	VPMOVSXWD  32(CX), Z0
+	VANDPS     Z4, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVUPS    Y0, 32(AX)
+	VPMOVSXWD  64(CX), Z0
+	VANDPS     Z5, Z0, Z0
+	VPMOVDW    Z0, Y0
+	VMOVUPS    Y0, 64(AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000060, AX
+	DECQ       DX
+	JNZ        cached2
 	VZEROUPPER
 	RET
 
@@ -5115,37 +5203,43 @@ not2:
 	JZ           cached3
 
 uncached3:
-	VMOVDQU64 (CX), Z0
-	VANDPS    Z3, Z0, Z0
-	VMOVNTPS  Z0, (AX)
-	VMOVDQU64 64(CX), Z0
-	VANDPS    Z4, Z0, Z0
-	VMOVNTPS  Z0, 64(AX)
-	VMOVDQU64 128(CX), Z0
-	VANDPS    Z5, Z0, Z0
-	VMOVNTPS  Z0, 128(AX)
-	ADDQ      $0x000000c0, CX
-	ADDQ      $0x000000c0, AX
-	DECQ      DX
-	JNZ       uncached3
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z0
+	VANDPS     Z3, Z0, Z0
+	VMOVNTPS   Z0, (AX)
+	VMOVDQU64  64(CX), Z0
+	VANDPS     Z4, Z0, Z0
+	VMOVNTPS   Z0, 64(AX)
+	VMOVDQU64  128(CX), Z0
+	VANDPS     Z5, Z0, Z0
+	VMOVNTPS   Z0, 128(AX)
+	ADDQ       $0x000000c0, CX
+	ADDQ       $0x000000c0, AX
+	DECQ       DX
+	JNZ        uncached3
 	SFENCE
 	VZEROUPPER
 	RET
 
 cached3:
-	VMOVDQU64 (CX), Z0
-	VANDPS    Z3, Z0, Z0
-	VMOVUPS   Z0, (AX)
-	VMOVDQU64 64(CX), Z0
-	VANDPS    Z4, Z0, Z0
-	VMOVUPS   Z0, 64(AX)
-	VMOVDQU64 128(CX), Z0
-	VANDPS    Z5, Z0, Z0
-	VMOVUPS   Z0, 128(AX)
-	ADDQ      $0x000000c0, CX
-	ADDQ      $0x000000c0, AX
-	DECQ      DX
-	JNZ       cached3
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z0
+	VANDPS     Z3, Z0, Z0
+	VMOVUPS    Z0, (AX)
+	VMOVDQU64  64(CX), Z0
+	VANDPS     Z4, Z0, Z0
+	VMOVUPS    Z0, 64(AX)
+	VMOVDQU64  128(CX), Z0
+	VANDPS     Z5, Z0, Z0
+	VMOVUPS    Z0, 128(AX)
+	ADDQ       $0x000000c0, CX
+	ADDQ       $0x000000c0, AX
+	DECQ       DX
+	JNZ        cached3
 	VZEROUPPER
 	RET
 
@@ -5182,6 +5276,7 @@ not2:
 	JZ           cached3
 
 uncached3:
+	PREFETCHT0   2048(CX)
 	VCVTPS2PD    (CX), Z1
 	VBROADCASTSD double7fffffffffffffff<>+0(SB), Z3
 	VANDPD       Z3, Z1, Z1
@@ -5337,6 +5432,7 @@ uncached3:
 	RET
 
 cached3:
+	PREFETCHT0   2048(CX)
 	VCVTPS2PD    (CX), Z1
 	VBROADCASTSD double7fffffffffffffff<>+0(SB), Z3
 	VANDPD       Z3, Z1, Z1
@@ -5493,3 +5589,103 @@ cached3:
 not3:
 	VZEROUPPER
 	RET
+
+// func deepExtremesAVX2(ends *[64]byte, a *byte, b *byte, n int, t int, missing float32)
+// Requires: AVX, AVX2
+TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-44
+	MOVQ         ends+0(FP), AX
+	MOVQ         a+8(FP), CX
+	MOVQ         b+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         t+32(FP), SI
+	VBROADCASTSS missing+40(FP), Y0
+	CMPQ         SI, $0x01
+	JNE          type1Not
+	VMOVDQU      (CX), Y0
+	VMOVDQU      (CX), Y1
+
+type1:
+	VMOVDQU (CX), Y2
+	VPMINUW Y0, Y2, Y0
+	VPMAXUW Y1, Y2, Y1
+	VMOVDQU (DX), Y2
+	VPMINUW Y0, Y2, Y0
+	VPMAXUW Y1, Y2, Y1
+	ADDQ    $0x00000020, CX
+	ADDQ    $0x00000020, DX
+	SUBQ    $0x20, BX
+	JNZ     type1
+	VMOVDQU Y0, (AX)
+	VMOVDQU Y1, 32(AX)
+	VZEROUPPER
+	RET
+
+type1Not:
+	CMPQ    SI, $0x02
+	JNE     type2Not
+	VMOVDQU (CX), Y0
+	VMOVDQU (CX), Y1
+
+type2:
+	VMOVDQU (CX), Y2
+	VPMINSW Y0, Y2, Y0
+	VPMAXSW Y1, Y2, Y1
+	VMOVDQU (DX), Y2
+	VPMINSW Y0, Y2, Y0
+	VPMAXSW Y1, Y2, Y1
+	ADDQ    $0x00000020, CX
+	ADDQ    $0x00000020, DX
+	SUBQ    $0x20, BX
+	JNZ     type2
+	VMOVDQU Y0, (AX)
+	VMOVDQU Y1, 32(AX)
+	VZEROUPPER
+	RET
+
+type2Not:
+	CMPQ         SI, $0x03
+	JNE          type3Not
+	VMOVDQU      (CX), Y1
+	VMOVDQU      (CX), Y1
+	VBROADCASTSS real7f800000<>+0(SB), Y1
+	VBROADCASTSS realff800000<>+0(SB), Y2
+
+type3:
+	VMOVDQU (CX), Y3
+	VSUBPS  Y3, Y3, Y4
+	VADDPS  Y4, Y3, Y3
+	VCMPPS  $0x00, Y0, Y3, Y4
+	VORPS   Y4, Y3, Y3
+	VMINPS  Y1, Y3, Y1
+	VMAXPS  Y2, Y3, Y2
+	VMOVDQU (DX), Y3
+	VSUBPS  Y3, Y3, Y4
+	VADDPS  Y4, Y3, Y3
+	VCMPPS  $0x00, Y0, Y3, Y4
+	VORPS   Y4, Y3, Y3
+	VMINPS  Y1, Y3, Y1
+	VMAXPS  Y2, Y3, Y2
+	ADDQ    $0x00000020, CX
+	ADDQ    $0x00000020, DX
+	SUBQ    $0x20, BX
+	JNZ     type3
+	VMOVDQU Y1, (AX)
+	VMOVDQU Y2, 32(AX)
+	VZEROUPPER
+	RET
+
+type3Not:
+	VZEROUPPER
+	RET
+
+DATA real7f800000<>+0(SB)/1, $0x00
+DATA real7f800000<>+1(SB)/1, $0x00
+DATA real7f800000<>+2(SB)/1, $0x80
+DATA real7f800000<>+3(SB)/1, $0x7f
+GLOBL real7f800000<>(SB), RODATA|NOPTR, $4
+
+DATA realff800000<>+0(SB)/1, $0x00
+DATA realff800000<>+1(SB)/1, $0x00
+DATA realff800000<>+2(SB)/1, $0x80
+DATA realff800000<>+3(SB)/1, $0xff
+GLOBL realff800000<>(SB), RODATA|NOPTR, $4

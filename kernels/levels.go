@@ -60,8 +60,8 @@ func (l levels) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 
 // decideOver returns a decision for a picture in memory, which it reads again instead of keeping a copy.
 // The op must be one that copies.
-func (l levels) decideOver(lend Lender) Decision {
-	return &levelsDecision{Kept: new(Kept), levels: l, lend: lend}
+func (l levels) decideOver(picture [][]byte) Decision {
+	return &levelsDecision{Kept: new(Kept), levels: l, picture: picture}
 }
 
 // Reference implements Op.
@@ -90,8 +90,8 @@ func (l levels) Reference(in Planes) Planes {
 
 // levelsDecision is the decision of levels.
 type levelsDecision struct {
-	*Kept          // the samples of this rank's rows
-	lend    Lender // replaces Kept, unless it is nil
+	*Kept            // the samples of this rank's rows
+	picture [][]byte // replaces Kept, unless it is nil
 	levels  levels
 	buffers sync.Pool
 	final   pointwise
@@ -105,11 +105,16 @@ type levelsDecision struct {
 func (d *levelsDecision) Put(y int, row []byte) error {
 	t := d.take()
 	defer d.giveBack(t)
-	t.add(row)
-	if d.lend != nil {
-		return nil
+	switch {
+	case d.picture == nil:
+		t.add(row)
+		return d.Kept.Put(y, row)
+	case !t.extremes:
+		t.add(row)
+	case y%2 == 0: // one row of each half, instead of this row and the next
+		t.addTwo(d.picture[y/2], d.picture[y/2+len(d.picture)/2])
 	}
-	return d.Kept.Put(y, row)
+	return nil
 }
 
 // buffer returns memory for a row of the file. Return it to d.buffers after use.
@@ -168,8 +173,8 @@ func (d *levelsDecision) Resolve(peers Peers) (err error) {
 
 // Row implements Decision.
 func (d *levelsDecision) Row(y int, dst []byte) error {
-	if d.lend != nil {
-		d.final.row(dst, d.lend(y))
+	if d.picture != nil {
+		d.final.row(dst, d.picture[y])
 		return nil
 	}
 	if d.file == nil {

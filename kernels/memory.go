@@ -131,7 +131,7 @@ func (r *Runner) collect(i int, g Global) (d Decision, err error) {
 		return l.tile, l.pipeline.Run(tile, l.tile[:tile.Len()])
 	}
 	if l, ok := g.(levels); ok && l.copies && i == 0 && len(s.Steps) == 1 {
-		d = l.decideOver(func(y int) []byte { return r.src[y] })
+		d = l.decideOver(r.src[:s.In.Height])
 		rows = func(_ *lane, tile Rows) ([][]byte, error) { return r.src[tile.Lo:], nil }
 	} else if d, err = g.Decide(s.Out, []Rows{{0, s.Out.Height}}, Room{}); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package kernels
 
 import (
 	"math"
-	"slices"
 
 	"halorun/kernels/dtype"
 )
@@ -42,11 +41,20 @@ func (t *tally) count(key int) *int64 { return &t.counts[key>>t.shift&(len(t.cou
 
 // add counts the samples of a row.
 func (t *tally) add(row []byte) {
-	if t.sample.IsFloat() {
+	switch {
+	case t.extremes:
+		t.addTwo(t.halves(row))
+	case t.sample.IsFloat():
 		t.countFloats(row)
-	} else if !t.extremes || !t.countExtremes(row) {
+	default:
 		t.countWords(row)
 	}
+}
+
+// halves returns two parts of the same length that cover a row.
+func (t *tally) halves(row []byte) (a, b []byte) {
+	n := (len(row)/t.sample.Bytes() + 1) / 2 * t.sample.Bytes()
+	return row[:n], row[len(row)-n:]
 }
 
 func (t *tally) countWords(row []byte) {
@@ -85,76 +93,81 @@ func (t *tally) emptyWords() {
 	t.room = wordsRoom
 }
 
-// countExtremes counts the lowest and the highest integer of a row, and reports whether it could. Without
-// vector instructions, counting all is just as fast.
-func (t *tally) countExtremes(row []byte) bool {
-	var lowest, highest int
-	switch bytes := t.sample == dtype.Uint8; {
-	case path < isaAVX2 || len(row) < 32 || bytes && t.missing == t.missing:
-		return false
-	case bytes && path >= isaAVX512 && len(row) >= 64:
-		lowest, highest = extremesAVX512(&row[0], len(row))
-	case bytes:
-		lowest, highest = extremesAVX2(&row[0], len(row))
+// addTwo counts two rows of the same length, of which only the extremes are needed. Memory delivers two
+// distant rows faster than one after the other.
+func (t *tally) addTwo(a, b []byte) {
+	lowest, highest, ok := t.extremesOf(a, b)
+	switch {
+	case !ok:
+		t.countWords(a)
+		t.countWords(b)
+	case lowest > highest:
+	case t.sample.IsFloat():
+		t.widen(floatKey(lowest), floatKey(highest))
+		*t.count(floatKey(lowest))++
+		*t.count(floatKey(highest))++
 	default:
-		low, high := t.extremesOf(row)
-		if low > high {
-			return true
-		}
-		lowest, highest = int(low), int(high)
+		*t.count(int(lowest))++
+		*t.count(int(highest))++
 	}
-	*t.count(lowest)++
-	*t.count(highest)++
-	return true
 }
 
-// extremesOf returns the extremes of the samples that count, which have more than 8 bits. If there are
-// none, lowest is above highest.
-func (t *tally) extremesOf(row []byte) (lowest, highest float32) {
+// extremesOf returns the extremes of the samples that count in two rows of the same length. If there are
+// none, lowest is above highest. ok is false for integers without assembly: counting all is just as fast.
+func (t *tally) extremesOf(a, b []byte) (lowest, highest float32, ok bool) {
+	const vector, most = 32, 1 << 18 // assembly cannot be preempted
 	lowest, highest = infinity32, -infinity32
-	n, done := len(row)/t.sample.Bytes(), 0
-	for path >= isaAVX2 && n-done >= deepBlock {
-		const most = 1 << 16 // assembly cannot be preempted
-		var ends [2 * 64]byte
-		some, lanes, from := min(most, (n-done)/deepBlock*deepBlock), 8, &row[done*t.sample.Bytes()]
-		if path >= isaAVX512 {
-			lanes = 16
-			deepExtremesAVX512(&ends[0], from, some, int(t.sample), &[9]float32{t.missing}, false)
-		} else {
-			deepExtremesAVX2(&ends[0], from, some, int(t.sample), &[9]float32{t.missing}, false)
-		}
-		lowest = min(lowest, slices.Min(typed[float32](ends[:])[:lanes]))
-		highest = max(highest, slices.Max(typed[float32](ends[64:])[:lanes]))
-		done += some
-	}
-	for i := done; i < n; i++ {
-		if v := float32(t.sample.At(row, i)); (v < lowest || v > highest) && v-v == 0 && v != t.missing {
-			lowest, highest = min(lowest, v), max(highest, v)
+	include := func(samples []byte) {
+		for i := range len(samples) / t.sample.Bytes() {
+			if v := float32(t.sample.At(samples, i)); (v < lowest || v > highest) && v-v == 0 && v != t.missing {
+				lowest, highest = min(lowest, v), max(highest, v)
+			}
 		}
 	}
-	return lowest, highest
+	switch vectors := path >= isaAVX2 && len(a) >= vector; {
+	case !t.sample.IsFloat() && (!vectors || t.missing == t.missing):
+		return 0, 0, false
+	case !vectors:
+		include(a)
+		include(b)
+	case t.sample == dtype.Uint8:
+		routine := extremesAVX2
+		if path >= isaAVX512 && len(a) >= 2*vector {
+			routine = extremesAVX512
+		}
+		for _, row := range [...][]byte{a, b} {
+			low, high := routine(&row[0], len(row))
+			lowest, highest = min(lowest, float32(low)), max(highest, float32(high))
+		}
+	default:
+		var ends [2 * vector]byte
+		for i, n := 0, 0; i < len(a); i += n {
+			i = min(i, len(a)-vector) // the last vector may overlap the one before
+			n = min(most, (len(a)-i)/vector*vector)
+			deepExtremesAVX2(&ends, &a[i], &b[i:][:n][0], n, int(t.sample), t.missing)
+			include(ends[:])
+		}
+	}
+	return lowest, highest, true
 }
 
 func (t *tally) countFloats(row []byte) {
-	lowest, highest := t.extremesOf(row)
+	lowest, highest, _ := t.extremesOf(t.halves(row))
 	if lowest > highest {
 		return
 	}
-	t.widen(min(t.lowest, floatKey(lowest)), max(t.highest, floatKey(highest)))
-	samples := typed[float32](row)
-	if t.extremes {
-		samples = []float32{lowest, highest}
-	}
+	t.widen(floatKey(lowest), floatKey(highest))
 	counts, shift, missing := (*[floatBins]int64)(t.counts), t.shift&63, t.missing
-	for _, v := range samples {
+	for _, v := range typed[float32](row) {
 		if v >= lowest && v <= highest && v != missing {
 			counts[floatKey(v)>>shift&(floatBins-1)]++
 		}
 	}
 }
 
-// widen makes room for a range of keys that includes the present one.
+// widen makes room for a range of keys, beside the present one.
 func (t *tally) widen(lowest, highest int) {
+	lowest, highest = min(lowest, t.lowest), max(highest, t.highest)
 	shift := shiftFor(lowest, highest)
 	if shift != t.shift && t.lowest <= t.highest {
 		merged := make([]int64, floatBins)

@@ -18,10 +18,10 @@ func deep() {
 		w.deepGray()
 		w.deepMatrix()
 		w.deepHSV()
-		w.deepExtremes()
 		w.deepKeep()
 		w.deepPower()
 	}
+	deepExtremes()
 }
 
 // deepLoop is the loop of a routine for one type of samples.
@@ -61,25 +61,27 @@ func (l deepLoop) size() int { return int(l.width) / 4 * l.storedType.bytes }
 func (l deepLoop) each(in, out int, body func()) {
 	emit := func(label string) {
 		repeat(fmt.Sprint(label, l.number()), l.blocks, func() {
+			const ahead = 2048 // the processor's own prefetching stops at each page
+			for at := 0; at < in*l.size(); at += 64 {
+				PREFETCHT0(Mem{Base: l.src, Disp: ahead + at})
+			}
 			body()
 			advance(in*l.size(), l.src)
 			advance(out*l.size(), l.dst)
 		})
 	}
-	if cached := fmt.Sprint("cached", l.number()); out > 0 {
-		TESTB(l.uncached, l.uncached)
-		JZ(LabelRef(cached))
-		*l.streams = true
-		emit("uncached")
-		SFENCE()
-		end()
-	}
+	TESTB(l.uncached, l.uncached)
+	JZ(LabelRef(fmt.Sprint("cached", l.number())))
+	*l.streams = true
+	emit("uncached")
+	SFENCE()
+	end()
 	*l.streams = false
 	emit("cached")
 }
 
 // put stores register i of the result.
-func (l deepLoop) put(i int, v VecVirtual) {
+func (l deepLoop) put(i int, v Register) {
 	if m := (Mem{Base: l.dst, Disp: i * l.size()}); *l.streams {
 		VMOVNTPS(v, m)
 	} else {
@@ -123,15 +125,12 @@ func (l deepLoop) floats(i int) VecVirtual {
 	return v
 }
 
-// putIntegers saturates 16-bit samples, and stores them as register i.
+// putIntegers stores register i of 16-bit samples, which are within their range.
 func (l deepLoop) putIntegers(i int, v VecVirtual) {
 	half, signed := (l.width / 2).vec(), l.storedType == storedInt16
 	switch {
-	case l.width == avx512 && signed:
-		VPMOVSDW(v, half)
 	case l.width == avx512:
-		VPMAXSD(l.whole(0), v, v)
-		VPMOVUSDW(v, half)
+		VPMOVDW(v, half)
 	case signed:
 		VEXTRACTI128(Imm(1), v, half)
 		VPACKSSDW(half, v.AsX(), half)
@@ -142,7 +141,7 @@ func (l deepLoop) putIntegers(i int, v VecVirtual) {
 	l.put(i, half)
 }
 
-// putFloats stores register i of samples. For integers, the values must fit into 32 bits.
+// putFloats stores register i of samples. For integers, the values must be within their range.
 func (l deepLoop) putFloats(i int, v VecVirtual) {
 	if !l.isFloat() {
 		VCVTPS2DQ(v, v)
@@ -205,8 +204,16 @@ func (l deepLoop) thirds() func(from func(lane int) int, vs [3]VecVirtual) VecVi
 	}
 }
 
-// colours returns functions that convert three registers of pixels to one for each colour, and back.
-func (l deepLoop) colours() (split func(read func(int) VecVirtual) [3]VecVirtual, join func([3]VecVirtual)) {
+// colours returns functions that read pixels into one register for each colour, and write them. split
+// gives integers for 16 bits. join takes floats, and saturates them.
+func (l deepLoop) colours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
+	if l.width == avx512 && !l.isFloat() {
+		return l.wordColours()
+	}
+	read := l.integers
+	if l.isFloat() {
+		read = l.floats
+	}
 	lanes, blend := int(l.width)/4, l.thirds()
 	permute := func(name string, c int, v VecVirtual, set func(order []int, pixel, lane int)) {
 		order := make([]int, lanes)
@@ -215,7 +222,7 @@ func (l deepLoop) colours() (split func(read func(int) VecVirtual) [3]VecVirtual
 		}
 		VPERMPS(v, l.load(l.constant(fmt.Sprint(name, c), dwords(order...)...)), v)
 	}
-	split = func(read func(int) VecVirtual) (colours [3]VecVirtual) {
+	split = func() (colours [3]VecVirtual) {
 		pixels := [3]VecVirtual{read(0), read(1), read(2)}
 		for c := range colours {
 			// lanes·lanes is 1 modulo 3.
@@ -233,6 +240,64 @@ func (l deepLoop) colours() (split func(read func(int) VecVirtual) [3]VecVirtual
 		}
 	}
 	return split, join
+}
+
+// wordColours is colours for 16 bits with AVX-512, whose permutations of words take fewer steps.
+func (l deepLoop) wordColours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
+	signed := l.storedType == storedInt16
+	order := func(name string, f func(word int) int) VecVirtual {
+		return l.load(table(name, places(64, func(i int) int { return f(i/2) * (1 - i%2) })))
+	}
+	var from [3]VecVirtual
+	for c := range from {
+		from[c] = order(fmt.Sprint("splitWords", c), func(word int) int { return word/2*3 + c })
+	}
+	var to [2]VecVirtual
+	for i := range to {
+		// Packing puts four pixels into each 16 bytes: red and green in the first register, blue in the second.
+		to[i] = order(fmt.Sprint("joinWords", i), func(word int) int { n := 32*i + word; return n/12*8%32 + n/3%4 + [...]int{0, 4, 32}[n%3] })
+	}
+	split = func() (colours [3]VecVirtual) {
+		first, last := l.load(Mem{Base: l.src}), l.vec()
+		VMOVDQU64(Mem{Base: l.src, Disp: 64}, last.AsY())
+		for c := range colours {
+			v, widen := l.copy(from[c]), VPSRLD
+			if signed {
+				widen = VPSRAD
+			}
+			VPERMI2W(last, first, v)
+			widen(Imm(16), v, v)
+			colours[c] = v
+		}
+		return colours
+	}
+	join = func(colours [3]VecVirtual) {
+		pack := VPACKUSDW
+		if signed {
+			pack = VPACKSSDW
+		}
+		for _, v := range colours {
+			VCVTPS2DQ(v, v)
+		}
+		redGreen, blue := l.of(pack, colours[0], colours[1]), l.of(pack, colours[2], colours[2])
+		first, last := l.copy(to[0]), l.copy(to[1])
+		VPERMI2W(blue, redGreen, first)
+		VPERMI2W(blue, redGreen, last)
+		middle := YMM() // only every other block begins a cache line
+		VEXTRACTI64X4(Imm(1), first, middle)
+		l.put(0, first.AsY())
+		l.put(1, middle)
+		l.put(2, last.AsY())
+	}
+	return split, join
+}
+
+// asFloats converts what split returns.
+func (l deepLoop) asFloats(colours [3]VecVirtual) [3]VecVirtual {
+	for c := 0; c < len(colours) && !l.isFloat(); c++ {
+		VCVTDQ2PS(colours[c], colours[c])
+	}
+	return colours
 }
 
 func (w width) deepLine() {
@@ -274,11 +339,11 @@ func (w width) deepGray() {
 		split, _ := l.colours()
 		l.each(3, 1, func() {
 			if l.isFloat() {
-				l.putFloats(0, l.weighted(split(l.floats), 0, VMULPS, VADDPS))
+				l.putFloats(0, l.weighted(split(), 0, VMULPS, VADDPS))
 				return
 			}
 			const shift = 15
-			v := l.of(VPADDD, l.weighted(split(l.integers), 0, VPMULLD, VPADDD), l.whole(1<<(shift-1)))
+			v := l.of(VPADDD, l.weighted(split(), 0, VPMULLD, VPADDD), l.whole(1<<(shift-1)))
 			VPSRAD(Imm(shift), v, v)
 			l.putIntegers(0, v)
 		})
@@ -289,7 +354,7 @@ func (w width) deepMatrix() {
 	w.deepRoutine("deepMatrix", "multiplies n pixels by a matrix.", func(l deepLoop) {
 		split, join := l.colours()
 		l.each(3, 3, func() {
-			in, out := split(l.floats), [3]VecVirtual{}
+			in, out := l.asFloats(split()), [3]VecVirtual{}
 			for c := range out {
 				out[c] = l.weighted(in, 3*c, VMULPS, VADDPS)
 			}
@@ -302,7 +367,7 @@ func (w width) deepHSV() {
 	w.deepRoutine("deepHSV", "is hsvOfFloats for n pixels. The factors are the units of saturation and hue.", func(l deepLoop) {
 		split, join := l.colours()
 		l.each(3, 3, func() {
-			in := split(l.floats)
+			in := l.asFloats(split())
 			r, g, b := in[0], in[1], in[2]
 			v := l.of(VMAXPS, l.of(VMAXPS, r, g), b)
 			if l.isFloat() { // a NaN in b is in v already
@@ -346,20 +411,43 @@ func (w width) deepKeep() {
 	})
 }
 
-func (w width) deepExtremes() {
-	w.deepRoutine("deepExtremes", "writes two vectors of float32, 64 bytes apart, with the extremes of the finite samples that differ from factor 0.", func(l deepLoop) {
-		missing, nan := l.factor(0), l.whole(0x7fc00000)
-		low, high := l.real(float32(math.Inf(1))), l.real(float32(math.Inf(-1)))
-		l.each(1, 0, func() {
-			v := l.floats(0)
-			if l.isFloat() {
-				v = l.of(VADDPS, v, l.of(VSUBPS, v, v)) // infinities become NaN
+// deepExtremes waits for memory even with AVX2.
+func deepExtremes() {
+	w := avx2
+	w.routine("deepExtremes", "(ends *[64]byte, a, b *byte, n, t int, missing float32)",
+		"writes a vector with the lowest samples of n bytes at a and at b, and one with the highest.",
+		"n is a positive multiple of 32. Floats that are missing or not finite are left out.")
+	ends, a, b, n, t := arg("ends"), arg("a"), arg("b"), arg("n"), arg("t")
+	l, missing := deepLoop{width: w}, w.float("missing")
+	for _, l.storedType = range []storedType{storedUint16, storedInt16, storedFloat32} {
+		label := fmt.Sprint("type", l.number())
+		CMPQ(t, Imm(uint64(l.number())))
+		JNE(LabelRef(label + "Not"))
+		low, high, least, most := w.load(Mem{Base: a}), w.load(Mem{Base: a}), VPMINUW, VPMAXUW
+		if l.storedType == storedInt16 {
+			least, most = VPMINSW, VPMAXSW
+		} else if l.isFloat() { // these keep their second operand if the first is NaN
+			low, high, least, most = l.real(float32(math.Inf(1))), l.real(float32(math.Inf(-1))), VMINPS, VMAXPS
+		}
+		Label(label)
+		for _, p := range []Register{a, b} {
+			v := w.load(Mem{Base: p})
+			if l.isFloat() { // samples that do not count become NaN
+				v = l.of(VADDPS, v, l.of(VSUBPS, v, v))
+				unwanted := w.vec()
+				VCMPPS(Imm(uint64(isEqual)), missing, v, unwanted)
+				VORPS(unwanted, v, v)
 			}
-			l.setWhere(v, isEqual, missing, v, nan)
-			VMINPS(low, v, low)
-			VMAXPS(high, v, high)
-		})
-		l.move(low, Mem{Base: l.dst})
-		l.move(high, Mem{Base: l.dst, Disp: 64})
-	})
+			least(low, v, low)
+			most(high, v, high)
+		}
+		advance(int(w), a, b)
+		SUBQ(Imm(uint64(w)), n)
+		JNZ(LabelRef(label))
+		w.move(low, Mem{Base: ends})
+		w.move(high, Mem{Base: ends, Disp: int(w)})
+		end()
+		Label(label + "Not")
+	}
+	end()
 }

@@ -565,6 +565,7 @@ func keepAVX2(dst *byte, src *byte, n int, mask *byte)                    { pani
 func invertAVX512(dst *byte, src *byte, n int)                            { panic("not amd64") }
 func keepAVX512(dst *byte, src *byte, n int, mask *byte)                  { panic("not amd64") }
 func invertUncachedAVX2(dst *byte, src *byte, n int)                      { panic("not amd64") }
+func storeFenceAVX2()                                                     { panic("not amd64") }
 func lookUpAVX2(dst *byte, src *byte, n int, table *[256]byte)            { panic("not amd64") }
 func linearAVX2(dst *byte, src *byte, n int, alpha float32, beta float32) { panic("not amd64") }
 func lookUpAVX512(dst *byte, src *byte, n int, table *[256]byte)          { panic("not amd64") }

@@ -14,7 +14,7 @@ type deepRoutine struct {
 }
 
 // deepBlock divides the n of each call.
-const deepBlock = 16
+const deepBlock = 32
 
 // speedUp returns an op for samples of type t that uses the routine where it can.
 func (r deepRoutine) speedUp(t dtype.Type, op pointwise) pointwise {
@@ -42,7 +42,7 @@ func (r deepRoutine) speedUp(t dtype.Type, op pointwise) pointwise {
 			plain(dst, src)
 			return
 		}
-		const line, head = 64, 2 * deepBlock // one of so many pixels begins a cache line
+		const line, head = 64, deepBlock // one of so many pixels begins a cache line
 		for uncached && (uintptr(unsafe.Pointer(&dst[0]))+uintptr(first*out))%line != 0 {
 			if first++; first == head || n < 2*head {
 				first, uncached = 0, false

@@ -5,85 +5,85 @@
 package kernels
 
 // deepLineAVX2 is line.at for n samples. The factors are gain, offset, least, most and a mask of bits.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepLineAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepBetweenAVX2 writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepBetweenAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepGrayAVX2 converts n pixels to grey. For integers, the factors have the bits of integers.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepMatrixAVX2 multiplies n pixels by a matrix.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepHSVAVX2 is hsvOfFloats for n pixels. The factors are the units of saturation and hue.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepKeepAVX2 combines the colours of n pixels by AND with the bits of three factors.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepPowerAVX2 is powerOf for n samples of float32. The first two factors have the bits of the exponent.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepPowerAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepLineAVX512 is line.at for n samples. The factors are gain, offset, least, most and a mask of bits.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepBetweenAVX512 writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepBetweenAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepGrayAVX512 converts n pixels to grey. For integers, the factors have the bits of integers.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepGrayAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepMatrixAVX512 multiplies n pixels by a matrix.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepMatrixAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepHSVAVX512 is hsvOfFloats for n pixels. The factors are the units of saturation and hue.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepKeepAVX512 combines the colours of n pixels by AND with the bits of three factors.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepPowerAVX512 is powerOf for n samples of float32. The first two factors have the bits of the exponent.
-// n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
 func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)

@@ -16,7 +16,7 @@ import (
 // the blocks, between fences, and with NaN, infinities and both zeros.
 func TestDeepRows(t *testing.T) {
 	defer func(chosen isa) { path = chosen }(path)
-	const longest = 100
+	const longest = 132
 	rng := rand.New(rand.NewPCG(7, 7))
 	in, out := simdtest.Fenced(t, 12*longest, false), simdtest.Fenced(t, 12*longest, false)
 	special := []float64{0, math.Copysign(0, -1), 0, 1, 1, -1, 0.3, 100, 1e-42, 3e38, math.Inf(1), math.Inf(-1), math.NaN()}

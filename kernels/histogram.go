@@ -34,13 +34,29 @@ func shiftFor(lowest, highest int) (shift int) {
 	return shift
 }
 
-// keysOf returns the range of keys that a histogram has before any sample is known. It is empty for floats.
-func keysOf(t dtype.Type) (lowest, highest int) {
-	if t.IsFloat() {
-		return math.MaxInt32, math.MinInt32
-	}
+// integerHistogram returns a histogram with a bin for each integer of a type.
+func integerHistogram(t dtype.Type) *histogram {
 	least, most := t.Range()
-	return int(least), int(most)
+	return newHistogram(t, int(least), int(most))
+}
+
+// extremesHistogram returns a histogram that knows only its ends.
+func extremesHistogram(t dtype.Type, lowest, highest int) *histogram {
+	if lowest > highest {
+		return &histogram{}
+	}
+	const bySign = 32
+	return &histogram{t, lowest, highest, bySign, []int64{1, 1}[:highest>>bySign-lowest>>bySign+1]}
+}
+
+// noKeys returns an empty range.
+func noKeys() (lowest, highest int) { return math.MaxInt32, math.MinInt32 }
+
+func keyOf(t dtype.Type, v float32) int {
+	if t.IsFloat() {
+		return floatKey(v)
+	}
+	return int(v)
 }
 
 func floatKey(v float32) int {
@@ -51,11 +67,7 @@ func floatKey(v float32) int {
 
 // bin returns the bin of a sample, or the nearest one.
 func (h *histogram) bin(v float64) int {
-	key := floatKey(float32(v))
-	if !h.sample.IsFloat() {
-		key = int(v)
-	}
-	return min(max(key, h.lowest), h.highest)>>h.shift - h.lowest>>h.shift
+	return min(max(keyOf(h.sample, float32(v)), h.lowest), h.highest)>>h.shift - h.lowest>>h.shift
 }
 
 // values returns the least and the greatest sample of a bin.

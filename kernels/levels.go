@@ -58,10 +58,10 @@ func (l levels) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	return &levelsDecision{Kept: kept.(*Kept), levels: l}, nil
 }
 
-// decideOver returns a decision for a picture in memory, which it reads again instead of keeping a copy.
-// The op must be one that copies.
+// decideOver returns a decision whose local rows stay in the caller's memory. If only extremes are
+// counted, all rows must be there before the first Put.
 func (l levels) decideOver(picture [][]byte) Decision {
-	return &levelsDecision{Kept: new(Kept), levels: l, picture: picture}
+	return &levelsDecision{Kept: &Kept{shape: Shape{len(picture[0]), len(picture), 1}}, levels: l, picture: picture}
 }
 
 // Reference implements Op.
@@ -69,19 +69,21 @@ func (l levels) Reference(in Planes) Planes {
 	in = l.Op.Reference(in)
 	t := l.pixel.Type
 	missing, some := l.pixel.Nodata.In(t)
-	lowest, highest := keysOf(t)
+	lowest, highest := noKeys()
 	var counted []float64
 	for _, plane := range in {
 		for _, v := range plane.RawMatrix().Data {
 			if v-v != 0 || some && v == missing {
 				continue
 			}
-			if counted = append(counted, v); t.IsFloat() {
-				lowest, highest = min(lowest, floatKey(float32(v))), max(highest, floatKey(float32(v)))
-			}
+			counted = append(counted, v)
+			lowest, highest = min(lowest, keyOf(t, float32(v))), max(highest, keyOf(t, float32(v)))
 		}
 	}
 	h := newHistogram(t, lowest, highest)
+	if !t.IsFloat() {
+		h = integerHistogram(t)
+	}
 	for _, v := range counted {
 		h.counts[h.bin(v)]++
 	}
@@ -147,43 +149,54 @@ func (d *levelsDecision) giveBack(t *tally) {
 }
 
 // Resolve adds up the histograms of all ranks and computes the function.
-func (d *levelsDecision) Resolve(peers Peers) (err error) {
-	sample := d.levels.pixel.Type
-	lowest, highest := keysOf(sample)
-	if sample.IsFloat() {
-		for _, t := range d.tallies {
-			lowest, highest = min(lowest, t.lowest), max(highest, t.highest)
-		}
-		if lowest, highest, err = extremeKeys(peers, lowest, highest); err != nil {
-			return err
-		}
+func (d *levelsDecision) Resolve(peers Peers) error {
+	h, err := d.histogram(peers)
+	if err == nil {
+		d.final = d.levels.mappingFor(h)
 	}
-	h := newHistogram(sample, lowest, highest)
+	return err
+}
+
+func (d *levelsDecision) histogram(peers Peers) (h *histogram, err error) {
+	if sample := d.levels.pixel.Type; !sample.IsFloat() && !d.levels.extremes {
+		h = integerHistogram(sample)
+	} else {
+		lowest, highest := noKeys()
+		for _, t := range d.tallies {
+			low, high := t.ends()
+			lowest, highest = min(lowest, low), max(highest, high)
+		}
+		if lowest, highest, err = extremeKeys(peers, lowest, highest); d.levels.extremes || lowest > highest || err != nil {
+			return extremesHistogram(sample, lowest, highest), err
+		}
+		h = newHistogram(sample, lowest, highest)
+	}
 	for _, t := range d.tallies {
 		t.addTo(h)
 	}
-	if len(h.counts) > 0 {
-		if err := peers.Sum(h.counts); err != nil {
-			return err
-		}
-	}
-	d.final = d.levels.mappingFor(h)
-	return nil
+	return h, peers.Sum(h.counts)
+}
+
+// holds reports whether row is the memory of local row y.
+func (d *levelsDecision) holds(y int, row []byte) bool {
+	return d.picture != nil && &d.picture[y][0] == &row[0]
 }
 
 // Row implements Decision.
 func (d *levelsDecision) Row(y int, dst []byte) error {
-	if d.picture != nil {
+	switch {
+	case d.picture == nil && d.file == nil:
+		d.final.row(dst, d.row(y))
+		return nil
+	case d.picture != nil && !d.holds(y, dst):
 		d.final.row(dst, d.picture[y])
 		return nil
 	}
-	if d.file == nil {
-		d.final.row(dst, d.row(y))
-		return nil
-	}
-	b := d.buffer()
+	b := d.buffer() // functions cannot work in place
 	defer d.buffers.Put(b)
-	if err := d.Local(y, *b); err != nil {
+	if d.picture != nil {
+		copy(*b, dst)
+	} else if err := d.Local(y, *b); err != nil {
 		return err
 	}
 	d.final.row(dst, *b)

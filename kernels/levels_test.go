@@ -17,8 +17,7 @@ import (
 
 // histogramOf returns what a tally has counted.
 func histogramOf(t *tally) *histogram {
-	h := newHistogram(t.sample, t.lowest, t.highest)
-	t.addTo(h)
+	h, _ := (&levelsDecision{levels: levels{pixel: Pixel{Type: t.sample}, extremes: t.extremes}, tallies: []*tally{t}}).histogram(Alone{})
 	return h
 }
 
@@ -53,6 +52,7 @@ func TestTally(t *testing.T) {
 func TestTallyIsWide(t *testing.T) {
 	tally := newTally(Pixel{}, false)
 	row := make([]byte, 1<<10)
+	tally.add(row[:0])
 	tally.words[0], tally.room = wordsRoom, 0 // as after many such rows
 	tally.add(row)
 	if got, want := histogramOf(tally).counts[0], int64(2*wordsRoom+len(row)); got != want {

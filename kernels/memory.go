@@ -90,7 +90,8 @@ func (r *Runner) Out() Shape { return r.stages[len(r.stages)-1].Out }
 // OutPixel returns the pixel of the result.
 func (r *Runner) OutPixel() Pixel { return r.stages[len(r.stages)-1].OutPixel }
 
-// Run computes the result for the picture src into dst. Both have one slice for each row.
+// Run computes the result for the picture src into dst. Both have one slice for each row, and
+// must not overlap.
 func (r *Runner) Run(dst, src [][]byte) error {
 	r.src, r.before = src, nil
 	for _, lanes := range r.lanes {
@@ -103,7 +104,7 @@ func (r *Runner) Run(dst, src [][]byte) error {
 		if g == nil { // true only for the last stage
 			return r.each(i, func(l *lane, tile Rows) error { return l.pipeline.Run(tile, dst[tile.Lo:tile.Hi]) })
 		}
-		d, err := r.collect(i, g)
+		d, err := r.collect(i, g, dst)
 		if err != nil {
 			return err
 		}
@@ -112,7 +113,7 @@ func (r *Runner) Run(dst, src [][]byte) error {
 		}
 		r.before = d
 	}
-	if l, ok := r.before.(*levelsDecision); ok && l.final.uncached != nil && r.stages[len(r.stages)-1].isLarge() {
+	if l, ok := r.before.(*levelsDecision); ok && l.final.uncached != nil && !l.holds(0, dst[0]) && r.stages[len(r.stages)-1].isLarge() {
 		l.final.row = l.final.uncached
 	}
 	return r.each(len(r.stages)-1, func(_ *lane, tile Rows) error {
@@ -125,16 +126,24 @@ func (r *Runner) Run(dst, src [][]byte) error {
 	})
 }
 
-// collect returns the decision of stage i with all rows.
-func (r *Runner) collect(i int, g Global) (d Decision, err error) {
-	s, rows := r.stages[i], func(l *lane, tile Rows) ([][]byte, error) {
-		return l.tile, l.pipeline.Run(tile, l.tile[:tile.Len()])
-	}
-	if l, ok := g.(levels); ok && l.copies && i == 0 && len(s.Steps) == 1 {
-		d = l.decideOver(r.src[:s.In.Height])
+// collect returns the decision of stage i with all rows. Levels need no memory of their own if they can
+// read the source again, or wait in dst.
+func (r *Runner) collect(i int, g Global, dst [][]byte) (d Decision, err error) {
+	s := r.stages[i]
+	rows := func(l *lane, tile Rows) ([][]byte, error) { return l.tile, l.pipeline.Run(tile, l.tile[:tile.Len()]) }
+	switch op, ok := g.(levels); {
+	case ok && op.copies && i == 0 && len(s.Steps) == 1:
+		d = op.decideOver(r.src[:s.Out.Height])
 		rows = func(_ *lane, tile Rows) ([][]byte, error) { return r.src[tile.Lo:], nil }
-	} else if d, err = g.Decide(s.Out, []Rows{{0, s.Out.Height}}, Room{}); err != nil {
-		return nil, err
+	case ok && !op.extremes && i == len(r.stages)-1:
+		d = op.decideOver(dst)
+		rows = func(l *lane, tile Rows) ([][]byte, error) {
+			return dst[tile.Lo:], l.pipeline.Run(tile, dst[tile.Lo:tile.Hi])
+		}
+	default:
+		if d, err = g.Decide(s.Out, []Rows{{0, s.Out.Height}}, Room{}); err != nil {
+			return nil, err
+		}
 	}
 	return d, r.each(i, func(l *lane, tile Rows) error {
 		local, err := rows(l, tile)
@@ -151,6 +160,9 @@ func (r *Runner) each(stage int, do func(*lane, Rows) error) error {
 	n := tileRows(r.stages[stage])
 	for _, l := range r.lanes[stage] {
 		g.Go(func() error {
+			if path >= isaAVX2 {
+				defer storeFenceAVX2()
+			}
 			for y := l.rows.Lo; y < l.rows.Hi; y += n {
 				if err := do(l, Rows{y, min(y+n, l.rows.Hi)}); err != nil {
 					return err

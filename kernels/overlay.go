@@ -2,14 +2,15 @@ package kernels
 
 import (
 	"errors"
-	"fmt"
 	"image"
 	"math"
 	"strings"
+
+	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "overlay", Order: 64, Label: "Logo or watermark", Group: groupSize, Aliases: []string{"watermark"}, Border: BorderNone, Revision: 2, Decodes: true,
+	Name: "overlay", Order: 64, Label: "Logo or watermark", Group: groupSize, Aliases: []string{"watermark"}, Border: BorderNone, Revision: 2, Decodes: true, anyType: true, colours: true,
 	Doc:         "lays a small picture, such as a logo, over the picture",
 	Example:     "overlay:picture=@logo.png,at=bottom-right,x=10,y=10,opacity=0.5",
 	withoutFile: "overlay:picture=iVBORw0KGgoAAAANSUhEUgAAAAIAAAACCAYAAABytg0kAAAAF0lEQVQI12P4__9_AxD_Z2FgYGgAYgYAZ1gH_sHYqpoAAAAASUVORK5CYII", // a chequered white square
@@ -31,28 +32,23 @@ var _ = register(Definition{
 	reduce: reduceOverlay,
 	Build: func(a Args, _ int) ([]Op, error) {
 		over, err := overlayOf(a)
-		if a.Pixel().Alpha {
-			return []Op{fitted{fit: laidOnAlpha(over, a), ownAlpha: true}}, err
-		}
-		return []Op{fitted{fit: laid[uint8](over, a)}}, err
+		return []Op{fitted{fit: laid(over, a), ownAlpha: true}}, err
 	},
 })
 
-// overlay is the op that lays a picture over each picture.
+// overlay is the op that lays a picture over each picture. With alpha, it also covers transparent parts
+// (over, of Porter and Duff, 1984). The white of the laid picture is that of the samples' type.
 type overlay struct {
 	in      Shape
+	pixel   Pixel
 	over    *image.NRGBA
 	x, y    int // of its top left corner, which may lie outside
 	opacity float64
-	mix     func(o *overlay, dst []byte, x, y int) // computes pixel (x, y) of over into a row
 }
 
-// laid returns the function that fits the op to pictures with samples of type T.
-func laid[T sample](over *image.NRGBA, a Args) func(in Shape) ([]Op, error) {
+// laid returns the function that fits the op to a picture.
+func laid(over *image.NRGBA, a Args) func(in Shape) ([]Op, error) {
 	return func(in Shape) ([]Op, error) {
-		if bands := in.Channels / sizeOf[T](); bands != 1 && bands != 3 {
-			return nil, fmt.Errorf("needs a picture of 1 or 3 bands, not %d", bands)
-		}
 		place := func(from, inner, outer int, first, last string) int {
 			switch at := a.Text("at"); {
 			case strings.Contains(at, first):
@@ -64,7 +60,7 @@ func laid[T sample](over *image.NRGBA, a Args) func(in Shape) ([]Op, error) {
 		}
 		size := over.Bounds().Size()
 		return []Op{&overlay{
-			in: in, over: over, opacity: a.Float("opacity"), mix: mixOverlay[T],
+			in: in, pixel: a.Pixel(), over: over, opacity: a.Float("opacity"),
 			x: place(a.Int("x"), size.X, in.Width, "left", "right"), y: place(a.Int("y"), size.Y, in.Height, "top", "bottom"),
 		}}, nil
 	}
@@ -77,61 +73,96 @@ func (o *overlay) Bind(Shape) Applier      { return o }
 
 // Apply implements Applier.
 func (o *overlay) Apply(dst, src [][]byte, out Rows) {
-	size := o.over.Bounds().Size()
+	mix := byType(o.pixel.Type, mixOverlay[uint8], mixOverlay[uint16], mixOverlay[int16], mixOverlay[float32])
 	for i, row := range dst {
 		copy(row, src[i])
-		if y := out.Lo + i - o.y; y >= 0 && y < size.Y {
-			for x := max(0, -o.x); x < min(size.X, o.in.Width-o.x); x++ {
-				o.mix(o, row, x, y)
-			}
+		if y := out.Lo + i - o.y; y >= 0 && y < o.over.Bounds().Dy() {
+			mix(o, row, y)
 		}
 	}
 }
 
 const opaque = 1<<16 - 1
 
-// weight returns the share of pixel (x, y) of over in the result, from 0 to opaque.
-func (o *overlay) weight(x, y int) uint64 {
-	return uint64(math.RoundToEven(float64(o.over.Pix[o.over.PixOffset(x, y)+3]) / 255 * o.opacity * opaque))
-}
-
-// colour returns the samples of pixel (x, y) of over for a picture of 1 or 3 bands.
-func (o *overlay) colour(x, y, bands int) []byte {
-	c := o.over.Pix[o.over.PixOffset(x, y):][:3]
-	if bands == 3 {
-		return c
+// at returns pixel (x, y) of over for a picture of 1 or 3 bands, and its share in the result, from 0 to opaque.
+func (o *overlay) at(x, y, bands int) (colour [3]byte, weight float64) {
+	p := o.over.Pix[o.over.PixOffset(x, y):][:4]
+	if colour = [3]byte(p); bands == 1 {
+		colour[0] = grayOf(p[0], p[1], p[2])
 	}
-	return []byte{grayOf(c[0], c[1], c[2])}
+	return colour, math.RoundToEven(float64(p[3]) / 255 * o.opacity * opaque)
 }
 
-func mixOverlay[T sample](o *overlay, dst []byte, x, y int) {
-	bands := o.in.Channels / sizeOf[T]()
-	w := o.weight(x, y)
-	pixel := typed[T](dst)[(o.x+x)*bands:]
-	for c, v := range o.colour(x, y, bands) {
-		if sizeOf[T]() == 4 { // white is 1
-			share := float32(w) / opaque
-			pixel[c] = T(float32(float32(pixel[c])*(1-share)) + float32(float32(v)/255*share))
+// mixOverlay computes row y of over into a row. For uint8 and uint16, only the divisions round.
+func mixOverlay[T sample](o *overlay, row []byte, y int) {
+	t := dtype.Of[T]()
+	bands, step, white := o.pixel.Bands(o.in), o.in.Channels/t.Bytes(), t.White()
+	var levels [256]float64
+	for v := range levels {
+		levels[v] = float64(v) * white / 255
+	}
+	nearest := func(v float64) T {
+		if t.IsFloat() {
+			return T(oneNaN(float32(v)))
+		}
+		return T(math.Floor(v + 0.5))
+	}
+	for x := max(0, -o.x); x < min(o.over.Bounds().Dx(), o.in.Width-o.x); x++ {
+		colour, weight := o.at(x, y, bands)
+		if weight == 0 {
 			continue
 		}
-		white := uint64(1)<<(8*sizeOf[T]()) - 1
-		pixel[c] = T((uint64(pixel[c])*(opaque-w) + uint64(v)*(white/255)*w + opaque/2) / opaque)
+		pixel, alpha := typed[T](row)[(o.x+x)*step:], white
+		if o.pixel.Alpha {
+			alpha = opacityOf(float64(pixel[bands]), white)
+		}
+		over, under := float64(white*weight), float64(alpha*(opaque-weight))
+		for c, v := range colour[:bands] {
+			sum := float64(levels[v] * over)
+			if under > 0 { // even a NaN can be covered
+				sum += float64(float64(pixel[c]) * under)
+			}
+			pixel[c] = nearest(sum / (over + under))
+		}
+		if o.pixel.Alpha {
+			pixel[bands] = nearest((over + under) / opaque)
+		}
 	}
+}
+
+// opacityOf limits alpha to the range from 0 to white.
+func opacityOf(alpha, white float64) float64 {
+	if alpha > 0 {
+		return min(alpha, white)
+	}
+	return 0
 }
 
 // Reference implements Op.
 func (o *overlay) Reference(in Planes) Planes {
-	size := o.over.Bounds().Size()
-	out := newPlanes(len(in), o.in.Height, o.in.Width)
-	for c, plane := range out {
-		plane.Apply(func(y, x int, v float64) float64 {
-			x, y = x-o.x, y-o.y
-			if x < 0 || y < 0 || x >= size.X || y >= size.Y {
-				return v
+	t, bands, out := o.pixel.Type, o.pixel.Bands(o.in), identity.Reference(in)
+	set := func(c, y, x int, v float64) {
+		if !t.IsFloat() {
+			v = math.Floor(v + 0.5)
+		}
+		out[c].Set(y, x, t.Nearest(v))
+	}
+	for y := max(0, o.y); y < min(o.in.Height, o.y+o.over.Bounds().Dy()); y++ {
+		for x := max(0, o.x); x < min(o.in.Width, o.x+o.over.Bounds().Dx()); x++ {
+			colour, weight := o.at(x-o.x, y-o.y, bands)
+			over, under := float64(t.White()*weight), float64(t.White()*(opaque-weight))
+			if o.pixel.Alpha && weight > 0 {
+				under = float64(opacityOf(in[bands].At(y, x), t.White()) * (opaque - weight))
+				set(bands, y, x, (over+under)/opaque)
 			}
-			w := float64(o.weight(x, y)) / opaque
-			return math.Round(v*(1-w) + float64(o.colour(x, y, len(in))[c])*w)
-		}, in[c])
+			for c := 0; c < bands && weight > 0; c++ {
+				v := in[c].At(y, x)
+				if under == 0 {
+					v = 0
+				}
+				set(c, y, x, (float64(float64(colour[c])*t.White()/255*over)+float64(v*under))/(over+under))
+			}
+		}
 	}
 	return out
 }

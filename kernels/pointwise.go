@@ -83,13 +83,6 @@ func (ps Planes) pixel(x, y int, dst []byte) {
 	}
 }
 
-// setPixel is the inverse of pixel.
-func (ps Planes) setPixel(x, y int, src []byte) {
-	for c, v := range src {
-		ps[c].Set(y, x, float64(v))
-	}
-}
-
 // grayToColour returns the op that copies a grey band to three bands.
 func grayToColour(t dtype.Type) pointwise {
 	return pointwise{

@@ -31,6 +31,11 @@ func keepAVX512(dst *byte, src *byte, n int, mask *byte)
 //go:noescape
 func invertUncachedAVX2(dst *byte, src *byte, n int)
 
+// storeFenceAVX2 waits until other processors can see what was written past the cache.
+//
+//go:noescape
+func storeFenceAVX2()
+
 // lookUpAVX2 replaces n ≥ 128 bytes by their entries in the table.
 // Each group of 16 entries must be XORed with the one before it, except the first of each half.
 //

@@ -235,7 +235,7 @@ done:
 	RET
 
 // func invertUncachedAVX2(dst *byte, src *byte, n int)
-// Requires: AVX, AVX2, MMX+
+// Requires: AVX, AVX2
 TEXT ·invertUncachedAVX2(SB), NOSPLIT, $0-24
 	MOVQ    dst+0(FP), AX
 	MOVQ    src+8(FP), CX
@@ -270,8 +270,13 @@ line:
 	VMOVDQU  Y1, (AX)
 	VPXOR    32(CX), Y0, Y0
 	VMOVDQU  Y0, 32(AX)
-	SFENCE
 	VZEROUPPER
+	RET
+
+// func storeFenceAVX2()
+// Requires: MMX+
+TEXT ·storeFenceAVX2(SB), NOSPLIT, $0
+	SFENCE
 	RET
 
 // func lookUpAVX2(dst *byte, src *byte, n int, table *[256]byte)

@@ -12,7 +12,7 @@ type tally struct {
 	missing  float32 // NaN if no sample is
 	extremes bool    // only the lowest and the highest sample must be counted
 
-	lowest, highest int // keys
+	lowest, highest int // keys; integers in counts are not included
 	shift           int
 	counts          []int64 // index: key>>shift, modulo their number
 
@@ -28,10 +28,8 @@ func newTally(p Pixel, extremes bool) *tally {
 	if v, ok := p.Nodata.In(p.Type); ok {
 		t.missing = float32(v)
 	}
-	if t.lowest, t.highest = keysOf(p.Type); p.Type.IsFloat() {
+	if t.lowest, t.highest = noKeys(); p.Type.IsFloat() && !extremes {
 		t.counts = make([]int64, floatBins)
-	} else {
-		t.counts, t.words = make([]int64, t.highest-t.lowest+1), new([1 << 16]uint32)
 	}
 	return t
 }
@@ -58,6 +56,9 @@ func (t *tally) halves(row []byte) (a, b []byte) {
 }
 
 func (t *tally) countWords(row []byte) {
+	if t.words == nil {
+		t.counts, t.words = make([]int64, 1<<(8*t.sample.Bytes())), new([1 << 16]uint32)
+	}
 	if t.room < int64(len(row)) {
 		t.emptyWords()
 	}
@@ -101,15 +102,22 @@ func (t *tally) addTwo(a, b []byte) {
 	case !ok:
 		t.countWords(a)
 		t.countWords(b)
-	case lowest > highest:
-	case t.sample.IsFloat():
-		t.widen(floatKey(lowest), floatKey(highest))
-		*t.count(floatKey(lowest))++
-		*t.count(floatKey(highest))++
-	default:
-		*t.count(int(lowest))++
-		*t.count(int(highest))++
+	case lowest <= highest:
+		t.lowest, t.highest = min(t.lowest, keyOf(t.sample, lowest)), max(t.highest, keyOf(t.sample, highest))
 	}
+}
+
+// ends returns the lowest and the highest key.
+func (t *tally) ends() (lowest, highest int) {
+	if t.words == nil {
+		return t.lowest, t.highest
+	}
+	h := integerHistogram(t.sample)
+	if t.addTo(h); h.total() == 0 {
+		return t.lowest, t.highest
+	}
+	least, most := h.within(0)
+	return min(t.lowest, int(least)), max(t.highest, int(most))
 }
 
 // extremesOf returns the extremes of the samples that count in two rows of the same length. If there are
@@ -182,7 +190,11 @@ func (t *tally) widen(lowest, highest int) {
 // addTo adds the counts to a histogram that includes their keys.
 func (t *tally) addTo(h *histogram) {
 	t.emptyWords()
-	for bin := t.lowest >> t.shift; bin <= t.highest>>t.shift; bin++ {
+	lowest, highest := t.lowest, t.highest
+	if t.words != nil {
+		lowest, highest = h.lowest, h.highest
+	}
+	for bin := lowest >> t.shift; bin <= highest>>t.shift; bin++ {
 		if t.sample.IsFloat() || float32(bin) != t.missing {
 			h.counts[bin>>(h.shift-t.shift)-h.lowest>>h.shift] += *t.count(bin << t.shift)
 		}

@@ -35,7 +35,7 @@ type deepLoop struct {
 // deepRoutine emits a routine with a loop for each type.
 func (w width) deepRoutine(name, doc string, emit func(l deepLoop)) {
 	w.routine(name, "(dst, src *byte, n, t int, factors *[9]float32, uncached bool)", doc,
-		"n is a positive multiple of 16, and t a dtype.Type. To write past the cache, dst must begin a cache line.")
+		"n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.")
 	l := deepLoop{width: w, dst: arg("dst"), src: arg("src"), blocks: arg("n"), factors: arg("factors"), streams: new(bool)}
 	l.uncached = Load(Param("uncached"), GP8())
 	t := arg("t")
@@ -74,7 +74,6 @@ func (l deepLoop) each(in, out int, body func()) {
 	JZ(LabelRef(fmt.Sprint("cached", l.number())))
 	*l.streams = true
 	emit("uncached")
-	SFENCE()
 	end()
 	*l.streams = false
 	emit("cached")
@@ -303,11 +302,38 @@ func (l deepLoop) asFloats(colours [3]VecVirtual) [3]VecVirtual {
 func (w width) deepLine() {
 	w.deepRoutine("deepLine", "is line.at for n samples. The factors are gain, offset, least, most and a mask of bits.", func(l deepLoop) {
 		gain, offset, least, most, mask := l.factor(0), l.factor(1), l.factor(2), l.factor(3), l.factor(4)
-		l.each(1, 1, func() {
-			v := l.floats(0)
+		below := func(v VecVirtual) VecVirtual { // all but the lower limit; NaN stays
 			VFMADD213PS(offset, gain, v)
-			VANDPS(mask, v, v)
-			l.putFloats(0, l.of(VMINPS, most, l.of(VMAXPS, least, v))) // NaN stays
+			return l.of(VMINPS, most, l.of(VANDPS, mask, v))
+		}
+		if l.isFloat() {
+			l.each(1, 1, func() { l.putFloats(0, l.of(VMAXPS, least, below(l.floats(0)))) })
+			return
+		}
+		// Unpacking and packing whole registers takes fewer steps than widening and narrowing.
+		pack, greater, zero := VPACKUSDW, VPMAXUW, l.zero()
+		if l.storedType == storedInt16 {
+			pack, greater = VPACKSSDW, VPMAXSW
+		}
+		VCVTPS2DQ(least, least)
+		pack(least, least, least)
+		SHRQ(Imm(1), l.blocks)
+		l.each(2, 2, func() {
+			words := l.load(Mem{Base: l.src})
+			half := func(unpack func(...Op)) VecVirtual {
+				var v VecVirtual
+				if l.storedType == storedInt16 {
+					v = l.of(unpack, zero, words)
+					VPSRAD(Imm(16), v, v)
+				} else {
+					v = l.of(unpack, words, zero)
+				}
+				VCVTDQ2PS(v, v)
+				v = below(v)
+				VCVTPS2DQ(v, v)
+				return v
+			}
+			l.put(0, l.of(greater, l.of(pack, half(VPUNPCKLWD), half(VPUNPCKHWD)), least))
 		})
 	})
 }
@@ -325,11 +351,22 @@ func (w width) deepBetween() {
 	})
 }
 
-// weighted returns the sum of three colours, times the factors from first on.
-func (l deepLoop) weighted(colours [3]VecVirtual, first int, multiply, add func(...Op)) VecVirtual {
-	sum := l.of(multiply, colours[0], l.factor(first))
+// weightsOf returns the register with the weight of a colour.
+type weightsOf func(colour int) VecVirtual
+
+// weights returns three factors from first on. AVX2 has too few registers to keep them.
+func (l deepLoop) weights(first int) weightsOf {
+	if l.width == avx2 {
+		return func(c int) VecVirtual { return l.factor(first + c) }
+	}
+	kept := [3]VecVirtual{l.factor(first), l.factor(first + 1), l.factor(first + 2)}
+	return func(c int) VecVirtual { return kept[c] }
+}
+
+func (l deepLoop) weighted(colours [3]VecVirtual, weight weightsOf, multiply, add func(...Op)) VecVirtual {
+	sum := l.of(multiply, colours[0], weight(0))
 	for c := 1; c < 3; c++ {
-		sum = l.of(add, sum, l.of(multiply, colours[c], l.factor(first+c)))
+		sum = l.of(add, sum, l.of(multiply, colours[c], weight(c)))
 	}
 	return sum
 }
@@ -337,13 +374,14 @@ func (l deepLoop) weighted(colours [3]VecVirtual, first int, multiply, add func(
 func (w width) deepGray() {
 	w.deepRoutine("deepGray", "converts n pixels to grey. For integers, the factors have the bits of integers.", func(l deepLoop) {
 		split, _ := l.colours()
+		weights := l.weights(0)
 		l.each(3, 1, func() {
 			if l.isFloat() {
-				l.putFloats(0, l.weighted(split(), 0, VMULPS, VADDPS))
+				l.putFloats(0, l.weighted(split(), weights, VMULPS, VADDPS))
 				return
 			}
 			const shift = 15
-			v := l.of(VPADDD, l.weighted(split(), 0, VPMULLD, VPADDD), l.whole(1<<(shift-1)))
+			v := l.of(VPADDD, l.weighted(split(), weights, VPMULLD, VPADDD), l.whole(1<<(shift-1)))
 			VPSRAD(Imm(shift), v, v)
 			l.putIntegers(0, v)
 		})
@@ -353,10 +391,11 @@ func (w width) deepGray() {
 func (w width) deepMatrix() {
 	w.deepRoutine("deepMatrix", "multiplies n pixels by a matrix.", func(l deepLoop) {
 		split, join := l.colours()
+		rows := [3]weightsOf{l.weights(0), l.weights(3), l.weights(6)}
 		l.each(3, 3, func() {
 			in, out := l.asFloats(split()), [3]VecVirtual{}
 			for c := range out {
-				out[c] = l.weighted(in, 3*c, VMULPS, VADDPS)
+				out[c] = l.weighted(in, rows[c], VMULPS, VADDPS)
 			}
 			join(out)
 		})

@@ -14,6 +14,7 @@ func pointwise() {
 		w.keep()
 	}
 	avx2.invertUncached()
+	storeFence()
 	lookUpAVX2()
 	linearAVX2()
 	lookUpAVX512()
@@ -66,8 +67,13 @@ func (w width) invertUncached() {
 	SUBQ(Imm(size), n)
 	forward(n) // back to the last 64 bytes
 	line(w.move)
-	SFENCE()
 	end()
+}
+
+func storeFence() {
+	avx2.routine("storeFence", "()", "waits until other processors can see what was written past the cache.")
+	SFENCE()
+	RET()
 }
 
 // keep combines the samples with a repeated pattern of three vectors by AND.

@@ -29,6 +29,12 @@ func (c Chain) Picks() bool {
 	return !slices.ContainsFunc(c, func(call Call) bool { return !call.picks() })
 }
 
+// KeepsIndexes reports whether the chain can work on the indexes of a palette: it only picks pixels, and adds
+// no colour. A single number is an index.
+func (c Chain) KeepsIndexes() bool {
+	return !slices.ContainsFunc(c, func(call Call) bool { return !call.picks() || len(call.filling()) > 1 })
+}
+
 func (c Call) picks() bool {
 	switch c.Def.Name {
 	case "border":

@@ -69,17 +69,6 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 // keepsIndexes reports whether the indexes of a palette can stand for its colours up to OUTPUT. Arrays get
 // them without the palette, since programs that read arrays want the classes.
 func (r Recipe) keepsIndexes() bool {
-	f := raster.Named(r.Format)
-	if !f.Writes.Palette && !(f.Data && f.Writes.Channels == 0) {
-		return false
-	}
-	if len(r.Ops) == 0 {
-		return true
-	}
-	chain, err := kernels.Parse(r.Ops)
-	if err != nil || !chain.Picks() {
-		return false // Describe reports the error
-	}
-	_, did, err := chain.On(kernels.Canvas{Colours: 1})
-	return err == nil && did.Coloured == ""
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	return chain.KeepsIndexes() && (raster.Named(r.Format).Writes.Palette || r.Format == "npy")
 }

@@ -35,6 +35,25 @@ func normaliseFormula(text string) (string, error) {
 	return f.String(), nil
 }
 
+// Needs returns the bands of its input that the chain uses, from 1, or nil for all.
+func (c Chain) Needs() []int {
+	if len(c) == 0 || c[0].Def.Name != "calc" {
+		return nil
+	}
+	return c[0].formula().Bands()
+}
+
+// OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil.
+func (c Chain) OnNeeded() Chain {
+	first := Call{c[0].Def, Args{"expr": {text: c[0].formula().Renumbered()}}}
+	return append(Chain{first}, c[1:]...)
+}
+
+func (c Call) formula() *formula.Formula {
+	f, _ := formula.Parse(c.Args.Text("expr"), formula.MaxBands) // it is normalised
+	return f
+}
+
 // calculation is a pointwise op whose fast path has scratch memory.
 type calculation struct {
 	pointwise

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/kernels"
@@ -228,6 +229,9 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	canvas := j.canvas(info)
 	var adapted kernels.Adaptation
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
+		if info.Narrowed {
+			chain = chain.OnNeeded()
+		}
 		if full != in {
 			chain = chain.Pinned(full)
 		}
@@ -244,6 +248,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
 	if j.Stats {
 		stages = kernels.SurveyStages(in, pixel)
+		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool { return text == samples.NoneMissing })
 	} else if len(j.Ops) > 0 {
 		if chain, err = kernels.Parse(j.Ops); err == nil {
 			stages, err = build(chain)

@@ -65,8 +65,11 @@ func (p *Picture) stageOps() [][]string {
 	}
 	stage, shape, pixel, ended := 0, p.stages[0].In, p.stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
-	for _, op := range p.Ops {
+	for i, op := range p.Ops {
 		chain, err := kernels.Parse([]string{op})
+		if err == nil && i == 0 && p.Input.Narrowed {
+			chain = chain.OnNeeded()
+		}
 		if err == nil {
 			chain, _, err = chain.On(kernels.Canvas{Colours: pixel.Bands(shape), KeepsGrey: p.Canvas.KeepsGrey})
 		}

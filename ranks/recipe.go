@@ -187,9 +187,13 @@ func (r Recipe) Reading() raster.Options {
 	o.GreyOrRGB = o.GreyOrRGB || o.Depth == "" && o.Nodata == "" && o.Project == "" && r.isFeatureJob() // JSON does not carry it
 	o.Keeps = o.Keeps || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
+	o.Measures = r.Stats
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error
+	}
+	if !o.SRGB {
+		o.Needs = first.Needs()
 	}
 	o.Result = func(size [2]int) [2]int {
 		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})

@@ -76,8 +76,14 @@ func (s *surveyor) measure(name string, f *os.File, d *raster.Description) ([]ba
 		}
 		o.Input, o.Stdin = "-", f
 	}
-	if d.Alpha && len(o.Read.Bands) == 0 {
+	switch {
+	case len(o.Read.Bands) > 0:
+	case d.Palette: // its indexes
+		o.Read.Bands = []int{1}
+	case d.Alpha:
 		o.Read.Alpha = raster.AlphaKeep
+	case d.Bands == 4: // CMYK would become RGB
+		o.Read.Bands = []int{1, 2, 3, 4}
 	}
 	from, to, err := os.Pipe()
 	if err != nil {

@@ -94,6 +94,24 @@ func Parse(text string, bands int) (*Formula, error) {
 // String returns the formula in lower case and without spaces.
 func (f *Formula) String() string { return f.text }
 
+// Bands returns the numbers of the bands that the formula names, from 1, in ascending order.
+func (f *Formula) Bands() (numbers []int) {
+	for _, band := range f.bands {
+		numbers = append(numbers, band+1)
+	}
+	return numbers
+}
+
+var bandNames = regexp.MustCompile(`b\d+`)
+
+// Renumbered returns the text of the formula for a picture that has only its Bands.
+func (f *Formula) Renumbered() string {
+	return bandNames.ReplaceAllStringFunc(f.text, func(name string) string {
+		n, _ := strconv.Atoi(name[1:]) // Parse has checked it
+		return fmt.Sprint("b", slices.Index(f.bands, n-1)+1)
+	})
+}
+
 // Outputs returns the number of bands of the result.
 func (f *Formula) Outputs() int { return len(f.outputs) }
 

@@ -195,6 +195,7 @@ type shape struct {
 	width, height, channels, depth int
 	full                           [2]int
 	pixel                          kernels.Pixel
+	narrowed                       bool
 	codec                          string
 	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
@@ -217,7 +218,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	r.Ops = nil
 	info := in.Info()
 	key := shape{
-		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, codec: info.Codec, reading: in.Reading(),
+		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 	}

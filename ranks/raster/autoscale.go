@@ -42,8 +42,8 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 // Measure returns the range for a Scale that is Auto, from all bands of a number of pages, of which the first is
 // that of the options. The notice names the range.
 func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notice string, _ error) {
-	o.Scale, o.Depth, o.Nodata, o.measures = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
-	o.GreyOrRGB, o.Indexes = false, false
+	o.Scale, o.Depth, o.Nodata, o.Measures = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
+	o.GreyOrRGB, o.Indexes, o.Needs = false, false, nil
 	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, false
 	r, err := Open(f, name, o)
 	if err != nil {

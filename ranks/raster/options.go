@@ -53,6 +53,10 @@ type Options struct {
 	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
 	// that. Depth, Nodata and Keeps are ignored.
 	GreyOrRGB bool `json:"-"`
+	// Measures delivers samples with their stored values: none is stretched or inverted.
+	Measures bool `json:"-"`
+	// Needs lists the only bands that the caller uses, if it is not empty; see Info.Narrowed.
+	Needs []int `json:"-"`
 	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
 	Indexes bool `json:"-"`
 
@@ -68,7 +72,6 @@ type Options struct {
 	Background *colour.RGB `json:"background,omitempty"`
 
 	pageAt       uint64 // as tiff.Options.At
-	measures     bool   // the samples are read to find a Scale
 	flattensLast bool   // the caller puts Background behind the result
 	format       string // of the output, if it is known; for notices about alpha
 }

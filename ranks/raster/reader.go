@@ -42,7 +42,8 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see ranks.Revisions
 
-	Projected int `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
+	Narrowed  bool `json:",omitempty"` // only the bands of Options.Needs are delivered
+	Projected int  `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
 	Measured *Scale `json:",omitempty"`
 

@@ -12,7 +12,7 @@ import (
 func (o Options) samples() samples.Options {
 	s := samples.Options{
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, GreyOrRGB: o.GreyOrRGB,
-		Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.measures, Clear: o.format == "png",
+		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png",
 		KeepAlpha: o.keepsAlpha(), Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 	}
 	if o.Scale != nil {
@@ -32,7 +32,7 @@ func (h *header) convert(o Options) error {
 	if err != nil {
 		return err
 	}
-	h.step, h.Depth = s, cmp.Or(h.Depth, h.stored.Bits)
+	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
 	if h.deliver == nil {
 		h.deliver = h.convertDecoded

@@ -9,6 +9,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// NoneMissing is the notice for a file in which Options.Nodata finds nothing.
+const NoneMissing = "no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"
+
 // missing follows the value of missing samples through the stages.
 type missing struct {
 	value    float64 // among the samples of the last stage
@@ -41,7 +44,7 @@ func (p *plan) chooseNodata() error {
 	v, ok := dtype.Nodata(text).Value()
 	if !ok {
 		if p.o.Nodata == File && !l.Masked {
-			p.notice("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask")
+			p.notice(NoneMissing)
 		}
 		return nil
 	}

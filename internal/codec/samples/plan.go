@@ -39,6 +39,7 @@ func New(l Layout, o Options) (*Step, error) {
 			return nil, err
 		}
 	}
+	p.narrow()
 	p.build()
 	p.Bands = p.colours.bands
 	return p.Step, nil
@@ -96,6 +97,20 @@ func (p *plan) chooseBands() error {
 	}
 	p.Indexes = l.Palette != nil && !p.expands
 	return nil
+}
+
+// narrow leaves out the bands that the caller does not use, unless they may be colours. Planes of their own are
+// then not even read.
+func (p *plan) narrow() {
+	needs, all := p.o.Needs, p.Picked
+	if len(needs) == 0 || len(all) <= 3 || needs[len(needs)-1] > len(all) || len(needs) == len(all) || p.expands || p.opacity.used {
+		return
+	}
+	p.Notices = append(p.Notices, p.dropped()...)
+	p.Picked, p.Chosen, p.Narrowed = nil, true, true
+	for _, n := range needs {
+		p.Picked = append(p.Picked, all[n-1])
+	}
 }
 
 // keepIndexes delivers the Palette, unless alpha needs the colours.

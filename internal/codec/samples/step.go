@@ -21,6 +21,7 @@ type Step struct {
 	Picked    []int // the stored bands, from 1, that are read apart from alpha
 	Chosen    bool  // by Options.Bands
 	Indexes   bool  // the samples are those of a palette, whether or not Palette is set
+	Narrowed  bool  // to Options.Needs
 	UsesMask  bool  // Row needs the mask
 	Converted bool  // the type or the scale is not that of the file
 	// A sample v stands for the stored value Gain·v + Offset. Gain is 0 if there is no such rule.

@@ -23,9 +23,9 @@ func (o Output) ReadBack(f storage.File, y int, dst [][]byte) error {
 	}
 	size := o.Type.Bytes()
 	for i, row := range rows {
-		step := len(row) / len(dst[i])
-		for x := range dst[i] {
-			dst[i][x] = row[x/size*size*step+size-1-x%size]
+		step := size * len(row) / len(dst[i])
+		for x, at := 0, 0; at < len(row); x, at = x+size, at+step {
+			dst[i][x], dst[i][x+size-1] = row[at+size-1], row[at] // samples have one or two bytes
 		}
 	}
 	if o.greyAsRGB() && !bytes.Equal(o.appendStored(nil, dst), stored) {

@@ -242,6 +242,9 @@ func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncach
 func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
+func deepStepsAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
 func deepPowerAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
@@ -261,6 +264,9 @@ func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, unca
 	panic("not amd64")
 }
 func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
+	panic("not amd64")
+}
+func deepStepsAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
 func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {

@@ -40,6 +40,12 @@ func deepHSVAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncach
 //go:noescape
 func deepKeepAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
+// deepStepsAVX2 rounds n samples of float32 to one of factor 0 steps from 0 to 1.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+//
+//go:noescape
+func deepStepsAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+
 // deepPowerAVX2 is powerOf for n samples of float32. The first two factors have the bits of the exponent.
 // n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
@@ -81,6 +87,12 @@ func deepHSVAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, unca
 //
 //go:noescape
 func deepKeepAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
+
+// deepStepsAVX512 rounds n samples of float32 to one of factor 0 steps from 0 to 1.
+// n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
+//
+//go:noescape
+func deepStepsAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
 // deepPowerAVX512 is powerOf for n samples of float32. The first two factors have the bits of the exponent.
 // n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.

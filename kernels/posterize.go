@@ -1,6 +1,10 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
 	Name: "posterize", Order: 45, Label: "Fewer colours", Group: groupLight, Border: BorderNone, anyType: true,
@@ -10,6 +14,17 @@ var _ = register(Definition{
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		last, white := a.Float("levels")-1, a.Type().White()
-		return []Op{byTable(a, func(v float64) float64 { return white * math.Round(min(max(v, 0), white)*last/white) / last })}, nil
+		if a.Type().IsFloat() {
+			return []Op{inSteps(float32(last))}, nil
+		}
+		return []Op{byTable(a, func(v float64) float64 { return white * math.Round(max(v, 0)*last/white) / last })}, nil
 	},
 })
+
+// inSteps returns the op that rounds floats to steps from 0 to 1.
+func inSteps(steps float32) pointwise {
+	return deepRoutine{deepStepsAVX2, deepStepsAVX512, 1, 1, [9]float32{steps}}.speedUp(dtype.Float32, byFunction(dtype.Float32, "", func(v float64) float64 {
+		step := math.Floor(float64(float32(float32(min(max(v, 0), 1))*steps) + 0.5))
+		return float64(float32(step) / steps)
+	}))
+}

@@ -67,7 +67,7 @@ func (w width) deepPower() {
 			}
 			v := l.floats(0)
 			VORPS(l.of(VANDPS, v, l.whole(1<<31)), result, result)
-			l.setWhere(l.of(VADDPS, v, l.of(VSUBPS, v, v)), isEqualOrUnordered, l.real(0), result, v)
+			l.where(l.of(VADDPS, v, l.of(VSUBPS, v, v)), isEqualOrUnordered, l.real(0))(result, v)
 			l.putFloats(0, result)
 		})
 	})

@@ -85,7 +85,7 @@ func (t Type) IsSigned() bool { return t != Uint8 && t != Uint16 && t != Uint32 
 // Range returns the least and the greatest sample. They are infinite for floating point, and rounded for
 // integers of 64 bits.
 func (t Type) Range() (least, most float64) {
-	switch all := math.Ldexp(1, 8*t.Bytes()); {
+	switch all := 2 * float64(uint64(1)<<(8*t.Bytes()-1)); {
 	case t.IsFloat():
 		return math.Inf(-1), math.Inf(1)
 	case t.IsSigned():

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"fmt"
+
+	. "github.com/mmcloughlin/avo/build"
+	. "github.com/mmcloughlin/avo/operand"
+	. "github.com/mmcloughlin/avo/reg"
+)
+
+// thirds returns lane j of register from(j%3) of three, with AVX2. The number of lanes is no multiple of 3,
+// so the samples of one colour lie in different lanes of three registers of pixels, and one permutation
+// puts them in order.
+func thirds(from func(lane int) int, vs [3]VecVirtual) VecVirtual {
+	v := YMM()
+	VBLENDPS(Imm(0b10010010), vs[from(1)], vs[from(0)], v)
+	VBLENDPS(Imm(0b00100100), vs[from(2)], v, v)
+	return v
+}
+
+// colours returns functions that read pixels into one register for each colour, and write them. split
+// gives integers for 16 bits. join takes floats, and saturates them.
+func (l deepLoop) colours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
+	if l.width == avx512 && !l.isFloat() {
+		return l.wordColours()
+	} else if l.width == avx512 {
+		return l.floatColours()
+	}
+	read := l.integers
+	if l.isFloat() {
+		read = l.floats
+	}
+	const lanes = 8
+	permute := func(name string, c int, v VecVirtual, set func(order []int, pixel, lane int)) {
+		order := make([]int, lanes)
+		for pixel := range lanes {
+			set(order, pixel, (3*pixel+c)%lanes)
+		}
+		VPERMPS(v, l.load(l.constant(fmt.Sprint(name, c), dwords(order...)...)), v)
+	}
+	split = func() (colours [3]VecVirtual) {
+		pixels := [3]VecVirtual{read(0), read(1), read(2)}
+		for c := range colours {
+			// lanes·lanes is 1 modulo 3.
+			colours[c] = thirds(func(lane int) int { return (c + 3 - lane) * lanes % 3 }, pixels)
+			permute("split", c, colours[c], func(order []int, pixel, lane int) { order[pixel] = lane })
+		}
+		return colours
+	}
+	join = func(colours [3]VecVirtual) {
+		for c, v := range colours {
+			permute("join", c, v, func(order []int, pixel, lane int) { order[lane] = pixel })
+		}
+		for i := range 3 {
+			l.putFloats(i, thirds(func(lane int) int { return (i*lanes + lane) % 3 }, colours))
+		}
+	}
+	return split, join
+}
+
+// floatColours is colours for floats with AVX-512.
+func (l deepLoop) floatColours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
+	// gather returns a function whose result i has, in each lane, lane from(i, lane) of three registers.
+	gather := func(name string, from func(i, lane int) int) func(in [3]VecVirtual) [3]VecVirtual {
+		var orders [3]VecVirtual
+		var lasts [3]Register
+		for i := range orders {
+			order, last, bits := make([]int, 16), 0, GP32()
+			for lane := range order {
+				order[lane] = from(i, lane)
+				last |= order[lane] / 32 << lane
+			}
+			orders[i], lasts[i] = l.load(table(fmt.Sprint(name, i), dwords(order...))), K()
+			MOVL(U32(last), bits)
+			KMOVW(bits, lasts[i])
+		}
+		return func(in [3]VecVirtual) (out [3]VecVirtual) {
+			for i, order := range orders {
+				out[i] = l.copy(order)
+				VPERMI2PS(in[1], in[0], out[i])
+				VPERMPS(in[2], order, lasts[i], out[i])
+			}
+			return out
+		}
+	}
+	apart := gather("splitFloats", func(c, pixel int) int { return 3*pixel + c })
+	together := gather("joinFloats", func(i, lane int) int { return (16*i+lane)%3*16 + (16*i+lane)/3 })
+	split = func() [3]VecVirtual { return apart([3]VecVirtual{l.floats(0), l.floats(1), l.floats(2)}) }
+	return split, func(colours [3]VecVirtual) {
+		for i, v := range together(colours) {
+			l.putFloats(i, v)
+		}
+	}
+}
+
+// wordColours is colours for 16 bits with AVX-512, whose permutations of words take fewer steps.
+func (l deepLoop) wordColours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
+	signed := l.storedType == storedInt16
+	order := func(name string, f func(word int) int) VecVirtual {
+		return l.load(table(name, places(64, func(i int) int { return f(i/2) * (1 - i%2) })))
+	}
+	var from [3]VecVirtual
+	for c := range from {
+		from[c] = order(fmt.Sprint("splitWords", c), func(word int) int { return word/2*3 + c })
+	}
+	var to [2]VecVirtual
+	for i := range to {
+		// Packing puts four pixels into each 16 bytes: red and green in the first register, blue in the second.
+		to[i] = order(fmt.Sprint("joinWords", i), func(word int) int { n := 32*i + word; return n/12*8%32 + n/3%4 + [...]int{0, 4, 32}[n%3] })
+	}
+	split = func() (colours [3]VecVirtual) {
+		first, last := l.load(Mem{Base: l.src}), l.vec()
+		VMOVDQU64(Mem{Base: l.src, Disp: 64}, last.AsY())
+		for c := range colours {
+			v, widen := l.copy(from[c]), VPSRLD
+			if signed {
+				widen = VPSRAD
+			}
+			VPERMI2W(last, first, v)
+			widen(Imm(16), v, v)
+			colours[c] = v
+		}
+		return colours
+	}
+	join = func(colours [3]VecVirtual) {
+		pack := VPACKUSDW
+		if signed {
+			pack = VPACKSSDW
+		}
+		for _, v := range colours {
+			VCVTPS2DQ(v, v)
+		}
+		redGreen, blue := l.of(pack, colours[0], colours[1]), l.of(pack, colours[2], colours[2])
+		first, last := l.copy(to[0]), l.copy(to[1])
+		VPERMI2W(blue, redGreen, first)
+		VPERMI2W(blue, redGreen, last)
+		middle := YMM() // only every other block begins a cache line
+		VEXTRACTI64X4(Imm(1), first, middle)
+		l.put(0, first.AsY())
+		l.put(1, middle)
+		l.put(2, last.AsY())
+	}
+	return split, join
+}
+
+// asFloats converts what split returns.
+func (l deepLoop) asFloats(colours [3]VecVirtual) [3]VecVirtual {
+	for c := 0; c < len(colours) && !l.isFloat(); c++ {
+		VCVTDQ2PS(colours[c], colours[c])
+	}
+	return colours
+}

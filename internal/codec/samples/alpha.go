@@ -83,14 +83,17 @@ func (p *plan) mix(wide bool) {
 		m.bands = 3
 		c.add(c.kind, 3, func(dst, src []byte, _ *work) { spreadAny(dst, [][]byte{src}, make([]source, 3), 0, 1, m.kind.Bytes()) })
 	}
-	if c.kind == dtype.Uint8 && m.bands == 3 && !m.associated {
-		c.add(c.kind, 3, func(dst, src []byte, w *work) { flattenRGB(dst, src, w.alpha, *back) })
-		return
-	}
 	for i := range m.bands {
 		m.back = append(m.back, float64(back[i%3])*p.white/255)
 	}
-	c.add(c.kind, m.bands, m.flatten)
+	switch plain := m.bands == 3 && !m.associated && p.white == m.opaque; {
+	case plain && c.kind == dtype.Uint8:
+		c.add(c.kind, 3, flattenRGB[uint8](*back))
+	case plain && c.kind == dtype.Uint16:
+		c.add(c.kind, 3, flattenRGB[uint16](*back))
+	default:
+		c.add(c.kind, m.bands, m.flatten)
+	}
 }
 
 // mixer has the stages that use alpha, for any type.
@@ -161,16 +164,24 @@ func (m *mixer) flatten(dst, src []byte, w *work) {
 	store(dst, m.kind, values)
 }
 
-// flattenRGB is flatten for the most frequent pictures.
-func flattenRGB(dst, src, alpha []byte, back colour.RGB) {
-	copy(dst, src)
+// flattenRGB returns flatten for the most frequent pictures.
+func flattenRGB[T uint8 | uint16](back colour.RGB) applier {
+	gain := uint32(^T(0)) / 255
+	red, green, blue := gain*uint32(back[0]), gain*uint32(back[1]), gain*uint32(back[2])
+	return func(dst, src []byte, w *work) {
+		copy(dst, src)
+		blend(dtype.View[T](dst), dtype.View[T](w.alpha), red, green, blue)
+	}
+}
+
+func blend[T uint8 | uint16](pixels, alpha []T, red, green, blue uint32) {
+	most := uint32(^T(0))
 	for x, a := range alpha {
-		if a == 255 {
-			continue
+		if front, rest := uint32(a), uint32(^a); rest > 0 {
+			p := pixels[3*x : 3*x+3 : 3*x+3]
+			p[0] = T((uint32(p[0])*front + red*rest + most/2) / most)
+			p[1] = T((uint32(p[1])*front + green*rest + most/2) / most)
+			p[2] = T((uint32(p[2])*front + blue*rest + most/2) / most)
 		}
-		d, front, rest := (*[3]byte)(dst[3*x:]), uint32(a), uint32(^a)
-		d[0] = byte((uint32(d[0])*front + uint32(back[0])*rest + 127) / 255)
-		d[1] = byte((uint32(d[1])*front + uint32(back[1])*rest + 127) / 255)
-		d[2] = byte((uint32(d[2])*front + uint32(back[2])*rest + 127) / 255)
 	}
 }

@@ -56,16 +56,16 @@ func (p *plan) print(dst, src []byte, w *work) {
 // no other index gets a sample of 255.
 func (p *plan) lookUp() {
 	l, c, m := p.l, &p.colours, &p.missing
-	table := make([][3]byte, 1<<(8*l.Type.Bytes()))
+	table := make([][4]byte, 1<<(8*l.Type.Bytes()))
 	for i, v := range l.Palette {
-		table[i] = [3]byte{byte(v.R >> 8), byte(v.G >> 8), byte(v.B >> 8)}
+		table[i] = [4]byte{byte(v.R >> 8), byte(v.G >> 8), byte(v.B >> 8)}
 	}
 	if m.stored {
 		for i, v := range table {
-			table[i] = [3]byte{min(v[0], 254), min(v[1], 254), min(v[2], 254)}
+			table[i] = [4]byte{min(v[0], 254), min(v[1], 254), min(v[2], 254)}
 		}
 		p.notice("the missing index %v became the colour 255; samples of 255 in other colours became 254", m.value)
-		table[int(m.value)], m.value = [3]byte{255, 255, 255}, 255
+		table[int(m.value)], m.value = [4]byte{255, 255, 255}, 255
 	}
 	switch {
 	case l.GreyPalette:
@@ -77,8 +77,11 @@ func (p *plan) lookUp() {
 	}
 }
 
-func coloursOf[T uint8 | uint16](dst []byte, indexes []T, table [][3]byte) {
-	for _, v := range indexes {
-		*(*[3]byte)(dst), dst = table[v], dst[3:]
+// coloursOf writes four bytes for each pixel but the last; the next pixel replaces the fourth.
+func coloursOf[T uint8 | uint16](dst []byte, indexes []T, table [][4]byte) {
+	last := len(indexes) - 1
+	for x, v := range indexes[:last] {
+		*(*[4]byte)(dst[3*x : 3*x+4 : 3*x+4]) = table[v]
 	}
+	copy(dst[3*last:], table[indexes[last]][:3])
 }

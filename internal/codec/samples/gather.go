@@ -135,10 +135,16 @@ func spread[T uint8 | uint16 | uint32 | uint64](row []byte, planes [][]byte, sou
 		return
 	}
 	for band := range n {
-		src := from(band)
-		for i, at := band, 0; i < len(dst); i, at = i+n, at+step {
-			dst[i] = src[at]
-		}
+		copyEach(dst[band:], from(band), n, step)
+	}
+}
+
+// copyEach is a function of its own so that its variables stay in registers.
+//
+//go:noinline
+func copyEach[T any](dst, src []T, dstStep, srcStep int) {
+	for i, at := uint(0), 0; i < uint(len(dst)); i, at = i+uint(dstStep), at+srcStep {
+		dst[i] = src[at]
 	}
 }
 

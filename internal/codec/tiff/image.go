@@ -115,7 +115,8 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 
 // nodata returns the text of GDAL's value for missing samples, or "".
 func (p *pyramid) nodata() string {
-	return strings.Trim(string(p.levels[0].text(tagGDALNoData, headBytes)), " \t\r\n\x00")
+	text := strings.Trim(string(p.levels[0].text(tagGDALNoData, headBytes)), " \t\r\n\x00")
+	return strings.Replace(text, "-nan", "nan", 1) // as C prints some NaNs
 }
 
 // open prepares the decoding of a level or a mask.

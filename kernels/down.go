@@ -343,6 +343,11 @@ func rounded[T sample](v float32) T {
 	} else if v > most {
 		v = most
 	}
+	return T(wholeFloat(v))
+}
+
+// wholeFloat rounds a number of up to 22 bits to the nearest whole one, and halves to even.
+func wholeFloat(v float32) float32 {
 	const shift = 3 << 22 // a sum with it has no bits after the point
-	return T(float32(v+shift) - shift)
+	return float32(v+shift) - shift
 }

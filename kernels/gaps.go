@@ -35,19 +35,19 @@ const (
 
 // gapsOf returns the gaps for pictures of a type that computes.
 func gapsOf(p Pixel, s Shape) gaps {
-	return byType(p.Type, newGaps[uint8], newGaps[uint16], newGaps[int16], newGaps[float32])(p, p.Bands(s))
+	return byType(p.Type, newGaps[uint8], newGaps[uint16], newGaps[int16], newGaps[float32])(p, s)
 }
 
 type gapsIn[T sample] struct {
 	dtype.Gap[T]
 	extent[T]
-	bands int
-	alpha bool
+	bands, size int // size is that of a pixel
+	alpha       bool
 }
 
-func newGaps[T sample](p Pixel, bands int) gaps {
+func newGaps[T sample](p Pixel, s Shape) gaps {
 	g, _ := dtype.GapOf[T](p.Nodata)
-	return &gapsIn[T]{g, extentOf[T](), bands, p.Alpha}
+	return &gapsIn[T]{g, extentOf[T](), p.Bands(s), s.Channels, p.Alpha}
 }
 
 func (g *gapsIn[T]) find(row []byte) (all found) {
@@ -114,12 +114,17 @@ func (g *gapsIn[T]) settle(row []byte) {
 	if g.find(row)&foundMissing == 0 {
 		return
 	}
-	g.colours(row, func(part []T) {
-		gap := g.Gap
-		for i, v := range part {
-			part[i] = gap.Valid(v)
+	const pixels = 128 // most parts of a row need nothing
+	for size := pixels * g.size; len(row) > 0; row = row[min(size, len(row)):] {
+		if part := row[:min(size, len(row))]; g.find(part) != foundValid {
+			g.colours(part, func(part []T) {
+				gap := g.Gap
+				for i, v := range part {
+					part[i] = gap.Valid(v)
+				}
+			})
 		}
-	})
+	}
 }
 
 func (g *gapsIn[T]) put(row []byte, i int, v float64) {

@@ -19,6 +19,7 @@ type nodataApplier struct {
 	src            [][]byte  // the input of the current call
 	first          int       // the number of its first row
 	found          [][]found // for each of its rows and each strip; nil if no sample of the row is missing
+	holes          []bool    // for each strip, whether any of these rows has a missing sample
 	near, covered  census
 	sums           [][]byte
 }
@@ -47,11 +48,12 @@ func (r *nodataRule) bind(l *layered) Applier {
 		in := a.columns.near(x).hull(a.columns.covered(x)).hull(a.columns.near(out.Hi - 1)).hull(a.columns.covered(out.Hi - 1))
 		a.strips = append(a.strips, gapStrip{out: out, in: in})
 	}
+	a.holes = make([]bool, len(a.strips))
 	a.colours = NewPipeline(l.plain, func(y int, dst [][]byte) error {
 		for i, row := range dst {
 			copy(row, a.src[y-a.first+i])
 			for s, f := range a.found[y-a.first+i] {
-				if f&foundMissing != 0 && l.average != nil { // a weight of 0 does not hide a NaN
+				if f&foundMissing != 0 { // a weight of 0 does not hide a NaN
 					a.source.blank(pixelsOf(row, a.strips[s].in, l.in))
 				}
 			}
@@ -70,22 +72,22 @@ func pixelsOf(row []byte, columns Rows, s Shape) []byte {
 func (a *nodataApplier) Apply(dst, src [][]byte, out Rows) {
 	a.advance(src, out)
 	run(a.colours, out, dst, a.out)
-	if !slices.ContainsFunc(a.found, func(f []found) bool { return f != nil }) {
-		for _, row := range dst {
-			a.target.settle(row)
+	clear(a.holes)
+	for _, strips := range a.found {
+		for s, f := range strips {
+			a.holes[s] = a.holes[s] || f&foundMissing != 0
 		}
-		return
 	}
-	for s := range a.strips {
+	for _, row := range dst {
+		a.target.settle(row)
+	}
+	for s, holes := range a.holes {
 		a.near.rows, a.covered.rows = Rows{}, Rows{}
-		for i, row := range dst {
-			y, part := out.Lo+i, pixelsOf(row, a.strips[s].out, a.out)
-			covered := a.foundIn(s, a.rows.covered(y))
+		for y := out.Lo; holes && y < out.Hi; y++ {
+			part, covered := pixelsOf(dst[y-out.Lo], a.strips[s].out, a.out), a.foundIn(s, a.rows.covered(y))
 			if covered == foundMissing {
 				a.target.fill(part)
-				continue
-			}
-			if a.target.settle(part); (covered|a.foundIn(s, a.rows.near(y)))&foundMissing != 0 {
+			} else if (covered|a.foundIn(s, a.rows.near(y)))&foundMissing != 0 {
 				a.mend(part, s, y)
 			}
 		}

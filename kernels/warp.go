@@ -167,37 +167,50 @@ func fillPicked(w *warp, dst, src [][]byte, b Block) {
 	}
 }
 
-// fillWarped computes a block of the result.
+// fillWarped computes a block of the result. Samples of more than 8 bits are added up in float32.
 func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
-	size, weighed := w.in.Channels, newWeighedMean[T](w.kind)
-	width := b.In.Columns.Len()
-	around := make([]byte, 4*size) // two pixels above two
-	steps := w.steps(b.Out.Columns)
+	n, width, weighed := w.in.Channels/sizeOf[T](), b.In.Columns.Len(), newWeighedMean[T](w.kind)
+	around, outside := make([]T, 4*n), typed[T](w.pixel) // around has two pixels above two
+	rows, steps := make([][]T, len(src)), w.steps(b.Out.Columns)
+	for y, row := range src {
+		rows[y] = typed[T](row)
+	}
 	for i, row := range dst {
-		start := w.start(b.Out.Rows.Lo + i)
+		start, row := w.start(b.Out.Rows.Lo+i), typed[T](row)
 		for x, step := range steps {
-			o := start.plus(step)
-			upper, lower := around[:2*size], around[2*size:]
-			to := row[x*size:][:size]
+			o, to := start.plus(step), row[x*n:][:n]
+			var upper, lower []T
 			switch x, y := o.x-b.In.Columns.Lo, o.y-b.In.Rows.Lo; {
-			case x >= 0 && y >= 0 && x+1 < width && y+1 < len(src):
-				upper, lower = src[y][x*size:][:2*size], src[y+1][x*size:][:2*size]
-			case x < -1 || y < -1 || x >= width || y >= len(src):
-				copy(to, w.pixel)
+			case x >= 0 && y >= 0 && x+1 < width && y+1 < len(rows):
+				upper, lower = rows[y][x*n:][:2*n], rows[y+1][x*n:][:2*n]
+			case x < -1 || y < -1 || x >= width || y >= len(rows):
+				copy(to, outside)
 				continue
 			default:
-				copy(upper, w.neighbour(src, &b.In, o.x, o.y))
-				copy(upper[size:], w.neighbour(src, &b.In, o.x+1, o.y))
-				copy(lower, w.neighbour(src, &b.In, o.x, o.y+1))
-				copy(lower[size:], w.neighbour(src, &b.In, o.x+1, o.y+1))
+				for j := range 4 {
+					copy(around[j*n:], typed[T](w.neighbour(src, &b.In, o.x+j%2, o.y+j/2)))
+				}
+				upper, lower = around[:2*n], around[2*n:]
 			}
 			if sizeOf[T]() == 1 {
-				meanOfBytes(to, upper, lower, o.right, o.down)
+				for c := range to {
+					above := int(upper[c])*(32-o.right) + int(upper[n+c])*o.right
+					below := int(lower[c])*(32-o.right) + int(lower[n+c])*o.right
+					to[c] = T((above*(32-o.down) + below*o.down + 512) >> 10)
+				}
 			} else {
-				meanOfFour(typed[T](to), typed[T](upper), typed[T](lower), o.right, o.down)
+				k := &warpWeights[o.down&31][o.right&31]
+				for c := range to {
+					sum := float32(float32(upper[c])*k[0]) + float32(float32(upper[n+c])*k[1]) + float32(float32(lower[c])*k[2]) + float32(float32(lower[n+c])*k[3])
+					if isFloat[T]() {
+						to[c] = T(oneNaN(sum))
+					} else {
+						to[c] = T(wholeFloat(sum)) // a mean is within the type's range
+					}
+				}
 			}
-			if weighed != nil {
-				weighed.correct(typed[T](to), typed[T](upper), typed[T](lower), o)
+			if weighed != nil && (weighed.alpha || weighed.touches(to, upper, lower)) {
+				weighed.correct(to, upper, lower, o)
 			}
 		}
 	}

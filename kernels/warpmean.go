@@ -15,27 +15,15 @@ func (o origin) weights() [4]int {
 // nearest returns which of the four pixels the origin lies on.
 func (o origin) nearest() int { return o.right/16 + o.down/16*2 }
 
-// meanOfBytes computes the weighted mean of two pixels above two others. right and down are the
-// weights of the second pixel and of the lower ones, in 32nds.
-func meanOfBytes(to, upper, lower []byte, right, down int) {
-	n := len(to)
-	upper, lower = upper[:2*n], lower[:2*n]
-	for c := range to {
-		above := int(upper[c])*(32-right) + int(upper[n+c])*right
-		below := int(lower[c])*(32-right) + int(lower[n+c])*right
-		to[c] = byte((above*(32-down) + below*down + 512) >> 10)
+// warpWeights has the weights of each origin as shares, by its distances downwards and to the right.
+var warpWeights = func() (all [32][32][4]float32) {
+	for i := range 32 * 32 {
+		for j, w := range (origin{right: i % 32, down: i / 32}).weights() {
+			all[i/32][i%32][j] = float32(w) / 1024
+		}
 	}
-}
-
-// meanOfFour is meanOfBytes for larger samples. It adds up in float32.
-func meanOfFour[T sample](to, upper, lower []T, right, down int) {
-	n, x, y := len(to), float32(right)*0x1p-5, float32(down)*0x1p-5
-	upper, lower = upper[:2*n], lower[:2*n]
-	w0, w1, w2, w3 := (1-x)*(1-y), x*(1-y), (1-x)*y, x*y // exact
-	for c := range to {
-		to[c] = rounded[T](float32(float32(upper[c])*w0) + float32(float32(upper[n+c])*w1) + float32(float32(lower[c])*w2) + float32(float32(lower[n+c])*w3))
-	}
-}
+	return all
+}()
 
 // weighedMean corrects the mean of four pixels that have alpha or missing samples, by the rules of
 // layered. A warp reads areas instead of rows, so it cannot have layers.
@@ -52,6 +40,17 @@ func newWeighedMean[T sample](p Pixel) *weighedMean[T] {
 		return nil
 	}
 	return &weighedMean[T]{extentOf[T](), gap, p.Alpha, holes}
+}
+
+// touches reports whether a mean or one of its samples has the value for nodata. If one of these is NaN, so
+// is the mean.
+func (m *weighedMean[T]) touches(mean, upper, lower []T) bool {
+	for i, v := range upper {
+		if u := mean[i/2]; v == m.gap.Value || lower[i] == m.gap.Value || u == m.gap.Value || u != u {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *weighedMean[T]) correct(mean, upper, lower []T, o origin) {

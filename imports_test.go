@@ -127,6 +127,7 @@ var forTests = map[string][]string{
 	"halorun/internal/codec/metadata":  {"halorun/ranks/raster"},
 	"halorun/cmd/halorun-codec":        {"halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/kernels":                  {"halorun/kernels/simd/simdtest"},
+	"halorun/kernels/formula":          {"halorun/kernels/simd/simdtest"},
 	"halorun/kernels/dtype":            {"halorun/kernels/simd/simdtest"},
 	"halorun/ranks/raster":             {"halorun/comm", "halorun/comm/commtest", "halorun/ranks", "halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
 	"halorun/internal/codec/inflate":   {"halorun/kernels/simd/simdtest"},

@@ -11,6 +11,7 @@ func formula() {
 	// Predicates of VCMPPS.
 	const equal, less, atMost, unordered, different, atLeast, greater = 0, 1, 2, 3, 4, 13, 14
 	for _, w := range []width{avx2, avx512} {
+		w.gatherIntegers()
 		// operator's body leaves the result in x.
 		operator := func(name, doc string, constant uint32, body func(x, y, constant VecVirtual)) {
 			w.routine(name, "(dst, x, y *float32, n int)", "stores "+doc+". n is a positive multiple of 16.")
@@ -64,4 +65,35 @@ func formula() {
 			VBLENDVPS(y, nan, x, x)
 		})
 	}
+}
+
+func (w width) gatherIntegers() {
+	w.routine("gather", "(dst *float32, src *byte, step, unused, mask, n int)",
+		"converts n integers that lie step bytes apart. It reads 4 bytes of each, replaces the highest",
+		"unused bits by the sign, and keeps the bits of mask. n is a positive multiple of 16.")
+	dst, src, step, n := arg("dst"), arg("src"), arg("step"), arg("n")
+	unused, mask, places := w.lanes(32, arg("unused")), w.lanes(32, arg("mask")), w.lanes(32, step)
+	VPMULLD(table("laneNumbers", dwords(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)), places, places)
+	IMUL3Q(U32(w/4), step, step)
+	Label("block")
+	v, from := w.zero(), Mem{Base: src, Index: places, Scale: 1}
+	if w == avx512 {
+		all := K()
+		KXNORW(K0, K0, all)
+		VPGATHERDD(from, all, v)
+	} else {
+		all := w.vec()
+		VPCMPEQD(v, v, all)
+		VPGATHERDD(all, from, v)
+	}
+	VPSLLVD(unused, v, v)
+	VPSRAVD(unused, v, v)
+	w.and(mask, v, v)
+	VCVTDQ2PS(v, v)
+	w.move(v, Mem{Base: dst})
+	ADDQ(step, src)
+	advance(int(w), dst)
+	SUBQ(Imm(uint64(w/4)), n)
+	JGT(LabelRef("block"))
+	end()
 }

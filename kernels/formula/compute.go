@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/simd"
 )
 
 var nan = math.Float32frombits(dtype.NaNBits)
@@ -131,7 +132,7 @@ func fill(dst []float32, v float32) {
 // load converts every stride-th sample. Missing samples become NaN.
 func load[T dtype.Number](dst []float32, src []byte, stride int, missing float32) {
 	samples := dtype.View[T](src)
-	for i := range dst {
+	for i := gather(dst, src, dtype.Of[T](), stride); i < len(dst); i++ {
 		dst[i] = float32(samples[i*stride])
 	}
 	if missing == missing {
@@ -141,4 +142,22 @@ func load[T dtype.Number](dst []float32, src []byte, stride int, missing float32
 			}
 		}
 	}
+}
+
+// gather converts the first samples of load with vectors, and returns their number.
+func gather(dst []float32, src []byte, kind dtype.Type, stride int) int {
+	step, unused, mask := stride*kind.Bytes(), 32-8*kind.Bytes(), int(kind.White())
+	if kind.IsSigned() {
+		mask = -1
+	}
+	n := min(len(dst), (len(src)-4+step)/step) / block * block // each takes 4 bytes of src
+	switch {
+	case n <= 0 || kind.IsFloat() || path < simd.AVX2:
+		return 0
+	case path >= simd.AVX512:
+		gatherAVX512(&dst[0], &src[0], step, unused, mask, n)
+	default:
+		gatherAVX2(&dst[0], &src[0], step, unused, mask, n)
+	}
+	return n
 }

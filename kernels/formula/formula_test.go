@@ -9,6 +9,7 @@ import (
 
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
+	"halorun/kernels/simd/simdtest"
 )
 
 var values = map[string]float64{
@@ -28,6 +29,30 @@ func TestValues(t *testing.T) {
 		var got [1]float64
 		if f.Pixel(got[:], []float64{2, 3, 8}, ""); got[0] != float64(float32(want)) && (got[0] == got[0] || want == want) {
 			t.Errorf("%s = %v, want %v", text, got[0], want)
+		}
+	}
+}
+
+// Every path converts every band of rows of any length, and reads nothing after them.
+func TestLoad(t *testing.T) {
+	const most = 50
+	best, all := path, simdtest.Fenced(t, 4*3*most, false)
+	defer func() { path = best }()
+	rand.NewChaCha8([32]byte{}).Read(all)
+	for _, path = range []simd.Path{simd.Go, min(best, simd.AVX2), best} {
+		for kind := range dtype.Float32 {
+			for _, text := range []string{"b1", "b1;b2;b3"} {
+				f, _ := Parse(text, 3)
+				for n := f.Outputs(); n <= most*f.Outputs(); n += f.Outputs() {
+					got, src := make([]float32, n), all[len(all)-n*kind.Bytes():]
+					f.NewMachine(kind, f.Outputs(), "").Row(got, src)
+					for i, v := range got {
+						if float64(v) != kind.At(src, i) {
+							t.Fatalf("sample %d of %d of %v on %v: %v, want %v", i, n, kind, path, v, kind.At(src, i))
+						}
+					}
+				}
+			}
 		}
 	}
 }

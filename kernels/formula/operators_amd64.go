@@ -4,6 +4,12 @@
 
 package formula
 
+// gatherAVX2 converts n integers that lie step bytes apart. It reads 4 bytes of each, replaces the highest
+// unused bits by the sign, and keeps the bits of mask. n is a positive multiple of 16.
+//
+//go:noescape
+func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, n int)
+
 // addAVX2 stores x + y. n is a positive multiple of 16.
 //
 //go:noescape
@@ -58,6 +64,12 @@ func differentAVX2(dst *float32, x *float32, y *float32, n int)
 //
 //go:noescape
 func orMissingAVX2(dst *float32, x *float32, y *float32, n int)
+
+// gatherAVX512 converts n integers that lie step bytes apart. It reads 4 bytes of each, replaces the highest
+// unused bits by the sign, and keeps the bits of mask. n is a positive multiple of 16.
+//
+//go:noescape
+func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, n int)
 
 // addAVX512 stores x + y. n is a positive multiple of 16.
 //

@@ -4,6 +4,106 @@
 
 #include "textflag.h"
 
+// func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, n int)
+// Requires: AVX, AVX2
+TEXT ·gatherAVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         step+16(FP), DX
+	MOVQ         n+40(FP), BX
+	MOVQ         unused+24(FP), SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, Y0
+	MOVQ         mask+32(FP), SI
+	VMOVD        SI, X1
+	VPBROADCASTD X1, Y1
+	VMOVD        DX, X2
+	VPBROADCASTD X2, Y2
+	VPMULLD      laneNumbers<>+0(SB), Y2, Y2
+	IMUL3Q       $0x00000008, DX, DX
+
+block:
+	VPXOR      Y3, Y3, Y3
+	VPCMPEQD   Y3, Y3, Y4
+	VPGATHERDD Y4, (CX)(Y2*1), Y3
+	VPSLLVD    Y0, Y3, Y3
+	VPSRAVD    Y0, Y3, Y3
+	VPAND      Y1, Y3, Y3
+	VCVTDQ2PS  Y3, Y3
+	VMOVDQU    Y3, (AX)
+	ADDQ       DX, CX
+	ADDQ       $0x00000020, AX
+	SUBQ       $0x08, BX
+	JGT        block
+	VZEROUPPER
+	RET
+
+DATA laneNumbers<>+0(SB)/1, $0x00
+DATA laneNumbers<>+1(SB)/1, $0x00
+DATA laneNumbers<>+2(SB)/1, $0x00
+DATA laneNumbers<>+3(SB)/1, $0x00
+DATA laneNumbers<>+4(SB)/1, $0x01
+DATA laneNumbers<>+5(SB)/1, $0x00
+DATA laneNumbers<>+6(SB)/1, $0x00
+DATA laneNumbers<>+7(SB)/1, $0x00
+DATA laneNumbers<>+8(SB)/1, $0x02
+DATA laneNumbers<>+9(SB)/1, $0x00
+DATA laneNumbers<>+10(SB)/1, $0x00
+DATA laneNumbers<>+11(SB)/1, $0x00
+DATA laneNumbers<>+12(SB)/1, $0x03
+DATA laneNumbers<>+13(SB)/1, $0x00
+DATA laneNumbers<>+14(SB)/1, $0x00
+DATA laneNumbers<>+15(SB)/1, $0x00
+DATA laneNumbers<>+16(SB)/1, $0x04
+DATA laneNumbers<>+17(SB)/1, $0x00
+DATA laneNumbers<>+18(SB)/1, $0x00
+DATA laneNumbers<>+19(SB)/1, $0x00
+DATA laneNumbers<>+20(SB)/1, $0x05
+DATA laneNumbers<>+21(SB)/1, $0x00
+DATA laneNumbers<>+22(SB)/1, $0x00
+DATA laneNumbers<>+23(SB)/1, $0x00
+DATA laneNumbers<>+24(SB)/1, $0x06
+DATA laneNumbers<>+25(SB)/1, $0x00
+DATA laneNumbers<>+26(SB)/1, $0x00
+DATA laneNumbers<>+27(SB)/1, $0x00
+DATA laneNumbers<>+28(SB)/1, $0x07
+DATA laneNumbers<>+29(SB)/1, $0x00
+DATA laneNumbers<>+30(SB)/1, $0x00
+DATA laneNumbers<>+31(SB)/1, $0x00
+DATA laneNumbers<>+32(SB)/1, $0x08
+DATA laneNumbers<>+33(SB)/1, $0x00
+DATA laneNumbers<>+34(SB)/1, $0x00
+DATA laneNumbers<>+35(SB)/1, $0x00
+DATA laneNumbers<>+36(SB)/1, $0x09
+DATA laneNumbers<>+37(SB)/1, $0x00
+DATA laneNumbers<>+38(SB)/1, $0x00
+DATA laneNumbers<>+39(SB)/1, $0x00
+DATA laneNumbers<>+40(SB)/1, $0x0a
+DATA laneNumbers<>+41(SB)/1, $0x00
+DATA laneNumbers<>+42(SB)/1, $0x00
+DATA laneNumbers<>+43(SB)/1, $0x00
+DATA laneNumbers<>+44(SB)/1, $0x0b
+DATA laneNumbers<>+45(SB)/1, $0x00
+DATA laneNumbers<>+46(SB)/1, $0x00
+DATA laneNumbers<>+47(SB)/1, $0x00
+DATA laneNumbers<>+48(SB)/1, $0x0c
+DATA laneNumbers<>+49(SB)/1, $0x00
+DATA laneNumbers<>+50(SB)/1, $0x00
+DATA laneNumbers<>+51(SB)/1, $0x00
+DATA laneNumbers<>+52(SB)/1, $0x0d
+DATA laneNumbers<>+53(SB)/1, $0x00
+DATA laneNumbers<>+54(SB)/1, $0x00
+DATA laneNumbers<>+55(SB)/1, $0x00
+DATA laneNumbers<>+56(SB)/1, $0x0e
+DATA laneNumbers<>+57(SB)/1, $0x00
+DATA laneNumbers<>+58(SB)/1, $0x00
+DATA laneNumbers<>+59(SB)/1, $0x00
+DATA laneNumbers<>+60(SB)/1, $0x0f
+DATA laneNumbers<>+61(SB)/1, $0x00
+DATA laneNumbers<>+62(SB)/1, $0x00
+DATA laneNumbers<>+63(SB)/1, $0x00
+GLOBL laneNumbers<>(SB), RODATA|NOPTR, $64
+
 // func addAVX2(dst *float32, x *float32, y *float32, n int)
 // Requires: AVX
 TEXT ·addAVX2(SB), NOSPLIT, $0-32
@@ -260,6 +360,40 @@ block:
 	ADDQ      $0x00000020, DX
 	SUBQ      $0x08, BX
 	JGT       block
+	VZEROUPPER
+	RET
+
+// func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, n int)
+// Requires: AVX, AVX512F
+TEXT ·gatherAVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         step+16(FP), DX
+	MOVQ         n+40(FP), BX
+	MOVQ         unused+24(FP), SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, Z0
+	MOVQ         mask+32(FP), SI
+	VMOVD        SI, X2
+	VPBROADCASTD X2, Z2
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	VPMULLD      laneNumbers<>+0(SB), Z3, Z3
+	IMUL3Q       $0x00000010, DX, DX
+
+block:
+	VPXORQ     Z1, Z1, Z1
+	KXNORW     K0, K0, K1
+	VPGATHERDD (CX)(Z3*1), K1, Z1
+	VPSLLVD    Z0, Z1, Z1
+	VPSRAVD    Z0, Z1, Z1
+	VPANDQ     Z2, Z1, Z1
+	VCVTDQ2PS  Z1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       DX, CX
+	ADDQ       $0x00000040, AX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 

@@ -134,6 +134,13 @@ func spread[T uint8 | uint16 | uint32 | uint64](row []byte, planes [][]byte, sou
 		}
 		return
 	}
+	if n == 2 { // as for an index of two bands
+		a, b := from(0), from(1)
+		for i, at := 0, 0; i < len(dst)-1; i, at = i+2, at+step {
+			dst[i], dst[i+1] = a[at], b[at]
+		}
+		return
+	}
 	for band := range n {
 		copyEach(dst[band:], from(band), n, step)
 	}

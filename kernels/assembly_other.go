@@ -424,10 +424,16 @@ func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width
 func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
+func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
 func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
@@ -436,10 +442,16 @@ func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, 
 func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
+func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
 func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
 func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {

@@ -14,6 +14,11 @@ func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width
 //go:noescape
 func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
+// medianShifting3RowsAVX512 is the squaresRoutine for the median of 3 × 3 samples.
+//
+//go:noescape
+func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
 // medianOf3RowsUint16AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
@@ -23,6 +28,11 @@ func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int,
 //
 //go:noescape
 func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianShifting3RowsUint16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
+//
+//go:noescape
+func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // medianOf3RowsInt16AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
@@ -34,6 +44,11 @@ func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, 
 //go:noescape
 func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
+// medianShifting3RowsInt16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
+//
+//go:noescape
+func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
 // medianOf3RowsFloat32AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
@@ -43,6 +58,11 @@ func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int
 //
 //go:noescape
 func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianShifting3RowsFloat32AVX512 is the squaresRoutine for the median of 3 × 3 samples.
+//
+//go:noescape
+func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
 // medianOf5RowsAVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //

@@ -147,8 +147,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -297,12 +297,333 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z12, (DX)(DI*1)
 	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, R8
+	ADDQ       $0x00000040, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
 	RET
+
+// func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·medianShifting3RowsAVX512(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         n+48(FP), BX
+	MOVQ         spill+16(FP), DX
+	XORQ         SI, SI
+	MOVQ         channels+24(FP), DX
+	VPBROADCASTB DX, Z31
+	VMOVDQU64    shiftIndexes<>+64(SB), Z30
+	VPSUBB       Z31, Z30, Z30
+	VPADDB       shiftIndexes<>+0(SB), Z31, Z31
+	MOVQ         (CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z18
+	VMOVDQU64    (DX)(SI*1), Z24
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z19
+	VMOVDQU64    (DX)(SI*1), Z25
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z20
+	VMOVDQU64    (DX)(SI*1), Z26
+	MOVQ         24(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z21
+	VMOVDQU64    (DX)(SI*1), Z27
+	MOVQ         32(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z22
+	VMOVDQU64    (DX)(SI*1), Z28
+	MOVQ         40(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z23
+	VMOVDQU64    (DX)(SI*1), Z29
+
+block:
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	VMOVDQA64  Z30, Z0
+	VPERMI2B   Z25, Z19, Z0
+	VMOVDQA64  Z25, Z19
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z25
+	VMOVDQA64  Z31, Z1
+	VPERMI2B   Z25, Z19, Z1
+	VPMINUB    Z1, Z0, Z2
+	VPMAXUB    Z1, Z0, Z3
+	VMOVDQA64  Z19, Z4
+	VPMINUB    Z2, Z4, Z5
+	VPMAXUB    Z2, Z4, Z6
+	VPMINUB    Z6, Z3, Z7
+	VPMAXUB    Z6, Z3, Z8
+	VMOVDQA64  Z30, Z9
+	VPERMI2B   Z26, Z20, Z9
+	VMOVDQA64  Z26, Z20
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z26
+	VMOVDQA64  Z31, Z10
+	VPERMI2B   Z26, Z20, Z10
+	VPMINUB    Z10, Z9, Z11
+	VPMAXUB    Z10, Z9, Z12
+	VMOVDQA64  Z20, Z13
+	VPMINUB    Z11, Z13, Z14
+	VPMAXUB    Z11, Z13, Z15
+	VPMINUB    Z15, Z12, Z16
+	VPMAXUB    Z15, Z12, Z17
+	VPMAXUB    Z14, Z5, Z0
+	VPMINUB    Z17, Z8, Z1
+	VPMINUB    Z1, Z0, Z4
+	VPMAXUB    Z1, Z0, Z2
+	VPMINUB    Z16, Z7, Z3
+	VPMAXUB    Z16, Z7, Z6
+	VPMINUB    Z3, Z4, Z9
+	VPMAXUB    Z3, Z4, Z10
+	VPMINUB    Z6, Z2, Z13
+	VPMAXUB    Z6, Z2, Z11
+	VMOVDQA64  Z30, Z12
+	VPERMI2B   Z24, Z18, Z12
+	VMOVDQA64  Z24, Z18
+	MOVQ       (CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z24
+	VMOVDQA64  Z31, Z15
+	VPERMI2B   Z24, Z18, Z15
+	VPMINUB    Z15, Z12, Z5
+	VPMAXUB    Z15, Z12, Z8
+	VMOVDQA64  Z18, Z0
+	VPMINUB    Z5, Z0, Z1
+	VPMAXUB    Z5, Z0, Z7
+	VPMINUB    Z7, Z8, Z4
+	VPMAXUB    Z7, Z8, Z3
+	VPMAXUB    Z1, Z13, Z2
+	VPMINUB    Z2, Z11, Z6
+	VPMAXUB    Z4, Z10, Z12
+	VPMINUB    Z12, Z6, Z15
+	VPMAXUB    Z3, Z9, Z0
+	VPMINUB    Z0, Z15, Z5
+	VMOVDQA64  Z30, Z8
+	VPERMI2B   Z27, Z21, Z8
+	VMOVDQA64  Z27, Z21
+	MOVQ       24(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z27
+	VMOVDQA64  Z31, Z7
+	VPERMI2B   Z27, Z21, Z7
+	VPMINUB    Z7, Z8, Z1
+	VPMAXUB    Z7, Z8, Z2
+	VMOVDQA64  Z21, Z4
+	VPMINUB    Z1, Z4, Z6
+	VPMAXUB    Z1, Z4, Z12
+	VPMINUB    Z12, Z2, Z3
+	VPMAXUB    Z12, Z2, Z15
+	VPMAXUB    Z6, Z13, Z0
+	VPMINUB    Z0, Z11, Z8
+	VPMAXUB    Z3, Z10, Z7
+	VPMINUB    Z7, Z8, Z4
+	VPMAXUB    Z15, Z9, Z1
+	VPMINUB    Z1, Z4, Z2
+	VMOVDQA64  Z30, Z12
+	VPERMI2B   Z28, Z22, Z12
+	VMOVDQA64  Z28, Z22
+	MOVQ       32(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z28
+	VMOVDQA64  Z31, Z13
+	VPERMI2B   Z28, Z22, Z13
+	VPMINUB    Z13, Z12, Z11
+	VPMAXUB    Z13, Z12, Z0
+	VMOVDQA64  Z22, Z10
+	VPMINUB    Z11, Z10, Z8
+	VPMAXUB    Z11, Z10, Z7
+	VPMINUB    Z7, Z0, Z9
+	VPMAXUB    Z7, Z0, Z4
+	VPMAXUB    Z8, Z6, Z1
+	VPMINUB    Z4, Z15, Z12
+	VPMINUB    Z12, Z1, Z13
+	VPMAXUB    Z12, Z1, Z10
+	VPMINUB    Z9, Z3, Z11
+	VPMAXUB    Z9, Z3, Z0
+	VPMINUB    Z11, Z13, Z7
+	VPMAXUB    Z11, Z13, Z6
+	VPMINUB    Z0, Z10, Z8
+	VPMAXUB    Z0, Z10, Z15
+	VPMAXUB    Z8, Z14, Z4
+	VPMINUB    Z4, Z15, Z1
+	VPMAXUB    Z6, Z16, Z12
+	VPMINUB    Z12, Z1, Z3
+	VPMAXUB    Z7, Z17, Z9
+	VPMINUB    Z9, Z3, Z13
+	VMOVDQA64  Z30, Z11
+	VPERMI2B   Z29, Z23, Z11
+	VMOVDQA64  Z29, Z23
+	MOVQ       40(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z29
+	VMOVDQA64  Z31, Z10
+	VPERMI2B   Z29, Z23, Z10
+	VPMINUB    Z10, Z11, Z0
+	VPMAXUB    Z10, Z11, Z14
+	VMOVDQA64  Z23, Z4
+	VPMINUB    Z0, Z4, Z16
+	VPMAXUB    Z0, Z4, Z1
+	VPMINUB    Z1, Z14, Z12
+	VPMAXUB    Z1, Z14, Z17
+	VPMAXUB    Z16, Z8, Z3
+	VPMINUB    Z3, Z15, Z9
+	VPMAXUB    Z12, Z6, Z11
+	VPMINUB    Z11, Z9, Z10
+	VPMAXUB    Z17, Z7, Z4
+	VPMINUB    Z4, Z10, Z0
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z0, (DX)(SI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z13, (DX)(SI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z2, (DX)(SI*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z5, (DX)(SI*1)
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, BX
+	JLT        block
+	VZEROUPPER
+	RET
+
+DATA shiftIndexes<>+0(SB)/1, $0x00
+DATA shiftIndexes<>+1(SB)/1, $0x01
+DATA shiftIndexes<>+2(SB)/1, $0x02
+DATA shiftIndexes<>+3(SB)/1, $0x03
+DATA shiftIndexes<>+4(SB)/1, $0x04
+DATA shiftIndexes<>+5(SB)/1, $0x05
+DATA shiftIndexes<>+6(SB)/1, $0x06
+DATA shiftIndexes<>+7(SB)/1, $0x07
+DATA shiftIndexes<>+8(SB)/1, $0x08
+DATA shiftIndexes<>+9(SB)/1, $0x09
+DATA shiftIndexes<>+10(SB)/1, $0x0a
+DATA shiftIndexes<>+11(SB)/1, $0x0b
+DATA shiftIndexes<>+12(SB)/1, $0x0c
+DATA shiftIndexes<>+13(SB)/1, $0x0d
+DATA shiftIndexes<>+14(SB)/1, $0x0e
+DATA shiftIndexes<>+15(SB)/1, $0x0f
+DATA shiftIndexes<>+16(SB)/1, $0x10
+DATA shiftIndexes<>+17(SB)/1, $0x11
+DATA shiftIndexes<>+18(SB)/1, $0x12
+DATA shiftIndexes<>+19(SB)/1, $0x13
+DATA shiftIndexes<>+20(SB)/1, $0x14
+DATA shiftIndexes<>+21(SB)/1, $0x15
+DATA shiftIndexes<>+22(SB)/1, $0x16
+DATA shiftIndexes<>+23(SB)/1, $0x17
+DATA shiftIndexes<>+24(SB)/1, $0x18
+DATA shiftIndexes<>+25(SB)/1, $0x19
+DATA shiftIndexes<>+26(SB)/1, $0x1a
+DATA shiftIndexes<>+27(SB)/1, $0x1b
+DATA shiftIndexes<>+28(SB)/1, $0x1c
+DATA shiftIndexes<>+29(SB)/1, $0x1d
+DATA shiftIndexes<>+30(SB)/1, $0x1e
+DATA shiftIndexes<>+31(SB)/1, $0x1f
+DATA shiftIndexes<>+32(SB)/1, $0x20
+DATA shiftIndexes<>+33(SB)/1, $0x21
+DATA shiftIndexes<>+34(SB)/1, $0x22
+DATA shiftIndexes<>+35(SB)/1, $0x23
+DATA shiftIndexes<>+36(SB)/1, $0x24
+DATA shiftIndexes<>+37(SB)/1, $0x25
+DATA shiftIndexes<>+38(SB)/1, $0x26
+DATA shiftIndexes<>+39(SB)/1, $0x27
+DATA shiftIndexes<>+40(SB)/1, $0x28
+DATA shiftIndexes<>+41(SB)/1, $0x29
+DATA shiftIndexes<>+42(SB)/1, $0x2a
+DATA shiftIndexes<>+43(SB)/1, $0x2b
+DATA shiftIndexes<>+44(SB)/1, $0x2c
+DATA shiftIndexes<>+45(SB)/1, $0x2d
+DATA shiftIndexes<>+46(SB)/1, $0x2e
+DATA shiftIndexes<>+47(SB)/1, $0x2f
+DATA shiftIndexes<>+48(SB)/1, $0x30
+DATA shiftIndexes<>+49(SB)/1, $0x31
+DATA shiftIndexes<>+50(SB)/1, $0x32
+DATA shiftIndexes<>+51(SB)/1, $0x33
+DATA shiftIndexes<>+52(SB)/1, $0x34
+DATA shiftIndexes<>+53(SB)/1, $0x35
+DATA shiftIndexes<>+54(SB)/1, $0x36
+DATA shiftIndexes<>+55(SB)/1, $0x37
+DATA shiftIndexes<>+56(SB)/1, $0x38
+DATA shiftIndexes<>+57(SB)/1, $0x39
+DATA shiftIndexes<>+58(SB)/1, $0x3a
+DATA shiftIndexes<>+59(SB)/1, $0x3b
+DATA shiftIndexes<>+60(SB)/1, $0x3c
+DATA shiftIndexes<>+61(SB)/1, $0x3d
+DATA shiftIndexes<>+62(SB)/1, $0x3e
+DATA shiftIndexes<>+63(SB)/1, $0x3f
+DATA shiftIndexes<>+64(SB)/1, $0x40
+DATA shiftIndexes<>+65(SB)/1, $0x41
+DATA shiftIndexes<>+66(SB)/1, $0x42
+DATA shiftIndexes<>+67(SB)/1, $0x43
+DATA shiftIndexes<>+68(SB)/1, $0x44
+DATA shiftIndexes<>+69(SB)/1, $0x45
+DATA shiftIndexes<>+70(SB)/1, $0x46
+DATA shiftIndexes<>+71(SB)/1, $0x47
+DATA shiftIndexes<>+72(SB)/1, $0x48
+DATA shiftIndexes<>+73(SB)/1, $0x49
+DATA shiftIndexes<>+74(SB)/1, $0x4a
+DATA shiftIndexes<>+75(SB)/1, $0x4b
+DATA shiftIndexes<>+76(SB)/1, $0x4c
+DATA shiftIndexes<>+77(SB)/1, $0x4d
+DATA shiftIndexes<>+78(SB)/1, $0x4e
+DATA shiftIndexes<>+79(SB)/1, $0x4f
+DATA shiftIndexes<>+80(SB)/1, $0x50
+DATA shiftIndexes<>+81(SB)/1, $0x51
+DATA shiftIndexes<>+82(SB)/1, $0x52
+DATA shiftIndexes<>+83(SB)/1, $0x53
+DATA shiftIndexes<>+84(SB)/1, $0x54
+DATA shiftIndexes<>+85(SB)/1, $0x55
+DATA shiftIndexes<>+86(SB)/1, $0x56
+DATA shiftIndexes<>+87(SB)/1, $0x57
+DATA shiftIndexes<>+88(SB)/1, $0x58
+DATA shiftIndexes<>+89(SB)/1, $0x59
+DATA shiftIndexes<>+90(SB)/1, $0x5a
+DATA shiftIndexes<>+91(SB)/1, $0x5b
+DATA shiftIndexes<>+92(SB)/1, $0x5c
+DATA shiftIndexes<>+93(SB)/1, $0x5d
+DATA shiftIndexes<>+94(SB)/1, $0x5e
+DATA shiftIndexes<>+95(SB)/1, $0x5f
+DATA shiftIndexes<>+96(SB)/1, $0x60
+DATA shiftIndexes<>+97(SB)/1, $0x61
+DATA shiftIndexes<>+98(SB)/1, $0x62
+DATA shiftIndexes<>+99(SB)/1, $0x63
+DATA shiftIndexes<>+100(SB)/1, $0x64
+DATA shiftIndexes<>+101(SB)/1, $0x65
+DATA shiftIndexes<>+102(SB)/1, $0x66
+DATA shiftIndexes<>+103(SB)/1, $0x67
+DATA shiftIndexes<>+104(SB)/1, $0x68
+DATA shiftIndexes<>+105(SB)/1, $0x69
+DATA shiftIndexes<>+106(SB)/1, $0x6a
+DATA shiftIndexes<>+107(SB)/1, $0x6b
+DATA shiftIndexes<>+108(SB)/1, $0x6c
+DATA shiftIndexes<>+109(SB)/1, $0x6d
+DATA shiftIndexes<>+110(SB)/1, $0x6e
+DATA shiftIndexes<>+111(SB)/1, $0x6f
+DATA shiftIndexes<>+112(SB)/1, $0x70
+DATA shiftIndexes<>+113(SB)/1, $0x71
+DATA shiftIndexes<>+114(SB)/1, $0x72
+DATA shiftIndexes<>+115(SB)/1, $0x73
+DATA shiftIndexes<>+116(SB)/1, $0x74
+DATA shiftIndexes<>+117(SB)/1, $0x75
+DATA shiftIndexes<>+118(SB)/1, $0x76
+DATA shiftIndexes<>+119(SB)/1, $0x77
+DATA shiftIndexes<>+120(SB)/1, $0x78
+DATA shiftIndexes<>+121(SB)/1, $0x79
+DATA shiftIndexes<>+122(SB)/1, $0x7a
+DATA shiftIndexes<>+123(SB)/1, $0x7b
+DATA shiftIndexes<>+124(SB)/1, $0x7c
+DATA shiftIndexes<>+125(SB)/1, $0x7d
+DATA shiftIndexes<>+126(SB)/1, $0x7e
+DATA shiftIndexes<>+127(SB)/1, $0x7f
+GLOBL shiftIndexes<>(SB), RODATA|NOPTR, $128
 
 // func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
@@ -447,8 +768,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -597,9 +918,200 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z12, (DX)(DI*1)
 	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, R8
+	ADDQ       $0x00000040, SI
 	CMPQ       DI, BX
+	JLT        block
+	VZEROUPPER
+	RET
+
+// func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·medianShifting3RowsUint16AVX512(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         n+48(FP), BX
+	MOVQ         spill+16(FP), DX
+	XORQ         SI, SI
+	MOVQ         channels+24(FP), DX
+	VPBROADCASTB DX, Z31
+	VMOVDQU64    shiftIndexes<>+64(SB), Z30
+	VPSUBB       Z31, Z30, Z30
+	VPADDB       shiftIndexes<>+0(SB), Z31, Z31
+	MOVQ         (CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z18
+	VMOVDQU64    (DX)(SI*1), Z24
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z19
+	VMOVDQU64    (DX)(SI*1), Z25
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z20
+	VMOVDQU64    (DX)(SI*1), Z26
+	MOVQ         24(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z21
+	VMOVDQU64    (DX)(SI*1), Z27
+	MOVQ         32(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z22
+	VMOVDQU64    (DX)(SI*1), Z28
+	MOVQ         40(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z23
+	VMOVDQU64    (DX)(SI*1), Z29
+
+block:
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	VMOVDQA64  Z30, Z0
+	VPERMI2B   Z25, Z19, Z0
+	VMOVDQA64  Z25, Z19
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z25
+	VMOVDQA64  Z31, Z1
+	VPERMI2B   Z25, Z19, Z1
+	VPMINUW    Z1, Z0, Z2
+	VPMAXUW    Z1, Z0, Z3
+	VMOVDQA64  Z19, Z4
+	VPMINUW    Z2, Z4, Z5
+	VPMAXUW    Z2, Z4, Z6
+	VPMINUW    Z6, Z3, Z7
+	VPMAXUW    Z6, Z3, Z8
+	VMOVDQA64  Z30, Z9
+	VPERMI2B   Z26, Z20, Z9
+	VMOVDQA64  Z26, Z20
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z26
+	VMOVDQA64  Z31, Z10
+	VPERMI2B   Z26, Z20, Z10
+	VPMINUW    Z10, Z9, Z11
+	VPMAXUW    Z10, Z9, Z12
+	VMOVDQA64  Z20, Z13
+	VPMINUW    Z11, Z13, Z14
+	VPMAXUW    Z11, Z13, Z15
+	VPMINUW    Z15, Z12, Z16
+	VPMAXUW    Z15, Z12, Z17
+	VPMAXUW    Z14, Z5, Z0
+	VPMINUW    Z17, Z8, Z1
+	VPMINUW    Z1, Z0, Z4
+	VPMAXUW    Z1, Z0, Z2
+	VPMINUW    Z16, Z7, Z3
+	VPMAXUW    Z16, Z7, Z6
+	VPMINUW    Z3, Z4, Z9
+	VPMAXUW    Z3, Z4, Z10
+	VPMINUW    Z6, Z2, Z13
+	VPMAXUW    Z6, Z2, Z11
+	VMOVDQA64  Z30, Z12
+	VPERMI2B   Z24, Z18, Z12
+	VMOVDQA64  Z24, Z18
+	MOVQ       (CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z24
+	VMOVDQA64  Z31, Z15
+	VPERMI2B   Z24, Z18, Z15
+	VPMINUW    Z15, Z12, Z5
+	VPMAXUW    Z15, Z12, Z8
+	VMOVDQA64  Z18, Z0
+	VPMINUW    Z5, Z0, Z1
+	VPMAXUW    Z5, Z0, Z7
+	VPMINUW    Z7, Z8, Z4
+	VPMAXUW    Z7, Z8, Z3
+	VPMAXUW    Z1, Z13, Z2
+	VPMINUW    Z2, Z11, Z6
+	VPMAXUW    Z4, Z10, Z12
+	VPMINUW    Z12, Z6, Z15
+	VPMAXUW    Z3, Z9, Z0
+	VPMINUW    Z0, Z15, Z5
+	VMOVDQA64  Z30, Z8
+	VPERMI2B   Z27, Z21, Z8
+	VMOVDQA64  Z27, Z21
+	MOVQ       24(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z27
+	VMOVDQA64  Z31, Z7
+	VPERMI2B   Z27, Z21, Z7
+	VPMINUW    Z7, Z8, Z1
+	VPMAXUW    Z7, Z8, Z2
+	VMOVDQA64  Z21, Z4
+	VPMINUW    Z1, Z4, Z6
+	VPMAXUW    Z1, Z4, Z12
+	VPMINUW    Z12, Z2, Z3
+	VPMAXUW    Z12, Z2, Z15
+	VPMAXUW    Z6, Z13, Z0
+	VPMINUW    Z0, Z11, Z8
+	VPMAXUW    Z3, Z10, Z7
+	VPMINUW    Z7, Z8, Z4
+	VPMAXUW    Z15, Z9, Z1
+	VPMINUW    Z1, Z4, Z2
+	VMOVDQA64  Z30, Z12
+	VPERMI2B   Z28, Z22, Z12
+	VMOVDQA64  Z28, Z22
+	MOVQ       32(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z28
+	VMOVDQA64  Z31, Z13
+	VPERMI2B   Z28, Z22, Z13
+	VPMINUW    Z13, Z12, Z11
+	VPMAXUW    Z13, Z12, Z0
+	VMOVDQA64  Z22, Z10
+	VPMINUW    Z11, Z10, Z8
+	VPMAXUW    Z11, Z10, Z7
+	VPMINUW    Z7, Z0, Z9
+	VPMAXUW    Z7, Z0, Z4
+	VPMAXUW    Z8, Z6, Z1
+	VPMINUW    Z4, Z15, Z12
+	VPMINUW    Z12, Z1, Z13
+	VPMAXUW    Z12, Z1, Z10
+	VPMINUW    Z9, Z3, Z11
+	VPMAXUW    Z9, Z3, Z0
+	VPMINUW    Z11, Z13, Z7
+	VPMAXUW    Z11, Z13, Z6
+	VPMINUW    Z0, Z10, Z8
+	VPMAXUW    Z0, Z10, Z15
+	VPMAXUW    Z8, Z14, Z4
+	VPMINUW    Z4, Z15, Z1
+	VPMAXUW    Z6, Z16, Z12
+	VPMINUW    Z12, Z1, Z3
+	VPMAXUW    Z7, Z17, Z9
+	VPMINUW    Z9, Z3, Z13
+	VMOVDQA64  Z30, Z11
+	VPERMI2B   Z29, Z23, Z11
+	VMOVDQA64  Z29, Z23
+	MOVQ       40(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z29
+	VMOVDQA64  Z31, Z10
+	VPERMI2B   Z29, Z23, Z10
+	VPMINUW    Z10, Z11, Z0
+	VPMAXUW    Z10, Z11, Z14
+	VMOVDQA64  Z23, Z4
+	VPMINUW    Z0, Z4, Z16
+	VPMAXUW    Z0, Z4, Z1
+	VPMINUW    Z1, Z14, Z12
+	VPMAXUW    Z1, Z14, Z17
+	VPMAXUW    Z16, Z8, Z3
+	VPMINUW    Z3, Z15, Z9
+	VPMAXUW    Z12, Z6, Z11
+	VPMINUW    Z11, Z9, Z10
+	VPMAXUW    Z17, Z7, Z4
+	VPMINUW    Z4, Z10, Z0
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z0, (DX)(SI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z13, (DX)(SI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z2, (DX)(SI*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z5, (DX)(SI*1)
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, BX
 	JLT        block
 	VZEROUPPER
 	RET
@@ -747,8 +1259,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -897,9 +1409,200 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z12, (DX)(DI*1)
 	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, SI
 	ADDQ       $0x00000040, R8
+	ADDQ       $0x00000040, SI
 	CMPQ       DI, BX
+	JLT        block
+	VZEROUPPER
+	RET
+
+// func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·medianShifting3RowsInt16AVX512(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         n+48(FP), BX
+	MOVQ         spill+16(FP), DX
+	XORQ         SI, SI
+	MOVQ         channels+24(FP), DX
+	VPBROADCASTB DX, Z31
+	VMOVDQU64    shiftIndexes<>+64(SB), Z30
+	VPSUBB       Z31, Z30, Z30
+	VPADDB       shiftIndexes<>+0(SB), Z31, Z31
+	MOVQ         (CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z18
+	VMOVDQU64    (DX)(SI*1), Z24
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z19
+	VMOVDQU64    (DX)(SI*1), Z25
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z20
+	VMOVDQU64    (DX)(SI*1), Z26
+	MOVQ         24(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z21
+	VMOVDQU64    (DX)(SI*1), Z27
+	MOVQ         32(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z22
+	VMOVDQU64    (DX)(SI*1), Z28
+	MOVQ         40(CX), DX
+	VMOVDQU64    -64(DX)(SI*1), Z23
+	VMOVDQU64    (DX)(SI*1), Z29
+
+block:
+	MOVQ       16(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       24(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       32(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       40(CX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(SI*1)
+	VMOVDQA64  Z30, Z0
+	VPERMI2B   Z25, Z19, Z0
+	VMOVDQA64  Z25, Z19
+	MOVQ       8(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z25
+	VMOVDQA64  Z31, Z1
+	VPERMI2B   Z25, Z19, Z1
+	VPMINSW    Z1, Z0, Z2
+	VPMAXSW    Z1, Z0, Z3
+	VMOVDQA64  Z19, Z4
+	VPMINSW    Z2, Z4, Z5
+	VPMAXSW    Z2, Z4, Z6
+	VPMINSW    Z6, Z3, Z7
+	VPMAXSW    Z6, Z3, Z8
+	VMOVDQA64  Z30, Z9
+	VPERMI2B   Z26, Z20, Z9
+	VMOVDQA64  Z26, Z20
+	MOVQ       16(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z26
+	VMOVDQA64  Z31, Z10
+	VPERMI2B   Z26, Z20, Z10
+	VPMINSW    Z10, Z9, Z11
+	VPMAXSW    Z10, Z9, Z12
+	VMOVDQA64  Z20, Z13
+	VPMINSW    Z11, Z13, Z14
+	VPMAXSW    Z11, Z13, Z15
+	VPMINSW    Z15, Z12, Z16
+	VPMAXSW    Z15, Z12, Z17
+	VPMAXSW    Z14, Z5, Z0
+	VPMINSW    Z17, Z8, Z1
+	VPMINSW    Z1, Z0, Z4
+	VPMAXSW    Z1, Z0, Z2
+	VPMINSW    Z16, Z7, Z3
+	VPMAXSW    Z16, Z7, Z6
+	VPMINSW    Z3, Z4, Z9
+	VPMAXSW    Z3, Z4, Z10
+	VPMINSW    Z6, Z2, Z13
+	VPMAXSW    Z6, Z2, Z11
+	VMOVDQA64  Z30, Z12
+	VPERMI2B   Z24, Z18, Z12
+	VMOVDQA64  Z24, Z18
+	MOVQ       (CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z24
+	VMOVDQA64  Z31, Z15
+	VPERMI2B   Z24, Z18, Z15
+	VPMINSW    Z15, Z12, Z5
+	VPMAXSW    Z15, Z12, Z8
+	VMOVDQA64  Z18, Z0
+	VPMINSW    Z5, Z0, Z1
+	VPMAXSW    Z5, Z0, Z7
+	VPMINSW    Z7, Z8, Z4
+	VPMAXSW    Z7, Z8, Z3
+	VPMAXSW    Z1, Z13, Z2
+	VPMINSW    Z2, Z11, Z6
+	VPMAXSW    Z4, Z10, Z12
+	VPMINSW    Z12, Z6, Z15
+	VPMAXSW    Z3, Z9, Z0
+	VPMINSW    Z0, Z15, Z5
+	VMOVDQA64  Z30, Z8
+	VPERMI2B   Z27, Z21, Z8
+	VMOVDQA64  Z27, Z21
+	MOVQ       24(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z27
+	VMOVDQA64  Z31, Z7
+	VPERMI2B   Z27, Z21, Z7
+	VPMINSW    Z7, Z8, Z1
+	VPMAXSW    Z7, Z8, Z2
+	VMOVDQA64  Z21, Z4
+	VPMINSW    Z1, Z4, Z6
+	VPMAXSW    Z1, Z4, Z12
+	VPMINSW    Z12, Z2, Z3
+	VPMAXSW    Z12, Z2, Z15
+	VPMAXSW    Z6, Z13, Z0
+	VPMINSW    Z0, Z11, Z8
+	VPMAXSW    Z3, Z10, Z7
+	VPMINSW    Z7, Z8, Z4
+	VPMAXSW    Z15, Z9, Z1
+	VPMINSW    Z1, Z4, Z2
+	VMOVDQA64  Z30, Z12
+	VPERMI2B   Z28, Z22, Z12
+	VMOVDQA64  Z28, Z22
+	MOVQ       32(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z28
+	VMOVDQA64  Z31, Z13
+	VPERMI2B   Z28, Z22, Z13
+	VPMINSW    Z13, Z12, Z11
+	VPMAXSW    Z13, Z12, Z0
+	VMOVDQA64  Z22, Z10
+	VPMINSW    Z11, Z10, Z8
+	VPMAXSW    Z11, Z10, Z7
+	VPMINSW    Z7, Z0, Z9
+	VPMAXSW    Z7, Z0, Z4
+	VPMAXSW    Z8, Z6, Z1
+	VPMINSW    Z4, Z15, Z12
+	VPMINSW    Z12, Z1, Z13
+	VPMAXSW    Z12, Z1, Z10
+	VPMINSW    Z9, Z3, Z11
+	VPMAXSW    Z9, Z3, Z0
+	VPMINSW    Z11, Z13, Z7
+	VPMAXSW    Z11, Z13, Z6
+	VPMINSW    Z0, Z10, Z8
+	VPMAXSW    Z0, Z10, Z15
+	VPMAXSW    Z8, Z14, Z4
+	VPMINSW    Z4, Z15, Z1
+	VPMAXSW    Z6, Z16, Z12
+	VPMINSW    Z12, Z1, Z3
+	VPMAXSW    Z7, Z17, Z9
+	VPMINSW    Z9, Z3, Z13
+	VMOVDQA64  Z30, Z11
+	VPERMI2B   Z29, Z23, Z11
+	VMOVDQA64  Z29, Z23
+	MOVQ       40(CX), DX
+	VMOVDQU64  64(DX)(SI*1), Z29
+	VMOVDQA64  Z31, Z10
+	VPERMI2B   Z29, Z23, Z10
+	VPMINSW    Z10, Z11, Z0
+	VPMAXSW    Z10, Z11, Z14
+	VMOVDQA64  Z23, Z4
+	VPMINSW    Z0, Z4, Z16
+	VPMAXSW    Z0, Z4, Z1
+	VPMINSW    Z1, Z14, Z12
+	VPMAXSW    Z1, Z14, Z17
+	VPMAXSW    Z16, Z8, Z3
+	VPMINSW    Z3, Z15, Z9
+	VPMAXSW    Z12, Z6, Z11
+	VPMINSW    Z11, Z9, Z10
+	VPMAXSW    Z17, Z7, Z4
+	VPMINSW    Z4, Z10, Z0
+	MOVQ       24(AX), DX
+	VMOVDQU64  Z0, (DX)(SI*1)
+	MOVQ       16(AX), DX
+	VMOVDQU64  Z13, (DX)(SI*1)
+	MOVQ       8(AX), DX
+	VMOVDQU64  Z2, (DX)(SI*1)
+	MOVQ       (AX), DX
+	VMOVDQU64  Z5, (DX)(SI*1)
+	ADDQ       $0x00000040, SI
+	CMPQ       SI, BX
 	JLT        block
 	VZEROUPPER
 	RET
@@ -1155,8 +1858,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y15, (DX)(R8*1)
 	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, DI
 	ADDQ       $0x00000020, R9
+	ADDQ       $0x00000020, DI
 	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
@@ -1305,13 +2008,13 @@ TEXT ·medianOf3RowsFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ      rows+8(FP), CX
 	MOVQ      n+48(FP), BX
 	MOVQ      spill+16(FP), DX
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 	MOVQ      channels+24(FP), DX
 	IMUL3Q    $0x00000001, DX, SI
 	NEGQ      SI
 	IMUL3Q    $0x00000000, DX, DI
 	IMUL3Q    $0x00000001, DX, R8
-	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
-	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 
 block:
 	MOVQ          16(CX), DX
@@ -1527,8 +2230,8 @@ block:
 	MOVQ          (AX), DX
 	VMOVDQU64     Z23, (DX)(DI*1)
 	ADDQ          $0x00000040, DI
-	ADDQ          $0x00000040, SI
 	ADDQ          $0x00000040, R8
+	ADDQ          $0x00000040, SI
 	CMPQ          DI, BX
 	JLT           block
 	VZEROUPPER
@@ -1797,6 +2500,285 @@ DATA sameNaNAVX512<>+61(SB)/1, $0x00
 DATA sameNaNAVX512<>+62(SB)/1, $0xc0
 DATA sameNaNAVX512<>+63(SB)/1, $0x7f
 GLOBL sameNaNAVX512<>(SB), RODATA|NOPTR, $64
+
+// func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·medianShifting3RowsFloat32AVX512(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         rows+8(FP), CX
+	MOVQ         n+48(FP), BX
+	MOVQ         spill+16(FP), SI
+	VMOVDQU64    keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64    keyRotation4286578689AVX512<>+0(SB), Z3
+	XORQ         DI, DI
+	MOVQ         channels+24(FP), DX
+	VPBROADCASTB DX, Z31
+	VMOVDQU64    shiftIndexes<>+64(SB), Z30
+	VPSUBB       Z31, Z30, Z30
+	VPADDB       shiftIndexes<>+0(SB), Z31, Z31
+	MOVQ         (CX), DX
+	VMOVDQU64    -64(DX)(DI*1), Z18
+	VPSRAD       $0x1f, Z18, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z18
+	VPADDD       Z3, Z18, Z18
+	VMOVDQU64    (DX)(DI*1), Z24
+	VPSRAD       $0x1f, Z24, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z24
+	VPADDD       Z3, Z24, Z24
+	MOVQ         8(CX), DX
+	VMOVDQU64    -64(DX)(DI*1), Z19
+	VPSRAD       $0x1f, Z19, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z19
+	VPADDD       Z3, Z19, Z19
+	VMOVDQU64    (DX)(DI*1), Z25
+	VPSRAD       $0x1f, Z25, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z25
+	VPADDD       Z3, Z25, Z25
+	MOVQ         16(CX), DX
+	VMOVDQU64    -64(DX)(DI*1), Z20
+	VPSRAD       $0x1f, Z20, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z20
+	VPADDD       Z3, Z20, Z20
+	VMOVDQU64    (DX)(DI*1), Z26
+	VPSRAD       $0x1f, Z26, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z26
+	VPADDD       Z3, Z26, Z26
+	MOVQ         24(CX), DX
+	VMOVDQU64    -64(DX)(DI*1), Z21
+	VPSRAD       $0x1f, Z21, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z21
+	VPADDD       Z3, Z21, Z21
+	VMOVDQU64    (DX)(DI*1), Z27
+	VPSRAD       $0x1f, Z27, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z27
+	VPADDD       Z3, Z27, Z27
+	MOVQ         32(CX), DX
+	VMOVDQU64    -64(DX)(DI*1), Z22
+	VPSRAD       $0x1f, Z22, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z22
+	VPADDD       Z3, Z22, Z22
+	VMOVDQU64    (DX)(DI*1), Z28
+	VPSRAD       $0x1f, Z28, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z28
+	VPADDD       Z3, Z28, Z28
+	MOVQ         40(CX), DX
+	VMOVDQU64    -64(DX)(DI*1), Z23
+	VPSRAD       $0x1f, Z23, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z23
+	VPADDD       Z3, Z23, Z23
+	VMOVDQU64    (DX)(DI*1), Z29
+	VPSRAD       $0x1f, Z29, Z0
+	VPTERNLOGD   $0x78, Z2, Z0, Z29
+	VPADDD       Z3, Z29, Z29
+
+block:
+	MOVQ          16(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          (AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          24(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          8(AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          32(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          16(AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          40(CX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	MOVQ          24(AX), DX
+	PREFETCHT1    1024(DX)(DI*1)
+	VMOVDQA64     Z30, Z4
+	VPERMI2B      Z25, Z19, Z4
+	VMOVDQA64     Z25, Z19
+	MOVQ          8(CX), DX
+	VMOVDQU64     64(DX)(DI*1), Z25
+	VPSRAD        $0x1f, Z25, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z25
+	VPADDD        Z3, Z25, Z25
+	VMOVDQA64     Z31, Z5
+	VPERMI2B      Z25, Z19, Z5
+	VPMINSD       Z5, Z4, Z6
+	VPMAXSD       Z5, Z4, Z7
+	VMOVDQA64     Z19, Z8
+	VPMINSD       Z6, Z8, Z9
+	VPMAXSD       Z6, Z8, Z10
+	VPMINSD       Z10, Z7, Z11
+	VPMAXSD       Z10, Z7, Z12
+	VMOVDQA64     Z30, Z13
+	VPERMI2B      Z26, Z20, Z13
+	VMOVDQA64     Z26, Z20
+	MOVQ          16(CX), DX
+	VMOVDQU64     64(DX)(DI*1), Z26
+	VPSRAD        $0x1f, Z26, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z26
+	VPADDD        Z3, Z26, Z26
+	VMOVDQA64     Z31, Z14
+	VPERMI2B      Z26, Z20, Z14
+	VPMINSD       Z14, Z13, Z15
+	VPMAXSD       Z14, Z13, Z16
+	VMOVDQA64     Z20, Z17
+	VPMINSD       Z15, Z17, Z4
+	VPMAXSD       Z15, Z17, Z5
+	VPMINSD       Z5, Z16, Z8
+	VPMAXSD       Z5, Z16, Z6
+	VPMAXSD       Z4, Z9, Z7
+	VPMINSD       Z6, Z12, Z10
+	VPMAXSD       Z6, Z12, Z13
+	VPMINSD       Z10, Z7, Z14
+	VPMAXSD       Z10, Z7, Z17
+	VPMINSD       Z8, Z11, Z15
+	VPMAXSD       Z8, Z11, Z16
+	VPMINSD       Z15, Z14, Z5
+	VPMAXSD       Z15, Z14, Z9
+	VPMINSD       Z16, Z17, Z12
+	VPMAXSD       Z16, Z17, Z7
+	VMOVDQA64     Z30, Z10
+	VPERMI2B      Z24, Z18, Z10
+	VMOVDQA64     Z24, Z18
+	MOVQ          (CX), DX
+	VMOVDQU64     64(DX)(DI*1), Z24
+	VPSRAD        $0x1f, Z24, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z24
+	VPADDD        Z3, Z24, Z24
+	VMOVDQA64     Z31, Z11
+	VPERMI2B      Z24, Z18, Z11
+	VPMINSD       Z11, Z10, Z14
+	VPMAXSD       Z11, Z10, Z15
+	VMOVDQA64     Z18, Z17
+	VPMINSD       Z14, Z17, Z16
+	VPMAXSD       Z14, Z17, Z10
+	VPMINSD       Z10, Z15, Z11
+	VPMAXSD       Z10, Z15, Z17
+	VPMAXSD       Z16, Z12, Z14
+	VPMINSD       Z14, Z7, Z15
+	VPMAXSD       Z11, Z9, Z10
+	VPMINSD       Z10, Z15, Z16
+	VPMAXSD       Z17, Z5, Z14
+	VPMINSD       Z14, Z16, Z11
+	VPMAXSD       Z17, Z13, Z15
+	VMOVDQA64     Z30, Z10
+	VPERMI2B      Z27, Z21, Z10
+	VMOVDQA64     Z27, Z21
+	MOVQ          24(CX), DX
+	VMOVDQU64     64(DX)(DI*1), Z27
+	VPSRAD        $0x1f, Z27, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z27
+	VPADDD        Z3, Z27, Z27
+	VMOVDQA64     Z31, Z16
+	VPERMI2B      Z27, Z21, Z16
+	VPMINSD       Z16, Z10, Z14
+	VPMAXSD       Z16, Z10, Z17
+	VMOVDQA64     Z21, Z10
+	VPMINSD       Z14, Z10, Z16
+	VPMAXSD       Z14, Z10, Z10
+	VPMINSD       Z10, Z17, Z14
+	VPMAXSD       Z10, Z17, Z17
+	VPMAXSD       Z16, Z12, Z10
+	VPMINSD       Z10, Z7, Z12
+	VPMAXSD       Z14, Z9, Z7
+	VPMINSD       Z7, Z12, Z10
+	VPMAXSD       Z17, Z5, Z9
+	VPMINSD       Z9, Z10, Z12
+	VPMAXSD       Z17, Z13, Z7
+	VMOVDQA64     Z30, Z5
+	VPERMI2B      Z28, Z22, Z5
+	VMOVDQA64     Z28, Z22
+	MOVQ          32(CX), DX
+	VMOVDQU64     64(DX)(DI*1), Z28
+	VPSRAD        $0x1f, Z28, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z28
+	VPADDD        Z3, Z28, Z28
+	VMOVDQA64     Z31, Z10
+	VPERMI2B      Z28, Z22, Z10
+	VPMINSD       Z10, Z5, Z9
+	VPMAXSD       Z10, Z5, Z13
+	VMOVDQA64     Z22, Z5
+	VPMINSD       Z9, Z5, Z10
+	VPMAXSD       Z9, Z5, Z5
+	VPMINSD       Z5, Z13, Z9
+	VPMAXSD       Z5, Z13, Z13
+	VPMAXSD       Z10, Z16, Z5
+	VPMINSD       Z13, Z17, Z16
+	VPMAXSD       Z13, Z17, Z10
+	VPMINSD       Z16, Z5, Z17
+	VPMAXSD       Z16, Z5, Z13
+	VPMINSD       Z9, Z14, Z5
+	VPMAXSD       Z9, Z14, Z16
+	VPMINSD       Z5, Z17, Z14
+	VPMAXSD       Z5, Z17, Z9
+	VPMINSD       Z16, Z13, Z17
+	VPMAXSD       Z16, Z13, Z5
+	VPMAXSD       Z17, Z4, Z13
+	VPMINSD       Z13, Z5, Z16
+	VPMAXSD       Z9, Z8, Z4
+	VPMINSD       Z4, Z16, Z13
+	VPMAXSD       Z14, Z6, Z8
+	VPMINSD       Z8, Z13, Z16
+	VPMAXSD       Z10, Z6, Z4
+	VMOVDQA64     Z30, Z13
+	VPERMI2B      Z29, Z23, Z13
+	VMOVDQA64     Z29, Z23
+	MOVQ          40(CX), DX
+	VMOVDQU64     64(DX)(DI*1), Z29
+	VPSRAD        $0x1f, Z29, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z29
+	VPADDD        Z3, Z29, Z29
+	VMOVDQA64     Z31, Z8
+	VPERMI2B      Z29, Z23, Z8
+	VPMINSD       Z8, Z13, Z6
+	VPMAXSD       Z8, Z13, Z13
+	VMOVDQA64     Z23, Z8
+	VMOVDQU64     Z11, (SI)
+	VPMINSD       Z6, Z8, Z11
+	VPMAXSD       Z6, Z8, Z8
+	VPMINSD       Z8, Z13, Z6
+	VPMAXSD       Z8, Z13, Z13
+	VPMAXSD       Z11, Z17, Z8
+	VPMINSD       Z8, Z5, Z17
+	VPMAXSD       Z6, Z9, Z11
+	VPMINSD       Z11, Z17, Z5
+	VPMAXSD       Z13, Z14, Z8
+	VPMINSD       Z8, Z5, Z9
+	VPMAXSD       Z13, Z10, Z6
+	VMOVDQU64     Z6, Z1
+	VPSUBD        Z3, Z9, Z9
+	VPSRAD        $0x1f, Z9, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z9
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z9
+	MOVQ          24(AX), DX
+	VMOVDQU64     Z9, (DX)(DI*1)
+	VMOVDQU64     Z4, Z1
+	VPSUBD        Z3, Z16, Z16
+	VPSRAD        $0x1f, Z16, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z16
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z16
+	MOVQ          16(AX), DX
+	VMOVDQU64     Z16, (DX)(DI*1)
+	VMOVDQU64     Z7, Z1
+	VPSUBD        Z3, Z12, Z12
+	VPSRAD        $0x1f, Z12, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z12
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z12
+	MOVQ          8(AX), DX
+	VMOVDQU64     Z12, (DX)(DI*1)
+	VMOVDQU64     Z15, Z1
+	VMOVDQU64     (SI), Z17
+	VPSUBD        Z3, Z17, Z17
+	VPSRAD        $0x1f, Z17, Z0
+	VPTERNLOGD    $0x78, Z2, Z0, Z17
+	VPCMPGTD.BCST infinityKeyAVX512<>+0(SB), Z1, K1
+	VPBROADCASTD  sameNaNAVX512<>+0(SB), K1, Z17
+	MOVQ          (AX), DX
+	VMOVDQU64     Z17, (DX)(DI*1)
+	ADDQ          $0x00000040, DI
+	CMPQ          DI, BX
+	JLT           block
+	VZEROUPPER
+	RET
 
 // func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 // Requires: AVX, AVX2, MMX+
@@ -2256,10 +3238,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y8, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
 	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
@@ -2689,10 +3671,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z13, (DX)(R8*1)
 	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, SI
-	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R10
+	ADDQ       $0x00000040, SI
+	ADDQ       $0x00000040, DI
 	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
@@ -3156,10 +4138,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y8, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
 	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
@@ -3589,10 +4571,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z13, (DX)(R8*1)
 	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, SI
-	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R10
+	ADDQ       $0x00000040, SI
+	ADDQ       $0x00000040, DI
 	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
@@ -4056,10 +5038,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y8, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
 	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
@@ -4489,10 +5471,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z13, (DX)(R8*1)
 	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, SI
-	ADDQ       $0x00000040, DI
 	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R10
+	ADDQ       $0x00000040, SI
+	ADDQ       $0x00000040, DI
 	CMPQ       R8, BX
 	JLT        block
 	VZEROUPPER
@@ -5168,10 +6150,10 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y14, (DX)(R9*1)
 	ADDQ       $0x00000020, R9
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
 	ADDQ       $0x00000020, R10
 	ADDQ       $0x00000020, R11
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
 	CMPQ       R9, BX
 	JLT        block
 	VZEROUPPER
@@ -5184,6 +6166,8 @@ TEXT ·medianOf5RowsFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ      rows+8(FP), CX
 	MOVQ      n+48(FP), BX
 	MOVQ      spill+16(FP), SI
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 	MOVQ      channels+24(FP), DX
 	IMUL3Q    $0x00000002, DX, DI
 	NEGQ      DI
@@ -5192,8 +6176,6 @@ TEXT ·medianOf5RowsFloat32AVX512(SB), NOSPLIT, $0-56
 	IMUL3Q    $0x00000000, DX, R9
 	IMUL3Q    $0x00000001, DX, R10
 	IMUL3Q    $0x00000002, DX, R11
-	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
-	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 
 block:
 	MOVQ          32(CX), DX
@@ -5757,10 +6739,10 @@ block:
 	MOVQ          (AX), DX
 	VMOVDQU64     Z11, (DX)(R9*1)
 	ADDQ          $0x00000040, R9
-	ADDQ          $0x00000040, DI
-	ADDQ          $0x00000040, R8
 	ADDQ          $0x00000040, R10
 	ADDQ          $0x00000040, R11
+	ADDQ          $0x00000040, DI
+	ADDQ          $0x00000040, R8
 	CMPQ          R9, BX
 	JLT           block
 	VZEROUPPER
@@ -6863,12 +7845,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -7859,12 +8841,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z14, (DX)(R10*1)
 	ADDQ       $0x00000040, R10
-	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R11
 	ADDQ       $0x00000040, R12
 	ADDQ       $0x00000040, R13
+	ADDQ       $0x00000040, DI
+	ADDQ       $0x00000040, R8
+	ADDQ       $0x00000040, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -8967,12 +9949,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -9963,12 +10945,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z14, (DX)(R10*1)
 	ADDQ       $0x00000040, R10
-	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R11
 	ADDQ       $0x00000040, R12
 	ADDQ       $0x00000040, R13
+	ADDQ       $0x00000040, DI
+	ADDQ       $0x00000040, R8
+	ADDQ       $0x00000040, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -11071,12 +12053,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -12067,12 +13049,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU64  Z14, (DX)(R10*1)
 	ADDQ       $0x00000040, R10
-	ADDQ       $0x00000040, DI
-	ADDQ       $0x00000040, R8
-	ADDQ       $0x00000040, R9
 	ADDQ       $0x00000040, R11
 	ADDQ       $0x00000040, R12
 	ADDQ       $0x00000040, R13
+	ADDQ       $0x00000040, DI
+	ADDQ       $0x00000040, R8
+	ADDQ       $0x00000040, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -13537,12 +14519,12 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y14, (DX)(R10*1)
 	ADDQ       $0x00000020, R10
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, R9
 	ADDQ       $0x00000020, R11
 	ADDQ       $0x00000020, R12
 	ADDQ       $0x00000020, R13
+	ADDQ       $0x00000020, DI
+	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, R9
 	CMPQ       R10, BX
 	JLT        block
 	VZEROUPPER
@@ -13555,6 +14537,8 @@ TEXT ·medianOf7RowsFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ      rows+8(FP), CX
 	MOVQ      n+48(FP), BX
 	MOVQ      spill+16(FP), SI
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 	MOVQ      channels+24(FP), DX
 	IMUL3Q    $0x00000003, DX, DI
 	NEGQ      DI
@@ -13566,8 +14550,6 @@ TEXT ·medianOf7RowsFloat32AVX512(SB), NOSPLIT, $0-56
 	IMUL3Q    $0x00000001, DX, R11
 	IMUL3Q    $0x00000002, DX, R12
 	IMUL3Q    $0x00000003, DX, R13
-	VMOVDQU64 keyBitsAVX512<>+0(SB), Z2
-	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z3
 
 block:
 	MOVQ          48(CX), DX
@@ -14803,12 +15785,12 @@ block:
 	MOVQ          (AX), DX
 	VMOVDQU64     Z7, (DX)(R10*1)
 	ADDQ          $0x00000040, R10
-	ADDQ          $0x00000040, DI
-	ADDQ          $0x00000040, R8
-	ADDQ          $0x00000040, R9
 	ADDQ          $0x00000040, R11
 	ADDQ          $0x00000040, R12
 	ADDQ          $0x00000040, R13
+	ADDQ          $0x00000040, DI
+	ADDQ          $0x00000040, R8
+	ADDQ          $0x00000040, R9
 	CMPQ          R10, BX
 	JLT           block
 	VZEROUPPER

@@ -32,11 +32,18 @@ var medianTable = [...][2][3]squaresRoutine{
 	},
 }
 
+func medianRoutine(size int, t dtype.Type, channels int) squaresRoutine {
+	if size == 3 && path >= isaAVX512 && channels <= squareBlock {
+		return byType(t, medianShifting3RowsAVX512, medianShifting3RowsUint16AVX512, medianShifting3RowsInt16AVX512, medianShifting3RowsFloat32AVX512)
+	}
+	return medianTable[t][path-isaAVX2][size/2-1]
+}
+
 // hasMedianNetwork reports whether the instruction set has a network for the size.
 func hasMedianNetwork(size int) bool { return size <= medianLargest && path >= isaAVX2 }
 
 func newMedianNetwork(size int, t dtype.Type, in Shape) *medianNetwork {
-	m := &medianNetwork{smallSquares: newSmallSquares(medianTable[t][path-isaAVX2][size/2-1], rectangle{size, size}, in.Channels), in: in}
+	m := &medianNetwork{smallSquares: newSmallSquares(medianRoutine(size, t, in.Channels), rectangle{size, size}, in.Channels), in: in}
 	longest := 2*m.margin + squareBlock // of a row without an inside
 	m.ends, m.to = makeRows(Shape{longest + 2*m.margin, squareRows + size - 1, 1}), makeRows(Shape{longest, squareRows, 1})
 	return m

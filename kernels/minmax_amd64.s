@@ -268,8 +268,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -288,8 +288,8 @@ TEXT ·minOfRectanglesAVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresIndexes<>+0(SB), Z1
-	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	VMOVDQU64    shiftIndexes<>+0(SB), Z1
+	VMOVDQU64    shiftIndexes<>+64(SB), Z2
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z3
 	MOVQ         (CX)(SI*8), DX
@@ -473,135 +473,135 @@ columnDone:
 	VZEROUPPER
 	RET
 
-DATA squaresIndexes<>+0(SB)/1, $0x00
-DATA squaresIndexes<>+1(SB)/1, $0x01
-DATA squaresIndexes<>+2(SB)/1, $0x02
-DATA squaresIndexes<>+3(SB)/1, $0x03
-DATA squaresIndexes<>+4(SB)/1, $0x04
-DATA squaresIndexes<>+5(SB)/1, $0x05
-DATA squaresIndexes<>+6(SB)/1, $0x06
-DATA squaresIndexes<>+7(SB)/1, $0x07
-DATA squaresIndexes<>+8(SB)/1, $0x08
-DATA squaresIndexes<>+9(SB)/1, $0x09
-DATA squaresIndexes<>+10(SB)/1, $0x0a
-DATA squaresIndexes<>+11(SB)/1, $0x0b
-DATA squaresIndexes<>+12(SB)/1, $0x0c
-DATA squaresIndexes<>+13(SB)/1, $0x0d
-DATA squaresIndexes<>+14(SB)/1, $0x0e
-DATA squaresIndexes<>+15(SB)/1, $0x0f
-DATA squaresIndexes<>+16(SB)/1, $0x10
-DATA squaresIndexes<>+17(SB)/1, $0x11
-DATA squaresIndexes<>+18(SB)/1, $0x12
-DATA squaresIndexes<>+19(SB)/1, $0x13
-DATA squaresIndexes<>+20(SB)/1, $0x14
-DATA squaresIndexes<>+21(SB)/1, $0x15
-DATA squaresIndexes<>+22(SB)/1, $0x16
-DATA squaresIndexes<>+23(SB)/1, $0x17
-DATA squaresIndexes<>+24(SB)/1, $0x18
-DATA squaresIndexes<>+25(SB)/1, $0x19
-DATA squaresIndexes<>+26(SB)/1, $0x1a
-DATA squaresIndexes<>+27(SB)/1, $0x1b
-DATA squaresIndexes<>+28(SB)/1, $0x1c
-DATA squaresIndexes<>+29(SB)/1, $0x1d
-DATA squaresIndexes<>+30(SB)/1, $0x1e
-DATA squaresIndexes<>+31(SB)/1, $0x1f
-DATA squaresIndexes<>+32(SB)/1, $0x20
-DATA squaresIndexes<>+33(SB)/1, $0x21
-DATA squaresIndexes<>+34(SB)/1, $0x22
-DATA squaresIndexes<>+35(SB)/1, $0x23
-DATA squaresIndexes<>+36(SB)/1, $0x24
-DATA squaresIndexes<>+37(SB)/1, $0x25
-DATA squaresIndexes<>+38(SB)/1, $0x26
-DATA squaresIndexes<>+39(SB)/1, $0x27
-DATA squaresIndexes<>+40(SB)/1, $0x28
-DATA squaresIndexes<>+41(SB)/1, $0x29
-DATA squaresIndexes<>+42(SB)/1, $0x2a
-DATA squaresIndexes<>+43(SB)/1, $0x2b
-DATA squaresIndexes<>+44(SB)/1, $0x2c
-DATA squaresIndexes<>+45(SB)/1, $0x2d
-DATA squaresIndexes<>+46(SB)/1, $0x2e
-DATA squaresIndexes<>+47(SB)/1, $0x2f
-DATA squaresIndexes<>+48(SB)/1, $0x30
-DATA squaresIndexes<>+49(SB)/1, $0x31
-DATA squaresIndexes<>+50(SB)/1, $0x32
-DATA squaresIndexes<>+51(SB)/1, $0x33
-DATA squaresIndexes<>+52(SB)/1, $0x34
-DATA squaresIndexes<>+53(SB)/1, $0x35
-DATA squaresIndexes<>+54(SB)/1, $0x36
-DATA squaresIndexes<>+55(SB)/1, $0x37
-DATA squaresIndexes<>+56(SB)/1, $0x38
-DATA squaresIndexes<>+57(SB)/1, $0x39
-DATA squaresIndexes<>+58(SB)/1, $0x3a
-DATA squaresIndexes<>+59(SB)/1, $0x3b
-DATA squaresIndexes<>+60(SB)/1, $0x3c
-DATA squaresIndexes<>+61(SB)/1, $0x3d
-DATA squaresIndexes<>+62(SB)/1, $0x3e
-DATA squaresIndexes<>+63(SB)/1, $0x3f
-DATA squaresIndexes<>+64(SB)/1, $0x40
-DATA squaresIndexes<>+65(SB)/1, $0x41
-DATA squaresIndexes<>+66(SB)/1, $0x42
-DATA squaresIndexes<>+67(SB)/1, $0x43
-DATA squaresIndexes<>+68(SB)/1, $0x44
-DATA squaresIndexes<>+69(SB)/1, $0x45
-DATA squaresIndexes<>+70(SB)/1, $0x46
-DATA squaresIndexes<>+71(SB)/1, $0x47
-DATA squaresIndexes<>+72(SB)/1, $0x48
-DATA squaresIndexes<>+73(SB)/1, $0x49
-DATA squaresIndexes<>+74(SB)/1, $0x4a
-DATA squaresIndexes<>+75(SB)/1, $0x4b
-DATA squaresIndexes<>+76(SB)/1, $0x4c
-DATA squaresIndexes<>+77(SB)/1, $0x4d
-DATA squaresIndexes<>+78(SB)/1, $0x4e
-DATA squaresIndexes<>+79(SB)/1, $0x4f
-DATA squaresIndexes<>+80(SB)/1, $0x50
-DATA squaresIndexes<>+81(SB)/1, $0x51
-DATA squaresIndexes<>+82(SB)/1, $0x52
-DATA squaresIndexes<>+83(SB)/1, $0x53
-DATA squaresIndexes<>+84(SB)/1, $0x54
-DATA squaresIndexes<>+85(SB)/1, $0x55
-DATA squaresIndexes<>+86(SB)/1, $0x56
-DATA squaresIndexes<>+87(SB)/1, $0x57
-DATA squaresIndexes<>+88(SB)/1, $0x58
-DATA squaresIndexes<>+89(SB)/1, $0x59
-DATA squaresIndexes<>+90(SB)/1, $0x5a
-DATA squaresIndexes<>+91(SB)/1, $0x5b
-DATA squaresIndexes<>+92(SB)/1, $0x5c
-DATA squaresIndexes<>+93(SB)/1, $0x5d
-DATA squaresIndexes<>+94(SB)/1, $0x5e
-DATA squaresIndexes<>+95(SB)/1, $0x5f
-DATA squaresIndexes<>+96(SB)/1, $0x60
-DATA squaresIndexes<>+97(SB)/1, $0x61
-DATA squaresIndexes<>+98(SB)/1, $0x62
-DATA squaresIndexes<>+99(SB)/1, $0x63
-DATA squaresIndexes<>+100(SB)/1, $0x64
-DATA squaresIndexes<>+101(SB)/1, $0x65
-DATA squaresIndexes<>+102(SB)/1, $0x66
-DATA squaresIndexes<>+103(SB)/1, $0x67
-DATA squaresIndexes<>+104(SB)/1, $0x68
-DATA squaresIndexes<>+105(SB)/1, $0x69
-DATA squaresIndexes<>+106(SB)/1, $0x6a
-DATA squaresIndexes<>+107(SB)/1, $0x6b
-DATA squaresIndexes<>+108(SB)/1, $0x6c
-DATA squaresIndexes<>+109(SB)/1, $0x6d
-DATA squaresIndexes<>+110(SB)/1, $0x6e
-DATA squaresIndexes<>+111(SB)/1, $0x6f
-DATA squaresIndexes<>+112(SB)/1, $0x70
-DATA squaresIndexes<>+113(SB)/1, $0x71
-DATA squaresIndexes<>+114(SB)/1, $0x72
-DATA squaresIndexes<>+115(SB)/1, $0x73
-DATA squaresIndexes<>+116(SB)/1, $0x74
-DATA squaresIndexes<>+117(SB)/1, $0x75
-DATA squaresIndexes<>+118(SB)/1, $0x76
-DATA squaresIndexes<>+119(SB)/1, $0x77
-DATA squaresIndexes<>+120(SB)/1, $0x78
-DATA squaresIndexes<>+121(SB)/1, $0x79
-DATA squaresIndexes<>+122(SB)/1, $0x7a
-DATA squaresIndexes<>+123(SB)/1, $0x7b
-DATA squaresIndexes<>+124(SB)/1, $0x7c
-DATA squaresIndexes<>+125(SB)/1, $0x7d
-DATA squaresIndexes<>+126(SB)/1, $0x7e
-DATA squaresIndexes<>+127(SB)/1, $0x7f
-GLOBL squaresIndexes<>(SB), RODATA|NOPTR, $128
+DATA shiftIndexes<>+0(SB)/1, $0x00
+DATA shiftIndexes<>+1(SB)/1, $0x01
+DATA shiftIndexes<>+2(SB)/1, $0x02
+DATA shiftIndexes<>+3(SB)/1, $0x03
+DATA shiftIndexes<>+4(SB)/1, $0x04
+DATA shiftIndexes<>+5(SB)/1, $0x05
+DATA shiftIndexes<>+6(SB)/1, $0x06
+DATA shiftIndexes<>+7(SB)/1, $0x07
+DATA shiftIndexes<>+8(SB)/1, $0x08
+DATA shiftIndexes<>+9(SB)/1, $0x09
+DATA shiftIndexes<>+10(SB)/1, $0x0a
+DATA shiftIndexes<>+11(SB)/1, $0x0b
+DATA shiftIndexes<>+12(SB)/1, $0x0c
+DATA shiftIndexes<>+13(SB)/1, $0x0d
+DATA shiftIndexes<>+14(SB)/1, $0x0e
+DATA shiftIndexes<>+15(SB)/1, $0x0f
+DATA shiftIndexes<>+16(SB)/1, $0x10
+DATA shiftIndexes<>+17(SB)/1, $0x11
+DATA shiftIndexes<>+18(SB)/1, $0x12
+DATA shiftIndexes<>+19(SB)/1, $0x13
+DATA shiftIndexes<>+20(SB)/1, $0x14
+DATA shiftIndexes<>+21(SB)/1, $0x15
+DATA shiftIndexes<>+22(SB)/1, $0x16
+DATA shiftIndexes<>+23(SB)/1, $0x17
+DATA shiftIndexes<>+24(SB)/1, $0x18
+DATA shiftIndexes<>+25(SB)/1, $0x19
+DATA shiftIndexes<>+26(SB)/1, $0x1a
+DATA shiftIndexes<>+27(SB)/1, $0x1b
+DATA shiftIndexes<>+28(SB)/1, $0x1c
+DATA shiftIndexes<>+29(SB)/1, $0x1d
+DATA shiftIndexes<>+30(SB)/1, $0x1e
+DATA shiftIndexes<>+31(SB)/1, $0x1f
+DATA shiftIndexes<>+32(SB)/1, $0x20
+DATA shiftIndexes<>+33(SB)/1, $0x21
+DATA shiftIndexes<>+34(SB)/1, $0x22
+DATA shiftIndexes<>+35(SB)/1, $0x23
+DATA shiftIndexes<>+36(SB)/1, $0x24
+DATA shiftIndexes<>+37(SB)/1, $0x25
+DATA shiftIndexes<>+38(SB)/1, $0x26
+DATA shiftIndexes<>+39(SB)/1, $0x27
+DATA shiftIndexes<>+40(SB)/1, $0x28
+DATA shiftIndexes<>+41(SB)/1, $0x29
+DATA shiftIndexes<>+42(SB)/1, $0x2a
+DATA shiftIndexes<>+43(SB)/1, $0x2b
+DATA shiftIndexes<>+44(SB)/1, $0x2c
+DATA shiftIndexes<>+45(SB)/1, $0x2d
+DATA shiftIndexes<>+46(SB)/1, $0x2e
+DATA shiftIndexes<>+47(SB)/1, $0x2f
+DATA shiftIndexes<>+48(SB)/1, $0x30
+DATA shiftIndexes<>+49(SB)/1, $0x31
+DATA shiftIndexes<>+50(SB)/1, $0x32
+DATA shiftIndexes<>+51(SB)/1, $0x33
+DATA shiftIndexes<>+52(SB)/1, $0x34
+DATA shiftIndexes<>+53(SB)/1, $0x35
+DATA shiftIndexes<>+54(SB)/1, $0x36
+DATA shiftIndexes<>+55(SB)/1, $0x37
+DATA shiftIndexes<>+56(SB)/1, $0x38
+DATA shiftIndexes<>+57(SB)/1, $0x39
+DATA shiftIndexes<>+58(SB)/1, $0x3a
+DATA shiftIndexes<>+59(SB)/1, $0x3b
+DATA shiftIndexes<>+60(SB)/1, $0x3c
+DATA shiftIndexes<>+61(SB)/1, $0x3d
+DATA shiftIndexes<>+62(SB)/1, $0x3e
+DATA shiftIndexes<>+63(SB)/1, $0x3f
+DATA shiftIndexes<>+64(SB)/1, $0x40
+DATA shiftIndexes<>+65(SB)/1, $0x41
+DATA shiftIndexes<>+66(SB)/1, $0x42
+DATA shiftIndexes<>+67(SB)/1, $0x43
+DATA shiftIndexes<>+68(SB)/1, $0x44
+DATA shiftIndexes<>+69(SB)/1, $0x45
+DATA shiftIndexes<>+70(SB)/1, $0x46
+DATA shiftIndexes<>+71(SB)/1, $0x47
+DATA shiftIndexes<>+72(SB)/1, $0x48
+DATA shiftIndexes<>+73(SB)/1, $0x49
+DATA shiftIndexes<>+74(SB)/1, $0x4a
+DATA shiftIndexes<>+75(SB)/1, $0x4b
+DATA shiftIndexes<>+76(SB)/1, $0x4c
+DATA shiftIndexes<>+77(SB)/1, $0x4d
+DATA shiftIndexes<>+78(SB)/1, $0x4e
+DATA shiftIndexes<>+79(SB)/1, $0x4f
+DATA shiftIndexes<>+80(SB)/1, $0x50
+DATA shiftIndexes<>+81(SB)/1, $0x51
+DATA shiftIndexes<>+82(SB)/1, $0x52
+DATA shiftIndexes<>+83(SB)/1, $0x53
+DATA shiftIndexes<>+84(SB)/1, $0x54
+DATA shiftIndexes<>+85(SB)/1, $0x55
+DATA shiftIndexes<>+86(SB)/1, $0x56
+DATA shiftIndexes<>+87(SB)/1, $0x57
+DATA shiftIndexes<>+88(SB)/1, $0x58
+DATA shiftIndexes<>+89(SB)/1, $0x59
+DATA shiftIndexes<>+90(SB)/1, $0x5a
+DATA shiftIndexes<>+91(SB)/1, $0x5b
+DATA shiftIndexes<>+92(SB)/1, $0x5c
+DATA shiftIndexes<>+93(SB)/1, $0x5d
+DATA shiftIndexes<>+94(SB)/1, $0x5e
+DATA shiftIndexes<>+95(SB)/1, $0x5f
+DATA shiftIndexes<>+96(SB)/1, $0x60
+DATA shiftIndexes<>+97(SB)/1, $0x61
+DATA shiftIndexes<>+98(SB)/1, $0x62
+DATA shiftIndexes<>+99(SB)/1, $0x63
+DATA shiftIndexes<>+100(SB)/1, $0x64
+DATA shiftIndexes<>+101(SB)/1, $0x65
+DATA shiftIndexes<>+102(SB)/1, $0x66
+DATA shiftIndexes<>+103(SB)/1, $0x67
+DATA shiftIndexes<>+104(SB)/1, $0x68
+DATA shiftIndexes<>+105(SB)/1, $0x69
+DATA shiftIndexes<>+106(SB)/1, $0x6a
+DATA shiftIndexes<>+107(SB)/1, $0x6b
+DATA shiftIndexes<>+108(SB)/1, $0x6c
+DATA shiftIndexes<>+109(SB)/1, $0x6d
+DATA shiftIndexes<>+110(SB)/1, $0x6e
+DATA shiftIndexes<>+111(SB)/1, $0x6f
+DATA shiftIndexes<>+112(SB)/1, $0x70
+DATA shiftIndexes<>+113(SB)/1, $0x71
+DATA shiftIndexes<>+114(SB)/1, $0x72
+DATA shiftIndexes<>+115(SB)/1, $0x73
+DATA shiftIndexes<>+116(SB)/1, $0x74
+DATA shiftIndexes<>+117(SB)/1, $0x75
+DATA shiftIndexes<>+118(SB)/1, $0x76
+DATA shiftIndexes<>+119(SB)/1, $0x77
+DATA shiftIndexes<>+120(SB)/1, $0x78
+DATA shiftIndexes<>+121(SB)/1, $0x79
+DATA shiftIndexes<>+122(SB)/1, $0x7a
+DATA shiftIndexes<>+123(SB)/1, $0x7b
+DATA shiftIndexes<>+124(SB)/1, $0x7c
+DATA shiftIndexes<>+125(SB)/1, $0x7d
+DATA shiftIndexes<>+126(SB)/1, $0x7e
+DATA shiftIndexes<>+127(SB)/1, $0x7f
+GLOBL shiftIndexes<>(SB), RODATA|NOPTR, $128
 
 // func maxRowsAVX2(dst *byte, rows **byte, count int, n int)
 // Requires: AVX, AVX2, MMX+
@@ -867,8 +867,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -887,8 +887,8 @@ TEXT ·maxOfRectanglesAVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresIndexes<>+0(SB), Z1
-	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	VMOVDQU64    shiftIndexes<>+0(SB), Z1
+	VMOVDQU64    shiftIndexes<>+64(SB), Z2
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z3
 	MOVQ         (CX)(SI*8), DX
@@ -1393,8 +1393,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -1413,8 +1413,8 @@ TEXT ·minOfRectanglesUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresIndexes<>+0(SB), Z1
-	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	VMOVDQU64    shiftIndexes<>+0(SB), Z1
+	VMOVDQU64    shiftIndexes<>+64(SB), Z2
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z3
 	MOVQ         (CX)(SI*8), DX
@@ -1862,8 +1862,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -1882,8 +1882,8 @@ TEXT ·maxOfRectanglesUint16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresIndexes<>+0(SB), Z1
-	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	VMOVDQU64    shiftIndexes<>+0(SB), Z1
+	VMOVDQU64    shiftIndexes<>+64(SB), Z2
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z3
 	MOVQ         (CX)(SI*8), DX
@@ -2388,8 +2388,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -2408,8 +2408,8 @@ TEXT ·minOfRectanglesInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresIndexes<>+0(SB), Z1
-	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	VMOVDQU64    shiftIndexes<>+0(SB), Z1
+	VMOVDQU64    shiftIndexes<>+64(SB), Z2
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z3
 	MOVQ         (CX)(SI*8), DX
@@ -2857,8 +2857,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y7, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -2877,8 +2877,8 @@ TEXT ·maxOfRectanglesInt16AVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X0
 	VPBROADCASTB X0, Z0
-	VMOVDQU64    squaresIndexes<>+0(SB), Z1
-	VMOVDQU64    squaresIndexes<>+64(SB), Z2
+	VMOVDQU64    shiftIndexes<>+0(SB), Z1
+	VMOVDQU64    shiftIndexes<>+64(SB), Z2
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z3
 	MOVQ         (CX)(SI*8), DX
@@ -3951,8 +3951,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y9, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -4041,8 +4041,8 @@ TEXT ·minOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X2
 	VPBROADCASTB X2, Z2
-	VMOVDQU64    squaresIndexes<>+0(SB), Z3
-	VMOVDQU64    squaresIndexes<>+64(SB), Z4
+	VMOVDQU64    shiftIndexes<>+0(SB), Z3
+	VMOVDQU64    shiftIndexes<>+64(SB), Z4
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z5
 	VPSRAD       $0x1f, Z5, Z6
@@ -4898,8 +4898,8 @@ block:
 	MOVQ       (AX), DX
 	VMOVDQU    Y15, (DX)(DI*1)
 	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, SI
 	ADDQ       $0x00000020, R8
+	ADDQ       $0x00000020, SI
 	CMPQ       DI, BX
 	JLT        block
 	VZEROUPPER
@@ -4920,8 +4920,8 @@ TEXT ·maxOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-56
 	MOVQ         channels+24(FP), DX
 	VMOVD        DX, X2
 	VPBROADCASTB X2, Z2
-	VMOVDQU64    squaresIndexes<>+0(SB), Z3
-	VMOVDQU64    squaresIndexes<>+64(SB), Z4
+	VMOVDQU64    shiftIndexes<>+0(SB), Z3
+	VMOVDQU64    shiftIndexes<>+64(SB), Z4
 	MOVQ         16(CX), DX
 	VMOVDQU64    -64(DX)(R8*1), Z5
 	VPSRAD       $0x1f, Z5, Z6

@@ -155,9 +155,9 @@ func TestSquares(t *testing.T) {
 	eachVectorPath(t, func(t *testing.T, by isa) {
 		path = by
 		for i := range 3 * 3 * 4 * 3 {
-			size, channels, kind := 3+i%3*2, []int{1, 3, 20}[i/3%3], dtype.Type(i/9%4)
+			size, channels, kind := 3+i%3*2, []int{1, 3, 32}[i/3%3], dtype.Type(i/9%4)
 			channels *= kind.Bytes()
-			routine, rank := medianTable[kind][by-isaAVX2][size/2-1], size*size/2
+			routine, rank := medianRoutine(size, kind, channels), size*size/2
 			if greatest := i/36 == 1; i/36 < 2 {
 				routine, rank = extremeOf(kind, greatest).ofSquares(rectangle{size, size}, channels), i/36*(size*size-1)
 			}

@@ -16,8 +16,11 @@ func median() {
 			n.greatest(y)
 		}
 		for _, t := range orderedTypes {
-			avx2.squaresByNetwork("medianOf", "median", t, n, n.median, n.greatest)
-			avx512.squaresByNetwork("medianOf", "median", t, n, n.median, n.greatest)
+			avx2.squaresByNetwork("medianOf", "median", t, loadEach, n, n.median, n.greatest)
+			avx512.squaresByNetwork("medianOf", "median", t, loadEach, n, n.median, n.greatest)
+			if size == 3 {
+				avx512.squaresByNetwork("medianShifting", "median", t, shiftThree, n, n.median, n.greatest)
+			}
 		}
 	}
 	slideColumns()
@@ -35,15 +38,12 @@ func (w width) registers() []Register {
 	return []Register{Y0, Y1, Y2, Y3, Y4, Y5, Y6, Y7, Y8, Y9, Y10, Y11, Y12, Y13, Y14, Y15}
 }
 
-// spares returns the registers that schedule does not use for floats.
-func (w width) spares() []Register { return w.registers()[:len(w.registers())/8] }
-
 // schedule assigns registers to the steps of a network. It returns a function that emits the
 // instructions, and the number of registers that it spills to memory. Inputs are loaded when they
 // are needed. If no register is free, it reuses the register whose value is needed last (Belady),
 // and spills this value unless it is an input. done receives each result in its register.
 func (w width) schedule(
-	t ordered, ss []networkStep, inputs int, results []int, input func(value int, r Register), done func(i int, r Register),
+	t ordered, free []Register, ss []networkStep, inputs int, results []int, input func(value int, r Register), done func(i int, r Register),
 ) (write func(spill Mem), spills int) {
 	uses := map[int][]int{} // for each value, the steps that read it
 	for i, s := range ss {
@@ -55,10 +55,7 @@ func (w width) schedule(
 	}
 	var code []func(spill Mem)
 	held, slots := map[int]Register{}, map[int]int{}
-	free := w.registers()
-	if t.float {
-		free = free[len(w.spares()):]
-	}
+	free = slices.Clone(free)
 	release := func(value, now int) {
 		for len(uses[value]) > 0 && uses[value][0] <= now {
 			uses[value] = uses[value][1:]

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
@@ -54,9 +55,74 @@ func (a *squaresArgs) loop(w width, xs []Register, body func()) {
 	end()
 }
 
-// squaresByNetwork generates a routine that loads each sample of a square separately. result and greatest
-// return values of the network; the latter shows whether there is a NaN.
-func (w width) squaresByNetwork(base, what string, t ordered, n *network, result, greatest func(y int) int) {
+// squaresInput prepares a routine for loading the inputs of a network. It returns the function that loads
+// one, and the indexes that advance, the first from 0. It may take registers from the end of free.
+type squaresInput func(w width, a *squaresArgs, size int, free *[]Register, encode func(Register)) (load func(value int, r Register), xs []Register)
+
+// loadEach is the squaresInput that loads each sample of a square from memory.
+func loadEach(w width, a *squaresArgs, size int, _ *[]Register, encode func(Register)) (func(int, Register), []Register) {
+	channels, side := arg("channels"), size/2
+	columns := make([]Register, size)
+	for x := range columns {
+		columns[x] = GP64()
+		IMUL3Q(U32(max(x-side, side-x)), channels, columns[x])
+		if x < side {
+			NEGQ(columns[x])
+		}
+	}
+	return func(value int, r Register) {
+		w.move(a.at(a.rows, value/size, columns[value%size]), r)
+		encode(r)
+	}, slices.Concat(columns[side:], columns[:side])
+}
+
+// shiftThree is the squaresInput for squares of 3, AVX-512 and pixels of up to 64 bytes. It loads each
+// sample once, and keeps two adjacent registers of each row.
+func shiftThree(w width, a *squaresArgs, size int, free *[]Register, encode func(Register)) (func(int, Register), []Register) {
+	const rows = squareRows + 2
+	taken := (*free)[len(*free)-2*rows-2:]
+	*free = (*free)[:len(*free)-len(taken)]
+	before, here, left, right, x := taken[:rows], taken[rows:], taken[2*rows], taken[2*rows+1], GP64()
+	XORQ(x, x)
+	VPBROADCASTB(arg("channels").As32(), right)
+	w.move(shiftIndexes().Offset(64), left)
+	VPSUBB(right, left, left)
+	VPADDB(shiftIndexes(), right, right)
+	load := func(y, disp int, r Register) {
+		w.move(a.at(a.rows, y, x).Offset(disp), r)
+		encode(r)
+	}
+	for y := range rows {
+		load(y, -64, before[y])
+		load(y, 0, here[y])
+	}
+	var loaded [rows]int
+	return func(value int, r Register) {
+		y := value / size
+		if value%size != []int{0, 2, 1}[loaded[y]] {
+			panic("the network reads a row in another order")
+		}
+		switch loaded[y]++; value % size {
+		case 0:
+			VMOVDQA64(left, r)
+			VPERMI2B(here[y], before[y], r)
+		case 2:
+			VMOVDQA64(here[y], before[y])
+			load(y, 64, here[y])
+			VMOVDQA64(right, r)
+			VPERMI2B(here[y], before[y], r)
+		default:
+			VMOVDQA64(before[y], r)
+		}
+	}, []Register{x}
+}
+
+// shiftIndexes returns memory with the indexes of the bytes in two adjacent registers.
+func shiftIndexes() Mem { return table("shiftIndexes", places(128, func(i int) int { return i })) }
+
+// squaresByNetwork generates a routine from a network. result and greatest return its values; the latter
+// shows whether there is a NaN.
+func (w width) squaresByNetwork(base, what string, t ordered, input squaresInput, n *network, result, greatest func(y int) int) {
 	var results []int
 	for y := squareRows - 1; y >= 0; y-- {
 		if r := result(y); t.float {
@@ -67,28 +133,20 @@ func (w width) squaresByNetwork(base, what string, t ordered, n *network, result
 	}
 	a := w.squaresRoutine(fmt.Sprint(base, n.size, "Rows"), fmt.Sprintf("%s of %d × %[2]d samples", what, n.size), t)
 	a.newest = a.rows.Offset(8 * (n.size - 1))
-	spill, channels, side := arg("spill"), arg("channels"), n.size/2
-	columns := make([]Register, n.size)
-	for x := range columns {
-		columns[x] = GP64()
-		IMUL3Q(U32(max(x-side, side-x)), channels, columns[x])
-		if x < side {
-			NEGQ(columns[x])
-		}
-	}
-	spare, top := w.spares()[0], w.spares()[1]
+	spill, free := arg("spill"), w.registers()
+	spare, top := free[0], free[1]
 	var k keys
 	if t.float {
-		if k = w.keys(nanGreatest); w == avx512 {
-			k = k.in(w.spares()[2], w.spares()[3])
+		if k, free = w.keys(nanGreatest), free[2:]; w == avx512 {
+			k, free = k.in(free[0], free[1]), free[2:]
 		}
 	}
-	write, spills := w.schedule(t, n.needed(results), n.inputs(), results, func(value int, r Register) {
-		w.move(a.at(a.rows, value/n.size, columns[value%n.size]), r)
+	load, xs := input(w, a, n.size, &free, func(r Register) {
 		if t.float {
 			k.encode(r, spare)
 		}
-	}, func(i int, r Register) {
+	})
+	write, spills := w.schedule(t, free, n.needed(results), n.inputs(), results, load, func(i int, r Register) {
 		if t.float && i%2 == 0 {
 			w.move(r, top)
 			return
@@ -97,12 +155,12 @@ func (w width) squaresByNetwork(base, what string, t ordered, n *network, result
 			w.spreadNaN(r, top)
 			i /= 2
 		}
-		w.move(r, a.at(a.dst, squareRows-1-i, columns[side]))
+		w.move(r, a.at(a.dst, squareRows-1-i, xs[0]))
 	})
 	if spills*int(w) > squareSpill {
 		panic("too many spilled registers")
 	}
-	a.loop(w, append(append([]Register{columns[side]}, columns[:side]...), columns[side+1:]...), func() { write(Mem{Base: spill}) })
+	a.loop(w, xs, func() { write(Mem{Base: spill}) })
 }
 
 // minmaxSquares generates the minimum or maximum of squares for pixels of any size.
@@ -113,7 +171,7 @@ func (w width) minmaxSquares(size int, e extreme) {
 			return n.extreme(y, greater, func(row int) int { return n.pick(greater, n.row(row)...) })
 		}
 	}
-	w.squaresByNetwork(e.prefix+"Of", e.what, e.of, n, of(!e.least), of(true))
+	w.squaresByNetwork(e.prefix+"Of", e.what, e.of, loadEach, n, of(!e.least), of(true))
 }
 
 // minmaxRectangles generates the minimum or maximum of rectangles that reach at most a register to each
@@ -150,7 +208,7 @@ func minmaxRectangles(e extreme) {
 		return [...]VecVirtual{both(upper, row(a.rows, 0)), both(upper, next), both(lower, third), both(lower, row(a.newest, 3))}
 	}
 	// Within two adjacent registers, the next column is channels bytes later.
-	step, indexes := w.lanes(8, arg("channels")), table("squaresIndexes", places(128, func(i int) int { return i }))
+	step, indexes := w.lanes(8, arg("channels")), shiftIndexes()
 	first, second := w.load(indexes), w.load(indexes.Offset(64))
 	before, here := columns("before", -64), columns("here", 0)
 	a.loop(w, []Register{x}, func() {

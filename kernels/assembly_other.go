@@ -386,6 +386,9 @@ func halveFloatsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count 
 func manyBandsFloatsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int) {
 	panic("not amd64")
 }
+func findBytesAVX2(row *byte, value *byte, n int) int               { panic("not amd64") }
+func findWordsAVX2(row *byte, value *byte, n int) int               { panic("not amd64") }
+func findFloatsAVX2(row *byte, value *byte, n int) int              { panic("not amd64") }
 func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
 func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
 func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32) {

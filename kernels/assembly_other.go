@@ -248,6 +248,9 @@ func deepStepsAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, unca
 func deepPowerAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
+func deepExtremesAVX2(ends *[128]byte, a *byte, b *byte, n int, t int, missing float32) {
+	panic("not amd64")
+}
 func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
@@ -272,7 +275,7 @@ func deepStepsAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, un
 func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool) {
 	panic("not amd64")
 }
-func deepExtremesAVX2(ends *[64]byte, a *byte, b *byte, n int, t int, missing float32) {
+func deepExtremesAVX512(ends *[128]byte, a *byte, b *byte, n int, t int, missing float32) {
 	panic("not amd64")
 }
 func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {

@@ -52,6 +52,12 @@ func deepStepsAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, unca
 //go:noescape
 func deepPowerAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
+// deepExtremesAVX2 writes a vector with the lowest samples of n bytes at a and at b, and one with the highest.
+// n is a positive multiple of the vector's size. Floats that are missing or not finite are left out.
+//
+//go:noescape
+func deepExtremesAVX2(ends *[128]byte, a *byte, b *byte, n int, t int, missing float32)
+
 // deepLineAVX512 is line.at for n samples. The factors are gain, offset, least, most and a mask of bits.
 // n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
@@ -100,8 +106,8 @@ func deepStepsAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, un
 //go:noescape
 func deepPowerAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
-// deepExtremesAVX2 writes a vector with the lowest samples of n bytes at a and at b, and one with the highest.
-// n is a positive multiple of 32. Floats that are missing or not finite are left out.
+// deepExtremesAVX512 writes a vector with the lowest samples of n bytes at a and at b, and one with the highest.
+// n is a positive multiple of the vector's size. Floats that are missing or not finite are left out.
 //
 //go:noescape
-func deepExtremesAVX2(ends *[64]byte, a *byte, b *byte, n int, t int, missing float32)
+func deepExtremesAVX512(ends *[128]byte, a *byte, b *byte, n int, t int, missing float32)

@@ -2910,6 +2910,107 @@ DATA real80000000<>+2(SB)/1, $0x00
 DATA real80000000<>+3(SB)/1, $0x80
 GLOBL real80000000<>(SB), RODATA|NOPTR, $4
 
+// func deepExtremesAVX2(ends *[128]byte, a *byte, b *byte, n int, t int, missing float32)
+// Requires: AVX, AVX2
+TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-44
+	MOVQ         ends+0(FP), AX
+	MOVQ         a+8(FP), CX
+	MOVQ         b+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVQ         t+32(FP), SI
+	VBROADCASTSS missing+40(FP), Y0
+	VBROADCASTSS real7fc00000<>+0(SB), Y1
+	CMPQ         SI, $0x01
+	JNE          type1Not
+	VMOVDQU      (CX), Y0
+	VMOVDQU      (CX), Y1
+
+type1:
+	VMOVDQU (CX), Y2
+	VPMINUW Y0, Y2, Y0
+	VPMAXUW Y1, Y2, Y1
+	VMOVDQU (DX), Y2
+	VPMINUW Y0, Y2, Y0
+	VPMAXUW Y1, Y2, Y1
+	ADDQ    $0x00000020, CX
+	ADDQ    $0x00000020, DX
+	SUBQ    $0x20, BX
+	JNZ     type1
+	VMOVDQU Y0, (AX)
+	VMOVDQU Y1, 32(AX)
+	VZEROUPPER
+	RET
+
+type1Not:
+	CMPQ    SI, $0x02
+	JNE     type2Not
+	VMOVDQU (CX), Y0
+	VMOVDQU (CX), Y1
+
+type2:
+	VMOVDQU (CX), Y2
+	VPMINSW Y0, Y2, Y0
+	VPMAXSW Y1, Y2, Y1
+	VMOVDQU (DX), Y2
+	VPMINSW Y0, Y2, Y0
+	VPMAXSW Y1, Y2, Y1
+	ADDQ    $0x00000020, CX
+	ADDQ    $0x00000020, DX
+	SUBQ    $0x20, BX
+	JNZ     type2
+	VMOVDQU Y0, (AX)
+	VMOVDQU Y1, 32(AX)
+	VZEROUPPER
+	RET
+
+type2Not:
+	CMPQ         SI, $0x03
+	JNE          type3Not
+	VMOVDQU      (CX), Y2
+	VMOVDQU      (CX), Y2
+	VBROADCASTSS real7f800000<>+0(SB), Y2
+	VBROADCASTSS realff800000<>+0(SB), Y3
+
+type3:
+	VMOVDQU   (CX), Y4
+	VSUBPS    Y4, Y4, Y5
+	VADDPS    Y5, Y4, Y4
+	VCMPPS    $0x00, Y0, Y4, Y5
+	VBLENDVPS Y5, Y1, Y4, Y4
+	VMINPS    Y2, Y4, Y2
+	VMAXPS    Y3, Y4, Y3
+	VMOVDQU   (DX), Y4
+	VSUBPS    Y4, Y4, Y5
+	VADDPS    Y5, Y4, Y4
+	VCMPPS    $0x00, Y0, Y4, Y5
+	VBLENDVPS Y5, Y1, Y4, Y4
+	VMINPS    Y2, Y4, Y2
+	VMAXPS    Y3, Y4, Y3
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	SUBQ      $0x20, BX
+	JNZ       type3
+	VMOVDQU   Y2, (AX)
+	VMOVDQU   Y3, 32(AX)
+	VZEROUPPER
+	RET
+
+type3Not:
+	VZEROUPPER
+	RET
+
+DATA real7f800000<>+0(SB)/1, $0x00
+DATA real7f800000<>+1(SB)/1, $0x00
+DATA real7f800000<>+2(SB)/1, $0x80
+DATA real7f800000<>+3(SB)/1, $0x7f
+GLOBL real7f800000<>(SB), RODATA|NOPTR, $4
+
+DATA realff800000<>+0(SB)/1, $0x00
+DATA realff800000<>+1(SB)/1, $0x00
+DATA realff800000<>+2(SB)/1, $0x80
+DATA realff800000<>+3(SB)/1, $0xff
+GLOBL realff800000<>(SB), RODATA|NOPTR, $4
+
 // func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX512BW, AVX512DQ, AVX512F, MMX+
 TEXT ·deepLineAVX512(SB), NOSPLIT, $0-41
@@ -5945,102 +6046,91 @@ not3:
 	VZEROUPPER
 	RET
 
-// func deepExtremesAVX2(ends *[64]byte, a *byte, b *byte, n int, t int, missing float32)
-// Requires: AVX, AVX2
-TEXT ·deepExtremesAVX2(SB), NOSPLIT, $0-44
+// func deepExtremesAVX512(ends *[128]byte, a *byte, b *byte, n int, t int, missing float32)
+// Requires: AVX, AVX512BW, AVX512F
+TEXT ·deepExtremesAVX512(SB), NOSPLIT, $0-44
 	MOVQ         ends+0(FP), AX
 	MOVQ         a+8(FP), CX
 	MOVQ         b+16(FP), DX
 	MOVQ         n+24(FP), BX
 	MOVQ         t+32(FP), SI
-	VBROADCASTSS missing+40(FP), Y0
+	VBROADCASTSS missing+40(FP), Z0
+	VBROADCASTSS real7fc00000<>+0(SB), Z1
 	CMPQ         SI, $0x01
 	JNE          type1Not
-	VMOVDQU      (CX), Y0
-	VMOVDQU      (CX), Y1
+	VMOVDQU64    (CX), Z0
+	VMOVDQU64    (CX), Z1
 
 type1:
-	VMOVDQU (CX), Y2
-	VPMINUW Y0, Y2, Y0
-	VPMAXUW Y1, Y2, Y1
-	VMOVDQU (DX), Y2
-	VPMINUW Y0, Y2, Y0
-	VPMAXUW Y1, Y2, Y1
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x20, BX
-	JNZ     type1
-	VMOVDQU Y0, (AX)
-	VMOVDQU Y1, 32(AX)
+	VMOVDQU64 (CX), Z2
+	VPMINUW   Z0, Z2, Z0
+	VPMAXUW   Z1, Z2, Z1
+	VMOVDQU64 (DX), Z2
+	VPMINUW   Z0, Z2, Z0
+	VPMAXUW   Z1, Z2, Z1
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	SUBQ      $0x40, BX
+	JNZ       type1
+	VMOVDQU64 Z0, (AX)
+	VMOVDQU64 Z1, 64(AX)
 	VZEROUPPER
 	RET
 
 type1Not:
-	CMPQ    SI, $0x02
-	JNE     type2Not
-	VMOVDQU (CX), Y0
-	VMOVDQU (CX), Y1
+	CMPQ      SI, $0x02
+	JNE       type2Not
+	VMOVDQU64 (CX), Z0
+	VMOVDQU64 (CX), Z1
 
 type2:
-	VMOVDQU (CX), Y2
-	VPMINSW Y0, Y2, Y0
-	VPMAXSW Y1, Y2, Y1
-	VMOVDQU (DX), Y2
-	VPMINSW Y0, Y2, Y0
-	VPMAXSW Y1, Y2, Y1
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x20, BX
-	JNZ     type2
-	VMOVDQU Y0, (AX)
-	VMOVDQU Y1, 32(AX)
+	VMOVDQU64 (CX), Z2
+	VPMINSW   Z0, Z2, Z0
+	VPMAXSW   Z1, Z2, Z1
+	VMOVDQU64 (DX), Z2
+	VPMINSW   Z0, Z2, Z0
+	VPMAXSW   Z1, Z2, Z1
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	SUBQ      $0x40, BX
+	JNZ       type2
+	VMOVDQU64 Z0, (AX)
+	VMOVDQU64 Z1, 64(AX)
 	VZEROUPPER
 	RET
 
 type2Not:
 	CMPQ         SI, $0x03
 	JNE          type3Not
-	VMOVDQU      (CX), Y1
-	VMOVDQU      (CX), Y1
-	VBROADCASTSS real7f800000<>+0(SB), Y1
-	VBROADCASTSS realff800000<>+0(SB), Y2
+	VMOVDQU64    (CX), Z2
+	VMOVDQU64    (CX), Z2
+	VBROADCASTSS real7f800000<>+0(SB), Z2
+	VBROADCASTSS realff800000<>+0(SB), Z3
 
 type3:
-	VMOVDQU (CX), Y3
-	VSUBPS  Y3, Y3, Y4
-	VADDPS  Y4, Y3, Y3
-	VCMPPS  $0x00, Y0, Y3, Y4
-	VORPS   Y4, Y3, Y3
-	VMINPS  Y1, Y3, Y1
-	VMAXPS  Y2, Y3, Y2
-	VMOVDQU (DX), Y3
-	VSUBPS  Y3, Y3, Y4
-	VADDPS  Y4, Y3, Y3
-	VCMPPS  $0x00, Y0, Y3, Y4
-	VORPS   Y4, Y3, Y3
-	VMINPS  Y1, Y3, Y1
-	VMAXPS  Y2, Y3, Y2
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x20, BX
-	JNZ     type3
-	VMOVDQU Y1, (AX)
-	VMOVDQU Y2, 32(AX)
+	VMOVDQU64 (CX), Z4
+	VSUBPS    Z4, Z4, Z5
+	VADDPS    Z5, Z4, Z4
+	VCMPPS    $0x00, Z0, Z4, K1
+	VMOVAPS   Z1, K1, Z4
+	VMINPS    Z2, Z4, Z2
+	VMAXPS    Z3, Z4, Z3
+	VMOVDQU64 (DX), Z4
+	VSUBPS    Z4, Z4, Z5
+	VADDPS    Z5, Z4, Z4
+	VCMPPS    $0x00, Z0, Z4, K1
+	VMOVAPS   Z1, K1, Z4
+	VMINPS    Z2, Z4, Z2
+	VMAXPS    Z3, Z4, Z3
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	SUBQ      $0x40, BX
+	JNZ       type3
+	VMOVDQU64 Z2, (AX)
+	VMOVDQU64 Z3, 64(AX)
 	VZEROUPPER
 	RET
 
 type3Not:
 	VZEROUPPER
 	RET
-
-DATA real7f800000<>+0(SB)/1, $0x00
-DATA real7f800000<>+1(SB)/1, $0x00
-DATA real7f800000<>+2(SB)/1, $0x80
-DATA real7f800000<>+3(SB)/1, $0x7f
-GLOBL real7f800000<>(SB), RODATA|NOPTR, $4
-
-DATA realff800000<>+0(SB)/1, $0x00
-DATA realff800000<>+1(SB)/1, $0x00
-DATA realff800000<>+2(SB)/1, $0x80
-DATA realff800000<>+3(SB)/1, $0xff
-GLOBL realff800000<>(SB), RODATA|NOPTR, $4

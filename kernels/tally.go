@@ -123,7 +123,11 @@ func (t *tally) ends() (lowest, highest int) {
 // extremesOf returns the extremes of the samples that count in two rows of the same length. If there are
 // none, lowest is above highest. ok is false for integers without assembly: counting all is just as fast.
 func (t *tally) extremesOf(a, b []byte) (lowest, highest float32, ok bool) {
-	const vector, most = 32, 1 << 18 // assembly cannot be preempted
+	const most = 1 << 18 // assembly cannot be preempted
+	vector := 32
+	if path >= isaAVX512 && len(a) >= 64 {
+		vector = 64
+	}
 	lowest, highest = infinity32, -infinity32
 	include := func(samples []byte) {
 		for i := range len(samples) / t.sample.Bytes() {
@@ -140,7 +144,7 @@ func (t *tally) extremesOf(a, b []byte) (lowest, highest float32, ok bool) {
 		include(b)
 	case t.sample == dtype.Uint8:
 		routine := extremesAVX2
-		if path >= isaAVX512 && len(a) >= 2*vector {
+		if vector == 64 {
 			routine = extremesAVX512
 		}
 		for _, row := range [...][]byte{a, b} {
@@ -148,12 +152,16 @@ func (t *tally) extremesOf(a, b []byte) (lowest, highest float32, ok bool) {
 			lowest, highest = min(lowest, float32(low)), max(highest, float32(high))
 		}
 	default:
-		var ends [2 * vector]byte
+		var ends [2 * 64]byte
 		for i, n := 0, 0; i < len(a); i += n {
 			i = min(i, len(a)-vector) // the last vector may overlap the one before
 			n = min(most, (len(a)-i)/vector*vector)
-			deepExtremesAVX2(&ends, &a[i], &b[i:][:n][0], n, int(t.sample), t.missing)
-			include(ends[:])
+			if vector == 64 {
+				deepExtremesAVX512(&ends, &a[i], &b[i:][:n][0], n, int(t.sample), t.missing)
+			} else {
+				deepExtremesAVX2(&ends, &a[i], &b[i:][:n][0], n, int(t.sample), t.missing)
+			}
+			include(ends[:2*vector])
 		}
 	}
 	return lowest, highest, true

@@ -21,8 +21,8 @@ func deep() {
 		w.deepKeep()
 		w.deepSteps()
 		w.deepPower()
+		w.deepExtremes()
 	}
-	deepExtremes()
 }
 
 func (w width) deepLine() {
@@ -198,14 +198,13 @@ func (w width) deepKeep() {
 	})
 }
 
-// deepExtremes waits for memory even with AVX2.
-func deepExtremes() {
-	w := avx2
-	w.routine("deepExtremes", "(ends *[64]byte, a, b *byte, n, t int, missing float32)",
+func (w width) deepExtremes() {
+	w.routine("deepExtremes", "(ends *[128]byte, a, b *byte, n, t int, missing float32)",
 		"writes a vector with the lowest samples of n bytes at a and at b, and one with the highest.",
-		"n is a positive multiple of 32. Floats that are missing or not finite are left out.")
+		"n is a positive multiple of the vector's size. Floats that are missing or not finite are left out.")
 	ends, a, b, n, t := arg("ends"), arg("a"), arg("b"), arg("n"), arg("t")
 	l, missing := deepLoop{width: w}, w.float("missing")
+	nan := l.whole(0x7fc00000)
 	for _, l.storedType = range []storedType{storedUint16, storedInt16, storedFloat32} {
 		label := fmt.Sprint("type", l.number())
 		CMPQ(t, Imm(uint64(l.number())))
@@ -221,9 +220,7 @@ func deepExtremes() {
 			v := w.load(Mem{Base: p})
 			if l.isFloat() { // samples that do not count become NaN
 				v = l.of(VADDPS, v, l.of(VSUBPS, v, v))
-				unwanted := w.vec()
-				VCMPPS(Imm(uint64(isEqual)), missing, v, unwanted)
-				VORPS(unwanted, v, v)
+				l.where(v, isEqual, missing)(v, nan)
 			}
 			least(low, v, low)
 			most(high, v, high)

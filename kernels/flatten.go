@@ -29,7 +29,10 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 		v := grayOf(back[0], back[1], back[2])
 		back = colour.RGB{v, v, v}
 	}
-	n := alpha.Use{Background: &back}.Channels(colours)
+	n := colours
+	if !back.Grey() {
+		n = 3
+	}
 	missing, holes := p.Nodata.In(t)
 	most, gaps := t.White(), gaps(nil)
 	if holes && t.Computes() {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
@@ -248,7 +249,9 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
 	if j.Stats {
 		stages = kernels.SurveyStages(in, pixel)
-		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool { return text == samples.NoneMissing })
+		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
+			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
+		})
 	} else if len(j.Ops) > 0 {
 		if chain, err = kernels.Parse(j.Ops); err == nil {
 			stages, err = build(chain)

@@ -44,7 +44,11 @@ func TestRevisions(t *testing.T) {
 		if op == "conv" {
 			op = "conv:kernel=emboss"
 		}
-		add(d.Name, d.Revision, in, op, "pnm", "")
+		format := "pnm"
+		if d.KeepsDepth {
+			format = "npy"
+		}
+		add(d.Name, d.Revision, in, op, format, "")
 	}
 	for _, format := range []string{"gray", "jpeg", "npy", "pam", "pgm", "png", "pnm", "ppm", "raw", "rgb", "tiff"} {
 		add("writing "+format, raster.Named(format).Writes.Revision, in, "invert", format, "")

@@ -95,7 +95,11 @@ func printOps(w io.Writer, all []kernels.Definition) error {
 				return err
 			}
 		}
-		if _, err := fmt.Fprintf(w, "\nborder: %s\nexample:\n  halorun run in.png out.png %s\n", d.Border, readable.Shell(d.Usage())); err != nil {
+		files := "in.png out.png"
+		if d.KeepsDepth { // PNG cannot hold every type
+			files = "in.tif out.tif"
+		}
+		if _, err := fmt.Fprintf(w, "\nborder: %s\nexample:\n  halorun run %s %s\n", d.Border, files, readable.Shell(d.Usage())); err != nil {
 			return err
 		}
 	}

@@ -82,7 +82,7 @@ func (s *surveyor) measure(name string, f *os.File, d *raster.Description) ([]ba
 		o.Read.Bands = []int{1}
 	case d.Alpha:
 		o.Read.Alpha = raster.AlphaKeep
-	case d.Bands == 4: // CMYK would become RGB
+	case d.Bands == 4 && d.Format == "tiff": // CMYK would become RGB
 		o.Read.Bands = []int{1, 2, 3, 4}
 	}
 	from, to, err := os.Pipe()

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
 	"halorun/kernels/dtype"
 )
 
@@ -80,7 +79,7 @@ func TestProject(t *testing.T) {
 		t.Errorf("the second channel begins with %d", got[0])
 	}
 	c := halorun(t, "run", "--project", "max", "in.tif", "out.png")
-	if err := c.Run(); err == nil || !testfacts.States(fmt.Errorf("%s", c.Stderr), "--page") {
+	if err := c.Run(); err == nil || !strings.Contains(fmt.Sprint(c.Stderr), "--page") {
 		t.Errorf("two channels into a PNG: %v", err)
 	}
 }

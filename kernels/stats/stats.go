@@ -35,12 +35,13 @@ const (
 
 // Survey is the state between passes. Tallies of a pass may be filled concurrently.
 type Survey struct {
-	kind   dtype.Type
-	nodata float64 // NaN if there is none
-	bands  []band
-	known  int // bits of the wanted samples
-	step   int // bits that this pass finds
-	size   int // of a Tally
+	kind        dtype.Type
+	nodata      float64 // NaN if there is none
+	nanIsNodata bool
+	bands       []band
+	known       int // bits of the wanted samples
+	step        int // bits that this pass finds
+	size        int // of a Tally
 }
 
 type band struct {
@@ -62,7 +63,7 @@ type searched struct {
 func New(kind dtype.Type, bands int, nodata dtype.Nodata) *Survey {
 	s := &Survey{kind: kind, nodata: math.NaN(), bands: make([]band, bands)}
 	if v, ok := nodata.In(kind); ok {
-		s.nodata = v
+		s.nodata, s.nanIsNodata = v, v != v
 	}
 	s.plan()
 	return s
@@ -113,7 +114,9 @@ func (s *Survey) Finish(t Tally) {
 		b := &s.bands[i]
 		own := t[b.start:]
 		if s.known == 0 {
-			b.count(own, s.step)
+			if b.count(own, s.step); s.nanIsNodata {
+				b.Nodata, b.NaN = b.NaN, 0
+			}
 		}
 		b.Mean, b.Deviation = moments(own, b.Valid, b.centre)
 		if b.Mean-b.Mean == 0 {

@@ -9,6 +9,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// MaskApplied begins the notice about the value that masked pixels get.
+const MaskApplied = "masked pixels became "
+
 // NoneMissing is the notice for a file in which Options.Nodata finds nothing.
 const NoneMissing = "no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"
 
@@ -135,10 +138,10 @@ func (p *plan) applyMask() {
 	sample := sampleOf(p.Type, m.value)
 	pixel, other := bytes.Repeat(sample, c.bands), []byte(nil)
 	if m.stored || p.Type.IsFloat() {
-		p.notice("masked pixels became %s", m.text())
+		p.notice(MaskApplied+"%s", m.text())
 	} else {
 		other = sampleOf(p.Type, neighbour(p.Type, m.value))
-		p.notice("masked pixels became %s, and valid samples of that value %s", m.text(), dtype.NodataOf(p.Type.At(other, 0)))
+		p.notice(MaskApplied+"%s, and valid samples of that value %s", m.text(), dtype.NodataOf(p.Type.At(other, 0)))
 	}
 	c.add(c.kind, c.bands, func(dst, src []byte, w *work) {
 		copy(dst, src)

@@ -134,6 +134,9 @@ func (p *plan) chooseType() error {
 	if p.keeps {
 		p.Type = from
 	}
+	if p.o.Unchanged && p.l.Masked && p.o.Nodata == File && p.Type.Computes() {
+		p.Type = dtype.Float32 // no integer is free to stand for masked pixels
+	}
 	p.Converted = p.o.Scale != nil || p.Type != p.l.Type
 	if p.o.Scale != nil || p.keeps || p.Type == dtype.Float32 || from == dtype.Uint8 || from == dtype.Uint16 {
 		return nil

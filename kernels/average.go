@@ -75,6 +75,9 @@ func (f floatFilter) Border() Border          { return BorderReflect101 }
 func (f floatFilter) InRows(out Rows) Rows    { return out.Grow(len(f.terms[0].column) / 2) }
 func (f floatFilter) beside() int             { return len(f.terms[0].row) / 2 }
 
+// keepsRows implements rowKeeper. A strip has two rows of float64, and may be as wide as its input.
+func (f floatFilter) keepsRows() int { return 4 }
+
 // samples implements sampler.
 func (f floatFilter) samples() int {
 	return len(f.terms) * (len(f.terms[0].column) + len(f.terms[0].row))

@@ -223,6 +223,7 @@ func TestLayersByHand(t *testing.T) {
 		{"invert", zero, 3, []float64{0, 255, 5}, []float64{0, 1, 250}},
 		{"gray", zero, 3, []float64{0, 9, 9, 9, 9, 9}, []float64{0, 9}},
 		{"edges", Pixel{Nodata: "7"}, 1, []float64{200, 200, 200, 200, 7, 200, 200, 200}, []float64{0, 0, 7, 7, 7, 7, 7, 0}},
+		{"edges", Pixel{dtype.Int16, true, "-1"}, 2, []float64{5, 0, 5, 32767, 5, 0, -1, 32767}, []float64{0, 0, 128, 255, 128, 0, 128, 255}},
 		{"resize:width=2,height=1,filter=area", zero, 2, []float64{0, 10, 8, 20, 0, 0, 0, 4}, []float64{8, 15, 0, 4}},
 		{"resize:width=1,height=1", zero, 1, []float64{8, 0, 0, 0, 0, 0}, []float64{8}},
 		{"resize:width=6,height=1,filter=cubic", zero, 1, []float64{8, 0, 4}, []float64{8, 8, 0, 0, 4, 4}},

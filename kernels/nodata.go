@@ -62,6 +62,9 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	if !global {
 		return l, n, nil
 	}
+	if l.to.Type != p.Type { // the value changes anyway, so it can be one that edges does not need
+		l.to.Nodata = "128"
+	}
 	final, _ := dtype.GapOf[uint8](l.to.Nodata)
 	rule.marks = dtype.NodataOf(labelMissing)
 	if op = (layeredGlobal{l, g, labelParts{final}}); p.Alpha {

@@ -38,7 +38,7 @@ func (a *axis) covered(i int) Rows {
 	const sliver = 1e-3 // as in cellAxis
 	from := float64(a.scale*float64(i)) + a.shift
 	if a.scale < 1 {
-		at := a.inside(int(math.Floor(from + a.scale/2 - sliver*a.scale)))
+		at := a.inside(int(math.Floor(from + a.scale/2 - float64(sliver*a.scale))))
 		return Rows{at, at + 1}
 	}
 	return Rows{a.inside(int(math.Floor(from + sliver))), a.inside(int(math.Ceil(from+a.scale-sliver))-1) + 1}

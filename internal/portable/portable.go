@@ -11,9 +11,25 @@ const (
 	ln2Low  = math.Ln2 - ln2High
 )
 
+// The coefficients after the leading terms, from the lowest power on: of Taylor's series of eʳ for
+// |r| ≤ ln(2)/2, and of 2·artanh(s)/s in s² for |s| ≤ 0.172.
+var (
+	expSeries = [...]float64{
+		1. / 2, 1. / 6, 1. / 24, 1. / 120, 1. / 720, 1. / 5040, 1. / 40320, 1. / 362880, 1. / 3628800, 1. / 39916800, 1. / 479001600, 1. / 6227020800,
+	}
+	artanhSeries = [...]float64{2. / 3, 2. / 5, 2. / 7, 2. / 9, 2. / 11, 2. / 13, 2. / 15, 2. / 17, 2. / 19, 2. / 21}
+)
+
+// polynomial takes an even number of coefficients in pairs, so that each step waits for half as many others.
+func polynomial(c []float64, x float64) (sum float64) {
+	for i, xx := len(c)-1, float64(x*x); i > 0; i -= 2 {
+		sum = float64(sum*xx) + (c[i-1] + float64(c[i]*x))
+	}
+	return sum
+}
+
 // Exp returns eˣ, within two units of the last place.
 func Exp(x float64) float64 {
-	const terms = 14 // of Taylor's series, for |r| ≤ ln(2)/2
 	switch {
 	case x != x:
 		return x
@@ -24,16 +40,11 @@ func Exp(x float64) float64 {
 	}
 	k := math.RoundToEven(x * math.Log2E)
 	r := x - float64(k*ln2High) - float64(k*ln2Low)
-	sum := 1.0
-	for n := float64(terms); n > 0; n-- {
-		sum = 1 + float64(sum*r)/n
-	}
-	return math.Ldexp(sum, int(k))
+	return math.Ldexp(1+(r+float64(float64(r*r)*polynomial(expSeries[:], r))), int(k))
 }
 
 // Log returns the natural logarithm of x, within three units of the last place.
 func Log(x float64) float64 {
-	const terms = 12 // of the series of artanh, for |s| ≤ 0.172
 	switch {
 	case x == 0:
 		return math.Inf(-1)
@@ -47,10 +58,8 @@ func Log(x float64) float64 {
 		m, exponent = m+m, exponent-1
 	}
 	s, k := (m-1)/(m+1), float64(exponent)
-	sum := 0.0
-	for n := float64(2*terms - 1); n > 0; n -= 2 {
-		sum = 2/n + float64(sum*float64(s*s))
-	}
+	ss := float64(s * s)
+	sum := 2 + float64(ss*polynomial(artanhSeries[:], ss))
 	return float64(k*ln2High) + (float64(k*ln2Low) + float64(s*sum))
 }
 

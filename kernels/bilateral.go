@@ -11,7 +11,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth, Border: BorderReflect101, anyType: true, ownNodata: true,
+	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth, Border: BorderReflect101, ownNodata: true,
 	Doc: "smooths but keeps edges: mean over a disc, weighted by distance and similarity (bilateralFilter, ±1 of OpenCV)",
 	Params: []Param{
 		{Name: "d", Label: "Size", Kind: KindInt, Default: 9, Min: 1, Max: 63, Odd: true, Usual: Range{3, 25}, Step: 2, Length: true, Doc: "diameter of the disc; 1 means 3"},

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "blackhat", Order: 36, Label: "Dark details", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "blackhat", Order: 36, Label: "Dark details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "closing minus the picture: shows dark details smaller than the rectangle (MORPH_BLACKHAT)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return differenceOf(a, []bool{dilation, erosion}, nil), nil },

@@ -11,7 +11,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101, anyType: true,
+	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101,
 	Doc: "Gaussian blur, size × size (GaussianBlur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel"},

@@ -3,7 +3,7 @@ package kernels
 import "halorun/kernels/dtype"
 
 var _ = register(Definition{
-	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone, anyType: true,
+	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone,
 	Doc:     "adds pixels around the picture (copyMakeBorder)",
 	Example: "border:all=20,value=255",
 	Params: []Param{

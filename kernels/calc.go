@@ -9,7 +9,7 @@ import (
 
 var _ = register(Definition{
 	Name: "calc", Order: 54, Label: "Calculate with bands", Group: groupLight, Border: BorderNone,
-	KeepsDepth: true, anyType: true, ownNodata: true,
+	KeepsDepth: true, ownNodata: true,
 	Doc:     "computes float32 bands from the bands b1, b2, … of each pixel (like gdal_calc)",
 	Example: "calc:expr=(b2-b1)/(b2+b1)",
 	Params: []Param{

@@ -85,7 +85,7 @@ func (c Call) channelsAfter(channels int) int {
 // the result, so the tones of uint8 and uint16 become those of sRGB.
 func toRGB(space icc.Space) Call {
 	conversion, _ := icc.New(space.For(1).Profile) // without a usable profile the tones stay
-	return Call{Def: &Definition{Name: "rgb", anyType: true, colours: true, Build: func(a Args, channels int) ([]Op, error) {
+	return Call{Def: &Definition{Name: "rgb", colours: true, Build: func(a Args, channels int) ([]Op, error) {
 		if conversion == nil || a.Type().IsSigned() {
 			return inColour(a, channels), nil
 		}

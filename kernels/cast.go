@@ -8,7 +8,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "cast", Order: 55, Label: "Change the sample type", Group: groupLight, Border: BorderNone, KeepsDepth: true, anyType: true,
+	Name: "cast", Order: 55, Label: "Change the sample type", Group: groupLight, Border: BorderNone, KeepsDepth: true,
 	Doc:     "gives the samples another type; integers are rounded and saturated (convertTo)",
 	Example: "cast:type=uint8,from=40,to=200",
 	Params: []Param{

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "close", Order: 33, Label: "Remove dark details", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "close", Order: 33, Label: "Remove dark details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "dilate, then erode: removes dark details smaller than the rectangle (MORPH_CLOSE)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return sequence(a, dilation, erosion), nil },

@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101, anyType: true,
+	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101,
 	Doc: "convolution with any kernel (filter2D; ±1 of OpenCV unless all entries are integers)",
 	Params: []Param{
 		{Name: "kernel", Label: "Kernel", Kind: KindText, Text: "emboss", Normalise: normaliseKernel,

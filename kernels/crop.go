@@ -7,7 +7,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "crop", Order: 62, Label: "Crop", Group: groupSize, Border: BorderNone, anyType: true,
+	Name: "crop", Order: 62, Label: "Crop", Group: groupSize, Border: BorderNone,
 	Doc:     "cuts out a part of the picture",
 	Example: "crop:x=10,y=20,width=-10,height=-20",
 	Params: []Param{

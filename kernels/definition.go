@@ -42,8 +42,6 @@ type Definition struct {
 	// alpha. Args.Pixel says what its samples are.
 	// Its error says what is wrong and what to do.
 	Build func(a Args, channels int) ([]Op, error) `json:"-"`
-	// anyType says that Build works for every type that computes, and for any number of bands.
-	anyType bool
 	// ownNodata says that the ops respect Args.Pixel().Nodata themselves; see dtype.Gap. Other ops get
 	// the general rules of layers.
 	ownNodata bool
@@ -65,6 +63,9 @@ const (
 	groupEdges   = "Edges"
 	groupSize    = "Size and shape"
 )
+
+// NeedsColours reports whether the operation takes only grey and RGB pictures.
+func (d Definition) NeedsColours() bool { return d.colours }
 
 // Call returns an example of a call that needs no file, as text.
 func (d Definition) Call() string { return cmp.Or(d.withoutFile, d.Example, d.Name) }

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "dilate", Order: 31, Label: "Enlarge bright areas", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "dilate", Order: 31, Label: "Enlarge bright areas", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "maximum of a rectangle: enlarges bright areas (dilate)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return sequence(a, dilation), nil },

@@ -8,15 +8,20 @@
 //	  chain                          stage                            among all ranks
 //
 // An op declares which input rows it reads and which border rule it uses. It works on whole rows
-// and knows nothing about tiles, ranks or the network. Samples have 8 bits. Results equal those of
+// and knows nothing about tiles, ranks or the network. Results of 8 bits equal those of
 // OpenCV 4.6 bit for bit, unless an operation's documentation says ±1. Every op has a slow float64
 // reference on mat.Dense, against which its fast path is tested.
+//
+// Rows are bytes, and a Shape counts those. A Pixel beside it says what they mean: the type of the
+// samples, whether the last is alpha, and which are missing. Most ops know only the type; layers wrap
+// them for the rest.
 //
 // Each operation has a file with its name, which holds its parameters, its line of documentation,
 // and the ops that it builds. Shared code and fast paths are in these files:
 //
 //	the contract       op (the interfaces), definition, parse (chains)
 //	running ops        pipeline (windows of rows), memory (whole pictures), simd (instruction sets)
+//	types              pixel (and levels of parameters), deep; alpha and nodata: layers, nodata, gaps
 //	single pixels      pointwise, lookup (tables), matrix (of colours); levels (uses the picture's histogram)
 //	whole kernels      convolve (a Convolution), which chooses:
 //	                     binomial (blurs of 3 and 5) · gauss, twopass (other blurs) · direct, small (all others)

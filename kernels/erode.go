@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "erode", Order: 30, Label: "Enlarge dark areas", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "erode", Order: 30, Label: "Enlarge dark areas", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "minimum of a rectangle: enlarges dark areas (erode)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return sequence(a, erosion), nil },

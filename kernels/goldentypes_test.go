@@ -3,7 +3,6 @@ package kernels
 import (
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"image"
 	"image/png"
 	"math"
@@ -41,9 +40,7 @@ func TestGoldenTypes(t *testing.T) {
 			t.Run(strings.Join(c.Ops, " ")+"/"+c.Input, func(t *testing.T) {
 				in, want := readSamples(t, filepath.Join(dir, "inputs", c.Input)), readSamples(t, filepath.Join(dir, "expected", c.Expected))
 				stages, err := in.stages(t, c.Ops...)
-				if errors.Is(err, errOnlyBytes) {
-					t.Skip(err)
-				} else if err != nil {
+				if err != nil {
 					t.Fatal(err)
 				}
 				got, limit := in.through(t, 2, stages...), *c.Tolerance

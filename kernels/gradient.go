@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "gradient", Order: 34, Label: "Outlines", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "gradient", Order: 34, Label: "Outlines", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "dilation minus erosion: shows outlines (MORPH_GRADIENT)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return differenceOf(a, []bool{dilation}, []bool{erosion}), nil },

@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate, ownNodata: true,
 	Doc: "median of a square: removes specks and keeps edges (medianBlur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 3, Max: 255, Odd: true, Usual: Range{3, 51}, Step: 2, Length: true, Doc: "width and height of the square"},

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "open", Order: 32, Label: "Remove bright details", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "open", Order: 32, Label: "Remove bright details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "erode, then dilate: removes bright details smaller than the rectangle (MORPH_OPEN)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return sequence(a, erosion, dilation), nil },

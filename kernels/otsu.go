@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "otsu", Order: 42, Label: "Automatic black and white", Group: groupLight, Border: BorderNone, anyType: true, colours: true, Global: true, ownNodata: true,
+	Name: "otsu", Order: 42, Label: "Automatic black and white", Group: groupLight, Border: BorderNone, colours: true, Global: true, ownNodata: true,
 	Doc:    "converts to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU); takes 1 or 3 bands",
 	Params: []Param{thresholdMax, thresholdType},
 	Build: func(a Args, channels int) ([]Op, error) {

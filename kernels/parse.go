@@ -345,6 +345,8 @@ func (p Param) Describe() string {
 		return strings.Join(p.Choices, ", ") + ": " + p.Doc
 	case p.Kind == KindText:
 		return p.Doc
+	case p.level != noLevel:
+		return fmt.Sprintf("%s to %s for 8 bits, or a percentage: %s", readableNumber(p.Min), readableNumber(p.Max), p.Doc)
 	case p.Odd:
 		return fmt.Sprintf("odd, %s to %s: %s", readableNumber(p.Min), readableNumber(p.Max), p.Doc)
 	default:

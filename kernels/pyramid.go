@@ -4,7 +4,7 @@ import "halorun/kernels/dtype"
 
 var (
 	_ = register(Definition{
-		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101, anyType: true,
+		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101,
 		Doc: "blurs and halves both sides (pyrDown)",
 		Build: func(a Args, _ int) ([]Op, error) {
 			return pyramid(a.Type(), func(side int) *axis {
@@ -18,7 +18,7 @@ var (
 		},
 	})
 	_ = register(Definition{
-		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101, anyType: true,
+		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101,
 		Doc: "doubles both sides and blurs (pyrUp)",
 		Build: func(a Args, _ int) ([]Op, error) {
 			return pyramid(a.Type(), func(side int) *axis {

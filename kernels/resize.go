@@ -15,7 +15,7 @@ var (
 )
 
 var _ = register(Definition{
-	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"}, Border: BorderReplicate, anyType: true,
+	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"}, Border: BorderReplicate,
 	Doc:     "changes the size (resize)",
 	Example: "resize:width=800",
 	Params: []Param{

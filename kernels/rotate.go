@@ -3,7 +3,7 @@ package kernels
 import "math"
 
 var _ = register(Definition{
-	Name: "rotate", Order: 67, Label: "Rotate", Group: groupSize, Border: BorderNone, anyType: true,
+	Name: "rotate", Order: 67, Label: "Rotate", Group: groupSize, Border: BorderNone,
 	Doc: "turns the picture clockwise (rotate; warpAffine unless the angle is a multiple of 90)",
 	Params: []Param{
 		{Name: "angle", Label: "Angle", Kind: KindFloat, unit: "°", Default: 90, Min: -360, Max: 360, Usual: Range{-180, 180}, Step: 1, Doc: "degrees clockwise"},

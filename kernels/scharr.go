@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "scharr", Order: 51, Label: "Scharr", Group: groupEdges, Border: BorderReflect101, anyType: true, colours: true,
+	Name: "scharr", Order: 51, Label: "Scharr", Group: groupEdges, Border: BorderReflect101, colours: true,
 	Doc:    "converts to grey, then computes the absolute value of Scharr's 3 × 3 derivative, saturated (Scharr, convertScaleAbs)",
 	Params: []Param{derivativeAxis},
 	Build: func(a Args, channels int) ([]Op, error) {

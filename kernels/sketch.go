@@ -3,7 +3,7 @@ package kernels
 import "gonum.org/v1/gonum/mat"
 
 var _ = register(Definition{
-	Name: "sketch", Order: 5, Label: "Sketch", Group: groupFilters, Aliases: []string{"sk"}, Border: BorderReflect101, anyType: true, colours: true,
+	Name: "sketch", Order: 5, Label: "Sketch", Group: groupFilters, Aliases: []string{"sk"}, Border: BorderReflect101, colours: true,
 	Doc: "converts to grey, then computes the absolute value of the Laplacian, saturated",
 	Build: func(a Args, channels int) ([]Op, error) {
 		laplacian, err := wholeFilter(a.Type(), mat.NewDense(3, 3, []float64{

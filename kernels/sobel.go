@@ -7,7 +7,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101, anyType: true, colours: true,
+	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101, colours: true,
 	Doc: "converts to grey, then computes the absolute value of Sobel's derivative, saturated (Sobel, convertScaleAbs)",
 	Params: []Param{
 		derivativeAxis,

@@ -58,9 +58,8 @@ func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 
 // Errors of operations that do not suit a picture. Each is completed by what to do.
 var (
-	errOnlyBytes = errors.New("works only on grey and RGB pictures of 8 bits")
-	errBands     = errors.New("needs a grey or an RGB picture")
-	errType      = errors.New("does not work on these samples")
+	errBands = errors.New("needs a grey or an RGB picture")
+	errType  = errors.New("does not work on these samples")
 )
 
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
@@ -75,10 +74,7 @@ func (l *stageList) addCall(call Call) error {
 		p.Nodata = ""
 	}
 	bands := p.Bands(l.out())
-	switch usual := bands == 1 || bands == 3; {
-	case !call.Def.anyType && (p.Type != dtype.Uint8 || !usual):
-		return errOnlyBytes
-	case call.Def.colours && !usual:
+	if call.Def.colours && bands != 1 && bands != 3 {
 		return fmt.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)
 	}
 	a, err := call.on(p)

@@ -6,7 +6,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "thumbnail", Order: 61, Label: "Thumbnail", Group: groupSize, Border: BorderReplicate, anyType: true,
+	Name: "thumbnail", Order: 61, Label: "Thumbnail", Group: groupSize, Border: BorderReplicate,
 	Doc:     "makes a small picture; a JPEG is decoded at a smaller size, which is faster",
 	Example: "thumbnail:fit=400x400",
 	Params: []Param{

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "tophat", Order: 35, Label: "Bright details", Group: groupDetails, Border: BorderReplicate, anyType: true, ownNodata: true,
+	Name: "tophat", Order: 35, Label: "Bright details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
 	Doc:    "the picture minus its opening: shows bright details smaller than the rectangle (MORPH_TOPHAT)",
 	Params: morphologyParams,
 	Build:  func(a Args, _ int) ([]Op, error) { return differenceOf(a, nil, []bool{erosion, dilation}), nil },

@@ -143,7 +143,7 @@ func largestFinite(planes Planes) (most float64) {
 // on where tiles begin.
 func TestTypesEqualReference(t *testing.T) {
 	for _, d := range Definitions() {
-		if !d.anyType || d.Content {
+		if d.Content {
 			continue
 		}
 		t.Run(d.Name, func(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101, anyType: true,
+	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101,
 	Doc: "unsharp mask: v + amount·(v − blurred) for every sample v (GaussianBlur, addWeighted)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel"},

@@ -85,6 +85,9 @@ func printOps(w io.Writer, all []kernels.Definition) error {
 		if len(d.Aliases) > 0 {
 			fmt.Fprintln(w, "also called", strings.Join(d.Aliases, ", "))
 		}
+		if d.NeedsColours() {
+			fmt.Fprintln(w, "takes grey or RGB: one band or three")
+		}
 		if len(d.Params) > 0 {
 			fmt.Fprintln(w)
 			t := readable.Table{Header: []string{"PARAMETER", "DEFAULT", "MEANING"}}

@@ -79,7 +79,7 @@ func drawHoles(t *rapid.T, p typedPicture) typedPicture {
 func (p typedPicture) result(t testing.TB, op string) (out typedPicture, stages []Stage, ok bool) {
 	t.Helper()
 	stages, err := p.stages(t, op)
-	if errors.Is(err, errBands) || errors.Is(err, errType) || errors.Is(err, errNodata) {
+	if errors.Is(err, errBands) || errors.Is(err, errNodata) {
 		return out, nil, false
 	} else if err != nil {
 		t.Fatal(err)

@@ -56,11 +56,8 @@ func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 	return stages, nil
 }
 
-// Errors of operations that do not suit a picture. Each is completed by what to do.
-var (
-	errBands = errors.New("needs a grey or an RGB picture")
-	errType  = errors.New("does not work on these samples")
-)
+// errBands is completed by what to do.
+var errBands = errors.New("needs a grey or an RGB picture")
 
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
 func (l *stageList) addCall(call Call) error {

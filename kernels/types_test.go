@@ -151,7 +151,7 @@ func TestTypesEqualReference(t *testing.T) {
 				in := drawTyped(r, dtype.Type(rapid.IntRange(0, int(dtype.Float32)).Draw(r, "type")))
 				op := drawOp(r, d, Shape{in.Width, in.Height, in.Bands(in.Shape)})
 				stages, err := in.stages(t, op)
-				if errors.Is(err, errBands) || errors.Is(err, errType) {
+				if errors.Is(err, errBands) {
 					return
 				} else if err == nil {
 					err = in.checkSteps(t, stages)

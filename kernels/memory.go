@@ -137,6 +137,11 @@ func (r *Runner) collect(i int, g Global, dst [][]byte) (d Decision, err error) 
 		rows = func(_ *lane, tile Rows) ([][]byte, error) { return r.src[tile.Lo:], nil }
 	case ok && !op.extremes && i == len(r.stages)-1:
 		d = op.decideOver(dst)
+		for _, l := range r.lanes[i] {
+			if s.isLarge() {
+				l.pipeline.bypassCache(s)
+			}
+		}
 		rows = func(l *lane, tile Rows) ([][]byte, error) {
 			return dst[tile.Lo:], l.pipeline.Run(tile, dst[tile.Lo:tile.Hi])
 		}

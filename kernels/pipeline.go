@@ -157,7 +157,11 @@ func (p *Pipeline) bypassCache(s Stage) {
 	if a, ok := p.final.apply.(cacheBypasser); ok {
 		a.bypassCache()
 	}
-	if op, ok := s.Steps[len(s.Steps)-1].Op.(pointwise); ok && op.uncached != nil {
+	last := s.last()
+	if l, ok := last.(levels); ok {
+		last = l.Op
+	}
+	if op, ok := last.(pointwise); ok && op.uncached != nil {
 		op.row = op.uncached
 		p.final.apply = op
 	}

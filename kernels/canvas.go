@@ -106,17 +106,3 @@ func toned(t dtype.Type, c *icc.Conversion) pointwise {
 		return float64(int(tones[below])*(step-part) + int(tones[below+1])*part)
 	})
 }
-
-// bytewise returns a pointwise op that is its own reference.
-func bytewise(channels int, row func(dst, src []byte)) pointwise {
-	return pointwise{channels: channels, row: row, pixel: func(out, in []float64) {
-		dst, src := make([]byte, len(out)), make([]byte, len(in))
-		for i, v := range in {
-			src[i] = byte(v)
-		}
-		row(dst, src)
-		for i, v := range dst {
-			out[i] = float64(v)
-		}
-	}}
-}

@@ -4,7 +4,7 @@ import "halorun/kernels/dtype"
 
 var _ = register(Definition{
 	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, colours: true, Global: true, ownNodata: true,
-	Doc:   "converts to grey, then equalizes the histogram (equalizeHist); takes 1 or 3 bands",
+	Doc:   "converts to grey, then equalizes the histogram (equalizeHist)",
 	Build: func(a Args, channels int) ([]Op, error) { return []Op{newGrayLevels(a, channels, equalizing)}, nil },
 })
 

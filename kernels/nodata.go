@@ -17,7 +17,7 @@ type nodataRule struct {
 	marks      dtype.Nodata // what Apply writes for missing samples
 }
 
-var errNodata = errors.New("cannot leave out missing samples; read the picture with nodata set to none")
+var errNodata = errors.New("cannot leave out missing samples")
 
 // withNodata returns an op for pictures with missing samples. It replaces the first n of a definition's
 // ops, as many as possible: a sample between two of them may have the value for nodata by chance.

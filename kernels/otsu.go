@@ -2,7 +2,7 @@ package kernels
 
 var _ = register(Definition{
 	Name: "otsu", Order: 42, Label: "Automatic black and white", Group: groupLight, Border: BorderNone, colours: true, Global: true, ownNodata: true,
-	Doc:    "converts to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU); takes 1 or 3 bands",
+	Doc:    "converts to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU)",
 	Params: []Param{thresholdMax, thresholdType},
 	Build: func(a Args, channels int) ([]Op, error) {
 		return []Op{newGrayLevels(a, channels, func(h *histogram) pointwise { return thresholding(a, otsu(h)) })}, nil

@@ -11,7 +11,7 @@ import (
 
 var _ = register(Definition{
 	Name: "overlay", Order: 64, Label: "Logo or watermark", Group: groupSize, Aliases: []string{"watermark"}, Border: BorderNone, Revision: 2, Decodes: true, colours: true,
-	Doc:         "lays a small picture, such as a logo, over the picture; takes 1 or 3 bands",
+	Doc:         "lays a small picture, such as a logo, over the picture",
 	Example:     "overlay:picture=@logo.png,at=bottom-right,x=10,y=10,opacity=0.5",
 	withoutFile: "overlay:picture=iVBORw0KGgoAAAANSUhEUgAAAAIAAAACCAYAAABytg0kAAAAF0lEQVQI12P4__9_AxD_Z2FgYGgAYgYAZ1gH_sHYqpoAAAAASUVORK5CYII", // a chequered white square
 	Params: []Param{

@@ -184,7 +184,6 @@ func (r Recipe) Reading() raster.Options {
 	if r.flattensLast() {
 		o = o.WithAlpha()
 	}
-	o.GreyOrRGB = o.GreyOrRGB || o.Depth == "" && o.Nodata == "" && o.Project == "" && r.isFeatureJob() // JSON does not carry it
 	o.Keeps = o.Keeps || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures = r.Stats

@@ -135,6 +135,7 @@ func (r *run) newMany() (*manyRun, error) {
 	r.report.Ops = f.recipe.Shown()
 	if r.Many.Stack {
 		f.one, err = f.newStacking()
+		r.report.Ops = f.recipe.Shown() // for the depth that stacks keep
 		return f, cmp.Or(err, f.useWorkFolder())
 	}
 	if f.names, err = r.Many.pattern(f.recipe.Format); err != nil {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -88,21 +89,10 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 // fill completes a job with its order and its pictures. A picture that cannot be read has failed
 // already, and does not stop the others.
 func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []received) (err error) {
-	if j.Order, err = json.Marshal(o); err != nil {
-		return err
-	}
-	if len(j.Order) > store.MaxOrder {
-		return exceeded(http.StatusRequestEntityTooLarge, "parameters", 0, "the parameters are longer than %d bytes", store.MaxOrder)
-	}
-	digest := sha256.New()
-	shown, err := json.Marshal(o.shown())
-	if err != nil {
-		return err
-	}
-	digest.Write(shown)
-	total := int64(0)
+	var sums []byte
+	total, deep := int64(0), false
 	for i, in := range pictures {
-		fmt.Fprintf(digest, "%x %q\n", in.sum, in.name)
+		sums = fmt.Appendf(sums, "%x %q\n", in.sum, in.name)
 		total += in.bytes
 		p := store.Picture{Name: in.name, Folder: in.folder, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
 		e, err := o.inspect(ctx, s.Store.Input(j.ID, i), in.name, in.sum)
@@ -115,10 +105,22 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 			p.State, p.End = store.Failed, &store.End{Time: j.Created, Error: wrong.Detail}
 		case err != nil:
 			return err
+		default:
+			deep = deep || !e.picture.Input.IsPlain()
 		}
 		j.Pictures = append(j.Pictures, p)
 	}
-	j.Digest = hex.EncodeToString(digest.Sum(nil))
+	if !deep {
+		o.Ops = o.Shown() // which then means the same
+	}
+	if j.Order, err = json.Marshal(o); err != nil {
+		return err
+	}
+	if len(j.Order) > store.MaxOrder {
+		return exceeded(http.StatusRequestEntityTooLarge, "parameters", 0, "the parameters are longer than %d bytes", store.MaxOrder)
+	}
+	digest := sha256.Sum256(append(slices.Clone(j.Order), sums...))
+	j.Digest = hex.EncodeToString(digest[:])
 	return s.keep(j, len(pictures), total)
 }
 

@@ -50,12 +50,6 @@ func (o *order) parseOps(ops []string, limits Limits) error {
 	return nil
 }
 
-// shown returns the order with the operations as clients see them.
-func (o order) shown() order {
-	o.Ops = o.Shown()
-	return o
-}
-
 func repeatedParameter(name string, values []string) error {
 	return problemf(http.StatusBadRequest, "parameter %s is given %d times", name, len(values))
 }
@@ -92,7 +86,7 @@ func (o *order) query() string {
 			all = append(all, name+"="+strings.NewReplacer("%3A", ":", "%3D", "=", "%2C", ",").Replace(url.QueryEscape(value)))
 		}
 	}
-	for _, op := range o.Shown() {
+	for _, op := range o.Ops {
 		add("op", op)
 	}
 	texts := o.Settings()

@@ -87,7 +87,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
 		read.Alpha = ""
 	}
-	if u.order.Reading().Keeps { // the copy has no operations that would ask for it
+	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	}
 	key := ranks.Recipe{Read: read}.Key(nil)
@@ -194,7 +194,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	}
 	h := w.Header()
 	h.Set("Halorun-Preview", "approximate")
-	if part.Exact && !u.picture.Reduced {
+	if part.Exact && !u.picture.Reduced && u.picture.Input.Palette == nil { // the copy has colours, not indexes
 		h.Set("Halorun-Preview", "exact")
 	}
 	h.Set("Halorun-Samples", u.picture.Input.Type.String())

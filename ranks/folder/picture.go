@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"halorun/kernels"
-	"halorun/kernels/dtype"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
@@ -135,7 +134,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
 	w.picture.Input.Notices = append(w.picture.Input.Notices, notices...)
-	if in := w.picture.Input; in.Type != dtype.Uint8 || in.Nodata != "" {
+	if !w.picture.Input.IsPlain() {
 		w.chain = ChainSum(recipe.Ops)
 	}
 	if w.remote {

@@ -52,7 +52,7 @@ type Options struct {
 	Keeps bool `json:"-"`
 	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
 	// that. Depth, Nodata and Keeps are ignored.
-	GreyOrRGB bool `json:"-"`
+	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
 	// Measures delivers samples with their stored values: none is stretched or inverted.
 	Measures bool `json:"-"`
 	// Needs lists the only bands that the caller uses, if it is not empty; see Info.Narrowed.

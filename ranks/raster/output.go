@@ -17,7 +17,8 @@ type Output struct {
 	Channels      int              // bands of the rows passed to WriteRows, with alpha
 	Type          dtype.Type       `json:",omitempty"` // of their samples
 	Nodata        dtype.Nodata     `json:",omitempty"` // the file marks such samples as missing, if it can
-	Masked        bool             `json:",omitempty"` // it does so with a mask, and not by their value
+	Masked        bool             `json:",omitempty"` // it does so with a mask
+	Tagged        bool             `json:",omitempty"` // and, beside a mask, by their value
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Format        string           // the name of a Format
 	Quality       int              // 1 to 100, or KeepQuality

@@ -36,7 +36,12 @@ type reduction[T number] struct {
 	nodata  T
 }
 
-func (r *reduction[T]) missing(v T) bool { return r.skips && (v == r.nodata || v != v) }
+// missing reports whether a value of sample i is left out.
+func (r *reduction[T]) missing(i int, v T) bool {
+	return r.skips && (v == r.nodata || v != v) && !r.isAlpha(i)
+}
+
+func (r *reduction[T]) isAlpha(i int) bool { return r.out.Alpha && (i+1)%r.out.Channels == 0 }
 
 // reduce fills w.result. read fills w.page.
 func reduce[T number](p *projection, w *workspace, read func(page int) error) error {
@@ -69,9 +74,9 @@ func (r *reduction[T]) max() error {
 			}
 		default:
 			for i, v := range r.samples {
-				if r.missing(most[i]) {
+				if r.missing(i, most[i]) {
 					most[i] = v
-				} else if !r.missing(v) {
+				} else if !r.missing(i, v) {
 					most[i] = max(most[i], v)
 				}
 			}
@@ -97,7 +102,7 @@ func (r *reduction[T]) mean() error {
 			return err
 		}
 		for i, v := range r.samples {
-			if r.missing(v) {
+			if r.missing(i, v) {
 				gaps[i]++
 			} else {
 				sums[i] += float64(v)
@@ -147,7 +152,7 @@ func (r *reduction[T]) median() (err error) {
 		for i := range n {
 			valid, spreads := column[:0], false
 			for at := i; at < len(samples); at += stride {
-				if v := samples[at]; !r.missing(v) {
+				if v := samples[at]; !r.missing(first+i, v) {
 					valid, spreads = append(valid, v), spreads || v != v
 				}
 			}
@@ -218,7 +223,7 @@ func (r *reduction[T]) putter() func(i int, v float64) {
 	return func(i int, v float64) {
 		if v *= r.gain; marks && v != v {
 			v = nodata
-		} else if marks && kind.Nearest(v) == nodata {
+		} else if marks && kind.Nearest(v) == nodata && !r.isAlpha(i) {
 			v = other
 		}
 		kind.Set(r.result, i, v)

@@ -30,6 +30,7 @@ type Info struct {
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
 	Masked        bool             `json:",omitempty"` // the pixels that the file's mask hides are Nodata
+	Tagged        bool             `json:",omitempty"` // the file names a value for missing samples
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
@@ -366,3 +367,6 @@ func (r *Reader) Close() error {
 	r.mu.Unlock()
 	return r.file.Close()
 }
+
+// IsPlain reports whether samples have 8 bits and none is missing, so that all defaults are those of the reference.
+func (in Info) IsPlain() bool { return in.Type == dtype.Uint8 && in.Nodata == "" }

@@ -10,7 +10,8 @@ func (o Output) tiff() tiff.Output {
 	}
 	if o.Masked {
 		t.Masked = o.Nodata
-	} else {
+	}
+	if !o.Masked || o.Tagged {
 		t.Meta = t.Meta.WithNoData(o.Nodata)
 	}
 	if o.Compression != "" {

@@ -95,7 +95,9 @@ func (p *plan) convert() {
 }
 
 // rounds reports whether 16 bits become 8 by rounding.
-func (p *plan) rounds() bool { return p.l.Manner == Libtiff && p.l.Bits == 16 && len(p.Picked) > 1 }
+func (p *plan) rounds() bool {
+	return p.l.Manner == Libtiff && p.l.Bits == 16 && (len(p.Picked) > 1 || p.Narrowed)
+}
 
 // reduce adds the stage from up to 16 bits to 8.
 func (p *plan) reduce() {

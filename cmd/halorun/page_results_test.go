@@ -19,7 +19,7 @@ func (b *browser) awaitOnScreen(selector string) {
 	})`, selector))
 }
 
-// tripFolder returns a folder with a photograph that holds a position, and heights that need a scale.
+// tripFolder returns a folder with a photograph that holds a position, and heights of 16 bits.
 func tripFolder(t *testing.T) string {
 	t.Helper()
 	photo, err := os.ReadFile("../../testdata/rocket.jpg")
@@ -53,8 +53,10 @@ func TestPageTells(t *testing.T) {
 	b := browse(t, serves(t, t.TempDir(), "-n", "1").url, 1366, 650) // a window on a screen of 1366×768
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
 	b.do(chromedp.SetUploadFiles(pictureInput+"[webkitdirectory]", []string{tripFolder(t)}, chromedp.NodeReady))
-	b.await(`document.querySelectorAll("#uploads img").length === 2 && document.querySelector("#uploads .error")`)
+	b.await(`document.querySelectorAll("#uploads img").length === 2`)
 	b.press("heights.npy")
+	b.await(`document.querySelector("#viewer").textContent.includes("Stretched for the screen")`)
+	b.do(chromedp.Click("#reading summary"))
 	b.awaitOnScreen("[name=scale]")
 	b.do(chromedp.SendKeys("[name=scale]", "0, 20000\r"))
 	b.await(previewed + ` && document.querySelector("#commands pre").textContent.includes("--scale=0,20000")`)

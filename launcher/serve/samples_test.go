@@ -23,7 +23,7 @@ func ramp() []byte {
 func TestDeepSamples(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	in := ramp()
-	for query, dark := range map[string]int{"": 32, ":value=127": 0, ":value=25%25": 16} {
+	for query, dark := range map[string]int{"": 32, ":value=128": 0, ":value=25%25": 16} {
 		got := s.do("POST", "/v1/convert?depth=keep&format=raw&op=threshold"+query, in).want(t, 200).body
 		if want := bytes.Repeat(append(make([]byte, 2*dark), bytes.Repeat([]byte{255}, 2*(64-dark))...), 16); !bytes.Equal(got, want) {
 			t.Errorf("threshold%s gives %v", query, got[:128])

@@ -137,7 +137,7 @@ func (alphaRule) reference(l *layered, in Planes) Planes {
 
 // alphaMixer works on rows of one type of samples.
 type alphaMixer interface {
-	// isOpaque reports whether all pixels of the rows are opaque.
+	// isOpaque reports whether all pixels of the rows have white as alpha.
 	isOpaque(rows [][]byte) bool
 	// weigh computes a row of the second layer: each colour times alpha, alpha, and a mark that is 0 if
 	// the pixel is opaque. The mark depends on the colours, too. So marks cannot cancel each other out
@@ -168,7 +168,7 @@ func (m *mixer[T]) isOpaque(rows [][]byte) bool {
 	for _, row := range rows {
 		row := typed[T](row)
 		for i := m.colours; i < len(row); i += step {
-			if !(row[i] >= opaque) {
+			if row[i] != opaque {
 				return false
 			}
 		}
@@ -196,7 +196,7 @@ func (m *mixer[T]) weigh(dst []float32, row []byte) {
 				dst[c] = 0
 			}
 		}
-		dst[n], dst[n+1] = alpha, float32(mark*(float32(m.white)-alpha))
+		dst[n], dst[n+1] = alpha, float32(mark*float32(math.Abs(float64(float32(m.white)-alpha))))
 	}
 }
 
@@ -255,10 +255,11 @@ func (e *extent[T]) nearest(v float64) T {
 	return T(e.least)
 }
 
-// weight returns alpha within 0 and white. Signed samples may lie outside.
+// weight returns alpha, or 0 if it is negative or NaN. Floating point has no upper limit: gdalwarp writes 255
+// for opaque.
 func (e *extent[T]) weight(alpha T) T {
 	if alpha > 0 {
-		return min(alpha, e.white)
+		return alpha
 	}
 	return 0
 }

@@ -111,7 +111,7 @@ func (a Args) addedPixel(in Shape) ([]byte, error) {
 	samples, alpha := numbersOf(given.text, t.White()), t.White()
 	switch n := len(samples); {
 	case n == 1:
-		alpha = samples[0]
+		alpha = min(samples[0], alpha)
 	case n == 3 && bands == 1 && !isGrey(samples):
 		samples = []float64{float64(samples[0]*0.299) + float64(samples[1]*0.587) + float64(samples[2]*0.114)}
 		if t.Bytes() == 1 { // halves must not depend on the last bit
@@ -136,7 +136,7 @@ func (a Args) addedPixel(in Shape) ([]byte, error) {
 		t.Set(pixel, c, v)
 	}
 	if p.Alpha && alpha > 0 {
-		t.Set(pixel, bands, min(alpha, t.White()))
+		t.Set(pixel, bands, alpha)
 	}
 	return pixel, nil
 }

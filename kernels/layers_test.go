@@ -209,7 +209,7 @@ func rowPicture(p Pixel, bands int, samples ...float64) typedPicture {
 // TestLayersByHand checks a few rows, and the pixels that operations add.
 func TestLayersByHand(t *testing.T) {
 	nan, zero := math.NaN(), Pixel{Nodata: "0"}
-	words, floats := Pixel{Type: dtype.Uint16}, Pixel{Type: dtype.Float32}
+	words, floats, layer := Pixel{Type: dtype.Uint16}, Pixel{Type: dtype.Float32}, Pixel{Type: dtype.Float32, Alpha: true}
 	for _, c := range []struct {
 		op       string
 		pixel    Pixel
@@ -224,6 +224,20 @@ func TestLayersByHand(t *testing.T) {
 		{"gray", zero, 3, []float64{0, 9, 9, 9, 9, 9}, []float64{0, 9}},
 		{"edges", Pixel{Nodata: "7"}, 1, []float64{200, 200, 200, 200, 7, 200, 200, 200}, []float64{0, 0, 7, 7, 7, 7, 7, 0}},
 		{"edges", Pixel{dtype.Int16, true, "-1"}, 2, []float64{5, 0, 5, 32767, 5, 0, -1, 32767}, []float64{0, 0, 128, 255, 128, 0, 128, 255}},
+		{"edges", zero, 1, []float64{200, 200, 200, 200, 0, 200, 200, 200}, []float64{0, 0, 128, 128, 128, 128, 128, 0}},
+		{"cast:type=uint8", Pixel{dtype.Float32, false, "-9999"}, 1, []float64{0, 1, -9999, 300}, []float64{0, 1, 255, 254}},
+		{"cast:type=uint16", Pixel{dtype.Float32, false, "nan"}, 1, []float64{0, 1, nan}, []float64{0, 1, 65535}},
+		{"cast:type=int16", Pixel{dtype.Uint16, false, "65535"}, 1, []float64{0, 32767, 65535}, []float64{0, 32767, -32768}},
+		{"threshold:value=1200,max=1", Pixel{dtype.Uint16, false, "0"}, 1, []float64{0, 5, 1300}, []float64{65535, 0, 1}},
+		{"threshold", Pixel{dtype.Uint8, true, "255"}, 2, []float64{255, 9, 5, 9, 200, 9}, []float64{128, 9, 0, 9, 255, 9}},
+		{"threshold:type=tozero", zero, 1, []float64{0, 5, 200}, []float64{0, 1, 200}},
+		{"otsu", zero, 3, []float64{0, 9, 9, 5, 5, 5, 200, 200, 200}, []float64{128, 0, 255}},
+		{"otsu", Pixel{dtype.Float32, true, "0"}, 2, []float64{0, 1, 5, 1, 200, 1}, []float64{nan, 1, 0, 1, 1, 1}},
+		{"blur:size=3", layer, 2, []float64{8, 255, 16, 255}, []float64{12, 255, 12, 255}},
+		{"resize:width=1,height=1,filter=area", layer, 2, []float64{10, 255, 30, 85}, []float64{15, 170}},
+		{"resize:width=1,height=1,filter=area", layer, 2, []float64{8, 2, -8, -3}, []float64{8, 1}},
+		{"affine:matrix=1 0 -0.5;0 1 0", layer, 2, []float64{10, 255, 30, 85}, []float64{15, 170, 30, 42.5}},
+		{"border:left=1,value=3;255", layer, 2, []float64{10, 255}, []float64{3, 255, 10, 255}},
 		{"resize:width=2,height=1,filter=area", zero, 2, []float64{0, 10, 8, 20, 0, 0, 0, 4}, []float64{8, 15, 0, 4}},
 		{"resize:width=1,height=1", zero, 1, []float64{8, 0, 0, 0, 0, 0}, []float64{8}},
 		{"resize:width=6,height=1,filter=cubic", zero, 1, []float64{8, 0, 4}, []float64{8, 8, 0, 0, 4, 4}},

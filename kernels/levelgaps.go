@@ -12,38 +12,40 @@ func keepingGaps(p Pixel, op pointwise) pointwise {
 	if p.Nodata == "" {
 		return op
 	}
-	restore := gapRestorer(p)
+	result := p.after(op)
+	restore := gapRestorer(p, result)
 	row, pixel := op.row, op.pixel
 	op.row, op.uncached = func(dst, src []byte) { row(dst, src); restore(dst, src) }, nil
 	op.pixel = func(out, in []float64) {
 		pixel(out, in)
-		p.restoreGaps(out, in)
+		p.restoreGaps(result, out, in)
 	}
 	return op
 }
 
 // gapRestorer returns the function that corrects the results dst for the samples src.
-func gapRestorer(p Pixel) func(dst, src []byte) {
+func gapRestorer(p, result Pixel) func(dst, src []byte) {
 	restore := byType(p.Type, restorerOf[uint8], restorerOf[uint16], restorerOf[int16], restorerOf[float32])
-	return restore(p.Nodata)
+	return restore(p.Nodata, result.Nodata)
 }
 
-func restorerOf[T sample](n dtype.Nodata) func(dst, src []byte) {
-	gap, _ := dtype.GapOf[T](n)
+func restorerOf[T sample](before, after dtype.Nodata) func(dst, src []byte) {
+	gap, _ := dtype.GapOf[T](before)
+	result, _ := dtype.GapOf[T](after)
 	return func(to, from []byte) {
 		dst, src := typed[T](to), typed[T](from)
 		each := len(src) / len(dst)
 		for i, v := range dst {
-			dst[i] = gap.Valid(v)
+			dst[i] = result.Valid(v)
 			if gap.Is(src[i*each]) || each > 1 && slices.ContainsFunc(src[i*each+1:(i+1)*each], gap.Is) {
-				dst[i] = gap.Value
+				dst[i] = result.Value
 			}
 		}
 	}
 }
 
 // restoreGaps is gapRestorer's function for references.
-func (p Pixel) restoreGaps(out, in []float64) {
+func (p Pixel) restoreGaps(result Pixel, out, in []float64) {
 	row := func(values []float64) []byte {
 		b := make([]byte, len(values)*p.Type.Bytes())
 		for i, v := range values {
@@ -52,7 +54,7 @@ func (p Pixel) restoreGaps(out, in []float64) {
 		return b
 	}
 	dst := row(out)
-	gapRestorer(p)(dst, row(in))
+	gapRestorer(p, result)(dst, row(in))
 	for i := range out {
 		out[i] = p.Type.At(dst, i)
 	}

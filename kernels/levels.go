@@ -1,13 +1,18 @@
 package kernels
 
-import "sync"
+import (
+	"sync"
+
+	"halorun/kernels/dtype"
+)
 
 // levels is an op that maps samples through a function. The function depends on the histogram of the
 // whole picture.
 type levels struct {
-	Op           // computes the samples that are counted and mapped
-	pixel  Pixel // of these samples
-	copies bool  // they are those of the input
+	Op                  // computes the samples that are counted and mapped
+	pixel  Pixel        // of these samples
+	copies bool         // they are those of the input
+	marks  dtype.Nodata // see remarking
 
 	// mapping returns the function for the histogram of all ranks, which is not empty.
 	mapping func(*histogram) pointwise
@@ -37,11 +42,15 @@ var identity = pointwise{
 
 // mappingFor returns the function for a histogram. If no sample counts, all stay as they are.
 func (l levels) mappingFor(h *histogram) pointwise {
-	if h.total() == 0 {
-		return keepingGaps(l.pixel, identity)
+	op := identity
+	if h.total() > 0 {
+		op = l.mapping(h)
 	}
-	return keepingGaps(l.pixel, l.mapping(h))
+	op.marks = l.marks
+	return keepingGaps(l.pixel, op)
 }
+
+func (l levels) outNodata() dtype.Nodata { return l.marks }
 
 // beside implements filter: the op that computes the samples reads no neighbours.
 func (l levels) beside() int { return 0 }

@@ -62,7 +62,7 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	if !global {
 		return l, n, nil
 	}
-	if l.to.Type != p.Type { // the value changes anyway, so it can be one that edges does not need
+	if l.to.Type != p.Type || p.nodataBeside(white) != "" { // edges needs 0 and white
 		l.to.Nodata = "128"
 	}
 	final, _ := dtype.GapOf[uint8](l.to.Nodata)

@@ -5,7 +5,9 @@ var _ = register(Definition{
 	Doc:    "converts to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU)",
 	Params: []Param{thresholdMax, thresholdType},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return []Op{newGrayLevels(a, channels, func(h *histogram) pointwise { return thresholding(a, otsu(h)) })}, nil
+		op := newGrayLevels(a, channels, func(h *histogram) pointwise { return thresholding(a, otsu(h)) })
+		op.marks = thresholdMarks(a)
+		return []Op{op}, nil
 	},
 })
 

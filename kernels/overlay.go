@@ -124,7 +124,7 @@ func mixOverlay[T sample](o *overlay, row []byte, y int) {
 			}
 			pixel[c] = nearest(sum / (over + under))
 		}
-		if o.pixel.Alpha {
+		if o.pixel.Alpha && !(float64(pixel[bands]) > white) { // greater floats keep their scale
 			pixel[bands] = nearest((over + under) / opaque)
 		}
 	}
@@ -153,7 +153,9 @@ func (o *overlay) Reference(in Planes) Planes {
 			over, under := float64(t.White()*weight), float64(t.White()*(opaque-weight))
 			if o.pixel.Alpha && weight > 0 {
 				under = float64(opacityOf(in[bands].At(y, x), t.White()) * (opaque - weight))
-				set(bands, y, x, (over+under)/opaque)
+				if !(in[bands].At(y, x) > t.White()) {
+					set(bands, y, x, (over+under)/opaque)
+				}
 			}
 			for c := 0; c < bands && weight > 0; c++ {
 				v := in[c].At(y, x)

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -31,7 +32,7 @@ type retyping interface {
 
 // remarking is an op that chooses the value of its result's missing samples, if its input has one.
 type remarking interface {
-	outNodata() dtype.Nodata
+	outNodata() dtype.Nodata // "" keeps the value
 }
 
 // after returns the pixel of an op's result.
@@ -44,9 +45,21 @@ func (p Pixel) after(op Op) Pixel {
 		p.Nodata = p.Nodata.For(p.Type)
 	}
 	if r, ok := op.(remarking); ok && p.Nodata != "" {
-		p.Nodata = r.outNodata()
+		p.Nodata = cmp.Or(r.outNodata(), p.Nodata)
 	}
 	return p
+}
+
+// nodataBeside returns the value of missing samples for a result whose valid ones are 0 or high. It is ""
+// unless the pixel's own value is one of the two.
+func (p Pixel) nodataBeside(high float64) dtype.Nodata {
+	if v, ok := p.Nodata.In(p.Type); !ok || v != 0 && v != p.Type.Nearest(high) {
+		return ""
+	}
+	if spare := p.Type.Spare(); spare != dtype.NodataOf(high) {
+		return spare
+	}
+	return dtype.NodataOf((p.Type.White() + 1) / 2)
 }
 
 // pixelKey is the key of Args under which Call.on stores the pixel. No parameter has that name.

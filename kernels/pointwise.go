@@ -12,6 +12,7 @@ import (
 type pointwise struct {
 	channels int                     // bands of the result; 0 means the same as the input
 	from, to dtype.Type              // needed if the type or the number of bands changes
+	marks    dtype.Nodata            // see remarking
 	row      func(dst, src []byte)   // the fast path, on whole rows
 	uncached func(dst, src []byte)   // row for results that are not read soon: it writes past the cache; nil if that is not faster
 	pixel    func(out, in []float64) // the reference, on a pixel's channels
@@ -30,10 +31,11 @@ func (p pointwise) outType(in dtype.Type) dtype.Type {
 	return p.to
 }
 
-func (p pointwise) InRows(out Rows) Rows { return out }
-func (p pointwise) beside() int          { return 0 }
-func (p pointwise) Border() Border       { return BorderNone }
-func (p pointwise) Bind(Shape) Applier   { return p }
+func (p pointwise) outNodata() dtype.Nodata { return p.marks }
+func (p pointwise) InRows(out Rows) Rows    { return out }
+func (p pointwise) beside() int             { return 0 }
+func (p pointwise) Border() Border          { return BorderNone }
+func (p pointwise) Bind(Shape) Applier      { return p }
 
 // Apply implements Applier.
 func (p pointwise) Apply(dst, src [][]byte, _ Rows) {

@@ -1,6 +1,11 @@
 package kernels
 
-import "math"
+import (
+	"math"
+	"strings"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
 	Name: "threshold", Order: 41, Label: "Black and white", Group: groupLight, Border: BorderNone, colours: true,
@@ -48,5 +53,15 @@ func thresholding(a Args, level float64) pointwise {
 		}
 		return float64(set)
 	})
-	return deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, [9]float32{least, most, math.Float32frombits(kept), set}}.speedUp(t, op)
+	op = deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, [9]float32{least, most, math.Float32frombits(kept), set}}.speedUp(t, op)
+	op.marks = thresholdMarks(a)
+	return op
+}
+
+// thresholdMarks returns the nodata value that lets a binary result keep both of its values; see remarking.
+func thresholdMarks(a Args) dtype.Nodata {
+	if !strings.HasPrefix(a.Text("type"), "binary") {
+		return ""
+	}
+	return a.Pixel().nodataBeside(a.Float("max"))
 }

@@ -115,7 +115,7 @@ func (w *warp) Reference(in Planes) Planes {
 					alpha = at(len(in)-1, j)
 				}
 				even, complete = even && alpha == t.White(), complete && !isMissing(v)
-				if alpha = float64(share) * min(alpha, t.White()); alpha > 0 && !isMissing(v) {
+				if alpha = float64(share) * alpha; alpha > 0 && !isMissing(v) {
 					sum, weight = sum+float64(alpha*v), weight+alpha
 				}
 			}

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
@@ -270,7 +271,10 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	last := stages[len(stages)-1]
 	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats {
-		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations that move or pick samples keep them", info.Type))
+		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", info.Type))
+	}
+	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !j.Stats {
+		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
 	}
 	if limit := j.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
@@ -305,4 +309,13 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()
+}
+
+// nodataNotice names the nodata value of a result whose input had another one.
+func nodataNotice(before dtype.Nodata, result kernels.Pixel) string {
+	text := fmt.Sprintf("the result's nodata value is %s instead of %s; ", result.Nodata, before)
+	if other := result.Nodata.Other(result.Type); !math.IsNaN(other) {
+		return text + fmt.Sprintf("valid samples of that value become %s", dtype.NodataOf(other))
+	}
+	return text + "results that are not a number count as missing, too"
 }

@@ -2,9 +2,11 @@ package ranks_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
@@ -37,5 +39,22 @@ func TestNoDataOfPaletteIsDropped(t *testing.T) {
 	p, err := ranks.Job{Recipe: ranks.Recipe{Ops: []string{"flip"}, Format: "tiff"}}.Describe(in, raster.Reading{})
 	if err != nil || len(p.Output.Meta.Geo) > 0 || len(p.Input.Notices) != 1 || !slices.Contains(p.Corrections(), "nodata") {
 		t.Errorf("%+v, %v", p, err)
+	}
+}
+
+func TestAnotherNodataIsNamed(t *testing.T) {
+	for ops, want := range map[string]string{
+		"blur":                         "",
+		"calc:expr=b1":                 "is nan instead of -9999; results that are not a number count as missing, too",
+		"calc:expr=b1 cast:type=uint8": "is 255 instead of -9999; valid samples of that value become 254",
+	} {
+		in := raster.Info{Width: 8, Height: 8, Channels: 1, Depth: 32, Type: dtype.Float32, Nodata: "-9999"}
+		p, err := ranks.Job{Recipe: ranks.Recipe{Ops: strings.Fields(ops), Format: "tiff"}}.Describe(in, raster.Reading{})
+		if err != nil {
+			t.Fatal(ops, err)
+		}
+		if got := strings.TrimPrefix(strings.Join(p.Input.Notices, "\n"), "the result's nodata value "); got != want {
+			t.Errorf("%s: %q, want %q", ops, got, want)
+		}
 	}
 }

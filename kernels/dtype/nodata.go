@@ -8,19 +8,42 @@ func (n Nodata) In(t Type) (v float64, ok bool) {
 	return t.Nearest(v), ok && (t.IsFloat() || t.Nearest(v) == v)
 }
 
-// For returns the Nodata of samples that get the type t. The value stays if t has it. Otherwise it
-// becomes the nearest one, as in GDAL; NaN becomes the least integer.
+// For returns the Nodata of samples that get the type t. The value stays if t has it. Otherwise floating
+// point has the nearest one, and integers their Spare: the nearest one is often 0, which masks need.
 func (n Nodata) For(t Type) Nodata {
 	v, ok := n.Value()
 	switch {
 	case !ok:
 		return n
-	case v != v && !t.IsFloat():
-		v, _ = t.Range()
+	case !t.IsFloat() && t.Nearest(v) != v:
+		return t.Spare()
 	case t == Float32 && !math.IsInf(v, 0):
 		v = min(max(v, -math.MaxFloat32), math.MaxFloat32)
 	}
 	return NodataOf(t.Nearest(v))
+}
+
+// Spare returns the value that valid samples need least, as gdal_calc chooses it for integers: the greatest
+// unsigned or the least signed one. For floating point it is NaN.
+func (t Type) Spare() Nodata {
+	switch least, most := t.Range(); {
+	case t.IsFloat():
+		return NodataOf(math.NaN())
+	case t.IsSigned():
+		return NodataOf(least)
+	default:
+		return NodataOf(most)
+	}
+}
+
+// Other returns Gap.Other for a type that computes.
+func (n Nodata) Other(t Type) float64 {
+	return [...]func(Nodata) float64{otherOf[uint8], otherOf[uint16], otherOf[int16], otherOf[float32]}[t](n)
+}
+
+func otherOf[T Number](n Nodata) float64 {
+	g, _ := GapOf[T](n)
+	return float64(g.Other)
 }
 
 // Gap tells missing samples from valid ones.

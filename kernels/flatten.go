@@ -8,12 +8,33 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// AddsTransparency reports whether the chain adds pixels that are not opaque to a picture with alpha.
-func (c Chain) AddsTransparency() bool {
-	return slices.ContainsFunc(c, func(call Call) bool {
-		s := call.filling()
-		return len(s) != 0 && len(s) != 3 && !(s[len(s)-1] >= white) // see addedPixel
-	})
+// AddsTransparency is AddsTransparencyTo for 8-bit samples.
+func (c Chain) AddsTransparency() bool { return c.AddsTransparencyTo(dtype.Uint8) }
+
+// AddsTransparencyTo reports whether the chain adds pixels that are not opaque to a picture with alpha.
+func (c Chain) AddsTransparencyTo(t dtype.Type) bool {
+	for _, call := range c {
+		if t = call.typeAfter(t); call.filling() == nil {
+			continue
+		}
+		if s := numbersOf(call.Args.Text(valueParam.Name), t.White()); len(s) != 3 && !(s[len(s)-1] >= t.White()) { // see addedPixel
+			return true
+		}
+	}
+	return false
+}
+
+// typeAfter returns the type of the call's result. Unlike StagesOf, it needs no picture.
+func (c Call) typeAfter(t dtype.Type) dtype.Type {
+	switch name := c.Def.Name; {
+	case name == "cast":
+		t, _ = dtype.Parse(c.Args.Text("type"))
+	case name == "edges" || name == "heatmap" || name == "colormap":
+		t = dtype.Uint8
+	case name == "calc" || !t.Computes() && !c.picks():
+		t = dtype.Float32
+	}
+	return t
 }
 
 // Flattened returns stages that put the result of StagesWithAlpha in front of the background, if there

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster"
 )
 
@@ -14,7 +15,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
 	if in.Alpha {
 		c.Colours--
-		if r.flattensLast() {
+		if last := r.flattensLast(); last != nil && last(in.Type) {
 			c.Background = r.Read.Background
 		}
 	}
@@ -24,14 +25,14 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	return c
 }
 
-// flattensLast reports whether the background replaces alpha after the operations instead of before them,
-// because they add transparent pixels.
-func (r Recipe) flattensLast() bool {
+// flattensLast returns the function that reports whether the background replaces alpha after the operations
+// instead of before them, because they add transparent pixels to samples of a type. nil means never.
+func (r Recipe) flattensLast() func(dtype.Type) bool {
 	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.Format) {
-		return false
+		return nil
 	}
-	chain, err := kernels.Parse(r.Ops)
-	return err == nil && chain.AddsTransparency() // Describe reports the error
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	return chain.AddsTransparencyTo
 }
 
 // noteColours adds the notices and corrections for added colours and for alpha.

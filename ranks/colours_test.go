@@ -123,6 +123,9 @@ func TestColours(t *testing.T) {
 	grey, glass, photo, logo := png(plain, 128), png(plain, 9, 0), png(p3, orangeInP3...), png(plain, orange...)
 	var usual raster.Options
 	srgb, both := raster.Options{SRGB: true}, raster.Options{Alpha: raster.AlphaKeep, Background: &colour.RGB{255, 0, 0}}
+	deep := both
+	deep.Depth = raster.Depth16
+	const toBytes = " cast:type=uint8,to=100%"
 	jpeg, tiff := inkFiles()
 	for name, c := range map[string]struct {
 		file               []byte
@@ -150,6 +153,10 @@ func TestColours(t *testing.T) {
 		"background":          {glass, both, "border:all=1 invert", "jpeg", red, true, false},
 		"grey background":     {glass, both, "border:all=1", "pgm", []byte{76}, true, false},
 		"opaque border":       {glass, both, "border:all=1,value=black", "jpeg", []byte{0, 0, 0}, false, false},
+		"opaque at 8 bits":    {glass, both, "border:all=1,value=255 invert", "jpeg", []byte{0, 0, 0}, false, false},
+		"clear at 16 bits":    {glass, deep, "border:all=1,value=255" + toBytes, "jpeg", []byte{254, 0, 0}, true, false},
+		"half at 16 bits":     {glass, deep, "border:all=1,value=0;32768" + toBytes, "jpeg", []byte{127, 0, 0}, true, false},
+		"half after cast":     {glass, both, "cast:type=uint16 border:all=1,value=0;32768" + toBytes, "jpeg", []byte{127, 0, 0}, true, false},
 		"CMYK JPEG":           {jpeg, srgb, "", "png", []byte{119, 119, 119}, true, false},
 		"CMYK TIFF":           {tiff, srgb, "", "png", []byte{119, 119, 119}, true, false},
 		"CMYK by formula":     {tiff, usual, "", "png", []byte{0, 128, 128}, false, true},

@@ -180,10 +180,7 @@ func (r Recipe) Check() error {
 // Reading returns the options for reading a picture. They let a decoder reduce it if the first operation
 // needs only a small one.
 func (r Recipe) Reading() raster.Options {
-	o := r.Read.For(r.Format)
-	if r.flattensLast() {
-		o = o.WithAlpha()
-	}
+	o := r.Read.For(r.Format).WithAlpha(r.flattensLast())
 	o.Keeps = o.Keeps || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures = r.Stats

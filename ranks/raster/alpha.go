@@ -6,6 +6,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
 	"halorun/internal/option"
+	"halorun/kernels/dtype"
 )
 
 // AlphaKeep is the value of Options.Alpha that delivers alpha as the last sample of each pixel.
@@ -33,15 +34,16 @@ func (o Options) For(format string) Options {
 	return o
 }
 
-// WithAlpha returns options that keep alpha even if the output's format cannot hold it.
-func (o Options) WithAlpha() Options {
-	o.flattensLast = true
+// WithAlpha returns options that keep alpha for the wanted types of delivered samples, although the
+// output's format cannot hold it. wanted may be nil.
+func (o Options) WithAlpha(wanted func(dtype.Type) bool) Options {
+	o.flattensLast = wanted
 	return o
 }
 
-// keepsAlpha reports whether alpha is delivered.
+// keepsAlpha reports whether alpha may be delivered.
 func (o Options) keepsAlpha() bool {
-	return o.Alpha == AlphaKeep && (o.flattensLast || o.format == "" || HoldsAlpha(o.format))
+	return o.Alpha == AlphaKeep && (o.flattensLast != nil || o.format == "" || HoldsAlpha(o.format))
 }
 
 // needsAlpha reports whether a decoder must not skip alpha.

@@ -44,7 +44,7 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notice string, _ error) {
 	o.Scale, o.Depth, o.Nodata, o.Measures = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
 	o.GreyOrRGB, o.Indexes, o.Needs = false, false, nil
-	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, false
+	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, nil
 	r, err := Open(f, name, o)
 	if err != nil {
 		return nil, "", err

@@ -71,9 +71,9 @@ type Options struct {
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
-	pageAt       uint64 // as tiff.Options.At
-	flattensLast bool   // the caller puts Background behind the result
-	format       string // of the output, if it is known; for notices about alpha
+	pageAt       uint64                // as tiff.Options.At
+	flattensLast func(dtype.Type) bool // whether the caller puts Background behind the result
+	format       string                // of the output, if it is known; for notices about alpha
 }
 
 // Values of options. A third one of option strip is "true".

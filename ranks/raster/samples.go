@@ -13,7 +13,7 @@ func (o Options) samples() samples.Options {
 	s := samples.Options{
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, GreyOrRGB: o.GreyOrRGB,
 		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png",
-		KeepAlpha: o.keepsAlpha(), Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
+		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 	}
 	if o.Scale != nil {
 		s.Scale = &samples.Scale{Min: o.Scale.Min, Max: o.Scale.Max}

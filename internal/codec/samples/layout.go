@@ -108,8 +108,9 @@ type Options struct {
 	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept
 	Clear     bool // that Palette may have alpha
 
-	KeepAlpha   bool        // alpha is delivered as the last band
-	Background  *colour.RGB // otherwise the picture is put in front of this colour; nil: alpha is dropped
+	KeepAlpha   bool                  // alpha is delivered as the last band
+	Background  *colour.RGB           // otherwise the picture is put in front of this colour; nil: alpha is dropped
+	OnlyFor     func(dtype.Type) bool // if set, KeepAlpha holds only for these types of delivered samples
 	MaskIsAlpha bool
 	Inks        icc.Inks // converts CMYK; nil: a plain formula
 }

@@ -190,6 +190,7 @@ func (p *plan) build() {
 // chooseAlpha decides what becomes of alpha.
 func (p *plan) chooseAlpha() error {
 	l, o := p.l, &p.o
+	o.KeepAlpha = o.KeepAlpha && (o.OnlyFor == nil || o.OnlyFor(p.Type))
 	has := l.Alpha > 0 || l.Key != nil || l.ClearPalette && p.Palette == nil
 	switch {
 	case p.expands && l.Palette == nil: // as in libtiff

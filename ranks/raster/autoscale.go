@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"slices"
+	"strings"
 
 	"halorun/internal/option"
 	"halorun/kernels/stats"
@@ -27,7 +28,7 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 	if _, err := Open(f, name, o.Unmeasured()); err != nil { // before the long part
 		return nil, err
 	}
-	scale, notice, err := Measure(f, name, o, 1)
+	scale, notice, err := Measure(f, name, o, max(1, o.MeasuredPages))
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +72,21 @@ func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notic
 		survey.Finish(tally)
 	}
 	scale, why := scaleOf(survey.Bands()[0])
-	return &scale, fmt.Sprintf("option scale=auto chose %v: %s", &scale, why), nil
+	return &scale, fmt.Sprintf("%s%v: %s", chose, &scale, why), nil
+}
+
+const chose = "option scale=auto chose "
+
+// ChosenScale returns the range that the notice of Measure names, or nil if it is not among the notices.
+func ChosenScale(notices []string) *Scale {
+	for _, notice := range notices {
+		if rest, ok := strings.CutPrefix(notice, chose); ok {
+			text, _, _ := strings.Cut(rest, ":")
+			scale, _ := ParseScale(text)
+			return scale
+		}
+	}
+	return nil
 }
 
 // scaleOf returns the range for the statistics of all samples, and its reason.

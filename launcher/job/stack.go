@@ -1,17 +1,14 @@
 package job
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
-	"halorun/internal/codec/tiff"
+	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
@@ -21,16 +18,14 @@ import (
 // stacking is a job with Many.Stack. Ranks write each page as a TIFF of its own, and the launcher joins them.
 type stacking struct {
 	*manyRun
-	stack        tiff.Stack
-	input        *ranks.InputID
-	keepsColours bool // of the channels, which are pages
+	stack *stack.Stack
+	pages []string // paths of their results
+	input *ranks.InputID
 }
 
 // newStacking adapts the recipe and the names of outputs.
 func (f *manyRun) newStacking() (_ *stacking, err error) {
-	if f.recipe.Read.Scale == nil {
-		f.recipe.Read.Depth = cmp.Or(f.recipe.Read.Depth, raster.DepthKeep)
-	}
+	f.recipe.Read = stack.Reading(f.recipe.Read)
 	f.names, err = folder.ParsePattern("{page}.tif", f.recipe.Format)
 	return &stacking{manyRun: f}, err
 }
@@ -57,14 +52,8 @@ func (s *stacking) prepare(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	s.stack.Changes, s.keepsColours = p.Changes(), p.Output.Meta.IsPlane() && p.Input.Channels == 1
-	s.stack.Stored = func(page int) int { return page }
-	if s.Read.Project != "" {
-		first, err := raster.FirstPages(in)
-		if err != nil {
-			return &raster.InputError{Name: s.Input, Err: err}
-		}
-		s.stack.Projected, s.stack.Stored = true, func(page int) int { return first[page-1] }
+	if s.stack, err = stack.New(in, s.Read, s.chain, p); err != nil {
+		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	if scale := s.Read.Scale; scale != nil && scale.Auto { // pages with scales of their own could not be compared
 		var notice string
@@ -78,11 +67,9 @@ func (s *stacking) prepare(ctx context.Context) error {
 
 func (s *stacking) collect(r *folder.Record) {
 	page := max(1, r.Page)
-	s.stack.Pages = append(s.stack.Pages, make([]string, max(0, page-len(s.stack.Pages)))...)
-	s.stack.Pages[page-1] = filepath.Join(s.into, r.Out)
-	if s.keepsColours {
-		r.Notices = slices.DeleteFunc(slices.Clone(r.Notices), func(n string) bool { return strings.HasPrefix(n, tiff.ColoursNotApplied) })
-	}
+	s.pages = append(s.pages, make([]string, max(0, page-len(s.pages)))...)
+	s.pages[page-1] = filepath.Join(s.into, r.Out)
+	r.Notices = s.stack.Notices(r.Notices)
 	if r.State == folder.Failed && r.Kind == folder.BadData {
 		s.over = true
 	}
@@ -105,12 +92,9 @@ func (s *stacking) complete(ctx context.Context) error {
 		s.over = errors.Is(err, ranks.ErrInputChanged)
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
-	if !s.Read.Strip {
-		s.stack.Source = io.NewSectionReader(in, 0, s.input.Size)
-	}
 	var notices []string
 	if err := s.write(ctx, func(f *os.File) (err error) {
-		notices, err = s.stack.Write(ctx, f)
+		notices, err = s.stack.Join(ctx, io.NewSectionReader(in, 0, s.input.Size), s.pages, f)
 		return err
 	}); err != nil {
 		return &ranks.OutputError{Name: s.Output, Err: err}

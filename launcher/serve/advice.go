@@ -18,7 +18,7 @@ var clientAdvice = strings.NewReplacer(
 var (
 	optionName = regexp.MustCompile(`\boption ([a-z]+(?:-[a-z]+)*)`)
 	// operatorAdvice matches what only the operator can do, apart from options.
-	operatorAdvice = regexp.MustCompile(`option page=all|'halorun |'make |(^|[ (])--[a-z]`)
+	operatorAdvice = regexp.MustCompile(`'halorun |'make |(^|[ (])--[a-z]`)
 )
 
 // forClient returns a notice or an error in the words of the API. Options become parameters, and

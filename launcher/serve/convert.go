@@ -41,7 +41,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	in := pictures[0]
-	e, err := o.inspect(r.Context(), input, in.name, in.sum)
+	e, err := o.inspectAll(r.Context(), input, in.name, in.sum)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e
 		return nil, ErrLater
 	}
 	defer s.feeder.leave()
-	if err := s.room(e.least); err != nil {
+	if err := s.room(e.onDisk(e.least)); err != nil {
 		return nil, err
 	}
 	ctx, stop := s.watchDisk(r.Context(), e, 0)

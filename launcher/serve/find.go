@@ -1,11 +1,13 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/tus/tusd/v2/pkg/filestore"
 
@@ -118,7 +120,9 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 		}
 	}
 	o, err := parseOrder(reading, limits)
-	q.read = o.Read
+	if q.read = o.Read; err == nil && o.AllPages {
+		err = problemf(http.StatusBadRequest, "parameter page=all: a search takes one page; use its number")
+	}
 	return q, err
 }
 
@@ -130,8 +134,11 @@ func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name 
 		return nil, err
 	}
 	defer f.Close()
-	o := order{ranks.FeatureJob(s.Index.samples().ForQuery(f, read)).Recipe}
+	o := order{Recipe: ranks.FeatureJob(s.Index.samples().ForQuery(f, read)).Recipe}
 	e, err := o.inspect(r.Context(), path, name, nil)
+	if wrong, ok := errors.AsType[*problem](err); ok {
+		wrong.Detail = strings.TrimSuffix(wrong.Detail, ", or all with parameter page=all")
+	}
 	if err != nil {
 		return nil, err
 	}

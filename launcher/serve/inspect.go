@@ -30,6 +30,8 @@ type estimate struct {
 	work, memory int64
 	// Bytes of the result without compression, and the bytes that its file has at least.
 	samples, least int64
+	pixels         int64     // that are read
+	stack          *stacking // nil unless the result is a stack
 
 	picture       *ranks.Picture
 	input, result size // result is that before trim
@@ -70,7 +72,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	job.Ops, job.Format, job.Read = ops(chain), e.format, o.Read.Unmeasured()
 	p, err := job.Inspect(ctx, f)
 	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
-		return e, exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, o.Read.MaxPixels)
+		return e, tooManyPixels(name, o.Read.MaxPixels)
 	}
 	if err != nil {
 		if wrong := new(raster.InputError); errors.As(err, &wrong) {
@@ -80,6 +82,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		return e, mistake(err)
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
+	e.pixels = int64(p.Input.Width) * int64(p.Input.Height) * int64(max(1, p.Input.Projected))
 	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
 	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.PixelBytes())
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
@@ -91,9 +94,13 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	return e, err
 }
 
+func tooManyPixels(name string, limit int64) error {
+	return exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, limit)
+}
+
 // picture returns the order for the ranks.
 func (o *order) picture(e estimate) Picture {
-	p := Picture{Recipe: o.Recipe, pixels: int64(e.input.Width) * int64(e.input.Height)}
+	p := Picture{Recipe: o.Recipe, pixels: e.pixels, stack: e.stack}
 	p.Format = e.format
 	return p
 }

@@ -95,7 +95,7 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 		sums = fmt.Appendf(sums, "%x %q\n", in.sum, in.name)
 		total += in.bytes
 		p := store.Picture{Name: in.name, Folder: in.folder, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
-		e, err := o.inspect(ctx, s.Store.Input(j.ID, i), in.name, in.sum)
+		e, err := o.inspectAll(ctx, s.Store.Input(j.ID, i), in.name, in.sum)
 		if err == nil && e.work > s.Limits.Work {
 			err = tooMuchWork()
 		}
@@ -106,7 +106,7 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 		case err != nil:
 			return err
 		default:
-			deep = deep || !e.picture.Input.IsPlain()
+			deep = deep || e.stack != nil || !e.picture.Input.IsPlain()
 		}
 		j.Pictures = append(j.Pictures, p)
 	}

@@ -14,7 +14,10 @@ import (
 
 // order is the recipe of a request, with operations as kernels.Chain.Open gives them. It is stored with a job. Without a
 // Format, results have that of their input.
-type order struct{ ranks.Recipe }
+type order struct {
+	ranks.Recipe
+	AllPages bool `json:"all_pages,omitempty"` // page=all; only firstPage and inspectAll heed it
+}
 
 // parseOrder reads the parameters of a request. They are named like the flags of 'halorun run'.
 func parseOrder(v url.Values, limits Limits) (o order, err error) {
@@ -26,6 +29,8 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 		switch s := ranks.SettingNamed(name); {
 		case name == "op":
 			err = o.parseOps(values, limits)
+		case name == "page" && values[0] == "all":
+			o.AllPages = true
 		case s != nil:
 			err = s.Parse(&o.Recipe, values[0])
 		default:
@@ -91,6 +96,9 @@ func (o *order) query() string {
 	}
 	texts := o.Settings()
 	texts["format"] = raster.Named(o.Format).Extension()
+	if o.AllPages {
+		texts["page"] = "all"
+	}
 	for _, s := range ranks.Settings {
 		add(s.Name, texts[s.Name])
 	}

@@ -30,7 +30,8 @@ const (
 // viewed is an upload of which a client wants to see a result.
 type viewed struct {
 	id, path, name string
-	order          order
+	order          order // for the first page
+	pages          int   // of a stack, or 0
 	chain          kernels.Chain
 	estimate
 }
@@ -43,6 +44,9 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 	}
 	u := &viewed{id: info.ID, path: info.Storage[filestore.StorageKeyPath], name: info.MetaData[nameKey]}
 	if u.order, err = parseOrder(v, s.Limits); err != nil {
+		return nil, err
+	}
+	if u.order, u.pages, err = u.order.firstPage(r.Context(), u.path); err != nil {
 		return nil, err
 	}
 	if u.chain, err = u.order.chain(); err != nil {
@@ -98,7 +102,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) (c preview.Copy, err error) {
 		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)
 		defer cancel()
-		copied := order{ranks.Recipe{Read: read, Format: "raw"}}
+		copied := order{Recipe: ranks.Recipe{Read: read, Format: "raw"}}
 		e, err := copied.inspect(ctx, u.path, u.name, nil)
 		if err == nil {
 			err = s.room(e.samples * 4 / 3) // with the smaller layers
@@ -194,7 +198,8 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	}
 	h := w.Header()
 	h.Set("Halorun-Preview", "approximate")
-	if part.Exact && !u.picture.Reduced && u.picture.Input.Palette == nil { // the copy has colours, not indexes
+	ownScale := u.pages > 1 && u.order.Read.Scale != nil && u.order.Read.Scale.Auto      // the result has that of all pages
+	if part.Exact && !ownScale && !u.picture.Reduced && u.picture.Input.Palette == nil { // the copy has colours, not indexes
 		h.Set("Halorun-Preview", "exact")
 	}
 	h.Set("Halorun-Samples", u.picture.Input.Type.String())

@@ -60,7 +60,8 @@ type Picture struct {
 
 	Time time.Duration // most time for computing it
 
-	pixels int64 // of the input
+	pixels int64     // of the input
+	stack  *stacking // that this is, or is a page of; or nil
 }
 
 // PictureError says why a picture cannot be computed. Clients see it.

@@ -85,7 +85,7 @@ func FuzzNoticesHeader(f *testing.F) {
 func TestAdviceIsForClients(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	s.ranks.before = func(_ context.Context, p Picture) error {
-		return &PictureError{p.Name, p.Input + " and /var/tmp/x fail; raise option memory, or use option scale, or all with option page=all; run 'make install'; use --fast"}
+		return &PictureError{p.Name, p.Input + " and /var/tmp/x fail; raise option memory, or use option scale, or all with option update=all; run 'make install'; use --fast"}
 	}
 	for query, fact := range map[string]string{
 		"op=flip": "parameter scale", "op=blurr": "/v1/ops", "op=conv:kernel=none": "rows like", "op=overlay:picture=x": "overlay", "op=conv:kernel=@a": "conv",

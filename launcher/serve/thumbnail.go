@@ -26,14 +26,19 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v, reading := r.URL.Query(), []string{"page", "bands", "scale", "depth", "nodata"}
+	v, reading := r.URL.Query(), []string{"page", "bands", "scale", "depth", "nodata", "project"}
 	maps.DeleteFunc(v, func(name string, _ []string) bool { return !slices.Contains(reading, name) })
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {
 		return err
 	}
+	path := info.Storage[filestore.StorageKeyPath]
+	o.Format = "tiff" // which holds a stack
+	if o, _, err = o.firstPage(r.Context(), path); err != nil {
+		return err
+	}
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey], o.Read)
+	return s.thumbnail(w, r, path, info.MetaData[nameKey], o.Read)
 }
 
 // resultThumbnail answers with a small copy of a result.
@@ -77,7 +82,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 
 // forScreen returns options that make grey or RGB of 8 bits of what read delivers, as previews do.
 func forScreen(ctx context.Context, path, name string, read raster.Options) (raster.Options, error) {
-	e, err := (&order{ranks.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
+	e, err := (&order{Recipe: ranks.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
 	if err != nil {
 		return read, err
 	}

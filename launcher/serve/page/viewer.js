@@ -121,6 +121,7 @@ function showBefore({ source, area }) {
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", zoom * devicePixelRatio * share],
     ["format", "png"], ...transparency(), ...Object.entries(picture.reading)]); // PNG loses nothing
+  if (query.has("project") && !query.has("page")) query.set("page", 1); // but holds only one page
   if (sourceShown?.query === String(query)) return;
   sourceShown = { query: String(query), source, area };
   before.ask(`v1/uploads/${picture.id}/preview?${query}`);

@@ -12,7 +12,7 @@ export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n ==
 
 // labels has the names of the page's controls, by the parameter that they set.
 export const labels = {
-  format: "Format", quality: "Quality", page: "Page", bands: "Bands", scale: "Scale", depth: "Depth", nodata: "No data",
+  format: "Format", quality: "Quality", page: "Page", project: "Projection", bands: "Bands", scale: "Scale", depth: "Depth", nodata: "No data",
   "keep-alpha": "Keep transparent parts", profile: "Convert colours to sRGB", strip: "Remove the position (GPS)",
 };
 
@@ -24,7 +24,7 @@ const possible = (advice) => !elsewhere.test(advice) && [...advice.matchAll(para
 
 function control(text, name, value) {
   if (!labels[name]) return text;
-  return ["page", "bands", "scale", "depth", "nodata"].includes(name) && value && value !== "N" ? `“${labels[name]}” ${value}` : `“${labels[name]}”`;
+  return ["page", "project", "bands", "scale", "depth", "nodata"].includes(name) && value && value !== "N" ? `“${labels[name]}” ${value}` : `“${labels[name]}”`;
 }
 
 // reason returns a message of the server in the words of the page. It leaves out the name of the picture or

@@ -22,7 +22,7 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 			in := raster.Info{Width: 8, Height: 8, Channels: 1, Depth: depth}
 			in.Meta = metadata.Metadata{Picture: metadata.Stored(1), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
 			if depth == 16 {
-				in.Meta.Picture = in.Meta.Picture.Scaled(256, 0) // as a reader does that reduces them
+				in.Meta.Picture, in.Recoloured = in.Meta.Picture.Scaled(256, 0), true // as a reader does that reduces them
 			}
 			p, err := ranks.Job{Recipe: ranks.Recipe{Ops: []string{op}, Format: "tiff"}}.Describe(in, raster.Reading{})
 			if err != nil {

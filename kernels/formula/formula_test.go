@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
+
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"

@@ -66,7 +66,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
 			o.Corrections = append(o.Corrections, "nodata")
 		}
-		m, notices = m.Changed()
+		if m, notices = m.Changed(); len(notices) > 0 && in.Unheeded {
+			notices[0] += "; option nodata=file keeps such samples missing"
+		}
 	}
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
 		var beyond []string
@@ -79,7 +81,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
 	colours := o.colours()
-	if o.Palette = nil; in.Palette != nil && o.writes().HoldsPalette(o.Type, o.Channels) {
+	o.Palette = nil
+	if in.Intensities && (o.Type != in.Type || o.Channels != 1 || o.Format != "tiff" && (changed || !o.writes().Palette)) {
+		notices = append(notices, "colour table dropped: the samples are the intensities; only a TIFF of one band and the same type keeps the table")
+	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, o.Channels) {
 		o.Palette, colours = in.Palette, 3
 	} else if in.Palette != nil {
 		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold it; the samples are its indexes; option depth=8 gives the colours")

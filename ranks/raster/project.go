@@ -46,6 +46,15 @@ func FirstPages(in storage.File) (pages []int, err error) {
 	return pages, err
 }
 
+// CheckPlanes returns an error if the description of a TIFF lists planes that cannot be read from it.
+func CheckPlanes(in storage.File) error {
+	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
+	if err != nil || f.Reads.pages == nil {
+		return nil // raw pictures are not recognised, and Open reports all else
+	}
+	return tiff.CheckPlanes(f.src)
+}
+
 // parseProjected is parse with Options.Project. A projection has the metadata of its first page.
 func (f file) parseProjected(in storage.File, o Options) (*header, error) {
 	if o.Project == "" {
@@ -71,7 +80,7 @@ func (f file) parseProjected(in storage.File, o Options) (*header, error) {
 	case axes:
 		h.Notices = append(h.Notices, fmt.Sprintf("%s of %d planes along z", o.Project, len(stack)))
 	default:
-		h.Notices = append(h.Notices, fmt.Sprintf("%s of all %d pages, since the file names no axes of OME or ImageJ", o.Project, len(stack)))
+		h.Notices = append(h.Notices, fmt.Sprintf("%s of all %d pages, since the file names no axes", o.Project, len(stack)))
 	}
 	p := &projection{method: o.Project, out: h.Info, gain: 1}
 	if o.Scale != nil && o.Project != ProjectMax { // the scale would cut off samples before they are averaged

@@ -31,7 +31,9 @@ type Info struct {
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
 	Masked        bool             `json:",omitempty"` // the pixels that the file's mask hides are Nodata
 	Tagged        bool             `json:",omitempty"` // the file names a value for missing samples
+	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
+	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format

@@ -71,14 +71,13 @@ func (d imageJ) without(names ...string) imageJ {
 
 // plane returns the description for a page of the stack, from 0, or nil if the stack lacks that page.
 func (d imageJ) plane(page int) []byte {
-	count := func(name string) int { return max(1, countOr(d.value(name), 1)) }
-	if page >= max(count("images"), count("channels")*count("slices")*count("frames")) {
+	if page >= d.planes() {
 		return nil
 	}
-	if page%count("channels") > 0 { // the range is that of the first channel
+	if page%d.count("channels") > 0 { // the range is that of the first channel
 		d = d.without("min", "max")
 	}
-	z := page / count("channels") % count("slices")
+	z := page / d.count("channels") % d.count("slices")
 	if origin, err := strconv.ParseFloat(d.value("zorigin"), 64); err == nil && z > 0 {
 		d = slices.Insert(d.without("zorigin"), 1, "zorigin="+decimal(origin-float64(z))+"\n")
 	}

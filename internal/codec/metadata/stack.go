@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,6 +53,14 @@ func (s *Stack) Add(p StackPage, description []byte) (stays bool) {
 	}
 	s.pages = append(s.pages, p)
 	return !describesAxes(description)
+}
+
+// NameNotices returns a notice if the name of a file promises OME-XML, but its description is none.
+func NameNotices(name string, description []byte) []string {
+	if isOME(description) || !strings.HasSuffix(strings.ToLower(strings.TrimSuffix(name, filepath.Ext(name))), ".ome") {
+		return nil
+	}
+	return []string{filepath.Base(name) + " has no OME-XML despite its name: only that of INPUT can be carried over; leave out .ome"}
 }
 
 // IsPlane reports whether the description is that of a plane, by OME or ImageJ.
@@ -110,10 +119,7 @@ func (s *Stack) imageJ() []byte {
 
 // shaped returns tifffile's description, or nil if the pages are not one array.
 func (s *Stack) shaped() []byte {
-	var source struct {
-		Shape []int
-		Axes  string
-	}
+	var source shape
 	var object map[string]json.RawMessage
 	if json.Unmarshal(s.Source, &source) != nil || json.Unmarshal(s.first, &object) != nil || object == nil {
 		return nil

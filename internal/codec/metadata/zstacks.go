@@ -2,9 +2,11 @@ package metadata
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 )
@@ -19,26 +21,108 @@ func ZStacks(description []byte, n, bands int) ([][]int, error) {
 	case isOME(description):
 		return omeZStacks(parseTree(description), n, bands)
 	}
-	return nil, nil
+	return readShape(description, bands).zStacks(n)
+}
+
+// CheckPlanes returns an error if a description lists more planes in its own file than n. The arguments are
+// those of ZStacks.
+func CheckPlanes(description []byte, n, bands int) error {
+	switch {
+	case isImageJ(description):
+		return lacksPlanes("ImageJ", readImageJ(description).planes(), n)
+	case !isOME(description):
+		return lacksPlanes("tifffile", readShape(description, bands).planes(), n)
+	}
+	root := parseTree(description)
+	if root == nil {
+		return nil
+	}
+	for _, m := range omeImages(root, bands) {
+		for _, b := range m.blocks(root.get("UUID")) {
+			if _, ok := m.planeOf(b, max(n, b.count("IFD", 0))); ok {
+				return fmt.Errorf("the OME-XML lists more planes in this file than the %d that can be read", n)
+			}
+		}
+	}
+	return nil
+}
+
+func lacksPlanes(program string, listed, n int) error {
+	if listed > n {
+		return fmt.Errorf("%s's description lists %d planes, but only %d can be read", program, listed, n)
+	}
+	return nil
+}
+
+// shape holds those axes of tifffile's description along which the pages lie, the slowest first.
+type shape struct {
+	Shape []int
+	Axes  string
+}
+
+// readShape returns no axes unless the description names them.
+func readShape(description []byte, bands int) (s shape) {
+	if json.Unmarshal(description, &s) != nil || len(s.Axes) != len(s.Shape) || slices.ContainsFunc(s.Shape, func(n int) bool { return n < 1 }) {
+		return shape{}
+	}
+	n := max(0, strings.Index(s.Axes, "YX"))
+	if n > 0 && n == len(s.Axes)-2 && bands > 1 && s.Shape[n-1] == bands { // the bands are stored in planes
+		n--
+	}
+	return shape{s.Shape[:n], s.Axes[:n]}
+}
+
+func (s shape) planes() int {
+	n := 1.
+	for _, size := range s.Shape {
+		n *= float64(size)
+	}
+	return int(min(n, math.MaxInt32))
+}
+
+func (s shape) zStacks(n int) (stacks [][]int, err error) {
+	switch all := s.planes(); {
+	case all > n:
+		return nil, lacksPlanes("tifffile", all, n)
+	case all == 1 || strings.Trim(s.Axes, "QI") == "": // these letters stand for unknown axes
+		return nil, nil
+	case all < n:
+		return nil, errors.New("the axes in tifffile's description do not match the pages")
+	}
+	z := strings.Index(s.Axes, "Z")
+	if z < 0 {
+		return alongZ(n, 1, 1), nil
+	}
+	return alongZ(n, s.Shape[z], shape{Shape: s.Shape[z+1:]}.planes()), nil
+}
+
+// alongZ sorts n planes into stacks of a depth, whose planes lie step apart.
+func alongZ(n, depth, step int) [][]int {
+	stacks := make([][]int, n/depth)
+	for plane := range n {
+		i := plane/(step*depth)*step + plane%step
+		stacks[i] = append(stacks[i], plane)
+	}
+	return stacks
+}
+
+func (d imageJ) count(name string) int { return max(1, countOr(d.value(name), 1)) }
+
+func (d imageJ) planes() int {
+	return max(d.count("images"), shape{Shape: []int{d.count("channels"), d.count("slices"), d.count("frames")}}.planes())
 }
 
 func (d imageJ) zStacks(n int) (stacks [][]int, err error) {
-	count := func(name string) int { return max(1, countOr(d.value(name), 1)) }
-	channels, depth, frames := count("channels"), count("slices"), count("frames")
+	channels, depth, frames := d.count("channels"), d.count("slices"), d.count("frames")
 	switch all := channels * depth * frames; {
-	case max(all, count("images")) > n:
-		return nil, fmt.Errorf("ImageJ's description lists %d planes, but only %d can be read", max(all, count("images")), n)
+	case d.planes() > n:
+		return nil, lacksPlanes("ImageJ", d.planes(), n)
 	case all == 1:
 		return nil, nil
 	case all < n || cmp.Or(strings.ToLower(d.value("order")), "czt") != "czt":
 		return nil, errors.New("the axes in ImageJ's description do not match the pages")
 	}
-	stacks = make([][]int, channels*frames)
-	for plane := range n {
-		i := plane/(channels*depth)*channels + plane%channels
-		stacks[i] = append(stacks[i], plane)
-	}
-	return stacks, nil
+	return alongZ(n, depth, channels), nil
 }
 
 func omeZStacks(root *node, n, bands int) (stacks [][]int, err error) {

@@ -27,3 +27,41 @@ func TestZStacks(t *testing.T) {
 		}
 	}
 }
+
+func TestAxesOfTifffile(t *testing.T) {
+	for description, want := range map[string]string{
+		`{"axes": "TZCYX", "shape": [2, 2, 2, 9, 9]}`: "[[0 2] [1 3] [4 6] [5 7]] false",
+		`{"axes": "CZSYX", "shape": [2, 4, 3, 9, 9]}`: "[[0 1 2 3] [4 5 6 7]] false",
+		`{"axes": "TYXS", "shape": [8, 9, 9, 3]}`:     "[[0] [1] [2] [3] [4] [5] [6] [7]] false",
+		`{"axes": "QYX", "shape": [8, 9, 9]}`:         "[] false",
+		`{"shape": [2, 4, 9, 9]}`:                     "[] false",
+		`{"axes": "ZCYX", "shape": [-2, -4, 9, 9]}`:   "[] false",
+		`{"axes": "ZYX", "shape": [4, 9, 9]}`:         "[] true",
+		`{"axes": "ZYX", "shape": [9, 9, 9]}`:         "[] true",
+	} {
+		stacks, err := ZStacks([]byte(description), 8, 3)
+		if got := fmt.Sprint(stacks, err != nil); got != want {
+			t.Errorf("%s: %v, %v; want %s", description, stacks, err, want)
+		}
+	}
+}
+
+func TestMissingPlanesAreFound(t *testing.T) {
+	const ome = `<OME UUID="a"><Image><Pixels SizeZ="4" SizeC="1" SizeT="1" DimensionOrder="XYZCT">%s</Pixels></Image></OME>`
+	for description, planes := range map[string]int{
+		"ImageJ=1\nimages=6\n": 6, "ImageJ=1\nchannels=2\nslices=3\n": 6, `{"axes": "ZYX", "shape": [5, 9, 9]}`: 5,
+		fmt.Sprintf(ome, "<TiffData/>"): 4,
+		fmt.Sprintf(ome, `<TiffData IFD="0" PlaneCount="2"/><TiffData IFD="2" FirstZ="2"><UUID>b</UUID></TiffData>`): 2,
+	} {
+		if all, cut := CheckPlanes([]byte(description), planes, 1), CheckPlanes([]byte(description), planes-1, 1); all != nil || cut == nil {
+			t.Errorf("%s: %v with all planes, %v without the last", description, all, cut)
+		}
+	}
+}
+
+func TestNameThatPromisesOME(t *testing.T) {
+	imageJ := []byte("ImageJ=1\n")
+	if NameNotices("a.OME.tiff", imageJ) == nil || NameNotices("home.tif", imageJ) != nil || NameNotices("a.ome.tif", []byte(`<OME UUID="a"></OME>`)) != nil {
+		t.Error("only a name with .ome and no OME-XML needs a notice")
+	}
+}

@@ -39,7 +39,7 @@ func (p *plan) invert() {
 			half := map[Manner]int{Libtiff: white / 2}[l.Manner]
 			p.each(dtype.Uint8, byTable(l.Type, l.Type, func(v int) float64 { return float64((min(v, white)*255 + half) / white) }))
 		}
-		if white > 1 && (p.keeps || p.Type == dtype.Float32) {
+		if (white > 1 || !l.Inverted) && (p.keeps || p.Type == dtype.Float32) {
 			p.notice("samples from 0 to %d became 0 to 255; option scale=0,255 keeps their values", white)
 		}
 		p.white, p.Gain = 255, 0

@@ -33,6 +33,7 @@ type Layout struct {
 	Palette      metadata.Palette         // of the indexes in the first band; others are black
 	ClearPalette bool                     // the colours of Palette have alpha
 	GreyPalette  bool                     // Palette gives one band instead of three
+	Intensities  bool                     // the indexes are measured values, and Palette is only for the screen
 	Model        func(rgb, stored []byte) // converts a row of three bands, little-endian, to RGB of 8 bits
 
 	Alpha      int      // the band, from 1; 0: none

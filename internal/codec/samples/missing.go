@@ -22,6 +22,7 @@ type missing struct {
 	declared bool    // only the result can have them
 	masks    bool    // the file's mask counts, if it has one
 	moves    bool    // a stage may give that value for other samples, too
+	rounded  float32 // the value as it was given, if it stands for the last float32; otherwise 0
 }
 
 func (m missing) any() bool { return m.stored || m.declared }
@@ -44,6 +45,7 @@ func (p *plan) chooseNodata() error {
 	if m.masks = text == File || text == "" && !p.usual; m.masks {
 		text = string(l.Nodata)
 	}
+	p.Unheeded = !m.masks && !p.o.GreyOrRGB
 	v, ok := dtype.Nodata(text).Value()
 	if !ok {
 		if p.o.Nodata == File && !l.Masked {
@@ -57,6 +59,11 @@ func (p *plan) chooseNodata() error {
 	}
 	if from.IsFloat() && l.Bits == 16 {
 		_, v = NearestHalf(v)
+	} else if size := math.Abs(v); from == dtype.Float32 && size >= 3.4028e38 && size <= 3.403e38 {
+		if size < math.MaxFloat32 && float32(size) != math.MaxFloat32 {
+			m.rounded = float32(v)
+		}
+		v = math.Copysign(math.MaxFloat32, v)
 	}
 	if m.value, m.stored = held(from, v); l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()) {
 		m.stored = false
@@ -76,6 +83,24 @@ func (p *plan) chooseNodata() error {
 		return option.Errorf("nodata", " %s: no sample of type %s can have this value", text, name)
 	}
 	return nil
+}
+
+// unround adds a stage for a value that is the last float32 with too few digits. Some programs fill holes with
+// the last float32 nevertheless, and others with the rounded value, so both and all between are missing.
+func (p *plan) unround() {
+	rounded, last, c := p.missing.rounded, float32(p.missing.value), &p.colours
+	if rounded == 0 {
+		return
+	}
+	c.add(c.kind, c.bands, func(dst, src []byte, _ *work) {
+		copy(dst, src)
+		values := dtype.View[float32](dst)
+		for i, v := range values {
+			if last > 0 && v >= rounded && v < last || last < 0 && v <= rounded && v > last {
+				values[i] = last
+			}
+		}
+	})
 }
 
 // chooseMask decides what becomes of the file's mask.

@@ -70,7 +70,8 @@ func (p *plan) chooseDepth() error {
 
 func (p *plan) chooseBands() error {
 	l, o := p.l, p.o
-	p.expands = !p.Chosen && (l.Palette != nil || l.Model != nil || l.Colours == 4)
+	measured := l.Intensities && (p.keeps || o.Depth == Sixteen || o.Depth == Float)
+	p.expands = !p.Chosen && !measured && (l.Palette != nil || l.Model != nil || l.Colours == 4)
 	switch {
 	case p.Chosen:
 		p.Picked = o.Bands
@@ -92,8 +93,11 @@ func (p *plan) chooseBands() error {
 	case p.expands && o.Scale != nil:
 		return errors.New("option scale works with the colours of this picture only if option bands chooses some of them")
 	}
-	if l.Palette != nil && o.Indexes && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
+	if l.Palette != nil && (o.Indexes || measured) && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
 		p.keepIndexes()
+	}
+	if l.Palette != nil && p.expands && p.keeps {
+		p.notice("the indexes of the palette became %s; option bands=1 gives the indexes", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette])
 	}
 	p.Indexes = l.Palette != nil && !p.expands
 	return nil
@@ -134,8 +138,10 @@ func (p *plan) chooseType() error {
 	if p.keeps {
 		p.Type = from
 	}
-	if p.o.Unchanged && p.l.Masked && p.o.Nodata == File && p.Type.Computes() {
-		p.Type = dtype.Float32 // no integer is free to stand for masked pixels
+	if p.o.Unchanged && p.l.Masked && p.o.Nodata == File && !p.Type.IsFloat() && p.Type.Bytes() <= 4 {
+		if p.Type = dtype.Float32; from.Bytes() == 4 { // no integer is free to stand for masked pixels
+			p.Type = dtype.Float64
+		}
 	}
 	p.Converted = p.o.Scale != nil || p.Type != p.l.Type
 	if p.o.Scale != nil || p.keeps || p.Type == dtype.Float32 || from == dtype.Uint8 || from == dtype.Uint16 {
@@ -173,6 +179,7 @@ func (p *plan) build() {
 	if p.colours = l.gathered(p.Picked...); asBand {
 		p.colours, p.opacity.used = l.gathered(append(slices.Clip(p.Picked), l.Alpha)...), false
 	}
+	p.unround()
 	p.expand()
 	p.invert()
 	if mixesFirst {

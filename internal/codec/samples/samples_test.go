@@ -106,6 +106,9 @@ func TestRules(t *testing.T) {
 	palette := func(l *Layout) {
 		l.Palette = metadata.Palette{metadata.Opaque([3]byte{1, 2, 3}), metadata.Opaque([3]byte{255, 5, 6})}
 	}
+	lut := func(l *Layout) { palette(l); l.Intensities = true }
+	oneBit := func(l *Layout) { l.Bits = 1 }
+	const last = math.MaxFloat32
 	for name, c := range map[string]struct {
 		l       Layout
 		o       Options
@@ -141,6 +144,16 @@ func TestRules(t *testing.T) {
 		"indexes":          {layoutOf(u8, 1, palette), Options{Indexes: true, Keeps: true}, v{1}, v{1}, u8, "", ""},
 		"first band":       {layoutOf(u8, 1, palette), Options{Bands: []int{1}}, v{1}, v{1}, u8, "", ""},
 		"missing class":    {layoutOf(u8, 1, palette), Options{Nodata: "0"}, v{0, 1}, v{255, 255, 255, 254, 5, 6}, u8, "255", "index 254"},
+		"kept colours":     {layoutOf(u8, 1, palette), Options{Keeps: true}, v{0}, v{1, 2, 3}, u8, "", "RGB bands=1"},
+		"indexes of a LUT": {layoutOf(u8, 1, lut), Options{Keeps: true}, v{1}, v{1}, u8, "", ""},
+		"LUT to float":     {layoutOf(u8, 1, lut), Options{Depth: Float}, v{1}, v{1}, f32, "", ""},
+		"LUT as before":    {layoutOf(u8, 1, lut), Options{}, v{0}, v{1, 2, 3}, u8, "", ""},
+		"one bit":          {layoutOf(u8, 1, oneBit), Options{Keeps: true}, v{128}, v{255}, u8, "", "255 scale=0,255"},
+		"rounded tag":      {layoutOf(f32, 1, tag("-3.40282e+38")), Options{}, v{-last, -3.402823e38, -3.40282e38, -3e38, last}, v{-last, -last, -last, -3e38, last}, f32, dtype.NodataOf(-last), ""},
+		"rounded up":       {layoutOf(f32, 1), Options{Nodata: "3.40283e+38"}, v{last}, v{last}, f32, dtype.NodataOf(last), ""},
+		"measured mask":    {layoutOf(u16, 1, masked), Options{Nodata: File, Unchanged: true}, v{7, 65535}, v{nan, 65535}, f32, "nan", "nan"},
+		"measured int8":    {layoutOf(dtype.Int8, 1, masked), Options{Nodata: File, Unchanged: true}, v{7, -128}, v{nan, -128}, f32, "nan", "nan"},
+		"measured uint32":  {layoutOf(dtype.Uint32, 1, masked), Options{Nodata: File, Unchanged: true}, v{7, 1<<32 - 1}, v{nan, 1<<32 - 1}, dtype.Float64, "nan", "nan"},
 	} {
 		s, err := New(c.l, c.o)
 		if c.out == nil || err != nil {
@@ -154,7 +167,7 @@ func TestRules(t *testing.T) {
 		store(want, c.kind, c.out)
 		got, said := make([]byte, len(c.in)/c.l.Bands*s.PixelBytes()), strings.Join(s.Notices, "\n")
 		s.Row(got, [][]byte{src}, 0, []byte{0, 1, 255})
-		if !bytes.Equal(got, want) || s.Type != c.kind || s.Nodata != c.nodata || (s.Palette != nil) != (name == "indexes") {
+		if !bytes.Equal(got, want) || s.Type != c.kind || s.Nodata != c.nodata || (s.Palette != nil) != strings.HasPrefix(name, "indexes") {
 			t.Errorf("%s: % x, not % x; %+v", name, got, want, s)
 		}
 		if (said == "") != (c.facts == "") || !testfacts.States(errors.New(strings.ReplaceAll(said, "\n", " ")), strings.Fields(c.facts)...) {

@@ -16,6 +16,7 @@ type Step struct {
 	Palette  metadata.Palette // for which the samples stand; nil: they are not indexes
 	Nodata   dtype.Nodata
 	FromMask bool     // pixels that the file's mask hides are Nodata
+	Unheeded bool     // the file's value and mask do not count, but would with Options.Nodata File
 	Notices  []string // for the user: what was changed or dropped
 
 	Picked    []int // the stored bands, from 1, that are read apart from alpha

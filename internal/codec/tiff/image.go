@@ -109,7 +109,11 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 	}
 	m.Levels, m.Notices = sizes, slices.Concat(p.notices, p.levels[0].volume().notices(o.Page))
 	m.Stored.Masked = p.maskOf(d) != nil
-	m.Stored.Nodata = dtype.Nodata(p.nodata())
+	m.Stored.Nodata = respelled(p.nodata())
+	if m.Stored.Palette != nil {
+		first, err := d.directoryAt(d.first)
+		m.Stored.Intensities = err == nil && metadata.DescribesStack(first.text(tagDescription, headBytes))
+	}
 	return m, nil
 }
 
@@ -117,6 +121,19 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 func (p *pyramid) nodata() string {
 	text := strings.Trim(string(p.levels[0].text(tagGDALNoData, headBytes)), " \t\r\n\x00")
 	return strings.Replace(text, "-nan", "nan", 1) // as C prints some NaNs
+}
+
+// respelled returns the value for the text of GDAL's tag.
+func respelled(text string) dtype.Nodata {
+	sign := text[:len(text)-len(strings.TrimLeft(text, "+-"))]
+	begins := func(start string) bool { return strings.HasPrefix(strings.ToLower(text[len(sign):]), start) }
+	switch { // as C libraries print these values, above all Microsoft's
+	case begins("1.#inf"):
+		return dtype.Nodata(sign + "inf")
+	case slices.ContainsFunc([]string{"nan", "1.#qnan", "1.#snan", "1.#ind"}, begins):
+		return "nan"
+	}
+	return dtype.Nodata(text)
 }
 
 // open prepares the decoding of a level or a mask.
@@ -152,7 +169,7 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	if l.chroma.some() {
 		expansion *= 3 // a pixel of three samples may be stored as little more than one
 	}
-	background := p.background(d.directory, l)
+	background := p.background(d.directory, l, p.nodata())
 	m.blocks.sparse = background != nil
 	if err := m.blocks.check(expansion); err != nil {
 		return nil, damaged(err)
@@ -199,6 +216,9 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	case l.logLuv:
 		m.Notices = append(m.Notices, logLuvNotice)
 	}
+	if m.Sparse() && step.Nodata != "" { // other jobs keep the 0 that they have always read for Microsoft's spellings
+		m.blank = m.newBlank(m.pyramid.background(m.level.directory, l, string(m.Stored.Nodata)))
+	}
 	var bands []int
 	if step.Chosen {
 		bands = step.Picked
@@ -207,6 +227,8 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	if step.UsesMask {
 		m.Notices = slices.DeleteFunc(m.Notices, func(n string) bool { return n == maskNotice })
 		m.mask, err = m.openMask()
+	} else if i := slices.Index(m.Notices, maskNotice); i >= 0 && step.Unheeded && m.Stored.Masked {
+		m.Notices[i] += "; option nodata=file keeps it"
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 // The samples of all pages come first and follow each other without gaps, which is how ImageJ reads them.
 // The directories follow.
 type Stack struct {
+	Name  string   // of the file, for notices
 	Pages []string // paths of the files
 	// Source is the file of whose pages these are the results. It gives the axes, and may be nil.
 	Source *io.SectionReader
@@ -47,7 +48,7 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	}
 	var tags []metadata.Tag // of the first directory
 	text, notices := described.Description()
-	if text != nil {
+	if notices = append(notices, metadata.NameNotices(s.Name, text)...); text != nil {
 		tags = append(source.imageJTags(s), metadata.Tag{Number: tagDescription, Type: typeASCII, Count: uint64(len(text) + 1), Data: append(text, 0)})
 	}
 	for _, t := range tags {

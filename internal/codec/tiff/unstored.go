@@ -14,8 +14,8 @@ import (
 const maxUnstored = 1 << 28
 
 // background returns the samples of a pixel in a block that is not stored, or nil if this kind of
-// file must store all blocks.
-func (p *pyramid) background(d *directory, l layout) []uint64 {
+// file must store all blocks. nodata is the text of GDAL's value.
+func (p *pyramid) background(d *directory, l layout, nodata string) []uint64 {
 	page := p.levels[0]
 	all := func(v uint64) []uint64 { return slices.Repeat([]uint64{v}, l.samples) }
 	colour := l.photometric == colourRGB || l.photometric == colourYCbCr
@@ -24,7 +24,7 @@ func (p *pyramid) background(d *directory, l layout) []uint64 {
 	case slices.Contains(p.masks, d):
 		return all(0)
 	case page.geo() || page.isCOG():
-		pixel = all(l.sample(p.nodata()))
+		pixel = all(l.sample(nodata))
 	case !page.tiled() || l.format != sampleUnsigned:
 		return nil
 	case p.scanner == qptiff && !colour: // fluorescence

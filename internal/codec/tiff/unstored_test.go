@@ -69,3 +69,17 @@ func TestNoDataOfAnyDepthEqualsAStoredSample(t *testing.T) {
 		}
 	}
 }
+
+func TestSpellingsOfNoData(t *testing.T) {
+	for text, want := range map[string]string{
+		"-1.#INF": "-inf", "1.#INF00": "inf", "1.#QNAN": "nan", "-1.#IND": "nan", "1.#SNAN": "nan", "-nan(ind)": "nan", "-9999": "-9999",
+	} {
+		m, err := parse(linkedParts(inTiles(32, 16, ascii(tagGDALNoData, text))), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := string(m.Stored.Nodata); got != want {
+			t.Errorf("%s is read as %q, not %q", text, got, want)
+		}
+	}
+}

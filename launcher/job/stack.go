@@ -55,6 +55,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 	if s.stack, err = stack.New(in, s.Read, s.chain, p); err != nil {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
+	s.stack.Name = s.Output
 	if scale := s.Read.Scale; scale != nil && scale.Auto { // pages with scales of their own could not be compared
 		var notice string
 		if s.recipe.Read.Scale, notice, err = j.Measure(in, max(1, pages)); err != nil {

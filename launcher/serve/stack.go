@@ -94,10 +94,13 @@ func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (
 	}
 	defer f.Close()
 	chain, err := o.chain()
-	if err == nil {
-		all.stack.Stack, err = stack.New(f, o.Read, chain, all.picture)
+	if err != nil {
+		return all, err
 	}
-	return all, err
+	if all.stack.Stack, err = stack.New(f, o.Read, chain, all.picture); err != nil {
+		return all, problemf(http.StatusUnprocessableEntity, "%s: %v", name, err)
+	}
+	return all, nil
 }
 
 func pageName(name string, page int) string { return fmt.Sprintf("%s: page %d", name, page) }

@@ -5,6 +5,7 @@ package stack
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -27,6 +28,8 @@ func Reading(o raster.Options) raster.Options {
 
 // Stack joins pages.
 type Stack struct {
+	Name string // of the result, for notices; may be ""
+
 	file         tiff.Stack
 	strip        bool
 	keepsColours bool // of the channels, which are pages
@@ -47,6 +50,10 @@ func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Pi
 			return nil, err
 		}
 		s.file.Projected, s.file.Stored = true, func(page int) int { return stored[page-1] }
+	} else if o.Geometry == nil {
+		if err := raster.CheckPlanes(in); err != nil {
+			return nil, fmt.Errorf("%w; what is left can be read page by page", err)
+		}
 	}
 	return s, nil
 }
@@ -59,7 +66,7 @@ func (s *Stack) Notices(all []string) []string {
 // Join writes the results at the paths of pages to an empty file. in is the input.
 func (s *Stack) Join(ctx context.Context, in *io.SectionReader, pages []string, to *os.File) (notices []string, err error) {
 	file := s.file
-	if file.Pages = pages; !s.strip {
+	if file.Name, file.Pages = s.Name, pages; !s.strip {
 		file.Source = in
 	}
 	return file.Write(ctx, to)

@@ -171,8 +171,18 @@ func followTask0(c *cli.Context, t tasks.Config) error {
 	if err != nil {
 		return &tasks.Error{Status: code, Text: err.Error()}
 	}
+	if t.Restarted && code != 0 {
+		select {
+		case <-leave.Done():
+		case <-time.After(podLinger):
+		}
+	}
 	return exitWith(code)
 }
+
+// podLinger is how long the other pods outlive a pod 0 that has failed. A Job that fails deletes the pods
+// which it still takes for running, and with pod 0 the log that has the cause.
+const podLinger = 8 * time.Second
 
 // tasksPart lets tasks join that come late or come back.
 var tasksPart = fleetPart{

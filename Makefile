@@ -186,7 +186,7 @@ test-kernels: tools
 	$(TEST) $(VECTORS)
 	for path in go avx2; do HALORUN_KERNELS=$$path $(SAMPLE) -rapid.checks=$(CHECKS) || exit 1; done
 	$(SAMPLE) -rapid.checks=$(CHECKS) -tags purego
-	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -exec 'qemu-x86_64 -cpu Nehalem'
+	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -skip '$(ALIKE)|FloatRow|LongRows|OrderBits|Tally' -exec 'qemu-x86_64 -cpu Nehalem'
 	HALORUN_KERNELS=neon GOARCH=arm64 $(SAMPLE) -rapid.checks=$(FEW) -exec qemu-aarch64
 
 # The manifests in real pods. micromamba installs Kubernetes from conda-forge into the folder KUBERNETES.

@@ -3,6 +3,7 @@ package comm_test
 import (
 	"context"
 	"net/netip"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -64,6 +65,7 @@ func (s *slowDialer) Dial(ctx context.Context, addr string) (comm.Link, error) {
 // TestRanksDoNotDisplaceEachOther checks that no handshake is ended when more ranks dial at once
 // than the limit for unknown peers allows.
 func TestRanksDoNotDisplaceEachOther(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // with more, the race detector may crash: go.dev/issue/78156
 	synctest.Test(t, func(t *testing.T) {
 		const size = 70
 		transport := new(slowDialer)

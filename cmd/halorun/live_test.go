@@ -405,7 +405,9 @@ func TestClusterTop(t *testing.T) {
 	l.fails(exitStart, "h2", []string{"top", "--host", "h1", "--remote-path", "/no/halorun"}, "--remote-path")
 	l.fails(exitStart, "h2", []string{"top", "--host", "nowhere"}, "nowhere")
 	l.fails(exitUsage, "h2", []string{"top", "--host", "h1", "--remote-path", l.exe, "beef"}, "beef")
-	l.kill("h1", "halorun", syscall.SIGKILL)
+	for _, pid := range l.processes("h1")["halorun"] {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // a 'halorun top' may be among them, and end by itself
+	}
 	_ = job.Wait()
 	if e := l.halorun("h2", "top", "--host", "h1", "--remote-path", l.exe, "--json"); !strings.Contains(e.stdout, `"jobs":[]`) {
 		t.Errorf("%+v", e)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/scratch"
 	"halorun/kernels"
 )
 
@@ -13,7 +14,7 @@ type order struct {
 	mu     sync.Mutex
 	next   int                  // the first row that is not written
 	early  map[int]kernels.Rows // by first row
-	shelf  *shelf               // has their segments
+	shelf  *scratch.Shelf       // has their segments
 	buffer []byte
 
 	ahead   int           // as in StagePlan
@@ -51,16 +52,16 @@ func (o *order) put(rows kernels.Rows, segment []byte, write func(kernels.Rows, 
 	defer o.mu.Unlock()
 	if rows.Lo != o.next {
 		o.early[rows.Lo] = rows
-		return o.shelf.put(rows.Lo, segment)
+		return o.shelf.Put(rows.Lo, segment)
 	}
 	err := write(rows, segment)
 	for o.next = rows.Hi; err == nil && o.early[o.next].Len() > 0; o.next = rows.Hi {
 		rows = o.early[o.next]
-		if o.buffer, err = o.shelf.read(o.buffer[:0], rows.Lo, 0); err == nil {
+		if o.buffer, err = o.shelf.Read(o.buffer[:0], rows.Lo, 0); err == nil {
 			err = write(rows, o.buffer)
 		}
 		delete(o.early, rows.Lo)
-		o.shelf.drop(rows.Lo)
+		o.shelf.Drop(rows.Lo)
 	}
 	if err == nil {
 		o.admit()

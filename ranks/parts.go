@@ -111,8 +111,8 @@ func (r *Rank) listParts() (parts []part, err error) {
 	for _, run := range rows {
 		p := part{Rows: run}
 		for _, segment := range r.segmentsIn(run) {
-			size := r.shelf.size(segment.Lo) - note
-			if p.Notes, err = r.shelf.read(p.Notes, segment.Lo, size); err != nil {
+			size := r.shelf.Size(segment.Lo) - note
+			if p.Notes, err = r.shelf.Read(p.Notes, segment.Lo, size); err != nil {
 				return nil, err
 			}
 			p.Sizes = append(p.Sizes, size)
@@ -155,7 +155,7 @@ func (r *Rank) writeOwnParts(ctx context.Context, tag comm.Tag, mine []part, to 
 				return context.Cause(ctx)
 			}
 			end := len(b) + p.Sizes[i]
-			if b, err = r.shelf.read(b, segment.Lo, 0); err != nil {
+			if b, err = r.shelf.Read(b, segment.Lo, 0); err != nil {
 				return err
 			}
 			rest := b[:end]

@@ -25,6 +25,7 @@ type Recipe struct {
 	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
 	Quality     int            `json:"quality"`
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
+	raster.Tiling
 	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
 	Stats bool `json:"stats,omitempty"`
 }
@@ -216,7 +217,7 @@ func (r Recipe) Shown() []string {
 
 // output returns how results are written, without their shape.
 func (r Recipe) output() (o raster.Output, err error) {
-	o.Format, o.Quality = r.Format, cmp.Or(r.Quality, raster.DefaultQuality)
+	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.DefaultQuality), r.Tiling
 	if r.Compression != "" {
 		err = o.SetCompression(r.Compression)
 	}

@@ -13,7 +13,7 @@ type results struct {
 	decisions []*stageDecision          // by stage
 	kept      map[kernels.Rows]keptTile // tiles of the last stage not yet sent to the sink
 	aside     *scratch.File             // has those of them that other members handed over
-	shelf     *shelf                    // nil before the first plan
+	shelf     *scratch.Shelf            // nil before the first plan
 	shelved   rowSet                    // rows of OUTPUT whose segments are on the shelf
 	written   rowSet                    // rows of OUTPUT written, or received as the sink
 	partly    rowSet                    // rows of OUTPUT written except for the head's bytes

@@ -129,7 +129,7 @@ func (r *Rank) Close() {
 	defer r.end()
 	r.checkpoints.close()
 	r.aside.Close()
-	r.shelf.close()
+	r.shelf.Close()
 	for _, d := range r.decisions {
 		d.close()
 	}

@@ -86,7 +86,7 @@ func (r *Rank) encodeNew(e encoded, tile kernels.Rows, rows [][]byte) (_ encoded
 func (r *Rank) heldTile(tile kernels.Rows) (e encoded, err error) {
 	if r.hasShelved(tile) {
 		for _, part := range r.segmentsIn(tile) {
-			if e, err = e.with(func(b []byte) ([]byte, error) { return r.shelf.read(b, part.Lo, 0) }); err != nil {
+			if e, err = e.with(func(b []byte) ([]byte, error) { return r.shelf.Read(b, part.Lo, 0) }); err != nil {
 				return nil, err
 			}
 		}
@@ -112,7 +112,7 @@ func (r *Rank) heldTile(tile kernels.Rows) (e encoded, err error) {
 func (r *Rank) shelve(tile kernels.Rows, e encoded) error {
 	defer r.meter.time(write)()
 	for rows, segment := range r.split(tile, e) {
-		if err := r.shelf.put(rows.Lo, segment); err != nil {
+		if err := r.shelf.Put(rows.Lo, segment); err != nil {
 			return err
 		}
 	}

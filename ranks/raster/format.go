@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
 	"halorun/kernels/dtype"
 	"halorun/ranks/raster/codec"
 )
@@ -23,6 +24,7 @@ type Format struct {
 	MediaType  string   // "" unless browsers know it
 	Data       bool     // such files are often not pictures, so folders leave them out
 	Ambiguous  bool     // other kinds of files have the same extension, so folders go by the content
+	Folder     bool     // a picture consists of many files, and its container is a pyramid.Folder
 	Reads      Decoding
 	Writes     Encoding
 
@@ -85,6 +87,8 @@ type Encoding struct {
 	header  func(Output) (b []byte, ok bool)
 	encoder func(Output) Encoder
 	joiner  func(o Output, e Encoder, to destination) joiner
+	// container replaces all three for pictures InBlocks. Its error says why the format cannot hold the picture.
+	container func(Output) (pyramid.Container, error)
 }
 
 // formats is sorted, and does not change after the package is initialised.

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
+	"halorun/ranks/storage"
 )
 
 // Options say how a picture is read. MaxPixels, Memory, Block, Spare, Scratch and Apart never change the samples;
@@ -74,6 +75,7 @@ type Options struct {
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
+	file         storage.File          // that is being read
 	pageAt       uint64                // as tiff.Options.At
 	flattensLast func(dtype.Type) bool // whether the caller puts Background behind the result
 	format       string                // of the output, if it is known; for notices about alpha

@@ -28,8 +28,9 @@ type Output struct {
 	Predictor     int              `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Meta          metadata.Metadata
-	Corrections   []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
-	Scratch       scratch.Maker `json:"-"` // for compressed TIFFs written to a stream; may be nil if there is no stream
+	Tiling
+	Corrections []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
+	Scratch     scratch.Maker `json:"-"` // for blocks, and compressed TIFFs written to a stream; may be nil if there is no stream
 }
 
 // PixelBytes returns the size of a pixel in the rows of WriteRows.
@@ -57,6 +58,8 @@ func (o Output) Check() error {
 		return fmt.Errorf("unsupported compression for %s: %q, level %d", o.Format, o.Compression, o.Level)
 	case w.Channels == 1 && o.Channels != 1:
 		return fmt.Errorf(".%s files hold only grey pictures; add gray to the chain or write another format", o.Format)
+	case o.InBlocks():
+		return o.checkBlocks()
 	case w.check != nil && w.check(o) != nil:
 		return w.check(o)
 	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/(max(3, o.Channels)*o.Type.Bytes())/o.Width:
@@ -85,9 +88,9 @@ func (o Output) Beside() int64 {
 }
 
 // Encoder returns the encoder of a compressed format. It returns nil for uncompressed formats,
-// which have no segments.
+// which have no segments, and for pictures InBlocks.
 func (o Output) Encoder() Encoder {
-	if o.layout() != nil {
+	if o.layout() != nil || o.InBlocks() {
 		return nil
 	}
 	return o.writes().encoder(o)
@@ -124,7 +127,7 @@ type layout struct {
 
 // layout returns nil for compressed formats.
 func (o Output) layout() *layout {
-	if w := o.writes(); w.header != nil {
+	if w := o.writes(); w.header != nil && !o.InBlocks() {
 		if header, ok := w.header(o); ok {
 			return &layout{header, o.Width * cmp.Or(w.Channels, o.Channels) * o.Type.Bytes()}
 		}

@@ -204,6 +204,7 @@ func (f file) parse(o Options) (*header, error) {
 	if err := o.check(f.Format); err != nil {
 		return nil, err
 	}
+	o.file = f.in
 	h, err := f.Reads.parse(f.src, o)
 	if err != nil {
 		return nil, err

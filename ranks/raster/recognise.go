@@ -17,6 +17,7 @@ const beginBytes = 512
 type file struct {
 	*Format
 	src *io.SectionReader
+	in  storage.File
 }
 
 // recognise returns the format in which a file is read with the given options.
@@ -30,7 +31,7 @@ func recognise(in storage.File, o Options) (file, error) {
 	}
 	src := io.NewSectionReader(in, 0, info.Size)
 	if o.Geometry != nil {
-		return file{Named("raw"), src}, nil
+		return file{Named("raw"), src, in}, nil
 	}
 	begin := make([]byte, min(beginBytes, info.Size))
 	if _, err := src.ReadAt(begin, 0); err != nil {
@@ -43,7 +44,7 @@ func recognise(in storage.File, o Options) (file, error) {
 	if f.Name == "" || disguisedDICOM(begin, src) {
 		return file{}, unsupported(begin)
 	}
-	return file{f, src}, nil
+	return file{f, src, in}, nil
 }
 
 func recognisable(f *Format) bool { return f.Reads.recognise != nil }

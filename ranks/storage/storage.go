@@ -84,6 +84,17 @@ type Writer interface {
 	io.Closer
 }
 
+// FolderWriter is the Writer of a draft that is a folder. Its other methods apply to the file MarkFile in it,
+// except Sync.
+type FolderWriter interface {
+	Writer
+	// Put writes a whole file. Its name may lead through folders. Writing the same content again is harmless.
+	Put(ctx context.Context, name string, content []byte) error
+}
+
+// MarkFile is the file by which processes recognise a draft that is a folder. Commit leaves it out.
+const MarkFile = ".halorun-mark"
+
 // Entry is an object or a folder in a listing.
 type Entry struct {
 	Name   string // within the listed folder

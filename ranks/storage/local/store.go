@@ -37,6 +37,9 @@ func (Store) Open(ctx context.Context, path string) (storage.Object, error) {
 // Write implements storage.Store. The file is open for writing only. If it were also readable, a network
 // file system might write whole pages, and so overwrite newer bytes of other hosts.
 func (Store) Write(ctx context.Context, draft string) (storage.Writer, error) {
+	if st, err := os.Stat(draft); err == nil && st.IsDir() {
+		return writeFolder(ctx, draft)
+	}
 	f, err := open(ctx, draft, os.O_WRONLY)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,33 @@
+package pyramid
+
+// Container is a File or a Folder for one picture. Its bytes depend only on its arguments, and it is safe
+// for concurrent use. Every rank makes one, so making it must be cheap.
+type Container interface {
+	Layout() Layout
+	// Encode appends the pieces of a block to dst, and sets their sizes; there are Layout.Pieces. rows has the
+	// block's interleaved pixels, as far as Layout.Rows and Layout.Columns reach. They must not be modified.
+	Encode(dst []byte, sizes []uint32, b Block, rows [][]byte) ([]byte, error)
+}
+
+// File is a Container of one file: a header, and then the levels in any order, without gaps. A level consists
+// of the pieces of its blocks, row by row.
+type File interface {
+	Container
+	// Header gets the sizes of all pieces by level. It returns the start of the file, and where each level begins.
+	Header(sizes [][]uint32) (header []byte, starts []int64, err error)
+}
+
+// Folder is a Container with a file for each piece that is not empty. Names have slashes between folders.
+type Folder interface {
+	Container
+	Name(b Block, piece int) string
+	// Metadata returns the other files. They are written last, in this order. Without the very last one, no
+	// reader takes the folder for a picture.
+	Metadata() []Entry
+}
+
+// Entry is a file of a Folder.
+type Entry struct {
+	Name    string
+	Content []byte
+}

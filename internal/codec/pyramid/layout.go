@@ -1,0 +1,75 @@
+package pyramid
+
+// Size is that of a level, in pixels.
+type Size struct{ Width, Height int }
+
+// Span is the rows or columns from Lo to Hi-1.
+type Span struct{ Lo, Hi int }
+
+// Len returns their number.
+func (s Span) Len() int { return max(0, s.Hi-s.Lo) }
+
+// Intersect returns what s and o have in common.
+func (s Span) Intersect(o Span) Span { return Span{max(s.Lo, o.Lo), min(s.Hi, o.Hi)} }
+
+// Rounding says what becomes of an odd side in the next level.
+type Rounding int
+
+const (
+	// Down gives 1,025 for 2,051, and at least 1. The pixels grow by 2,051 ÷ 1,025, so both levels cover the
+	// same ground. Readers of TIFF and Zarr expect this.
+	Down Rounding = iota
+	// Up gives 1,026. The pixels grow by exactly 2, and the last one is half outside. Readers of Deep Zoom
+	// expect this.
+	Up
+)
+
+// Half returns a side of the next level.
+func (r Rounding) Half(side int) int { return max(1, (side+int(r))/2) }
+
+// Levels returns the sizes from full down to the first whose sides are at most smallest.
+func (r Rounding) Levels(full Size, smallest int) []Size {
+	levels := []Size{full}
+	for s := full; max(s.Width, s.Height) > smallest; levels = append(levels, s) {
+		s = Size{r.Half(s.Width), r.Half(s.Height)}
+	}
+	return levels
+}
+
+// Sources returns the rows of a level with the given height from which rows of the next level are made.
+func (r Rounding) Sources(rows Span, height int) Span {
+	if r == Down && height%2 == 1 {
+		return Span{2 * rows.Lo, min(2*rows.Hi+1, height)}
+	}
+	return Span{2 * rows.Lo, min(2*rows.Hi, height)}
+}
+
+// Layout divides a picture into levels and blocks.
+type Layout struct {
+	Levels   []Size // from Rounding.Levels, or only the full size
+	Rounding Rounding
+	// Block is what is encoded at once, such as a tile or a shard of chunks. Its height is even, and at least 4.
+	// Blocks at the right and at the bottom are smaller.
+	Block   Size
+	Overlap int // 0 or 1: pixels that a block also has of each neighbour
+	Pieces  int // into which each block is encoded, such as a tile and its mask, or one for each channel
+}
+
+// Block is the place of a block.
+type Block struct{ Level, Row, Column int }
+
+// Bands returns the number of rows of blocks in a level.
+func (l Layout) Bands(level int) int { return (l.Levels[level].Height-1)/l.Block.Height + 1 }
+
+// Across returns the number of blocks in a band of a level.
+func (l Layout) Across(level int) int { return (l.Levels[level].Width-1)/l.Block.Width + 1 }
+
+// Rows returns the rows of a band, with its overlap.
+func (l Layout) Rows(level, row int) Span {
+	return Span{row*l.Block.Height - l.Overlap, (row+1)*l.Block.Height + l.Overlap}.Intersect(Span{0, l.Levels[level].Height})
+}
+
+// Columns returns the columns of a block, with its overlap.
+func (l Layout) Columns(level, column int) Span {
+	return Span{column*l.Block.Width - l.Overlap, (column+1)*l.Block.Width + l.Overlap}.Intersect(Span{0, l.Levels[level].Width})
+}

@@ -1,0 +1,85 @@
+package scratch
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+)
+
+// Shelf keeps bytes under a number, in memory or in a scratch file. It is safe for concurrent use.
+type Shelf struct {
+	mu      sync.Mutex
+	entries map[int]shelved
+	room    int64 // bytes of memory that are left
+	heap    Heap
+}
+
+type shelved struct {
+	bytes    []byte // nil if they are in the scratch file
+	at, size int64
+}
+
+// NewShelf returns a Shelf that uses at most room bytes of memory.
+func NewShelf(room int64, create Maker) *Shelf {
+	return &Shelf{entries: make(map[int]shelved), room: room, heap: Heap{Make: create}}
+}
+
+// Put keeps a copy of b.
+func (s *Shelf) Put(number int, b []byte) (err error) {
+	s.Drop(number)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := shelved{size: int64(len(b))}
+	if e.size <= s.room {
+		e.bytes, s.room = append([]byte{}, b...), s.room-e.size
+	} else if e.at, err = s.heap.Alloc(e.size); err == nil {
+		_, err = s.heap.WriteAt(b, e.at)
+	}
+	if err == nil {
+		s.entries[number] = e
+	}
+	return err
+}
+
+// Size returns the number of bytes of an entry.
+func (s *Shelf) Size(number int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int(s.entries[number].size)
+}
+
+// Read appends an entry to dst, without its first skip bytes.
+func (s *Shelf) Read(dst []byte, number, skip int) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.entries[number]
+	switch {
+	case !ok:
+		return nil, fmt.Errorf("part %d of the result was not kept", number)
+	case e.bytes != nil:
+		return append(dst, e.bytes[skip:]...), nil
+	}
+	n := int(e.size) - skip
+	dst = slices.Grow(dst, n)[:len(dst)+n]
+	_, err := s.heap.ReadAt(dst[len(dst)-n:], e.at+int64(skip))
+	return dst, err
+}
+
+// Drop frees an entry, if there is one.
+func (s *Shelf) Drop(number int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e, ok := s.entries[number]; ok && e.bytes == nil {
+		s.heap.Free(e.at, e.size)
+	} else {
+		s.room += e.size
+	}
+	delete(s.entries, number)
+}
+
+// Close removes the scratch file. s may be nil.
+func (s *Shelf) Close() {
+	if s != nil {
+		s.heap.Close()
+	}
+}

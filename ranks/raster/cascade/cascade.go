@@ -1,0 +1,112 @@
+package cascade
+
+import (
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/scratch"
+)
+
+// Pyramid is what a Cascade makes.
+type Pyramid struct {
+	pyramid.Container
+	Shape
+	pyramid.Samples
+	Filter pyramid.Filter
+}
+
+func (p Pyramid) rowBytes(level int) int { return p.Levels[level].Width * p.PixelBytes() }
+
+// BandBytes returns the memory with which a Lane needs no scratch file.
+func (p Pyramid) BandBytes() int64 {
+	return int64(min(p.Block.Height+2, p.Levels[0].Height)) * int64(p.rowBytes(0))
+}
+
+// BlockBytes returns the size of the largest block before it is encoded.
+func (p Pyramid) BlockBytes() int64 {
+	return int64(min(p.Block.Height+2, p.Levels[0].Height)) * int64(min(p.Block.Width+2, p.Levels[0].Width)) * int64(p.PixelBytes())
+}
+
+// LaneBytes returns about how much memory a Lane takes besides its band: blocks before, while and after they are
+// encoded, pages on their way, and rows that are reduced or kept for the next band.
+func (p Pyramid) LaneBytes() int64 {
+	return min(windowBytes, p.BandBytes()) + 4*p.BlockBytes() + min(4*pageBytes, p.BandBytes()) + 12*int64(p.rowBytes(0))
+}
+
+// Cascade is one process's part of a pyramid. It is safe for concurrent use.
+type Cascade struct {
+	Pyramid
+	Items
+	create scratch.Maker
+
+	mu    sync.Mutex
+	todo  Todo   // without the bands that a Lane has begun
+	made  []Band // since the last call of Made
+	lanes []*Lane
+}
+
+// New returns a Cascade with nothing to do. Items take at most room bytes of memory.
+func New(p Pyramid, room int64, create scratch.Maker) *Cascade {
+	return &Cascade{Pyramid: p, create: create, Items: Items{shelf: scratch.NewShelf(room, create), all: make(map[Key]*item)}}
+}
+
+// Follow sets what is left to do for all processes together, and drops fragments that are not needed for it. No
+// Lane may be at work.
+func (c *Cascade) Follow(todo Todo) {
+	c.todo, c.made = nil, nil
+	for _, level := range todo {
+		c.todo = append(c.todo, slices.Clone(level))
+	}
+	for _, l := range c.lanes {
+		l.next = -1
+	}
+	for _, k := range c.Keys() {
+		if k.IsFragment() && !todo.Wants(k.Band) {
+			c.Drop(k)
+		}
+	}
+}
+
+// Made returns the bands that were made since it was last called.
+func (c *Cascade) Made() (made []Band) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	made, c.made = c.made, nil
+	return made
+}
+
+// claim returns what the caller must do for a band: nothing if another has begun it, or if a fragment is
+// missing here.
+func (c *Cascade) claim(b Band) (t task) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.ContainsFunc(c.Fragments(b), func(k Key) bool { return c.find(k) == nil }) {
+		t, c.todo[b.Level][b.Row] = c.todo[b.Level][b.Row], nothing
+	}
+	return t
+}
+
+func (c *Cascade) wants(b Band) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.todo.Wants(b)
+}
+
+// Release drops the fragments of a band that has been made.
+func (c *Cascade) Release(b Band) {
+	for _, k := range c.Fragments(b) {
+		c.Drop(k)
+	}
+}
+
+// Close removes the scratch files. c may be nil.
+func (c *Cascade) Close() {
+	if c == nil {
+		return
+	}
+	c.shelf.Close()
+	for _, l := range c.lanes {
+		l.sheet.file.Close()
+	}
+}

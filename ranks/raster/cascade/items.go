@@ -1,0 +1,185 @@
+package cascade
+
+import (
+	"errors"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+
+	"halorun/internal/scratch"
+)
+
+// Pages yields the content of an item in parts. Each is valid until the next, and an error is the last value.
+type Pages = iter.Seq2[[]byte, error]
+
+// pageBytes is the usual size of a page. A page has whole rows or whole blocks.
+const pageBytes = 1 << 20
+
+// Saved is an item in a checkpoint.
+type Saved interface {
+	Pages() Pages
+	Remove()
+}
+
+// ErrGone means that an item is not kept any more.
+var ErrGone = errors.New("a part of the pyramid was not kept")
+
+// Items keeps items, each in one place: in memory, in a scratch file, or in a checkpoint. It is safe for
+// concurrent use.
+type Items struct {
+	shelf *scratch.Shelf
+
+	mu       sync.Mutex
+	all      map[Key]*item
+	pages    int     // how many were ever put on the shelf
+	obsolete []Saved // removed by the next Save, which has what was made from them
+}
+
+type item struct {
+	mu    sync.Mutex // held while it is read, saved or dropped
+	pages []int      // on the shelf
+	saved Saved      // replaces pages
+}
+
+// Keys returns those of all items, in no order.
+func (s *Items) Keys() []Key {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.all))
+}
+
+func (s *Items) find(k Key) *item {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.all[k]
+}
+
+// Put keeps a copy of an item.
+func (s *Items) Put(k Key, pages Pages) error {
+	it := new(item)
+	for page, err := range pages {
+		if err == nil {
+			err = s.grow(it, page)
+		}
+		if err != nil {
+			s.free(it)
+			return err
+		}
+	}
+	s.add(k, it)
+	return nil
+}
+
+// Adopt keeps an item of a checkpoint.
+func (s *Items) Adopt(k Key, saved Saved) { s.add(k, &item{saved: saved}) }
+
+// grow appends a page to an item that has not appeared yet.
+func (s *Items) grow(it *item, page []byte) error {
+	s.mu.Lock()
+	s.pages++
+	it.pages = append(it.pages, s.pages)
+	s.mu.Unlock()
+	return s.shelf.Put(it.pages[len(it.pages)-1], page)
+}
+
+// add lets an item appear, unless it is there already.
+func (s *Items) add(k Key, it *item) {
+	s.mu.Lock()
+	if s.all[k] == nil {
+		s.all[k], it = it, nil
+	}
+	s.mu.Unlock()
+	s.free(it)
+}
+
+// Drop forgets an item, if it is there.
+func (s *Items) Drop(k Key) {
+	s.mu.Lock()
+	it := s.all[k]
+	delete(s.all, k)
+	s.mu.Unlock()
+	s.free(it)
+}
+
+func (s *Items) free(it *item) {
+	if it == nil {
+		return
+	}
+	it.mu.Lock()
+	defer it.mu.Unlock()
+	if s.unshelve(it); it.saved != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.obsolete, it.saved = append(s.obsolete, it.saved), nil
+	}
+}
+
+func (s *Items) unshelve(it *item) {
+	for _, page := range it.pages {
+		s.shelf.Drop(page)
+	}
+	it.pages = nil
+}
+
+// Pages yields an item.
+func (s *Items) Pages(k Key) Pages {
+	return func(yield func([]byte, error) bool) {
+		it := s.find(k)
+		if it == nil {
+			it = new(item)
+		}
+		it.mu.Lock()
+		defer it.mu.Unlock()
+		s.read(it)(yield)
+	}
+}
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+func (s *Items) read(it *item) Pages {
+	if it.saved != nil {
+		return it.saved.Pages()
+	}
+	return func(yield func([]byte, error) bool) {
+		if len(it.pages) == 0 {
+			yield(nil, ErrGone)
+		}
+		b := buffers.Get().(*[]byte)
+		defer buffers.Put(b)
+		for _, page := range it.pages {
+			var err error
+			if *b, err = s.shelf.Read((*b)[:0], page, 0); !yield(*b, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// Save moves all items to a checkpoint, and removes those from it that were dropped. After an error, the
+// other items stay where they are.
+func (s *Items) Save(write func(Key, Pages) (Saved, error)) (err error) {
+	s.mu.Lock()
+	all, obsolete := maps.Clone(s.all), s.obsolete
+	s.obsolete = nil
+	s.mu.Unlock()
+	for k, it := range all {
+		if !it.mu.TryLock() {
+			continue // it is being saved, sent or used up
+		}
+		if len(it.pages) > 0 {
+			var saved Saved
+			if saved, err = write(k, s.read(it)); err == nil {
+				s.unshelve(it)
+				it.saved = saved
+			}
+		}
+		if it.mu.Unlock(); err != nil {
+			return err
+		}
+	}
+	for _, saved := range obsolete {
+		saved.Remove()
+	}
+	return nil
+}

@@ -1,0 +1,197 @@
+package cascade
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"halorun/internal/codec/pyramid"
+)
+
+// windowBytes is how much of a band is read from the scratch file at a time. It takes a call for each row.
+const windowBytes = 8 << 20
+
+// Lane makes bands, for one goroutine.
+type Lane struct {
+	c        *Cascade
+	sheet    sheet
+	band     Band // of level 0, whose rows are being collected
+	next     int  // the row that continues it, or -1
+	reducers []*pyramid.Reducer
+	page     []byte
+	carried  []byte // rows that the next band also needs
+}
+
+// NewLane returns a Lane that takes at most room bytes of memory for a band.
+func (c *Cascade) NewLane(room int64) *Lane {
+	l := &Lane{c: c, sheet: sheet{room: int(min(room, c.BandBytes())), create: c.create}, next: -1, reducers: make([]*pyramid.Reducer, len(c.Levels))}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lanes = append(c.lanes, l)
+	return l
+}
+
+// Put takes rows of level 0, and makes the bands that they complete. It reports whether there were any. The rows
+// either continue those of the last call, or begin with the first that a band Needs.
+func (l *Lane) Put(ctx context.Context, y int, rows [][]byte) (made bool, err error) {
+	if y != l.next {
+		l.band = Band{0, (y + l.c.Overlap) / l.c.Block.Height}
+		l.begin(l.band)
+	}
+	for _, row := range rows {
+		if err := l.sheet.put(y, row); err != nil {
+			return made, err
+		}
+		for y++; l.band.Row < l.c.Bands(0) && y == l.c.Needs(l.band).Hi; made = true {
+			if err := l.advance(ctx, y); err != nil {
+				return made, err
+			}
+		}
+	}
+	l.next = y
+	return made, nil
+}
+
+func (l *Lane) begin(b Band) { l.sheet.begin(l.c.Needs(b), l.c.rowBytes(b.Level)) }
+
+// advance makes the band of level 0, which ends before row end, and begins the next one.
+func (l *Lane) advance(ctx context.Context, end int) error {
+	b := l.band
+	l.band.Row++
+	both := pyramid.Span{Lo: min(end, l.c.Needs(l.band).Lo), Hi: end}
+	rows, err := l.sheet.area(both, 0, l.c.rowBytes(0))
+	if err != nil {
+		return err
+	}
+	l.carried = l.carried[:0]
+	for _, row := range rows {
+		l.carried = append(l.carried, row...)
+	}
+	if err := l.Make(ctx, b); err != nil || l.band.Row == l.c.Bands(0) {
+		return err
+	}
+	l.begin(l.band)
+	return l.sheet.put(both.Lo, l.carried)
+}
+
+// Make makes a band of a reduced level if it is wanted and its fragments are here, and then the bands that this
+// completes. It must not be called between the rows of a band of level 0.
+func (l *Lane) Make(ctx context.Context, b Band) error {
+	c := l.c
+	t := c.claim(b)
+	if t == nothing {
+		return nil
+	}
+	err := l.load(b)
+	if err == nil && t == encode {
+		err = l.encode(ctx, b)
+	}
+	products := slices.DeleteFunc(c.products(b), func(k Key) bool { return !c.wants(k.Band) })
+	for i := 0; err == nil && i < len(products); i++ {
+		err = c.Put(products[i], l.reduced(products[i]))
+	}
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	c.made = append(c.made, b)
+	c.mu.Unlock()
+	c.Release(b)
+	for i := 0; err == nil && i < len(products); i++ {
+		err = l.Make(ctx, products[i].Band)
+	}
+	return err
+}
+
+// load copies the fragments of a band to the sheet.
+func (l *Lane) load(b Band) error {
+	l.begin(b)
+	for _, k := range l.c.Fragments(b) {
+		y := l.c.RowsOf(k).Lo
+		for page, err := range l.c.Pages(k) {
+			if err == nil {
+				err = l.sheet.put(y, page)
+			}
+			if err != nil {
+				return err
+			}
+			y += len(page) / l.sheet.rowBytes
+		}
+	}
+	return nil
+}
+
+// reduced yields a fragment of the band on the sheet.
+func (l *Lane) reduced(k Key) Pages {
+	c, from := l.c, k.Level-1
+	if l.reducers[from] == nil {
+		l.reducers[from] = pyramid.NewReducer(c.Samples, c.Filter, c.Rounding, c.Levels[from])
+	}
+	return func(yield func([]byte, error) bool) {
+		rows, n := c.RowsOf(k), c.rowBytes(k.Level)
+		for y := rows.Lo; y < rows.Hi; {
+			count := min(max(1, pageBytes/n), rows.Hi-y)
+			l.page = slices.Grow(l.page[:0], count*n)[:count*n]
+			for dst := range slices.Chunk(l.page, n) {
+				src, err := l.sheet.area(c.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, c.Levels[from].Height), 0, l.sheet.rowBytes)
+				if err != nil {
+					yield(nil, err)
+					return
+				}
+				l.reducers[from].Row(dst, y, src)
+				y++
+			}
+			if !yield(l.page, nil) {
+				return
+			}
+		}
+	}
+}
+
+// encode keeps the blocks of the band on the sheet. The item's first page has the sizes of their pieces.
+func (l *Lane) encode(ctx context.Context, b Band) (err error) {
+	c, it := l.c, new(item)
+	defer func() {
+		if err != nil {
+			c.free(it)
+		}
+	}()
+	rows, across, n := c.Rows(b.Level, b.Row), c.Across(b.Level), c.PixelBytes()
+	sizes, block := make([]uint32, across*c.Pieces), make([][]byte, rows.Len())
+	var window [][]byte
+	var held pyramid.Span // columns of the window
+	l.page = l.page[:0]
+	for x := range across {
+		columns := c.Columns(b.Level, x)
+		if columns.Hi > held.Hi {
+			last := min(x+max(1, windowBytes/int(c.BlockBytes())), across) - 1
+			held = pyramid.Span{Lo: columns.Lo, Hi: c.Columns(b.Level, last).Hi}
+			if window, err = l.sheet.area(rows, held.Lo*n, held.Hi*n); err != nil {
+				return err
+			}
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		for i, row := range window {
+			block[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
+		}
+		if l.page, err = c.Encode(l.page, sizes[x*c.Pieces:][:c.Pieces], pyramid.Block{Level: b.Level, Row: b.Row, Column: x}, block); err != nil {
+			return err
+		}
+		if len(l.page) >= pageBytes || len(l.page) > 0 && x == across-1 {
+			if err = c.grow(it, l.page); err != nil {
+				return err
+			}
+			l.page = l.page[:0]
+		}
+	}
+	table, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
+	if err = c.grow(it, table); err != nil {
+		return err
+	}
+	last := len(it.pages) - 1
+	it.pages = append([]int{it.pages[last]}, it.pages[:last]...)
+	c.add(b.Blocks(), it)
+	return nil
+}

@@ -13,7 +13,17 @@ type Linker interface {
 }
 
 // Linked returns o, which has the given name in s, as a Linker.
-func Linked(o Object, s Store, name string) Object { return linked{o, s, name} }
+func Linked(o Object, s Store, name string) Object {
+	if m, ok := o.(Mapper); ok {
+		return mappedLinked{linked{o, s, name}, m}
+	}
+	return linked{o, s, name}
+}
+
+type mappedLinked struct {
+	linked
+	Mapper
+}
 
 type linked struct {
 	Object

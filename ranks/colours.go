@@ -28,7 +28,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 // flattensLast returns the function that reports whether the background replaces alpha after the operations
 // instead of before them, because they add transparent pixels to samples of a type. nil means never.
 func (r Recipe) flattensLast() func(dtype.Type) bool {
-	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.Format) {
+	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.holder()) {
 		return nil
 	}
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
@@ -71,5 +71,5 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 // them without the palette, since programs that read arrays want the classes.
 func (r Recipe) keepsIndexes() bool {
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	return chain.KeepsIndexes() && (raster.Named(r.Format).Writes.Palette || r.Format == "npy")
+	return chain.KeepsIndexes() && (raster.Named(r.holder()).Writes.Palette || r.Format == "npy")
 }

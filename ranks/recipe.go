@@ -56,6 +56,9 @@ var Settings = []Setting{
 		func(r *Recipe, s string) error { r.Compression = s; return nil }, // Check knows the format
 		func(r *Recipe) string { return r.Compression },
 	},
+	field("block", func(r *Recipe) *int { return &r.Block }, raster.ParseBlock, strconv.Itoa),
+	toggle("pyramid", func(r *Recipe) *bool { return &r.Pyramid }, true),
+	{"pyramid-filter", (*Recipe).SetFilter, func(r *Recipe) string { return string(r.Filter) }},
 	field("geometry", func(r *Recipe) **raster.Geometry { return &r.Read.Geometry }, raster.ParseGeometry, func(g *raster.Geometry) string {
 		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
 	}),
@@ -76,7 +79,9 @@ var Settings = []Setting{
 	{"strip", parseStrip, func(r *Recipe) string { return r.Read.StripText() }},
 	field("profile", func(r *Recipe) *bool { return &r.Read.SRGB }, parseProfile, func(bool) string { return raster.ProfileSRGB }),
 	toggle("strict", func(r *Recipe) *bool { return &r.Read.Strict }, true),
-	toggle("keep-alpha", func(r *Recipe) *string { return &r.Read.Alpha }, raster.AlphaKeep),
+	{"keep-alpha", toggle("keep-alpha", func(r *Recipe) *string { return &r.Read.Alpha }, raster.AlphaKeep).Parse, func(r *Recipe) string {
+		return map[string]string{raster.AlphaKeep: "true", raster.AlphaDrop: "false"}[r.Read.Alpha]
+	}},
 }
 
 // field returns the Setting of one field. text is never called with the zero value.
@@ -104,9 +109,12 @@ func toggle[T comparable](name string, at func(*Recipe) *T, on T) Setting {
 }
 
 func parseFormat(s string) (string, error) {
-	format, err := raster.FormatOf("x." + s)
+	if f := raster.Named(strings.ToLower(s)); len(f.Extensions) > 0 {
+		return f.Name, nil
+	}
+	format, err := raster.Tiling{Pyramid: true}.FormatFor("", "x."+s)
 	if err != nil || strings.Contains(s, "/") {
-		return "", option.Errorf("format", " %.20q: use one of %s", s, strings.Join(raster.OutputExtensions(), ", "))
+		return "", option.Errorf("format", " %.20q: use one of %s", s, strings.Join(raster.OutputKeywords(), ", "))
 	}
 	return format, nil
 }
@@ -175,14 +183,41 @@ func (r Recipe) Check() error {
 		return nil
 	}
 	_, err := r.output()
-	return cmp.Or(err, r.Read.CheckAlpha(r.Format))
+	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.holder()))
+}
+
+// holder returns the format that limits the samples of the result.
+func (r Recipe) holder() string {
+	if name, _, _ := strings.Cut(r.Compression, ":"); name == "jpeg" {
+		return name
+	}
+	return r.Format
+}
+
+// keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
+// are older than blocks have other defaults.
+func (r Recipe) keepsAll() bool {
+	if r.Format == "" {
+		return r.Asked() && r.holder() == ""
+	}
+	return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() && raster.Named(r.holder()).Writes.AnyBands
+}
+
+// DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
+// so its key, only if alpha would be kept by default.
+func (r *Recipe) DropAlpha(output string) {
+	named := *r
+	if named.Format, _ = r.FormatFor(r.Format, output); named.keepsAll() {
+		r.Read.Alpha = raster.AlphaDrop
+	}
 }
 
 // Reading returns the options for reading a picture. They let a decoder reduce it if the first operation
 // needs only a small one.
 func (r Recipe) Reading() raster.Options {
-	o := r.Read.For(r.Format).WithAlpha(r.flattensLast())
-	o.Keeps = o.Keeps || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o := r.Read.For(r.holder()).WithAlpha(r.flattensLast())
+	o.KeepsAll = r.keepsAll()
+	o.Keeps = o.Keeps || o.KeepsAll || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures = r.Stats
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])

@@ -18,6 +18,7 @@ var spellings = [][3]string{
 	{"scale", "0.0,4095", "0,4095"}, {"background", "orange", "#ffa500"}, {"strip", "1", "true"}, {"strip", "gps", "gps"},
 	{"strip", "false", ""}, {"profile", "srgb", "srgb"}, {"profile", "keep", ""}, {"strict", "T", "true"},
 	{"keep-alpha", "true", "true"}, {"keep-alpha", "0", ""},
+	{"block", "0256", "256"}, {"pyramid", "1", "true"}, {"pyramid", "false", ""}, {"pyramid-filter", "mode", "mode"},
 	{"project", "max", "max"}, {"depth", "keep", "keep"}, {"scale", "auto", "auto"}, {"nodata", "-9999.0", "-9999"}, {"nodata", "NaN", "nan"},
 }
 

@@ -16,13 +16,18 @@ import (
 
 // writeFlags returns the flags that say how OUTPUT is written.
 func writeFlags() []cli.Flag {
-	extensions, lossy := raster.OutputExtensions(), raster.Titles("or", func(f *raster.Format) bool { return f.Writes.Quality })
+	keywords, lossy := raster.OutputKeywords(), raster.Titles("or", func(f *raster.Format) bool { return f.Writes.Quality })
 	syntax, usual, values := compressions()
 	return []cli.Flag{
-		cmdline.AnyOf(&cli.StringFlag{Name: "format", DefaultText: "from its name", Usage: "`FORMAT` of OUTPUT: " + strings.Join(extensions, ", ")}, extensions...),
+		cmdline.AnyOf(&cli.StringFlag{Name: "format", DefaultText: "from its name", Usage: "`FORMAT` of OUTPUT: " + strings.Join(keywords, ", ")}, keywords...),
 		cmdline.AnyOf(&cli.StringFlag{Name: "quality", Value: strconv.Itoa(raster.DefaultQuality), Usage: "quality `Q` of a " + lossy + ", 1 to 100; keep: that of INPUT if it is a JPEG"}, "keep").
 			Matching("a quality from 1 to 100, or keep", `^(keep|0*([1-9][0-9]?|100))$`).UpTo(100),
 		cmdline.AnyOf(&cli.StringFlag{Name: "compression", DefaultText: usual, Usage: "compression `C` of OUTPUT; " + syntax + "; in a TIFF, :predictor=1, 2 or 3 may follow"}, values...),
+		cmdline.Within(&cli.IntFlag{Name: "block", DefaultText: fmt.Sprintf("%d; Deep Zoom: 254; a TIFF without --pyramid has strips", raster.DefaultBlock),
+			Usage: "write OUTPUT in square blocks of `N` pixels a side"}, "the side of a block", raster.MinBlock, raster.MaxBlock),
+		&cli.BoolFlag{Name: "pyramid", Usage: "write a TIFF in blocks, with levels of half the size each; OME-TIFF if its name ends in .ome.tif"},
+		cmdline.OneOf(&cli.StringFlag{Name: "pyramid-filter", DefaultText: "average; nearest for labels and palettes",
+			Usage: "make the pixels of a level from the `average` of those above, the nearest one, or their mode"}, raster.Filters...),
 	}
 }
 

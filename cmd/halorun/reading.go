@@ -20,10 +20,10 @@ func readFlags() []cli.Flag {
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
 		&cli.StringFlag{Name: "bands", DefaultText: "all but alpha", Usage: "use only the bands in `LIST`, from 1: 2 as grey, 4,3,2 as red, green, blue, or any number of them"},
-		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float"},
+		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float"},
 			raster.DepthKeep, raster.Depth8, raster.Depth16, raster.DepthFloat),
 		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth; auto: the 0.5 and 99.5 percentiles"}, raster.ScaleAuto),
-		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples and many bands", Usage: "treat samples of the value `V` as missing: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
+		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples, many bands and an OUTPUT with blocks", Usage: "treat samples of the value `V` as missing: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
 		&cli.BoolFlag{Name: "keep-alpha", Usage: "keep alpha, which " + raster.Titles("and", func(f *raster.Format) bool { return f.Writes.Alpha }) + " can hold"},
 		&cli.StringFlag{Name: "background", DefaultText: "drop alpha", Usage: "show `COLOUR` behind transparent parts, unless alpha is kept: white, ff8000 or 255,128,0"},
 		&cli.BoolFlag{Name: "strict", Usage: "refuse a damaged JPEG instead of reading what is left of it"},

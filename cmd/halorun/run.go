@@ -292,6 +292,9 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
+	if c.IsSet("keep-alpha") && !c.Bool("keep-alpha") {
+		o.DropAlpha(o.Output)
+	}
 	if c.IsSet("memory") {
 		if o.Memory, err = parseSize("memory", c.String("memory")); err != nil {
 			return err

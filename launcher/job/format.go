@@ -11,7 +11,7 @@ import (
 func (o *Options) CheckOutput() error {
 	r, err := o.withFormat()
 	if err == nil && o.Many != nil {
-		_, err = o.Many.pattern(r.Format)
+		_, err = o.Many.pattern(r)
 	}
 	return err
 }
@@ -19,18 +19,24 @@ func (o *Options) CheckOutput() error {
 // withFormat returns the checked Recipe with the format of OUTPUT, as chosen or by its name. For many
 // pictures the format stays "" if each output's name decides.
 func (o *Options) withFormat() (r ranks.Recipe, err error) {
+	one := o.Many == nil || o.Many.Stack
 	switch r = o.Recipe; {
 	case r.Format != "":
 		err = ranks.SettingNamed("format").Parse(&r, r.Format)
-	case o.Many != nil && o.Many.Stack:
+	case !one && r.Compression != "" && r.Asked():
 		r.Format = "tiff"
-	case o.Many != nil && r.Compression != "":
+	case !one && r.Compression != "":
 		return r, mistake("compression", "works only with one format for all outputs; set option format, too")
-	case o.Many != nil:
-	case o.Output == "-":
+	case !one && r.Filter != "" && !r.Pyramid:
+		return r, mistake("pyramid-filter", "works only with levels; add option pyramid, or set option format")
+	case one && o.Output == "-":
 		return r, mistake("format", "choose a format, because OUTPUT is stdout")
-	default:
-		r.Format, err = raster.FormatOf(o.Output)
+	}
+	if one && err == nil {
+		r.Format, err = r.FormatFor(r.Format, o.Output)
+	}
+	if f := raster.Named(r.Format); f.Folder && o.Output == "-" {
+		return r, mistake("format", "%s consists of many files and cannot be written to stdout; name OUTPUT, such as picture.%s", f.Title, f.Extension())
 	}
 	if err = cmp.Or(err, r.Check()); err != nil {
 		err = &OptionError{Err: err}

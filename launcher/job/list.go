@@ -195,10 +195,7 @@ func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 	if r.Chain != "" && r.Chain != folder.ChainSum(f.recipe.Ops) {
 		return false
 	}
-	format := f.recipe.Format
-	if format == "" {
-		format, _ = raster.FormatOf(r.Out) // the name is valid, since the file was written
-	}
+	format, _ := f.recipe.FormatFor(f.recipe.Format, r.Out) // the name is valid, since the file was written
 	corrections, inspected := r.Revisions.Corrections(), false
 	if r.Build != folder.Build() {
 		more, err := f.reviser.Corrections(ctx, f.recipe, e) // an unreadable picture keeps its result

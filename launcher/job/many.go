@@ -138,7 +138,7 @@ func (r *run) newMany() (*manyRun, error) {
 		r.report.Ops = f.recipe.Shown() // for the depth that stacks keep
 		return f, cmp.Or(err, f.useWorkFolder())
 	}
-	if f.names, err = r.Many.pattern(f.recipe.Format); err != nil {
+	if f.names, err = r.Many.pattern(f.recipe); err != nil {
 		return nil, err
 	}
 	f.into, f.streams = f.output, r.Many.List == "-"

@@ -158,14 +158,15 @@ func (a Allowance) covers(failed, of int) bool {
 }
 
 // pattern returns the pattern for names of outputs.
-func (m *Many) pattern(format string) (*folder.Pattern, error) {
+func (m *Many) pattern(r ranks.Recipe) (*folder.Pattern, error) {
 	name := m.Name
 	if name == "" && m.Pages {
 		name = folder.DefaultPagePattern
 	}
-	p, err := folder.ParsePattern(name, format)
+	p, err := folder.ParsePattern(name, r.Format)
 	if err != nil {
-		err = &OptionError{"output-name", err}
+		return nil, &OptionError{"output-name", err}
 	}
-	return p, err
+	p.Tiling = r.Tiling
+	return p, nil
 }

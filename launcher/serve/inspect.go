@@ -59,7 +59,10 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	in := raster.FormatIn(f, o.Read)
 	e.from, e.format = in, o.Format
 	if e.format == "" {
-		e.format = raster.DefaultFormat(in)
+		e.format = o.DefaultFormat(in)
+	}
+	if err := o.CheckFor(e.format); err != nil {
+		return e, mistake(err)
 	}
 	chain, err := o.chain()
 	if err != nil {

@@ -40,6 +40,12 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			return o, mistake(err)
 		}
 	}
+	if f := raster.Named(o.Format); f.Folder {
+		return o, problemf(http.StatusBadRequest, "parameter format: %s consists of many files, and a result of the server is one file; use format=ome-tiff or format=cog, or 'halorun run'", f.Title)
+	}
+	if v.Has("keep-alpha") && o.Read.Alpha == "" {
+		o.DropAlpha("")
+	}
 	return o, mistake(o.Check())
 }
 
@@ -95,7 +101,7 @@ func (o *order) query() string {
 		add("op", op)
 	}
 	texts := o.Settings()
-	texts["format"] = raster.Named(o.Format).Extension()
+	texts["format"] = raster.Named(o.Format).Keyword()
 	if o.AllPages {
 		texts["page"] = "all"
 	}

@@ -88,9 +88,10 @@ func (s *Server) sendAs(w http.ResponseWriter, r *http.Request, f *os.File, name
 
 // resultName returns a picture's name with the extension of the result's format.
 func resultName(name, format string) string {
-	end := path.Ext(name)
-	if f, err := raster.FormatOf(name); err == nil && f == format {
+	f := raster.Named(format)
+	stem, end := raster.SplitName(name, raster.Output{Format: format}.InBlocks())
+	if f.Fits(strings.TrimPrefix(end, ".")) {
 		return name
 	}
-	return strings.TrimSuffix(name, end) + "." + raster.Named(format).Extension()
+	return stem + "." + f.Extension()
 }

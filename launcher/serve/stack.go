@@ -38,7 +38,7 @@ func (o *order) firstPage(ctx context.Context, path string) (first order, pages 
 	}
 	format := o.Format
 	if format == "" {
-		format = raster.DefaultFormat(folder.FormatIn(ctx, path, o.Read))
+		format = o.DefaultFormat(folder.FormatIn(ctx, path, o.Read))
 	}
 	if pages, err = folder.Pages(ctx, path, o.Read); err != nil {
 		pages = 0 // inspect reports the error

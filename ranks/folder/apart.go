@@ -97,6 +97,6 @@ func (p *Pattern) whole() *Pattern {
 
 // keepsExtension reports whether {ext} is the extension of the input.
 func (p *Pattern) keepsExtension(name string) bool {
-	ext := strings.TrimPrefix(path.Ext(name), ".")
+	_, ext := p.split(name)
 	return ext != "" && p.ext(ext) == ext
 }

@@ -89,9 +89,7 @@ func (j *Job) durable() bool { return j.Fsync || j.Mode == ranks.CheckpointAll }
 // recipe returns what to do with a picture.
 func (j *Job) recipe(e *Entry) ranks.Recipe {
 	r := *cmp.Or(e.Recipe, &j.Recipe)
-	if r.Format == "" {
-		r.Format, _ = raster.FormatOf(e.Out) // describe reports an error
-	}
+	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
 	return r
 }
 

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -22,6 +23,8 @@ import (
 //
 // {{ and }} stand for braces.
 type Pattern struct {
+	Tiling raster.Tiling // of the outputs
+
 	parts  []part
 	dir    bool   // there is a {dir}
 	named  bool   // there is a {stem} or {name}
@@ -102,11 +105,7 @@ func ParsePattern(text, format string) (*Pattern, error) {
 // the input folder, n its position in the list. Both names use slashes.
 func (p *Pattern) Name(in string, n, page int) (string, error) {
 	dir, name := path.Split(in)
-	ext := strings.TrimPrefix(path.Ext(name), ".")
-	stem := strings.TrimSuffix(name, path.Ext(name))
-	if stem == "" {
-		stem, ext = name, ""
-	}
+	stem, ext := p.split(name)
 	var b strings.Builder
 	if !p.dir {
 		b.WriteString(dir)
@@ -154,14 +153,21 @@ func (p *Pattern) clean(text string) (string, error) {
 	return out, nil
 }
 
+// split returns the stem of an input's name, and its extension without the dot.
+func (p *Pattern) split(name string) (stem, ext string) {
+	format, _ := p.Tiling.FormatFor(p.format, p.parts[len(p.parts)-1].text) // "" if each input decides
+	stem, ext = raster.SplitName(name, p.Tiling.Asked() || raster.Output{Format: format}.InBlocks())
+	if stem == "" {
+		return name, ""
+	}
+	return stem, strings.TrimPrefix(ext, ".")
+}
+
 // ext returns the output's extension for an input with the extension in.
 func (p *Pattern) ext(in string) string {
-	format := p.format
-	if own, err := raster.FormatOf("x." + in); err == nil && (format == "" || format == own) {
+	format := cmp.Or(p.format, p.Tiling.DefaultFormat(in))
+	if own, _ := raster.FormatOf("x." + in); own == format || raster.Named(format).Fits(in) {
 		return in
-	}
-	if format == "" {
-		format = raster.DefaultFormat(in)
 	}
 	return raster.Named(format).Extension()
 }

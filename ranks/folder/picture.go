@@ -214,6 +214,9 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 		_, err := raster.FormatOf(out)
 		return nil, err
 	}
+	if err := r.CheckFor(r.Format); err != nil { // the name may have chosen the format
+		return nil, err
+	}
 	r.Ops = nil
 	info := in.Info()
 	key := shape{

@@ -12,6 +12,9 @@ import (
 // AlphaKeep is the value of Options.Alpha that delivers alpha as the last sample of each pixel.
 const AlphaKeep = "keep"
 
+// AlphaDrop is the value of Options.Alpha that overrides Options.KeepsAll.
+const AlphaDrop = "drop"
+
 // withAlpha lists the output formats that hold alpha.
 func withAlpha() string { return Titles("or", func(f *Format) bool { return f.Writes.Alpha }) }
 
@@ -43,7 +46,8 @@ func (o Options) WithAlpha(wanted func(dtype.Type) bool) Options {
 
 // keepsAlpha reports whether alpha may be delivered.
 func (o Options) keepsAlpha() bool {
-	return o.Alpha == AlphaKeep && (o.flattensLast != nil || o.format == "" || HoldsAlpha(o.format))
+	byDefault := o.KeepsAll && o.Alpha == "" && o.Background == nil && len(o.Bands) == 0
+	return (o.Alpha == AlphaKeep || byDefault) && (o.flattensLast != nil || o.format == "" || HoldsAlpha(o.format))
 }
 
 // needsAlpha reports whether a decoder must not skip alpha.

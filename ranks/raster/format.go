@@ -1,10 +1,7 @@
 package raster
 
 import (
-	"cmp"
-	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -114,37 +111,8 @@ func find(matches func(*Format) bool) *Format {
 // Named returns the format with the given name, or the zero Format.
 func Named(name string) *Format { return find(func(f *Format) bool { return f.Name == name }) }
 
-// ByExtension returns the format that the name of an input suggests, or the zero Format.
-func ByExtension(name string) *Format {
-	ext := extension(name)
-	return find(func(f *Format) bool { return slices.Contains(f.Extensions, ext) || slices.Contains(f.Others, ext) })
-}
-
-// extension returns the extension of a name in lower case, without its dot.
-func extension(name string) string {
-	return strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
-}
-
-// Extension returns the usual extension of the format's files.
-func (f *Format) Extension() string {
-	if len(f.Extensions) == 0 {
-		return f.Name
-	}
-	return f.Extensions[0]
-}
-
 // Headerless reports whether the files have only samples, and so need Options.Geometry.
 func (f *Format) Headerless() bool { return f.Data && f.Reads.recognise == nil }
-
-// OutputExtensions returns the usual extension of each format that can be written.
-func OutputExtensions() (all []string) {
-	for _, f := range formats {
-		if len(f.Extensions) > 0 {
-			all = append(all, f.Extension())
-		}
-	}
-	return all
-}
 
 // Titles lists the formats that match, such as "PNG, TIFF or PAM" for the conjunction "or".
 func Titles(conjunction string, matches func(*Format) bool) string {
@@ -162,25 +130,6 @@ func enumerate(words []string, conjunction string) string {
 		return strings.Join(words[:n], ", ") + " " + conjunction + " " + words[n]
 	}
 	return strings.Join(words, "")
-}
-
-// FormatOf returns the output format for the extension of a file name, in upper or lower case.
-func FormatOf(name string) (string, error) {
-	switch f, ext := ByExtension(name), extension(name); {
-	case slices.Contains(f.Extensions, ext):
-		return f.Name, nil
-	case ext == "":
-		return "", fmt.Errorf("%s: the name has no extension to choose the format by; add one of .%s, or use option format", name, strings.Join(OutputExtensions(), ", ."))
-	default:
-		return "", fmt.Errorf("unsupported output format %q; supported: %s", ext, enumerate(OutputExtensions(), "and"))
-	}
-}
-
-// DefaultFormat returns the output format for an input if the user chose none. in is the input's format
-// or the extension of its name.
-func DefaultFormat(in string) string {
-	own, _ := FormatOf("x." + in)
-	return cmp.Or(own, ByExtension("x."+in).Reads.Becomes, "png") // which keeps every picture without loss
 }
 
 // GreyOnly reports whether a format holds only pictures of one channel.

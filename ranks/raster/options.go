@@ -54,6 +54,9 @@ type Options struct {
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
+	// KeepsAll also makes the file's missing samples and its alpha count by default. Background, Bands and
+	// AlphaDrop leave alpha out.
+	KeepsAll bool `json:"-"`
 	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
 	// that. Depth, Nodata and Keeps are ignored.
 	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
@@ -70,7 +73,7 @@ type Options struct {
 
 	// Result, if set, returns the size to which the job first resizes a picture of the given size.
 	Result func(size [2]int) [2]int `json:"-"`
-	// Alpha is AlphaKeep, or "" to drop alpha. Background is a colour behind the picture, which
+	// Alpha is AlphaKeep, AlphaDrop, or "" for the default. Background is a colour behind the picture, which
 	// replaces alpha unless it is kept; nil for none. Both have no effect on a picture without alpha.
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`

@@ -11,7 +11,7 @@ import (
 // samples returns the options of the step between stored and delivered samples.
 func (o Options) samples() samples.Options {
 	s := samples.Options{
-		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, GreyOrRGB: o.GreyOrRGB,
+		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.KeepsAll, GreyOrRGB: o.GreyOrRGB,
 		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png",
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 	}

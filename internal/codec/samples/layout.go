@@ -104,6 +104,7 @@ type Options struct {
 	Nodata string // File, or a dtype.Nodata in the units of the file
 
 	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
+	Heeds     bool // so is File for Nodata; the mask of such a picture becomes alpha, if that is kept
 	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
 	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept

@@ -42,7 +42,7 @@ func held(t dtype.Type, v float64) (float64, bool) {
 
 func (p *plan) chooseNodata() error {
 	l, m, text := p.l, &p.missing, p.o.Nodata
-	if m.masks = text == File || text == "" && !p.usual; m.masks {
+	if m.masks = text == File || text == "" && (!p.usual || p.o.Heeds); m.masks {
 		text = string(l.Nodata)
 	}
 	p.Unheeded = !m.masks && !p.o.GreyOrRGB

@@ -206,7 +206,9 @@ func (p *plan) chooseAlpha() error {
 		!p.keeps && o.Scale == nil && p.Type == dtype.Uint8:
 		p.opacity.multiplies, o.Background = true, new(colour.RGB)
 	}
-	p.opacity.fromMask = l.Masked && o.MaskIsAlpha && !has
+	// Marking masked pixels with a value would change the valid pixels that are white.
+	lossless := o.Heeds && o.KeepAlpha && p.usual && o.Nodata == "" && !p.missing.any() && p.Palette == nil
+	p.opacity.fromMask = l.Masked && (o.MaskIsAlpha || lossless) && !has
 	p.opacity.used = (has || p.opacity.fromMask) && !o.DropsAlpha()
 	p.Alpha = p.opacity.used && o.KeepAlpha
 	p.chooseMask()

@@ -1,0 +1,109 @@
+package raster
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// ByExtension returns the format that the name of an input suggests, or the zero Format.
+func ByExtension(name string) *Format {
+	ext := extension(name)
+	return find(func(f *Format) bool { return slices.Contains(f.Extensions, ext) || slices.Contains(f.Others, ext) })
+}
+
+// extension returns the last extension of a name in lower case, without its dot. A slash may follow the name
+// of a Zarr, because shells add one to folders.
+func extension(name string) string {
+	last := func(name string) string { return strings.ToLower(strings.TrimPrefix(filepath.Ext(name), ".")) }
+	if ext := last(strings.TrimRight(name, "/")); ext == "zarr" {
+		return ext
+	}
+	return last(name)
+}
+
+// SplitName splits the name of a file before its extension. ".ome" belongs to the extension of a Zarr, and to
+// that of a TIFF if the result is written in blocks. Older outputs keep it in their names.
+func SplitName(name string, inBlocks bool) (stem, ext string) {
+	ext = filepath.Ext(name)
+	stem = strings.TrimSuffix(name, ext)
+	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inBlocks && f.Name == "tiff") {
+		stem = stem[:len(stem)-len(".ome")]
+	}
+	return stem, name[len(stem):]
+}
+
+// Extension returns the usual extension of the format's files.
+func (f *Format) Extension() string {
+	if len(f.Extensions) == 0 {
+		return f.Name
+	}
+	return f.Extensions[0]
+}
+
+// Fits reports whether files of the format may have an extension, which is given without its first dot.
+func (f *Format) Fits(ext string) bool { return slices.Contains(f.Extensions, strings.ToLower(ext)) }
+
+// Keyword returns the usual value of option format that chooses the format.
+func (f *Format) Keyword() string {
+	if ext := f.Extension(); ByExtension("x."+ext) == f && !strings.Contains(ext, ".") {
+		return ext
+	}
+	return f.Name
+}
+
+// OutputExtensions returns the usual extensions of the formats that can be written.
+func OutputExtensions() []string { return ofOutputs((*Format).Extension) }
+
+// OutputKeywords returns the Keyword of each format that can be written.
+func OutputKeywords() []string { return ofOutputs((*Format).Keyword) }
+
+func ofOutputs(text func(*Format) string) (all []string) {
+	for _, f := range formats {
+		if len(f.Extensions) > 0 && !slices.Contains(all, text(f)) {
+			all = append(all, text(f))
+		}
+	}
+	return all
+}
+
+// FormatOf returns the output format for the last extension of a file name, in upper or lower case.
+func FormatOf(name string) (string, error) {
+	switch f, ext := ByExtension(name), extension(name); {
+	case f.Fits(ext):
+		return f.Name, nil
+	case ext == "":
+		return "", fmt.Errorf("%s: the name has no extension to choose the format by; add one of .%s, or use option format", name, strings.Join(OutputExtensions(), ", ."))
+	default:
+		return "", fmt.Errorf("unsupported output format %q; supported: %s", ext, enumerate(OutputExtensions(), "and"))
+	}
+}
+
+// FormatFor returns the format of an output with the given name. chosen is option format, or "".
+func (t Tiling) FormatFor(chosen, name string) (format string, err error) {
+	if format = chosen; format == "" {
+		format, err = FormatOf(name)
+	}
+	if _, ext := SplitName(name, true); format == "tiff" && t.Asked() && Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) {
+		return "ome-tiff", nil
+	}
+	return format, err
+}
+
+// DefaultFormat returns the output format for an input if the user chose none. in is the input's format
+// or the extension of its name.
+func DefaultFormat(in string) string { return Tiling{}.DefaultFormat(in) }
+
+// DefaultFormat is like the function of that name, but returns a format with blocks if they are Asked for.
+func (t Tiling) DefaultFormat(in string) string {
+	own, _ := FormatOf("x." + in)
+	if Named(in).Folder {
+		own = in
+	}
+	if t.Asked() && Named(own).Writes.container == nil {
+		return "tiff"
+	}
+	return cmp.Or(own, ByExtension("x."+in).Reads.Becomes, "png") // which keeps every picture without loss
+}

@@ -1,0 +1,54 @@
+package raster
+
+import (
+	"slices"
+	"strconv"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/option"
+)
+
+// The limits of Tiling.Block.
+const MinBlock, MaxBlock = 16, 8192
+
+// Filters lists the values of Tiling.Filter.
+var Filters = []string{string(pyramid.Average), string(pyramid.Nearest), string(pyramid.Mode)}
+
+// ParseBlock parses the side of a block.
+func ParseBlock(s string) (int, error) {
+	n, err := strconv.Atoi(s)
+	if err != nil || n < MinBlock || n > MaxBlock || n%2 != 0 {
+		return 0, option.Errorf("block", " %.20q: use an even number of pixels from %d to %d, such as %d", s, MinBlock, MaxBlock, DefaultBlock)
+	}
+	return n, nil
+}
+
+// Asked reports whether the user asks for blocks.
+func (t Tiling) Asked() bool { return t.Block > 0 || t.Pyramid }
+
+// SetFilter parses the value of option pyramid-filter.
+func (t *Tiling) SetFilter(s string) error {
+	if !slices.Contains(Filters, s) {
+		return option.Errorf("pyramid-filter", " %.20q: use %s", s, enumerate(Filters, "or"))
+	}
+	t.Filter = pyramid.Filter(s)
+	return nil
+}
+
+// CheckFor returns an error if an option would have no effect on a format.
+func (t Tiling) CheckFor(format string) error {
+	f, name := Named(format), "pyramid-filter"
+	if t.Pyramid {
+		name = "pyramid"
+	} else if t.Block > 0 {
+		name = "block"
+	}
+	switch {
+	case t != Tiling{} && f.Writes.container == nil:
+		return option.Errorf(name, " does not work with %s, which has no blocks or levels; write %s", f.Title,
+			Titles("or", func(f *Format) bool { return f.Writes.container != nil }))
+	case t.Filter != "" && !t.Pyramid && (format == "tiff" || format == "ome-tiff"):
+		return option.Errorf("pyramid-filter", ": this %s has no levels; add option pyramid", f.Title)
+	}
+	return nil
+}

@@ -60,6 +60,9 @@ var families = map[string]map[string]func(){
 		"adler": inflateAdler,
 		"bulk":  inflateBulk,
 	},
+	"internal/codec/pyramid": {
+		"average": pyramidAverage,
+	},
 	"internal/codec/png": {
 		"filter":   pngFilter,
 		"unfilter": pngUnfilter,

@@ -1,6 +1,10 @@
 package pyramid
 
-import "halorun/kernels/dtype"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 // Filter says how a pixel is made from those that it covers in the level above.
 type Filter string
@@ -16,7 +20,7 @@ const (
 type Samples struct {
 	Type     dtype.Type
 	Channels int  // with alpha
-	Alpha    bool // the last channel; colours are not multiplied by it
+	Alpha    bool // the last channel; colours are not multiplied by it, and Nodata does not apply to it
 	Nodata   dtype.Nodata
 }
 
@@ -26,19 +30,116 @@ func (s Samples) PixelBytes() int { return s.Channels * s.Type.Bytes() }
 // Reducer makes the rows of a level from those of the level above. It is for one goroutine.
 type Reducer struct {
 	Samples
-	filter   Filter
-	rounding Rounding
-	from     Size
+	across, down axis
+	row          func(dst []byte, src [][]byte, down cover)
 }
 
 // NewReducer returns the Reducer for the level after one of the given size.
 func NewReducer(s Samples, f Filter, r Rounding, from Size) *Reducer {
-	return &Reducer{s, f, r, from}
+	red := &Reducer{Samples: s, across: newAxis(r, from.Width), down: newAxis(r, from.Height)}
+	switch {
+	case f == Nearest:
+		red.row = red.nearest
+	case f == Average && s.Type.Computes():
+		red.row = newAverager(s, red.across).row
+	default:
+		red.row = boxFilters[s.Type](s, f, red.across)
+	}
+	return red
 }
 
 // Row computes row y. src has the whole rows that Rounding.Sources gives for it.
 func (r *Reducer) Row(dst []byte, y int, src [][]byte) {
-	for x, n := 0, r.PixelBytes(); x < len(dst); x += n {
-		copy(dst[x:x+n], src[0][2*x:])
+	r.row(dst[:r.across.to*r.PixelBytes()], src, r.down.cover(y))
+}
+
+// axis is the width or the height of two levels.
+type axis struct {
+	from, to  int
+	stretched bool // a pixel covers parts of three
+}
+
+func newAxis(r Rounding, from int) axis {
+	to := r.Half(from)
+	return axis{from, to, from > 2*to}
+}
+
+// cover has the parts of n rows or columns that one of the next level covers, from twice its index on. They are
+// whole numbers, so that sums of integers are exact.
+type cover struct {
+	n       int
+	weights [3]float64
+}
+
+func (a axis) cover(i int) cover {
+	if a.stretched {
+		return cover{3, [3]float64{float64(a.to - i), float64(a.to), float64(i + 1)}}
+	}
+	return cover{min(2, a.from-2*i), [3]float64{1, 1}}
+}
+
+// nearest takes the middle of three. The centre lies between two, and GDAL's overviews take the first of them.
+func (r *Reducer) nearest(dst []byte, src [][]byte, down cover) {
+	n, row := r.PixelBytes(), src[down.n/3]
+	if r.across.stretched {
+		row = row[n:]
+	}
+	switch n {
+	case 1:
+		everyOther[uint8](dst, row)
+	case 2:
+		everyOther[[2]byte](dst, row)
+	case 3:
+		everyOther[[3]byte](dst, row)
+	case 4:
+		everyOther[[4]byte](dst, row)
+	case 8:
+		everyOther[[8]byte](dst, row)
+	default:
+		for x := 0; x < len(dst); x += n {
+			copy(dst[x:x+n], row[2*x:])
+		}
 	}
 }
+
+func everyOther[Pixel any](dst, src []byte) {
+	to, from := dtype.View[Pixel](dst), dtype.View[Pixel](src)
+	for x := range to {
+		to[x] = from[2*x]
+	}
+}
+
+// gap is dtype.Gap for all types.
+type gap[T sample] struct {
+	has   bool // there is a nodata value
+	value T    // what is written where nothing counts; without nodata it is 0, or NaN
+	other T    // what is written for an average that equals nodata
+}
+
+func gapOf[T sample](s Samples) (g gap[T]) {
+	v, has := s.Nodata.In(s.Type)
+	switch {
+	case !has && s.Type.IsFloat():
+		v = math.NaN()
+	case !has:
+		return g
+	}
+	stored := make([]byte, 8)
+	s.Type.Set(stored, 0, v)
+	g.has, g.value = has, dtype.View[T](stored)[0]
+	switch {
+	case s.Type.Computes():
+		g.other = T(s.Nodata.Other(s.Type))
+	case s.Type == dtype.Float64 && v == 0:
+		g.other = T(math.Float64frombits(1 << 52))
+	case s.Type == dtype.Float64:
+		g.other = T(math.Nextafter(v, 0))
+	case v == s.Type.White():
+		g.other = g.value - 1
+	default:
+		g.other = g.value + 1
+	}
+	return g
+}
+
+func (g gap[T]) is(v T) bool { return g.has && v == g.value || v != v }

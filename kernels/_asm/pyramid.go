@@ -1,0 +1,229 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	. "github.com/mmcloughlin/avo/build"
+	. "github.com/mmcloughlin/avo/operand"
+	. "github.com/mmcloughlin/avo/reg"
+)
+
+// How samples count in an average, with the numbers of package pyramid.
+const (
+	alike = iota
+	unlessMissing
+	byAlpha
+)
+
+// pyramidAverage generates the two steps of pyramid.averager. They compute in float64.
+func pyramidAverage() {
+	for _, w := range []width{avx2, avx512} {
+		w.addRows()
+		w.addColumns()
+	}
+}
+
+// averageLoops emits a loop for each way of counting and each type. The argument routine chooses one.
+func averageLoops(loop func(label string, counting int, t storedType)) {
+	routine := arg("routine")
+	for counting := range byAlpha + 1 {
+		for _, t := range []storedType{storedUint8, storedUint16, storedInt16, storedFloat32} {
+			if counting == alike && t == storedFloat32 { // NaN is always missing
+				continue
+			}
+			label := fmt.Sprint("counting", counting, "type", t.number)
+			CMPQ(routine, U32(counting<<4|t.number))
+			JNE(LabelRef(label + "Not"))
+			loop(label, counting, t)
+			end()
+			Label(label + "Not")
+		}
+	}
+	end()
+}
+
+// double returns a register with the named float64 argument in all lanes.
+func (w width) double(name string) VecVirtual {
+	a, err := Param(name).Resolve()
+	if err != nil {
+		panic(err)
+	}
+	v := w.vec()
+	VBROADCASTSD(a.Addr, v)
+	return v
+}
+
+func (w width) doubleConstant(name string, v float64) Mem {
+	return w.constant(name, binary.LittleEndian.AppendUint64(nil, math.Float64bits(v))...)
+}
+
+// dotDoubles returns the sum of three products, from left to right. It overwrites the terms.
+func dotDoubles(weights []VecVirtual, term func(i int) VecVirtual) (sum VecVirtual) {
+	for i, weight := range weights {
+		v := term(i)
+		VMULPD(weight, v, v)
+		if i > 0 {
+			VADDPD(v, sum, v)
+		}
+		sum = v
+	}
+	return sum
+}
+
+// blend takes the lanes of from in which mask has ones, and keeps the other lanes of v.
+func (w width) blend(mask VecVirtual, from Op, v VecVirtual) {
+	if w == avx512 {
+		VPTERNLOGQ(Imm(0xb8), from, mask, v)
+	} else {
+		VBLENDVPD(mask, from, v, v)
+	}
+}
+
+func (w width) addRows() {
+	w.routine("addRows", "(sums, weights *float64, a, b, c *byte, vectors, routine int, w0, w1, w2, missing float64, toAlpha *[16]int32, colour *[8]int64)",
+		"is addRows for at least one vector.")
+	sums, weights, rows, vectors := arg("sums"), arg("weights"), []Register{arg("a"), arg("b"), arg("c")}, arg("vectors")
+	down := []VecVirtual{w.double("w0"), w.double("w1"), w.double("w2")}
+	missing, one := w.double("missing"), w.load(w.doubleConstant("one", 1))
+	toAlpha, colour := w.load(Mem{Base: arg("toAlpha")}), w.load(Mem{Base: arg("colour")})
+	averageLoops(func(label string, counting int, t storedType) {
+		if counting == byAlpha && t != storedUint8 && t != storedUint16 {
+			return
+		}
+		repeat(label, vectors, func() {
+			counts := w.vecs(3)
+			w.move(dotDoubles(down, func(i int) VecVirtual {
+				v := w.loadAsDoubles(t, Mem{Base: rows[i]})
+				switch counting {
+				case unlessMissing:
+					w.dropMissing(t, v, missing, one, counts[i])
+				case byAlpha:
+					alpha := w.vec()
+					VPERMPS(v, toAlpha, alpha)
+					VMOVAPD(one, counts[i])
+					w.blend(colour, alpha, counts[i])
+					VMULPD(counts[i], v, v)
+				}
+				return v
+			}), Mem{Base: sums})
+			if counting != alike {
+				w.move(dotDoubles(down, func(i int) VecVirtual { return counts[i] }), Mem{Base: weights})
+				advance(int(w), weights)
+			}
+			advance(int(w), sums)
+			advance(int(w)/8*t.bytes, rows...)
+		})
+	})
+}
+
+// dropMissing sets v and count to 0 where v is missing or NaN, and count to 1 elsewhere.
+func (w width) dropMissing(t storedType, v, missing, one, count VecVirtual) {
+	const differOrUnordered, ordered = 4, 7
+	if w == avx512 {
+		valid := K()
+		VCMPPD(Imm(differOrUnordered), missing, v, valid)
+		if t == storedFloat32 {
+			VCMPPD(Imm(ordered), v, v, valid, valid)
+		}
+		VMOVAPD_Z(v, valid, v)
+		VMOVAPD_Z(one, valid, count)
+		return
+	}
+	VCMPPD(Imm(differOrUnordered), missing, v, count)
+	if t == storedFloat32 {
+		number := w.vec()
+		VCMPPD(Imm(ordered), v, v, number)
+		VANDPD(number, count, count)
+	}
+	VANDPD(count, v, v)
+	VANDPD(one, count, count)
+}
+
+func (w width) addColumns() {
+	w.routine("addColumns", "(dst *byte, sums, weights *float64, blocks, routine, step, second, third, toOdd int, "+
+		"w0, w1, w2, slope, blockSlope, scale, missing, empty, other float64, odd *[8]int64, place *[8]float64, order *[16]int32)",
+		"is addColumns for at least one block of step results. It writes a whole vector for each.",
+		"second, third and toOdd are distances between sums: to the other columns, and to the vector with the odd pixels.")
+	dst, sums, weights, blocks, step := arg("dst"), arg("sums"), arg("weights"), arg("blocks"), arg("step")
+	var even, odds [3]GPVirtual
+	even[0], even[1], even[2] = GP64(), arg("second"), arg("third")
+	XORQ(even[0], even[0])
+	for i := range odds {
+		odds[i] = arg("toOdd")
+		ADDQ(even[i], odds[i])
+	}
+	across, change := []VecVirtual{w.double("w0"), w.double("w1"), w.double("w2")}, w.double("slope")
+	VMULPD(Mem{Base: arg("place")}, change, change)
+	VSUBPD(change, across[0], across[0])
+	VADDPD(change, across[2], across[2])
+	slope, scale, missing, empty, other := w.double("blockSlope"), w.double("scale"), w.double("missing"), w.double("empty"), w.double("other")
+	odd, order := w.load(Mem{Base: arg("odd")}), w.load(Mem{Base: arg("order")})
+	add := func(from GPVirtual) VecVirtual {
+		sum := dotDoubles(across, func(i int) VecVirtual {
+			v := w.load(Mem{Base: from, Index: even[i], Scale: 8})
+			w.blend(odd, Mem{Base: from, Index: odds[i], Scale: 8}, v)
+			return v
+		})
+		for range 2 {
+			LEAQ(Mem{Base: from, Index: step, Scale: 8}, from)
+		}
+		return sum
+	}
+	averageLoops(func(label string, counting int, t storedType) {
+		repeat(label, blocks, func() {
+			v := add(sums)
+			if counting == alike {
+				VMULPD(scale, v, v)
+			} else {
+				VDIVPD(add(weights), v, v)
+			}
+			w.roundDoubles(t, v)
+			if counting == unlessMissing {
+				w.replaceEqualDoubles(v, missing, other)
+			}
+			if counting != alike {
+				w.replaceDoubleNaNs(v, empty)
+			}
+			VPERMPS(v, order, v)
+			w.storeDoublesAs(t, v, Mem{Base: dst})
+			LEAQ(Mem{Base: dst, Index: step, Scale: uint8(t.bytes)}, dst)
+			VSUBPD(slope, across[0], across[0])
+			VADDPD(slope, across[2], across[2])
+		})
+	})
+}
+
+// roundDoubles rounds to the nearest values of a type. Halves between integers go up.
+func (w width) roundDoubles(t storedType, v VecVirtual) {
+	const floor = 9
+	if t == storedFloat32 {
+		toFloats, floats := VCVTPD2PS, (w / 2).vec()
+		if w == avx2 {
+			toFloats = VCVTPD2PSY
+		}
+		toFloats(v, floats)
+		VCVTPS2PD(floats, v)
+		return
+	}
+	VADDPD(w.doubleConstant("half", 0.5+1.0/(1<<34)), v, v)
+	if w == avx512 {
+		VRNDSCALEPD(Imm(floor), v, v)
+	} else {
+		VROUNDPD(Imm(floor), v, v)
+	}
+}
+
+func (w width) replaceEqualDoubles(v, old, by VecVirtual) {
+	const equal = 0
+	if w == avx512 {
+		same := K()
+		VCMPPD(Imm(equal), old, v, same)
+		VMOVAPD(by, same, v)
+		return
+	}
+	same := w.vec()
+	VCMPPD(Imm(equal), old, v, same)
+	VBLENDVPD(same, by, v, v)
+}

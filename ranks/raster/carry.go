@@ -76,6 +76,11 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		notices = append(notices, beyond...)
 	}
 	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
+	if o.writes().Meta.Axes {
+		var lost []string
+		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
+		notices = append(notices, lost...)
+	}
 	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
 	if notices = append(notices, lost...); corrected {
 		o.Corrections = append(o.Corrections, "descriptions")

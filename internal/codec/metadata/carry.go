@@ -17,7 +17,8 @@ const (
 type Capacity struct {
 	ICC, EXIF, XMP, Geo, IPTC int // the most bytes
 	Colours                   bool
-	Resolution, Texts         int // one of the values below, or 0
+	Axes                      bool // see Metadata.WithAxes
+	Resolution, Texts         int  // one of the values below, or 0
 }
 
 // How a format holds the resolution.

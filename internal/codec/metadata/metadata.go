@@ -17,6 +17,7 @@ type Metadata struct {
 	IPTC       []byte      `json:"iptc,omitempty"`
 	Texts      []Text      `json:"texts,omitempty"`
 	Colours    []Chunk     `json:"colours,omitempty"` // what a PNG says about its colours instead of a profile
+	Axes       *Axes       `json:"axes,omitempty"`    // only for formats that hold them instead of descriptions
 
 	// Microscopic says that Resolution is the scale of a slide, although no description says so.
 	Microscopic bool `json:"microscopic,omitempty"`
@@ -57,6 +58,9 @@ func (m Metadata) Sum() (sum [32]byte) {
 	if len(m.IPTC)+len(m.Texts)+len(m.Colours) > 0 {
 		part(m.IPTC)
 		fmt.Fprintf(h, "%q %q", m.Texts, m.Colours)
+	}
+	if m.Axes != nil {
+		fmt.Fprintf(h, "%+v", *m.Axes)
 	}
 	h.Sum(sum[:0])
 	return sum

@@ -1,0 +1,138 @@
+package deepzoom
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"sync"
+
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/png"
+	"halorun/internal/codec/pyramid"
+)
+
+// Output describes a picture of 8 bits to be written.
+type Output struct {
+	pyramid.Size
+	Channels int  // 1 or 3, and alpha
+	Alpha    bool // needs PNG
+	Block    int  // the side of a tile without its overlap; 0 for the default
+	PNG      bool
+	Level    int // of PNG's compression
+	Quality  int // of JPEG, like Fineness
+	Fineness *jpeg.Fineness
+}
+
+// Writer is the pyramid.Folder for an Output. The tiles are in the folder "files", and "picture.dzi" describes them.
+type Writer struct {
+	Output
+	layout   pyramid.Layout
+	encoders sync.Map // of tileEncoder, by pyramid.Size
+}
+
+// NewWriter returns the Writer for o.
+func NewWriter(o Output) *Writer {
+	side := cmp.Or(o.Block, 254)
+	return &Writer{Output: o, layout: pyramid.Layout{
+		Levels: pyramid.Up.Levels(o.Size, 1), Rounding: pyramid.Up, Block: pyramid.Size{Width: side, Height: side}, Overlap: 1, Pieces: 1,
+	}}
+}
+
+// Layout implements pyramid.Container.
+func (w *Writer) Layout() pyramid.Layout { return w.layout }
+
+func (w *Writer) suffix() string {
+	if w.PNG {
+		return "png"
+	}
+	return "jpeg"
+}
+
+// Name implements pyramid.Folder.
+func (w *Writer) Name(b pyramid.Block, _ int) string {
+	return fmt.Sprintf("files/%d/%d_%d.%s", len(w.layout.Levels)-1-b.Level, b.Column, b.Row, w.suffix())
+}
+
+// Metadata implements pyramid.Folder.
+func (w *Writer) Metadata() []pyramid.Entry {
+	return []pyramid.Entry{{Name: "picture.dzi", Content: fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
+<Image xmlns="http://schemas.microsoft.com/deepzoom/2008"
+  Format="%s"
+  Overlap="%d"
+  TileSize="%d"
+  >
+  <Size %s    Height="%d"
+    Width="%d"
+  />
+</Image>
+`, w.suffix(), w.layout.Overlap, w.layout.Block.Width, "\n", w.Height, w.Width)}}
+}
+
+// Encode implements pyramid.Container.
+func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Block, rows [][]byte) ([]byte, error) {
+	encode, err := w.encoder(pyramid.Size{Width: len(rows[0]) / w.Channels, Height: len(rows)})
+	if err != nil {
+		return nil, err
+	}
+	start := len(dst)
+	dst, err = encode(dst, rows)
+	sizes[0] = uint32(len(dst) - start)
+	return dst, err
+}
+
+// tileEncoder appends the file of a tile.
+type tileEncoder func(dst []byte, rows [][]byte) ([]byte, error)
+
+func (w *Writer) encoder(size pyramid.Size) (e tileEncoder, err error) {
+	if found, ok := w.encoders.Load(size); ok {
+		return found.(tileEncoder), nil
+	}
+	if w.PNG {
+		e, err = w.pngEncoder(size)
+	} else {
+		e, err = w.jpegEncoder(size)
+	}
+	if err == nil {
+		w.encoders.Store(size, e)
+	}
+	return e, err
+}
+
+func (w *Writer) jpegEncoder(size pyramid.Size) (tileEncoder, error) {
+	o := jpeg.Options{Width: size.Width, Height: size.Height, Channels: w.Channels, Quality: w.Quality, Fineness: w.Fineness}
+	if w.Quality >= 90 { // as libvips does
+		o.Sampling = jpeg.Sampling444
+	}
+	e, err := jpeg.NewEncoder(o)
+	if err != nil {
+		return nil, err
+	}
+	var head, tail bytes.Buffer
+	err = cmp.Or(e.NewWriter(&head).Begin(), e.NewWriter(&tail).Finish())
+	return func(dst []byte, rows [][]byte) (_ []byte, err error) {
+		dst = append(dst, head.Bytes()...)
+		for y, n := 0, e.SegmentRows(); y < len(rows) && err == nil; y += n {
+			dst, err = e.Encode(dst, y, rows[y:min(y+n, len(rows))])
+		}
+		return append(dst, tail.Bytes()...), err
+	}, err
+}
+
+func (w *Writer) pngEncoder(size pyramid.Size) (tileEncoder, error) {
+	e, err := png.NewEncoder(png.Options{Width: size.Width, Height: size.Height, Channels: w.Channels, Alpha: w.Alpha, Compression: w.Level})
+	return func(dst []byte, rows [][]byte) ([]byte, error) {
+		var segment []byte
+		tile := bytes.NewBuffer(dst)
+		file := e.NewWriter(tile)
+		err := file.Begin()
+		for y, n := 0, e.SegmentRows(); y < len(rows) && err == nil; y += n {
+			if segment, err = e.Encode(segment[:0], y, rows[y:min(y+n, len(rows))]); err == nil {
+				err = file.WriteSegment(segment)
+			}
+		}
+		if err == nil {
+			err = file.Finish()
+		}
+		return tile.Bytes(), err
+	}, err
+}

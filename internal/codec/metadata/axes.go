@@ -1,0 +1,185 @@
+package metadata
+
+import (
+	"cmp"
+	"fmt"
+	"html"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Axes says where the planes of a picture or stack lie and what their bands show, in no format's words.
+type Axes struct {
+	X, Y, Z, T Axis
+	Channels   []Channel // one for each band of each plane that differs only by channel
+}
+
+// Axis is a direction in space, or time.
+type Axis struct {
+	Size   int     `json:",omitempty"` // planes along Z or T; 0 counts as 1
+	Step   float64 `json:",omitempty"` // from one pixel or plane to the next; 0: unknown
+	Origin float64 `json:",omitempty"` // of the centre of the first one
+	Unit   string  `json:",omitempty"` // of both, as in OME-XML: µm, m, s, …
+}
+
+// Channel describes a band.
+type Channel struct {
+	Name   string     `json:",omitempty"`
+	Colour string     `json:",omitempty"` // six hex digits
+	Window [2]float64 `json:",omitzero"`  // the samples to show as black and as the colour
+}
+
+// WithAxes returns m for a format that holds Axes instead of descriptions, and notices about what is lost. read
+// is the metadata before any operation, and the result lies on that picture as p says.
+func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices []string) {
+	a, k := read.planeAxes(), m.Picture
+	if p = p.tidy(); p.scales() && !read.Picture.Shifted {
+		a.X, a.Y = a.X.placed(p[0], p[2]), a.Y.placed(p[4], p[5])
+	} else {
+		if a.X.Origin != 0 || a.Y.Origin != 0 {
+			notices = append(notices, "position dropped: "+format+" cannot hold that of a turned or mirrored picture")
+		}
+		a.X, a.Y = m.pixelAxes()
+	}
+	stored := a.Channels
+	a.Channels = make([]Channel, len(k.Bands))
+	for i, b := range k.Bands {
+		if b.From != mixed && b.From < len(stored) {
+			if a.Channels[i] = stored[b.From]; !b.sameUnit() {
+				a.Channels[i].Window = [2]float64{}
+			}
+		}
+	}
+	if g := m.Georeferencing(); g != nil && northUp(g.Transform) && p.scales() {
+		notices = append(notices, "CRS dropped: "+format+" cannot hold it; pixel size and position stay, with y counted southwards")
+		m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), isGeoTIFF)
+	}
+	if hasScale(m.description()) {
+		m.EXIF = nil
+	}
+	m.Axes, m.Resolution = &a, nil
+	return m, notices
+}
+
+// placed returns the axis of a picture whose pixel x begins at factor·x + offset of this one.
+func (a Axis) placed(factor, offset float64) Axis {
+	a.Origin += float64(a.Step * (offset + (factor-1)/2))
+	if a.Step *= factor; !finite(a.Step, a.Origin) {
+		return Axis{}
+	}
+	return a
+}
+
+func northUp(t []float64) bool { return t != nil && t[2] == 0 && t[4] == 0 && t[1] > 0 && t[5] < 0 }
+
+// pixelAxes returns the size of a pixel. Programs write 72 or 96 pixels per inch if they know no better.
+func (m Metadata) pixelAxes() (x, y Axis) {
+	s := m.PixelSize()
+	if s == nil || s.Source == "resolution" && slices.Contains([]float64{72, 96}, math.Round(25400/s.X)) {
+		return x, y
+	}
+	return Axis{Step: s.X, Unit: s.Unit}, Axis{Step: s.Y, Unit: s.Unit}
+}
+
+// planeAxes returns what m says about its one plane, with a channel for each stored band that it describes.
+func (m Metadata) planeAxes() (a Axes) {
+	a.X, a.Y = m.pixelAxes()
+	switch text := m.description(); {
+	case isOME(text):
+		if images := omeImages(parseTree(text), m.Picture.StoredBands); len(images) > 0 {
+			images[0].fill(&a)
+		}
+	case isImageJ(text):
+		readImageJ(text).fill(&a)
+	}
+	if g := m.Georeferencing(); g != nil && northUp(g.Transform) {
+		t := g.Transform
+		a.X.Origin, a.Y.Origin = t[0]+t[1]/2, -(t[3] + t[5]/2)
+	}
+	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+		if n := parseTree(item); n != nil && n.get("role") == "description" {
+			if band := n.count("sample", -1); band >= 0 && band < m.Picture.StoredBands {
+				a.Channels = append(a.Channels, make([]Channel, max(0, band+1-len(a.Channels)))...)
+				a.Channels[band].Name = html.UnescapeString(html.UnescapeString(n.content())) // GDAL escapes twice
+			}
+		}
+	}
+	return a
+}
+
+// fill adds what OME-XML says, apart from the size of a pixel and the numbers of planes.
+func (m omeImage) fill(a *Axes) {
+	p := m.pixels
+	a.Z = stepped(p.get("PhysicalSizeZ"), cmp.Or(p.get("PhysicalSizeZUnit"), "µm"))
+	a.T = stepped(p.get("TimeIncrement"), cmp.Or(p.get("TimeIncrementUnit"), "s"))
+	for _, plane := range p.all("Plane") {
+		if plane.count("TheZ", 0)+plane.count("TheC", 0)+plane.count("TheT", 0) > 0 {
+			continue
+		}
+		for name, axis := range map[string]*Axis{"PositionX": &a.X, "PositionY": &a.Y, "PositionZ": &a.Z, "DeltaT": &a.T} {
+			axis.setOrigin(signed(plane.get(name)), unitName(plane.get(name+"Unit")))
+		}
+		break
+	}
+	var window [2]float64
+	if bits := p.count("SignificantBits", 0); bits%8 != 0 && bits < 32 && strings.HasPrefix(p.get("Type"), "uint") {
+		window[1] = float64(int(1)<<bits - 1)
+	}
+	channels := p.all("Channel")
+	for _, n := range channels {
+		c := Channel{Name: html.UnescapeString(n.get("Name")), Window: window}
+		if m.bands > 1 && len(channels) != m.sizes[1]*m.bands { // it stands for red, green and blue together
+			a.Channels = append(a.Channels, slices.Repeat([]Channel{{Window: window}}, min(m.bands, 4))...)
+			continue
+		}
+		if rgba, err := strconv.ParseInt(n.get("Color"), 10, 64); err == nil {
+			c.Colour = fmt.Sprintf("%06X", uint32(rgba)>>8)
+		}
+		a.Channels = append(a.Channels, c)
+	}
+}
+
+// fill adds what ImageJ's description says, apart from the size of a pixel and the numbers of planes.
+func (d imageJ) fill(a *Axes) {
+	if d.scaled() {
+		a.Z = stepped(d.value("spacing"), cmp.Or(d.value("zunit"), d.value("unit")))
+	}
+	a.T = stepped(d.value("finterval"), cmp.Or(d.value("tunit"), "s"))
+	a.T.Unit = cmp.Or(map[string]string{"sec": "s", "msec": "ms", "usec": "µs", "hour": "h", "hr": "h"}[a.T.Unit], a.T.Unit)
+	for name, axis := range map[string]*Axis{"xorigin": &a.X, "yorigin": &a.Y, "zorigin": &a.Z} {
+		axis.setOrigin(-signed(d.value(name))*axis.Step, axis.Unit)
+	}
+	if least, most := signed(d.value("min")), signed(d.value("max")); least < most {
+		a.Channels = []Channel{{Window: [2]float64{least, most}}}
+	}
+}
+
+func stepped(step, unit string) Axis {
+	if v := number([]byte(step)); v > 0 {
+		return Axis{Step: v, Unit: unitName(unit)}
+	}
+	return Axis{}
+}
+
+// seconds is for time what micrometres is for space.
+var seconds = map[string]float64{"ns": 1e-9, "µs": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600}
+
+// setOrigin converts a position to the unit of the step. One without a unit is taken to have that of the step.
+func (a *Axis) setOrigin(v float64, unit string) {
+	if unit != "" && unit != "reference frame" && unit != a.Unit {
+		v *= (micrometres[unit] + seconds[unit]) / (micrometres[a.Unit] + seconds[a.Unit])
+	}
+	if a.Step > 0 && finite(v) && v != 0 {
+		a.Origin = v
+	}
+}
+
+// signed returns a finite number, or 0 if the text is none.
+func signed(text string) float64 {
+	if v, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil && finite(v) {
+		return v
+	}
+	return 0
+}

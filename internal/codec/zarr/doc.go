@@ -1,0 +1,12 @@
+// Package zarr reads and writes arrays of Zarr 2 and 3, and the pictures of OME-Zarr 0.4 and 0.5.
+//
+// A Writer is the pyramid.Folder of a picture. Each level is an array, and each band of the picture a channel:
+//
+//	zarr.json          axes, levels and channels; written last
+//	0/zarr.json        the array of level 0
+//	0/c/CHANNEL/Y/X    a shard: one row of chunks, and their index
+//
+// OME-Zarr 0.4 has .zgroup, .zattrs and .zarray instead, and a file for each chunk. Axes of size 1 are left
+// out, except y and x. No chunk spans planes or channels, so the files of planes that were written apart
+// make a stack under other names.
+package zarr

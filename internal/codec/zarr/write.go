@@ -1,0 +1,117 @@
+package zarr
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"slices"
+	"strconv"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+)
+
+// Output describes a picture or stack to be written.
+type Output struct {
+	pyramid.Size
+	pyramid.Samples // of one plane
+	// Axes makes it a stack if Z or T has a size, or if there are more channels than a plane has.
+	Axes        metadata.Axes
+	Old         bool   // OME-Zarr 0.4
+	Block       int    // the side of a chunk; 0 for the default
+	Compression string // none, zstd, gzip, or zlib if Old
+	Level       int
+}
+
+// shardBytes is the least size of the shards of all channels together, before compression. Larger ones would
+// make fewer files, but a rank holds several in memory.
+const shardBytes = 8 << 20
+
+// Writer is the pyramid.Folder for an Output.
+type Writer struct {
+	Output
+	layout pyramid.Layout
+	fill   []byte // the sample that absent chunks consist of
+}
+
+// NewWriter returns the Writer for o.
+func NewWriter(o Output) *Writer {
+	if o.Block == 0 {
+		for o.Block = 512; o.Block > 64 && o.Block*o.Block*o.PixelBytes() > 2*shardBytes; {
+			o.Block /= 2
+		}
+	}
+	o.Axes.Channels = append(slices.Clip(o.Axes.Channels), make([]metadata.Channel, max(0, o.Channels-len(o.Axes.Channels)))...)
+	w := &Writer{Output: o, fill: make([]byte, o.Type.Bytes())}
+	w.layout = pyramid.Layout{Levels: pyramid.Down.Levels(o.Size, o.Block), Block: pyramid.Size{Width: o.Block, Height: o.Block}, Pieces: o.Channels}
+	if !o.Old {
+		w.layout.Block.Width *= (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
+	}
+	if v, ok := o.Nodata.In(o.Type); ok {
+		o.Type.Set(w.fill, 0, v)
+	}
+	return w
+}
+
+// Layout implements pyramid.Container. A block is a shard, or a chunk if there are no shards.
+func (w *Writer) Layout() pyramid.Layout { return w.layout }
+
+// chunks returns the size of a level's chunks, and how many a block has. Chunks are padded, so they are no
+// larger than the level.
+func (w *Writer) chunks(level int) (size pyramid.Size, perBlock int) {
+	l := w.layout.Levels[level]
+	return pyramid.Size{Width: min(w.Block, l.Width), Height: min(w.Block, l.Height)}, (min(w.layout.Block.Width, l.Width)-1)/w.Block + 1
+}
+
+// Encode implements pyramid.Container. Chunks that have only the fill value are left out.
+func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Block, rows [][]byte) ([]byte, error) {
+	c, err := w.chunkWriter()
+	if err != nil {
+		return nil, err
+	}
+	defer c.release()
+	size, perBlock := w.chunks(b.Level)
+	le := binary.LittleEndian
+	for channel := range sizes {
+		start := len(dst)
+		c.index = c.index[:0]
+		for i := range perBlock {
+			if !c.take(w, rows, size, i*size.Width, channel) {
+				c.index = le.AppendUint64(le.AppendUint64(c.index, math.MaxUint64), math.MaxUint64)
+				continue
+			}
+			at := len(dst)
+			if dst, err = c.compress(dst); err != nil {
+				return nil, err
+			}
+			c.index = le.AppendUint64(le.AppendUint64(c.index, uint64(at-start)), uint64(len(dst)-at))
+		}
+		if !w.Old && len(dst) > start {
+			dst = le.AppendUint32(append(dst, c.index...), crc32.Checksum(c.index, crc32.MakeTable(crc32.Castagnoli)))
+		}
+		sizes[channel] = uint32(len(dst) - start)
+	}
+	return dst, nil
+}
+
+// Name implements pyramid.Folder.
+func (w *Writer) Name(b pyramid.Block, piece int) string {
+	return w.Folder(b.Level, 0, piece, 0) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
+}
+
+// Folder returns the name of the folder with the files of one channel of one plane.
+func (w *Writer) Folder(level, t, c, z int) string {
+	name := strconv.Itoa(level)
+	if !w.Old {
+		name += "/c"
+	}
+	for i, size := range w.planes() {
+		if size > 1 {
+			name += "/" + strconv.Itoa([...]int{t, c, z}[i])
+		}
+	}
+	return name
+}
+
+// planes returns the sizes along t, c and z.
+func (w *Writer) planes() [3]int { return [3]int{w.Axes.T.Size, len(w.Axes.Channels), w.Axes.Z.Size} }

@@ -1,0 +1,126 @@
+package zarr
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zlib"
+	"github.com/klauspost/compress/zstd"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/kernels/dtype"
+)
+
+// chunkWriter holds what one goroutine needs to encode chunks.
+type chunkWriter struct {
+	pool    *sync.Pool
+	samples []byte // of one chunk
+	index   []byte // of one shard
+	zstd    *zstd.Encoder
+	deflate interface {
+		io.WriteCloser
+		Reset(io.Writer)
+	}
+	deflated appender
+}
+
+// chunkWriters has a pool for each compression and level. All Writers share them, since each page of a stack has
+// a Writer of its own.
+var chunkWriters sync.Map
+
+func (w *Writer) chunkWriter() (c *chunkWriter, err error) {
+	type method struct {
+		name  string
+		level int
+	}
+	found, ok := chunkWriters.Load(method{w.Compression, w.Level})
+	if !ok {
+		found, _ = chunkWriters.LoadOrStore(method{w.Compression, w.Level}, new(sync.Pool))
+	}
+	pool := found.(*sync.Pool)
+	if c, ok := pool.Get().(*chunkWriter); ok {
+		return c, nil
+	}
+	c = &chunkWriter{pool: pool}
+	switch w.Compression {
+	case "zstd": // some decoders need the content size, which a single segment always has
+		c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(w.Level)),
+			zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithSingleSegment(true), zstd.WithWindowSize(1<<20))
+	case "gzip":
+		c.deflate, err = gzip.NewWriterLevel(nil, w.Level)
+	case "zlib":
+		c.deflate, err = zlib.NewWriterLevel(nil, w.Level)
+	}
+	return c, err
+}
+
+func (c *chunkWriter) release() {
+	c.deflated = nil
+	c.pool.Put(c)
+}
+
+// take copies a channel of the chunk that begins at column x of rows, and pads it with the fill value. It reports
+// whether the chunk has any other sample.
+func (c *chunkWriter) take(w *Writer, rows [][]byte, size pyramid.Size, x, channel int) bool {
+	n, pixel := len(w.fill), w.PixelBytes()
+	width := min(size.Width, len(rows[0])/pixel-x)
+	if width <= 0 {
+		return false
+	}
+	stride := size.Width * n
+	c.samples = slices.Grow(c.samples[:0], stride*size.Height)[:stride*size.Height]
+	if width < size.Width || len(rows) < size.Height {
+		for filled := copy(c.samples, w.fill); filled < len(c.samples); filled *= 2 {
+			copy(c.samples[filled:], c.samples[:filled])
+		}
+	}
+	for y, row := range rows {
+		dst, src := c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel]
+		switch {
+		case w.Channels == 1:
+			copy(dst, src)
+		case n == 1:
+			everyNth(dst, src, w.Channels)
+		case n == 2:
+			everyNth(dtype.View[uint16](dst), dtype.View[uint16](src), w.Channels)
+		case n == 4:
+			everyNth(dtype.View[uint32](dst), dtype.View[uint32](src), w.Channels)
+		default:
+			everyNth(dtype.View[uint64](dst), dtype.View[uint64](src), w.Channels)
+		}
+	}
+	return !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
+}
+
+func everyNth[T any](dst, src []T, n int) {
+	for i := range dst {
+		dst[i] = src[i*n]
+	}
+}
+
+// compress appends the chunk that was taken.
+func (c *chunkWriter) compress(dst []byte) ([]byte, error) {
+	switch {
+	case c.zstd != nil:
+		return c.zstd.EncodeAll(c.samples, dst), nil
+	case c.deflate == nil:
+		return append(dst, c.samples...), nil
+	}
+	c.deflated = dst
+	c.deflate.Reset(&c.deflated)
+	_, err := c.deflate.Write(c.samples)
+	if err == nil {
+		err = c.deflate.Close()
+	}
+	return c.deflated, err
+}
+
+type appender []byte
+
+func (a *appender) Write(b []byte) (int, error) {
+	*a = append(*a, b...)
+	return len(b), nil
+}

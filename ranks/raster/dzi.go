@@ -1,0 +1,44 @@
+package raster
+
+import (
+	"errors"
+
+	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/option"
+)
+
+var _ = register(Format{
+	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, Folder: true, order: 37,
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/deepzoom", Doc: "a pyramid of JPEG or PNG tiles in NAME_files, grey or RGB; PNG also holds alpha"},
+		Quality: true, Compressions: []Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: "jpeg",
+		container: deepZoomContainer,
+	},
+})
+
+// deepZoomQuality is that of libvips.
+const deepZoomQuality = 75
+
+func deepZoomContainer(o Output) (pyramid.Container, error) {
+	d := deepzoom.Output{
+		Size: pyramid.Size{Width: o.Width, Height: o.Height}, Channels: o.Channels, Alpha: o.Alpha, Block: o.Block,
+		PNG: o.Compression == "png", Level: o.Level, Quality: o.Quality,
+	}
+	if o.Quality == KeepQuality {
+		d.Quality, d.Fineness = deepZoomQuality, o.Fineness
+	}
+	if o.Alpha && !d.PNG {
+		return nil, errors.New("JPEG tiles cannot hold alpha; use option compression=png")
+	}
+	return deepzoom.NewWriter(d), o.checkEvenBlock()
+}
+
+// checkEvenBlock checks the side of blocks for a format that has no limits of its own.
+func (o Output) checkEvenBlock() error {
+	const most = 16384
+	if o.Block != 0 && (o.Block < 4 || o.Block > most || o.Block%2 != 0) {
+		return option.Errorf("block", " %d: use an even number from 4 to %d", o.Block, most)
+	}
+	return nil
+}

@@ -1,0 +1,51 @@
+package raster
+
+import (
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/zarr"
+)
+
+var _ = register(Format{
+	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35,
+	Writes: zarrEncoding("version 0.5: a pyramid with shards", "zstd:3",
+		Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3}, Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
+})
+
+var _ = register(Format{
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Folder: true, order: 36,
+	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
+		Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
+		Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
+})
+
+// zarrEncoding describes a version of OME-Zarr. The first compression is the default.
+func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
+	return Encoding{
+		Code:  Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
+		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
+		Meta: metadata.Capacity{Axes: true},
+		container: func(o Output) (pyramid.Container, error) {
+			if err := o.checkEvenBlock(); err != nil {
+				return nil, err
+			}
+			return zarr.NewWriter(o.Zarr()), nil
+		},
+	}
+}
+
+// Zarr returns the description of an OME-Zarr for package zarr.
+func (o Output) Zarr() zarr.Output {
+	z := zarr.Output{
+		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
+		Samples: pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata},
+		Old:     o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
+	}
+	if o.Meta.Axes != nil {
+		z.Axes = *o.Meta.Axes
+	}
+	if usual := o.writes().Compressions[0]; o.Compression == "" {
+		z.Compression, z.Level = usual.Name, usual.Usual
+	}
+	return z
+}

@@ -114,5 +114,9 @@ func (p *Picture) AloneMemory() int64 {
 	if e := p.Output.Encoder(); e != nil {
 		most += int64(e.SegmentRows())*int64(p.Output.Width)*int64(p.Output.PixelBytes()) + 2*int64(e.Bound())
 	}
+	if p.Output.InBlocks() {
+		b := p.Output.Blocks()
+		most += b.BandBytes() + b.LaneBytes() + min(raster.BlocksRoom, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
+	}
 	return most + kept + p.Output.Beside()
 }

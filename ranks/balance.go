@@ -121,7 +121,7 @@ func (r *Rank) balanced(ctx context.Context, key []byte, stage int, work func(co
 	began := time.Now()
 	for r.round = new(round); !r.plan.Complete; {
 		plan, mine := r.plan.Stages[stage], r.round.pace
-		mine.Left = int64(union(plan.lanesOf(r.world.Rank(), r.plan.Lanes)...).len())
+		mine.Left = int64(plan.rowsToCount(r.world.Rank(), r.plan.Lanes))
 		r.round = &round{pace: mine, since: time.Now(), idle: make(chan struct{})}
 		if !plan.Balanced || r.readsColumns() {
 			return work(ctx)

@@ -59,6 +59,8 @@ type checkpoints struct {
 
 	spent, bytes atomic.Int64 // time (ns) and bytes of storing tiles
 
+	items atomic.Int64 // bytes of the encoded blocks in the ledger
+
 	pacer  *Pacer
 	output atomic.Pointer[func() error] // as in the latest commit that had one
 	urgent atomic.Bool                  // see Rank.Save
@@ -90,13 +92,16 @@ func (r *Rank) openCheckpoints() {
 // may be called at any time.
 func (r *Rank) Save() {
 	r.mu.Lock()
-	b := r.checkpoints
+	b, inBlocks := r.checkpoints, r.pyramid != nil
 	r.mu.Unlock()
 	if b == nil {
 		return
 	}
 	b.urgent.Store(true)
 	defer b.pacer.Hold()()
+	if inBlocks && !b.closed {
+		r.saveItems(true)
+	}
 	if b.writer.Load() == nil || b.closed {
 		return
 	}

@@ -26,15 +26,31 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 			reader := &readers[lane]
 			pipeline := kernels.NewPipeline(st, reader.rows)
 			rows := newRows(plan.maxHeight(runs), st.Out.RowBytes())
+			inside := false // the gate
+			leave := func() {
+				if inside {
+					inside = false
+					r.job.Gate.leave()
+				}
+			}
+			defer leave()
 			for _, tile := range plan.sortedTiles([][]kernels.Rows{runs}) {
-				if err := r.job.Gate.enter(ctx); err != nil {
-					return err
+				if !r.midBand(stage, lane) {
+					leave()
+					if err := r.job.Gate.enter(ctx); err != nil {
+						return err
+					}
+					inside = true
+				} else if ctx.Err() != nil {
+					return context.Cause(ctx)
 				}
 				r.probe.at(from.step, stage)
 				began := time.Now()
 				reader.waited = 0
 				err := pipeline.Run(tile, rows[:tile.Len()])
-				r.job.Gate.leave()
+				if r.pyramid == nil {
+					leave() // take may wait for the sink
+				}
 				if err != nil {
 					return fmt.Errorf("compute rows %v of stage %d: %w", tile, stage, err)
 				}
@@ -42,24 +58,32 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				r.meter.add(scatter, fetched)
 				r.meter.add(from.kind, reader.waited-fetched)
 				r.meter.add(compute, time.Since(began)-reader.waited)
-				r.meter.tiles.Add(1)
-				r.meter.passed.Add(int64(tile.Len()))
-				if st.Computes() {
-					r.meter.computed.Add(int64(tile.Len()))
-				}
-				if stage == len(r.plan.Stages)-1 {
-					r.meter.rows.Add(int64(tile.Len()))
-				}
-				r.recordComputed(stage, tile)
+				counted := plan.counted(r.world.Rank()*r.plan.Lanes+lane, tile)
+				r.countTile(stage, counted)
 				r.probe.at("compute", stage)
 				if rows, err = take(lane, tile, rows); err != nil {
 					return err
 				}
-				r.round.advance(tile.Len(), fetched/time.Duration(r.plan.Lanes))
+				r.round.advance(counted.Len(), fetched/time.Duration(r.plan.Lanes))
 			}
 			return nil
 		})
 	}
+}
+
+func (r *Rank) countTile(stage int, tile kernels.Rows) {
+	if tile.Len() == 0 {
+		return
+	}
+	r.meter.tiles.Add(1)
+	r.meter.passed.Add(int64(tile.Len()))
+	if r.picture.stages[stage].Computes() {
+		r.meter.computed.Add(int64(tile.Len()))
+	}
+	if stage == len(r.plan.Stages)-1 {
+		r.meter.rows.Add(int64(tile.Len()))
+	}
+	r.recordComputed(stage, tile)
 }
 
 // collect computes a stage that ends in a global operation, and gives the rows to its decision.

@@ -60,6 +60,9 @@ func (r *Rank) handOver(ctx context.Context) error {
 			}
 		}
 	}
+	if err := r.handOverItems(ctx); err != nil {
+		return fmt.Errorf("hand over blocks: %w", err)
+	}
 	if err := r.handOverLedger(ctx); err != nil {
 		return fmt.Errorf("hand over checkpoints: %w", err)
 	}
@@ -145,4 +148,7 @@ func (r *Rank) forget() {
 	clear(r.decisions)
 	clear(r.kept)
 	r.shelved = nil
+	for _, k := range r.pyramid.items() {
+		r.pyramid.Drop(k)
+	}
 }

@@ -67,10 +67,18 @@ func (j Job) tileRowBytes(s kernels.Stage, encodes bool, size int) int64 {
 	return (tiles + int64(size)) * int64(s.Out.RowBytes())
 }
 
+// writing returns the least memory for encoding blocks, or for another program that encodes.
+func (j Job) writing(p *Picture) int64 {
+	if p.Output.InBlocks() {
+		return int64(j.lanes()+1) * p.Output.Blocks().LaneBytes()
+	}
+	return p.Output.Beside()
+}
+
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
-// another program that encodes, and the garbage collector's reserve.
+// writing, and the garbage collector's reserve.
 func (j Job) available(p *Picture) int64 {
-	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - p.Output.Beside()
+	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - j.Bands
 	decoder, ahead := j.decoding()
 	if p.Least > 0 {
 		n -= decoder
@@ -97,7 +105,7 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 			decisions += min(s.Global().DecisionBytes(s.Out), leastDecision)
 		}
 	}
-	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + p.Output.Beside()
+	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + j.writing(p)
 	ahead := int64(0) // in eighths
 	if !p.Direct {
 		ahead = 1
@@ -113,7 +121,7 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 	return n + 1<<10 // compensates for rounding
 }
 
-// FitMemory sets Decoder, and returns an error if Memory is too small for a world of the given
+// FitMemory sets Decoder and Bands, and returns an error if Memory is too small for a world of the given
 // size.
 func (j *Job) FitMemory(p *Picture, size int) error {
 	j.Decoder = p.Least
@@ -126,6 +134,9 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 		band := int64(p.Blocks.Height) * int64(p.stages[0].In.RowBytes())
 		if each, spare := band+band/8+p.Least, (j.Memory-least)*2/3; band > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
+		}
+		if p.Output.InBlocks() { // what does not fit goes through the scratch file
+			j.Bands = max(1, min((j.Memory-least)/3, int64(j.lanes())*p.Output.Blocks().BandBytes()))
 		}
 		return nil
 	}

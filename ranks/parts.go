@@ -2,10 +2,7 @@ package ranks
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
 	"halorun/kernels"
@@ -67,26 +64,18 @@ func (r *Rank) writeParts(ctx context.Context, key []byte) error {
 		to, err = r.place(all, key)
 	}
 	if err == nil {
-		err = broadcast(ctx, r.world, r.job.Head, &to)
-	}
-	if err == nil {
-		r.writes = r.isHead() || r.joinSink(to.outputOffer, key)
-		err = r.world.Barrier(ctx) // writing changes the file's identity
+		err = shareOutput(ctx, r, key, &to, &to.outputOffer)
 	}
 	if stop(); err != nil {
 		return err
 	}
-	tag := r.tag()
-	if r.isHead() {
-		return r.joinParts(ctx, tag, all, mine, to)
+	err = r.writeTogether(ctx, r.receiveParts, func(ctx context.Context, tag comm.Tag) error {
+		return r.writeOwnParts(ctx, r.newPartWriter(ctx, tag), mine, to)
+	})
+	for i := 0; err == nil && r.isHead() && i < len(all); i++ {
+		err = r.sink.failed(r.sink.Writer.(*raster.SegmentWriter).Skip(all[i].Lo, all[i].Sizes, all[i].Notes))
 	}
-	if err := r.writeOwnParts(ctx, tag, mine, to); err != nil {
-		return err
-	}
-	if err := r.closeSink(); err != nil {
-		return err
-	}
-	return r.world.Send(ctx, r.job.Head, tag) // ends receiveParts
+	return err
 }
 
 // listParts puts all of this member's rows on its shelf, and describes them.
@@ -136,17 +125,8 @@ func (r *Rank) place(all []part, key []byte) (to places, err error) {
 	return to, err
 }
 
-// writeOwnParts writes this member's parts. The head gets the blocks that they share with other parts, and
-// everything if this member cannot open OUTPUT.
-func (r *Rank) writeOwnParts(ctx context.Context, tag comm.Tag, mine []part, to places) (err error) {
-	block := r.probe.block()
-	put := func(at int64, b []byte) error {
-		if r.isHead() || r.writes && int64(len(b)) == block {
-			return r.writeAt(at, b)
-		}
-		defer r.meter.time(gather)()
-		return r.world.Send(ctx, r.job.Head, tag, binary.LittleEndian.AppendUint64(nil, uint64(at)), b)
-	}
+// writeOwnParts writes this member's parts.
+func (r *Rank) writeOwnParts(ctx context.Context, w *partWriter, mine []part, to places) (err error) {
 	var b []byte
 	for _, p := range mine {
 		at := to.At[p.Lo]
@@ -154,67 +134,13 @@ func (r *Rank) writeOwnParts(ctx context.Context, tag comm.Tag, mine []part, to 
 			if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			end := len(b) + p.Sizes[i]
-			if b, err = r.shelf.Read(b, segment.Lo, 0); err != nil {
+			if b, err = r.shelf.Read(b[:0], segment.Lo, 0); err == nil {
+				err = w.write(at, b[:p.Sizes[i]])
+			}
+			if at += int64(p.Sizes[i]); err != nil {
 				return err
 			}
-			rest := b[:end]
-			for len(rest) > 0 && (segment.Hi == p.Hi || int64(len(rest)) >= block-at%block) {
-				n := min(int64(len(rest)), block-at%block)
-				if err := put(at, rest[:n]); err != nil {
-					return err
-				}
-				at, rest = at+n, rest[n:]
-			}
-			if b = b[:len(rest)]; len(rest) < end {
-				copy(b, rest)
-			}
 		}
 	}
-	return nil
-}
-
-func (r *Rank) writeAt(at int64, b []byte) error {
-	defer r.meter.time(write)()
-	if r.probe.Wrote != nil {
-		r.probe.Wrote(raster.Extent{From: at, To: at + int64(len(b))})
-	}
-	if err := r.probe.fault("write"); err != nil {
-		return r.sink.failed(err)
-	}
-	return r.sink.failed(r.sink.file.WriteAt(r.life, at, b))
-}
-
-// joinParts waits on the head until all parts are in the file, and tells the writer of them.
-func (r *Rank) joinParts(ctx context.Context, tag comm.Tag, all, mine []part, to places) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for m := range r.world.Size() {
-		g.Go(func() error {
-			if m == r.job.Head {
-				return r.writeOwnParts(ctx, tag, mine, to)
-			}
-			return r.receiveParts(ctx, tag, m)
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return err
-	}
-	for _, p := range all {
-		if err := r.sink.Writer.(*raster.SegmentWriter).Skip(p.Lo, p.Sizes, p.Notes); err != nil {
-			return r.sink.failed(err)
-		}
-	}
-	return nil
-}
-
-func (r *Rank) receiveParts(ctx context.Context, tag comm.Tag, from int) error {
-	for b := make([]byte, 8+r.probe.block()); ; {
-		n, err := r.world.Recv(ctx, from, tag, b)
-		if err != nil || n == 0 {
-			return err
-		}
-		if err := r.writeAt(int64(binary.LittleEndian.Uint64(b)), b[8:n]); err != nil {
-			return err
-		}
-	}
+	return w.flush()
 }

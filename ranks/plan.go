@@ -8,6 +8,7 @@ import (
 	"halorun/kernels"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/bands"
+	"halorun/ranks/raster/cascade"
 )
 
 // Plan defines the work of all members in an epoch. The head decides it, and all members follow it.
@@ -27,6 +28,9 @@ type Plan struct {
 	Done []kernels.Rows `json:"done"`
 	// Complete means that all rows are in OUTPUT, so there is nothing to compute.
 	Complete bool `json:"complete"`
+	// Todo is what is left of an OUTPUT in blocks; nil once it is written. Done and Complete then only tell of the
+	// rows of level 0 that have been encoded.
+	Todo cascade.Todo `json:"todo"`
 }
 
 // StagePlan defines which lane computes which rows of a stage's result.
@@ -47,6 +51,10 @@ type StagePlan struct {
 	Balanced bool `json:"balanced"`
 	// BlockRows is about how many rows of the result come from one row of INPUT's blocks, or 0.
 	BlockRows int `json:"block_rows"`
+	// InTurn means that the bands of an OUTPUT in blocks are dealt to the lanes in turn.
+	InTurn bool `json:"in_turn"`
+
+	own [][]kernels.Rows // Runs before followPlan has extended them; nil if it has not
 }
 
 // tileBytes is the default size of a tile's result: large enough for fast writes and messages,
@@ -61,6 +69,7 @@ type division struct {
 	shrink           int                 // number of times to halve the tile height
 	first            int                 // first stage to compute
 	segment          int                 // rows per segment of OUTPUT, or 0
+	band             int                 // rows of a block if OUTPUT is in blocks, or 0
 	limit            func(stage int) int // largest tile height that fits into memory
 	blocks           bands.Grid          // of INPUT
 	turn             int                 // replaces turnBytes
@@ -74,8 +83,12 @@ type division struct {
 // direct reports whether rows of OUTPUT can be written in any order.
 func (j Job) division(p *Picture, size int, encoder raster.Encoder, direct, spread bool) division {
 	inParts := spread && p.Direct && encoder != nil && j.Output.FD == 0 && raster.Named(j.Format).Writes.Parts
+	band := 0
+	if p.Output.InBlocks() {
+		band, direct = p.Output.Blocks().Block.Height, true
+	}
 	return division{
-		spread: spread, inParts: inParts,
+		spread: spread, inParts: inParts, band: band,
 		first: p.first, ranks: j.ranks(size) - j.Leaving, leaving: j.Leaving, lanes: j.lanes(), tileRows: j.TileRows, shrink: j.Shrink,
 		segment: segmentRows(encoder), blocks: p.Blocks, sequentialInput: !p.Direct, sequentialOutput: !direct && !inParts,
 		limit: func(stage int) int {
@@ -136,13 +149,16 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		if i > d.first && !inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
 			former = p.Stages[i-1].byLane(d.lanes, former)
 		}
-		if i > 0 && !s.Computes() && held == nil && p.Stages[i-1].Held == nil && len(prior.done) == 0 {
+		inBlocks := i == last && d.band > 0
+		if i > 0 && !inBlocks && !s.Computes() && held == nil && p.Stages[i-1].Held == nil && len(prior.done) == 0 {
 			same := p.Stages[i-1] // nothing to compute, so rows stay on their ranks
 			same.TileRows, same.Balanced = d.rows(i, autoRows(s)), balanced
 			p.Stages = append(p.Stages, same)
 			continue
 		}
 		switch {
+		case inBlocks:
+			p.Stages = append(p.Stages, pyramidPlan(i, s, d, need, former, inTurn(i)))
 		case inTurn(i) && i == 0 && d.blocks.Any():
 			p.Stages = append(p.Stages, blockwisePlan(s, d, need))
 		case inTurn(i):
@@ -155,6 +171,9 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		plan.Held, plan.Balanced = held, balanced
 		if i == 0 {
 			plan.BlockRows = d.blocks.Height * s.Out.Height / max(1, s.InRows(kernels.Rows{Hi: s.Out.Height}).Len())
+		}
+		if inBlocks {
+			plan.BlockRows = max(plan.BlockRows, d.band)
 		}
 		plan.handOver(d.ranks, d.leaving)
 	}
@@ -276,6 +295,25 @@ func (p StagePlan) maxHeight(runs []kernels.Rows) int {
 // lanesOf returns the runs of a rank by lane.
 func (p StagePlan) lanesOf(rank, lanes int) [][]kernels.Rows {
 	return p.Runs[rank*lanes : (rank+1)*lanes]
+}
+
+// counted returns the rows of a tile that count as work of a lane, because no other one also computes them.
+func (p StagePlan) counted(lane int, tile kernels.Rows) kernels.Rows {
+	if p.own == nil {
+		return tile
+	}
+	if rows := within(p.own[lane], tile); len(rows) > 0 {
+		return rows[0]
+	}
+	return kernels.Rows{}
+}
+
+// rowsToCount returns how many rows count as work of a rank.
+func (p StagePlan) rowsToCount(rank, lanes int) int {
+	if p.own != nil {
+		p.Runs = p.own
+	}
+	return union(p.lanesOf(rank, lanes)...).len()
 }
 
 // byLane returns for each lane the rows that its rank has after this stage, so that the next stage can

@@ -68,6 +68,7 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 	r.probe.planned(r.plan)
 	r.limitWrites()
 	r.dropUnplanned()
+	r.followPlan()
 	return r.handOver(ctx)
 }
 
@@ -82,6 +83,7 @@ func (r *Rank) makePlan(answers []access, prior progress, output outputOffer) Pl
 		d.weights = r.picture.servingWeights(readers, r.job.Head, d.lanes, r.inputBytes)
 	}
 	p := decide(r.picture.stages, readers, writers, prior, d)
+	p.Todo = prior.todo
 	p.Shared = p.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
 	for m, reads := range readers {
 		if !reads && r.picture.Packed && len(union(p.Stages[0].lanesOf(m, p.Lanes)...)) > 0 {
@@ -111,6 +113,7 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 		r.decisions = make([]*stageDecision, len(r.picture.stages))
 		r.shelf = scratch.NewShelf(r.shelfBytes(), scratch.In(r.job.Scratch))
 	}
+	r.openPyramid()
 	if r.inputBytes = o.File.Size; r.checkpoints != nil {
 		r.checkpoints.last = len(r.picture.stages) - 1
 	}

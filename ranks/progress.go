@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"halorun/kernels"
+	"halorun/ranks/raster/cascade"
 )
 
 // firstEpoch is the number of a job's first epoch.
@@ -15,6 +16,7 @@ type progress struct {
 	held [][][]kernels.Rows // by stage and member: rows that the member has, in any order
 	runs [][][]kernels.Rows // by stage and lane: the runs of the previous plan
 	done rowSet             // rows that are in OUTPUT
+	todo cascade.Todo       // as in Plan
 }
 
 // claim is what a member has at the start of an epoch.
@@ -25,12 +27,16 @@ type claim struct {
 	Partly   rowSet
 	Shared   rowSet
 	Complete bool
+	Items    []cascade.Key // of an OUTPUT in blocks
 	ledgerView
 }
 
 // collectProgress collects the results that the members have. Only the head gets them.
 func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) {
 	if r.world.Epoch() == firstEpoch && r.plans == 0 && !r.job.Checkpoint.Resume {
+		if r.pyramid != nil {
+			prior.todo = r.pyramid.Missing(nil)
+		}
 		return prior, nil // no member has any results yet
 	}
 	if err := r.syncOutput(); err != nil {
@@ -44,12 +50,16 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 	stages := len(r.picture.stages)
 	have := make([]rowSet, stages)
 	have[stages-1] = done
+	items := make(map[cascade.Key]bool)
 	for _, c := range claims {
 		for i, held := range c.Held {
 			have[i] = union(have[i], held)
 		}
+		for _, k := range c.Items {
+			items[k] = true
+		}
 	}
-	restored, err := r.loadLedger(ctx, claims, have)
+	restored, err := r.loadLedger(ctx, claims, have, items)
 	if err != nil || !r.isHead() {
 		return prior, err
 	}
@@ -72,6 +82,15 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 		}
 	}
 	prior.done = done
+	if r.pyramid != nil && !r.complete {
+		for _, found := range restored {
+			for _, k := range found.Items {
+				items[k] = true
+			}
+		}
+		prior.todo = r.pyramid.Missing(items)
+		prior.done = r.pyramid.finishedRows(prior.todo)
+	}
 	if r.direct() {
 		if err := r.verifyInPlace(restored, done); err != nil {
 			return prior, err
@@ -87,6 +106,8 @@ func (r *Rank) inOutput(claims []claim) rowSet {
 	switch {
 	case head.Complete:
 		return rowSet{{Hi: r.picture.Output.Height}}
+	case r.pyramid != nil:
+		return nil
 	case !r.direct():
 		return head.Written // rows that a lost sink received are lost too
 	}
@@ -99,7 +120,7 @@ func (r *Rank) inOutput(claims []claim) rowSet {
 
 // syncOutput makes this rank's writes visible to the head on another host.
 func (r *Rank) syncOutput() error {
-	if r.sink == nil || r.isHead() || r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) {
+	if r.sink == nil || r.isHead() || r.pyramid != nil || r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) {
 		return nil
 	}
 	return r.sink.failed(r.sink.sync())
@@ -107,13 +128,13 @@ func (r *Rank) syncOutput() error {
 
 // direct reports whether rows of OUTPUT can be written in any order.
 func (r *Rank) direct() bool {
-	return r.encoder == nil && r.job.Output.FD == 0
+	return r.encoder == nil && r.pyramid == nil && r.job.Output.FD == 0
 }
 
 func (r *Rank) claim() claim {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := claim{Runs: r.runs, Written: r.written, Partly: r.partly, Shared: r.shared, Complete: r.complete}
+	c := claim{Runs: r.runs, Written: r.written, Partly: r.partly, Shared: r.shared, Complete: r.complete, Items: r.pyramid.items()}
 	c.ledgerView = r.viewLedger()
 	c.Held = make([][]kernels.Rows, len(r.decisions))
 	for i, d := range r.decisions {

@@ -88,7 +88,7 @@ func (r *Rank) Result() *Result {
 	r.mu.Unlock()
 	if checkpoints != nil {
 		if w := checkpoints.writer.Load(); w != nil {
-			res.Kept = w.Bytes()
+			res.Kept = w.Bytes() + checkpoints.items.Load()
 		}
 		if why := checkpoints.failed.Load(); why != nil {
 			res.Checkpoint = *why

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"halorun/kernels"
 	"halorun/ranks/ledger"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/cascade"
 )
 
 // ledgerView lists the segments of the ledger that a member can see.
@@ -28,6 +30,7 @@ type ledgerView struct {
 type ledgerContent struct {
 	Stored  [][]kernels.Rows // by stage: tiles that the member can now supply
 	InPlace []placedEntry    // tiles that should be in OUTPUT
+	Items   []cascade.Key    // of an OUTPUT in blocks, that the member now has
 	Inputs  []byte           // checksums of INPUT
 }
 
@@ -62,18 +65,21 @@ func (r *Rank) viewLedger() ledgerView {
 	for name := range r.ledgers {
 		s.Loaded = append(s.Loaded, name)
 	}
+	if r.pyramid != nil {
+		s.Loaded = slices.AppendSeq(s.Loaded, maps.Keys(r.pyramid.saved.tried))
+	}
 	return s
 }
 
 // loadLedger reads all segments of lost members and earlier attempts; each is read by one member
 // that can see it. It skips tiles whose rows are all in have, by stage. It returns the results by
 // member, or nil if there are no segments.
-func (r *Rank) loadLedger(ctx context.Context, claims []claim, have []rowSet) ([]ledgerContent, error) {
+func (r *Rank) loadLedger(ctx context.Context, claims []claim, have []rowSet, items map[cascade.Key]bool) ([]ledgerContent, error) {
 	mine, any := r.assignSegments(claims)
 	if !any {
 		return nil, nil
 	}
-	all, err := allgather(ctx, r.world, r.load(mine, have))
+	all, err := allgather(ctx, r.world, r.load(mine, have, items))
 	if err != nil {
 		return nil, fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
 	}
@@ -84,9 +90,14 @@ func (r *Rank) loadLedger(ctx context.Context, claims []claim, have []rowSet) ([
 // assignSegments returns the segments that this member must read, including its own, and whether
 // there are any segments at all. All members compute the same assignment.
 func (r *Rank) assignSegments(claims []claim) (mine []string, any bool) {
-	readers := make(map[string][]int)
+	readers, loaded := make(map[string][]int), make(map[string]int)
 	var names []string
 	for m, c := range claims {
+		for _, name := range c.Loaded {
+			if _, ok := loaded[name]; !ok {
+				loaded[name] = m
+			}
+		}
 		for _, name := range slices.Concat(c.Seen, c.Loaded) {
 			if readers[name] == nil {
 				names = append(names, name)
@@ -97,7 +108,7 @@ func (r *Rank) assignSegments(claims []claim) (mine []string, any bool) {
 	slices.Sort(names)
 	for i, name := range names {
 		reader := readers[name][i%len(readers[name])]
-		if has := slices.IndexFunc(claims, func(c claim) bool { return slices.Contains(c.Loaded, name) }); has >= 0 {
+		if has, ok := loaded[name]; ok {
 			reader = has
 		}
 		if writer := slices.IndexFunc(claims, func(c claim) bool { return c.wrote(name) }); writer >= 0 {
@@ -116,14 +127,20 @@ func (s ledgerView) wrote(name string) bool {
 	return s.Writes != "" && strings.HasPrefix(name, s.Writes)
 }
 
-// load reads segments. It skips tiles whose rows are all in have, by stage.
-func (r *Rank) load(names []string, have []rowSet) ledgerContent {
+// load reads segments. It skips tiles whose rows are all in have, by stage, and the given items.
+func (r *Rank) load(names []string, have []rowSet, items map[cascade.Key]bool) ledgerContent {
 	defer r.meter.time(checkpoint)()
 	stages := r.picture.stages
 	last := len(stages) - 1
 	found := ledgerContent{Stored: make([][]kernels.Rows, len(stages))}
 	r.storedTiles = make([][]storedTile, len(stages)+1)
 	for _, name := range names {
+		if strings.Contains(name, itemMark) {
+			if k, ok := r.adoptItem(name, items); ok {
+				found.Items = append(found.Items, k)
+			}
+			continue
+		}
 		l, ok := r.segment(name)
 		if !ok {
 			continue // unreadable segments are ignored

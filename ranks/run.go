@@ -22,6 +22,7 @@ type Rank struct {
 	plans       int // how many this rank has had
 	source      *source
 	sink        *sink
+	pyramid     *pyramidPart             // nil unless OUTPUT is in blocks
 	checkpoints *checkpoints             // nil without checkpoints
 	ledgers     map[string]loadedSegment // segments that this rank has read
 	storedTiles [][]storedTile           // by stage: sorted tiles in them that other ranks rely on
@@ -66,7 +67,7 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 	r.world, r.job, r.tags, r.round, r.weights = w, job, 0, nil, nil
 	r.openCheckpoints()
 	r.mu.Unlock()
-	return r.run(ctx, key)
+	return unrestored(r.run(ctx, key))
 }
 
 // isHead reports whether this member is the head: the source, the sink and the author of the plan.
@@ -102,6 +103,9 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 	if err == nil && r.plan.InParts && !r.plan.Complete {
 		err = r.writeParts(ctx, key)
 	}
+	if err == nil && r.plan.Todo != nil {
+		err = r.finishPyramid(ctx, key)
+	}
 	if err != nil {
 		return err
 	}
@@ -110,6 +114,9 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 
 // deliver computes the last stage and writes its rows to OUTPUT.
 func (r *Rank) deliver(ctx context.Context, stage int, rows supply) error {
+	if r.pyramid != nil {
+		return r.deliverBlocks(ctx, stage, rows)
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	take := r.gather(ctx, g, stage)
 	r.compute(ctx, g, stage, rows, take)
@@ -130,6 +137,9 @@ func (r *Rank) Close() {
 	r.checkpoints.close()
 	r.aside.Close()
 	r.shelf.Close()
+	if r.pyramid != nil {
+		r.pyramid.Close()
+	}
 	for _, d := range r.decisions {
 		d.close()
 	}

@@ -17,11 +17,12 @@ type sink struct {
 	all raster.Writer // writes all bytes of rows
 	// On the head, shared writes rows of ranks that write themselves, but only the bytes in shared
 	// blocks.
-	shared raster.Writer
-	file   storage.Writer
-	sync   func() error // syncs this rank's writes
-	name   string
-	order  *order // for an OUTPUT that is written from top to bottom
+	shared   raster.Writer
+	file     storage.Writer
+	sync     func() error // syncs this rank's writes
+	name     string
+	streamed int64  // bytes of an OUTPUT in blocks that a stream has got
+	order    *order // for an OUTPUT that is written from top to bottom
 }
 
 // OutputError means that OUTPUT could not be written.
@@ -101,11 +102,11 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 // negative.
 func (r *Rank) offerOutput(key []byte, mark int64) (o outputOffer, err error) {
 	if mark >= 0 {
-		if o.Mark, err = storage.NewMark(r.life, r.sink.file, mark); err != nil {
+		if o.Mark, err = r.markOutput(mark); err != nil {
 			return o, r.sink.failed(err)
 		}
 	}
-	f, err := r.job.Output.open(r.life)
+	f, err := r.markedFile().open(r.life)
 	if err != nil {
 		return o, r.sink.failed(err)
 	}
@@ -113,6 +114,24 @@ func (r *Rank) offerOutput(key []byte, mark int64) (o outputOffer, err error) {
 	id, err := storage.Identify(f, key)
 	o.File = &id
 	return o, r.sink.failed(err)
+}
+
+// markedFile returns the file by which members recognise OUTPUT.
+func (r *Rank) markedFile() File {
+	f := r.job.Output
+	if raster.Named(r.job.Format).Folder {
+		f.Path += "/" + storage.MarkFile
+	}
+	return f
+}
+
+func (r *Rank) markOutput(at int64) (storage.Mark, error) {
+	w, err := r.markedFile().write(r.life) // the writer of a folder would sync all files
+	if err != nil {
+		return storage.Mark{}, err
+	}
+	defer w.Close()
+	return storage.NewMark(r.life, w, at)
 }
 
 // markRow returns the first row at which there is room for a mark, because these rows are still to
@@ -150,7 +169,7 @@ func (r *Rank) joinSink(o outputOffer, key []byte) bool {
 
 // writesTo reports whether this rank's sink writes to the offered file.
 func (r *Rank) writesTo(o outputOffer, key []byte) bool {
-	f, err := r.job.Output.open(r.life)
+	f, err := r.markedFile().open(r.life)
 	if err != nil {
 		return false
 	}
@@ -193,7 +212,9 @@ func (r *Rank) closeSink() error {
 	s := r.sink
 	r.sink = nil
 	if r.isHead() {
-		if err := s.Finish(); err != nil {
+		if r.pyramid != nil {
+			s.Abort() // finishPyramid has written the file
+		} else if err := s.Finish(); err != nil {
 			s.file.Close()
 			return s.failed(err)
 		}

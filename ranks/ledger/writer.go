@@ -277,18 +277,20 @@ func syncAll(last *os.File, full []*os.File, folders []string) error {
 	errs = append(errs, datasync(last))
 	slices.Sort(folders)
 	for _, dir := range slices.Compact(folders) {
-		f, err := os.Open(dir)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		err = f.Sync()
-		if errors.Is(err, unix.EINVAL) {
-			err = nil // some network file systems cannot sync folders
-		}
-		errs = append(errs, err, f.Close())
+		errs = append(errs, syncFolder(dir))
 	}
 	return errors.Join(errs...)
+}
+
+func syncFolder(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	if err = f.Sync(); errors.Is(err, unix.EINVAL) {
+		err = nil // some network file systems cannot sync folders
+	}
+	return errors.Join(err, f.Close())
 }
 
 func datasync(f *os.File) error {

@@ -48,7 +48,7 @@ type Cascade struct {
 
 // New returns a Cascade with nothing to do. Items take at most room bytes of memory.
 func New(p Pyramid, room int64, create scratch.Maker) *Cascade {
-	return &Cascade{Pyramid: p, create: create, Items: Items{shelf: scratch.NewShelf(room, create), all: make(map[Key]*item)}}
+	return &Cascade{Pyramid: p, create: create, Items: Items{shelf: scratch.NewShelf(room, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}}
 }
 
 // Follow sets what is left to do for all processes together, and drops fragments that are not needed for it. No
@@ -59,7 +59,7 @@ func (c *Cascade) Follow(todo Todo) {
 		c.todo = append(c.todo, slices.Clone(level))
 	}
 	for _, l := range c.lanes {
-		l.next = -1
+		l.next, l.collecting = -1, false
 	}
 	for _, k := range c.Keys() {
 		if k.IsFragment() && !todo.Wants(k.Band) {
@@ -100,11 +100,8 @@ func (c *Cascade) Release(b Band) {
 	}
 }
 
-// Close removes the scratch files. c may be nil.
+// Close removes the scratch files.
 func (c *Cascade) Close() {
-	if c == nil {
-		return
-	}
 	c.shelf.Close()
 	for _, l := range c.lanes {
 		l.sheet.file.Close()

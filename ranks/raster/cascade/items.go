@@ -32,8 +32,9 @@ type Items struct {
 
 	mu       sync.Mutex
 	all      map[Key]*item
-	pages    int     // how many were ever put on the shelf
-	obsolete []Saved // removed by the next Save, which has what was made from them
+	unsaved  map[Key]*item // some of all
+	pages    int           // how many were ever put on the shelf
+	obsolete []Saved       // removed by the next Save, which has what was made from them
 }
 
 type item struct {
@@ -87,6 +88,9 @@ func (s *Items) grow(it *item, page []byte) error {
 func (s *Items) add(k Key, it *item) {
 	s.mu.Lock()
 	if s.all[k] == nil {
+		if it.saved == nil {
+			s.unsaved[k] = it
+		}
 		s.all[k], it = it, nil
 	}
 	s.mu.Unlock()
@@ -98,6 +102,7 @@ func (s *Items) Drop(k Key) {
 	s.mu.Lock()
 	it := s.all[k]
 	delete(s.all, k)
+	delete(s.unsaved, k)
 	s.mu.Unlock()
 	s.free(it)
 }
@@ -160,7 +165,7 @@ func (s *Items) read(it *item) Pages {
 // other items stay where they are.
 func (s *Items) Save(write func(Key, Pages) (Saved, error)) (err error) {
 	s.mu.Lock()
-	all, obsolete := maps.Clone(s.all), s.obsolete
+	all, obsolete := maps.Clone(s.unsaved), s.obsolete
 	s.obsolete = nil
 	s.mu.Unlock()
 	for k, it := range all {
@@ -172,6 +177,9 @@ func (s *Items) Save(write func(Key, Pages) (Saved, error)) (err error) {
 			if saved, err = write(k, s.read(it)); err == nil {
 				s.unshelve(it)
 				it.saved = saved
+				s.mu.Lock()
+				delete(s.unsaved, k)
+				s.mu.Unlock()
 			}
 		}
 		if it.mu.Unlock(); err != nil {

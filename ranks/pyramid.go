@@ -1,0 +1,141 @@
+package ranks
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/scratch"
+	"halorun/kernels"
+	"halorun/ranks/raster/cascade"
+)
+
+// An OUTPUT in blocks is made in three steps. Until the last one, every member keeps what it has encoded.
+//
+//	lanes: whole bands, and ──► seams: bands that need ──► all write their blocks
+//	the levels below them       fragments of several members
+//	pyramid.go                  seams.go                    pyramidoutput.go
+//
+// What the members have in memory and in checkpoints (pyramidledger.go) decides what a new plan contains.
+
+// pyramidPart is a rank's part of an OUTPUT in blocks.
+type pyramidPart struct {
+	*cascade.Cascade
+	lanes []*cascade.Lane       // one more than the rank has, for seams that are closed while it computes
+	left  map[cascade.Band]bool // bands of reduced levels that no member has reported as made
+	saved savedItems
+}
+
+// openPyramid prepares for an OUTPUT in blocks.
+func (r *Rank) openPyramid() {
+	if r.pyramid != nil || !r.picture.Output.InBlocks() {
+		return
+	}
+	p := &pyramidPart{Cascade: cascade.New(r.picture.Output.Blocks(), r.shelfBytes(), scratch.In(r.job.Scratch))}
+	p.saved.tried = make(map[string]bool)
+	room := cmp.Or(r.job.Bands, r.memory()/2) / int64(r.job.lanes())
+	for range r.job.lanes() {
+		p.lanes = append(p.lanes, p.NewLane(room))
+	}
+	p.lanes = append(p.lanes, p.NewLane(min(r.shelfBytes(), p.BandBytes()/2)))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pyramid = p
+}
+
+// finishedRows returns the rows of the bands of level 0 that need no more work.
+func (p *pyramidPart) finishedRows(todo cascade.Todo) (done rowSet) {
+	for row := range p.Bands(0) {
+		if !todo.Wants(cascade.Band{Row: row}) {
+			done = done.with(kernels.Rows{Lo: row * p.Block.Height, Hi: (row + 1) * p.Block.Height}.Clamp(p.Levels[0].Height))
+		}
+	}
+	return done
+}
+
+// pyramidPlan is the plan of the last stage for an OUTPUT in blocks. Lanes get whole bands.
+func pyramidPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]kernels.Rows, inTurn bool) (p StagePlan) {
+	tileRows := min(d.rows(stage, autoRows(s)), d.band)
+	d.tileRows, d.shrink = d.band, 0
+	if inTurn {
+		p = cyclicPlan(stage, s, d, need)
+	} else {
+		p = bandedPlan(stage, s, d, need, former)
+	}
+	p.TileRows, p.InTurn = tileRows, inTurn
+	return p
+}
+
+// followPlan extends the lanes' runs by the rows that their bands need of their neighbours.
+func (r *Rank) followPlan() {
+	p, plan := r.pyramid, &r.plan.Stages[len(r.plan.Stages)-1]
+	if p == nil || r.plan.Todo == nil {
+		return
+	}
+	p.Follow(r.plan.Todo)
+	r.countAdopted(plan.TileRows)
+	p.left = make(map[cascade.Band]bool)
+	for b := range p.All() {
+		if b.Level > 0 && r.plan.Todo.Wants(b) {
+			p.left[b] = true
+		}
+	}
+	plan.own, plan.Runs = plan.Runs, make([][]kernels.Rows, len(plan.Runs))
+	for l, runs := range plan.own {
+		for _, run := range union(runs) {
+			first, last := cascade.Band{Row: run.Lo / p.Block.Height}, cascade.Band{Row: (run.Hi - 1) / p.Block.Height}
+			plan.Runs[l] = append(plan.Runs[l], kernels.Rows{Lo: p.Needs(first).Lo, Hi: p.Needs(last).Hi})
+		}
+		plan.own[l] = union(runs)
+	}
+}
+
+// deliverBlocks is deliver for an OUTPUT in blocks.
+func (r *Rank) deliverBlocks(ctx context.Context, stage int, rows supply) error {
+	p, made := r.pyramid, make(chan struct{}, 1)
+	seams, ctx := errgroup.WithContext(ctx)
+	if tag := r.tag(); r.plan.Stages[stage].InTurn && r.world.Size() > 1 {
+		// Here every band has a seam. Their fragments would add up to a quarter of the picture.
+		seams.Go(func() error { return r.closeSeamsMeanwhile(ctx, tag, made) })
+	}
+	lanes, working := errgroup.WithContext(ctx)
+	r.compute(working, lanes, stage, rows, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+		stop := r.meter.time(write)
+		any, err := p.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
+		if stop(); any && err == nil {
+			r.saveItems(false)
+			r.probe.at("gather", stage)
+			select {
+			case made <- struct{}{}:
+			default:
+			}
+		}
+		return rows, err
+	})
+	return waitWith(seams, func() error {
+		err := lanes.Wait()
+		if err == nil {
+			close(made)
+		}
+		return err
+	})
+}
+
+// midBand reports whether a lane would lose the rows of a band if its epoch ended now.
+func (r *Rank) midBand(stage, lane int) bool {
+	return r.pyramid != nil && stage == len(r.plan.Stages)-1 && r.pyramid.lanes[lane].Collecting()
+}
+
+// items returns the keys of this member's items. p may be nil.
+func (p *pyramidPart) items() []cascade.Key {
+	if p == nil {
+		return nil
+	}
+	keys := p.Keys()
+	slices.SortFunc(keys, func(a, b cascade.Key) int { return cmp.Or(compareBands(a.Band, b.Band), a.From-b.From) })
+	return keys
+}
+
+func compareBands(a, b cascade.Band) int { return cmp.Or(a.Level-b.Level, a.Row-b.Row) }

@@ -1,0 +1,212 @@
+package ranks
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"halorun/comm"
+	"halorun/internal/codec/pyramid"
+	"halorun/ranks/raster"
+	"halorun/ranks/raster/cascade"
+)
+
+// encodedBand is a band whose blocks a member has.
+type encodedBand struct {
+	cascade.Band
+	Sizes []uint32 // of their pieces, if OUTPUT is one file
+}
+
+// placedBand is a band and the member that writes it.
+type placedBand struct {
+	cascade.Placed
+	Member int
+}
+
+// blockPlaces is what the head answers.
+type blockPlaces struct {
+	Bands []placedBand // in the order of the file
+	outputOffer
+	header []byte
+}
+
+// finishPyramid closes the seams and writes all blocks. After a loss, it begins again.
+func (r *Rank) finishPyramid(ctx context.Context, key []byte) error {
+	if err := r.closeSeams(ctx); err != nil {
+		return err
+	}
+	mine, err := r.listBands()
+	if err != nil {
+		return err
+	}
+	stop := r.meter.time(gather)
+	byMember, err := gatherAt(ctx, r.world, r.job.Head, mine)
+	var to blockPlaces
+	if err == nil && r.isHead() {
+		to, err = r.placeBands(byMember, key)
+	}
+	if err == nil {
+		err = shareOutput(ctx, r, key, &to, &to.outputOffer)
+	}
+	if stop(); err != nil {
+		return err
+	}
+	var own []cascade.Placed
+	for _, b := range to.Bands {
+		if b.Member == r.world.Rank() {
+			own = append(own, b.Placed)
+		}
+	}
+	if folder, ok := r.pyramid.Container.(pyramid.Folder); ok {
+		return r.writeFolder(ctx, folder, own)
+	} else if r.job.Output.FD != 0 {
+		return r.streamBands(ctx, to)
+	}
+	return r.writeTogether(ctx, r.receiveParts, func(ctx context.Context, tag comm.Tag) error {
+		w := r.newPartWriter(ctx, tag)
+		err := w.write(0, to.header)
+		for i := 0; i < len(own) && err == nil; i++ {
+			err = r.bandBytes(ctx, own[i], w.write)
+		}
+		if err != nil {
+			return err
+		}
+		return w.flush()
+	})
+}
+
+func (r *Rank) listBands() (bands []encodedBand, err error) {
+	_, isFile := r.pyramid.Container.(pyramid.File)
+	for _, k := range slices.DeleteFunc(r.pyramid.items(), cascade.Key.IsFragment) {
+		b := encodedBand{Band: k.Band}
+		if isFile {
+			if b.Sizes, err = r.pyramid.Sizes(k.Band); err != nil {
+				return nil, err
+			}
+		}
+		bands = append(bands, b)
+	}
+	return bands, nil
+}
+
+// placeBands gives each band a writer and a place, and offers OUTPUT.
+func (r *Rank) placeBands(byMember [][]encodedBand, key []byte) (to blockPlaces, err error) {
+	members, sizes := make(map[cascade.Band]int), make(map[cascade.Band][]uint32)
+	for m, bands := range byMember {
+		for _, b := range bands {
+			members[b.Band], sizes[b.Band] = m, b.Sizes
+		}
+	}
+	var bands []cascade.Placed
+	for b := range r.pyramid.All() {
+		if _, ok := members[b]; !ok {
+			return to, fmt.Errorf("no rank has row %d of the blocks of level %d", b.Row, b.Level)
+		}
+		bands = append(bands, cascade.Placed{Band: b})
+	}
+	if _, isFile := r.pyramid.Container.(pyramid.File); isFile {
+		if to.header, bands, err = r.pyramid.Place(func(b cascade.Band) ([]uint32, error) { return sizes[b], nil }); err != nil {
+			return to, r.sink.failed(err)
+		}
+	}
+	for _, b := range bands {
+		to.Bands = append(to.Bands, placedBand{b, members[b.Band]})
+	}
+	switch {
+	case r.job.Output.FD != 0 || r.world.Size() == 1:
+	case r.hasRemoteMembers():
+		to.outputOffer, err = r.offerOutput(key, 0)
+	default:
+		to.outputOffer, err = r.offerOutput(key, -1)
+	}
+	return to, err
+}
+
+// bandBytes passes the blocks of a band to write, with their place in the file.
+func (r *Rank) bandBytes(ctx context.Context, b cascade.Placed, write func(at int64, b []byte) error) error {
+	if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return r.pyramid.Bytes(b.Band, func(page []byte) error {
+		b.At += int64(len(page))
+		return write(b.At-int64(len(page)), page)
+	})
+}
+
+// streamBands writes a file to a stream. The head asks for the bands in their order.
+func (r *Rank) streamBands(ctx context.Context, to blockPlaces) (err error) {
+	tag := r.tag()
+	write := func(_ int64, b []byte) error { return r.world.SendAsked(ctx, r.job.Head, tag, b) }
+	if r.isHead() {
+		write = func(at int64, b []byte) error {
+			sent := r.sink.streamed // also in earlier epochs
+			r.sink.streamed = max(sent, at+int64(len(b)))
+			return r.writeAt(sent, b[min(sent-at, int64(len(b))):])
+		}
+		err = write(0, to.header)
+	}
+	for _, b := range to.Bands {
+		if err == nil && b.Member == r.world.Rank() {
+			err = r.bandBytes(ctx, b.Placed, write)
+		}
+		for at := b.At; err == nil && r.isHead() && b.Member != r.job.Head && at < b.At+b.Size; {
+			var page []byte
+			if page, err = r.world.RecvBytes(ctx, b.Member, tag, math.MaxInt); err == nil {
+				err = write(at, page)
+			}
+			at += int64(len(page))
+		}
+	}
+	return err
+}
+
+// writeFolder writes the files of all members, and then the metadata. A member that cannot open OUTPUT sends the
+// head each file's name, a zero and its content.
+func (r *Rank) writeFolder(ctx context.Context, folder pyramid.Folder, own []cascade.Placed) error {
+	receive := func(ctx context.Context, tag comm.Tag, from int) error {
+		for {
+			b, err := r.world.RecvBytes(ctx, from, tag, math.MaxInt)
+			if err != nil || len(b) == 0 {
+				return err
+			}
+			name, content, _ := bytes.Cut(b, []byte{0})
+			if err := r.putFile(string(name), content); err != nil {
+				return err
+			}
+		}
+	}
+	err := r.writeTogether(ctx, receive, func(ctx context.Context, tag comm.Tag) error {
+		lanes, put := r.plan.Lanes, r.putFile
+		if !r.writes {
+			lanes, put = 1, func(name string, content []byte) error {
+				defer r.meter.time(gather)()
+				return r.world.Send(ctx, r.job.Head, tag, append([]byte(name), 0), content)
+			}
+		}
+		return inLanes(ctx, lanes, own, func(ctx context.Context, _ int, b cascade.Placed) error {
+			if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			return r.pyramid.Files(b.Band, put)
+		})
+	})
+	if err != nil || !r.isHead() {
+		return err
+	}
+	for _, e := range folder.Metadata() {
+		if err := r.putFile(e.Name, e.Content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Rank) putFile(name string, content []byte) error {
+	defer r.meter.time(write)()
+	if err := r.probe.fault("write"); err != nil {
+		return r.sink.failed(err)
+	}
+	return r.sink.failed(raster.Put(r.life, r.sink.file, name, content))
+}

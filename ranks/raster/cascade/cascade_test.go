@@ -1,0 +1,139 @@
+package cascade
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/scratch"
+)
+
+// plain is a folder whose files have the pixels of the blocks.
+type plain struct{ layout pyramid.Layout }
+
+func (p plain) Layout() pyramid.Layout               { return p.layout }
+func (plain) Name(b pyramid.Block, piece int) string { return fmt.Sprint(b, piece) }
+func (plain) Metadata() []pyramid.Entry              { return nil }
+
+func (plain) Encode(dst []byte, sizes []uint32, _ pyramid.Block, rows [][]byte) ([]byte, error) {
+	sizes[0], sizes[1] = 0, uint32(len(rows)*len(rows[0]))
+	return append(dst, slices.Concat(rows...)...), nil
+}
+
+// wholeLevels returns the files of a pyramid whose levels are made one after the other.
+func wholeLevels(p Pyramid, rows [][]byte) map[string][]byte {
+	files := make(map[string][]byte)
+	for level, size := range p.Levels {
+		if level > 0 {
+			above, reducer := rows, pyramid.NewReducer(p.Samples, p.Filter, p.Rounding, p.Levels[level-1])
+			rows = slices.Collect(slices.Chunk(make([]byte, size.Height*p.rowBytes(level)), p.rowBytes(level)))
+			for y, row := range rows {
+				from := p.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, len(above))
+				reducer.Row(row, y, above[from.Lo:from.Hi])
+			}
+		}
+		for y := range p.Bands(level) {
+			for x := range p.Across(level) {
+				name, down, across := plain{}.Name(pyramid.Block{Level: level, Row: y, Column: x}, 1), p.Rows(level, y), p.Columns(level, x)
+				for _, row := range rows[down.Lo:down.Hi] {
+					files[name] = append(files[name], row[across.Lo*p.Channels:across.Hi*p.Channels]...)
+				}
+			}
+		}
+	}
+	return files
+}
+
+// TestLaws checks that any items and the bands that are then missing give the pyramid of whole levels.
+func TestLaws(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		draw := func(least, most int) int { return rapid.IntRange(least, most).Draw(t, "n") }
+		full, rng := pyramid.Size{Width: draw(1, 30), Height: draw(1, 150)}, rand.NewChaCha8([32]byte{byte(draw(0, 255))})
+		l := pyramid.Layout{Rounding: pyramid.Rounding(draw(0, 1)), Block: pyramid.Size{Width: draw(3, 9), Height: 2 * draw(2, 5)}, Overlap: draw(0, 1), Pieces: 2}
+		l.Levels = l.Rounding.Levels(full, []int{1, 8, 200}[draw(0, 2)])
+		p := Pyramid{plain{l}, Shape{l}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
+		pixels := make([]byte, full.Height*p.rowBytes(0))
+		rng.Read(pixels)
+		rows := slices.Collect(slices.Chunk(pixels, p.rowBytes(0)))
+
+		c := New(p, int64(draw(0, 2000)), scratch.InMemory)
+		defer c.Close()
+		lane := c.NewLane(int64(draw(0, int(p.BandBytes()))))
+		for round := draw(0, 3); round >= 0; round-- {
+			have := make(map[Key]bool)
+			for _, k := range c.Keys() {
+				have[k] = true
+			}
+			todo := c.Missing(have)
+			c.Follow(todo)
+			for b := range c.All() {
+				var err error
+				switch need := c.Needs(b); {
+				case !todo.Wants(b) || round > 0 && draw(0, 4) == 0:
+				case b.Level > 0:
+					err = lane.Make(t.Context(), b)
+				default:
+					if lane.band == b && lane.next > need.Lo && lane.next <= need.Hi {
+						need.Lo = lane.next
+					}
+					for y, step := need.Lo, draw(1, 12); y < need.Hi && err == nil; y += step {
+						_, err = lane.Put(t.Context(), y, rows[y:min(y+step, need.Hi)])
+					}
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			for _, k := range slices.SortedFunc(slices.Values(c.Keys()), func(a, b Key) int { return bytes.Compare(fmt.Append(nil, a), fmt.Append(nil, b)) }) {
+				if round > 0 && draw(0, 5) == 0 {
+					c.Drop(k)
+				} else if round == 0 && k.IsFragment() {
+					t.Errorf("fragment %v is left", k)
+				}
+			}
+		}
+		want := wholeLevels(p, rows)
+		for b := range c.All() {
+			if err := c.Files(b, func(name string, content []byte) error {
+				if !bytes.Equal(content, want[name]) {
+					t.Errorf("block %s differs", name)
+				}
+				delete(want, name)
+				return nil
+			}); err != nil {
+				t.Fatal(b, err)
+			}
+		}
+		if len(want) > 0 {
+			t.Errorf("%d blocks are missing", len(want))
+		}
+	})
+}
+
+// A lane that goes down a picture holds at most one more band in fragments.
+func TestFragmentsAreFew(t *testing.T) {
+	l := pyramid.Layout{Block: pyramid.Size{Width: 64, Height: 64}, Overlap: 1, Pieces: 2}
+	l.Levels = l.Rounding.Levels(pyramid.Size{Width: 255, Height: 8191}, 1)
+	c := New(Pyramid{plain{l}, Shape{l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}, 1<<30, nil)
+	c.Follow(c.Missing(nil))
+	lane := c.NewLane(c.BandBytes())
+	for y := range l.Levels[0].Height {
+		if made, err := lane.Put(t.Context(), y, [][]byte{make([]byte, 255)}); err != nil {
+			t.Fatal(err)
+		} else if !made {
+			continue
+		}
+		var held int64
+		for _, k := range slices.DeleteFunc(c.Keys(), func(k Key) bool { return !k.IsFragment() }) {
+			held += int64(c.RowsOf(k).Len() * c.rowBytes(k.Level))
+		}
+		if held > c.BandBytes() {
+			t.Fatalf("after row %d, fragments have %d bytes, and a band %d", y, held, c.BandBytes())
+		}
+	}
+}

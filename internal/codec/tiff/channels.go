@@ -2,7 +2,6 @@ package tiff
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -156,9 +155,16 @@ func tableName(table []byte) string {
 	return colourName(table[255], table[511], table[767])
 }
 
+var colourCodes = map[string]string{
+	"red": "ff0000", "green": "00ff00", "blue": "0000ff", "cyan": "00ffff", "magenta": "ff00ff", "yellow": "ffff00", "white": "ffffff",
+}
+
 func colourName(r, g, b byte) string {
-	hex := fmt.Sprintf("#%02x%02x%02x", r, g, b)
-	return cmp.Or(map[string]string{
-		"#ff0000": "red", "#00ff00": "green", "#0000ff": "blue", "#00ffff": "cyan", "#ff00ff": "magenta", "#ffff00": "yellow", "#ffffff": "white",
-	}[hex], hex)
+	hex := fmt.Sprintf("%02x%02x%02x", r, g, b)
+	for name, code := range colourCodes {
+		if code == hex {
+			return name
+		}
+	}
+	return "#" + hex
 }

@@ -1,0 +1,33 @@
+package tiff
+
+import (
+	"io"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+)
+
+// Planes returns where the pages lie, as ImageJ, OME-XML or tifffile describe them.
+func Planes(src *io.SectionReader) (metadata.Planes, error) {
+	count, err := Pages(src, src.Size())
+	if err != nil {
+		return metadata.Planes{}, err
+	}
+	s, stored := readStackSource(src), make([]int, count)
+	for i := range stored {
+		if stored[i] = i; len(s.pages) == count {
+			stored[i] = s.pages[i].number
+		}
+	}
+	p, err := metadata.ReadPlanes(s.description, stored, s.page(1).StoredBands)
+	if s.first != nil && s.first.has(tagImageJ) {
+		for _, name := range s.first.imageJColours() {
+			hex, ok := strings.CutPrefix(name, "#")
+			if !ok {
+				hex = colourCodes[name]
+			}
+			p.Colours = append(p.Colours, strings.ToUpper(hex))
+		}
+	}
+	return p, err
+}

@@ -17,11 +17,12 @@ const (
 	byAlpha
 )
 
-// pyramidAverage generates the two steps of pyramid.averager. They compute in float64.
+// pyramidAverage generates the two steps of pyramid.averager, which compute in float64, and the loop for bytes.
 func pyramidAverage() {
 	for _, w := range []width{avx2, avx512} {
 		w.addRows()
 		w.addColumns()
+		w.averageBytes()
 	}
 }
 
@@ -226,4 +227,76 @@ func (w width) replaceEqualDoubles(v, old, by VecVirtual) {
 	same := w.vec()
 	VCMPPD(Imm(equal), old, v, same)
 	VBLENDVPD(same, by, v, v)
+}
+
+// averageBytes generates pyramid.byteAverager. AVX2 shuffles within lanes, so its block is two steps.
+func (w width) averageBytes() {
+	w.routine("averageBytes", "(dst, a, b, c *byte, last *uint16, shuffle *[3][64]byte, step, blocks, middle, w0, w1, w2 int)",
+		"averages three rows in at least one block.")
+	dst, rows, last, step := arg("dst"), []Register{arg("a"), arg("b"), arg("c")}, arg("last"), arg("step")
+	shuffle := arg("shuffle")
+	shuffles := w.loads([]Mem{{Base: shuffle}, {Base: shuffle, Disp: 64}, {Base: shuffle, Disp: 128}})
+	down := []VecVirtual{w.lanes(16, arg("w0")), w.lanes(16, arg("w1")), w.lanes(16, arg("w2"))}
+	middle, outer, rounder := w.lanes(16, arg("middle")), w.zero(), w.bytes("rounder", 128+3, 0)
+	VPSUBW(middle, outer, outer)
+	var upper Register
+	if w == avx512 {
+		bits := GP64()
+		upper = K()
+		MOVQ(U64(0xaaaaaaaaaaaaaaaa), bits)
+		KMOVQ(bits, upper)
+	}
+	next := func(p Register) VecVirtual {
+		v := w.vec()
+		if w == avx512 {
+			w.move(Mem{Base: p}, v)
+			LEAQ(Mem{Base: p, Index: step, Scale: 2}, p)
+			return v
+		}
+		VMOVDQU(Mem{Base: p}, v.AsX())
+		VINSERTI128(Imm(1), Mem{Base: p, Index: step, Scale: 2}, v, v)
+		LEAQ(Mem{Base: p, Index: step, Scale: 4}, p)
+		return v
+	}
+	dot := func(weights []VecVirtual, term func(i int) VecVirtual) (sum VecVirtual) {
+		for i, weight := range weights {
+			v := term(i)
+			VPMULHUW(weight, v, v)
+			if i > 0 {
+				VPADDW(v, sum, v)
+			}
+			sum = v
+		}
+		return sum
+	}
+	repeat("block", arg("blocks"), func() {
+		samples := []VecVirtual{next(rows[0]), next(rows[1]), next(rows[2])}
+		across := []VecVirtual{w.vec(), middle, next(last)}
+		VPSUBW(across[2], outer, across[0])
+		sum := dot(across, func(column int) VecVirtual {
+			return dot(down, func(row int) VecVirtual {
+				v := w.vec()
+				if w == avx512 {
+					VPERMB_Z(samples[row], shuffles[column], upper, v)
+				} else {
+					VPSHUFB(shuffles[column], samples[row], v)
+				}
+				return v
+			})
+		})
+		VPADDW(rounder, sum, sum)
+		VPSRLW(Imm(8), sum, sum)
+		if w == avx512 {
+			VPMOVWB(sum, sum.AsY())
+			VMOVDQU(sum.AsY(), Mem{Base: dst})
+			ADDQ(step, dst)
+			return
+		}
+		VPACKUSWB(sum, sum, sum)
+		VMOVQ(sum.AsX(), Mem{Base: dst})
+		VEXTRACTI128(Imm(1), sum, sum.AsX())
+		VMOVQ(sum.AsX(), Mem{Base: dst, Index: step, Scale: 1})
+		LEAQ(Mem{Base: dst, Index: step, Scale: 2}, dst)
+	})
+	end()
 }

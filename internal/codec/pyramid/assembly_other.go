@@ -11,9 +11,15 @@ func addRowsAVX2(sums *float64, weights *float64, a *byte, b *byte, c *byte, vec
 func addColumnsAVX2(dst *byte, sums *float64, weights *float64, blocks int, routine int, step int, second int, third int, toOdd int, w0 float64, w1 float64, w2 float64, slope float64, blockSlope float64, scale float64, missing float64, empty float64, other float64, odd *[8]int64, place *[8]float64, order *[16]int32) {
 	panic("not amd64")
 }
+func averageBytesAVX2(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int) {
+	panic("not amd64")
+}
 func addRowsAVX512(sums *float64, weights *float64, a *byte, b *byte, c *byte, vectors int, routine int, w0 float64, w1 float64, w2 float64, missing float64, toAlpha *[16]int32, colour *[8]int64) {
 	panic("not amd64")
 }
 func addColumnsAVX512(dst *byte, sums *float64, weights *float64, blocks int, routine int, step int, second int, third int, toOdd int, w0 float64, w1 float64, w2 float64, slope float64, blockSlope float64, scale float64, missing float64, empty float64, other float64, odd *[8]int64, place *[8]float64, order *[16]int32) {
+	panic("not amd64")
+}
+func averageBytesAVX512(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int) {
 	panic("not amd64")
 }

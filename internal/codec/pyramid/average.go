@@ -13,7 +13,7 @@ var path, _ = simd.Chosen() // package kernels reports the error
 
 const (
 	// partSamples is the number of results of one part of a row. The part's sums stay in the first cache.
-	partSamples = 384
+	partSamples = 768
 	// half rounds halves up, also those that a multiplication has left just below.
 	half = 0.5 + 1.0/(1<<34)
 )
@@ -30,6 +30,7 @@ const (
 type averager struct {
 	Samples
 	across        axis
+	bytes         *byteAverager // or nil
 	counting      int
 	sums, weights []float64
 	// missing is the sample that does not count, or NaN. empty and other are gap.value and gap.other.
@@ -53,7 +54,7 @@ type vectors struct {
 }
 
 func newAverager(s Samples, across axis) *averager {
-	a := &averager{Samples: s, across: across}
+	a := &averager{Samples: s, across: across, bytes: newByteAverager(s, across)}
 	[...]func(*averager){bind[uint8], bind[uint16], bind[int16], bind[float32]}[s.Type](a)
 	const slack = 16 // vectors read beyond the last sum
 	a.sums = make([]float64, (2*a.part()+1)*s.Channels+slack)
@@ -118,6 +119,9 @@ func (a *averager) row(dst []byte, src [][]byte, down cover) {
 	size, channels := a.PixelBytes(), a.Channels
 	for x, part := 0, a.part(); x < a.across.to; x += part {
 		pixels := min(part, a.across.to-x)
+		if a.bytes != nil && a.bytes.part(dst, src, down, x, pixels) {
+			continue
+		}
 		sources := min(2*pixels+1, a.across.from-2*x)
 		var rows [3][]byte
 		for i, p := range places {

@@ -15,6 +15,11 @@ func addRowsAVX2(sums *float64, weights *float64, a *byte, b *byte, c *byte, vec
 //go:noescape
 func addColumnsAVX2(dst *byte, sums *float64, weights *float64, blocks int, routine int, step int, second int, third int, toOdd int, w0 float64, w1 float64, w2 float64, slope float64, blockSlope float64, scale float64, missing float64, empty float64, other float64, odd *[8]int64, place *[8]float64, order *[16]int32)
 
+// averageBytesAVX2 averages three rows in at least one block.
+//
+//go:noescape
+func averageBytesAVX2(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int)
+
 // addRowsAVX512 is addRows for at least one vector.
 //
 //go:noescape
@@ -25,3 +30,8 @@ func addRowsAVX512(sums *float64, weights *float64, a *byte, b *byte, c *byte, v
 //
 //go:noescape
 func addColumnsAVX512(dst *byte, sums *float64, weights *float64, blocks int, routine int, step int, second int, third int, toOdd int, w0 float64, w1 float64, w2 float64, slope float64, blockSlope float64, scale float64, missing float64, empty float64, other float64, odd *[8]int64, place *[8]float64, order *[16]int32)
+
+// averageBytesAVX512 averages three rows in at least one block.
+//
+//go:noescape
+func averageBytesAVX512(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int)

@@ -1008,6 +1008,125 @@ DATA lowWords<>+14(SB)/1, $0x0c
 DATA lowWords<>+15(SB)/1, $0x0d
 GLOBL lowWords<>(SB), RODATA|NOPTR, $16
 
+// func averageBytesAVX2(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int)
+// Requires: AVX, AVX2
+TEXT ·averageBytesAVX2(SB), NOSPLIT, $0-96
+	MOVQ         dst+0(FP), AX
+	MOVQ         a+8(FP), CX
+	MOVQ         b+16(FP), DX
+	MOVQ         c+24(FP), BX
+	MOVQ         last+32(FP), SI
+	MOVQ         step+48(FP), DI
+	MOVQ         shuffle+40(FP), R8
+	VMOVDQU      (R8), Y0
+	VMOVDQU      64(R8), Y1
+	VMOVDQU      128(R8), Y2
+	MOVQ         w0+72(FP), R8
+	VMOVD        R8, X3
+	VPBROADCASTW X3, Y3
+	MOVQ         w1+80(FP), R8
+	VMOVD        R8, X4
+	VPBROADCASTW X4, Y4
+	MOVQ         w2+88(FP), R8
+	VMOVD        R8, X5
+	VPBROADCASTW X5, Y5
+	MOVQ         middle+64(FP), R8
+	VMOVD        R8, X6
+	VPBROADCASTW X6, Y6
+	VPXOR        Y7, Y7, Y7
+	VMOVDQU      rounderAVX2<>+0(SB), Y8
+	VPSUBW       Y6, Y7, Y7
+	MOVQ         blocks+56(FP), R8
+
+block:
+	VMOVDQU      (CX), X9
+	VINSERTI128  $0x01, (CX)(DI*2), Y9, Y9
+	LEAQ         (CX)(DI*4), CX
+	VMOVDQU      (DX), X10
+	VINSERTI128  $0x01, (DX)(DI*2), Y10, Y10
+	LEAQ         (DX)(DI*4), DX
+	VMOVDQU      (BX), X11
+	VINSERTI128  $0x01, (BX)(DI*2), Y11, Y11
+	LEAQ         (BX)(DI*4), BX
+	VMOVDQU      (SI), X13
+	VINSERTI128  $0x01, (SI)(DI*2), Y13, Y13
+	LEAQ         (SI)(DI*4), SI
+	VPSUBW       Y13, Y7, Y12
+	VPSHUFB      Y0, Y9, Y14
+	VPMULHUW     Y3, Y14, Y14
+	VPSHUFB      Y0, Y10, Y15
+	VPMULHUW     Y4, Y15, Y15
+	VPADDW       Y15, Y14, Y15
+	VPSHUFB      Y0, Y11, Y14
+	VPMULHUW     Y5, Y14, Y14
+	VPADDW       Y14, Y15, Y14
+	VPMULHUW     Y12, Y14, Y14
+	VPSHUFB      Y1, Y9, Y12
+	VPMULHUW     Y3, Y12, Y12
+	VPSHUFB      Y1, Y10, Y15
+	VPMULHUW     Y4, Y15, Y15
+	VPADDW       Y15, Y12, Y15
+	VPSHUFB      Y1, Y11, Y12
+	VPMULHUW     Y5, Y12, Y12
+	VPADDW       Y12, Y15, Y12
+	VPMULHUW     Y6, Y12, Y12
+	VPADDW       Y12, Y14, Y12
+	VPSHUFB      Y2, Y9, Y14
+	VPMULHUW     Y3, Y14, Y14
+	VPSHUFB      Y2, Y10, Y15
+	VPMULHUW     Y4, Y15, Y15
+	VPADDW       Y15, Y14, Y15
+	VPSHUFB      Y2, Y11, Y14
+	VPMULHUW     Y5, Y14, Y14
+	VPADDW       Y14, Y15, Y14
+	VPMULHUW     Y13, Y14, Y14
+	VPADDW       Y14, Y12, Y14
+	VPADDW       Y8, Y14, Y14
+	VPSRLW       $0x08, Y14, Y14
+	VPACKUSWB    Y14, Y14, Y14
+	VMOVQ        X14, (AX)
+	VEXTRACTI128 $0x01, Y14, X14
+	VMOVQ        X14, (AX)(DI*1)
+	LEAQ         (AX)(DI*2), AX
+	DECQ         R8
+	JNZ          block
+	VZEROUPPER
+	RET
+
+DATA rounderAVX2<>+0(SB)/1, $0x83
+DATA rounderAVX2<>+1(SB)/1, $0x00
+DATA rounderAVX2<>+2(SB)/1, $0x83
+DATA rounderAVX2<>+3(SB)/1, $0x00
+DATA rounderAVX2<>+4(SB)/1, $0x83
+DATA rounderAVX2<>+5(SB)/1, $0x00
+DATA rounderAVX2<>+6(SB)/1, $0x83
+DATA rounderAVX2<>+7(SB)/1, $0x00
+DATA rounderAVX2<>+8(SB)/1, $0x83
+DATA rounderAVX2<>+9(SB)/1, $0x00
+DATA rounderAVX2<>+10(SB)/1, $0x83
+DATA rounderAVX2<>+11(SB)/1, $0x00
+DATA rounderAVX2<>+12(SB)/1, $0x83
+DATA rounderAVX2<>+13(SB)/1, $0x00
+DATA rounderAVX2<>+14(SB)/1, $0x83
+DATA rounderAVX2<>+15(SB)/1, $0x00
+DATA rounderAVX2<>+16(SB)/1, $0x83
+DATA rounderAVX2<>+17(SB)/1, $0x00
+DATA rounderAVX2<>+18(SB)/1, $0x83
+DATA rounderAVX2<>+19(SB)/1, $0x00
+DATA rounderAVX2<>+20(SB)/1, $0x83
+DATA rounderAVX2<>+21(SB)/1, $0x00
+DATA rounderAVX2<>+22(SB)/1, $0x83
+DATA rounderAVX2<>+23(SB)/1, $0x00
+DATA rounderAVX2<>+24(SB)/1, $0x83
+DATA rounderAVX2<>+25(SB)/1, $0x00
+DATA rounderAVX2<>+26(SB)/1, $0x83
+DATA rounderAVX2<>+27(SB)/1, $0x00
+DATA rounderAVX2<>+28(SB)/1, $0x83
+DATA rounderAVX2<>+29(SB)/1, $0x00
+DATA rounderAVX2<>+30(SB)/1, $0x83
+DATA rounderAVX2<>+31(SB)/1, $0x00
+GLOBL rounderAVX2<>(SB), RODATA|NOPTR, $32
+
 // func addRowsAVX512(sums *float64, weights *float64, a *byte, b *byte, c *byte, vectors int, routine int, w0 float64, w1 float64, w2 float64, missing float64, toAlpha *[16]int32, colour *[8]int64)
 // Requires: AVX, AVX2, AVX512F
 TEXT ·addRowsAVX512(SB), NOSPLIT, $0-104
@@ -2036,3 +2155,150 @@ DATA halfAVX512<>+61(SB)/1, $0x00
 DATA halfAVX512<>+62(SB)/1, $0xe0
 DATA halfAVX512<>+63(SB)/1, $0x3f
 GLOBL halfAVX512<>(SB), RODATA|NOPTR, $64
+
+// func averageBytesAVX512(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI
+TEXT ·averageBytesAVX512(SB), NOSPLIT, $0-96
+	MOVQ         dst+0(FP), AX
+	MOVQ         a+8(FP), CX
+	MOVQ         b+16(FP), DX
+	MOVQ         c+24(FP), BX
+	MOVQ         last+32(FP), SI
+	MOVQ         step+48(FP), DI
+	MOVQ         shuffle+40(FP), R8
+	VMOVDQU64    (R8), Z0
+	VMOVDQU64    64(R8), Z1
+	VMOVDQU64    128(R8), Z2
+	MOVQ         w0+72(FP), R8
+	VMOVD        R8, X3
+	VPBROADCASTW X3, Z3
+	MOVQ         w1+80(FP), R8
+	VMOVD        R8, X5
+	VPBROADCASTW X5, Z5
+	MOVQ         w2+88(FP), R8
+	VMOVD        R8, X6
+	VPBROADCASTW X6, Z6
+	MOVQ         middle+64(FP), R8
+	VMOVD        R8, X7
+	VPBROADCASTW X7, Z7
+	VPXORQ       Z4, Z4, Z4
+	VMOVDQU64    rounderAVX512<>+0(SB), Z8
+	VPSUBW       Z7, Z4, Z4
+	MOVQ         $0xaaaaaaaaaaaaaaaa, R8
+	KMOVQ        R8, K1
+	MOVQ         blocks+56(FP), R8
+
+block:
+	VMOVDQU64 (CX), Z9
+	LEAQ      (CX)(DI*2), CX
+	VMOVDQU64 (DX), Z10
+	LEAQ      (DX)(DI*2), DX
+	VMOVDQU64 (BX), Z11
+	LEAQ      (BX)(DI*2), BX
+	VMOVDQU64 (SI), Z13
+	LEAQ      (SI)(DI*2), SI
+	VPSUBW    Z13, Z4, Z12
+	VPERMB.Z  Z9, Z0, K1, Z14
+	VPMULHUW  Z3, Z14, Z14
+	VPERMB.Z  Z10, Z0, K1, Z15
+	VPMULHUW  Z5, Z15, Z15
+	VPADDW    Z15, Z14, Z15
+	VPERMB.Z  Z11, Z0, K1, Z14
+	VPMULHUW  Z6, Z14, Z14
+	VPADDW    Z14, Z15, Z14
+	VPMULHUW  Z12, Z14, Z14
+	VPERMB.Z  Z9, Z1, K1, Z12
+	VPMULHUW  Z3, Z12, Z12
+	VPERMB.Z  Z10, Z1, K1, Z15
+	VPMULHUW  Z5, Z15, Z15
+	VPADDW    Z15, Z12, Z15
+	VPERMB.Z  Z11, Z1, K1, Z12
+	VPMULHUW  Z6, Z12, Z12
+	VPADDW    Z12, Z15, Z12
+	VPMULHUW  Z7, Z12, Z12
+	VPADDW    Z12, Z14, Z12
+	VPERMB.Z  Z9, Z2, K1, Z9
+	VPMULHUW  Z3, Z9, Z9
+	VPERMB.Z  Z10, Z2, K1, Z10
+	VPMULHUW  Z5, Z10, Z10
+	VPADDW    Z10, Z9, Z10
+	VPERMB.Z  Z11, Z2, K1, Z9
+	VPMULHUW  Z6, Z9, Z9
+	VPADDW    Z9, Z10, Z9
+	VPMULHUW  Z13, Z9, Z9
+	VPADDW    Z9, Z12, Z9
+	VPADDW    Z8, Z9, Z9
+	VPSRLW    $0x08, Z9, Z9
+	VPMOVWB   Z9, Y9
+	VMOVDQU   Y9, (AX)
+	ADDQ      DI, AX
+	DECQ      R8
+	JNZ       block
+	VZEROUPPER
+	RET
+
+DATA rounderAVX512<>+0(SB)/1, $0x83
+DATA rounderAVX512<>+1(SB)/1, $0x00
+DATA rounderAVX512<>+2(SB)/1, $0x83
+DATA rounderAVX512<>+3(SB)/1, $0x00
+DATA rounderAVX512<>+4(SB)/1, $0x83
+DATA rounderAVX512<>+5(SB)/1, $0x00
+DATA rounderAVX512<>+6(SB)/1, $0x83
+DATA rounderAVX512<>+7(SB)/1, $0x00
+DATA rounderAVX512<>+8(SB)/1, $0x83
+DATA rounderAVX512<>+9(SB)/1, $0x00
+DATA rounderAVX512<>+10(SB)/1, $0x83
+DATA rounderAVX512<>+11(SB)/1, $0x00
+DATA rounderAVX512<>+12(SB)/1, $0x83
+DATA rounderAVX512<>+13(SB)/1, $0x00
+DATA rounderAVX512<>+14(SB)/1, $0x83
+DATA rounderAVX512<>+15(SB)/1, $0x00
+DATA rounderAVX512<>+16(SB)/1, $0x83
+DATA rounderAVX512<>+17(SB)/1, $0x00
+DATA rounderAVX512<>+18(SB)/1, $0x83
+DATA rounderAVX512<>+19(SB)/1, $0x00
+DATA rounderAVX512<>+20(SB)/1, $0x83
+DATA rounderAVX512<>+21(SB)/1, $0x00
+DATA rounderAVX512<>+22(SB)/1, $0x83
+DATA rounderAVX512<>+23(SB)/1, $0x00
+DATA rounderAVX512<>+24(SB)/1, $0x83
+DATA rounderAVX512<>+25(SB)/1, $0x00
+DATA rounderAVX512<>+26(SB)/1, $0x83
+DATA rounderAVX512<>+27(SB)/1, $0x00
+DATA rounderAVX512<>+28(SB)/1, $0x83
+DATA rounderAVX512<>+29(SB)/1, $0x00
+DATA rounderAVX512<>+30(SB)/1, $0x83
+DATA rounderAVX512<>+31(SB)/1, $0x00
+DATA rounderAVX512<>+32(SB)/1, $0x83
+DATA rounderAVX512<>+33(SB)/1, $0x00
+DATA rounderAVX512<>+34(SB)/1, $0x83
+DATA rounderAVX512<>+35(SB)/1, $0x00
+DATA rounderAVX512<>+36(SB)/1, $0x83
+DATA rounderAVX512<>+37(SB)/1, $0x00
+DATA rounderAVX512<>+38(SB)/1, $0x83
+DATA rounderAVX512<>+39(SB)/1, $0x00
+DATA rounderAVX512<>+40(SB)/1, $0x83
+DATA rounderAVX512<>+41(SB)/1, $0x00
+DATA rounderAVX512<>+42(SB)/1, $0x83
+DATA rounderAVX512<>+43(SB)/1, $0x00
+DATA rounderAVX512<>+44(SB)/1, $0x83
+DATA rounderAVX512<>+45(SB)/1, $0x00
+DATA rounderAVX512<>+46(SB)/1, $0x83
+DATA rounderAVX512<>+47(SB)/1, $0x00
+DATA rounderAVX512<>+48(SB)/1, $0x83
+DATA rounderAVX512<>+49(SB)/1, $0x00
+DATA rounderAVX512<>+50(SB)/1, $0x83
+DATA rounderAVX512<>+51(SB)/1, $0x00
+DATA rounderAVX512<>+52(SB)/1, $0x83
+DATA rounderAVX512<>+53(SB)/1, $0x00
+DATA rounderAVX512<>+54(SB)/1, $0x83
+DATA rounderAVX512<>+55(SB)/1, $0x00
+DATA rounderAVX512<>+56(SB)/1, $0x83
+DATA rounderAVX512<>+57(SB)/1, $0x00
+DATA rounderAVX512<>+58(SB)/1, $0x83
+DATA rounderAVX512<>+59(SB)/1, $0x00
+DATA rounderAVX512<>+60(SB)/1, $0x83
+DATA rounderAVX512<>+61(SB)/1, $0x00
+DATA rounderAVX512<>+62(SB)/1, $0x83
+DATA rounderAVX512<>+63(SB)/1, $0x00
+GLOBL rounderAVX512<>(SB), RODATA|NOPTR, $64

@@ -36,14 +36,18 @@ func boxFilter[T sample](s Samples, f Filter, across axis) func([]byte, [][]byte
 		}
 		out := dtype.View[T](dst)
 		for x := range across.to {
-			columns := across.cover(x)
 			for c := range channels {
+				first := 2*x*channels + c
+				if !s.Alpha && flat(rows[:down.n], first, channels, across.count(x)) && !nodata.is(rows[0][first]) {
+					out[x*channels+c] = rows[0][first]
+					continue
+				}
+				columns := across.cover(x)
 				g, toAlpha := nodata, 0
 				if s.Alpha {
 					toAlpha = channels - 1 - c
 					g.has = g.has && toAlpha > 0
 				}
-				first := 2*x*channels + c
 				b.n = 0
 				for j, row := range rows[:down.n] {
 					for i := range columns.n {
@@ -73,6 +77,17 @@ func boxFilter[T sample](s Samples, f Filter, across axis) func([]byte, [][]byte
 			}
 		}
 	}
+}
+
+// flat reports whether n columns of all rows have one value, as most boxes of labels do.
+func flat[T sample](rows [][]T, first, step, n int) bool {
+	v, second, third := rows[0][first], first+min(1, n-1)*step, first+(n-1)*step
+	for _, row := range rows {
+		if row[first] != v || row[second] != v || row[third] != v {
+			return false
+		}
+	}
+	return true
 }
 
 // mode returns the value that first reaches the highest count, as GDAL does.

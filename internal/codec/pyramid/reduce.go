@@ -75,7 +75,15 @@ func (a axis) cover(i int) cover {
 	if a.stretched {
 		return cover{3, [3]float64{float64(a.to - i), float64(a.to), float64(i + 1)}}
 	}
-	return cover{min(2, a.from-2*i), [3]float64{1, 1}}
+	return cover{a.count(i), [3]float64{1, 1}}
+}
+
+// count returns cover.n.
+func (a axis) count(i int) int {
+	if a.stretched {
+		return 3
+	}
+	return min(2, a.from-2*i)
 }
 
 // nearest takes the middle of three. The centre lies between two, and GDAL's overviews take the first of them.

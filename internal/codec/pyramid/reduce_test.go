@@ -32,7 +32,7 @@ func (r reduction) String() string {
 func drawReduction(t *rapid.T, types, width, height int) reduction {
 	rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 	r := reduction{
-		Samples:  Samples{Type: dtype.Type(rng.IntN(types)), Channels: []int{1, 1, 2, 3, 4, 4, 5, 8, 11}[rng.IntN(9)]},
+		Samples:  Samples{Type: dtype.Type(max(0, rng.IntN(types+2)-2)), Channels: []int{1, 1, 2, 3, 4, 4, 5, 8, 11}[rng.IntN(9)]},
 		filter:   []Filter{Average, Average, Average, Nearest, Mode}[rng.IntN(5)],
 		rounding: Rounding(rng.IntN(2)),
 		from:     Size{1 + rng.IntN(width), 1 + rng.IntN(height)},
@@ -43,7 +43,7 @@ func drawReduction(t *rapid.T, types, width, height int) reduction {
 	if rng.IntN(2) == 0 {
 		r.Nodata = dtype.NodataOf(usual[rng.IntN(len(usual))])
 	}
-	noise := rng.Float64() * 1.5
+	noise, plain := rng.Float64()*1.5, r.Type == dtype.Uint8 && rng.IntN(2) == 0
 	for range r.from.Height {
 		row := simdtest.Fill(rng, make([]byte, r.from.Width*r.PixelBytes()))
 		for i := range r.from.Width * r.Channels {
@@ -56,9 +56,21 @@ func drawReduction(t *rapid.T, types, width, height int) reduction {
 				r.Type.Set(row, i, rng.NormFloat64()*1000)
 			}
 		}
+		if plain { // long runs in which all samples count alike
+			for i, v := range row {
+				row[i] = v | 4
+				if r.Alpha && i%r.Channels == r.Channels-1 && rng.IntN(3000) > 0 {
+					row[i] = 255
+				}
+			}
+		}
 		r.rows = append(r.rows, row)
 	}
 	return r
+}
+
+func (r reduction) stretchesBytes() bool {
+	return r.Type == dtype.Uint8 && r.rounding == Down && (r.from.Width|r.from.Height)%2 == 1
 }
 
 // run reduces all rows, with place for each row that is read or written.
@@ -178,6 +190,8 @@ func (r reduction) check(t *rapid.T, result []byte, x, y, c int) {
 			bound += 1e-307
 		case size >= 4:
 			bound += 0.5
+		case r.stretchesBytes():
+			bound = 0.525
 		default:
 			want = math.Floor(want + 0.5)
 		}
@@ -206,14 +220,14 @@ func TestReducerEqualsDefinition(t *testing.T) {
 // The filter for wide types has no parts and no vectors, so it also checks the joints of the averager's parts.
 func TestAllPathsAverageAlike(t *testing.T) {
 	defer func(p simd.Path) { path = p }(path)
-	const room = 1 << 16
+	const room = 1 << 17
 	var fenced [4][]byte
 	for i := range fenced {
 		fenced[i] = simdtest.Fenced(t, room, false)
 	}
 	atFence := func(i int, row []byte) []byte { return append(fenced[i][room-len(row):][:0], row...) }
 	rapid.Check(t, func(t *rapid.T) {
-		for _, width := range []int{20, 40, 80, 1000} {
+		for _, width := range []int{20, 40, 80, 2000} {
 			r := drawReduction(t, int(dtype.Float32)+1, width, 5)
 			r.filter, path = Average, simd.Go
 			want := r.run(inPlace)
@@ -225,7 +239,7 @@ func TestAllPathsAverageAlike(t *testing.T) {
 			if !r.Type.IsFloat() {
 				got := make([]byte, len(want[0]))
 				boxFilters[r.Type](r.Samples, Average, newAxis(r.rounding, r.from.Width))(got, r.rows, newAxis(r.rounding, r.from.Height).cover(0))
-				if !bytes.Equal(got, want[0]) {
+				if !slices.EqualFunc(got, want[0], func(a, b byte) bool { return a == b || r.stretchesBytes() && (a == b+1 || b == a+1) }) {
 					t.Fatalf("%v: the two averages differ", r)
 				}
 			}
@@ -264,7 +278,10 @@ func BenchmarkReducer(b *testing.B) {
 	} {
 		for _, side := range []int{20000, 20001} {
 			b.Run(fmt.Sprint(c, side), func(b *testing.B) {
-				red, row := NewReducer(c.Samples, c.Filter, Down, Size{side, side}), bytes.Repeat([]byte{63}, side*c.PixelBytes())
+				red, row := NewReducer(c.Samples, c.Filter, Down, Size{side, side}), make([]byte, side*c.PixelBytes())
+				for i := range side * c.Channels {
+					c.Type.Set(row, i, 255)
+				}
 				src, dst := [][]byte{row, slices.Clone(row), slices.Clone(row)}, make([]byte, len(row))
 				b.SetBytes(int64(2 * len(row)))
 				for b.Loop() {

@@ -87,7 +87,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	}
 	colours := o.colours()
 	o.Palette = nil
-	if in.Intensities && (o.Type != in.Type || o.Channels != 1 || o.Format != "tiff" && (changed || !o.writes().Palette)) {
+	if in.Intensities && (o.Type != in.Type || o.Channels != 1 || !o.isTIFF() && (changed || !o.writes().Palette)) {
 		notices = append(notices, "colour table dropped: the samples are the intensities; only a TIFF of one band and the same type keeps the table")
 	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, o.Channels) {
 		o.Palette, colours = in.Palette, 3

@@ -68,7 +68,7 @@ func (o Output) checkSamples() error {
 // Notices tells the user if the format cannot mark missing samples. NaN needs no mark.
 func (o Output) Notices() []string {
 	if o.Nodata == "" || o.Nodata == "nan" || o.writes().Meta.Geo > 0 || o.writes().Meta.Axes {
-		return nil
+		return o.tileNotices()
 	}
 	return []string{fmt.Sprintf("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
 }

@@ -21,7 +21,7 @@ type Tiling struct {
 // InBlocks reports whether the picture is written by a Container.
 func (o Output) InBlocks() bool {
 	w := o.writes()
-	return w.container != nil && (w.encoder == nil || o.Block > 0 || o.Pyramid)
+	return w.container != nil && (w.encoder == nil || o.Block > 0 || o.Pyramid || o.lossyTiles())
 }
 
 // Blocks describes a picture that is written InBlocks. Check must have accepted it.

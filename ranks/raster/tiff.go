@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
 )
@@ -20,20 +20,14 @@ var _ = register(Format{
 		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
 	},
 	Writes: Encoding{
-		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; BigTIFF from 4 GiB on"},
+		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
 		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
-		Compressions: []Compression{
-			{Name: "none"}, {Name: "lzw", Predicts: true}, {Name: "packbits"},
-			{Name: "deflate", Least: 1, Most: 9, Usual: 6, Predicts: true}, {Name: "zstd", Least: 1, Most: 22, Usual: 3, Predicts: true},
-		},
-		Meta: metadata.Capacity{
-			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Geo: metadata.MaxGeo, IPTC: metadata.MaxEXIF,
-			Resolution: metadata.OwnResolution, Texts: metadata.OneDescription,
-		},
+		Compressions: tiffCompressions, Meta: tiffCapacity,
 		check:   func(o Output) error { return o.tiff().Check() },
 		Parts:   true,
 		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
 		header:  tiffHeader, joiner: tiffJoiner,
+		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.Plain) },
 	},
 })
 

@@ -1,6 +1,23 @@
 package raster
 
-import "halorun/internal/codec/tiff"
+import (
+	"cmp"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/tiff"
+)
+
+var tiffCompressions = []Compression{
+	{Name: "none"}, {Name: "lzw", Predicts: true}, {Name: "packbits"},
+	{Name: "deflate", Least: 1, Most: 9, Usual: 6, Predicts: true}, {Name: "zstd", Least: 1, Most: 22, Usual: 3, Predicts: true},
+	{Name: "jpeg"},
+}
+
+var tiffCapacity = metadata.Capacity{
+	ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Geo: metadata.MaxGeo, IPTC: metadata.MaxEXIF,
+	Resolution: metadata.OwnResolution, Texts: metadata.OneDescription,
+}
 
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
@@ -31,4 +48,32 @@ func tiffHeader(o Output) ([]byte, bool) {
 
 func tiffJoiner(o Output, e Encoder, to destination) joiner {
 	return anyOrder(o, to, func(f placer) joiner { return e.(*tiff.Encoder).NewWriter(f) })
+}
+
+func (o Output) isTIFF() bool { return Named(o.Format).MediaType == "image/tiff" }
+
+// lossyTiles reports whether the picture is a TIFF with JPEG, which is written only in tiles.
+func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) && o.isTIFF() }
+
+// tiles returns the container of a TIFF InBlocks.
+func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
+	if o.lossyTiles() && o.Nodata != "" && !o.Masked && f != tiff.OME { // JPEG changes the value at its borders
+		o.Masked, o.Tagged = true, true
+	}
+	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: cmp.Or(o.Block, DefaultBlock), Pyramid: o.Pyramid, Quality: o.Quality}
+	if o.Quality == KeepQuality {
+		t.Quality, t.Fineness = DefaultQuality, o.Fineness
+	}
+	return tiff.NewTiles(t)
+}
+
+// tileNotices says what JPEG in a TIFF does to transparent and missing pixels.
+func (o Output) tileNotices() []string {
+	switch {
+	case o.lossyTiles() && o.Alpha:
+		return []string{"alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha"}
+	case o.lossyTiles() && o.Nodata != "" && o.Format == "ome-tiff":
+		return []string{"JPEG changes missing samples near valid ones, and OME-TIFF has no mask; option compression=deflate keeps them"}
+	}
+	return nil
 }

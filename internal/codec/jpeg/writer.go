@@ -53,29 +53,55 @@ func appendSegment(b []byte, marker byte, parts ...[]byte) []byte {
 // header returns the part of the file before the data of the scan, in the same order as libjpeg.
 func (e *Encoder) header() []byte {
 	b := appendSegment([]byte{0xff, markerSOI}, markerAPP0, []byte(signatureJFIF+"\x01\x01"), density(e.o.Meta.Resolution), []byte{0, 0})
-	b = e.appendMeta(b)
-	tables := min(e.o.Channels, 2)
-	for i := range tables {
+	return e.appendScan(e.appendCodes(e.appendFrame(e.appendQuants(e.appendMeta(b)))))
+}
+
+func (e *Encoder) appendQuants(b []byte) []byte {
+	for i := range min(e.o.Channels, 2) {
 		body := []byte{byte(i)}
 		for _, at := range order {
 			body = append(body, byte(e.quant[i][at]))
 		}
 		b = appendSegment(b, markerDQT, body)
 	}
-	frame := []byte{8, byte(e.o.Height >> 8), byte(e.o.Height), byte(e.o.Width >> 8), byte(e.o.Width), byte(e.o.Channels), 1, byte(e.h<<4 | e.v), 0}
-	scan := []byte{byte(e.o.Channels), 1, 0}
-	for c := 1; c < e.o.Channels; c++ {
-		frame = append(frame, byte(c+1), 0x11, 1)
-		scan = append(scan, byte(c+1), 0x11)
-	}
-	b = appendSegment(b, markerSOF0, frame)
-	for i, specs := range [][2]*huffmanSpec{{&standardDCLuma, &standardACLuma}, {&standardDCChroma, &standardACChroma}}[:tables] {
+	return b
+}
+
+func (e *Encoder) appendFrame(b []byte) []byte {
+	size := []byte{8, byte(e.o.Height >> 8), byte(e.o.Height), byte(e.o.Width >> 8), byte(e.o.Width), byte(e.o.Channels)}
+	components := []byte{1, byte(e.h<<4 | e.v), 0, 2, 0x11, 1, 3, 0x11, 1}
+	return appendSegment(b, markerSOF0, size, components[:3*e.o.Channels])
+}
+
+func (e *Encoder) appendCodes(b []byte) []byte {
+	for i, specs := range [][2]*huffmanSpec{{&standardDCLuma, &standardACLuma}, {&standardDCChroma, &standardACChroma}}[:min(e.o.Channels, 2)] {
 		for class, s := range specs {
 			b = appendSegment(b, markerDHT, []byte{byte(class<<4 | i)}, s.counts[:], s.symbols[:s.size()])
 		}
 	}
-	b = appendSegment(b, markerDRI, binary.BigEndian.AppendUint16(nil, uint16(e.mcusX)))
-	return appendSegment(b, markerSOS, scan, []byte{0, 63, 0})
+	return b
+}
+
+func (e *Encoder) appendScan(b []byte) []byte {
+	b = appendSegment(b, markerDRI, []byte{byte(e.mcusX >> 8), byte(e.mcusX)})
+	return appendSegment(b, markerSOS, []byte{byte(e.o.Channels), 1, 0, 2, 0x11, 3, 0x11}[:1+2*e.o.Channels], []byte{0, 63, 0})
+}
+
+// Tables returns the stream of tables that AppendAbbreviated leaves out.
+func (e *Encoder) Tables() []byte {
+	return append(e.appendCodes(e.appendQuants([]byte{0xff, markerSOI})), 0xff, markerEOI)
+}
+
+// Subsampling returns how many columns and rows of luma share their chroma.
+func (e *Encoder) Subsampling() (across, down int) { return e.h, e.v }
+
+// AppendAbbreviated appends a whole picture without tables and metadata, such as a tile of a TIFF.
+func (e *Encoder) AppendAbbreviated(dst []byte, rows [][]byte) (_ []byte, err error) {
+	dst = e.appendScan(e.appendFrame(append(dst, 0xff, markerSOI)))
+	for y := 0; y < len(rows) && err == nil; y += e.SegmentRows() {
+		dst, err = e.Encode(dst, y, rows[y:min(y+e.SegmentRows(), len(rows))])
+	}
+	return append(dst, 0xff, markerEOI), err
 }
 
 // density returns the unit and the two numbers of a JFIF segment.

@@ -16,6 +16,8 @@ import (
 type Stack struct {
 	Source []byte // the description in the first directory of the source
 	Changes
+	OME  bool      // the pages are OME-TIFFs, and the description must be OME-XML, whatever the source has
+	Axes StackAxes // for OME
 
 	first []byte // the description of the first page
 	pages []StackPage
@@ -33,6 +35,7 @@ type StackPage struct {
 	Stored      int // the directory or slice of the source, from 0; the first one if Projected
 	StoredBands int
 	Form        PageForm
+	Planes      int // its directories, if each band has its own
 
 	pixels *node // the element of its OME-XML
 }
@@ -72,13 +75,15 @@ func describesAxes(text []byte) bool {
 
 // Description returns the description for the first directory, or nil, and notices for the user.
 func (s *Stack) Description() (text []byte, notices []string) {
-	if !describesAxes(s.Source) {
+	if !describesAxes(s.Source) && !s.OME {
 		return nil, nil
 	}
 	a := new(account)
-	switch alike := !slices.ContainsFunc(s.pages, func(p StackPage) bool { return p.Form != s.pages[0].Form }); {
+	switch alike := s.alike(); {
+	case s.OME:
+		text = s.omeTIFF(a)
 	case isOME(s.Source):
-		text = s.ome(a)
+		text, _ = s.ome(a)
 	case alike && isImageJ(s.Source) && isImageJ(s.first):
 		text = s.imageJ()
 	case alike:
@@ -93,9 +98,13 @@ func (s *Stack) Description() (text []byte, notices []string) {
 	return text, notices
 }
 
+func (s *Stack) alike() bool {
+	return !slices.ContainsFunc(s.pages, func(p StackPage) bool { return p.Form != s.pages[0].Form })
+}
+
 // imageJ returns ImageJ's description, or nil if its counts are not those of the pages.
 func (s *Stack) imageJ() []byte {
-	source, d := readImageJ(s.Source), readImageJ(s.first)
+	source, d := readImageJ(s.Source), readImageJ(s.first).without("images")
 	lines, along := []string{fmt.Sprintf("images=%d\n", len(s.pages))}, 1
 	for _, name := range []string{"channels", "slices", "frames"} {
 		if n := countOr(source.value(name), 1); n > 1 && (name != "slices" || !s.Projected) {

@@ -15,11 +15,12 @@ type omeSeries struct {
 	planes [][3]int // of the pages, along omeAxes
 }
 
-// ome returns the source's OME-XML with new elements Pixels, or nil if no image is left.
-func (s *Stack) ome(a *account) []byte {
+// ome returns the source's OME-XML with new elements Pixels, or nil if no image is left, and the number of
+// pages that it lists.
+func (s *Stack) ome(a *account) (_ []byte, listed int) {
 	root := parseTree(s.Source)
 	if root == nil {
-		return nil
+		return nil, 0
 	}
 	found := s.series(root)
 	edits, kept, whole := root.unset("UUID"), 0, true
@@ -27,7 +28,7 @@ func (s *Stack) ome(a *account) []byte {
 		m, text := found[image], ""
 		if m != nil {
 			complete := m.renumber()
-			if text = m.newPixels(i, s.Projected); text == "" {
+			if text = m.newPixels(i, s); text == "" {
 				a.lose("OME-XML of an image whose pages differ")
 			}
 			whole = whole && complete
@@ -36,12 +37,12 @@ func (s *Stack) ome(a *account) []byte {
 			edits, whole = append(edits, edit{image.outer, ""}), false
 			continue
 		}
-		kept++
+		kept, listed = kept+1, listed+len(m.pages)
 		edits = append(edits, edit{m.pixels.outer, text})
 	}
 	if kept == 0 {
 		a.lost = nil // the caller says that all is lost
-		return nil
+		return nil, 0
 	}
 	for _, m := range found {
 		if regions := m.withoutRegions(); (s.Moved || !whole) && len(regions) > 0 {
@@ -56,7 +57,7 @@ func (s *Stack) ome(a *account) []byte {
 	if kept < len(root.all("Image")) {
 		edits = append(edits, remove(root.all("Plate", "Screen", "Project", "Dataset", "Folder"))...)
 	}
-	return edited(s.Source, outermost(edits))
+	return edited(s.Source, outermost(edits)), listed
 }
 
 // series assigns the pages to the elements Image. Pages whose plane is not certain belong to none.
@@ -99,8 +100,8 @@ func (m *omeSeries) renumber() (complete bool) {
 }
 
 // newPixels returns the element Pixels of image i, made from those of its pages, or "" if the pages differ.
-func (m *omeSeries) newPixels(i int, projected bool) string {
-	first := m.pages[0]
+func (m *omeSeries) newPixels(i int, s *Stack) string {
+	first, projected := m.pages[0], s.Projected
 	if slices.ContainsFunc(m.pages, func(p StackPage) bool { return p.pixels == nil || p.Form != first.Form }) {
 		return ""
 	}
@@ -109,20 +110,33 @@ func (m *omeSeries) newPixels(i int, projected bool) string {
 	if projected {
 		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
 	}
+	if order := m.pixels.get("DimensionOrder"); s.OME && order != "" {
+		edits = append(edits, p.set("DimensionOrder", order)...)
+	}
+	if s.OME {
+		edits = append(edits, p.set("ID", fmt.Sprint("Pixels:", i))...)
+	}
 	var b strings.Builder
 	b.Write(append(bytes.TrimRight(edited(p.source[:p.inner.from], edits), "/>"), '>'))
 	channels := 0
 	for c := range m.sizes[1] {
 		page := m.pages[slices.IndexFunc(m.planes, func(p [3]int) bool { return p[1] == c })]
 		for _, n := range page.pixels.all("Channel") {
-			b.Write(n.with(n.set("ID", fmt.Sprintf("Channel:%d:%d", i, channels))))
+			if id := fmt.Sprintf("Channel:%d:%d", i, channels); len(s.Axes.Channels) == m.sizes[1] && first.Form.Bands == 1 {
+				b.WriteString(n.rewritten(append([]any{"ID", id}, s.Axes.Channels[c].attributes(n)...)...))
+			} else {
+				b.Write(n.with(n.set("ID", id)))
+			}
 			channels++
 		}
 	}
-	m.writeTiffData(&b, strings.TrimSuffix(fullName(p.name), p.name.Local))
+	m.writeTiffData(&b, p.prefix())
 	for j, page := range m.pages {
 		for _, n := range page.pixels.all("Plane") {
 			if at := m.planes[j]; !projected {
+				if page.Planes > 1 {
+					at[1] = at[1]*page.Planes + n.count("TheC", 0)
+				}
 				b.Write(n.with(slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))))
 			}
 		}
@@ -145,8 +159,10 @@ func (m *omeSeries) writeTiffData(b *strings.Builder, prefix string) {
 		for n = 1; i+n < len(m.pages) && position(i+n) == position(i)+n && m.pages[i+n].Directory == m.pages[i].Directory+n; {
 			n++
 		}
-		at := m.planes[i]
-		fmt.Fprintf(b, `<%sTiffData IFD="%d" FirstZ="%d" FirstC="%d" FirstT="%d" PlaneCount="%d"/>`, prefix, m.pages[i].Directory, at[0], at[1], at[2], n)
+		at, planes := m.planes[i], max(1, m.pages[i].Planes) // with several, n is 1
+		for band := range planes {
+			b.WriteString(tiffData(prefix, m.pages[i].Directory+band, [3]int{at[0], at[1]*planes + band, at[2]}, n))
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // node is an element of XML with its children. Its methods return edits and change nothing.
@@ -110,4 +111,29 @@ func remove(nodes []*node, except ...*node) (edits []edit) {
 		}
 	}
 	return edits
+}
+
+// prefix returns what the names of the element and its children begin with.
+func (n *node) prefix() string { return strings.TrimSuffix(fullName(n.name), n.name.Local) }
+
+// start returns the start tag with other attributes. pairs are names and escaped values; "" removes one.
+func (n *node) start(pairs ...any) string {
+	var names []string
+	text := "<" + fullName(n.name)
+	for pair := range slices.Chunk(pairs, 2) {
+		if names = append(names, pair[0].(string)); pair[1] != "" {
+			text += fmt.Sprintf(` %s="%s"`, pair[0], strings.ReplaceAll(fmt.Sprint(pair[1]), `"`, "&quot;"))
+		}
+	}
+	for _, a := range n.attributes {
+		if !slices.Contains(names, a.name.Local) {
+			text += " " + string(extent{a.named.from, a.text.to + 1}.in(n.source))
+		}
+	}
+	return text + ">"
+}
+
+// rewritten returns the whole element, with the start tag that start gives.
+func (n *node) rewritten(pairs ...any) string {
+	return n.start(pairs...) + string(n.inner.in(n.source)) + "</" + fullName(n.name) + ">"
 }

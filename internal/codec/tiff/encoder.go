@@ -29,11 +29,12 @@ type Encoder struct {
 }
 
 type encodeScratch struct {
-	strip   []byte
-	groups  []byte // of a row, for predictor 3
-	deflate *zlib.Writer
-	zstd    *zstd.Encoder
-	lzw     *lzwTable
+	strip    []byte
+	groups   []byte // of a row, for predictor 3
+	deflate  *zlib.Writer
+	deflated bytes.Buffer
+	zstd     *zstd.Encoder
+	lzw      *lzwTable
 }
 
 func (o Output) predictor() int {
@@ -63,8 +64,7 @@ func NewEncoder(o Output) (*Encoder, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	e := &Encoder{out: o, rowBytes: o.Width * o.pixelBytes(), rows: o.segmentRows(), big: o.Big}
-	e.pool.New = func() any { return new(encodeScratch) }
+	e := newStripEncoder(o)
 	strips := o.segments()
 	layOut := func() {
 		e.header, e.offsets, e.sizes = o.header(min(e.rows, o.Height), strips, e.big, 8)
@@ -77,6 +77,14 @@ func NewEncoder(o Output) (*Encoder, error) {
 		layOut()
 	}
 	return e, nil
+}
+
+// newStripEncoder returns an Encoder without a header, which is enough for encodeStrip.
+func newStripEncoder(o Output) *Encoder {
+	o.Predictor = o.predictor()
+	e := &Encoder{out: o, rowBytes: o.Width * o.pixelBytes(), rows: o.segmentRows(), big: o.Big}
+	e.pool.New = func() any { return new(encodeScratch) }
+	return e
 }
 
 // SegmentRows returns the number of rows per segment. The last segment may have fewer.
@@ -168,7 +176,8 @@ func (e *Encoder) encodeZstd(dst []byte, s *encodeScratch) ([]byte, error) {
 }
 
 func (e *Encoder) encodeDeflate(dst []byte, s *encodeScratch) ([]byte, error) {
-	to := bytes.NewBuffer(dst)
+	s.deflated = *bytes.NewBuffer(dst)
+	to := &s.deflated
 	if s.deflate == nil {
 		level := zlib.BestSpeed
 		if e.out.Level > 0 {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"slices"
 
 	"halorun/internal/codec/metadata"
 )
@@ -15,7 +14,8 @@ import (
 // Stack is a file of several pages, made from files of one page that this package has written.
 //
 // The samples of all pages come first and follow each other without gaps, which is how ImageJ reads them.
-// The directories follow.
+// Their levels and the directories follow. Levels are in SubIFDs, because readers cannot tell to which of
+// several pages an overview in the chain belongs.
 type Stack struct {
 	Name  string   // of the file, for notices
 	Pages []string // paths of the files
@@ -25,31 +25,52 @@ type Stack struct {
 	Stored func(page int) int
 	metadata.Changes
 	Big bool // as in Output
+
+	// OME says that the pages have the Flavour OME. The file then always gets OME-XML.
+	OME bool
+	// A source that is not a TIFF may give the axes as a TIFF's Description would, or for OME as Axes.
+	Description []byte
+	Axes        metadata.StackAxes
 }
 
 // Write writes the stack to an empty file, and returns notices for the user.
 func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err error) {
-	source, described := readStackSource(s.Source), metadata.Stack{Changes: s.Changes}
-	described.Source = source.description
-	starts, stays := make([]int64, len(s.Pages)), make([]bool, len(s.Pages))
-	at, directories, room := int64(pageBytes), 0, int64(0)
+	source := readStackSource(s.Source)
+	described := metadata.Stack{Source: s.Description, Changes: s.Changes, OME: s.OME, Axes: s.Axes}
+	if source.first != nil {
+		described.Source, described.Axes.Channels = source.description, source.imageJChannels(s)
+	}
+	moves, stays := make([]struct{ full, reduced int64 }, len(s.Pages)), make([]bool, len(s.Pages))
+	at, directories, room, levels := int64(pageBytes), 0, int64(0), false
 	if _, err := to.Seek(at, io.SeekStart); err != nil {
 		return nil, err
 	}
 	err = s.each(ctx, func(i int, p *pageFile) error {
 		page := source.page(s.Stored(i + 1))
-		page.Directory, page.Form = directories, p.form()
-		starts[i], stays[i] = at, described.Add(page, p.directories[0].text(tagDescription, maxTag))
-		at, directories, room, s.Big = at+p.size-p.start, directories+len(p.directories), room+p.start, s.Big || p.big
-		return p.copySamples(ctx, to)
+		if page.Directory, page.Form = directories, p.form(); s.OME {
+			page.Planes, page.Form.Bands = len(p.chain), page.Form.Bands*len(p.chain)
+		}
+		moves[i].full, stays[i] = at-p.full, described.Add(page, p.chain[0].text(tagDescription, maxTag))
+		at, directories, room, s.Big = at+p.size-p.full, directories+len(p.chain), room+p.start, s.Big || p.big
+		levels = levels || p.start < p.full
+		return p.copySamples(ctx, to, p.full, p.size)
 	})
+	if err == nil && levels {
+		err = s.each(ctx, func(i int, p *pageFile) error {
+			moves[i].reduced, at, room = at-p.start, at+p.full-p.start, room+p.start // SubIFDs take more room
+			return p.copySamples(ctx, to, p.start, p.full)
+		})
+	}
 	if err != nil {
 		return nil, err
 	}
 	var tags []metadata.Tag // of the first directory
 	text, notices := described.Description()
-	if notices = append(notices, metadata.NameNotices(s.Name, text)...); text != nil {
-		tags = append(source.imageJTags(s), metadata.Tag{Number: tagDescription, Type: typeASCII, Count: uint64(len(text) + 1), Data: append(text, 0)})
+	if notices = append(notices, metadata.NameNotices(s.Name, text)...); text != nil && !s.OME {
+		tags = source.imageJTags(s)
+	}
+	if text != nil {
+		room += int64(len(text)) + 33
 	}
 	for _, t := range tags {
 		room += int64(len(t.Data)) + 32
@@ -59,15 +80,28 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 		return nil, err
 	}
 	return notices, s.each(ctx, func(i int, p *pageFile) error {
-		for _, d := range p.directories {
-			n, err := d.moved(starts[i]-p.start, w.big)
+		for j, d := range p.chain {
+			by := moves[i].full
+			if d.reduced() {
+				by = moves[i].reduced
+			}
+			n, err := d.moved(by, w.big)
 			if err != nil {
 				return err
 			}
-			if !stays[i] || tags != nil {
-				n.tags = slices.DeleteFunc(n.tags, func(t metadata.Tag) bool { return t.Number == tagDescription })
+			for _, d := range p.below[j] {
+				level, err := d.moved(moves[i].reduced, w.big)
+				if err != nil {
+					return err
+				}
+				level.dropDescription()
+				n.below = append(n.below, level)
 			}
-			n.tags, tags = append(n.tags, tags...), nil
+			if !stays[i] && !d.reduced() {
+				n.dropDescription()
+			}
+			n.describe(text)
+			n.tags, tags, text = append(n.tags, tags...), nil, nil
 			if err := w.add(n); err != nil {
 				return err
 			}
@@ -79,9 +113,11 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 // pageFile is an open file of Stack.Pages.
 type pageFile struct {
 	*file
-	from        *os.File
-	directories []*directory // of the page, and of its mask
-	start       int64        // of the samples, which reach to the end of the file
+	from  *os.File
+	chain []*directory   // of the page and its mask, or of its channels
+	below [][]*directory // the levels of each
+	// The samples of the levels begin at start. Those of the full size begin at full, and reach to the end.
+	start, full int64
 }
 
 func (s Stack) each(ctx context.Context, do func(int, *pageFile) error) error {
@@ -91,7 +127,7 @@ func (s Stack) each(ctx context.Context, do func(int, *pageFile) error) error {
 			return err
 		}
 		p := &pageFile{from: from}
-		if err = p.read(); err != nil {
+		if err = p.read(len(s.Pages) > 1); err != nil {
 			err = fmt.Errorf("read the result of page %d, %s: %w", i+1, path, err)
 		} else if err = context.Cause(ctx); err == nil {
 			err = do(i, p)
@@ -103,7 +139,8 @@ func (s Stack) each(ctx context.Context, do func(int, *pageFile) error) error {
 	return nil
 }
 
-func (p *pageFile) read() error {
+// read finds the directories. With lower, it puts overviews below their page.
+func (p *pageFile) read(lower bool) error {
 	st, err := p.from.Stat()
 	if err != nil {
 		return err
@@ -115,34 +152,56 @@ func (p *pageFile) read() error {
 	if err := p.walk(func(at uint64, _ bool) bool { places = append(places, at); return true }); err != nil {
 		return err
 	}
-	for _, at := range places {
+	if len(places) == 0 {
+		return errShort
+	}
+	var all []*directory
+	for i, at := range places {
 		d, err := p.directoryAt(at)
 		if err != nil {
 			return err
 		}
-		p.directories = append(p.directories, d)
+		below := d.subIFDs()
+		if all = append(append(all, d), below...); lower && i > 0 && d.reduced() {
+			p.below[0] = append(p.below[0], d)
+		} else {
+			p.chain, p.below = append(p.chain, d), append(p.below, below)
+		}
 	}
-	if len(places) == 0 {
-		return errShort
+	p.start = p.size
+	for i, d := range all {
+		offsets, err := d.wholes(d.entries[d.tables()[0]], maxSegments)
+		if err != nil {
+			return err
+		}
+		if p.start = min(p.start, int64(offsets[0])); i == 0 {
+			p.full = int64(offsets[0])
+		}
 	}
-	offsets, err := p.directories[0].wholes(p.directories[0].entries[tagStripOffsets], maxSegments)
-	if err == nil {
-		p.start = int64(offsets[0])
+	return nil
+}
+
+func (d *directory) reduced() bool { return d.peek(tagNewSubfileType, 0)&subfileReduced != 0 }
+
+// tables returns the tags with the offsets and the sizes of strips or tiles.
+func (d *directory) tables() [2]uint16 {
+	if d.tiled() {
+		return [2]uint16{tagTileOffsets, tagTileByteCounts}
 	}
-	return err
+	return [2]uint16{tagStripOffsets, tagStripByteCounts}
 }
 
 func (p *pageFile) form() metadata.PageForm {
-	d := p.directories[0]
+	d := p.chain[0]
 	l := d.layout()
 	return metadata.PageForm{Width: d.pixels()[0], Height: d.pixels()[1], Bands: l.samples, Bits: l.bits, Format: int(l.format)}
 }
 
 // copySamples lets the kernel copy them, in parts so that the job can be stopped.
-func (p *pageFile) copySamples(ctx context.Context, to *os.File) error {
+func (p *pageFile) copySamples(ctx context.Context, to *os.File, from, end int64) error {
 	const part = 64 << 20
-	_, err := p.from.Seek(p.start, io.SeekStart)
-	for rest := p.size - p.start; rest > 0 && err == nil; rest -= part {
+	_, err := p.from.Seek(from, io.SeekStart)
+	for rest := end - from; rest > 0 && err == nil; rest -= part {
 		if _, err = io.CopyN(to, p.from, min(rest, part)); err == nil {
 			err = context.Cause(ctx)
 		}
@@ -150,10 +209,10 @@ func (p *pageFile) copySamples(ctx context.Context, to *os.File) error {
 	return err
 }
 
-// moved returns the directory for a file in which its strips lie by bytes later.
+// moved returns the directory for a file in which its strips or tiles lie by bytes later.
 func (d *directory) moved(by int64, big bool) (*node, error) {
 	var tables []metadata.Tag
-	for number, by := range map[uint16]int64{tagStripOffsets: by, tagStripByteCounts: 0} {
+	for number, by := range map[uint16]int64{d.tables()[0]: by, d.tables()[1]: 0} {
 		values, err := d.wholes(d.entries[number], maxSegments)
 		if err != nil {
 			return nil, err

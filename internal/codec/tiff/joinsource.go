@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"strings"
+	"unicode/utf16"
 
 	"halorun/internal/codec/metadata"
 )
@@ -57,31 +59,69 @@ func (s stackSource) page(number int) metadata.StackPage {
 	return p
 }
 
-// imageJTags returns ImageJ's own tags with the items that hold for the stack, such as the pages' labels and the
-// channels' colours. The header has a magic number, and then a type and a count for each group of items.
-func (s stackSource) imageJTags(stack Stack) []metadata.Tag {
+// imageJGroups yields the items in ImageJ's own tags by their type, such as the pages' labels and the channels'
+// colours. The header has a magic number, and then a type and a count for each group of items.
+func (s stackSource) imageJGroups(yield func(kind string, items [][]byte) bool) {
 	if s.first == nil || !bytes.HasPrefix(s.description, []byte("ImageJ=")) {
-		return nil
+		return
 	}
-	d, le := s.first, binary.LittleEndian
+	d := s.first
 	all, err := d.bytes(d.entries[tagImageJ], 64<<20)
 	var items [][]byte
 	for _, size := range d.list(tagImageJCounts, maxDirectories) {
 		if err != nil || size > uint64(len(all)) {
-			return nil
+			return
 		}
 		items, all = append(items, all[:size]), all[size:]
 	}
 	if len(items) == 0 || len(items[0]) < 4 || d.order.Uint32(items[0]) != 0x494a494a {
-		return nil
+		return
 	}
-	header, groups, items := []byte("JIJI"), items[0][4:], items[1:]
-	var sizes, data []byte
+	groups, items := items[0][4:], items[1:]
 	for ; len(groups) >= 8 && int(d.order.Uint32(groups[4:])) <= len(items); groups = groups[8:] {
 		kind, count := d.order.Uint32(groups), d.order.Uint32(groups[4:])
-		kept, numberBytes := stack.imageJItems(string(binary.BigEndian.AppendUint32(nil, kind)), items[:count])
-		if items = items[count:]; len(kept) > 0 {
-			header = le.AppendUint32(le.AppendUint32(header, kind), uint32(len(kept)))
+		if !yield(string(binary.BigEndian.AppendUint32(nil, kind)), items[:count]) {
+			return
+		}
+		items = items[count:]
+	}
+}
+
+// imageJChannels returns the colours of ImageJ's channels, and their names if all pages of a channel have the
+// same label.
+func (s stackSource) imageJChannels(stack Stack) []metadata.StackChannel {
+	if !stack.OME {
+		return nil
+	}
+	channels := make([]metadata.StackChannel, min(metadata.ImageJChannels(s.description), len(stack.Pages)))
+	for kind, items := range s.imageJGroups {
+		for c := range min(len(channels), len(items)) {
+			item, same := items[c], true
+			for i := c; i < len(items); i += len(channels) {
+				same = same && bytes.Equal(items[i], item)
+			}
+			if kind == "luts" && len(item) == 3*256 {
+				channels[c].Colour = []byte{item[255], item[511], item[767]}
+			} else if kind == "labl" && same {
+				text := make([]uint16, len(item)/2)
+				for i := range text {
+					text[i] = s.first.order.Uint16(item[2*i:])
+				}
+				channels[c].Name, _, _ = strings.Cut(string(utf16.Decode(text)), "\n")
+			}
+		}
+	}
+	return channels
+}
+
+// imageJTags returns ImageJ's own tags with the items that hold for the stack.
+func (s stackSource) imageJTags(stack Stack) []metadata.Tag {
+	d, le, header := s.first, binary.LittleEndian, []byte("JIJI")
+	var sizes, data []byte
+	for kind, items := range s.imageJGroups {
+		kept, numberBytes := stack.imageJItems(kind, items)
+		if len(kept) > 0 {
+			header = le.AppendUint32(le.AppendUint32(header, binary.BigEndian.Uint32([]byte(kind))), uint32(len(kept)))
 		}
 		for _, item := range kept {
 			sizes, data = le.AppendUint32(sizes, uint32(len(item))), append(data, item...)

@@ -17,19 +17,25 @@ func (o Output) maskBytes(rows int) int {
 	return rows * ((o.Width + 7) / 8)
 }
 
-// appendMaskDirectory appends the directory to the header, and returns the places of its tables.
-func (e *Encoder) appendMaskDirectory(header []byte) (_ []byte, offsetsAt, sizesAt int) {
+// maskDirectory returns the tags that do not depend on strips or tiles. kind is 0 or subfileReduced.
+func maskDirectory(width, height, kind, compression int) *node {
 	const transparencyMask = 4
 	n := new(node)
-	n.put(tagNewSubfileType, typeLong, subfileMask)
-	n.put(tagWidth, typeLong, e.out.Width)
-	n.put(tagHeight, typeLong, e.out.Height)
+	n.put(tagNewSubfileType, typeLong, subfileMask|kind)
+	n.put(tagWidth, typeLong, width)
+	n.put(tagHeight, typeLong, height)
 	n.put(tagBits, typeShort, 1)
-	n.put(tagCompression, typeShort, compressNone)
+	n.put(tagCompression, typeShort, compression)
 	n.put(tagPhotometric, typeShort, transparencyMask)
 	n.put(tagSamples, typeShort, 1)
-	n.put(tagRowsPerStrip, typeLong, min(e.rows, e.out.Height))
 	n.put(tagPlanar, typeShort, 1)
+	return n
+}
+
+// appendMaskDirectory appends the directory to the header, and returns the places of its tables.
+func (e *Encoder) appendMaskDirectory(header []byte) (_ []byte, offsetsAt, sizesAt int) {
+	n := maskDirectory(e.out.Width, e.out.Height, 0, compressNone)
+	n.put(tagRowsPerStrip, typeLong, min(e.rows, e.out.Height))
 	head, entry, _, _ := sizes(e.big)
 	first := header[len(begin(e.big)):]
 	putTable(first[head+entry*int(binary.LittleEndian.Uint16(first)):], e.big, 0, int64(len(header)))

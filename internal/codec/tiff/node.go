@@ -16,6 +16,7 @@ type node struct {
 	number uint16         // of the entry that points to this directory
 	tags   []metadata.Tag // with little-endian values
 	subs   []*node
+	below  []*node // SubIFDs
 }
 
 func (n *node) of(number uint16) *node {
@@ -130,6 +131,11 @@ func (n *node) entries(big bool) []metadata.Tag {
 		}
 		all = append(all, t)
 	}
+	if len(n.below) > 0 {
+		t := emptyTable(tagSubIFDs, len(n.below), big)
+		t.Type = map[bool]uint16{false: typeIFD, true: typeIFD8}[big]
+		all = append(all, t)
+	}
 	slices.SortStableFunc(all, func(a, b metadata.Tag) int { return cmp.Compare(a.Number, b.Number) })
 	return all
 }
@@ -143,7 +149,7 @@ func (n *node) append(b []byte, big bool, values func(number uint16, at int)) []
 // linkAt returns where the directory has the offset of the next one.
 func (n *node) linkAt(big bool) int {
 	head, entry, _, _ := sizes(big)
-	return head + entry*(len(n.tags)+len(n.subs))
+	return head + entry*(len(n.tags)+len(n.subs)+min(len(n.below), 1))
 }
 
 // appendAt is like append, for a b that begins at the aligned offset base of the file.
@@ -174,6 +180,7 @@ func (n *node) appendAt(b []byte, base int, big bool, values func(number uint16,
 			if values != nil {
 				values(t.Number, at)
 			}
+			below[t.Number] = at
 			at += aligned(len(t.Data))
 			continue
 		}
@@ -192,11 +199,11 @@ func (n *node) appendAt(b []byte, base int, big bool, values func(number uint16,
 		}
 	}
 	for _, s := range n.subs {
-		if p := b[below[s.number]:]; big {
-			le.PutUint64(p, uint64(base+len(b)))
-		} else {
-			le.PutUint32(p, uint32(base+len(b)))
-		}
+		putTable(b[below[s.number]:], big, 0, int64(base+len(b)))
+		b = s.appendAt(b, base, big, nil)
+	}
+	for i, s := range n.below {
+		putTable(b[below[tagSubIFDs]:], big, i, int64(base+len(b)))
 		b = s.appendAt(b, base, big, nil)
 	}
 	return b

@@ -42,10 +42,12 @@ const (
 	Deflate  Compression = "deflate"
 	Zstd     Compression = "zstd"
 	PackBits Compression = "packbits"
+	JPEG     Compression = "jpeg" // only in tiles
 )
 
 var compressionNumbers = map[Compression]uint16{
 	"": compressNone, None: compressNone, LZW: compressLZW, Deflate: compressDeflate, Zstd: compressZstd, PackBits: compressPackBits,
+	JPEG: compressJPEG,
 }
 
 // Check returns an error if the picture cannot be written.
@@ -53,7 +55,7 @@ func (o Output) Check() error {
 	number, ok := compressionNumbers[o.Compression]
 	most := map[Compression]int{Deflate: 9, Zstd: 22}[o.Compression]
 	switch {
-	case !ok:
+	case !ok || o.Compression == JPEG:
 		return fmt.Errorf("unsupported TIFF compression %q; supported: none, lzw, deflate, zstd and packbits", o.Compression)
 	case o.Width < 1 || o.Height < 1 || o.colours() < 1 || o.Channels > math.MaxUint16:
 		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; both sides must be at least 1, and the channels from 1 to 65535", o.Width, o.Height, o.Channels)
@@ -85,6 +87,8 @@ func (o Output) photometric() (meaning, samples int) {
 	switch {
 	case o.Palette != nil:
 		return colourMap, 1
+	case o.colours() == 3 && o.Compression == JPEG:
+		return colourYCbCr, 3
 	case o.colours() == 3 || o.colours() == 4 && !o.Alpha:
 		return colourRGB, 3
 	}
@@ -117,6 +121,14 @@ const openStrips = 1 << 20
 // It is padded to a multiple of align bytes. offsetsAt and sizesAt are the places of the tables of
 // strips, which the caller must fill.
 func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, offsetsAt, sizesAt int) {
+	n := o.directory(big)
+	n.put(tagRowsPerStrip, typeLong, perStrip)
+	b, offsetsAt, sizesAt = n.appendWithTables(begin(big), strips, big)
+	return pad(b, (len(b)+align-1)/align*align), offsetsAt, sizesAt
+}
+
+// directory returns the tags that do not depend on strips or tiles.
+func (o Output) directory(big bool) *node {
 	n := tagsOf(o.Meta, big)
 	put := n.put
 	photometric, colours := o.photometric()
@@ -127,7 +139,6 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 	put(tagPhotometric, typeShort, photometric)
 	put(tagOrientation, typeShort, 1)
 	put(tagSamples, typeShort, o.Channels)
-	put(tagRowsPerStrip, typeLong, perStrip)
 	put(tagPlanar, typeShort, 1)
 	if extra := make([]int, o.Channels-colours); len(extra) > 0 {
 		if o.Alpha {
@@ -146,13 +157,24 @@ func (o Output) header(perStrip, strips int, big bool, align int) (b []byte, off
 	if o.predictor() > 1 {
 		put(tagPredictor, typeShort, o.predictor())
 	}
-	b, offsetsAt, sizesAt = n.appendWithTables(begin(big), strips, big)
-	return pad(b, (len(b)+align-1)/align*align), offsetsAt, sizesAt
+	return n
 }
 
-// put adds a tag of type typeShort or typeLong.
+// describe replaces the description, unless the text is nil.
+func (n *node) describe(text []byte) {
+	if text != nil {
+		n.dropDescription()
+		n.tags = append(n.tags, metadata.Tag{Number: tagDescription, Type: typeASCII, Count: uint64(len(text) + 1), Data: slices.Concat(text, []byte{0})})
+	}
+}
+
+func (n *node) dropDescription() {
+	n.tags = slices.DeleteFunc(n.tags, func(t metadata.Tag) bool { return t.Number == tagDescription })
+}
+
+// put adds a tag of type typeShort, typeLong or typeRational, which takes two values each.
 func (n *node) put(number, kind uint16, values ...int) {
-	t := metadata.Tag{Number: number, Type: kind, Count: uint64(len(values))}
+	t := metadata.Tag{Number: number, Type: kind, Count: uint64(len(values) * partOfType(kind) / sizeOfType(kind))}
 	for _, v := range values {
 		if kind == typeShort {
 			t.Data = binary.LittleEndian.AppendUint16(t.Data, uint16(v))

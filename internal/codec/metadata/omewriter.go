@@ -1,0 +1,217 @@
+package metadata
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/xml"
+	"fmt"
+	"html"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/kernels/dtype"
+)
+
+// OMEForm says how an OME-TIFF stores a picture.
+type OMEForm struct {
+	Width, Height, Bands int
+	Type                 dtype.Type
+	Alpha                bool // the last band
+	Apart                bool // each band has a directory of its own
+}
+
+// The start and end of new OME-XML.
+const (
+	omeBegin = `<?xml version="1.0" encoding="UTF-8"?><OME xmlns="http://www.openmicroscopy.org/Schemas/OME/2016-06" ` +
+		`xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://www.openmicroscopy.org/Schemas/OME/2016-06 ` +
+		`http://www.openmicroscopy.org/Schemas/OME/2016-06/ome.xsd" Creator="Halorun">`
+	omeEnd = "</OME>"
+)
+
+// OMEXML returns the description of an OME-TIFF with one picture. It keeps OME-XML that the metadata has, and
+// translates other descriptions.
+func (m Metadata) OMEXML(f OMEForm) []byte {
+	images := omeImages(parseTree(m.tiffDescription()), 1)
+	if len(images) != 1 || !isOME(images[0].root.source) {
+		images = omeImages(parseTree(m.translated()), 1)
+	}
+	root, p := images[0].root, images[0].pixels
+	prefix, planes := p.prefix(), 1
+	if f.Apart {
+		planes = f.Bands
+	}
+	var b strings.Builder
+	b.WriteString(p.start("ID", cmp.Or(p.get("ID"), "Pixels:0"), "DimensionOrder", cmp.Or(p.get("DimensionOrder"), "XYCZT"), "Type", omeType(f.Type),
+		"SizeX", f.Width, "SizeY", f.Height, "SizeZ", 1, "SizeC", f.Bands, "SizeT", 1, "Interleaved", f.Bands > planes, "BigEndian", false))
+	channels, names := p.all("Channel"), m.bandNames(f)
+	for i := range planes {
+		c := &node{name: xml.Name{Space: p.name.Space, Local: "Channel"}}
+		if len(channels) == planes {
+			c = channels[i]
+		}
+		b.WriteString(c.rewritten("ID", fmt.Sprint("Channel:0:", i), "Name", cmp.Or(c.get("Name"), escaped(names[i])), "SamplesPerPixel", f.Bands/planes))
+	}
+	for i := range planes {
+		b.WriteString(tiffData(prefix, i, [3]int{0, i, 0}, 1))
+	}
+	for _, plane := range p.all("Plane") {
+		if plane.count("TheC", 0) < planes {
+			b.Write(plane.with(nil))
+		}
+	}
+	b.WriteString("</" + fullName(p.name) + ">")
+	return edited(root.source, append(root.unset("UUID"), edit{p.outer, b.String()}))
+}
+
+func tiffData(prefix string, directory int, first [3]int, planes int) string {
+	return fmt.Sprintf(`<%sTiffData IFD="%d" FirstZ="%d" FirstC="%d" FirstT="%d" PlaneCount="%d"/>`, prefix, directory, first[0], first[1], first[2], planes)
+}
+
+// tiffDescription returns the description that a TIFF gets.
+func (m Metadata) tiffDescription() []byte {
+	text := m.description()
+	if i := slices.IndexFunc(m.Texts, isComment); len(text) == 0 && i >= 0 {
+		return []byte(m.Texts[i].Text)
+	}
+	return text
+}
+
+// translated returns OME-XML with what a description of another kind says. Its element Pixels is incomplete.
+func (m Metadata) translated() []byte {
+	text, size := m.tiffDescription(), m.physicalSize()
+	var instrument, inImage, scale, inPixels string
+	if size != nil {
+		scale = measure("PhysicalSizeX", size.X, size.Unit) + measure("PhysicalSizeY", size.Y, size.Unit)
+	}
+	switch {
+	case isImageJ(text):
+		d := readImageJ(text)
+		more, position := d.inOME(size)
+		if scale += more; position != "" {
+			inPixels = `<Plane TheZ="0" TheC="0" TheT="0"` + position + "/>"
+		}
+		if d.value("cf") == "" { // OME has no place for a calibration of values
+			text = nil
+		}
+	case isSlide(text):
+		s := AperioSlide(text)
+		if lens := number([]byte(s.property("AppMag"))); lens > 0 {
+			instrument = `<Instrument ID="Instrument:0"><Objective ID="Objective:0" NominalMagnification="` + decimal(lens) + `"/></Instrument>`
+			inImage = `<InstrumentRef ID="Instrument:0"/><ObjectiveSettings ID="Objective:0"/>`
+		}
+		// Later jobs do not update this text, so it must not depend on the scale.
+		text = []byte(strings.Join(s.Moved([2]float64{}).Properties, "|"))
+	case describesAxes(text):
+		text = nil
+	}
+	if len(text) > 0 {
+		inImage = "<Description>" + escaped(string(text)) + "</Description>" + inImage
+	}
+	return []byte(omeBegin + instrument + `<Image ID="Image:0">` + inImage + "<Pixels" + scale + ">" + inPixels + "</Pixels></Image>" + omeEnd)
+}
+
+// physicalSize returns the size of a pixel in one of OME's units, or nil.
+func (m Metadata) physicalSize() *PixelSize {
+	const screen = 250 // µm; many programs write 72 or 96 dpi if they know nothing
+	s := m.PixelSize()
+	if s == nil || omeLength(s.Unit) == "" || s.Source == "resolution" && s.X > screen {
+		return nil
+	}
+	s.Unit = omeLength(s.Unit)
+	return s
+}
+
+// OMEResolution returns the resolution for a file whose description is OMEXML. ImageJ's has its unit in the
+// description that this replaces.
+func (m Metadata) OMEResolution() *Resolution {
+	if s := m.physicalSize(); s != nil && (s.Source == "imagej" || s.Source == "ome" && m.Resolution == nil) {
+		return cmp.Or(Slide{Microns: [2]float64{s.X * micrometres[s.Unit], s.Y * micrometres[s.Unit]}}.Resolution(), m.Resolution)
+	}
+	return m.Resolution
+}
+
+// omeLength returns OME's name for a unit of length, or "".
+func omeLength(unit string) string {
+	switch unit = unitName(unit); unit {
+	case "pm", "Å", "nm", "µm", "mm", "cm", "m", "km", "in", "ft":
+		return unit
+	}
+	return map[string]string{"inch": "in", "inches": "in", "meter": "m", `\u00C5`: "Å", "\xc5": "Å"}[unit]
+}
+
+// inOME returns the attributes of the elements Pixels and Plane for what ImageJ says besides the size of a pixel.
+func (d imageJ) inOME(size *PixelSize) (pixels, plane string) {
+	seconds := map[string]string{"": "s", "s": "s", "sec": "s", "ms": "ms", "msec": "ms", "min": "min", "h": "h", "hr": "h", "hour": "h"}
+	pixels = measure("TimeIncrement", number([]byte(d.value("finterval"))), seconds[d.value("tunit")])
+	if size == nil || !d.scaled() {
+		return pixels, ""
+	}
+	z, unit := number([]byte(strings.TrimPrefix(d.value("spacing"), "-"))), omeLength(cmp.Or(d.value("zunit"), d.value("unit")))
+	origin := func(name string) float64 {
+		v, _ := strconv.ParseFloat(d.value(name), 64) // without the line it is 0
+		return -v
+	}
+	return pixels + measure("PhysicalSizeZ", z, unit), measure("PositionX", origin("xorigin")*size.X, size.Unit) +
+		measure("PositionY", origin("yorigin")*size.Y, size.Unit) + measure("PositionZ", origin("zorigin")*z, unit)
+}
+
+// measure returns the attributes for a value and its unit, or "" if one is missing.
+func measure(name string, v float64, unit string) string {
+	if v == 0 || !finite(v) || unit == "" {
+		return ""
+	}
+	return fmt.Sprintf(` %s="%s" %[1]sUnit="%[3]s"`, name, decimal(v), unit)
+}
+
+// bandNames returns what GDAL or a scanner call the bands that are channels of their own.
+func (m Metadata) bandNames(f OMEForm) map[int]string {
+	names := make(map[int]string)
+	if f.Bands > 1 && !f.Apart {
+		return names
+	}
+	if text := m.description(); isSlide(text) && f.Bands == 1 {
+		names[0] = cmp.Or(AperioSlide(text).property("Biomarker"), AperioSlide(text).property("Name"))
+	}
+	if f.Alpha {
+		names[f.Bands-1] = "alpha"
+	}
+	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+		if n := parseTree(item); n != nil && n.get("role") == "description" {
+			names[n.count("sample", -1)] = html.UnescapeString(html.UnescapeString(n.content())) // GDAL escapes twice
+		}
+	}
+	return names
+}
+
+func (s Slide) property(name string) string {
+	for _, p := range s.Properties {
+		if key, value, _ := strings.Cut(p, "="); strings.TrimSpace(key) == name {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
+
+func escaped(text string) string {
+	var b bytes.Buffer
+	_ = xml.EscapeText(&b, []byte(AnyText([]byte(text)))) // a buffer cannot fail
+	return b.String()
+}
+
+// OverviewDescriptions returns the description of a picture that overviews follow, and a function for those of
+// the overviews. Each is nil if nothing needs to change. Without them, tifffile takes overviews for planes.
+func (m Metadata) OverviewDescriptions(bands int) (page []byte, overview func(width, height int) []byte) {
+	text := m.tiffDescription()
+	if isImageJ(text) {
+		d := readImageJ(text).without("images")
+		d[0] = strings.TrimSuffix(d[0], "\n") + "\nimages=1\n"
+		page = []byte(strings.Join(d, ""))
+	}
+	return page, func(width, height int) []byte {
+		if !describesAxes(text) || DescribesStack(text) {
+			return nil
+		}
+		return []byte(`{"shape": [` + strings.Join(Picture{Width: width, Height: height, Bands: make([]Band, bands)}.shape(), ", ") + "]}")
+	}
+}

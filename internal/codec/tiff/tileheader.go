@@ -1,0 +1,183 @@
+package tiff
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+)
+
+// Header implements pyramid.File. Every flavour has the order of a COG: all directories, their tables, and the
+// levels from the smallest on. So a viewer finds its first picture at the start of the file.
+func (t *Tiles) Header(pieces [][]uint32) (header []byte, starts []int64, err error) {
+	h := tileHeader{Tiles: t, pieces: pieces, starts: make([]int64, len(pieces)), big: t.Big}
+	if h.description, h.overview = t.Meta.OverviewDescriptions(t.tile.out.Channels); len(pieces) == 1 {
+		h.description = nil
+	}
+	if h.meta = t.Meta; t.Flavour == OME {
+		h.description = t.Meta.OMEXML(metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.Channels, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1})
+		h.meta.Resolution = t.Meta.OMEResolution()
+	}
+	if h.place() > math.MaxUint32 && !h.big {
+		h.big = true
+		h.place()
+	}
+	return append(h.directories(), h.tables...), h.starts, nil
+}
+
+// tileHeader makes the header of Tiles. Its size does not depend on the offsets in it, so a first version
+// gives the offsets for the second.
+type tileHeader struct {
+	*Tiles
+	pieces      [][]uint32
+	meta        metadata.Metadata
+	description []byte // replaces that of meta, unless nil
+	overview    func(width, height int) []byte
+	big         bool
+
+	starts   []int64 // of the levels
+	tablesAt int64
+	tables   []byte
+}
+
+// place sets the offsets, and returns the size of the file.
+func (h *tileHeader) place() int64 {
+	h.tablesAt = int64(len(h.directories()))
+	at := h.tablesAt + int64(len(h.tables))
+	for level, pieces := range slices.Backward(h.pieces) {
+		h.starts[level] = at
+		for _, n := range pieces {
+			at += int64(n)
+		}
+	}
+	return at
+}
+
+// directories returns the file up to the tables, and makes these.
+func (h *tileHeader) directories() []byte {
+	h.tables = h.tables[:0]
+	all := make([][]*node, h.layout.Pieces) // by piece and level
+	for level := range h.pieces {
+		for piece, tables := range h.tablesOf(level) {
+			n := h.directory(level, piece)
+			n.tags = append(n.tags, tables...)
+			all[piece] = append(all[piece], n)
+		}
+	}
+	var chain, overviews []*node
+	for _, levels := range all {
+		if chain = append(chain, levels[0]); h.Flavour == OME {
+			levels[0].below = levels[1:]
+		} else {
+			overviews = append(overviews, levels[1:]...)
+		}
+	}
+	_, _, link, _ := sizes(h.big)
+	b := append(begin(h.big), h.ghost()...)
+	b = pad(b, len(b)+len(b)%2)
+	for _, n := range append(chain, overviews...) {
+		putTable(b[link:], h.big, 0, int64(len(b)))
+		link = len(b) + n.linkAt(h.big)
+		b = n.append(b, h.big, nil)
+	}
+	return pad(b, aligned(len(b)))
+}
+
+// ghost returns the text with which GDAL announces the order of a COG.
+func (t *Tiles) ghost() string {
+	if t.Flavour != COG {
+		return ""
+	}
+	// The space leaves room for YES, which GDAL writes when it changes the file.
+	text := "LAYOUT=IFDS_BEFORE_DATA\nBLOCK_ORDER=ROW_MAJOR\nBLOCK_LEADER=SIZE_AS_UINT4\nBLOCK_TRAILER=LAST_4_BYTES_REPEATED\nKNOWN_INCOMPATIBLE_EDITION=NO\n "
+	if t.mask != nil {
+		text += "MASK_INTERLEAVED_WITH_IMAGERY=YES\n"
+	}
+	return fmt.Sprintf("GDAL_STRUCTURAL_METADATA_SIZE=%06d bytes\n%s", len(text), text)
+}
+
+// tablesOf returns the tags with the offsets and sizes of a level's tiles, for each piece.
+func (h *tileHeader) tablesOf(level int) [][]metadata.Tag {
+	all, frame := make([][]metadata.Tag, h.layout.Pieces), int64(0)
+	if h.Flavour == COG {
+		frame = frameBytes
+	}
+	tiles, at := len(h.pieces[level])/len(all), h.starts[level]
+	for piece := range all {
+		all[piece] = []metadata.Tag{emptyTable(tagTileOffsets, tiles, h.big), emptyTable(tagTileByteCounts, tiles, false)}
+	}
+	for i, n := range h.pieces[level] {
+		tags := all[i%len(all)]
+		putTable(tags[0].Data, h.big, i/len(all), at+frame)
+		putTable(tags[1].Data, false, i/len(all), int64(n)-2*frame)
+		at += int64(n)
+	}
+	_, _, _, inline := sizes(h.big)
+	for _, tags := range all {
+		for i, t := range tags {
+			if len(t.Data) > inline { // the entry holds the table's offset instead
+				tags[i].Data = make([]byte, inline)
+				putTable(tags[i].Data, h.big, 0, h.tablesAt+int64(len(h.tables)))
+				h.tables = pad(append(h.tables, t.Data...), aligned(len(h.tables)+len(t.Data)))
+			}
+		}
+	}
+	return all
+}
+
+// directory returns that of a plane or of the mask, without its tables.
+func (h *tileHeader) directory(level, piece int) (n *node) {
+	size, kind := h.layout.Levels[level], min(level, subfileReduced)
+	if piece == h.planes {
+		n = maskDirectory(size.Width, size.Height, kind, compressDeflate)
+	} else {
+		picture := h.tile.out
+		picture.Width, picture.Height, picture.Meta = size.Width, size.Height, h.metaOf(level, piece)
+		if n = picture.directory(h.big); level > 0 {
+			n.put(tagNewSubfileType, typeLong, kind)
+		}
+		if level+piece == 0 {
+			n.describe(h.description)
+		} else if h.Flavour != OME {
+			n.describe(h.overview(size.Width, size.Height))
+		}
+		h.putJPEG(n)
+	}
+	n.put(tagTileWidth, typeLong, h.Side)
+	n.put(tagTileHeight, typeLong, h.Side)
+	return n
+}
+
+// metaOf returns the metadata of a directory. The first one has all of it.
+func (h *tileHeader) metaOf(level, plane int) metadata.Metadata {
+	m := h.meta
+	if h.planes > 1 {
+		m.ICC = nil // it is for RGB
+	}
+	if level+plane == 0 {
+		return m
+	}
+	rest := metadata.Metadata{Geo: slices.DeleteFunc(slices.Clone(m.Geo), func(t metadata.Tag) bool {
+		return t.Number == tagGDALMetadata || level > 0 && t.Number != tagGDALNoData
+	})}
+	if r, size := m.Resolution, h.layout.Levels[level]; r != nil {
+		part := ratio([2]int{size.Width, size.Height}, [2]int{h.Width, h.Height})
+		rest.Resolution = &metadata.Resolution{X: r.X * part[0], Y: r.Y * part[1], Unit: r.Unit}
+	}
+	return rest
+}
+
+// putJPEG adds the tags of tiles in JPEG, if they are.
+func (t *Tiles) putJPEG(n *node) {
+	if t.jpeg == nil {
+		return
+	}
+	tables := t.jpeg.Tables()
+	n.tags = append(n.tags, metadata.Tag{Number: tagJPEGTables, Type: typeOpaque, Count: uint64(len(tables)), Data: tables})
+	if t.tile.out.Channels == 3 {
+		across, down := t.jpeg.Subsampling()
+		n.put(tagYCbCrSubsampling, typeShort, across, down)
+		n.put(tagReferenceBlackWhite, typeRational, 0, 1, 255, 1, 128, 1, 255, 1, 128, 1, 255, 1)
+	}
+}

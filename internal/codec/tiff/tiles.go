@@ -1,0 +1,235 @@
+package tiff
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/jpeg"
+	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
+)
+
+// Flavour says where a tiled file has its levels, and what else readers may rely on.
+type Flavour int
+
+// The flavours.
+const (
+	Plain Flavour = iota // levels follow the picture in the chain of directories
+	OME                  // levels are in SubIFDs, and the description is OME-XML
+	COG                  // Plain, with GDAL's promises about the order of the bytes
+)
+
+// Tiled describes a file of tiles.
+type Tiled struct {
+	Output
+	Flavour  Flavour
+	Side     int  // of a tile
+	Pyramid  bool // with levels, until one tile suffices
+	Quality  int  // of JPEG
+	Fineness *jpeg.Fineness
+}
+
+// Tiles is the pyramid.File of a TIFF. The pieces of a block are its tiles, one for each plane, and then its mask.
+type Tiles struct {
+	Tiled
+	layout  grid.Layout
+	planes  int      // 1, or one for each band
+	tile    *Encoder // of a picture that is one tile of one plane, in one strip
+	mask    *Encoder // the same for the bytes of a mask; may be nil
+	jpeg    *jpeg.Encoder
+	buffers sync.Pool // of *tileBuffer
+}
+
+// maxTileBytes also holds for a picture that is smaller than a tile, since tiles are padded.
+const maxTileBytes = 128 << 20
+
+// NewTiles returns the container, or an error if the picture cannot be written in this way.
+func NewTiles(o Tiled) (*Tiles, error) {
+	t := &Tiles{Tiled: o, planes: 1}
+	t.buffers.New = func() any { return new(tileBuffer) }
+	whole := o.Output
+	whole.Compression, whole.Level, whole.Masked = None, 0, ""
+	if err := whole.Check(); err != nil {
+		return nil, err
+	}
+	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette,
+		Compression: o.Compression, Level: o.Level, Predictor: o.predictor()}
+	switch {
+	case o.Flavour == OME && o.colours() != 1 && o.colours() != 3: // programs for microscopes expect a directory for each channel
+		t.planes, tile.Channels, tile.Alpha = o.Channels, 1, false
+	case t.alphaAsMask():
+		tile.Channels, tile.Alpha = o.colours(), false
+	}
+	if o.Flavour == OME && o.Predictor == 0 && tile.Predictor == 3 { // Bio-Formats refuses it
+		tile.Predictor = 1
+	}
+	switch {
+	case o.Side < 16 || o.Side%16 != 0:
+		return nil, option.Errorf("block", " %d: the tiles of a TIFF must be a multiple of 16, such as 256 or 512", o.Side)
+	case o.Side > maxTileBytes/tile.pixelBytes()/o.Side:
+		return nil, option.Errorf("block", " %d: a tile of this picture would have more than %d MiB; choose a smaller one", o.Side, maxTileBytes>>20)
+	}
+	if err := t.prepare(tile); err != nil {
+		return nil, err
+	}
+	full := grid.Size{Width: o.Width, Height: o.Height}
+	t.layout = grid.Layout{Levels: []grid.Size{full}, Block: grid.Size{Width: o.Side, Height: o.Side}, Pieces: t.planes}
+	if o.Pyramid {
+		t.layout.Levels = grid.Down.Levels(full, o.Side)
+	}
+	if o.Masked != "" || t.alphaAsMask() {
+		t.mask = newStripEncoder(Output{Width: o.Side / 8, Height: o.Side, Channels: 1, Compression: Deflate, Predictor: 1})
+		t.layout.Pieces++
+	}
+	return t, nil
+}
+
+// alphaAsMask reports whether a mask stands for alpha, which JPEG cannot hold. GDAL writes such a COG, too.
+func (t *Tiles) alphaAsMask() bool { return t.Alpha && t.Compression == JPEG && t.Flavour == COG }
+
+// prepare makes the encoders of a tile.
+func (t *Tiles) prepare(tile Output) (err error) {
+	t.tile = newStripEncoder(tile)
+	switch {
+	case tile.Compression != JPEG:
+		return tile.Check()
+	case t.Type != dtype.Uint8:
+		err = fmt.Errorf("%s samples; use deflate or zstd, or convert them with option depth=8 or option scale=auto", t.Type)
+	case t.Palette != nil:
+		err = errors.New("the indexes of a palette; use deflate or zstd, or get the colours with option depth=8")
+	case t.Alpha && !t.alphaAsMask():
+		err = errors.New("alpha; use deflate or zstd, or add option background=white")
+	case tile.Channels != 1 && tile.Channels != 3:
+		err = fmt.Errorf("%d bands; use deflate or zstd, or choose 1 or 3 with option bands", tile.Channels)
+	default:
+		t.jpeg, err = jpeg.NewEncoder(jpeg.Options{Width: t.Side, Height: t.Side, Channels: tile.Channels, Quality: t.Quality, Fineness: t.Fineness})
+		return err
+	}
+	return option.Errorf("compression", " jpeg cannot hold %v", err)
+}
+
+// Layout implements pyramid.Container.
+func (t *Tiles) Layout() grid.Layout { return t.layout }
+
+// Encode implements pyramid.Container.
+func (t *Tiles) Encode(dst []byte, sizes []uint32, _ grid.Block, rows [][]byte) (_ []byte, err error) {
+	b := t.buffers.Get().(*tileBuffer)
+	defer t.buffers.Put(b)
+	le := binary.LittleEndian
+	for piece := range sizes {
+		start := len(dst)
+		if t.Flavour == COG {
+			dst = le.AppendUint32(dst, 0)
+		}
+		switch {
+		case piece == t.planes:
+			dst, err = t.mask.encodeStrip(dst, t.maskOf(b, rows))
+		case t.jpeg != nil:
+			dst, err = t.jpeg.AppendAbbreviated(dst, t.padded(b, rows, piece))
+		default:
+			dst, err = t.tile.encodeStrip(dst, t.padded(b, rows, piece))
+		}
+		if err != nil {
+			return dst, err
+		}
+		if t.Flavour == COG {
+			le.PutUint32(dst[start:], uint32(len(dst)-start-frameBytes))
+			dst = append(dst, dst[len(dst)-frameBytes:]...)
+		}
+		sizes[piece] = uint32(len(dst) - start)
+	}
+	return dst, nil
+}
+
+// frameBytes is the size of what stands before a tile of a COG, its length, and after it, a copy of its end.
+const frameBytes = 4
+
+// tileBuffer holds a tile that is not a part of the block's rows as they are.
+type tileBuffer struct {
+	bytes []byte
+	rows  [][]byte
+}
+
+func (b *tileBuffer) shaped(height, rowBytes int) [][]byte {
+	b.bytes, b.rows = sized(b.bytes, height*rowBytes), slices.Grow(b.rows[:0], height)[:height]
+	for y := range b.rows {
+		b.rows[y] = b.bytes[y*rowBytes:][:rowBytes]
+	}
+	return b.rows
+}
+
+// padded returns the whole tile of a plane.
+func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane int) [][]byte {
+	pixel, width := t.tile.out.pixelBytes(), len(rows[0])/t.pixelBytes()
+	if pixel == t.pixelBytes() && width == t.Side && len(rows) == t.Side {
+		return rows
+	}
+	across, down := width, len(rows)
+	if t.jpeg != nil {
+		// An edge would ring within its MCU of 16 pixels, and decoders blend chroma from 2 pixels away.
+		across, down = min((across+2+15)&^15, t.Side), min((down+2+15)&^15, t.Side)
+	}
+	tile := b.shaped(t.Side, t.Side*pixel)
+	for y, row := range rows {
+		to := tile[y]
+		pick(to[:width*pixel], row[plane*pixel:], pixel, t.pixelBytes())
+		for i := width * pixel; i < across*pixel; i++ {
+			to[i] = to[i-pixel]
+		}
+		clear(to[across*pixel:])
+	}
+	for _, to := range tile[len(rows):down] {
+		copy(to, tile[len(rows)-1])
+	}
+	clear(b.bytes[down*t.Side*pixel:])
+	return tile
+}
+
+// pick fills dst with the first size bytes of each step.
+func pick(dst, row []byte, size, step int) {
+	switch size {
+	case step:
+		copy(dst, row)
+	case 1:
+		pickSamples[uint8](dst, row, step)
+	case 2:
+		pickSamples[uint16](dst, row, step/2)
+	case 4:
+		pickSamples[uint32](dst, row, step/4)
+	default:
+		for x := range len(dst) / size {
+			copy(dst[x*size:][:size], row[x*step:])
+		}
+	}
+}
+
+func pickSamples[T uint8 | uint16 | uint32](dst, row []byte, step int) {
+	to, from := dtype.View[T](dst), dtype.View[T](row)
+	for x := range to {
+		to[x] = from[x*step]
+	}
+}
+
+// maskOf returns the whole tile of a block's mask.
+func (t *Tiles) maskOf(b *tileBuffer, rows [][]byte) [][]byte {
+	tile, block := b.shaped(t.Side, t.Side/8), t.Output
+	clear(b.bytes)
+	block.Width = len(rows[0]) / t.pixelBytes()
+	for y, row := range rows {
+		if t.Masked != "" {
+			block.appendMask(tile[y][:0], row)
+		}
+		for x := 0; t.alphaAsMask() && x < block.Width; x++ {
+			if bit := byte(0x80) >> (x % 8); row[(x+1)*t.Channels-1] == 0 {
+				tile[y][x/8] &^= bit
+			} else if t.Masked == "" {
+				tile[y][x/8] |= bit
+			}
+		}
+	}
+	return tile
+}

@@ -195,12 +195,7 @@ func (r *Rank) writeFolder(ctx context.Context, folder pyramid.Folder, own []cas
 	if err != nil || !r.isHead() {
 		return err
 	}
-	for _, e := range folder.Metadata() {
-		if err := r.putFile(e.Name, e.Content); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.sink.failed(raster.PutMetadata(r.life, r.sink.file, folder))
 }
 
 func (r *Rank) putFile(name string, content []byte) error {

@@ -71,19 +71,29 @@ func (w *blockWriter) writeFolder(f pyramid.Folder) error {
 			return err
 		}
 	}
-	for _, e := range f.Metadata() {
-		if err := put(e.Name, e.Content); err != nil {
-			return err
-		}
+	return PutMetadata(w.to.Context, w.to.Writer, f)
+}
+
+var errNoFolder = errors.New("the result is a folder, which cannot be written to a stream or a file")
+
+// PutMetadata completes a picture that is a folder, after all its blocks were Put.
+func PutMetadata(ctx context.Context, w storage.Writer, f pyramid.Folder) error {
+	folder, ok := w.(storage.FolderWriter)
+	if !ok {
+		return errNoFolder
 	}
-	return nil
+	files, err := f.Metadata(func(name string) ([]byte, error) { return folder.Get(ctx, name) })
+	for i := 0; err == nil && i < len(files); i++ {
+		err = folder.Put(ctx, files[i].Name, files[i].Content)
+	}
+	return err
 }
 
 // Put writes a file of a picture that is a folder.
 func Put(ctx context.Context, w storage.Writer, name string, content []byte) error {
 	folder, ok := w.(storage.FolderWriter)
 	if !ok {
-		return errors.New("the result is a folder, which cannot be written to a stream or a file")
+		return errNoFolder
 	}
 	return folder.Put(ctx, name, content)
 }

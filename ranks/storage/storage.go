@@ -90,6 +90,8 @@ type FolderWriter interface {
 	Writer
 	// Put writes a whole file. Its name may lead through folders. Writing the same content again is harmless.
 	Put(ctx context.Context, name string, content []byte) error
+	// Get returns a file that any writer has put, or fs.ErrNotExist.
+	Get(ctx context.Context, name string) ([]byte, error)
 }
 
 // MarkFile is the file by which processes recognise a draft that is a folder. Commit leaves it out.

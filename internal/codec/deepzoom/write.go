@@ -54,7 +54,7 @@ func (w *Writer) Name(b pyramid.Block, _ int) string {
 }
 
 // Metadata implements pyramid.Folder.
-func (w *Writer) Metadata() []pyramid.Entry {
+func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
 	return []pyramid.Entry{{Name: "picture.dzi", Content: fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
 <Image xmlns="http://schemas.microsoft.com/deepzoom/2008"
   Format="%s"
@@ -65,7 +65,7 @@ func (w *Writer) Metadata() []pyramid.Entry {
     Width="%d"
   />
 </Image>
-`, w.suffix(), w.layout.Overlap, w.layout.Block.Width, "\n", w.Height, w.Width)}}
+`, w.suffix(), w.layout.Overlap, w.layout.Block.Width, "\n", w.Height, w.Width)}}, nil
 }
 
 // Encode implements pyramid.Container.

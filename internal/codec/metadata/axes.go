@@ -123,15 +123,11 @@ func (m omeImage) fill(a *Axes) {
 		}
 		break
 	}
-	var window [2]float64
-	if bits := p.count("SignificantBits", 0); bits%8 != 0 && bits < 32 && strings.HasPrefix(p.get("Type"), "uint") {
-		window[1] = float64(int(1)<<bits - 1)
-	}
 	channels := p.all("Channel")
 	for _, n := range channels {
-		c := Channel{Name: html.UnescapeString(n.get("Name")), Window: window}
+		c := Channel{Name: html.UnescapeString(n.get("Name"))}
 		if m.bands > 1 && len(channels) != m.sizes[1]*m.bands { // it stands for red, green and blue together
-			a.Channels = append(a.Channels, slices.Repeat([]Channel{{Window: window}}, min(m.bands, 4))...)
+			a.Channels = append(a.Channels, make([]Channel, min(m.bands, 4))...)
 			continue
 		}
 		if rgba, err := strconv.ParseInt(n.get("Color"), 10, 64); err == nil {

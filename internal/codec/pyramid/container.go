@@ -23,8 +23,11 @@ type Folder interface {
 	Name(b Block, piece int) string
 	// Metadata returns the other files. They are written last, in this order. Without the very last one, no
 	// reader takes the folder for a picture.
-	Metadata() []Entry
+	Metadata(ReadFile) ([]Entry, error)
 }
+
+// ReadFile returns a file that was written to a Folder, or fs.ErrNotExist.
+type ReadFile func(name string) ([]byte, error)
 
 // Entry is a file of a Folder.
 type Entry struct {

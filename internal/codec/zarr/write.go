@@ -96,11 +96,11 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Block, rows [][]by
 
 // Name implements pyramid.Folder.
 func (w *Writer) Name(b pyramid.Block, piece int) string {
-	return w.Folder(b.Level, 0, piece, 0) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
+	return w.folder(b.Level, 0, piece, 0) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
 }
 
-// Folder returns the name of the folder with the files of one channel of one plane.
-func (w *Writer) Folder(level, t, c, z int) string {
+// folder returns the name of the folder with the files of one channel of one plane.
+func (w *Writer) folder(level, t, c, z int) string {
 	name := strconv.Itoa(level)
 	if !w.Old {
 		name += "/c"

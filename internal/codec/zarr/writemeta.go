@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
@@ -40,28 +41,41 @@ func (w *Writer) axes(level int) (axes []writtenAxis) {
 }
 
 // Metadata implements pyramid.Folder.
-func (w *Writer) Metadata() (files []pyramid.Entry) {
-	add := func(name string, content jsonObject) {
-		text, _ := json.MarshalIndent(content, "", "  ") // all numbers are finite
-		files = append(files, pyramid.Entry{Name: name, Content: append(text, '\n')})
+func (w *Writer) Metadata(read pyramid.ReadFile) ([]pyramid.Entry, error) {
+	channels, err := w.withWindows(read)
+	if err != nil {
+		return nil, err
 	}
+	return w.describe(channels), nil
+}
+
+func (w *Writer) describe(channels []metadata.Channel) (files []pyramid.Entry) {
 	for level := range w.layout.Levels {
-		if w.Old {
-			add(fmt.Sprint(level, "/.zarray"), w.oldArray(level))
-		} else {
-			add(fmt.Sprint(level, "/zarr.json"), w.array(level))
-		}
+		files = append(files, w.arrayFile(level))
 	}
-	levels, channels := w.multiscale(), w.omero()
+	levels, shown := w.multiscale(), w.omero(channels)
 	if w.Old {
-		levels["version"], channels["version"] = "0.4", "0.4"
-		add(".zgroup", jsonObject{"zarr_format": 2})
-		add(".zattrs", jsonObject{"multiscales": []any{levels}, "omero": channels})
-	} else {
-		ome := jsonObject{"version": "0.5", "multiscales": []any{levels}, "omero": channels}
-		add("zarr.json", jsonObject{"zarr_format": 3, "node_type": "group", "attributes": jsonObject{"ome": ome}})
+		levels["version"], shown["version"] = "0.4", "0.4"
+		return append(files, jsonFile(".zgroup", jsonObject{"zarr_format": 2}), jsonFile(".zattrs", jsonObject{"multiscales": []any{levels}, "omero": shown}))
 	}
-	return files
+	ome := jsonObject{"version": "0.5", "multiscales": []any{levels}, "omero": shown}
+	return append(files, jsonFile("zarr.json", jsonObject{"zarr_format": 3, "node_type": "group", "attributes": jsonObject{"ome": ome}}))
+}
+
+func jsonFile(name string, content jsonObject) pyramid.Entry {
+	var text bytes.Buffer
+	e := json.NewEncoder(&text)
+	e.SetIndent("", "  ")
+	e.SetEscapeHTML(false)
+	_ = e.Encode(content) // all numbers are finite
+	return pyramid.Entry{Name: name, Content: text.Bytes()}
+}
+
+func (w *Writer) arrayFile(level int) pyramid.Entry {
+	if w.Old {
+		return jsonFile(fmt.Sprint(level, "/.zarray"), w.oldArray(level))
+	}
+	return jsonFile(fmt.Sprint(level, "/zarr.json"), w.array(level))
 }
 
 // shapes returns the names of a level's axes, and the sizes of the array, its blocks and its chunks along them.
@@ -162,35 +176,49 @@ func (w *Writer) multiscale() jsonObject {
 // bounded returns the nearest number that JSON has.
 func bounded(v float64) float64 { return max(-math.MaxFloat64, min(v, math.MaxFloat64)) }
 
-// omero tells viewers how to show the channels.
-func (w *Writer) omero() jsonObject {
-	colours := []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
-	shown := len(w.Axes.Channels)
+const white = "FFFFFF"
+
+func unnamed(channel int) string { return fmt.Sprint("Channel ", channel) }
+
+func (w *Writer) isAlpha(channel int) bool { return w.Alpha && channel%w.Channels == w.Channels-1 }
+
+// colours returns the number of channels that are not alpha.
+func (w *Writer) colours() int {
+	n := len(w.Axes.Channels)
 	if w.Alpha {
-		shown -= shown / w.Channels
+		n -= n / w.Channels
 	}
-	if shown == 1 {
-		colours = []string{"FFFFFF"}
+	return n
+}
+
+// isRGB reports whether the picture has three bands that are not known to be something else.
+func (w *Writer) isRGB() bool {
+	return w.colours() == 3 && w.Channels >= 3 && w.Axes.Channels[0].Name == "" && w.Axes.Channels[0].Colour == ""
+}
+
+// omero tells viewers how to show the channels.
+func (w *Writer) omero(channels []metadata.Channel) jsonObject {
+	const mostMixed = 6 // by the viewers in browsers
+	colours := []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
+	if w.colours() == 1 {
+		colours = []string{white}
 	}
-	var channels []any
-	for i, c := range w.Axes.Channels {
-		label, alpha := fmt.Sprint("Channel ", i), w.Alpha && i%w.Channels == w.Channels-1
-		if alpha {
-			label, c.Colour = "Alpha", "FFFFFF"
-		} else if shown == 3 && w.Channels >= 3 {
+	var all []any
+	for i, c := range channels {
+		label := unnamed(i)
+		if w.isAlpha(i) {
+			label, c.Colour = "Alpha", white
+		} else if w.isRGB() {
 			label = [...]string{"Red", "Green", "Blue"}[i]
-		}
-		if c.Window == [2]float64{} {
-			c.Window[1] = w.Type.White()
 		}
 		least, most := w.Type.Range()
 		if w.Type.IsFloat() {
 			least, most = c.Window[0], c.Window[1]
 		}
-		channels = append(channels, jsonObject{
-			"label": cmp.Or(c.Name, label), "color": cmp.Or(c.Colour, colours[i%len(colours)]), "active": !alpha && i < 6, // as many as viewers mix
+		all = append(all, jsonObject{
+			"label": cmp.Or(c.Name, label), "color": cmp.Or(c.Colour, colours[i%len(colours)]), "active": !w.isAlpha(i) && i < mostMixed,
 			"window": jsonObject{"min": least, "max": most, "start": c.Window[0], "end": c.Window[1]},
 		})
 	}
-	return jsonObject{"channels": channels, "rdefs": jsonObject{"model": "color", "defaultT": 0, "defaultZ": w.Axes.Z.Size / 2}}
+	return jsonObject{"channels": all, "rdefs": jsonObject{"model": "color", "defaultT": 0, "defaultZ": w.Axes.Z.Size / 2}}
 }

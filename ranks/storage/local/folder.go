@@ -57,6 +57,13 @@ func (w folderWriter) Put(ctx context.Context, name string, content []byte) erro
 	return err
 }
 
+func (w folderWriter) Get(ctx context.Context, name string) ([]byte, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return os.ReadFile(filepath.Join(w.draft, name))
+}
+
 // makeFolder never creates the draft itself, which may have been committed or removed.
 func (w folderWriter) makeFolder(name string) error {
 	if name == "." {

@@ -1,0 +1,95 @@
+package zarr
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"slices"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zlib"
+	"github.com/klauspost/compress/zstd"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/kernels/dtype"
+)
+
+// withWindows returns the channels, each with a window. Few pictures of more than 8 bits fill their type, and would
+// look black in its range. So they get the range of the smallest level, which is one chunk.
+func (w *Writer) withWindows(read pyramid.ReadFile) ([]metadata.Channel, error) {
+	channels := slices.Clone(w.Axes.Channels)
+	for i := range channels {
+		switch c := &channels[i]; {
+		case c.Window != [2]float64{}:
+		case w.Type == dtype.Uint8, w.isAlpha(i):
+			c.Window[1] = w.Type.White()
+		default:
+			samples, err := w.smallest(read, i)
+			if err != nil {
+				return nil, fmt.Errorf("read the smallest level back: %w", err)
+			}
+			c.Window = w.window(samples)
+		}
+	}
+	if w.isRGB() && !slices.ContainsFunc(w.Axes.Channels, func(c metadata.Channel) bool { return c.Window != [2]float64{} }) {
+		all := widest(widest(channels[0].Window, channels[1].Window), channels[2].Window) // so that hues stay
+		all[0] = min(all[0], 0)
+		channels[0].Window, channels[1].Window, channels[2].Window = all, all, all
+	}
+	return channels, nil
+}
+
+func widest(a, b [2]float64) [2]float64 { return [2]float64{min(a[0], b[0]), max(a[1], b[1])} }
+
+// window returns the range of the valid samples. It is never empty.
+func (w *Writer) window(samples []byte) [2]float64 {
+	all := [2]float64{math.Inf(1), math.Inf(-1)}
+	missing, marked := w.Nodata.In(w.Type)
+	for i := range len(samples) / w.Type.Bytes() {
+		if v := w.Type.At(samples, i); !math.IsNaN(v) && !math.IsInf(v, 0) && (!marked || v != missing) {
+			all = widest(all, [2]float64{v, v})
+		}
+	}
+	switch {
+	case all[0] < all[1]:
+		return all
+	case all[0] == all[1] && all[0] != 0:
+		return widest(all, [2]float64{})
+	}
+	return [2]float64{0, 1}
+}
+
+// smallest returns the samples of a channel in the last level, or none if all are the fill value.
+func (w *Writer) smallest(read pyramid.ReadFile, channel int) ([]byte, error) {
+	const indexBytes = 8 + 8 + 4
+	last := len(w.layout.Levels) - 1
+	file, err := read(w.Name(pyramid.Block{Level: last}, channel))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if !w.Old {
+		file = file[:max(0, len(file)-indexBytes)]
+	}
+	var from io.Reader = bytes.NewReader(file)
+	switch w.Compression {
+	case "zstd":
+		from, err = zstd.NewReader(from, zstd.WithDecoderConcurrency(1)) // starts no goroutine, and so needs no Close
+	case "gzip":
+		from, err = gzip.NewReader(from)
+	case "zlib":
+		from, err = zlib.NewReader(from)
+	}
+	if err != nil {
+		return nil, err
+	}
+	size := w.layout.Levels[last]
+	samples := make([]byte, size.Width*size.Height*w.Type.Bytes())
+	_, err = io.ReadFull(from, samples)
+	return samples, err
+}

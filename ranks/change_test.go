@@ -97,11 +97,7 @@ func (c *changing) runEpoch(t *testing.T, steps int64, leaving int) {
 
 // newChanging returns a job with an empty OUTPUT and without members.
 func newChanging(t *testing.T, job ranks.Job) *changing {
-	out := filepath.Join(t.TempDir(), "out")
-	if err := os.WriteFile(out, nil, 0o666); err != nil {
-		t.Fatal(err)
-	}
-	job.Output, job.Read.MaxPixels, job.Quality = ranks.File{Name: out, Path: out}, 1<<30, 90
+	job.Output, job.Read.MaxPixels, job.Quality = emptyOutput(t, job.Format), 1<<30, 90
 	c := &changing{job: job}
 	t.Cleanup(func() {
 		for _, r := range c.all {
@@ -122,14 +118,14 @@ func TestChangesCostNothing(t *testing.T) {
 		cases = 3
 	}
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 67, 190, 3, 4)
+	picture(t, in, 67, 191, 3, 4)
 	inputs := []string{in, inBlocks(t, in, "-t -w 32 -l 16")}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 78))
 			in := inputs[seed%2]
-			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]}}
+			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: anyRecipe(rng)}
 			want := run(t, job, setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
 			job.Checkpoint = ranks.Checkpoint{Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
@@ -147,9 +143,9 @@ func TestChangesCostNothing(t *testing.T) {
 			for _, r := range c.all {
 				computed, redone = computed+r.Result().Computed, redone+r.Report().TilesRedone
 			}
-			got, err := os.ReadFile(c.job.Output.Path)
-			if rows := c.all[0].Result().All; err != nil || !bytes.Equal(got, want) || computed != rows || redone > 0 {
-				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone; %v", job, bytes.Equal(got, want), computed, rows, redone, err)
+			got := content(t, c.job.Output.Path)
+			if rows := c.all[0].Result().All; !bytes.Equal(got, want) || computed != rows || redone > 0 {
+				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone", job, bytes.Equal(got, want), computed, rows, redone)
 			}
 		})
 	}

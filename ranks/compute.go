@@ -34,22 +34,21 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				}
 			}
 			defer leave()
-			for _, tile := range plan.sortedTiles([][]kernels.Rows{runs}) {
-				if !r.midBand(stage, lane) {
-					leave()
-					if err := r.job.Gate.enter(ctx); err != nil {
-						return err
-					}
-					inside = true
-				} else if ctx.Err() != nil {
-					return context.Cause(ctx)
+			for _, s := range plan.stepsOf(r.world.Rank()*r.plan.Lanes + lane) {
+				err, tile := context.Cause(ctx), s.tile
+				if !inside {
+					err = r.job.Gate.enter(ctx)
 				}
+				if err != nil {
+					return err
+				}
+				inside = true
 				r.probe.at(from.step, stage)
 				began := time.Now()
 				reader.waited = 0
-				err := pipeline.Run(tile, rows[:tile.Len()])
-				if r.pyramid == nil {
-					leave() // take may wait for the sink
+				err = pipeline.Run(tile, rows[:tile.Len()])
+				if plan.steps == nil {
+					leave() // take may wait for the sink, which the end of an epoch interrupts without loss
 				}
 				if err != nil {
 					return fmt.Errorf("compute rows %v of stage %d: %w", tile, stage, err)
@@ -58,13 +57,15 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 				r.meter.add(scatter, fetched)
 				r.meter.add(from.kind, reader.waited-fetched)
 				r.meter.add(compute, time.Since(began)-reader.waited)
-				counted := plan.counted(r.world.Rank()*r.plan.Lanes+lane, tile)
-				r.countTile(stage, counted)
+				r.countTile(stage, s.counted)
 				r.probe.at("compute", stage)
 				if rows, err = take(lane, tile, rows); err != nil {
 					return err
 				}
-				r.round.advance(counted.Len(), fetched/time.Duration(r.plan.Lanes))
+				if s.ends {
+					leave()
+				}
+				r.round.advance(s.counted.Len(), fetched/time.Duration(r.plan.Lanes))
 			}
 			return nil
 		})

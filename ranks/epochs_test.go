@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -167,7 +166,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 67, 90, 3, 4)
 	gray := filepath.Join(t.TempDir(), "in.pgm")
-	picture(t, gray, 50, 80, 1, 4)
+	picture(t, gray, 50, 81, 1, 4)
 	var mu sync.Mutex
 	tiled := inBlocks(t, in, "-t -w 32 -l 16")
 	wants := make(map[string][]byte)
@@ -177,7 +176,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 77))
 			path := []string{in, gray, tiled}[rng.IntN(3)]
 			job := ranks.Job{
-				Input: ranks.File{Name: path, Path: path}, Recipe: ranks.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm"}[rng.IntN(4)]},
+				Input: ranks.File{Name: path, Path: path}, Recipe: anyRecipe(rng),
 			}
 			key := fmt.Sprint(path, job.Ops, job.Format)
 			mu.Lock()
@@ -189,11 +188,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				wants[key] = want
 				mu.Unlock()
 			}
-			out := filepath.Join(t.TempDir(), "out")
-			if err := os.WriteFile(out, nil, 0o666); err != nil {
-				t.Fatal(err)
-			}
-			job.Output = ranks.File{Name: out, Path: out}
+			job.Output = emptyOutput(t, job.Format)
 			job.Read.MaxPixels, job.Quality = 1<<30, 90
 			job.Checkpoint = ranks.Checkpoint{
 				Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery, ranks.CheckpointAuto}[rng.IntN(3)], Every: time.Millisecond,
@@ -228,13 +223,12 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				}
 				job.Checkpoint.Resume, job.Checkpoint.Name = job.Checkpoint.Mode != ranks.CheckpointOff, fmt.Sprint("attempt", attempt)
 			}
-			got, err := os.ReadFile(out)
-			if err != nil || !bytes.Equal(got, want) {
+			if got := content(t, job.Output.Path); !bytes.Equal(got, want) {
 				at := 0
 				for at < min(len(got), len(want)) && got[at] == want[at] {
 					at++
 				}
-				t.Errorf("%s of %s to %s, %+v: the file differs from that of one rank from byte %d of %d on (it has %d), %v", job.Ops, path, job.Format, job, at, len(want), len(got), err)
+				t.Errorf("%s of %s to %s, %+v: the file differs from that of one rank from byte %d of %d on (it has %d)", job.Ops, path, job.Format, job, at, len(want), len(got))
 			}
 		})
 	}

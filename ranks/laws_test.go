@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -20,6 +21,8 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/testsample"
 	"halorun/ranks"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // picture writes a PPM or PGM of random blobs and noise, with smooth parts and with straight and
@@ -103,11 +106,8 @@ func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byt
 	if s.tight {
 		job.Memory = 1
 	}
-	out := filepath.Join(t.TempDir(), "out."+job.Format)
-	job.Output = ranks.File{Name: out, Path: out}
-	if err := os.WriteFile(out, nil, 0o666); err != nil {
-		t.Fatal(err)
-	}
+	job.Output = emptyOutput(t, job.Format)
+	out := job.Output.Path
 	if s.stream {
 		var err error
 		if job.Output.FD, err = syscall.Open(out, syscall.O_WRONLY|syscall.O_CLOEXEC, 0); err != nil { // the head closes it
@@ -137,11 +137,45 @@ func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byt
 		}
 		return err
 	})
-	b, err := os.ReadFile(out)
-	if err != nil {
+	return content(t, out)
+}
+
+// emptyOutput returns the draft of an OUTPUT.
+func emptyOutput(t testing.TB, format string) ranks.File {
+	t.Helper()
+	path := t.TempDir()
+	if !raster.Named(format).Folder {
+		path = filepath.Join(path, "out."+format)
+		if err := os.WriteFile(path, nil, 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return ranks.File{Name: path, Path: path}
+}
+
+// content returns the bytes of a file, or the names and bytes of all files of a draft.
+func content(t testing.TB, path string) (all []byte) {
+	t.Helper()
+	if err := filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || e.Name() == storage.MarkFile {
+			return err
+		}
+		b, err := os.ReadFile(name)
+		all = append(append(all, name[len(path):]...), b...)
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
-	return b
+	return all
+}
+
+// anyRecipe returns one of the chains, and a format of each kind.
+func anyRecipe(rng *rand.Rand) ranks.Recipe {
+	r := ranks.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm", "cog", "dzi"}[rng.IntN(6)]}
+	if r.Format == "cog" || r.Format == "dzi" {
+		r.Block = 16
+	}
+	return r
 }
 
 var chains = [][]string{

@@ -54,7 +54,7 @@ type StagePlan struct {
 	// InTurn means that the bands of an OUTPUT in blocks are dealt to the lanes in turn.
 	InTurn bool `json:"in_turn"`
 
-	own [][]kernels.Rows // Runs before followPlan has extended them; nil if it has not
+	steps [][]step // by lane, if followPlan has extended the runs
 }
 
 // tileBytes is the default size of a tile's result: large enough for fast writes and messages,
@@ -297,23 +297,32 @@ func (p StagePlan) lanesOf(rank, lanes int) [][]kernels.Rows {
 	return p.Runs[rank*lanes : (rank+1)*lanes]
 }
 
-// counted returns the rows of a tile that count as work of a lane, because no other one also computes them.
-func (p StagePlan) counted(lane int, tile kernels.Rows) kernels.Rows {
-	if p.own == nil {
-		return tile
+// step is a tile that a lane computes.
+type step struct {
+	tile    kernels.Rows
+	counted kernels.Rows // as its work; each row of the result is counted once
+	ends    bool         // nothing is lost if the lane stops after it
+}
+
+// stepsOf returns the tiles of a lane from top to bottom.
+func (p StagePlan) stepsOf(lane int) (steps []step) {
+	if p.steps != nil {
+		return p.steps[lane]
 	}
-	if rows := within(p.own[lane], tile); len(rows) > 0 {
-		return rows[0]
+	for _, tile := range p.sortedTiles(p.Runs[lane : lane+1]) {
+		steps = append(steps, step{tile, tile, true})
 	}
-	return kernels.Rows{}
+	return steps
 }
 
 // rowsToCount returns how many rows count as work of a rank.
-func (p StagePlan) rowsToCount(rank, lanes int) int {
-	if p.own != nil {
-		p.Runs = p.own
+func (p StagePlan) rowsToCount(rank, lanes int) (n int) {
+	for lane := range lanes {
+		for _, s := range p.stepsOf(rank*lanes + lane) {
+			n += s.counted.Len()
+		}
 	}
-	return union(p.lanesOf(rank, lanes)...).len()
+	return n
 }
 
 // byLane returns for each lane the rows that its rank has after this stage, so that the next stage can

@@ -82,14 +82,32 @@ func (r *Rank) followPlan() {
 			p.left[b] = true
 		}
 	}
-	plan.own, plan.Runs = plan.Runs, make([][]kernels.Rows, len(plan.Runs))
-	for l, runs := range plan.own {
-		for _, run := range union(runs) {
-			first, last := cascade.Band{Row: run.Lo / p.Block.Height}, cascade.Band{Row: (run.Hi - 1) / p.Block.Height}
-			plan.Runs[l] = append(plan.Runs[l], kernels.Rows{Lo: p.Needs(first).Lo, Hi: p.Needs(last).Hi})
+	runs := plan.Runs
+	plan.Runs, plan.steps = make([][]kernels.Rows, len(runs)), make([][]step, len(runs))
+	for l := range runs {
+		for _, run := range union(runs[l]) {
+			steps := p.steps(run, plan.TileRows)
+			plan.Runs[l] = append(plan.Runs[l], kernels.Rows{Lo: steps[0].tile.Lo, Hi: steps[len(steps)-1].tile.Hi})
+			if l/r.plan.Lanes == r.world.Rank() {
+				plan.steps[l] = append(plan.steps[l], steps...)
+			}
 		}
-		plan.own[l] = union(runs)
 	}
+}
+
+// steps cuts a run of whole bands into tiles. The last tile of each band ends with the last row that it needs.
+func (p *pyramidPart) steps(run kernels.Rows, tileRows int) (steps []step) {
+	next, counted := p.Needs(cascade.Band{Row: run.Lo / p.Block.Height}).Lo, run.Lo
+	for _, band := range cut(rowSet{run}, p.Block.Height) {
+		end := p.Needs(cascade.Band{Row: band.Lo / p.Block.Height}).Hi
+		for _, tile := range cut(rowSet{{Lo: next, Hi: end}}, tileRows) {
+			steps = append(steps, step{tile, kernels.Rows{Lo: counted, Hi: min(tile.Hi, band.Hi)}, tile.Hi == end})
+			counted = steps[len(steps)-1].counted.Hi
+		}
+		next = end
+	}
+	steps[len(steps)-1].counted.Hi = run.Hi // a last band of one row has no tile of its own
+	return steps
 }
 
 // deliverBlocks is deliver for an OUTPUT in blocks.
@@ -121,11 +139,6 @@ func (r *Rank) deliverBlocks(ctx context.Context, stage int, rows supply) error 
 		}
 		return err
 	})
-}
-
-// midBand reports whether a lane would lose the rows of a band if its epoch ended now.
-func (r *Rank) midBand(stage, lane int) bool {
-	return r.pyramid != nil && stage == len(r.plan.Stages)-1 && r.pyramid.lanes[lane].Collecting()
 }
 
 // items returns the keys of this member's items. p may be nil.

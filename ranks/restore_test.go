@@ -55,7 +55,7 @@ func TestLoadAndRestore(t *testing.T) {
 		{rowSet{{Lo: 0, Hi: 7}, {Lo: 10, Hi: 20}}, []kernels.Rows{{Lo: 3, Hi: 8}}},
 		{rowSet{{Lo: 5, Hi: 20}}, []kernels.Rows{{Lo: 0, Hi: 5}, {Lo: 3, Hi: 8}, {Lo: 1, Hi: 2}}},
 	} {
-		if got := r.load([]string{segment, "none.seg"}, []rowSet{c.have}).Stored[0]; !reflect.DeepEqual(got, c.want) {
+		if got := r.load([]string{segment, "none.seg"}, []rowSet{c.have}, nil).Stored[0]; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("have %v: %v is restored; want %v", c.have, got, c.want)
 		}
 	}

@@ -59,7 +59,7 @@ func (c *Cascade) Follow(todo Todo) {
 		c.todo = append(c.todo, slices.Clone(level))
 	}
 	for _, l := range c.lanes {
-		l.next, l.collecting = -1, false
+		l.next = -1
 	}
 	for _, k := range c.Keys() {
 		if k.IsFragment() && !todo.Wants(k.Band) {

@@ -13,14 +13,13 @@ const windowBytes = 8 << 20
 
 // Lane makes bands, for one goroutine.
 type Lane struct {
-	c          *Cascade
-	sheet      sheet
-	band       Band // of level 0, whose rows are being collected
-	next       int  // the row that continues it, or -1
-	collecting bool
-	reducers   []*pyramid.Reducer
-	page       []byte
-	carried    []byte // rows that the next band also needs
+	c        *Cascade
+	sheet    sheet
+	band     Band // of level 0, whose rows are being collected
+	next     int  // the row that continues it, or -1
+	reducers []*pyramid.Reducer
+	page     []byte
+	carried  []byte // rows that the next band also needs
 }
 
 // NewLane returns a Lane that takes at most room bytes of memory for a band.
@@ -49,12 +48,9 @@ func (l *Lane) Put(ctx context.Context, y int, rows [][]byte) (made bool, err er
 			}
 		}
 	}
-	l.next, l.collecting = y, !made
+	l.next = y
 	return made, nil
 }
-
-// Collecting reports whether the rows of the last Put have left a band unfinished, and not just begun it.
-func (l *Lane) Collecting() bool { return l.collecting }
 
 func (l *Lane) begin(b Band) { l.sheet.begin(l.c.Needs(b), l.c.rowBytes(b.Level)) }
 

@@ -58,7 +58,8 @@ type Chain []Call
 // 8 bits.
 func (c Call) String() string { return c.text(false) }
 
-// Open is like String, but omitted levels stay omitted. So it has the call's meaning for every type.
+// Open is like String, but leaves out the levels that the user has left out, because their defaults depend on
+// the type of the samples.
 func (c Call) Open() string { return c.text(true) }
 
 func (c Call) text(open bool) string {

@@ -8,7 +8,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// thirds returns lane j of register from(j%3) of three, with AVX2. The number of lanes is no multiple of 3,
+// thirds returns lane j of register from(j%3) of three, with AVX2. The number of lanes is not a multiple of 3,
 // so the samples of one colour lie in different lanes of three registers of pixels, and one permutation
 // puts them in order.
 func thirds(from func(lane int) int, vs [3]VecVirtual) VecVirtual {

@@ -36,20 +36,32 @@ func (t Type) Spare() Nodata {
 	}
 }
 
-// Other returns Gap.Other for a type that computes.
-func (n Nodata) Other(t Type) float64 {
-	return [...]func(Nodata) float64{otherOf[uint8], otherOf[uint16], otherOf[int16], otherOf[float32]}[t](n)
+// Neighbour returns the valid sample that is nearest to the value v of missing ones: the next greater integer
+// unless v is the greatest, or the next float32 towards 0.
+func (t Type) Neighbour(v float64) float64 {
+	switch {
+	case t.IsFloat() && v == 0: // not a denormal number, which some programs read as 0
+		return float64(math.Float32frombits(1 << 23))
+	case t.IsFloat():
+		return float64(math.Nextafter32(float32(v), 0))
+	case v == t.White():
+		return math.Floor(math.Nextafter(v, 0))
+	}
+	return math.Ceil(math.Nextafter(v, math.Inf(1)))
 }
 
-func otherOf[T Number](n Nodata) float64 {
-	g, _ := GapOf[T](n)
-	return float64(g.Other)
+// Other returns the Neighbour of the value, or 0 if no sample of the type can be missing.
+func (n Nodata) Other(t Type) float64 {
+	if v, ok := n.In(t); ok {
+		return t.Neighbour(v)
+	}
+	return 0
 }
 
 // Gap tells missing samples from valid ones.
 type Gap[T Number] struct {
 	Value T // what is written for a missing sample
-	Other T // the nearest valid sample: the next greater one, unless Value is the greatest or a positive float
+	Other T // its Neighbour
 }
 
 // GapOf returns the Gap for samples of type T. ok is false if none of them can be missing.
@@ -62,14 +74,8 @@ func GapOf[T Number](n Nodata) (g Gap[T], ok bool) {
 	case v != v:
 		nan := T(math.Float32frombits(NaNBits))
 		return Gap[T]{nan, nan}, true
-	case t == Float32 && v == 0: // not a denormal number, which some programs read as 0
-		return Gap[T]{T(v), T(math.Float32frombits(1 << 23))}, true
-	case t == Float32:
-		return Gap[T]{T(v), T(math.Nextafter32(float32(v), 0))}, true
-	case v == t.White():
-		return Gap[T]{T(v), T(v - 1)}, true
 	}
-	return Gap[T]{T(v), T(v + 1)}, true
+	return Gap[T]{T(v), T(t.Neighbour(v))}, true
 }
 
 // Is reports whether a sample is missing. A NaN is, whatever the value.

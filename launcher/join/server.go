@@ -43,7 +43,7 @@ func (s *Server) Serve(l net.Listener) {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		} else if err != nil { // such as too many open files
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // Accept would fail again at once, and nothing signals that a file was closed
 			continue
 		}
 		p := pending{Conn: raw}

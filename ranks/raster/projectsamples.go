@@ -213,13 +213,7 @@ func one(b bool) int {
 func (r *reduction[T]) putter() func(i int, v float64) {
 	kind := r.out.Type
 	nodata, marks := r.out.Nodata.In(kind)
-	other := nodata + 1
-	if kind.IsFloat() {
-		gap, _ := dtype.GapOf[float32](r.out.Nodata)
-		other = float64(gap.Other)
-	} else if nodata == kind.White() {
-		other = nodata - 1
-	}
+	other := r.out.Nodata.Other(kind)
 	return func(i int, v float64) {
 		if v *= r.gain; marks && v != v {
 			v = nodata

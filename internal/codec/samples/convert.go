@@ -90,7 +90,7 @@ func (p *plan) convert() {
 		p.white, p.Gain = p.white*gain, p.Gain/gain
 	}
 	if m := p.missing; m.stored && m.moves && !to.IsFloat() {
-		p.notice("missing samples became %v; valid samples that would equal them became %v", m.value, neighbour(to, m.value))
+		p.notice("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value))
 	}
 }
 

@@ -117,14 +117,6 @@ func (p *plan) chooseMask() {
 	}
 }
 
-// neighbour returns the integer that valid samples get instead of the value of missing ones.
-func neighbour(t dtype.Type, v float64) float64 {
-	if v == t.White() {
-		return math.Floor(math.Nextafter(v, 0))
-	}
-	return math.Ceil(math.Nextafter(v, math.Inf(1)))
-}
-
 func sampleOf(t dtype.Type, v float64) []byte {
 	b := make([]byte, t.Bytes())
 	t.Set(b, 0, v)
@@ -141,7 +133,7 @@ func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applie
 		return apply
 	}
 	m.moves = true
-	value, size, other := m.value, to.Bytes(), sampleOf(to, neighbour(to, m.value))
+	value, size, other := m.value, to.Bytes(), sampleOf(to, to.Neighbour(m.value))
 	return func(dst, src []byte, w *work) {
 		apply(dst, src, w)
 		for i, v := range w.load(src, from) {
@@ -165,7 +157,7 @@ func (p *plan) applyMask() {
 	if m.stored || p.Type.IsFloat() {
 		p.notice(MaskApplied+"%s", m.text())
 	} else {
-		other = sampleOf(p.Type, neighbour(p.Type, m.value))
+		other = sampleOf(p.Type, p.Type.Neighbour(m.value))
 		p.notice(MaskApplied+"%s, and valid samples of that value %s", m.text(), dtype.NodataOf(p.Type.At(other, 0)))
 	}
 	c.add(c.kind, c.bands, func(dst, src []byte, w *work) {

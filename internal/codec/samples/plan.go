@@ -82,7 +82,7 @@ func (p *plan) chooseBands() error {
 	}
 	for _, b := range p.Picked {
 		if b < 1 || b > l.Bands {
-			return option.Errorf("bands", ": there is no band %d; the picture has %d", b, l.Bands)
+			return option.Errorf("bands", ": band %d does not exist; the picture has %d", b, l.Bands)
 		}
 	}
 	switch {

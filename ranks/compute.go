@@ -13,63 +13,66 @@ import (
 // consumer receives a computed tile from a lane and returns memory for the rows of its next tile.
 type consumer func(lane int, tile kernels.Rows, rows [][]byte) (next [][]byte, err error)
 
-// compute starts this rank's lanes. Each lane computes its runs of the stage's result from top to
-// bottom and passes every tile to take.
+// compute starts this rank's lanes.
 func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from supply, take consumer) {
-	st, plan := r.picture.stages[stage], r.plan.Stages[stage]
 	readers := r.openReaders(ctx, g, stage, from)
-	for lane, runs := range plan.lanesOf(r.world.Rank(), r.plan.Lanes) {
-		if len(runs) == 0 {
-			continue
+	for lane, runs := range r.plan.Stages[stage].lanesOf(r.world.Rank(), r.plan.Lanes) {
+		if len(runs) > 0 {
+			g.Go(func() error { return r.runLane(ctx, stage, lane, &readers[lane], take) })
 		}
-		g.Go(func() error {
-			reader := &readers[lane]
-			pipeline := kernels.NewPipeline(st, reader.rows)
-			rows := newRows(plan.maxHeight(runs), st.Out.RowBytes())
-			inside := false // the gate
-			leave := func() {
-				if inside {
-					inside = false
-					r.job.Gate.leave()
-				}
-			}
-			defer leave()
-			for _, s := range plan.stepsOf(r.world.Rank()*r.plan.Lanes + lane) {
-				err, tile := context.Cause(ctx), s.tile
-				if !inside {
-					err = r.job.Gate.enter(ctx)
-				}
-				if err != nil {
-					return err
-				}
-				inside = true
-				r.probe.at(from.step, stage)
-				began := time.Now()
-				reader.waited = 0
-				err = pipeline.Run(tile, rows[:tile.Len()])
-				if plan.steps == nil {
-					leave() // take may wait for the sink, which the end of an epoch interrupts without loss
-				}
-				if err != nil {
-					return fmt.Errorf("compute rows %v of stage %d: %w", tile, stage, err)
-				}
-				fetched := min(time.Duration(r.fetched.Swap(0)), reader.waited)
-				r.meter.add(scatter, fetched)
-				r.meter.add(from.kind, reader.waited-fetched)
-				r.meter.add(compute, time.Since(began)-reader.waited)
-				r.countTile(stage, s.counted)
-				r.probe.at("compute", stage)
-				if rows, err = take(lane, tile, rows); err != nil {
-					return err
-				}
-				if s.ends {
-					leave()
-				}
-				r.round.advance(s.counted.Len(), fetched/time.Duration(r.plan.Lanes))
-			}
-			return nil
-		})
 	}
+}
+
+// runLane computes a lane's runs of the stage's result from top to bottom, and passes every tile to take.
+func (r *Rank) runLane(ctx context.Context, stage, lane int, reader *laneReader, take consumer) error {
+	st, plan, number := r.picture.stages[stage], r.plan.Stages[stage], r.world.Rank()*r.plan.Lanes+lane
+	pipeline, rows := kernels.NewPipeline(st, reader.rows), newRows(plan.maxHeight(plan.Runs[number]), st.Out.RowBytes())
+	inside, unfinished := false, 0 // the gate; rows of a band that would be lost
+	leave := func() {
+		if inside {
+			inside = false
+			r.job.Gate.leave()
+		}
+	}
+	defer func() {
+		leave()
+		r.meter.takeBack(st, unfinished)
+	}()
+	for _, s := range plan.stepsOf(number) {
+		err := context.Cause(ctx)
+		if !inside {
+			err = r.job.Gate.enter(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		inside = true
+		r.probe.at(reader.step, stage)
+		began := time.Now()
+		reader.waited = 0
+		if err := pipeline.Run(s.tile, rows[:s.tile.Len()]); err != nil {
+			return fmt.Errorf("compute rows %v of stage %d: %w", s.tile, stage, err)
+		}
+		fetched := min(time.Duration(r.fetched.Swap(0)), reader.waited)
+		r.meter.add(scatter, fetched)
+		r.meter.add(reader.kind, reader.waited-fetched)
+		r.meter.add(compute, time.Since(began)-reader.waited)
+		if r.countTile(stage, s.counted); plan.steps == nil {
+			leave() // take may wait for the sink, which the end of an epoch interrupts without loss
+		} else {
+			unfinished += s.counted.Len()
+		}
+		r.probe.at("compute", stage)
+		if rows, err = take(lane, s.tile, rows); err != nil {
+			return err
+		}
+		if s.ends {
+			unfinished = 0
+			leave()
+		}
+		r.round.advance(s.counted.Len(), fetched/time.Duration(r.plan.Lanes))
+	}
+	return nil
 }
 
 func (r *Rank) countTile(stage int, tile kernels.Rows) {

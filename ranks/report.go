@@ -172,6 +172,16 @@ func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	}
 }
 
+// takeBack corrects the progress for rows that were computed in vain.
+func (m *meter) takeBack(s kernels.Stage, rows int) {
+	m.rows.Add(-int64(rows))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if s.Computes() {
+		m.before += int64(rows)
+	}
+}
+
 // TakenKey returns the key of Result.Taken for a rank in an epoch.
 func TakenKey(epoch uint32, rank int) string { return fmt.Sprintf("%d/%d", epoch, rank) }
 

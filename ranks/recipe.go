@@ -45,12 +45,16 @@ var Settings = []Setting{
 		format, _ := parseFormat(s)
 		return format
 	}),
-	field("quality", func(r *Recipe) *int { return &r.Quality }, raster.ParseQuality, func(q int) string {
-		if q == raster.DefaultQuality {
-			return ""
-		}
-		return raster.FormatQuality(q)
-	}),
+	{
+		"quality",
+		func(r *Recipe, s string) (err error) { r.Quality, err = raster.ParseQuality(s); return err },
+		func(r *Recipe) string {
+			if format, _ := parseFormat(r.Format); r.Quality == 0 || r.Quality == raster.UsualQuality(format) {
+				return ""
+			}
+			return raster.FormatQuality(r.Quality)
+		},
+	},
 	{
 		"compression",
 		func(r *Recipe, s string) error { r.Compression = s; return nil }, // Check knows the format
@@ -188,8 +192,8 @@ func (r Recipe) Check() error {
 
 // holder returns the format that limits the samples of the result.
 func (r Recipe) holder() string {
-	if name, _, _ := strings.Cut(r.Compression, ":"); name == "jpeg" {
-		return name
+	if name, _, _ := strings.Cut(r.Compression, ":"); name == "jpeg" || name == "" && r.Format == "dzi" {
+		return "jpeg"
 	}
 	return r.Format
 }
@@ -252,7 +256,7 @@ func (r Recipe) Shown() []string {
 
 // output returns how results are written, without their shape.
 func (r Recipe) output() (o raster.Output, err error) {
-	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.DefaultQuality), r.Tiling
+	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
 	if r.Compression != "" {
 		err = o.SetCompression(r.Compression)
 	}

@@ -1,9 +1,11 @@
 package raster
 
 import (
+	"cmp"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 )
 
@@ -92,6 +94,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, o.Channels) {
 		o.Palette, colours = in.Palette, 3
 	} else if in.Palette != nil {
+		if o.InBlocks() { // the average of two indexes would be a third one
+			o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
+		}
 		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold it; the samples are its indexes; option depth=8 gives the colours")
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)

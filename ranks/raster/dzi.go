@@ -11,14 +11,11 @@ import (
 var _ = register(Format{
 	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, Folder: true, order: 37,
 	Writes: Encoding{
-		Code:    Code{Codec: "halorun/deepzoom", Doc: "a pyramid of JPEG or PNG tiles in NAME_files, grey or RGB; PNG also holds alpha"},
-		Quality: true, Compressions: []Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: "jpeg",
+		Code:    Code{Codec: "halorun/deepzoom", Doc: "a pyramid in NAME_files, grey or RGB; JPEG tiles of quality 75, or PNG tiles"},
+		Alpha: true, Quality: true, Compressions: []Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: "jpeg",
 		container: deepZoomContainer,
 	},
 })
-
-// deepZoomQuality is that of libvips.
-const deepZoomQuality = 75
 
 func deepZoomContainer(o Output) (pyramid.Container, error) {
 	d := deepzoom.Output{
@@ -26,7 +23,7 @@ func deepZoomContainer(o Output) (pyramid.Container, error) {
 		PNG: o.Compression == "png", Level: o.Level, Quality: o.Quality,
 	}
 	if o.Quality == KeepQuality {
-		d.Quality, d.Fineness = deepZoomQuality, o.Fineness
+		d.Quality, d.Fineness = UsualQuality(o.Format), o.Fineness
 	}
 	if o.Alpha && !d.PNG {
 		return nil, errors.New("JPEG tiles cannot hold alpha; use option compression=png")

@@ -16,6 +16,14 @@ const (
 	keepQuality = "keep" // KeepQuality for users
 )
 
+// UsualQuality returns the default quality of a format.
+func UsualQuality(format string) int {
+	if format == "dzi" {
+		return 75 // as in libvips
+	}
+	return DefaultQuality
+}
+
 // ParseQuality parses a quality from 1 to 100, or keep.
 func ParseQuality(s string) (int, error) {
 	if s == keepQuality {

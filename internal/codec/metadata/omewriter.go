@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"encoding/xml"
 	"fmt"
-	"html"
 	"slices"
-	"strconv"
 	"strings"
 
 	"halorun/kernels/dtype"
@@ -32,9 +30,10 @@ const (
 // OMEXML returns the description of an OME-TIFF with one picture. It keeps OME-XML that the metadata has, and
 // translates other descriptions.
 func (m Metadata) OMEXML(f OMEForm) []byte {
-	images := omeImages(parseTree(m.tiffDescription()), 1)
+	m.Picture = Stored(f.Bands)
+	axes, images := m.planeAxes(), omeImages(parseTree(m.tiffDescription()), 1)
 	if len(images) != 1 || !isOME(images[0].root.source) {
-		images = omeImages(parseTree(m.translated()), 1)
+		images = omeImages(parseTree(m.translated(axes)), 1)
 	}
 	root, p := images[0].root, images[0].pixels
 	prefix, planes := p.prefix(), 1
@@ -44,7 +43,7 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 	var b strings.Builder
 	b.WriteString(p.start("ID", cmp.Or(p.get("ID"), "Pixels:0"), "DimensionOrder", cmp.Or(p.get("DimensionOrder"), "XYCZT"), "Type", omeType(f.Type),
 		"SizeX", f.Width, "SizeY", f.Height, "SizeZ", 1, "SizeC", f.Bands, "SizeT", 1, "Interleaved", f.Bands > planes, "BigEndian", false))
-	channels, names := p.all("Channel"), m.bandNames(f)
+	channels, names := p.all("Channel"), m.bandNames(f, axes)
 	for i := range planes {
 		c := &node{name: xml.Name{Space: p.name.Space, Local: "Channel"}}
 		if len(channels) == planes {
@@ -78,22 +77,17 @@ func (m Metadata) tiffDescription() []byte {
 }
 
 // translated returns OME-XML with what a description of another kind says. Its element Pixels is incomplete.
-func (m Metadata) translated() []byte {
-	text, size := m.tiffDescription(), m.physicalSize()
-	var instrument, inImage, scale, inPixels string
-	if size != nil {
-		scale = measure("PhysicalSizeX", size.X, size.Unit) + measure("PhysicalSizeY", size.Y, size.Unit)
+func (m Metadata) translated(a Axes) []byte {
+	text, pixels, plane := m.tiffDescription(), node{name: xml.Name{Local: "Pixels"}}, node{name: xml.Name{Local: "Plane"}}
+	var instrument, inImage, inPixels string
+	scale := slices.Concat(measure("PhysicalSizeX", a.X.Step, a.X.Unit), measure("PhysicalSizeY", a.Y.Step, a.Y.Unit),
+		measure("PhysicalSizeZ", a.Z.Step, a.Z.Unit), measure("TimeIncrement", a.T.Step, a.T.Unit))
+	position := slices.Concat(measure("PositionX", a.X.Origin, a.X.Unit), measure("PositionY", a.Y.Origin, a.Y.Unit), measure("PositionZ", a.Z.Origin, a.Z.Unit))
+	if len(position) > 0 && m.Georeferencing() == nil { // GeoTIFF's tags stay
+		inPixels = plane.rewritten(append([]any{"TheZ", 0, "TheC", 0, "TheT", 0}, position...)...)
 	}
 	switch {
-	case isImageJ(text):
-		d := readImageJ(text)
-		more, position := d.inOME(size)
-		if scale += more; position != "" {
-			inPixels = `<Plane TheZ="0" TheC="0" TheT="0"` + position + "/>"
-		}
-		if d.value("cf") == "" { // OME has no place for a calibration of values
-			text = nil
-		}
+	case isImageJ(text) && readImageJ(text).value("cf") != "": // OME has no other place for a calibration of values
 	case isSlide(text):
 		s := AperioSlide(text)
 		if lens := number([]byte(s.property("AppMag"))); lens > 0 {
@@ -108,78 +102,46 @@ func (m Metadata) translated() []byte {
 	if len(text) > 0 {
 		inImage = "<Description>" + escaped(string(text)) + "</Description>" + inImage
 	}
-	return []byte(omeBegin + instrument + `<Image ID="Image:0">` + inImage + "<Pixels" + scale + ">" + inPixels + "</Pixels></Image>" + omeEnd)
-}
-
-// physicalSize returns the size of a pixel in one of OME's units, or nil.
-func (m Metadata) physicalSize() *PixelSize {
-	const screen = 250 // µm; many programs write 72 or 96 dpi if they know nothing
-	s := m.PixelSize()
-	if s == nil || omeLength(s.Unit) == "" || s.Source == "resolution" && s.X > screen {
-		return nil
-	}
-	s.Unit = omeLength(s.Unit)
-	return s
+	return []byte(omeBegin + instrument + `<Image ID="Image:0">` + inImage + pixels.start(scale...) + inPixels + "</Pixels></Image>" + omeEnd)
 }
 
 // OMEResolution returns the resolution for a file whose description is OMEXML. ImageJ's has its unit in the
 // description that this replaces.
 func (m Metadata) OMEResolution() *Resolution {
-	if s := m.physicalSize(); s != nil && (s.Source == "imagej" || s.Source == "ome" && m.Resolution == nil) {
+	if s := m.PixelSize(); s != nil && (s.Source == "imagej" || s.Source == "ome" && m.Resolution == nil) {
 		return cmp.Or(Slide{Microns: [2]float64{s.X * micrometres[s.Unit], s.Y * micrometres[s.Unit]}}.Resolution(), m.Resolution)
 	}
 	return m.Resolution
 }
 
-// omeLength returns OME's name for a unit of length, or "".
-func omeLength(unit string) string {
-	switch unit = unitName(unit); unit {
-	case "pm", "Å", "nm", "µm", "mm", "cm", "m", "km", "in", "ft":
-		return unit
+// measure returns the attributes for a value and its unit, for node.start. There are none if the value is
+// unknown, or if OME's schema lacks the unit.
+func measure(name string, v float64, unit string) []any {
+	known := []string{"pm", "Å", "nm", "µm", "mm", "cm", "m", "km", "in", "ft"}
+	if name == "TimeIncrement" {
+		known = []string{"ns", "µs", "ms", "s", "min", "h", "d"}
 	}
-	return map[string]string{"inch": "in", "inches": "in", "meter": "m", `\u00C5`: "Å", "\xc5": "Å"}[unit]
-}
-
-// inOME returns the attributes of the elements Pixels and Plane for what ImageJ says besides the size of a pixel.
-func (d imageJ) inOME(size *PixelSize) (pixels, plane string) {
-	seconds := map[string]string{"": "s", "s": "s", "sec": "s", "ms": "ms", "msec": "ms", "min": "min", "h": "h", "hr": "h", "hour": "h"}
-	pixels = measure("TimeIncrement", number([]byte(d.value("finterval"))), seconds[d.value("tunit")])
-	if size == nil || !d.scaled() {
-		return pixels, ""
+	unit = cmp.Or(map[string]string{"inch": "in", "meter": "m", `\u00C5`: "Å", "\xc5": "Å"}[unit], unit)
+	if v == 0 || !slices.Contains(known, unit) {
+		return nil
 	}
-	z, unit := number([]byte(strings.TrimPrefix(d.value("spacing"), "-"))), omeLength(cmp.Or(d.value("zunit"), d.value("unit")))
-	origin := func(name string) float64 {
-		v, _ := strconv.ParseFloat(d.value(name), 64) // without the line it is 0
-		return -v
-	}
-	return pixels + measure("PhysicalSizeZ", z, unit), measure("PositionX", origin("xorigin")*size.X, size.Unit) +
-		measure("PositionY", origin("yorigin")*size.Y, size.Unit) + measure("PositionZ", origin("zorigin")*z, unit)
-}
-
-// measure returns the attributes for a value and its unit, or "" if one is missing.
-func measure(name string, v float64, unit string) string {
-	if v == 0 || !finite(v) || unit == "" {
-		return ""
-	}
-	return fmt.Sprintf(` %s="%s" %[1]sUnit="%[3]s"`, name, decimal(v), unit)
+	return []any{name, decimal(v), name + "Unit", unit}
 }
 
 // bandNames returns what GDAL or a scanner call the bands that are channels of their own.
-func (m Metadata) bandNames(f OMEForm) map[int]string {
+func (m Metadata) bandNames(f OMEForm, a Axes) map[int]string {
 	names := make(map[int]string)
 	if f.Bands > 1 && !f.Apart {
 		return names
+	}
+	for i, c := range a.Channels {
+		names[i] = c.Name
 	}
 	if text := m.description(); isSlide(text) && f.Bands == 1 {
 		names[0] = cmp.Or(AperioSlide(text).property("Biomarker"), AperioSlide(text).property("Name"))
 	}
 	if f.Alpha {
 		names[f.Bands-1] = "alpha"
-	}
-	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
-		if n := parseTree(item); n != nil && n.get("role") == "description" {
-			names[n.count("sample", -1)] = html.UnescapeString(html.UnescapeString(n.content())) // GDAL escapes twice
-		}
 	}
 	return names
 }

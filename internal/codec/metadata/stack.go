@@ -16,8 +16,12 @@ import (
 type Stack struct {
 	Source []byte // the description in the first directory of the source
 	Changes
-	OME  bool      // the pages are OME-TIFFs, and the description must be OME-XML, whatever the source has
-	Axes StackAxes // for OME
+
+	// OME says that the pages are OME-TIFFs, and that the description must be OME-XML. If that of the source does
+	// not list them all, Planes gives the axes, and Names those of the channels.
+	OME    bool
+	Planes Planes
+	Names  []string
 
 	first []byte // the description of the first page
 	pages []StackPage
@@ -35,7 +39,7 @@ type StackPage struct {
 	Stored      int // the directory or slice of the source, from 0; the first one if Projected
 	StoredBands int
 	Form        PageForm
-	Planes      int // its directories, if each band has its own
+	Apart       bool // each band has a directory of its own
 
 	pixels *node // the element of its OME-XML
 }

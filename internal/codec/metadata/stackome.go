@@ -110,32 +110,32 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	if projected {
 		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
 	}
-	if order := m.pixels.get("DimensionOrder"); s.OME && order != "" {
-		edits = append(edits, p.set("DimensionOrder", order)...)
-	}
-	if s.OME {
-		edits = append(edits, p.set("ID", fmt.Sprint("Pixels:", i))...)
-	}
 	var b strings.Builder
-	b.Write(append(bytes.TrimRight(edited(p.source[:p.inner.from], edits), "/>"), '>'))
+	start, order := append(bytes.TrimRight(edited(p.source[:p.inner.from], edits), "/>"), '>'), cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
+	if s.OME {
+		order = m.order()
+		n := parseTree(append(start, "</Pixels>"...))
+		start = []byte(n.start(append([]any{"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", order}, s.steps(n)...)...))
+	}
+	b.Write(start)
 	channels := 0
 	for c := range m.sizes[1] {
 		page := m.pages[slices.IndexFunc(m.planes, func(p [3]int) bool { return p[1] == c })]
 		for _, n := range page.pixels.all("Channel") {
-			if id := fmt.Sprintf("Channel:%d:%d", i, channels); len(s.Axes.Channels) == m.sizes[1] && first.Form.Bands == 1 {
-				b.WriteString(n.rewritten(append([]any{"ID", id}, s.Axes.Channels[c].attributes(n)...)...))
+			if id := fmt.Sprintf("Channel:%d:%d", i, channels); s.OME && first.Form.Bands == 1 {
+				b.WriteString(n.rewritten(append([]any{"ID", id}, s.channel(c, n)...)...))
 			} else {
 				b.Write(n.with(n.set("ID", id)))
 			}
 			channels++
 		}
 	}
-	m.writeTiffData(&b, p.prefix())
+	m.writeTiffData(&b, p.prefix(), order)
 	for j, page := range m.pages {
 		for _, n := range page.pixels.all("Plane") {
 			if at := m.planes[j]; !projected {
-				if page.Planes > 1 {
-					at[1] = at[1]*page.Planes + n.count("TheC", 0)
+				if page.Apart {
+					at[1] = at[1]*page.Form.Bands + n.count("TheC", 0)
 				}
 				b.Write(n.with(slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))))
 			}
@@ -145,10 +145,9 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 }
 
 // writeTiffData writes an element for each run of planes that follow each other in DimensionOrder.
-func (m *omeSeries) writeTiffData(b *strings.Builder, prefix string) {
-	order := []byte(cmp.Or(m.pixels.get("DimensionOrder"), omeAxes))
+func (m *omeSeries) writeTiffData(b *strings.Builder, prefix, order string) {
 	position := func(page int) (n int) {
-		for _, axis := range slices.Backward(order) {
+		for _, axis := range slices.Backward([]byte(order)) {
 			if i := strings.IndexByte(omeAxes, axis); i >= 0 {
 				n = n*m.sizes[i] + m.planes[page][i]
 			}
@@ -159,7 +158,10 @@ func (m *omeSeries) writeTiffData(b *strings.Builder, prefix string) {
 		for n = 1; i+n < len(m.pages) && position(i+n) == position(i)+n && m.pages[i+n].Directory == m.pages[i].Directory+n; {
 			n++
 		}
-		at, planes := m.planes[i], max(1, m.pages[i].Planes) // with several, n is 1
+		at, planes := m.planes[i], 1
+		if m.pages[i].Apart { // then n is 1
+			planes = m.pages[i].Form.Bands
+		}
 		for band := range planes {
 			b.WriteString(tiffData(prefix, m.pages[i].Directory+band, [3]int{at[0], at[1]*planes + band, at[2]}, n))
 		}

@@ -28,17 +28,17 @@ type Stack struct {
 
 	// OME says that the pages have the Flavour OME. The file then always gets OME-XML.
 	OME bool
-	// A source that is not a TIFF may give the axes as a TIFF's Description would, or for OME as Axes.
-	Description []byte
-	Axes        metadata.StackAxes
+	// Planes says where the pages lie, for OME, if Source is not a TIFF.
+	Planes metadata.Planes
 }
 
 // Write writes the stack to an empty file, and returns notices for the user.
 func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err error) {
 	source := readStackSource(s.Source)
-	described := metadata.Stack{Source: s.Description, Changes: s.Changes, OME: s.OME, Axes: s.Axes}
-	if source.first != nil {
-		described.Source, described.Axes.Channels = source.description, source.imageJChannels(s)
+	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME, Planes: s.Planes}
+	if s.OME && source.first != nil {
+		described.Planes = s.sourcePlanes()
+		described.Names = source.imageJNames(described.Planes.Channels())
 	}
 	moves, stays := make([]struct{ full, reduced int64 }, len(s.Pages)), make([]bool, len(s.Pages))
 	at, directories, room, levels := int64(pageBytes), 0, int64(0), false
@@ -48,7 +48,7 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	err = s.each(ctx, func(i int, p *pageFile) error {
 		page := source.page(s.Stored(i + 1))
 		if page.Directory, page.Form = directories, p.form(); s.OME {
-			page.Planes, page.Form.Bands = len(p.chain), page.Form.Bands*len(p.chain)
+			page.Apart, page.Form.Bands = len(p.chain) > 1, page.Form.Bands*len(p.chain)
 		}
 		moves[i].full, stays[i] = at-p.full, described.Add(page, p.chain[0].text(tagDescription, maxTag))
 		at, directories, room, s.Big = at+p.size-p.full, directories+len(p.chain), room+p.start, s.Big || p.big

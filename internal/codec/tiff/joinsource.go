@@ -87,31 +87,41 @@ func (s stackSource) imageJGroups(yield func(kind string, items [][]byte) bool) 
 	}
 }
 
-// imageJChannels returns the colours of ImageJ's channels, and their names if all pages of a channel have the
-// same label.
-func (s stackSource) imageJChannels(stack Stack) []metadata.StackChannel {
-	if !stack.OME {
-		return nil
+// sourcePlanes returns where the pages lie by their source, or no places if it does not say.
+func (s Stack) sourcePlanes() metadata.Planes {
+	planes, err := Planes(s.Source)
+	if err == nil && s.Projected {
+		first := make([]int, len(s.Pages))
+		for i := range first {
+			first[i] = s.Stored(i + 1)
+		}
+		planes, err = planes.Projected(first)
 	}
-	channels := make([]metadata.StackChannel, min(metadata.ImageJChannels(s.description), len(stack.Pages)))
+	if err != nil {
+		return metadata.Planes{}
+	}
+	return planes
+}
+
+// imageJNames returns the label of each channel whose pages all have the same one.
+func (s stackSource) imageJNames(channels int) []string {
+	names := make([]string, channels)
 	for kind, items := range s.imageJGroups {
-		for c := range min(len(channels), len(items)) {
-			item, same := items[c], true
-			for i := c; i < len(items); i += len(channels) {
-				same = same && bytes.Equal(items[i], item)
-			}
-			if kind == "luts" && len(item) == 3*256 {
-				channels[c].Colour = []byte{item[255], item[511], item[767]}
-			} else if kind == "labl" && same {
-				text := make([]uint16, len(item)/2)
-				for i := range text {
-					text[i] = s.first.order.Uint16(item[2*i:])
+		for c := 0; kind == "labl" && c < min(channels, len(items)); c++ {
+			label := items[c]
+			for i := c; i < len(items); i += channels {
+				if !bytes.Equal(items[i], label) {
+					label = nil
 				}
-				channels[c].Name, _, _ = strings.Cut(string(utf16.Decode(text)), "\n")
 			}
+			text := make([]uint16, len(label)/2)
+			for i := range text {
+				text[i] = s.first.order.Uint16(label[2*i:])
+			}
+			names[c], _, _ = strings.Cut(string(utf16.Decode(text)), "\n")
 		}
 	}
-	return channels
+	return names
 }
 
 // imageJTags returns ImageJ's own tags with the items that hold for the stack.

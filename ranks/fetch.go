@@ -14,12 +14,18 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 )
 
 // fetchBytes is the memory of each lane for bytes of INPUT that were fetched ahead.
 const fetchBytes = 4 << 20
+
+// fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
+func (r *Rank) fetches() bool {
+	return r.picture.Packed || r.picture.Direct && r.job.Input.Links != nil
+}
 
 // withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
 func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) error {
@@ -28,7 +34,12 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 		g, ctx := errgroup.WithContext(ctx)
 		buffers := new(rowBuffers)
 		for _, rank := range r.plan.Fetchers {
-			g.Go(func() error { return r.serveInput(ctx, rank, tag, buffers) })
+			g.Go(func() error {
+				if r.job.Input.Links != nil {
+					return r.serveLinks(ctx, rank, tag)
+				}
+				return r.serveInput(ctx, rank, tag, buffers)
+			})
 		}
 		return waitWith(g, func() error { return work(ctx) })
 	}
@@ -37,9 +48,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	remote := &headFile{r: r, tag: tag, fail: cancel}
-	o := storage.ReadAhead(ctx, remote, r.inputBytes, int64(r.plan.Lanes)*fetchBytes)
-	s, err := r.job.readFrom(storage.File{Context: ctx, Object: timed{o, &r.fetched}})
+	s, err := r.fetchSource(ctx, tag, cancel)
 	if err == nil {
 		r.setSource(s)
 		err = work(ctx)
@@ -49,6 +58,52 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 		return err
 	}
 	return r.world.Send(ctx, r.job.Head, tag) // ends serveInput
+}
+
+// fetchSource opens INPUT through the head. A failed read calls fail.
+func (r *Rank) fetchSource(ctx context.Context, tag comm.Tag, fail func(error)) (*source, error) {
+	in, room := r.job.Input, r.plan.Lanes*fetchBytes
+	if in.Links == nil {
+		o := storage.ReadAhead(ctx, &headFile{r: r, tag: tag, fail: fail}, r.inputBytes, int64(room))
+		return r.job.readFrom(storage.File{Context: ctx, Object: timed{o, &r.fetched}})
+	}
+	f, err := in.Links.Fetch(ctx, in.store(), links.Head{
+		Room: room,
+		Ask: func(ctx context.Context, question []byte) ([]byte, error) {
+			defer func(began time.Time) { r.fetched.Add(int64(time.Since(began))) }(time.Now())
+			if err := r.world.Send(ctx, r.job.Head, tag, question); err != nil {
+				return nil, err
+			}
+			return r.world.RecvBytes(ctx, r.job.Head, tag, links.MaxMessage)
+		},
+		Fail: func(err error) {
+			if errors.As(err, new(*links.ReadError)) {
+				fail(&raster.InputError{Name: in.Name, Err: err})
+			}
+			fail(fmt.Errorf("fetch a file of %s: %w", in.Name, err)) // only the first cause counts
+		},
+	})
+	if err != nil {
+		return nil, &raster.InputError{Name: in.Name, Err: err}
+	}
+	return r.job.readFrom(f)
+}
+
+// serveLinks answers a rank's questions about the files of INPUT.
+func (r *Rank) serveLinks(ctx context.Context, rank int, tag comm.Tag) error {
+	for in := r.job.Input; ; {
+		question, err := r.world.RecvBytes(ctx, rank, tag, links.MaxMessage)
+		if err != nil || len(question) == 0 {
+			return err
+		}
+		r.probe.at("scatter", 0)
+		stop := r.meter.time(read)
+		answer := in.Links.Answer(r.life, in.store(), question)
+		stop()
+		if err := r.world.Send(ctx, rank, tag, answer...); err != nil {
+			return err
+		}
+	}
 }
 
 // waitWith runs work in a group that serves it, and waits for the group.

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
@@ -115,6 +116,8 @@ type File struct {
 	FD int `json:"fd"`
 	// Store has the file; nil means the files of this host. The Path of an output is that of its draft.
 	Store storage.Store `json:"-"`
+	// Links has the files of an input that refers to others. Without it, no reference is followed.
+	Links *links.Set `json:"links,omitempty"`
 }
 
 const notInherited = -1
@@ -131,6 +134,8 @@ func (f File) open(ctx context.Context) (storage.File, error) {
 		return local.Read(ctx, os.NewFile(uintptr(f.FD), f.Name)), nil
 	case f.FD < 0:
 		return storage.File{}, errNotInherited
+	case f.Links != nil:
+		return f.Links.Open(ctx, f.store())
 	}
 	return storage.Open(ctx, f.store(), f.Path)
 }

@@ -80,13 +80,13 @@ func (r *Rank) makePlan(answers []access, prior progress, output outputOffer) Pl
 	}
 	d := r.job.division(r.picture, r.world.Size(), r.encoder, output.File != nil, r.hasRemoteMembers())
 	if d.turn, d.weights = r.probe.Turn, r.weights; d.weights == nil && d.spread {
-		d.weights = r.picture.servingWeights(readers, r.job.Head, d.lanes, r.inputBytes)
+		d.weights = r.picture.servingWeights(readers, r.job.Head, d.lanes, r.storedBytes())
 	}
 	p := decide(r.picture.stages, readers, writers, prior, d)
 	p.Todo = prior.todo
 	p.Shared = p.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
 	for m, reads := range readers {
-		if !reads && r.picture.Packed && len(union(p.Stages[0].lanesOf(m, p.Lanes)...)) > 0 {
+		if !reads && r.fetches() && len(union(p.Stages[0].lanesOf(m, p.Lanes)...)) > 0 {
 			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"halorun/kernels"
 	"halorun/ranks/ledger"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/cascade"
 )
@@ -344,4 +345,4 @@ func (r *Rank) checkInput(y int, dst [][]byte) error {
 }
 
 // ErrInputChanged means that INPUT has changed since the job began.
-var ErrInputChanged = errors.New("content has changed since the job began; start a new job")
+var ErrInputChanged = links.ErrChanged

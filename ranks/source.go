@@ -91,6 +91,20 @@ func (r *Rank) hasRemoteMembers() bool {
 	return false
 }
 
+// hasLinks reports whether this member sees the very files to which the head's INPUT refers.
+func (r *Rank) hasLinks() bool {
+	in := r.job.Input
+	return in.Links == nil || r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) || in.Links.IsHere(r.life, in.store())
+}
+
+// storedBytes returns the size of all files of INPUT.
+func (r *Rank) storedBytes() int64 {
+	if set := r.job.Input.Links; set != nil {
+		return set.Bytes
+	}
+	return r.inputBytes
+}
+
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
 func (r *Rank) joinSource(o inputOffer, key []byte) bool {
@@ -99,7 +113,7 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	}
 	same := func(f storage.File) bool {
 		id, err := storage.Identify(f, key)
-		return err == nil && id.Same(o.File)
+		return err == nil && id.Same(o.File) && r.hasLinks()
 	}
 	if r.source != nil {
 		return same(r.source.file)

@@ -17,6 +17,7 @@ import (
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/find/index"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // askedIndex is the INDEX of halorun find and halorun label.
@@ -92,16 +93,16 @@ func (x *askedIndex) withoutLinks(group []int) (kept []int) {
 	return kept
 }
 
-// openArgument opens the file that argument i names, or stdin for -. name is for messages.
-func openArgument(c *cli.Context, i int) (f *os.File, name string, err error) {
-	name = c.Args().Get(i)
+// openArgument opens the file that argument i names, or stdin for -.
+func openArgument(c *cli.Context, i int) (job.Input, error) {
+	name := c.Args().Get(i)
 	if name == "-" && progress.IsTerminal(os.Stdin) {
-		return nil, "", usage("- is stdin, which is a terminal: redirect it, or name a file")
+		return job.Input{}, usage("- is stdin, which is a terminal: redirect it, or name a file")
 	}
-	if st, err := os.Stat(name); name != "-" && err == nil && st.IsDir() {
-		return nil, "", &raster.InputError{Name: name, Err: errors.New("is a folder; name a file")}
+	if st, err := os.Stat(local.Root(name)); name != "-" && err == nil && st.IsDir() {
+		return job.Input{}, &raster.InputError{Name: name, Err: errors.New("is a folder; name a file")}
 	}
-	return job.OpenInput(c.Context, name, os.Stdin)
+	return job.Open(c.Context, name, os.Stdin)
 }
 
 // shareDigits is the number of decimals of scores and of how sure a guess is, in all formats.

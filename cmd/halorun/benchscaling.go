@@ -28,6 +28,7 @@ import (
 	"halorun/launcher/observe/progress"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 const maxRepeat = 10000
@@ -184,7 +185,7 @@ func scalingInput(p *scaling.Plan) error {
 		p.Synthetic = &size
 		return nil
 	}
-	st, err := os.Stat(p.Input)
+	st, err := os.Stat(local.Root(p.Input))
 	switch {
 	case p.Tiled:
 		return usage("--tiled works only with a generated picture; use synthetic:WIDTHxHEIGHT as INPUT")

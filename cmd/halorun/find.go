@@ -13,7 +13,6 @@ import (
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // queryReadFlags are the readFlags that matter for a QUERY.
@@ -95,11 +94,11 @@ type foundPicture struct {
 }
 
 func (f finder) printMatches() error {
-	file, name, err := openArgument(f.c, 1)
+	file, err := openArgument(f.c, 1)
 	if err != nil {
 		return err
 	}
-	in := local.Read(f.c.Context, file)
+	in, name := file.Picture(f.c.Context), file.Name
 	query, err := index.Reduce(f.c.Context, in, name, f.Samples.ForQuery(in, f.read))
 	if err != nil {
 		return err

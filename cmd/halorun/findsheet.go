@@ -2,17 +2,15 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"slices"
 
-	"halorun/internal/files"
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/find/sheet"
+	"halorun/ranks/folder"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // printMatchSheet prints the page of find --html.
@@ -62,10 +60,10 @@ func (f finder) sheetPicture(n int, score string) sheet.Picture {
 }
 
 func (f finder) reduceIndexed(path, name string) (*ranks.Reduced, error) {
-	file, _, err := files.OpenRegular(path, os.O_RDONLY)
+	file, err := folder.Open(f.c.Context, path)
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
 	// The other flags describe QUERY alone.
-	return index.Reduce(f.c.Context, local.Read(f.c.Context, file), name, f.Samples.Fill(raster.Options{MaxPixels: f.read.MaxPixels}))
+	return index.Reduce(f.c.Context, file, name, f.Samples.Fill(raster.Options{MaxPixels: f.read.MaxPixels}))
 }

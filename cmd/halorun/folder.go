@@ -18,6 +18,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // folderFlags returns the flags for a folder or list of pictures.
@@ -56,13 +57,13 @@ func parseAllowance(text string) (a job.Allowance, err error) {
 	return a, err
 }
 
-// manyPictures reports whether INPUT means many pictures: a folder, a list, or a pattern such as
-// *.jpg, unless a file has that name.
+// manyPictures reports whether INPUT means many pictures: a folder other than a Zarr, a list, or a
+// pattern such as *.jpg, unless a file has that name.
 func manyPictures(input string) bool {
 	if strings.HasPrefix(input, "@") {
 		return true
 	}
-	st, err := os.Stat(input)
+	st, err := os.Stat(local.Root(input))
 	return err == nil && st.IsDir() || err != nil && folder.IsGlob(input)
 }
 
@@ -81,8 +82,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	many := manyPictures(o.Input) || o.Input == "" && some // --print-job may lack INPUT
 	if o.Read.Project != "" && o.Read.Page == 0 && !many && o.Input != "-" && namesStack(o.Output, c.String("format")) {
 		// Channels and times stay as a stack. All ranks share the rows of a single result.
-		if st, err := os.Stat(o.Input); err == nil && st.Mode().IsRegular() {
-			left, _ := folder.Pages(c.Context, o.Input, o.Read) // the job reports the error
+		if f, err := local.OpenInput(c.Context, o.Input); err == nil {
+			left, _ := folder.PagesIn(f, o.Read) // the job reports the error
+			f.Close()
 			pages = left > 1 || pages && given != ""
 		}
 	}
@@ -184,7 +186,7 @@ func (o *runOptions) checkNoStreams() error {
 // checkPages returns an error if the paths are wrong for --page all with a single INPUT. out
 // describes OUTPUT, or is nil if there is none yet.
 func (o *runOptions) checkPages(out fs.FileInfo) error {
-	switch st, err := os.Stat(o.Input); {
+	switch st, err := os.Stat(local.Root(o.Input)); {
 	case err != nil:
 		return &raster.InputError{Name: o.Input, Err: err}
 	case !st.Mode().IsRegular():

@@ -16,7 +16,6 @@ import (
 	"halorun/internal/readable"
 	"halorun/launcher/job"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 func infoCommand() *cli.Command {
@@ -60,11 +59,11 @@ func describeFiles(c *cli.Context) (failure error) {
 	var all []describedFile
 	for _, name := range c.Args().Slice() {
 		d := describedFile{File: name}
-		f, called, err := job.OpenInput(c.Context, name, os.Stdin)
+		f, err := job.Open(c.Context, name, os.Stdin)
 		if err == nil {
-			d.Description, err = raster.Describe(local.Read(c.Context, f), called)
+			d.Description, err = f.Describe(c.Context)
 			if err == nil && surveyor != nil {
-				d.Stats, err = surveyor.measure(name, f, d.Description)
+				d.Stats, err = surveyor.measure(name, f.File, d.Description)
 			}
 			f.Close()
 		}

@@ -48,7 +48,8 @@ func labelPictures(c *cli.Context) error {
 		return err
 	}
 	defer x.Close()
-	f, name, err := openArgument(c, 1)
+	in, err := openArgument(c, 1)
+	f, name := in.File, in.Name
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"halorun/kernels/stats"
 	"halorun/launcher/job"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // statsFlags returns the flags of run that info has for --stats.
@@ -70,7 +71,7 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 func (s *surveyor) measure(name string, f *os.File, d *raster.Description) ([]bandStats, error) {
 	o := s.runOptions
 	o.ID, o.Input = job.NewID(), name
-	if st, err := os.Stat(name); err != nil || name == "-" || !st.Mode().IsRegular() { // a stream can be read only once
+	if st, err := os.Stat(local.Root(name)); err != nil || name == "-" || !st.Mode().IsRegular() { // a stream can be read only once
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return nil, err
 		}

@@ -15,7 +15,6 @@ import (
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // indexUpdate decides what a new index takes over from the old one.
@@ -80,7 +79,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
 	related := inside || u.Many.List != ""
 	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
-		e, err := folder.NewEntry(p.path)
+		e, err := folder.NewLinkedEntry(ctx, p.path, false)
 		return err == nil && u.current(ctx, &e) != nil
 	})) {
 		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)
@@ -96,7 +95,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 	if !known || u.again {
 		return nil
 	}
-	f, err := local.Open(ctx, e.In)
+	f, err := e.Open(ctx)
 	if err != nil {
 		return nil
 	}
@@ -106,7 +105,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 	}
 	corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
 	r.Revisions = r.Revisions.With(corrections)
-	if r.Sample, err = folder.Sample(f); err != nil {
+	if r.Sample, err = e.Sample(f); err != nil {
 		return nil
 	}
 	if stamp, err := u.old.Stamp(n); err != nil || stamp != u.stamp(r) {

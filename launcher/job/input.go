@@ -12,7 +12,10 @@ import (
 
 	"halorun/internal/files"
 	"halorun/ranks"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // firstFD is the descriptor of the first inherited file in a rank; see launcher.Config.Files.
@@ -48,9 +51,45 @@ func (in *inherited) close() {
 	}
 }
 
-// OpenInput opens a file or a stream for random access, as a job opens INPUT. It also returns the
-// name for messages.
+// Input is an open file or the copy of a stream. For a Zarr folder it is the root file.
+type Input struct {
+	*os.File
+	Name string // for messages
+	path string // "" for a stream, which has no folder
+}
+
+// Picture returns the file as one that may refer to others. Closing one closes the other.
+func (in Input) Picture(ctx context.Context) storage.File {
+	f := local.Read(ctx, in.File)
+	if in.path != "" {
+		f.Object = storage.Linked(f.Object, local.Store{}, in.path)
+	}
+	return f
+}
+
+// Describe is raster.Describe with the bytes of all files of the picture.
+func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
+	d, err := raster.Describe(in.Picture(ctx), in.Name)
+	if err != nil || !raster.Named(d.Format).Links() {
+		return d, err
+	}
+	set, err := links.Survey(ctx, local.Store{}, in.path)
+	if err != nil {
+		return nil, &raster.InputError{Name: in.Name, Err: err}
+	} else if set != nil {
+		d.Bytes = set.Bytes
+	}
+	return d, nil
+}
+
+// OpenInput is Open for a file that refers to no others. It also returns the name for messages.
 func OpenInput(ctx context.Context, name string, stdin *os.File) (*os.File, string, error) {
+	in, err := Open(ctx, name, stdin)
+	return in.File, in.Name, err
+}
+
+// Open opens a file or a stream for random access, as a job opens INPUT.
+func Open(ctx context.Context, name string, stdin *os.File) (Input, error) {
 	var in inherited
 	defer in.close()
 	file, err := in.input(ctx, name, stdin)
@@ -58,7 +97,7 @@ func OpenInput(ctx context.Context, name string, stdin *os.File) (*os.File, stri
 		err = in.open(file)
 	}
 	in.owned = slices.DeleteFunc(in.owned, func(f *os.File) bool { return f == in.source })
-	return in.source, file.Name, err
+	return Input{in.source, file.Name, file.Path}, err
 }
 
 // ownFile reports whether a path may name an open file of this process, such as /dev/stdin.
@@ -70,14 +109,15 @@ func ownFile(path string) bool {
 // access.
 func (in *inherited) input(ctx context.Context, name string, stdin *os.File) (ranks.File, error) {
 	if name != "-" {
-		st, err := os.Stat(name)
+		root := local.Root(name)
+		st, err := os.Stat(root)
 		switch {
 		case err != nil:
 			return ranks.File{}, &raster.InputError{Name: name, Err: err}
 		case st.IsDir():
 			return ranks.File{}, &raster.InputError{Name: name, Err: errors.New("is a folder, not a picture")}
 		case st.Mode().IsRegular():
-			path, err := filepath.Abs(name)
+			path, err := filepath.Abs(root)
 			if err != nil || !ownFile(path) {
 				return ranks.File{Name: name, Path: path}, err
 			}

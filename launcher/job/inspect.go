@@ -40,6 +40,17 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, err
 	}
 	in := local.Read(ctx, p.files.source)
+	if input := &p.job.Input; input.FD == 0 {
+		if input.Links, err = r.survey(ctx, input.Path); err != nil {
+			return p, cmp.Or(context.Cause(ctx), err)
+		}
+		if input.Links != nil {
+			if in, err = input.Links.Open(ctx, local.Store{}); err != nil {
+				return p, &raster.InputError{Name: r.Input, Err: err}
+			}
+			defer in.Close()
+		}
+	}
 	p.Picture, err = p.job.Inspect(ctx, in)
 	switch {
 	case ctx.Err() != nil:

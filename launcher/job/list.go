@@ -201,7 +201,7 @@ func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 		more, err := f.reviser.Corrections(ctx, f.recipe, e) // an unreadable picture keeps its result
 		corrections, inspected = append(corrections, more...), err == nil
 	}
-	changed := ranks.RevisionsOf(folder.FormatIn(ctx, r.In, f.Read), f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
+	changed := ranks.RevisionsOf(e.Format(ctx, f.Read), f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))
@@ -231,12 +231,18 @@ func (f *manyRun) tellForeign() {
 // lister returns a Lister for the pictures of INPUT.
 func (f *manyRun) lister(ctx context.Context) *folder.Lister {
 	l := folder.NewLister(f.into, f.names)
+	l.Describe = func(path string) (folder.Entry, error) { return folder.NewLinkedEntry(ctx, path, f.Many.File) }
 	if f.Many.Pages {
-		l.Pages = func(path string) (int, error) {
+		l.Pages = func(e *folder.Entry) (int, error) {
 			if f.Read.Geometry != nil {
 				return 1, nil
 			}
-			return folder.Pages(ctx, path, f.Read)
+			in, err := e.Open(ctx)
+			if err != nil {
+				return 0, err
+			}
+			defer in.Close()
+			return folder.PagesIn(in, f.Read)
 		}
 	}
 	return l

@@ -24,8 +24,9 @@ type jobRecord struct {
 	*Options
 	disk     disk
 	patience time.Duration
-	job      *jobs.Job // owned by the steps once there are any
-	found    bool      // this job continues an earlier one
+	job      *jobs.Job                   // owned by the steps once there are any
+	found    bool                        // this job continues an earlier one
+	change   func(old jobs.Links) string // says how the files of a single INPUT differ
 
 	start    sync.Once
 	steps    chan func() (more bool)

@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -25,11 +26,12 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/ledger"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
 // job cannot be resumed because INPUT or OUTPUT is a stream, or if checkpoints are off.
-func (r *run) openRecord(p *picture) (*jobRecord, error) {
+func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	stream := p.job.Input.FD != 0 || r.Output == "-"
 	if st, err := os.Stat(r.Output); err == nil && !st.Mode().IsRegular() {
 		stream = true
@@ -42,8 +44,14 @@ func (r *run) openRecord(p *picture) (*jobRecord, error) {
 	}
 	k := r.newRecord()
 	var err error
-	if k.job, err = r.describe(p); err != nil {
+	if k.job, err = r.describe(ctx, p); err != nil {
 		return nil, err
+	}
+	k.change = func(old jobs.Links) string {
+		if set := p.job.Input.Links; set != nil {
+			return set.Change(ctx, local.Store{}, old.Files, old.ModTime)
+		}
+		return "its content is different"
 	}
 	if err := r.initRecord(k); err != nil {
 		return nil, err
@@ -70,7 +78,7 @@ func (r *run) initRecord(k *jobRecord) error {
 }
 
 // describe returns the description of a new job.
-func (r *run) describe(p *picture) (*jobs.Job, error) {
+func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	input := p.job.InputID
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
@@ -81,6 +89,10 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 	facts := map[string]string{"size": fmt.Sprint(j.Size), "sample": hex.EncodeToString(j.Sample)}
 	for what, revision := range j.Revisions {
 		facts["revision of "+what] = strconv.Itoa(revision)
+	}
+	set := p.job.Input.Links
+	if set != nil {
+		j.Links, facts["links"] = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum}, set.Sum
 	}
 	recipe := r.Recipe // as given: a format that the name decides is not in the key
 	recipe.Ops = p.Ops
@@ -93,7 +105,12 @@ func (r *run) describe(p *picture) (*jobs.Job, error) {
 	if j.Output, err = filepath.Abs(r.Output); err != nil {
 		return nil, err
 	}
-	if j.Full, err = r.fullSum(p.files.source, j.Size); err != nil {
+	if set != nil {
+		j.Full, err = r.linksSum(ctx, set)
+	} else {
+		j.Full, err = r.fullSum(p.files.source, j.Size)
+	}
+	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
 	return j, nil
@@ -126,6 +143,8 @@ func (k *jobRecord) resumeEarlier() error {
 			old.ID, fmt.Sprintf(format, args...), k.removeCommand(old.ID))}
 	}
 	switch {
+	case old.Links != k.job.Links:
+		return changed("%s", k.change(old.Links))
 	case old.Size != k.job.Size:
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)
 	case !slices.Equal(old.Sample, k.job.Sample), old.Full != "" && k.job.Full != "" && old.Full != k.job.Full:

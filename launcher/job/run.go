@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -61,7 +62,7 @@ func (r *run) picture(ctx context.Context) error {
 	}
 	var record *jobRecord
 	if !p.alone { // such a small job needs no checkpoints
-		if record, err = r.openRecord(p); err != nil {
+		if record, err = r.openRecord(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -95,6 +96,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		}
 		if err := p.job.InputID.Check(local.Read(context.WithoutCancel(ctx), p.files.source)); err != nil {
 			return &raster.InputError{Name: r.Input, Err: err}
+		}
+		if err := p.job.Input.Links.Check(ctx, local.Store{}); err != nil {
+			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 		}
 		record.freeze() // ranks will now remove the ledger
 		return out.commit(ctx, r.Fsync)

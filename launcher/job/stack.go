@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage/local"
 )
@@ -21,6 +23,7 @@ type stacking struct {
 	stack *stack.Stack
 	pages []string // paths of their results
 	input *ranks.InputID
+	links *links.Set
 }
 
 // newStacking adapts the recipe and the names of outputs.
@@ -32,7 +35,11 @@ func (f *manyRun) newStacking() (_ *stacking, err error) {
 
 // prepare checks the options against the first page, so that a mistake is refused before ranks start.
 func (s *stacking) prepare(ctx context.Context) error {
-	in, err := local.Open(ctx, s.Input)
+	var err error
+	if s.links, err = s.survey(ctx, local.Root(s.Input)); err != nil {
+		return err
+	}
+	in, err := local.OpenInput(ctx, s.Input)
 	if err == nil {
 		defer in.Close()
 		s.input, err = ranks.IdentifyInput(in)
@@ -41,7 +48,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	j := ranks.Job{Recipe: s.recipe, Input: ranks.File{Name: s.Input}, Output: ranks.File{Name: s.Output}, Memory: s.Memory, Scratch: s.Scratch}
-	pages, err := folder.Pages(ctx, s.Input, s.Read)
+	pages, err := folder.PagesIn(in, s.Read)
 	if err == nil && s.Read.Geometry == nil {
 		j.Read.Page = 1
 	}
@@ -84,10 +91,10 @@ func (s *stacking) complete(ctx context.Context) error {
 		}
 		return err
 	}
-	in, err := os.Open(s.Input)
+	in, err := local.OpenInput(ctx, s.Input)
 	if err == nil {
 		defer in.Close()
-		err = s.input.Check(local.Read(ctx, in))
+		err = cmp.Or(s.input.Check(in), s.links.Check(ctx, local.Store{}))
 	}
 	if err != nil {
 		s.over = errors.Is(err, ranks.ErrInputChanged)

@@ -45,6 +45,9 @@ type Job struct {
 	Rows    int64               `json:"rows"`   // of OUTPUT
 	Done    int64               `json:"done"`   // rows of OUTPUT that are done
 
+	// Links describes all files of an INPUT that has several. Size, ModTime and Sample are those of its root file.
+	Links Links `json:"links,omitzero"`
+
 	// Computed is the finished part of all stages together, from 0 to 1. Done counts only the last one.
 	Computed float64 `json:"computed,omitempty"`
 
@@ -58,6 +61,13 @@ type Job struct {
 	// Open has those of Ops, by index, that show defaults for 8 bits which the user has omitted. A folder may
 	// hold deeper pictures, too.
 	Open map[int]string `json:"open_ops,omitempty"`
+}
+
+// Links has the fields of a links.Set that tell a change.
+type Links struct {
+	Files   int    `json:"files"`
+	ModTime int64  `json:"mod_time"`
+	Sum     string `json:"sum"`
 }
 
 // SetOpen stores the operations in the form of kernels.Chain.Open.

@@ -40,7 +40,7 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	c.ID = j.Key(map[string]string{
 		"job":       fmt.Sprint(filepath.Base(c.Dir), c.ID),
 		"picture":   fmt.Sprintf("%q %d %q", e.In, e.Page, e.Out),
-		"content":   fmt.Sprint(j.InputID.Size, j.InputID.ModTime, j.InputID.Sample, sum),
+		"content":   fmt.Sprint(j.InputID.Size, j.InputID.ModTime, e.withLinks(j.InputID.Sample), sum),
 		"revisions": fmt.Sprint(l.Record.Revisions, ledger.Version),
 	})
 	c.Prefix = ledgerPrefix + hex.EncodeToString(c.ID[:8]) + "-"
@@ -61,13 +61,13 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 
 // identifyLarge sets the job's InputID, and returns the result of Keeper.Sum.
 func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string, err error) {
-	f, err := local.Open(ctx, l.Entry.In)
+	f, err := l.Entry.Open(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
 	id, err := ranks.IdentifyInput(f)
-	if err == nil && !bytes.Equal(id.Sample, l.Record.Sample) { // since a lane has read the header
+	if err == nil && !bytes.Equal(l.Entry.withLinks(id.Sample), l.Record.Sample) { // since a lane has read the header
 		err = errChanged
 	}
 	if l.Job.InputID = id; err != nil || d.Keeper == nil {
@@ -78,12 +78,16 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 
 // checkInput returns an error if the input has changed since openLarge.
 func (l *largeJob) checkInput(ctx context.Context) error {
-	f, err := local.Open(ctx, l.Entry.In)
+	f, err := l.Entry.Open(ctx)
 	if err != nil {
 		return nil // the ranks have read all of it
 	}
 	defer f.Close()
-	return l.Job.InputID.Check(f)
+	// Listing all files for each page of a stack would take too long. A stack is checked at its end.
+	if err := l.Job.InputID.Check(f); err != nil || l.Entry.Page > 1 {
+		return err
+	}
+	return l.Entry.Links.Check(ctx, local.Store{})
 }
 
 // removeLedger removes this host's segments whose names begin with prefix. Those that cannot be removed

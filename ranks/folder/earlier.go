@@ -94,7 +94,13 @@ func (r *Record) Counts(ctx context.Context, e *Entry, output string) bool {
 			return false
 		}
 	}
-	return hasSample(ctx, e.In, r.Sample)
+	f, err := e.Open(ctx)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	sample, err := e.Sample(f)
+	return err == nil && bytes.Equal(sample, r.Sample)
 }
 
 func hasSample(ctx context.Context, path string, want []byte) bool {

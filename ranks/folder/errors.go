@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/ranks"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
 )
@@ -64,7 +65,7 @@ func failed(e *Entry, err error) *Record {
 	if errors.As(err, &errno) || errors.As(err, &out) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || isTransient(err) {
 		r.Kind = IOError
 	}
-	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) {
+	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) {
 		r.Kind = IOError
 	}
 	if stopsAllOutputs(err) {

@@ -17,9 +17,9 @@ var foreign = []string{
 }
 
 // Foreign counts the pictures of a folder that are left out because of their format, backup
-// copies, and masks and overviews of other pictures.
+// copies, masks and overviews of other pictures, and files that refer to others.
 type Foreign struct {
-	formats, backups, sidecars kinds
+	formats, backups, sidecars, linking kinds
 }
 
 // kinds counts files by their kind.
@@ -61,6 +61,9 @@ func (f *Foreign) Lines() (lines []string) {
 	}
 	if n := f.sidecars.files; n > 0 {
 		lines = append(lines, fmt.Sprintf("%s with masks or overviews left out: %s", readable.Count(n, "file"), &f.sidecars))
+	}
+	if n := f.linking.files; n > 0 {
+		lines = append(lines, fmt.Sprintf("%s with references to other files left out: %s; name such files by a pattern or in a list", readable.Count(n, "file"), &f.linking))
 	}
 	return lines
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
 )
 
 // IsGlob reports whether a name is a glob pattern.
@@ -58,7 +59,8 @@ func Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(
 			continue
 		}
 		// Files with only samples, such as .npy, are taken here, but not from folders.
-		if _, err := raster.FormatOf(p); err != nil && strings.HasSuffix(pattern, "*") && !left.takes(ctx, p) {
+		_, err := raster.FormatOf(p)
+		if (err != nil || raster.ByExtension(p).Links()) && strings.HasSuffix(pattern, "*") && local.ZarrRoot(p) == "" && !left.takes(ctx, p) {
 			continue
 		}
 		if err := find(p, strings.TrimPrefix(p, base)); err != nil {
@@ -121,7 +123,7 @@ func (g *glob) expandDeep(dir string, rest []string) {
 	for _, e := range g.list(dir) {
 		switch {
 		case isHidden(e.Name()):
-		case e.IsDir():
+		case e.IsDir() && local.ZarrRoot(dir+e.Name()) == "":
 			if st, err := e.Info(); g.skip == nil || err == nil && !os.SameFile(st, g.skip) {
 				g.expandDeep(dir+e.Name()+"/", rest)
 			}
@@ -132,16 +134,20 @@ func (g *glob) expandDeep(dir string, rest []string) {
 }
 
 // take continues with the rest of the pattern at path. If there is no rest, it adds path if that is
-// a regular file.
+// a regular file or a Zarr folder.
 func (g *glob) take(path string, rest []string) {
 	if len(rest) > 0 {
 		g.expand(path+"/", rest)
 		return
 	}
-	if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() && !g.found[path] {
+	if st, err := os.Stat(path); err == nil && !g.found[path] && (st.Mode().IsRegular() || g.isZarr(path, st)) {
 		g.found[path] = true
 		g.paths = append(g.paths, path)
 	}
+}
+
+func (g *glob) isZarr(path string, st fs.FileInfo) bool {
+	return local.ZarrRoot(path) != "" && (g.skip == nil || !os.SameFile(st, g.skip))
 }
 
 // list returns the entries of a folder. The folder may be missing, if only others have the subfolder

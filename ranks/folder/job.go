@@ -13,6 +13,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/scratch"
 	"halorun/ranks"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 )
 
@@ -116,6 +117,10 @@ type Entry struct {
 	ModTime int64  `json:"mod_time"` // ns
 	Device  uint64 `json:"device"`
 	Inode   uint64 `json:"inode"`
+
+	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
+	// is followed.
+	Links *links.Set `json:"links,omitempty"`
 
 	Recipe *ranks.Recipe `json:"recipe,omitempty"` // nil: as in Job
 	// Time limits how long a rank may compute the picture; 0 means no limit.

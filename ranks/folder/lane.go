@@ -25,7 +25,8 @@ type lane struct {
 
 	opening sync.Mutex // compute also opens pictures, when it tries them again
 	proofs  map[*work]*storage.Identity
-	answers chan *order            // to questions about the picture that is being opened
+	asking  sync.Mutex             // compute asks for the files of a picture that has many
+	answers chan *order            // to questions about a picture
 	input   atomic.Pointer[copied] // that the Dispatcher sends, or nil
 }
 
@@ -83,7 +84,16 @@ func (l *lane) next(ctx context.Context) ([]*work, error) {
 
 // ask sends a question about a picture and returns the answer.
 func (l *lane) ask(ctx context.Context, question *report) (*order, error) {
+	return l.askInto(ctx, question, nil)
+}
+
+// askInto is ask for a question whose answer follows a file. c gets that file.
+func (l *lane) askInto(ctx context.Context, question *report, c *copied) (*order, error) {
+	l.asking.Lock()
+	defer l.asking.Unlock()
 	defer since(&l.meter.asking, time.Now())
+	l.input.Store(c)
+	defer l.input.Store(nil)
 	question.Lane = l.number
 	if err := send(ctx, l.link, question); err != nil {
 		return nil, err

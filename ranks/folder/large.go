@@ -17,7 +17,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
 	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
-		Input: ranks.File{Path: w.In}, Output: ranks.File{Name: w.Out}, Recipe: r,
+		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	l.Record.Rank = m.rank()

@@ -24,7 +24,7 @@ import (
 type Find func(path, name string) error
 
 // Walk calls find for each picture in dir and its subfolders, sorted by name. Pictures are regular
-// files, or symbolic links to them, that have the extension or content of a picture. Walk omits
+// files, or symbolic links to them, that have the extension or content of a picture, and Zarr folders. Walk omits
 // hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
 // skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
 // It returns the files that it leaves out because of their format.
@@ -57,7 +57,12 @@ func (w *walker) walk(ctx context.Context, dir, below string) error {
 			return w.unreadable(dir, err)
 		case isTemporary(e.Name):
 		case e.Folder:
-			if st, missing := os.Stat(path); missing != nil || w.skip == nil || !os.SameFile(st, w.skip) {
+			if st, missing := os.Stat(path); missing == nil && w.skip != nil && os.SameFile(st, w.skip) {
+				break
+			}
+			if local.ZarrRoot(path) != "" {
+				err = w.find(path, name)
+			} else {
 				err = w.walk(ctx, path, name+"/")
 			}
 		case w.left.takes(ctx, path):
@@ -95,6 +100,8 @@ func (f *Foreign) takes(ctx context.Context, path string) bool {
 		return !raster.Named(format).Data // arrays are often no pictures
 	case errors.As(err, new(*raster.CameraRawError)):
 		f.formats.add("camera raw")
+	case other != nil && other.Links && raster.ByExtension(path).Title == other.Kind:
+		f.linking.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
 	case other == nil || other.Kind == "":
 		f.add(path)
 	case slices.Contains(foreign, extension(path)):
@@ -127,7 +134,7 @@ func isTemporary(name string) bool {
 // Files with nothing but samples, such as .npy, are often no pictures.
 func isPictureName(name string) bool {
 	f := raster.ByExtension(name)
-	return f.Name != "" && !f.Data && !f.Ambiguous
+	return f.Name != "" && !f.Data && !f.Ambiguous && !f.Links()
 }
 
 // isBackup reports whether a name is that of a picture, followed by what programs add to the names of
@@ -218,7 +225,9 @@ func within(dir, name string) string {
 type Lister struct {
 	// Pages returns the number of pages of an input; each page becomes a picture. If Pages is nil,
 	// each input is one picture.
-	Pages func(path string) (int, error)
+	Pages func(*Entry) (int, error)
+	// Describe is NewEntry, unless the caller chooses NewLinkedEntry.
+	Describe func(path string) (Entry, error)
 
 	output   string
 	pattern  *Pattern
@@ -234,10 +243,21 @@ type Lister struct {
 // file identifies a file.
 type file struct{ device, inode uint64 }
 
+// files returns the paths of what no output may replace: the input, and the sources of a VRT.
+func (e *Entry) files() map[file]string {
+	all := map[file]string{{e.Device, e.Inode}: e.In}
+	if e.Links != nil && !e.Links.Tiles {
+		for f := range e.Links.All(context.Background(), local.Store{}) {
+			all[file{f.Device, f.Inode}] = f.Name
+		}
+	}
+	return all
+}
+
 // NewLister returns a Lister for outputs in the given folder, which must be an absolute path.
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
-		output: output, pattern: p, inputs: make(map[string]bool), outputs: make(map[string]string), claims: make(map[string]string), earlier: make(map[Source]string),
+		Describe: NewEntry, output: output, pattern: p, inputs: make(map[string]bool), outputs: make(map[string]string), claims: make(map[string]string), earlier: make(map[Source]string),
 		files: make(map[file]string), existing: make(map[file]string),
 	}
 }
@@ -265,7 +285,7 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 		return nil, nil
 	}
 	l.inputs[path] = true
-	first, statErr := NewEntry(path) // a missing file is reported when it is opened
+	first, statErr := l.Describe(path) // a missing file is reported when it is opened
 	bad := func(clash Clash) ([]*Entry, error) {
 		l.n++
 		first.N, first.Out = l.n, ""
@@ -277,17 +297,23 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 	} else if !valid {
 		return bad(Clash{Why: "file names must be valid UTF-8; rename it", Alone: true})
 	}
+	if errors.As(statErr, new(*raster.InputError)) {
+		return bad(Clash{Why: statErr.Error(), Alone: true})
+	}
 	if statErr == nil {
-		f := file{first.Device, first.Inode}
-		if mine, ok := l.existing[f]; ok {
-			return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another picture", mine)})
+		for f, name := range first.files() {
+			if mine, ok := l.existing[f]; ok && name == path {
+				return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another picture", mine)})
+			} else if ok {
+				return bad(Clash{Why: fmt.Sprintf("its source %s is also the output %s of another picture", name, mine)})
+			}
+			l.files[f] = name
 		}
-		l.files[f] = path
 	}
 	pages := 1
 	if l.Pages != nil {
 		first.Page = 1
-		if pages, err = l.Pages(path); err != nil || pages < 1 {
+		if pages, err = l.Pages(&first); err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
 		if pages > maxPages {

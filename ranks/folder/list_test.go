@@ -142,7 +142,9 @@ func TestListPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := folder.NewLister(t.TempDir(), p)
-		l.Pages = pages
+		if pages != nil {
+			l.Pages = func(e *folder.Entry) (int, error) { return pages(e.In) }
+		}
 		var got []string
 		for _, name := range []string{"a.tif", "b.jpg", "bad.tif"} {
 			es, err := l.Add("/"+name, name)

@@ -95,6 +95,11 @@ func Pages(ctx context.Context, path string, o raster.Options) (int, error) {
 		return 0, err
 	}
 	defer f.Close()
+	return PagesIn(f, o)
+}
+
+// PagesIn is Pages for an open file.
+func PagesIn(f storage.File, o raster.Options) (int, error) {
 	if o.Project != "" {
 		pages, err := raster.FirstPages(f)
 		return len(pages), err
@@ -104,7 +109,12 @@ func Pages(ctx context.Context, path string, o raster.Options) (int, error) {
 
 // FormatIn calls raster.FormatIn for a picture's file.
 func FormatIn(ctx context.Context, path string, o raster.Options) string {
-	f, err := local.Open(ctx, path)
+	return (&Entry{In: path}).Format(ctx, o)
+}
+
+// Format calls raster.FormatIn for the picture.
+func (e *Entry) Format(ctx context.Context, o raster.Options) string {
+	f, err := e.Open(ctx)
 	if err != nil {
 		return ""
 	}
@@ -119,7 +129,9 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if err != nil {
 		return &raster.InputError{Name: w.In, Err: err}
 	}
-	w.size, w.modTime, w.sample = id.Size, w.ModTime, id.Sample
+	if w.size, w.modTime, w.sample = id.Size, w.ModTime, w.withLinks(id.Sample); w.Links != nil {
+		w.size = w.Size
+	}
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
 		return err
 	}

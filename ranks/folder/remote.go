@@ -13,6 +13,9 @@ import (
 
 // openInput opens a picture's file, or a copy of it from the Dispatcher.
 func (l *lane) openInput(ctx context.Context, w *work) (err error) {
+	if w.Links != nil {
+		return l.openLinked(w)
+	}
 	w.file.Context = w.ctx
 	if w.file.Object = l.openShared(ctx, w); w.file.Object != nil {
 		return nil
@@ -82,29 +85,31 @@ func (c *copied) write(piece []byte) {
 
 // fetchFile copies the file that a question asks for from the Dispatcher into a file in memory.
 func (l *lane) fetchFile(ctx context.Context, question *report) (storage.Object, error) {
-	name := question.Entry.In
-	f, err := scratch.NamedInMemory(name)
+	f, err := scratch.NamedInMemory(question.Entry.In)
 	if err != nil {
 		return nil, err
 	}
-	c := &copied{file: f}
-	l.input.Store(c)
-	defer l.input.Store(nil)
-	o, err := l.ask(ctx, question)
-	switch {
-	case err != nil:
-	case o.File.Error != "":
-		err = &raster.InputError{Name: name, Err: &remoteError{o.File}}
-	case c.err != nil:
-		err = fmt.Errorf("copy a file into memory: %w", c.err)
-	case c.at != o.File.Size:
-		err = &raster.InputError{Name: name, Err: errChanged}
-	}
-	if err != nil {
+	if err := l.askFile(ctx, question, f); err != nil {
 		f.Close()
 		return nil, err
 	}
 	return local.Of(f), nil
+}
+
+// askFile sends a question, and writes the file that answers it. The record of the picture names the input.
+func (l *lane) askFile(ctx context.Context, question *report, to io.WriterAt) error {
+	c := &copied{file: to}
+	o, err := l.askInto(ctx, question, c)
+	switch {
+	case err != nil:
+	case o.File.Error != "":
+		err = &raster.InputError{Err: &remoteError{o.File}}
+	case c.err != nil:
+		err = fmt.Errorf("copy a file into memory: %w", c.err)
+	case c.at != o.File.Size:
+		err = &raster.InputError{Err: errChanged}
+	}
+	return err
 }
 
 // remoteError is an error that the Dispatcher sent as text.

@@ -11,7 +11,6 @@ import (
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // Build returns the Record.Build of this program.
@@ -23,7 +22,7 @@ type Reviser struct{ pictures pictures }
 // Corrections returns the corrections that apply to a picture: see ranks.Revisions. It fails if the
 // picture cannot be read.
 func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry) ([]string, error) {
-	f, err := local.Open(ctx, e.In)
+	f, err := e.Open(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -103,6 +103,9 @@ func (s *service) handle(r *report) error {
 	case askPage:
 		s.sending.Go(func() { s.post(order{Kind: orderAnswer, Lane: r.Lane, Page: s.page(r)}) })
 		return nil
+	case askLinks:
+		s.sending.Go(func() { s.sendLinks(r) })
+		return nil
 	case askCodec:
 		s.sending.Go(func() { s.sendCodec(r) })
 		return nil

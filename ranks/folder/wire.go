@@ -29,6 +29,7 @@ const (
 	askProof    = "proof"   // asks for the identities of inputs
 	askBytes    = "bytes"   // asks for the bytes of an input
 	askPage     = "page"    // asks for some of them
+	askLinks    = "links"   // asks about the files of an input that has many
 	askCodec    = "codec"   // asks for the program that the picture needs
 	tellPut     = "put"     // announces the bytes of an output
 	tellEnd     = "end"     // says how pictures ended
@@ -60,6 +61,7 @@ type report struct {
 	BatchSize int      `json:"batch_size,omitempty"` // with askNext: the most pictures that the lane wants
 	Effort    effort   `json:"effort,omitzero"`      // with askNext
 	Inputs    []string `json:"inputs,omitempty"`     // with askProof
+	Question  []byte   `json:"question,omitempty"`   // with askLinks
 }
 
 // Kinds of orders, which the Dispatcher sends to members.
@@ -86,14 +88,14 @@ type order struct {
 	Page    []byte              `json:"page,omitempty"`    // answers askPage
 	Entries []*Entry            `json:"entries,omitempty"` // answers askNext
 	Proofs  []*storage.Identity `json:"proofs,omitempty"`  // answers askProof
-	File    announcement        `json:"file,omitzero"`     // answers askBytes and askCodec
+	File    announcement        `json:"file,omitzero"`     // answers askBytes, askLinks and askCodec
 
 	Large  *largeJob `json:"large,omitempty"`
 	Keep   bool      `json:"keep,omitempty"`   // with orderForget: the large picture is done
 	Reason string    `json:"reason,omitempty"` // with orderFail
 }
 
-// announcement answers askBytes and askCodec: the size of the file that follows, or an error.
+// announcement answers askBytes, askLinks and askCodec: the size of the file that follows, or an error.
 type announcement struct {
 	Size      int64  `json:"size"`
 	Error     string `json:"error"`

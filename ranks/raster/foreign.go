@@ -42,10 +42,15 @@ var foreign = []struct {
 // FormatError says that a file is in no format that Halorun reads.
 type FormatError struct {
 	Kind string // such as DICOM; "" if unknown
-	what string
+	// Links means that the format is known, but that this file's references must not be followed.
+	Links bool
+	what  string
 }
 
 func (e *FormatError) Error() string {
+	if e.Links {
+		return fmt.Sprintf("unsupported format (%s): %v", e.Kind, errNoLinks)
+	}
 	return fmt.Sprintf("unsupported format (%s); supported: %s, and raw pictures with option geometry", e.what, Titles("and", recognisable))
 }
 
@@ -59,7 +64,7 @@ func unsupported(begin []byte) *FormatError {
 	for _, f := range foreign {
 		for _, pattern := range f.begins {
 			if matches, _ := path.Match(pattern+"*", text); matches {
-				return &FormatError{f.kind, f.kind + "; " + f.advice}
+				return &FormatError{Kind: f.kind, what: f.kind + "; " + f.advice}
 			}
 		}
 	}

@@ -54,7 +54,8 @@ type Decoding struct {
 	pages     func(*io.SectionReader) (int, error) // nil: there is always one
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
-	explains bool // the decoder's errors already say that the file is damaged
+	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file
+	explains bool                                             // the decoder's errors already say that the file is damaged
 }
 
 // Encoding says what a format can hold, and how it is written.

@@ -2,11 +2,15 @@ package raster
 
 import (
 	"errors"
+	"io"
+	"path"
+	"strings"
 
 	"halorun/ranks/storage"
 )
 
-var errNoLinks = errors.New("it refers to other files, which are read only for the INPUT of a command; convert it with 'halorun run' first")
+var errNoLinks = errors.New("it refers to other files, which are not read for uploads, streams, or files with the extension of another format; " +
+	"name it as INPUT of 'halorun run'")
 
 // link opens a file to which the picture refers; see storage.Linker. The caller must close it.
 func (o Options) link(name string) (storage.File, error) {
@@ -16,4 +20,46 @@ func (o Options) link(name string) (storage.File, error) {
 	}
 	linked, err := l.Link(o.file.Context, name)
 	return storage.File{Context: o.file.Context, Object: linked}, err
+}
+
+// Scope has all files to which a picture can refer, by their names for storage.Linker. They need not exist.
+type Scope struct {
+	Names []string
+	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
+	Folder string
+	Takes  func(name string, folder bool) bool
+}
+
+// Links reports whether the format's pictures refer to other files.
+func (f *Format) Links() bool { return f.Reads.scope != nil }
+
+// ScopeOf returns the scope of the picture in a storage.Linker, or nil if its format has no references.
+func ScopeOf(in storage.File) (*Scope, error) {
+	f, err := recognise(in, Options{})
+	if err != nil || !f.Links() {
+		return nil, nil // Open reports the error
+	}
+	return f.Reads.scope(f.src, Options{file: in})
+}
+
+// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
+func zarrScope(*io.SectionReader, Options) (*Scope, error) {
+	return &Scope{Takes: func(name string, folder bool) bool {
+		switch {
+		case folder:
+			return !strings.HasPrefix(name, ".")
+		case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == "METADATA.ome.xml":
+			return true
+		}
+		return strings.Trim(name, "c.0123456789") == ""
+	}}, nil
+}
+
+func dziScope(_ *io.SectionReader, o Options) (*Scope, error) {
+	info, err := o.file.Stat()
+	name := path.Base(info.Name)
+	return &Scope{
+		Folder: strings.TrimSuffix(name, path.Ext(name)) + "_files/",
+		Takes:  func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") },
+	}, err
 }

@@ -44,6 +44,9 @@ func recognise(in storage.File, o Options) (file, error) {
 	if f.Name == "" || disguisedDICOM(begin, src) {
 		return file{}, unsupported(begin)
 	}
+	if _, follows := in.Object.(storage.Linker); f.Links() && !follows {
+		return file{}, &FormatError{Kind: f.Title, Links: true}
+	}
 	return file{f, src, in}, nil
 }
 

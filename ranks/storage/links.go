@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"iter"
 	"path"
 )
 
@@ -12,8 +13,30 @@ type Linker interface {
 	Link(ctx context.Context, name string) (Object, error)
 }
 
+// Opener is the part of a Store that a Linker needs.
+type Opener interface {
+	Open(ctx context.Context, name string) (Object, error)
+}
+
+// Finder is a Store that describes objects without opening them.
+type Finder interface {
+	Describe(ctx context.Context, name string) (Info, error)
+	// Find yields the objects at any depth below a folder, sorted. The folder's name is empty or ends with a slash.
+	// takes chooses objects and folders by their last names. An error is the last value.
+	Find(ctx context.Context, folder string, takes func(name string, folder bool) bool) iter.Seq2[Info, error]
+}
+
+// Beside returns the whole name of what an object links to.
+func Beside(object, link string) string {
+	if path.IsAbs(link) {
+		return link
+	}
+	folder, _ := path.Split(object)
+	return folder + link // not cleaned, because ".." may follow a symbolic link
+}
+
 // Linked returns o, which has the given name in s, as a Linker.
-func Linked(o Object, s Store, name string) Object {
+func Linked(o Object, s Opener, name string) Object {
 	if m, ok := o.(Mapper); ok {
 		return mappedLinked{linked{o, s, name}, m}
 	}
@@ -27,15 +50,12 @@ type mappedLinked struct {
 
 type linked struct {
 	Object
-	store Store
+	store Opener
 	name  string
 }
 
 func (l linked) Link(ctx context.Context, name string) (Object, error) {
-	if !path.IsAbs(name) {
-		folder, _ := path.Split(l.name)
-		name = folder + name // not cleaned, because ".." may follow a symbolic link
-	}
+	name = Beside(l.name, name)
 	o, err := l.store.Open(ctx, name)
 	if err != nil {
 		return nil, err

@@ -39,6 +39,7 @@ type Info struct {
 	Name string
 	Size int64
 	Version
+	ChangeTime int64 // of the object or its attributes, which no copy can keep; only a Finder sets it
 }
 
 // Version distinguishes the objects that have had a name. A store sets the fields that it knows.

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"halorun/ranks/storage"
@@ -23,12 +24,24 @@ func ZarrRoot(path string) string {
 	return ""
 }
 
-// OpenInput opens a picture that the user has named, as a storage.Linker. For a Zarr folder it opens the
-// file that describes it. Uploads must be opened with Open.
-func OpenInput(ctx context.Context, path string) (storage.File, error) {
+// Root returns the path of the file from which a picture refers to its other files, if it has any.
+func Root(path string) string {
 	if root := ZarrRoot(path); root != "" {
-		path = root
+		return root
 	}
+	// GDAL looks for the sources of a symbolic link beside its target.
+	if st, err := os.Lstat(path); err == nil && st.Mode()&os.ModeSymlink != 0 && strings.EqualFold(filepath.Ext(path), ".vrt") {
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			return target
+		}
+	}
+	return path
+}
+
+// OpenInput opens the Root of a picture that the user has named, as a storage.Linker. Uploads must be opened
+// with Open.
+func OpenInput(ctx context.Context, path string) (storage.File, error) {
+	path = Root(path)
 	f, err := Open(ctx, path)
 	if err == nil {
 		f.Object = storage.Linked(f.Object, Store{}, path)

@@ -1,0 +1,90 @@
+package job
+
+import (
+	"context"
+	"encoding/hex"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"halorun/ranks/links"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
+)
+
+// survey describes the files of INPUT, which has the given root file. The Set is nil for a picture of one file.
+func (r *run) survey(ctx context.Context, root string) (*links.Set, error) {
+	set, err := links.Survey(ctx, local.Store{}, root)
+	if err != nil {
+		return nil, &raster.InputError{Name: r.Input, Err: err}
+	}
+	if set != nil && r.Output != "-" {
+		if name := replaced(ctx, set, r.Output); name != "" {
+			return nil, mistake("", "OUTPUT %s would replace %s, which is a file of INPUT %s; name another OUTPUT", r.Output, name, r.Input)
+		}
+	}
+	return set, nil
+}
+
+// replaced returns a file of a picture that is output or lies in it, or "" if there is none.
+func replaced(ctx context.Context, set *links.Set, output string) string {
+	out, err := os.Stat(output)
+	if err != nil {
+		return ""
+	}
+	file, folder := local.VersionOf(out), output
+	if !out.IsDir() {
+		folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files"
+	}
+	if folder = realPath(folder); !out.IsDir() && !raster.ByExtension(output).Folder {
+		folder = ""
+	}
+	last := ""
+	for f, err := range set.All(ctx, local.Store{}) {
+		if err != nil {
+			break // Set.Check reports it before the commit
+		}
+		dir, _ := filepath.Split(f.Name)
+		if f.Version == file || folder != "" && dir != last && isBelow(realPath(dir)+"/", folder) {
+			return f.Name
+		}
+		last = dir
+	}
+	return ""
+}
+
+// realPath returns an absolute path without symbolic links, or "" if it leads to nothing.
+func realPath(path string) string {
+	path, err := filepath.EvalSymlinks(path)
+	if err == nil {
+		path, _ = filepath.Abs(path)
+	}
+	return path
+}
+
+// linksSum is fullSum for a picture of many files. It reads them only on request, since each rank shall open
+// only its own.
+func (r *run) linksSum(ctx context.Context, set *links.Set) (string, error) {
+	if !r.Checkpoint.Full {
+		return "", nil
+	}
+	h, buffer := xxh3.New128(), make([]byte, 256<<10)
+	for info, err := range set.All(ctx, local.Store{}) {
+		if err != nil {
+			return "", err
+		}
+		f, err := local.Open(ctx, info.Name)
+		if err != nil {
+			return "", err
+		}
+		_, err = io.CopyBuffer(h, io.NewSectionReader(f, 0, info.Size), buffer)
+		if f.Close(); err != nil {
+			return "", err
+		}
+	}
+	sum := h.Sum128().Bytes()
+	return hex.EncodeToString(sum[:]), nil
+}

@@ -1,0 +1,14 @@
+// Package links handles pictures that consist of many files: a root file, and those to which it refers.
+//
+//	Survey ──► Set ─┬─ Open                 on the head, and where IsHere proves the same files
+//	 the launcher   ├─ Fetch ◄──► Answer    elsewhere; the head passes on what a host lacks
+//	                └─ Check                before the commit
+//
+// References are followed only for a picture that has a Set. A server surveys nothing, so an upload cannot
+// lead to other files.
+//
+// A missing chunk of a Zarr stands for its fill value. So a host never concludes that a file is missing,
+// unless it has proved that it sees all of the head's files.
+//
+// The format says which files a picture can refer to (raster.Scope). No others are opened or passed on.
+package links

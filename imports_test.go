@@ -92,6 +92,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/raster/bands":           {},
 	"halorun/internal/codec/alpha":         {},
 	"halorun/ranks/raster/codec":           {},
+	"halorun/internal/codec/blosc":         {"halorun/kernels/simd"},
 	"halorun/internal/codec/heif":          {},
 	"halorun/internal/codec/gif":           {},
 	"halorun/internal/codec/deepzoom":      {},
@@ -194,7 +195,7 @@ func TestImports(t *testing.T) {
 // inRanks lists the third-party packages that the ranks' program may link. Each package lengthens the
 // start of every process of a job, so databases, plots and command lines do not belong there.
 var inRanks = []string{
-	"github.com/cespare/xxhash/v2", "github.com/google/renameio/v2", "github.com/klauspost/compress", "github.com/klauspost/cpuid/v2", "github.com/ulikunitz/xz", "github.com/zeebo/xxh3",
+	"github.com/cespare/xxhash/v2", "github.com/google/renameio/v2", "github.com/klauspost/compress", "github.com/klauspost/cpuid/v2", "github.com/pierrec/lz4/v4", "github.com/ulikunitz/xz", "github.com/zeebo/xxh3",
 	"golang.org/x/image/colornames", "golang.org/x/image/vp8", "golang.org/x/image/vp8l", "golang.org/x/sync", "golang.org/x/sys", "gonum.org/v1/gonum",
 }
 

@@ -97,7 +97,11 @@ func (d describedFile) print(w io.Writer) {
 	line("size", fmt.Sprintf("%d × %d", d.Width, d.Height), when(d.Orientation > 1, fmt.Sprint("after orientation ", d.Orientation)))
 	line("sample type", d.Type)
 	line("bands", strconv.Itoa(d.Bands), when(d.Alpha, "with alpha"), when(d.Palette, "with a palette"), when(d.Planar, "in separate planes"))
-	line("pages", strconv.Itoa(d.Pages))
+	var axes []string
+	for _, a := range d.Axes {
+		axes = append(axes, fmt.Sprintf("%d along %s", a.Size, cmp.Or(a.Name, "an unnamed axis")))
+	}
+	line("pages", strconv.Itoa(d.Pages), strings.Join(axes, " × "))
 	line("levels", strconv.Itoa(len(d.Levels)))
 	for i, l := range d.Levels[1:] {
 		line(fmt.Sprint("  level ", i+1), fmt.Sprintf("%d × %d", l.Width, l.Height), blocksOf(l), when(l.Compression != d.Compression, l.Compression))

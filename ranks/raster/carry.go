@@ -59,6 +59,9 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	o.Tagged = o.Masked && in.Tagged
+	if in.Labels && o.Filter == "" && o.InBlocks() {
+		o.Filter = pyramid.Nearest
+	}
 	m := in.Meta
 	if m.Picture.Type = o.Type; o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()

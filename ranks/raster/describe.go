@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/codec/zarr"
 	"halorun/ranks/storage"
 )
 
@@ -19,8 +20,9 @@ type Description struct {
 	Level
 	Samples
 	Pages          int                      `json:"pages"`
-	Levels         []Level                  `json:"levels"`      // from level 0 on
-	Orientation    int                      `json:"orientation"` // as in EXIF
+	Axes           []zarr.Axis              `json:"axes,omitempty"` // along which the pages of a Zarr lie
+	Levels         []Level                  `json:"levels"`         // from level 0 on
+	Orientation    int                      `json:"orientation"`    // as in EXIF
 	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 

@@ -50,8 +50,11 @@ type Decoding struct {
 	Becomes      string // the default format of results if it cannot be written; "": PNG
 
 	recognise func(begin []byte) bool // by the first beginBytes, or fewer
+	names     []string                // of files that have the format whatever they begin with
 	parse     func(*io.SectionReader, Options) (*header, error)
 	pages     func(*io.SectionReader) (int, error) // nil: there is always one
+	// planes is for formats with pages other than TIFF. Pages that differ only along z follow each other.
+	planes func(*io.SectionReader) (metadata.Planes, error)
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
 	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file

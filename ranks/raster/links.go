@@ -48,7 +48,7 @@ func zarrScope(*io.SectionReader, Options) (*Scope, error) {
 		switch {
 		case folder:
 			return !strings.HasPrefix(name, ".")
-		case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == "METADATA.ome.xml":
+		case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
 			return true
 		}
 		return strings.Trim(name, "c.0123456789") == ""
@@ -62,4 +62,11 @@ func dziScope(_ *io.SectionReader, o Options) (*Scope, error) {
 		Folder: strings.TrimSuffix(name, path.Ext(name)) + "_files/",
 		Takes:  func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") },
 	}, err
+}
+
+// linksOf returns options with which the source of a recognised file can open others.
+func linksOf(src *io.SectionReader) Options {
+	outer, _, _ := src.Outer()
+	in, _ := outer.(storage.File)
+	return Options{file: in}
 }

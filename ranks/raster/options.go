@@ -80,6 +80,7 @@ type Options struct {
 
 	file         storage.File          // that is being read
 	pageAt       uint64                // as tiff.Options.At
+	parsed       any                   // header.parsed of another page of the file; may be nil
 	flattensLast func(dtype.Type) bool // whether the caller puts Background behind the result
 	format       string                // of the output, if it is known; for notices about alpha
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
@@ -25,7 +26,15 @@ func ParseProject(s string) (string, error) {
 // zStacks returns the stored pages of each page that Options.Project leaves.
 func (f file) zStacks() (stacks [][]tiff.Page, axes bool, err error) {
 	if f.Reads.pages == nil {
-		return nil, false, option.Errorf("project", " works only with the pages of a TIFF, not with %s", f.Title)
+		return nil, false, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s", f.Title)
+	}
+	if f.Reads.planes != nil {
+		planes, err := f.Reads.planes(f.src)
+		pages := make([]tiff.Page, len(planes.Places))
+		for i := range pages {
+			pages[i].Number = i + 1
+		}
+		return slices.Collect(slices.Chunk(pages, max(1, planes.Z.Size))), !planes.Guessed, err
 	}
 	if stacks, axes, err = tiff.ZStacks(f.src); err != nil {
 		err = option.Errorf("project", ": %v", err)
@@ -49,7 +58,7 @@ func FirstPages(in storage.File) (pages []int, err error) {
 // CheckPlanes returns an error if the description of a TIFF lists planes that cannot be read from it.
 func CheckPlanes(in storage.File) error {
 	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
-	if err != nil || f.Reads.pages == nil {
+	if err != nil || f.Reads.pages == nil || f.Reads.planes != nil {
 		return nil // raw pictures are not recognised, and Open reports all else
 	}
 	return tiff.CheckPlanes(f.src)
@@ -88,7 +97,7 @@ func (f file) parseProjected(in storage.File, o Options) (*header, error) {
 	}
 	var damages []func() Damage
 	for _, page := range stack {
-		o.Page, o.pageAt = page.Number, page.At
+		o.Page, o.pageAt, o.parsed = page.Number, page.At, h.parsed
 		one, err := f.parse(o)
 		if err != nil {
 			return nil, fmt.Errorf("page %d: %w", page.Number, err)
@@ -196,4 +205,16 @@ var reducers = [...]func(p *projection, w *workspace, read func(page int) error)
 	dtype.Uint8: reduce[uint8], dtype.Int8: reduce[int8], dtype.Uint16: reduce[uint16], dtype.Int16: reduce[int16],
 	dtype.Uint32: reduce[uint32], dtype.Int32: reduce[int32], dtype.Float32: reduce[float32],
 	dtype.Uint64: reduce[uint64], dtype.Int64: reduce[int64], dtype.Float64: reduce[float64],
+}
+
+// Planes returns where the pages of a file lie.
+func Planes(in storage.File) (metadata.Planes, error) {
+	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
+	switch {
+	case err != nil || f.Reads.pages == nil: // as in CheckPlanes
+		return metadata.Planes{Places: make([]metadata.Place, 1)}, nil
+	case f.Reads.planes != nil:
+		return f.Reads.planes(f.src)
+	}
+	return tiff.Planes(f.src)
 }

@@ -34,6 +34,7 @@ type Info struct {
 	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
+	Labels        bool             `json:",omitempty"` // the file says that the samples number objects
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
@@ -121,6 +122,7 @@ type header struct {
 	downsample  [2]float64    // the size of a pixel, in those of level 0
 	samples     Samples       // for Describe; zero: as in stored
 	compression string        // for Describe
+	parsed      any           // what the headers of all pages have in common; may be nil
 	// expansion is the largest number of pixels that one byte of the file can hold; 0 if the codec
 	// has already compared the size of the picture with that of the file.
 	expansion int64

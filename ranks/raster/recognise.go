@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"path"
 	"slices"
 
 	"halorun/internal/codec/tiff"
@@ -41,6 +42,9 @@ func recognise(in storage.File, o Options) (file, error) {
 		return file{}, err
 	}
 	f := find(func(f *Format) bool { return recognisable(f) && f.Reads.recognise(begin) })
+	if f.Name == "" {
+		f = find(func(f *Format) bool { return slices.Contains(f.Reads.names, path.Base(info.Name)) })
+	}
 	if f.Name == "" || disguisedDICOM(begin, src) {
 		return file{}, unsupported(begin)
 	}

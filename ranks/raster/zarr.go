@@ -8,6 +8,7 @@ import (
 
 var _ = register(Format{
 	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35,
+	Reads: zarrDecoding,
 	Writes: zarrEncoding("version 0.5: a pyramid with shards", "zstd:3",
 		Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3}, Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })

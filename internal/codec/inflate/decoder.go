@@ -15,6 +15,7 @@ var (
 	ErrDictionary = errors.New("its deflate data needs a preset dictionary")
 	ErrCode       = errors.New("its deflate data has an invalid code")
 	ErrChecksum   = errors.New("the checksum of its deflate data is wrong")
+	ErrLong       = errors.New("its deflate data is too long")
 )
 
 // errFull says that the output is full, but the data continues.
@@ -51,15 +52,33 @@ type progress struct {
 // Decode fills dst with the first bytes that src holds. If the data ends there, too, and has a
 // checksum, that is verified. Other damage after these bytes is ignored.
 func (d *Decoder) Decode(dst, src []byte) error {
-	d.progress = progress{input: input{in: src, err: io.EOF}, out: dst, sum: 1}
-	err := d.decode()
-	d.in, d.out = nil, nil
-	switch {
+	switch err := d.decodeBytes(dst, src); {
 	case d.at == len(dst) && err != ErrChecksum:
 		return nil
 	case err == io.EOF:
 		return io.ErrUnexpectedEOF
+	default:
+		return err
 	}
+}
+
+// DecodeAll is Decode for data that must fill dst exactly, and end with its checksum.
+func (d *Decoder) DecodeAll(dst, src []byte) error {
+	switch err := d.decodeBytes(dst, src); {
+	case err == errFull:
+		return ErrLong
+	case err != io.EOF:
+		return err
+	case d.at < len(dst):
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+
+func (d *Decoder) decodeBytes(dst, src []byte) error {
+	d.progress = progress{input: input{in: src, err: io.EOF}, out: dst, sum: 1}
+	err := d.decode()
+	d.in, d.out = nil, nil
 	return err
 }
 

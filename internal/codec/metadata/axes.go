@@ -94,6 +94,10 @@ func (m Metadata) planeAxes() (a Axes) {
 	case isImageJ(text):
 		readImageJ(text).fill(&a)
 	}
+	for i, window := range m.Picture.Windows {
+		a.Channels = append(a.Channels, make([]Channel, max(0, i+1-len(a.Channels)))...)
+		a.Channels[i].Window = window
+	}
 	if g := m.Georeferencing(); g != nil && northUp(g.Transform) {
 		t := g.Transform
 		a.X.Origin, a.Y.Origin = t[0]+t[1]/2, -(t[3] + t[5]/2)

@@ -1,6 +1,7 @@
 package tiff
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -147,7 +148,8 @@ func (e *missingPageError) Error() string {
 
 // PagesError says that a file has several pages, but no page was chosen.
 type PagesError struct {
-	Pages int // 0 for 1000 or more
+	Pages  int    // 0 for 1000 or more
+	Format string // "" for TIFF
 }
 
 func (e *PagesError) Error() string {
@@ -163,7 +165,7 @@ func (e *PagesError) Count() string {
 	if e.Pages == 0 {
 		return "the TIFF has 1000 pages or more"
 	}
-	return fmt.Sprintf("the TIFF has %d pages", e.Pages)
+	return fmt.Sprintf("the %s has %d pages", cmp.Or(e.Format, "TIFF"), e.Pages)
 }
 
 // Pages returns the number of pages of a file. Directories for reduced versions (NewSubfileType 1)

@@ -1,0 +1,161 @@
+package zarr
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/samples"
+)
+
+// Axis is an axis along which pages lie.
+type Axis struct {
+	Name string `json:"name"` // "" if the Zarr has none
+	Size int    `json:"size"`
+
+	index int
+	role  role
+}
+
+// role is the meaning of an axis. Pages are sorted by it.
+type role int
+
+const (
+	otherRole role = iota
+	timeRole
+	depthRole
+	bandRole
+	rowRole
+	columnRole
+)
+
+var roleNames = [...]string{
+	timeRole: "t time frame frames", depthRole: "z depth slice slices plane planes",
+	bandRole: "c ch channel channels band bands s sample samples rgb rgba color colour",
+	rowRole:  "y lat latitude row rows height northing", columnRole: "x lon longitude col cols column columns width easting",
+}
+
+// axisName is an entry of OME's axes. Version 0.3 has only names.
+type axisName struct{ Name, Type, Unit string }
+
+func (a *axisName) UnmarshalJSON(text []byte) error {
+	if text[0] == '"' {
+		return json.Unmarshal(text, &a.Name)
+	}
+	type plain axisName
+	return json.Unmarshal(text, (*plain)(a))
+}
+
+func (a axisName) role() role {
+	named := slices.IndexFunc(roleNames[:], func(names string) bool { return slices.Contains(strings.Fields(names), strings.ToLower(a.Name)) })
+	return cmp.Or(map[string]role{"time": timeRole, "channel": bandRole}[a.Type], role(max(0, named)))
+}
+
+// assign decides which axes are columns, rows, bands and pages.
+func (m *Image) assign(shape []int, names []axisName) error {
+	if len(names) != len(shape) {
+		names = make([]axisName, len(shape))
+	}
+	roles := make([]role, len(shape))
+	for i, a := range names {
+		roles[i], m.units = a.role(), append(m.units, a.Unit)
+		m.named = m.named || roles[i] != otherRole || a.Type != ""
+	}
+	if !m.named {
+		guessBands(shape, roles)
+	}
+	last := func(matches func(i int) bool) int {
+		for i := range slices.Backward(roles) {
+			if matches(i) {
+				return i
+			}
+		}
+		return -1
+	}
+	// The last axis of a role has it, unless it has one value. Axes without a known name fill the gaps.
+	take := func(r role, fills func(i int) bool) int {
+		i := last(func(i int) bool { return roles[i] == r && shape[i] > 1 })
+		if i < 0 {
+			i = last(func(i int) bool { return roles[i] == r })
+		}
+		if i < 0 {
+			i = last(func(i int) bool { return roles[i] == otherRole && fills(i) })
+		}
+		if i >= 0 {
+			roles[i] = r
+		}
+		return i
+	}
+	m.x = take(columnRole, func(int) bool { return true })
+	m.y = take(rowRole, func(int) bool { return true })
+	if min(m.x, m.y) < 0 {
+		return unsupportedf("axes of a Zarr with shape %s: a picture needs both y and x", shapeText(shape))
+	}
+	m.band = take(bandRole, func(i int) bool { return m.named && i > max(m.x, m.y) && shape[i] <= samples.MaxBands })
+	take(depthRole, func(i int) bool { return names[i].Type == "space" })
+	for i, size := range shape {
+		if i != m.x && i != m.y && i != m.band {
+			if roles[i] > depthRole {
+				roles[i] = otherRole
+			}
+			m.Axes = append(m.Axes, Axis{names[i].Name, size, i, roles[i]})
+		}
+	}
+	slices.SortStableFunc(m.Axes, func(a, b Axis) int { return cmp.Compare(a.role, b.role) })
+	if m.Bands = 1; m.band >= 0 {
+		m.Bands = shape[m.band]
+	}
+	if m.Bands > maxBands || m.Pages() > maxPages {
+		return unsupportedf("Zarr of shape %s: the maximum is %d bands and %d pages", shapeText(shape), maxBands, maxPages)
+	}
+	if !m.named && (m.Pages() > 1 || m.Bands > 1 && (m.band < m.x || m.Bands > usualBands)) {
+		m.Notices = append(m.Notices, fmt.Sprintf("the array names no axes, so its shape %s was read as %s; dimension_names or _ARRAY_DIMENSIONS can name them",
+			shapeText(shape), m.roleText(len(shape))))
+	}
+	return nil
+}
+
+// usualBands is the most bands that a short axis is taken for, wherever it lies.
+const usualBands = 4
+
+// guessBands finds the bands among axes without names.
+func guessBands(shape []int, roles []role) {
+	n := len(shape)
+	switch last := shape[n-1]; {
+	case n == 2:
+	case last <= usualBands, n < 5 && last < min(shape[n-2], shape[n-3]) && last <= samples.MaxBands:
+		roles[n-1] = bandRole
+	case n == 5: // as in OME-Zarr
+		roles[0], roles[1], roles[2] = timeRole, bandRole, depthRole
+	case shape[n-3] <= usualBands:
+		roles[n-3] = bandRole
+	}
+}
+
+func (m *Image) roleText(axes int) string {
+	words := slices.Repeat([]string{"pages"}, axes)
+	if words[m.x], words[m.y] = "width", "height"; m.band >= 0 {
+		words[m.band] = "bands"
+	}
+	return "(" + strings.Join(words, ", ") + ")"
+}
+
+// Pages returns the number of planes, each of which has all bands.
+func (m *Image) Pages() int {
+	n := 1
+	for _, a := range m.Axes {
+		n *= a.Size
+	}
+	return n
+}
+
+// place returns where a page lies along m.Axes.
+func (m *Image) place(page int) []int {
+	at := make([]int, len(m.Axes))
+	for i, a := range slices.Backward(m.Axes) {
+		at[i], page = page%a.Size, page/a.Size
+	}
+	return at
+}

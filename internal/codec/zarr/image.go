@@ -1,0 +1,224 @@
+package zarr
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
+)
+
+// Image is a picture or stack: an OME-Zarr, or a plain array.
+type Image struct {
+	Kind string // such as "0.4" or "plain array of Zarr 3"
+	Element
+	Levels  []Level // the largest first
+	Bands   int
+	Axes    []Axis // along which the pages lie, the slowest first
+	Alpha   bool   // the last band
+	Labels  bool   // the samples number objects
+	Nodata  dtype.Nodata
+	Notices []string // for the user
+
+	x, y, band int // indexes of axes; band is -1 if there is none
+	named      bool
+	units      []string
+	channels   []metadata.Channel
+}
+
+// Level is an array of an Image.
+type Level struct {
+	Width, Height           int
+	ChunkWidth, ChunkHeight int
+	Compression             string
+	Downsample              [2]float64 // the size of a pixel, in those of level 0
+
+	files *chunkFiles
+	transform
+}
+
+// Limits on what metadata may say.
+const (
+	maxLevels = 64
+	maxPages  = 1 << 20
+	maxBands  = 1<<16 - 1
+)
+
+// Open reads the metadata of the Zarr that root, one of RootFiles, describes. It reads no chunk.
+func Open(root *io.SectionReader, open Opener) (*Image, error) {
+	n, err := openRoot(root, open)
+	if err != nil {
+		return nil, err
+	}
+	m := new(Image)
+	if n, err = m.choose(n, open); err != nil {
+		return nil, err
+	}
+	if n.isArray() {
+		err = m.readPlain(n, open)
+	} else {
+		err = m.readOME(n, open)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m.Nodata = cmp.Or(m.Nodata, n.nodata())
+	return m, nil
+}
+
+func openRoot(root *io.SectionReader, open Opener) (*node, error) {
+	var top object
+	if err := readJSON(root, &top); err != nil {
+		return nil, inFile("its metadata", err)
+	}
+	format := 2
+	if top["node_type"] != nil && top["zarr_format"] != nil {
+		format = 3
+	}
+	n, err := open.node("", format, true)
+	if n == nil && err == nil {
+		n = &node{Format: format, file: ".zgroup"}
+	}
+	return n, err
+}
+
+// ome returns the attributes that OME-Zarr defines.
+func (n *node) ome() (o object) {
+	if n.Attributes.get("ome", &o) {
+		return o
+	}
+	return n.Attributes
+}
+
+// choose returns the array or OME-Zarr that a node stands for.
+func (m *Image) choose(n *node, open Opener) (*node, error) {
+	var parts struct{ Wells, Images []struct{ Path string } }
+	switch ome := n.ome(); {
+	case n.isArray() || ome["multiscales"] != nil:
+		return n, nil
+	case ome.get("plate", &parts) && len(parts.Wells) > 0:
+		return nil, severalError("a plate", parts.Wells[0].Path+"/0")
+	case ome.get("well", &parts) && len(parts.Images) > 0:
+		return nil, severalError("a well of a plate", parts.Images[0].Path)
+	case ome["bioformats2raw.layout"] != nil:
+		first, err := open.node("0", n.Format, true)
+		if first == nil {
+			return nil, cmp.Or(err, errors.New("damaged Zarr: its first picture, the folder 0, is missing"))
+		}
+		if second, _ := open.node("1", n.Format, true); second != nil {
+			m.Notices = append(m.Notices, "other pictures dropped: only the first series was read; for another one, add its number to the path, such as /1")
+		}
+		return first, nil
+	}
+	var labels []string
+	if n.ome().get("labels", &labels) && len(labels) > 0 {
+		return nil, severalError("a group of label pictures", labels[0])
+	}
+	return onlyArray(n, open)
+}
+
+func severalError(what, example string) error {
+	return fmt.Errorf("the Zarr is %s, not one picture; add the folder of a picture to the path, such as %.80q", what, example)
+}
+
+// onlyArray returns the one array of a group that can be a picture, as GDAL and xarray write them. Only
+// consolidated metadata lists the arrays.
+func onlyArray(n *node, open Opener) (*node, error) {
+	if n.Format == 2 {
+		if _, err := open.load(".zmetadata", &n.Consolidated); err != nil {
+			return nil, err
+		}
+	}
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(n.Consolidated.Metadata)) {
+		var shape []int
+		if n.Consolidated.Metadata[name].get("shape", &shape) && len(shape) >= 2 {
+			names = append(names, strings.TrimSuffix(name, "/.zarray"))
+		}
+	}
+	switch {
+	case len(names) == 0:
+		return nil, errors.New("the Zarr is a group without OME's multiscales, not one picture; add the folder of an array to the path")
+	case len(names) > 1:
+		return nil, severalError(fmt.Sprintf("a group of %d arrays", len(names)), names[0])
+	}
+	return n.arrayAt(names[0], open, true)
+}
+
+// arrayAt reads the array to which a path in the metadata of n leads.
+func (n *node) arrayAt(name string, open Opener, attributes bool) (*node, error) {
+	folder, err := n.below(name)
+	if err != nil {
+		return nil, err
+	}
+	found, err := open.node(folder, n.Format, attributes)
+	if err == nil && (found == nil || !found.isArray()) {
+		err = fmt.Errorf("damaged Zarr: the array %.80q is missing", path.Clean(folder))
+	}
+	return found, err
+}
+
+func (m *Image) readPlain(n *node, open Opener) error {
+	a, err := n.array()
+	if err != nil {
+		return err
+	}
+	m.Kind = fmt.Sprint("plain array of Zarr ", n.Format)
+	return m.setFirst(&chunkFiles{array: a, open: open}, n.axisNames(), transform{})
+}
+
+func (n *node) axisNames() (axes []axisName) {
+	names := n.Names
+	if names == nil {
+		n.Attributes.get("_ARRAY_DIMENSIONS", &names)
+	}
+	for _, name := range names {
+		axes = append(axes, axisName{Name: name})
+	}
+	return axes
+}
+
+// setFirst adds level 0.
+func (m *Image) setFirst(files *chunkFiles, names []axisName, t transform) error {
+	m.Element = files.Element
+	if err := m.assign(files.shape, names); err != nil {
+		return err
+	}
+	m.add(files, t)
+	return nil
+}
+
+func (m *Image) add(files *chunkFiles, t transform) {
+	l := Level{
+		Width: files.shape[m.x], Height: files.shape[m.y], ChunkWidth: files.chunk[m.x], ChunkHeight: files.chunk[m.y],
+		Compression: cmp.Or(files.packing.name, "none"), files: files, transform: t,
+	}
+	m.Levels = append(m.Levels, l)
+	for i, axis := range []int{m.x, m.y} {
+		// Some programs write the same scale for all levels.
+		first, size := m.Levels[0], float64(files.shape[axis])
+		by, full := t.step(axis)/first.step(axis), float64(first.files.shape[axis])
+		if !(by*(size-1) < full && full < by*(size+1)) {
+			by = full / size
+		}
+		m.Levels[len(m.Levels)-1].Downsample[i] = by
+	}
+}
+
+// nodata returns the value for missing samples from attributes of Halorun, rioxarray or xarray. The fill value
+// does not say it, because every array has one.
+func (n *node) nodata() dtype.Nodata {
+	for _, key := range []string{"nodata", "_FillValue"} {
+		if v, err := strconv.ParseFloat(strings.Trim(string(n.Attributes[key]), `"`), 64); err == nil {
+			return dtype.NodataOf(v)
+		}
+	}
+	return ""
+}

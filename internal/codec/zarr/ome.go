@@ -1,0 +1,223 @@
+package zarr
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+)
+
+// multiscale is a pyramid of OME-Zarr.
+type multiscale struct {
+	Version  string
+	Axes     []axisName
+	Datasets []struct {
+		Path                      string
+		CoordinateTransformations transformations
+	}
+	CoordinateTransformations transformations // for all levels
+}
+
+type transformations []struct{ Scale, Translation []float64 }
+
+// transform has the steps and the origin of an array. Both may be nil.
+type transform struct{ steps, origin []float64 }
+
+func (t transform) step(axis int) float64 {
+	if t.steps == nil {
+		return 1
+	}
+	return t.steps[axis]
+}
+
+// of ignores transformations that do not fit the array.
+func (list transformations) of(axes int) transform {
+	t := transform{slices.Repeat([]float64{1}, axes), make([]float64, axes)}
+	for _, one := range list {
+		for i := range axes {
+			if len(one.Scale) == axes {
+				t.steps[i], t.origin[i] = t.steps[i]*one.Scale[i], float64(t.origin[i]*one.Scale[i])
+			}
+			if len(one.Translation) == axes {
+				t.origin[i] += one.Translation[i]
+			}
+		}
+	}
+	return t
+}
+
+func (m *Image) readOME(n *node, open Opener) error {
+	var all []multiscale
+	ome := n.ome()
+	if json.Unmarshal(ome["multiscales"], &all) != nil || len(all) == 0 || len(all[0].Datasets) == 0 {
+		return inFile(n.file, errors.New("its multiscales are invalid"))
+	}
+	s := all[0]
+	ome.get("version", &s.Version)
+	if s.Version != "" && !slices.Contains([]string{"0.1", "0.2", "0.3", "0.4", "0.5"}, s.Version[:min(3, len(s.Version))]) {
+		return unsupportedf("OME-Zarr version %.20q; supported: 0.1 to 0.5; add the folder of a level to the path to read it as a plain array", s.Version)
+	}
+	if len(all) > 1 {
+		m.Notices = append(m.Notices, "other pictures dropped: only the first of several multiscales was read")
+	}
+	if s.Version != "" {
+		m.Kind = fmt.Sprintf("version %.20s", s.Version)
+	}
+	m.Labels = ome["image-label"] != nil
+	for i, d := range s.Datasets[:min(len(s.Datasets), maxLevels)] {
+		level, err := n.arrayAt(d.Path, open, false)
+		var a *array
+		if err == nil {
+			a, err = level.array()
+		}
+		if err != nil {
+			return err
+		}
+		files, t := &chunkFiles{array: a, open: open}, slices.Concat(d.CoordinateTransformations, s.CoordinateTransformations).of(len(a.shape))
+		if level.Format == 2 && level.Separator == "" { // versions 0.2 and 0.3 have nested folders without saying so
+			files.otherSeparator = "/"
+		}
+		if i == 0 {
+			err = m.setFirstOME(files, s.Axes, level, t)
+		} else if m.reducedBy(a) {
+			m.add(files, t)
+		}
+		if err != nil {
+			return inFile(n.file, err)
+		}
+	}
+	if left := len(s.Datasets) - len(m.Levels); left > 0 {
+		m.Notices = append(m.Notices, fmt.Sprintf("%d of %d levels left out: they differ in more than width and height; add the folder of one to the path to read it", left, len(s.Datasets)))
+	}
+	m.readChannels(ome)
+	return nil
+}
+
+func (m *Image) setFirstOME(files *chunkFiles, names []axisName, level *node, t transform) error {
+	switch axes := len(files.shape); {
+	case names == nil && axes == 5: // before version 0.3
+		names = []axisName{{Name: "t"}, {Name: "c"}, {Name: "z"}, {Name: "y"}, {Name: "x"}}
+	case names == nil:
+		names = level.axisNames()
+	case len(names) != axes:
+		return fmt.Errorf("it lists %d axes for an array of shape %s", len(names), shapeText(files.shape))
+	}
+	m.Nodata = level.nodata()
+	return m.setFirst(files, names, t)
+}
+
+// reducedBy reports whether an array has the same pages and bands as level 0, and is no larger.
+func (m *Image) reducedBy(a *array) bool {
+	first := m.Levels[0].files
+	if a.Element != first.Element || len(a.shape) != len(first.shape) {
+		return false
+	}
+	for i, size := range a.shape {
+		if size > first.shape[i] || size < first.shape[i] && i != m.x && i != m.y {
+			return false
+		}
+	}
+	return true
+}
+
+// readChannels ignores what is invalid, since it only advises viewers.
+func (m *Image) readChannels(ome object) {
+	var omero struct{ Channels []object }
+	if !ome.get("omero", &omero) || len(omero.Channels) != m.Bands {
+		return
+	}
+	m.channels = make([]metadata.Channel, m.Bands)
+	for i, from := range omero.Channels {
+		var window struct{ Start, End float64 }
+		c, active := &m.channels[i], true
+		from.get("label", &c.Name)
+		from.get("color", &c.Colour)
+		from.get("active", &active)
+		if from.get("window", &window) && window.Start < window.End {
+			c.Window = [2]float64{window.Start, window.End}
+		}
+		c.Colour = strings.ToUpper(strings.TrimPrefix(c.Colour, "#"))
+		if _, err := strconv.ParseUint(c.Colour, 16, 24); err != nil || len(c.Colour) != 6 {
+			c.Colour = ""
+		}
+		m.Alpha = i > 0 && c.Name == "Alpha" && !active && slices.IndexFunc(m.channels, func(c metadata.Channel) bool { return c.Name == "Alpha" }) == i
+	}
+	// A Writer gives these names and colours to pictures that have none.
+	var text string
+	for _, c := range m.channels[:min(5, m.Bands)] {
+		text += c.Name + c.Colour
+	}
+	if text = strings.TrimSuffix(text, "AlphaFFFFFF"); text == "RedFF0000Green00FF00Blue0000FF" || text == "Channel 0FFFFFF" {
+		for i, c := range m.channels {
+			m.channels[i] = metadata.Channel{Window: c.Window}
+		}
+	}
+}
+
+// axis returns an axis of level 0, beginning with the value at of the given level. A step of 1 without a unit says
+// nothing.
+func (m *Image) axis(index, level, at int) metadata.Axis {
+	l := m.Levels[level]
+	a := metadata.Axis{Step: m.Levels[0].step(index)}
+	if l.origin != nil {
+		a.Origin = l.origin[index] + float64(float64(at)*l.step(index))
+	}
+	for symbol, word := range unitWords {
+		if unit := m.units[index]; (unit == word || unit == symbol || unit == word+"s") && symbol != "inch" {
+			a.Unit = symbol
+		}
+	}
+	a.Unit = cmp.Or(a.Unit, map[string]string{"um": "µm", "micron": "µm", "microns": "µm", "\u03bcm": "µm"}[m.units[index]])
+	if !(a.Step > 0) || math.IsInf(a.Step+a.Origin, 0) || a.Origin != a.Origin || a.Step == 1 && a.Unit == "" && a.Origin == float64(at) {
+		return metadata.Axis{}
+	}
+	return a
+}
+
+// axes returns the axes that begin with a page, and reports whether they say anything about it.
+func (m *Image) axes(level, page int) (a metadata.Axes, known bool) {
+	a.X, a.Y = m.axis(m.x, level, 0), m.axis(m.y, level, 0)
+	a.Channels = append(slices.Clone(m.channels), make([]metadata.Channel, m.Bands-len(m.channels))...)
+	for i, at := range m.place(page) {
+		if own, to := m.Axes[i], map[role]*metadata.Axis{timeRole: &a.T, depthRole: &a.Z}[m.Axes[i].role]; to != nil {
+			*to = m.axis(own.index, level, at)
+			to.Size = own.Size
+		}
+	}
+	return a, a.X.Step+a.Y.Step+a.Z.Step+a.T.Step > 0 || a.Z.Size > 1 || a.T.Size > 1 ||
+		slices.ContainsFunc(a.Channels, func(c metadata.Channel) bool { return c.Name+c.Colour != "" })
+}
+
+// Metadata describes a page of level 0, but with the position of the given level's first pixel.
+func (m *Image) Metadata(level, page int) metadata.Metadata {
+	a, known := m.axes(level, page)
+	all := metadata.FromAxes(a, m.Levels[0].Width, m.Levels[0].Height, m.Type)
+	if !known {
+		all.EXIF = nil
+	}
+	return all.WithNoData(m.Nodata)
+}
+
+// Planes returns where the pages lie. Without z and time, axes of unknown meaning count as z.
+func (m *Image) Planes() (p metadata.Planes, err error) {
+	a, _ := m.axes(0, 0)
+	p.Z, p.T = a.Z, a.T
+	depth, times := max(1, a.Z.Size), max(1, a.T.Size)
+	others := m.Pages() / depth / times
+	if p.Guessed = others > 1 && depth*times == 1; p.Guessed {
+		p.Z, depth = metadata.Axis{}, others
+	} else if others > 1 {
+		return p, unsupportedf("Zarr stack with further axes besides z, channels and time; choose a plane with option page")
+	}
+	p.Z.Size, p.T.Size = depth, times
+	for page := range m.Pages() {
+		p.Places = append(p.Places, metadata.Place{Z: page % depth, T: page / depth})
+	}
+	return p, nil
+}

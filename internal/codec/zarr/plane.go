@@ -1,0 +1,320 @@
+package zarr
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"halorun/internal/codec/samples"
+	"halorun/kernels/dtype"
+)
+
+// Plane reads one page of one level. After Deliver, its methods are safe for concurrent use.
+type Plane struct {
+	Level
+	// Interleaved says that a Step gets whole pixels, and not a row for each band.
+	Interleaved bool
+
+	image      *Image
+	chunkAt    []int // the first chunk that has the page
+	offset     int   // of the page in its chunks
+	x, y, band chunkAxis
+	pages      int // in a chunk
+
+	step       *samples.Step
+	groups     [][]int // of the bands that the step reads; each group is decoded at once
+	inParts    bool    // only the needed bytes of a chunk are decoded
+	cacheBytes int     // 0 unless chunks are kept for other pages
+	decoded    atomic.Int64
+}
+
+// chunkAxis is an axis of a chunk.
+type chunkAxis struct{ size, stride int }
+
+// sharedChunks holds chunks of several pages. All pictures of a process share it, since a stack opens its input
+// again for each page.
+var sharedChunks cache[chunkKey]
+
+type chunkKey struct {
+	version any
+	at      int64
+	bytes   int
+	packing packing
+}
+
+const (
+	// sliceBytes is about the size of Blosc's blocks. Smaller parts cost as much as a block.
+	sliceBytes = 128 << 10
+	// largeChunk is the size from which a chunk is not worth its memory, if a part of it will do.
+	largeChunk = 32 << 20
+)
+
+// Plane returns a page of a level. Both count from 0.
+func (m *Image) Plane(level, page int) *Plane {
+	p := &Plane{Level: m.Levels[level], image: m, band: chunkAxis{size: 1}, pages: 1}
+	a := p.files.array
+	along := func(axis int) chunkAxis { return chunkAxis{a.chunk[axis], a.strides[axis]} }
+	if p.x, p.y = along(m.x), along(m.y); m.band >= 0 {
+		p.band = along(m.band)
+	}
+	p.Interleaved = m.Bands > 1 && p.band == chunkAxis{m.Bands, a.Size} && p.x.stride == m.Bands*a.Size
+	p.chunkAt = make([]int, len(a.shape))
+	for i, at := range m.place(page) {
+		axis := m.Axes[i].index
+		size := a.chunk[axis]
+		p.chunkAt[axis], p.offset = at/size, p.offset+at%size*a.strides[axis]
+		p.pages *= min(size, a.shape[axis]-at/size*size)
+	}
+	return p
+}
+
+// span returns the distance from the first to the end of the last value of an area of one band.
+func (p *Plane) span(width, height int) int {
+	return (height-1)*p.y.stride + (width-1)*p.x.stride + p.valueBytes()
+}
+
+// valueBytes returns the size of a pixel in a row that the step gets.
+func (p *Plane) valueBytes() int {
+	if p.Interleaved {
+		return p.x.stride
+	}
+	return p.files.Size
+}
+
+// Deliver sets the step that converts decoded rows. Bands that it does not read are not decoded, unless they share
+// a chunk with others. Chunks of several pages are kept in up to cacheBytes of memory.
+func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
+	p.step = step
+	packing, chunk, span := p.files.packing, p.files.chunkBytes(), p.span(p.x.size, p.y.size)
+	fits, apart := p.pages > 1 && chunk <= cacheBytes/2, p.band.size == 1 || p.band.stride >= span
+	switch {
+	case packing.slices() && packing.compressor == nil:
+		p.inParts = true
+	case packing.slices():
+		p.inParts = !fits && (p.pages > 1 || chunk >= largeChunk) || span >= sliceBytes && 2*span <= chunk
+	case packing.streams():
+		p.inParts = !fits && p.pages > 1 && chunk >= largeChunk
+	}
+	if fits && !p.inParts {
+		p.cacheBytes = cacheBytes
+	}
+	for _, band := range step.Planes() {
+		last := len(p.groups) - 1
+		if last >= 0 && p.groups[last][0]/p.band.size == band/p.band.size && !(p.inParts && packing.slices() && apart) {
+			p.groups[last] = append(p.groups[last], band)
+		} else {
+			p.groups = append(p.groups, []int{band})
+		}
+	}
+}
+
+// Block returns the size of the areas that should be read at once.
+func (p *Plane) Block() (width, height int) {
+	width, height = min(p.x.size, p.Width), min(p.y.size, p.Height)
+	if p.inParts && p.files.packing.slices() && p.y.stride > p.x.stride {
+		height = min(height, max(1, largeChunk/4/p.y.stride))
+	}
+	return width, height
+}
+
+// extent returns how many bytes of a chunk are decoded for an area of a group of bands.
+func (p *Plane) extent(group []int, width, height int) int {
+	if !p.inParts {
+		return p.files.chunkBytes()
+	}
+	return p.span(width, height) + (group[len(group)-1]-group[0])*p.band.stride
+}
+
+// inPlace reports whether the step can read rows where they were decoded, without much memory for other values.
+func (p *Plane) inPlace() bool {
+	return p.x.stride == p.valueBytes() && (p.pages == 1 || len(p.groups) == 1)
+}
+
+// Memory returns about how many bytes a call of ReadArea takes, and how many all calls share.
+func (p *Plane) Memory() (each, shared int64) {
+	width, height := p.Block()
+	largest, kept := 0, 0
+	for _, group := range p.groups {
+		n := p.extent(group, width, height)
+		if largest = max(largest, n); !p.inPlace() {
+			n = len(group) * width * height * p.valueBytes()
+		}
+		kept += n
+	}
+	if !p.inPlace() {
+		kept += largest
+	}
+	if packing := p.files.packing; p.inParts && packing.streams() {
+		kept += streamBytes
+	} else if packing.compressor != nil {
+		kept += largest
+	}
+	whole := float64(p.Width) * float64(p.Height) * float64(p.pages*p.image.Bands*p.files.Size)
+	return int64(kept), int64(min(float64(p.cacheBytes), whole))
+}
+
+// Decoded returns how many pixels of the page have been decoded, including repetitions.
+func (p *Plane) Decoded() int64 { return p.decoded.Load() }
+
+// reading holds the buffers of one goroutine.
+type reading struct {
+	unpacker
+	files   openFiles
+	chunk   []int
+	buffers [][]byte // for each band
+	decoded []byte
+	views   []view
+	rows    [][]byte
+}
+
+// view is an area of a band, beginning with its top left pixel.
+type view struct {
+	bytes  []byte
+	stride int
+}
+
+var readings = sync.Pool{New: func() any { return new(reading) }}
+
+// ReadArea reads the area whose top left pixel is at x and y. The rows of dst have the same length.
+func (p *Plane) ReadArea(x, y int, dst [][]byte) error {
+	if len(dst) == 0 {
+		return nil
+	}
+	size := p.step.PixelBytes()
+	end := x + len(dst[0])/size
+	if y < 0 || len(dst) > p.Height-y || x < 0 || end > p.Width {
+		return fmt.Errorf("%d×%d pixels at %d,%d lie outside the Zarr, which has %d×%d", end-x, len(dst), x, y, p.Width, p.Height)
+	}
+	r := readings.Get().(*reading)
+	defer func() {
+		r.files.keep(0)
+		clear(r.views)
+		clear(r.rows)
+		readings.Put(r)
+	}()
+	if n := p.image.Bands; len(r.views) < n {
+		r.buffers, r.views, r.rows = make([][]byte, n), make([]view, n), make([][]byte, n)
+	}
+	r.chunk = append(r.chunk[:0], p.chunkAt...)
+	for _, most := p.Block(); len(dst) > 0; {
+		rows := dst[:min(len(dst), most, p.y.size-y%p.y.size)]
+		for left, width := x, 0; left < end; left += width {
+			width = min(end-left, p.x.size-left%p.x.size)
+			if err := p.decode(r, left, y, width, len(rows)); err != nil {
+				return err
+			}
+			for i, row := range rows {
+				for _, group := range p.groups {
+					for _, band := range group {
+						r.rows[band] = r.views[band].bytes[i*r.views[band].stride:]
+					}
+				}
+				p.step.Row(row[(left-x)*size:][:width*size], r.rows, 0, nil)
+			}
+		}
+		y, dst = y+len(rows), dst[len(rows):]
+	}
+	return nil
+}
+
+// decode sets the views of an area that lies within one chunk of each band.
+func (p *Plane) decode(r *reading, x, y, width, height int) error {
+	m, rowBytes := p.image, width*p.valueBytes()
+	r.chunk[m.x], r.chunk[m.y] = x/p.x.size, y/p.y.size
+	if p.inParts {
+		p.decoded.Add(int64(width * height))
+	} else {
+		p.decoded.Add(int64(min(p.x.size, p.Width-x+x%p.x.size) * min(p.y.size, p.Height-y+y%p.y.size)))
+	}
+	for _, group := range p.groups {
+		first := group[0]
+		if m.band >= 0 {
+			r.chunk[m.band] = first / p.band.size
+		}
+		buffer := &r.decoded
+		if p.inPlace() {
+			buffer = &r.buffers[first]
+		}
+		at := p.offset + y%p.y.size*p.y.stride + x%p.x.size*p.x.stride + first%p.band.size*p.band.stride
+		values, err := p.values(r, buffer, at, p.extent(group, width, height))
+		if err != nil {
+			return err
+		}
+		for _, band := range group {
+			switch own := &r.buffers[band]; {
+			case values == nil:
+				*own = resized(*own, rowBytes)
+				for n := copy(*own, p.files.fill); n < rowBytes; {
+					n += copy((*own)[n:], (*own)[:n])
+				}
+				r.views[band] = view{*own, 0}
+			case p.inPlace():
+				r.views[band] = view{values[(band-first)*p.band.stride:], p.y.stride}
+			default:
+				*own = resized(*own, height*rowBytes)
+				p.gather(*own, values[(band-first)*p.band.stride:], width)
+				r.views[band] = view{*own, rowBytes}
+			}
+		}
+	}
+	return nil
+}
+
+// values returns the bytes of r.chunk from at on, or nil if the chunk is missing. n is its extent.
+func (p *Plane) values(r *reading, buffer *[]byte, at, n int) (values []byte, err error) {
+	f, stored, err := p.files.find(r.chunk, &r.files)
+	if err != nil || stored == nil {
+		return nil, inFile(f.name, err)
+	}
+	packing, total, from := p.files.packing, p.files.chunkBytes(), 0
+	if p.inParts {
+		from = at
+	}
+	if p.cacheBytes == 0 {
+		*buffer, err = r.unpack(packing, *buffer, from, from+n, total, stored)
+		values = *buffer
+	} else {
+		key := chunkKey{version: cmp.Or[any](f.Version, [2]any{p.files, f.name}), bytes: total, packing: packing}
+		if _, key.at, _ = stored.Outer(); p.files.shards == nil {
+			key.at = -1
+		}
+		if values = sharedChunks.get(key); values == nil {
+			if values, err = r.unpack(packing, nil, 0, total, total, stored); err == nil {
+				sharedChunks.put(key, values, p.pages-1, p.cacheBytes)
+			}
+		}
+	}
+	if err != nil {
+		return nil, inFile(f.name, err)
+	}
+	return values[at-from:], nil
+}
+
+// gather fills dst with rows of the given width.
+func (p *Plane) gather(dst, src []byte, width int) {
+	size := p.valueBytes()
+	if p.x.stride == size {
+		for i := 0; len(dst) > 0; i++ {
+			dst = dst[copy(dst, src[i*p.y.stride:][:width*size]):]
+		}
+		return
+	}
+	map[int]func(dst, src []byte, width, across, down int){1: gather[uint8], 2: gather[uint16], 4: gather[uint32], 8: gather[uint64]}[size](
+		dst, src, width, p.x.stride/size, p.y.stride/size)
+}
+
+func gather[T any](dst, src []byte, width, across, down int) {
+	const columns = 32 // at a time, so that their lines stay in the processor's cache if they are far apart
+	from := dtype.View[T](src)
+	for left := 0; left < width; left += columns {
+		at := left * across
+		for row := range slices.Chunk(dtype.View[T](dst), width) {
+			for i := range row[left:min(width, left+columns)] {
+				row[left+i] = from[at+i*across]
+			}
+			at += down
+		}
+	}
+}

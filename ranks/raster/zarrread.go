@@ -1,0 +1,135 @@
+package raster
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
+)
+
+var zarrDecoding = Decoding{
+	Code: Code{Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
+		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
+	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
+	pages: func(src *io.SectionReader) (int, error) {
+		m, err := openZarr(src)
+		if err != nil {
+			return 0, err
+		}
+		return m.Pages(), nil
+	},
+	planes: func(src *io.SectionReader) (metadata.Planes, error) {
+		m, err := openZarr(src)
+		if err != nil {
+			return metadata.Planes{}, err
+		}
+		return m.Planes()
+	},
+}
+
+var zarrKey = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`"(zarr_format|node_type|multiscales|bioformats2raw\.layout|chunk_grid|fill_value)"\s*:`)
+})
+
+func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match(begin) }
+
+// openZarr reads the metadata. src is that of a file.
+func openZarr(src *io.SectionReader) (*zarr.Image, error) {
+	o := linksOf(src)
+	return zarr.Open(src, func(name string) (zarr.File, error) {
+		f, err := o.link(name)
+		if err != nil {
+			return zarr.File{}, err
+		}
+		info, err := f.Stat()
+		if err != nil {
+			f.Close()
+			return zarr.File{}, err
+		}
+		file := zarr.File{SectionReader: io.NewSectionReader(f, 0, info.Size), Closer: f}
+		if info.ModTime != 0 {
+			file.Version = info
+		}
+		return file, nil
+	})
+}
+
+// zarrCacheBytes is the most memory for chunks that have several pages.
+const zarrCacheBytes = 512 << 20
+
+func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
+	m, _ := o.parsed.(*zarr.Image)
+	if m == nil {
+		if m, err = openZarr(src); err != nil {
+			return nil, err
+		}
+	}
+	switch pages := m.Pages(); {
+	case o.Page == 0 && pages > 1:
+		return nil, &PagesError{Pages: pages, Format: "Zarr"}
+	case o.Page > pages:
+		return nil, option.Errorf("page", " %d: the Zarr has the pages 1 to %d", o.Page, pages)
+	}
+	h := &header{orientation: 1, parsed: m, damage: func() (none Damage) { return none }}
+	for _, l := range m.Levels {
+		h.levels = append(h.levels, [2]int{l.Width, l.Height})
+	}
+	level, err := o.level(h.levels, h.orientation)
+	if err != nil {
+		return nil, err
+	}
+	page := max(1, o.Page) - 1
+	p := m.Plane(level, page)
+	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.Metadata(max(0, o.Level), page), Labels: m.Labels, Notices: slices.Clone(m.Notices)}
+	if h.stored, h.downsample = zarrLayout(m, p), p.Downsample; o.Level == AutoLevel {
+		h.Full = h.levels[0]
+	}
+	h.deliver = func(s *samples.Step) error {
+		p.Deliver(s, int(min(o.budget().memory/4, zarrCacheBytes)))
+		each, shared := p.Memory()
+		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
+		b.Width, b.Height = p.Block()
+		h.setBlocks(b)
+		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
+		return nil
+	}
+	return h, nil
+}
+
+// zarrLayout treats samples as those of a .npy.
+func zarrLayout(m *zarr.Image, p *zarr.Plane) samples.Layout {
+	l := bandsOf(m.Bands, 8*m.Size)
+	if m.Alpha {
+		l = bandsOf(m.Bands-1, 8*m.Size)
+		l.Bands, l.Alpha = m.Bands, m.Bands
+	}
+	l.Type, l.Big, l.Planar, l.Nodata = m.Type, m.Big, !p.Interleaved, m.Nodata
+	if m.Name == "bool" {
+		l.White, l.Stretched = 1, true
+	}
+	if m.Type != dtype.Uint8 {
+		l.NoRange = fmt.Errorf("a Zarr of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.Name)
+	}
+	return l
+}
+
+func describeZarr(src *io.SectionReader, d *Description) error {
+	m, err := openZarr(src)
+	if err != nil {
+		return err
+	}
+	for _, l := range m.Levels {
+		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: l.ChunkWidth, BlockHeight: l.ChunkHeight, Compression: l.Compression})
+	}
+	d.Kind, d.Pages, d.meta = m.Kind, m.Pages(), m.Metadata(0, 0)
+	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
+	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
+	return nil
+}

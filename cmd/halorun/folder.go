@@ -25,7 +25,7 @@ import (
 func folderFlags() []cli.Flag {
 	return []cli.Flag{
 		outputNameFlag(),
-		&cli.BoolFlag{Name: "update", Usage: "with many pictures: only those that are new or have changed since the last run with --update"},
+		&cli.BoolFlag{Name: "update", Usage: "with many pictures: only those that are new or have changed since the last run with --update; also replaces outputs that are folders"},
 		&cli.BoolFlag{Name: "fail-fast", Usage: "with many pictures: stop at the first that fails"},
 		&cli.StringFlag{Name: "allow-failures", Value: "0", Usage: "with many pictures: exit status 0 if at most `N` or N% fail"},
 		&cli.StringFlag{Name: "pictures-log", Usage: "with many pictures: write a JSON line about each to `FILE`"},
@@ -70,10 +70,13 @@ func manyPictures(input string) bool {
 // parseFolder parses the flags for a folder or list of pictures.
 func (o *runOptions) parseFolder(c *cli.Context) error {
 	given, some, has := "", false, cmdline.Typed(c)
+	// For one picture, --update does nothing but replace a folder.
+	replaces := c.Bool("update") && !fromVariable(c, "update") && o.FolderFormat() != ""
+	o.Overwrite = o.Overwrite || replaces
 	for _, f := range folderFlags() {
 		if name := f.Names()[0]; has(name) && isBatchFlag(name) {
 			some = true
-			if !fromVariable(c, name) {
+			if !fromVariable(c, name) && !(name == "update" && replaces) {
 				given = name
 			}
 		}
@@ -104,7 +107,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	o.Many = m
 	if m.Stack = m.File && !o.index && namesStack(o.Output, c.String("format")); m.Stack {
 		for _, name := range []string{"output-name", "update", "allow-failures"} {
-			if has(name) && !fromVariable(c, name) {
+			if has(name) && !fromVariable(c, name) && !(name == "update" && replaces) {
 				return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
 			}
 		}

@@ -125,6 +125,12 @@ func (o *runOptions) checkPaths() error {
 	if locate(o.Input, os.Stdin).same(locate(o.Output, os.Stdout)) {
 		return usage("OUTPUT %s is the same file as INPUT %s", o.Output, o.Input)
 	}
+	if o.FolderFormat() != "" { // the job checks what exists there
+		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
+			return usage("OUTPUT %s: its folder is missing", o.Output)
+		}
+		return nil
+	}
 	if o.Output != "-" {
 		if st, err := os.Stat(o.Output); err == nil && st.IsDir() || strings.HasSuffix(o.Output, "/") {
 			file := filepath.Join(o.Output, filepath.Base(o.Input))

@@ -48,7 +48,7 @@ func runCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads in each rank"}, "the number of threads per rank", 1, maxRanks),
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
-			&cli.BoolFlag{Name: "overwrite", Usage: "when converting without an OP: replace an existing OUTPUT"},
+			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file when converting without an OP"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
 			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),
@@ -193,6 +193,7 @@ func (o *runOptions) check(c *cli.Context) error {
 			return err
 		}
 	}
+	o.Overwrite = c.Bool("overwrite")
 	if err := o.parseFolder(c); err != nil {
 		return err
 	}
@@ -202,15 +203,15 @@ func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
 	}
-	if err := o.checkOutput(c.Bool("overwrite")); err != nil {
+	if err := o.checkOutput(); err != nil {
 		return cmp.Or(o.checkMatches(), err)
 	}
 	return nil
 }
 
 // checkOutput returns an error if OUTPUT is wrong.
-func (o *runOptions) checkOutput(overwrite bool) error {
-	if len(o.Ops) == 0 && !overwrite {
+func (o *runOptions) checkOutput() error {
+	if len(o.Ops) == 0 && !o.Overwrite && !(o.Checkpoint.Resume && o.FolderFormat() != "") {
 		if err := o.checkExisting(); err != nil {
 			return err
 		}
@@ -277,7 +278,9 @@ func kindOfPath(op string) string {
 // checkExisting returns an error if OUTPUT exists. Without operations, it is replaced only with
 // --overwrite: a shell may have expanded a pattern, so that OUTPUT is a second input.
 func (o *runOptions) checkExisting() error {
-	if st, err := os.Stat(o.Output); err == nil && st.Mode().IsRegular() {
+	if st, err := os.Stat(o.Output); err == nil && st.Mode().IsRegular() && o.Many == nil && o.FolderFormat() != "" {
+		return usage("OUTPUT %s exists; replace it with --overwrite or --update", o.Output)
+	} else if err == nil && st.Mode().IsRegular() {
 		return usage("OUTPUT %s exists; replace it with --overwrite, or name an operation; if the shell has expanded a pattern, quote the pattern", o.Output)
 	} else if _, opErr := kernels.Parse([]string{o.Output}); err != nil && opErr == nil {
 		return usage("OUTPUT is missing: halorun run [flags] INPUT OUTPUT %s", o.Output)

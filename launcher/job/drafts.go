@@ -38,23 +38,29 @@ func (r *run) newDrafts(record *jobRecord, folders []string) *drafts {
 func (d *drafts) list(added ...string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.paths = append(slices.DeleteFunc(d.paths, func(path string) bool {
-		_, err := os.Lstat(path)
-		return errors.Is(err, fs.ErrNotExist) || slices.Contains(added, path)
-	}), added...)
+	d.paths = append(slices.DeleteFunc(d.paths, func(path string) bool { return !hasDraft(path) || slices.Contains(added, path) }), added...)
 	d.record.begin(slices.Concat(d.folders, d.paths))
+}
+
+// hasDraft reports whether a draft may exist, also in the middle of its commit.
+func hasDraft(path string) bool {
+	_, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = os.Lstat(path + files.SwapSuffix)
+	}
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 func (d *drafts) Sum(input storage.File, size int64) (string, error) { return d.fullSum(input, size) }
 
-func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, size int64) (storage.Target, error) {
+func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
 	draft, err := files.Temporary(path, [4]byte(key[:]))
 	if err != nil {
 		return nil, err
 	}
 	d.list(draft)
-	o := storage.Options{Draft: draft, Size: size}
-	if _, err := os.Lstat(draft); err == nil {
+	o.Draft = draft
+	if hasDraft(draft) {
 		o.Resume = draft
 	}
 	return d.createOutput(ctx, path, o)

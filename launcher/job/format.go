@@ -16,6 +16,20 @@ func (o *Options) CheckOutput() error {
 	return err
 }
 
+// FolderFormat returns the format of the results if it is certain that each consists of many files, or "".
+func (o *Options) FolderFormat() string {
+	name := o.Output
+	if o.Many != nil && o.Many.Index {
+		return ""
+	} else if o.Many != nil && !o.Many.Stack {
+		name = o.Many.Name
+	}
+	if format, _ := o.FormatFor(o.Format, name); raster.Named(format).Folder {
+		return format
+	}
+	return ""
+}
+
 // withFormat returns the checked Recipe with the format of OUTPUT, as chosen or by its name. For many
 // pictures the format stays "" if each output's name decides.
 func (o *Options) withFormat() (r ranks.Recipe, err error) {

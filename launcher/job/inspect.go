@@ -51,6 +51,9 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 			defer in.Close()
 		}
 	}
+	if err := r.checkFolder(p); err != nil {
+		return p, err
+	}
 	p.Picture, err = p.job.Inspect(ctx, in)
 	switch {
 	case ctx.Err() != nil:
@@ -75,7 +78,8 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	for _, n := range p.Input.Notices {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
 	}
-	if p.alone = r.Alone && p.Work() < smallWork; p.alone {
+	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
+	if p.alone = r.Alone && p.Work() < smallWork && r.FolderFormat() == ""; p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()

@@ -80,6 +80,7 @@ func (f *manyRun) findAll(ctx context.Context, l *folder.Lister, found folder.Fi
 	}
 	for _, p := range all {
 		l.Claim(p.path, p.name)
+		f.inputs.add(p.path)
 	}
 	for _, p := range all {
 		if err := found(p.path, p.name); err != nil {
@@ -140,6 +141,12 @@ func (l *listing) add(path, name string) error {
 	for _, e := range entries {
 		if r := l.finished(l.ctx, e); r != nil {
 			l.resume(r)
+			continue
+		}
+		if err := l.checkEntry(e); err != nil && l.Many.FailFast && !l.streams {
+			return &folder.Clash{In: e.In, Why: err.Error()}
+		} else if err != nil {
+			l.fail(e, err.Error())
 			continue
 		}
 		l.queued++

@@ -50,9 +50,10 @@ type manyRun struct {
 	queued     int // pictures that this attempt has to do, so far
 	earlier    folder.Earlier
 	foreign    folder.Foreign
-	streams    bool     // the list is still being read while ranks work
-	outdated   int      // pictures that an earlier version finished with different results
-	changed    []string // the operations and formats that changed; see ranks.Revisions
+	inputs     inputFolders // of all pictures, unless the list streams
+	streams    bool         // the list is still being read while ranks work
+	outdated   int          // pictures that an earlier version finished with different results
+	changed    []string     // the operations and formats that changed; see ranks.Revisions
 	reviser    folder.Reviser
 	*tally
 }

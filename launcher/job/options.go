@@ -29,6 +29,7 @@ type Options struct {
 
 	ranks.Recipe      // without a Format, the name of OUTPUT decides
 	Fsync        bool // wait until OUTPUT is on the disk
+	Overwrite    bool // replace outputs that are folders
 
 	// Launch says where ranks run, how hosts are reached, and what happens if one is lost. This
 	// package sets the other fields.
@@ -86,6 +87,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.Read.MaxPixels == 0 {
 		o.Read.MaxPixels = DefaultMaxPixels
+	}
+	if format := o.FolderFormat(); format != "" {
+		o.Format = format // its defaults differ, so keys must name it
 	}
 	o.Threads = max(1, o.Threads)
 	if l := &o.Launch; len(l.Hosts) == 0 {

@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"syscall"
 
 	"halorun/internal/files"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
@@ -28,11 +31,11 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	if r.Output == "-" {
 		return streamOutput(&p.files, "stdout", r.Stdout, true)
 	}
-	failed := func(err error) error { return &ranks.OutputError{Name: r.Output, Err: err} }
-	o := storage.Options{Resume: record.leftover(), Private: p.alone}
+	failed := r.outputError
+	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.folderOf(p, record)}
 	o.Size, _ = p.Output.Size()
 	o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
-		path, _ := files.Temporary(r.Output, id) // creating OUTPUT reports the error
+		path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error
 		return path
 	})
 	target, err := r.createOutput(ctx, r.Output, o)
@@ -49,6 +52,35 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 		return nil, cmp.Or(context.Cause(ctx), failed(err))
 	}
 	return &output{File: ranks.File{Name: r.Output, Path: target.Draft()}, target: target}, nil
+}
+
+// folderOf says how OUTPUT is stored, or returns nil if it is one file. record may be nil.
+func (r *run) folderOf(p *picture, record *jobRecord) *storage.Folder {
+	f := raster.FolderOf(r.FolderFormat())
+	if f != nil {
+		f.Replace, f.Again, f.Inputs = r.Overwrite, record != nil && record.found, folder.Inputs(r.Input, p.job.Input.Links)
+	}
+	return f
+}
+
+// outputError returns the job's error if OUTPUT cannot be created. The user has to decide what becomes of a
+// folder that is in the way.
+func (r *run) outputError(err error) error {
+	if kept, ok := errors.AsType[*storage.KeptError](err); ok {
+		return mistake("", "OUTPUT %w", kept)
+	}
+	return &ranks.OutputError{Name: r.Output, Err: err}
+}
+
+// checkFolder returns an error if OUTPUT is a folder that may not be replaced. It spares a new job the work of
+// inspecting INPUT. A resumed job may first have to undo a commit.
+func (r *run) checkFolder(p *picture) error {
+	if f := r.folderOf(p, nil); f != nil && !r.Checkpoint.Resume {
+		if err := local.CheckFolder(r.Output, f); err != nil {
+			return r.outputError(err)
+		}
+	}
+	return nil
 }
 
 // createOutput continues the draft o.Resume if that is possible, and otherwise creates a new one.

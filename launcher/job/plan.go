@@ -61,7 +61,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	}
 	size := len(r.Launch.Placement)
 	p.job.Output, p.job.Ranks = ranks.File{Name: o.Output, Path: o.Output}, size
-	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() {
+	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		p.job.Output.FD = firstFD // a stream
 	}
 	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.Outline(p.job, len(r.Launch.Hosts)), Alone: p.alone}, nil
@@ -100,7 +100,16 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 		if err != nil {
 			return err
 		}
-		entries = slices.DeleteFunc(entries, func(e *folder.Entry) bool { return f.finished(ctx, e) != nil })
+		entries = slices.DeleteFunc(entries, func(e *folder.Entry) bool {
+			if f.finished(ctx, e) != nil {
+				return true
+			}
+			err := f.checkEntry(e)
+			if err != nil {
+				f.Log.Error(messages.OneLine(e.In + ": " + err.Error()))
+			}
+			return err != nil
+		})
 		if len(entries) == 0 {
 			return nil
 		}

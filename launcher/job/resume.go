@@ -33,7 +33,7 @@ import (
 // job cannot be resumed because INPUT or OUTPUT is a stream, or if checkpoints are off.
 func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	stream := p.job.Input.FD != 0 || r.Output == "-"
-	if st, err := os.Stat(r.Output); err == nil && !st.Mode().IsRegular() {
+	if st, err := os.Stat(r.Output); err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		stream = true
 	}
 	if stream && r.Checkpoint.Resume {

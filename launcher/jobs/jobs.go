@@ -260,12 +260,14 @@ func Remove(root, id string) error {
 	return Sweep(filepath.Join(root, id))
 }
 
-// RemoveTemporary removes a temporary file of OUTPUT, or a folder with temporary files. The path
+// RemoveTemporary removes the draft of OUTPUT, or a folder with temporary files. The path
 // may come from a damaged or forged description, so only names that match our own pattern are
 // removed.
 func RemoveTemporary(path string) {
+	path = strings.TrimSuffix(path, files.SwapSuffix)
 	if ours, _ := filepath.Match(".*.halorun-????????", filepath.Base(path)); ours {
-		_ = os.Remove(path) // it may already be gone
+		files.RemoveDraft(path)
+		_ = os.Remove(path) // a file, unless it is already gone
 	}
 	if ours, _ := filepath.Match(".halorun-????????", filepath.Base(path)); !ours {
 		return
@@ -284,6 +286,8 @@ func RemoveTemporary(path string) {
 	for _, e := range entries {
 		if e.Type().IsRegular() {
 			_ = os.Remove(filepath.Join(path, e.Name()))
+		} else {
+			RemoveTemporary(filepath.Join(path, e.Name()))
 		}
 	}
 	_ = os.Remove(path) // fails if the folder contains anything else, which stays

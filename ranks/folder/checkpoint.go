@@ -21,8 +21,8 @@ type Keeper interface {
 	// Sum returns a checksum of all of an input, or "" if a sample is enough.
 	Sum(input storage.File, size int64) (string, error)
 	// Draft creates the output at path, or continues the one that an earlier attempt has begun with the
-	// same key.
-	Draft(ctx context.Context, path string, key [32]byte, size int64) (storage.Target, error)
+	// same key. It completes the options.
+	Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error)
 }
 
 // ledgerPrefix begins the names of the segments of all large pictures.
@@ -49,8 +49,8 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	if d.Keeper == nil {
 		out, err = d.store.prepare(e, l.Bytes)
 	} else if err = os.MkdirAll(filepath.Dir(path), 0o777); err == nil {
-		out = &pending{store: &d.store}
-		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, l.Bytes)
+		out = d.store.pendingOf(e, nil)
+		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, storage.Options{Size: l.Bytes, Folder: d.job.FolderOf(e)})
 	}
 	if err != nil {
 		return nil, &ranks.OutputError{Name: e.Out, Err: err}

@@ -219,7 +219,7 @@ func (d *Dispatcher) Serve(member uint32, link Link) {
 	s.outbox.Close()
 	s.sending.Wait()
 	for _, f := range s.files {
-		f.out.abort()
+		f.abort()
 	}
 	d.lose(s, err)
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/ranks/journal"
+	"halorun/ranks/raster"
 )
 
 // Earlier holds the latest record of each picture from earlier attempts at a job.
@@ -84,8 +85,13 @@ func (r *Record) Counts(ctx context.Context, e *Entry, output string) bool {
 	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.ModTime != e.ModTime || r.State == Failed && r.Kind != BadData {
 		return false
 	}
-	if r.State == Done {
-		path := filepath.Join(output, filepath.FromSlash(r.Out))
+	path := filepath.Join(output, filepath.FromSlash(r.Out))
+	if f := raster.FolderOf(r.Folder); f != nil {
+		size, written, err := measureFolder(ctx, path, f, false, r.Written != nil)
+		if err != nil || size != r.Bytes || !bytes.Equal(written, r.Written) || r.unproven {
+			return false
+		}
+	} else if r.State == Done {
 		st, err := os.Stat(path)
 		if err != nil || !st.Mode().IsRegular() || st.Size() != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
 			return false

@@ -122,6 +122,8 @@ type Entry struct {
 	// is followed.
 	Links *links.Set `json:"links,omitempty"`
 
+	Replace bool `json:"replace,omitempty"` // as in storage.Folder
+
 	Recipe *ranks.Recipe `json:"recipe,omitempty"` // nil: as in Job
 	// Time limits how long a rank may compute the picture; 0 means no limit.
 	Time time.Duration `json:"time,omitempty"`
@@ -182,6 +184,7 @@ type Record struct {
 	Paged   bool   `json:"paged,omitempty"`   // it failed because only one page can be chosen
 	Bytes   int64  `json:"bytes,omitempty"`   // of the output
 	Written []byte `json:"written,omitempty"` // checksum of parts of the output, with Job.Update
+	Folder  string `json:"folder,omitempty"`  // the format of an output of many files
 	Durable bool   `json:"durable,omitempty"`
 	Width   int    `json:"width,omitempty"` // of the input
 	Height  int    `json:"height,omitempty"`

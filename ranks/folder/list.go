@@ -363,7 +363,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 		if input, ok := l.files[f]; ok {
 			return "", &Clash{Why: fmt.Sprintf("its output %s would overwrite the input %s", out, input)}
 		}
-		if st.IsDir() {
+		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); st.IsDir() && !raster.Named(format).Folder {
 			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Alone: true}
 		}
 		l.existing[f] = out

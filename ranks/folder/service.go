@@ -240,8 +240,16 @@ func sendFile(ctx context.Context, to Link, lane int, f io.ReaderAt, size int64)
 type incoming struct {
 	record *Record
 	out    *pending
+	parcel *parcel // takes the pieces of an output of many files; otherwise nil
 	at     int64
 	err    error // of the disk
+}
+
+// abort removes the output, unless it is committed.
+func (f *incoming) abort() {
+	if f.out.abort(); f.parcel != nil {
+		f.parcel.Close()
+	}
 }
 
 // beginFile prepares to receive an output.
@@ -250,7 +258,15 @@ func (s *service) beginFile(lane int, r *Record) error {
 		return fmt.Errorf("lane %d sends two outputs at a time", lane)
 	}
 	f := &incoming{record: r}
-	f.out, f.err = s.store.create(&Entry{N: r.N, Out: r.Out})
+	e := &Entry{N: r.N, Out: r.Out}
+	s.mu.Lock()
+	if t := s.has[r.N]; t != nil {
+		e = t.Entry
+	}
+	s.mu.Unlock()
+	if f.out, f.err = s.store.create(e); f.err == nil && f.out.format != "" {
+		f.parcel, f.err = newParcel()
+	}
 	s.files[lane] = f
 	return s.receive(lane, nil)
 }
@@ -261,7 +277,9 @@ func (s *service) receive(lane int, piece []byte) error {
 	if f == nil {
 		return fmt.Errorf("lane %d sends a piece of no output", lane)
 	}
-	if f.err == nil {
+	if f.err == nil && f.parcel != nil {
+		f.err = f.parcel.WriteAt(s.store.ctx, f.at, piece)
+	} else if f.err == nil {
 		f.err = f.out.file.WriteAt(s.store.ctx, f.at, piece)
 	}
 	if f.at += int64(len(piece)); f.at < f.record.Bytes {
@@ -274,8 +292,11 @@ func (s *service) receive(lane int, piece []byte) error {
 
 // commit gives an output its name and records it, or why it cannot be written.
 func (s *service) commit(f *incoming) {
-	defer f.out.abort()
+	defer f.abort()
 	r := f.record
+	if f.err == nil && f.parcel != nil {
+		f.err = f.parcel.unpack(s.store.ctx, r.Bytes, f.out.file)
+	}
 	if f.err == nil {
 		f.err = retry(s.ctx, func() error { return f.out.commit(r) })
 	}

@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
-	"halorun/internal/scratch"
+	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
@@ -63,16 +63,17 @@ type pending struct {
 	file           storage.Writer
 	remote         bool // the file is in memory
 	store          *store
+	format         string // set if it consists of many files
 }
 
 // create creates and opens the file for a picture's output.
 func (s *store) create(e *Entry) (*pending, error) {
 	if !s.writes {
-		f, err := scratch.InMemory()
+		f, err := newParcel() // until Put is called, it is a plain file
 		if err != nil {
 			return nil, err
 		}
-		return &pending{file: local.Of(f), remote: true, store: s}, nil
+		return &pending{file: f, remote: true, store: s}, nil
 	}
 	p, err := s.prepare(e, 0)
 	if err != nil {
@@ -93,19 +94,29 @@ func (s *store) prepare(e *Entry, size int64) (*pending, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := storage.Options{Size: size}
-	if renamable {
+	o := storage.Options{Size: size, Folder: s.job.FolderOf(e)}
+	if renamable && o.Folder != nil {
+		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf(".%s.halorun-%08x", s.name, e.N)) // only such folders are ever removed
+	} else if renamable {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf("%s-%d", s.name, e.N))
 	}
 	p, err := local.Store{}.Create(s.ctx, target, o)
 	if err != nil {
 		return nil, err
 	}
-	pend := &pending{Target: p, store: s}
+	pend := s.pendingOf(e, p)
 	s.mu.Lock()
 	s.open[pend] = true
 	s.mu.Unlock()
 	return pend, nil
+}
+
+func (s *store) pendingOf(e *Entry, t storage.Target) *pending {
+	p := &pending{Target: t, store: s}
+	if f := raster.Named(s.job.recipe(e).Format); f.Folder {
+		p.format = f.Name
+	}
+	return p
 }
 
 // makeFolder creates a folder if it is missing, and reports whether files can be renamed from
@@ -138,10 +149,13 @@ func (p *pending) commit(r *Record) (err error) {
 	if r.Bytes, err = p.closeFile(r.Durable); err != nil {
 		return err
 	}
-	if job.Update {
-		if r.Written, err = sampleOf(p.store.ctx, p.Draft()); err != nil {
-			return err
-		}
+	if r.Folder = p.format; r.Folder != "" {
+		r.Bytes, r.Written, err = measureFolder(p.store.ctx, p.Draft(), raster.FolderOf(r.Folder), true, job.Update)
+	} else if job.Update {
+		r.Written, err = sampleOf(p.store.ctx, p.Draft())
+	}
+	if err != nil {
+		return err
 	}
 	if err := p.Commit(p.store.ctx, r.Durable); err != nil {
 		return err

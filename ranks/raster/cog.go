@@ -25,7 +25,7 @@ var _ = register(Format{
 })
 
 var _ = register(Format{
-	Name: "cog", Title: "COG", MediaType: "image/tiff", order: 32,
+	Name: "cog", Title: "COG", Extensions: []string{"tif", "tiff"}, MediaType: "image/tiff", order: 32,
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/tiff", Doc: "Cloud Optimized GeoTIFF: tiles and overviews in GDAL's order; all types, any number of bands, or a palette"},
 		Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "deflate", Compressions: tiffCompressions, Meta: tiffCapacity,

@@ -14,7 +14,7 @@ var _ = register(Format{
 })
 
 var _ = register(Format{
-	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Folder: true, order: 36,
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 36,
 	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
 		Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
 		Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),

@@ -14,6 +14,8 @@
 //   - The content of a target does not depend on the order of its parts, or on who writes them how often.
 //   - Until Commit, the name has its former content or none. Abort leaves nothing.
 //   - A draft outlasts the process that created it, and can be resumed.
+//   - An object of many files never looks complete with files of two commits. Its former version is replaced
+//     only as Folder allows, and is not lost if the process is killed meanwhile.
 //   - A listing is sorted. Drafts have hidden names in it, or are left out.
 //   - After its context has ended, a call fails and changes nothing. Only Abort still works.
 package storage

@@ -55,6 +55,8 @@ type Options struct {
 	Resume  string // the draft of an earlier Target with the same name, to be continued
 	Draft   string // proposes a name for a new draft
 	Private bool   // only this process writes, and the draft may vanish with it
+
+	Folder *Folder // set if the object consists of many files; Write then returns a FolderWriter
 }
 
 // ErrNoDraft means that Options.Resume does not name a usable draft.

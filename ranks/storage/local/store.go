@@ -62,6 +62,8 @@ func (Store) Create(ctx context.Context, path string, o storage.Options) (storag
 	err := context.Cause(ctx)
 	switch {
 	case err != nil:
+	case o.Folder != nil:
+		return createFolder(path, o)
 	case o.Resume != "":
 		if p, err = files.ResumePending(path, o.Resume); err != nil {
 			err = fmt.Errorf("%w: %w", storage.ErrNoDraft, err)

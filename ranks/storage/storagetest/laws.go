@@ -72,6 +72,8 @@ func noise(n int) []byte {
 func Laws(t *testing.T, s storage.Store, folder func(name string) string) {
 	for name, law := range map[string]func(*testing.T, storage.Store, string){
 		"ranges": ranges, "parts": parts, "commit": commit, "resume": resume, "context": cancelled,
+		"folder":    func(t *testing.T, s storage.Store, name string) { folders(t, s, name, "") },
+		"two names": func(t *testing.T, s storage.Store, name string) { folders(t, s, name, "files") },
 	} {
 		t.Run(name, func(t *testing.T) { law(t, s, folder(name)+"/a +%é.tif") })
 	}

@@ -29,6 +29,15 @@ type object struct {
 	target, draft string
 	number        uint64
 	bytes         []byte
+	marks         bool // it is the storage.MarkFile of its draft
+}
+
+// key returns the name of the object until it is committed.
+func (o *object) key() string {
+	if o.marks {
+		return o.draft + "/" + storage.MarkFile
+	}
+	return o.draft
 }
 
 // do calls change with the store locked, unless ctx has ended.
@@ -58,15 +67,23 @@ func (m *Memory) Open(ctx context.Context, name string) (storage.Object, error) 
 
 // Write implements storage.Store.
 func (m *Memory) Write(ctx context.Context, draft string) (storage.Writer, error) {
+	if mark, err := m.find(ctx, draft+"/"+storage.MarkFile); err == nil {
+		return folder{object: mark}, nil
+	}
 	return m.find(ctx, draft)
 }
 
 // Create implements storage.Store.
 func (m *Memory) Create(ctx context.Context, name string, how storage.Options) (storage.Target, error) {
-	var o *object
+	o := &object{draft: how.Resume, marks: how.Folder != nil}
 	err := m.do(ctx, func() error {
+		if f := how.Folder; f != nil {
+			if err := m.checkFolder(name, f, f.Replace || f.Again); err != nil {
+				return err
+			}
+		}
 		if how.Resume != "" {
-			if o = m.objects[how.Resume]; o == nil || o.target != name || o.draft != how.Resume {
+			if o = m.objects[o.key()]; o == nil || o.target != name || o.draft != how.Resume {
 				return storage.ErrNoDraft
 			}
 			return nil
@@ -74,10 +91,13 @@ func (m *Memory) Create(ctx context.Context, name string, how storage.Options) (
 		if m.made++; m.objects == nil {
 			m.objects = make(map[string]*object)
 		}
-		o = &object{m, name, fmt.Sprintf("%s/.%d", path.Dir(name), m.made), m.made, make([]byte, how.Size)}
-		m.objects[o.draft] = o
+		o = &object{m, name, fmt.Sprintf("%s/.%d", path.Dir(name), m.made), m.made, make([]byte, how.Size), o.marks}
+		m.objects[o.key()] = o
 		return nil
 	})
+	if how.Folder != nil {
+		return folder{o, *how.Folder}, err
+	}
 	return o, err
 }
 

@@ -63,7 +63,7 @@ func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notic
 				err = &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", o.Page, page.Page)}
 			}
 			if err == nil {
-				err = r.eachRow(func(row []byte) { survey.Count(tally, row) })
+				err = r.EachRow(func(row []byte) { survey.Count(tally, row) })
 			}
 			if err != nil {
 				return nil, "", err
@@ -115,8 +115,8 @@ func scaleOf(b stats.Band) (s Scale, why string) {
 	return Scale{Max: 1}, "no sample is valid"
 }
 
-// eachRow calls do for all rows, from top to bottom.
-func (r *Reader) eachRow(do func(row []byte)) error {
+// EachRow calls do for all rows, from top to bottom.
+func (r *Reader) EachRow(do func(row []byte)) error {
 	const chunkBytes = 256 << 10
 	in, read := r.info, r.ReadRows
 	if r.Reading().Blocks.Any() {

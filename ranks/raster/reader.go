@@ -79,6 +79,7 @@ type Reader struct {
 	name          string
 	file          storage.File
 	info          Info
+	stored        Stored
 	access        access
 	budget        budget
 	memory        need            // that decoding needs
@@ -187,6 +188,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 	}
 	r.info.takeMeta(h.Meta, h.orientation, h.step, o)
 	r.info.followLevel(h, o)
+	r.stored = h.describeStored()
 	r.info.Recoloured = r.info.Recoloured || h.Projected > 1
 	return r, nil
 }

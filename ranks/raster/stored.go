@@ -1,0 +1,21 @@
+package raster
+
+import "cmp"
+
+// Stored describes the page and the level of a Reader as the file has them, whichever bands are read.
+type Stored struct {
+	Bands      int // with alpha
+	Palette    bool
+	Levels     int        // of the page; at least 1
+	Downsample [2]float64 // the width and height of a pixel, in those of level 0
+}
+
+// Stored describes what is read.
+func (r *Reader) Stored() Stored { return r.stored }
+
+func (h *header) describeStored() Stored {
+	return Stored{
+		Bands: h.stored.Bands, Palette: h.stored.Palette != nil,
+		Levels: max(1, len(h.levels)), Downsample: upright(cmp.Or(h.downsample, [2]float64{1, 1}), h.orientation),
+	}
+}

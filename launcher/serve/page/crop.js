@@ -2,7 +2,8 @@
 import { element } from "./dom.js";
 import { operation } from "./operations.js";
 import { update } from "./steps.js";
-import { fit, shownPart } from "./viewer.js";
+import { shownPart } from "./preview.js";
+import { fit } from "./viewer.js";
 
 // cropControls returns a button, unless an earlier step has moved the picture.
 export function cropControls(step, before) {

@@ -9,6 +9,7 @@ import { attempt } from "./notices.js";
 import { known, loadOperations } from "./operations.js";
 import { operationsText, output, parameters, showOutput, showReading } from "./order.js";
 import { current, loadPictures, onPictures, pictures, readings, selected, shareReading, take } from "./pictures.js";
+import { preview, refresh, showPreview } from "./preview.js";
 import { loadResults } from "./results.js";
 import { showSaved } from "./saved.js";
 import { logIn, session } from "./session.js";
@@ -16,7 +17,6 @@ import { keep, loadSettings, setting } from "./settings.js";
 import { offerSimilar } from "./similar.js";
 import { addControls, addStep, onSteps, setSteps, show as showSteps, steps } from "./steps.js";
 import { watchSystem } from "./system.js";
-import { preview, refresh, showViewer } from "./viewer.js";
 import { count, reason } from "./words.js";
 
 const sections = ["pictures", "results", "system"];
@@ -88,7 +88,7 @@ async function start() {
   byId("welcome-choices").replaceChildren(...choices(take, "Choose pictures", "Choose a folder"));
   byId("list-choices").replaceChildren(...choices(take, "Add pictures", "Add a folder"));
   takeDropped(take);
-  showViewer();
+  showPreview();
   showOutput(orderChanged);
   byId("cards").replaceChildren(...cards(addStep));
   showSaved();

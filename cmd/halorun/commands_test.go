@@ -19,6 +19,7 @@ import (
 var noTables = map[string]string{
 	"resume":        "prints nothing",
 	"serve":         "prints only messages",
+	"view":          "prints only an address",
 	"join":          "prints only messages",
 	"hosts add":     "prints nothing",
 	"hosts remove":  "prints nothing",

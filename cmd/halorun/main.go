@@ -19,7 +19,7 @@ import (
 )
 
 // workingCommands start threads, and so must first check that they may.
-var workingCommands = []string{"run", "resume", "index", "serve", "join", "bench", "find", "label"}
+var workingCommands = []string{"run", "resume", "index", "serve", "view", "join", "bench", "find", "label"}
 
 func main() {
 	if do := member.Main(os.Args); do != nil {
@@ -58,7 +58,7 @@ func main() {
 func newApp(args ...string) *cli.App {
 	commands := []func() *cli.Command{
 		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, indexCommand, findCommand, labelCommand,
-		infoCommand, opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
+		infoCommand, viewCommand, opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
 	}
 	if len(args) > 0 && args[0] == "run" {
 		commands = commands[:1]

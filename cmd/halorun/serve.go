@@ -43,9 +43,7 @@ func serveCommand() *cli.Command {
 			&cli.StringFlag{Name: "data-dir", DefaultText: "~/.local/state/halorun/serve", Usage: "keep accepted pictures and their results in `DIR`"},
 			&cli.StringFlag{Name: "index", Usage: "let all clients search and download the pictures of the index `FILE`, which may be updated at any time"},
 			&cli.BoolFlag{Name: "standby", Usage: "if another server uses the data folder, wait until it ends or is silent, and take over"},
-			&cli.StringFlag{Name: "token-file", Usage: "let in only the clients in `FILE`, which has a line NAME TOKEN for each"},
-			&cli.BoolFlag{Name: "allow-anyone", Usage: "let everybody in who can reach the server"},
-			&cli.StringSliceFlag{Name: "public-name", Usage: "accept requests to the host `NAME`, besides localhost and addresses; can be repeated"},
+		}, clientFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "base-path", Usage: "let a proxy show the server below `PATH`, such as /pictures"},
 			&cli.StringFlag{Name: "tls-cert", Usage: "use HTTPS with the certificate in `FILE` (PEM), which may be renewed at any time"},
 			&cli.StringFlag{Name: "tls-key", Usage: "private key of the certificate, in `FILE` (PEM)"},
@@ -76,6 +74,15 @@ func serveCommand() *cli.Command {
 			}
 			return s.run(c.Context)
 		},
+	}
+}
+
+// clientFlags returns the flags that say who may use a server.
+func clientFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "token-file", Usage: "let in only the clients in `FILE`, which has a line NAME TOKEN for each"},
+		&cli.BoolFlag{Name: "allow-anyone", Usage: "let everybody in who can reach the server"},
+		&cli.StringSliceFlag{Name: "public-name", Usage: "accept requests to the host `NAME`, besides localhost and addresses; can be repeated"},
 	}
 }
 
@@ -365,6 +372,12 @@ func (s *server) listen(ctx context.Context) (net.Listener, error) {
 
 // welcome says where the server is and who has access. Scripts read the address from this line.
 func (s *server) welcome(address string) string {
+	url, access := s.reach(address)
+	return fmt.Sprintf("serving %s with data in %s; open %s in a browser%s", url, s.dir, url, access)
+}
+
+// reach returns the URL of a listener, and the end of a sentence that says who has access.
+func (s *server) reach(address string) (url, access string) {
 	scheme := "http"
 	if s.config.TLS != nil {
 		scheme = "https"
@@ -375,12 +388,11 @@ func (s *server) welcome(address string) string {
 			address = net.JoinHostPort(s.config.Names[0], port)
 		}
 	}
-	access := "; everybody who reaches this address has access"
+	access = "; everybody who reaches this address has access"
 	if len(s.config.Tokens) > 0 {
 		access = " and log in with a token"
 	} else if serve.CheckAddress(s.address, nil) == nil {
 		access = "; every user of this machine has access (--token-file lets in only some)"
 	}
-	url := scheme + "://" + address + s.config.BasePath
-	return fmt.Sprintf("serving %s with data in %s; open %s in a browser%s", url, s.dir, url, access)
+	return scheme + "://" + address + s.config.BasePath, access
 }

@@ -62,13 +62,8 @@ type Server struct {
 
 // New returns a server that continues the unfinished pictures of its data folder.
 func New(c Config) (*Server, error) {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
-	c.Heartbeat = cmp.Or(c.Heartbeat, 5*time.Second)
-	s := &Server{Config: c, began: time.Now().UTC(), guard: newGuard(c.Tokens, c.Names), admission: &admission{limits: c.Limits, client: make(map[string]amount)}}
+	s := newServer(c)
 	s.running.cancel = make(map[string]context.CancelFunc)
-	s.ctx, s.stop = context.WithCancelCause(context.Background())
 	s.promises.bytes = make(map[string]int64)
 	s.feeder = newFeeder()
 	s.copies = preview.New(preview.Config{Path: func() string { return c.Store.Work("preview-" + newID()) }, Bytes: c.Limits.Previews, Idle: previewIdle})
@@ -76,17 +71,33 @@ func New(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.mux = http.NewServeMux()
-	for pattern, h := range s.routes(uploads) {
-		s.mux.Handle(pattern, h)
-	}
-	s.mux.Handle("/", answer(s.unknown))
-	s.handler = s.based(s.guarded(overridden(s.mux)))
+	s.route(s.routes(uploads))
 	for _, j := range c.Store.Jobs() {
 		s.feed(j)
 	}
 	s.beating.Go(s.beat)
 	return s, nil
+}
+
+// newServer returns a server without routes, which uses neither ranks nor a data folder.
+func newServer(c Config) *Server {
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	c.Heartbeat = cmp.Or(c.Heartbeat, 5*time.Second)
+	s := &Server{Config: c, began: time.Now().UTC(), guard: newGuard(c.Tokens, c.Names), admission: &admission{limits: c.Limits, client: make(map[string]amount)}}
+	s.ctx, s.stop = context.WithCancelCause(context.Background())
+	return s
+}
+
+// route puts the routes behind the guard.
+func (s *Server) route(routes map[string]http.Handler) {
+	s.mux = http.NewServeMux()
+	for pattern, h := range routes {
+		s.mux.Handle(pattern, h)
+	}
+	s.mux.Handle("/", answer(s.unknown))
+	s.handler = s.based(s.guarded(overridden(s.mux)))
 }
 
 // Handler answers the server's requests.

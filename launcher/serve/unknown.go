@@ -15,7 +15,11 @@ func (s *Server) unknown(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if len(allowed) == 0 || slices.Contains(allowed, r.Method) {
-		return problemf(http.StatusNotFound, "no route for %s %.100q; see /v1/openapi.json", r.Method, r.URL.Path)
+		p := problemf(http.StatusNotFound, "no route for %s %.100q", r.Method, r.URL.Path)
+		if s.Store != nil { // a Viewer has only its page
+			p.Detail += "; see /v1/openapi.json"
+		}
+		return p
 	}
 	return wrongMethod(w, r, allowed)
 }

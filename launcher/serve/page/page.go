@@ -1,12 +1,16 @@
-// Package page is the web page of 'halorun serve'. Its files are part of the program.
+// Package page has the web pages of 'halorun serve' and 'halorun view'. Their files are part of the program.
 //
 // Each module has one job. main.js starts and connects them:
 //
 //	intake (files) ─► pictures ─► picture ─► upload
 //	                     ├──► similar
-//	                     └──► viewer ─► pane (before, after)
+//	                     └──► preview ─► viewer, pane (before, after)
 //	cards ─► steps ─► controls
-//	           └──► order ─► viewer, commands, results ─► job ─► result
+//	           └──► order ─► preview, commands, results ─► job ─► result
+//
+// view.js does the same for view.html:
+//
+//	look (plane, bands, range) ─► view ─► viewer, tiles
 package page
 
 import (

@@ -15,7 +15,7 @@ func TestPage(t *testing.T) {
 		t.Fatal(names, err)
 	}
 	loads := regexp.MustCompile(`(?:from "\./|(?:href|src)="page/)([^"]+)"`)
-	loaded := map[string]bool{"index.html": true}
+	loaded := map[string]bool{"index.html": true, "view.html": true}
 	for _, name := range names {
 		w := httptest.NewRecorder()
 		if !Serve(w, httptest.NewRequest("GET", "/", nil), name) || w.Code != 200 || w.Header().Get("Content-Security-Policy") != policy {

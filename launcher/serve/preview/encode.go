@@ -3,12 +3,14 @@ package preview
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
+	"halorun/kernels"
 	"halorun/ranks/raster"
 )
 
@@ -53,6 +55,20 @@ func (p *Part) encoded() (file []byte, mediaType string, err error) {
 		err = p.encode(e, e.NewWriter(&b))
 	}
 	return b.Bytes(), "image/jpeg", err
+}
+
+// PNG returns rows of grey or RGB as a screen shows them. meta names their colours, unless they are stretched.
+func PNG(rows [][]byte, shape kernels.Shape, pixel kernels.Pixel, s Stretch, meta metadata.Metadata) ([]byte, error) {
+	p := &Part{Rows: slices.Clone(rows), Shape: shape, Alpha: pixel.Alpha}
+	unchanged := s == Stretch{0, pixel.Type.White()}
+	if !isPlain(shape, pixel) || pixel.Nodata != "" || !unchanged {
+		p.show(pixel, &s)
+	}
+	if p.Exact = true; unchanged {
+		p.meta = meta
+	}
+	file, _, err := p.encoded()
+	return file, err
 }
 
 // encode encodes all segments side by side.

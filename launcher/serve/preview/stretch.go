@@ -48,23 +48,29 @@ func (p *Picture) stretch(ctx context.Context, plan *plan) (*Stretch, error) {
 	if err != nil {
 		return nil, err
 	}
-	sets := [][]float64{validSamples(patches, plan.out(), pixel), validSamples(small, plan.out(), pixel)}
+	*s = StretchOf(plan.out(), pixel, patches, small)
+	plan.shown.Store(s)
+	return s, nil
+}
+
+// StretchOf returns a range that covers nearly all valid samples in each set of rows.
+func StretchOf(shape kernels.Shape, pixel kernels.Pixel, rows ...[][]byte) Stretch {
+	var sets [][]float64
+	for _, r := range rows {
+		sets = append(sets, validSamples(r, shape, pixel))
+	}
 	for _, share := range []float64{0.005, 0} { // the second is for a few objects on an even ground
-		s.Black, s.White = math.Inf(1), math.Inf(-1)
+		s := Stretch{math.Inf(1), math.Inf(-1)}
 		for _, sorted := range sets {
 			if n := int(share * float64(len(sorted))); len(sorted) > 0 {
 				s.Black, s.White = min(s.Black, sorted[n]), max(s.White, sorted[len(sorted)-1-n])
 			}
 		}
 		if s.Black < s.White {
-			break
+			return s
 		}
 	}
-	if !(s.Black < s.White) {
-		s = &Stretch{0, pixel.Type.White()}
-	}
-	plan.shown.Store(s)
-	return s, nil
+	return Stretch{0, pixel.Type.White()}
 }
 
 // validSamples returns finite samples of the shown bands, sorted. Large pictures give a part of theirs.

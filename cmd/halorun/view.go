@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"slices"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/scratch"
+	"halorun/launcher/job"
+	"halorun/launcher/observe/monitor"
+	"halorun/launcher/serve"
+	"halorun/launcher/serve/tiles"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
+)
+
+func viewCommand() *cli.Command {
+	asInRun := []string{"geometry", "project", "background", "strict", "profile", "max-pixels"}
+	return &cli.Command{
+		Name: "view", Usage: "pan and zoom a picture of any size in a browser", ArgsUsage: "FILE",
+		Description: "Prints an address on this machine, and shows FILE there until ^C. FILE is any picture that 'halorun run' reads; - is stdin. " +
+			"A pyramid appears at once. Another large picture is first read for an overview, which takes temporary files.\n\n" +
+			"The page offers a choice of plane, bands and range; --page, --bands and --scale choose the first view.",
+		Flags: slices.Concat([]cli.Flag{
+			cmdline.Matching(&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "begin with page `N` of a stack, from 1"}, "the number of a page, counted from 1", `^0*[1-9][0-9]*$`),
+			&cli.StringFlag{Name: "bands", DefaultText: "the colours, or the first bands", Usage: "begin with the bands in `LIST`, from 1: 2 as grey, or 4,3,2 as red, green, blue"},
+			cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "0,255 for 8 bits, else auto", Usage: "begin with `MIN,MAX` as black and white; auto: the 0.5 and 99.5 percentiles of a small level"}, raster.ScaleAuto),
+			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
+		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(asInRun, f.Names()[0]) }), []cli.Flag{
+			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:0", DefaultText: "a free port on this machine", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
+		}, clientFlags(), []cli.Flag{
+			cmdline.Matching(&cli.StringFlag{Name: "memory", Value: "512MiB", Usage: "use about `SIZE` of memory for decoding and for decoded blocks"}, sizeForm, sizePattern),
+			cmdline.Matching(&cli.StringFlag{Name: "scratch-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "put overviews into `DIR`"}, absolute, `^/`),
+			&cli.BoolFlag{Name: "quiet", Usage: "print only the address and errors"},
+		}),
+		OnUsageError: onUsageError,
+		Action:       viewFile,
+	}
+}
+
+const leastViewMemory = 64 << 20
+
+// parseView parses the flags of halorun view. The Config lacks its file.
+func parseView(c *cli.Context) (s *server, shown tiles.Config, err error) {
+	if c.NArg() != 1 || c.Args().First() == "" {
+		return nil, shown, usage("view takes one picture: halorun view FILE")
+	}
+	s = &server{log: newCommandLog(c.Bool("quiet"), false)}
+	s.config.Limits, s.config.Log = serve.DefaultLimits(), s.log
+	if s.address, err = monitor.Address(c.String("listen")); err != nil {
+		return nil, shown, usage("--listen %v", err)
+	}
+	if err := s.parseClients(c); err != nil {
+		return nil, shown, err
+	}
+	var r ranks.Recipe
+	if err := parseRecipe(c, &r); err != nil {
+		return nil, shown, err
+	}
+	r.Read.Spare = folder.SpareMemory()
+	shown = tiles.Config{Read: r.Read, Disk: s.config.Limits.Previews, Scratch: scratch.In(c.String("scratch-dir")), Log: slog.New(inFlags{s.log.Handler()})}
+	if shown.Memory, err = parseSize("memory", c.String("memory")); err == nil && shown.Memory < leastViewMemory {
+		err = usage("--memory: view needs at least %d MiB", leastViewMemory>>20)
+	}
+	return s, shown, err
+}
+
+// inFlags prints messages in one line, with flags instead of options.
+type inFlags struct{ slog.Handler }
+
+func (h inFlags) Handle(ctx context.Context, r slog.Record) error {
+	r.Message = oneLine(nameFlags(r.Message))
+	return h.Handler.Handle(ctx, r)
+}
+
+// viewFile shows a picture until a signal ends the program, which is then a success.
+func viewFile(c *cli.Context) error {
+	s, shown, err := parseView(c)
+	if err != nil {
+		return err
+	}
+	debug.SetMemoryLimit(shown.Memory)
+	ignoreClosedPipes()
+	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends this process at once
+	var picture *tiles.Picture
+	if shown.File, shown.Name, err = openShown(ctx, c.Args().First()); err == nil {
+		defer shown.File.Close()
+		picture, err = tiles.Open(ctx, shown)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return nil
+	case isA[tiles.RequestError](err):
+		return usageError{err}
+	case err != nil:
+		return err
+	}
+	defer picture.Close()
+	listener, err := s.listen(ctx)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	url, access := s.reach(listener.Addr().String())
+	if _, err := fmt.Fprintln(c.App.Writer, url); err != nil {
+		return err
+	}
+	s.log.Info(oneLine(fmt.Sprintf("showing %s until ^C; open %s in a browser%s", shown.Name, url, access)))
+	return serve.NewViewer(s.config, picture).Serve(ctx, listener)
+}
+
+// openShown opens a picture, and returns its name for messages.
+func openShown(ctx context.Context, name string) (storage.Object, string, error) {
+	if st, err := os.Stat(name); err == nil && name != "-" && (st.IsDir() || st.Mode().IsRegular()) {
+		if f, err := local.OpenInput(ctx, name); err == nil {
+			return f.Object, name, nil
+		}
+	}
+	f, called, err := job.OpenInput(ctx, name, os.Stdin) // copies a stream, or explains the error
+	return local.Of(f), called, err
+}

@@ -1,0 +1,14 @@
+// Package tiles cuts any readable picture into the tiles that 'halorun view' shows.
+//
+//	Picture ─► plane (a page and its bands) ─► level ─► area ─► bands, range ─► PNG
+//
+// A plane has a level for about each half of its size. Those that the file lacks are halves of the level
+// above. A level gets its samples in one of three ways:
+//
+//	stored     the file's blocks are decoded in chunks, which a cache keeps
+//	halved     chunks are computed from the level above, and kept in the same cache
+//	overview   one pass over a stored level writes the rows into a scratch file
+//
+// An overview is made where a tile would otherwise take long: for levels far below a stored one, and for
+// files that are not decoded in small blocks. Its finished rows are shown while it is made.
+package tiles

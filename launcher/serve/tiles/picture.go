@@ -1,0 +1,272 @@
+package tiles
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"runtime"
+	"slices"
+	"sync"
+
+	"halorun/internal/option"
+	"halorun/internal/scratch"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+)
+
+// Config says what is shown. Only Log may be left out.
+type Config struct {
+	File storage.Object // stays open
+	Name string         // for messages
+	// Read says how the file is read. Its Page, Bands and Scale are the first Look.
+	Read    raster.Options
+	Memory  int64 // bytes, half for the cache and half for decoding
+	Disk    int64 // bytes for overviews, unless a file that is read from top to bottom needs more
+	Scratch scratch.Maker
+	Log     *slog.Logger
+}
+
+// Look is what a user chooses. The zero value is the first page with its defaults.
+type Look struct {
+	Page  int           // from 1
+	Bands []int         // one or three, from 1
+	Scale *raster.Scale // nil: all of 8 bits, or else automatic
+}
+
+// Picture is a file that is shown. It is safe for concurrent use.
+type Picture struct {
+	Config
+	Pages int
+
+	firstPage int // for raster.Options: 0 finds the picture of a slide
+	cache     *cache
+	turns     chan struct{} // held by each tile that is computed
+	ctx       context.Context
+	stop      context.CancelFunc
+	closing   sync.WaitGroup
+
+	mu     sync.Mutex
+	planes []*plane // the latest comes first
+}
+
+// quickPixels are read before Open returns.
+const quickPixels = 16 << 20
+
+// Open reads the headers, and begins the first view. If that takes little time, Open waits for it, and so
+// finds damaged files. ctx ends all work of the Picture.
+func Open(ctx context.Context, c Config) (*Picture, error) {
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	workers := min(max(2, runtime.GOMAXPROCS(0)), 6)
+	p := &Picture{Config: c, cache: newCache(c.Memory / 2), turns: make(chan struct{}, workers)}
+	p.ctx, p.stop = context.WithCancel(ctx)
+	p.Read.Memory, p.Read.Block, p.Read.Scratch = c.Memory/4, c.Memory/64, c.Scratch
+	if err := p.begin(); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *Picture) begin() error {
+	if err := p.countPages(); err != nil {
+		return err
+	}
+	v, err := p.view(p.First())
+	if err != nil {
+		return err
+	}
+	defer v.users.Done()
+	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && len(v.shown) == 0 {
+		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
+	}
+	for _, notice := range append(slices.Clip(v.notices), v.advice()) {
+		if notice != "" {
+			p.Log.Warn(notice)
+		}
+	}
+	top := v.top()
+	if top.overview != nil {
+		top.overview.start()
+	}
+	if top.origin.pixels() > quickPixels {
+		return nil
+	}
+	for {
+		if t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0, nil); err != nil || t.Finished {
+			return err
+		}
+	}
+}
+
+func (p *Picture) countPages() (err error) {
+	file := p.file(p.ctx)
+	switch p.Pages, p.firstPage = 1, 1; {
+	case p.Read.Geometry != nil:
+	case p.Read.Project != "":
+		var first []int
+		first, err = raster.FirstPages(file)
+		p.Pages = len(first)
+	default:
+		p.Pages, err = raster.Pages(file)
+		if p.Read.Page == 0 {
+			r, err := p.open(p.ctx, raster.Options{Bands: []int{1}})
+			if err == nil {
+				p.firstPage = 0
+				r.Close()
+			}
+		}
+	}
+	if err != nil {
+		return &raster.InputError{Name: p.Name, Err: err}
+	}
+	p.Pages = max(p.Pages, p.Read.Page) // the label of a slide may follow its pages
+	return nil
+}
+
+// First returns the Look that the options ask for.
+func (p *Picture) First() Look { return Look{max(1, p.Read.Page), p.Read.Bands, p.Read.Scale} }
+
+// Close ends all work, and deletes the overviews.
+func (p *Picture) Close() {
+	p.stop()
+	p.mu.Lock()
+	for _, pl := range p.planes {
+		p.closing.Go(pl.close)
+	}
+	p.planes = nil
+	p.mu.Unlock()
+	p.closing.Wait()
+}
+
+// open returns a reader of the page, bands, level and depth in what. It keeps alpha and missing samples.
+func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader, error) {
+	o := p.Read
+	o.Page, o.Bands, o.Level, o.Depth = what.Page, what.Bands, what.Level, cmp.Or(what.Depth, raster.DepthKeep)
+	o.Scale, o.Nodata = nil, cmp.Or(o.Nodata, raster.NodataFile)
+	if o.Background == nil {
+		o.Alpha = raster.AlphaKeep
+	}
+	if o.Level > 0 {
+		o.MaxPixels = math.MaxInt64 // level 0 was checked
+	}
+	return raster.Open(p.file(ctx), p.Name, o)
+}
+
+// file returns the file for a reader, which cannot close it.
+func (p *Picture) file(ctx context.Context) storage.File {
+	if l, ok := p.File.(storage.Linker); ok {
+		return storage.File{Context: ctx, Object: lentLinker{lent{p.File}, l}}
+	}
+	return storage.File{Context: ctx, Object: lent{p.File}}
+}
+
+type lent struct{ storage.Object }
+
+func (lent) Close() error { return nil }
+
+type lentLinker struct {
+	lent
+	storage.Linker
+}
+
+// RequestError means that the picture has no such tile or look.
+type RequestError struct{ error }
+
+// ErrLater means that the plane was closed to make room for others. A new request opens it again.
+var ErrLater = errors.New("too many planes are in use")
+
+// view returns the view of a Look. The caller must call its users.Done.
+func (p *Picture) view(l Look) (view, error) {
+	if n := len(l.Bands); n != 0 && n != 1 && n != 3 {
+		return view{}, RequestError{option.Errorf("bands", ": use one band for grey, or three for red, green and blue, not %d", n)}
+	}
+	if l.Page <= 1 {
+		l.Page = p.firstPage
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return view{}, context.Cause(p.ctx)
+	}
+	var pl *plane
+	if i := slices.IndexFunc(p.planes, func(pl *plane) bool { return pl.has(l) }); i >= 0 {
+		pl = p.planes[i]
+		p.planes = slices.Delete(p.planes, i, i+1)
+	} else {
+		var err error
+		if pl, err = p.openPlane(l); err != nil {
+			return view{}, err
+		}
+	}
+	p.planes = slices.Insert(p.planes, 0, pl)
+	p.shrink()
+	pl.users.Add(1)
+	return pl.view(l.Bands), nil
+}
+
+// The latest planes always stay, so that two windows can show different ones. Others stay if they cost little.
+const leastPlanes, mostPlanes = 2, 16
+
+// shrink closes the planes that there is no room for.
+func (p *Picture) shrink() {
+	kept, disk := 0, int64(0)
+	p.planes = slices.DeleteFunc(p.planes, func(pl *plane) bool {
+		bytes, busy := pl.usage()
+		if kept >= leastPlanes && (kept == mostPlanes || busy || disk+bytes > p.Disk) {
+			p.closing.Go(pl.close)
+			return true
+		}
+		kept, disk = kept+1, disk+bytes
+		return false
+	})
+}
+
+// Plane describes the levels and bands of a Look.
+type Plane struct {
+	Levels       []Level  `json:"levels"` // from the full size to one tile
+	Tile         int      `json:"tile"`   // the side of a tile
+	StoredLevels int      `json:"stored_levels"`
+	Type         string   `json:"sample_type"`
+	Bands        []string `json:"bands"`   // the name of each stored band, or ""
+	Shown        []int    `json:"shown"`   // from 1; none if the colours of a palette or of inks are shown
+	Colours      bool     `json:"colours"` // the picture has such colours
+	Notices      []string `json:"notices"`
+	Advice       string   `json:"advice"` // how to do without an overview
+}
+
+// Describe reads only headers.
+func (p *Picture) Describe(l Look) (*Plane, error) {
+	v, err := p.view(l)
+	if err != nil {
+		return nil, err
+	}
+	defer v.users.Done()
+	d := &Plane{
+		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Bands: v.names,
+		Shown: append([]int{}, v.shown...), Colours: v.colours, Notices: v.notices, Advice: v.advice(),
+	}
+	for _, l := range v.levels {
+		d.Levels = append(d.Levels, l.Level)
+	}
+	return d, nil
+}
+
+// Tile returns a tile of a level that Describe lists. Errors of the file are of type *raster.InputError.
+func (p *Picture) Tile(ctx context.Context, l Look, level, column, row int) (*Tile, error) {
+	v, err := p.view(l)
+	if err != nil {
+		return nil, err
+	}
+	defer v.users.Done()
+	if level < 0 || level >= len(v.levels) || !v.levels[level].hasTile(column, row) {
+		return nil, RequestError{fmt.Errorf("the picture has no tile %d/%d/%d", level, column, row)}
+	}
+	t, err := v.tile(ctx, level, column, row, l.Scale)
+	if err != nil && v.ctx.Err() != nil {
+		err = ErrLater
+	}
+	return t, err
+}

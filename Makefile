@@ -27,7 +27,8 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 	djpeg:libjpeg-turbo-progs tiffcp:libtiff-tools vips:libvips-tools nft:nftables ssh:openssh-client \
 	ssh-keygen:openssh-client sshd:openssh-server initdb:postgresql qemu-aarch64:qemu-user qemu-x86_64:qemu-user \
 	nsenter:util-linux unshare:util-linux zstd:zstd fish:fish mandoc:mandoc zsh:zsh curl:curl python3:python3 \
-	chromium:chromium npm:npm
+	chromium:chromium npm:npm tifffile:python3-tifffile \
+	/usr/lib/python3/dist-packages/openslide/__init__.py:python3-openslide
 
 # axe-core checks that people with disabilities can use the web page.
 AXE := 4.14.1
@@ -253,7 +254,7 @@ cross:
 
 tools:
 	@PATH="$$PATH:/usr/sbin:/sbin:$$(echo /usr/lib/postgresql/*/bin | tr ' ' ':')"; missing=; \
-	for n in $(NEEDS); do command -v $${n%%:*} >/dev/null || missing="$$missing $${n#*:}"; done; \
+	for n in $(NEEDS); do command -v $${n%%:*} >/dev/null || test -e $${n%%:*} || missing="$$missing $${n#*:}"; done; \
 	if [ -n "$$missing" ]; then \
 		if [ "$$(id -u)" != 0 ]; then echo "the tests need more programs; as root: apt-get install$$missing"; exit 1; fi; \
 		apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $$missing; \

@@ -160,20 +160,3 @@ func escaped(text string) string {
 	_ = xml.EscapeText(&b, []byte(AnyText([]byte(text)))) // a buffer cannot fail
 	return b.String()
 }
-
-// OverviewDescriptions returns the description of a picture that overviews follow, and a function for those of
-// the overviews. Each is nil if nothing needs to change. Without them, tifffile takes overviews for planes.
-func (m Metadata) OverviewDescriptions(bands int) (page []byte, overview func(width, height int) []byte) {
-	text := m.tiffDescription()
-	if isImageJ(text) {
-		d := readImageJ(text).without("images")
-		d[0] = strings.TrimSuffix(d[0], "\n") + "\nimages=1\n"
-		page = []byte(strings.Join(d, ""))
-	}
-	return page, func(width, height int) []byte {
-		if !describesAxes(text) || DescribesStack(text) {
-			return nil
-		}
-		return []byte(`{"shape": [` + strings.Join(Picture{Width: width, Height: height, Bands: make([]Band, bands)}.shape(), ", ") + "]}")
-	}
-}

@@ -47,6 +47,9 @@ func (s *Stack) omeTIFF(a *account) []byte {
 // order returns the value of DimensionOrder that suits the pages: the axis that changes first is the fastest.
 func (m *omeSeries) order() string {
 	changes := func(axis int) int {
+		if omeAxes[axis] == 'C' && m.pages[0].Apart {
+			return 0
+		}
 		return cmp.Or(slices.IndexFunc(m.planes, func(p [3]int) bool { return p[axis] != m.planes[0][axis] })+1, len(m.planes)+1)
 	}
 	axes := []int{1, 0, 2}

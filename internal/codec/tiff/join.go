@@ -89,12 +89,14 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 			if err != nil {
 				return err
 			}
-			for _, d := range p.below[j] {
-				level, err := d.moved(moves[i].reduced, w.big)
+			for _, below := range p.below[j] {
+				level, err := below.moved(moves[i].reduced, w.big)
 				if err != nil {
 					return err
 				}
-				level.dropDescription()
+				if level.dropDescription(); below.peek(tagNewSubfileType, 0)&subfileMask == 0 && !s.OME {
+					level.describe(metadata.OfLevel(text, d.pixels(), below.pixels()))
+				}
 				n.below = append(n.below, level)
 			}
 			if !stays[i] && !d.reduced() {

@@ -12,12 +12,11 @@ import (
 // levels from the smallest on. So a viewer finds its first picture at the start of the file.
 func (t *Tiles) Header(pieces [][]uint32) (header []byte, starts []int64, err error) {
 	h := tileHeader{Tiles: t, pieces: pieces, starts: make([]int64, len(pieces)), big: t.Big}
-	if h.description, h.overview = t.Meta.OverviewDescriptions(t.tile.out.Channels); len(pieces) == 1 {
-		h.description = nil
-	}
 	if h.meta = t.Meta; t.Flavour == OME {
 		h.description = t.Meta.OMEXML(metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.Channels, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1})
 		h.meta.Resolution = t.Meta.OMEResolution()
+	} else if len(pieces) > 1 {
+		h.description = t.Meta.BeforeOverviews()
 	}
 	if h.place() > math.MaxUint32 && !h.big {
 		h.big = true
@@ -33,7 +32,6 @@ type tileHeader struct {
 	pieces      [][]uint32
 	meta        metadata.Metadata
 	description []byte // replaces that of meta, unless nil
-	overview    func(width, height int) []byte
 	big         bool
 
 	starts   []int64 // of the levels
@@ -140,7 +138,7 @@ func (h *tileHeader) directory(level, piece int) (n *node) {
 		if level+piece == 0 {
 			n.describe(h.description)
 		} else if h.Flavour != OME {
-			n.describe(h.overview(size.Width, size.Height))
+			n.describe(metadata.OfLevel(h.description, [2]int{h.Width, h.Height}, [2]int{size.Width, size.Height}))
 		}
 		h.putJPEG(n)
 	}

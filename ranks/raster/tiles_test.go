@@ -1,0 +1,221 @@
+package raster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
+)
+
+// tiledCase is a file for testdata/check_tiles.py. Path.N has level N of all pages, as Halorun reads it.
+type tiledCase struct {
+	Path, Format, Type, Axes string
+	Sizes                    [][2]int
+	Pages                    int
+	Masked, Slide            bool
+	Facts                    []string // attributes of the OME-XML
+}
+
+// slope returns samples that JPEG keeps well. With nodata, a corner is missing; the value must be 0.
+func slope(o Output, seed int) []byte {
+	b, random := make([]byte, o.Width*o.Height*o.PixelBytes()), rand.New(rand.NewPCG(uint64(seed), 1))
+	for i := range o.Width * o.Height * o.Channels {
+		x, y := i/o.Channels%o.Width, i/o.Channels/o.Width
+		if o.Nodata == "" || x+y > 40 {
+			o.Type.Set(b, i, float64(20+50*x/o.Width+20*y/o.Height+i%o.Channels*7+random.IntN(2)))
+		}
+	}
+	return b
+}
+
+// levelsOf returns the samples of each level.
+func levelsOf(o Output, samples []byte) [][]byte {
+	p, all := o.Blocks(), [][]byte{samples}
+	for i, size := range p.Levels[1:] {
+		from, reducer := p.Levels[i], pyramid.NewReducer(p.Samples, p.Filter, p.Rounding, p.Levels[i])
+		rows, next := slices.Collect(slices.Chunk(all[i], from.Width*o.PixelBytes())), make([]byte, size.Width*size.Height*o.PixelBytes())
+		for y := range size.Height {
+			s := p.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, from.Height)
+			reducer.Row(next[y*size.Width*o.PixelBytes():][:size.Width*o.PixelBytes()], y, rows[s.Lo:s.Hi])
+		}
+		all = append(all, next)
+	}
+	return all
+}
+
+func save(t *testing.T, path string, content []byte) string {
+	t.Helper()
+	if err := os.WriteFile(path, content, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// readLevels checks that every level of every page has the samples that were written.
+func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase {
+	t.Helper()
+	apart := 1
+	if o.Format == "ome-tiff" && o.colours() != 1 && o.colours() != 3 {
+		apart = o.Channels
+	}
+	c := tiledCase{Path: path, Format: o.Format, Type: o.Type.String(), Pages: apart * len(pages), Masked: o.Masked && o.Format != "ome-tiff"}
+	for level, size := range o.Blocks().Levels {
+		var all []byte
+		for page := range c.Pages {
+			want, read := levelsOf(o, pages[page/apart])[level], Options{MaxPixels: 1 << 20, Page: page + 1, Level: level, Depth: DepthKeep, Indexes: true}
+			if o.Alpha {
+				read.Alpha = AlphaKeep
+			}
+			got := readAll(t, openFileWith(t, path, read)).data
+			if len(got)*apart != len(want) {
+				t.Fatalf("%s, page %d, level %d: %d bytes, not %d", path, page+1, level, len(got), len(want)/apart)
+			}
+			for i := range len(got) / o.Type.Bytes() {
+				if a, b := o.Type.At(got, i), o.Type.At(want, i*apart+page%apart); a != b && !(o.lossyTiles() && math.Abs(a-b) <= 5) {
+					t.Fatalf("%s, page %d, level %d: sample %d is %v, not %v", path, page+1, level, i, a, b)
+				}
+			}
+			all = append(all, got...)
+		}
+		save(t, fmt.Sprint(path, ".", level), all)
+		c.Sizes = append(c.Sizes, [2]int{size.Width, size.Height})
+	}
+	return c
+}
+
+// described returns a source that gives the pages a description.
+func described(t *testing.T, description string, pages int) string {
+	dir, o := t.TempDir(), Output{Width: 70, Height: 41, Channels: 1, Format: "tiff"}
+	plain := save(t, dir+"/plain.tif", written(t, o, slope(o, 0)))
+	o.Meta = metadata.Metadata{Texts: []metadata.Text{{Keyword: metadata.Comment, Text: description}}, Resolution: &metadata.Resolution{X: 4, Y: 4}}
+	first := save(t, dir+"/first.tif", written(t, o, slope(o, 0)))
+	if out, err := exec.Command("tiffcp", slices.Concat([]string{first}, slices.Repeat([]string{plain}, pages-1), []string{dir + "/all.tif"})...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return dir + "/all.tif"
+}
+
+// joined writes a result for each page of a source, and joins them.
+func joined(t *testing.T, path string, o Output, source string, s tiff.Stack) tiledCase {
+	from := openOS(t, source)
+	st, _ := from.Stat()
+	count, _ := tiff.Pages(from, st.Size())
+	var pages [][]byte
+	for page := range count {
+		o.Carry(openFileWith(t, source, Options{MaxPixels: 1 << 20, Page: page + 1}).Info(), metadata.Identity, false)
+		pages = append(pages, slope(o, page))
+		s.Pages = append(s.Pages, save(t, fmt.Sprint(path, "-", page), written(t, o, pages[page])))
+	}
+	if s.OME, s.Stored = o.Format == "ome-tiff", func(page int) int { return page }; s.Planes.Places == nil {
+		s.Source = io.NewSectionReader(from, 0, st.Size())
+	}
+	to, err := os.Create(path)
+	if err == nil {
+		defer to.Close()
+		_, err = s.Write(context.Background(), to)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return readLevels(t, path, o, pages...)
+}
+
+// Halorun reads every level as it was made, and GDAL, tifffile and OpenSlide read the same.
+func TestReadersAgreeOnTiles(t *testing.T) {
+	t.Parallel()
+	dir, cases := t.TempDir(), []tiledCase(nil)
+	path := func() string { return filepath.Join(dir, fmt.Sprint(len(cases), ".tif")) }
+	for _, format := range []string{"tiff", "ome-tiff", "cog"} {
+		for _, o := range []Output{
+			{Channels: 3}, {Channels: 3, Compression: "jpeg"}, {Channels: 1, Compression: "jpeg"}, {Channels: 3, Compression: "lzw", Width: 64, Height: 128},
+			{Channels: 4, Alpha: true, Compression: "packbits"}, {Channels: 2, Alpha: true, Type: dtype.Uint16},
+			{Channels: 5, Type: dtype.Int16, Compression: "deflate", Level: 6}, {Channels: 2, Type: dtype.Float32, Compression: "zstd", Level: 3},
+			{Channels: 2, Type: dtype.Float64, Compression: "none"}, {Channels: 1, Palette: metadata.Palette{{R: 1 << 15}}},
+			{Channels: 3, Nodata: "0", Masked: true}, {Channels: 1, Width: 5, Height: 3},
+		} {
+			o.Format, o.Quality, o.Width, o.Height, o.Tiling = format, 95, cmp.Or(o.Width, 131), cmp.Or(o.Height, 77), Tiling{Block: 32, Pyramid: true}
+			samples := slope(o, 0)
+			c := readLevels(t, save(t, path(), written(t, o, samples)), o, samples)
+			c.Slide = format != "ome-tiff" && o.Channels == 3 && !o.Masked
+			if c.Pages > 1 {
+				c.Axes = "CYX"
+			}
+			cases = append(cases, c)
+		}
+	}
+	const imageJ = "ImageJ=1.54\nimages=12\nchannels=2\nslices=3\nframes=2\nunit=micron\nspacing=1.5\nfinterval=7\n"
+	const ome = `<OME><Image ID="Image:0"><Pixels DimensionOrder="XYZCT" SizeZ="3" SizeC="2" SizeT="1" PhysicalSizeX="2" PhysicalSizeY="2">` +
+		`<Channel Name="DAPI"/><Channel Name="a &amp; b"/><TiffData/></Pixels></Image></OME>`
+	for _, s := range []struct {
+		format, description string
+		pages, bands        int
+		stack               tiff.Stack
+		axes                string
+		facts               []string
+	}{
+		{"ome-tiff", imageJ, 12, 1, tiff.Stack{}, "TZCYX", []string{"PhysicalSizeX=0.25", "PhysicalSizeZ=1.5", "TimeIncrement=7", "SizeZ=3"}},
+		{"ome-tiff", ome, 6, 1, tiff.Stack{Big: true}, "CZYX", []string{"PhysicalSizeX=2", "Name=DAPI", "Name=a & b"}},
+		{"ome-tiff", "a < b", 3, 3, tiff.Stack{}, "ZYXS", nil},
+		{"ome-tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 2, tiff.Stack{}, "TCYX", nil},
+		{"ome-tiff", "", 2, 1, tiff.Stack{Planes: metadata.Planes{Places: []metadata.Place{{}, {T: 1}}, T: metadata.Axis{Step: 3, Unit: "ms"}}}, "TYX", []string{"TimeIncrementUnit=ms"}},
+		{"tiff", imageJ, 12, 1, tiff.Stack{}, "TZCYX", nil},
+		{"tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 1, tiff.Stack{}, "TYX", nil},
+		{"tiff", `{"shape": [41, 70]}`, 1, 1, tiff.Stack{}, "YX", nil},
+	} {
+		o := Output{Width: 70, Height: 41, Channels: s.bands, Format: s.format, Tiling: Tiling{Block: 32, Pyramid: true}}
+		c := joined(t, path(), o, described(t, s.description, s.pages), s.stack)
+		c.Axes, c.Facts = s.axes, s.facts
+		cases = append(cases, c)
+	}
+	list, _ := json.Marshal(cases)
+	check := exec.Command("/usr/bin/python3", "testdata/check_tiles.py") // Debian's, which has the modules
+	check.Stdin = bytes.NewReader(list)
+	if out, err := check.CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// JPEG keeps neither alpha nor a value for missing samples, but a mask is exact.
+func TestJPEGTilesGetAMask(t *testing.T) {
+	for _, o := range []Output{{Format: "tiff", Channels: 3, Nodata: "0"}, {Format: "cog", Channels: 4, Alpha: true}} {
+		o.Width, o.Height, o.Compression, o.Quality, o.Block = 70, 50, "jpeg", 50, 32
+		holed := o
+		holed.Nodata = "0"
+		got := readAll(t, openFileWith(t, fileWith(t, string(written(t, o, slope(holed, 0)))), Options{MaxPixels: 1 << 20, Alpha: AlphaKeep}))
+		for i := range o.Width * o.Height {
+			if missing := got.data[4*i+3] == 0; missing != (i%o.Width+i/o.Width <= 40) {
+				t.Fatalf("%s: pixel %d is %v", o.Format, i, got.data[4*i:][:4])
+			}
+		}
+	}
+}
+
+func TestTilesRefuse(t *testing.T) {
+	for name, outputs := range map[string][]Output{
+		"block":       {{Channels: 1, Tiling: Tiling{Block: 100}}, {Channels: 3, Tiling: Tiling{Block: 1 << 13}}},
+		"compression": {{Channels: 2}, {Channels: 4, Alpha: true}, {Channels: 1, Type: dtype.Uint16}, {Channels: 1, Palette: metadata.Palette{{}}}},
+	} {
+		for _, o := range outputs {
+			o.Width, o.Height, o.Format, o.Compression, o.Quality = 10, 10, "tiff", "jpeg", 90
+			if e, ok := errors.AsType[*option.Error](o.Check()); !ok || e.Name != name {
+				t.Errorf("%+v: %v", o, o.Check())
+			}
+		}
+	}
+}

@@ -159,7 +159,9 @@ test-services:
 	@test -x "$(SERVICES)/bin/mongod" || { command -v micromamba >/dev/null || \
 		{ echo "install micromamba (https://mamba.readthedocs.io), or set SERVICES to a folder with bin/mongod"; exit 1; }; \
 		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
-	PATH="$$PATH:$(SERVICES)/bin" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
+	@"$(SERVICES)-zarr/bin/python" -c 'import ome_zarr, tensorstore, tifffile' 2>/dev/null || \
+		micromamba create --yes --quiet --prefix "$(SERVICES)-zarr" --override-channels --channel conda-forge 'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile
+	HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" PATH="$$PATH:$(SERVICES)/bin" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
 	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
 
 # The tests of the program often wait for real processes, so more of them run than there are processors.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"image"
+	imagedraw "image/draw"
 	"io/fs"
 	"maps"
 	"os"
@@ -88,7 +89,7 @@ func TestDeepZoomAsLibvips(t *testing.T) {
 				t.Fatalf("%q, want %q", a, b)
 			}
 			for name := range want {
-				a, b := decodedTile(t, got[name], c.channels), decodedTile(t, want[name], c.channels)
+				a, b := decodedTile(t, got[name]), decodedTile(t, want[name])
 				if a.width != b.width || a.height != b.height {
 					t.Errorf("%s has %d×%d pixels, want %d×%d", name, a.width, a.height, b.width, b.height)
 				} else if d := furthest(a.data, b.data); d > most {
@@ -99,13 +100,15 @@ func TestDeepZoomAsLibvips(t *testing.T) {
 	}
 }
 
-func decodedTile(t *testing.T, file []byte, channels int) *pixels {
+func decodedTile(t *testing.T, file []byte) *pixels {
 	t.Helper()
 	m, _, err := image.Decode(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := toPixels(m, channels)
+	rgb := image.NewRGBA(m.Bounds())
+	imagedraw.Draw(rgb, rgb.Rect, m, image.Point{}, imagedraw.Src)
+	p, err := toPixels(rgb, 3)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/launcher/job"
+	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
@@ -83,7 +84,13 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	pages := c.String("page") == allPages
 	many := manyPictures(o.Input) || o.Input == "" && some // --print-job may lack INPUT
-	if o.Read.Project != "" && o.Read.Page == 0 && !many && o.Input != "-" && namesStack(o.Output, c.String("format")) {
+	isStack := o.namesStack()
+	if format, _ := o.FormatFor(o.Format, o.Output); !pages && !o.index && stack.ByDefault(o.Recipe, format) && o.Read.Geometry == nil {
+		isStack = o.Output != "-" && (raster.Named(format).Folder || isFileOrMissing(o.Output))
+	} else if o.Read.Project == "" {
+		isStack = isStack && pages
+	}
+	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
 		// Channels and times stay as a stack. All ranks share the rows of a single result.
 		if f, err := local.OpenInput(c.Context, o.Input); err == nil {
 			left, _ := folder.PagesIn(f, o.Read) // the job reports the error
@@ -105,7 +112,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		m.Skipped = func(line string) { o.reporter.notices.Error(line) }
 	}
 	o.Many = m
-	if m.Stack = m.File && !o.index && namesStack(o.Output, c.String("format")); m.Stack {
+	if m.Stack = m.File && !o.index && isStack; m.Stack {
 		for _, name := range []string{"output-name", "update", "allow-failures"} {
 			if has(name) && !fromVariable(c, name) && !(name == "update" && replaces) {
 				return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
@@ -136,12 +143,19 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	return err
 }
 
-// namesStack reports whether OUTPUT is a TIFF file, which can hold all pages of INPUT.
-func namesStack(output, format string) bool {
-	byName, _ := raster.FormatOf(output)
-	chosen, _ := raster.FormatOf("x." + cmp.Or(format, "tif"))
-	st, err := os.Stat(output)
-	return byName == "tiff" && chosen == "tiff" && (err != nil || st.Mode().IsRegular())
+// namesStack reports whether OUTPUT has the name of a TIFF or OME-Zarr, which can hold all pages of INPUT.
+func (o *runOptions) namesStack() bool {
+	byName, _ := raster.FormatOf(o.Output)
+	chosen := cmp.Or(o.Format, byName)
+	if !stack.Holds(byName) || !stack.Holds(chosen) || raster.Named(chosen).Folder != raster.Named(byName).Folder {
+		return false
+	}
+	return raster.Named(chosen).Folder || isFileOrMissing(o.Output)
+}
+
+func isFileOrMissing(path string) bool {
+	st, err := os.Stat(path)
+	return err != nil || st.Mode().IsRegular()
 }
 
 // checkFolders returns an error for wrong paths, before anything is read or written.

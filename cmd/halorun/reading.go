@@ -13,7 +13,7 @@ import (
 func readFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "geometry", Usage: "size of a raw 8-bit INPUT: `G` is WIDTHxHEIGHTxCHANNELS[:OFFSET], OFFSET in bytes"},
-		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a TIFF, from 1; all: write each page to the folder OUTPUT, or all to one TIFF"}, allPages).
+		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a TIFF, from 1; all: write each page to the folder OUTPUT, or all to one TIFF or OME-Zarr"}, allPages).
 			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*)$`),
 		cmdline.OneOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a TIFF stack, or all pages if it has no axes, to their `max`, mean or median; --page then counts the results"},
 			raster.ProjectMax, raster.ProjectMean, raster.ProjectMedian),

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"halorun/internal/files"
 	"halorun/launcher/jobs"
@@ -27,7 +28,7 @@ type oneFile interface {
 
 // useWorkFolder directs the outputs of pictures to the work folder.
 func (f *manyRun) useWorkFolder() error {
-	target, err := files.Target(f.Output)
+	target, err := files.Target(strings.TrimRight(f.Output, "/"))
 	if err != nil {
 		return &ranks.OutputError{Name: f.Output, Err: err}
 	}

@@ -137,7 +137,7 @@ type Many struct {
 	Update bool
 	// Index makes OUTPUT one file, an index of the pictures. The job has no operations.
 	Index bool
-	// Stack makes OUTPUT one TIFF with a page for each page of INPUT. It needs File and Pages.
+	// Stack makes OUTPUT one TIFF or OME-Zarr with a page for each page of INPUT. It needs File and Pages.
 	Stack bool
 
 	Name     string // pattern for names of outputs; see folder.ParsePattern

@@ -8,16 +8,19 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
+	"halorun/internal/files"
 	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
-// stacking is a job with Many.Stack. Ranks write each page as a TIFF of its own, and the launcher joins them.
+// stacking is a job with Many.Stack. Ranks write each page as a picture of its own, and the launcher joins them.
 type stacking struct {
 	*manyRun
 	stack *stack.Stack
@@ -29,7 +32,7 @@ type stacking struct {
 // newStacking adapts the recipe and the names of outputs.
 func (f *manyRun) newStacking() (_ *stacking, err error) {
 	f.recipe.Read = stack.Reading(f.recipe.Read)
-	f.names, err = folder.ParsePattern("{page}.tif", f.recipe.Format)
+	f.names, err = folder.ParsePattern("{page}."+raster.Named(f.recipe.Format).Extension(), f.recipe.Format)
 	return &stacking{manyRun: f}, err
 }
 
@@ -38,6 +41,11 @@ func (s *stacking) prepare(ctx context.Context) error {
 	var err error
 	if s.links, err = s.survey(ctx, local.Root(s.Input)); err != nil {
 		return err
+	}
+	if how := s.folder(); how != nil && !s.Checkpoint.Resume { // a resumed job may first have to undo a commit
+		if err := local.CheckFolder(s.Output, how); err != nil {
+			return s.outputError(err)
+		}
 	}
 	in, err := local.OpenInput(ctx, s.Input)
 	if err == nil {
@@ -63,6 +71,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	s.stack.Name = s.Output
+	s.tell(s.stack.Remarks)
 	if scale := s.Read.Scale; scale != nil && scale.Auto { // pages with scales of their own could not be compared
 		var notice string
 		if s.recipe.Read.Scale, notice, err = j.Measure(in, max(1, pages)); err != nil {
@@ -101,15 +110,65 @@ func (s *stacking) complete(ctx context.Context) error {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	var notices []string
-	if err := s.write(ctx, func(f *os.File) (err error) {
-		notices, err = s.stack.Join(ctx, io.NewSectionReader(in, 0, s.input.Size), s.pages, f)
-		return err
-	}); err != nil {
-		return &ranks.OutputError{Name: s.Output, Err: err}
+	if s.folder() != nil {
+		err = s.writeFolder(ctx)
+	} else {
+		err = s.write(ctx, func(f *os.File) (err error) {
+			notices, err = s.stack.Join(ctx, io.NewSectionReader(in, 0, s.input.Size), s.pages, f)
+			return err
+		})
 	}
+	if errors.Is(err, stack.ErrPagesDiffer) {
+		s.over = true
+		return &raster.InputError{Name: s.Input, Err: fmt.Errorf("%w; write OME-TIFF, or choose one with option page", err)}
+	} else if err != nil {
+		return s.outputError(err)
+	}
+	s.tell(notices)
+	s.Log.Debug("done", "output", s.Output, "pages", s.count())
+	return nil
+}
+
+func (s *stacking) tell(notices []string) {
 	for _, n := range notices {
 		s.Log.Info(fmt.Sprintf("%s: %s", s.Input, n))
 	}
-	s.Log.Debug("done", "output", s.Output, "pages", s.count())
-	return nil
+}
+
+// folder says how OUTPUT is stored, or returns nil if it is one file.
+func (s *stacking) folder() *storage.Folder {
+	how := raster.FolderOf(s.recipe.Format)
+	if how != nil {
+		how.Replace, how.Again, how.Inputs = s.Overwrite, s.record != nil && s.record.found, folder.Inputs(s.Input, s.links)
+	}
+	return how
+}
+
+// writeFolder is like write, for an OME-Zarr.
+func (s *stacking) writeFolder(ctx context.Context) error {
+	draft, err := files.Temporary(strings.TrimRight(s.Output, "/"), [4]byte(s.id[:]))
+	if err != nil {
+		return err
+	}
+	s.drafts.list(draft)
+	target, err := s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
+	if err != nil {
+		return err
+	}
+	defer target.Abort(ctx)
+	to, err := local.Store{}.Write(ctx, draft)
+	if err != nil {
+		return err
+	}
+	if err = s.stack.JoinFolders(ctx, s.pages, draft, to.(storage.FolderWriter)); err == nil && s.Fsync {
+		err = to.Sync(ctx)
+	}
+	if err = cmp.Or(err, to.Close()); err == nil {
+		err = s.commit(ctx)
+	}
+	if err == nil {
+		err = target.Commit(ctx, s.Fsync)
+	}
+	s.over = err == nil
+	return err
 }

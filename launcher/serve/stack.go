@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -33,20 +34,20 @@ type stacking struct {
 // result is a stack, by the rules of 'halorun run'.
 func (o *order) firstPage(ctx context.Context, path string) (first order, pages int, err error) {
 	first = order{Recipe: o.Recipe}
-	if !o.AllPages && (o.Read.Project == "" || o.Read.Page > 0) {
+	format := o.Format
+	if !o.AllPages && (o.Read.Page > 0 || o.Read.Project == "" && !stack.ByDefault(o.Recipe, cmp.Or(format, "tiff"))) {
 		return first, 0, nil
 	}
-	format := o.Format
 	if format == "" {
 		format = o.DefaultFormat(folder.FormatIn(ctx, path, o.Read))
 	}
 	if pages, err = folder.Pages(ctx, path, o.Read); err != nil {
 		pages = 0 // inspect reports the error
 	}
-	switch {
-	case format != "tiff" && o.AllPages:
+	switch holds := stack.Holds(format) && !raster.Named(format).Folder; {
+	case !holds && o.AllPages:
 		return first, 0, problemf(http.StatusBadRequest, "parameter page=all needs a result that holds many pages; use parameter format=tif, or choose one with parameter page=N")
-	case format != "tiff", o.Read.Project != "" && pages <= 1:
+	case !holds, (o.Read.Project != "" || !o.AllPages) && pages <= 1:
 		return first, 0, nil
 	}
 	if first.Read = stack.Reading(o.Read); o.Read.Geometry != nil || pages == 0 {

@@ -1,5 +1,5 @@
-// Package stack makes one TIFF of the results of all pages of a file. Ranks write each page as a TIFF of its
-// own, and a job or a server joins them.
+// Package stack makes one TIFF or OME-Zarr of the results of all pages of a file. Ranks write each page as a
+// picture of its own, and a job or a server joins them.
 package stack
 
 import (
@@ -11,12 +11,26 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/codec/zarr"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 )
+
+// Holds reports whether a format can hold many pages.
+func Holds(format string) bool {
+	return slices.Contains([]string{"tiff", "ome-tiff", "ome-zarr", "ome-zarr-0.4"}, format)
+}
+
+// ByDefault reports whether the result of a recipe gets all pages unless one is chosen. Outputs that are older
+// than blocks ask for a page instead.
+func ByDefault(r ranks.Recipe, format string) bool {
+	compression, _, _ := strings.Cut(r.Compression, ":")
+	return Holds(format) && raster.Output{Format: format, Tiling: r.Tiling, Compression: compression}.InBlocks()
+}
 
 // Reading returns the options for reading the pages. Stacks keep their depth by default.
 func Reading(o raster.Options) raster.Options {
@@ -28,9 +42,11 @@ func Reading(o raster.Options) raster.Options {
 
 // Stack joins pages.
 type Stack struct {
-	Name string // of the result, for notices; may be ""
+	Name    string   // of the result, for notices; may be ""
+	Remarks []string // notices that New has for the user
 
 	file         tiff.Stack
+	zarr         zarr.Output // of the first page
 	strip        bool
 	keepsColours bool // of the channels, which are pages
 }
@@ -38,15 +54,20 @@ type Stack struct {
 // New returns the Stack for the pages of in. first describes the first page, and may lack the operations of the
 // chain that need a decoded picture. An error means that the input is wrong.
 func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Picture) (*Stack, error) {
-	s := &Stack{strip: o.Strip, keepsColours: first.Output.Meta.IsPlane() && first.Input.Channels == 1}
+	out, folder := first.Output, raster.Named(first.Output.Format).Folder
+	s := &Stack{strip: o.Strip, keepsColours: first.Input.Meta.IsPlane() && first.Input.Channels == 1}
+	if s.file.OME = out.Format == "ome-tiff"; folder {
+		s.zarr = out.Zarr()
+	}
 	s.file.Changes, s.file.Stored = first.Changes(), func(page int) int { return page }
 	for _, c := range chain {
 		s.file.Moved = s.file.Moved || c.Def.Content // trim may cut any page, even if it spares the first
 		s.file.Revalued = s.file.Revalued || c.Def.Decodes
 	}
+	var stored []int
 	if o.Project != "" {
-		stored, err := raster.FirstPages(in)
-		if err != nil {
+		var err error
+		if stored, err = raster.FirstPages(in); err != nil {
 			return nil, err
 		}
 		s.file.Projected, s.file.Stored = true, func(page int) int { return stored[page-1] }
@@ -54,6 +75,25 @@ func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Pi
 		if err := raster.CheckPlanes(in); err != nil {
 			return nil, fmt.Errorf("%w; what is left can be read page by page", err)
 		}
+	}
+	if !folder && !raster.Named(first.Input.Format).Folder { // from TIFF to TIFF, the description has more than axes
+		return s, nil
+	}
+	planes, err := raster.Planes(in, o)
+	if err == nil && stored != nil {
+		planes, err = planes.Projected(stored)
+	}
+	if err != nil && (folder || s.file.OME) {
+		return nil, fmt.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all", err)
+	}
+	if planes.Guessed && planes.Z.Size > 1 && (folder || s.file.OME) {
+		s.Remarks = []string{fmt.Sprintf("the file names no axes, so its %d pages lie along z", planes.Z.Size)}
+	}
+	if o.Strip {
+		planes = metadata.Planes{Z: metadata.Axis{Size: planes.Z.Size}, T: metadata.Axis{Size: planes.T.Size}, Places: planes.Places}
+	}
+	if err == nil {
+		s.file.Planes = planes
 	}
 	return s, nil
 }

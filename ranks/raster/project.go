@@ -55,6 +55,19 @@ func FirstPages(in storage.File) (pages []int, err error) {
 	return pages, err
 }
 
+// Planes returns where the stored pages of a file lie.
+func Planes(in storage.File, o Options) (metadata.Planes, error) {
+	switch f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry}); { // as in Pages
+	case err != nil:
+		return metadata.Planes{}, err
+	case f.Reads.planes != nil:
+		return f.Reads.planes(f.src)
+	case f.Reads.pages != nil:
+		return tiff.Planes(f.src)
+	}
+	return metadata.Planes{Places: make([]metadata.Place, 1)}, nil
+}
+
 // CheckPlanes returns an error if the description of a TIFF lists planes that cannot be read from it.
 func CheckPlanes(in storage.File) error {
 	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
@@ -205,16 +218,4 @@ var reducers = [...]func(p *projection, w *workspace, read func(page int) error)
 	dtype.Uint8: reduce[uint8], dtype.Int8: reduce[int8], dtype.Uint16: reduce[uint16], dtype.Int16: reduce[int16],
 	dtype.Uint32: reduce[uint32], dtype.Int32: reduce[int32], dtype.Float32: reduce[float32],
 	dtype.Uint64: reduce[uint64], dtype.Int64: reduce[int64], dtype.Float64: reduce[float64],
-}
-
-// Planes returns where the pages of a file lie.
-func Planes(in storage.File) (metadata.Planes, error) {
-	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
-	switch {
-	case err != nil || f.Reads.pages == nil: // as in CheckPlanes
-		return metadata.Planes{Places: make([]metadata.Place, 1)}, nil
-	case f.Reads.planes != nil:
-		return f.Reads.planes(f.src)
-	}
-	return tiff.Planes(f.src)
 }

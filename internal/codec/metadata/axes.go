@@ -47,7 +47,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 	a.Channels = make([]Channel, len(k.Bands))
 	for i, b := range k.Bands {
 		if b.From != mixed && b.From < len(stored) {
-			if a.Channels[i] = stored[b.From]; !b.sameUnit() {
+			if a.Channels[i] = stored[b.From]; !b.sameUnit() || k.Revalued {
 				a.Channels[i].Window = [2]float64{}
 			}
 		}

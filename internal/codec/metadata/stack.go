@@ -18,10 +18,9 @@ type Stack struct {
 	Changes
 
 	// OME says that the pages are OME-TIFFs, and that the description must be OME-XML. If that of the source does
-	// not list them all, Planes gives the axes, and Names those of the channels.
+	// not list them all, Planes gives the axes. It also does if the source is not a TIFF.
 	OME    bool
 	Planes Planes
-	Names  []string
 
 	first []byte // the description of the first page
 	pages []StackPage
@@ -79,7 +78,7 @@ func describesAxes(text []byte) bool {
 
 // Description returns the description for the first directory, or nil, and notices for the user.
 func (s *Stack) Description() (text []byte, notices []string) {
-	if !describesAxes(s.Source) && !s.OME {
+	if s.OME = s.OME || len(s.Planes.Places) > 0 && isOME(s.first); !describesAxes(s.Source) && !s.OME {
 		return nil, nil
 	}
 	a := new(account)

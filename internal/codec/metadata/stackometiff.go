@@ -70,8 +70,8 @@ func (s *Stack) steps(pixels *node) (pairs []any) {
 
 // channel is like steps, for the element of channel c.
 func (s *Stack) channel(c int, n *node) (pairs []any) {
-	if c < len(s.Names) && n.get("Name") == "" {
-		pairs = []any{"Name", escaped(s.Names[c])}
+	if c < len(s.Planes.Names) && n.get("Name") == "" {
+		pairs = []any{"Name", escaped(s.Planes.Names[c])}
 	}
 	if c < len(s.Planes.Colours) && n.get("Color") == "" {
 		pairs = append(pairs, "Color", omeColour(s.Planes.Colours[c]))

@@ -13,7 +13,8 @@ import (
 type Planes struct {
 	Z, T    Axis
 	Places  []Place  // of each page
-	Colours []string // of the channels, as in Channel, if the pages do not know them
+	Names   []string // of the channels, if the pages do not know them; may be nil
+	Colours []string // likewise, as in Channel
 	Guessed bool     // the file does not say that pages lie along z
 }
 

@@ -28,7 +28,7 @@ type Stack struct {
 
 	// OME says that the pages have the Flavour OME. The file then always gets OME-XML.
 	OME bool
-	// Planes says where the pages lie, for OME, if Source is not a TIFF.
+	// Planes says where the pages lie, if Source is not a TIFF.
 	Planes metadata.Planes
 }
 
@@ -38,7 +38,6 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME, Planes: s.Planes}
 	if s.OME && source.first != nil {
 		described.Planes = s.sourcePlanes()
-		described.Names = source.imageJNames(described.Planes.Channels())
 	}
 	moves, stays := make([]struct{ full, reduced int64 }, len(s.Pages)), make([]bool, len(s.Pages))
 	at, directories, room, levels := int64(pageBytes), 0, int64(0), false

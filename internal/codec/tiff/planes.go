@@ -20,7 +20,8 @@ func Planes(src *io.SectionReader) (metadata.Planes, error) {
 		}
 	}
 	p, err := metadata.ReadPlanes(s.description, stored, s.page(1).StoredBands)
-	if s.first != nil && s.first.has(tagImageJ) {
+	if err == nil && s.first != nil && s.first.has(tagImageJ) {
+		p.Names = s.imageJNames(p.Channels())
 		for _, name := range s.first.imageJColours() {
 			hex, ok := strings.CutPrefix(name, "#")
 			if !ok {

@@ -44,6 +44,9 @@ func NewStack(o Output, planes metadata.Planes, read func(page int) pyramid.Read
 			if c.Name == unnamed(band) {
 				c.Name = ""
 			}
+			if o.Channels == 1 && len(planes.Names) == len(axes.Channels) {
+				c.Name = cmp.Or(c.Name, planes.Names[at.C])
+			}
 			if o.Channels == 1 && len(planes.Colours) == len(axes.Channels) {
 				c.Colour = cmp.Or(planes.Colours[at.C], c.Colour)
 			}

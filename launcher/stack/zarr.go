@@ -1,0 +1,72 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/zarr"
+	"halorun/ranks/storage"
+)
+
+// ErrPagesDiffer says that the results of the pages cannot be one OME-Zarr.
+var ErrPagesDiffer = zarr.ErrPagesDiffer
+
+// JoinFolders makes one OME-Zarr of those at the paths of pages. to writes the folder draft, which is empty.
+//
+// The chunks get second names instead of being moved, so that the pages are still whole if the job is killed.
+func (s *Stack) JoinFolders(ctx context.Context, pages []string, draft string, to storage.FolderWriter) error {
+	joined, err := zarr.NewStack(s.zarr, s.file.Planes, func(page int) pyramid.ReadFile {
+		return func(name string) ([]byte, error) { return os.ReadFile(filepath.Join(pages[page], name)) }
+	})
+	for i := 0; err == nil && i < len(pages); i++ {
+		err = joined.Folders(i, func(from, into string) error { return linkChunks(ctx, filepath.Join(pages[i], from), draft, into, to) })
+	}
+	if err != nil {
+		return err
+	}
+	for _, e := range joined.Metadata() {
+		if err := to.Put(ctx, e.Name, e.Content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linkChunks puts the files ROW/COLUMN of a folder into the draft's folder into.
+func linkChunks(ctx context.Context, from, draft, into string, to storage.FolderWriter) error {
+	rows, err := os.ReadDir(from)
+	if errors.Is(err, fs.ErrNotExist) { // it would have only the fill value
+		return nil
+	} else if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		if !row.IsDir() { // the array's metadata
+			continue
+		}
+		columns, err := os.ReadDir(filepath.Join(from, row.Name()))
+		if err = cmp.Or(err, context.Cause(ctx), os.MkdirAll(filepath.Join(draft, into, row.Name()), 0o777)); err != nil {
+			return err
+		}
+		for _, column := range columns {
+			old, name := filepath.Join(from, row.Name(), column.Name()), path.Join(into, row.Name(), column.Name())
+			if os.Link(old, filepath.Join(draft, name)) == nil {
+				continue
+			}
+			content, err := os.ReadFile(old) // some file systems have no hard links
+			if err == nil {
+				err = to.Put(ctx, name, content)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

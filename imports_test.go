@@ -139,6 +139,7 @@ var forTests = map[string][]string{
 	"halorun/kernels/dtype":            {"halorun/kernels/simd/simdtest"},
 	"halorun/ranks/raster":             {"halorun/comm", "halorun/comm/commtest", "halorun/ranks", "halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
 	"halorun/internal/codec/inflate":   {"halorun/kernels/simd/simdtest"},
+	"halorun/internal/codec/blosc":     {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/jpeg":      {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/png":       {"halorun/kernels/simd/simdtest"},
 	"halorun/comm":                     {"halorun/comm/commtest"},

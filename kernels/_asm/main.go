@@ -56,6 +56,9 @@ var families = map[string]map[string]func(){
 	"kernels/features": {
 		"vector": featureVectors,
 	},
+	"internal/codec/blosc": {
+		"unshuffle": bloscUnshuffle,
+	},
 	"internal/codec/inflate": {
 		"adler": inflateAdler,
 		"bulk":  inflateBulk,

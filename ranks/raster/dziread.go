@@ -92,7 +92,7 @@ func parseDeepZoom(src *io.SectionReader, o Options) (*header, error) {
 		b := &blocks{read: z.read, work: tileWork(min(side, h.Width), min(side, h.Height)), packed: true}
 		b.Width, b.Height = min(z.Block.Width, h.Width), min(z.Block.Height, h.Height)
 		h.setBlocks(b)
-		return nil
+		return need{memory: b.work}.check(budget{memory: o.mostForBlock()}, b.Width, b.Height)
 	}
 	return h, nil
 }

@@ -62,7 +62,7 @@ func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 }
 
 // zarrCacheBytes is the most memory for chunks that have several pages.
-const zarrCacheBytes = 512 << 20
+const zarrCacheBytes = 256 << 20
 
 func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	m, _ := o.parsed.(*zarr.Image)
@@ -98,6 +98,10 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 		b.Width, b.Height = p.Block()
 		h.setBlocks(b)
 		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
+		if most := o.mostForBlock(); each > most {
+			return fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
+				mebibytes(each, true), mebibytes(most, false))
+		}
 		return nil
 	}
 	return h, nil

@@ -20,7 +20,7 @@ type Image struct {
 
 const (
 	maxDescription = 1 << 20 // bytes
-	maxTile        = 1 << 15 // pixels along a side
+	maxTile        = 1 << 14 // pixels along a side
 )
 
 // Parse reads a .dzi.

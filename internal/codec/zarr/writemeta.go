@@ -54,12 +54,17 @@ func (w *Writer) describe(channels []metadata.Channel) (files []pyramid.Entry) {
 		files = append(files, w.arrayFile(level))
 	}
 	levels, shown := w.multiscale(), w.omero(channels)
-	if w.Old {
-		levels["version"], shown["version"] = "0.4", "0.4"
-		return append(files, jsonFile(".zgroup", jsonObject{"zarr_format": 2}), jsonFile(".zattrs", jsonObject{"multiscales": []any{levels}, "omero": shown}))
+	attributes := jsonObject{}
+	if _, ok := w.Nodata.In(w.Type); ok { // every array has a fill value, so that alone does not mark samples as missing
+		attributes["nodata"] = w.fillValue()
 	}
-	ome := jsonObject{"version": "0.5", "multiscales": []any{levels}, "omero": shown}
-	return append(files, jsonFile("zarr.json", jsonObject{"zarr_format": 3, "node_type": "group", "attributes": jsonObject{"ome": ome}}))
+	if w.Old {
+		attributes["multiscales"], attributes["omero"] = []any{levels}, shown
+		levels["version"], shown["version"] = "0.4", "0.4"
+		return append(files, jsonFile(".zgroup", jsonObject{"zarr_format": 2}), jsonFile(".zattrs", attributes))
+	}
+	attributes["ome"] = jsonObject{"version": "0.5", "multiscales": []any{levels}, "omero": shown}
+	return append(files, jsonFile("zarr.json", jsonObject{"zarr_format": 3, "node_type": "group", "attributes": attributes}))
 }
 
 func jsonFile(name string, content jsonObject) pyramid.Entry {

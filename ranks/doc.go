@@ -36,6 +36,8 @@
 // hosts, ranks write their own parts of a compressed OUTPUT (parts.go), and idle ranks take over rows
 // (balance.go).
 //
+// An OUTPUT in blocks, such as a pyramid, replaces gather and sink by the steps in pyramid.go.
+//
 // When a member is lost, the others keep their results (progress.go). A new member reads from the
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.

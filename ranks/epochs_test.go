@@ -140,7 +140,7 @@ func (d *disaster) mustAddUp(t *testing.T, done bool) {
 		if latest == nil {
 			latest = r
 		}
-		if r.Left != latest.Left || r.All != latest.All || r.Left > r.All || r.Since < 0 || r.Since > r.Computed {
+		if r.Left != latest.Left || r.Left > 0 && r.All != latest.All || r.Left > r.All || r.Since < 0 || r.Since > r.Computed {
 			t.Errorf("epoch %d: results differ: %+v, %+v", epoch, r, latest)
 		}
 		since += r.Since

@@ -60,13 +60,7 @@ func (s Swap) Do() error {
 			return err
 		}
 	}
-	unlock := lockFolder(filepath.Dir(s.Folder.To))
-	err := s.record()
-	if err == nil {
-		err = s.move()
-	}
-	unlock()
-	if err != nil {
+	if err := s.move(); err != nil {
 		return errors.Join(err, Settle(s.Draft))
 	}
 	s.forget()
@@ -88,6 +82,10 @@ func (s *Swap) record() error {
 }
 
 func (s *Swap) move() error {
+	defer lockFolder(filepath.Dir(s.Folder.To))()
+	if err := s.record(); err != nil {
+		return err
+	}
 	aside := func(path, name string) error {
 		if err := rename(path, s.in(name), 0); !errors.Is(err, fs.ErrNotExist) {
 			return err

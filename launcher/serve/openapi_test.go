@@ -44,7 +44,12 @@ func TestOpenAPIListsAllFormats(t *testing.T) {
 	var want []any
 	for _, f := range raster.Formats() {
 		for _, extension := range f.Extensions {
-			want = append(want, extension)
+			if !f.Folder && f.Keyword() == f.Extension() {
+				want = append(want, extension)
+			}
+		}
+		if f.Writes.Codec != "" && !f.Folder && f.Keyword() != f.Extension() {
+			want = append(want, f.Keyword())
 		}
 	}
 	if got := doc.Components.Parameters["format"].Value.Schema.Value.Enum; !slices.Equal(got, want) {

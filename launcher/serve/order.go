@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -47,6 +48,15 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 		o.DropAlpha("")
 	}
 	return o, mistake(o.Check())
+}
+
+// forName returns the order for a picture of the given name. As in a folder job, a TIFF in blocks is an OME-TIFF
+// if the name says so.
+func (o order) forName(name string) *order {
+	if o.Asked() {
+		o.Format, _ = o.FormatFor(cmp.Or(o.Format, "tiff"), name) // a chosen format is never wrong
+	}
+	return &o
 }
 
 func (o *order) parseOps(ops []string, limits Limits) error {

@@ -91,6 +91,14 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
 		read.Alpha = ""
 	}
+	if in := u.picture.Input; u.order.Reading().KeepsAll { // the format of the copy has other defaults
+		if in.Alpha {
+			read.Alpha = raster.AlphaKeep
+		}
+		if in.Nodata != "" {
+			read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
+		}
+	}
 	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	}

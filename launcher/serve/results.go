@@ -48,7 +48,7 @@ func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err
 	if f, err = os.Open(s.Store.Result(j.Pictures[i].End.Result)); err != nil {
 		return nil, "", err
 	}
-	if o.Format == "" { // that of the input
+	if o = *o.forName(j.Pictures[i].Name); o.Format == "" { // that of the input
 		o.Format = raster.FormatIn(local.Read(context.Background(), f), raster.Options{})
 		if named, _ := raster.FormatOf(j.Pictures[i].Name); o.Format == "pnm" && named == kindOfPNM(f) && strings.Contains(j.Pictures[i].Name, "/") {
 			o.Format = named // in a folder, a.pgm keeps its name while it is grey; elsewhere clients expect a.pnm

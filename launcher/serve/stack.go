@@ -59,7 +59,7 @@ func (o *order) firstPage(ctx context.Context, path string) (first order, pages 
 
 // inspectAll is inspect for all pages that the order asks for. The sizes are those of the first.
 func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (estimate, error) {
-	one, pages, err := o.firstPage(ctx, path)
+	one, pages, err := o.forName(name).firstPage(ctx, path)
 	if err != nil {
 		return estimate{}, err
 	}

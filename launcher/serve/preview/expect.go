@@ -12,6 +12,11 @@ import (
 // expect returns the size of the result's file. For a large result in a compressed format it is an
 // estimate from a sample. shown are rows that must do if a sample takes too long.
 func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown [][]byte) (int64, error) {
+	if o.InBlocks() {
+		plain, times := withoutBlocks(o)
+		size, err := p.expect(ctx, plan, plain, shown)
+		return int64(times * float64(size)), err
+	}
 	if size, known := o.Size(); known {
 		return size, nil
 	}
@@ -44,6 +49,26 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 		plan.sizes.Store(key, size)
 	}
 	return size, nil
+}
+
+// withoutBlocks returns an output that compresses a sample as o does, without filling blocks. The file of o
+// is so many times as large.
+func withoutBlocks(o raster.Output) (plain raster.Output, times float64) {
+	plain = o
+	plain.Format, plain.Tiling = "tiff", raster.Tiling{}
+	if o.Compression == "jpeg" {
+		plain.Format, plain.Compression, plain.Level, plain.Meta = "jpeg", "", 0, raster.Output{}.Meta
+	} else if o.Compression == "" {
+		_ = plain.SetCompression(raster.Named(o.Format).Writes.Usual) // all TIFFs have the same ones
+	}
+	blocks := o.Blocks()
+	for level, size := range blocks.Levels {
+		if plain.Compression == "none" {
+			size.Width, size.Height = blocks.Across(level)*blocks.Block.Width, blocks.Bands(level)*blocks.Block.Height
+		}
+		times += float64(size.Width) * float64(size.Height)
+	}
+	return plain, times / (float64(o.Width) * float64(o.Height))
 }
 
 func fileSize(ctx context.Context, o raster.Output, rows [][]byte) (int64, error) {

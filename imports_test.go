@@ -131,6 +131,7 @@ var mayImport = map[string][]string{
 // forTests lists what only the tests of a package may import.
 var forTests = map[string][]string{
 	"halorun/internal/codec/tiff":      {"halorun/kernels/simd/simdtest"},
+	"halorun/ranks/folder":             {"halorun/ranks/storage/storagetest"},
 	"halorun/ranks/storage":            {"halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
 	"halorun/internal/codec/metadata":  {"halorun/ranks/raster"},
 	"halorun/cmd/halorun-codec":        {"halorun/ranks/raster", "halorun/ranks/storage/local"},

@@ -60,3 +60,23 @@ func FuzzSettings(f *testing.F) {
 		}
 	})
 }
+
+// Only outputs in blocks that can hold any samples keep all by default.
+func TestDefaultsOfOutputsInBlocks(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"format=tif": false, "format=png": false, "format=dzi": false, "format=cog compression=jpeg": false,
+		"format=tif block=16": true, "format=tif pyramid=true": true, "format=cog": true, "format=ome-tiff": true, "format=ome-zarr-0.4": true,
+	} {
+		var r ranks.Recipe
+		for setting := range strings.FieldsSeq(settings) {
+			name, text, _ := strings.Cut(setting, "=")
+			if err := ranks.SettingNamed(name).Parse(&r, text); err != nil {
+				t.Fatal(err)
+			}
+		}
+		key, o := r.Key(nil), r.Reading()
+		if r.DropAlpha(""); o.Keeps != want || o.KeepsAll != want || (r.Key(nil) != key) != want {
+			t.Errorf("%s: %+v", settings, o)
+		}
+	}
+}

@@ -149,7 +149,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 		t.Fatal(err)
 	}
 	a.dispatcher = folder.NewDispatcher(a.job, l)
-	pattern, err := folder.ParsePattern("", "")
+	pattern, err := folder.ParsePattern("", a.job.Format)
 	if err != nil {
 		t.Fatal(err)
 	}

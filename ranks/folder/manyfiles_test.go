@@ -1,0 +1,99 @@
+package folder_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"halorun/internal/testsample"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/storagetest"
+)
+
+// Pyramids have the same files whether a lane or all ranks make them, wherever these can write, and whichever
+// die. A later attempt computes only those that have lost a file.
+func TestPyramidsSameBytes(t *testing.T) {
+	t.Parallel()
+	p := &photos{dir: t.TempDir(), ops: []string{"blur:size=3"}}
+	for i, s := range [][3]int{{67, 90, 3}, {1, 40, 1}, {50, 33, 1}} {
+		picture(t, fmt.Sprintf("%s/%d.pnm", p.dir, i), s[0], s[1], s[2], uint64(i))
+	}
+	seed := testsample.Seed(t)
+	for i, format := range []string{"ome-zarr", "ome-zarr-0.4", "dzi", "cog"} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			rng := rand.New(rand.NewPCG(seed, uint64(i)))
+			change := func(j *folder.Job) {
+				j.Format, j.Block, j.Update, j.Mode = format, 32, true, ranks.CheckpointOff
+			}
+			var want map[string]string
+			for _, s := range []setup{
+				{size: 1, large: folder.DefaultLarge}, {size: 2, head: 2, hosts: 2, large: folder.DefaultLarge, onlyHeadReads: true},
+				{size: 3, hosts: 2, large: 2000, onlyHeadReads: rng.IntN(2) == 0},
+			} {
+				out, log := t.TempDir(), journalFile(t)
+				a := p.begin(t, s, out, log, change)
+				if deaths := 2; want != nil {
+					a.steps = func(int) int64 {
+						if deaths--; deaths < 0 {
+							return 0
+						}
+						return 1 + rng.Int64N(12)
+					}
+				}
+				a.dispatcher.End()
+				if err := a.run(); err != nil {
+					t.Fatal(err)
+				}
+				got := storagetest.Tree(t, local.Store{}, out)
+				maps.DeleteFunc(got, func(name, _ string) bool { return strings.HasPrefix(name, folder.TempName("")) })
+				if want == nil {
+					want = got
+				}
+				if !maps.Equal(got, want) || len(got) < 3 {
+					t.Fatalf("%+v: %d files differ from %d", s, len(got), len(want))
+				}
+				for name := range got {
+					if err := os.Remove(filepath.Join(out, name)); err != nil {
+						t.Fatal(err)
+					}
+					break
+				}
+				again := p.begin(t, s, out, log, change)
+				if again.dispatcher.Close(); again.resumed != 2 {
+					t.Errorf("%+v: %d pictures count as done", s, again.resumed)
+				}
+			}
+		})
+	}
+}
+
+func TestNamesOfPyramids(t *testing.T) {
+	for _, c := range []struct {
+		pattern, format string
+		pyramid         bool
+		in, want        string
+	}{
+		{"", "", false, "a.ome.tif", "a.ome.tif"}, {"", "png", false, "a.ome.tif", "a.ome.png"}, {"", "", false, "a.svs", "a.png"},
+		{"{stem}-2.{ext}", "", false, "a.ome.tif", "a.ome-2.tif"}, {"{stem}-2.{ext}", "", true, "a.ome.tif", "a-2.ome.tif"},
+		{"", "", true, "a.svs", "a.tif"}, {"", "", true, "a.jpg", "a.tif"}, {"", "cog", false, "a.TIFF", "a.TIFF"}, {"", "cog", false, "a.ome.tif", "a.tif"},
+		{"", "ome-tiff", false, "a.tif", "a.ome.tif"}, {"", "ome-tiff", false, "a.OME.tiff", "a.OME.tiff"},
+		{"", "ome-zarr", false, "a.ome.tif", "a.ome.zarr"}, {"{stem}.ome.zarr", "", false, "a.ome.tif", "a.ome.zarr"},
+		{"", "ome-zarr-0.4", false, "a.png", "a.ome.zarr"}, {"", "", false, "a.zarr", "a.zarr"}, {"", "png", false, "a.ome.zarr", "a.png"},
+		{"", "dzi", false, "a.b.ome.tif", "a.b.dzi"},
+	} {
+		p, err := folder.ParsePattern(c.pattern, c.format)
+		p.Tiling = raster.Tiling{Pyramid: c.pyramid}
+		if got, wrong := p.Name(c.in, 1, 1); errors.Join(err, wrong) != nil || got != c.want {
+			t.Errorf("%+v: %q, %v", c, got, errors.Join(err, wrong))
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 // Set describes all files of a picture, including the root file, as they were when the job began.
 type Set struct {
 	Root    string `json:"root"`
+	Dir     string `json:"dir"` // the working directory, in which names in a VRT may begin
 	Files   int    `json:"files"`
 	Bytes   int64  `json:"bytes"`
 	ModTime int64  `json:"mod_time"` // the latest, in nanoseconds
@@ -38,6 +40,7 @@ type Set struct {
 // picture's format refers to no others.
 func Survey(ctx context.Context, from storage.Store, root string) (*Set, error) {
 	s := &Set{Root: root}
+	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
 	if scope, err := s.scopeIn(ctx, from); scope == nil {
 		return nil, err
 	}
@@ -56,7 +59,7 @@ func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*raster.Scope, e
 		return nil, err
 	}
 	defer o.Close()
-	scope, err := raster.ScopeOf(storage.File{Context: ctx, Object: storage.Linked(o, from, s.Root)})
+	scope, err := raster.ScopeOf(storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, from, s.Root)})
 	if scope == nil && err == nil && s.Files > 0 {
 		err = ErrChanged
 	}
@@ -106,7 +109,7 @@ func (s *Set) All(ctx context.Context, from storage.Store) iter.Seq2[storage.Inf
 
 // again describes the files as they are now.
 func (s *Set) again(ctx context.Context, from storage.Store) (*Set, error) {
-	now, sum, exact := &Set{Root: s.Root}, sha256.New(), sha256.New()
+	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir}, sha256.New(), sha256.New()
 	folder, _ := path.Split(s.Root)
 	var b []byte
 	for f, err := range s.All(ctx, from) {
@@ -180,7 +183,7 @@ func (s *Set) openRoot(ctx context.Context, from storage.Opener) (storage.File, 
 	if err != nil {
 		return storage.File{}, err
 	}
-	return storage.File{Context: ctx, Object: storage.Linked(o, from, s.Root)}, nil
+	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, from, s.Root)}, nil
 }
 
 // confined opens only the files of a picture.

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"iter"
+	"os"
 	"path"
 )
 
@@ -36,11 +37,14 @@ func Beside(object, link string) string {
 }
 
 // Linked returns o, which has the given name in s, as a Linker.
-func Linked(o Object, s Opener, name string) Object {
+func Linked(o Object, s Opener, name string) Object { return LinkedIn("", o, s, name) }
+
+// LinkedIn is Linked for a job that began in the given working directory.
+func LinkedIn(dir string, o Object, s Opener, name string) Object {
 	if m, ok := o.(Mapper); ok {
-		return mappedLinked{linked{o, s, name}, m}
+		return mappedLinked{linked{o, s, name, dir}, m}
 	}
-	return linked{o, s, name}
+	return linked{o, s, name, dir}
 }
 
 type mappedLinked struct {
@@ -52,6 +56,20 @@ type linked struct {
 	Object
 	store Opener
 	name  string
+	dir   string // "": that of this process
+}
+
+func (l linked) workingDir() string { return l.dir }
+
+// Absolute returns the name for o's Link of a file whose name may be relative to the working directory.
+func Absolute(o Object, name string) (string, error) {
+	if l, ok := o.(interface{ workingDir() string }); ok && l.workingDir() != "" {
+		return Beside(l.workingDir()+"/", name), nil
+	} else if path.IsAbs(name) {
+		return name, nil
+	}
+	dir, err := os.Getwd()
+	return Beside(dir+"/", name), err
 }
 
 func (l linked) Link(ctx context.Context, name string) (Object, error) {
@@ -60,5 +78,5 @@ func (l linked) Link(ctx context.Context, name string) (Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Linked(o, l.store, name), nil
+	return LinkedIn(l.dir, o, l.store, name), nil
 }

@@ -104,6 +104,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/codec/png":           {"halorun/kernels/simd"},
 	"halorun/internal/codec/samples":       {},
 	"halorun/internal/codec/tiff":          {"halorun/kernels/simd"},
+	"halorun/internal/codec/vrt":           {},
 	"halorun/internal/codec/webp":          {},
 	"halorun/internal/codec/zarr":          {},
 	"halorun/internal/scratch":             {},

@@ -13,6 +13,7 @@ type blocks struct {
 	bands.Grid                                    // zero if single rows cost no more than whole blocks
 	read       func(x, y int, dst [][]byte) error // decodes the blocks under an area
 	work       int64                              // memory of a call of read
+	keeps      int64                              // the most memory that read keeps between calls, out of Options.Memory
 	packed     bool                               // they are compressed
 	inOrder    bool                               // rows should be read from top to bottom
 }
@@ -95,9 +96,10 @@ func (b blocks) transposed(from *Reader, orientation int) *blocks {
 // memory, or Options.Memory for 0. The columns must be as for ReadPart.
 func (r *Reader) Cache(wanted []bands.Span, columns bands.Span, memory int64) *bands.Cache {
 	src := bands.Source{PixelBytes: r.info.PixelBytes()}
+	memory = cmp.Or(memory, r.budget.memory)
 	if b := r.access.blocks; b != nil && b.Any() {
-		src = b.source(r.info)
+		src, memory = b.source(r.info), memory-min(b.keeps, memory/2)
 	}
 	src.Columns, src.Read = columns, r.ReadPart
-	return bands.New(src, wanted, cmp.Or(memory, r.budget.memory), r.budget.scratch)
+	return bands.New(src, wanted, memory, r.budget.scratch)
 }

@@ -27,7 +27,6 @@ var foreign = []struct {
 	{"JPEG XL", "'djxl' or " + byMagick, []string{"????JXL ", "\u00ff\n"}},
 	{"JPEG 2000", "'opj_decompress' or " + byGDAL, []string{"????jP  ", "\u00ff\u004f\u00ff\u0051"}},
 	{"FITS", "'vips copy' or " + byGDAL, []string{"SIMPLE  ="}},
-	{"VRT", byGDAL, []string{"<VRTDataset", "[< \t\r\n\u00ef]*<VRTDataset"}},
 	{"NITF", byGDAL, []string{"NITF0"}},
 	{"ERDAS Imagine", byGDAL, []string{"EHFA_HEADER_TAG"}},
 	{"CZI", byBioFormats, []string{"ZISRAWFILE"}},

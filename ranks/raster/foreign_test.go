@@ -31,7 +31,7 @@ func TestForeignFormats(t *testing.T) {
 		{"JPEG XL", "\xff\x0a\xfa\x1f\x41"}, {"JPEG XL", "\x00\x00\x00\x0cJXL \r\n\x87\n"},
 		{"JPEG 2000", "\x00\x00\x00\x0cjP  \r\n\x87\n"}, {"JPEG 2000", "\xffO\xffQ\x00/"},
 		{"DICOM", "any/\xfftxt" + dicom}, {"DICOM", "II*\x00\x00\x00\x01\x00" + dicom}, {"DICOM", "\b\x00\x05\x00CS\n\x00"},
-		{"FITS", "SIMPLE  =   T"}, {"VRT", "<VRTDataset>"}, {"VRT", "<?xml version='1.0'?>\n<VRTDataset>"},
+		{"FITS", "SIMPLE  =   T"},
 		{"", "hello, I am"}, {"", "G"},
 	} {
 		f, err := local.Open(t.Context(), fileWith(t, c[1]))

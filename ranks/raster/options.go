@@ -78,11 +78,13 @@ type Options struct {
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
-	file         storage.File          // that is being read
-	pageAt       uint64                // as tiff.Options.At
-	parsed       any                   // header.parsed of another page of the file; may be nil
-	flattensLast func(dtype.Type) bool // whether the caller puts Background behind the result
-	format       string                // of the output, if it is known; for notices about alpha
+	file         storage.File                  // that is being read
+	nest         *nest                         // nil unless the file is a source of a VRT
+	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
+	pageAt       uint64                        // as tiff.Options.At
+	parsed       any                           // header.parsed of another page of the file; may be nil
+	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
+	format       string                        // of the output, if it is known; for notices about alpha
 }
 
 // Values of options. A third one of option strip is "true".

@@ -85,6 +85,7 @@ type Reader struct {
 	memory        need            // that decoding needs
 	damage        func() Damage   // nil: damaged files are refused
 	decoded       func() int64    // as in header
+	close         func()          // as in header
 	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
 	colour        *icc.Conversion // to sRGB; nil: none
 
@@ -118,6 +119,7 @@ type header struct {
 	deliver     func(*samples.Step) error
 	damage      func() Damage // nil: damaged files are refused
 	decoded     func() int64  // counts pixels; nil: only those that are read are decoded
+	close       func()        // releases what reading has kept; may be nil
 	orientation int           // as in EXIF, 1 to 8
 	levels      [][2]int      // the stored sizes of the picture and its reduced copies; may be nil
 	downsample  [2]float64    // the size of a pixel, in those of level 0
@@ -162,7 +164,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 	}
 	o.explainAlpha(h.Notices)
 	h.Notices = append(h.Notices, known.appendedNotices(h)...)
-	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded}
+	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
 	var takes need
 	r.access, takes = h.orient(&Reader{file: f, info: h.Info, access: h.access})
 	if takes.leastMemory > r.budget.memory {
@@ -214,6 +216,11 @@ func (f file) parse(o Options) (*header, error) {
 		return nil, err
 	}
 	h.Format, h.Codec = f.Name, f.Reads.Codec
+	if o.adapt != nil {
+		if err := o.adapt(h, &o); err != nil {
+			return nil, err
+		}
+	}
 	_, err = o.level(h.levels, h.orientation)
 	return h, cmp.Or(h.convert(o), err, h.check(f.src.Size(), o))
 }
@@ -372,6 +379,9 @@ func (r *Reader) Close() error {
 	r.mu.Lock()
 	r.rewind()
 	r.mu.Unlock()
+	if r.close != nil {
+		r.close()
+	}
 	return r.file.Close()
 }
 

@@ -1,0 +1,207 @@
+package vrt
+
+import (
+	"cmp"
+	"image"
+	"math"
+	"slices"
+	"sort"
+)
+
+// Layer is a file at a place in the Dataset.
+type Layer struct {
+	placement
+	Index int // in Dataset.Layers
+	// Area has all pixels that the layer gives. It has no others if the size of the File is known.
+	Area  image.Rectangle
+	Picks []Pick // at most one for each band, in their order
+}
+
+type placement struct {
+	File       *File
+	from, to   [2]interval // SrcRect and DstRect, along x and y
+	resampling string      // "": nearest
+}
+
+type interval struct{ at, size float64 }
+
+func (d *Dataset) newLayer(p placement) (*Layer, error) {
+	l := &Layer{placement: p, Index: len(d.Layers)}
+	x, y := d.plannedAxes(l)
+	l.Area = image.Rect(x.Lo, y.Lo, x.Hi, y.Hi)
+	if l.resampling != "" && !l.Area.Empty() && !(x.whole() && y.whole()) {
+		return nil, unsupported("%.20s resampling of the source %.200s; only nearest is supported", l.resampling, l.File.Name)
+	}
+	return l, nil
+}
+
+// stripes is the most parts into which the rows are divided to find layers.
+const stripes = 128
+
+func (d *Dataset) stripe(y int) int { return y / (d.Height/stripes + 1) }
+
+func (d *Dataset) index() {
+	d.stripes = make([][]*Layer, stripes)
+	for _, l := range d.Layers {
+		for i := d.stripe(l.Area.Min.Y); !l.Area.Empty() && i <= d.stripe(l.Area.Max.Y-1); i++ {
+			d.stripes[i] = append(d.stripes[i], l)
+		}
+	}
+}
+
+// Under returns the layers that touch an area of the picture, the uppermost first.
+func (d *Dataset) Under(area image.Rectangle) (found []*Layer) {
+	for _, stripe := range d.stripes[d.stripe(area.Min.Y) : d.stripe(area.Max.Y-1)+1] {
+		for _, l := range stripe {
+			if l.Area.Overlaps(area) {
+				found = append(found, l)
+			}
+		}
+	}
+	slices.SortFunc(found, func(a, b *Layer) int { return b.Index - a.Index })
+	return slices.Compact(found)
+}
+
+// Axis says which columns or rows of a file a layer shows.
+type Axis struct {
+	Lo, Hi int // the layer gives the columns or rows from Lo to Hi-1
+
+	shown interval // of the file; it may reach out of the file by less than a step
+	size  int      // of the file
+	asked int      // how many of them GDAL asks for
+}
+
+// Axes returns the axes of a layer whose file has the given size.
+func (d *Dataset) Axes(l *Layer, width, height int) (x, y Axis) {
+	return newAxis(l.from[0], l.to[0], width, d.Width), newAxis(l.from[1], l.to[1], height, d.Height)
+}
+
+// plannedAxes returns the axes for the size that the VRT gives the file, or else for an endless file.
+func (d *Dataset) plannedAxes(l *Layer) (x, y Axis) {
+	return d.Axes(l, cmp.Or(l.File.Width, math.MaxInt32), cmp.Or(l.File.Height, math.MaxInt32))
+}
+
+// slack is the part of a pixel that GDAL takes for an error of rounding.
+const slack = 1e-3
+
+// newAxis maps an interval of a file to one of the picture. The layer gives every pixel that it touches.
+func newAxis(from, to interval, fileSize, pictureSize int) Axis {
+	step := from.size / to.size
+	lo, hi := max(to.at, 0), min(to.at+to.size, float64(pictureSize))
+	if !(lo < hi && step > 0 && step < math.MaxInt32) {
+		return Axis{}
+	}
+	s := interval{float64((lo-to.at)*step) + from.at, float64((hi - lo) * step)}
+	clipped := hi-lo < float64(pictureSize) || s.at < 0
+	if s.at < 0 {
+		s = interval{0, s.size + s.at}
+	}
+	if s.at-math.Floor(s.at) > 1-slack {
+		s.at = math.Ceil(s.at)
+	}
+	if s.size <= 0 || s.at >= float64(fileSize) {
+		return Axis{}
+	}
+	a := Axis{Hi: pictureSize, size: fileSize, asked: min(max(1, int(s.size+0.5)), fileSize-int(s.at))}
+	if s.at+s.size > float64(fileSize) {
+		s.size, clipped = float64(fileSize)-s.at, true
+	}
+	if clipped {
+		place := func(v float64) float64 { return float64((v-from.at)/from.size*to.size) + to.at }
+		back := func(v float64) float64 { return float64(v / to.size * from.size) }
+		lo, hi = place(s.at), place(s.at+s.size)
+		first, end := math.Floor(max(lo, 0)+slack), math.Ceil(hi-slack)
+		s = interval{s.at - back(lo-first), s.size + back(lo-first) + back(end-hi)}
+		if end = min(end, float64(pictureSize)); !(first < end) {
+			return Axis{}
+		}
+		a.Lo, a.Hi = int(first), int(end)
+	}
+	a.shown = interval{snapped(s.at), snapped(s.size)}
+	return a
+}
+
+func snapped(v float64) float64 {
+	if whole := math.Floor(v + 0.5); math.Abs(v-whole) < slack {
+		return whole
+	}
+	return v
+}
+
+// Step returns how many pixels of the file lie under one of the picture.
+func (a Axis) Step() float64 { return a.shown.size / float64(a.Hi-a.Lo) }
+
+// whole reports whether the pixels of the file are those of the picture.
+func (a Axis) whole() bool { return a.Step() == 1 && a.shown.at == math.Floor(a.shown.at) }
+
+// tie decides for the later pixel where the centre of a pixel lies on the border between two.
+const tie = 1e-10
+
+func (a Axis) pixel(v float64) int { return int(min(max(v, 0), float64(a.size-1))) }
+
+// At returns the row of the file that row i of the picture shows.
+func (a Axis) At(i int) int {
+	return a.pixel(float64((float64(i-a.Lo)+0.5)*a.Step()) + a.shown.at + tie)
+}
+
+// Rows returns At for the rows from lo to hi-1.
+func (a Axis) Rows(lo, hi int) []int {
+	rows := make([]int, hi-lo)
+	for i := range rows {
+		rows[i] = a.At(lo + i)
+	}
+	return rows
+}
+
+// Columns is Rows for columns. GDAL finds these by adding steps, whose errors decide some ties.
+func (a Axis) Columns(lo, hi int) []int {
+	step := a.Step()
+	if step == 1 {
+		return a.Rows(lo, hi)
+	}
+	columns := make([]int, 0, hi-lo)
+	for i, v := a.Lo, float64(0.5*step)+a.shown.at+tie; i < hi; i, v = i+1, v+step {
+		if i >= lo {
+			columns = append(columns, a.pixel(v))
+		}
+	}
+	return columns
+}
+
+// Count returns how many rows of the picture show the rows from lo to hi-1 of the file.
+func (a Axis) Count(lo, hi int) int {
+	before := func(row int) int { return sort.Search(a.Hi-a.Lo, func(i int) bool { return a.At(a.Lo+i) >= row }) }
+	return before(hi) - before(lo)
+}
+
+// In returns the axis for a reduced copy of the file.
+func (a Axis) In(size int) Axis {
+	by := float64(a.size) / float64(size)
+	a.shown, a.size = interval{a.shown.at / by, a.shown.size / by}, size
+	return a
+}
+
+// Reduction returns by how much a layer shrinks its file, as GDAL sees it. It is 0 if the layer does not.
+func (d *Dataset) Reduction(l *Layer) float64 {
+	x, y := d.plannedAxes(l)
+	across, down := float64(x.asked)/float64(x.Hi-x.Lo), float64(y.asked)/float64(y.Hi-y.Lo)
+	switch {
+	case !(across > 1 || down > 1):
+		return 0
+	case y.Hi-y.Lo == 1:
+		return across
+	}
+	return min(across, down)
+}
+
+// Level returns which of the sizes of a file GDAL reads for a Reduction. The first one is the full size.
+func Level(sizes [][2]int, reduction float64) (level int) {
+	const coarser = 1.2 // than the picture, at most
+	best := 1.
+	for i, s := range sizes {
+		if by := min(float64(sizes[0][0])/float64(s[0]), float64(sizes[0][1])/float64(s[1])); by > best && by < reduction*coarser {
+			level, best = i, by
+		}
+	}
+	return level
+}

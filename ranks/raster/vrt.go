@@ -1,0 +1,162 @@
+package raster
+
+import (
+	"cmp"
+	"fmt"
+	"image/color"
+	"io"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/vrt"
+	"halorun/kernels/dtype"
+	"halorun/ranks/raster/bands"
+	"halorun/ranks/storage"
+)
+
+var _ = register(Format{
+	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, order: 38,
+	Reads: Decoding{
+		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest resampling"},
+		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, scope: vrtScope, explains: true,
+	},
+})
+
+// parseVRT reads the XML. It opens no source.
+func parseVRT(src *io.SectionReader, o Options) (*header, error) {
+	d, err := vrt.Parse(src, src.Size())
+	if err != nil {
+		return nil, err
+	}
+	h := &header{orientation: 1, compression: "of its sources"}
+	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
+	h.describeVRT(d, o)
+	h.deliver = func(s *samples.Step) error {
+		m := newMosaic(d, h.stored, s, o)
+		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
+			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
+		}
+		h.setBlocks(&blocks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.shelf.memory, packed: true})
+		if h.decoded = m.shelf.decoded.Load; o.nest == nil {
+			h.close = m.shelf.close
+		}
+		h.damage = func() Damage { return Damage(m.shelf.damage.Load()) }
+		return nil
+	}
+	return h, nil
+}
+
+// vrtScope lists the sources, and those of the VRTs among them.
+func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
+	scope := new(Scope)
+	return scope, scope.addVRT(o, src, "", 0, map[string]bool{})
+}
+
+// addVRT adds the files of a VRT that the outermost one knows by the given name. listed has those that are done.
+func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int, listed map[string]bool) error {
+	const mostNames = 4 << 20
+	if depth >= maxNesting {
+		return errNesting
+	}
+	d, err := vrt.Parse(src, src.Size())
+	if err != nil {
+		return err
+	}
+	for _, l := range d.Layers {
+		linked, err := o.sourceName(l.File)
+		if err != nil {
+			return err
+		}
+		linked = storage.Beside(name, linked)
+		if s.Names = append(s.Names, linked); d.Reduction(l) > 0 {
+			s.Names = append(s.Names, linked+levelsEnding)
+		}
+		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) {
+			s.Names = append(s.Names, linked+maskEnding)
+		}
+		if len(s.Names) > mostNames {
+			return fmt.Errorf("the VRT refers to more than %d files", mostNames)
+		} else if listed[linked] || ByExtension(linked).Name != "vrt" {
+			continue
+		}
+		f, err := o.link(linked)
+		if err != nil {
+			continue // reading reports it, if the job needs the source
+		}
+		if inner, unknown := recognise(f, Options{}); unknown == nil && inner.Name == "vrt" {
+			err = s.addVRT(o, inner.src, linked, depth+1, listed)
+		}
+		if f.Close(); err != nil {
+			return blame(l.File, err)
+		}
+		listed[linked] = true
+	}
+	return nil
+}
+
+// describeVRT sets the layout and the metadata, which are those of the TIFF that GDAL would make.
+func (h *header) describeVRT(d *vrt.Dataset, o Options) {
+	n, t, first := len(d.Bands), d.Type, d.Bands[0]
+	l := samples.Layout{Type: t, Bits: 8 * t.Bytes(), Bands: n, Masked: d.Masked, Manner: samples.Libtiff}
+	if l.Alpha = slices.IndexFunc(d.Bands, func(b vrt.Band) bool { return b.Colour == "alpha" }) + 1; l.Alpha == 1 {
+		l.Alpha = 0
+	}
+	switch colours := n - min(l.Alpha, 1); {
+	case colours == 1 && first.Type == t:
+		l.Colours, l.Palette = 1, first.Palette
+		l.ClearPalette = slices.ContainsFunc(l.Palette, func(c color.NRGBA64) bool { return c.A != 0xffff })
+	case colours == 1, colours == 3 && l.Alpha%4 == 0 && (t == dtype.Uint8 || slices.Contains([]string{"red", "green", "blue"}, first.Colour)):
+		l.Colours = colours
+	default:
+		l.NoColours = fmt.Errorf("the VRT has %d bands; choose one for grey, or three for red, green and blue, with option bands", n)
+	}
+	if t != dtype.Uint8 && t != dtype.Uint16 {
+		l.NoRange = fmt.Errorf("VRT with samples of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", t)
+	}
+	if l.Palette == nil && slices.ContainsFunc(d.Bands, func(b vrt.Band) bool { return b.Palette != nil }) {
+		h.Notices = append(h.Notices, "palette dropped: the VRT has other bands beside its indexes")
+	}
+	// Planes let each file be decoded into rows of its own, and take no memory for bands that are not read.
+	apart := !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool { return len(l.Picks) > 1 })
+	l.Planar = n > 1 && apart || n > 4 && len(o.Bands)+len(o.Needs) > 0
+
+	var values []dtype.Nodata
+	for i, b := range d.Bands {
+		if slices.Contains(o.Bands, i+1) || len(o.Bands) == 0 && i+1 != l.Alpha {
+			values = append(values, b.Nodata)
+		}
+	}
+	if values = slices.Compact(values); len(values) == 1 {
+		l.Nodata = values[0]
+	} else if len(values) > 1 && (o.Nodata == "" || o.Nodata == NodataFile) {
+		h.Notices = append(h.Notices, "GDAL's values for missing samples dropped: they differ between the bands; choose one with option nodata, or with 'gdalbuildvrt -vrtnodata'")
+	}
+	geo, lost := d.Meta.Tags()
+	h.stored, h.Meta, h.Notices = l, metadata.Metadata{Geo: geo}.WithNoData(l.Nodata), append(h.Notices, lost...)
+	h.samples = Samples{Type: t.String(), Bands: n, Palette: l.Palette != nil}
+}
+
+// vrtGrid returns the blocks in which a mosaic is best read: those of its first source, as far as they suit
+// a cache. It reports whether the rows of blocks of all sources line up with them.
+func vrtGrid(d *vrt.Dataset, pixelBytes int) (g bands.Grid, aligned bool) {
+	const least, most, bandBytes = 32, 512, 32 << 20
+	g = bands.Grid{Width: 256, Height: 256}
+	if len(d.Layers) == 0 {
+		return g, true
+	}
+	l := d.Layers[0]
+	if f := l.File; f.BlockWidth > 0 && f.BlockHeight > 0 && ByExtension(f.Name).Name == "tiff" {
+		g.Width, g.Height = min(max(f.BlockWidth, least), 4*most), min(f.BlockHeight*((least-1)/f.BlockHeight+1), most)
+	}
+	aligned = !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool {
+		_, y := d.Axes(l, l.File.Width, l.File.Height)
+		return !l.Area.Empty() && (ByExtension(l.File.Name).Name != "tiff" || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
+			y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
+	})
+	// The shelf then keeps a row of the sources' blocks anyway, so the cache need not keep a second one.
+	for !aligned && g.Height >= 2*least && g.Height*d.Width > bandBytes/pixelBytes {
+		g.Height /= 2
+	}
+	return g, aligned
+}

@@ -1,0 +1,265 @@
+package raster
+
+import (
+	"container/list"
+	"image"
+	"io/fs"
+	"math/bits"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"halorun/internal/scratch"
+)
+
+// shelf keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells for which
+// there is no room go through a scratch file. It is safe for concurrent use.
+//
+// Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
+// cell goes when the readers have moved on. All that goes can be decoded again.
+type shelf struct {
+	memory   int64 // half for cells, half for decoders
+	patience int64 // pixels that are painted before an unused cell goes
+	decoded  atomic.Int64
+	damage   atomic.Int64
+
+	mu      sync.Mutex
+	cells   map[cellKey]*cell
+	recent  list.List // of the cells, the one used longest ago first
+	bytes   int64     // of cells in memory
+	painted int64     // pixels
+	heap    scratch.Heap
+	parked  []parked // the oldest first
+	closed  bool
+}
+
+type cellKey struct {
+	source string
+	at     image.Point
+}
+
+type cell struct {
+	key     cellKey
+	place   *list.Element // nil once it has left the shelf
+	left    int           // uses
+	used    int64         // shelf.painted at the last use
+	readers int
+	size    int64
+	spills  bool
+
+	ready chan struct{} // closed when the fields below are set
+	bytes []byte        // nil if it spills
+	at    int64         // in the scratch file
+	err   error
+}
+
+type parked struct {
+	*decoder
+	memory int64 // 0 if it costs little to open the source again
+}
+
+// maxParked is the most sources that stay open between reads. It is well below the usual limits of open files.
+const maxParked = 100
+
+func newShelf(b budget, width int, aligned bool) *shelf {
+	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's blocks.
+	patience := int64(runtime.GOMAXPROCS(0)+1) * max(512*int64(width), 4<<20)
+	s := &shelf{memory: b.memory / 2, patience: patience, cells: map[cellKey]*cell{}, heap: scratch.Heap{Make: b.scratch}}
+	if aligned { // only cells at the sides of an area stay
+		s.memory = b.memory / 8
+	}
+	return s
+}
+
+// take returns the rows of an area in a cell, for that many of the cell's uses. They are valid until done is
+// called.
+func (s *shelf) take(from *source, whole, area image.Rectangle, uses int) (rows [][]byte, done func(), err error) {
+	stride := whole.Dx() * from.pixelBytes
+	area = area.Sub(whole.Min)
+	c, fresh := s.reserve(from, whole, uses)
+	var own []byte
+	done = func() {
+		recycleCell(own)
+		s.release(c)
+	}
+	if fresh {
+		own = cellBuffer(int(c.size))
+		err = from.decode(whole, slices.Collect(slices.Chunk(own, stride)))
+		if err == nil && c.spills {
+			err = s.spill(c, own)
+		}
+		rows = within(slices.Collect(slices.Chunk(own, stride)), area, from.pixelBytes)
+		if c.err = err; !c.spills {
+			c.bytes, own = own, nil
+		}
+		close(c.ready)
+	} else if <-c.ready; c.err != nil {
+		err = c.err
+	} else if c.spills {
+		own = cellBuffer(area.Dy() * stride)
+		_, err = s.heap.ReadAt(own, c.at+int64(area.Min.Y*stride))
+		rows = within(slices.Collect(slices.Chunk(own, stride)), area.Sub(image.Pt(0, area.Min.Y)), from.pixelBytes)
+	} else {
+		rows = within(slices.Collect(slices.Chunk(c.bytes, stride)), area, from.pixelBytes)
+	}
+	if err != nil {
+		done()
+	}
+	return rows, done, err
+}
+
+// reserve returns a cell, which the caller must release. If it is fresh, the caller must decode it.
+func (s *shelf) reserve(from *source, whole image.Rectangle, uses int) (c *cell, fresh bool) {
+	key := cellKey{from.key, whole.Min}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.painted += int64(uses)
+	for oldest := s.recent.Front(); oldest != nil && s.painted-oldest.Value.(*cell).used > s.patience; oldest = s.recent.Front() {
+		s.remove(oldest.Value.(*cell))
+	}
+	c = s.cells[key]
+	if fresh = c == nil; fresh {
+		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * from.pixelBytes), at: -1, ready: make(chan struct{})}
+		if !from.anyArea {
+			c.left = from.uses(whole)
+		}
+		c.spills = c.left > uses && s.bytes+c.size > s.memory/2 && s.heap.Make != nil
+		if c.left > uses && (c.spills || s.bytes+c.size <= s.memory/2) {
+			s.cells[key], c.place = c, s.recent.PushBack(c)
+		}
+		if !c.spills {
+			s.bytes += c.size
+		}
+	}
+	c.readers, c.left, c.used = c.readers+1, c.left-uses, s.painted
+	if c.place != nil {
+		s.recent.MoveToBack(c.place)
+	}
+	return c, fresh
+}
+
+func (s *shelf) release(c *cell) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.readers--; c.place == nil || c.left <= 0 || c.err != nil {
+		s.remove(c)
+	}
+}
+
+// remove takes a cell from the shelf, and frees it unless it is being read. s.mu must be held.
+func (s *shelf) remove(c *cell) {
+	if c.place != nil {
+		delete(s.cells, c.key)
+		s.recent.Remove(c.place)
+		c.place = nil
+	}
+	switch {
+	case c.readers > 0:
+	case !c.spills:
+		s.bytes -= c.size
+		recycleCell(c.bytes)
+	case c.at >= 0:
+		s.heap.Free(c.at, c.size)
+	}
+}
+
+func (s *shelf) spill(c *cell, b []byte) (err error) {
+	s.mu.Lock()
+	at, err := int64(0), fs.ErrClosed
+	if !s.closed {
+		at, err = s.heap.Alloc(c.size)
+	}
+	s.mu.Unlock()
+	if err == nil {
+		c.at = at
+		_, err = s.heap.WriteAt(b, at)
+	}
+	return err
+}
+
+// cellBuffers has unused memory, by the logarithm of its size.
+var cellBuffers [bits.UintSize]sync.Pool
+
+// cellBuffer returns n bytes with any content.
+func cellBuffer(n int) []byte {
+	if b, ok := cellBuffers[bits.Len(uint(n))].Get().(*[]byte); ok && cap(*b) >= n {
+		return (*b)[:n]
+	}
+	return make([]byte, n)
+}
+
+func recycleCell(b []byte) {
+	if b != nil {
+		cellBuffers[bits.Len(uint(cap(b)))].Put(&b)
+	}
+}
+
+// park keeps a decoder for later reads, and closes others if there are too many.
+func (s *shelf) park(d *decoder, of *source) {
+	p := parked{decoder: d}
+	if of.inOrder || d.info.Format == "vrt" {
+		p.memory = max(1, d.Memory())
+	}
+	var surplus []parked
+	s.mu.Lock()
+	s.damage.Store(max(s.damage.Load(), int64(d.Damage())))
+	if s.closed || of.inOrder && d.next == of.size.Y {
+		surplus = append(surplus, p)
+	} else {
+		s.parked = append(s.parked, p)
+	}
+	for i := s.surplus(); i >= 0; i = s.surplus() {
+		surplus = append(surplus, s.parked[i])
+		s.parked = slices.Delete(s.parked, i, i+1)
+	}
+	s.mu.Unlock()
+	for _, p := range surplus {
+		p.close()
+	}
+}
+
+// surplus returns the index of a parked decoder that must be closed, or -1. s.mu must be held.
+func (s *shelf) surplus() int {
+	var memory int64
+	costly := 0
+	for _, p := range s.parked {
+		memory, costly = memory+p.memory, costly+int(min(p.memory, 1))
+	}
+	switch {
+	case memory > s.memory/2 && costly > runtime.GOMAXPROCS(0):
+		return slices.IndexFunc(s.parked, func(p parked) bool { return p.memory > 0 })
+	case len(s.parked) > maxParked:
+		return max(0, slices.IndexFunc(s.parked, func(p parked) bool { return p.memory == 0 }))
+	}
+	return -1
+}
+
+// unpark returns the decoder that reaches row y of a source soonest, or nil if that is a new one.
+func (s *shelf) unpark(of *source, y int) *decoder {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	best := -1
+	for i, p := range s.parked {
+		if p.key == of.key && (p.next <= y || !of.inOrder) && (best < 0 || p.next > s.parked[best].next) {
+			best = i
+		}
+	}
+	if best < 0 {
+		return nil
+	}
+	d := s.parked[best].decoder
+	s.parked = slices.Delete(s.parked, best, best+1)
+	return d
+}
+
+func (s *shelf) close() {
+	s.mu.Lock()
+	all := s.parked
+	s.parked, s.closed = nil, true
+	s.heap.Close()
+	s.mu.Unlock()
+	for _, p := range all {
+		p.close()
+	}
+}

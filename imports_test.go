@@ -132,7 +132,6 @@ var mayImport = map[string][]string{
 // forTests lists what only the tests of a package may import.
 var forTests = map[string][]string{
 	"halorun/internal/codec/tiff":      {"halorun/kernels/simd/simdtest"},
-	"halorun/ranks/folder":             {"halorun/ranks/storage/storagetest"},
 	"halorun/ranks/storage":            {"halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
 	"halorun/internal/codec/metadata":  {"halorun/ranks/raster"},
 	"halorun/cmd/halorun-codec":        {"halorun/ranks/raster", "halorun/ranks/storage/local"},
@@ -150,7 +149,7 @@ var forTests = map[string][]string{
 	"halorun/launcher/observe/history": {"halorun/launcher/roster"},
 	"halorun/launcher/serve":           {"halorun/comm", "halorun/ranks/find/index/indextest"},
 
-	"halorun/ranks/folder": {"halorun/comm/commtest"},
+	"halorun/ranks/folder": {"halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
 
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 

@@ -136,8 +136,12 @@ func jpegSplit() {
 	w.routine("split", "(y, cb, cr, src *byte, n int)", "writes the YCbCr of n ≥ 32 pixels of RGB.")
 	ys, cbs, crs := param("y", 1), param("cb", 1), param("cr", 1)
 	src := param("src", 3)
-	n := arg("n")
+	n, row := arg("n"), GP64()
+	LEAQ(Mem{Base: n, Index: n, Scale: 2}, row)
 	loop(n, 32, func() {
+		// The rows of a tile are too short for the processor to foresee. The tile on its right comes next.
+		PREFETCHT1(Mem{Base: src, Index: row, Scale: 1})
+		PREFETCHT1(Mem{Base: src, Index: row, Scale: 1, Disp: 48})
 		rgb := w.planes(src)
 		var out [3][2]VecVirtual
 		for i := range 2 {

@@ -650,15 +650,18 @@ done:
 	RET
 
 // func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·splitAVX2(SB), NOSPLIT, $0-40
 	MOVQ y+0(FP), AX
 	MOVQ cb+8(FP), CX
 	MOVQ cr+16(FP), DX
 	MOVQ src+24(FP), BX
 	MOVQ n+32(FP), SI
+	LEAQ (SI)(SI*2), DI
 
 block:
+	PREFETCHT1  (BX)(DI*1)
+	PREFETCHT1  48(BX)(DI*1)
 	VMOVDQU     (BX), X0
 	VINSERTI128 $0x01, 48(BX), Y0, Y0
 	VMOVDQU     16(BX), X1
@@ -789,14 +792,14 @@ block:
 	JGE         block
 	TESTQ       SI, SI
 	JZ          done
-	IMUL3Q      $0x00000001, SI, DI
-	LEAQ        -32(AX)(DI*1), AX
-	IMUL3Q      $0x00000001, SI, DI
-	LEAQ        -32(CX)(DI*1), CX
-	IMUL3Q      $0x00000001, SI, DI
-	LEAQ        -32(DX)(DI*1), DX
-	IMUL3Q      $0x00000003, SI, DI
-	LEAQ        -96(BX)(DI*1), BX
+	IMUL3Q      $0x00000001, SI, R8
+	LEAQ        -32(AX)(R8*1), AX
+	IMUL3Q      $0x00000001, SI, R8
+	LEAQ        -32(CX)(R8*1), CX
+	IMUL3Q      $0x00000001, SI, R8
+	LEAQ        -32(DX)(R8*1), DX
+	IMUL3Q      $0x00000003, SI, R8
+	LEAQ        -96(BX)(R8*1), BX
 	MOVQ        $0x00000020, SI
 	JMP         block
 

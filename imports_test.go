@@ -94,6 +94,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/codec/alpha":         {},
 	"halorun/ranks/raster/codec":           {},
 	"halorun/internal/codec/blosc":         {"halorun/kernels/simd"},
+	"halorun/internal/codec/zstdblock":     {},
 	"halorun/internal/codec/heif":          {},
 	"halorun/internal/codec/gif":           {},
 	"halorun/internal/codec/deepzoom":      {},

@@ -9,6 +9,8 @@ import (
 
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
+
+	"halorun/internal/codec/zstdblock"
 )
 
 // segmentBytes is about how many bytes of samples a strip of a compressed TIFF has.
@@ -19,7 +21,8 @@ const segmentBytes = 512 << 10
 type Encoder struct {
 	out                    Output
 	rowBytes               int
-	rows                   int // per segment
+	rows                   int  // per segment
+	tile                   bool // the strip is a tile of Tiles
 	big                    bool
 	header                 []byte
 	offsets                int       // where header has the table of strip offsets
@@ -34,6 +37,7 @@ type encodeScratch struct {
 	deflate  *zlib.Writer
 	deflated bytes.Buffer
 	zstd     *zstd.Encoder
+	zstdTile *zstdblock.Encoder
 	lzw      *lzwTable
 }
 
@@ -161,7 +165,13 @@ func (e *Encoder) encodeStrip(dst []byte, rows [][]byte) ([]byte, error) {
 }
 
 func (e *Encoder) encodeZstd(dst []byte, s *encodeScratch) ([]byte, error) {
-	if s.zstd == nil {
+	if e.tile {
+		if s.zstdTile == nil {
+			s.zstdTile = zstdblock.NewEncoder(e.out.Level)
+		}
+		return s.zstdTile.Append(dst, s.strip, e.out.Type.Bytes())
+	}
+	if s.zstd == nil { // strips keep the bytes of released versions
 		level := zstd.SpeedFastest
 		if e.out.Level > 0 {
 			level = zstd.EncoderLevelFromZstd(e.out.Level)

@@ -94,6 +94,7 @@ func (t *Tiles) alphaAsMask() bool { return t.Alpha && t.Compression == JPEG && 
 // prepare makes the encoders of a tile.
 func (t *Tiles) prepare(tile Output) (err error) {
 	t.tile = newStripEncoder(tile)
+	t.tile.tile = true
 	switch {
 	case tile.Compression != JPEG:
 		return tile.Check()

@@ -81,7 +81,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Block, rows [][]by
 				continue
 			}
 			at := len(dst)
-			if dst, err = c.compress(dst); err != nil {
+			if dst, err = c.compress(dst, w.Type.Bytes()); err != nil {
 				return nil, err
 			}
 			c.index = le.AppendUint64(le.AppendUint64(c.index, uint64(at-start)), uint64(len(dst)-at))

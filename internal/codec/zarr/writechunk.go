@@ -8,9 +8,9 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zlib"
-	"github.com/klauspost/compress/zstd"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/zstdblock"
 	"halorun/kernels/dtype"
 )
 
@@ -19,7 +19,7 @@ type chunkWriter struct {
 	pool    *sync.Pool
 	samples []byte // of one chunk
 	index   []byte // of one shard
-	zstd    *zstd.Encoder
+	zstd    *zstdblock.Encoder
 	deflate interface {
 		io.WriteCloser
 		Reset(io.Writer)
@@ -46,9 +46,8 @@ func (w *Writer) chunkWriter() (c *chunkWriter, err error) {
 	}
 	c = &chunkWriter{pool: pool}
 	switch w.Compression {
-	case "zstd": // some decoders need the content size, which a single segment always has
-		c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(w.Level)),
-			zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithSingleSegment(true), zstd.WithWindowSize(1<<20))
+	case "zstd":
+		c.zstd = zstdblock.NewEncoder(w.Level)
 	case "gzip":
 		c.deflate, err = gzip.NewWriterLevel(nil, w.Level)
 	case "zlib":
@@ -102,10 +101,10 @@ func everyNth[T any](dst, src []T, n int) {
 }
 
 // compress appends the chunk that was taken.
-func (c *chunkWriter) compress(dst []byte) ([]byte, error) {
+func (c *chunkWriter) compress(dst []byte, sampleBytes int) ([]byte, error) {
 	switch {
 	case c.zstd != nil:
-		return c.zstd.EncodeAll(c.samples, dst), nil
+		return c.zstd.Append(dst, c.samples, sampleBytes)
 	case c.deflate == nil:
 		return append(dst, c.samples...), nil
 	}

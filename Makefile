@@ -32,6 +32,11 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 
 # axe-core checks that people with disabilities can use the web page.
 AXE := 4.14.1
+# OpenSeadragon opens a Deep Zoom in 'make test-services'.
+OPENSEADRAGON := 6.1.1
+# $(call NPM,PACKAGE@VERSION,FILE,NAME) saves a file of a package as bin/NAME.
+NPM = test -e bin/$(3) || { mkdir -p bin && cd bin && file=$$(npm pack --silent $(1)) && \
+	tar -xzf $$file --to-stdout package/$(2) > $(3).part && mv $(3).part $(3) && rm $$file; }
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-kernels
@@ -156,6 +161,7 @@ test-services:
 	for d in $(DAEMONS); do command -v $${d%%:*} >/dev/null || new="$$new $${d#*:}"; done; \
 	$(MAKE) --no-print-directory tools NEEDS='$(NEEDS) $(ENGINES)' || exit 1; \
 	for d in $$new; do invoke-rc.d $$d stop; update-rc.d $$d disable; done; true
+	@$(call NPM,openseadragon@$(OPENSEADRAGON),build/openseadragon/openseadragon.min.js,openseadragon-$(OPENSEADRAGON).js)
 	@test -x "$(SERVICES)/bin/mongod" || { command -v micromamba >/dev/null || \
 		{ echo "install micromamba (https://mamba.readthedocs.io), or set SERVICES to a folder with bin/mongod"; exit 1; }; \
 		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
@@ -261,8 +267,7 @@ tools:
 		if [ "$$(id -u)" != 0 ]; then echo "the tests need more programs; as root: apt-get install$$missing"; exit 1; fi; \
 		apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $$missing; \
 	fi
-	@test -e bin/axe-$(AXE).js || { mkdir -p bin && cd bin && file=$$(npm pack --silent axe-core@$(AXE)) && \
-		tar -xzf $$file --to-stdout package/axe.min.js > axe.part && mv axe.part axe-$(AXE).js && rm $$file; }
+	@$(call NPM,axe-core@$(AXE),axe.min.js,axe-$(AXE).js)
 
 clean:
 	rm -rf bin

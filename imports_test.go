@@ -152,6 +152,8 @@ var forTests = map[string][]string{
 
 	"halorun/ranks/folder": {"halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
 
+	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
+
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 
 	"halorun/launcher/observe": {"halorun/ranks", "halorun/ranks/folder"},

@@ -21,8 +21,6 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 func viewCommand() *cli.Command {
@@ -96,8 +94,10 @@ func viewFile(c *cli.Context) error {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends this process at once
 	var picture *tiles.Picture
-	if shown.File, shown.Name, err = openShown(ctx, c.Args().First()); err == nil {
-		defer shown.File.Close()
+	in, err := job.Open(ctx, c.Args().First(), os.Stdin)
+	if err == nil {
+		defer in.Close()
+		shown.File, shown.Name = in.Picture(ctx).Object, in.Name
 		picture, err = tiles.Open(ctx, shown)
 	}
 	switch {
@@ -120,15 +120,4 @@ func viewFile(c *cli.Context) error {
 	}
 	s.log.Info(oneLine(fmt.Sprintf("showing %s until ^C; open %s in a browser%s", shown.Name, url, access)))
 	return serve.NewViewer(s.config, picture).Serve(ctx, listener)
-}
-
-// openShown opens a picture, and returns its name for messages.
-func openShown(ctx context.Context, name string) (storage.Object, string, error) {
-	if st, err := os.Stat(name); err == nil && name != "-" && (st.IsDir() || st.Mode().IsRegular()) {
-		if f, err := local.OpenInput(ctx, name); err == nil {
-			return f.Object, name, nil
-		}
-	}
-	f, called, err := job.OpenInput(ctx, name, os.Stdin) // copies a stream, or explains the error
-	return local.Of(f), called, err
 }

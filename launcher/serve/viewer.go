@@ -62,7 +62,8 @@ func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
 		bands = append(bands, strconv.Itoa(b))
 	}
 	return writeJSON(w, http.StatusOK, map[string]any{
-		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "page": look.Page, "bands": strings.Join(bands, ","), "scale": scale,
+		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "places": v.picture.Places,
+		"page": look.Page, "bands": strings.Join(bands, ","), "scale": scale,
 	})
 }
 

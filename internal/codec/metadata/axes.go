@@ -83,6 +83,17 @@ func (m Metadata) pixelAxes() (x, y Axis) {
 	return Axis{Step: s.X, Unit: s.Unit}, Axis{Step: s.Y, Unit: s.Unit}
 }
 
+// BandNames returns the name of each stored band, or "" where it has none.
+func (m Metadata) BandNames(bands int) []string {
+	names := make([]string, bands)
+	for i, c := range m.planeAxes().Channels {
+		if i < bands {
+			names[i] = c.Name
+		}
+	}
+	return names
+}
+
 // planeAxes returns what m says about its one plane, with a channel for each stored band that it describes.
 func (m Metadata) planeAxes() (a Axes) {
 	a.X, a.Y = m.pixelAxes()

@@ -31,22 +31,39 @@ export const choices = element("div", { class: "look" }, bands,
   element("div", {}, labelled("Black", black), labelled("White", white), element("label", {}, auto, "Auto")));
 
 /**
- * @param {{pages: number, page: number, bands: string, scale: string}} start has the presets of the command line
+ * @param {{pages: number, places: ?number[][], page: number, bands: string, scale: string}} start has the
+ *   presets of the command line
  * @param {() => void} show is called after each choice
  */
-export function startLook({ pages, page, bands: chosen, scale }, show) {
+export function startLook({ pages, places, page, bands: chosen, scale }, show) {
   Object.assign(look, { page: String(page), bands: chosen, scale });
   changed = show;
-  if (pages < 2) return;
+  const named = places?.length === pages;
+  const all = named ? places : Array.from({ length: pages }, (_, n) => [n]);
+  const at = [...all[page - 1]];
+  const sliders = (named ? ["Z", "Channel", "Time"] : ["Plane"]).map((name, axis) =>
+    slider(name, 1 + all.reduce((most, place) => Math.max(most, place[axis]), 0), at[axis] + 1, (value) => {
+      at[axis] = value - 1;
+      set("page", String(1 + all.findIndex((place) => place.every((n, i) => n === at[i]))));
+    })).filter(Boolean);
+  (sliders.find((s) => s.dataset.axis === "Channel") ?? sliders.at(-1))?.append(planeName);
+  choices.prepend(...sliders);
+}
+
+/**
+ * slider returns the controls for an axis of a stack, unless it has only one plane.
+ * @type {(name: string, size: number, value: number, moved: (value: number) => void) => HTMLElement | false}
+ */
+function slider(name, size, value, moved) {
   const inputs = ["number", "range"].map((type) => element("input", {
-    type, min: 1, max: pages, value: page, required: type === "number", "aria-label": type === "range" && `Plane, from 1 to ${pages}`,
+    type, min: 1, max: size, value, required: type === "number", "aria-label": type === "range" && `${name}, from 1 to ${size}`,
     oninput: ({ target }) => {
       if (!target.validity.valid) return;
       inputs.find((other) => other !== target).value = target.value;
-      set("page", String(target.valueAsNumber));
+      moved(target.valueAsNumber);
     },
   }));
-  choices.prepend(element("div", { class: "plane" }, labelled("Plane", inputs[0]), `of ${pages}`, inputs[1], planeName));
+  return size > 1 && element("div", { class: "plane", "data-axis": name }, labelled(name, inputs[0]), `of ${size}`, inputs[1]);
 }
 
 /** @param {import("./tiles.js").Plane} p the plane that is shown now */

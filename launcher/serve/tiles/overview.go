@@ -90,7 +90,7 @@ func (o *overview) pass() error {
 	ctx, stop := context.WithCancelCause(pl.ctx)
 	defer stop(nil)
 	what := pl.read
-	what.Level = o.levels[0].number
+	what.Level, what.Memory = o.levels[0].number, pl.picture.Memory/4
 	r, err := pl.picture.open(ctx, what) // tiles keep their own reader
 	if err != nil {
 		return err

@@ -40,6 +40,8 @@ type Look struct {
 type Picture struct {
 	Config
 	Pages int
+	// Places has the z, channel and time of each page, from 0. It is nil if the file does not say them.
+	Places [][3]int
 
 	firstPage int // for raster.Options: 0 finds the picture of a slide
 	cache     *cache
@@ -62,7 +64,9 @@ func Open(ctx context.Context, c Config) (*Picture, error) {
 	workers := min(max(2, runtime.GOMAXPROCS(0)), 6)
 	p := &Picture{Config: c, cache: newCache(c.Memory / 2), turns: make(chan struct{}, workers)}
 	p.ctx, p.stop = context.WithCancel(ctx)
-	p.Read.Memory, p.Read.Block, p.Read.Scratch = c.Memory/4, c.Memory/64, c.Scratch
+	// The readers of all levels stay open, so each gets little memory for caches of its own.
+	p.Read.Memory, p.Read.Spare = c.Memory/32, max(c.Memory/4, c.Read.Spare)
+	p.Read.Block, p.Read.Scratch = c.Memory/64, c.Scratch
 	if err := p.begin(); err != nil {
 		p.Close()
 		return nil, err
@@ -82,23 +86,23 @@ func (p *Picture) begin() error {
 	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && len(v.shown) == 0 {
 		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
 	}
+	top := v.top()
+	for finished := top.origin.pixels() > quickPixels; !finished; {
+		t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0, nil)
+		if err != nil {
+			return err
+		}
+		finished = t.Finished
+	}
 	for _, notice := range append(slices.Clip(v.notices), v.advice()) {
 		if notice != "" {
 			p.Log.Warn(notice)
 		}
 	}
-	top := v.top()
 	if top.overview != nil {
 		top.overview.start()
 	}
-	if top.origin.pixels() > quickPixels {
-		return nil
-	}
-	for {
-		if t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0, nil); err != nil || t.Finished {
-			return err
-		}
-	}
+	return nil
 }
 
 func (p *Picture) countPages() (err error) {
@@ -110,7 +114,9 @@ func (p *Picture) countPages() (err error) {
 		first, err = raster.FirstPages(file)
 		p.Pages = len(first)
 	default:
-		p.Pages, err = raster.Pages(file)
+		if p.Pages, err = raster.Pages(file); p.Pages > 1 {
+			p.Places = places(file, p.Pages)
+		}
 		if p.Read.Page == 0 {
 			r, err := p.open(p.ctx, raster.Options{Bands: []int{1}})
 			if err == nil {
@@ -124,6 +130,17 @@ func (p *Picture) countPages() (err error) {
 	}
 	p.Pages = max(p.Pages, p.Read.Page) // the label of a slide may follow its pages
 	return nil
+}
+
+func places(file storage.File, pages int) (all [][3]int) {
+	planes, err := raster.Planes(file, raster.Options{})
+	if err != nil || planes.Guessed || len(planes.Places) != pages {
+		return nil // pages are then chosen by their number
+	}
+	for _, at := range planes.Places {
+		all = append(all, [3]int{at.Z, at.C, at.T})
+	}
+	return all
 }
 
 // First returns the Look that the options ask for.
@@ -141,11 +158,11 @@ func (p *Picture) Close() {
 	p.closing.Wait()
 }
 
-// open returns a reader of the page, bands, level and depth in what. It keeps alpha and missing samples.
+// open returns a reader of the page, bands, level, depth and memory in what. It keeps alpha and missing samples.
 func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader, error) {
 	o := p.Read
 	o.Page, o.Bands, o.Level, o.Depth = what.Page, what.Bands, what.Level, cmp.Or(what.Depth, raster.DepthKeep)
-	o.Scale, o.Nodata = nil, cmp.Or(o.Nodata, raster.NodataFile)
+	o.Scale, o.Nodata, o.Memory = nil, cmp.Or(o.Nodata, raster.NodataFile), max(o.Memory, what.Memory)
 	if o.Background == nil {
 		o.Alpha = raster.AlphaKeep
 	}
@@ -208,7 +225,7 @@ func (p *Picture) view(l Look) (view, error) {
 }
 
 // The latest planes always stay, so that two windows can show different ones. Others stay if they cost little.
-const leastPlanes, mostPlanes = 2, 16
+const leastPlanes, mostPlanes = 2, 8
 
 // shrink closes the planes that there is no room for.
 func (p *Picture) shrink() {

@@ -120,11 +120,11 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 	}
 	in := r.Info()
 	pl.stored, pl.samples, pl.meta, pl.filter = r.Stored(), samplesOf(in), in.Meta, pyramid.Average
-	if pl.stored.Palette && len(pl.read.Bands) > 0 || !in.Type.IsFloat() && in.Type.Bytes() >= 4 {
+	if in.Labels || pl.stored.Palette && len(pl.read.Bands) > 0 || !in.Type.IsFloat() && in.Type.Bytes() >= 4 {
 		pl.filter = pyramid.Nearest // the average of two classes would be a third one
 	}
 	if pl.names == nil {
-		pl.names = make([]string, pl.stored.Bands)
+		pl.names = in.Meta.BandNames(pl.stored.Bands)
 	}
 	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
 	if len(pl.meta.ICC) > mostICC {

@@ -53,9 +53,25 @@ func (f *manyRun) find(ctx context.Context, found folder.Find, unreadable func(p
 			return wrong(err)
 		}
 	}
+	if (raster.Output{Format: f.recipe.Format}).InBlocks() || f.recipe.Asked() {
+		found = withoutTiles(found)
+	}
 	var err error
 	f.foreign, err = folder.Walk(ctx, f.Input, f.into, found, unreadable)
 	return wrong(err)
+}
+
+// withoutTiles leaves out the tiles of Deep Zooms, which may be results of earlier jobs. Jobs that write no
+// pyramids take them as pictures.
+func withoutTiles(found folder.Find) folder.Find {
+	return func(path, name string) error {
+		if stem, ok := strings.CutSuffix(filepath.Dir(filepath.Dir(path)), "_files"); ok {
+			if _, err := os.Stat(stem + ".dzi"); err == nil {
+				return nil
+			}
+		}
+		return found(path, name)
+	}
 }
 
 // foundPicture has the arguments of a folder.Find.

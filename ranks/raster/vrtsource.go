@@ -2,6 +2,7 @@ package raster
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"image"
@@ -85,7 +86,7 @@ func blame(s *vrt.File, err error) error {
 
 // open opens the source's file, or one beside it, for the samples that GDAL reads. choose gets the header as
 // the format has parsed it, and returns the bands and whether the mask or key follows them.
-func (s *source) open(ending string, level int, choose func(*header) (bands []int, mask bool, err error)) (*Reader, error) {
+func (s *source) open(ending string, level int, choose func(*header, storage.File) (bands []int, mask bool, err error)) (r *Reader, err error) {
 	outer := s.mosaic.options
 	if outer.nest.depth >= maxNesting {
 		return nil, errNesting
@@ -98,6 +99,11 @@ func (s *source) open(ending string, level int, choose func(*header) (bands []in
 	if err != nil {
 		return nil, err
 	}
+	defer func() {
+		if r == nil { // also after a panic of a decoder, from which Reader recovers
+			f.Close()
+		}
+	}()
 	o := Options{
 		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict,
 		Page: 1, Level: level, Depth: DepthKeep, Measures: true, Strip: true, Alpha: AlphaKeep,
@@ -111,7 +117,7 @@ func (s *source) open(ending string, level int, choose func(*header) (bands []in
 		if h.Format == "gif" && l.Palette == nil {
 			return errors.New("unsupported GIF whose first frame does not fill the picture; convert it with gdal_translate")
 		}
-		if o.Bands, mask, err = choose(h); isConverted(*l) {
+		if o.Bands, mask, err = choose(h, f); isConverted(*l) {
 			o.Bands = nil
 		}
 		if !Named(h.Format).Data {
@@ -123,11 +129,7 @@ func (s *source) open(ending string, level int, choose func(*header) (bands []in
 		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata = nil, false, 0, false, ""
 		return err
 	}
-	r, err := open(f, o)
-	if err != nil {
-		f.Close()
-	}
-	return r, err
+	return open(f, o)
 }
 
 // isConverted reports whether GDAL gives a file's colours as RGB and opaque alpha, not as they are stored.
@@ -141,9 +143,9 @@ func (s *source) prepare() error {
 		return nil
 	}
 	var first header
-	r, err := s.open("", 0, func(h *header) ([]int, bool, error) {
+	r, err := s.open("", 0, func(h *header, file storage.File) ([]int, bool, error) {
 		first = *h
-		err := s.chooseBands(h)
+		err := s.chooseBands(h, file)
 		return s.bands, s.mask == innerMask, err
 	})
 	if err != nil {
@@ -184,7 +186,7 @@ func storedBands(l samples.Layout) (dtype.Type, int) {
 }
 
 // chooseBands compares a header with what the VRT says, and decides what is read.
-func (s *source) chooseBands(h *header) error {
+func (s *source) chooseBands(h *header, file storage.File) error {
 	l, masks := h.stored, false
 	kind, n := storedBands(l)
 	s.bands, s.mask = nil, noMask
@@ -202,6 +204,8 @@ func (s *source) chooseBands(h *header) error {
 	}
 	switch {
 	case !masks:
+	case h.Format == "jpeg" && hasAppendedMask(file):
+		return errors.New("unsupported JPEG with GDAL's mask after its data; convert it to TIFF with gdal_translate")
 	case l.Masked || l.Key != nil:
 		s.mask = innerMask
 	default:
@@ -222,7 +226,23 @@ func (s *source) chooseBands(h *header) error {
 	return nil
 }
 
-func firstBand(*header) ([]int, bool, error) { return []int{1}, false, nil }
+// hasAppendedMask reports whether a JPEG ends with the offset of its end marker, as it does after a mask.
+func hasAppendedMask(f storage.File) bool {
+	var b [4]byte
+	info, err := f.Stat()
+	if err != nil {
+		return false // reading fails too
+	}
+	_, _ = f.ReadAt(b[:], info.Size-4)
+	end := int64(binary.LittleEndian.Uint32(b[:]))
+	if end < info.Size/2 || end > info.Size-4 {
+		return false
+	}
+	_, _ = f.ReadAt(b[:2], end-2)
+	return string(b[:2]) == "\xff\xd9"
+}
+
+func firstBand(*header, storage.File) ([]int, bool, error) { return []int{1}, false, nil }
 
 // alphaMasks reports whether GDAL takes alpha for the mask of the other bands.
 func alphaMasks(l samples.Layout) bool {
@@ -240,11 +260,11 @@ func (s *source) chooseLevel(h *header) error {
 		s.level = vrt.Level(h.levels, s.reduction)
 		return nil
 	}
-	r, err := s.open(levelsEnding, 0, func(h *header) ([]int, bool, error) {
+	r, err := s.open(levelsEnding, 0, func(h *header, f storage.File) ([]int, bool, error) {
 		if sizes = append(sizes, h.levels...); h.levels == nil {
 			sizes = append(sizes, [2]int{h.Width, h.Height})
 		}
-		return firstBand(h)
+		return firstBand(h, f)
 	})
 	switch {
 	case err == nil:
@@ -368,7 +388,7 @@ type decoder struct {
 
 func (s *source) newDecoder() (d *decoder, err error) {
 	d = &decoder{key: s.key}
-	d.Reader, err = s.open(s.ending, s.level, func(*header) ([]int, bool, error) { return s.bands, s.mask == innerMask, nil })
+	d.Reader, err = s.open(s.ending, s.level, func(*header, storage.File) ([]int, bool, error) { return s.bands, s.mask == innerMask, nil })
 	if err != nil {
 		return nil, err
 	}

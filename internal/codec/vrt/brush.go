@@ -110,7 +110,7 @@ func (b *Brush) run(dst, src []byte) {
 				d[i] = s[k]
 			}
 		}
-	case dense && !b.Keyed && b.unscaled() && union(from.Type, b.Band) == b.Band:
+	case dense && !b.Keyed && b.unscaled() && holds(b.Band, from.Type):
 		dtype.Convert(dst, to.Type, src, from.Type, 1, 0)
 	default:
 		copies := b.copies()
@@ -128,7 +128,7 @@ func (b *Brush) run(dst, src []byte) {
 
 // single reports whether GDAL computes with float32.
 func (b *Brush) single() bool {
-	return union(b.Band, dtype.Float32) == dtype.Float32 && (b.Src.Type.IsFloat() || b.Src.Type.Bytes() <= 2)
+	return holds(dtype.Float32, b.Band) && (b.Src.Type.IsFloat() || b.Src.Type.Bytes() <= 2)
 }
 
 func (b *Brush) isKey(v float64) bool {

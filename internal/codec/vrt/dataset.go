@@ -6,6 +6,7 @@ import (
 	"image/color"
 	"io"
 	"math"
+	"slices"
 	"strings"
 
 	"halorun/internal/codec/metadata"
@@ -70,6 +71,7 @@ func Parse(src io.ReaderAt, size int64) (*Dataset, error) {
 	for _, n := range bands {
 		d.addBand(n, &p)
 	}
+	d.Type = union(d.Bands)
 	if mask := root.child("MaskBand").child("VRTRasterBand"); mask != nil {
 		d.Masked, bands = true, append(bands, mask)
 	}
@@ -108,10 +110,7 @@ func (d *Dataset) addBand(n *node, p *numbers) {
 	if n.child("MaskBand") != nil {
 		p.err = cmp.Or(p.err, unsupported("a MaskBand for a single band"))
 	}
-	if len(d.Bands) == 0 {
-		d.Type = t
-	}
-	d.Type, d.Bands = union(d.Type, t), append(d.Bands, b)
+	d.Bands = append(d.Bands, b)
 	d.Meta.Bands = append(d.Meta.Bands, metadata.GDALBand{
 		Description: n.get("Description"), Unit: n.get("UnitType"), Scale: p.number(n, "Scale", 1), Offset: p.number(n, "Offset", 0), Items: d.items(n),
 	})
@@ -162,14 +161,15 @@ func typeNamed(name string) (dtype.Type, error) {
 	return t, nil
 }
 
-// union returns the smallest type that holds the samples of two types, or Float64 if there is none.
-func union(a, b dtype.Type) dtype.Type {
-	holds := func(t, other dtype.Type) bool {
-		wider := t.Bytes() > other.Bytes()
-		return t == other || wider && (t.IsFloat() || !other.IsFloat() && (t.IsSigned() || !other.IsSigned()))
-	}
-	for _, t := range [...]dtype.Type{a, b, dtype.Int16, dtype.Int32, dtype.Int64} {
-		if holds(t, a) && holds(t, b) {
+// holds reports whether t has all samples of another type.
+func holds(t, other dtype.Type) bool {
+	return t == other || t.Bytes() > other.Bytes() && (t.IsFloat() || !other.IsFloat() && (t.IsSigned() || !other.IsSigned()))
+}
+
+// union returns the smallest type that holds the samples of all bands, or Float64 if there is none.
+func union(bands []Band) dtype.Type {
+	for _, t := range [...]dtype.Type{dtype.Uint8, dtype.Int8, dtype.Uint16, dtype.Int16, dtype.Uint32, dtype.Int32, dtype.Float32, dtype.Uint64, dtype.Int64} {
+		if !slices.ContainsFunc(bands, func(b Band) bool { return !holds(t, b.Type) }) {
 			return t
 		}
 	}

@@ -196,10 +196,10 @@ func (d *Dataset) Reduction(l *Layer) float64 {
 
 // Level returns which of the sizes of a file GDAL reads for a Reduction. The first one is the full size.
 func Level(sizes [][2]int, reduction float64) (level int) {
-	const coarser = 1.2 // than the picture, at most
+	const coarser, margin = 1.2, 0.1 // than the picture, at most; GDAL 3.6 has no margin
 	best := 1.
 	for i, s := range sizes {
-		if by := min(float64(sizes[0][0])/float64(s[0]), float64(sizes[0][1])/float64(s[1])); by > best && by < reduction*coarser {
+		if by := min(float64(sizes[0][0])/float64(s[0]), float64(sizes[0][1])/float64(s[1])); by > best && by < float64(reduction*coarser)+margin {
 			level, best = i, by
 		}
 	}

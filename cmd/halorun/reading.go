@@ -15,7 +15,7 @@ func readFlags() []cli.Flag {
 		&cli.StringFlag{Name: "geometry", Usage: "size of a raw 8-bit INPUT: `G` is WIDTHxHEIGHTxCHANNELS[:OFFSET], OFFSET in bytes"},
 		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a TIFF, from 1; all: write each page to the folder OUTPUT, or all to one TIFF or OME-Zarr"}, allPages).
 			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*)$`),
-		cmdline.OneOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a TIFF stack, or all pages if it has no axes, to their `max`, mean or median; --page then counts the results"},
+		cmdline.OneOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a TIFF or Zarr stack, or all pages if it has no axes, to their `max`, mean or median; --page then counts the results"},
 			raster.ProjectMax, raster.ProjectMean, raster.ProjectMedian),
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),

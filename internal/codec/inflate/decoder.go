@@ -4,6 +4,7 @@
 package inflate
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math/bits"
@@ -47,12 +48,13 @@ type progress struct {
 	length   int  // bytes that remain of a match or of a stored block
 	distance int  // of the match; not yet checked
 	sum      uint32
+	bare     bool // the data has neither header nor checksum
 }
 
 // Decode fills dst with the first bytes that src holds. If the data ends there, too, and has a
 // checksum, that is verified. Other damage after these bytes is ignored.
 func (d *Decoder) Decode(dst, src []byte) error {
-	switch err := d.decodeBytes(dst, src); {
+	switch err := d.decodeBytes(dst, src, streamHeader); {
 	case d.at == len(dst) && err != ErrChecksum:
 		return nil
 	case err == io.EOF:
@@ -63,8 +65,13 @@ func (d *Decoder) Decode(dst, src []byte) error {
 }
 
 // DecodeAll is Decode for data that must fill dst exactly, and end with its checksum.
-func (d *Decoder) DecodeAll(dst, src []byte) error {
-	switch err := d.decodeBytes(dst, src); {
+func (d *Decoder) DecodeAll(dst, src []byte) error { return d.decodeAll(dst, src, streamHeader) }
+
+// DecodeBare is DecodeAll for deflate data without zlib's header and checksum.
+func (d *Decoder) DecodeBare(dst, src []byte) error { return d.decodeAll(dst, src, blockHeader) }
+
+func (d *Decoder) decodeAll(dst, src []byte, first stage) error {
+	switch err := d.decodeBytes(dst, src, first); {
 	case err == errFull:
 		return ErrLong
 	case err != io.EOF:
@@ -75,8 +82,8 @@ func (d *Decoder) DecodeAll(dst, src []byte) error {
 	return nil
 }
 
-func (d *Decoder) decodeBytes(dst, src []byte) error {
-	d.progress = progress{input: input{in: src, err: io.EOF}, out: dst, sum: 1}
+func (d *Decoder) decodeBytes(dst, src []byte, first stage) error {
+	d.progress = progress{input: input{in: src, err: io.EOF}, out: dst, sum: 1, stage: first, bare: first != streamHeader}
 	err := d.decode()
 	d.in, d.out = nil, nil
 	return err
@@ -97,6 +104,9 @@ func (d *Decoder) decode() (err error) {
 			err = d.coded()
 		}
 		err = d.unlessShort(err)
+	}
+	if d.bare {
+		return cmp.Or(err, io.EOF)
 	}
 	d.sum = Adler(d.sum, d.out[from:d.at])
 	if err != nil {

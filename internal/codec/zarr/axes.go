@@ -50,6 +50,9 @@ func (a *axisName) UnmarshalJSON(text []byte) error {
 
 func (a axisName) role() role {
 	named := slices.IndexFunc(roleNames[:], func(names string) bool { return slices.Contains(strings.Fields(names), strings.ToLower(a.Name)) })
+	if a.Type == "space" && (role(named) == timeRole || role(named) == bandRole) {
+		return otherRole
+	}
 	return cmp.Or(map[string]role{"time": timeRole, "channel": bandRole}[a.Type], role(max(0, named)))
 }
 

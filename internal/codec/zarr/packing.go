@@ -11,6 +11,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -40,7 +41,7 @@ const streamBytes = 20 << 20
 
 var compressors = map[string]*compressor{
 	"blosc": {part: (*blosc.Decoder).Decode},
-	"gzip":  {whole: gunzip, stream: func(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }},
+	"gzip":  {whole: gunzip, stream: gzipStream},
 	"lz4":   {whole: unpackLZ4},
 	"zlib":  {whole: blosc.Zlib, stream: func(r io.Reader) (io.ReadCloser, error) { return io.NopCloser(inflate.NewReader(r)), nil }},
 	"zstd": {whole: blosc.Zstd, stream: func(r io.Reader) (io.ReadCloser, error) {
@@ -184,8 +185,21 @@ func readStream(open func(io.Reader) (io.ReadCloser, error), src io.Reader, dst 
 	return err
 }
 
+func gzipStream(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }
+
+var inflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
+
+// gunzip leaves optional headers, several members and all errors to the library, which takes three times as long.
 func gunzip(dst, src []byte) error {
-	return readStream(func(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }, bytes.NewReader(src), dst, 0, len(dst))
+	const header, trailer = 10, 8
+	if end := len(src) - trailer; end > header && bytes.HasPrefix(src, []byte{0x1f, 0x8b, 8, 0}) {
+		d := inflaters.Get().(*inflate.Decoder)
+		defer inflaters.Put(d)
+		if d.DecodeBare(dst, src[header:end]) == nil && binary.LittleEndian.Uint64(src[end:]) == uint64(len(dst))<<32|uint64(crc32.ChecksumIEEE(dst)) {
+			return nil
+		}
+	}
+	return readStream(gzipStream, bytes.NewReader(src), dst, 0, len(dst))
 }
 
 // unpackLZ4 decodes the format of numcodecs, in which the decoded size precedes a block.

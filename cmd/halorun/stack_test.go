@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
+	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/storagetest"
 )
 
 // A stack has the same bytes for any ranks and after a kill, which costs no finished page.
@@ -44,6 +47,46 @@ func TestStackInOneFile(t *testing.T) {
 	got, _ := os.ReadFile(filepath.Join(e.dir, "two.tif"))
 	if status != 0 || *r.Pictures != (job.PicturesReport{Resumed: 2}) || !bytes.Equal(got, want) {
 		t.Errorf("status %d, %+v, or other bytes; %s", status, r.Pictures, stderr)
+	}
+	if left, _ := filepath.Glob(filepath.Join(e.dir, ".*")); len(left) > 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
+
+// An OME-Zarr gets all planes without --page, with the same bytes for any ranks and after a kill. Its axes
+// reach an OME-TIFF.
+func TestStackInZarr(t *testing.T) {
+	t.Parallel()
+	e := &earlier{T: t, dir: t.TempDir()}
+	e.state = filepath.Join(e.dir, "state")
+	in := stackOf(`<OME><Image><Pixels SizeT="2" TimeIncrement="30" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`)
+	if err := os.WriteFile(filepath.Join(e.dir, "in.tif"), in, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	tree := func(name string) map[string]string {
+		return storagetest.Tree(t, local.Store{}, filepath.Join(e.dir, name))
+	}
+	if status, _, _, stderr := e.run("run", "-n", "1", "in.tif", "one.zarr", "invert"); status != 0 || tree("one.zarr")["0/c/1/0/0"] == "" {
+		t.Fatal(stderr)
+	}
+	if status, _, _, stderr := e.run("run", "in.tif", "one.zarr", "invert"); status != exitUsage {
+		t.Errorf("without --overwrite: status %d; %s", status, stderr)
+	}
+	_, _, _, stderr := e.run("run", "-n", "2", "--inject", "kill:at=rename", "in.tif", "two.zarr", "invert")
+	list, _ := jobs.List(filepath.Join(e.state, "halorun", "jobs"))
+	if _, err := os.Stat(filepath.Join(e.dir, "two.zarr")); err == nil || len(list) != 1 {
+		t.Fatalf("after the kill: %v, %v; %s", err, list, stderr)
+	}
+	status, r, _, stderr := e.run("resume", list[0].ID)
+	if status != 0 || *r.Pictures != (job.PicturesReport{Resumed: 2}) || !maps.Equal(tree("two.zarr"), tree("one.zarr")) {
+		t.Errorf("status %d, %+v, or other bytes; %s", status, r.Pictures, stderr)
+	}
+	_, _, _, stderr = e.run("run", "-n", "1", "--pyramid", "two.zarr", "back.ome.tif")
+	back, _ := os.ReadFile(filepath.Join(e.dir, "back.ome.tif"))
+	for _, fact := range []string{`SizeT="2"`, `TimeIncrement="30"`, `PhysicalSizeX="0.5"`} {
+		if !bytes.Contains(back, []byte(fact)) {
+			t.Errorf("the OME-TIFF lacks %s; %s", fact, stderr)
+		}
 	}
 	if left, _ := filepath.Glob(filepath.Join(e.dir, ".*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)

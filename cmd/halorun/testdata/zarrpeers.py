@@ -16,7 +16,7 @@ from ome_zarr.reader import Reader
 
 
 def run(*args: str) -> None:
-    subprocess.run([sys.argv[1], "run", "--quiet", "--checkpoint", "off", *args], check=True)
+    subprocess.run([sys.argv[1], "run", "--quiet", "--overwrite", "--checkpoint", "off", *args], check=True)
 
 
 def noise(shape: tuple[int, ...], dtype: str) -> np.ndarray:
@@ -48,8 +48,8 @@ def check(name: str, want: np.ndarray, axes: str, scale: list[float], origin: li
             assert_array_equal(got, want, where, strict=True)
         assert got.shape == want.shape[:-2] + tuple(max(1, side >> level) for side in want.shape[-2:])
 
-        run("--input-level", str(level), "--format", "ome-tiff", name, "level.ome.tif")
-        with tifffile.TiffFile("level.ome.tif") as file:
+        run("--input-level", str(level), "--page", "all", name, "level.tif")
+        with tifffile.TiffFile("level.tif") as file:
             own, order = file.asarray(), file.series[0].axes.lower().replace("s", "c")
         assert_array_equal(own.transpose([order.index(a) for a in axes]), got, where, strict=True)
 
@@ -64,7 +64,7 @@ def pictures(version: list[str], compressions: list[str]) -> None:
     for i, dtype in enumerate(types):
         want = noise((1 + i % 4, 67 + i, 131 - i), dtype).squeeze()
         tifffile.imwrite("in.tif", want, photometric="minisblack", planarconfig="separate" if want.ndim > 2 else None)
-        run(*version, "--overwrite", "--block", "32", "--compression", compressions[i % len(compressions)], "in.tif", "one.zarr")
+        run(*version, "--block", "32", "--compression", compressions[i % len(compressions)], "in.tif", "one.zarr")
         check("one.zarr", want, "cyx"[-want.ndim:], [1.0] * want.ndim, [0.0] * want.ndim)
 
 
@@ -77,9 +77,9 @@ def stacks(version: list[str]) -> None:
     tifffile.imwrite("imagej.tif", want.swapaxes(1, 2), imagej=True, resolution=(4, 2), metadata={
         "axes": "TZCYX", "unit": "um", "spacing": 2, "finterval": 30, "Labels": names * 8,
     })
-    run("--overwrite", "in.ome.tif", "first.zarr")
+    run("in.ome.tif", "first.zarr")
     for source, y, x in ("in.ome.tif", -7, 100), ("imagej.tif", 0, 0), ("first.zarr", -7, 100):
-        run(*version, "--overwrite", "--block", "32", source, "stack.zarr")
+        run(*version, "--block", "32", source, "stack.zarr")
         ome = check("stack.zarr", want, "tczyx", [30, 1, 2, 0.5, 0.25], [0, 0, 0, y, x])
         assert [a.get("unit") for a in ome["multiscales"][0]["axes"]] == ["second", None] + 3 * ["micrometer"]
         assert [c["label"] for c in ome["omero"]["channels"]] == names, source

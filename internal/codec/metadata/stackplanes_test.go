@@ -1,0 +1,63 @@
+package metadata
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+)
+
+// Descriptions of four pages, with their places as z, c and t, or "" if they are no stack.
+var describedPlanes = map[string]string{
+	"":                                   "[{0 0 0} {1 0 0} {2 0 0} {3 0 0}]",
+	"ImageJ=1\nchannels=2\nframes=2\n":   "[{0 0 0} {0 1 0} {0 0 1} {0 1 1}]",
+	"ImageJ=1\nchannels=3\n":             "",
+	`{"shape":[2,2,5,5],"axes":"CZYX"}`:  "[{0 0 0} {1 0 0} {0 1 0} {1 1 0}]",
+	`{"shape":[2,2,5,5],"axes":"QTYX"}`:  "[{0 0 0} {0 0 1} {1 0 0} {1 0 1}]",
+	`{"shape":[2,2,5,5],"axes":"EZYX"}`:  "",
+	"<PerkinElmer-QPI-ImageDescription>": "[{0 0 0} {0 1 0} {0 2 0} {0 3 0}]",
+
+	`<OME><Image><Pixels DimensionOrder="XYTZC" SizeZ="2" SizeT="2"/></Image></OME>`:                                      "[{0 0 0} {0 0 1} {1 0 0} {1 0 1}]",
+	`<OME><Image><Pixels SizeZ="2"><TiffData/></Pixels></Image><Image><Pixels><TiffData IFD="2"/></Pixels></Image></OME>`: "",
+}
+
+func TestReadPlanes(t *testing.T) {
+	for text, want := range describedPlanes {
+		p, err := ReadPlanes([]byte(text), []int{0, 1, 2, 3}, 1)
+		if (err != nil) != (want == "") || err == nil && fmt.Sprint(p.Places) != want {
+			t.Errorf("%s: %v, %v", text, p.Places, err)
+		}
+	}
+}
+
+// Whatever a description says, pages fill their stack, and axes have only numbers that JSON can hold.
+func FuzzPlanes(f *testing.F) {
+	for text := range describedPlanes {
+		f.Add([]byte(text))
+	}
+	f.Add([]byte(`<OME><Image><Pixels PhysicalSizeX="1e308" PhysicalSizeY="2"><Channel Color="-1"/><Plane PositionX="1e308"/></Pixels></Image></OME>`))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		p, err := ReadPlanes(text, []int{0, 1, 2, 3}, 1)
+		if err == nil && p.Z.Size*p.Channels()*p.T.Size != 4 {
+			t.Errorf("%+v", p)
+		}
+		m := FromAxes(Axes{Channels: make([]Channel, 1)}, 1, 1, 0)
+		m.setDescription(text)
+		m, _ = m.WithAxes("", m, Placement{4, 0, 8, 0, 4, 8})
+		if _, err := json.Marshal([]any{m.Axes, p}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Pixel size and position follow a crop and a resize, and a mirror loses the position.
+func TestAxesFollowPixels(t *testing.T) {
+	read := FromAxes(Axes{X: Axis{Step: 2, Origin: 101, Unit: "µm"}, Y: Axis{Step: 3, Unit: "µm"}, Channels: make([]Channel, 1)}, 50, 50, 0)
+	for p, want := range map[Placement]Axis{
+		Identity: {Step: 2, Origin: 101, Unit: "µm"}, {4, 0, 10, 0, 4, 0}: {Step: 8, Origin: 124, Unit: "µm"}, {0, 1, 0, 1, 0, 0}: {Step: 3, Unit: "µm"},
+	} {
+		m, _ := read.Placed(p, 10, 10)
+		if m, notices := m.WithAxes("", read, p); m.Axes.X != want || (len(notices) > 0) != (want.Origin == 0) {
+			t.Errorf("%v: %+v, %q", p, m.Axes.X, notices)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package raster
+
+import (
+	"bytes"
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/kernels/dtype"
+	"halorun/ranks/storage/local"
+)
+
+// Both versions of OME-Zarr keep all samples, also in chunks that are left out.
+func TestZarrKeepsSamples(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	for i, typ := range slices.Concat(allTypes, allTypes) {
+		o := Output{Width: 1 + random.IntN(70), Height: 1 + random.IntN(40), Channels: 1 + random.IntN(5), Type: typ, Tiling: Tiling{Block: 16}, Scratch: temporary}
+		o.Format, o.Nodata = []string{"ome-zarr", "ome-zarr-0.4"}[i/len(allTypes)], []dtype.Nodata{"", "7", ""}[i%3]
+		all := o.writes().Compressions
+		o.Compression, o.Level = all[i%len(all)].Name, all[i%len(all)].Least
+		want, fill := newPixels(o.Width, o.Height, o.PixelBytes()), float64(7*len(o.Nodata))
+		for y, row := range want.rows(0, o.Height) {
+			for x := range o.Width * o.Channels {
+				if typ.Set(row, x, fill); x/o.Channels >= 16 || y >= 16 {
+					typ.Set(row, x, 100*random.Float64())
+				}
+			}
+		}
+		in, err := local.OpenInput(t.Context(), draftOf(t, o, want.rows(0, o.Height)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Open(in, "", Options{MaxPixels: 1 << 20, Depth: DepthKeep})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := readAll(t, r); !bytes.Equal(got.data, want.data) || r.Info().Type != typ {
+			t.Errorf("%+v: other samples", o)
+		}
+		r.Close()
+	}
+}
+
+// Viewers show 12 bits in their own range, and levels of odd sizes on the same ground.
+func TestZarrTellsViewers(t *testing.T) {
+	t.Parallel()
+	o := Output{Width: 33, Height: 2, Channels: 1, Type: dtype.Uint16, Nodata: "65535", Format: "ome-zarr-0.4", Tiling: Tiling{Block: 16, Filter: pyramid.Nearest}, Scratch: temporary}
+	o.Meta.Axes = &metadata.Axes{X: metadata.Axis{Step: 16, Origin: 108, Unit: "µm"}}
+	row := slices.Concat(bytes.Repeat([]byte{100, 0}, 11), bytes.Repeat([]byte{0xff, 0x0f}, 11), bytes.Repeat([]byte{0xff}, 22))
+	var got struct {
+		Multiscales [1]struct {
+			Datasets [2]struct{ CoordinateTransformations [2]map[string]json.RawMessage }
+		}
+		Omero struct {
+			Channels [1]struct{ Window struct{ Start, End int } }
+		}
+	}
+	if err := json.Unmarshal(filesIn(t, draftOf(t, o, [][]byte{row, row}))[".zattrs"], &got); err != nil {
+		t.Fatal(err)
+	}
+	if w := got.Omero.Channels[0].Window; w.Start != 100 || w.End != 4095 {
+		t.Errorf("window %v", w)
+	}
+	level := got.Multiscales[0].Datasets[1].CoordinateTransformations
+	if place, _ := json.Marshal([]any{level[0]["scale"], level[1]["translation"]}); string(place) != "[[2,33],[0.5,116.5]]" {
+		t.Errorf("scale and translation %s", place)
+	}
+}
+
+func BenchmarkZarrBlock(b *testing.B) {
+	for _, compression := range []string{"none", "zstd"} {
+		b.Run(compression, func(b *testing.B) {
+			p := draw(4096, 512, 3, 1)
+			o := p.output("ome-zarr")
+			if err := o.SetCompression(compression); err != nil {
+				b.Fatal(err)
+			}
+			c, rows, sizes := o.Blocks().Container, p.rows(0, p.height), make([]uint32, 3)
+			var dst []byte
+			b.ReportAllocs()
+			b.SetBytes(int64(len(p.data)))
+			for b.Loop() {
+				dst, _ = c.Encode(dst[:0], sizes, pyramid.Block{}, rows)
+			}
+		})
+	}
+}

@@ -187,6 +187,9 @@ func (r Recipe) Check() error {
 		return nil
 	}
 	_, err := r.output()
+	if err == nil && r.Format == "dzi" && r.Read.CheckAlpha(r.holder()) != nil {
+		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
+	}
 	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.holder()))
 }
 

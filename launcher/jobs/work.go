@@ -66,7 +66,9 @@ func (w *Work) Close() { w.lock.Close() }
 func (w *Work) Remove() {
 	entries, _ := os.ReadDir(w.path)
 	for _, e := range entries {
-		if path := filepath.Join(w.path, e.Name()); e.IsDir() {
+		if path := filepath.Join(w.path, e.Name()); e.IsDir() && filepath.Ext(path) == ".zarr" { // a page of a stack
+			_ = os.RemoveAll(path)
+		} else if e.IsDir() {
 			RemoveTemporary(path)
 		} else if e.Name() != workLock {
 			_ = os.Remove(path)

@@ -94,6 +94,8 @@ func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Pi
 	}
 	if err == nil {
 		s.file.Planes = planes
+	} else {
+		s.Remarks = []string{"the stack's axes dropped: TIFF holds only z, channels and time"}
 	}
 	return s, nil
 }

@@ -34,12 +34,12 @@ func TestZarrKeepsSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := Open(in, "", Options{MaxPixels: 1 << 20, Depth: DepthKeep})
+		r, err := Open(in, "", Options{MaxPixels: 1 << 20, Depth: DepthKeep, Nodata: NodataFile})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := readAll(t, r); !bytes.Equal(got.data, want.data) || r.Info().Type != typ {
-			t.Errorf("%+v: other samples", o)
+		if got := readAll(t, r); !bytes.Equal(got.data, want.data) || r.Info().Type != typ || r.Info().Nodata != o.Nodata {
+			t.Errorf("%+v: other samples, or %+v", o, r.Info())
 		}
 		r.Close()
 	}

@@ -82,7 +82,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/storage":                {},
 	"halorun/ranks/storage/local":          {"halorun/ranks/storage"},
 	"halorun/ranks/storage/storagetest":    {"halorun/ranks/storage"},
-	"halorun/ranks/links":                  {"halorun/ranks/raster", "halorun/ranks/storage"},
+	"halorun/ranks/links":                  {"halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/local"},
 	"halorun/ranks/journal":                {},
 	"halorun/ranks/find/labels":            {},
 	"halorun/ranks/find/sheet":             {"halorun/ranks"},

@@ -82,12 +82,6 @@ func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
 	return d, nil
 }
 
-// OpenInput is Open for a file that refers to no others. It also returns the name for messages.
-func OpenInput(ctx context.Context, name string, stdin *os.File) (*os.File, string, error) {
-	in, err := Open(ctx, name, stdin)
-	return in.File, in.Name, err
-}
-
 // Open opens a file or a stream for random access, as a job opens INPUT.
 func Open(ctx context.Context, name string, stdin *os.File) (Input, error) {
 	var in inherited

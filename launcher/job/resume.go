@@ -47,11 +47,8 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if k.job, err = r.describe(ctx, p); err != nil {
 		return nil, err
 	}
-	k.change = func(old jobs.Links) string {
-		if set := p.job.Input.Links; set != nil {
-			return set.Change(ctx, local.Store{}, old.Files, old.ModTime)
-		}
-		return "its content is different"
+	if set := p.job.Input.Links; set != nil {
+		k.change = func(old jobs.Links) string { return set.Change(ctx, local.Store{}, old.Files, old.ModTime) }
 	}
 	if err := r.initRecord(k); err != nil {
 		return nil, err
@@ -143,7 +140,7 @@ func (k *jobRecord) resumeEarlier() error {
 			old.ID, fmt.Sprintf(format, args...), k.removeCommand(old.ID))}
 	}
 	switch {
-	case old.Links != k.job.Links:
+	case k.change != nil && old.Links != k.job.Links:
 		return changed("%s", k.change(old.Links))
 	case old.Size != k.job.Size:
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)

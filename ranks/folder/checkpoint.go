@@ -83,8 +83,7 @@ func (l *largeJob) checkInput(ctx context.Context) error {
 		return nil // the ranks have read all of it
 	}
 	defer f.Close()
-	// Listing all files for each page of a stack would take too long. A stack is checked at its end.
-	if err := l.Job.InputID.Check(f); err != nil || l.Entry.Page > 1 {
+	if err := l.Job.InputID.Check(f); err != nil || !l.Entry.checksLinks() {
 		return err
 	}
 	return l.Entry.Links.Check(ctx, local.Store{})

@@ -157,6 +157,9 @@ func (l *lane) compute(ctx context.Context) error {
 					w.err = w.within(l.Member.compute)
 				}
 			}
+			if w.err == nil {
+				w.err = l.checkLinks(w.ctx, w)
+			}
 		}
 		w.close()
 		if ctx.Err() != nil {

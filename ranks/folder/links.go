@@ -86,7 +86,7 @@ const linksRoom = 4 << 20
 
 // openLinked opens a picture of many files. The Dispatcher sends those that this host lacks while they are read.
 func (l *lane) openLinked(w *work) (err error) {
-	if l.here || w.Links.IsHere(w.ctx, local.Store{}) {
+	if w.Links.IsHere(w.ctx, local.Store{}) {
 		w.file, err = w.Entry.Open(w.ctx)
 	} else {
 		w.file, err = w.Links.Fetch(w.ctx, local.Store{}, links.Head{Room: linksRoom, Fail: w.cancel, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
@@ -101,6 +101,18 @@ func (l *lane) openLinked(w *work) (err error) {
 	return nil
 }
 
+// checkLinks returns an error if the files of a computed picture have changed since they were listed.
+func (l *lane) checkLinks(ctx context.Context, w *work) error {
+	if !w.checksLinks() {
+		return nil
+	}
+	return l.askFile(ctx, &report{Kind: askLinks, N: w.N}, new(gathered))
+}
+
+// checksLinks reports whether all files are listed again before the commit. For each page that would take
+// too long; a stack is checked at its end.
+func (e *Entry) checksLinks() bool { return e.Links != nil && e.Page <= 1 }
+
 // gathered is a file in memory that is written in order.
 type gathered []byte
 
@@ -109,15 +121,22 @@ func (g *gathered) WriteAt(b []byte, _ int64) (int, error) {
 	return len(b), nil
 }
 
-// sendLinks answers askLinks, only for a picture that the member has.
+// sendLinks answers askLinks, only for a picture that the member has. Without a question it checks the files.
 func (s *service) sendLinks(r *report) {
 	s.mu.Lock()
 	t := s.has[r.N]
 	s.mu.Unlock()
-	a := announcement{Error: "the picture is no longer wanted", Kind: IOError}
-	if t != nil && t.Links != nil {
+	var a announcement
+	switch {
+	case t == nil || t.Links == nil:
+		a = announcement{Error: "the picture is no longer wanted", Kind: IOError}
+	case len(r.Question) == 0:
+		if err := t.Links.Check(s.ctx, local.Store{}); err != nil {
+			a = announcement{Error: err.Error(), Kind: IOError}
+		}
+	default:
 		b := slices.Concat(t.Links.Answer(s.ctx, local.Store{}, r.Question)...)
-		if a = (announcement{Size: int64(len(b))}); sendFile(s.ctx, s.link, r.Lane, bytes.NewReader(b), a.Size) != nil {
+		if a.Size = int64(len(b)); sendFile(s.ctx, s.link, r.Lane, bytes.NewReader(b), a.Size) != nil {
 			return // run learns why the link has ended
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"path"
 	"strconv"
 	"strings"
 	"sync"
@@ -147,9 +146,9 @@ func (f *fetcher) ask(ctx context.Context, q question) (replies []reply, err err
 // rightOf returns the name of the next tile in a row, or "" if name is not that of a tile. Its column is
 // the first number of COLUMN_ROW.jpeg in Deep Zoom, and the last number in Zarr.
 func rightOf(name string) string {
-	base := len(name) - len(path.Base(name))
+	base := strings.LastIndexByte(name, '/') + 1
 	from, to := strings.LastIndexAny(name, "./")+1, len(name)
-	if i := strings.IndexByte(name[max(0, base):], '_'); i >= 0 {
+	if i := strings.IndexByte(name[base:], '_'); i >= 0 {
 		from, to = base, base+i
 	}
 	column, err := strconv.ParseUint(name[from:to], 10, 62)

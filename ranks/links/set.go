@@ -31,6 +31,9 @@ type Set struct {
 	// its original.
 	Sum   string `json:"sum"`
 	Exact string `json:"exact"`
+	// Devices is a checksum of the files' devices, which is valid only within Boot.
+	Boot    string `json:"boot"`
+	Devices uint64 `json:"devices"`
 
 	mu    sync.Mutex
 	scope *raster.Scope // with whole names, sorted; nil until it is needed
@@ -117,6 +120,7 @@ func (s *Set) again(ctx context.Context, from storage.Store) (*Set, error) {
 			return nil, err
 		}
 		now.Files, now.Bytes, now.ModTime = now.Files+1, now.Bytes+f.Size, max(now.ModTime, f.ModTime)
+		now.Boot, now.Devices = f.Boot, now.Devices*1000003+f.Device
 		b = append(append(b[:0], strings.TrimPrefix(f.Name, folder)...), 0)
 		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(f.Size)), uint64(f.ModTime))
 		sum.Write(b)
@@ -166,7 +170,7 @@ func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 		return same.(bool)
 	}
 	now, err := s.again(ctx, from)
-	same := err == nil && now.Exact == s.Exact
+	same := err == nil && now.Exact == s.Exact && (now.Boot != s.Boot || now.Devices == s.Devices)
 	if err == nil {
 		verdicts.Store(key, same)
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 func viewCommand() *cli.Command {
-	asInRun := []string{"geometry", "project", "background", "strict", "profile", "max-pixels"}
+	asInRun := []string{"geometry", "project", "strict", "profile", "max-pixels"}
 	return &cli.Command{
 		Name: "view", Usage: "pan and zoom a picture of any size in a browser", ArgsUsage: "FILE",
 		Description: "Prints an address on this machine, and shows FILE there until ^C. FILE is any picture that 'halorun run' reads; - is stdin. " +
@@ -35,6 +35,7 @@ func viewCommand() *cli.Command {
 			&cli.StringFlag{Name: "bands", DefaultText: "the colours, or the first bands", Usage: "begin with the bands in `LIST`, from 1: 2 as grey, or 4,3,2 as red, green, blue"},
 			cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "0,255 for 8 bits, else auto", Usage: "begin with `MIN,MAX` as black and white; auto: the 0.5 and 99.5 percentiles of a small level"}, raster.ScaleAuto),
 			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
+			&cli.StringFlag{Name: "background", DefaultText: "a chequered pattern", Usage: "show `COLOUR` behind alpha: white, ff8000 or 255,128,0"},
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(asInRun, f.Names()[0]) }), []cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:0", DefaultText: "a free port on this machine", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
 		}, clientFlags(), []cli.Flag{

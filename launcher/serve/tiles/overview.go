@@ -128,7 +128,7 @@ func (o *overview) createFiles() (err error) {
 		create = scratch.InMemory
 	}
 	for _, l := range o.levels {
-		if l.overview == nil {
+		if l.overview == nil || l.file != nil {
 			continue
 		}
 		if l.file, err = scratch.New(create); err != nil {

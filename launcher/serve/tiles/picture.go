@@ -87,6 +87,11 @@ func (p *Picture) begin() error {
 		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
 	}
 	top := v.top()
+	if top.overview != nil { // a full disk is found before anything listens
+		if err := top.overview.createFiles(); err != nil {
+			return err
+		}
+	}
 	for finished := top.origin.pixels() > quickPixels; !finished; {
 		t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0, nil)
 		if err != nil {

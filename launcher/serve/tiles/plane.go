@@ -127,6 +127,9 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 		pl.names = in.Meta.BandNames(pl.stored.Bands)
 	}
 	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
+	for i, notice := range pl.notices {
+		pl.notices[i], _, _ = strings.Cut(notice, "; option scale") // here it does not change the samples
+	}
 	if len(pl.meta.ICC) > mostICC {
 		pl.meta.ICC, pl.notices = nil, append(pl.notices, "the colour profile is too large to be shown; option profile=srgb applies it")
 	}

@@ -205,6 +205,18 @@ func TestDamagedFileIsRefused(t *testing.T) {
 	}
 }
 
+func TestOverviewWithoutDiskIsRefused(t *testing.T) {
+	const side = 5000
+	f, err := scratch.InMemory()
+	must(t, errors.Join(err, f.Truncate(side*side*3)))
+	defer f.Close()
+	c := config(local.Of(f))
+	c.Read.Geometry, c.Scratch = &raster.Geometry{Width: side, Height: side, Channels: 3}, scratch.In(t.TempDir()+"/missing")
+	if _, err := Open(t.Context(), c); err == nil {
+		t.Error("the picture is shown")
+	}
+}
+
 // Requests that are cancelled, and planes that are closed, disturb no other request and exceed no limit.
 func TestManyRequests(t *testing.T) {
 	o := raster.Output{Format: "npy", Width: 2100, Height: 4, Channels: 2 * mostPlanes}

@@ -19,7 +19,7 @@ MARK    := halorun build $(RELEASE)+$(COMMIT)
 BIN     ?= bin/halorun
 
 # What the tests need, as PROGRAM:PACKAGE of Debian: gcc for the race detector; netpbm, libjpeg-turbo,
-# libtiff, GDAL and libvips to read what Halorun writes, and the other way round; iproute2, nftables,
+# libtiff, GDAL, libvips, tifffile and OpenSlide to read what Halorun writes; iproute2, nftables,
 # openssh and util-linux for a cluster of this machine's namespaces; qemu for other processors;
 # PostgreSQL for the history of jobs; shells for completions; curl and Python for the examples in
 # docs/serve.md; Chromium and npm for the web page.

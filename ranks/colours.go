@@ -28,7 +28,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 // flattensLast returns the function that reports whether the background replaces alpha after the operations
 // instead of before them, because they add transparent pixels to samples of a type. nil means never.
 func (r Recipe) flattensLast() func(dtype.Type) bool {
-	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.holder()) {
+	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.alphaHolder()) {
 		return nil
 	}
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error

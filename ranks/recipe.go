@@ -190,7 +190,7 @@ func (r Recipe) Check() error {
 	if err == nil && r.Format == "dzi" && r.Read.CheckAlpha(r.holder()) != nil {
 		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
 	}
-	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.holder()))
+	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.alphaHolder()))
 }
 
 // holder returns the format that limits the samples of the result.
@@ -201,13 +201,21 @@ func (r Recipe) holder() string {
 	return r.Format
 }
 
+// alphaHolder is holder for transparent and missing pixels. A COG with JPEG has a mask for them.
+func (r Recipe) alphaHolder() string {
+	if r.Format == "cog" {
+		return r.Format
+	}
+	return r.holder()
+}
+
 // keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
 // are older than blocks have other defaults.
 func (r Recipe) keepsAll() bool {
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
 	}
-	return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() && raster.Named(r.holder()).Writes.AnyBands
+	return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
 }
 
 // DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
@@ -222,9 +230,9 @@ func (r *Recipe) DropAlpha(output string) {
 // Reading returns the options for reading a picture. They let a decoder reduce it if the first operation
 // needs only a small one.
 func (r Recipe) Reading() raster.Options {
-	o := r.Read.For(r.holder()).WithAlpha(r.flattensLast())
+	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
 	o.KeepsAll = r.keepsAll()
-	o.Keeps = o.Keeps || o.KeepsAll || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures = r.Stats
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])

@@ -76,7 +76,8 @@ func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Pi
 			return nil, fmt.Errorf("%w; what is left can be read page by page", err)
 		}
 	}
-	if !folder && !raster.Named(first.Input.Format).Folder { // from TIFF to TIFF, the description has more than axes
+	if !folder && !raster.Named(first.Input.Format).Folder && !(s.file.OME && o.Strip) {
+		// From TIFF to TIFF, the description has more than axes.
 		return s, nil
 	}
 	planes, err := raster.Planes(in, o)

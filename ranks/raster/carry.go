@@ -41,6 +41,9 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 	case s.Indexes: // the decoder has described their colours
 		k.Bands = metadata.Stored(k.StoredBands).Bands
 	}
+	if in.AlphaFromMask {
+		k.Bands = append(slices.Clip(k.Bands), metadata.Band{From: k.StoredBands, Gain: 1})
+	}
 	var numbers []int
 	if s.Chosen || s.Picked[len(s.Picked)-1] != len(s.Picked) {
 		numbers = s.Picked
@@ -58,7 +61,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 // says that it has other samples.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
-	o.Tagged = o.Masked && in.Tagged
+	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask
 	if in.Labels && o.Filter == "" && o.InBlocks() {
 		o.Filter = pyramid.Nearest
 	}
@@ -85,6 +88,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		var lost []string
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 		notices = append(notices, lost...)
+	}
+	if o.alphaAsMask() {
+		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
 	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
 	if notices = append(notices, lost...); corrected {

@@ -30,6 +30,7 @@ type Info struct {
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
 	Masked        bool             `json:",omitempty"` // the pixels that the file's mask hides are Nodata
+	AlphaFromMask bool             `json:",omitempty"` // or, by default, transparent
 	Tagged        bool             `json:",omitempty"` // the file names a value for missing samples
 	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil

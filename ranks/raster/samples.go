@@ -34,6 +34,7 @@ func (h *header) convert(o Options) error {
 	}
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
+	h.AlphaFromMask = s.AlphaFromMask
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
 	h.Unheeded = h.Tagged && s.Unheeded
 	if h.deliver == nil {

@@ -55,12 +55,17 @@ func (o Output) isTIFF() bool { return Named(o.Format).MediaType == "image/tiff"
 // lossyTiles reports whether the picture is a TIFF with JPEG, which is written only in tiles.
 func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) && o.isTIFF() }
 
+// alphaAsMask reports whether a TIFF gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
+func (o Output) alphaAsMask() bool {
+	return o.Alpha && (o.Format == "cog" && o.lossyTiles() || o.AlphaFromMask && (o.Format == "cog" || o.Format == "tiff"))
+}
+
 // tiles returns the container of a TIFF InBlocks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 	if o.lossyTiles() && o.Nodata != "" && !o.Masked && f != tiff.OME { // JPEG changes the value at its borders
 		o.Masked, o.Tagged = true, true
 	}
-	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: cmp.Or(o.Block, DefaultBlock), Pyramid: o.Pyramid, Quality: o.Quality}
+	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: cmp.Or(o.Block, DefaultBlock), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask(), Quality: o.Quality}
 	if o.Quality == KeepQuality {
 		t.Quality, t.Fineness = DefaultQuality, o.Fineness
 	}
@@ -70,7 +75,7 @@ func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 // tileNotices says what JPEG in a TIFF does to transparent and missing pixels.
 func (o Output) tileNotices() []string {
 	switch {
-	case o.lossyTiles() && o.Alpha:
+	case o.alphaAsMask() && !o.AlphaFromMask:
 		return []string{"alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha"}
 	case o.lossyTiles() && o.Nodata != "" && o.Format == "ome-tiff":
 		return []string{"JPEG changes missing samples near valid ones, and OME-TIFF has no mask; option compression=deflate keeps them"}

@@ -71,8 +71,8 @@ func save(t *testing.T, path string, content []byte) string {
 func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase {
 	t.Helper()
 	apart := 1
-	if o.Format == "ome-tiff" && o.colours() != 1 && o.colours() != 3 {
-		apart = o.Channels
+	if o.Format == "ome-tiff" {
+		apart = o.Blocks().Pieces
 	}
 	c := tiledCase{Path: path, Format: o.Format, Type: o.Type.String(), Pages: apart * len(pages), Masked: o.Masked && o.Format != "ome-tiff"}
 	for level, size := range o.Blocks().Levels {
@@ -162,6 +162,12 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 	const imageJ = "ImageJ=1.54\nimages=12\nchannels=2\nslices=3\nframes=2\nunit=micron\nspacing=1.5\nfinterval=7\n"
 	const ome = `<OME><Image ID="Image:0"><Pixels DimensionOrder="XYZCT" SizeZ="3" SizeC="2" SizeT="1" PhysicalSizeX="2" PhysicalSizeY="2">` +
 		`<Channel Name="DAPI"/><Channel Name="a &amp; b"/><TiffData/></Pixels></Image></OME>`
+	named := Output{Width: 40, Height: 20, Channels: 3, Format: "ome-tiff", Tiling: Tiling{Block: 32}}
+	names := `<GDALMetadata><Item name="DESCRIPTION" sample="1" role="description">NIR</Item></GDALMetadata>` + "\x00"
+	named.Meta.Geo = []metadata.Tag{{Number: 42112, Type: 2, Count: uint64(len(names)), Data: []byte(names)}}
+	c := readLevels(t, save(t, path(), written(t, named, slope(named, 0))), named, slope(named, 0))
+	c.Axes, c.Facts = "CYX", []string{"Name=NIR"}
+	cases = append(cases, c)
 	for _, s := range []struct {
 		format, description string
 		pages, bands        int
@@ -193,7 +199,7 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 
 // JPEG keeps neither alpha nor a value for missing samples, but a mask is exact.
 func TestJPEGTilesGetAMask(t *testing.T) {
-	for _, o := range []Output{{Format: "tiff", Channels: 3, Nodata: "0"}, {Format: "cog", Channels: 4, Alpha: true}} {
+	for _, o := range []Output{{Format: "tiff", Channels: 3, Nodata: "0"}, {Format: "cog", Channels: 4, Alpha: true}, {Format: "tiff", Channels: 4, Alpha: true, AlphaFromMask: true}} {
 		o.Width, o.Height, o.Compression, o.Quality, o.Block = 70, 50, "jpeg", 50, 32
 		holed := o
 		holed.Nodata = "0"

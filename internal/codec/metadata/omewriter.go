@@ -63,6 +63,19 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 	return edited(root.source, append(root.unset("UUID"), edit{p.outer, b.String()}))
 }
 
+// IsRGB reports whether the first three bands may be red, green and blue: the metadata gives them no other names
+// or colours.
+func (m Metadata) IsRGB(bands int) bool {
+	m.Picture = Stored(bands)
+	for i, c := range m.planeAxes().Channels {
+		if i < 3 && !(strings.HasPrefix([]string{"red", "green", "blue"}[i], strings.ToLower(c.Name)) &&
+			(c.Colour == "" || c.Colour == []string{"FF0000", "00FF00", "0000FF"}[i])) {
+			return false
+		}
+	}
+	return true
+}
+
 func tiffData(prefix string, directory int, first [3]int, planes int) string {
 	return fmt.Sprintf(`<%sTiffData IFD="%d" FirstZ="%d" FirstC="%d" FirstT="%d" PlaneCount="%d"/>`, prefix, directory, first[0], first[1], first[2], planes)
 }

@@ -211,6 +211,7 @@ func (p *plan) chooseAlpha() error {
 	p.opacity.fromMask = l.Masked && (o.MaskIsAlpha || lossless) && !has
 	p.opacity.used = (has || p.opacity.fromMask) && !o.DropsAlpha()
 	p.Alpha = p.opacity.used && o.KeepAlpha
+	p.AlphaFromMask = p.Alpha && p.opacity.fromMask && !o.MaskIsAlpha
 	p.chooseMask()
 	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !o.Background.Grey() {
 		return option.Errorf("background", ": a picture of %d bands has no colours; use black, white or a grey", n)

@@ -10,14 +10,16 @@ import (
 
 // Step converts stored rows. Its fields describe the result. It is safe for concurrent use.
 type Step struct {
-	Type     dtype.Type
-	Bands    int // with alpha
-	Alpha    bool
-	Palette  metadata.Palette // for which the samples stand; nil: they are not indexes
-	Nodata   dtype.Nodata
-	FromMask bool     // pixels that the file's mask hides are Nodata
-	Unheeded bool     // the file's value and mask do not count, but would with Options.Nodata File
-	Notices  []string // for the user: what was changed or dropped
+	Type    dtype.Type
+	Bands   int // with alpha
+	Alpha   bool
+	Palette metadata.Palette // for which the samples stand; nil: they are not indexes
+	Nodata  dtype.Nodata
+	// AlphaFromMask says that Alpha stands for the file's mask, although no option has asked for that.
+	AlphaFromMask bool
+	FromMask      bool     // pixels that the file's mask hides are Nodata
+	Unheeded      bool     // the file's value and mask do not count, but would with Options.Nodata File
+	Notices       []string // for the user: what was changed or dropped
 
 	Picked    []int // the stored bands, from 1, that are read apart from alpha
 	Chosen    bool  // by Options.Bands

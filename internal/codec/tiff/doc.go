@@ -8,6 +8,8 @@
 //	Output ──► Layout     a header for uncompressed rows, which any process may write
 //	           NewEncoder Encode: encodes a segment (a strip) anywhere
 //	                      NewWriter: writes the segments in order
+//	Tiled  ──► NewTiles   encodes tiles anywhere, and makes the header from their sizes
+//	Stack                 joins such files as pages
 //
 // The package reads both byte orders; strips and tiles; samples stored together or in planes; the
 // compressions none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, old JPEG, LogLuv, fax;
@@ -25,7 +27,8 @@
 // read in windows. Small strips and tiles are decoded completely, and large ones row by row, so
 // memory does not grow with the sizes in the header.
 //
-// Sources: TIFF 6.0 (Adobe, 1992); TIFF Technical Notes 1 to 3; the BigTIFF design (libtiff, 2007);
+// Sources: OME-TIFF 2016-06; GDAL's COG driver;
+// TIFF 6.0 (Adobe, 1992); TIFF Technical Notes 1 to 3; the BigTIFF design (libtiff, 2007);
 // ITU-T T.4 and T.6 (fax); LERC Byte Stream Specification (Esri); GeoTIFF 1.1 (OGC 19-008r4); Exif
 // 2.32 (CIPA DC-008); OpenSlide's notes on the formats of slide scanners.
 package tiff

@@ -26,11 +26,13 @@ const (
 // Tiled describes a file of tiles.
 type Tiled struct {
 	Output
-	Flavour  Flavour
-	Side     int  // of a tile
-	Pyramid  bool // with levels, until one tile suffices
-	Quality  int  // of JPEG
-	Fineness *jpeg.Fineness
+	Flavour Flavour
+	Side    int  // of a tile
+	Pyramid bool // with levels, until one tile suffices
+	// AlphaAsMask writes a mask instead of alpha. It hides the pixels that are fully transparent.
+	AlphaAsMask bool
+	Quality     int // of JPEG
+	Fineness    *jpeg.Fineness
 }
 
 // Tiles is the pyramid.File of a TIFF. The pieces of a block are its tiles, one for each plane, and then its mask.
@@ -59,9 +61,10 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette,
 		Compression: o.Compression, Level: o.Level, Predictor: o.predictor()}
 	switch {
-	case o.Flavour == OME && o.colours() != 1 && o.colours() != 3: // programs for microscopes expect a directory for each channel
+	case o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && o.Meta.IsRGB(o.Channels)):
+		// Programs for microscopes expect a directory for each channel.
 		t.planes, tile.Channels, tile.Alpha = o.Channels, 1, false
-	case t.alphaAsMask():
+	case t.AlphaAsMask:
 		tile.Channels, tile.Alpha = o.colours(), false
 	}
 	if o.Flavour == OME && o.Predictor == 0 && tile.Predictor == 3 { // Bio-Formats refuses it
@@ -81,15 +84,12 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	if o.Pyramid {
 		t.layout.Levels = grid.Down.Levels(full, o.Side)
 	}
-	if o.Masked != "" || t.alphaAsMask() {
+	if o.Masked != "" || t.AlphaAsMask {
 		t.mask = newStripEncoder(Output{Width: o.Side / 8, Height: o.Side, Channels: 1, Compression: Deflate, Predictor: 1})
 		t.layout.Pieces++
 	}
 	return t, nil
 }
-
-// alphaAsMask reports whether a mask stands for alpha, which JPEG cannot hold. GDAL writes such a COG, too.
-func (t *Tiles) alphaAsMask() bool { return t.Alpha && t.Compression == JPEG && t.Flavour == COG }
 
 // prepare makes the encoders of a tile.
 func (t *Tiles) prepare(tile Output) (err error) {
@@ -102,7 +102,7 @@ func (t *Tiles) prepare(tile Output) (err error) {
 		err = fmt.Errorf("%s samples; use deflate or zstd, or convert them with option depth=8 or option scale=auto", t.Type)
 	case t.Palette != nil:
 		err = errors.New("the indexes of a palette; use deflate or zstd, or get the colours with option depth=8")
-	case t.Alpha && !t.alphaAsMask():
+	case tile.Alpha:
 		err = errors.New("alpha; use deflate or zstd, or add option background=white")
 	case tile.Channels != 1 && tile.Channels != 3:
 		err = fmt.Errorf("%d bands; use deflate or zstd, or choose 1 or 3 with option bands", tile.Channels)
@@ -192,15 +192,19 @@ func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane int) [][]byte {
 
 // pick fills dst with the first size bytes of each step.
 func pick(dst, row []byte, size, step int) {
-	switch size {
-	case step:
+	switch {
+	case size == step:
 		copy(dst, row)
-	case 1:
+	case size == 1:
 		pickSamples[uint8](dst, row, step)
-	case 2:
+	case size == 2 && step%2 == 0:
 		pickSamples[uint16](dst, row, step/2)
-	case 4:
+	case size == 4 && step%4 == 0:
 		pickSamples[uint32](dst, row, step/4)
+	case size == 3:
+		for x := range len(dst) / 3 {
+			*(*[3]byte)(dst[3*x:]) = [3]byte(row[x*step:])
+		}
 	default:
 		for x := range len(dst) / size {
 			copy(dst[x*size:][:size], row[x*step:])
@@ -224,8 +228,8 @@ func (t *Tiles) maskOf(b *tileBuffer, rows [][]byte) [][]byte {
 		if t.Masked != "" {
 			block.appendMask(tile[y][:0], row)
 		}
-		for x := 0; t.alphaAsMask() && x < block.Width; x++ {
-			if bit := byte(0x80) >> (x % 8); row[(x+1)*t.Channels-1] == 0 {
+		for x := 0; t.AlphaAsMask && x < block.Width; x++ {
+			if bit := byte(0x80) >> (x % 8); t.Type.At(row, (x+1)*t.Channels-1) == 0 {
 				tile[y][x/8] &^= bit
 			} else if t.Masked == "" {
 				tile[y][x/8] |= bit

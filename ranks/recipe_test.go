@@ -64,7 +64,7 @@ func FuzzSettings(f *testing.F) {
 // Only outputs in blocks that can hold any samples keep all by default.
 func TestDefaultsOfOutputsInBlocks(t *testing.T) {
 	for settings, want := range map[string]bool{
-		"format=tif": false, "format=png": false, "format=dzi": false, "format=cog compression=jpeg": false,
+		"format=tif": false, "format=png": false, "format=dzi": false, "format=tif pyramid=true compression=jpeg": false,
 		"format=tif block=16": true, "format=tif pyramid=true": true, "format=cog": true, "format=ome-tiff": true, "format=ome-zarr-0.4": true,
 	} {
 		var r ranks.Recipe

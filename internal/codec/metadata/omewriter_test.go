@@ -1,0 +1,42 @@
+package metadata
+
+import (
+	"bytes"
+	"testing"
+
+	"halorun/kernels/dtype"
+)
+
+// Whatever the description is, the OME-XML lists each plane once, alone and in a stack.
+func FuzzOMEXML(f *testing.F) {
+	for _, text := range []string{
+		"", "a < b \xff", "ImageJ=1\nunit=um\nspacing=2\nchannels=2\n", slideTitle + "MPP = 1|AppMag = 20|Name = <", `{"shape": [2, 3, 4]}`,
+		`<o:OME><o:Image><o:Pixels SizeC='9' Type='"'><o:Channel Name='"'/><o:BinData/><o:Plane TheC="7"/></o:Pixels></o:Image></o:OME>`, "<OME/>",
+	} {
+		f.Add(text, true)
+	}
+	f.Fuzz(func(t *testing.T, text string, apart bool) {
+		m, planes := Metadata{Texts: []Text{{Comment, text}}}, 1
+		if apart {
+			planes = 3
+		}
+		page := m.OMEXML(OMEForm{Width: 4, Height: 3, Bands: 3, Type: dtype.Uint16, Apart: apart})
+		s := Stack{Source: []byte(text), OME: true}
+		for i := range 2 {
+			s.Add(StackPage{Directory: i * planes, Stored: i, StoredBands: 3, Form: PageForm{Bands: 3}, Apart: apart}, page)
+		}
+		stack, _ := s.Description()
+		for pages, xml := range map[int][]byte{1: page, 2: stack} {
+			images := omeImages(parseTree(xml), 1)
+			for directory := range pages * planes {
+				listed := 0
+				for _, m := range images {
+					listed += len(m.planesIn(directory, ""))
+				}
+				if listed != 1 || !bytes.Contains(xml, []byte(`Type="uint16"`)) {
+					t.Fatalf("directory %d is listed %d times in %s", directory, listed, xml)
+				}
+			}
+		}
+	})
+}

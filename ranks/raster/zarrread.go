@@ -3,6 +3,7 @@ package raster
 import (
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"sync"
@@ -92,7 +93,11 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 		h.Full = h.levels[0]
 	}
 	h.deliver = func(s *samples.Step) error {
-		p.Deliver(s, int(min(o.budget().memory/4, zarrCacheBytes)))
+		cache := min(o.budget().memory/4, zarrCacheBytes)
+		if o.Memory == math.MaxInt64 { // the caller wants to know the least memory, and sets the limit later
+			cache = 0
+		}
+		p.Deliver(s, int(cache))
 		each, shared := p.Memory()
 		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
 		b.Width, b.Height = p.Block()

@@ -14,6 +14,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // find calls found for each picture of INPUT, and unreadable for each subfolder that cannot be read.
@@ -159,16 +160,44 @@ func (l *listing) add(path, name string) error {
 			l.resume(r)
 			continue
 		}
-		if err := l.checkEntry(e); err != nil && l.Many.FailFast && !l.streams {
-			return &folder.Clash{In: e.In, Why: err.Error()}
+		if err := l.queue(e); err != nil && l.Many.FailFast && !l.streams {
+			return &folder.Clash{In: e.In, Why: l.whyNot(err)}
 		} else if err != nil {
-			l.fail(e, err.Error())
-			continue
+			l.fail(e, l.whyNot(err))
 		}
+	}
+	return nil
+}
+
+// queue gives the ranks a picture, or those of its planes that no earlier attempt has finished.
+func (l *listing) queue(e *folder.Entry) error {
+	if err := l.checkEntry(e); err != nil {
+		return err
+	}
+	planes, err := l.planesOf(l.ctx, e)
+	if err == nil && planes == nil {
 		l.queued++
 		l.dispatcher.Add(e)
 	}
-	return nil
+	for _, p := range planes {
+		if r := l.finished(l.ctx, p); r != nil {
+			l.stacks.take(r)
+		} else {
+			l.queued++
+			l.dispatcher.Add(p)
+		}
+	}
+	return err
+}
+
+// whyNot returns why a picture fails in this process, without the name of its input.
+func (f *manyRun) whyNot(err error) string {
+	if in, ok := errors.AsType[*raster.InputError](err); ok {
+		err = &raster.InputError{Err: in.Err}
+	} else if kept, ok := errors.AsType[*storage.KeptError](err); ok {
+		err = fmt.Errorf("its output %w", kept)
+	}
+	return f.Words(err.Error())
 }
 
 // finished returns the record of a picture that need not be computed again, or nil.

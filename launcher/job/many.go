@@ -55,6 +55,7 @@ type manyRun struct {
 	outdated   int          // pictures that an earlier version finished with different results
 	changed    []string     // the operations and formats that changed; see ranks.Revisions
 	reviser    folder.Reviser
+	stacks     stacks
 	*tally
 }
 
@@ -83,7 +84,8 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		} else {
 			r.report.Resumable = f.record.end(err)
 		}
-		if !r.report.Resumable || isA[*PicturesFailed](err) {
+		keep := r.report.Resumable && !isA[*PicturesFailed](err)
+		if f.stacks.close(keep); !keep {
 			f.drafts.remove()
 		}
 	}()
@@ -210,6 +212,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	if f.one != nil {
 		remove = append(remove, f.into)
 	}
+	f.stacks.path = filepath.Join(f.into, folder.TempName(hashedName(string(f.id[:]))[:8]))
 	f.drafts = f.newDrafts(f.record, remove)
 	if f.Many.Update {
 		if f.journal, err = f.openUpdates(); err != nil {
@@ -297,6 +300,9 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 	job := f.folderJob()
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
 		c.Remove, c.Saving = append([]string{f.temp}, c.Remove...), f.saving(f.record, f.dispatcher.Save)
+		if !f.record.isSaved() { // no later attempt would use the planes
+			c.Remove = append(c.Remove, f.stacks.path)
+		}
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
 		c.Serve = func(member uint32, link *control.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
 		if f.one == nil {
@@ -348,6 +354,9 @@ func (f *manyRun) countPictures() {
 func (f *manyRun) finish(ctx context.Context, err error) error {
 	if follow := f.follow(f.dispatcher); follow != nil && err == nil {
 		err = follow
+	}
+	if err == nil && len(f.stacks.all) > 0 {
+		err = cmp.Or(f.joinStacks(ctx), f.follow(f.dispatcher))
 	}
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		err = cause

@@ -106,7 +106,7 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 			}
 			err := f.checkEntry(e)
 			if err != nil {
-				f.Log.Error(messages.OneLine(e.In + ": " + err.Error()))
+				f.Log.Error(messages.OneLine(e.In + ": " + f.whyNot(err)))
 			}
 			return err != nil
 		})

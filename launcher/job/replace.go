@@ -2,7 +2,6 @@ package job
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 
@@ -27,7 +26,7 @@ func (f *manyRun) checkEntry(e *folder.Entry) error {
 		how.Inputs = folder.Inputs(f.inputs.in(place), nil)
 	}
 	if kept, ok := errors.AsType[*storage.KeptError](local.CheckFolder(path, how)); ok {
-		return fmt.Errorf("its output %s", f.Words(kept.Error()))
+		return kept
 	}
 	return nil // writing the output reports other errors
 }

@@ -27,6 +27,7 @@ type tally struct {
 	words    func(string) string
 	into     string  // the folder OUTPUT
 	joiner   oneFile // gets all records; may be nil
+	planes   *stacks // gets the records of planes, which do not count
 	file     string  // the name of OUTPUT, with a joiner
 	details  io.WriteCloser
 	stop     func()       // closes details even if a write blocks
@@ -63,7 +64,7 @@ type PicturesReport struct {
 }
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read}}
+	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read}}
 	if f.Many.List != "-" { // files that stdin names may arrive after a listing
 		t.sidecars.folders = make(map[string]bool)
 	}
@@ -82,6 +83,9 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range d.Recorded() {
+		if t.planes.take(r) {
+			continue
+		}
 		t.translate(r)
 		switch r.State {
 		case folder.Done:

@@ -262,9 +262,9 @@ func NewLister(output string, p *Pattern) *Lister {
 	}
 }
 
-// maxPages is the largest number of pages listed for a file. A bad file could claim nearly as many
+// MaxPages is the largest number of pages listed for a file. A bad file could claim nearly as many
 // pages as it has bytes.
-const maxPages = 1 << 20
+const MaxPages = 1 << 20
 
 // Clash means that a picture cannot be computed because of its name or the name of its output.
 type Clash struct {
@@ -316,8 +316,8 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 		if pages, err = l.Pages(&first); err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
-		if pages > maxPages {
-			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Alone: true})
+		if pages > MaxPages {
+			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, MaxPages), Alone: true})
 		}
 	}
 	all := make([]*Entry, pages)

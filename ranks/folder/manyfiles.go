@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"os"
+	"path/filepath"
 
 	"github.com/zeebo/xxh3"
 
@@ -57,4 +59,30 @@ func measureFolder(ctx context.Context, path string, f *storage.Folder, isDraft,
 		written = h.Sum(nil)
 	}
 	return size, written, err
+}
+
+// measure describes an output or its draft in a record, whose Folder is set.
+func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record) (err error) {
+	if r.Folder != "" {
+		r.Bytes, r.Written, err = measureFolder(ctx, path, raster.FolderOf(r.Folder), isDraft, j.Update)
+		return err
+	}
+	st, err := os.Stat(path)
+	if r.Bytes = sizeOf(st); err == nil && j.Update {
+		r.Written, err = sampleOf(ctx, path)
+	}
+	return err
+}
+
+// Joined records a picture whose output the caller has made of those of its pages. page is the record of one.
+func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record) error {
+	r := *page
+	r.N, r.Page, r.Out, r.Durable = e.N, e.Page, e.Out, d.job.Fsync
+	if err := d.job.measure(ctx, filepath.Join(d.job.Output, filepath.FromSlash(e.Out)), false, &r); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.record.add(&r)
+	return nil
 }

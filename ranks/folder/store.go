@@ -143,18 +143,13 @@ func (s *store) makeFolder(path string) (renamable bool, err error) {
 }
 
 // commit gives the output its final name and describes it in the picture's record.
-func (p *pending) commit(r *Record) (err error) {
+func (p *pending) commit(r *Record) error {
 	job := p.store.job
-	r.Durable = job.durable()
-	if r.Bytes, err = p.closeFile(r.Durable); err != nil {
+	r.Durable, r.Folder = job.durable(), p.format
+	if err := p.closeFile(r.Durable); err != nil {
 		return err
 	}
-	if r.Folder = p.format; r.Folder != "" {
-		r.Bytes, r.Written, err = measureFolder(p.store.ctx, p.Draft(), raster.FolderOf(r.Folder), true, job.Update)
-	} else if job.Update {
-		r.Written, err = sampleOf(p.store.ctx, p.Draft())
-	}
-	if err != nil {
+	if err := job.measure(p.store.ctx, p.Draft(), true, r); err != nil {
 		return err
 	}
 	if err := p.Commit(p.store.ctx, r.Durable); err != nil {
@@ -164,18 +159,16 @@ func (p *pending) commit(r *Record) (err error) {
 	return nil
 }
 
-// closeFile closes the file and returns its size.
-func (p *pending) closeFile(durable bool) (int64, error) {
-	st, err := os.Stat(p.Draft())
-	if err != nil || p.file == nil {
-		return sizeOf(st), err
+func (p *pending) closeFile(durable bool) (err error) {
+	if p.file == nil {
+		return nil
 	}
 	if durable {
 		err = p.file.Sync(p.store.ctx)
 	}
 	err = errors.Join(err, p.file.Close())
 	p.file = nil
-	return st.Size(), err
+	return err
 }
 
 func sizeOf(st fs.FileInfo) int64 {

@@ -59,9 +59,6 @@ func failed(e *Entry, err error) *Record {
 	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: BadData, Reason: reason(err)}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
 		r.Paged, r.Reason = true, pages.Count()+"; start a new job with option page=all"
-		if format := raster.ByExtension(e.Out).Name; format == "tiff" || format == "ome-zarr" {
-			r.Reason += ", or convert this file alone to keep them in one stack"
-		}
 	}
 	var errno syscall.Errno
 	var out *ranks.OutputError

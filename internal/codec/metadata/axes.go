@@ -56,8 +56,11 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		notices = append(notices, "CRS dropped: "+format+" cannot hold it; pixel size and position stay, with y counted southwards")
 		m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), isGeoTIFF)
 	}
-	if hasScale(m.description()) {
-		m.EXIF = nil
+	if text := m.description(); hasScale(text) {
+		root := parseTree(text)
+		if m.EXIF = nil; isSlide(text) || root != nil && len(root.all("Instrument", "StructuredAnnotations", "ROI")) > 0 {
+			notices = append(notices, "description dropped: "+format+" holds only its axes, pixel size, position and channels")
+		}
 	}
 	m.Axes, m.Resolution = &a, nil
 	return m, notices
@@ -104,6 +107,8 @@ func (m Metadata) planeAxes() (a Axes) {
 		}
 	case isImageJ(text):
 		readImageJ(text).fill(&a)
+	case isSlide(text) && m.Picture.StoredBands == 1:
+		a.Channels = []Channel{{Name: cmp.Or(AperioSlide(text).property("Biomarker"), AperioSlide(text).property("Name"))}}
 	}
 	for i, window := range m.Picture.Windows {
 		a.Channels = append(a.Channels, make([]Channel, max(0, i+1-len(a.Channels)))...)

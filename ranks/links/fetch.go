@@ -26,9 +26,29 @@ type Head struct {
 const aheadBytes = 1 << 20
 
 // Fetch is Open for a host that may lack files, or have others with their names. It uses a file of its own store
-// only after the head has compared it. The head says which files are missing.
+// only after the head has compared it. The head says which files are missing. After the root file is closed,
+// no question is open, and none follows.
 func (s *Set) Fetch(ctx context.Context, own storage.Store, head Head) (storage.File, error) {
-	return s.openRoot(ctx, &fetcher{Head: head, ctx: ctx, own: own, set: s, known: make(map[string]reply), runs: make(map[string]int)})
+	f := &fetcher{Head: head, ctx: ctx, own: own, set: s, known: make(map[string]reply), runs: make(map[string]int)}
+	o, err := f.Open(ctx, s.Root)
+	if err != nil {
+		return storage.File{}, err
+	}
+	return storage.File{Context: ctx, Object: storage.Linked(root{o, f}, f, s.Root)}, nil
+}
+
+// root is the root file of a fetcher.
+type root struct {
+	storage.Object
+	from *fetcher
+}
+
+// Close also ends the reading ahead of files that a decoder has left open.
+func (r root) Close() error {
+	r.from.mu.Lock()
+	r.from.closed = true
+	r.from.mu.Unlock()
+	return r.Object.Close()
 }
 
 // fetcher opens the head's files.
@@ -38,10 +58,11 @@ type fetcher struct {
 	own storage.Store
 	set *Set
 
-	mu    sync.Mutex // held from a question to its answer
-	known map[string]reply
-	order []string       // of known, the oldest first
-	runs  map[string]int // by the tile that follows a batch: the batch's length
+	mu     sync.Mutex // held from a question to its answer
+	closed bool
+	known  map[string]reply
+	order  []string       // of known, the oldest first
+	runs   map[string]int // by the tile that follows a batch: the batch's length
 }
 
 func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error) {
@@ -130,6 +151,9 @@ func (f *fetcher) keep(name string, r reply) {
 
 // ask sends a question. f.mu must be held.
 func (f *fetcher) ask(ctx context.Context, q question) (replies []reply, err error) {
+	if f.closed {
+		return nil, fs.ErrClosed
+	}
 	b, err := json.Marshal(q)
 	if err == nil {
 		b, err = f.Ask(ctx, b)

@@ -179,11 +179,8 @@ func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 
 // Open opens the root file as a storage.Linker.
 func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error) {
-	return s.openRoot(ctx, confined{s, from})
-}
-
-func (s *Set) openRoot(ctx context.Context, from storage.Opener) (storage.File, error) {
-	o, err := from.Open(ctx, s.Root)
+	files := confined{s, from}
+	o, err := files.Open(ctx, s.Root)
 	if err != nil {
 		return storage.File{}, err
 	}

@@ -121,7 +121,7 @@ func fdctPair(blocks []int16, src []byte, stride int, two bool, d *divisors) (a,
 	_, _ = blocks[127], src[7*stride+15]
 	var zeros [4]uint32
 	fdctPairAVX2(&blocks[0], &zeros, &src[0], stride, (*[3][64]uint16)(d))
-	for i, z := range zeros {
+	for i, z := range &zeros {
 		a |= uint64(uint16(^z)) << (16 * i)
 		b |= uint64(^z>>16) << (16 * i)
 	}

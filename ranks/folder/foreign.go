@@ -19,7 +19,8 @@ var foreign = []string{
 // Foreign counts the pictures of a folder that are left out because of their format, backup
 // copies, masks and overviews of other pictures, and files that refer to others.
 type Foreign struct {
-	formats, backups, sidecars, linking kinds
+	formats, backups, sidecars kinds
+	linking                    bool // some of formats refer to other files
 }
 
 // kinds counts files by their kind.
@@ -54,16 +55,17 @@ func (f *Foreign) Lines() (lines []string) {
 		if len(f.formats.names) > 1 {
 			formats += "s"
 		}
-		lines = append(lines, fmt.Sprintf("%s left out, because Halorun cannot read %s: %s", readable.Count(n, "file"), formats, &f.formats))
+		text := "%s left out, because Halorun cannot read %s: %s"
+		if f.linking {
+			text = "%s left out because of %s: %s; to read a .vrt or .dzi, name it by a pattern or in a list"
+		}
+		lines = append(lines, fmt.Sprintf(text, readable.Count(n, "file"), formats, &f.formats))
 	}
 	if n := f.backups.files; n > 0 {
 		lines = append(lines, fmt.Sprintf("%s left out: %s", readable.Count(n, "backup copy", "backup copies"), &f.backups))
 	}
 	if n := f.sidecars.files; n > 0 {
 		lines = append(lines, fmt.Sprintf("%s with masks or overviews left out: %s", readable.Count(n, "file"), &f.sidecars))
-	}
-	if n := f.linking.files; n > 0 {
-		lines = append(lines, fmt.Sprintf("%s with references to other files left out: %s; name such files by a pattern or in a list", readable.Count(n, "file"), &f.linking))
 	}
 	return lines
 }

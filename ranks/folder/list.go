@@ -101,7 +101,8 @@ func (f *Foreign) takes(ctx context.Context, path string) bool {
 	case errors.As(err, new(*raster.CameraRawError)):
 		f.formats.add("camera raw")
 	case other != nil && other.Links && raster.ByExtension(path).Title == other.Kind:
-		f.linking.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
+		f.linking = true
+		f.formats.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
 	case other == nil || other.Kind == "":
 		f.add(path)
 	case slices.Contains(foreign, extension(path)):

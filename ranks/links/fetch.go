@@ -34,7 +34,7 @@ func (s *Set) Fetch(ctx context.Context, own storage.Store, head Head) (storage.
 	if err != nil {
 		return storage.File{}, err
 	}
-	return storage.File{Context: ctx, Object: storage.Linked(root{o, f}, f, s.Root)}, nil
+	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, root{o, f}, f, s.Root)}, nil
 }
 
 // root is the root file of a fetcher.

@@ -184,7 +184,7 @@ func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error
 	if err != nil {
 		return storage.File{}, err
 	}
-	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, from, s.Root)}, nil
+	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, files, s.Root)}, nil
 }
 
 // confined opens only the files of a picture.

@@ -192,11 +192,11 @@ func (s *source) chooseBands(h *header, file storage.File) error {
 	s.bands, s.mask = nil, noMask
 	for _, layer := range s.layers {
 		for _, p := range layer.picks {
-			// With -b, GDAL 3.6 calls some bands Byte, whatever their type.
-			mislabelled := p.Type == dtype.Uint8 && kind == s.mosaic.Band(p.To).Type
+			// With -b, GDAL 3.6 calls some bands Byte, whatever their type. The bands of a VRT may differ.
+			excused := p.Type == dtype.Uint8 && kind == s.mosaic.Band(p.To).Type || h.Format == "vrt"
 			if p.From >= n {
 				return fmt.Errorf("it has no band %d; build the VRT again", p.From+1)
-			} else if p.Typed && p.Type != kind && !mislabelled {
+			} else if p.Typed && p.Type != kind && !excused {
 				return fmt.Errorf("its samples have type %s, but the VRT says %s; build the VRT again", kind, p.Type)
 			}
 			s.bands, masks = append(s.bands, p.From+1), masks || p.UseMask || p.Mask

@@ -284,7 +284,7 @@ func TestVRTKeepsItsPlace(t *testing.T) {
 		o.Carry(r.Info(), metadata.Identity, false)
 		file, _ := tiffHeader(o)
 		os.WriteFile(filepath.Join(dir, "o.tif"), append(file, 9), 0o666)
-		if info := gdalTool(t, dir, "gdalinfo", "o.tif"); !testfacts.States(errors.New(info), fact, "(5.000000000000000,50.000000000000000)", "a & b", "Value=9", "0.125") {
+		if info := gdalTool(t, dir, "gdalinfo", "o.tif"); !testfacts.States(errors.New(strings.ReplaceAll(info, "\n", " ")), fact, "(5.000000000000000,50.000000000000000)", "a & b", "Value=9", "0.125") {
 			t.Error(info)
 		}
 	}

@@ -33,7 +33,11 @@ func (r *Rank) openPyramid() {
 	if r.pyramid != nil || !r.picture.Output.InBlocks() {
 		return
 	}
-	p := &pyramidPart{Cascade: cascade.New(r.picture.Output.Blocks(), r.shelfBytes(), scratch.In(r.job.Scratch))}
+	// Fragments take less than a band for each lane. Encoded blocks only wait for a disk, so few need memory.
+	const encodedBytes = 32 << 20
+	blocks := r.picture.Output.Blocks()
+	shelf := min(r.shelfBytes(), int64(r.job.lanes())*blocks.BandBytes()+encodedBytes)
+	p := &pyramidPart{Cascade: cascade.New(blocks, shelf, scratch.In(r.job.Scratch))}
 	p.saved.tried = make(map[string]bool)
 	room := cmp.Or(r.job.Bands, r.memory()/2) / int64(r.job.lanes())
 	for range r.job.lanes() {

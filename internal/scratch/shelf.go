@@ -11,7 +11,9 @@ type Shelf struct {
 	mu      sync.Mutex
 	entries map[int]shelved
 	room    int64 // bytes of memory that are left
-	heap    Heap
+	// spare has the memory of dropped entries, which still counts as used. As garbage it would double the heap.
+	spare [][]byte
+	heap  Heap
 }
 
 type shelved struct {
@@ -30,8 +32,8 @@ func (s *Shelf) Put(number int, b []byte) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := shelved{size: int64(len(b))}
-	if e.size <= s.room {
-		e.bytes, s.room = append([]byte{}, b...), s.room-e.size
+	if e.bytes = s.take(len(b)); e.bytes != nil {
+		copy(e.bytes, b)
 	} else if e.at, err = s.heap.Alloc(e.size); err == nil {
 		_, err = s.heap.WriteAt(b, e.at)
 	}
@@ -39,6 +41,31 @@ func (s *Shelf) Put(number int, b []byte) (err error) {
 		s.entries[number] = e
 	}
 	return err
+}
+
+// mostSpares keeps the search for memory short.
+const mostSpares = 256
+
+// take returns n bytes of memory, or nil if there is no room.
+func (s *Shelf) take(n int) []byte {
+	if i := slices.IndexFunc(s.spare, func(b []byte) bool { return n <= cap(b) && cap(b) <= n+n/2 }); i >= 0 {
+		b := s.spare[i]
+		s.spare = slices.Delete(s.spare, i, i+1)
+		return b[:n]
+	}
+	for int64(n) > s.room && len(s.spare) > 0 {
+		s.discardSpare()
+	}
+	if int64(n) > s.room {
+		return nil
+	}
+	s.room -= int64(n)
+	return make([]byte, n)
+}
+
+func (s *Shelf) discardSpare() {
+	s.room += int64(cap(s.spare[0]))
+	s.spare = slices.Delete(s.spare, 0, 1)
 }
 
 // Size returns the number of bytes of an entry.
@@ -71,8 +98,10 @@ func (s *Shelf) Drop(number int) {
 	defer s.mu.Unlock()
 	if e, ok := s.entries[number]; ok && e.bytes == nil {
 		s.heap.Free(e.at, e.size)
-	} else {
-		s.room += e.size
+	} else if ok {
+		if s.spare = append(s.spare, e.bytes); len(s.spare) > mostSpares {
+			s.discardSpare()
+		}
 	}
 	delete(s.entries, number)
 }

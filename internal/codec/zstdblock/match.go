@@ -7,9 +7,11 @@ import (
 )
 
 const (
-	tableLog  = 15
-	word      = 8 // bytes that are compared at once
-	matchBits = 4 // what a match costs besides its offset, less what it saves beyond the estimate
+	tableLog  = 14
+	probes    = 128 // places that are looked up at a time
+	enough    = 4   // matches among them that justify the shortest steps
+	word      = 8   // bytes that are compared at once
+	matchBits = 4   // what a match costs besides its offset, less what it saves beyond the estimate
 )
 
 // sequence is some literals and then a match.
@@ -20,8 +22,9 @@ type sequence struct {
 
 // matcher divides a block into sequences.
 type matcher struct {
-	table     [1 << tableLog]uint32 // the last place of each hash
-	costs     [256]uint8            // of literals, in eighths of a bit
+	table     [1 << tableLog]uint64 // for each hash, the last four bytes and their place
+	found     [probes]repetition
+	costs     [256]uint8 // of literals, in eighths of a bit
 	sequences []sequence
 	literals  []byte
 }
@@ -43,57 +46,71 @@ func (m *matcher) estimate(block []byte) uint32 {
 	return max(8, sum/total)
 }
 
-// match finds the sequences of src[lo:hi]. It looks up one earlier place for each sample.
+// repetition is a place whose first four bytes were seen before.
+type repetition struct{ at, from uint32 }
+
+// probe looks up every step-th place of src[lo:hi], at most probes. It has no branch that depends on the samples,
+// so the processor can wait for many entries of the table at once.
+func (m *matcher) probe(src []byte, lo, hi, step int, factor uint64) []repetition {
+	n := 0
+	for at := lo; at < hi; at += step {
+		here := binary.LittleEndian.Uint64(src[at : at+word : at+word])
+		slot := &m.table[here*factor>>(64-tableLog)]
+		earlier := *slot
+		*slot = here<<32 | uint64(at)
+		m.found[n&(probes-1)] = repetition{uint32(at), uint32(earlier)}
+		n += int((earlier>>32 ^ uint64(uint32(here)) - 1) >> 63)
+	}
+	return m.found[:n]
+}
+
+// match finds the sequences of src[lo:hi].
 func (m *matcher) match(src []byte, lo, hi, sampleBytes int) {
 	le := binary.LittleEndian
-	// The hash covers bytes that cost about as many bits as a far match. The search takes a longer step after each
-	// 1<<patience bytes without a match. Samples of 16 bits gain more from matches, so their search tries harder.
-	hashedBits, patience, odd := uint32(31), 5, 0
+	// The hash covers bytes that cost about as many bits as a far match. Samples of 16 bits repeat whole, and gain
+	// more from matches.
+	hashedBits, unit := uint32(31), 1
 	if sampleBytes == 2 {
-		hashedBits, patience, odd = 25, 6, 1
+		hashedBits, unit = 25, 2
 	}
-	hashed := min(max(8*hashedBits/m.estimate(src[lo:hi]), 4), word) &^ uint32(odd)
+	hashed := min(max(8*hashedBits/m.estimate(src[lo:hi]), 4), word) &^ uint32(unit-1)
 	factor := uint64(0x9e3779b185ebca87) << (64 - 8*hashed) // the shift drops the other bytes
-	literals, sequences, n := slices.Grow(m.literals[:0], hi-lo+word)[:hi-lo+word], m.sequences[:0], 0
-	done := lo
-	for at := max(lo, 1+odd); at+word <= hi; {
-		here := le.Uint64(src[at:])
-		slot := &m.table[here*factor>>(64-tableLog)]
-		from := int(*slot)
-		*slot = uint32(at)
-		differ := here ^ le.Uint64(src[from:])
-		next := (at + 1 + (at-done)>>(patience&63) + odd) &^ odd
-		if uint32(differ) != 0 || at-from > 1<<windowLog {
-			at = next
-			continue
+	literals, sequences, n := slices.Grow(m.literals[:0], hi-lo+2*word)[:hi-lo+2*word], m.sequences[:0], 0
+	done, stride := lo, 1
+	m.sequences = sequences
+	for next := max(lo, word); next+word <= hi; {
+		stop, before := min(next+probes*stride*unit, hi-word+1), done
+		for _, r := range m.probe(src, next, stop, stride*unit, factor) {
+			at, from := int(r.at), int(r.from)
+			if at < done || from < word || at-from > 1<<windowLog {
+				continue
+			}
+			offset, differ := at-from, le.Uint64(src[at:])^le.Uint64(src[from:])
+			start := max(done, at-bits.LeadingZeros64(le.Uint64(src[at-word:])^le.Uint64(src[from-word:]))/8)
+			end := at + bits.TrailingZeros64(differ)/8
+			for differ == 0 && end+word <= hi {
+				differ = le.Uint64(src[end:]) ^ le.Uint64(src[end-offset:])
+				end += bits.TrailingZeros64(differ) / 8
+			}
+			four := src[at : at+4 : at+4]
+			cost := int(m.costs[four[0]]) + int(m.costs[four[1]]) + int(m.costs[four[2]]) + int(m.costs[four[3]])
+			if cost*(end-start)/4 <= 8*int(log2(uint32(offset))+matchBits) {
+				continue
+			}
+			if start-done <= 2*word && done+2*word <= hi {
+				*(*[2 * word]byte)(literals[n:]) = [2 * word]byte(src[done:])
+			} else {
+				copy(literals[n:], src[done:start])
+			}
+			n += start - done
+			sequences = append(sequences, sequence{literals: uint32(start - done), length: uint32(end - start), offset: uint32(offset)})
+			done = end
 		}
-		offset, start, end := at-from, at, at+bits.TrailingZeros64(differ)/8
-		for differ == 0 && end+word <= hi {
-			differ = le.Uint64(src[end:]) ^ le.Uint64(src[end-offset:])
-			end += bits.TrailingZeros64(differ) / 8
+		// Where the search finds little, it takes longer steps. They are odd, so that all channels have their turn.
+		if stride = min(stride+2, 15); len(sequences)-len(m.sequences) >= enough || done-before > stop-next {
+			stride = 1
 		}
-		for start > done && start > offset && src[start-1] == src[start-1-offset] {
-			start--
-		}
-		price, saved := 8*(log2(uint32(offset))+matchBits), uint32(0)
-		for i := start; i < end && saved <= price; i++ {
-			saved += uint32(m.costs[src[i]])
-		}
-		if saved <= price {
-			at = next
-			continue
-		}
-		if start-done <= word && done+word <= hi {
-			le.PutUint64(literals[n:], le.Uint64(src[done:]))
-		} else {
-			copy(literals[n:], src[done:start])
-		}
-		n += start - done
-		sequences = append(sequences, sequence{literals: uint32(start - done), length: uint32(end - start), offset: uint32(offset)})
-		done, at = end, (end+odd)&^odd
-		if inside := at - 2; inside+word <= hi {
-			m.table[le.Uint64(src[inside:])*factor>>(64-tableLog)] = uint32(inside)
-		}
+		m.sequences, next = sequences, (max(stop, done)+unit-1)&^(unit-1)
 	}
 	m.literals, m.sequences = append(literals[:n], src[done:hi]...), sequences
 }

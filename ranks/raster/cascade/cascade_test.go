@@ -16,9 +16,9 @@ import (
 // plain is a folder whose files have the pixels of the blocks.
 type plain struct{ layout pyramid.Layout }
 
-func (p plain) Layout() pyramid.Layout               { return p.layout }
-func (plain) Name(b pyramid.Block, piece int) string { return fmt.Sprint(b, piece) }
-func (plain) Metadata() []pyramid.Entry              { return nil }
+func (p plain) Layout() pyramid.Layout                           { return p.layout }
+func (plain) Name(b pyramid.Block, piece int) string             { return fmt.Sprint(b, piece) }
+func (plain) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) { return nil, nil }
 
 func (plain) Encode(dst []byte, sizes []uint32, _ pyramid.Block, rows [][]byte) ([]byte, error) {
 	sizes[0], sizes[1] = 0, uint32(len(rows)*len(rows[0]))

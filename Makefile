@@ -1,6 +1,6 @@
 # make build | install PREFIX=… DESTDIR=… | dist | packages | image | lint
 #      test | test-program | test-packages | test-kernels | test-nlp | test-services | test-long | soak SECONDS=…
-#      test-kubernetes | bench | bench-peers | bench-kernels
+#      test-kubernetes | bench | bench-peers | bench-pyramids | bench-kernels
 
 GO      ?= go
 
@@ -39,7 +39,7 @@ NPM = test -e bin/$(3) || { mkdir -p bin && cd bin && file=$$(npm pack --silent 
 	tar -xzf $$file --to-stdout package/$(2) > $(3).part && mv $(3).part $(3) && rm $$file; }
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
-	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-kernels
+	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-kernels
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -239,6 +239,10 @@ bench-peers: build
 	$(BIN) bench peers --repeat $(PEERS_REPEAT) --format tif synthetic:10000x10000 $(VIPS_BENCHMARK)
 	$(BIN) bench peers --repeat $(PEERS_REPEAT) --format jpg synthetic:4000x3000 thumbnail:fit=400x400
 	bench/folder --chain small --megapixels 12 12 --count 300
+
+# PYRAMIDS has the flags of the script, such as the paths of current peers.
+bench-pyramids: build
+	bench/pyramids $(PYRAMIDS)
 
 bench-kernels: build
 	bench/opencv

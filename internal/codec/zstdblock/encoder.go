@@ -33,7 +33,14 @@ type Encoder struct {
 }
 
 // NewEncoder returns an Encoder for a level from 1 to 22.
-func NewEncoder(level int) *Encoder { return &Encoder{level: zstd.EncoderLevelFromZstd(level)} }
+func NewEncoder(level int) *Encoder {
+	e, entries := &Encoder{level: zstd.EncoderLevelFromZstd(level)}, 1<<14
+	if e.level >= zstd.SpeedBetterCompression { // 2 % smaller, but the table crowds the second cache
+		entries = 1 << 15
+	}
+	e.table = make([]uint64, entries)
+	return e
+}
 
 // Append appends a frame with samples of the given size in bytes. The frame states the size of its content, which
 // some decoders need.
@@ -67,7 +74,7 @@ func (e *Encoder) appendFrame(dst, src []byte, sampleBytes int) []byte {
 		dst = append(dst, sizeOf32Bits, (windowLog-10)<<3)
 	}
 	dst = le.AppendUint32(dst, uint32(len(src)))
-	clear(e.table[:])
+	clear(e.table)
 	for lo, last := 0, 0; last == 0; lo += blockBytes {
 		hi := min(lo+blockBytes, len(src))
 		if hi == len(src) {

@@ -7,7 +7,6 @@ import (
 )
 
 const (
-	tableLog  = 14
 	probes    = 128 // places that are looked up at a time
 	enough    = 4   // matches among them that justify the shortest steps
 	word      = 8   // bytes that are compared at once
@@ -22,7 +21,7 @@ type sequence struct {
 
 // matcher divides a block into sequences.
 type matcher struct {
-	table     [1 << tableLog]uint64 // for each hash, the last four bytes and their place
+	table     []uint64 // a power of 2; for each hash, the last four bytes and their place
 	found     [probes]repetition
 	costs     [256]uint8 // of literals, in eighths of a bit
 	sequences []sequence
@@ -52,10 +51,11 @@ type repetition struct{ at, from uint32 }
 // probe looks up every step-th place of src[lo:hi], at most probes. It has no branch that depends on the samples,
 // so the processor can wait for many entries of the table at once.
 func (m *matcher) probe(src []byte, lo, hi, step int, factor uint64) []repetition {
-	n := 0
+	n, table := 0, m.table
+	shift := bits.LeadingZeros64(uint64(len(table) - 1))
 	for at := lo; at < hi; at += step {
 		here := binary.LittleEndian.Uint64(src[at : at+word : at+word])
-		slot := &m.table[here*factor>>(64-tableLog)]
+		slot := &table[here*factor>>(shift&63)]
 		earlier := *slot
 		*slot = here<<32 | uint64(at)
 		m.found[n&(probes-1)] = repetition{uint32(at), uint32(earlier)}

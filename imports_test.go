@@ -144,6 +144,7 @@ var forTests = map[string][]string{
 	"halorun/internal/codec/blosc":     {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/jpeg":      {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/png":       {"halorun/kernels/simd/simdtest"},
+	"halorun/internal/codec/pyramid":   {"halorun/kernels/simd/simdtest"},
 	"halorun/comm":                     {"halorun/comm/commtest"},
 	"halorun/ranks":                    {"halorun/comm/commtest"},
 	"halorun/launcher":                 {"halorun/launcher/client"},

@@ -237,7 +237,7 @@ func TestWalkCountsWhatItLeavesOut(t *testing.T) {
 	}
 	var found []string
 	left, err := folder.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
-	if err != nil || len(found) != 1 || !testfacts.StateEach(left.Lines(), "3 DICOM FITS", "1 .msk", "1 VRT") {
+	if err != nil || len(found) != 1 || !testfacts.StateEach(left.Lines(), "4 DICOM FITS VRT", "1 .msk") {
 		t.Error(found, left.Lines(), err)
 	}
 }

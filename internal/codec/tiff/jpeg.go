@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 
 	"halorun/internal/codec/jpeg"
 )
@@ -47,14 +48,22 @@ func (u *unpacker) jpegImage(src io.ReaderAt, size int64, width, height int) (*j
 // allow progressive JPEG, but libtiff reads it.
 const maxKept = 256 << 20
 
-// unpackJPEG decodes the first rows of a strip or tile, until dst is full.
-func (u *unpacker) unpackJPEG(dst, packed []byte, height int) error {
-	r, err := u.newJPEGRows(bytes.NewReader(packed), int64(len(packed)), height)
+// jpegBlock decodes the first rows of a strip or tile.
+func (u *unpacker) jpegBlock(dst iter.Seq[[]byte], b *blocks, number int64, row int, s *unpackScratch) error {
+	if err := u.load(b, number, row, s); err != nil {
+		return err
+	}
+	r, err := u.newJPEGRows(bytes.NewReader(s.packed), int64(len(s.packed)), b.stored(row))
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	return readEachRow(r, dst, u.blockW*u.inBlock)
+	for row := range dst {
+		if _, err := r.Read(row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // jpegRows reads the rows of a strip or tile. Each call of Read must ask for exactly one row.

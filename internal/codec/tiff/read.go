@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 )
 
@@ -81,6 +82,17 @@ type cellPart struct {
 	maskTop          int
 }
 
+// rows yields the part's n bytes of each row.
+func (p cellPart) rows(n int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, row := range p.dst {
+			if !yield(row[p.at:][:n:n]) {
+				return
+			}
+		}
+	}
+}
+
 // deliver converts a row of a cell, given plane by plane, to row y of the part.
 func (m *Image) deliver(p cellPart, y int, planes [][]byte) {
 	var mask []byte
@@ -156,6 +168,9 @@ func (m *Image) readWhole(p cellPart, s *unpackScratch) error {
 	full, rows := b.stored(p.row)*int(b.rowBytes), b.rows(p.row)
 	m.decoded.Add(int64(b.columns(p.column)) * int64(rows))
 	if m.step.Copies() && p.width == b.blockW && len(p.dst) == b.stored(p.row) {
+		if isJPEG(m.unpack.compression) { // it decodes row by row, so the rows may lie anywhere
+			return m.unpack.jpegBlock(p.rows(int(b.rowBytes)), b, b.block(p.row, p.column, m.planes[0]), p.row, s)
+		}
 		if whole, ok := contiguous(p.dst, int(b.rowBytes)); ok {
 			return m.unpack.block(whole, b, b.block(p.row, p.column, m.planes[0]), p.row, rows, s)
 		}

@@ -93,6 +93,29 @@ func mostPacked(n int64) int64 { return 8*n + 64<<10 }
 // block decodes the first rows of a block into dst. The capacity of dst must be enough for the
 // whole block.
 func (u *unpacker) block(dst []byte, b *blocks, number int64, row, rows int, s *unpackScratch) error {
+	if isJPEG(u.compression) {
+		return u.jpegBlock(slices.Chunk(dst[:rows*int(b.rowBytes)], u.blockW*u.inBlock), b, number, row, s)
+	}
+	if err := u.load(b, number, row, s); err != nil {
+		return err
+	}
+	if u.reversed {
+		reverseBits(s.packed)
+	}
+	if u.chroma.some() {
+		return u.subsampled(dst, b, row, rows, s)
+	}
+	if err := u.bytes(dst[:int64(b.stored(row))*b.rowBytes], s.packed, rows*int(b.rowBytes), s); err != nil {
+		return err
+	}
+	for y := range rows {
+		u.unpredictRow(dst[y*int(b.rowBytes):(y+1)*int(b.rowBytes)], s)
+	}
+	return nil
+}
+
+// load reads a block into s.packed.
+func (u *unpacker) load(b *blocks, number int64, row int, s *unpackScratch) error {
 	at, n, err := b.place(number)
 	if err != nil {
 		return err
@@ -101,27 +124,8 @@ func (u *unpacker) block(dst []byte, b *blocks, number int64, row, rows int, s *
 	if full/u.expansion > n {
 		return fmt.Errorf("%d×%d pixels do not fit into its %d bytes", b.blockW, b.stored(row), n)
 	}
-	n = min(n, mostPacked(full))
-	s.packed = sized(s.packed, int(n))
-	if err := u.readAt(s.packed, at); err != nil {
-		return err
-	}
-	if u.reversed && !isJPEG(u.compression) {
-		reverseBits(s.packed)
-	}
-	if isJPEG(u.compression) {
-		return u.unpackJPEG(dst[:rows*int(b.rowBytes)], s.packed, b.stored(row))
-	}
-	if u.chroma.some() {
-		return u.subsampled(dst, b, row, rows, s)
-	}
-	if err := u.bytes(dst[:full], s.packed, rows*int(b.rowBytes), s); err != nil {
-		return err
-	}
-	for y := range rows {
-		u.unpredictRow(dst[y*int(b.rowBytes):(y+1)*int(b.rowBytes)], s)
-	}
-	return nil
+	s.packed = sized(s.packed, int(min(n, mostPacked(full))))
+	return u.readAt(s.packed, at)
 }
 
 // subsampled decodes the first rows of a block of YCbCr from s.packed.

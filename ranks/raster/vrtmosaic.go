@@ -238,9 +238,7 @@ func without(areas []image.Rectangle, hole image.Rectangle) (rest []image.Rectan
 }
 
 func fillRows(rows [][]byte, pixel []byte) {
-	for n := copy(rows[0], pixel); n < len(rows[0]); {
-		n += copy(rows[0][n:], rows[0][:n])
-	}
+	samples.Repeat(rows[0], pixel)
 	for _, row := range rows[1:] {
 		copy(row, rows[0])
 	}

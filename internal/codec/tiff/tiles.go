@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/jpeg"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -177,7 +178,7 @@ func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane int) [][]byte {
 	tile := b.shaped(t.Side, t.Side*pixel)
 	for y, row := range rows {
 		to := tile[y]
-		pick(to[:width*pixel], row[plane*pixel:], pixel, t.pixelBytes())
+		samples.Pick(to[:width*pixel], row[plane*pixel:], pixel, t.pixelBytes())
 		for i := width * pixel; i < across*pixel; i++ {
 			to[i] = to[i-pixel]
 		}
@@ -188,35 +189,6 @@ func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane int) [][]byte {
 	}
 	clear(b.bytes[down*t.Side*pixel:])
 	return tile
-}
-
-// pick fills dst with the first size bytes of each step.
-func pick(dst, row []byte, size, step int) {
-	switch {
-	case size == step:
-		copy(dst, row)
-	case size == 1:
-		pickSamples[uint8](dst, row, step)
-	case size == 2 && step%2 == 0:
-		pickSamples[uint16](dst, row, step/2)
-	case size == 4 && step%4 == 0:
-		pickSamples[uint32](dst, row, step/4)
-	case size == 3:
-		for x := range len(dst) / 3 {
-			*(*[3]byte)(dst[3*x:]) = [3]byte(row[x*step:])
-		}
-	default:
-		for x := range len(dst) / size {
-			copy(dst[x*size:][:size], row[x*step:])
-		}
-	}
-}
-
-func pickSamples[T uint8 | uint16 | uint32](dst, row []byte, step int) {
-	to, from := dtype.View[T](dst), dtype.View[T](row)
-	for x := range to {
-		to[x] = from[x*step]
-	}
 }
 
 // maskOf returns the whole tile of a block's mask.

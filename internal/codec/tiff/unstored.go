@@ -96,7 +96,7 @@ func (m *Image) fillEmpty(p cellPart, s *unpackScratch) {
 	s.raw = sized(s.raw, len(m.planes)*int(m.blocks.rowBytes))
 	planes := m.rowOf(0, s)
 	for _, plane := range m.planes {
-		fillWith(planes[plane], m.blank[plane])
+		samples.Repeat(planes[plane], m.blank[plane])
 	}
 	for y, row := range p.dst {
 		if y == 0 || p.mask != nil {
@@ -113,15 +113,9 @@ func (m *Image) fillUnstored(dst []byte, row, column, plane int) bool {
 		return false
 	}
 	for r := range slices.Chunk(dst, int(m.blocks.rowBytes)) {
-		fillWith(r, m.blank[plane])
+		samples.Repeat(r, m.blank[plane])
 	}
 	return true
-}
-
-func fillWith(dst, pattern []byte) {
-	for n := copy(dst, pattern); n < len(dst); n *= 2 {
-		copy(dst[n:], dst[:n])
-	}
 }
 
 // Sparse reports whether the file leaves out blocks, so that its size says little about its pixels.

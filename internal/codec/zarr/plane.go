@@ -246,9 +246,7 @@ func (p *Plane) decode(r *reading, x, y, width, height int) error {
 			switch own := &r.buffers[band]; {
 			case values == nil:
 				*own = resized(*own, rowBytes)
-				for n := copy(*own, p.files.fill); n < rowBytes; {
-					n += copy((*own)[n:], (*own)[:n])
-				}
+				samples.Repeat(*own, p.files.fill)
 				r.views[band] = view{*own, 0}
 			case p.inPlace():
 				r.views[band] = view{values[(band-first)*p.band.stride:], p.y.stride}

@@ -10,8 +10,8 @@ import (
 	"github.com/klauspost/compress/zlib"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zstdblock"
-	"halorun/kernels/dtype"
 )
 
 // chunkWriter holds what one goroutine needs to encode chunks.
@@ -72,32 +72,12 @@ func (c *chunkWriter) take(w *Writer, rows [][]byte, size pyramid.Size, x, chann
 	stride := size.Width * n
 	c.samples = slices.Grow(c.samples[:0], stride*size.Height)[:stride*size.Height]
 	if width < size.Width || len(rows) < size.Height {
-		for filled := copy(c.samples, w.fill); filled < len(c.samples); filled *= 2 {
-			copy(c.samples[filled:], c.samples[:filled])
-		}
+		samples.Repeat(c.samples, w.fill)
 	}
 	for y, row := range rows {
-		dst, src := c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel]
-		switch {
-		case w.Channels == 1:
-			copy(dst, src)
-		case n == 1:
-			everyNth(dst, src, w.Channels)
-		case n == 2:
-			everyNth(dtype.View[uint16](dst), dtype.View[uint16](src), w.Channels)
-		case n == 4:
-			everyNth(dtype.View[uint32](dst), dtype.View[uint32](src), w.Channels)
-		default:
-			everyNth(dtype.View[uint64](dst), dtype.View[uint64](src), w.Channels)
-		}
+		samples.Pick(c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel], n, pixel)
 	}
 	return !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
-}
-
-func everyNth[T any](dst, src []T, n int) {
-	for i := range dst {
-		dst[i] = src[i*n]
-	}
 }
 
 // compress appends the chunk that was taken.

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"halorun/internal/codec/inflate"
 )
 
 const headerBytes = 16
@@ -85,7 +87,7 @@ func readHeader(src *io.SectionReader, total int) (f frame, err error) {
 		return f, err
 	}
 	f = frame{flags: int(h[2]), element: int(h[3]), bytes: number(h[4:]), block: number(h[8:])}
-	f.unpack = [8]Unpacker{bloscLZ, LZ4, snappy, Zlib, Zstd}[f.flags>>5]
+	f.unpack = [8]Unpacker{bloscLZ, LZ4, snappy, inflate.DecodeAll, Zstd}[f.flags>>5]
 	switch size := int64(number(h[12:])); {
 	case size > src.Size():
 		return f, io.ErrUnexpectedEOF

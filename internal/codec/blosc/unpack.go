@@ -9,8 +9,6 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
-
-	"halorun/internal/codec/inflate"
 )
 
 // Unpacker decompresses data that must fill dst exactly. It may overwrite the capacity of dst.
@@ -38,15 +36,6 @@ func snappy(dst, src []byte) error {
 		_, err = s2.Decode(dst, src)
 	}
 	return checkLength("Snappy", n, len(dst), err)
-}
-
-var inflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
-
-// Zlib is the Unpacker of deflate in zlib's format.
-func Zlib(dst, src []byte) error {
-	d := inflaters.Get().(*inflate.Decoder)
-	defer inflaters.Put(d)
-	return d.DecodeAll(dst, src)
 }
 
 // The window costs no memory, because dst is the window.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"math/bits"
+	"sync"
 )
 
 // The kinds of damage. Data that ends too early gives io.ErrUnexpectedEOF.
@@ -64,13 +65,17 @@ func (d *Decoder) Decode(dst, src []byte) error {
 	}
 }
 
-// DecodeAll is Decode for data that must fill dst exactly, and end with its checksum.
-func (d *Decoder) DecodeAll(dst, src []byte) error { return d.decodeAll(dst, src, streamHeader) }
+// DecodeAll decodes data that must fill dst exactly, and end with its checksum. It is safe for concurrent use.
+func DecodeAll(dst, src []byte) error { return decodeAll(dst, src, streamHeader) }
 
 // DecodeBare is DecodeAll for deflate data without zlib's header and checksum.
-func (d *Decoder) DecodeBare(dst, src []byte) error { return d.decodeAll(dst, src, blockHeader) }
+func DecodeBare(dst, src []byte) error { return decodeAll(dst, src, blockHeader) }
 
-func (d *Decoder) decodeAll(dst, src []byte, first stage) error {
+var decoders = sync.Pool{New: func() any { return new(Decoder) }}
+
+func decodeAll(dst, src []byte, first stage) error {
+	d := decoders.Get().(*Decoder)
+	defer decoders.Put(d)
 	switch err := d.decodeBytes(dst, src, first); {
 	case err == errFull:
 		return ErrLong

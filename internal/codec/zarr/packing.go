@@ -11,7 +11,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -43,7 +42,7 @@ var compressors = map[string]*compressor{
 	"blosc": {part: (*blosc.Decoder).Decode},
 	"gzip":  {whole: gunzip, stream: gzipStream},
 	"lz4":   {whole: unpackLZ4},
-	"zlib":  {whole: blosc.Zlib, stream: func(r io.Reader) (io.ReadCloser, error) { return io.NopCloser(inflate.NewReader(r)), nil }},
+	"zlib":  {whole: inflate.DecodeAll, stream: func(r io.Reader) (io.ReadCloser, error) { return io.NopCloser(inflate.NewReader(r)), nil }},
 	"zstd": {whole: blosc.Zstd, stream: func(r io.Reader) (io.ReadCloser, error) {
 		d, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
 		if err != nil {
@@ -187,15 +186,11 @@ func readStream(open func(io.Reader) (io.ReadCloser, error), src io.Reader, dst 
 
 func gzipStream(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }
 
-var inflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
-
 // gunzip leaves optional headers, several members and all errors to the library, which takes three times as long.
 func gunzip(dst, src []byte) error {
 	const header, trailer = 10, 8
 	if end := len(src) - trailer; end > header && bytes.HasPrefix(src, []byte{0x1f, 0x8b, 8, 0}) {
-		d := inflaters.Get().(*inflate.Decoder)
-		defer inflaters.Put(d)
-		if d.DecodeBare(dst, src[header:end]) == nil && binary.LittleEndian.Uint64(src[end:]) == uint64(len(dst))<<32|uint64(crc32.ChecksumIEEE(dst)) {
+		if inflate.DecodeBare(dst, src[header:end]) == nil && binary.LittleEndian.Uint64(src[end:]) == uint64(len(dst))<<32|uint64(crc32.ChecksumIEEE(dst)) {
 			return nil
 		}
 	}

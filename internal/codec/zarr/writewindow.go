@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"math"
 	"slices"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zlib"
-	"github.com/klauspost/compress/zstd"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
@@ -65,7 +62,7 @@ func (w *Writer) window(samples []byte) [2]float64 {
 
 // smallest returns the samples of a channel in the last level, or none if all are the fill value.
 func (w *Writer) smallest(read pyramid.ReadFile, channel int) ([]byte, error) {
-	const indexBytes = 8 + 8 + 4
+	const indexBytes = indexEntryBytes + crc32.Size
 	last := len(w.layout.Levels) - 1
 	file, err := read(w.Name(pyramid.Block{Level: last}, channel))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -76,20 +73,7 @@ func (w *Writer) smallest(read pyramid.ReadFile, channel int) ([]byte, error) {
 	if !w.Old {
 		file = file[:max(0, len(file)-indexBytes)]
 	}
-	var from io.Reader = bytes.NewReader(file)
-	switch w.Compression {
-	case "zstd":
-		from, err = zstd.NewReader(from, zstd.WithDecoderConcurrency(1)) // starts no goroutine, and so needs no Close
-	case "gzip":
-		from, err = gzip.NewReader(from)
-	case "zlib":
-		from, err = zlib.NewReader(from)
-	}
-	if err != nil {
-		return nil, err
-	}
 	size := w.layout.Levels[last]
-	samples := make([]byte, size.Width*size.Height*w.Type.Bytes())
-	_, err = io.ReadFull(from, samples)
-	return samples, err
+	n, stored := size.Width*size.Height*w.Type.Bytes(), io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
+	return new(unpacker).unpack(packing{compressor: compressors[w.Compression]}, nil, 0, n, n, stored)
 }

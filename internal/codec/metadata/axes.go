@@ -108,7 +108,7 @@ func (m Metadata) planeAxes() (a Axes) {
 	case isImageJ(text):
 		readImageJ(text).fill(&a)
 	case isSlide(text) && m.Picture.StoredBands == 1:
-		a.Channels = []Channel{{Name: cmp.Or(AperioSlide(text).property("Biomarker"), AperioSlide(text).property("Name"))}}
+		a.Channels = []Channel{{Name: AperioSlide(text).channelName()}}
 	}
 	for i, window := range m.Picture.Windows {
 		a.Channels = append(a.Channels, make([]Channel, max(0, i+1-len(a.Channels)))...)

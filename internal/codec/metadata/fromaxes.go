@@ -7,7 +7,6 @@ import (
 	"encoding/xml"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"halorun/kernels/dtype"
 )
@@ -63,9 +62,7 @@ func (a Axes) ome(width, height int, t dtype.Type) []byte {
 	for i, c := range a.Channels {
 		fmt.Fprintf(&b, `<Channel ID="Channel:0:%d" SamplesPerPixel="%d"`, i, bands)
 		attribute("Name", c.Name)
-		if rgb, err := strconv.ParseUint(c.Colour, 16, 24); err == nil {
-			attribute("Color", fmt.Sprint(int32(rgb<<8|0xff)))
-		}
+		attribute("Color", omeColour(c.Colour))
 		b.WriteString("/>")
 	}
 	b.WriteString(`<TiffData IFD="0" PlaneCount="1"/>`)

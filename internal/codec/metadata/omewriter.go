@@ -43,7 +43,7 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 	var b strings.Builder
 	b.WriteString(p.start("ID", cmp.Or(p.get("ID"), "Pixels:0"), "DimensionOrder", cmp.Or(p.get("DimensionOrder"), "XYCZT"), "Type", omeType(f.Type),
 		"SizeX", f.Width, "SizeY", f.Height, "SizeZ", 1, "SizeC", f.Bands, "SizeT", 1, "Interleaved", f.Bands > planes, "BigEndian", false))
-	channels, names := p.all("Channel"), m.bandNames(f, axes)
+	channels, names := p.all("Channel"), m.channelNames(f, axes)
 	for i := range planes {
 		c := &node{name: xml.Name{Space: p.name.Space, Local: "Channel"}}
 		if len(channels) == planes {
@@ -141,8 +141,8 @@ func measure(name string, v float64, unit string) []any {
 	return []any{name, decimal(v), name + "Unit", unit}
 }
 
-// bandNames returns what GDAL or a scanner call the bands that are channels of their own.
-func (m Metadata) bandNames(f OMEForm, a Axes) map[int]string {
+// channelNames returns what GDAL or a scanner call the bands that are channels of their own.
+func (m Metadata) channelNames(f OMEForm, a Axes) map[int]string {
 	names := make(map[int]string)
 	if f.Bands > 1 && !f.Apart {
 		return names
@@ -151,13 +151,16 @@ func (m Metadata) bandNames(f OMEForm, a Axes) map[int]string {
 		names[i] = c.Name
 	}
 	if text := m.description(); isSlide(text) && f.Bands == 1 {
-		names[0] = cmp.Or(AperioSlide(text).property("Biomarker"), AperioSlide(text).property("Name"))
+		names[0] = AperioSlide(text).channelName()
 	}
 	if f.Alpha {
 		names[f.Bands-1] = "alpha"
 	}
 	return names
 }
+
+// channelName returns what a scanner calls the one band of a page, or "".
+func (s Slide) channelName() string { return cmp.Or(s.property("Biomarker"), s.property("Name")) }
 
 func (s Slide) property(name string) string {
 	for _, p := range s.Properties {

@@ -1,7 +1,6 @@
 package zarr
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -164,16 +163,10 @@ func (m *Image) readChannels(ome object) {
 // nothing.
 func (m *Image) axis(index, level, at int) metadata.Axis {
 	l := m.Levels[level]
-	a := metadata.Axis{Step: m.Levels[0].step(index)}
+	a := metadata.Axis{Step: m.Levels[0].step(index), Unit: unitSymbol(m.units[index])}
 	if l.origin != nil {
 		a.Origin = l.origin[index] + float64(float64(at)*l.step(index))
 	}
-	for symbol, word := range unitWords {
-		if unit := m.units[index]; (unit == word || unit == symbol || unit == word+"s") && symbol != "inch" {
-			a.Unit = symbol
-		}
-	}
-	a.Unit = cmp.Or(a.Unit, map[string]string{"um": "µm", "micron": "µm", "microns": "µm", "\u03bcm": "µm"}[m.units[index]])
 	if !(a.Step > 0) || math.IsInf(a.Step+a.Origin, 0) || a.Origin != a.Origin || a.Step == 1 && a.Unit == "" && a.Origin == float64(at) {
 		return metadata.Axis{}
 	}

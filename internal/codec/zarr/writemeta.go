@@ -149,14 +149,6 @@ func (w *Writer) fillValue() any {
 	}
 }
 
-// unitWords has OME-Zarr's words for units. Others are left out.
-var unitWords = map[string]string{
-	"pm": "picometer", "Å": "angstrom", "nm": "nanometer", "µm": "micrometer", "mm": "millimeter", "cm": "centimeter", "dm": "decimeter",
-	"m": "meter", "km": "kilometer", "in": "inch", "inch": "inch", "ft": "foot", "yd": "yard", "mi": "mile",
-	"fs": "femtosecond", "ps": "picosecond", "ns": "nanosecond", "µs": "microsecond", "ms": "millisecond", "s": "second",
-	"min": "minute", "h": "hour", "d": "day",
-}
-
 func (w *Writer) multiscale() jsonObject {
 	var axes, datasets []any
 	for _, a := range w.axes(0) {

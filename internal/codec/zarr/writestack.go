@@ -96,13 +96,7 @@ func (o Output) readBack(read pyramid.ReadFile) (*Writer, error) {
 		return nil, errors.New("its result is damaged")
 	}
 	axis := func(i int) metadata.Axis {
-		a := metadata.Axis{Step: place[0].Scale[i], Origin: place[1].Translation[i]}
-		for unit, word := range unitWords {
-			if word == axes[i].Unit {
-				a.Unit = unit
-			}
-		}
-		return a
+		return metadata.Axis{Step: place[0].Scale[i], Origin: place[1].Translation[i], Unit: unitSymbol(axes[i].Unit)}
 	}
 	o.Height, o.Width, o.Axes = array.Shape[n-2], array.Shape[n-1], metadata.Axes{Y: axis(n - 2), X: axis(n - 1)}
 	for _, c := range ome.Omero.Channels {

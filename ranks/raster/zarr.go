@@ -40,7 +40,7 @@ func (o Output) Zarr() zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata},
-		Old:     o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
+		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
 	}
 	if o.Meta.Axes != nil {
 		z.Axes = *o.Meta.Axes

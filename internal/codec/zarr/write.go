@@ -17,9 +17,9 @@ type Output struct {
 	pyramid.Samples // of one plane
 	// Axes makes it a stack if Z or T has a size, or if there are more channels than a plane has.
 	Axes        metadata.Axes
-	Old         bool   // OME-Zarr 0.4
+	Zarr2       bool   // OME-Zarr 0.4, which has no shards
 	Block       int    // the side of a chunk; 0 for the default
-	Compression string // none, zstd, gzip, or zlib if Old
+	Compression string // none, zstd, gzip, or zlib if Zarr2
 	Level       int
 }
 
@@ -44,7 +44,7 @@ func NewWriter(o Output) *Writer {
 	o.Axes.Channels = append(slices.Clip(o.Axes.Channels), make([]metadata.Channel, max(0, o.Channels-len(o.Axes.Channels)))...)
 	w := &Writer{Output: o, fill: make([]byte, o.Type.Bytes())}
 	w.layout = pyramid.Layout{Levels: pyramid.Down.Levels(o.Size, o.Block), Block: pyramid.Size{Width: o.Block, Height: o.Block}, Pieces: o.Channels}
-	if !o.Old {
+	if !o.Zarr2 {
 		w.layout.Block.Width *= (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
 	}
 	if v, ok := o.Nodata.In(o.Type); ok {
@@ -86,7 +86,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Block, rows [][]by
 			}
 			c.index = le.AppendUint64(le.AppendUint64(c.index, uint64(at-start)), uint64(len(dst)-at))
 		}
-		if !w.Old && len(dst) > start {
+		if !w.Zarr2 && len(dst) > start {
 			dst = le.AppendUint32(append(dst, c.index...), crc32.Checksum(c.index, crc32.MakeTable(crc32.Castagnoli)))
 		}
 		sizes[channel] = uint32(len(dst) - start)
@@ -102,7 +102,7 @@ func (w *Writer) Name(b pyramid.Block, piece int) string {
 // folder returns the name of the folder with the files of one channel of one plane.
 func (w *Writer) folder(level, t, c, z int) string {
 	name := strconv.Itoa(level)
-	if !w.Old {
+	if !w.Zarr2 {
 		name += "/c"
 	}
 	for i, size := range w.planes() {

@@ -58,7 +58,7 @@ func (w *Writer) describe(channels []metadata.Channel) (files []pyramid.Entry) {
 	if _, ok := w.Nodata.In(w.Type); ok { // every array has a fill value, so that alone does not mark samples as missing
 		attributes["nodata"] = w.fillValue()
 	}
-	if w.Old {
+	if w.Zarr2 {
 		attributes["multiscales"], attributes["omero"] = []any{levels}, shown
 		levels["version"], shown["version"] = "0.4", "0.4"
 		return append(files, jsonFile(".zgroup", jsonObject{"zarr_format": 2}), jsonFile(".zattrs", attributes))
@@ -77,10 +77,10 @@ func jsonFile(name string, content jsonObject) pyramid.Entry {
 }
 
 func (w *Writer) arrayFile(level int) pyramid.Entry {
-	if w.Old {
-		return jsonFile(fmt.Sprint(level, "/.zarray"), w.oldArray(level))
+	if w.Zarr2 {
+		return jsonFile(fmt.Sprint(level, "/.zarray"), w.zarr2Array(level))
 	}
-	return jsonFile(fmt.Sprint(level, "/zarr.json"), w.array(level))
+	return jsonFile(fmt.Sprint(level, "/zarr.json"), w.zarr3Array(level))
 }
 
 // shapes returns the names of a level's axes, and the sizes of the array, its blocks and its chunks along them.
@@ -93,7 +93,7 @@ func (w *Writer) shapes(level int) (names []string, array, block, chunk []int) {
 	return names, array, append(block[:y], size.Height, perBlock*size.Width), append(chunk[:y], size.Height, size.Width)
 }
 
-func (w *Writer) array(level int) jsonObject {
+func (w *Writer) zarr3Array(level int) jsonObject {
 	named := func(name string, configuration jsonObject) jsonObject {
 		return jsonObject{"name": name, "configuration": configuration}
 	}
@@ -116,7 +116,7 @@ func (w *Writer) array(level int) jsonObject {
 	}
 }
 
-func (w *Writer) oldArray(level int) jsonObject {
+func (w *Writer) zarr2Array(level int) jsonObject {
 	var compressor jsonObject
 	if w.Compression != "none" {
 		compressor = jsonObject{"id": w.Compression, "level": w.Level}

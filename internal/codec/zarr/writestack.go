@@ -83,7 +83,7 @@ func (o Output) readBack(read pyramid.ReadFile) (*Writer, error) {
 	var array struct{ Shape []int }
 	ome := &group.Attributes.OME
 	groupName, arrayName, into := "zarr.json", "0/zarr.json", any(&group)
-	if o.Old {
+	if o.Zarr2 {
 		groupName, arrayName, into = ".zattrs", "0/.zarray", ome
 	}
 	groupText, groupErr := read(groupName)

@@ -70,7 +70,7 @@ func (w *Writer) smallest(read pyramid.ReadFile, channel int) ([]byte, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if !w.Old {
+	if !w.Zarr2 {
 		file = file[:max(0, len(file)-indexBytes)]
 	}
 	size := w.layout.Levels[last]

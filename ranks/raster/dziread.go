@@ -17,11 +17,12 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
+	"halorun/ranks/storage"
 )
 
 var deepZoomDecoding = Decoding{
 	Code:      Code{Codec: "halorun/deepzoom", Doc: "JPEG or PNG tiles with any overlap; levels (--input-level)"},
-	recognise: isDeepZoom, parse: parseDeepZoom, describe: describeDeepZoom, scope: dziScope, explains: true,
+	recognise: isDeepZoom, parse: parseDeepZoom, describe: describeDeepZoom, scope: deepZoomScope, explains: true,
 }
 
 func isDeepZoom(begin []byte) bool {
@@ -47,9 +48,20 @@ func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
 		return nil, err
 	}
 	z := &deepZoom{Image: m, options: linksOf(src)}
-	info, err := z.options.file.Stat()
-	z.folder = strings.TrimSuffix(path.Base(info.Name), path.Ext(info.Name)) + "_files/"
+	z.folder, err = tileFolder(z.options.file)
 	return z, err
+}
+
+// tileFolder returns "NAME_files/" for NAME.dzi.
+func tileFolder(dzi storage.File) (string, error) {
+	info, err := dzi.Stat()
+	name := path.Base(info.Name)
+	return strings.TrimSuffix(name, path.Ext(name)) + "_files/", err
+}
+
+func deepZoomScope(_ *io.SectionReader, o Options) (*Scope, error) {
+	folder, err := tileFolder(o.file)
+	return &Scope{Folder: folder, Takes: func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") }}, err
 }
 
 // readFirst chooses the level.

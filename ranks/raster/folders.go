@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"sync"
 
+	"halorun/internal/codec/deepzoom"
 	"halorun/ranks/storage"
 )
 
@@ -25,7 +26,7 @@ func FolderOf(format string) *storage.Folder {
 	case !Named(format).Folder:
 		return nil
 	case format == "dzi":
-		return &storage.Folder{Roots: []string{"picture.dzi"}, Files: "files", Owns: ownsInDeepZoom}
+		return &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}
 	}
 	return &storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr}
 }

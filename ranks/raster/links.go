@@ -3,8 +3,6 @@ package raster
 import (
 	"errors"
 	"io"
-	"path"
-	"strings"
 
 	"halorun/ranks/storage"
 )
@@ -40,28 +38,6 @@ func ScopeOf(in storage.File) (*Scope, error) {
 		return nil, nil // Open reports the error
 	}
 	return f.Reads.scope(f.src, Options{file: in})
-}
-
-// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
-func zarrScope(*io.SectionReader, Options) (*Scope, error) {
-	return &Scope{Takes: func(name string, folder bool) bool {
-		switch {
-		case folder:
-			return !strings.HasPrefix(name, ".")
-		case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
-			return true
-		}
-		return strings.Trim(name, "c.0123456789") == ""
-	}}, nil
-}
-
-func dziScope(_ *io.SectionReader, o Options) (*Scope, error) {
-	info, err := o.file.Stat()
-	name := path.Base(info.Name)
-	return &Scope{
-		Folder: strings.TrimSuffix(name, path.Ext(name)) + "_files/",
-		Takes:  func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") },
-	}, err
 }
 
 // linksOf returns options with which the source of a recognised file can open others.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 
 	"halorun/internal/codec/metadata"
@@ -141,4 +142,17 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
 	return nil
+}
+
+// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
+func zarrScope(*io.SectionReader, Options) (*Scope, error) {
+	return &Scope{Takes: func(name string, folder bool) bool {
+		switch {
+		case folder:
+			return !strings.HasPrefix(name, ".")
+		case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
+			return true
+		}
+		return strings.Trim(name, "c.0123456789") == ""
+	}}, nil
 }

@@ -12,12 +12,6 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// Image is the content of a .dzi. Its level 0 is the full size.
-type Image struct {
-	pyramid.Layout
-	Format string // the extension of the tiles
-}
-
 const (
 	maxDescription = 1 << 20 // bytes
 	maxTile        = 1 << 14 // pixels along a side
@@ -49,12 +43,5 @@ func Parse(src io.Reader) (*Image, error) {
 	case !slices.Contains([]string{"jpeg", "jpg", "png"}, strings.ToLower(d.Format)):
 		return nil, fmt.Errorf("unsupported Deep Zoom tiles %.20q; supported: jpeg and png", d.Format)
 	}
-	return &Image{Format: d.Format, Layout: pyramid.Layout{
-		Levels: pyramid.Up.Levels(pyramid.Size(d.Size), 1), Rounding: pyramid.Up, Block: pyramid.Size{Width: d.TileSize, Height: d.TileSize}, Overlap: d.Overlap,
-	}}, nil
-}
-
-// Tile returns the path of a tile within NAME_files.
-func (m *Image) Tile(b pyramid.Block) string {
-	return fmt.Sprintf("%d/%d_%d.%s", len(m.Levels)-1-b.Level, b.Column, b.Row, m.Format)
+	return newImage(pyramid.Size(d.Size), d.TileSize, d.Overlap, d.Format), nil
 }

@@ -23,39 +23,34 @@ type Output struct {
 	Fineness *jpeg.Fineness
 }
 
-// Writer is the pyramid.Folder for an Output. The tiles are in the folder "files", and "picture.dzi" describes them.
+// A Writer uses these names for NAME.dzi and NAME_files.
+const Description, TileFolder = "picture.dzi", "files"
+
+// Writer is the pyramid.Folder for an Output.
 type Writer struct {
 	Output
-	layout   pyramid.Layout
+	image    *Image
 	encoders sync.Map // of tileEncoder, by pyramid.Size
 }
 
 // NewWriter returns the Writer for o.
 func NewWriter(o Output) *Writer {
-	side := cmp.Or(o.Block, 254)
-	return &Writer{Output: o, layout: pyramid.Layout{
-		Levels: pyramid.Up.Levels(o.Size, 1), Rounding: pyramid.Up, Block: pyramid.Size{Width: side, Height: side}, Overlap: 1, Pieces: 1,
-	}}
+	format := "jpeg"
+	if o.PNG {
+		format = "png"
+	}
+	return &Writer{Output: o, image: newImage(o.Size, cmp.Or(o.Block, 254), 1, format)}
 }
 
 // Layout implements pyramid.Container.
-func (w *Writer) Layout() pyramid.Layout { return w.layout }
-
-func (w *Writer) suffix() string {
-	if w.PNG {
-		return "png"
-	}
-	return "jpeg"
-}
+func (w *Writer) Layout() pyramid.Layout { return w.image.Layout }
 
 // Name implements pyramid.Folder.
-func (w *Writer) Name(b pyramid.Block, _ int) string {
-	return fmt.Sprintf("files/%d/%d_%d.%s", len(w.layout.Levels)-1-b.Level, b.Column, b.Row, w.suffix())
-}
+func (w *Writer) Name(b pyramid.Block, _ int) string { return TileFolder + "/" + w.image.Tile(b) }
 
 // Metadata implements pyramid.Folder.
 func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
-	return []pyramid.Entry{{Name: "picture.dzi", Content: fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
+	return []pyramid.Entry{{Name: Description, Content: fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
 <Image xmlns="http://schemas.microsoft.com/deepzoom/2008"
   Format="%s"
   Overlap="%d"
@@ -65,7 +60,7 @@ func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
     Width="%d"
   />
 </Image>
-`, w.suffix(), w.layout.Overlap, w.layout.Block.Width, "\n", w.Height, w.Width)}}, nil
+`, w.image.Format, w.image.Overlap, w.image.Block.Width, "\n", w.Height, w.Width)}}, nil
 }
 
 // Encode implements pyramid.Container.

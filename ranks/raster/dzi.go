@@ -5,7 +5,6 @@ import (
 
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/option"
 )
 
 var _ = register(Format{
@@ -30,13 +29,4 @@ func deepZoomContainer(o Output) (pyramid.Container, error) {
 		return nil, errors.New("JPEG tiles cannot hold alpha; use option compression=png")
 	}
 	return deepzoom.NewWriter(d), o.checkEvenBlock()
-}
-
-// checkEvenBlock checks the side of blocks for a format that has no limits of its own.
-func (o Output) checkEvenBlock() error {
-	const most = 16384
-	if o.Block != 0 && (o.Block < 4 || o.Block > most || o.Block%2 != 0) {
-		return option.Errorf("block", " %d: use an even number from 4 to %d", o.Block, most)
-	}
-	return nil
 }

@@ -5,18 +5,9 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/option"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster/cascade"
 )
-
-// DefaultBlock is the side of a block, unless option block or the format says otherwise.
-const DefaultBlock = 512
-
-// Tiling says how an output is cut into blocks and levels.
-type Tiling struct {
-	Block   int            `json:"block,omitempty"`          // the side of a block; 0: the format's default, which may be strips
-	Pyramid bool           `json:"pyramid,omitempty"`        // asks for levels in a format that does not always have them
-	Filter  pyramid.Filter `json:"pyramid_filter,omitempty"` // "": by the samples
-}
 
 // InBlocks reports whether the picture is written by a Container.
 func (o Output) InBlocks() bool {
@@ -30,8 +21,12 @@ func (o Output) Blocks() cascade.Pyramid {
 	if err != nil {
 		panic(err)
 	}
-	samples := pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata}
-	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout()}, Samples: samples, Filter: o.filter()}
+	filter := cmp.Or(o.Filter, UsualFilter(o.Type, o.Palette != nil))
+	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout()}, Samples: o.blockSamples(), Filter: filter}
+}
+
+func (o Output) blockSamples() pyramid.Samples {
+	return pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata}
 }
 
 // The limits keep a block, and the sizes of all blocks, within the memory of a process.
@@ -50,10 +45,20 @@ func (o Output) checkBlocks() error {
 	return nil
 }
 
-// filter returns how levels are made. The average of two classes would be a third one.
-func (o Output) filter() pyramid.Filter {
-	if o.Palette != nil || !o.Type.IsFloat() && o.Type.Bytes() >= 4 {
-		return cmp.Or(o.Filter, pyramid.Nearest)
+// checkEvenBlock checks the side of blocks for a format that has no limits of its own.
+func (o Output) checkEvenBlock() error {
+	const most = 16384
+	if o.Block != 0 && (o.Block < 4 || o.Block > most || o.Block%2 != 0) {
+		return option.Errorf("block", " %d: use an even number from 4 to %d", o.Block, most)
 	}
-	return cmp.Or(o.Filter, pyramid.Average)
+	return nil
+}
+
+// UsualFilter returns how levels are made unless the user chooses. The average of two classes would be a third
+// one, and integers of 32 bits or more are taken for classes.
+func UsualFilter(t dtype.Type, classes bool) pyramid.Filter {
+	if classes || !t.IsFloat() && t.Bytes() >= 4 {
+		return pyramid.Nearest
+	}
+	return pyramid.Average
 }

@@ -8,6 +8,16 @@ import (
 	"halorun/internal/option"
 )
 
+// DefaultBlock is the side of a block, unless option block or the format says otherwise.
+const DefaultBlock = 512
+
+// Tiling says how an output is cut into blocks and levels.
+type Tiling struct {
+	Block   int            `json:"block,omitempty"`          // the side of a block; 0: the format's default, which may be strips
+	Pyramid bool           `json:"pyramid,omitempty"`        // asks for levels in a format that does not always have them
+	Filter  pyramid.Filter `json:"pyramid_filter,omitempty"` // "": by the samples
+}
+
 // The limits of Tiling.Block.
 const MinBlock, MaxBlock = 16, 8192
 

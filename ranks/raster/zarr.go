@@ -39,7 +39,7 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 func (o Output) Zarr() zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
-		Samples: pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata},
+		Samples: o.blockSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
 	}
 	if o.Meta.Axes != nil {

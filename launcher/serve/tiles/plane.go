@@ -119,10 +119,8 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 		return nil, err
 	}
 	in := r.Info()
-	pl.stored, pl.samples, pl.meta, pl.filter = r.Stored(), samplesOf(in), in.Meta, pyramid.Average
-	if in.Labels || pl.stored.Palette && len(pl.read.Bands) > 0 || !in.Type.IsFloat() && in.Type.Bytes() >= 4 {
-		pl.filter = pyramid.Nearest // the average of two classes would be a third one
-	}
+	pl.stored, pl.samples, pl.meta = r.Stored(), samplesOf(in), in.Meta
+	pl.filter = raster.UsualFilter(in.Type, in.Labels || pl.stored.Palette && len(pl.read.Bands) > 0)
 	if pl.names == nil {
 		pl.names = in.Meta.BandNames(pl.stored.Bands)
 	}

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"image"
+	"iter"
 	"slices"
 	"sort"
 	"strconv"
@@ -177,7 +178,7 @@ func (m *mosaic) read(x, y int, dst [][]byte) error {
 }
 
 // cellsOf yields the cells of a grid that touch an area, row by row.
-func cellsOf(area image.Rectangle, size image.Point) func(func(image.Rectangle) bool) {
+func cellsOf(area image.Rectangle, size image.Point) iter.Seq[image.Rectangle] {
 	return func(yield func(image.Rectangle) bool) {
 		for y := area.Min.Y - area.Min.Y%size.Y; y < area.Max.Y; y += size.Y {
 			for x := area.Min.X - area.Min.X%size.X; x < area.Max.X; x += size.X {

@@ -54,14 +54,6 @@ type cell struct {
 	err   error
 }
 
-type parked struct {
-	*decoder
-	memory int64 // 0 if it costs little to open the source again
-}
-
-// maxParked is the most sources that stay open between reads. It is well below the usual limits of open files.
-const maxParked = 100
-
 func newShelf(b budget, width int, aligned bool) *shelf {
 	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's blocks.
 	patience := int64(runtime.GOMAXPROCS(0)+1) * max(512*int64(width), 4<<20)
@@ -193,64 +185,6 @@ func recycleCell(b []byte) {
 	if b != nil {
 		cellBuffers[bits.Len(uint(cap(b)))].Put(&b)
 	}
-}
-
-// park keeps a decoder for later reads, and closes others if there are too many.
-func (s *shelf) park(d *decoder, of *source) {
-	p := parked{decoder: d}
-	if of.inOrder || d.info.Format == "vrt" {
-		p.memory = max(1, d.Memory())
-	}
-	var surplus []parked
-	s.mu.Lock()
-	s.damage.Store(max(s.damage.Load(), int64(d.Damage())))
-	if s.closed || of.inOrder && d.next == of.size.Y {
-		surplus = append(surplus, p)
-	} else {
-		s.parked = append(s.parked, p)
-	}
-	for i := s.surplus(); i >= 0; i = s.surplus() {
-		surplus = append(surplus, s.parked[i])
-		s.parked = slices.Delete(s.parked, i, i+1)
-	}
-	s.mu.Unlock()
-	for _, p := range surplus {
-		p.close()
-	}
-}
-
-// surplus returns the index of a parked decoder that must be closed, or -1. s.mu must be held.
-func (s *shelf) surplus() int {
-	var memory int64
-	costly := 0
-	for _, p := range s.parked {
-		memory, costly = memory+p.memory, costly+int(min(p.memory, 1))
-	}
-	switch {
-	case memory > s.memory/2 && costly > runtime.GOMAXPROCS(0):
-		return slices.IndexFunc(s.parked, func(p parked) bool { return p.memory > 0 })
-	case len(s.parked) > maxParked:
-		return max(0, slices.IndexFunc(s.parked, func(p parked) bool { return p.memory == 0 }))
-	}
-	return -1
-}
-
-// unpark returns the decoder that reaches row y of a source soonest, or nil if that is a new one.
-func (s *shelf) unpark(of *source, y int) *decoder {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	best := -1
-	for i, p := range s.parked {
-		if p.key == of.key && (p.next <= y || !of.inOrder) && (best < 0 || p.next > s.parked[best].next) {
-			best = i
-		}
-	}
-	if best < 0 {
-		return nil
-	}
-	d := s.parked[best].decoder
-	s.parked = slices.Delete(s.parked, best, best+1)
-	return d
 }
 
 func (s *shelf) close() {

@@ -34,8 +34,5 @@ func Pick(dst, row []byte, size, step int) {
 }
 
 func pickSamples[T uint8 | uint16 | uint32 | uint64](dst, row []byte, step int) {
-	to, from := dtype.View[T](dst), dtype.View[T](row)
-	for x := range to {
-		to[x] = from[x*step]
-	}
+	copyEach(dtype.View[T](dst), dtype.View[T](row), 1, step)
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/samples"
 	"halorun/kernels/dtype"
 )
 
@@ -49,7 +50,8 @@ func (e Element) bitsOf(text string) (uint64, error) {
 	}
 	switch {
 	case e.Name == "float16":
-		return halfBits(v), err
+		bits, _ := samples.NearestHalf(v)
+		return uint64(bits), err
 	case e.Type == dtype.Float32:
 		return uint64(math.Float32bits(float32(v))), err
 	case e.Type == dtype.Float64:
@@ -59,17 +61,4 @@ func (e Element) bitsOf(text string) (uint64, error) {
 		return uint64(n), err
 	}
 	return strconv.ParseUint(text, 10, 8*e.Size)
-}
-
-// halfBits rounds a number to IEEE's binary16.
-func halfBits(v float64) uint64 {
-	sign, size := math.Float64bits(v)>>63<<15, math.Abs(v)
-	switch {
-	case v != v:
-		return 0x7e00
-	case size >= 1<<16:
-		return sign | 0x7c00
-	}
-	exponent := max(math.Ilogb(size), -14)
-	return sign | (uint64(exponent+14)<<10 + uint64(math.RoundToEven(math.Ldexp(size, 10-exponent))))
 }

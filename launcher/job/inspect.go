@@ -51,7 +51,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 			defer in.Close()
 		}
 	}
-	if err := r.checkFolder(p); err != nil {
+	if err := r.checkFolder(r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
 	p.Picture, err = p.job.Inspect(ctx, in)

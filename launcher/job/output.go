@@ -13,6 +13,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
@@ -31,8 +32,7 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	if r.Output == "-" {
 		return streamOutput(&p.files, "stdout", r.Stdout, true)
 	}
-	failed := r.outputError
-	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.folderOf(p, record)}
+	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
 	o.Size, _ = p.Output.Size()
 	o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
 		path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error
@@ -43,24 +43,36 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 		// Open it here, because it may be a file of this process, such as /dev/stdout.
 		f, err := files.OpenStream(ctx, r.Output, os.O_WRONLY)
 		if err != nil {
-			return nil, failed(err)
+			return nil, r.outputError(err)
 		}
 		p.files.owned = append(p.files.owned, f)
 		return streamOutput(&p.files, r.Output, f, false)
 	}
 	if err != nil {
-		return nil, cmp.Or(context.Cause(ctx), failed(err))
+		return nil, cmp.Or(context.Cause(ctx), r.outputError(err))
 	}
 	return &output{File: ranks.File{Name: r.Output, Path: target.Draft()}, target: target}, nil
 }
 
-// folderOf says how OUTPUT is stored, or returns nil if it is one file. record may be nil.
-func (r *run) folderOf(p *picture, record *jobRecord) *storage.Folder {
-	f := raster.FolderOf(r.FolderFormat())
+// outputFolder says how OUTPUT is stored, or returns nil if it is one file. set and record may be nil.
+func (r *run) outputFolder(format string, set *links.Set, record *jobRecord) *storage.Folder {
+	f := raster.FolderOf(format)
 	if f != nil {
-		f.Replace, f.Again, f.Inputs = r.Overwrite, record != nil && record.found, folder.Inputs(r.Input, p.job.Input.Links)
+		f.Replace, f.Again, f.Inputs = r.Overwrite, record != nil && record.found, folder.Inputs(r.Input, set)
 	}
 	return f
+}
+
+// checkFolder returns an error if OUTPUT is a folder that may not be replaced. It spares a new job the work of
+// inspecting INPUT. A resumed job may first have to undo a commit. f is the result of outputFolder.
+func (r *run) checkFolder(f *storage.Folder) error {
+	if f == nil || r.Checkpoint.Resume {
+		return nil
+	}
+	if err := local.CheckFolder(r.Output, f); err != nil {
+		return r.outputError(err)
+	}
+	return nil
 }
 
 // outputError returns the job's error if OUTPUT cannot be created. The user has to decide what becomes of a
@@ -70,17 +82,6 @@ func (r *run) outputError(err error) error {
 		return mistake("", "OUTPUT %w", kept)
 	}
 	return &ranks.OutputError{Name: r.Output, Err: err}
-}
-
-// checkFolder returns an error if OUTPUT is a folder that may not be replaced. It spares a new job the work of
-// inspecting INPUT. A resumed job may first have to undo a commit.
-func (r *run) checkFolder(p *picture) error {
-	if f := r.folderOf(p, nil); f != nil && !r.Checkpoint.Resume {
-		if err := local.CheckFolder(r.Output, f); err != nil {
-			return r.outputError(err)
-		}
-	}
-	return nil
 }
 
 // createOutput continues the draft o.Resume if that is possible, and otherwise creates a new one.

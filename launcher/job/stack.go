@@ -42,10 +42,8 @@ func (s *stacking) prepare(ctx context.Context) error {
 	if s.links, err = s.survey(ctx, local.Root(s.Input)); err != nil {
 		return err
 	}
-	if how := s.folder(); how != nil && !s.Checkpoint.Resume { // a resumed job may first have to undo a commit
-		if err := local.CheckFolder(s.Output, how); err != nil {
-			return s.outputError(err)
-		}
+	if err := s.checkFolder(s.folder()); err != nil {
+		return err
 	}
 	in, err := local.OpenInput(ctx, s.Input)
 	if err == nil {
@@ -137,11 +135,7 @@ func (s *stacking) tell(notices []string) {
 
 // folder says how OUTPUT is stored, or returns nil if it is one file.
 func (s *stacking) folder() *storage.Folder {
-	how := raster.FolderOf(s.recipe.Format)
-	if how != nil {
-		how.Replace, how.Again, how.Inputs = s.Overwrite, s.record != nil && s.record.found, folder.Inputs(s.Input, s.links)
-	}
-	return how
+	return s.outputFolder(s.recipe.Format, s.links, s.record)
 }
 
 // writeFolder is like write, for an OME-Zarr.

@@ -55,7 +55,7 @@ type manyRun struct {
 	outdated   int          // pictures that an earlier version finished with different results
 	changed    []string     // the operations and formats that changed; see ranks.Revisions
 	reviser    folder.Reviser
-	stacks     stacks
+	stacks     folderStacks
 	*tally
 }
 

@@ -25,10 +25,10 @@ import (
 type tally struct {
 	log      *slog.Logger
 	words    func(string) string
-	into     string  // the folder OUTPUT
-	joiner   oneFile // gets all records; may be nil
-	planes   *stacks // gets the records of planes, which do not count
-	file     string  // the name of OUTPUT, with a joiner
+	into     string        // the folder OUTPUT
+	joiner   oneFile       // gets all records; may be nil
+	planes   *folderStacks // gets the records of planes, which do not count
+	file     string        // the name of OUTPUT, with a joiner
 	details  io.WriteCloser
 	stop     func()       // closes details even if a write blocks
 	listed   atomic.Int64 // how many pictures so far

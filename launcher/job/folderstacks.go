@@ -18,9 +18,9 @@ import (
 	"halorun/ranks/raster"
 )
 
-// stacks are those pictures of a folder job that have several planes, and whose outputs keep all. Ranks get
+// folderStacks are those pictures of a folder job that have several planes, and whose outputs keep all. Ranks get
 // each plane as a picture with an output in a work folder. The planes are joined after the ranks have ended.
-type stacks struct {
+type folderStacks struct {
 	path string // of the work folder, which is created for the first stack
 
 	mu      sync.Mutex
@@ -33,8 +33,8 @@ type stacks struct {
 // folderStack is the job for one stack, without ranks of its own.
 type folderStack struct {
 	*stacking
-	entry  *folder.Entry
-	record *folder.Record // of a plane that is done, with the notices of all
+	entry *folder.Entry
+	done  *folder.Record // of the first plane that is done, with the notices of all
 }
 
 // firstPlane is the Entry.N of a job's first plane. No list has that many pictures.
@@ -91,26 +91,26 @@ func (f *manyRun) newFolderStack(ctx context.Context, e *folder.Entry, format st
 }
 
 // add returns the Entry.N of the stack's first plane.
-func (all *stacks) add(s *folderStack, planes int) (first int, err error) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.work == nil {
-		if all.work, err = jobs.OpenWork(all.path); errors.Is(err, jobs.ErrRuns) {
+func (f *folderStacks) add(s *folderStack, planes int) (first int, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.work == nil {
+		if f.work, err = jobs.OpenWork(f.path); errors.Is(err, jobs.ErrRuns) {
 			return 0, errors.New("another job is writing its output; wait until that ends")
 		} else if err != nil {
 			return 0, err
 		}
-		all.byInput = make(map[string]*folderStack)
+		f.byInput = make(map[string]*folderStack)
 	}
-	all.all, all.byInput[s.entry.In], all.planes = append(all.all, s), s, all.planes+planes
-	return firstPlane + all.planes - planes, nil
+	f.all, f.byInput[s.entry.In], f.planes = append(f.all, s), s, f.planes+planes
+	return firstPlane + f.planes - planes, nil
 }
 
-// take takes the record of a plane, and reports whether it is one.
-func (all *stacks) take(r *folder.Record) bool {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	s := all.byInput[r.In]
+// take reports whether a record is that of a plane, and if so gives it to its stack.
+func (f *folderStacks) take(r *folder.Record) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.byInput[r.In]
 	if s == nil || r.Page == 0 {
 		return false
 	}
@@ -120,27 +120,27 @@ func (all *stacks) take(r *folder.Record) bool {
 		return true
 	}
 	s.collect(&plane)
-	if s.record == nil {
-		s.record = &plane
+	if s.done == nil {
+		s.done = &plane
 	}
 	for _, n := range plane.Notices {
-		if !slices.Contains(s.record.Notices, n) {
-			s.record.Notices = append(s.record.Notices, n)
+		if !slices.Contains(s.done.Notices, n) {
+			s.done.Notices = append(s.done.Notices, n)
 		}
 	}
 	return true
 }
 
 // close removes the work folder, unless a later attempt needs it.
-func (all *stacks) close(keep bool) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
+func (f *folderStacks) close(keep bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	switch {
-	case all.work == nil:
+	case f.work == nil:
 	case keep:
-		all.work.Close()
+		f.work.Close()
 	default:
-		all.work.Remove()
+		f.work.Remove()
 	}
 }
 
@@ -151,7 +151,7 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 		if len(s.failures) > 0 {
 			err = errors.New(s.failures[0].reason)
 		} else if err = s.complete(ctx); err == nil {
-			err = f.dispatcher.Joined(ctx, s.entry, s.record)
+			err = f.dispatcher.Joined(ctx, s.entry, s.done)
 		}
 		switch {
 		case ctx.Err() != nil:

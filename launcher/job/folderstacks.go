@@ -41,20 +41,17 @@ type folderStack struct {
 const firstPlane = 1 << 30
 
 // planesOf returns the entries that ranks must compute for a picture if it is a stack, and otherwise nil.
-func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) (_ []*folder.Entry, err error) {
+func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) ([]*folder.Entry, error) {
 	format, _ := f.recipe.FormatFor(f.recipe.Format, e.Out) // the name is valid
 	if f.one != nil || f.Many.Pages || f.Read.Page > 0 || f.Read.Geometry != nil || !stack.ByDefault(f.recipe, format) {
 		return nil, nil
 	}
-	in, err := e.Open(ctx)
-	if err != nil {
-		return nil, nil // a rank reports it
-	}
-	pages, _ := folder.PagesIn(in, f.Read)
-	if in.Close(); pages <= 1 {
+	pages, _ := e.Pages(ctx, f.Read) // a rank reports the error
+	if pages <= 1 {
 		return nil, nil
-	} else if pages > folder.MaxPages {
-		return nil, fmt.Errorf("%d pages exceed the limit of %d pages per file", pages, folder.MaxPages)
+	}
+	if err := folder.CheckPages(pages); err != nil {
+		return nil, err
 	}
 	s, err := f.newFolderStack(ctx, e, format)
 	if err != nil {

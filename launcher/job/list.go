@@ -289,12 +289,7 @@ func (f *manyRun) lister(ctx context.Context) *folder.Lister {
 			if f.Read.Geometry != nil {
 				return 1, nil
 			}
-			in, err := e.Open(ctx)
-			if err != nil {
-				return 0, err
-			}
-			defer in.Close()
-			return folder.PagesIn(in, f.Read)
+			return e.Pages(ctx, f.Read)
 		}
 	}
 	return l

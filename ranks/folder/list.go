@@ -263,9 +263,17 @@ func NewLister(output string, p *Pattern) *Lister {
 	}
 }
 
-// MaxPages is the largest number of pages listed for a file. A bad file could claim nearly as many
+// maxPages is the largest number of pages listed for a file. A bad file could claim nearly as many
 // pages as it has bytes.
-const MaxPages = 1 << 20
+const maxPages = 1 << 20
+
+// CheckPages returns an error if a file has too many pages to list.
+func CheckPages(pages int) error {
+	if pages > maxPages {
+		return fmt.Errorf("%d pages exceed the limit of %d pages per file", pages, maxPages)
+	}
+	return nil
+}
 
 // Clash means that a picture cannot be computed because of its name or the name of its output.
 type Clash struct {
@@ -317,8 +325,8 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 		if pages, err = l.Pages(&first); err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
-		if pages > MaxPages {
-			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, MaxPages), Alone: true})
+		if err := CheckPages(pages); err != nil {
+			return bad(Clash{Why: err.Error(), Alone: true})
 		}
 	}
 	all := make([]*Entry, pages)

@@ -90,7 +90,12 @@ func (w *work) record(state string) *Record {
 
 // Pages returns the number of pages in a picture's file, after a projection if the options have one.
 func Pages(ctx context.Context, path string, o raster.Options) (int, error) {
-	f, err := local.Open(ctx, path)
+	return (&Entry{In: path}).Pages(ctx, o)
+}
+
+// Pages is the function Pages for a picture that may have many files.
+func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
+	f, err := e.Open(ctx)
 	if err != nil {
 		return 0, err
 	}

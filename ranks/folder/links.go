@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"slices"
 
 	"halorun/ranks/links"
@@ -90,9 +91,9 @@ func (l *lane) openLinked(w *work) (err error) {
 		w.file, err = w.Entry.Open(w.ctx)
 	} else {
 		w.file, err = w.Links.Fetch(w.ctx, local.Store{}, links.Head{Room: linksRoom, Fail: w.cancel, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-			answer := new(gathered)
+			answer := new(bytes.Buffer)
 			err := l.askFile(ctx, &report{Kind: askLinks, N: w.N, Question: question}, answer)
-			return *answer, err
+			return answer.Bytes(), err
 		}})
 	}
 	if err != nil {
@@ -106,20 +107,12 @@ func (l *lane) checkLinks(ctx context.Context, w *work) error {
 	if !w.checksLinks() {
 		return nil
 	}
-	return l.askFile(ctx, &report{Kind: askLinks, N: w.N}, new(gathered))
+	return l.askFile(ctx, &report{Kind: askLinks, N: w.N}, io.Discard)
 }
 
 // checksLinks reports whether all files are listed again before the commit. For each page that would take
 // too long; a stack is checked at its end.
 func (e *Entry) checksLinks() bool { return e.Links != nil && e.Page <= 1 }
-
-// gathered is a file in memory that is written in order.
-type gathered []byte
-
-func (g *gathered) WriteAt(b []byte, _ int64) (int, error) {
-	*g = append(*g, b...)
-	return len(b), nil
-}
 
 // sendLinks answers askLinks, only for a picture that the member has. Without a question it checks the files.
 func (s *service) sendLinks(r *report) {

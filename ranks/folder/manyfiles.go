@@ -68,7 +68,10 @@ func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record)
 		return err
 	}
 	st, err := os.Stat(path)
-	if r.Bytes = sizeOf(st); err == nil && j.Update {
+	if err != nil {
+		return err
+	}
+	if r.Bytes = st.Size(); j.Update {
 		r.Written, err = sampleOf(ctx, path)
 	}
 	return err

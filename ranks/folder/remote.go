@@ -69,18 +69,18 @@ func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
-// copied is a file in memory that the Dispatcher sends.
+// copied receives a file that the Dispatcher sends.
 type copied struct {
-	file io.WriterAt
-	at   int64
+	to   io.Writer
+	size int64
 	err  error
 }
 
 func (c *copied) write(piece []byte) {
 	if c.err == nil {
-		_, c.err = c.file.WriteAt(piece, c.at)
+		_, c.err = c.to.Write(piece)
 	}
-	c.at += int64(len(piece))
+	c.size += int64(len(piece))
 }
 
 // fetchFile copies the file that a question asks for from the Dispatcher into a file in memory.
@@ -89,7 +89,7 @@ func (l *lane) fetchFile(ctx context.Context, question *report) (storage.Object,
 	if err != nil {
 		return nil, err
 	}
-	if err := l.askFile(ctx, question, f); err != nil {
+	if err := l.askFile(ctx, question, io.NewOffsetWriter(f, 0)); err != nil {
 		f.Close()
 		return nil, err
 	}
@@ -97,8 +97,8 @@ func (l *lane) fetchFile(ctx context.Context, question *report) (storage.Object,
 }
 
 // askFile sends a question, and writes the file that answers it. The record of the picture names the input.
-func (l *lane) askFile(ctx context.Context, question *report, to io.WriterAt) error {
-	c := &copied{file: to}
+func (l *lane) askFile(ctx context.Context, question *report, to io.Writer) error {
+	c := &copied{to: to}
 	o, err := l.askInto(ctx, question, c)
 	switch {
 	case err != nil:
@@ -106,7 +106,7 @@ func (l *lane) askFile(ctx context.Context, question *report, to io.WriterAt) er
 		err = &raster.InputError{Err: &remoteError{o.File}}
 	case c.err != nil:
 		err = fmt.Errorf("copy a file into memory: %w", c.err)
-	case c.at != o.File.Size:
+	case c.size != o.File.Size:
 		err = &raster.InputError{Err: errChanged}
 	}
 	return err

@@ -171,13 +171,6 @@ func (p *pending) closeFile(durable bool) (err error) {
 	return err
 }
 
-func sizeOf(st fs.FileInfo) int64 {
-	if st == nil {
-		return 0
-	}
-	return st.Size()
-}
-
 // abort removes the output, unless it is committed.
 func (p *pending) abort() {
 	if p == nil {

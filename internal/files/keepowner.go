@@ -7,6 +7,17 @@ import (
 	"syscall"
 )
 
+// KeepOwner gives a file or folder the permissions of the one that it will replace, and its owner if that is
+// allowed.
+func KeepOwner(path string, old fs.FileInfo) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return keepOwner(f, old)
+}
+
 // keepOwner gives f the permissions of the file that it will replace, and its owner if that is
 // allowed.
 func keepOwner(f *os.File, old fs.FileInfo) error {

@@ -1,12 +1,10 @@
 package local
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -146,47 +144,6 @@ func within(folder fs.FileInfo) func(path string) bool {
 	}
 }
 
-// walk visits a folder and all that is in it, sorted. Names are relative; those of subfolders end with a slash.
-func walk(folder string, visit func(name string, e fs.DirEntry) error) error {
-	return filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if e.IsDir() {
-			path += "/"
-		}
-		return visit(path[min(len(path), len(folder)+1):], e)
-	})
-}
-
-// Files describes the files of a finished object, or of its draft, in one order for both. It leaves out those
-// that Halorun would not write.
-func Files(name string, f *storage.Folder, isDraft bool) (all []storage.Info, err error) {
-	front, place := name, f.Place(name)
-	if isDraft {
-		front, place = filepath.Join(name, f.Roots[0]), filepath.Join(name, f.Files)
-	}
-	add := func(path string) error {
-		st, err := os.Lstat(path)
-		if err == nil {
-			all = append(all, storage.Info{Name: path, Size: st.Size()})
-		}
-		return err
-	}
-	if place, err = filepath.EvalSymlinks(place); err == nil {
-		err = walk(place, func(entry string, e fs.DirEntry) error {
-			if e.IsDir() || !f.Owns(entry) {
-				return nil
-			}
-			return add(filepath.Join(place, entry))
-		})
-	}
-	if err == nil && f.Files != "" {
-		err = add(front)
-	}
-	return all, err
-}
-
 // equalsDraft reports whether the final folder has the files of the draft.
 func (t *folderTarget) equalsDraft() bool {
 	from, to := t.swap.Folder.From, t.swap.Folder.To
@@ -202,26 +159,6 @@ func (t *folderTarget) equalsDraft() bool {
 		_, err := os.Lstat(b)
 		return err == nil
 	})
-}
-
-func sameContent(a, b string) bool {
-	var open [2]*os.File
-	for i, path := range []string{a, b} {
-		f, _, err := files.OpenRegular(path, os.O_RDONLY)
-		if err != nil {
-			return false
-		}
-		defer f.Close()
-		open[i] = f
-	}
-	x, y := make([]byte, 32<<10), make([]byte, 32<<10)
-	for {
-		n, errX := io.ReadFull(open[0], x)
-		m, errY := io.ReadFull(open[1], y)
-		if same := bytes.Equal(x[:n], y[:m]); !same || errX != nil || errY != nil {
-			return same && errX == errY
-		}
-	}
 }
 
 func (t *folderTarget) Draft() string { return t.swap.Draft }

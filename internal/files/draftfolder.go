@@ -3,7 +3,6 @@ package files
 import (
 	"crypto/rand"
 	"fmt"
-	"io/fs"
 	"os"
 )
 
@@ -35,15 +34,4 @@ func ResumeDraftFolder(name, temp string) error {
 		}
 	}
 	return fmt.Errorf("%s is not a temporary folder of %s", temp, name)
-}
-
-// KeepOwner gives a file or folder the permissions of the one that it will replace, and its owner if that is
-// allowed.
-func KeepOwner(path string, old fs.FileInfo) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return keepOwner(f, old)
 }

@@ -84,12 +84,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	pages := c.String("page") == allPages
 	many := manyPictures(o.Input) || o.Input == "" && some // --print-job may lack INPUT
-	isStack := o.namesStack()
-	if format, _ := o.FormatFor(o.Format, o.Output); !pages && !o.index && stack.ByDefault(o.Recipe, format) && o.Read.Geometry == nil {
-		isStack = o.Output != "-" && (raster.Named(format).Folder || isFileOrMissing(o.Output))
-	} else if o.Read.Project == "" {
-		isStack = isStack && pages
-	}
+	isStack := o.joinsPages(pages)
 	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
 		// Channels and times stay as a stack. All ranks share the rows of a single result.
 		if f, err := local.OpenInput(c.Context, o.Input); err == nil {
@@ -141,6 +136,16 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	o.Checkpoint.Flags["list-dir"] = []string{m.Dir}
 	return err
+}
+
+// joinsPages reports whether OUTPUT gets all pages, if INPUT is one file that has several. all stands for
+// --page all.
+func (o *runOptions) joinsPages(all bool) bool {
+	format, _ := o.FormatFor(o.Format, o.Output) // CheckOutput reports the error
+	if !all && !o.index && o.Read.Geometry == nil && stack.ByDefault(o.Recipe, format) {
+		return o.Output != "-" && (raster.Named(format).Folder || isFileOrMissing(o.Output))
+	}
+	return (all || o.Read.Project != "") && o.namesStack()
 }
 
 // namesStack reports whether OUTPUT has the name of a TIFF or OME-Zarr, which can hold all pages of INPUT.

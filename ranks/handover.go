@@ -70,7 +70,9 @@ func (r *Rank) handOver(ctx context.Context) error {
 		return fmt.Errorf("wait until all rows are handed over: %w", err)
 	}
 	if r.isLeaving() {
-		r.forget()
+		if r.forget(); r.pyramid != nil {
+			r.saveItems(true) // removes the files of what others have now
+		}
 		r.job.Drained()
 	}
 	return nil

@@ -112,11 +112,12 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 	if r.decisions == nil {
 		r.decisions = make([]*stageDecision, len(r.picture.stages))
 		r.shelf = scratch.NewShelf(r.shelfBytes(), scratch.In(r.job.Scratch))
+		if r.checkpoints != nil {
+			r.checkpoints.last = len(r.picture.stages) - 1
+		}
 	}
 	r.openPyramid()
-	if r.inputBytes = o.File.Size; r.checkpoints != nil {
-		r.checkpoints.last = len(r.picture.stages) - 1
-	}
+	r.inputBytes = o.File.Size
 	return o, nil
 }
 

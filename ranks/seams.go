@@ -64,7 +64,9 @@ func (r *Rank) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-cha
 		}
 		for _, h := range all {
 			for _, b := range h.Made {
-				p.Release(b)
+				if b.Level > 0 {
+					p.Forgo(b)
+				}
 			}
 		}
 		moves, makers := p.seams(all)

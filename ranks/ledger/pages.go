@@ -117,5 +117,5 @@ func SyncPageFiles(all []PageFile) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return syncFolder(filepath.Dir(all[0].Path))
+	return files.SyncFolder(filepath.Dir(all[0].Path))
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/s2"
 	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
 )
 
 // Options are the options of a Writer.
@@ -277,20 +279,9 @@ func syncAll(last *os.File, full []*os.File, folders []string) error {
 	errs = append(errs, datasync(last))
 	slices.Sort(folders)
 	for _, dir := range slices.Compact(folders) {
-		errs = append(errs, syncFolder(dir))
+		errs = append(errs, files.SyncFolder(dir))
 	}
 	return errors.Join(errs...)
-}
-
-func syncFolder(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	if err = f.Sync(); errors.Is(err, unix.EINVAL) {
-		err = nil // some network file systems cannot sync folders
-	}
-	return errors.Join(err, f.Close())
 }
 
 func datasync(f *os.File) error {

@@ -93,8 +93,17 @@ func (c *Cascade) wants(b Band) bool {
 	return c.todo.Wants(b)
 }
 
-// Release drops the fragments of a band that has been made.
-func (c *Cascade) Release(b Band) {
+// Forgo drops the fragments of a band that another process has made, unless a Lane has begun it, too.
+func (c *Cascade) Forgo(b Band) {
+	c.mu.Lock()
+	wanted := c.todo.Wants(b)
+	c.todo[b.Level][b.Row] = nothing
+	if c.mu.Unlock(); wanted {
+		c.release(b)
+	}
+}
+
+func (c *Cascade) release(b Band) {
 	for _, k := range c.Fragments(b) {
 		c.Drop(k)
 	}

@@ -137,3 +137,46 @@ func TestFragmentsAreFew(t *testing.T) {
 		}
 	}
 }
+
+// file is an item in a checkpoint.
+type file struct {
+	Key
+	all map[Key]bool
+}
+
+func (f file) Pages() Pages { return nil }
+func (f file) Remove()      { delete(f.all, f.Key) }
+
+// A checkpoint loses a fragment only after it has what was made from it, even if that is used up during Save.
+func TestSaveKeepsWork(t *testing.T) {
+	c, checkpoint := New(Pyramid{}, 1<<10, nil), make(map[Key]bool)
+	put := func(row int) Key {
+		k := Key{Band{1, row}, 0}
+		if err := c.Put(k, func(yield func([]byte, error) bool) { yield([]byte{1}, nil) }); err != nil {
+			t.Fatal(err)
+		}
+		return k
+	}
+	meanwhile := func(Key) {}
+	save := func() {
+		if err := c.Save(func(k Key, _ Pages) (Saved, error) {
+			meanwhile(k)
+			checkpoint[k] = true
+			return file{k, checkpoint}, nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := put(0)
+	save()
+	a, b := put(1), put(2)
+	c.Drop(first)
+	var made Key
+	meanwhile = func(k Key) {
+		made, meanwhile = put(3), func(Key) {}
+		c.Drop(map[Key]Key{a: b, b: a}[k])
+	}
+	if save(); checkpoint[first] || !checkpoint[made] {
+		t.Errorf("the checkpoint has %v", checkpoint)
+	}
+}

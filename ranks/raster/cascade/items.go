@@ -163,31 +163,46 @@ func (s *Items) read(it *item) Pages {
 
 // Save moves all items to a checkpoint, and removes those from it that were dropped. After an error, the
 // other items stay where they are.
-func (s *Items) Save(write func(Key, Pages) (Saved, error)) (err error) {
+func (s *Items) Save(write func(Key, Pages) (Saved, error)) error {
 	s.mu.Lock()
-	all, obsolete := maps.Clone(s.unsaved), s.obsolete
+	obsolete := s.obsolete
 	s.obsolete = nil
 	s.mu.Unlock()
-	for k, it := range all {
-		if !it.mu.TryLock() {
-			continue // it is being saved, sent or used up
-		}
-		if len(it.pages) > 0 {
-			var saved Saved
-			if saved, err = write(k, s.read(it)); err == nil {
-				s.unshelve(it)
-				it.saved = saved
-				s.mu.Lock()
-				delete(s.unsaved, k)
-				s.mu.Unlock()
+	// If a fragment is used up meanwhile, what was made from it must be saved instead.
+	for again := true; again; {
+		s.mu.Lock()
+		unsaved := maps.Clone(s.unsaved)
+		s.mu.Unlock()
+		again = false
+		for k, it := range unsaved {
+			saved, err := s.save(k, it, write)
+			if again = again || !saved; err != nil {
+				return err
 			}
-		}
-		if it.mu.Unlock(); err != nil {
-			return err
 		}
 	}
 	for _, saved := range obsolete {
 		saved.Remove()
 	}
 	return nil
+}
+
+// save reports false for an item that has been dropped.
+func (s *Items) save(k Key, it *item, write func(Key, Pages) (Saved, error)) (bool, error) {
+	it.mu.Lock()
+	defer it.mu.Unlock()
+	if len(it.pages) == 0 {
+		return it.saved != nil, nil
+	}
+	saved, err := write(k, s.read(it))
+	if err != nil {
+		return false, err
+	}
+	s.unshelve(it)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if it.saved = saved; s.unsaved[k] == it {
+		delete(s.unsaved, k)
+	}
+	return true, nil
 }

@@ -96,7 +96,7 @@ func (l *Lane) Make(ctx context.Context, b Band) error {
 	c.mu.Lock()
 	c.made = append(c.made, b)
 	c.mu.Unlock()
-	c.Release(b)
+	c.release(b)
 	for i := 0; err == nil && i < len(products); i++ {
 		err = l.Make(ctx, products[i].Band)
 	}

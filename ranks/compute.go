@@ -36,7 +36,7 @@ func (r *Rank) runLane(ctx context.Context, stage, lane int, reader *laneReader,
 	}
 	defer func() {
 		leave()
-		r.meter.takeBack(st, unfinished)
+		r.meter.takeBack(unfinished)
 	}()
 	for _, s := range plan.stepsOf(number) {
 		err := context.Cause(ctx)
@@ -81,7 +81,7 @@ func (r *Rank) countTile(stage int, tile kernels.Rows) {
 	}
 	r.meter.tiles.Add(1)
 	r.meter.passed.Add(int64(tile.Len()))
-	if r.picture.stages[stage].Computes() {
+	if r.picture.counts(stage) {
 		r.meter.computed.Add(int64(tile.Len()))
 	}
 	if stage == len(r.plan.Stages)-1 {

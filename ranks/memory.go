@@ -135,14 +135,25 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 		if each, spare := band+band/8+p.Least, (j.Memory-least)*2/3; band > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
 		}
-		if p.Output.InBlocks() { // what does not fit goes through the scratch file
-			j.Bands = max(1, min((j.Memory-least)/3, int64(j.lanes())*p.Output.Blocks().BandBytes()))
-		}
+		j.fitBands(p, size)
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
 	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%d threads, rows of %d bytes); use option memory=%dMiB or fewer threads per rank",
 		mib, j.Memory>>20, j.lanes(), p.stages[0].In.RowBytes(), mib)
+}
+
+// fitBands gives the rows of blocks of OUTPUT most of the memory that is left, or half if decisions need some, too.
+// What does not fit goes through the scratch file.
+func (j *Job) fitBands(p *Picture, size int) {
+	if j.Bands = 0; !p.Output.InBlocks() {
+		return
+	}
+	left := j.available(p)
+	for _, s := range p.stages {
+		left = min(left, j.available(p)-j.working(s, false, size, 2*max(j.TileRows, autoRows(s))))
+	}
+	j.Bands = max(1, min(left*7/8/int64(min(2, len(p.stages))), int64(j.lanes())*p.Output.Blocks().BandBytes()))
 }
 
 // mostTileRows returns the largest tile height of a stage for which there is memory.

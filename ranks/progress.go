@@ -175,7 +175,7 @@ func (r *Rank) dropUnplanned() {
 	r.runs = nil
 	for i, s := range r.plan.Stages {
 		r.runs = append(r.runs, s.lanesOf(r.world.Rank(), r.plan.Lanes))
-		if !r.picture.stages[i].Computes() {
+		if !r.picture.counts(i) {
 			continue
 		}
 		again := r.computed[i].and(union(s.Runs...))

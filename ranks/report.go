@@ -161,7 +161,7 @@ func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	m.all, m.whole = 0, rowsOf(picture.stages[first:])
 	tileRows := 1
 	for i, s := range p.Stages {
-		if stage := picture.stages[i]; i >= first && stage.Computes() {
+		if stage := picture.stages[i]; i >= first && picture.counts(i) {
 			m.all += int64(stage.Out.Height)
 			m.left += int64(union(s.Runs...).len())
 			tileRows = s.TileRows
@@ -172,14 +172,18 @@ func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	}
 }
 
+// counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become
+// blocks, or if the job has no other work.
+func (p *Picture) counts(stage int) bool {
+	return p.stages[stage].Computes() || stage == len(p.stages)-1 && (stage == 0 || p.Output.InBlocks())
+}
+
 // takeBack corrects the progress for rows that were computed in vain.
-func (m *meter) takeBack(s kernels.Stage, rows int) {
+func (m *meter) takeBack(rows int) {
 	m.rows.Add(-int64(rows))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if s.Computes() {
-		m.before += int64(rows)
-	}
+	m.before += int64(rows)
 }
 
 // TakenKey returns the key of Result.Taken for a rank in an epoch.

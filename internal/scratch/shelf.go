@@ -97,6 +97,7 @@ func (s *Shelf) Drop(number int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e, ok := s.entries[number]; ok && e.bytes == nil {
+		s.heap.Discard(e.at, e.size) // the bytes may have moved to another file
 		s.heap.Free(e.at, e.size)
 	} else if ok {
 		if s.spare = append(s.spare, e.bytes); len(s.spare) > mostSpares {

@@ -128,6 +128,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
 	}
+	if notice := staleSidecars(r.Output); notice != "" {
+		r.Log.Warn(notice)
+	}
 	r.Log.Debug("done", "output", r.Output, "width", p.Output.Width, "height", p.Output.Height, "ranks", len(result.Ranks))
 	return nil
 }

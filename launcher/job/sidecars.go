@@ -70,3 +70,17 @@ func (s sidecars) possible(dir string) bool {
 	}
 	return some
 }
+
+// staleSidecars returns a notice if GDAL would combine a new OUTPUT with files that were made for an earlier one.
+func staleSidecars(output string) (notice string) {
+	var found []string
+	for _, ext := range []string{".ovr", ".msk", ".aux.xml"} {
+		if _, err := os.Lstat(output + ext); err == nil {
+			found = append(found, output+ext)
+		}
+	}
+	if found == nil {
+		return ""
+	}
+	return fmt.Sprintf("remove %s: GDAL and QGIS would show the overviews, mask or statistics of an earlier %s", strings.Join(found, " and "), output)
+}

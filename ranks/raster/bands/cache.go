@@ -193,6 +193,7 @@ func (c *Cache) fits(b *band) bool { return len(b.slabs) <= len(c.free)+c.room }
 // place gives a band memory, or room in the scratch file.
 func (c *Cache) place(b *band) (err error) {
 	if b.spilled = !c.fits(b) && c.heap.Make != nil; b.spilled {
+		c.trim()
 		b.at, err = c.heap.Alloc(c.src.BandBytes())
 		return err
 	}
@@ -206,6 +207,29 @@ func (c *Cache) place(b *band) (err error) {
 	}
 	c.free = c.free[:rest]
 	return nil
+}
+
+// trim discards the slabs of the scratch file that are no longer wanted. A band may stay there for long, for a few
+// rows of another rank's halo.
+func (c *Cache) trim() {
+	for i := range c.bands {
+		b := &c.bands[i]
+		if !b.spilled || !c.decoded(b) {
+			continue
+		}
+		for first := 0; first < len(b.slabs); first++ {
+			end := first
+			for end < len(b.slabs) && b.slabs[end].wanted == 0 {
+				end++
+			}
+			lo, hi := first*c.slabRows, min(end*c.slabRows, b.Hi-b.Lo)
+			for k := 0; k < len(c.pieces) && lo < hi; k++ {
+				at, n := c.inRow(c.pieces[k])
+				c.heap.Discard(b.at+int64(at)*int64(b.Hi-b.Lo)+int64(lo)*int64(n), int64(hi-lo)*int64(n))
+			}
+			first = end
+		}
+	}
 }
 
 // decodePiece decodes the next piece of a band. A worker must be idle.

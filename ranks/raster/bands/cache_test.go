@@ -7,10 +7,13 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
 	"pgregory.net/rapid"
+
+	"halorun/internal/scratch"
 )
 
 func pixel(x, y int) byte { return byte(x + 29*y) }
@@ -115,5 +118,28 @@ func TestWaitingEnds(t *testing.T) {
 		if err := c.Take(0, [][]byte{make([]byte, 9)}); err != bad {
 			t.Error(err)
 		}
+	}
+}
+
+// A band that stays in the scratch file for one row does not keep the space of the others.
+func TestSpaceOfHalo(t *testing.T) {
+	const side = 2048
+	src := Source{Grid: Grid{Width: side, Height: side}, PixelBytes: 1, Columns: Span{0, 2 * side}}
+	src.Read = func(_, top int, dst [][]byte) error {
+		for y, row := range dst {
+			row[0] = pixel(0, top+y)
+		}
+		return nil
+	}
+	file, err := scratch.InMemory()
+	c := New(src, []Span{{0, 2 * side}, {1, 2}}, 0, func() (*os.File, error) { return file, err })
+	defer c.Close(os.ErrClosed)
+	row := [][]byte{make([]byte, 2*side)}
+	for y := 0; y <= side && err == nil; y++ {
+		err = c.Take(y, row)
+	}
+	var st syscall.Stat_t
+	if err = errors.Join(err, syscall.Fstat(int(file.Fd()), &st), c.Take(1, row)); err != nil || row[0][0] != pixel(0, 1) || st.Blocks*512 > src.BandBytes()*3/2 {
+		t.Errorf("%d bytes for bands of %d; %v", st.Blocks*512, src.BandBytes(), err)
 	}
 }

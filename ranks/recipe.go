@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/kernels"
@@ -26,6 +27,7 @@ type Recipe struct {
 	Quality     int            `json:"quality"`
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
 	raster.Tiling
+	NoLevels bool `json:"-"` // the user has said pyramid=false; only Check uses it
 	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
 	Stats bool `json:"stats,omitempty"`
 }
@@ -57,11 +59,15 @@ var Settings = []Setting{
 	},
 	{
 		"compression",
-		func(r *Recipe, s string) error { r.Compression = s; return nil }, // Check knows the format
+		func(r *Recipe, s string) error { r.Compression = strings.ToLower(s); return nil }, // Check knows the format
 		func(r *Recipe) string { return r.Compression },
 	},
 	field("block", func(r *Recipe) *int { return &r.Block }, raster.ParseBlock, strconv.Itoa),
-	toggle("pyramid", func(r *Recipe) *bool { return &r.Pyramid }, true),
+	{"pyramid", func(r *Recipe, s string) (err error) {
+		r.Pyramid, err = option.ParseBool("pyramid", s)
+		r.NoLevels = !r.Pyramid
+		return err
+	}, func(r *Recipe) string { return map[bool]string{true: "true"}[r.Pyramid] }},
 	{"pyramid-filter", (*Recipe).SetFilter, func(r *Recipe) string { return string(r.Filter) }},
 	field("geometry", func(r *Recipe) **raster.Geometry { return &r.Read.Geometry }, raster.ParseGeometry, func(g *raster.Geometry) string {
 		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
@@ -186,6 +192,9 @@ func (r Recipe) Check() error {
 	if r.Format == "" {
 		return nil
 	}
+	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
+		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)
+	}
 	_, err := r.output()
 	if err == nil && r.Format == "dzi" && r.Read.CheckAlpha(r.holder()) != nil {
 		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
@@ -234,7 +243,9 @@ func (r Recipe) Reading() raster.Options {
 	o.KeepsAll = r.keepsAll()
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
-	o.Measures = r.Stats
+	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	o.Picks = chain.KeepsIndexes()
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

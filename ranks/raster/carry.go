@@ -66,6 +66,8 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		o.Filter = pyramid.Nearest
 	}
 	m := in.Meta
+	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
+	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.InBlocks()
 	if m.Picture.Type = o.Type; o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
 	}
@@ -89,7 +91,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 		notices = append(notices, lost...)
 	}
+	bands := o.Channels
 	if o.alphaAsMask() {
+		bands--
 		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
 	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
@@ -98,15 +102,19 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	}
 	colours := o.colours()
 	o.Palette = nil
-	if in.Intensities && (o.Type != in.Type || o.Channels != 1 || !o.isTIFF() && (changed || !o.writes().Palette)) {
+	if in.Intensities && (o.Type != in.Type || bands != 1 || !o.isTIFF() && (changed || !o.writes().Palette)) {
 		notices = append(notices, "colour table dropped: the samples are the intensities; only a TIFF of one band and the same type keeps the table")
-	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, o.Channels) {
+	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, bands) {
 		o.Palette, colours = in.Palette, 3
 	} else if in.Palette != nil {
 		if o.InBlocks() { // the average of two indexes would be a third one
 			o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
 		}
-		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold it; the samples are its indexes; option depth=8 gives the colours")
+		what := "it"
+		if o.AlphaFromMask {
+			what = "it beside a mask"
+		}
+		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold "+what+"; the samples are its indexes; option depth=8 gives the colours")
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
 	return append(notices, lost...)

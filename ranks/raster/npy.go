@@ -196,7 +196,7 @@ func (a *array) layout(bands int) (l samples.Layout, err error) {
 	if l.Type, l.Big = t, a.descr[0] == '>'; name == "bool" {
 		l.White, l.Stretched = 1, true
 	}
-	if t != dtype.Uint8 {
+	if l.NotRGB = l.NotRGB || t.IsFloat() || t.IsSigned(); t != dtype.Uint8 {
 		l.NoRange = fmt.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", a.descr)
 	}
 	if l.NoColours != nil {

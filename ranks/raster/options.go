@@ -54,9 +54,12 @@ type Options struct {
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
-	// KeepsAll also makes the file's missing samples and its alpha count by default. Background, Bands and
-	// AlphaDrop leave alpha out.
+	// KeepsAll also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
+	// leave out alpha and the mask, and Bands only alpha.
 	KeepsAll bool `json:"-"`
+	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless
+	// for levels, so the indexes of a palette are refused.
+	Picks, Averages bool `json:"-"`
 	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
 	// that. Depth, Nodata and Keeps are ignored.
 	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`

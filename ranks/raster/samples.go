@@ -3,9 +3,11 @@ package raster
 import (
 	"cmp"
 	"fmt"
+	"image/color"
 	"slices"
 
 	"halorun/internal/codec/samples"
+	"halorun/internal/option"
 )
 
 // samples returns the options of the step between stored and delivered samples.
@@ -14,6 +16,7 @@ func (o Options) samples() samples.Options {
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.KeepsAll, GreyOrRGB: o.GreyOrRGB,
 		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png",
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
+		KeepsMask: o.Alpha == "" && o.Background == nil, Picks: o.Picks && o.Project == "",
 	}
 	if o.Scale != nil {
 		s.Scale = &samples.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
@@ -28,13 +31,17 @@ func (h *header) convert(o Options) error {
 	if h.stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.inks(h.Meta.ICC, o)
 	}
-	s, err := samples.New(h.stored, want)
+	s, err := samples.New(h.withClasses(o), want)
 	if err != nil {
 		return err
+	}
+	if o.Averages && s.Palette != nil && !h.stored.Intensities {
+		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
 	}
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
 	h.AlphaFromMask = s.AlphaFromMask
+	h.NotRGB = o.KeepsAll && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
 	h.Unheeded = h.Tagged && s.Unheeded
 	if h.deliver == nil {
@@ -43,6 +50,27 @@ func (h *header) convert(o Options) error {
 	err = h.deliver(s)
 	h.Notices = slices.Concat(s.Notices, h.Notices)
 	return err
+}
+
+// withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
+// map. Those are classes, while other such pictures are pages that must look right. If 0 is white, a palette says so.
+func (h *header) withClasses(o Options) samples.Layout {
+	l := h.stored
+	keeps := o.KeepsAll && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
+	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {
+		return l
+	}
+	switch white := 1<<l.Bits - 1; {
+	case !l.Inverted:
+		l.White, h.Labels = 255, true
+	case o.Indexes && l.Bands == 1:
+		l.Inverted, l.GreyPalette = false, true
+		for v := range white + 1 {
+			grey := uint16((white - v) * 0xffff / white)
+			l.Palette = append(l.Palette, color.NRGBA64{R: grey, G: grey, B: grey, A: 0xffff})
+		}
+	}
+	return l
 }
 
 // convertDecoded is header.deliver for decoders that know nothing of the step.
@@ -124,7 +152,7 @@ func (h *header) setPlace(rowBytes int, offset func(y int) int64) {
 
 // bandsOf returns the layout of bands that are grey or RGB if there are one or three.
 func bandsOf(n, bits int) samples.Layout {
-	l := samples.Layout{Type: samples.Unsigned(bits), Bits: bits, Bands: n, Colours: n}
+	l := samples.Layout{Type: samples.Unsigned(bits), Bits: bits, Bands: n, Colours: n, NotRGB: n != 3}
 	if n != 1 && n != 3 {
 		l.Colours, l.NoColours = 0, fmt.Errorf("the picture has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
 	}

@@ -22,7 +22,7 @@ var tiffCapacity = metadata.Capacity{
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
 	t := tiff.Output{
-		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette,
+		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
 		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta,
 	}
 	if o.Masked {

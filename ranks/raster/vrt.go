@@ -32,6 +32,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	h := &header{orientation: 1, compression: "of its sources"}
 	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
 	h.describeVRT(d, o)
+	h.Notices = append(h.Notices, unlikeGDAL(d)...)
 	h.deliver = func(s *samples.Step) error {
 		m := newMosaic(d, h.stored, s, o)
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
@@ -45,6 +46,30 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 		return nil
 	}
 	return h, nil
+}
+
+// unlikeGDAL returns notices about the layers whose samples can differ from GDAL's. It opens no source.
+func unlikeGDAL(d *vrt.Dataset) (notices []string) {
+	const halves = 1.5 // GDAL reads a copy of half the size only for greater reductions
+	var inner, shrunk *vrt.Layer
+	for _, l := range d.Layers {
+		switch format := ByExtension(l.File.Name).Name; {
+		case l.Area.Empty():
+		case format == "vrt" && !d.LinesUp(l):
+			inner = cmp.Or(inner, l)
+		case format == "tiff" && d.Type == dtype.Uint8 && d.Bands[0].Palette == nil && d.Reduction(l) > halves:
+			shrunk = cmp.Or(shrunk, l)
+		}
+	}
+	if inner != nil {
+		notices = append(notices, fmt.Sprintf("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may choose other neighbours; "+
+			"one VRT of all files avoids that", inner.File.Name))
+	}
+	if shrunk != nil {
+		notices = append(notices, fmt.Sprintf("sources such as %.200s shrink: if they have JPEG compression and no overviews, "+
+			"GDAL gives smoother samples; gdaladdo makes both agree", shrunk.File.Name))
+	}
+	return notices
 }
 
 // vrtScope lists the sources, and those of the VRTs among them.
@@ -102,11 +127,12 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 	if l.Alpha = slices.IndexFunc(d.Bands, func(b vrt.Band) bool { return b.Colour == "alpha" }) + 1; l.Alpha == 1 {
 		l.Alpha = 0
 	}
+	l.NotRGB = !slices.Contains([]string{"red", "green", "blue"}, first.Colour)
 	switch colours := n - min(l.Alpha, 1); {
 	case colours == 1 && first.Type == t:
 		l.Colours, l.Palette = 1, first.Palette
 		l.ClearPalette = slices.ContainsFunc(l.Palette, func(c color.NRGBA64) bool { return c.A != 0xffff })
-	case colours == 1, colours == 3 && l.Alpha%4 == 0 && (t == dtype.Uint8 || slices.Contains([]string{"red", "green", "blue"}, first.Colour)):
+	case colours == 1, colours == 3 && l.Alpha%4 == 0 && (t == dtype.Uint8 || !l.NotRGB):
 		l.Colours = colours
 	default:
 		l.NoColours = fmt.Errorf("the VRT has %d bands; choose one for grey, or three for red, green and blue, with option bands", n)
@@ -140,7 +166,7 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 // vrtGrid returns the blocks in which a mosaic is best read: those of its first source, as far as they suit
 // a cache. It reports whether the rows of blocks of all sources line up with them.
 func vrtGrid(d *vrt.Dataset, pixelBytes int) (g bands.Grid, aligned bool) {
-	const least, most, bandBytes = 32, 512, 32 << 20
+	const least, most, bandBytes = 32, 512, 8 << 20
 	g = bands.Grid{Width: 256, Height: 256}
 	if len(d.Layers) == 0 {
 		return g, true
@@ -148,6 +174,8 @@ func vrtGrid(d *vrt.Dataset, pixelBytes int) (g bands.Grid, aligned bool) {
 	l := d.Layers[0]
 	if f := l.File; f.BlockWidth > 0 && f.BlockHeight > 0 && ByExtension(f.Name).Name == "tiff" {
 		g.Width, g.Height = min(max(f.BlockWidth, least), 4*most), min(f.BlockHeight*((least-1)/f.BlockHeight+1), most)
+	} else if f.BlockWidth == f.Width && f.BlockHeight == 1 && f.Height > most { // a stream, such as a JPEG
+		g.Height = least
 	}
 	aligned = !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool {
 		_, y := d.Axes(l, l.File.Width, l.File.Height)

@@ -209,6 +209,38 @@ func TestVRTDecodesOnce(t *testing.T) {
 	}
 }
 
+// The shelf keeps no rows of streams, so a mosaic of them needs no temporary file.
+func TestVRTOfStreamsKeepsFewRows(t *testing.T) {
+	const width, height = 1024, 600
+	dir, o := t.TempDir(), Output{Width: width, Height: height, Channels: 1, Format: "png"}
+	save(t, dir+"/a.png", written(t, o, make([]byte, width*height)))
+	path := writeVRT(t, dir+"/m.vrt", width, height, "", sourceXML("a.png", 0, 0, width, height, 1))
+	r, _, err := openMosaic(t, path, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := r.Reading().Blocks.Height
+	if err := r.ReadRows(0, slices.Collect(slices.Chunk(make([]byte, rows*width), width))); err != nil || r.Decoded() > 32*width {
+		t.Errorf("%v; decoded %d rows", err, r.Decoded()/width)
+	}
+}
+
+func TestVRTSaysWhereGDALDiffers(t *testing.T) {
+	for _, c := range []struct{ name, to, want string }{
+		{"a.vrt", `xOff="1.3" yOff="0" xSize="8" ySize="8"`, "inner VRT"}, {"a.vrt", `xOff="1" yOff="0" xSize="8" ySize="8"`, ""},
+		{"a.tif", `xOff="0" yOff="0" xSize="4" ySize="4"`, "JPEG"}, {"a.tif", `xOff="1.3" yOff="0" xSize="8" ySize="8"`, ""},
+	} {
+		source := strings.Replace(sourceXML(c.name, 1, 0, 8, 8, 8), `xOff="1" yOff="0" xSize="8" ySize="8"`, c.to, 1)
+		r, _, err := openMosaic(t, writeVRT(t, t.TempDir()+"/m.vrt", 10, 8, "", source), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(r.Info().Notices, ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s at %s: %q", c.name, c.to, got)
+		}
+	}
+}
+
 func TestVRTNamesBadSources(t *testing.T) {
 	dir := t.TempDir()
 	os.WriteFile(filepath.Join(dir, "a.pgm"), []byte("P5 2 2 255\nabcd"), 0o666)

@@ -12,6 +12,7 @@ import (
 type opacity struct {
 	used       bool // by a stage of its own
 	fromMask   bool
+	andMask    bool // the file has alpha and a mask, which hides further pixels
 	multiplies bool // the user has dropped alpha, and the colours are put in front of black
 }
 
@@ -54,6 +55,16 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 		c.add(to, 1, byTable(l.Type, to, func(v int) float64 { return float64(v / 257) }))
 	default:
 		c.add(to, 1, scaled(l.Type, to, Scale{0, l.white()}, false))
+	}
+	if size := to.Bytes(); p.opacity.andMask {
+		c.add(to, 1, func(dst, src []byte, w *work) {
+			copy(dst, src)
+			for x, valid := range w.mask {
+				if valid == 0 {
+					clear(dst[x*size:][:size])
+				}
+			}
+		})
 	}
 	return &c
 }

@@ -29,6 +29,7 @@ type Layout struct {
 	// Colours is the number of first bands that give a pixel its colour: 1 for grey or an index, 3, or 4
 	// for CMYK. It is 0 if NoColours is set.
 	Colours      int
+	NotRGB       bool                     // the file does not call its bands red, green and blue
 	Inverted     bool                     // 0 is white
 	Palette      metadata.Palette         // of the indexes in the first band; others are black
 	ClearPalette bool                     // the colours of Palette have alpha
@@ -104,7 +105,9 @@ type Options struct {
 	Nodata string // File, or a dtype.Nodata in the units of the file
 
 	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
-	Heeds     bool // so is File for Nodata; the mask of such a picture becomes alpha, if that is kept
+	Heeds     bool // so is File for Nodata; without such a value, the mask is treated as alpha
+	KeepsMask bool // that alpha is delivered even without KeepAlpha
+	Picks     bool // the caller only moves or repeats pixels
 	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
 	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"strconv"
+	"strings"
 
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
@@ -40,6 +42,13 @@ func held(t dtype.Type, v float64) (float64, bool) {
 	return sample, sample == v || t.IsFloat() && !math.IsInf(sample, 0)
 }
 
+// exact reports whether v stands for the integer in a text, if that has one. The greatest integer of a type
+// does, since conversions stop there.
+func exact(text string, v float64) bool {
+	greatest := text == "9223372036854775807" || text == "18446744073709551615"
+	return greatest || math.Abs(v) < 1<<53 || strings.Trim(text, "-0123456789") != "" || strconv.FormatFloat(v, 'f', 0, 64) == text
+}
+
 func (p *plan) chooseNodata() error {
 	l, m, text := p.l, &p.missing, p.o.Nodata
 	if m.masks = text == File || text == "" && (!p.usual || p.o.Heeds); m.masks {
@@ -51,6 +60,10 @@ func (p *plan) chooseNodata() error {
 		if p.o.Nodata == File && !l.Masked {
 			p.notice(NoneMissing)
 		}
+		return nil
+	}
+	if p.o.Heeds && p.o.Picks && p.o.Nodata == "" && !p.Converted && !l.Type.IsFloat() && l.Bits == 64 && !exact(text, v) {
+		p.notice("nodata %s has too many digits to compute with: a TIFF keeps it, but levels count such samples as valid", text)
 		return nil
 	}
 	from := l.Type
@@ -105,8 +118,8 @@ func (p *plan) unround() {
 
 // chooseMask decides what becomes of the file's mask.
 func (p *plan) chooseMask() {
-	p.FromMask = p.l.Masked && p.missing.masks && !p.opacity.fromMask
-	p.UsesMask = p.FromMask || p.opacity.fromMask && p.opacity.used
+	p.FromMask = p.l.Masked && p.missing.masks && !p.opacity.fromMask && !p.opacity.andMask
+	p.UsesMask = p.FromMask || p.opacity.andMask || p.opacity.fromMask && p.opacity.used
 	if p.FromMask && !p.missing.any() {
 		p.missing.declared, p.missing.value = true, p.Type.White()
 		if p.Type.IsFloat() {

@@ -120,7 +120,7 @@ func (p *plan) narrow() {
 // keepIndexes delivers the Palette, unless alpha needs the colours.
 func (p *plan) keepIndexes() {
 	l, o := p.l, p.o
-	if l.Masked && o.MaskIsAlpha || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !(o.KeepAlpha && o.Clear)) {
+	if l.Masked && (o.MaskIsAlpha || o.Heeds && o.Background != nil) || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !(o.KeepAlpha && o.Clear)) {
 		return
 	}
 	p.expands, p.Palette = false, slices.Clone(l.Palette)
@@ -174,7 +174,7 @@ func (p *plan) build() {
 	reduces := l.Type == dtype.Uint16 && p.Type == dtype.Uint8 && o.Scale == nil && !p.expands
 	mixesFirst := reduces && l.Bits == 16 && !p.missing.any() && !p.opacity.multiplies && !p.UsesMask
 	// Alpha that needs no rule of its own is one more band.
-	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && p.white == l.Type.White() &&
+	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && !p.UsesMask && p.white == l.Type.White() &&
 		(!p.Converted || mixesFirst)
 	if p.colours = l.gathered(p.Picked...); asBand {
 		p.colours, p.opacity.used = l.gathered(append(slices.Clip(p.Picked), l.Alpha)...), false
@@ -206,8 +206,13 @@ func (p *plan) chooseAlpha() error {
 		!p.keeps && o.Scale == nil && p.Type == dtype.Uint8:
 		p.opacity.multiplies, o.Background = true, new(colour.RGB)
 	}
-	// Marking masked pixels with a value would change the valid pixels that are white.
-	lossless := o.Heeds && o.KeepAlpha && p.usual && o.Nodata == "" && !p.missing.any() && p.Palette == nil
+	// Marking masked pixels with a value would change the valid samples of that value. Computing with
+	// measurements needs one nevertheless, since only some operations leave out what alpha hides.
+	lossless := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any() && (p.usual || o.Picks && o.Scale == nil)
+	if lossless {
+		has, o.KeepAlpha = has && !o.DropsAlpha(), o.KeepAlpha || o.KeepsMask
+		p.opacity.andMask, p.opacity.multiplies = has, p.opacity.multiplies && has
+	}
 	p.opacity.fromMask = l.Masked && (o.MaskIsAlpha || lossless) && !has
 	p.opacity.used = (has || p.opacity.fromMask) && !o.DropsAlpha()
 	p.Alpha = p.opacity.used && o.KeepAlpha

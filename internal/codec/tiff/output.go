@@ -16,6 +16,7 @@ type Output struct {
 	Channels      int // with alpha
 	Type          dtype.Type
 	Alpha         bool // the last sample of each pixel is unassociated alpha
+	NotRGB        bool // three or four bands are not colours, unless JPEG needs that
 	Compression   Compression
 	// Level is the level of deflate (1 to 9) or zstd (1 to 22, of which the library distinguishes
 	// four). 0 means the default.
@@ -89,7 +90,7 @@ func (o Output) photometric() (meaning, samples int) {
 		return colourMap, 1
 	case o.colours() == 3 && o.Compression == JPEG:
 		return colourYCbCr, 3
-	case o.colours() == 3 || o.colours() == 4 && !o.Alpha:
+	case !o.NotRGB && (o.colours() == 3 || o.colours() == 4 && !o.Alpha):
 		return colourRGB, 3
 	}
 	return blackIsZero, 1

@@ -16,7 +16,7 @@ import (
 func (d *directory) samples(l layout) (s samples.Layout, err error) {
 	s = samples.Layout{
 		Type: l.sampleType(), Bits: l.bits, Big: d.order == binary.BigEndian, Bands: l.samples, Planar: l.planar,
-		Inverted: l.photometric == whiteIsZero, Manner: samples.Libtiff, NoRange: l.noRange(),
+		Inverted: l.photometric == whiteIsZero, Manner: samples.Libtiff, NoRange: l.noRange(), NotRGB: l.colours() == 1,
 	}
 	colours := l.colours()
 	s.Alpha, s.Associated = l.alphaBand(colours)

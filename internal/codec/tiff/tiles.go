@@ -59,10 +59,10 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	if err := whole.Check(); err != nil {
 		return nil, err
 	}
-	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette,
+	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
 		Compression: o.Compression, Level: o.Level, Predictor: o.predictor()}
 	switch {
-	case o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && o.Meta.IsRGB(o.Channels)):
+	case o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && o.Meta.IsRGB(o.Channels)):
 		// Programs for microscopes expect a directory for each channel.
 		t.planes, tile.Channels, tile.Alpha = o.Channels, 1, false
 	case t.AlphaAsMask:

@@ -29,7 +29,7 @@ func (d *Dataset) newLayer(p placement) (*Layer, error) {
 	l := &Layer{placement: p, Index: len(d.Layers)}
 	x, y := d.plannedAxes(l)
 	l.Area = image.Rect(x.Lo, y.Lo, x.Hi, y.Hi)
-	if l.resampling != "" && !l.Area.Empty() && !(x.whole() && y.whole()) {
+	if l.resampling != "" && !l.Area.Empty() && !d.LinesUp(l) {
 		return nil, unsupported("%.20s resampling of the source %.200s; only nearest is supported", l.resampling, l.File.Name)
 	}
 	return l, nil
@@ -133,6 +133,12 @@ func (a Axis) Step() float64 { return a.shown.size / float64(a.Hi-a.Lo) }
 
 // whole reports whether the pixels of the file are those of the picture.
 func (a Axis) whole() bool { return a.Step() == 1 && a.shown.at == math.Floor(a.shown.at) }
+
+// LinesUp reports whether the pixels of a layer's file are those of the picture.
+func (d *Dataset) LinesUp(l *Layer) bool {
+	x, y := d.plannedAxes(l)
+	return x.whole() && y.whole()
+}
 
 // tie decides for the later pixel where the centre of a pixel lies on the border between two.
 const tie = 1e-10

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"math/bits"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -290,7 +291,9 @@ func (s *source) chooseCells(d *decoder) {
 	case a.place != nil:
 		s.anyArea = a.place.convert == nil || a.place.convert.pixels == 1
 	case a.blocks == nil || a.blocks.inOrder:
-		s.inOrder = true
+		if s.inOrder = true; s.staysOpen(d) {
+			s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
+		}
 	case !a.blocks.Any() || d.info.Format == "vrt": // which keeps its own cells
 		s.anyArea = true
 	default:
@@ -308,6 +311,15 @@ func (s *source) chooseCells(d *decoder) {
 		s.cell.X = 1 << bits.Len(uint(partBytes/s.pixelBytes/s.cell.Y/2))
 	}
 	s.anyArea = s.anyArea && d.mask == nil
+}
+
+// staysOpen reports whether the shelf has room for decoders like d of all sources beside this one, for each
+// goroutine. Otherwise a stream may have to begin again at its top for each cell, so cells should be few.
+func (s *source) staysOpen(d *decoder) bool {
+	m, area := s.mosaic, s.layers[0].Area
+	y := (area.Min.Y + area.Max.Y) / 2
+	n := len(m.Under(image.Rect(0, y, m.Width, y+1))) * runtime.GOMAXPROCS(0)
+	return m.options.nest.depth == 0 && n <= maxParked && int64(n)*d.Memory() <= m.shelf.memory/2
 }
 
 // cellAround returns what is decoded for an area within one cell.

@@ -78,9 +78,11 @@ func TestMapsKeepWhatGDALSees(t *testing.T) {
 }
 
 func TestLongNodataKeepsItsDigits(t *testing.T) {
-	o := Output{Width: 1, Height: 1, Channels: 1, Type: dtype.Int64, Format: "cog", Nodata: "-9223372036854775807"}
+	const value = "-9223372036854775807"
+	o := Output{Width: 1, Height: 1, Channels: 1, Type: dtype.Int64, Format: "cog"}
+	o.Meta.Geo = []metadata.Tag{{Number: 42113, Type: 2, Count: uint64(len(value) + 1), Data: []byte(value + "\x00")}}
 	r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, make([]byte, 8)))), keepsAll), keepsAll)
-	if notices := strings.Join(r.Info().Notices, ""); !strings.Contains(notices, string(o.Nodata)) {
+	if notices := strings.Join(r.Info().Notices, ""); !strings.Contains(notices, value) {
 		t.Errorf("%q", notices)
 	}
 }

@@ -312,6 +312,11 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		p.narrowed = p.columns.Len() < in.Width
 	}
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
+	if p.Output.Format == "dzi" { // it holds only 8 bits
+		for i, text := range p.Input.Notices {
+			p.Input.Notices[i] = strings.TrimSuffix(text, samples.KeepAdvice)
+		}
+	}
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	return p, p.Output.Check()

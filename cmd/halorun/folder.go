@@ -84,11 +84,16 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	pages := c.String("page") == allPages
 	many := manyPictures(o.Input) || o.Input == "" && some // --print-job may lack INPUT
-	isStack := o.joinsPages(pages)
+	planes := o.joinsPlanes(pages)
+	isStack := planes || o.joinsPages(pages)
 	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
 		// Channels and times stay as a stack. All ranks share the rows of a single result.
 		if f, err := local.OpenInput(c.Context, o.Input); err == nil {
-			left, _ := folder.PagesIn(f, o.Read) // the job reports the error
+			count := folder.PagesIn
+			if planes {
+				count = stack.Pages
+			}
+			left, _ := count(f, o.Read) // the job reports the error
 			f.Close()
 			pages = left > 1 || pages && given != ""
 		}
@@ -113,7 +118,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 				return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
 			}
 		}
-		m.Name, m.Update = "", false
+		m.Name, m.Update, m.Planes = "", false, planes
 	}
 	var err error
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {
@@ -138,13 +143,16 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	return err
 }
 
-// joinsPages reports whether OUTPUT gets all pages, if INPUT is one file that has several. all stands for
-// --page all.
-func (o *runOptions) joinsPages(all bool) bool {
+// joinsPlanes reports whether OUTPUT gets all planes by default, if INPUT is one file that has several. all stands
+// for --page all.
+func (o *runOptions) joinsPlanes(all bool) bool {
 	format, _ := o.FormatFor(o.Format, o.Output) // CheckOutput reports the error
-	if !all && !o.index && o.Read.Geometry == nil && stack.ByDefault(o.Recipe, format) {
-		return o.Output != "-" && (raster.Named(format).Folder || isFileOrMissing(o.Output))
-	}
+	return !all && !o.index && o.Read.Geometry == nil && stack.ByDefault(o.Recipe, format) &&
+		o.Output != "-" && (raster.Named(format).Folder || isFileOrMissing(o.Output))
+}
+
+// joinsPages is like joinsPlanes, for the flags that ask for a stack.
+func (o *runOptions) joinsPages(all bool) bool {
 	return (all || o.Read.Project != "") && o.namesStack()
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"halorun/internal/codec/tiff"
@@ -91,4 +93,42 @@ func TestStackInZarr(t *testing.T) {
 	if left, _ := filepath.Glob(filepath.Join(e.dir, ".*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
+}
+
+// No plane and no attribute is lost silently, and each refusal says what works instead.
+func TestStackRefusals(t *testing.T) {
+	t.Parallel()
+	e := &earlier{T: t, dir: t.TempDir()}
+	e.state = filepath.Join(e.dir, "state")
+	write := func(name string, b []byte) {
+		if err := os.WriteFile(filepath.Join(e.dir, name), b, 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := func(line string, want int, text string) {
+		t.Helper()
+		if status, _, _, stderr := e.run(strings.Fields(line)...); status != want || !strings.Contains(stderr, text) {
+			t.Errorf("%s: status %d; %s", line, status, stderr)
+		}
+	}
+	whole := stackOf("a stack")
+	write("in.tif", whole)
+	write("cut.tif", whole[:len(whole)-126])
+	write("part.tif", stackOf(`<OME UUID="a"><Image><Pixels SizeZ="4"><TiffData PlaneCount="2"/><TiffData FirstZ="2"><UUID>b</UUID></TiffData></Pixels></Image></OME>`))
+	run("run cut.tif a.zarr", exitInput, "cut off")
+	run("run -n 1 --format zarr cut.* out", exitFailed, "cut off")
+	run("run --pyramid part.tif a.ome.tif", exitInput, "other files")
+	run("run --page all part.tif a.zarr", exitInput, "other files")
+	run("run in.tif a.dzi", exitInput, "Deep Zoom holds one")
+	run("run -n 1 in.tif a.zarr", 0, "halorun: in.tif: EXIF dropped")
+	run("run a.zarr a.ome.tif", exitInput, "--pyramid")
+
+	e.run("run", "-n", "1", "--inject", "kill:at=rename", "a.zarr", "b.zarr")
+	list, _ := jobs.List(filepath.Join(e.state, "halorun", "jobs"))
+	write("a.zarr/0/c/1/0/0", []byte("other"))
+	i := slices.IndexFunc(list, func(j *jobs.Job) bool { return filepath.Base(j.Output) == "b.zarr" })
+	run("resume "+list[i].ID, exitInput, "changed since job")
+
+	write("a.zarr/0/zarr.json", []byte(`{"attributes": {"note": 1}}`))
+	run("run --overwrite in.tif a.zarr", exitUsage, `attribute "note"`)
 }

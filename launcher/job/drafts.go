@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/launcher/jobs"
+	"halorun/ranks/links"
 	"halorun/ranks/storage"
 )
 
@@ -51,7 +52,12 @@ func hasDraft(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func (d *drafts) Sum(input storage.File, size int64) (string, error) { return d.fullSum(input, size) }
+func (d *drafts) Sum(input storage.File, size int64, set *links.Set) (string, error) {
+	if set != nil && d.Checkpoint.Full {
+		return d.linksSum(input.Context, set)
+	}
+	return d.fullSum(input, size)
+}
 
 func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
 	draft, err := files.Temporary(path, [4]byte(key[:]))

@@ -46,9 +46,9 @@ func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) ([]*folder.Entr
 	if f.one != nil || f.Many.Pages || f.Read.Page > 0 || f.Read.Geometry != nil || !stack.ByDefault(f.recipe, format) {
 		return nil, nil
 	}
-	pages, _ := e.Pages(ctx, f.Read) // a rank reports the error
-	if pages <= 1 {
-		return nil, nil
+	pages, err := f.defaultPages(ctx, e)
+	if err != nil || pages <= 1 {
+		return nil, err
 	}
 	if err := folder.CheckPages(pages); err != nil {
 		return nil, err

@@ -3,9 +3,11 @@ package job
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"halorun/internal/machine"
+	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage/local"
@@ -54,12 +56,17 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.checkFolder(r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
+	if r.Read.Page == 0 && r.Read.Geometry == nil && stack.ByDefault(recipe, recipe.Format) {
+		if _, err := stack.Pages(in, r.Read); err != nil {
+			return p, &raster.InputError{Name: r.Input, Err: err}
+		}
+	}
 	p.Picture, err = p.job.Inspect(ctx, in)
 	switch {
 	case ctx.Err() != nil:
 		return p, context.Cause(ctx)
 	case isA[*raster.InputError](err):
-		return p, err
+		return p, r.withPageAdvice(err, recipe.Format)
 	case err != nil:
 		return p, &OptionError{Err: err}
 	}
@@ -85,6 +92,22 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		p.job.Threads = machine.CPUs()
 	}
 	return p, nil
+}
+
+// withPageAdvice fits the error about an INPUT of several pages to the format of OUTPUT.
+func (r *run) withPageAdvice(err error, format string) error {
+	pages, ok := errors.AsType[*raster.PagesError](err)
+	switch {
+	case !ok:
+		return err
+	case (raster.Output{Format: format}).InBlocks() && !stack.Holds(format):
+		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
+	case format == "tiff" && pages.Format != "" && r.Output != "-":
+		err = fmt.Errorf("%s; keep all planes and channels with option pyramid, or choose one with option page=N", pages.Count())
+	default:
+		return err
+	}
+	return &raster.InputError{Name: r.Input, Err: err}
 }
 
 // here reports whether all ranks run on this machine because no hosts were given.

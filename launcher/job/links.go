@@ -3,6 +3,7 @@ package job
 import (
 	"context"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"halorun/launcher/jobs"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage/local"
@@ -63,6 +65,22 @@ func realPath(path string) string {
 		path, _ = filepath.Abs(path)
 	}
 	return path
+}
+
+// recordLinks adds the files of INPUT to the description of a new job.
+func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (err error) {
+	k.job.Links = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum, Dir: set.Dir}
+	k.change = func(old *jobs.Job) error {
+		there := &links.Set{Root: set.Root, Dir: old.Links.Dir, Sum: old.Links.Sum}
+		if there.Dir != set.Dir && there.Check(ctx, local.Store{}) == nil {
+			return &raster.InputError{Name: r.Input, Err: fmt.Errorf("it names files relative to the working directory; resume job %s in %s", old.ID, there.Dir)}
+		}
+		return k.inputChanged(old, set.Change(ctx, local.Store{}, old.Links.Files, old.Links.ModTime))
+	}
+	if k.job.Full, err = r.linksSum(ctx, set); err != nil {
+		return &raster.InputError{Name: r.Input, Err: err}
+	}
+	return nil
 }
 
 // linksSum is fullSum for a picture of many files. It reads them only on request, since each rank shall open

@@ -289,6 +289,9 @@ func (f *manyRun) lister(ctx context.Context) *folder.Lister {
 			if f.Read.Geometry != nil {
 				return 1, nil
 			}
+			if f.Many.Planes {
+				return f.defaultPages(ctx, e)
+			}
 			return e.Pages(ctx, f.Read)
 		}
 	}

@@ -75,7 +75,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := f.openManyRecord(); err != nil {
+	if err := f.openManyRecord(ctx); err != nil {
 		return err
 	}
 	defer func() {
@@ -171,7 +171,7 @@ func (f *manyRun) identify() (input string, err error) {
 }
 
 // openManyRecord creates the job's record, or continues that of an earlier job.
-func (f *manyRun) openManyRecord() error {
+func (f *manyRun) openManyRecord(ctx context.Context) error {
 	input, err := f.identify()
 	if err != nil {
 		return err
@@ -183,6 +183,11 @@ func (f *manyRun) openManyRecord() error {
 	k.job = &jobs.Job{
 		ID: f.report.Job, Begun: time.Now(), Version: version.Build(), Ops: f.report.Ops, Input: input, Output: f.output, Ledger: f.id[:],
 		Index: f.Many.Index,
+	}
+	if s, ok := f.one.(*stacking); ok && s.links != nil {
+		if err := f.recordLinks(ctx, k, s.links); err != nil {
+			return err
+		}
 	}
 	if err := f.initRecord(k); err != nil {
 		return err

@@ -15,7 +15,8 @@ import (
 type notices struct {
 	all   []*notice
 	known map[string]*notice
-	more  int // pictures whose notices did not fit into all
+	only  string // INPUT, if all pictures are its pages and make one stack
+	more  int    // pictures whose notices did not fit into all
 }
 
 type notice struct {
@@ -51,8 +52,8 @@ func (n *notices) add(r *folder.Record) {
 func (n *notices) lines() (lines []string) {
 	slices.SortFunc(n.all, func(a, b *notice) int { return cmp.Or(b.count-a.count, cmp.Compare(a.text, b.text)) })
 	for _, one := range n.all {
-		if one.count == 1 {
-			lines = append(lines, messages.OneLine(fmt.Sprintf("%s: %s", one.first, one.text)))
+		if one.count == 1 || n.only != "" {
+			lines = append(lines, messages.OneLine(fmt.Sprintf("%s: %s", cmp.Or(n.only, one.first), one.text)))
 			continue
 		}
 		lines = append(lines, messages.OneLine(fmt.Sprintf("%s pictures, such as %s: %s", thousands(one.count), one.first, one.text)))

@@ -139,6 +139,8 @@ type Many struct {
 	Index bool
 	// Stack makes OUTPUT one TIFF or OME-Zarr with a page for each page of INPUT. It needs File and Pages.
 	Stack bool
+	// Planes says that a Stack was not asked for, so it lacks the labels and thumbnails of a slide.
+	Planes bool
 
 	Name     string // pattern for names of outputs; see folder.ParsePattern
 	FailFast bool   // end the job when the first picture fails

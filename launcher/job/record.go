@@ -24,9 +24,9 @@ type jobRecord struct {
 	*Options
 	disk     disk
 	patience time.Duration
-	job      *jobs.Job                   // owned by the steps once there are any
-	found    bool                        // this job continues an earlier one
-	change   func(old jobs.Links) string // says how the files of INPUT differ; nil unless it is one picture of many files
+	job      *jobs.Job                 // owned by the steps once there are any
+	found    bool                      // this job continues an earlier one
+	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
 
 	start    sync.Once
 	steps    chan func() (more bool)

@@ -26,7 +26,6 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/ledger"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
@@ -48,7 +47,9 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 		return nil, err
 	}
 	if set := p.job.Input.Links; set != nil {
-		k.change = func(old jobs.Links) string { return set.Change(ctx, local.Store{}, old.Files, old.ModTime) }
+		if err := r.recordLinks(ctx, k, set); err != nil {
+			return nil, err
+		}
 	}
 	if err := r.initRecord(k); err != nil {
 		return nil, err
@@ -89,7 +90,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	}
 	set := p.job.Input.Links
 	if set != nil {
-		j.Links, facts["links"] = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum}, set.Sum
+		facts["links"] = set.Sum
 	}
 	recipe := r.Recipe // as given: a format that the name decides is not in the key
 	recipe.Ops = p.Ops
@@ -102,9 +103,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	if j.Output, err = filepath.Abs(r.Output); err != nil {
 		return nil, err
 	}
-	if set != nil {
-		j.Full, err = r.linksSum(ctx, set)
-	} else {
+	if set == nil {
 		j.Full, err = r.fullSum(p.files.source, j.Size)
 	}
 	if err != nil {
@@ -135,13 +134,10 @@ func (k *jobRecord) resumeEarlier() error {
 	if err != nil || old == nil {
 		return err
 	}
-	changed := func(format string, args ...any) error {
-		return &raster.InputError{Name: k.Input, Err: fmt.Errorf("changed since job %s was started: %s; to start over, remove that job first: '%s'",
-			old.ID, fmt.Sprintf(format, args...), k.removeCommand(old.ID))}
-	}
+	changed := func(format string, args ...any) error { return k.inputChanged(old, fmt.Sprintf(format, args...)) }
 	switch {
-	case k.change != nil && old.Links != k.job.Links:
-		return changed("%s", k.change(old.Links))
+	case k.change != nil && old.Links.Sum != k.job.Links.Sum:
+		return k.change(old)
 	case old.Size != k.job.Size:
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)
 	case !slices.Equal(old.Sample, k.job.Sample), old.Full != "" && k.job.Full != "" && old.Full != k.job.Full:
@@ -162,6 +158,11 @@ func (k *jobRecord) resumeEarlier() error {
 	k.job, k.found = old, true
 	k.phase.Store(upToDate)
 	return nil
+}
+
+func (k *jobRecord) inputChanged(old *jobs.Job, how string) error {
+	return &raster.InputError{Name: k.Input, Err: fmt.Errorf("changed since job %s was started: %s; to start over, remove that job first: '%s'",
+		old.ID, how, k.removeCommand(old.ID))}
 }
 
 // removeCommand returns the command with which users remove a job.

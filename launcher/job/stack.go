@@ -58,6 +58,11 @@ func (s *stacking) prepare(ctx context.Context) error {
 	if err == nil && s.Read.Geometry == nil {
 		j.Read.Page = 1
 	}
+	if !s.allPages() {
+		if pages, err = stack.Pages(in, s.Read); err != nil {
+			return &raster.InputError{Name: s.Input, Err: err}
+		}
+	}
 	j.Read = j.Read.Unmeasured()
 	p, err := j.Inspect(ctx, in)
 	if err != nil && !isA[*raster.InputError](err) {
@@ -65,7 +70,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if s.stack, err = stack.New(in, s.Read, s.chain, p); err != nil {
+	if s.stack, err = stack.New(in, s.allPages(), s.Read, s.chain, p); err != nil {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	s.stack.Name = s.Output
@@ -78,6 +83,19 @@ func (s *stacking) prepare(ctx context.Context) error {
 		s.Log.Info(fmt.Sprintf("%s: %s", s.Input, s.Words(notice)))
 	}
 	return nil
+}
+
+// allPages reports whether the user has asked for all pages, including the labels of a slide.
+func (f *manyRun) allPages() bool { return f.Many.Pages && !f.Many.Planes }
+
+// defaultPages calls stack.Pages for a listed picture.
+func (f *manyRun) defaultPages(ctx context.Context, e *folder.Entry) (int, error) {
+	in, err := e.Open(ctx)
+	if err != nil {
+		return 0, nil // a rank reports the error
+	}
+	defer in.Close()
+	return stack.Pages(in, f.Read)
 }
 
 func (s *stacking) collect(r *folder.Record) {
@@ -129,7 +147,7 @@ func (s *stacking) complete(ctx context.Context) error {
 
 func (s *stacking) tell(notices []string) {
 	for _, n := range notices {
-		s.Log.Info(fmt.Sprintf("%s: %s", s.Input, n))
+		s.Log.Info(fmt.Sprintf("%s: %s", s.Input, s.Words(n)))
 	}
 }
 

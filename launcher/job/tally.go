@@ -38,8 +38,9 @@ type tally struct {
 	done     int
 	resumed  int
 	failures []failure
-	final    int   // failures that only a job with other options avoids
-	lost     error // a write error of details
+	final    int             // failures that only a job with other options avoids
+	lost     error           // a write error of details
+	told     map[string]bool // reasons of failures; nil unless pages share chunks, and so their damage
 	notices  notices
 	sidecars sidecars
 }
@@ -65,6 +66,11 @@ type PicturesReport struct {
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
 	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read}}
+	if s, ok := f.one.(*stacking); ok {
+		if t.notices.only = f.Input; s.links != nil {
+			t.told = make(map[string]bool)
+		}
+	}
 	if f.Many.List != "-" { // files that stdin names may arrive after a listing
 		t.sidecars.folders = make(map[string]bool)
 	}
@@ -117,6 +123,11 @@ func (t *tally) failed(r *folder.Record) {
 	t.failures = append(t.failures, f)
 	if r.Paged {
 		t.final++
+	}
+	if t.told[r.Reason] {
+		return
+	} else if t.told != nil {
+		t.told[r.Reason] = true
 	}
 	t.log.Error(f.line())
 }

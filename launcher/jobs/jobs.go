@@ -68,6 +68,7 @@ type Links struct {
 	Files   int    `json:"files"`
 	ModTime int64  `json:"mod_time"`
 	Sum     string `json:"sum"`
+	Dir     string `json:"dir"` // the working directory, in which names in a VRT may begin
 }
 
 // SetOpen stores the operations in the form of kernels.Chain.Open.

@@ -41,7 +41,11 @@ func (o *order) firstPage(ctx context.Context, path string) (first order, pages 
 	if format == "" {
 		format = o.DefaultFormat(folder.FormatIn(ctx, path, o.Read))
 	}
-	if pages, err = folder.Pages(ctx, path, o.Read); err != nil {
+	if !o.AllPages && o.Read.Geometry == nil && stack.ByDefault(o.Recipe, format) {
+		if pages, err = o.defaultPages(ctx, path); err != nil {
+			return first, 0, problemf(http.StatusUnprocessableEntity, "%v", err)
+		}
+	} else if pages, err = folder.Pages(ctx, path, o.Read); err != nil {
 		pages = 0 // inspect reports the error
 	}
 	switch holds := stack.Holds(format) && !raster.Named(format).Folder; {
@@ -55,6 +59,16 @@ func (o *order) firstPage(ctx context.Context, path string) (first order, pages 
 	}
 	first.Read.Page = 1
 	return first, pages, nil
+}
+
+// defaultPages calls stack.Pages for the file at path.
+func (o *order) defaultPages(ctx context.Context, path string) (int, error) {
+	f, err := local.Open(ctx, path)
+	if err != nil {
+		return 0, nil // inspect reports the error
+	}
+	defer f.Close()
+	return stack.Pages(f, o.Read)
 }
 
 // inspectAll is inspect for all pages that the order asks for. The sizes are those of the first.
@@ -98,7 +112,7 @@ func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (
 	if err != nil {
 		return all, err
 	}
-	if all.stack.Stack, err = stack.New(f, o.Read, chain, all.picture); err != nil {
+	if all.stack.Stack, err = stack.New(f, o.AllPages, o.Read, chain, all.picture); err != nil {
 		return all, problemf(http.StatusUnprocessableEntity, "%s: %v", name, err)
 	}
 	return all, nil

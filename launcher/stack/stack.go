@@ -32,6 +32,26 @@ func ByDefault(r ranks.Recipe, format string) bool {
 	return Holds(format) && raster.Output{Format: format, Tiling: r.Tiling, Compression: compression}.InBlocks()
 }
 
+// Pages returns how many pages at the start of a file an output gets ByDefault. An error means that planes would
+// be lost.
+func Pages(in storage.File, o raster.Options) (pages int, err error) {
+	if o.Project == "" {
+		pages, _, err = raster.MainPages(in)
+	} else if err = raster.CheckPlanes(in, true); err == nil {
+		first, _ := raster.FirstPages(in) // reading reports the error
+		pages = len(first)
+	}
+	return pages, lacking(err)
+}
+
+// lacking adds advice to an error about missing planes.
+func lacking(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all", err)
+}
+
 // Reading returns the options for reading the pages. Stacks keep their depth by default.
 func Reading(o raster.Options) raster.Options {
 	if o.Scale == nil {
@@ -51,9 +71,9 @@ type Stack struct {
 	keepsColours bool // of the channels, which are pages
 }
 
-// New returns the Stack for the pages of in. first describes the first page, and may lack the operations of the
-// chain that need a decoded picture. An error means that the input is wrong.
-func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Picture) (*Stack, error) {
+// New returns the Stack for all pages of in, or else for those of Pages. first describes the first page, and may
+// lack the operations of the chain that need a decoded picture. An error means that the input is wrong.
+func New(in storage.File, all bool, o raster.Options, chain kernels.Chain, first *ranks.Picture) (*Stack, error) {
 	out, folder := first.Output, raster.Named(first.Output.Format).Folder
 	s := &Stack{strip: o.Strip, keepsColours: first.Input.Meta.IsPlane() && first.Input.Channels == 1}
 	if s.file.OME = out.Format == "ome-tiff"; folder {
@@ -64,31 +84,30 @@ func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Pi
 		s.file.Moved = s.file.Moved || c.Def.Content // trim may cut any page, even if it spares the first
 		s.file.Revalued = s.file.Revalued || c.Def.Decodes
 	}
+	leading, err := s.checkPages(in, all, o, out.InBlocks())
+	if err != nil {
+		return nil, err
+	}
 	var stored []int
 	if o.Project != "" {
-		var err error
 		if stored, err = raster.FirstPages(in); err != nil {
 			return nil, err
 		}
 		s.file.Projected, s.file.Stored = true, func(page int) int { return stored[page-1] }
-	} else if o.Geometry == nil {
-		if err := raster.CheckPlanes(in); err != nil {
-			return nil, fmt.Errorf("%w; what is left can be read page by page", err)
-		}
 	}
 	if !folder && !raster.Named(first.Input.Format).Folder && !(s.file.OME && o.Strip) {
 		// From TIFF to TIFF, the description has more than axes.
 		return s, nil
 	}
-	planes, err := raster.Planes(in, o)
+	planes, err := raster.LeadingPlanes(in, o, leading)
 	if err == nil && stored != nil {
 		planes, err = planes.Projected(stored)
 	}
 	if err != nil && (folder || s.file.OME) {
-		return nil, fmt.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all", err)
+		return nil, lacking(err)
 	}
 	if planes.Guessed && planes.Z.Size > 1 && (folder || s.file.OME) {
-		s.Remarks = []string{fmt.Sprintf("the file names no axes, so its %d pages lie along z", planes.Z.Size)}
+		s.Remarks = append(s.Remarks, fmt.Sprintf("the file names no axes, so its %d pages lie along z", planes.Z.Size))
 	}
 	if o.Strip {
 		planes = metadata.Planes{Z: metadata.Axis{Size: planes.Z.Size}, T: metadata.Axis{Size: planes.T.Size}, Places: planes.Places}
@@ -96,9 +115,30 @@ func New(in storage.File, o raster.Options, chain kernels.Chain, first *ranks.Pi
 	if err == nil {
 		s.file.Planes = planes
 	} else {
-		s.Remarks = []string{"the stack's axes dropped: TIFF holds only z, channels and time"}
+		s.Remarks = append(s.Remarks, "the stack's axes dropped: TIFF holds only z, channels and time")
 	}
 	return s, nil
+}
+
+// checkPages returns an error if planes are missing, and otherwise the argument for raster.LeadingPlanes. A TIFF in
+// strips accepts a part of an OME-TIFF of several files.
+func (s *Stack) checkPages(in storage.File, all bool, o raster.Options, inBlocks bool) (leading int, err error) {
+	switch {
+	case o.Geometry != nil:
+	case inBlocks && (all || o.Project != ""):
+		return 0, lacking(raster.CheckPlanes(in, true))
+	case inBlocks:
+		leading, notice, err := raster.MainPages(in)
+		if notice != "" {
+			s.Remarks = append(s.Remarks, notice)
+		}
+		return leading, lacking(err)
+	case o.Project == "":
+		if err := raster.CheckPlanes(in, false); err != nil {
+			return 0, fmt.Errorf("%w; what is left can be read page by page", err)
+		}
+	}
+	return 0, nil
 }
 
 // Notices returns those notices about a page that hold for the stack.

@@ -11,6 +11,7 @@ import (
 
 	"halorun/ranks"
 	"halorun/ranks/ledger"
+	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
@@ -18,8 +19,9 @@ import (
 
 // Keeper keeps the unfinished outputs of large pictures for later attempts at a job.
 type Keeper interface {
-	// Sum returns a checksum of all of an input, or "" if a sample is enough.
-	Sum(input storage.File, size int64) (string, error)
+	// Sum returns a checksum of all of an input, or "" if a sample is enough. set is nil unless the input has
+	// many files.
+	Sum(input storage.File, size int64, set *links.Set) (string, error)
 	// Draft creates the output at path, or continues the one that an earlier attempt has begun with the
 	// same key. It completes the options.
 	Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error)
@@ -73,7 +75,7 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 	if l.Job.InputID = id; err != nil || d.Keeper == nil {
 		return "", err
 	}
-	return d.Keeper.Sum(f, id.Size)
+	return d.Keeper.Sum(f, id.Size, l.Entry.Links)
 }
 
 // checkInput returns an error if the input has changed since openLarge.

@@ -75,15 +75,22 @@ func ParseCompression(format, s string) (name string, level int, err error) {
 	}
 	switch use := f.Writes.CompressionSyntax(); {
 	case use != "" && f.Writes.Quality:
-		err = option.Errorf("compression", " %q: for a %s use %s, or option quality", s, f.Title, use)
+		err = option.Errorf("compression", " %q: for %s use %s, or option quality", s, f.withArticle(), use)
 	case use != "":
-		err = option.Errorf("compression", " %q: for a %s use %s", s, f.Title, use)
+		err = option.Errorf("compression", " %q: for %s use %s", s, f.withArticle(), use)
 	case f.Writes.Quality:
 		err = option.Errorf("compression", " does not work with %s; change the size of the file with option quality", f.Title)
 	case s != "none":
 		err = option.Errorf("compression", " %q: .%s files are never compressed; use none or another format", s, format)
 	}
 	return "", 0, err
+}
+
+func (f *Format) withArticle() string {
+	if strings.IndexAny(f.Title, "AEIO") == 0 {
+		return "an " + f.Title
+	}
+	return "a " + f.Title
 }
 
 // compressionFits reports whether the format has the compression and its level.

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/zarr"
 	"halorun/ranks/storage"
 )
 
@@ -28,5 +29,5 @@ func FolderOf(format string) *storage.Folder {
 	case format == "dzi":
 		return &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}
 	}
-	return &storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr}
+	return &storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr, Added: zarr.ForeignAttribute}
 }

@@ -56,25 +56,43 @@ func FirstPages(in storage.File) (pages []int, err error) {
 }
 
 // Planes returns where the stored pages of a file lie.
-func Planes(in storage.File, o Options) (metadata.Planes, error) {
+func Planes(in storage.File, o Options) (metadata.Planes, error) { return LeadingPlanes(in, o, 0) }
+
+// LeadingPlanes is Planes for as many pages as MainPages gives, or with 0 for all.
+func LeadingPlanes(in storage.File, o Options, pages int) (metadata.Planes, error) {
 	switch f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry}); { // as in Pages
 	case err != nil:
 		return metadata.Planes{}, err
 	case f.Reads.planes != nil:
 		return f.Reads.planes(f.src)
 	case f.Reads.pages != nil:
-		return tiff.Planes(f.src)
+		return tiff.Planes(f.src, pages)
 	}
 	return metadata.Planes{Places: make([]metadata.Place, 1)}, nil
 }
 
 // CheckPlanes returns an error if the description of a TIFF lists planes that cannot be read from it.
-func CheckPlanes(in storage.File) error {
+// With whole, it also refuses planes in other files, and a damaged link between pages.
+func CheckPlanes(in storage.File, whole bool) error {
 	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
 	if err != nil || f.Reads.pages == nil || f.Reads.planes != nil {
 		return nil // raw pictures are not recognised, and Open reports all else
 	}
+	if whole {
+		return tiff.CheckWhole(f.src)
+	}
 	return tiff.CheckPlanes(f.src)
+}
+
+// MainPages is like Pages, without the labels and other small pictures of a slide. The notice about those may be
+// "". It returns an error only if the picture lacks planes; Open reports all else.
+func MainPages(in storage.File) (pages int, notice string, err error) {
+	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
+	if err == nil && f.Reads.pages != nil && f.Reads.planes == nil {
+		return tiff.MainPages(f.src)
+	}
+	pages, _ = Pages(in)
+	return pages, "", nil
 }
 
 // parseProjected is parse with Options.Project. A projection has the metadata of its first page.

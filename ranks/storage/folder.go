@@ -17,6 +17,8 @@ type Folder struct {
 	// Owns reports whether a name in the final folder is one that Halorun would write. Names of folders end
 	// with a slash.
 	Owns func(name string) bool
+	// Added returns an attribute in such a file that Halorun would not write, or "". It may be nil.
+	Added func(name string, read func() []byte) string
 
 	// Replace allows replacing a folder that is not empty. Even then it must have only what Halorun would
 	// write, and none of Inputs.
@@ -60,6 +62,11 @@ func (e *KeptError) Error() string { return e.Name + " " + e.Why }
 // Exists is the error for a folder that may not be replaced without Folder.Replace.
 func Exists(name string) error {
 	return &KeptError{name, "exists; replace it with option overwrite or option update"}
+}
+
+// Annotated is the error for a folder with an attribute that Folder.Added returns.
+func Annotated(name, entry, attribute string) error {
+	return &KeptError{name, fmt.Sprintf("is not replaced: its %s has the attribute %.40q, which Halorun would not write; remove that, or choose another name", entry, attribute)}
 }
 
 // Foreign is the error for a folder with an entry that Folder.Owns refuses.

@@ -164,8 +164,11 @@ func (p *plan) advice() string {
 	case p.expands:
 		return "; option depth=keep keeps the samples if option bands chooses them"
 	}
-	return "; option depth=keep keeps the samples as they are"
+	return KeepAdvice
 }
+
+// KeepAdvice is the usual end of a notice about bits that are lost.
+const KeepAdvice = "; option depth=keep keeps the samples as they are"
 
 // build adds the stages. Alpha of 16 bits is used before both become 8 bits; in all other cases after
 // the conversion.

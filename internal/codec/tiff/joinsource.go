@@ -89,7 +89,11 @@ func (s stackSource) imageJGroups(yield func(kind string, items [][]byte) bool) 
 
 // sourcePlanes returns where the pages lie by their source, or no places if it does not say.
 func (s Stack) sourcePlanes() metadata.Planes {
-	planes, err := Planes(s.Source)
+	leading := len(s.Pages)
+	if s.Projected {
+		leading = 0
+	}
+	planes, err := Planes(s.Source, leading)
 	if err == nil && s.Projected {
 		first := make([]int, len(s.Pages))
 		for i := range first {

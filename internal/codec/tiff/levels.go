@@ -71,10 +71,16 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 		page = slidePicture(p.scanner, all)
 	}
 	switch {
-	case several != nil && page == nil:
+	case several != nil && page == nil && !f.hasOnePlane():
 		return nil, several
+	case several != nil && page == nil:
+		p, err := f.pyramid(1)
+		if err == nil && p.scanner == "" {
+			p.notices = append(p.notices, slideNotice(several))
+		}
+		return p, err
 	case several != nil && p.scanner == "":
-		p.notices = []string{several.Count() + "; the smaller ones were taken for parts of a slide; option page=N reads them"}
+		p.notices = []string{slideNotice(several)}
 	case several == nil && (page == nil || page.at != at):
 		var err error
 		if page, err = f.directoryAt(at); err != nil {

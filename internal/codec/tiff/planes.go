@@ -7,8 +7,9 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// Planes returns where the pages lie, as ImageJ, OME-XML or tifffile describe them.
-func Planes(src *io.SectionReader) (metadata.Planes, error) {
+// Planes returns where the pages lie, as ImageJ, OME-XML or tifffile describe them. If leading is not 0,
+// it describes only that many pages.
+func Planes(src *io.SectionReader, leading int) (metadata.Planes, error) {
 	count, err := Pages(src, src.Size())
 	if err != nil {
 		return metadata.Planes{}, err
@@ -18,6 +19,9 @@ func Planes(src *io.SectionReader) (metadata.Planes, error) {
 		if stored[i] = i; len(s.pages) == count {
 			stored[i] = s.pages[i].number
 		}
+	}
+	if leading > 0 {
+		stored = stored[:min(leading, count)]
 	}
 	p, err := metadata.ReadPlanes(s.description, stored, s.page(1).StoredBands)
 	if err == nil && s.first != nil && s.first.has(tagImageJ) {

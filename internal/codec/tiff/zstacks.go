@@ -56,6 +56,10 @@ func CheckPlanes(src *io.SectionReader) error {
 	if len(s.pages) == 0 {
 		return nil // Parse reports the damage
 	}
+	return s.checkPlanes()
+}
+
+func (s stackSource) checkPlanes() error {
 	if err := s.checkSlices(); err != nil {
 		return err
 	}

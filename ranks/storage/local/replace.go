@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -113,6 +114,11 @@ func (t *folderTarget) check() (full bool, err error) {
 		if !e.IsDir() && !e.Type().IsRegular() || entry != "" && (!t.Owns(entry) || e.IsDir() && isMount(filepath.Join(place, entry))) {
 			return storage.Foreign(name, entry)
 		}
+		if t.Added != nil && !e.IsDir() {
+			if key := t.Added(entry, func() []byte { return readStart(filepath.Join(place, entry)) }); key != "" {
+				return storage.Annotated(name, entry, key)
+			}
+		}
 		if path := filepath.Join(place, entry); e.IsDir() && unix.Access(path, unix.W_OK) != nil {
 			return &fs.PathError{Op: "write", Path: path, Err: fs.ErrPermission}
 		}
@@ -122,6 +128,17 @@ func (t *folderTarget) check() (full bool, err error) {
 		err = storage.Foreign(name, first) // its names are alike by chance
 	}
 	return err == nil && first != "", err
+}
+
+// readStart returns as much of a file as metadata can have, or less after an error.
+func readStart(path string) []byte {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	b, _ := io.ReadAll(io.LimitReader(f, 64<<20))
+	return b
 }
 
 func isMount(path string) bool {

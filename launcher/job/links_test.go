@@ -1,0 +1,46 @@
+package job
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"halorun/launcher/jobs"
+	"halorun/ranks/links"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
+)
+
+// A full checksum covers the sources of a VRT, and another working directory is not taken for a change.
+func TestSourcesInTheWorkingDirectory(t *testing.T) {
+	dir, r := t.TempDir(), &run{Options: new(Options)}
+	r.Checkpoint.Full = true
+	write := func(name, text string) {
+		if err := os.WriteFile(dir+"/"+name, []byte(text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	describe := func(from string) (*jobRecord, string) {
+		t.Chdir(from)
+		k := &jobRecord{Options: r.Options, job: new(jobs.Job)}
+		set, err := links.Survey(t.Context(), local.Store{}, dir+"/a.vrt")
+		if err != nil || r.recordLinks(t.Context(), k, set) != nil {
+			t.Fatal(err)
+		}
+		sum, _ := (&drafts{run: r}).Sum(storage.File{Context: t.Context()}, 0, set)
+		return k, sum
+	}
+	write("a.vrt", `<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand dataType="Byte" band="1"><SimpleSource>
+		<SourceFilename relativeToVRT="0">a.pgm</SourceFilename></SimpleSource></VRTRasterBand></VRTDataset>`)
+	write("a.pgm", "P5 1 1 255 a")
+	_, before := describe(dir)
+	write("a.pgm", "P5 1 1 255 b")
+	old, after := describe(dir)
+	if before == after {
+		t.Errorf("the checksum stays %q", after)
+	}
+	k, _ := describe(t.TempDir())
+	if err := k.change(old.job); !strings.HasSuffix(err.Error(), " in "+dir) {
+		t.Error(err)
+	}
+}

@@ -58,6 +58,12 @@ func (d *decoder) close() {
 
 // decode reads an area of the source.
 func (s *source) decode(area image.Rectangle, dst [][]byte) (err error) {
+	defer func() {
+		// A library's parser may panic on a hostile file, and other readers wait for the result.
+		if e := recover(); e != nil {
+			err = fmt.Errorf("%v", e)
+		}
+	}()
 	shelf := s.mosaic.shelf
 	d := shelf.unpark(s, area.Min.Y)
 	if d == nil {

@@ -28,5 +28,5 @@ func deepZoomContainer(o Output) (pyramid.Container, error) {
 	if o.Alpha && !d.PNG {
 		return nil, errors.New("JPEG tiles cannot hold alpha; use option compression=png")
 	}
-	return deepzoom.NewWriter(d), o.checkEvenBlock()
+	return deepzoom.NewWriter(d), nil
 }

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"cmp"
+	"strconv"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/option"
@@ -33,6 +34,9 @@ func (o Output) blockSamples() pyramid.Samples {
 const mostBlockBytes, mostPieces = 128 << 20, 1 << 24
 
 func (o Output) checkBlocks() error {
+	if _, err := ParseBlock(strconv.Itoa(cmp.Or(o.Block, DefaultBlock))); err != nil {
+		return err
+	}
 	if _, err := o.writes().container(o); err != nil {
 		return err
 	}
@@ -41,15 +45,6 @@ func (o Output) checkBlocks() error {
 		return option.Errorf("block", ": a block of this picture would have %d MiB, and the limit is %d MiB; choose a smaller one", p.BlockBytes()>>20, mostBlockBytes>>20)
 	case p.Bands(0) > mostPieces/p.Pieces/p.Across(0):
 		return option.Errorf("block", ": the picture would have more than %d million blocks; choose larger ones", mostPieces/1_000_000)
-	}
-	return nil
-}
-
-// checkEvenBlock checks the side of blocks for a format that has no limits of its own.
-func (o Output) checkEvenBlock() error {
-	const most = 16384
-	if o.Block != 0 && (o.Block < 4 || o.Block > most || o.Block%2 != 0) {
-		return option.Errorf("block", " %d: use an even number from 4 to %d", o.Block, most)
 	}
 	return nil
 }

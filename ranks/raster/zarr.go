@@ -27,9 +27,6 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
 		Meta: metadata.Capacity{Axes: true},
 		container: func(o Output) (pyramid.Container, error) {
-			if err := o.checkEvenBlock(); err != nil {
-				return nil, err
-			}
 			return zarr.NewWriter(o.Zarr()), nil
 		},
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
 	"halorun/kernels/dtype"
@@ -16,13 +17,19 @@ var _ = register(Format{
 	Writes: Encoding{
 		Code:     Code{Codec: "halorun/tiff", Doc: "tiles and OME-XML; levels in SubIFDs with --pyramid; all types but integers of 64 bits; any number of bands; stacks"},
 		Types:    slices.DeleteFunc(slices.Clone(allTypes), func(t dtype.Type) bool { return t == dtype.Uint64 || t == dtype.Int64 }),
-		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: tiffCompressions, Meta: tiffCapacity,
+		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: tiffCompressions, Meta: omeCapacity(),
 		container: func(o Output) (pyramid.Container, error) {
 			o.Masked = false // OME knows no masks, so the value marks missing samples
 			return o.tiles(tiff.OME)
 		},
 	},
 })
+
+func omeCapacity() metadata.Capacity {
+	can := tiffCapacity
+	can.Channels = true
+	return can
+}
 
 var _ = register(Format{
 	Name: "cog", Title: "COG", Extensions: []string{"tif", "tiff"}, MediaType: "image/tiff", order: 32,

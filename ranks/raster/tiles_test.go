@@ -160,7 +160,7 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 		}
 	}
 	const imageJ = "ImageJ=1.54\nimages=12\nchannels=2\nslices=3\nframes=2\nunit=micron\nspacing=1.5\nfinterval=7\n"
-	const ome = `<OME><Image ID="Image:0"><Pixels DimensionOrder="XYZCT" SizeZ="3" SizeC="2" SizeT="1" PhysicalSizeX="2" PhysicalSizeY="2">` +
+	const ome = `<OME><Image ID="Image:0"><Pixels DimensionOrder="XYZCT" Type="uint8" SizeX="70" SizeY="41" SizeZ="3" SizeC="2" SizeT="1" PhysicalSizeX="2" PhysicalSizeY="2">` +
 		`<Channel Name="DAPI"/><Channel Name="a &amp; b"/><TiffData/></Pixels></Image></OME>`
 	named := Output{Width: 40, Height: 20, Channels: 3, Format: "ome-tiff", Tiling: Tiling{Block: 32}}
 	names := `<GDALMetadata><Item name="DESCRIPTION" sample="1" role="description">NIR</Item></GDALMetadata>` + "\x00"
@@ -168,6 +168,11 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 	c := readLevels(t, save(t, path(), written(t, named, slope(named, 0))), named, slope(named, 0))
 	c.Axes, c.Facts = "CYX", []string{"Name=NIR"}
 	cases = append(cases, c)
+	for _, text := range []string{imageJ, ome} { // one plane has overviews
+		o := Output{Width: 70, Height: 41, Channels: 1, Format: "cog", Tiling: Tiling{Block: 32}}
+		o.Carry(openFileWith(t, described(t, text, 2), Options{MaxPixels: 1 << 20, Page: 1}).Info(), metadata.Identity, false)
+		cases = append(cases, readLevels(t, save(t, path(), written(t, o, slope(o, 0))), o, slope(o, 0)))
+	}
 	for _, s := range []struct {
 		format, description string
 		pages, bands        int
@@ -181,6 +186,7 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 		{"ome-tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 2, tiff.Stack{}, "TCYX", nil},
 		{"ome-tiff", "", 2, 1, tiff.Stack{Planes: metadata.Planes{Places: []metadata.Place{{}, {T: 1}}, T: metadata.Axis{Step: 3, Unit: "ms"}}}, "TYX", []string{"TimeIncrementUnit=ms"}},
 		{"tiff", imageJ, 12, 1, tiff.Stack{}, "TZCYX", nil},
+		{"tiff", ome, 6, 1, tiff.Stack{}, "CZYX", nil},
 		{"tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 1, tiff.Stack{}, "TYX", nil},
 		{"tiff", `{"shape": [41, 70]}`, 1, 1, tiff.Stack{}, "YX", nil},
 	} {

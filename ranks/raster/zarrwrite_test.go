@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"halorun/internal/codec/metadata"
@@ -68,6 +69,56 @@ func TestZarrTellsViewers(t *testing.T) {
 	level := got.Multiscales[0].Datasets[1].CoordinateTransformations
 	if place, _ := json.Marshal([]any{level[0]["scale"], level[1]["translation"]}); string(place) != "[[2,33],[0.5,116.5]]" {
 		t.Errorf("scale and translation %s", place)
+	}
+}
+
+// Three channels are RGB only if they were, or have 8 bits and no names. OME-XML has a channel for each directory.
+func TestZarrChannelsReachTIFFs(t *testing.T) {
+	t.Parallel()
+	open := func(o Output) Info {
+		o.Width, o.Height, o.Channels, o.Format, o.Scratch = 5, 5, 3, "ome-zarr", temporary
+		in, err := local.OpenInput(t.Context(), draftOf(t, o, newPixels(5, 5, o.PixelBytes()).rows(0, 5)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Open(in, "", Options{MaxPixels: 25, Depth: DepthKeep})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		return r.Info()
+	}
+	plain := func(dtype string) Info {
+		array := `{"zarr_format":2,"shape":[3,5,5],"chunks":[3,5,5],"dtype":"` + dtype + `","compressor":null,"fill_value":0,"order":"C"}`
+		in, _, err := (&linkedFiles{files: map[string][]byte{"a/.zarray": []byte(array)}}).read("a", Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return in
+	}
+	named := metadata.Metadata{Axes: &metadata.Axes{Channels: []metadata.Channel{{Name: "DAPI", Colour: "0000FF"}}}}
+	for i, c := range []struct {
+		in  Info
+		rgb bool
+	}{{open(Output{Meta: named}), false}, {open(Output{Type: dtype.Uint16}), true}, {plain("|u1"), true}, {plain("<u2"), false}} {
+		for _, format := range []string{"tiff", "cog", "ome-tiff", "npy", "ome-zarr"} {
+			o := Output{Width: c.in.Width, Height: c.in.Height, Channels: 3, Type: c.in.Type, Format: format, Scratch: temporary}
+			notices, pixels := strings.Join(o.Carry(c.in, metadata.Identity, false), "\n"), make([]byte, o.Width*o.Height*o.PixelBytes())
+			if strings.Contains(notices, "EXIF") || strings.Contains(notices, "became red") != (!c.rgb && (format == "tiff" || format == "cog")) {
+				t.Errorf("%d as %s: %s", i, format, notices)
+			}
+			if format == "ome-zarr" {
+				group := filesIn(t, draftOf(t, o, slices.Collect(slices.Chunk(pixels, o.Width*o.PixelBytes()))))["zarr.json"]
+				if bytes.Contains(group, []byte(`"Red"`)) != c.rgb {
+					t.Errorf("%d: %s", i, group)
+				}
+				continue
+			}
+			file, apart := string(written(t, o, pixels)), format == "ome-tiff" && !c.rgb
+			if n := strings.Count(file, "<Channel "); apart != (n == 3) || !apart && n > 1 || strings.Contains(file, `"DAPI" Color="65535"`) != (apart && i == 0) {
+				t.Errorf("%d as %s: %.1500q", i, format, file)
+			}
+		}
 	}
 }
 

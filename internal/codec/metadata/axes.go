@@ -24,13 +24,6 @@ type Axis struct {
 	Unit   string  `json:",omitempty"` // of both, as in OME-XML: µm, m, s, …
 }
 
-// Channel describes a band.
-type Channel struct {
-	Name   string     `json:",omitempty"`
-	Colour string     `json:",omitempty"` // six hex digits
-	Window [2]float64 `json:",omitzero"`  // the samples to show as black and as the colour
-}
-
 // WithAxes returns m for a format that holds Axes instead of descriptions, and notices about what is lost. read
 // is the metadata before any operation, and the result lies on that picture as p says.
 func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices []string) {
@@ -43,15 +36,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		}
 		a.X, a.Y = m.pixelAxes()
 	}
-	stored := a.Channels
-	a.Channels = make([]Channel, len(k.Bands))
-	for i, b := range k.Bands {
-		if b.From != mixed && b.From < len(stored) {
-			if a.Channels[i] = stored[b.From]; !b.sameUnit() || k.Revalued {
-				a.Channels[i].Window = [2]float64{}
-			}
-		}
-	}
+	a.Channels, m.Picture.Channels = k.follow(a.Channels), nil
 	if g := m.Georeferencing(); g != nil && northUp(g.Transform) && p.scales() {
 		notices = append(notices, "CRS dropped: "+format+" cannot hold it; pixel size and position stay, with y counted southwards")
 		m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), isGeoTIFF)
@@ -86,17 +71,6 @@ func (m Metadata) pixelAxes() (x, y Axis) {
 	return Axis{Step: s.X, Unit: s.Unit}, Axis{Step: s.Y, Unit: s.Unit}
 }
 
-// BandNames returns the name of each stored band, or "" where it has none.
-func (m Metadata) BandNames(bands int) []string {
-	names := make([]string, bands)
-	for i, c := range m.planeAxes().Channels {
-		if i < bands {
-			names[i] = c.Name
-		}
-	}
-	return names
-}
-
 // planeAxes returns what m says about its one plane, with a channel for each stored band that it describes.
 func (m Metadata) planeAxes() (a Axes) {
 	a.X, a.Y = m.pixelAxes()
@@ -110,9 +84,10 @@ func (m Metadata) planeAxes() (a Axes) {
 	case isSlide(text) && m.Picture.StoredBands == 1:
 		a.Channels = []Channel{{Name: AperioSlide(text).channelName()}}
 	}
-	for i, window := range m.Picture.Windows {
-		a.Channels = append(a.Channels, make([]Channel, max(0, i+1-len(a.Channels)))...)
-		a.Channels[i].Window = window
+	if m.Axes != nil {
+		a.Channels = slices.Clone(m.Axes.Channels)
+	} else if m.Picture.Channels != nil {
+		a.Channels = slices.Clone(m.Picture.Channels)
 	}
 	if g := m.Georeferencing(); g != nil && northUp(g.Transform) {
 		t := g.Transform

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -18,6 +19,7 @@ type Capacity struct {
 	ICC, EXIF, XMP, Geo, IPTC int // the most bytes
 	Colours                   bool
 	Axes                      bool // see Metadata.WithAxes
+	Channels                  bool // the format has a directory for each channel, and gets them as Metadata.Axes
 	Resolution, Texts         int  // one of the values below, or 0
 }
 
@@ -113,7 +115,13 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		m.ICC = nil
 	}
 	part(&m.ICC, "ICC profile", can.ICC)
-	part(&m.EXIF, "EXIF", can.EXIF)
+	if names := m.exifNames(); can.EXIF == 0 {
+		m.EXIF, lost = nil, append(lost, names...)
+	} else if len(names) > 0 {
+		part(&m.EXIF, enumerate(names), can.EXIF)
+	} else {
+		part(&m.EXIF, "description", can.EXIF)
+	}
 	part(&m.XMP, "XMP", can.XMP)
 	part(&m.IPTC, "IPTC caption", can.IPTC)
 	var texts []string
@@ -146,6 +154,42 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		notices = append(notices, fmt.Sprintf("%s dropped: %s cannot hold them", enumerate(lost), format))
 	}
 	return m, notices
+}
+
+// tiffTags names the tags of a TIFF that are carried as EXIF. Those without a name are not worth a notice.
+var tiffTags = map[uint16]string{
+	269: "document name", tagDescription: "description", 271: "camera", 272: "camera", 305: "", 306: "date", 315: "artist", 316: "", 33432: "copyright",
+}
+
+// onlyShape matches the descriptions in which tifffile says nothing but the shape of the array.
+var onlyShape = lazyRegexp(`^(shape=\([\d, ]*\)|\{"shape": *\[[\d, ]*\](, *"axes": *"\w*")?\})$`)
+
+// exifNames returns what the user knows the content of m.EXIF as. A TIFF or Zarr without EXIF has its tags or axes
+// there, too.
+func (m Metadata) exifNames() (names []string) {
+	if len(m.EXIF) == 0 {
+		return nil
+	}
+	var fields []field
+	if e, err := openEXIF(m.EXIF); err == nil {
+		fields, _, _ = e.directory(e.first())
+	}
+	if len(fields) == 0 {
+		return []string{"EXIF"}
+	}
+	for _, f := range fields {
+		name, known := tiffTags[f.tag]
+		switch {
+		case !known:
+			return []string{"EXIF"}
+		case f.tag == tagDescription && m.IsPlane():
+			names = append(names, "description of the axes")
+		case f.tag == tagDescription && onlyShape().Match(m.description()):
+		case name != "":
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(names)
 }
 
 // spaceOf returns the name of the colour space in ICC profiles for so many channels. A fourth one is extra.

@@ -55,6 +55,7 @@ func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected 
 	if len(a.lost) > 0 {
 		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
 	}
+	notices = append(notices, m.carryChannels(can)...)
 	m.Picture = Picture{}
 	return m, a.corrected, notices
 }

@@ -17,7 +17,7 @@ type Metadata struct {
 	IPTC       []byte      `json:"iptc,omitempty"`
 	Texts      []Text      `json:"texts,omitempty"`
 	Colours    []Chunk     `json:"colours,omitempty"` // what a PNG says about its colours instead of a profile
-	Axes       *Axes       `json:"axes,omitempty"`    // only for formats that hold them instead of descriptions
+	Axes       *Axes       `json:"axes,omitempty"`    // see Capacity.Axes and Capacity.Channels
 
 	// Microscopic says that Resolution is the scale of a slide, although no description says so.
 	Microscopic bool `json:"microscopic,omitempty"`

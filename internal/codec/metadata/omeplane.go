@@ -177,9 +177,9 @@ func omeType(t dtype.Type) string {
 
 // ome returns OME-XML for k, or nil. Physical sizes are those that Metadata.Placed has left.
 func (k Picture) ome(text []byte, a *account) []byte {
-	text = omePlane(text, 0, k.StoredBands)
+	text = omePlane(withoutOverviewNote(text), 0, k.StoredBands)
 	images := omeImages(parseTree(text), k.StoredBands)
-	if len(images) != 1 {
+	if len(images) != 1 || k.Type == dtype.Int64 || k.Type == dtype.Uint64 { // OME lacks these types
 		a.lose("OME-XML")
 		return nil
 	}
@@ -195,6 +195,9 @@ func (k Picture) ome(text []byte, a *account) []byte {
 		edits = append(edits, p.set("Interleaved", n > 1)...)
 	}
 	switch channels, from := p.all("Channel"), k.Bands[0].From; {
+	case n == 1 && k.Channels != nil && len(channels) == 1:
+		c := k.follow(k.Channels)[0]
+		edits = append(edits, edit{channels[0].outer, channels[0].rewritten("ID", channels[0].get("ID"), "Name", escaped(c.Name), "Color", omeColour(c.Colour), "SamplesPerPixel", 1)})
 	case k.inOrder() && n == m.bands && n == p.count("SizeC", n):
 	case n == 1 && from != mixed && len(channels) == m.bands:
 		edits = slices.Concat(edits, remove(channels, channels[from]), channels[from].set("SamplesPerPixel", 1))

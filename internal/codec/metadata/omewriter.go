@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/xml"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,9 +34,14 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 	m.Picture = Stored(f.Bands)
 	axes, images := m.planeAxes(), omeImages(parseTree(m.tiffDescription()), 1)
 	if len(images) != 1 || !isOME(images[0].root.source) {
-		images = omeImages(parseTree(m.translated(axes)), 1)
+		return f.completed(m.translated(axes), m.ownChannels(f, axes))
 	}
-	root, p := images[0].root, images[0].pixels
+	return f.completed(images[0], m.ownChannels(f, axes))
+}
+
+// completed returns the XML of an image with an element Pixels for f. known adds to the channels that it has.
+func (f OMEForm) completed(image omeImage, known map[int]Channel) []byte {
+	root, p := image.root, image.pixels
 	prefix, planes := p.prefix(), 1
 	if f.Apart {
 		planes = f.Bands
@@ -43,13 +49,14 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 	var b strings.Builder
 	b.WriteString(p.start("ID", cmp.Or(p.get("ID"), "Pixels:0"), "DimensionOrder", cmp.Or(p.get("DimensionOrder"), "XYCZT"), "Type", omeType(f.Type),
 		"SizeX", f.Width, "SizeY", f.Height, "SizeZ", 1, "SizeC", f.Bands, "SizeT", 1, "Interleaved", f.Bands > planes, "BigEndian", false))
-	channels, names := p.all("Channel"), m.channelNames(f, axes)
+	channels := p.all("Channel")
 	for i := range planes {
 		c := &node{name: xml.Name{Space: p.name.Space, Local: "Channel"}}
 		if len(channels) == planes {
 			c = channels[i]
 		}
-		b.WriteString(c.rewritten("ID", fmt.Sprint("Channel:0:", i), "Name", cmp.Or(c.get("Name"), escaped(names[i])), "SamplesPerPixel", f.Bands/planes))
+		b.WriteString(c.rewritten("ID", fmt.Sprint("Channel:0:", i), "Name", cmp.Or(c.get("Name"), escaped(known[i].Name)),
+			"Color", cmp.Or(c.get("Color"), omeColour(known[i].Colour)), "SamplesPerPixel", f.Bands/planes))
 	}
 	for i := range planes {
 		b.WriteString(tiffData(prefix, i, [3]int{0, i, 0}, 1))
@@ -61,19 +68,6 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 	}
 	b.WriteString("</" + fullName(p.name) + ">")
 	return edited(root.source, append(root.unset("UUID"), edit{p.outer, b.String()}))
-}
-
-// IsRGB reports whether the first three bands may be red, green and blue: the metadata gives them no other names
-// or colours.
-func (m Metadata) IsRGB(bands int) bool {
-	m.Picture = Stored(bands)
-	for i, c := range m.planeAxes().Channels {
-		if i < 3 && !(strings.HasPrefix([]string{"red", "green", "blue"}[i], strings.ToLower(c.Name)) &&
-			(c.Colour == "" || c.Colour == []string{"FF0000", "00FF00", "0000FF"}[i])) {
-			return false
-		}
-	}
-	return true
 }
 
 func tiffData(prefix string, directory int, first [3]int, planes int) string {
@@ -89,13 +83,14 @@ func (m Metadata) tiffDescription() []byte {
 	return text
 }
 
-// translated returns OME-XML with what a description of another kind says. Its element Pixels is incomplete.
-func (m Metadata) translated(a Axes) []byte {
+// translated returns a new image with what a description of another kind says. Its element Pixels is incomplete.
+func (m Metadata) translated(a Axes) omeImage {
 	text, pixels, plane := m.tiffDescription(), node{name: xml.Name{Local: "Pixels"}}, node{name: xml.Name{Local: "Plane"}}
 	var instrument, inImage, inPixels string
 	scale := slices.Concat(measure("PhysicalSizeX", a.X.Step, a.X.Unit), measure("PhysicalSizeY", a.Y.Step, a.Y.Unit),
 		measure("PhysicalSizeZ", a.Z.Step, a.Z.Unit), measure("TimeIncrement", a.T.Step, a.T.Unit))
-	position := slices.Concat(measure("PositionX", a.X.Origin, a.X.Unit), measure("PositionY", a.Y.Origin, a.Y.Unit), measure("PositionZ", a.Z.Origin, a.Z.Unit))
+	position := slices.Concat(measure("PositionX", a.X.Origin, a.X.Unit), measure("PositionY", a.Y.Origin, a.Y.Unit),
+		measure("PositionZ", a.Z.Origin, a.Z.Unit), measure("DeltaT", a.T.Origin, a.T.Unit))
 	if len(position) > 0 && m.Georeferencing() == nil { // GeoTIFF's tags stay
 		inPixels = plane.rewritten(append([]any{"TheZ", 0, "TheC", 0, "TheT", 0}, position...)...)
 	}
@@ -115,7 +110,8 @@ func (m Metadata) translated(a Axes) []byte {
 	if len(text) > 0 {
 		inImage = "<Description>" + escaped(string(text)) + "</Description>" + inImage
 	}
-	return []byte(omeBegin + instrument + `<Image ID="Image:0">` + inImage + pixels.start(scale...) + inPixels + "</Pixels></Image>" + omeEnd)
+	all := omeBegin + instrument + `<Image ID="Image:0">` + inImage + pixels.start(scale...) + inPixels + "</Pixels></Image>" + omeEnd
+	return omeImages(parseTree([]byte(all)), 1)[0]
 }
 
 // OMEResolution returns the resolution for a file whose description is OMEXML. ImageJ's has its unit in the
@@ -127,36 +123,37 @@ func (m Metadata) OMEResolution() *Resolution {
 	return m.Resolution
 }
 
+// The units of OME's schema.
+var (
+	omeLengths = lazyRegexp(`^(([YZEPTGMkhdcmµnpfazy]|da)?m|Å|thou|li|in|ft|yd|mi|ua|ly|pc|pt|reference frame)$`)
+	omeTimes   = lazyRegexp(`^(([YZEPTGMkhdcmµnpfazy]|da)?s|min|h|d)$`)
+)
+
 // measure returns the attributes for a value and its unit, for node.start. There are none if the value is
 // unknown, or if OME's schema lacks the unit.
 func measure(name string, v float64, unit string) []any {
-	known := []string{"pm", "Å", "nm", "µm", "mm", "cm", "m", "km", "in", "ft"}
-	if name == "TimeIncrement" {
-		known = []string{"ns", "µs", "ms", "s", "min", "h", "d"}
+	known := omeLengths
+	if name == "TimeIncrement" || name == "DeltaT" {
+		known = omeTimes
 	}
 	unit = cmp.Or(map[string]string{"inch": "in", "meter": "m", `\u00C5`: "Å", "\xc5": "Å"}[unit], unit)
-	if v == 0 || !slices.Contains(known, unit) {
+	if v == 0 || !known().MatchString(unit) {
 		return nil
 	}
 	return []any{name, decimal(v), name + "Unit", unit}
 }
 
-// channelNames returns what GDAL or a scanner call the bands that are channels of their own.
-func (m Metadata) channelNames(f OMEForm, a Axes) map[int]string {
-	names := make(map[int]string)
+// ownChannels returns what is known about the bands that are channels of their own.
+func (m Metadata) ownChannels(f OMEForm, a Axes) map[int]Channel {
+	channels := make(map[int]Channel)
 	if f.Bands > 1 && !f.Apart {
-		return names
+		return channels
 	}
-	for i, c := range a.Channels {
-		names[i] = c.Name
-	}
-	if text := m.description(); isSlide(text) && f.Bands == 1 {
-		names[0] = AperioSlide(text).channelName()
-	}
+	maps.Insert(channels, slices.All(a.Channels))
 	if f.Alpha {
-		names[f.Bands-1] = "alpha"
+		channels[f.Bands-1] = Channel{Name: "alpha"}
 	}
-	return names
+	return channels
 }
 
 // channelName returns what a scanner calls the one band of a page, or "".

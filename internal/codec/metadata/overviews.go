@@ -1,21 +1,28 @@
 package metadata
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
-	"strings"
 )
 
-// BeforeOverviews returns the description of a TIFF's picture that overviews follow, or nil if it has none. With
-// ImageJ's description and no count, tifffile would take the overviews for planes.
-func (m Metadata) BeforeOverviews() []byte {
-	text := m.tiffDescription()
-	if !isImageJ(text) {
-		return text
+// overviewNote follows the OME-XML of a picture with overviews. tifffile looks for them only if the description
+// does not end like OME-XML. Other readers skip the comment.
+const overviewNote = "<!-- The levels are overviews, not SubIFDs. -->"
+
+func withoutOverviewNote(text []byte) []byte { return bytes.TrimSuffix(text, []byte(overviewNote)) }
+
+// BeforeOverviews returns the description and the resolution of a TIFF's picture that overviews follow. ImageJ's
+// description becomes OME-XML: ImageJ reads no tiles, and with its description tifffile takes levels for planes.
+func (m Metadata) BeforeOverviews(f OMEForm) ([]byte, *Resolution) {
+	switch text := m.tiffDescription(); {
+	case isImageJ(text):
+		return append(m.OMEXML(f), overviewNote...), m.OMEResolution()
+	case isOME(text):
+		return slices.Concat(text, []byte(overviewNote)), m.Resolution
+	default:
+		return text, m.Resolution
 	}
-	d := readImageJ(text).without("images")
-	d[0] = strings.TrimSuffix(d[0], "\n") + "\nimages=1\n"
-	return []byte(strings.Join(d, ""))
 }
 
 // OfLevel returns the description for a reduced level, or nil. tifffile needs one if the full size has its

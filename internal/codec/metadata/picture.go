@@ -13,7 +13,7 @@ type Picture struct {
 	Type          dtype.Type // of the samples that are written
 	Bands         []Band     // with alpha
 	StoredBands   int
-	Windows       [][2]float64 // of the stored bands, as in Channel; may be nil
+	Channels      []Channel // of the stored bands, if the file has them apart from its description
 
 	Moved     bool // pixels are not where they were stored
 	Shifted   bool // the top left corner or the direction of an axis has changed, too

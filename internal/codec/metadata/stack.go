@@ -50,7 +50,7 @@ type PageForm struct{ Width, Height, Bands, Bits, Format int }
 // those that programs take to be about the whole file.
 func (s *Stack) Add(p StackPage, description []byte) (stays bool) {
 	if len(s.pages) == 0 {
-		s.first = description
+		s.first = withoutOverviewNote(description)
 	}
 	if isOME(description) {
 		if images := omeImages(parseTree(description), 1); len(images) == 1 {
@@ -78,7 +78,8 @@ func describesAxes(text []byte) bool {
 
 // Description returns the description for the first directory, or nil, and notices for the user.
 func (s *Stack) Description() (text []byte, notices []string) {
-	if s.OME = s.OME || len(s.Planes.Places) > 0 && isOME(s.first); !describesAxes(s.Source) && !s.OME {
+	s.Source = withoutOverviewNote(s.Source)
+	if s.OME = s.OME || (len(s.Planes.Places) > 0 || isImageJ(s.Source)) && isOME(s.first); !describesAxes(s.Source) && !s.OME {
 		return nil, nil
 	}
 	a := new(account)

@@ -36,7 +36,7 @@ type Stack struct {
 func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err error) {
 	source := readStackSource(s.Source)
 	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME, Planes: s.Planes}
-	if s.OME && source.first != nil {
+	if source.first != nil && (s.OME || source.isImageJ()) { // pages with levels have OME-XML instead of ImageJ's description
 		described.Planes = s.sourcePlanes()
 	}
 	moves, stays := make([]struct{ full, reduced int64 }, len(s.Pages)), make([]bool, len(s.Pages))
@@ -65,7 +65,7 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	}
 	var tags []metadata.Tag // of the first directory
 	text, notices := described.Description()
-	if notices = append(notices, metadata.NameNotices(s.Name, text)...); text != nil && !s.OME {
+	if notices = append(notices, metadata.NameNotices(s.Name, text)...); text != nil && !described.OME {
 		tags = source.imageJTags(s)
 	}
 	if text != nil {

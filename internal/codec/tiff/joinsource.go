@@ -59,10 +59,12 @@ func (s stackSource) page(number int) metadata.StackPage {
 	return p
 }
 
+func (s stackSource) isImageJ() bool { return bytes.HasPrefix(s.description, []byte("ImageJ=")) }
+
 // imageJGroups yields the items in ImageJ's own tags by their type, such as the pages' labels and the channels'
 // colours. The header has a magic number, and then a type and a count for each group of items.
 func (s stackSource) imageJGroups(yield func(kind string, items [][]byte) bool) {
-	if s.first == nil || !bytes.HasPrefix(s.description, []byte("ImageJ=")) {
+	if s.first == nil || !s.isImageJ() {
 		return
 	}
 	d := s.first

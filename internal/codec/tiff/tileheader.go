@@ -12,11 +12,11 @@ import (
 // levels from the smallest on. So a viewer finds its first picture at the start of the file.
 func (t *Tiles) Header(pieces [][]uint32) (header []byte, starts []int64, err error) {
 	h := tileHeader{Tiles: t, pieces: pieces, starts: make([]int64, len(pieces)), big: t.Big}
+	form := metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1}
 	if h.meta = t.Meta; t.Flavour == OME {
-		h.description = t.Meta.OMEXML(metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.Channels, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1})
-		h.meta.Resolution = t.Meta.OMEResolution()
+		h.description, h.meta.Resolution = t.Meta.OMEXML(form), t.Meta.OMEResolution()
 	} else if len(pieces) > 1 {
-		h.description = t.Meta.BeforeOverviews()
+		h.description, h.meta.Resolution = t.Meta.BeforeOverviews(form)
 	}
 	if h.place() > math.MaxUint32 && !h.big {
 		h.big = true

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
@@ -62,7 +63,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
 		Compression: o.Compression, Level: o.Level, Predictor: o.predictor()}
 	switch {
-	case o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && o.Meta.IsRGB(o.Channels)):
+	case o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && metadata.AreRGB(o.Meta.Channels(o.Channels))):
 		// Programs for microscopes expect a directory for each channel.
 		t.planes, tile.Channels, tile.Alpha = o.Channels, 1, false
 	case t.AlphaAsMask:

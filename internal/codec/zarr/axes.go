@@ -138,7 +138,10 @@ func guessBands(shape []int, roles []role) {
 }
 
 func (m *Image) roleText(axes int) string {
-	words := slices.Repeat([]string{"pages"}, axes)
+	words := make([]string, axes)
+	for _, a := range m.Axes {
+		words[a.index] = [...]string{otherRole: "pages", timeRole: "time", depthRole: "z"}[a.role]
+	}
 	if words[m.x], words[m.y] = "width", "height"; m.band >= 0 {
 		words[m.band] = "bands"
 	}

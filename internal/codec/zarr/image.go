@@ -29,6 +29,7 @@ type Image struct {
 
 	x, y, band int // indexes of axes; band is -1 if there is none
 	named      bool
+	rgb        bool // a Writer has written the bands as RGB
 	units      []string
 	channels   []metadata.Channel
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 )
 
 // multiscale is a pyramid of OME-Zarr.
@@ -152,7 +153,8 @@ func (m *Image) readChannels(ome object) {
 	for _, c := range m.channels[:min(5, m.Bands)] {
 		text += c.Name + c.Colour
 	}
-	if text = strings.TrimSuffix(text, "AlphaFFFFFF"); text == "RedFF0000Green00FF00Blue0000FF" || text == "Channel 0FFFFFF" {
+	text = strings.TrimSuffix(text, "AlphaFFFFFF")
+	if m.rgb = text == "RedFF0000Green00FF00Blue0000FF"; m.rgb || text == "Channel 0FFFFFF" {
 		for i, c := range m.channels {
 			m.channels[i] = metadata.Channel{Window: c.Window}
 		}
@@ -177,6 +179,9 @@ func (m *Image) axis(index, level, at int) metadata.Axis {
 func (m *Image) axes(level, page int) (a metadata.Axes, known bool) {
 	a.X, a.Y = m.axis(m.x, level, 0), m.axis(m.y, level, 0)
 	a.Channels = append(slices.Clone(m.channels), make([]metadata.Channel, m.Bands-len(m.channels))...)
+	for i, c := range a.Channels {
+		a.Channels[i].Apart = c.Name == "" && m.Bands > 1 && m.Type != dtype.Uint8 && !m.rgb
+	}
 	for i, at := range m.place(page) {
 		if own, to := m.Axes[i], map[role]*metadata.Axis{timeRole: &a.T, depthRole: &a.Z}[m.Axes[i].role]; to != nil {
 			*to = m.axis(own.index, level, at)
@@ -184,7 +189,7 @@ func (m *Image) axes(level, page int) (a metadata.Axes, known bool) {
 		}
 	}
 	return a, a.X.Step+a.Y.Step+a.Z.Step+a.T.Step > 0 || a.Z.Size > 1 || a.T.Size > 1 ||
-		slices.ContainsFunc(a.Channels, func(c metadata.Channel) bool { return c.Name+c.Colour != "" })
+		slices.ContainsFunc(a.Channels, metadata.Channel.Named)
 }
 
 // Metadata describes a page of level 0, but with the position of the given level's first pixel.

@@ -190,7 +190,7 @@ func (w *Writer) colours() int {
 
 // isRGB reports whether the picture has three bands that are not known to be something else.
 func (w *Writer) isRGB() bool {
-	return w.colours() == 3 && w.Channels >= 3 && w.Axes.Channels[0].Name == "" && w.Axes.Channels[0].Colour == ""
+	return w.colours() == 3 && w.Channels >= 3 && !w.Axes.Channels[0].Named() && metadata.AreRGB(w.Axes.Channels)
 }
 
 // omero tells viewers how to show the channels.

@@ -48,8 +48,7 @@ def with_tifffile(case: Case) -> None:
     with tifffile.TiffFile(case["Path"]) as file:
         series = file.series[0]
         expect(case, "tifffile's axes", series.axes, case["Axes"] or series.axes)
-        if series.kind != "imagej":  # for which it looks for none
-            expect(case, "tifffile's levels", len(series.levels), len(case["Sizes"]))
+        expect(case, "tifffile's levels", len(series.levels), len(case["Sizes"]))
         if case["Format"] == "ome-tiff":
             expect(case, "tifffile's kind", series.kind, "ome")
             found = [f"{k}={v}" for e in ElementTree.fromstring(file.ome_metadata).iter() for k, v in e.attrib.items()]

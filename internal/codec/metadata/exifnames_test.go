@@ -1,0 +1,20 @@
+package metadata
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestNoticesNameWhatTheFileHad(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"shape": [3, 4], "axes": "YX"}`: "[]",
+		"a bird":                          "[description dropped: it cannot hold them]",
+		"ImageJ=1\n":                      "[description of the axes dropped: it cannot hold them]",
+	} {
+		m := FromAxes(Axes{Channels: make([]Channel, 1)}, 4, 3, 0)
+		m.setDescription([]byte(text))
+		if m, notices := (Capacity{}).Carried("it", 1, m); fmt.Sprint(notices) != want || m.EXIF != nil {
+			t.Errorf("%q: %q", text, notices)
+		}
+	}
+}

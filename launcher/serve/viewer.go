@@ -54,15 +54,15 @@ func (v *Viewer) Serve(ctx context.Context, l net.Listener) error {
 // first answers with the picture's name, and the parameters of the first view.
 func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
 	look, scale := v.picture.First(), ""
-	if look.Scale != nil {
-		scale = look.Scale.String()
+	if look.Scales[0] != nil {
+		scale = look.Scales[0].String()
 	}
 	var bands []string
 	for _, b := range look.Bands {
 		bands = append(bands, strconv.Itoa(b))
 	}
 	return writeJSON(w, http.StatusOK, map[string]any{
-		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "places": v.picture.Places,
+		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "places": v.picture.Places, "paged": v.picture.Paged,
 		"page": look.Page, "bands": strings.Join(bands, ","), "scale": scale,
 	})
 }
@@ -102,11 +102,21 @@ func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 			err = fmt.Errorf("option page %.20q: use a number from 1 to %d", text, v.picture.Pages)
 		}
 	}
-	if text := query.Get("bands"); err == nil && text != "" {
-		look.Bands, err = raster.ParseBands(text)
+	for text := range strings.SplitSeq(query.Get("bands"), ",") {
+		band := []int{0} // dark
+		if text != "0" && err == nil && query.Get("bands") != "" {
+			band, err = raster.ParseBands(text)
+		}
+		if text != "" {
+			look.Bands = append(look.Bands, band...)
+		}
 	}
-	if text := query.Get("scale"); err == nil && text != "" {
-		look.Scale, err = raster.ParseScale(text)
+	for _, text := range strings.SplitN(query.Get("scale"), ";", 3) { // one for all bands, or one for each
+		var scale *raster.Scale
+		if err == nil && text != "" {
+			scale, err = raster.ParseScale(text)
+		}
+		look.Scales = append(look.Scales, scale)
 	}
 	return look, err
 }
@@ -140,7 +150,9 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	for _, notice := range raster.DamageNotices(t.Damage) {
 		h.Set("Halorun-Damage", notice)
 	}
-	h.Set("Halorun-Stretch", fmt.Sprintf("%v,%v", t.Range.Black, t.Range.White))
+	for _, s := range t.Ranges {
+		h.Add("Halorun-Stretch", fmt.Sprintf("%v,%v", s.Black, s.White))
+	}
 	h.Set("Content-Type", "image/png")
 	h.Set("Content-Length", strconv.Itoa(len(t.PNG)))
 	h.Set("Cache-Control", "no-store")                   // the same address may show another picture tomorrow

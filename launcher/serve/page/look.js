@@ -1,4 +1,4 @@
-// What the user of 'halorun view' chooses: the plane, the bands and the range.
+// What the user of 'halorun view' chooses: the plane, the bands and their ranges.
 import { element, fill } from "./dom.js";
 
 /**
@@ -10,6 +10,9 @@ export const look = { page: "", bands: "", scale: "" };
 let changed = () => {};
 /** @type {import("./tiles.js").Plane} */
 let plane;
+let shared = ""; // the scale of the bands that have none of their own
+/** @type {Map<number, string>} the ranges that the user has given to single bands */
+const own = new Map();
 
 /** @type {(name: string, value: string) => void} */
 function set(name, value) {
@@ -22,26 +25,32 @@ const labelled = (text, control) => element("label", {}, element("span", {}, tex
 
 const mode = element("select", { id: "mode", onchange: chooseBands });
 const pickers = ["Red", "Green", "Blue"].map((text) => labelled(text, element("select", { onchange: chooseBands })));
-const bands = element("div", { class: "bands", hidden: true }, labelled("Bands", mode), ...pickers);
-const [black, white] = ["black", "white"].map((id) => element("input", { id, type: "number", step: "any", required: true, oninput: chooseRange }));
+const bands = element("div", { class: "bands", hidden: true }, labelled("Bands", mode));
+const ranges = pickers.map((_, i) => {
+  const inputs = ["black", "white"].map((id) => element("input", { id: id + (i || ""), type: "number", step: "any", required: true, oninput: () => chooseRange(i) }));
+  return { inputs, box: element("div", { class: "range", hidden: i > 0 }, labelled("Black", inputs[0]), labelled("White", inputs[1])) };
+});
+const groups = pickers.map((picker) => element("div", { class: "bands" }, picker));
 const auto = element("input", { id: "auto", type: "checkbox", onchange: chooseAuto });
 const planeName = element("span", { class: "name" });
 
-export const choices = element("div", { class: "look" }, bands,
-  element("div", {}, labelled("Black", black), labelled("White", white), element("label", {}, auto, "Auto")));
+const together = element("div", {}, ranges[0].box, element("label", {}, auto, "Auto"));
+
+export const choices = element("div", { class: "look" }, bands, ...groups, together);
 
 /**
- * @param {{pages: number, places: ?number[][], page: number, bands: string, scale: string}} start has the
- *   presets of the command line
+ * @param {{pages: number, places: ?number[][], paged: boolean, page: number, bands: string, scale: string}} start
+ *   has the presets of the command line
  * @param {() => void} show is called after each choice
  */
-export function startLook({ pages, places, page, bands: chosen, scale }, show) {
+export function startLook({ pages, places, paged, page, bands: chosen, scale }, show) {
   Object.assign(look, { page: String(page), bands: chosen, scale });
   changed = show;
+  shared = scale;
   const named = places?.length === pages;
   const all = named ? places : Array.from({ length: pages }, (_, n) => [n]);
   const at = [...all[page - 1]];
-  const sliders = (named ? ["Z", "Channel", "Time"] : ["Plane"]).map((name, axis) =>
+  const sliders = (named ? ["Z", !paged && "Channel", "Time"] : ["Plane"]).map((name, axis) => name &&
     slider(name, 1 + all.reduce((most, place) => Math.max(most, place[axis]), 0), at[axis] + 1, (value) => {
       at[axis] = value - 1;
       set("page", String(1 + all.findIndex((place) => place.every((n, i) => n === at[i]))));
@@ -72,7 +81,7 @@ export function showChoices(p) {
   if (JSON.stringify([p.bands, p.colours]) !== JSON.stringify([plane?.bands, plane?.colours])) {
     fill(mode, p.colours && option("", "Colours"), option(1, "One band"), p.bands.length > 1 && option(3, "Three bands"));
     for (const [i, { control }] of pickers.entries()) {
-      fill(control, ...p.bands.map((name, n) => option(n + 1, name ? `${n + 1}: ${name}` : `Band ${n + 1}`)));
+      fill(control, ...p.bands.map((name, n) => option(n + 1, name ? `${n + 1}: ${name}` : `Band ${n + 1}`)), option(0, "None"));
       control.value = Math.min(i + 1, p.bands.length);
     }
   }
@@ -81,37 +90,69 @@ export function showChoices(p) {
   bands.hidden = p.bands.length === 1 && !p.colours;
   mode.value = p.shown.length || "";
   for (const [i, picker] of pickers.entries()) {
-    picker.hidden = i >= p.shown.length;
-    if (!picker.hidden) picker.control.value = p.shown[i];
+    groups[i].hidden = bands.hidden || i >= p.shown.length;
+    if (i < p.shown.length) picker.control.value = p.shown[i];
   }
   pickers[0].firstChild.textContent = p.shown.length === 1 ? "Grey" : "Red";
-  auto.checked = look.scale === "auto" || (!look.scale && p.sample_type !== "uint8");
+  pickers[0].control.lastChild.disabled = p.shown.length === 1;
+  setScale();
 }
 
 function chooseBands() {
-  set("bands", pickers.slice(0, Number(mode.value)).map(({ control }) => control.value).join());
+  const chosen = pickers.slice(0, Number(mode.value)).map(({ control }) => Number(control.value));
+  if (chosen.length > 0 && !chosen.some(Boolean)) chosen[0] = plane.shown.find(Boolean) ?? 1;
+  set("bands", chosen.join());
 }
 
-function chooseRange() {
+// isApart reports whether each band has a range of its own.
+const isApart = () => plane.separate && !shared.includes(",");
+
+function setScale() {
+  const edited = isApart() && plane.shown.some((band) => own.has(band));
+  look.scale = edited ? plane.shown.map((band) => own.get(band) ?? shared).join(";") : shared;
+  auto.checked = !edited && (shared === "auto" || (!shared && plane.auto));
+  const beside = isApart() && plane.shown.length > 1;
+  for (const [i, { box, inputs }] of ranges.entries()) {
+    box.hidden = beside ? plane.shown[i] === 0 : i > 0;
+    const parent = beside ? groups[i] : together;
+    if (box.parentNode !== parent) parent.insertBefore(box, beside ? null : parent.lastChild); // a move ends typing
+    for (const [end, input] of inputs.entries()) input.ariaLabel = beside ? `${["Black", "White"][end]} of ${["red", "green", "blue"][i]}` : null;
+  }
+}
+
+/** @param {...number} edited places in ranges */
+function chooseRange(...edited) {
   auto.checked = false;
-  const wrong = !(black.valueAsNumber < white.valueAsNumber);
-  white.setCustomValidity(wrong ? "White must be greater than black." : "");
-  if (!wrong) set("scale", `${black.valueAsNumber},${white.valueAsNumber}`);
+  for (const i of edited) {
+    const [black, white] = ranges[i].inputs;
+    const wrong = !(black.valueAsNumber < white.valueAsNumber);
+    white.setCustomValidity(wrong ? "White must be greater than black." : "");
+    if (wrong) return;
+    const range = `${black.valueAsNumber},${white.valueAsNumber}`;
+    if (isApart()) own.set(plane.shown[i], range);
+    else shared = range;
+  }
+  setScale();
+  changed();
 }
 
-// Without the automatic range, 8 bits are shown as they are, and other samples keep the present range.
+// Without the automatic range, bands get the file's range or that of 8 bits. Others keep the present one.
 function chooseAuto() {
-  if (!auto.checked && plane.sample_type !== "uint8") {
-    chooseRange();
+  if (!auto.checked && plane.auto) {
+    chooseRange(...[0, 1, 2].filter((i) => !ranges[i].box.hidden));
     return;
   }
-  white.setCustomValidity("");
-  set("scale", auto.checked ? "auto" : "");
+  own.clear();
+  shared = auto.checked ? "auto" : "";
+  setScale();
+  changed();
 }
 
-/** @param {string[]} range the samples that the server shows as black and white */
-export function showRange(range) {
-  if ([black, white].includes(document.activeElement) && !auto.checked) return; // the user is typing
-  [black.value, white.value] = range;
-  white.setCustomValidity("");
+/** @param {string[]} ends the samples that the server shows as black and white, for all bands or for each */
+export function showRange(ends) {
+  for (const [i, { inputs }] of ranges.slice(0, ends.length / 2).entries()) {
+    if (inputs.includes(document.activeElement) && !auto.checked) continue; // the user is typing
+    [inputs[0].value, inputs[1].value] = ends.slice(2 * i);
+    inputs[1].setCustomValidity("");
+  }
 }

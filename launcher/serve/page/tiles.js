@@ -6,7 +6,7 @@ import { element } from "./dom.js";
 /**
  * @typedef {{width: number, height: number, downsample: number[]}} Level
  * @typedef {{levels: Level[], tile: number, stored_levels: number, sample_type: string, bands: string[],
- *   shown: number[], colours: boolean, notices: ?string[], advice: string}} Plane
+ *   shown: number[], colours: boolean, separate: boolean, auto: boolean, notices: ?string[], advice: string}} Plane
  * @typedef {{error?: import("./api.js").Problem, progress?: number, range?: string[], notice?: ?string}} Report
  * @typedef {{path: string, query: string, level: number, left: number, top: number, downsample: number[]}} Place
  * @typedef {Place & Report & {image?: ImageBitmap, outdated?: boolean}} Tile
@@ -195,7 +195,7 @@ async function fetchTile(path, signal) {
   const header = (/** @type {string} */ name) => answer.headers.get(`Halorun-${name}`);
   const file = await answer.blob();
   return {
-    image: file.size > 0 ? await createImageBitmap(file) : undefined, range: header("Stretch")?.split(","),
+    image: file.size > 0 ? await createImageBitmap(file) : undefined, range: header("Stretch")?.split(/, ?/),
     progress: header("Progress") ? Number(header("Progress")) : undefined, notice: header("Damage"),
   };
 }

@@ -11,6 +11,7 @@ import { count, noticesText, reason } from "./words.js";
 
 const tiles = new Tiles(report);
 let name = "";
+let paged = false; // the channels are pages, so each plane has them all
 /** @type {Plane | undefined} */
 let plane; // that is shown
 let asked = ""; // the query of the latest plane
@@ -43,7 +44,7 @@ async function show() {
 /** @param {import("./api.js").Problem} error */
 function refuse(error) {
   asked = "";
-  if (error.status === 422 && look.bands) { // this plane may have fewer bands than the one before
+  if (error.status === 422 && look.bands && !paged) { // this plane may have fewer bands than the one before
     look.bands = "";
     show();
     return;
@@ -84,7 +85,7 @@ function report({ error, progress, range, notice }) {
 try {
   await logIn();
   const start = await getJSON("v1/view");
-  ({ name } = start);
+  ({ name, paged } = start);
   document.title = `${name} – Halorun`;
   byId("name").textContent = name;
   notes.ariaLabel = "Notices about the picture";

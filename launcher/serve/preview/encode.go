@@ -57,12 +57,13 @@ func (p *Part) encoded() (file []byte, mediaType string, err error) {
 	return b.Bytes(), "image/jpeg", err
 }
 
-// PNG returns rows of grey or RGB as a screen shows them. meta names their colours, unless they are stretched.
-func PNG(rows [][]byte, shape kernels.Shape, pixel kernels.Pixel, s Stretch, meta metadata.Metadata) ([]byte, error) {
+// PNG returns rows of grey or RGB as a screen shows them, with one range for all bands or one for each. meta names
+// their colours, unless they are stretched.
+func PNG(rows [][]byte, shape kernels.Shape, pixel kernels.Pixel, ranges []Stretch, meta metadata.Metadata) ([]byte, error) {
 	p := &Part{Rows: slices.Clone(rows), Shape: shape, Alpha: pixel.Alpha}
-	unchanged := s == Stretch{0, pixel.Type.White()}
+	unchanged := !slices.ContainsFunc(ranges, func(s Stretch) bool { return s != Stretch{0, pixel.Type.White()} })
 	if !isPlain(shape, pixel) || pixel.Nodata != "" || !unchanged {
-		p.show(pixel, &s)
+		p.show(pixel, ranges...)
 	}
 	if p.Exact = true; unchanged {
 		p.meta = meta

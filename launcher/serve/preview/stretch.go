@@ -13,6 +13,16 @@ import (
 // Stretch is the range of samples that a screen shows from black to white.
 type Stretch struct{ Black, White float64 }
 
+// apply converts samples to 8 bits. An empty range makes all black.
+func (s Stretch) apply(dst, src []byte, t dtype.Type) {
+	if s.Black == s.White {
+		clear(dst)
+		return
+	}
+	gain := math.MaxUint8 / (s.White - s.Black)
+	dtype.Convert(dst, dtype.Uint8, src, t, gain, -s.Black*gain)
+}
+
 // isPlain reports whether a screen shows such pixels as they are.
 func isPlain(s kernels.Shape, p kernels.Pixel) bool {
 	return p.Type == dtype.Uint8 && shownBands(s, p) == p.Bands(s)
@@ -92,14 +102,21 @@ func validSamples(rows [][]byte, s kernels.Shape, p kernels.Pixel) (all []float6
 	return all
 }
 
-// show replaces the rows by grey or RGB of 8 bits. Pixels without data become transparent.
-func (p *Part) show(pixel kernels.Pixel, s *Stretch) {
+// show replaces the rows by grey or RGB of 8 bits. Pixels without data become transparent. ranges has one
+// for all bands, or one for each.
+func (p *Part) show(pixel kernels.Pixel, ranges ...Stretch) {
 	t, in, bands := pixel.Type, p.Shape, shownBands(p.Shape, pixel)
 	nodata, marked := pixel.Nodata.In(t)
-	gain, count := math.MaxUint8/(s.White-s.Black), in.Channels/t.Bytes()
-	scaled, transparent := make([]byte, in.Width*count), false
+	count, transparent := in.Channels/t.Bytes(), false
+	scaled, other := make([]byte, in.Width*count), make([]byte, in.Width*count)
 	for y, row := range p.Rows {
-		dtype.Convert(scaled, dtype.Uint8, row, t, gain, -s.Black*gain)
+		ranges[0].apply(scaled, row, t)
+		for band := 1; band < len(ranges); band++ {
+			ranges[band].apply(other, row, t)
+			for at := band; at < len(scaled); at += count {
+				scaled[at] = other[at]
+			}
+		}
 		out := make([]byte, 0, in.Width*(bands+1))
 		for at := 0; at < len(scaled); at += count {
 			alpha := byte(math.MaxUint8)
@@ -120,7 +137,7 @@ func (p *Part) show(pixel kernels.Pixel, s *Stretch) {
 		}
 		p.Rows[y] = out
 	}
-	p.Shape.Channels, p.Alpha, p.Exact, p.Stretch, p.meta = bands+1, transparent, false, s, metadata.Metadata{}
+	p.Shape.Channels, p.Alpha, p.Exact, p.Stretch, p.meta = bands+1, transparent, false, &ranges[0], metadata.Metadata{}
 	if !transparent { // then a JPEG will do
 		p.Shape.Channels = bands
 		for y, row := range p.Rows {

@@ -114,7 +114,7 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		}
 		s, err := p.stretch(ctx, plan)
 		if err == nil {
-			part.show(pixel, s)
+			part.show(pixel, *s)
 		}
 		return err
 	})

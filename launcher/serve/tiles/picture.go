@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/ranks/raster"
@@ -31,9 +32,11 @@ type Config struct {
 
 // Look is what a user chooses. The zero value is the first page with its defaults.
 type Look struct {
-	Page  int           // from 1
-	Bands []int         // one or three, from 1
-	Scale *raster.Scale // nil: all of 8 bits, or else automatic
+	Page  int   // from 1
+	Bands []int // one or three, from 1; 0 leaves red, green or blue dark
+	// Scales has one range for all shown bands, or one for each. If one is nil, the band has the file's range, or else
+	// all of 8 bits, or else an automatic one.
+	Scales []*raster.Scale
 }
 
 // Picture is a file that is shown. It is safe for concurrent use.
@@ -42,8 +45,12 @@ type Picture struct {
 	Pages int
 	// Places has the z, channel and time of each page, from 0. It is nil if the file does not say them.
 	Places [][3]int
+	// Paged says that the channels are pages. Look.Bands then chooses among those at the z and time of Look.Page.
+	Paged bool
 
-	firstPage int // for raster.Options: 0 finds the picture of a slide
+	channels  []metadata.Channel // if Paged
+	usual     []int              // the bands that suit the channels' colours; may be nil
+	firstPage int                // for raster.Options: 0 finds the picture of a slide
 	cache     *cache
 	turns     chan struct{} // held by each tile that is computed
 	ctx       context.Context
@@ -82,14 +89,16 @@ func (p *Picture) begin() error {
 	if err != nil {
 		return err
 	}
-	defer v.users.Done()
+	defer v.release()
 	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && len(v.shown) == 0 {
 		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
 	}
 	top := v.top()
-	if top.overview != nil { // a full disk is found before anything listens
-		if err := top.overview.createFiles(); err != nil {
-			return err
+	for _, pl := range v.planes { // a full disk is found before anything listens
+		if o := pl.top().overview; o != nil {
+			if err := o.createFiles(); err != nil {
+				return err
+			}
 		}
 	}
 	for finished := top.origin.pixels() > quickPixels; !finished; {
@@ -104,23 +113,31 @@ func (p *Picture) begin() error {
 			p.Log.Warn(notice)
 		}
 	}
-	if top.overview != nil {
-		top.overview.start()
+	for _, o := range v.overviews(len(v.levels) - 1) {
+		o.start()
 	}
 	return nil
 }
 
 func (p *Picture) countPages() (err error) {
 	file := p.file(p.ctx)
+	var planes metadata.Planes // if they are unknown, pages are chosen by their number
 	switch p.Pages, p.firstPage = 1, 1; {
 	case p.Read.Geometry != nil:
 	case p.Read.Project != "":
 		var first []int
 		first, err = raster.FirstPages(file)
 		p.Pages = len(first)
+		if all, err := raster.Planes(file, raster.Options{}); err == nil && p.Pages > 1 && slices.Max(first) <= len(all.Places) {
+			if all, err = all.Projected(first); err == nil {
+				planes = all
+			}
+		}
 	default:
 		if p.Pages, err = raster.Pages(file); p.Pages > 1 {
-			p.Places = places(file, p.Pages)
+			if all, err := raster.Planes(file, raster.Options{}); err == nil {
+				planes = all
+			}
 		}
 		if p.Read.Page == 0 {
 			r, err := p.open(p.ctx, raster.Options{Bands: []int{1}})
@@ -133,23 +150,26 @@ func (p *Picture) countPages() (err error) {
 	if err != nil {
 		return &raster.InputError{Name: p.Name, Err: err}
 	}
-	p.Pages = max(p.Pages, p.Read.Page) // the label of a slide may follow its pages
+	if !planes.Guessed && len(planes.Places) == p.Pages {
+		for _, at := range planes.Places {
+			p.Places = append(p.Places, [3]int{at.Z, at.C, at.T})
+		}
+	}
+	if p.Read.Page > p.Pages { // the label of a slide may follow its pages
+		p.Pages, p.Places = p.Read.Page, nil
+	}
+	p.findChannels(planes)
 	return nil
 }
 
-func places(file storage.File, pages int) (all [][3]int) {
-	planes, err := raster.Planes(file, raster.Options{})
-	if err != nil || planes.Guessed || len(planes.Places) != pages {
-		return nil // pages are then chosen by their number
-	}
-	for _, at := range planes.Places {
-		all = append(all, [3]int{at.Z, at.C, at.T})
-	}
-	return all
-}
-
 // First returns the Look that the options ask for.
-func (p *Picture) First() Look { return Look{max(1, p.Read.Page), p.Read.Bands, p.Read.Scale} }
+func (p *Picture) First() Look {
+	l := Look{max(1, p.Read.Page), p.Read.Bands, []*raster.Scale{p.Read.Scale}}
+	if p.Paged && p.Read.Page > 0 && len(l.Bands) == 0 {
+		l.Bands = []int{p.Places[l.Page-1][1] + 1}
+	}
+	return l
+}
 
 // Close ends all work, and deletes the overviews.
 func (p *Picture) Close() {
@@ -200,18 +220,15 @@ type RequestError struct{ error }
 // ErrLater means that the plane was closed to make room for others. A new request opens it again.
 var ErrLater = errors.New("too many planes are in use")
 
-// view returns the view of a Look. The caller must call its users.Done.
-func (p *Picture) view(l Look) (view, error) {
-	if n := len(l.Bands); n != 0 && n != 1 && n != 3 {
-		return view{}, RequestError{option.Errorf("bands", ": use one band for grey, or three for red, green and blue, not %d", n)}
-	}
+// plane returns one that has the page and bands of a Look. The caller must call its users.Done.
+func (p *Picture) plane(l Look) (*plane, error) {
 	if l.Page <= 1 {
 		l.Page = p.firstPage
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ctx.Err() != nil {
-		return view{}, context.Cause(p.ctx)
+		return nil, context.Cause(p.ctx)
 	}
 	var pl *plane
 	if i := slices.IndexFunc(p.planes, func(pl *plane) bool { return pl.has(l) }); i >= 0 {
@@ -220,24 +237,28 @@ func (p *Picture) view(l Look) (view, error) {
 	} else {
 		var err error
 		if pl, err = p.openPlane(l); err != nil {
-			return view{}, err
+			return nil, err
 		}
 	}
 	p.planes = slices.Insert(p.planes, 0, pl)
 	p.shrink()
 	pl.users.Add(1)
-	return pl.view(l.Bands), nil
+	return pl, nil
 }
 
-// The latest planes always stay, so that two windows can show different ones. Others stay if they cost little.
-const leastPlanes, mostPlanes = 2, 8
+// The latest planes always stay, so that two windows can show different ones, and one window three channels. Others
+// stay if they cost little.
+const leastPlanes, leastPaged, mostPlanes = 2, 3, 8
 
 // shrink closes the planes that there is no room for.
 func (p *Picture) shrink() {
-	kept, disk := 0, int64(0)
+	kept, least, disk := 0, leastPlanes, int64(0)
+	if p.Paged {
+		least = leastPaged
+	}
 	p.planes = slices.DeleteFunc(p.planes, func(pl *plane) bool {
 		bytes, busy := pl.usage()
-		if kept >= leastPlanes && (kept == mostPlanes || busy || disk+bytes > p.Disk) {
+		if kept >= least && (kept == mostPlanes || busy || disk+bytes > p.Disk) {
 			p.closing.Go(pl.close)
 			return true
 		}
@@ -252,9 +273,11 @@ type Plane struct {
 	Tile         int      `json:"tile"`   // the side of a tile
 	StoredLevels int      `json:"stored_levels"`
 	Type         string   `json:"sample_type"`
-	Bands        []string `json:"bands"`   // the name of each stored band, or ""
-	Shown        []int    `json:"shown"`   // from 1; none if the colours of a palette or of inks are shown
-	Colours      bool     `json:"colours"` // the picture has such colours
+	Bands        []string `json:"bands"`    // the name of each stored band or channel, or ""
+	Shown        []int    `json:"shown"`    // from 1; none if the colours of a palette or of inks are shown
+	Colours      bool     `json:"colours"`  // the picture has such colours
+	Separate     bool     `json:"separate"` // each shown band may have its own range, since they are not RGB
+	Auto         bool     `json:"auto"`     // without a scale, all ranges are automatic
 	Notices      []string `json:"notices"`
 	Advice       string   `json:"advice"` // how to do without an overview
 }
@@ -265,10 +288,18 @@ func (p *Picture) Describe(l Look) (*Plane, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer v.users.Done()
+	defer v.release()
 	d := &Plane{
-		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Bands: v.names,
+		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Separate: !v.rgb,
+		Auto:  !slices.ContainsFunc(v.bands, func(b band) bool { return b.number > 0 && v.usualRange(b) != nil }),
 		Shown: append([]int{}, v.shown...), Colours: v.colours, Notices: v.notices, Advice: v.advice(),
+	}
+	channels := v.channels
+	if p.Paged {
+		channels = p.channels
+	}
+	for _, c := range channels {
+		d.Bands = append(d.Bands, c.Name)
 	}
 	for _, l := range v.levels {
 		d.Levels = append(d.Levels, l.Level)
@@ -282,12 +313,12 @@ func (p *Picture) Tile(ctx context.Context, l Look, level, column, row int) (*Ti
 	if err != nil {
 		return nil, err
 	}
-	defer v.users.Done()
+	defer v.release()
 	if level < 0 || level >= len(v.levels) || !v.levels[level].hasTile(column, row) {
 		return nil, RequestError{fmt.Errorf("the picture has no tile %d/%d/%d", level, column, row)}
 	}
-	t, err := v.tile(ctx, level, column, row, l.Scale)
-	if err != nil && v.ctx.Err() != nil {
+	t, err := v.tile(ctx, level, column, row, l.Scales)
+	if err != nil && slices.ContainsFunc(v.planes, func(pl *plane) bool { return pl.ctx.Err() != nil }) {
 		err = ErrLater
 	}
 	return t, err

@@ -26,7 +26,7 @@ type plane struct {
 	samples  pyramid.Samples
 	filter   pyramid.Filter
 	meta     metadata.Metadata
-	names    []string // of the stored bands
+	channels []metadata.Channel // of the stored bands
 	notices  []string
 	levels   []*level
 
@@ -121,8 +121,8 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 	in := r.Info()
 	pl.stored, pl.samples, pl.meta = r.Stored(), samplesOf(in), in.Meta
 	pl.filter = raster.UsualFilter(in.Type, in.Labels || pl.stored.Palette && len(pl.read.Bands) > 0)
-	if pl.names == nil {
-		pl.names = in.Meta.BandNames(pl.stored.Bands)
+	if pl.channels == nil {
+		pl.channels = in.Meta.Channels(pl.stored.Bands)
 	}
 	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
 	for i, notice := range pl.notices {

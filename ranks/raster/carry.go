@@ -96,6 +96,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		bands--
 		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
+	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
 	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
 	if notices = append(notices, lost...); corrected {
 		o.Corrections = append(o.Corrections, "descriptions")

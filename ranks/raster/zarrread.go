@@ -124,7 +124,7 @@ func zarrLayout(m *zarr.Image, p *zarr.Plane) samples.Layout {
 	if m.Name == "bool" {
 		l.White, l.Stretched = 1, true
 	}
-	if l.NotRGB = l.NotRGB || m.Type.IsFloat() || m.Type.IsSigned(); m.Type != dtype.Uint8 {
+	if l.NotRGB = l.NotRGB || !metadata.AreRGB(m.Metadata(0, 0).Channels(m.Bands)); m.Type != dtype.Uint8 {
 		l.NoRange = fmt.Errorf("a Zarr of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.Name)
 	}
 	return l

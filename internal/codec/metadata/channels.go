@@ -56,7 +56,7 @@ func (m *Metadata) carryChannels(can Capacity) (notices []string) {
 	case k.Channels == nil, len(channels) == 1 && can.EXIF > 0: // the description has a single channel
 	case can.Channels:
 		m.Axes = &Axes{Channels: channels}
-	case isTIFF && len(channels) == 3 && !AreRGB(channels) && (named || k.sameBands()):
+	case isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels) && (named || k.sameBands()):
 		return []string{"the three channels became red, green and blue, without names; option format=ome-tiff keeps them apart"}
 	case named:
 		return []string{"channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them"}

@@ -19,6 +19,7 @@ type Picture struct {
 	Shifted   bool // the top left corner or the direction of an axis has changed, too
 	Resampled bool // statistics of the stored samples do not hold
 	Revalued  bool // there are samples that were not stored
+	NotRGB    bool // three bands are not written as red, green and blue
 	Copied    bool // stored pixels were at most skipped or repeated, or got a border
 
 	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.

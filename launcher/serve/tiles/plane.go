@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
+	"halorun/internal/codec/tiff"
 	"halorun/ranks/raster"
 )
 
@@ -125,6 +126,9 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 		pl.channels = in.Meta.Channels(pl.stored.Bands)
 	}
 	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
+	if pl.picture.Paged { // the view applies them
+		pl.notices = slices.DeleteFunc(pl.notices, func(n string) bool { return strings.HasPrefix(n, tiff.ColoursNotApplied) })
+	}
 	for i, notice := range pl.notices {
 		pl.notices[i], _, _ = strings.Cut(notice, "; option scale") // here it does not change the samples
 	}

@@ -38,7 +38,7 @@ func (r *Rank) openPyramid() {
 	blocks := r.picture.Output.Blocks()
 	shelf := min(r.shelfBytes(), int64(r.job.lanes())*blocks.BandBytes()+encodedBytes)
 	p := &pyramidPart{Cascade: cascade.New(blocks, shelf, scratch.In(r.job.Scratch))}
-	p.saved.tried = make(map[string]bool)
+	p.saved.tried, p.saved.adopted = make(map[string]bool), make(map[cascade.Band]int)
 	room := cmp.Or(r.job.Bands, r.memory()/2) / int64(r.job.lanes())
 	for range r.job.lanes() {
 		p.lanes = append(p.lanes, p.NewLane(room))

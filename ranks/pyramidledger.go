@@ -14,18 +14,18 @@ import (
 // Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further
 // space, and a fragment's file is removed when it is used up.
 
-// saveEvery is the shortest interval at which mode CheckpointAuto saves items. Most fragments are used up
-// sooner.
+// saveEvery is the shortest interval at which mode CheckpointAuto saves fragments; most are used up sooner. It also
+// keeps to autoShare. Without its fragments, a band is computed again, but not encoded.
 const saveEvery = 2 * time.Second
 
 // savedItems is what a rank knows of the files of items.
 type savedItems struct {
 	mu       sync.Mutex
-	last     time.Time
-	files    int               // how many it has written
-	unsynced []ledger.PageFile // of those
-	tried    map[string]bool   // files of others that it has read
-	adopted  []int             // for each band of level 0 in these, its member as in placedEntry
+	next     time.Time            // for fragments
+	files    int                  // how many it has written
+	unsynced []ledger.PageFile    // of those
+	tried    map[string]bool      // files of others that it has read
+	adopted  map[cascade.Band]int // the bands of level 0 in these, with their members as in placedEntry
 }
 
 // itemName follows the member's name in that of a file: level, row, origin and a serial number.
@@ -34,23 +34,27 @@ const (
 	itemName = itemMark + "%d_%d_%d_%d"
 )
 
-// saveItems moves this rank's items to the ledger, if that is due or urgent.
+// saveItems moves this rank's encoded blocks to the ledger, and its fragments if they are due or urgent.
 func (r *Rank) saveItems(urgent bool) {
 	b, s := r.checkpoints, &r.pyramid.saved
 	if b.inactive() {
 		return
 	}
-	s.mu.Lock()
-	due := urgent || !b.thrifty() || time.Since(s.last) >= saveEvery
-	if due {
-		s.last = time.Now()
-	}
-	if s.mu.Unlock(); !due {
-		return
-	}
 	b.probe.at("checkpoint", b.last)
 	stop := r.meter.time(checkpoint)
-	b.record(func(*ledger.Writer) error { return r.pyramid.Save(r.saveItem) }) // the writer creates the folder
+	b.record(func(*ledger.Writer) error { return r.pyramid.SaveBlocks(r.saveItem) }) // the writer creates the folder
+	began := time.Now()
+	s.mu.Lock()
+	due := urgent || !b.thrifty() || began.After(s.next)
+	if due {
+		s.next = began.Add(saveEvery)
+	}
+	if s.mu.Unlock(); due && !b.inactive() {
+		b.record(func(*ledger.Writer) error { return r.pyramid.Save(r.saveItem) })
+		s.mu.Lock()
+		s.next = began.Add(max(saveEvery, time.Duration(float64(time.Since(began))/autoShare)/time.Duration(b.lanes)))
+		s.mu.Unlock()
+	}
 	stop()
 	b.commit(r.syncItems)
 }
@@ -108,7 +112,7 @@ func (r *Rank) adoptItem(name string, have map[cascade.Key]bool) (k cascade.Key,
 		}
 	}
 	if p.Adopt(k, f); k.Level == 0 {
-		p.saved.adopted = append(p.saved.adopted, r.writerOf(name))
+		p.saved.adopted[k.Band] = r.writerOf(name)
 	}
 	return k, true
 }
@@ -116,13 +120,16 @@ func (r *Rank) adoptItem(name string, have map[cascade.Key]bool) (k cascade.Key,
 // countAdopted counts the bands from the ledger as restored tiles.
 func (r *Rank) countAdopted(tileRows int) {
 	p := r.pyramid
-	for _, member := range p.saved.adopted {
+	for b, member := range p.saved.adopted {
+		if r.plan.Todo.Wants(b) {
+			continue
+		}
 		r.meter.rows.Add(int64(p.Block.Height))
 		for range (p.Block.Height-1)/tileRows + 1 {
 			r.meter.countRestored(member)
 		}
 	}
-	p.saved.adopted = nil
+	clear(p.saved.adopted)
 }
 
 // unrestored turns the error of a damaged item into one that lets a new process make the item again.

@@ -161,6 +161,22 @@ func (s *Items) read(it *item) Pages {
 	}
 }
 
+// SaveBlocks moves the encoded blocks to a checkpoint.
+func (s *Items) SaveBlocks(write func(Key, Pages) (Saved, error)) (err error) {
+	for k, it := range s.toSave() {
+		if err == nil && !k.IsFragment() {
+			_, err = s.save(k, it, write)
+		}
+	}
+	return err
+}
+
+func (s *Items) toSave() map[Key]*item {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.unsaved)
+}
+
 // Save moves all items to a checkpoint, and removes those from it that were dropped. After an error, the
 // other items stay where they are.
 func (s *Items) Save(write func(Key, Pages) (Saved, error)) error {
@@ -170,11 +186,8 @@ func (s *Items) Save(write func(Key, Pages) (Saved, error)) error {
 	s.mu.Unlock()
 	// If a fragment is used up meanwhile, what was made from it must be saved instead.
 	for again := true; again; {
-		s.mu.Lock()
-		unsaved := maps.Clone(s.unsaved)
-		s.mu.Unlock()
 		again = false
-		for k, it := range unsaved {
+		for k, it := range s.toSave() {
 			saved, err := s.save(k, it, write)
 			if again = again || !saved; err != nil {
 				return err

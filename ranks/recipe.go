@@ -218,13 +218,16 @@ func (r Recipe) alphaHolder() string {
 	return r.holder()
 }
 
+// InBlocks reports whether the result, in the chosen Format, is written in blocks.
+func (r Recipe) InBlocks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() }
+
 // keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
 // are older than blocks have other defaults.
 func (r Recipe) keepsAll() bool {
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
 	}
-	return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+	return r.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
 }
 
 // DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and

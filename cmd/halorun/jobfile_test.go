@@ -304,7 +304,7 @@ func TestLimits(t *testing.T) {
 			}
 		}
 	}
-	if limited != 22 {
+	if limited != 23 {
 		t.Errorf("%d flags have limits", limited)
 	}
 }

@@ -20,6 +20,10 @@ func newProgram(began time.Time, spec Spec, probe ranks.Probe) *program {
 	p := &program{spec: spec}
 	if spec.Folder == nil {
 		limitMemory(spec.Job.Memory)
+		if spec.Job.InBlocks() && os.Getenv("GOGC") == "" {
+			// Rows of blocks are large and have no pointers. So collecting is cheap, and as much garbage would not be.
+			debug.SetGCPercent(15)
+		}
 		p.one = ranks.New(began, probe)
 		return p
 	}

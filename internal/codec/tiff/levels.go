@@ -71,7 +71,7 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 		page = slidePicture(p.scanner, all)
 	}
 	switch {
-	case several != nil && page == nil && !f.hasOnePlane():
+	case several != nil && page == nil && (several.Pages == 0 || !f.hasOnePlane()): // walking 1,000 pages or more would cost too much
 		return nil, several
 	case several != nil && page == nil:
 		p, err := f.pyramid(1)

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"sync"
 
+	"halorun/internal/machine"
 	"halorun/internal/scratch"
 )
 
@@ -199,7 +200,7 @@ func (c *Cache) place(b *band) (err error) {
 	}
 	if n := len(b.slabs) - len(c.free); n > 0 {
 		size := c.slabRows * c.rowBytes
-		c.free, c.room = slices.AppendSeq(c.free, slices.Chunk(make([]byte, n*size), size)), c.room-n
+		c.free, c.room = slices.AppendSeq(c.free, slices.Chunk(machine.Large(n*size), size)), c.room-n
 	}
 	rest := len(c.free) - len(b.slabs)
 	for i := range b.slabs {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/machine"
 	"halorun/internal/scratch"
 )
 
@@ -23,7 +24,7 @@ type sheet struct {
 // begin prepares for other rows.
 func (s *sheet) begin(rows pyramid.Span, rowBytes int) {
 	if s.memory == nil {
-		s.memory = make([]byte, s.room)
+		s.memory = machine.Large(s.room)
 	}
 	s.top, s.rowBytes, s.fit = rows.Lo, rowBytes, s.room/rowBytes
 }

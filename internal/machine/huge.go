@@ -1,0 +1,14 @@
+package machine
+
+import "golang.org/x/sys/unix"
+
+// Large returns n bytes of memory, in huge pages if the kernel has some. That helps code which goes down the
+// columns of long rows, since each row would be in a page of its own.
+func Large(n int) []byte {
+	const page, hugePage = 4 << 10, 2 << 20
+	b := make([]byte, n)
+	if n >= 2*hugePage {
+		_ = unix.Madvise(b[:n/page*page], unix.MADV_HUGEPAGE) // it is only advice; Go aligns large allocations
+	}
+	return b
+}

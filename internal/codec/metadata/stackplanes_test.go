@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Descriptions of four pages, with their places as z, c and t, or "" if they are no stack.
+// Descriptions of four pages, with their places as z, c and t, or "" if they do not form a stack.
 var describedPlanes = map[string]string{
 	"":                                   "[{0 0 0} {1 0 0} {2 0 0} {3 0 0}]",
 	"ImageJ=1\nchannels=2\nframes=2\n":   "[{0 0 0} {0 1 0} {0 0 1} {0 1 1}]",

@@ -24,6 +24,7 @@ function set(name, value) {
 const labelled = (text, control) => element("label", {}, element("span", {}, text), control);
 
 const mode = element("select", { id: "mode", onchange: chooseBands });
+/** @type {(HTMLElement & {control?: any})[]} labels of lists */
 const pickers = ["Red", "Green", "Blue"].map((text) => labelled(text, element("select", { onchange: chooseBands })));
 const bands = element("div", { class: "bands", hidden: true }, labelled("Bands", mode));
 const ranges = pickers.map((_, i) => {
@@ -54,7 +55,7 @@ export function startLook({ pages, places, paged, page, bands: chosen, scale }, 
     slider(name, 1 + all.reduce((most, place) => Math.max(most, place[axis]), 0), at[axis] + 1, (value) => {
       at[axis] = value - 1;
       set("page", String(1 + all.findIndex((place) => place.every((n, i) => n === at[i]))));
-    })).filter(Boolean);
+    })).filter((s) => s instanceof HTMLElement);
   (sliders.find((s) => s.dataset.axis === "Channel") ?? sliders.at(-1))?.append(planeName);
   choices.prepend(...sliders);
 }

@@ -50,7 +50,7 @@ export function refresh() {
   const { size, fitted, x, y, zoom } = sight;
   if (size && !fitted) {
     query.set("area", [x - width / 2 / zoom, y - height / 2 / zoom, width / zoom, height / zoom].join());
-    query.set("zoom", zoom * devicePixelRatio);
+    query.set("zoom", String(zoom * devicePixelRatio));
   } else {
     query.set("fit", `${Math.round(width * devicePixelRatio)}x${Math.round(height * devicePixelRatio)}`);
   }
@@ -80,6 +80,7 @@ function accuracy({ exact, outdated, stretch }) {
 }
 
 // describe shows what the server knows about the whole result.
+/** @param {{width?: number, height?: number, bytes?: number, notices?: string[], position?: any}} result */
 function describe({ width, height, bytes, notices, position }) {
   byId("expected").textContent = [width && `${width} × ${height} pixels`, bytes && `about ${sizeText(bytes)}`].filter(Boolean).join(", ");
   fill(notes,
@@ -94,7 +95,7 @@ function showBefore({ source, area }) {
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
     ["format", "png"], ...transparency(), ...Object.entries(picture.reading)]); // PNG loses nothing
-  if (query.has("project") && !query.has("page")) query.set("page", 1); // but holds only one page
+  if (query.has("project") && !query.has("page")) query.set("page", "1"); // but holds only one page
   if (sourceShown?.query === String(query)) return;
   sourceShown = { query: String(query), source, area };
   before.ask(`v1/uploads/${picture.id}/preview?${query}`);
@@ -108,6 +109,7 @@ function placeAll() {
 
 // onResult returns where a part of the input lies on the result. A part that is turned keeps its shape
 // and lies in the middle.
+/** @param {number[]} part */
 function onResult([left, top, width, height]) {
   const { source: s, area: a } = sourceShown;
   const scale = Math.sqrt(a[2] * a[3] / (s[2] * s[3]));

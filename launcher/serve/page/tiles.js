@@ -36,7 +36,8 @@ export class Tiles {
    * @param {string} query
    */
   show(plane, query) {
-    Object.assign(this, { plane, query });
+    this.plane = plane;
+    this.query = query;
   }
 
   // pause ends all requests until show is called.
@@ -79,7 +80,8 @@ export class Tiles {
     if (tiles.length === wanted.length || known.some((t) => !isFinished(t))) this.former = this.query;
     this.draw(tiles, tiles.length < wanted.length || !tiles.every(isFinished));
     pane.ariaBusy = String(tiles.length < wanted.length || tiles.some((t) => t.progress !== undefined));
-    const first = (/** @type {keyof Report} */ key, some = known) => some.find((t) => t[key] != null)?.[key];
+    /** @type {<K extends keyof Report>(key: K, some?: Tile[]) => Report[K]} */
+    const first = (key, some = known) => some.find((t) => t[key] != null)?.[key];
     this.report({ error: first("error", tiles), progress: first("progress"), range: first("range"), notice: first("notice") });
   }
 
@@ -119,6 +121,7 @@ export class Tiles {
   async load(place) {
     const stop = new AbortController();
     this.requests.set(place.path, stop);
+    /** @type {Tile} */
     const tile = { ...place, ...await fetchTile(place.path, stop.signal).catch((error) => ({ error })) };
     if (stop.signal.aborted) {
       tile.image?.close();

@@ -1,6 +1,6 @@
 package kernels
 
-import "golang.org/x/sys/unix"
+import "halorun/internal/machine"
 
 // keep is the op before a Rearranged: a Global whose decision only keeps the rows, so that the next
 // stage can read any of them.
@@ -27,10 +27,7 @@ func (keep) DecisionBytes(in Shape) int64 { return int64(in.Height) * int64(in.R
 func (keep) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	k := &Kept{runSet: newRunSet(runs), shape: in}
 	if room.holds(k.size()) {
-		k.all = make([]byte, k.size())
-		// Touching memory for the first time takes longer than filling it, except in huge pages. The
-		// call fails on kernels without them, and for less than a page.
-		_ = unix.Madvise(k.all, unix.MADV_HUGEPAGE)
+		k.all = machine.Large(int(k.size()))
 		return k, nil
 	}
 	var err error

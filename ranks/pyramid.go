@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/kernels"
+	"halorun/ranks/raster"
 	"halorun/ranks/raster/cascade"
 )
 
@@ -34,9 +35,8 @@ func (r *Rank) openPyramid() {
 		return
 	}
 	// Fragments take less than a band for each lane. Encoded blocks only wait for a disk, so few need memory.
-	const encodedBytes = 32 << 20
 	blocks := r.picture.Output.Blocks()
-	shelf := min(r.shelfBytes(), int64(r.job.lanes())*blocks.BandBytes()+encodedBytes)
+	shelf := min(r.shelfBytes(), int64(r.job.lanes())*blocks.BandBytes()+raster.BlocksRoom)
 	p := &pyramidPart{Cascade: cascade.New(blocks, shelf, scratch.In(r.job.Scratch))}
 	p.saved.tried, p.saved.adopted = make(map[string]bool), make(map[cascade.Band]int)
 	room := cmp.Or(r.job.Bands, r.memory()/2) / int64(r.job.lanes())
@@ -125,8 +125,8 @@ func (r *Rank) deliverBlocks(ctx context.Context, stage int, rows supply) error 
 	lanes, working := errgroup.WithContext(ctx)
 	r.compute(working, lanes, stage, rows, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		stop := r.meter.time(write)
-		any, err := p.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
-		if stop(); any && err == nil {
+		madeBand, err := p.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
+		if stop(); madeBand && err == nil {
 			r.saveItems(false)
 			r.probe.at("gather", stage)
 			select {

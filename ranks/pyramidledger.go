@@ -14,18 +14,19 @@ import (
 // Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further
 // space, and a fragment's file is removed when it is used up.
 
-// saveEvery is the shortest interval at which mode CheckpointAuto saves fragments; most are used up sooner. It also
-// keeps to autoShare. Without its fragments, a band is computed again, but not encoded.
+// saveEvery is the shortest interval at which mode CheckpointAuto saves fragments. The interval
+// grows if saving would take more than autoShare. A band whose fragments are lost is computed
+// again, but not encoded again.
 const saveEvery = 2 * time.Second
 
 // savedItems is what a rank knows of the files of items.
 type savedItems struct {
 	mu       sync.Mutex
-	next     time.Time            // for fragments
-	files    int                  // how many it has written
-	unsynced []ledger.PageFile    // of those
-	tried    map[string]bool      // files of others that it has read
-	adopted  map[cascade.Band]int // the bands of level 0 in these, with their members as in placedEntry
+	next     time.Time            // when fragments are saved next
+	files    int                  // how many files this rank has written
+	unsynced []ledger.PageFile    // its files that are not durable yet
+	tried    map[string]bool      // names of the files of other members that it has read
+	adopted  map[cascade.Band]int // bands of level 0 from such files, and the member as in placedEntry
 }
 
 // itemName follows the member's name in that of a file: level, row, origin and a serial number.

@@ -200,7 +200,8 @@ func lockFolder(path string) (unlock func()) {
 		return func() {}
 	}
 	for began := time.Now(); unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == unix.EWOULDBLOCK && time.Since(began) < lockTime; {
-		time.Sleep(lockTime / 500) // flock has no deadline
+		// A flock that blocks cannot be given a deadline, so the lock is tried again after a pause.
+		time.Sleep(lockTime / 500)
 	}
 	return func() {
 		_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // a child that is being started may share the file

@@ -2,8 +2,8 @@ package machine
 
 import "golang.org/x/sys/unix"
 
-// Large returns n bytes of memory, in huge pages if the kernel has some. That helps code which goes down the
-// columns of long rows, since each row would be in a page of its own.
+// Large returns n bytes of memory, in huge pages if the kernel has some. These are faster to touch
+// for the first time, and to read down the columns of long rows.
 func Large(n int) []byte {
 	const page, hugePage = 4 << 10, 2 << 20
 	b := make([]byte, n)

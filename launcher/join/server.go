@@ -43,7 +43,8 @@ func (s *Server) Serve(l net.Listener) {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		} else if err != nil { // such as too many open files
-			time.Sleep(100 * time.Millisecond) // Accept would fail again at once, and nothing signals that a file was closed
+			// Pause, because Accept would fail again at once, and no event says when it can succeed.
+			time.Sleep(100 * time.Millisecond)
 			continue
 		}
 		p := pending{Conn: raw}

@@ -122,7 +122,7 @@ func (s *service) sendLinks(r *report) {
 	var a announcement
 	switch {
 	case t == nil || t.Links == nil:
-		a = announcement{Error: "the picture is no longer wanted", Kind: IOError}
+		a = announcement{Error: "the picture is not assigned to this rank", Kind: IOError}
 	case len(r.Question) == 0:
 		if err := t.Links.Check(s.ctx, local.Store{}); err != nil {
 			a = announcement{Error: err.Error(), Kind: IOError}

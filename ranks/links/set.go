@@ -205,7 +205,7 @@ func (c confined) Open(ctx context.Context, name string) (storage.Object, error)
 	if finder, ok := c.store.(storage.Finder); ok && errors.Is(err, fs.ErrNotExist) && name != c.set.Root {
 		// Without this, a host that has lost its mount would take all chunks for empty.
 		if _, err := finder.Describe(ctx, c.set.Root); err != nil && ctx.Err() == nil {
-			return nil, fmt.Errorf("%s is no longer available: %w", c.set.Root, ErrChanged)
+			return nil, fmt.Errorf("%s has disappeared: %w", c.set.Root, ErrChanged)
 		}
 	}
 	return o, err

@@ -13,8 +13,8 @@ import (
 	"halorun/internal/scratch"
 )
 
-// shelf keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells for which
-// there is no room go through a scratch file. It is safe for concurrent use.
+// shelf keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells that
+// do not fit into memory go through a scratch file. It is safe for concurrent use.
 //
 // Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
 // cell goes when the readers have moved on. All that goes can be decoded again.

@@ -250,7 +250,7 @@ func (p *Picture) plane(l Look) (*plane, error) {
 // stay if they cost little.
 const leastPlanes, leastPaged, mostPlanes = 2, 3, 8
 
-// shrink closes the planes that there is no room for.
+// shrink closes the planes that exceed the limits.
 func (p *Picture) shrink() {
 	kept, least, disk := 0, leastPlanes, int64(0)
 	if p.Paged {

@@ -210,8 +210,8 @@ func (c *Cache) place(b *band) (err error) {
 	return nil
 }
 
-// trim discards the slabs of the scratch file that are no longer wanted. A band may stay there for long, for a few
-// rows of another rank's halo.
+// trim discards the slabs of the scratch file that all readers have taken. A band may stay
+// there for a long time, because another rank needs a few of its rows as a halo.
 func (c *Cache) trim() {
 	for i := range c.bands {
 		b := &c.bands[i]

@@ -13,7 +13,7 @@ import (
 // Zarr 2 may have attributes, too.
 var zarrRoots = []string{"zarr.json", ".zarray", ".zattrs", ".zgroup"}
 
-// ZarrRoot returns the path of the file that describes a Zarr folder, or "" if path is no such folder.
+// ZarrRoot returns the path of the file that describes a Zarr folder, or "" if path is not a Zarr.
 func ZarrRoot(path string) string {
 	for _, name := range zarrRoots {
 		root := strings.TrimRight(path, "/") + "/" + name

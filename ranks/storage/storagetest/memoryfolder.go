@@ -53,7 +53,7 @@ func (f folder) Put(ctx context.Context, name string, content []byte) error {
 	m := f.store
 	return m.do(ctx, func() error {
 		if m.objects[f.key()] == nil {
-			return fmt.Errorf("%s is no draft", f.draft)
+			return fmt.Errorf("%s is not a draft", f.draft)
 		}
 		m.made++
 		m.objects[f.draft+"/"+name] = &object{store: m, target: name, number: m.made, bytes: bytes.Clone(content)}

@@ -50,7 +50,7 @@ func (a *agentProcess) begin(l *launch) *agentProcess {
 	a.done = make(chan struct{})
 	go a.in.Run()
 	go a.out.Run()
-	go a.listen(l.events, &l.links)
+	go a.listen(l.events, &l.links, c.Answer)
 	a.patience.Store(int64(c.Heartbeat))
 	a.ping(a.heartbeat(c))
 	go a.sendPings(c)
@@ -122,7 +122,9 @@ func (a *agentProcess) hasEnded() bool {
 	}
 }
 
-func (a *agentProcess) listen(events chan<- event, links *links) {
+func (a *agentProcess) listen(events chan<- event, links *links, answer func(context.Context, []byte) []byte) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
 	for m := range a.in.Messages {
 		switch m := m.(type) {
 		case *control.Pong:
@@ -134,6 +136,10 @@ func (a *agentProcess) listen(events chan<- event, links *links) {
 		case *control.Data, *control.Credit:
 			if link := links.get(*control.MemberOf(m)); link != nil && link.Deliver(m) != nil {
 				a.Conn.Close() // it has broken the rules of a link
+			}
+		case *control.Question:
+			if answer != nil {
+				go func() { a.out.Post(&control.Answer{Member: m.Member, ID: m.ID, Body: answer(ctx, m.Body)}) }()
 			}
 		default:
 			events <- event{a, m}

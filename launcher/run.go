@@ -85,6 +85,9 @@ type Config struct {
 	// does not compute. The link connects it with the Link of that Rank, and ends when the member is
 	// lost or the job ends. Run waits for these calls, but not for long if a disk hangs.
 	Serve func(member uint32, link *control.Link)
+	// Answer answers each call of client.Rank.Ask, in its own goroutine. ctx ends when the rank's host is lost or the
+	// job ends.
+	Answer func(ctx context.Context, question []byte) []byte
 	// HeadLost is called after the process that reads INPUT and writes OUTPUT has ended early, and
 	// before another process takes over.
 	HeadLost func()

@@ -10,6 +10,7 @@ import (
 
 	"halorun/kernels"
 	"halorun/ranks/ledger"
+	"halorun/ranks/storage/anywhere"
 )
 
 // Checkpoint describes what a job records in the ledger, so that it need not be computed again.
@@ -23,6 +24,8 @@ type Checkpoint struct {
 	Prefix string `json:"prefix,omitempty"`
 	// Resume means that the job uses the results of earlier attempts.
 	Resume bool `json:"resume"`
+
+	Store anywhere.Store `json:"-"` // this process's way to a ledger at an address
 }
 
 // Modes of a Checkpoint.

@@ -19,6 +19,7 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 	"halorun/ranks/storage/local"
 )
 
@@ -74,6 +75,9 @@ func (j Job) ranks(size int) int {
 }
 
 func (j Job) lanes() int { return max(1, j.Threads) }
+
+// Use makes this process reach all files of the job through s.
+func (j *Job) Use(s anywhere.Store) { j.Input.Store, j.Output.Store, j.Checkpoint.Store = s, s, s }
 
 // Elsewhere returns the job for a member that inherits no files, such as a member on another host
 // than the head. The paths stay: the member checks whether they lead to the head's files.

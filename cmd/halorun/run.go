@@ -54,7 +54,7 @@ func runCommand() *cli.Command {
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),
 			&cli.BoolFlag{Name: "dry-run", Usage: "only print which rank would compute which rows on which host"},
 			&cli.BoolFlag{Name: "json", Usage: "print the result of --dry-run as JSON"},
-			progressFlag(),
+			progressFlag(), loginFlag(),
 		}, metricsFlags(), onEndFlags(), logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 5 * time.Second, Usage: "give up a host or rank after `D` of silence, at least 300ms"}, 300*time.Millisecond),
@@ -120,6 +120,7 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		index: c.Command.Name == "index",
 		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
 	}
+	mistake = cmp.Or(mistake, o.admit(storesOf(c)))
 	// Check the paths of the report and the log first, because both describe all other mistakes.
 	noLogFile := c.Bool("print-job")
 	if !c.Bool("print-job") {

@@ -208,6 +208,8 @@ func (a *agent) handleMessages() error {
 			a.kill(m.Member)
 		case *control.Data:
 			a.toRank(m.Member, m)
+		case *control.Answer:
+			a.toRank(m.Member, m)
 		case *control.Credit:
 			a.toRank(m.Member, m)
 		case *control.Suspend:

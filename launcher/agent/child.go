@@ -142,7 +142,7 @@ func (a *agent) listen(c *child) {
 			continue
 		case *control.Attached:
 			a.running.Go(func() { a.watch(c) })
-		case *control.Progress, *control.Drained, *control.Stuck, *control.Fence, *control.Joined, *control.Finished, *control.Data, *control.Credit:
+		case *control.Progress, *control.Drained, *control.Stuck, *control.Fence, *control.Joined, *control.Finished, *control.Data, *control.Credit, *control.Question:
 		default:
 			a.rejectRank(c, fmt.Errorf("unexpected %T", m))
 			return

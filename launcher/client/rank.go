@@ -47,6 +47,8 @@ type Rank struct {
 	watched sync.Once
 	expiry  atomic.Int64 // how long the agent may be silent, in ns
 
+	questions questions
+
 	remove []string // as in control.Welcome
 	keep   string
 
@@ -160,6 +162,10 @@ func (r *Rank) listen(cancel context.CancelCauseFunc) {
 		case *control.Data, *control.Credit:
 			if r.link.Deliver(m) != nil {
 				r.conn.Close()
+			}
+		case *control.Answer:
+			if to := r.questions.take(m.ID); to != nil {
+				to <- m.Body
 			}
 		case *control.Release:
 			cancel(ErrReleased)

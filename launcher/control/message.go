@@ -274,6 +274,16 @@ type Credit struct {
 	Messages int    `json:"messages"`
 }
 
+// Question is a rank's call of the launcher's caller, such as for a signed address. It may hold secrets, like its Answer.
+type Question struct {
+	Member uint32 `json:"member"`
+	ID     uint64 `json:"id"`
+	Body   []byte `json:"body"`
+}
+
+// Answer answers the Question with the same ID.
+type Answer Question
+
 // Stop tells a rank to end, and an agent to end its ranks and itself.
 type Stop struct {
 	Refused string `json:"refused,omitempty"` // why an offered host cannot join
@@ -305,6 +315,8 @@ func MemberOf(m Message) *uint32 {
 	case *Data:
 		return &m.Member
 	case *Credit:
+		return &m.Member
+	case *Question:
 		return &m.Member
 	}
 	return nil
@@ -347,6 +359,8 @@ var made = [...]func() Message{
 	33: func() Message { return new(Share) },
 	34: func() Message { return new(Sharing) },
 	35: func() Message { return new(Save) },
+	36: func() Message { return new(Question) },
+	37: func() Message { return new(Answer) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -384,6 +398,8 @@ func (*Retire) kind() byte       { return 32 }
 func (*Share) kind() byte        { return 33 }
 func (*Sharing) kind() byte      { return 34 }
 func (*Save) kind() byte         { return 35 }
+func (*Question) kind() byte     { return 36 }
+func (*Answer) kind() byte       { return 37 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

@@ -15,7 +15,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		return nil, err
 	}
 	defer lines.close()
-	spec.Network, spec.Inject = r.Network, r.Inject
+	spec.Network, spec.Inject, spec.Addresses = r.Network, r.Inject, r.Store.Remote != nil
 	c := r.Launch
 	if err := spec.Configure(&c); err != nil {
 		return nil, err
@@ -26,6 +26,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		lines.line(rank, host, stream, line)
 	}
 	c.Events = r.event
+	if r.Store.Remote != nil {
+		c.Answer = r.Store.Remote.Answer
+	}
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
 	}

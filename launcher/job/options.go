@@ -14,6 +14,7 @@ import (
 	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/storage/anywhere"
 )
 
 // Options describe a job, and who gets its output and messages. Input and Output are required.
@@ -26,6 +27,10 @@ type Options struct {
 	Input, Output string
 	Stdin, Stdout *os.File
 	Many          *Many // set if INPUT is many pictures or pages
+	// Store has the files. Without its Remote, every name is a path.
+	Store anywhere.Store
+	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
+	Admit func(name string) (string, error)
 
 	ranks.Recipe      // without a Format, the name of OUTPUT decides
 	Fsync        bool // wait until OUTPUT is on the disk

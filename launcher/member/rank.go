@@ -35,6 +35,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 	if err != nil {
 		return err
 	}
+	spec.connect(self)
 	c := &spec.Job.Checkpoint
 	if spec.Folder != nil {
 		c = &spec.Folder.Checkpoint

@@ -11,6 +11,8 @@ import (
 	"halorun/launcher/client"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/remote"
 )
 
 const (
@@ -33,6 +35,20 @@ type Spec struct {
 	Folder  *folder.Job `json:"folder,omitempty"` // set instead of Job for many pictures
 	Network Network     `json:"network"`
 	Inject  []Injection `json:"inject"`
+	// Addresses says that the launcher answers the questions of a remote.Store.
+	Addresses bool `json:"addresses"`
+}
+
+// connect gives the job its way to the stores.
+func (s *Spec) connect(self *client.Rank) {
+	switch {
+	case !s.Addresses:
+	case s.Folder != nil:
+		store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Folder.Scratch)}
+		s.Folder.Store, s.Folder.Checkpoint.Store = store, store
+	default:
+		s.Job.Use(anywhere.Store{Remote: remote.Connect(self.Ask, s.Job.Scratch)})
+	}
 }
 
 // Configure makes the launcher start ranks with this description.

@@ -15,6 +15,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/anywhere"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
@@ -25,6 +26,8 @@ type Job struct {
 	Threads  int    `json:"threads"`   // lanes per rank
 	Shrink   int    `json:"shrink"`
 	Fsync    bool   `json:"fsync"`
+
+	Store anywhere.Store `json:"-"` // this process's way to inputs and outputs
 
 	ranks.Recipe // of each picture without its own; without a Format, the name of the output decides
 	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes

@@ -132,7 +132,7 @@ func (s *Set) again(ctx context.Context, from storage.Store) (*Set, error) {
 }
 
 // ErrChanged means that a picture has changed since the job began.
-var ErrChanged = errors.New("content has changed since the job began; start a new job")
+var ErrChanged = storage.ErrChanged
 
 // Check returns ErrChanged if a file was changed, added or removed. s may be nil.
 func (s *Set) Check(ctx context.Context, from storage.Store) error {

@@ -10,7 +10,8 @@ import (
 // Identity identifies a file, so that another process can check that it opened the same one,
 // perhaps under another name. Both files must have the same size and the same sampled content. On
 // one machine they must also have the same device and inode; on different machines, the same
-// modification time. Copies that agree in all of these are equally good to read.
+// modification time. Copies that agree in all of these are equally good to read. At an address, the
+// Tag replaces the sample and the time.
 type Identity struct {
 	Version
 	Size   int64
@@ -29,6 +30,11 @@ func Identify(f File, key []byte) (Identity, error) {
 		return Identity{}, err
 	}
 	id := Identity{Version: info.Version, Size: info.Size}
+	if id.Tag != "" { // the store has done the work
+		sum := sha256.Sum256([]byte(id.Tag))
+		id.Sample = sum[:]
+		return id, nil
+	}
 	id.Sample, err = sample(f, info.Size, key)
 	return id, err
 }
@@ -65,5 +71,5 @@ func (id Identity) Same(other Identity) bool {
 	if id.Boot != "" && id.Boot == other.Boot {
 		return id.Device == other.Device && id.Inode == other.Inode
 	}
-	return id.ModTime == other.ModTime
+	return id.Tag != "" || id.ModTime == other.ModTime
 }

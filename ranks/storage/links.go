@@ -29,7 +29,7 @@ type Finder interface {
 
 // Beside returns the whole name of what an object links to.
 func Beside(object, link string) string {
-	if path.IsAbs(link) {
+	if path.IsAbs(link) || IsAddress(link) {
 		return link
 	}
 	folder, _ := path.Split(object)

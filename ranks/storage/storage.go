@@ -46,18 +46,25 @@ type Info struct {
 type Version struct {
 	Boot          string // ID of the machine's current boot, within which Device is valid
 	Device, Inode uint64
-	ModTime       int64 // nanoseconds since 1970
+	ModTime       int64 // nanoseconds since 1970; whole seconds at an address
+	// Tag is the ETag of an object at an address, without quotes, and never empty there.
+	Tag string `json:",omitempty"`
 }
 
 // Options are those of a new Target.
 type Options struct {
 	Size    int64  // of the complete object, whose space is then reserved; 0 if it is unknown
+	Most    int64  // more bytes than the object can have; 0 if that is unknown, too
+	Type    string // its media type; "" follows from the name
 	Resume  string // the draft of an earlier Target with the same name, to be continued
 	Draft   string // proposes a name for a new draft
 	Private bool   // only this process writes, and the draft may vanish with it
 
 	Folder *Folder // set if the object consists of many files; Write then returns a FolderWriter
 }
+
+// ErrChanged means that an object is not the one that was opened.
+var ErrChanged = errors.New("content has changed since the job began; start a new job")
 
 // ErrNoDraft means that Options.Resume does not name a usable draft.
 var ErrNoDraft = errors.New("the unfinished file cannot be continued")

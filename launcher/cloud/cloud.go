@@ -1,0 +1,44 @@
+// Package cloud gives the launcher its way to Azure Blob, S3 and the web. Only it and the packages below it have
+// credentials and link SDKs.
+package cloud
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"halorun/launcher/cloud/azure"
+	"halorun/launcher/cloud/s3"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/web"
+)
+
+// Logins are the sources of credentials that are asked only on request.
+var Logins = []string{"anonymous", "azure-cli", "managed-identity", "instance-role"}
+
+// Access has the stores of one command.
+type Access struct {
+	anywhere.Store
+}
+
+// New returns an Access. It reads no credentials and sends nothing until an address is used. login is "" or one of
+// Logins.
+func New(login string, getenv func(string) string) *Access {
+	client := web.New()
+	services := map[string]func() (remote.Service, error){
+		"az": sync.OnceValues(func() (remote.Service, error) { return azure.New(client, login, getenv) }),
+		"s3": sync.OnceValues(func() (remote.Service, error) { return s3.New(client, login, getenv) }),
+	}
+	return &Access{anywhere.Store{Remote: remote.New(client, func(_ context.Context, address string) (remote.Service, error) {
+		if service := services[storage.Scheme(address)]; service != nil {
+			return service()
+		}
+		return nil, errors.ErrUnsupported
+	})}}
+}
+
+// Admit checks a name that a user has given, and returns the name by which the job knows it. A URL loses its query,
+// which only this Access remembers. A path stays as it is.
+func (a *Access) Admit(name string) (string, error) { return storage.Public(name), nil }

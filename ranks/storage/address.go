@@ -1,0 +1,82 @@
+package storage
+
+import (
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// An address names an object in a store: az://CONTAINER/KEY, s3://BUCKET/KEY, or a URL without its query. A key
+// is taken as it is: nothing in it is escaped, and ".." or "//" lead nowhere else. All other names are paths.
+
+// Scheme returns az, s3, http or https for an address, and "" for a path.
+func Scheme(name string) string {
+	switch scheme, _, ok := strings.Cut(name, "://"); strings.ToLower(scheme) {
+	case "az", "s3", "http", "https":
+		if ok {
+			return strings.ToLower(scheme)
+		}
+	}
+	return ""
+}
+
+// IsAddress reports whether a name is an address.
+func IsAddress(name string) bool { return Scheme(name) != "" }
+
+// IsWeb reports whether a name is a URL.
+func IsWeb(name string) bool { return strings.HasPrefix(Scheme(name), "http") }
+
+// Split returns the container, bucket or host of an address, and what follows the slash after it.
+func Split(address string) (bucket, key string) {
+	_, rest, _ := strings.Cut(address, "://")
+	bucket, key, _ = strings.Cut(rest, "/")
+	return bucket, key
+}
+
+// Origin returns an address without its key, and "" for a path.
+func Origin(name string) string {
+	if !IsAddress(name) {
+		return ""
+	}
+	bucket, _ := Split(name)
+	return Scheme(name) + "://" + bucket
+}
+
+// Public returns a name as it may be shown and recorded: a URL loses its password, query and fragment.
+func Public(name string) string {
+	if !IsWeb(name) {
+		return name
+	}
+	if end := strings.IndexAny(name, "?#"); end >= 0 {
+		name = name[:end]
+	}
+	scheme, rest, _ := strings.Cut(name, "://")
+	host, _ := Split(name)
+	return strings.ToLower(scheme) + "://" + rest[strings.LastIndex(host, "@")+1:]
+}
+
+// Abs is filepath.Abs, but leaves an address as it is.
+func Abs(name string) (string, error) {
+	if IsAddress(name) {
+		return name, nil
+	}
+	return filepath.Abs(name)
+}
+
+// Join is filepath.Join, but does not clean an address.
+func Join(folder, name string) string {
+	if IsAddress(folder) {
+		return strings.TrimSuffix(folder, "/") + "/" + name
+	}
+	return filepath.Join(folder, name)
+}
+
+// Dir is filepath.Dir, but does not clean an address.
+func Dir(name string) string {
+	if !IsAddress(name) {
+		return filepath.Dir(name)
+	}
+	_, key := Split(name)
+	folder, _ := path.Split(key)
+	return strings.TrimSuffix(Origin(name)+"/"+folder, "/")
+}

@@ -1,0 +1,55 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"iter"
+)
+
+// Content yields the bytes of a part, again for each attempt to send them. Each slice is valid until the next, and
+// an error is the last value.
+type Content = iter.Seq2[[]byte, error]
+
+// Bytes returns the Content that consists of the buffers.
+func Bytes(bufs ...[]byte) Content {
+	return func(yield func([]byte, error) bool) {
+		for _, b := range bufs {
+			if !yield(b, nil) {
+				return
+			}
+		}
+	}
+}
+
+// Part is a part of a draft in an object store. Within a draft, its number and size must tell its content. So
+// it does not matter which process or attempt has sent it, or how often.
+type Part struct {
+	Number int // from 1
+	Size   int64
+}
+
+// Limits are a store's rules for parts.
+type Limits struct {
+	Count       int   // the highest number
+	Least, Most int64 // bytes of a part; the last one may be smaller
+}
+
+// PartWriter is the Writer of a draft that consists of numbered parts. All attempts write a draft in the same one
+// of two ways: with WriteAt, or with PutPart and Choose.
+//
+// WriteAt cuts the object into parts of Grid bytes. It holds back part 1, which alone may be overwritten, until
+// Sync or Close. These pass the pieces of incomplete parts to the process that commits.
+type PartWriter interface {
+	Writer
+	Limits() Limits
+	Grid() int64
+	// Parts lists what the store has of the draft. A number may occur with several sizes.
+	Parts(ctx context.Context) ([]Part, error)
+	// PutPart returns when the store has the part.
+	PutPart(ctx context.Context, p Part, content Content) error
+	// Choose says of which parts, in ascending order, the object consists. Commit drops all others.
+	Choose(ctx context.Context, parts []Part) error
+}
+
+// ErrPartsLost means that a store no longer has parts of a draft. A resumed job sends them again.
+var ErrPartsLost = errors.New("uploaded parts are gone: they have expired, or another job has written the same object")

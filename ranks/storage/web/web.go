@@ -2,18 +2,162 @@
 // have signatures, out of errors.
 package web
 
-import "net/http"
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"halorun/ranks/storage"
+)
 
 // Client sends requests. It is an http.RoundTripper for small requests of SDKs, whose own retries must be off.
-type Client struct{}
+// Tests may set its fields before the first request.
+type Client struct {
+	Patience  Patience
+	Transport http.RoundTripper // nil for the network
+
+	network  func() *network
+	answered sync.Map // the hosts that have ever answered
+
+	requests, retries, bytesRead, bytesWritten atomic.Int64
+}
+
+// Patience limits the attempts of a request. Its times are added up as planned, and not read from a clock, so a
+// process that was suspended loses one attempt at most.
+type Patience struct {
+	Attempts   int           // in a row without progress
+	FirstPause time.Duration // doubles after each attempt
+	LastPause  time.Duration // up to this
+	RetryAfter time.Duration // the longest pause that a server can ask for
+	Stall      time.Duration // for which no byte may move; doubles after each stall
+	Total      time.Duration // of all pauses and stalls
+}
+
+// A host that has never answered is more likely misspelled than restarting, so it gets less patience.
+const (
+	strangerAttempts = 5
+	strangerStalls   = 2
+)
 
 // New returns a Client. It costs nothing until its first request.
-func New() *Client { return &Client{} }
+func New() *Client {
+	return &Client{
+		Patience: Patience{
+			Attempts: 12, FirstPause: 50 * time.Millisecond, LastPause: 10 * time.Second,
+			RetryAfter: time.Minute, Stall: 10 * time.Second, Total: 2 * time.Minute,
+		},
+		network: sync.OnceValue(newNetwork),
+	}
+}
 
-// RoundTrip sends a request until it has a whole answer that a repetition would not change, or its patience ends.
-// The body of the answer is in memory.
-func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
-	return http.DefaultTransport.RoundTrip(r)
+// Signer returns the URL for an attempt, and headers that belong to it. It is called for each attempt, so it can
+// replace a signature that is about to expire. refused is set once, after status 403, and asks for a new signature.
+type Signer func(ctx context.Context, refused bool) (url string, header http.Header, err error)
+
+// Request is a request that can be sent again.
+type Request struct {
+	Method string
+	Name   string // what errors call the object; not a secret
+	Sign   Signer
+	Header http.Header
+
+	Size    int64           // of Content
+	Content storage.Content // the body, or nil; its errors end the request, and it is not used after Do returns
+
+	// Follow allows redirects, which are for the web alone.
+	Follow bool
+	// Receive reads an answer with status 2xx. If it is nil, the body goes to Answer.Body. The request is repeated
+	// if Receive returns an error of Response.Body, or a Fault. Receive may move the Range in Header first, to
+	// continue where the body broke; this counts as progress.
+	Receive func(*http.Response) error
+
+	host      string // replaces that of the URL in the header Host
+	signsOnce bool   // Sign has no other signature
+}
+
+// Answer is the last answer to a Request.
+type Answer struct {
+	Status int // an error inside status 200 has the status that it should have had
+	Header http.Header
+	Body   []byte // unless Receive has read it; it may echo signatures
+	Code   string // the service's name for an error, such as NoSuchKey; safe to show
+	// Repeated reports whether an earlier attempt may have reached the server. A failed condition or a missing
+	// upload can then be the work of that attempt.
+	Repeated bool
+}
+
+// OK reports whether the status is 2xx.
+func (a Answer) OK() bool { return a.Status/100 == 2 }
+
+// Do sends a request until it has a whole answer that a repetition would not change, whatever its status. The error
+// is an *Error, or that of the context, Sign, Content or Receive.
+func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
+	var (
+		p                 = c.Patience
+		spent             time.Duration
+		failures, stalls  int
+		repeated          bool
+		refused, resigned bool
+	)
+	for attempts := 1; ; attempts++ {
+		url, header, err := r.Sign(ctx, refused)
+		if err != nil {
+			return Answer{Repeated: repeated}, err
+		}
+		if attempts > 1 {
+			c.retries.Add(1)
+		}
+		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(stalls, 8), max(p.Stall, p.Total/2))
+		answer, err := c.attempt(ctx, r, url, header, stall)
+		answer.Repeated = repeated
+		if refused = err == nil && answer.Status == http.StatusForbidden && !resigned && !r.signsOnce; refused {
+			resigned = true
+			continue
+		}
+		var f *failure
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return answer, context.Cause(ctx)
+		case !errors.As(err, &f):
+			return answer, err
+		}
+		repeated = repeated || !f.unsent
+		if r.Header.Get("Range") != wanted {
+			spent, failures, stalls, resigned = 0, 0, 0, false
+		}
+		if failures++; f.stalled {
+			spent, stalls = spent+stall, stalls+1
+		}
+		_, known := c.answered.Load(f.host)
+		stranger := f.unsent && !known && (failures >= strangerAttempts || stalls >= strangerStalls)
+		pause := p.pause(failures, answer.Header.Get("Retry-After"))
+		if spent += pause; f.final || stranger || failures >= p.Attempts || spent > p.Total {
+			return answer, &Error{Name: r.Name, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return answer, context.Cause(ctx)
+		}
+	}
+}
+
+// pause returns the time before the next attempt. Jitter keeps ranks that failed together from returning together.
+func (p Patience) pause(failures int, retryAfter string) time.Duration {
+	var asked time.Duration
+	if seconds, err := strconv.ParseUint(retryAfter, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
+		asked = time.Duration(seconds) * time.Second
+	} else if date, err := http.ParseTime(retryAfter); err == nil {
+		asked = time.Until(date)
+	}
+	half := min(p.FirstPause<<min(failures-1, 20), p.LastPause) / 2
+	return max(min(asked, p.RetryAfter), half) + rand.N(half+1)
 }
 
 // Counts says what a process has asked of stores. Scripts rely on its JSON names.
@@ -24,5 +168,27 @@ type Counts struct {
 	BytesWritten int64 `json:"bytes_written"`
 }
 
+// Plus returns the sum of two counts.
+func (c Counts) Plus(d Counts) Counts {
+	return Counts{c.Requests + d.Requests, c.Retries + d.Retries, c.BytesRead + d.BytesRead, c.BytesWritten + d.BytesWritten}
+}
+
 // Counts returns the counts so far. c may be nil.
-func (c *Client) Counts() Counts { return Counts{} }
+func (c *Client) Counts() Counts {
+	if c == nil {
+		return Counts{}
+	}
+	return Counts{c.requests.Load(), c.retries.Load(), c.bytesRead.Load(), c.bytesWritten.Load()}
+}
+
+// ErrTooLarge means that an answer has more bytes than its reader allows.
+var ErrTooLarge = errors.New("too large")
+
+// ReadAll reads a body of at most limit bytes.
+func ReadAll(body io.Reader, limit int64) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(body, min(limit, 1<<62)+1))
+	if int64(len(b)) > limit {
+		return b[:limit], ErrTooLarge
+	}
+	return b, err
+}

@@ -1,0 +1,70 @@
+package web
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"time"
+)
+
+// network is the way to real servers.
+type network struct {
+	http.Transport
+	badBundle string // a variable that names no certificates
+}
+
+func newNetwork() *network {
+	n := &network{Transport: http.Transport{
+		Proxy: func(r *http.Request) (*url.URL, error) {
+			if isLinkLocal(r.URL.Hostname()) { // a proxy would answer with its own identity
+				return nil, nil
+			}
+			return http.ProxyFromEnvironment(r)
+		},
+		// A connection goes on being made after its request has stalled. These limits end it.
+		DialContext:         (&net.Dialer{Timeout: time.Minute}).DialContext,
+		TLSHandshakeTimeout: time.Minute,
+		TLSClientConfig:     &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(0)},
+		Protocols:           new(http.Protocols),
+		DisableCompression:  true, // ranges count the bytes as they are stored
+		MaxIdleConnsPerHost: 256,
+		IdleConnTimeout:     15 * time.Second, // before servers close them, which can lose a request
+		ReadBufferSize:      64 << 10,
+		WriteBufferSize:     64 << 10,
+	}}
+	n.Protocols.SetHTTP1(true) // HTTP/2 would put all requests on one connection, and so on one server
+	// Go itself reads SSL_CERT_FILE and SSL_CERT_DIR. These are the variables of aws, az and GDAL.
+	for _, variable := range []string{"AWS_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"} {
+		path := os.Getenv(variable)
+		if path == "" {
+			continue
+		}
+		config := n.TLSClientConfig
+		if config.RootCAs == nil {
+			if config.RootCAs, _ = x509.SystemCertPool(); config.RootCAs == nil {
+				config.RootCAs = x509.NewCertPool()
+			}
+		}
+		if pem, _ := os.ReadFile(path); !config.RootCAs.AppendCertsFromPEM(pem) {
+			n.badBundle = variable
+		}
+	}
+	return n
+}
+
+func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
+	if n.badBundle != "" && r.URL.Scheme == "https" {
+		return nil, &failure{cause: "no certificate could be read from " + os.Getenv(n.badBundle), advice: "correct " + n.badBundle, final: true}
+	}
+	return n.Transport.RoundTrip(r)
+}
+
+// isLinkLocal reports whether a host is where clouds serve the credentials of a machine.
+func isLinkLocal(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return err == nil && (ip.Unmap().IsLinkLocalUnicast() || ip == netip.MustParseAddr("fd00:ec2::254"))
+}

@@ -57,14 +57,6 @@ func (s Store) Find(ctx context.Context, folder string, takes func(name string, 
 	return s.of(folder).Find(ctx, folder, takes)
 }
 
-// Root is local.Root for any name.
-func (s Store) Root(ctx context.Context, name string) (string, error) {
-	if s.IsRemote(name) {
-		return name, nil
-	}
-	return local.Root(name), nil
-}
-
 // CheckWrite returns an error if a folder is in the way of an output, or a store would refuse it. f may be nil.
 func (s Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) error {
 	switch {

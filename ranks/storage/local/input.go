@@ -9,13 +9,13 @@ import (
 	"halorun/ranks/storage"
 )
 
-// zarrRoots are the files that make a folder a Zarr. The first that exists describes it: an array of
+// ZarrRoots are the files that make a folder a Zarr. The first that exists describes it: an array of
 // Zarr 2 may have attributes, too.
-var zarrRoots = []string{"zarr.json", ".zarray", ".zattrs", ".zgroup"}
+var ZarrRoots = []string{"zarr.json", ".zarray", ".zattrs", ".zgroup"}
 
 // ZarrRoot returns the path of the file that describes a Zarr folder, or "" if path is not a Zarr.
 func ZarrRoot(path string) string {
-	for _, name := range zarrRoots {
+	for _, name := range ZarrRoots {
 		root := strings.TrimRight(path, "/") + "/" + name
 		if st, err := os.Stat(root); err == nil && st.Mode().IsRegular() && path != "" {
 			return root

@@ -2,23 +2,165 @@ package remote
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"sync"
+	"time"
 
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/web"
 )
+
+// firstBytes is how much Open fetches. That holds the headers of most pictures.
+const firstBytes = 64 << 10
+
+// object is one version of an object. Each ReadAt is one request, unless the bytes are already here.
+type object struct {
+	store *Store
+	sign  web.Signer
+	info  storage.Info
+	first []byte // what Open has fetched
+
+	mu     sync.Mutex
+	spool  *spool // once the server has turned out to have no ranges
+	closed bool
+}
+
+func (s *Store) newObject(info storage.Info) *object {
+	return &object{store: s, sign: s.readSigner(info.Name), info: info}
+}
 
 // Open implements storage.Store. Its one request also fetches the first bytes. All reads are pinned to the version
 // that it finds, and fail with storage.ErrChanged if there is another.
-func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) { return nil, errToDo }
+func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
+	o, err := s.open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+func (s *Store) open(ctx context.Context, name string) (*object, error) {
+	o := s.newObject(storage.Info{Name: name})
+	if o.spool = s.spools.find(name); o.spool != nil {
+		o.info = o.spool.info
+		return o, nil
+	}
+	t := transfer{object: o, end: firstBytes, whole: o.keepWhole}
+	t.begin = func() error {
+		o.first = make([]byte, min(o.info.Size, firstBytes))
+		t.bufs = [][]byte{o.first}
+		return nil
+	}
+	return o, t.run(ctx)
+}
 
 // OpenKnown is Open without a request, for an object that a listing or another process has described.
-func (s *Store) OpenKnown(info storage.Info) storage.Object { return nil }
+func (s *Store) OpenKnown(info storage.Info) storage.Object { return s.newObject(info) }
 
 // Describe implements storage.Finder, with one request.
 func (s *Store) Describe(ctx context.Context, name string) (storage.Info, error) {
-	return storage.Info{}, errToDo
+	o := s.newObject(storage.Info{Name: name})
+	defer o.Close()
+	if o.spool = s.spools.find(name); o.spool != nil {
+		return o.spool.info, nil
+	}
+	t := transfer{object: o, end: 1, bufs: [][]byte{{0}}, begin: func() error { return nil }}
+	t.whole = func(body io.Reader, info storage.Info) error {
+		if info.Tag == "" || info.Size < 0 {
+			return o.keepWhole(body, info)
+		}
+		o.info = info
+		return nil
+	}
+	err := t.run(ctx)
+	return o.info, err
 }
 
-// Get returns a small object, with one request. More than limit bytes are an error.
-func (s *Store) Get(ctx context.Context, name string, limit int64) ([]byte, storage.Info, error) {
-	return nil, storage.Info{}, errToDo
+// Get returns a small object, with one request. More than limit bytes are a web.ErrTooLarge.
+func (s *Store) Get(ctx context.Context, name string, limit int64) (content []byte, _ storage.Info, _ error) {
+	o := s.newObject(storage.Info{Name: name})
+	t := transfer{object: o, end: toTheEnd}
+	t.begin = func() error {
+		if o.info.Size > limit {
+			return web.ErrTooLarge
+		}
+		content = make([]byte, o.info.Size)
+		t.bufs = [][]byte{content}
+		return nil
+	}
+	t.whole = func(body io.Reader, info storage.Info) (err error) {
+		if info.Size > limit {
+			return web.ErrTooLarge
+		}
+		o.info, err = measure(body, info, func(body io.Reader) (int64, error) {
+			content, err = web.ReadAll(body, limit)
+			return int64(len(content)), err
+		})
+		return err
+	}
+	err := t.run(ctx)
+	if errors.Is(err, web.ErrTooLarge) {
+		err = fmt.Errorf("%s: %w: more than %d bytes", name, err, limit)
+	}
+	if err != nil {
+		return nil, storage.Info{}, err
+	}
+	return content, o.info, nil
+}
+
+func (o *object) Stat(context.Context) (storage.Info, error) { return o.info, nil }
+
+func (o *object) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	if at < 0 {
+		return 0, &fs.PathError{Op: "read", Path: o.info.Name, Err: fs.ErrInvalid}
+	}
+	var wanted int64
+	for _, b := range bufs {
+		wanted += int64(len(b))
+	}
+	t := transfer{object: o, at: at, end: at + min(wanted, max(o.info.Size-at, 0)), bufs: append([][]byte(nil), bufs...)}
+	err := ctx.Err()
+	if err == nil {
+		err = t.read(ctx)
+	}
+	if err == nil && t.at-at < wanted {
+		err = io.EOF
+	}
+	return int(t.at - at), err
+}
+
+func (o *object) Close() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.closed && o.spool != nil {
+		o.store.spools.release(o.spool)
+	}
+	o.closed = true
+	return nil
+}
+
+// readSigner returns a Signer that keeps its Grant for half of the Grant's life.
+func (s *Store) readSigner(name string) web.Signer {
+	var (
+		mu    sync.Mutex
+		grant Grant
+		since time.Time
+	)
+	return func(ctx context.Context, refused bool) (string, http.Header, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if refused || grant.URL == "" || grant.Life > 0 && time.Since(since) > grant.Life/2 {
+			now := time.Now()
+			fresh, err := s.sign(ctx, Need{Name: name})
+			if err != nil {
+				return "", nil, err
+			}
+			grant, since = fresh, now
+		}
+		return grant.URL, grant.Header, nil
+	}
 }

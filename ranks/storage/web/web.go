@@ -116,7 +116,8 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(stalls, 8), max(p.Stall, p.Total/2))
 		answer, err := c.attempt(ctx, r, url, header, stall)
 		answer.Repeated = repeated
-		if refused = err == nil && answer.Status == http.StatusForbidden && !resigned && !r.signsOnce; refused {
+		expired := answer.Status == http.StatusForbidden || answer.Code == "ExpiredToken"
+		if refused = err == nil && expired && !resigned && !r.signsOnce; refused {
 			resigned = true
 			continue
 		}

@@ -81,6 +81,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/find/index/indextest":   {"halorun/ranks", "halorun/kernels/features", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/ranks/storage":                {},
 	"halorun/ranks/storage/web":            {"halorun/ranks/storage"},
+	"halorun/ranks/storage/web/webtest":    {"halorun/ranks/storage/web"},
 	"halorun/ranks/storage/remote":         {"halorun/ranks/storage", "halorun/ranks/storage/web"},
 	"halorun/ranks/storage/anywhere":       {"halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/remote"},
 	"halorun/launcher/cloud":               {"halorun/launcher/cloud/azure", "halorun/launcher/cloud/s3", "halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},

@@ -17,7 +17,9 @@ import (
 // Store implements storage.Store and storage.Finder. All methods work in the launcher and in ranks, unless they say
 // otherwise. In a rank, Create works only for a Private draft, or a folder.
 type Store struct {
-	client *web.Client
+	client  *web.Client
+	scratch string
+	spools  spools
 }
 
 // Services returns the Service for an address. It is called for each use.
@@ -29,7 +31,7 @@ func New(client *web.Client, services Services) *Store { return &Store{client: c
 // Connect returns the Store of a rank. ask returns the result of Answer in the launcher, and is called by several
 // goroutines. scratch is the folder for what does not fit into memory, as for scratch.In.
 func Connect(ask func(ctx context.Context, question []byte) ([]byte, error), scratch string) *Store {
-	return &Store{client: web.New()}
+	return &Store{client: web.New(), scratch: scratch}
 }
 
 // Answer answers a question of a rank. Several goroutines may call it.

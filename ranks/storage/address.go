@@ -26,10 +26,15 @@ func IsAddress(name string) bool { return Scheme(name) != "" }
 // IsWeb reports whether a name is a URL.
 func IsWeb(name string) bool { return strings.HasPrefix(Scheme(name), "http") }
 
-// Split returns the container, bucket or host of an address, and what follows the slash after it.
+// Split returns the container, bucket or host of an address, and what follows the slash after it. The
+// container of az://ACCOUNT.blob.core.windows.net/CONTAINER/KEY includes the account's host.
 func Split(address string) (bucket, key string) {
 	_, rest, _ := strings.Cut(address, "://")
 	bucket, key, _ = strings.Cut(rest, "/")
+	if strings.HasSuffix(bucket, ".blob.core.windows.net") && Scheme(address) == "az" && key != "" {
+		container, inside, _ := strings.Cut(key, "/")
+		return bucket + "/" + container, inside
+	}
 	return bucket, key
 }
 

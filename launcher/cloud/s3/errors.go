@@ -1,0 +1,150 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/remote"
+)
+
+const (
+	regionHeader   = "X-Amz-Bucket-Region"
+	maxSkew        = 15 * time.Minute // between the clocks, as S3 allows it
+	examineTimeout = 5 * time.Second  // if the answer only improves a message
+)
+
+// bucketFacts is what a server tells anyone, also when it denies access.
+type bucketFacts struct {
+	region string        // "" if it is unknown
+	skew   time.Duration // by which our clock is ahead
+}
+
+// examine sends one request for each bucket, however often it is called.
+func (s *service) examine(ctx context.Context, bucket string) (bucketFacts, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	facts, ok := s.buckets[bucket]
+	if ok {
+		return facts, nil
+	}
+	u := s.locate(cmp.Or(s.region, defaultRegion), bucket, "")
+	r, err := http.NewRequestWithContext(ctx, http.MethodHead, u.String(), nil)
+	if err != nil {
+		return facts, err
+	}
+	answer, err := s.client.RoundTrip(r)
+	if err != nil {
+		return facts, err
+	}
+	answer.Body.Close()
+	if region := answer.Header.Get(regionHeader); isWord(region) {
+		facts.region = region
+	}
+	if date, err := http.ParseTime(answer.Header.Get("Date")); err == nil {
+		facts.skew = time.Since(date)
+	}
+	if answer.StatusCode < 500 && answer.StatusCode != http.StatusTooManyRequests {
+		s.buckets[bucket] = facts
+	}
+	return facts, nil
+}
+
+// refusal is an error that the server has answered. Its own message is dropped, since that may quote the request.
+type refusal struct {
+	name, action string
+	status       int
+	code         string
+	region       string // of the bucket, if the answer has it
+
+	text string
+	kind []error
+}
+
+func (r *refusal) Error() string        { return r.name + ": " + r.text }
+func (r *refusal) Is(target error) bool { return slices.Contains(r.kind, target) }
+
+// Explain implements remote.Service.
+func (s *service) Explain(n remote.Need, status int, code string) error {
+	r := refusal{name: n.Name, action: "GetObject", status: status, code: code}
+	if n.Write {
+		r.action = "PutObject"
+	}
+	return s.explain(context.Background(), r)
+}
+
+func (s *service) explain(ctx context.Context, r refusal) error {
+	if !isWord(r.code) {
+		r.code = ""
+	}
+	is := func(codes ...string) bool { return slices.Contains(codes, r.code) }
+	say := func(format string, a ...any) error {
+		r.text = fmt.Sprintf(format+" (%s)", append(a, strings.TrimSpace(fmt.Sprint("status ", r.status, " ", r.code)))...)
+		return &r
+	}
+	bucket, _ := storage.Split(r.name)
+	misdirected := r.status/100 == 3 ||
+		is("AuthorizationHeaderMalformed", "AuthorizationQueryParametersError", "IllegalLocationConstraintException", "InvalidRegion")
+	denied := is("AccessDenied", "AllAccessDisabled") || r.code == "" && r.status == http.StatusForbidden
+
+	// The code for a signed address is the same for several causes.
+	var facts bucketFacts
+	if misdirected && r.region == "" || denied && s.keys != nil {
+		ctx, cancel := context.WithTimeout(ctx, examineTimeout)
+		defer cancel()
+		facts, _ = s.examine(ctx, bucket)
+	}
+	region := cmp.Or(r.region, facts.region)
+
+	switch {
+	case is("NoSuchBucket"):
+		return say("%s has no bucket %q; check the name and the endpoint, or create the bucket", s.host(), bucket)
+	case is("NoSuchUpload"):
+		r.kind = []error{fs.ErrNotExist, storage.ErrPartsLost}
+		return say("%v", storage.ErrPartsLost)
+	case is("InvalidPart"):
+		r.kind = []error{storage.ErrPartsLost}
+		return say("%v", storage.ErrPartsLost)
+	case is("NoSuchKey") || r.code == "" && r.status == http.StatusNotFound && r.action == "GetObject":
+		return &fs.PathError{Op: "open", Path: r.name, Err: fs.ErrNotExist}
+	case r.status == http.StatusPreconditionFailed && r.action == "GetObject":
+		return fmt.Errorf("%s: %w", r.name, storage.ErrChanged)
+	case r.status == http.StatusPreconditionFailed || is("ConditionalRequestConflict"):
+		return fmt.Errorf("%s: %w", r.name, remote.ErrCondition)
+	case misdirected && isWord(region) && region != s.region:
+		return say("the bucket is in the region %s; set AWS_REGION=%[1]s", region)
+	case misdirected:
+		return say("%s does not serve the bucket for the region %s; check AWS_REGION, the endpoint and the key's ID", s.host(), cmp.Or(s.region, defaultRegion))
+	case is("RequestTimeTooSkewed") || denied && facts.skew.Abs() > maxSkew:
+		return say("this machine's clock differs from that of %s by more than %.0f minutes; set the clock", s.host(), maxSkew.Minutes())
+	case s.keys == nil && denied:
+		r.kind = []error{fs.ErrPermission}
+		if r.action == "GetObject" {
+			return say("the object is missing or not public; check the name, or use credentials")
+		}
+		return say("s3:%s is denied to anonymous users; use credentials", r.action)
+	case s.keys != nil && is("InvalidAccessKeyId"):
+		return say("%s does not know the key's ID; check %s, and the endpoint", s.host(), s.keys.source)
+	case s.keys != nil && is("SignatureDoesNotMatch"):
+		return say("the secret key is wrong; check %s", s.keys.source)
+	case s.keys != nil && is("ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired"):
+		return say("the session token is wrong or has expired; renew the credentials from %s", s.keys.source)
+	case denied && r.action == "GetObject":
+		r.kind = []error{fs.ErrPermission}
+		return say("the credentials lack the right s3:GetObject, or the object is missing and they lack s3:ListBucket; check the name and the rights")
+	case denied:
+		r.kind = []error{fs.ErrPermission}
+		return say("the credentials lack the right s3:%s; grant it, or use others", r.action)
+	case is("InvalidObjectState"):
+		return say("the object is archived; restore it first")
+	case is("XMinioInvalidObjectName", "XMinioInvalidResourceName", "KeyTooLongError"):
+		return say(`%s does not take this key; avoid "//", folders named "." or "..", and long names`, s.host())
+	}
+	return say("%s refused s3:%s", s.host(), r.action)
+}

@@ -1,0 +1,101 @@
+package s3
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+const maxProfileFile = 16 << 20 // bytes
+
+// profile is what the two files of the aws program say under one name.
+type profile struct {
+	name   string
+	values map[string]string // a value that is nested in s3 has a key such as s3.endpoint_url
+}
+
+func loadProfile(getenv environment) (profile, error) {
+	name := getenv.value("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "FSSPEC_S3_PROFILE")
+	p := profile{name: cmp.Or(name, "default"), values: map[string]string{}}
+	config, err := readSections(getenv, cmp.Or(getenv("AWS_CONFIG_FILE"), "~/.aws/config"))
+	if err != nil {
+		return p, err
+	}
+	credentials, err := readSections(getenv, cmp.Or(getenv.value("AWS_SHARED_CREDENTIALS_FILE", "CPL_AWS_CREDENTIALS_FILE"), "~/.aws/credentials"))
+	if err != nil {
+		return p, err
+	}
+	if p.name == "default" {
+		maps.Copy(p.values, config["default"])
+	}
+	maps.Copy(p.values, config["profile "+p.name])
+	maps.Copy(p.values, credentials[p.name])
+	maps.Copy(p.values, config["services "+p.values["services"]])
+	// The missing profile might have named another endpoint, so nothing is sent without it.
+	if p.name != "default" && config["profile "+p.name] == nil && credentials[p.name] == nil {
+		return p, fmt.Errorf("the AWS profile %q is not in the files config and credentials of aws; correct or unset AWS_PROFILE", p.name)
+	}
+	return p, nil
+}
+
+// readSections returns no sections for a file that is missing.
+func readSections(getenv environment, path string) (map[string]map[string]string, error) {
+	if rest, ok := strings.CutPrefix(path, "~/"); ok {
+		if getenv("HOME") == "" {
+			return nil, nil
+		}
+		path = filepath.Join(getenv("HOME"), rest)
+	}
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("cannot read the AWS profiles: %v", err)
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxProfileFile+1))
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the AWS profiles: %v", err)
+	} else if len(text) > maxProfileFile {
+		return nil, fmt.Errorf("%s is too large for a file of AWS profiles (more than %d MiB)", path, maxProfileFile>>20)
+	}
+	return parseSections(string(text)), nil
+}
+
+// parseSections reads the dialect of INI that aws uses. Lines that are indented below a key without a value are
+// nested in it.
+func parseSections(text string) map[string]map[string]string {
+	sections, section := map[string]map[string]string{}, map[string]string{}
+	parent, parentIndent := "", 0
+	for raw := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		line, indent := strings.TrimSpace(raw), len(raw)-len(strings.TrimLeft(raw, " \t"))
+		switch {
+		case line == "" || line[0] == '#' || line[0] == ';':
+		case line[0] == '[':
+			name, _, _ := strings.Cut(line[1:], "]")
+			name = strings.Join(strings.Fields(strings.ReplaceAll(name, `"`, "")), " ")
+			if sections[name] == nil {
+				sections[name] = map[string]string{}
+			}
+			section, parent = sections[name], ""
+		case strings.ContainsAny(line, "=:"):
+			at := strings.IndexAny(line, "=:")
+			key, value := strings.ToLower(strings.TrimSpace(line[:at])), strings.TrimSpace(line[at+1:])
+			if parent != "" && indent > parentIndent {
+				section[parent+"."+key] = value
+			} else if parent = ""; value == "" {
+				parent, parentIndent = key, indent
+			} else {
+				section[key] = value
+			}
+		}
+	}
+	return sections
+}

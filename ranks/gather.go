@@ -136,9 +136,12 @@ func (r *Rank) writeOwn(stage int, tile kernels.Rows, rows [][]byte, handed []ke
 
 // recordInPlace records in the ledger that a tile is in OUTPUT.
 func (r *Rank) recordInPlace(stage int, tile kernels.Rows, rows [][]byte) error {
+	if r.job.Output.inStore() {
+		return nil // its parts tell what is done
+	}
 	r.checkpoints.inPlace(stage, tile, rows)
 	r.checkpoints.commit(r.sink.sync)
-	return r.sink.failed(r.checkpoints.outputErr())
+	return r.outputError(r.checkpoints.outputErr())
 }
 
 // recordWritten marks a tile as written by this rank, except the rows that the head writes in part.

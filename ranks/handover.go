@@ -45,6 +45,11 @@ func (r *Rank) handOver(ctx context.Context) error {
 		return nil
 	}
 	defer r.meter.time(gather)()
+	if r.isLeaving() {
+		if err := r.uploader.wait(ctx, true); err != nil { // it will forget what it sends
+			return err
+		}
+	}
 	tag := r.tag()
 	for stage, plan := range r.plan.Stages {
 		for _, m := range plan.Moves {
@@ -149,7 +154,9 @@ func (r *Rank) forget() {
 	}
 	clear(r.decisions)
 	clear(r.kept)
-	r.shelved = nil
+	if r.shelved = nil; r.uploader != nil {
+		r.uploader.waiting = nil // it is paused
+	}
 	for _, k := range r.pyramid.items() {
 		r.pyramid.Drop(k)
 	}

@@ -150,5 +150,5 @@ func (r *Rank) writeSegment(rows kernels.Rows, segment []byte) error {
 	if err == nil {
 		r.add(&r.written, rows)
 	}
-	return r.sink.failed(err)
+	return r.outputError(err)
 }

@@ -120,11 +120,16 @@ type File struct {
 	FD int `json:"fd"`
 	// Store has the file; nil means the files of this host. The Path of an output is that of its draft.
 	Store storage.Store `json:"-"`
+	// Private is as in storage.Options.
+	Private bool `json:"-"`
 	// Links has the files of an input that refers to others. Without it, no reference is followed.
 	Links *links.Set `json:"links,omitempty"`
 }
 
 const notInherited = -1
+
+// inStore reports whether the file is at an address.
+func (f File) inStore() bool { return storage.IsAddress(f.Path) }
 
 func (f File) store() storage.Store { return cmp.Or[storage.Store](f.Store, local.Store{}) }
 

@@ -26,15 +26,19 @@ func (r *Rank) gatherOnShelf(stage int) consumer {
 			return nil, err
 		}
 		r.probe.at("gather", stage)
-		return rows, r.shelve(tile, buffers[lane])
+		if err := r.shelve(tile, buffers[lane]); err != nil {
+			return nil, err
+		}
+		return rows, r.uploadSegments(tile)
 	}
 }
 
 // part is a run of segments on one member's shelf.
 type part struct {
 	kernels.Rows
-	Sizes []int  // of the segments in the file
-	Notes []byte // of all segments; see raster.Encoding
+	Member int
+	Sizes  []int  // of the segments in the file
+	Notes  []byte // of all segments; see raster.Encoding
 }
 
 func (p part) bytes() (n int64) {
@@ -52,13 +56,8 @@ type places struct {
 
 // writeParts writes the segments of all members.
 func (r *Rank) writeParts(ctx context.Context, key []byte) error {
-	mine, err := r.listParts()
-	if err != nil {
-		return err
-	}
+	mine, all, err := r.collectParts(ctx)
 	stop := r.meter.time(gather)
-	byMember, err := gatherAt(ctx, r.world, r.job.Head, mine)
-	all := slices.SortedFunc(slices.Values(slices.Concat(byMember...)), func(a, b part) int { return a.Lo - b.Lo })
 	var to places
 	if err == nil && r.isHead() {
 		to, err = r.place(all, key)
@@ -73,14 +72,29 @@ func (r *Rank) writeParts(ctx context.Context, key []byte) error {
 		return r.writeOwnParts(ctx, r.newPartWriter(ctx, tag), mine, to)
 	})
 	for i := 0; err == nil && r.isHead() && i < len(all); i++ {
-		err = r.sink.failed(r.sink.Writer.(*raster.SegmentWriter).Skip(all[i].Lo, all[i].Sizes, all[i].Notes))
+		err = r.outputError(r.sink.Writer.(*raster.SegmentWriter).Skip(all[i].Lo, all[i].Sizes, all[i].Notes))
 	}
 	return err
 }
 
+// collectParts returns this member's parts, and on the head all parts from top to bottom.
+func (r *Rank) collectParts(ctx context.Context) (mine, all []part, err error) {
+	if mine, err = r.listParts(); err != nil {
+		return nil, nil, err
+	}
+	defer r.meter.time(gather)()
+	byMember, err := gatherAt(ctx, r.world, r.job.Head, mine)
+	return mine, slices.SortedFunc(slices.Values(slices.Concat(byMember...)), func(a, b part) int { return a.Lo - b.Lo }), err
+}
+
+// segmentSize returns how many bytes a segment on the shelf has in the file.
+func (r *Rank) segmentSize(row int) int {
+	return r.shelf.Size(row) - raster.Named(r.picture.Output.Format).Writes.Note
+}
+
 // listParts puts all of this member's rows on its shelf, and describes them.
 func (r *Rank) listParts() (parts []part, err error) {
-	plan, note := r.plan.Stages[len(r.plan.Stages)-1], raster.Named(r.job.Format).Writes.Note
+	plan := r.plan.Stages[len(r.plan.Stages)-1]
 	var e encoded
 	for _, tile := range plan.heldBy(r.world.Rank()) {
 		if r.hasShelved(tile) {
@@ -94,13 +108,13 @@ func (r *Rank) listParts() (parts []part, err error) {
 		}
 	}
 	rows := plan.rowsOf(r.world.Rank(), r.plan.Lanes)
-	if r.isHead() { // it may have early segments of an epoch that wrote in order
+	if r.isHead() && r.uploader == nil { // it may have early segments of an epoch that wrote in order
 		rows = union(rows, r.plan.Done).without(rowSet{{Hi: r.sink.order.next}})
 	}
 	for _, run := range rows {
-		p := part{Rows: run}
+		p := part{Rows: run, Member: r.world.Rank()}
 		for _, segment := range r.segmentsIn(run) {
-			size := r.shelf.Size(segment.Lo) - note
+			size := r.segmentSize(segment.Lo)
 			if p.Notes, err = r.shelf.Read(p.Notes, segment.Lo, size); err != nil {
 				return nil, err
 			}

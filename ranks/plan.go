@@ -82,7 +82,7 @@ type division struct {
 // division returns the parameters for a world of the given size. encoder is that of OUTPUT, or nil.
 // direct reports whether rows of OUTPUT can be written in any order.
 func (j Job) division(p *Picture, size int, encoder raster.Encoder, direct, spread bool) division {
-	inParts := spread && p.Direct && encoder != nil && j.Output.FD == 0 && raster.Named(j.Format).Writes.Parts
+	inParts := (spread && p.Direct || j.uploads(p)) && encoder != nil && j.Output.FD == 0 && raster.Named(j.Format).Writes.Parts
 	band := 0
 	if p.Output.InBlocks() {
 		band, direct = p.Output.Blocks().Block.Height, true

@@ -84,7 +84,9 @@ func (r *Rank) makePlan(answers []access, prior progress, output outputOffer) Pl
 	}
 	p := decide(r.picture.stages, readers, writers, prior, d)
 	p.Todo = prior.todo
-	p.Shared = p.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
+	if !r.job.Output.inStore() {
+		p.Shared = p.shared(r.picture.Output, r.job.Head, output.MarkRow, r.world.Host, r.probe.block())
+	}
 	for m, reads := range readers {
 		if !reads && r.fetches() && len(union(p.Stages[0].lanesOf(m, p.Lanes)...)) > 0 {
 			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
@@ -118,7 +120,7 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 	}
 	r.openPyramid()
 	r.inputBytes = o.File.Size
-	return o, nil
+	return o, r.openUploads()
 }
 
 // prepareOutput opens OUTPUT on the head and describes it to the other members. The rows in done

@@ -3,9 +3,11 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"halorun/kernels"
 	"halorun/ranks/raster/cascade"
+	"halorun/ranks/storage"
 )
 
 // firstEpoch is the number of a job's first epoch.
@@ -92,7 +94,12 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 		prior.done = r.pyramid.finishedRows(prior.todo)
 	}
 	if r.direct() {
-		if err := r.verifyInPlace(restored, done); err != nil {
+		if r.job.Output.inStore() {
+			err = r.findUploaded(ctx, done)
+		} else {
+			err = r.verifyInPlace(restored, done)
+		}
+		if err != nil {
 			return prior, err
 		}
 		prior.done = union(done, r.written)
@@ -118,12 +125,40 @@ func (r *Rank) inOutput(claims []claim) rowSet {
 	return union(append(written, union(partly...).and(union(shared...)))...)
 }
 
-// syncOutput makes this rank's writes visible to the head on another host.
+// findUploaded counts the rows of an uncompressed OUTPUT as written whose parts the store has.
+func (r *Rank) findUploaded(ctx context.Context, done rowSet) error {
+	w, err := r.job.Output.write(ctx)
+	if err != nil {
+		return r.outputError(err)
+	}
+	defer w.Close()
+	file := w.(storage.PartWriter)
+	parts, err := file.Parts(ctx)
+	slices.SortFunc(parts, func(a, b storage.Part) int { return a.Number - b.Number })
+	header, rowBytes := r.picture.Output.Layout()
+	var stored rowSet
+	var from, to int64
+	for _, p := range parts {
+		if at := int64(p.Number-1) * file.Grid(); at != to {
+			from, to = at, at
+		}
+		to += p.Size
+		stored = stored.with(kernels.Rows{Lo: int((max(0, from-header) + rowBytes - 1) / rowBytes), Hi: int(max(0, to-header) / rowBytes)})
+	}
+	for _, rows := range stored.without(done) {
+		r.add(&r.written, rows)
+		r.meter.countRestored(-1)
+		r.meter.rows.Add(int64(rows.Len()))
+	}
+	return r.outputError(err)
+}
+
+// syncOutput makes this rank's writes visible to the head on another host, or to the launcher.
 func (r *Rank) syncOutput() error {
-	if r.sink == nil || r.isHead() || r.pyramid != nil || r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) {
+	if r.sink == nil || r.isHead() || r.pyramid != nil || !r.job.Output.inStore() && r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) {
 		return nil
 	}
-	return r.sink.failed(r.sink.sync())
+	return r.outputError(r.sink.sync())
 }
 
 // direct reports whether rows of OUTPUT can be written in any order.

@@ -128,6 +128,7 @@ func (r *Rank) deliverBlocks(ctx context.Context, stage int, rows supply) error 
 		madeBand, err := p.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
 		if stop(); madeBand && err == nil {
 			r.saveItems(false)
+			err = r.uploadBands()
 			r.probe.at("gather", stage)
 			select {
 			case made <- struct{}{}:

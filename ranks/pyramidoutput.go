@@ -32,20 +32,17 @@ type blockPlaces struct {
 	header []byte
 }
 
-// finishPyramid closes the seams and writes all blocks. After a loss, it begins again.
-func (r *Rank) finishPyramid(ctx context.Context, key []byte) error {
-	if err := r.closeSeams(ctx); err != nil {
-		return err
-	}
-	mine, err := r.listBands()
-	if err != nil {
-		return err
-	}
-	stop := r.meter.time(gather)
-	byMember, err := gatherAt(ctx, r.world, r.job.Head, mine)
+// finishPyramid writes all blocks. After a loss, it begins again.
+func (r *Rank) finishPyramid(ctx context.Context, key []byte) (err error) {
 	var to blockPlaces
-	if err == nil && r.isHead() {
-		to, err = r.placeBands(byMember, key)
+	to.header, to.Bands, err = r.collectBands(ctx)
+	stop := r.meter.time(gather)
+	switch {
+	case err != nil || !r.isHead() || r.job.Output.FD != 0 || r.world.Size() == 1:
+	case r.hasRemoteMembers():
+		to.outputOffer, err = r.offerOutput(key, 0)
+	default:
+		to.outputOffer, err = r.offerOutput(key, -1)
 	}
 	if err == nil {
 		err = shareOutput(ctx, r, key, &to, &to.outputOffer)
@@ -91,8 +88,17 @@ func (r *Rank) listBands() (bands []encodedBand, err error) {
 	return bands, nil
 }
 
-// placeBands gives each band a writer and a place, and offers OUTPUT.
-func (r *Rank) placeBands(byMember [][]encodedBand, key []byte) (to blockPlaces, err error) {
+// collectBands gives each band a writer, and a place after the header if OUTPUT is a file. Only the head gets them.
+func (r *Rank) collectBands(ctx context.Context) (header []byte, placed []placedBand, err error) {
+	mine, err := r.listBands()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer r.meter.time(gather)()
+	byMember, err := gatherAt(ctx, r.world, r.job.Head, mine)
+	if err != nil || !r.isHead() {
+		return nil, nil, err
+	}
 	members, sizes := make(map[cascade.Band]int), make(map[cascade.Band][]uint32)
 	for m, bands := range byMember {
 		for _, b := range bands {
@@ -102,26 +108,19 @@ func (r *Rank) placeBands(byMember [][]encodedBand, key []byte) (to blockPlaces,
 	var bands []cascade.Placed
 	for b := range r.pyramid.All() {
 		if _, ok := members[b]; !ok {
-			return to, fmt.Errorf("no rank has row %d of the blocks of level %d", b.Row, b.Level)
+			return nil, nil, fmt.Errorf("no rank has row %d of the blocks of level %d", b.Row, b.Level)
 		}
 		bands = append(bands, cascade.Placed{Band: b})
 	}
 	if _, isFile := r.pyramid.Container.(pyramid.File); isFile {
-		if to.header, bands, err = r.pyramid.Place(func(b cascade.Band) ([]uint32, error) { return sizes[b], nil }); err != nil {
-			return to, r.sink.failed(err)
+		if header, bands, err = r.pyramid.Place(func(b cascade.Band) ([]uint32, error) { return sizes[b], nil }); err != nil {
+			return nil, nil, r.outputError(err)
 		}
 	}
 	for _, b := range bands {
-		to.Bands = append(to.Bands, placedBand{b, members[b.Band]})
+		placed = append(placed, placedBand{b, members[b.Band]})
 	}
-	switch {
-	case r.job.Output.FD != 0 || r.world.Size() == 1:
-	case r.hasRemoteMembers():
-		to.outputOffer, err = r.offerOutput(key, 0)
-	default:
-		to.outputOffer, err = r.offerOutput(key, -1)
-	}
-	return to, err
+	return header, placed, nil
 }
 
 // bandBytes passes the blocks of a band to write, with their place in the file.
@@ -195,13 +194,13 @@ func (r *Rank) writeFolder(ctx context.Context, folder pyramid.Folder, own []cas
 	if err != nil || !r.isHead() {
 		return err
 	}
-	return r.sink.failed(raster.PutMetadata(r.life, r.sink.file, folder))
+	return r.outputError(raster.PutMetadata(r.life, r.sink.file, folder))
 }
 
 func (r *Rank) putFile(name string, content []byte) error {
 	defer r.meter.time(write)()
 	if err := r.probe.fault("write"); err != nil {
-		return r.sink.failed(err)
+		return r.outputError(err)
 	}
-	return r.sink.failed(raster.Put(r.life, r.sink.file, name, content))
+	return r.outputError(raster.Put(r.life, r.sink.file, name, content))
 }

@@ -23,6 +23,7 @@ type Rank struct {
 	source      *source
 	sink        *sink
 	pyramid     *pyramidPart             // nil unless OUTPUT is in blocks
+	uploader    *uploader                // nil unless members upload OUTPUT
 	checkpoints *checkpoints             // nil without checkpoints
 	ledgers     map[string]loadedSegment // segments that this rank has read
 	storedTiles [][]storedTile           // by stage: sorted tiles in them that other ranks rely on
@@ -100,11 +101,17 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 			rows = r.halo(i, r.decisions[i])
 		}
 	}
-	if err == nil && r.plan.InParts && !r.plan.Complete {
-		err = r.writeParts(ctx, key)
-	}
 	if err == nil && r.plan.Todo != nil {
+		err = r.closeSeams(ctx)
+	}
+	switch left := r.plan.Todo != nil || r.plan.InParts && !r.plan.Complete; {
+	case err != nil || !left:
+	case r.uploader != nil:
+		err = r.finishUploads(ctx)
+	case r.pyramid != nil:
 		err = r.finishPyramid(ctx, key)
+	default:
+		err = r.writeParts(ctx, key)
 	}
 	if err != nil {
 		return err
@@ -133,7 +140,6 @@ func (r *Rank) tag() comm.Tag {
 
 // Close closes all files.
 func (r *Rank) Close() {
-	defer r.end()
 	r.checkpoints.close()
 	r.aside.Close()
 	r.shelf.Close()
@@ -148,6 +154,10 @@ func (r *Rank) Close() {
 	}
 	if r.source != nil {
 		r.source.Close()
+	}
+	r.end() // what is still unsent need not reach a store
+	if r.uploader != nil {
+		r.uploader.to.Close()
 	}
 	if r.sink != nil {
 		r.sink.Abort()

@@ -20,9 +20,8 @@ type sink struct {
 	shared   raster.Writer
 	file     storage.Writer
 	sync     func() error // syncs this rank's writes
-	name     string
-	streamed int64  // bytes of an OUTPUT in blocks that a stream has got
-	order    *order // for an OUTPUT that is written from top to bottom
+	streamed int64        // bytes of an OUTPUT in blocks that a stream has got
+	order    *order       // for an OUTPUT that is written from top to bottom
 }
 
 // OutputError means that OUTPUT could not be written.
@@ -59,14 +58,14 @@ func (r *Rank) openSink() (*sink, error) {
 	}
 	w := raster.NewWriter(ctx, f, o, j.Output.FD > 0)
 	in := &order{early: make(map[int]kernels.Rows), shelf: r.shelf}
-	return &sink{Writer: w, all: w, file: f, name: j.Output.Name, order: in, sync: func() error { return f.Sync(ctx) }}, nil
+	return &sink{Writer: w, all: w, file: f, order: in, sync: func() error { return f.Sync(ctx) }}, nil
 }
 
 // openOutput opens OUTPUT on the head if necessary, and begins writing it.
 func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 	defer r.meter.time(write)()
 	r.writes = false
-	if r.complete {
+	if r.complete || r.uploader != nil {
 		return o, nil
 	}
 	fresh := r.sink == nil
@@ -83,10 +82,10 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 		if fresh && err == nil {
 			err = s.Begin()
 		}
-		return o, s.failed(err)
+		return o, r.outputError(err)
 	}
 	if err := s.all.Begin(); err != nil {
-		return o, s.failed(err)
+		return o, r.outputError(err)
 	}
 	row, at := 0, int64(-1)
 	if free, ok := r.markRow(done); ok && r.hasRemoteMembers() {
@@ -101,19 +100,23 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 // offerOutput describes OUTPUT to the other members. It first marks the file at an offset, unless that is
 // negative.
 func (r *Rank) offerOutput(key []byte, mark int64) (o outputOffer, err error) {
+	if r.job.Output.inStore() { // all have the same draft
+		o.File = new(storage.Identity)
+		return o, nil
+	}
 	if mark >= 0 {
 		if o.Mark, err = r.markOutput(mark); err != nil {
-			return o, r.sink.failed(err)
+			return o, r.outputError(err)
 		}
 	}
 	f, err := r.markedFile().open(r.life)
 	if err != nil {
-		return o, r.sink.failed(err)
+		return o, r.outputError(err)
 	}
 	defer f.Close()
 	id, err := storage.Identify(f, key)
 	o.File = &id
-	return o, r.sink.failed(err)
+	return o, r.outputError(err)
 }
 
 // markedFile returns the file by which members recognise OUTPUT.
@@ -149,7 +152,9 @@ func (r *Rank) markRow(done rowSet) (row int, ok bool) {
 // joinSink opens OUTPUT if this rank can access the same file as the head, and reports whether it
 // can.
 func (r *Rank) joinSink(o outputOffer, key []byte) bool {
-	if o.File == nil {
+	// Tiles of a stream are dealt in turn, so no rank would have a whole part for a store.
+	inStore := r.job.Output.inStore()
+	if o.File == nil || inStore && !r.picture.Direct {
 		return false
 	}
 	if r.sink == nil {
@@ -159,7 +164,7 @@ func (r *Rank) joinSink(o outputOffer, key []byte) bool {
 		}
 		r.sink = s
 	}
-	if !r.writesTo(o, key) {
+	if !inStore && !r.writesTo(o, key) {
 		r.sink.file.Close()
 		r.sink = nil
 		return false
@@ -193,9 +198,9 @@ func (r *Rank) writesTo(o outputOffer, key []byte) bool {
 func (r *Rank) write(w raster.Writer, tile kernels.Rows, rows [][]byte) error {
 	defer r.meter.time(write)()
 	if err := r.probe.fault("write"); err != nil {
-		return r.sink.failed(err)
+		return r.outputError(err)
 	}
-	return r.sink.failed(w.WriteRows(tile.Lo, rows))
+	return r.outputError(w.WriteRows(tile.Lo, rows))
 }
 
 // finish ends this rank's writing. OUTPUT is complete when all ranks have finished.
@@ -216,12 +221,12 @@ func (r *Rank) closeSink() error {
 			s.Abort() // finishPyramid has written the file
 		} else if err := s.Finish(); err != nil {
 			s.file.Close()
-			return s.failed(err)
+			return r.outputError(err)
 		}
 		r.complete = !s.Direct()
 	}
 	err := r.durable(s)
-	return s.failed(errors.Join(err, s.file.Close()))
+	return r.outputError(errors.Join(err, s.file.Close()))
 }
 
 // durable syncs this rank's writes if the job requires it.
@@ -235,9 +240,9 @@ func (r *Rank) durable(s *sink) error {
 	return s.sync()
 }
 
-func (s *sink) failed(err error) error {
+func (r *Rank) outputError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &OutputError{s.name, err}
+	return &OutputError{r.job.Output.Name, err}
 }

@@ -104,7 +104,7 @@ func (r *Rank) writeAt(at int64, b []byte) error {
 		r.probe.Wrote(raster.Extent{From: at, To: at + int64(len(b))})
 	}
 	if err := r.probe.fault("write"); err != nil {
-		return r.sink.failed(err)
+		return r.outputError(err)
 	}
-	return r.sink.failed(r.sink.file.WriteAt(r.life, at, b))
+	return r.outputError(r.sink.file.WriteAt(r.life, at, b))
 }

@@ -106,6 +106,17 @@ func (o Output) Size() (size int64, known bool) {
 	return o.size(), true
 }
 
+// Most returns more bytes than the file can have. No compression makes noise twice as large, even with all levels.
+func (o Output) Most() int64 {
+	if size, known := o.Size(); known {
+		return size
+	}
+	return int64(min(2*float64(o.Width)*float64(o.Height)*float64(o.PixelBytes()), 1<<62)) + o.Meta.Bytes() + 1<<20
+}
+
+// MediaType returns the type of the file, or "" if it has none.
+func (o Output) MediaType() string { return Named(o.Format).MediaType }
+
 // Layout returns the size of the header and of each row in bytes. Both are 0 for compressed
 // formats.
 func (o Output) Layout() (header, row int64) {

@@ -1,7 +1,6 @@
 package cascade
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -20,14 +19,26 @@ func (c *Cascade) Sizes(b Band) (sizes []uint32, err error) {
 	return nil, ErrGone
 }
 
-// Bytes passes a band's encoded blocks to write, several at a time.
+// Encoded yields a band's encoded blocks, several at a time.
+func (c *Cascade) Encoded(b Band) Pages {
+	return func(yield func([]byte, error) bool) {
+		table := true
+		for page, err := range c.Pages(b.Blocks()) {
+			if (err != nil || !table) && !yield(page, err) {
+				return
+			}
+			table = false
+		}
+	}
+}
+
+// Bytes passes a band's encoded blocks to write.
 func (c *Cascade) Bytes(b Band, write func([]byte) error) error {
-	table := true
-	for page, err := range c.Pages(b.Blocks()) {
-		if err == nil && !table {
+	for page, err := range c.Encoded(b) {
+		if err == nil {
 			err = write(page)
 		}
-		if table = false; err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -58,27 +69,33 @@ type Placed struct {
 	At, Size int64
 }
 
-// Place returns the header of a pyramid.File, and the bands in the order in which they follow it.
+// Sum returns the size of a band with the given pieces.
+func Sum(sizes []uint32) (sum int64) {
+	for _, n := range sizes {
+		sum += int64(n)
+	}
+	return sum
+}
+
+// InFileOrder returns the bands in the order in which they follow the header of a pyramid.File.
+func (p Pyramid) InFileOrder() []Band {
+	return slices.SortedStableFunc(p.All(), func(a, b Band) int { return b.Level - a.Level })
+}
+
+// Place returns the header of a pyramid.File, and the bands InFileOrder.
 func (p Pyramid) Place(sizesOf func(Band) ([]uint32, error)) (header []byte, bands []Placed, err error) {
-	sizes, ends := make([][]uint32, len(p.Levels)), make([]int64, len(p.Levels))
-	for b := range p.All() {
+	sizes := make([][]uint32, len(p.Levels))
+	for _, b := range p.InFileOrder() {
 		pieces, err := sizesOf(b)
 		if err != nil {
 			return nil, nil, err
 		}
-		at := ends[b.Level]
-		for _, n := range pieces {
-			ends[b.Level] += int64(n)
-		}
-		sizes[b.Level], bands = append(sizes[b.Level], pieces...), append(bands, Placed{b, at, ends[b.Level] - at})
+		sizes[b.Level], bands = append(sizes[b.Level], pieces...), append(bands, Placed{Band: b, Size: Sum(pieces)})
 	}
-	header, starts, err := p.Container.(pyramid.File).Header(sizes)
-	if err != nil {
-		return nil, nil, err
+	header, _, err = p.Container.(pyramid.File).Header(sizes)
+	at := int64(len(header))
+	for i := range bands {
+		bands[i].At, at = at, at+bands[i].Size
 	}
-	for i, b := range bands {
-		bands[i].At += starts[b.Level]
-	}
-	slices.SortStableFunc(bands, func(a, b Placed) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Size, b.Size)) })
-	return header, bands, nil
+	return header, bands, err
 }

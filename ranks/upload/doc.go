@@ -1,0 +1,19 @@
+// Package upload decides of which parts a compressed file in an object store consists. It sends nothing.
+//
+// The file is a row of pieces, whose order is known from the start, but whose sizes are not: the header, segments or
+// rows of blocks, and the trailer. A part is a run of cells, and has the number of its first one. A cell is one piece,
+// or as many as the store's highest number demands.
+//
+//	pieces   h │ a a a a a a a a a a a a │ b b │ c c c c c c c c c │ t     by members a, b and c
+//	Early            └─3─┘ └─6─┘ └─9─┘           └16─┘ └19─┘               while they compute
+//	Plan     └──1──┘                   └─12──┘               └─22──┘       when all sizes are known
+//
+// # Laws
+//
+// The number and size of a part tell its content. So a part serves whoever has sent it, in whichever attempt.
+//
+// Members keep their pieces until the end. So Plan can always complete a file, and an early part only saves time.
+//
+// Every part but the last has at least Limits.Least bytes. Early leaves so many after each part, so that Plan need
+// not send it again in order to close a small gap.
+package upload

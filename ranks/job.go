@@ -105,7 +105,7 @@ func (id *InputID) Check(f storage.File) error {
 		return nil
 	}
 	now, err := IdentifyInput(f)
-	if err == nil && (!id.Same(now.Identity) || id.ModTime != now.ModTime) {
+	if err == nil && (!id.Same(now.Identity) || id.Tag == "" && id.ModTime != now.ModTime) {
 		err = ErrInputChanged
 	}
 	return err

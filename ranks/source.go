@@ -68,7 +68,9 @@ func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
 			return o, err
 		}
 		r.setSource(s)
-		if err := r.job.InputID.Check(r.source.file); err != nil {
+		// The launcher checks the original of a copy that it has downloaded.
+		isCopy := r.job.Input.FD > 0 && r.job.Input.inStore()
+		if err := r.job.InputID.Check(r.source.file); err != nil && !isCopy {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
 	}

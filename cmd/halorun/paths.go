@@ -15,6 +15,7 @@ import (
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // logPathFlags lists the flags that name a report or log.
@@ -91,7 +92,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 // mistakes.
 func (o *runOptions) checkInput() error {
 	name, isList := strings.CutPrefix(o.Input, "@")
-	if name == "-" || name == "" {
+	if name == "-" || name == "" || storage.IsAddress(name) {
 		return nil
 	}
 	st, err := os.Stat(name)
@@ -125,6 +126,9 @@ func (o *runOptions) checkPaths() error {
 	if locate(o.Input, os.Stdin).same(locate(o.Output, os.Stdout)) {
 		return usage("OUTPUT %s is the same file as INPUT %s", o.Output, o.Input)
 	}
+	if storage.IsAddress(o.Output) {
+		return o.checkAddress()
+	}
 	if o.FolderFormat() != "" { // the job checks what exists there
 		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
 			return usage("OUTPUT %s: its folder is missing", o.Output)
@@ -146,6 +150,17 @@ func (o *runOptions) checkPaths() error {
 	}
 	if isClosed() {
 		return usage("OUTPUT is stdout, which is %v", errClosed)
+	}
+	return nil
+}
+
+// checkAddress is checkPaths for an OUTPUT in a store.
+func (o *runOptions) checkAddress() error {
+	switch _, key := storage.Split(o.Output); {
+	case strings.TrimSuffix(o.Input, "/") == strings.TrimSuffix(o.Output, "/"):
+		return usage("OUTPUT %s is the same object as INPUT", o.Output)
+	case key == "" || strings.HasSuffix(key, "/") && o.FolderFormat() == "":
+		return usage("OUTPUT %s is a folder, but INPUT is one picture; name an object, such as %s", o.Output, storage.Join(o.Output, "picture.tif"))
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ import (
 	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 const maxRanks = roster.MaxRanks
@@ -42,6 +43,7 @@ func runCommand() *cli.Command {
 		Description: "INPUT and OUTPUT are files, or - for stdin and stdout. OP is name or name:key=value,key=value; 'halorun ops' " +
 			"lists all operations. They are applied from left to right. Without an OP, the picture is only converted to OUTPUT's format. " +
 			"The file OUTPUT appears only when it is complete.\n\n" +
+			"Both may be addresses: az://CONTAINER/PATH or s3://BUCKET/KEY, and INPUT also http:// or https://.\n\n" +
 			"INPUT may also be a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
 			"OUTPUT is then a folder. Each picture appears there when it is complete; OUTPUT/failed.tsv lists the pictures that failed.",
 		Flags: slices.Concat(jobFileFlags(), hostFlags(), clusterFlags(), []cli.Flag{
@@ -204,16 +206,16 @@ func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
 	}
-	if err := o.checkOutput(); err != nil {
+	if err := o.checkOutput(c.Context); err != nil {
 		return cmp.Or(o.checkMatches(), err)
 	}
 	return nil
 }
 
 // checkOutput returns an error if OUTPUT is wrong.
-func (o *runOptions) checkOutput() error {
+func (o *runOptions) checkOutput(ctx context.Context) error {
 	if len(o.Ops) == 0 && !o.Overwrite && !(o.Checkpoint.Resume && o.FolderFormat() != "") {
-		if err := o.checkExisting(); err != nil {
+		if err := o.checkExisting(ctx); err != nil {
 			return err
 		}
 	}
@@ -278,7 +280,15 @@ func kindOfPath(op string) string {
 
 // checkExisting returns an error if OUTPUT exists. Without operations, it is replaced only with
 // --overwrite: a shell may have expanded a pattern, so that OUTPUT is a second input.
-func (o *runOptions) checkExisting() error {
+func (o *runOptions) checkExisting(ctx context.Context) error {
+	if o.Store.IsRemote(o.Output) {
+		if o.Many != nil && !o.Many.Stack || storage.IsWeb(o.Output) || strings.HasSuffix(o.Output, "/") {
+			return nil
+		} else if _, err := o.Store.Describe(ctx, o.Output); err != nil {
+			return nil // writing reports other errors
+		}
+		return usage("OUTPUT %s exists; replace it with --overwrite", o.Output)
+	}
 	if st, err := os.Stat(o.Output); err == nil && st.Mode().IsRegular() && o.Many == nil && o.FolderFormat() != "" {
 		return usage("OUTPUT %s exists; replace it with --overwrite or --update", o.Output)
 	} else if err == nil && st.Mode().IsRegular() {

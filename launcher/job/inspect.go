@@ -10,18 +10,32 @@ import (
 	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
 // picture is INPUT with its header, and the job for it.
 type picture struct {
 	*ranks.Picture
-	job   ranks.Job
-	files inherited
-	alone bool // done by this process, without ranks
+	job    ranks.Job
+	files  inherited
+	remote storage.Object // INPUT, if it is at an address
+	alone  bool           // done by this process, without ranks
 }
 
-func (p *picture) close() { p.files.close() }
+func (p *picture) close() {
+	if p.files.close(); p.remote != nil {
+		p.remote.Close()
+	}
+}
+
+// source returns the open INPUT, or its root file.
+func (p *picture) source(ctx context.Context) storage.File {
+	if p.remote != nil {
+		return storage.File{Context: ctx, Object: p.remote}
+	}
+	return local.Read(ctx, p.files.source)
+}
 
 // inspect opens INPUT, reads its header, and checks the Options against it.
 func (r *run) inspect(ctx context.Context) (*picture, error) {
@@ -34,26 +48,24 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	// ranks than processors.
 	n := len(r.Launch.Placement)
 	p.job.Read.Apart = r.here() && n > 1 && n <= 4*machine.CPUs() && r.Threads <= 4
-	if p.job.Input, err = p.files.input(ctx, r.Input, r.Stdin); err != nil {
-		return p, err
+	if err := r.openInput(ctx, p); err != nil {
+		return p, cmp.Or(context.Cause(ctx), err)
 	}
 	p.job.Output.Name = r.Output
-	if err := p.files.open(p.job.Input); err != nil {
-		return p, err
-	}
-	in := local.Read(ctx, p.files.source)
+	in := p.source(ctx)
 	if input := &p.job.Input; input.FD == 0 {
-		if input.Links, err = r.survey(ctx, input.Path); err != nil {
+		if input.Links, err = r.survey(ctx, input.Store, input.Path); err != nil {
 			return p, cmp.Or(context.Cause(ctx), err)
 		}
 		if input.Links != nil {
-			if in, err = input.Links.Open(ctx, local.Store{}); err != nil {
+			if in, err = input.Links.Open(ctx, input.Store); err != nil {
 				return p, &raster.InputError{Name: r.Input, Err: err}
 			}
 			defer in.Close()
 		}
 	}
-	if err := r.checkFolder(r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
+	r.passSpool(p)
+	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
 	if r.Read.Page == 0 && r.Read.Geometry == nil && stack.ByDefault(recipe, recipe.Format) {
@@ -78,7 +90,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
-	if r.Input != "-" {
+	if r.Input != "-" && p.remote == nil {
 		p.Input.Notices = append(p.Input.Notices, sidecars{read: r.Read}.notices(r.Input)...)
 	}
 	r.report.describe(p.Picture)
@@ -86,7 +98,8 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
-	if p.alone = r.Alone && p.Work() < smallWork && r.FolderFormat() == ""; p.alone {
+	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
+	if p.alone = r.Alone && small && r.FolderFormat() == ""; p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()

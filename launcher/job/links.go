@@ -14,12 +14,13 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
 // survey describes the files of INPUT, which has the given root file. The Set is nil for a picture of one file.
-func (r *run) survey(ctx context.Context, root string) (*links.Set, error) {
-	set, err := links.Survey(ctx, local.Store{}, root)
+func (r *run) survey(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
+	set, err := links.Survey(ctx, from, root)
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}

@@ -34,10 +34,17 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	}
 	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
 	o.Size, _ = p.Output.Size()
-	o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
-		path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error
-		return path
-	})
+	o.Most, o.Type = p.Output.Most(), p.Output.MediaType()
+	if !r.Store.IsRemote(r.Output) {
+		o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
+			path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error
+			return path
+		})
+	} else if o.Private { // such a draft asks the store only at the end
+		if err := r.Store.CheckWrite(ctx, r.Output, nil); err != nil {
+			return nil, cmp.Or(context.Cause(ctx), r.outputError(err))
+		}
+	}
 	target, err := r.createOutput(ctx, r.Output, o)
 	if errors.Is(err, local.ErrStream) {
 		// Open it here, because it may be a file of this process, such as /dev/stdout.
@@ -51,7 +58,7 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), r.outputError(err))
 	}
-	return &output{File: ranks.File{Name: r.Output, Path: target.Draft()}, target: target}, nil
+	return &output{File: ranks.File{Name: r.Output, Path: target.Draft(), Store: r.Store, Private: o.Private}, target: target}, nil
 }
 
 // outputFolder says how OUTPUT is stored, or returns nil if it is one file. set and record may be nil.
@@ -65,11 +72,11 @@ func (r *run) outputFolder(format string, set *links.Set, record *jobRecord) *st
 
 // checkFolder returns an error if OUTPUT is a folder that may not be replaced. It spares a new job the work of
 // inspecting INPUT. A resumed job may first have to undo a commit. f is the result of outputFolder.
-func (r *run) checkFolder(f *storage.Folder) error {
+func (r *run) checkFolder(ctx context.Context, f *storage.Folder) error {
 	if f == nil || r.Checkpoint.Resume {
 		return nil
 	}
-	if err := local.CheckFolder(r.Output, f); err != nil {
+	if err := r.Store.CheckWrite(ctx, r.Output, f); err != nil {
 		return r.outputError(err)
 	}
 	return nil
@@ -91,12 +98,16 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 	if o.Resume != "" && isDamaged(ctx, o.Resume) {
 		r.Log.Warn(fmt.Sprintf("the disk has damaged the unfinished %s; writing it again", path))
 	} else {
-		target, err = local.Store{}.Create(ctx, path, o)
+		target, err = r.Store.Create(ctx, path, o)
 	}
 	if errors.Is(err, storage.ErrNoDraft) {
-		jobs.RemoveTemporary(o.Resume)
+		if r.Store.IsRemote(path) {
+			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))
+		} else {
+			jobs.RemoveTemporary(o.Resume)
+		}
 		o.Resume = ""
-		target, err = local.Store{}.Create(ctx, path, o)
+		target, err = r.Store.Create(ctx, path, o)
 	}
 	return target, err
 }

@@ -31,7 +31,7 @@ import (
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
 // job cannot be resumed because INPUT or OUTPUT is a stream, or if checkpoints are off.
 func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
-	stream := p.job.Input.FD != 0 || r.Output == "-"
+	stream := p.job.Input.Path == "" || r.Output == "-"
 	if st, err := os.Stat(r.Output); err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		stream = true
 	}
@@ -103,8 +103,8 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	if j.Output, err = filepath.Abs(r.Output); err != nil {
 		return nil, err
 	}
-	if set == nil {
-		j.Full, err = r.fullSum(p.files.source, j.Size)
+	if set == nil && p.remote == nil {
+		j.Full, err = r.fullSum(p.source(ctx), j.Size)
 	}
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}

@@ -14,7 +14,6 @@ import (
 	"halorun/launcher/observe"
 	"halorun/ranks"
 	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // Run does a job and returns its report, however the job ends. Status returns the exit status for
@@ -94,10 +93,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		if r.injected("rename") {
 			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 		}
-		if err := p.job.InputID.Check(local.Read(context.WithoutCancel(ctx), p.files.source)); err != nil {
-			return &raster.InputError{Name: r.Input, Err: err}
-		}
-		if err := p.job.Input.Links.Check(ctx, local.Store{}); err != nil {
+		if err := r.checkInput(ctx, p); err != nil {
 			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 		}
 		record.freeze() // ranks will now remove the ledger

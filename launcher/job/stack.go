@@ -39,10 +39,10 @@ func (f *manyRun) newStacking() (_ *stacking, err error) {
 // prepare checks the options against the first page, so that a mistake is refused before ranks start.
 func (s *stacking) prepare(ctx context.Context) error {
 	var err error
-	if s.links, err = s.survey(ctx, local.Root(s.Input)); err != nil {
+	if s.links, err = s.survey(ctx, s.Store, local.Root(s.Input)); err != nil {
 		return err
 	}
-	if err := s.checkFolder(s.folder()); err != nil {
+	if err := s.checkFolder(ctx, s.folder()); err != nil {
 		return err
 	}
 	in, err := local.OpenInput(ctx, s.Input)

@@ -9,12 +9,12 @@ type Container interface {
 	Encode(dst []byte, sizes []uint32, b Block, rows [][]byte) ([]byte, error)
 }
 
-// File is a Container of one file: a header, and then the levels in any order, without gaps. A level consists
+// File is a Container of one file: a header, and then the levels, the smallest first, without gaps. A level consists
 // of the pieces of its blocks, row by row.
 type File interface {
 	Container
-	// Header gets the sizes of all pieces by level. It returns the start of the file, and where each level begins.
-	Header(sizes [][]uint32) (header []byte, starts []int64, err error)
+	// Header gets the sizes of all pieces by level. It returns the start of the file.
+	Header(sizes [][]uint32) ([]byte, error)
 }
 
 // Folder is a Container with a file for each piece that is not empty. Names have slashes between folders.

@@ -10,7 +10,7 @@ import (
 
 // Header implements pyramid.File. Every flavour has the order of a COG: all directories, their tables, and the
 // levels from the smallest on. So a viewer finds its first picture at the start of the file.
-func (t *Tiles) Header(pieces [][]uint32) (header []byte, starts []int64, err error) {
+func (t *Tiles) Header(pieces [][]uint32) ([]byte, error) {
 	h := tileHeader{Tiles: t, pieces: pieces, starts: make([]int64, len(pieces)), big: t.Big}
 	form := metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1}
 	if h.meta = t.Meta; t.Flavour == OME {
@@ -22,7 +22,7 @@ func (t *Tiles) Header(pieces [][]uint32) (header []byte, starts []int64, err er
 		h.big = true
 		h.place()
 	}
-	return append(h.directories(), h.tables...), h.starts, nil
+	return append(h.directories(), h.tables...), nil
 }
 
 // tileHeader makes the header of Tiles. Its size does not depend on the offsets in it, so a first version

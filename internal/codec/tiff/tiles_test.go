@@ -20,17 +20,17 @@ func mustTiles(t testing.TB, o Tiled) *Tiles {
 func TestTilesAreBigOnlyBeyond4GiB(t *testing.T) {
 	for _, flavour := range []Flavour{Plain, OME, COG} {
 		tiles := mustTiles(t, Tiled{Output: Output{Width: 32, Height: 16, Channels: 1, Compression: Deflate}, Flavour: flavour, Side: 16, Pyramid: true})
-		small, _, _ := tiles.Header([][]uint32{{20, 20}, {20}})
+		small, _ := tiles.Header([][]uint32{{20, 20}, {20}})
 		for _, beyond := range []int{0, 1} {
 			last := uint32(math.MaxUint32 - len(small) - 1<<31 - 20 + beyond)
-			header, starts, err := tiles.Header([][]uint32{{1 << 31, last}, {20}})
-			if err != nil || starts[1] != int64(len(header)) || starts[0] != starts[1]+20 {
-				t.Fatalf("a header of %d bytes, levels at %v, %v", len(header), starts, err)
+			header, err := tiles.Header([][]uint32{{1 << 31, last}, {20}})
+			if err != nil {
+				t.Fatal(err)
 			}
 			f, _ := openFile(bytes.NewReader(header), int64(len(header)))
 			d, _ := f.directoryAt(f.first)
 			offsets, err := d.wholes(d.entries[tagTileOffsets], 2)
-			if err != nil || f.big != (beyond == 1) || offsets[1]-offsets[0] != 1<<31 || int64(offsets[0])-starts[0] > frameBytes {
+			if err != nil || f.big != (beyond == 1) || offsets[1]-offsets[0] != 1<<31 || uint64(offsets[0])-uint64(len(header)+20) > frameBytes {
 				t.Errorf("flavour %d, %d beyond: big is %v, tiles at %v, %v", flavour, beyond, f.big, offsets, err)
 			}
 		}

@@ -92,7 +92,7 @@ func (p Pyramid) Place(sizesOf func(Band) ([]uint32, error)) (header []byte, ban
 		}
 		sizes[b.Level], bands = append(sizes[b.Level], pieces...), append(bands, Placed{Band: b, Size: Sum(pieces)})
 	}
-	header, _, err = p.Container.(pyramid.File).Header(sizes)
+	header, err = p.Container.(pyramid.File).Header(sizes)
 	at := int64(len(header))
 	for i := range bands {
 		bands[i].At, at = at, at+bands[i].Size

@@ -1,0 +1,80 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"halorun/ranks"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+)
+
+// pinned is a store in which one object is already open. So all steps in this process read the same version of
+// INPUT, and its header only once.
+type pinned struct {
+	anywhere.Store
+	name   string
+	object storage.Object
+}
+
+func (p *pinned) Open(ctx context.Context, name string) (storage.Object, error) {
+	if name == p.name {
+		return borrowed{p.object}, nil
+	}
+	return p.Store.Open(ctx, name)
+}
+
+// borrowed is an object that its owner closes.
+type borrowed struct{ storage.Object }
+
+func (borrowed) Close() error { return nil }
+
+// openInput opens INPUT, or the root file of a picture that has many.
+func (r *run) openInput(ctx context.Context, p *picture) (err error) {
+	in := &p.job.Input
+	if !r.Store.IsRemote(r.Input) {
+		if *in, err = p.files.input(ctx, r.Input, r.Stdin); err == nil {
+			err = p.files.open(*in)
+		}
+		in.Store = r.Store
+		return err
+	}
+	root, err := r.Store.Root(ctx, r.Input)
+	if err == nil {
+		p.remote, err = r.Store.Open(ctx, root)
+	}
+	if err != nil {
+		p.remote = nil
+		return &raster.InputError{Name: r.Input, Err: err}
+	}
+	*in = ranks.File{Name: r.Input, Path: root, Store: &pinned{r.Store, root, p.remote}}
+	return nil
+}
+
+// passSpool lets ranks inherit the copy of an INPUT whose server has no ranges.
+func (r *run) passSpool(p *picture) {
+	if p.remote == nil || p.job.Input.Links != nil {
+		return
+	}
+	if f := r.Store.Remote.Spooled(p.remote); f != nil {
+		p.job.Input.FD = p.files.add(f)
+	}
+}
+
+// checkInput returns an error if INPUT has changed since it was opened.
+func (r *run) checkInput(ctx context.Context, p *picture) error {
+	in := p.job.Input
+	if p.remote == nil {
+		if err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx))); err != nil {
+			return err
+		}
+	} else if now, err := r.Store.Describe(ctx, in.Path); err != nil || now.Tag != p.job.InputID.Tag {
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
+			err = storage.ErrChanged
+		}
+		return err
+	}
+	return in.Links.Check(ctx, r.Store)
+}

@@ -34,6 +34,9 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 AXE := 4.14.1
 # OpenSeadragon opens a Deep Zoom in 'make test-services'.
 OPENSEADRAGON := 6.1.1
+# Azurite and MinIO stand in for Azure Blob and S3 there.
+AZURITE := 3.35.0
+MINIO   := 2025.01.20.14.49.07
 # $(call NPM,PACKAGE@VERSION,FILE,NAME) saves a file of a package as bin/NAME.
 NPM = test -e bin/$(3) || { mkdir -p bin && cd bin && file=$$(npm pack --silent $(1)) && \
 	tar -xzf $$file --to-stdout package/$(2) > $(3).part && mv $(3).part $(3) && rm $$file; }
@@ -149,11 +152,11 @@ test: tools lint generated cross
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
 	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
 
-# Tests against real servers, which micromamba installs from conda-forge into the folder SERVICES,
+# Tests against real servers, which micromamba and npm install into folders that begin with SERVICES,
 # and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
 # start their own, so the target stops and disables those that were not installed before.
 SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
-SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./cmd/halorun
+SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./launcher/cloud/... ./cmd/halorun
 DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
 ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
 test-services:
@@ -167,7 +170,12 @@ test-services:
 		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
 	@"$(SERVICES)-zarr/bin/python" -c 'import ome_zarr, tensorstore, tifffile' 2>/dev/null || \
 		micromamba create --yes --quiet --prefix "$(SERVICES)-zarr" --override-channels --channel conda-forge 'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile
-	HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" PATH="$$PATH:$(SERVICES)/bin" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
+	@test -x "$(SERVICES)-minio-$(MINIO)/bin/minio" || \
+		micromamba create --yes --quiet --prefix "$(SERVICES)-minio-$(MINIO)" --override-channels --channel conda-forge minio-server=$(MINIO)
+	@test -x "$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin/azurite-blob" || \
+		npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(SERVICES)-azurite-$(AZURITE)" azurite@$(AZURITE)
+	PATH="$(SERVICES)-minio-$(MINIO)/bin:$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin:$$PATH:$(SERVICES)/bin" \
+		HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
 	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
 
 # The tests of the program often wait for real processes, so more of them run than there are processors.

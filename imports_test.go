@@ -131,6 +131,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/plaintext":                     {},
 	"halorun/internal/readable":                      {},
 	"halorun/internal/colour":                        {},
+	"halorun/internal/secret":                        {},
 	"halorun/internal/spelling":                      {},
 	"halorun/internal/version":                       {},
 	"halorun/internal/testaz":                        {},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/secret"
 	"halorun/launcher/observe/history"
 )
 
@@ -33,9 +34,9 @@ func (o *historyOptions) parse(c *cli.Context) (err error) {
 	return err
 }
 
-// isSecret reports whether a flag's value has a password, which must not be stored.
+// isSecret reports whether a flag's value has a password or a signature, which must not be stored.
 func isSecret(flag string, values []string) bool {
-	return flag == "log-db" && slices.ContainsFunc(values, history.HasPassword)
+	return flag == "log-db" && slices.ContainsFunc(values, history.HasPassword) || slices.ContainsFunc(values, secret.IsSigned)
 }
 
 // absoluteDatabase makes the path of a database file absolute, so that it is valid in any folder.

@@ -15,6 +15,7 @@ import (
 	"halorun/comm"
 	"halorun/hostfiles"
 	"halorun/internal/readable"
+	"halorun/internal/secret"
 	"halorun/kernels"
 	"halorun/kernels/simd"
 	"halorun/launcher"
@@ -169,7 +170,7 @@ func parseConnect(c *cli.Context, l *launcher.Config, n *member.Network) error {
 	return nil
 }
 
-// environment returns the variables of -x as NAME=VALUE.
+// environment returns the variables of -x as NAME=VALUE, and lets all children inherit them.
 func environment(names []string) ([]string, error) {
 	var env []string
 	for _, x := range names {
@@ -185,11 +186,12 @@ func environment(names []string) ([]string, error) {
 			x = name + "=" + value
 		}
 		if !utf8.ValidString(x) {
-			return nil, usage("-x %q: the value must be valid UTF-8", x)
+			return nil, usage("-x %q: the value must be valid UTF-8", name)
 		}
 		if path, ok := strings.CutPrefix(x, simd.Variable+"="); ok && !simd.IsPath(path) {
 			return nil, usage("-x %s: unknown instruction set; 'halorun bench kernels --help' lists them", kernels.Brief(x))
 		}
+		secret.Pass(name)
 		env = append(env, x)
 	}
 	return slices.Clip(env), nil

@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/halorun/cmdline/jobfile"
+	"halorun/internal/secret"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
@@ -137,11 +139,18 @@ func (o *runOptions) printJob(c *cli.Context) error {
 	return err
 }
 
-// valuesOf returns the values of a flag as text.
+// valuesOf returns the values of a flag as text to be stored. -x keeps only the names of credentials, and
+// so takes their values from the environment next time.
 func valuesOf(c *cli.Context, flag string) []string {
 	switch value := c.Value(flag).(type) {
 	case cli.StringSlice:
-		return value.Value()
+		values := slices.Clone(value.Value())
+		for i, v := range values {
+			if flag == "x" && (secret.IsCredential(v) || secret.IsSigned(v)) {
+				values[i], _, _ = strings.Cut(v, "=")
+			}
+		}
+		return values
 	default:
 		return []string{fmt.Sprint(value)}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/secret"
 )
 
 const defaultOnEndTimeout = time.Minute
@@ -62,7 +63,7 @@ func (e onEnd) run(report []byte, s *reporter) error {
 		cmd.Stdout, cmd.Stderr = lines, lines
 	}
 	// A job that the command starts must not run the command again, or replace this job's metrics.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+	cmd.Env = slices.DeleteFunc(secret.CommandEnviron(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
 		return name == cmdline.Variable("on-end") || name == cmdline.Variable("metrics-file")
 	})

@@ -8,7 +8,6 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/launcher/cloud"
-	"halorun/ranks/storage"
 )
 
 func loginFlag() cli.Flag {
@@ -28,7 +27,7 @@ func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 		rest, isList := strings.CutPrefix(*name, "@")
 		public, err := stores.Admit(rest)
 		if err != nil {
-			public, mistake = storage.Public(rest), usageError{err}
+			mistake = usageError{err}
 		}
 		if *name = public; isList {
 			*name = "@" + public

@@ -17,6 +17,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/hostfiles"
+	"halorun/internal/secret"
 	"halorun/launcher"
 	"halorun/launcher/observe/monitor"
 	"halorun/launcher/transport/ssh"
@@ -95,6 +96,7 @@ func topOver(ctx context.Context, config *ssh.Transport, h hostfiles.Host, words
 	running, end := context.WithCancel(ctx)
 	defer end()
 	cmd := exec.CommandContext(running, args[0], args[1:]...)
+	cmd.Env = secret.Environ()
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = time.Second // children of ssh may keep stderr open
 	var said bytes.Buffer

@@ -22,7 +22,7 @@ func thisProcess(id string) observe.Job {
 // watch creates the job's board, which records all messages, including those that are not printed.
 func (o *runOptions) watch(report *job.Report) {
 	about := thisProcess(report.Job)
-	about.Input, about.Output, about.Ops, about.Size = o.Input, o.Output, o.Ops, report.Size
+	about.Input, about.Output, about.Ops, about.Size = o.Input, o.Output, history.RedactArgs(o.Ops), report.Size
 	if o.Checkpoint.ID != "" {
 		about.ID = o.Checkpoint.ID // the job that is resumed
 	}

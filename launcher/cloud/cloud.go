@@ -4,9 +4,9 @@ package cloud
 
 import (
 	"context"
-	"errors"
 	"sync"
 
+	"halorun/internal/secret"
 	"halorun/launcher/cloud/azure"
 	"halorun/launcher/cloud/s3"
 	"halorun/ranks/storage"
@@ -21,24 +21,22 @@ var Logins = []string{"anonymous", "azure-cli", "managed-identity", "instance-ro
 // Access has the stores of one command.
 type Access struct {
 	anywhere.Store
+	web *webService
 }
 
 // New returns an Access. It reads no credentials and sends nothing until an address is used. login is "" or one of
 // Logins.
 func New(login string, getenv func(string) string) *Access {
-	client := web.New()
+	client, urls := web.New(), newWebService()
 	services := map[string]func() (remote.Service, error){
 		"az": sync.OnceValues(func() (remote.Service, error) { return azure.New(client, login, getenv) }),
 		"s3": sync.OnceValues(func() (remote.Service, error) { return s3.New(client, login, getenv) }),
 	}
 	return &Access{anywhere.Store{Remote: remote.New(client, func(_ context.Context, address string) (remote.Service, error) {
+		secret.Guard()
 		if service := services[storage.Scheme(address)]; service != nil {
 			return service()
 		}
-		return nil, errors.ErrUnsupported
-	})}}
+		return urls, nil
+	})}, urls}
 }
-
-// Admit checks a name that a user has given, and returns the name by which the job knows it. A URL loses its query,
-// which only this Access remembers. A path stays as it is.
-func (a *Access) Admit(name string) (string, error) { return storage.Public(name), nil }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"halorun/internal/secret"
 )
 
 // Process is what a process knows about itself.
@@ -47,6 +49,8 @@ const askTime = 2 * time.Second
 func AskMemory(ctx context.Context) (perNode, perCPU int64) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	job, _ := exec.CommandContext(ctx, "scontrol", "show", "job", os.Getenv("SLURM_JOB_ID")).Output() // control groups may still tell
+	cmd := exec.CommandContext(ctx, "scontrol", "show", "job", os.Getenv("SLURM_JOB_ID"))
+	cmd.Env = secret.Environ()
+	job, _ := cmd.Output() // control groups may still tell
 	return memoryOf(string(job), "MinMemoryNode"), memoryOf(string(job), "MinMemoryCPU")
 }

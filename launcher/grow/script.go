@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/secret"
 )
 
 const (
@@ -52,7 +53,7 @@ func (s Script) output(ctx context.Context, args []string, running func(group in
 	if _, err := os.Stat(s.Dir); err == nil { // machines must be given back even if the folder is gone
 		cmd.Dir = s.Dir
 	}
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout, cmd.Stderr, cmd.Env = &stdout, &stderr, secret.CommandEnviron()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // ^C must not cut a request short
 	cmd.WaitDelay = checkEvery                           // a child in the background may keep the pipes open
 	cmd.Cancel = func() error {

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"halorun/internal/secret"
 )
 
 // WatcherName is the first argument with which this program must call Watch.
@@ -26,6 +28,7 @@ type watcher struct {
 func startWatcher(a *account) (*watcher, error) {
 	cmd := exec.Command("/proc/self/exe", WatcherName, a.base, a.script.Path, a.script.Dir, a.script.Timeout.String())
 	cmd.Args[0], cmd.Stderr, cmd.ExtraFiles = os.Args[0], os.Stderr, []*os.File{a.lock}
+	cmd.Env = secret.CommandEnviron()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	pipe, err := cmd.StdinPipe()
 	if err == nil {

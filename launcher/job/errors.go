@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"halorun/internal/machine"
+	"halorun/internal/secret"
 	"halorun/launcher/control"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
@@ -91,13 +92,13 @@ func Status(err error) int {
 	return StatusFailed
 }
 
-// Message returns err as one line for users. It leaves out the rank if INPUT or OUTPUT is to blame,
-// because any rank would have failed in the same way.
+// Message returns err as one line for users, without the queries of URLs. It leaves out the rank if
+// INPUT or OUTPUT is to blame, because any rank would have failed in the same way.
 func Message(err error) string {
 	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed) {
-		return messages.OneLine(failed.Message)
+		return secret.Hide(messages.OneLine(failed.Message))
 	}
-	return messages.OneLine(err.Error())
+	return secret.Hide(messages.OneLine(err.Error()))
 }
 
 func isA[T error](err error) bool {

@@ -13,17 +13,20 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"halorun/internal/secret"
 )
 
 // Self is the running program, even if its file has been replaced.
 const Self = "/proc/self/exe"
 
-// Command prepares a command in its own process group. args starts with the process's name. The
-// process gets the signal parentDeath when its parent dies.
+// Command prepares a command in its own process group, without credentials in its environment. args
+// starts with the process's name. The process gets the signal parentDeath when its parent dies.
 func Command(executable string, args []string, parentDeath syscall.Signal) *exec.Cmd {
 	return &exec.Cmd{
 		Path:        executable,
 		Args:        args,
+		Env:         secret.Environ(),
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: parentDeath},
 	}
 }

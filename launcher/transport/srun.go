@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/secret"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 )
@@ -48,7 +48,7 @@ func (t Srun) Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, er
 }
 
 func (t Srun) reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, error) {
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+	env := slices.DeleteFunc(secret.Environ(), func(v string) bool {
 		return slices.ContainsFunc(stepVariables, func(name string) bool { return strings.HasPrefix(v, name) })
 	})
 	a, err := s.RunScript(ctx, h.Name, func(script string) (process.Program, error) {

@@ -47,14 +47,16 @@ func (s Setup) Sending(executable string) *Setup {
 	return &s
 }
 
-// Start starts ssh or srun on this machine. env is nil for the environment of this process.
+// Start starts ssh or srun on this machine. env is nil for secret.Environ.
 func (s *Setup) Start(args, env []string) (*process.Local, error) {
 	path, err := exec.LookPath(args[0])
 	if err != nil {
 		return nil, err
 	}
 	cmd := process.Detached(path, args)
-	cmd.Env = env
+	if env != nil {
+		cmd.Env = env
+	}
 	return process.Start(s.Spawner, cmd, nil)
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/secret"
 )
 
 const (
@@ -70,7 +71,7 @@ func (r *Recorder) startCourier(n note) error {
 		return nil
 	}
 	cmd := exec.Command("/proc/self/exe", CourierName, r.dir)
-	cmd.Args[0], cmd.Env = os.Args[0], append(os.Environ(), uriVariable+"="+r.target.uri)
+	cmd.Args[0], cmd.Env = os.Args[0], append(secret.CommandEnviron(), uriVariable+"="+r.target.uri)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return err

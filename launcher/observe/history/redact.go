@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"halorun/internal/secret"
 )
 
 const hidden = "xxxxx"
@@ -47,8 +49,8 @@ func isSecret(key string) bool {
 	return false
 }
 
-// RedactArgs hides passwords of databases in a command line, and the values of variables for ranks
-// (-x), except for those of the program itself.
+// RedactArgs hides passwords of databases and queries of URLs in a command line, and the values of
+// variables for ranks (-x), except for those of the program itself.
 func RedactArgs(args []string) []string {
 	clean := make([]string, len(args))
 	for i, a := range args {
@@ -59,12 +61,25 @@ func RedactArgs(args []string) []string {
 		case ok && (flag == "-x" || flag == "--x") && !strings.HasPrefix(value, "HALORUN_"):
 			clean[i] = flag + "=" + withoutValue(value)
 		case ok && strings.HasPrefix(a, "-") && strings.Contains(value, "://"):
-			clean[i] = flag + "=" + Redact(value)
+			clean[i] = flag + "=" + redactWord(value)
 		default:
-			clean[i] = Redact(a)
+			clean[i] = redactWord(a)
 		}
 	}
 	return clean
+}
+
+func redactWord(word string) string {
+	switch scheme, _, _ := strings.Cut(strings.ToLower(strings.TrimPrefix(word, "@")), "://"); scheme {
+	case "az", "s3": // a key may have colons and at signs
+		return secret.HideName(word)
+	case "http", "https":
+		if _, err := url.Parse(strings.TrimPrefix(word, "@")); err == nil {
+			return secret.HideName(word)
+		}
+		return Redact(secret.HideName(word))
+	}
+	return Redact(secret.Hide(word))
 }
 
 func withoutValue(variable string) string {
@@ -81,9 +96,9 @@ func HasPassword(uri string) bool { return Redact(uri) != uri }
 // scrub removes the passwords of the target's URI from a text, such as an error of a driver, and
 // makes it one line.
 func (t Target) scrub(text string) string {
-	for _, secret := range secrets(t.uri) {
-		if len(secret) > 2 { // shorter strings occur in any text
-			text = strings.ReplaceAll(text, secret, hidden)
+	for _, password := range secrets(t.uri) {
+		if len(password) > 2 { // shorter strings occur in any text
+			text = strings.ReplaceAll(text, password, hidden)
 		}
 	}
 	lines := strings.Split(text, "\n")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/secret"
 )
 
 // settings are the settings that ssh uses for a host, by their names in lower case. They are empty
@@ -30,7 +31,7 @@ func (t *Transport) askSSH(ctx context.Context, args ...string) settings {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.Program[0], append([]string{"-G"}, args...)...)
-	cmd.WaitDelay = time.Second
+	cmd.Env, cmd.WaitDelay = secret.Environ(), time.Second
 	out, _ := cmd.Output() // without output there are no settings
 	s := make(settings)
 	for line := range strings.Lines(string(out)) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/web"
 )
 
 // denied is an fs.ErrPermission.
@@ -48,8 +48,12 @@ func (s *service) failure(p place, action string, err error) error {
 		err = s.reason(p, action, answer.StatusCode, answer.ErrorCode)
 	} else if d, ok := errors.AsType[denied](err); ok {
 		err = d
-	} else if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
-		err = fmt.Errorf("host %s not found; check the name of the storage account", dns.Name)
+	} else if lost, ok := errors.AsType[*web.Error](err); ok {
+		named := *lost
+		named.Name = p.address
+		return &named
+	} else {
+		err = web.Clean(err)
 	}
 	return fmt.Errorf("%s: %w", p.address, err)
 }

@@ -10,6 +10,7 @@ import (
 	"halorun/comm"
 	"halorun/kernels"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/web"
 )
 
 // activity is a category of a rank's time.
@@ -38,6 +39,8 @@ type Report struct {
 	BytesSent     int64   `json:"bytes_sent"`
 	BytesReceived int64   `json:"bytes_received"`
 	Seconds       Seconds `json:"seconds"`
+	// Stores is set by the process, whose client serves all its pictures and epochs.
+	Stores web.Counts `json:"stores,omitzero"`
 }
 
 // Seconds holds the time that a rank spent in each step, busy or blocked, summed over its lanes.
@@ -113,6 +116,7 @@ func (r *Report) Add(lost *Report) {
 	r.DecodedPixels += lost.DecodedPixels
 	r.BytesSent += lost.BytesSent
 	r.BytesReceived += lost.BytesReceived
+	r.Stores = r.Stores.Plus(lost.Stores)
 	s, l := &r.Seconds, &lost.Seconds
 	for _, p := range []struct{ to, from *float64 }{
 		{&s.Start, &l.Start}, {&s.Read, &l.Read}, {&s.Scatter, &l.Scatter}, {&s.Halo, &l.Halo}, {&s.Compute, &l.Compute},

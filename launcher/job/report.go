@@ -18,6 +18,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/web"
 )
 
 // Report describes a job and how it ended. Scripts rely on its JSON names.
@@ -40,6 +41,7 @@ type Report struct {
 	Head        *RankReport     `json:"head"` // the source and sink, if it is not a rank
 	Hosts       []HostReport    `json:"hosts"`
 	Launcher    LauncherReport  `json:"launcher"`
+	Stores      web.Counts      `json:"stores,omitzero"` // of the launcher and all members
 	Events      []roster.Event  `json:"events"`
 	Verdict
 
@@ -47,6 +49,7 @@ type Report struct {
 	Resumable bool `json:"-"`
 	began     time.Time
 	words     func(string) string
+	ownCounts func() web.Counts
 	processes []process
 	opening   float64 // seconds that the launcher waited for INPUT, which may be a pipe
 	figures   figures
@@ -88,17 +91,19 @@ type HostReport struct {
 	SentBytes      int     `json:"sent_bytes"` // of the program, if the host lacked it
 	Fetched        bool    `json:"fetched"`    // the program came from another host instead
 	Load
+	Stores web.Counts `json:"stores,omitzero"`
 }
 
 type LauncherReport struct {
-	MaxRSSBytes int64 `json:"max_rss_bytes"`
+	MaxRSSBytes int64      `json:"max_rss_bytes"`
+	Stores      web.Counts `json:"stores,omitzero"`
 }
 
 // NewReport returns the report of a job that has not begun.
 func (o *Options) NewReport() *Report {
 	r := &Report{
 		Version: version.Build(), Job: o.ID, Size: len(o.Launch.Placement), BindTo: "none", Ops: []string{}, Ranks: []RankReport{}, Hosts: []HostReport{},
-		Events: []roster.Event{}, began: time.Now(), words: o.Words,
+		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts,
 	}
 	r.Input.Path, r.Output.Path = o.Input, o.Output
 	if o.Launch.Bind {
@@ -244,6 +249,28 @@ func (r *Report) End(err error) {
 	}
 	r.WallSeconds = time.Since(r.began).Seconds()
 	r.Launcher.MaxRSSBytes = machine.MaxRSS()
+	r.countStores()
+}
+
+// countStores adds up what all processes have asked of stores. The launcher counts for the head.
+func (r *Report) countStores() {
+	if r.ownCounts == nil {
+		return
+	}
+	r.Launcher.Stores = r.ownCounts()
+	r.Stores = r.Launcher.Stores
+	on := make(map[string]web.Counts)
+	if len(r.Hosts) > 0 {
+		on[r.Hosts[0].Host] = r.Launcher.Stores
+	}
+	for _, p := range r.processes {
+		r.Stores, on[p.host] = r.Stores.Plus(p.Stores), on[p.host].Plus(p.Stores)
+	}
+	for i := range r.Hosts {
+		h := &r.Hosts[i]
+		h.Stores = on[h.Host]
+		delete(on, h.Host) // a host that came back is listed again
+	}
 }
 
 // Ended returns the last message for those who watch the job.

@@ -40,9 +40,13 @@ func newProgram(began time.Time, spec Spec, probe ranks.Probe) *program {
 // result returns what the launcher gets as this rank's result.
 func (p *program) result() any {
 	if p.many != nil {
-		return p.many.Result()
+		r := p.many.Result()
+		r.Stores = p.spec.Folder.Store.Remote.Counts()
+		return r
 	}
-	return p.one.Result()
+	r := p.one.Result()
+	r.Stores = p.spec.Job.Checkpoint.Store.Remote.Counts()
+	return r
 }
 
 func (p *program) save() {

@@ -166,6 +166,8 @@ var forTests = map[string][]string{
 
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
 
+	"halorun/ranks/storage/web": {"halorun/ranks/storage/web/webtest"},
+
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 
 	"halorun/launcher/observe": {"halorun/ranks", "halorun/ranks/folder"},

@@ -14,7 +14,7 @@ var patterns = sync.OnceValue(func() (p struct{ signed, query, user *regexp.Rege
 	p.signed = regexp.MustCompile(`(?i)` + signed)
 	// Punctuation at the end belongs to the sentence around the URL.
 	p.query = regexp.MustCompile(`(?i)(?:(https?:/[^\s?"]*)\?|(?:\?[^\s"]*)?` + signed + `)(?:[^\s"]*[^\s"':;,.)])?`)
-	p.user = regexp.MustCompile(`(?i)(\b(?:https?://[^\s/?"]*|(?:az|s3a?)://[^\s/:"]*:[^\s"]*)@)`)
+	p.user = regexp.MustCompile(`(?i)(\b(?:https?://[^\s/?"]*|s?ftps?://[^\s/?"]*|(?:az|s3a?)://[^\s/:"]*:[^\s"]*)@)`)
 	return p
 })
 

@@ -31,8 +31,9 @@ func newAzureLab(t *testing.T, machines int) *lab {
 			"SetEnv PATH="+filepath.Dir(l.shared("az"))+":/usr/bin:/bin") // the head needs az, too
 	}
 	l.Run("h1", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519")
-	// The first machine's public address leads to its host.
-	l.write(l.Path("h1", "/root/.ssh/config"), []byte("Host 203.0.113.4\nHostName "+l.Address("h4")+"\n"), 0o600)
+	// The public addresses of the first two machines lead to their hosts.
+	l.write(l.Path("h1", "/root/.ssh/config"), fmt.Appendf(nil, "Host 203.0.113.4\nHostName %s\nHost 203.0.113.5\nHostName %s\n",
+		l.Address("h4"), l.Address("h5")), 0o600)
 	return l
 }
 

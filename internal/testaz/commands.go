@@ -28,22 +28,31 @@ var commands = map[string]command{
 	"group delete":               {"name yes", "no-wait", deleteGroup},
 	"ppg create":                 {named, "", createPlacement},
 	"network vnet create":        {named + "address-prefixes subnet-name subnet-prefixes", "", createNetwork},
-	"network vnet subnet update": {named + "vnet-name network-security-group", "", updateSubnet},
+	"network vnet subnet update": {named + "vnet-name network-security-group", "service-endpoints", updateSubnet},
 	"network nsg create":         {named, "", createSecurityGroup},
 	"network nsg rule create":    {named + "nsg-name priority", "access protocol destination-port-ranges source-address-prefixes", createRule},
-	"vm create":                  {modelRequired + "size", modelOptional + "public-ip-address private-ip-address", createMachine},
+	"vm create":                  {modelRequired + "size", modelOptional + "public-ip-address private-ip-address os-disk-delete-option nic-delete-option", createMachine},
 	"vm show":                    {named, "show-details", showMachine},
 	"vm list":                    {"resource-group", "show-details", listMachines},
 	"vm deallocate":              {named, "no-wait", deallocateMachine},
+	"vm simulate-eviction":       {named, "", evictMachine},
 	"vmss create":                {modelRequired + "vm-sku", modelOptional + "orchestration-mode instance-count load-balancer", createSet},
 	"vmss scale":                 {named + "new-capacity", "no-wait", scaleSet},
 	"vmss delete-instances":      {named + "instance-ids", "no-wait", deleteInstances},
 	"vmss nic list":              {"resource-group vmss-name", "", listInterfaces},
+
+	"network public-ip create":     {named + "sku", "", createAddress},
+	"network nic ip-config update": {named + "nic-name public-ip-address", "", attachAddress},
+	"provider register":            {"namespace wait", "", registerProvider},
+	"storage account create":       {named + "location sku", "min-tls-version", createAccount},
+	"storage account list":         {"resource-group", "", listAccounts},
+	"storage container-rm create":  {named + "storage-account", "", createContainer},
+	"storage blob upload":          {"account-name container-name name file", "no-progress", uploadBlob},
 }
 
 var (
 	shortFlags = map[string]string{"-g": "--resource-group", "-n": "--name", "-o": "--output", "-d": "--show-details"}
-	switches   = []string{"yes", "no-wait", "show-details", "identity"}
+	switches   = []string{"yes", "no-wait", "show-details", "identity", "wait", "no-progress", "only-show-errors"}
 	lists      = []string{"ssh-key-values", "instance-ids", "destination-port-ranges"}
 	choices    = map[string][]string{
 		"output":                 {"json", "tsv", "none"},
@@ -53,6 +62,12 @@ var (
 		"storage-sku":            {"Premium_LRS", "StandardSSD_LRS", "Standard_LRS"},
 		"eviction-policy":        {"Deallocate", "Delete"},
 		"orchestration-mode":     {"Flexible", "Uniform"},
+		"os-disk-delete-option":  {"Delete", "Detach"},
+		"nic-delete-option":      {"Delete", "Detach"},
+		"service-endpoints":      {"Microsoft.Storage", "Microsoft.Storage.Global"},
+		"min-tls-version":        {"TLS1_2"},
+		"sku":                    {"Standard", "Standard_LRS"},
+		"role":                   {"Contributor", "Storage Blob Data Contributor"},
 	}
 )
 
@@ -91,7 +106,7 @@ func parse(args []string) (command, flags, error) {
 			return cmd, nil, fmt.Errorf("%w: --%s is required", errUsage, name)
 		}
 	}
-	known := strings.Fields(cmd.required + " " + cmd.optional + " query output")
+	known := strings.Fields(cmd.required + " " + cmd.optional + " query output only-show-errors")
 	for name, values := range given {
 		switch {
 		case !slices.Contains(known, name):

@@ -7,11 +7,13 @@ import (
 
 // group is a resource group.
 type group struct {
-	Placements []string
-	Subnets    map[string]netip.Prefix   // by NETWORK/SUBNET
-	Priorities map[string]map[string]int // by security group and rule
-	Sets       map[string]*set
-	Machines   []*machine
+	Placements, Providers []string
+	Addresses             []string // names of public addresses
+	Accounts              map[string]account
+	Subnets               map[string]netip.Prefix   // by NETWORK/SUBNET
+	Priorities            map[string]map[string]int // by security group and rule
+	Sets                  map[string]*set
+	Machines              []*machine
 }
 
 type request struct {
@@ -29,6 +31,7 @@ func createGroup(r request) (any, error) {
 	if r.groups[r.value("name")] == nil {
 		r.groups[r.value("name")] = &group{
 			Subnets: map[string]netip.Prefix{}, Priorities: map[string]map[string]int{}, Sets: map[string]*set{},
+			Accounts: map[string]account{},
 		}
 	}
 	return object{"name": r.value("name")}, nil

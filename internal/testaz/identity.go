@@ -3,14 +3,17 @@ package main
 import (
 	"errors"
 	"slices"
+	"strings"
 )
 
 func assignIdentity(r request) (any, error) {
 	m := r.namedMachine()
+	group, scope := r.value("resource-group"), r.value("scope")
+	account, _ := strings.CutPrefix(scope, accountID(group, ""))
 	switch {
 	case m == nil:
 		return nil, r.missing("name")
-	case r.value("scope") != groupID(r.value("resource-group")):
+	case scope != groupID(group) && r.Accounts[account] == nil:
 		return nil, r.missing("scope")
 	}
 	m.Identity = true

@@ -25,6 +25,7 @@ const imageGiB, maxDiskGiB = 30, 4095
 type model struct {
 	Subnet netip.Prefix
 	Keys   string
+	Spot   bool
 }
 
 type machine struct {
@@ -36,7 +37,7 @@ type machine struct {
 }
 
 func (r request) readModel(size string) (model, error) {
-	m := model{Subnet: r.Subnets[r.value("vnet-name")+"/"+r.value("subnet")]}
+	m := model{Subnet: r.Subnets[r.value("vnet-name")+"/"+r.value("subnet")], Spot: r.value("priority") == "Spot"}
 	switch image := r.value("image"); {
 	case !m.Subnet.IsValid():
 		return m, r.missing("subnet")
@@ -77,7 +78,7 @@ func createMachine(r request) (any, error) {
 		}
 		m = &machine{model: model, Name: r.value("name"), ComputerName: r.value("name"), Address: address.String()}
 		if !r.has("public-ip-address") || r.value("public-ip-address") != "" {
-			m.PublicAddress = fmt.Sprint("203.0.113.", address.As4()[3]) // for examples: RFC 5737
+			m.publish()
 		}
 		r.Machines = append(r.Machines, m)
 	}
@@ -85,6 +86,11 @@ func createMachine(r request) (any, error) {
 		return nil, fmt.Errorf("(PropertyChangeNotAllowed) %s has other keys", m.Name)
 	}
 	return object{"privateIpAddress": m.Address, "publicIpAddress": m.PublicAddress}, nil
+}
+
+// publish gives a machine a public address from the range for examples (RFC 5737).
+func (m *machine) publish() {
+	m.PublicAddress = fmt.Sprint("203.0.113.", netip.MustParseAddr(m.Address).As4()[3])
 }
 
 // visibleMachines returns what 'az vm' sees: all but the instances of Uniform sets. They are sorted
@@ -128,6 +134,19 @@ func listMachines(r request) (any, error) {
 		all = append(all, r.describe(m))
 	}
 	return all, nil
+}
+
+// evictMachine deletes a machine at once, whatever its eviction policy is.
+func evictMachine(r request) (any, error) {
+	m := r.namedMachine()
+	switch {
+	case m == nil:
+		return nil, r.missing("name")
+	case !m.Spot:
+		return nil, fmt.Errorf("(OperationNotAllowed) %s is not a Spot machine", m.Name)
+	}
+	r.Machines = slices.DeleteFunc(r.Machines, func(other *machine) bool { return other == m })
+	return nil, nil
 }
 
 func deallocateMachine(r request) (any, error) {

@@ -94,6 +94,9 @@ func TestRefusals(t *testing.T) {
 		"vmss delete-instances -g GROUP -n pool --instance-ids 0",
 		"vmss delete-instances -g GROUP -n pool --instance-ids",
 		"group delete -n GROUP",
+		"storage account create -g GROUP -n unregistered --location westeurope --sku Standard_LRS",
+		"storage container-rm create -g GROUP --storage-account missing -n pictures",
+		"network nic ip-config update -g GROUP --nic-name vmVMNic -n ipconfigvm --public-ip-address missing",
 	} {
 		if run(".", strings.Fields(line), io.Discard) == nil {
 			t.Errorf("accepted: %s", line)

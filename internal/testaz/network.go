@@ -32,6 +32,24 @@ func updateSubnet(r request) (any, error) {
 	return object{"name": r.value("name")}, nil
 }
 
+func createAddress(r request) (any, error) {
+	r.Addresses = append(r.Addresses, r.value("name"))
+	return nil, nil
+}
+
+func attachAddress(r request) (any, error) {
+	if !slices.Contains(r.Addresses, r.value("public-ip-address")) {
+		return nil, r.missing("public-ip-address")
+	}
+	for _, m := range r.Machines {
+		if m.Set == "" && r.value("nic-name") == m.Name+"VMNic" && r.value("name") == "ipconfig"+m.Name {
+			m.publish()
+			return nil, nil
+		}
+	}
+	return nil, r.missing("nic-name")
+}
+
 func createSecurityGroup(r request) (any, error) {
 	r.Priorities[r.value("name")] = map[string]int{}
 	return object{"NewNSG": object{"name": r.value("name")}}, nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"net/http"
 	"strings"
@@ -200,6 +201,10 @@ func describe(name string, r *http.Response) (info storage.Info, from, to int64,
 		}
 	default:
 		return info, 0, 0, web.Fault(fmt.Sprintf("status %d without the object", r.StatusCode))
+	}
+	// With a hierarchical namespace, Azure answers for a directory as for an empty blob.
+	if info.Size == 0 && (r.Header.Get("X-Ms-Resource-Type") == "directory" || r.Header.Get("X-Ms-Meta-Hdi_isfolder") == "true") {
+		return info, 0, 0, fmt.Errorf("%s is a folder: %w", name, fs.ErrNotExist)
 	}
 	modified, unknown := http.ParseTime(r.Header.Get("Last-Modified"))
 	if unknown == nil {

@@ -160,7 +160,9 @@ var forTests = map[string][]string{
 	"halorun/ranks":                    {"halorun/comm/commtest"},
 	"halorun/launcher":                 {"halorun/launcher/client"},
 	"halorun/launcher/observe/history": {"halorun/launcher/roster"},
-	"halorun/launcher/serve":           {"halorun/comm", "halorun/ranks/find/index/indextest"},
+
+	"halorun/launcher/cloud/s3": {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
+	"halorun/launcher/serve":    {"halorun/comm", "halorun/ranks/find/index/indextest"},
 
 	"halorun/ranks/folder": {"halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
 

@@ -84,7 +84,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/storage/web":            {"halorun/ranks/storage"},
 	"halorun/ranks/storage/web/webtest":    {"halorun/ranks/storage/web"},
 	"halorun/ranks/storage/remote":         {"halorun/ranks/storage", "halorun/ranks/storage/web"},
-	"halorun/ranks/storage/anywhere":       {"halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/remote"},
+	"halorun/ranks/storage/anywhere":       {"halorun/ranks/raster", "halorun/ranks/storage/web", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/remote"},
 	"halorun/launcher/cloud":               {"halorun/launcher/cloud/azure", "halorun/launcher/cloud/s3", "halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
 	"halorun/launcher/cloud/azure":         {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
 	"halorun/launcher/cloud/cloudtest":     {"halorun/ranks/storage/web/webtest"},

@@ -102,3 +102,9 @@ func (p *Picture) Work() int64 {
 	}
 	return work
 }
+
+// PixelsRead returns how many pixels of INPUT a job reads.
+func (p *Picture) PixelsRead() int64 {
+	first := p.stages[0]
+	return int64(first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()) * int64(p.columns.Len())
+}

@@ -102,7 +102,7 @@ func openArgument(c *cli.Context, i int) (job.Input, error) {
 	if st, err := os.Stat(local.Root(name)); name != "-" && err == nil && st.IsDir() {
 		return job.Input{}, &raster.InputError{Name: name, Err: errors.New("is a folder; name a file")}
 	}
-	return job.Open(c.Context, name, os.Stdin)
+	return openPicture(c.Context, storesOf(c), &name)
 }
 
 // shareDigits is the number of decimals of scores and of how sure a guess is, in all formats.

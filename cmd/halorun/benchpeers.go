@@ -42,6 +42,9 @@ func benchPeers(c *cli.Context) error {
 	if c.NArg() < 2 {
 		return usage("%s is missing: halorun bench peers [flags] INPUT OP [OP...]", []string{"INPUT", "OP"}[c.NArg()])
 	}
+	if err := onlyLocal("INPUT", c.Args().First()); err != nil {
+		return err
+	}
 	p := measure.PeersConfig{Input: c.Args().First(), Ops: c.Args().Tail(), Ranks: c.Int("ranks"), Repeat: c.Int("repeat"), Timeout: c.Duration("timeout"),
 		Dir: c.String("dir"), Version: version.Build()}
 	if _, err := kernels.Parse(p.Ops); err != nil {

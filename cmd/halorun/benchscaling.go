@@ -177,6 +177,9 @@ func usableCores() int { return min(cores(), runtime.GOMAXPROCS(0)) }
 
 // scalingInput returns an error unless INPUT is a single picture that can be read repeatedly.
 func scalingInput(p *scaling.Plan) error {
+	if err := onlyLocal("INPUT", p.Input); err != nil {
+		return err
+	}
 	size, ok, err := measure.ParseSynthetic(p.Input)
 	if err != nil {
 		return usageError{err}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,19 +13,21 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/readable"
-	"halorun/launcher/job"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 func infoCommand() *cli.Command {
 	return &cli.Command{
 		Name: "info", Usage: "describe pictures by their headers, or measure their samples", ArgsUsage: "FILE...",
 		Description: "Prints format, size, sample type, bands, pages, levels, blocks, compression, pixel size and georeferencing, " +
-			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin.\n\n" +
+			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
+			"FILE may be an address: az://, s3://, http:// or https://.\n\n" +
 			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. The flags after it work as with 'halorun run'.",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"},
 			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
+			loginFlag(),
 		}, statsFlags()...),
 		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
@@ -57,13 +58,17 @@ func describeFiles(c *cli.Context) (failure error) {
 	}
 	defer stop()
 	var all []describedFile
+	stores := storesOf(c)
 	for _, name := range c.Args().Slice() {
+		if storage.IsWeb(name) { // URLs may differ only in their queries
+			stores = storesOf(c)
+		}
+		f, err := openPicture(c.Context, stores, &name)
 		d := describedFile{File: name}
-		f, err := job.Open(c.Context, name, os.Stdin)
 		if err == nil {
 			d.Description, err = f.Describe(c.Context)
 			if err == nil && surveyor != nil {
-				d.Stats, err = surveyor.measure(name, f.File, d.Description)
+				d.Stats, err = surveyor.measure(stores, name, f.File, d.Description)
 			}
 			f.Close()
 		}
@@ -93,7 +98,7 @@ func (d describedFile) print(w io.Writer) {
 		fmt.Fprintf(w, "  %-15s %s\n", name, oneLine(cmp.Or(strings.Join(parts, ", "), "none")))
 	}
 	fmt.Fprintln(w, oneLine(d.File))
-	line("format", raster.Named(d.Format).Title, d.Kind, readable.Bytes(float64(d.Bytes)))
+	line("format", raster.Named(d.Format).Title, d.Kind, when(d.MoreBytes, "at least ")+readable.Bytes(float64(d.Bytes)))
 	line("size", fmt.Sprintf("%d × %d", d.Width, d.Height), when(d.Orientation > 1, fmt.Sprint("after orientation ", d.Orientation)))
 	line("sample type", d.Type)
 	line("bands", strconv.Itoa(d.Bands), when(d.Alpha, "with alpha"), when(d.Palette, "with a palette"), when(d.Planar, "in separate planes"))

@@ -48,6 +48,9 @@ func labelPictures(c *cli.Context) error {
 		return err
 	}
 	defer x.Close()
+	if err := onlyLocal("LABELS", c.Args().Get(1)); err != nil {
+		return err
+	}
 	in, err := openArgument(c, 1)
 	f, name := in.File, in.Name
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/kernels/stats"
+	"halorun/launcher/cloud"
 	"halorun/launcher/job"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage/local"
@@ -67,11 +68,13 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	return s, stop, nil
 }
 
-// measure returns the statistics of the open file f, which has the given name and description.
-func (s *surveyor) measure(name string, f *os.File, d *raster.Description) ([]bandStats, error) {
+// measure returns the statistics of the open file f, which has the given name and description. f is nil
+// at an address.
+func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *raster.Description) ([]bandStats, error) {
 	o := s.runOptions
 	o.ID, o.Input = job.NewID(), name
-	if st, err := os.Stat(local.Root(name)); err != nil || name == "-" || !st.Mode().IsRegular() { // a stream can be read only once
+	o.Store, o.Admit = stores.Store, stores.Admit
+	if st, err := os.Stat(local.Root(name)); f != nil && (err != nil || name == "-" || !st.Mode().IsRegular()) { // a stream can be read only once
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return nil, err
 		}

@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
 	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/secret"
 	"halorun/launcher/cloud"
+	"halorun/launcher/job"
+	"halorun/ranks/storage"
 )
 
 func loginFlag() cli.Flag {
@@ -34,4 +38,20 @@ func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 		}
 	}
 	return mistake
+}
+
+// openPicture opens the picture that an argument names, and takes the secrets out of that name.
+func openPicture(ctx context.Context, stores *cloud.Access, name *string) (_ job.Input, err error) {
+	if *name, err = stores.Admit(*name); err != nil {
+		return job.Input{}, usageError{err}
+	}
+	return job.Open(ctx, stores.Store, *name, os.Stdin)
+}
+
+// onlyLocal returns an error if an argument is an address.
+func onlyLocal(argument, name string) error {
+	if storage.IsAddress(name) {
+		return usage("%s %s: this command takes only local files; download it first", argument, secret.HideName(storage.Public(name)))
+	}
+	return nil
 }

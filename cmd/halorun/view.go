@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"os/signal"
 	"runtime/debug"
 	"slices"
@@ -14,7 +13,6 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/scratch"
-	"halorun/launcher/job"
 	"halorun/launcher/observe/monitor"
 	"halorun/launcher/serve"
 	"halorun/launcher/serve/tiles"
@@ -27,7 +25,7 @@ func viewCommand() *cli.Command {
 	asInRun := []string{"geometry", "project", "strict", "profile", "max-pixels"}
 	return &cli.Command{
 		Name: "view", Usage: "pan and zoom a picture of any size in a browser", ArgsUsage: "FILE",
-		Description: "Prints an address on this machine, and shows FILE there until ^C. FILE is any picture that 'halorun run' reads; - is stdin. " +
+		Description: "Prints an address on this machine, and shows FILE there until ^C. FILE is any picture that 'halorun run' reads, also at an address; - is stdin. " +
 			"A pyramid appears at once. Another large picture is first read for an overview, which takes temporary files.\n\n" +
 			"The page offers a choice of plane, bands and range; --page, --bands and --scale choose the first view.",
 		Flags: slices.Concat([]cli.Flag{
@@ -41,6 +39,7 @@ func viewCommand() *cli.Command {
 		}, clientFlags(), []cli.Flag{
 			cmdline.Matching(&cli.StringFlag{Name: "memory", Value: "512MiB", Usage: "use about `SIZE` of memory for decoding and for decoded blocks"}, sizeForm, sizePattern),
 			cmdline.Matching(&cli.StringFlag{Name: "scratch-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "put overviews into `DIR`"}, absolute, `^/`),
+			loginFlag(),
 			&cli.BoolFlag{Name: "quiet", Usage: "print only the address and errors"},
 		}),
 		OnUsageError: onUsageError,
@@ -95,7 +94,8 @@ func viewFile(c *cli.Context) error {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends this process at once
 	var picture *tiles.Picture
-	in, err := job.Open(ctx, c.Args().First(), os.Stdin)
+	name := c.Args().First()
+	in, err := openPicture(ctx, storesOf(c), &name)
 	if err == nil {
 		defer in.Close()
 		shown.File, shown.Name = in.Picture(ctx).Object, in.Name

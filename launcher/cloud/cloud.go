@@ -32,11 +32,13 @@ func New(login string, getenv func(string) string) *Access {
 		"az": sync.OnceValues(func() (remote.Service, error) { return azure.New(client, login, getenv) }),
 		"s3": sync.OnceValues(func() (remote.Service, error) { return s3.New(client, login, getenv) }),
 	}
-	return &Access{anywhere.Store{Remote: remote.New(client, func(_ context.Context, address string) (remote.Service, error) {
+	a := &Access{anywhere.Store{Remote: remote.New(client, func(_ context.Context, address string) (remote.Service, error) {
 		secret.Guard()
 		if service := services[storage.Scheme(address)]; service != nil {
 			return service()
 		}
 		return urls, nil
 	})}, urls}
+	a.Remote.Admit = a.Admit
+	return a
 }

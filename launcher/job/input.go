@@ -15,6 +15,7 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 	"halorun/ranks/storage/local"
 )
 
@@ -51,21 +52,37 @@ func (in *inherited) close() {
 	}
 }
 
-// Input is an open file or the copy of a stream. For a Zarr folder it is the root file.
+// Input is an open file, the copy of a stream, or an object at an address. For a Zarr folder it is the root file.
 type Input struct {
-	*os.File
-	Name string // for messages
-	path string // "" for a stream, which has no folder
+	File  *os.File // nil at an address
+	Name  string   // for messages
+	path  string   // "" for a stream, which has no folder
+	store anywhere.Store
+	far   storage.Object // if File is nil
+}
+
+// Close closes the Input.
+func (in Input) Close() error {
+	if in.far != nil {
+		return in.far.Close()
+	}
+	return in.File.Close()
 }
 
 // Picture returns the file as one that may refer to others. Closing one closes the other.
 func (in Input) Picture(ctx context.Context) storage.File {
-	f := local.Read(ctx, in.File)
+	f := storage.File{Context: ctx, Object: in.far}
+	if in.far == nil {
+		f = local.Read(ctx, in.File)
+	}
 	if in.path != "" {
-		f.Object = storage.Linked(f.Object, local.Store{}, in.path)
+		f.Object = storage.Linked(f.Object, in.store, in.path)
 	}
 	return f
 }
+
+// mostListed is how many objects are listed for a Description.
+const mostListed = 20_000
 
 // Describe is raster.Describe with the bytes of all files of the picture.
 func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
@@ -73,17 +90,37 @@ func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
 	if err != nil || !raster.Named(d.Format).Links() {
 		return d, err
 	}
-	set, err := links.Survey(ctx, local.Store{}, in.path)
+	var from storage.Store = in.store
+	if in.far != nil {
+		from = &pinned{in.store, in.path, in.far}
+	}
+	set, err := links.Glance(ctx, from, in.path)
+	if err == nil {
+		set, err = set.Extend(ctx, from, mostListed)
+	}
 	if err != nil {
 		return nil, &raster.InputError{Name: in.Name, Err: err}
 	} else if set != nil {
-		d.Bytes = set.Bytes
+		d.Bytes, d.MoreBytes = set.Bytes, set.Partial
 	}
 	return d, nil
 }
 
-// Open opens a file or a stream for random access, as a job opens INPUT.
-func Open(ctx context.Context, name string, stdin *os.File) (Input, error) {
+// Open opens a file, a stream or an admitted address for random access, as a job opens INPUT.
+func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File) (Input, error) {
+	if store.IsRemote(name) {
+		root, err := store.Root(ctx, name)
+		var far storage.Object
+		if _, key := storage.Split(root); err == nil && strings.HasSuffix("/"+key, "/") && !storage.IsWeb(root) {
+			err = errors.New("is a folder, not a picture")
+		} else if err == nil {
+			far, err = store.Open(ctx, root)
+		}
+		if err != nil {
+			return Input{}, &raster.InputError{Name: name, Err: err}
+		}
+		return Input{Name: name, path: root, store: store, far: far}, nil
+	}
 	var in inherited
 	defer in.close()
 	file, err := in.input(ctx, name, stdin)
@@ -91,7 +128,7 @@ func Open(ctx context.Context, name string, stdin *os.File) (Input, error) {
 		err = in.open(file)
 	}
 	in.owned = slices.DeleteFunc(in.owned, func(f *os.File) bool { return f == in.source })
-	return Input{in.source, file.Name, file.Path}, err
+	return Input{File: in.source, Name: file.Name, path: file.Path, store: store}, err
 }
 
 // ownFile reports whether a path may name an open file of this process, such as /dev/stdin.

@@ -54,7 +54,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	p.job.Output.Name = r.Output
 	in := p.source(ctx)
 	if input := &p.job.Input; input.FD == 0 {
-		if input.Links, err = r.survey(ctx, input.Store, input.Path); err != nil {
+		if input.Links, err = r.glance(ctx, input.Store, input.Path); err != nil {
 			return p, cmp.Or(context.Cause(ctx), err)
 		}
 		if input.Links != nil {
@@ -84,6 +84,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	if err := p.job.FitMemory(p.Picture, n); err != nil {
 		return p, &OptionError{Err: err}
+	}
+	width, height := p.Input.FullSize()
+	if p.job.Input.Links, err = r.pin(ctx, p.job.Input.Links, p.PixelsRead(), int64(width)*int64(height)); err != nil {
+		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
 	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)

@@ -1,10 +1,12 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,20 +22,54 @@ import (
 
 // survey describes the files of INPUT, which has the given root file. The Set is nil for a picture of one file.
 func (r *run) survey(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
-	set, err := links.Survey(ctx, from, root)
+	set, err := r.glance(ctx, from, root)
+	if err != nil {
+		return nil, err
+	}
+	return r.pin(ctx, set, math.MaxInt64, 0)
+}
+
+// glance is survey without the files at addresses, which it leaves to pin.
+func (r *run) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
+	set, err := links.Glance(ctx, from, root)
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
 	if set != nil && r.Output != "-" {
-		if name := replaced(ctx, set, r.Output); name != "" {
+		if name := r.replaced(ctx, set); name != "" {
 			return nil, mistake("", "OUTPUT %s would replace %s, which is a file of INPUT %s; name another OUTPUT", r.Output, name, r.Input)
 		}
 	}
 	return set, nil
 }
 
-// replaced returns a file of a picture that is output or lies in it, or "" if there is none.
-func replaced(ctx context.Context, set *links.Set, output string) string {
+// pin adds the files at addresses to a Set, unless listing them would take longer than the job. A job reads so many
+// pixels, and the picture has so many.
+func (r *run) pin(ctx context.Context, set *links.Set, read, whole int64) (*links.Set, error) {
+	const least, pixelsPerFile, forMuch = 2000, 1024, 100_000
+	most := least + read/pixelsPerFile
+	if read >= whole/4 {
+		most = max(most, forMuch)
+	}
+	set, err := set.Extend(ctx, r.Store, int(min(most, math.MaxInt32)))
+	if err != nil {
+		return nil, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
+	}
+	return set, nil
+}
+
+// replaced returns a file of a picture that is OUTPUT or lies in it, or "" if there is none.
+func (r *run) replaced(ctx context.Context, set *links.Set) string {
+	output := r.Output
+	if r.Store.IsRemote(output) {
+		folder := ""
+		if format := raster.ByExtension(output); format.Name == "dzi" {
+			folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files/"
+		} else if r.FolderFormat() != "" {
+			folder = storage.Join(output, "")
+		}
+		return set.Names(ctx, r.Store, output, folder)
+	}
 	out, err := os.Stat(output)
 	if err != nil {
 		return ""
@@ -46,7 +82,7 @@ func replaced(ctx context.Context, set *links.Set, output string) string {
 		folder = ""
 	}
 	last := ""
-	for f, err := range set.All(ctx, local.Store{}) {
+	for f, err := range set.Local(ctx, r.Store) {
 		if err != nil {
 			break // Set.Check reports it before the commit
 		}
@@ -70,13 +106,13 @@ func realPath(path string) string {
 
 // recordLinks adds the files of INPUT to the description of a new job.
 func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (err error) {
-	k.job.Links = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum, Dir: set.Dir}
+	k.job.Links = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum, Dir: set.Dir, Began: set.Began}
 	k.change = func(old *jobs.Job) error {
-		there := &links.Set{Root: set.Root, Dir: old.Links.Dir, Sum: old.Links.Sum}
-		if there.Dir != set.Dir && there.Check(ctx, local.Store{}) == nil {
+		there := &links.Set{Root: set.Root, Dir: old.Links.Dir, Sum: old.Links.Sum, Partial: set.Partial}
+		if there.Dir != set.Dir && there.Check(ctx, r.Store) == nil {
 			return &raster.InputError{Name: r.Input, Err: fmt.Errorf("it names files relative to the working directory; resume job %s in %s", old.ID, there.Dir)}
 		}
-		return k.inputChanged(old, set.Change(ctx, local.Store{}, old.Links.Files, old.Links.ModTime))
+		return k.inputChanged(old, set.Change(ctx, r.Store, old.Links.Files, old.Links.ModTime))
 	}
 	if k.job.Full, err = r.linksSum(ctx, set); err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}
@@ -85,13 +121,13 @@ func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (er
 }
 
 // linksSum is fullSum for a picture of many files. It reads them only on request, since each rank shall open
-// only its own.
+// only its own. Files at addresses have their ETags.
 func (r *run) linksSum(ctx context.Context, set *links.Set) (string, error) {
 	if !r.Checkpoint.Full {
 		return "", nil
 	}
 	h, buffer := xxh3.New128(), make([]byte, 256<<10)
-	for info, err := range set.All(ctx, local.Store{}) {
+	for info, err := range set.Local(ctx, r.Store) {
 		if err != nil {
 			return "", err
 		}

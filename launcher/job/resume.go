@@ -54,6 +54,9 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if err := r.initRecord(k); err != nil {
 		return nil, err
 	}
+	if set := p.job.Input.Links; set != nil && k.job.Links.Began > 0 {
+		set.Began = k.job.Links.Began // of the first attempt
+	}
 	// A new job may end too soon to need a record, so it gets its lock later.
 	if k.found || r.Checkpoint.Mode != ranks.CheckpointAuto {
 		err = k.lock()

@@ -69,6 +69,7 @@ type Links struct {
 	ModTime int64  `json:"mod_time"`
 	Sum     string `json:"sum"`
 	Dir     string `json:"dir"` // the working directory, in which names in a VRT may begin
+	Began   int64  `json:"began,omitempty"`
 }
 
 // SetOpen stores the operations in the form of kernels.Chain.Open.

@@ -52,7 +52,7 @@ type reply struct {
 func (s *Set) Answer(ctx context.Context, from storage.Store, asked []byte) (parts [][]byte) {
 	var q question
 	var replies []reply
-	files := confined{s, from}
+	files := confined{pinned{s, from}}
 	switch err := json.Unmarshal(asked, &q); {
 	case err != nil || len(q.Open) > batchFiles || q.At < 0 || q.Bytes < 0 || q.Bytes > batchBytes:
 		replies = append(replies, reply{Error: "invalid request for a file"})

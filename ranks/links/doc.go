@@ -10,5 +10,8 @@
 // A missing chunk of a Zarr stands for its fill value. So a host never concludes that a file is missing,
 // unless it has proved that it sees all of the head's files.
 //
+// Every host reads files at addresses itself. Listings pin them by their ETags. Where that would take longer than the
+// job, or on the web, the Set stays Partial, and modification times take their place.
+//
 // The format says which files a picture can refer to (raster.Scope). No others are opened or passed on.
 package links

@@ -51,7 +51,7 @@ func (r root) Close() error {
 	return r.Object.Close()
 }
 
-// fetcher opens the head's files.
+// fetcher opens the head's files. It opens addresses itself.
 type fetcher struct {
 	Head
 	ctx context.Context
@@ -66,6 +66,9 @@ type fetcher struct {
 }
 
 func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error) {
+	if storage.IsAddress(name) {
+		return pinned{f.set, f.own}.Open(ctx, name)
+	}
 	r, err := f.describe(ctx, name)
 	switch {
 	case err != nil:

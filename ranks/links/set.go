@@ -2,20 +2,16 @@ package links
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
-	"os"
 	"path"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
-	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 )
 
@@ -27,108 +23,22 @@ type Set struct {
 	Bytes   int64  `json:"bytes"`
 	ModTime int64  `json:"mod_time"` // the latest, in nanoseconds
 	Tiles   bool   `json:"tiles"`    // the names of files tell their places in a grid
-	// Sum is a checksum of names, sizes and modification times. Exact also covers what no copy shares with
-	// its original.
+	// Sum is a checksum of names, sizes and modification times, or ETags at addresses. Exact is about the local
+	// files, and also covers what no copy shares with its original.
 	Sum   string `json:"sum"`
 	Exact string `json:"exact"`
 	// Devices is a checksum of the files' devices, which is valid only within Boot.
 	Boot    string `json:"boot"`
 	Devices uint64 `json:"devices"`
 
-	mu    sync.Mutex
-	scope *raster.Scope // with whole names, sorted; nil until it is needed
-}
+	// Partial says that Sum covers no address but the root's, and that Bytes is too few. Instead, an object that was
+	// modified after Began, in nanoseconds, counts as changed when it is opened.
+	Partial bool  `json:"partial,omitempty"`
+	Began   int64 `json:"began,omitempty"`
 
-// Survey describes the picture with the given root file. It opens only that file. The Set is nil if the
-// picture's format refers to no others.
-func Survey(ctx context.Context, from storage.Store, root string) (*Set, error) {
-	s := &Set{Root: root}
-	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
-	if scope, err := s.scopeIn(ctx, from); scope == nil {
-		return nil, err
-	}
-	return s.again(ctx, from)
-}
-
-// scopeIn returns the picture's scope, or nil if it has none.
-func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*raster.Scope, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.scope != nil {
-		return s.scope, nil
-	}
-	o, err := from.Open(ctx, s.Root)
-	if err != nil {
-		return nil, err
-	}
-	defer o.Close()
-	scope, err := raster.ScopeOf(storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, from, s.Root)})
-	if scope == nil && err == nil && s.Files > 0 {
-		err = ErrChanged
-	}
-	if scope == nil || err != nil {
-		return nil, err
-	}
-	for i, name := range scope.Names {
-		scope.Names[i] = storage.Beside(s.Root, name)
-	}
-	scope.Names = slices.Compact(slices.Sorted(slices.Values(append(scope.Names, s.Root))))
-	scope.Folder = storage.Beside(s.Root, scope.Folder)
-	s.scope = scope
-	return scope, nil
-}
-
-// All yields the files that exist now, always in the same order.
-func (s *Set) All(ctx context.Context, from storage.Store) iter.Seq2[storage.Info, error] {
-	return func(yield func(storage.Info, error) bool) {
-		scope, err := s.scopeIn(ctx, from)
-		finder, ok := from.(storage.Finder)
-		if err == nil && !ok {
-			err = errors.New("this store cannot hold pictures of many files")
-		}
-		if err != nil {
-			yield(storage.Info{}, err)
-			return
-		}
-		for _, name := range scope.Names {
-			// Reading reports a source that is unavailable, if the job needs it.
-			if info, err := finder.Describe(ctx, name); err == nil && !yield(info, nil) {
-				return
-			} else if ctx.Err() != nil {
-				yield(storage.Info{}, context.Cause(ctx))
-				return
-			}
-		}
-		if scope.Takes == nil {
-			return
-		}
-		for info, err := range finder.Find(ctx, scope.Folder, scope.Takes) {
-			if info.Name != s.Root && !yield(info, err) {
-				return
-			}
-		}
-	}
-}
-
-// again describes the files as they are now.
-func (s *Set) again(ctx context.Context, from storage.Store) (*Set, error) {
-	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir}, sha256.New(), sha256.New()
-	folder, _ := path.Split(s.Root)
-	var b []byte
-	for f, err := range s.All(ctx, from) {
-		if err != nil {
-			return nil, err
-		}
-		now.Files, now.Bytes, now.ModTime = now.Files+1, now.Bytes+f.Size, max(now.ModTime, f.ModTime)
-		now.Boot, now.Devices = f.Boot, now.Devices*1000003+f.Device
-		b = append(append(b[:0], strings.TrimPrefix(f.Name, folder)...), 0)
-		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(f.Size)), uint64(f.ModTime))
-		sum.Write(b)
-		exact.Write(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Inode), uint64(f.ChangeTime)))
-	}
-	now.Sum, now.Exact = hex.EncodeToString(sum.Sum(nil)[:16]), hex.EncodeToString(exact.Sum(nil)[:16])
-	now.scope, now.Tiles = s.scope, s.scope.Takes != nil
-	return now, nil
+	mu       sync.Mutex
+	scope    *scope      // nil until it is needed
+	timeless atomic.Bool // the server's modification times say nothing
 }
 
 // ErrChanged means that a picture has changed since the job began.
@@ -139,16 +49,17 @@ func (s *Set) Check(ctx context.Context, from storage.Store) error {
 	if s == nil {
 		return nil
 	}
-	now, err := s.again(ctx, from)
+	now, err := s.summarise(s.summed(ctx, from))
 	if err != nil || now.Sum == s.Sum {
 		return err
 	}
+	now.Partial = s.Partial
 	return fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)
 }
 
 // Change says how the files differ from an earlier Set with the given Files and ModTime.
 func (s *Set) Change(ctx context.Context, from storage.Store, files int, modTime int64) string {
-	for f, err := range s.All(ctx, from) {
+	for f, err := range s.summed(ctx, from) {
 		if err == nil && f.ModTime > modTime {
 			return fmt.Sprintf("its file %s is new or was modified", f.Name)
 		}
@@ -163,13 +74,17 @@ func (s *Set) Change(ctx context.Context, from storage.Store, files int, modTime
 var verdicts sync.Map
 
 // IsHere reports whether a store has the very files that were surveyed, and no others. It opens none but the
-// root file. Copies do not count, since their content may differ; Fetch compares them one by one.
+// root file. Copies do not count, since their content may differ; Fetch compares them one by one. An address is the
+// same for all hosts.
 func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
+	if storage.IsAddress(s.Root) {
+		return true
+	}
 	key := [3]any{from, s.Root, s.Exact}
 	if same, ok := verdicts.Load(key); ok {
 		return same.(bool)
 	}
-	now, err := s.again(ctx, from)
+	now, err := s.summarise(s.Local(ctx, from))
 	same := err == nil && now.Exact == s.Exact && (now.Boot != s.Boot || now.Devices == s.Devices)
 	if err == nil {
 		verdicts.Store(key, same)
@@ -179,30 +94,89 @@ func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 
 // Open opens the root file as a storage.Linker.
 func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error) {
-	files := confined{s, from}
-	o, err := files.Open(ctx, s.Root)
+	o, err := from.Open(ctx, s.Root)
 	if err != nil {
 		return storage.File{}, err
 	}
-	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, files, s.Root)}, nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.scope == nil {
+		if _, err := s.readScope(ctx, from, o); err != nil {
+			o.Close()
+			return storage.File{}, err
+		}
+	}
+	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, confined{pinned{s, from}}, s.Root)}, nil
 }
 
-// confined opens only the files of a picture.
-type confined struct {
+// Names returns a name of the picture that is the given one, or lies in the given folder, or "" if there is none.
+// It sends no request, so it is for addresses, which have no other names. folder is "" or ends with a slash.
+func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string) string {
+	scope, err := s.scopeIn(ctx, from)
+	if err != nil {
+		return ""
+	} else if within(scope, name) {
+		return name
+	}
+	for _, own := range append(slices.Clip(scope.Names), scope.Folder) {
+		if folder != "" && strings.HasPrefix(own, folder) {
+			return own
+		}
+	}
+	return ""
+}
+
+// pinned opens files, but not those at addresses that are too new for a Partial Set.
+type pinned struct {
 	set   *Set
 	store storage.Store
 }
 
+func (p pinned) Open(ctx context.Context, name string) (storage.Object, error) {
+	o, err := p.store.Open(ctx, name)
+	return p.check(ctx, name, o, err)
+}
+
+func (p pinned) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
+	o, err := storage.Load(ctx, p.store, name, most)
+	return p.check(ctx, name, o, err)
+}
+
+// clockSlack is how far the clock of a store may be ahead of the launcher's.
+const clockSlack = 2 * time.Second
+
+func (p pinned) check(ctx context.Context, name string, o storage.Object, err error) (storage.Object, error) {
+	s := p.set
+	if err != nil || !s.Partial || isPath(name) || s.timeless.Load() {
+		return o, err
+	}
+	limit := max(s.Began, s.ModTime) + int64(clockSlack)
+	if info, err := o.Stat(ctx); err != nil || info.ModTime <= limit {
+		return o, nil
+	}
+	if storage.IsWeb(name) { // some servers say that each file was modified just now, and then the root was, too
+		finder, ok := p.store.(storage.Finder)
+		if !ok || storage.Origin(name) != storage.Origin(s.Root) {
+			return o, nil
+		}
+		if root, err := finder.Describe(ctx, s.Root); err == nil && root.ModTime > s.ModTime {
+			s.timeless.Store(true) // Check notices if it is another root
+			return o, nil
+		}
+	}
+	o.Close()
+	return nil, ErrChanged
+}
+
+// confined opens only the files of a picture.
+type confined struct{ pinned }
+
 func (c confined) Open(ctx context.Context, name string) (storage.Object, error) {
-	scope, err := c.set.scopeIn(ctx, c.store)
-	if err != nil {
+	if err := c.allow(ctx, name); err != nil {
 		return nil, err
 	}
-	if !within(scope, name) {
-		return nil, fmt.Errorf("%s cannot be a file of this picture", name)
-	}
-	o, err := c.store.Open(ctx, name)
-	if finder, ok := c.store.(storage.Finder); ok && errors.Is(err, fs.ErrNotExist) && name != c.set.Root {
+	o, err := c.pinned.Open(ctx, name)
+	if finder, ok := c.store.(storage.Finder); ok && errors.Is(err, fs.ErrNotExist) && name != c.set.Root && isPath(name) {
 		// Without this, a host that has lost its mount would take all chunks for empty.
 		if _, err := finder.Describe(ctx, c.set.Root); err != nil && ctx.Err() == nil {
 			return nil, fmt.Errorf("%s has disappeared: %w", c.set.Root, ErrChanged)
@@ -211,8 +185,23 @@ func (c confined) Open(ctx context.Context, name string) (storage.Object, error)
 	return o, err
 }
 
+func (c confined) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
+	if err := c.allow(ctx, name); err != nil {
+		return nil, err
+	}
+	return c.pinned.Load(ctx, name, most)
+}
+
+func (c confined) allow(ctx context.Context, name string) error {
+	scope, err := c.set.scopeIn(ctx, c.store)
+	if err == nil && !within(scope, name) {
+		err = fmt.Errorf("%s cannot be a file of this picture", name)
+	}
+	return err
+}
+
 // within reports whether Set.All would yield a file with the given name.
-func within(scope *raster.Scope, name string) bool {
+func within(scope *scope, name string) bool {
 	if _, listed := slices.BinarySearch(scope.Names, name); listed {
 		return true
 	}

@@ -17,6 +17,8 @@ type Description struct {
 	Format string `json:"format"`
 	Kind   string `json:"kind,omitempty"` // such as Aperio or COG
 	Bytes  int64  `json:"bytes"`
+	// MoreBytes says that Bytes leaves out files at addresses, which are too many or cannot be listed.
+	MoreBytes bool `json:"more_bytes,omitempty"`
 	Level
 	Samples
 	Pages          int                      `json:"pages"`

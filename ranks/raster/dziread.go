@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -56,6 +57,9 @@ func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
 func tileFolder(dzi storage.File) (string, error) {
 	info, err := dzi.Stat()
 	name := path.Base(info.Name)
+	if plain, err := url.PathUnescape(name); err == nil && storage.IsWeb(info.Name) {
+		name = plain
+	}
 	return strings.TrimSuffix(name, path.Ext(name)) + "_files/", err
 }
 

@@ -20,9 +20,23 @@ func (o Options) link(name string) (storage.File, error) {
 	return storage.File{Context: o.file.Context, Object: linked}, err
 }
 
+// expect is storage.Linker.Expect.
+func (o Options) expect(e storage.Expected) bool {
+	l, ok := o.file.Object.(storage.Linker)
+	return ok && l.Expect(o.file.Context, e)
+}
+
+// name returns the path or address of the picture's file.
+func (o Options) name() string {
+	info, _ := o.file.Stat() // the format was recognised, so this has worked
+	return info.Name
+}
+
 // Scope has all files to which a picture can refer, by their names for storage.Linker. They need not exist.
 type Scope struct {
-	Names []string
+	Names    []string
+	URLs     []string        // as the files have them, with their secrets; see storage.Admit
+	Confined map[string]bool // those of Names that a file on the web has given; see storage.WithinOrigin
 	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
 	Folder string
 	Takes  func(name string, folder bool) bool

@@ -2,9 +2,11 @@ package raster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"image/color"
 	"io"
+	"io/fs"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -28,6 +30,9 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	d, err := vrt.Parse(src, src.Size())
 	if err != nil {
 		return nil, err
+	}
+	if storage.IsWeb(o.name()) {
+		o.file.Context = storage.WithinOrigin(o.file.Context)
 	}
 	h := &header{orientation: 1, compression: "of its sources"}
 	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
@@ -74,7 +79,7 @@ func unlikeGDAL(d *vrt.Dataset) (notices []string) {
 
 // vrtScope lists the sources, and those of the VRTs among them.
 func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
-	scope := new(Scope)
+	scope := &Scope{Confined: map[string]bool{}}
 	return scope, scope.addVRT(o, src, "", 0, map[string]bool{})
 }
 
@@ -88,36 +93,75 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 	if err != nil {
 		return err
 	}
+	outermost := o.name()
+	onWeb := storage.IsWeb(outermost) || storage.IsWeb(name)
+	if onWeb {
+		o.file.Context = storage.WithinOrigin(o.file.Context)
+	}
+	var inner []*vrt.File
+	whole := map[*vrt.File]string{}
 	for _, l := range d.Layers {
 		linked, err := o.sourceName(l.File)
-		if err != nil {
-			return err
+		if err == nil {
+			linked, err = storage.Resolve(name, linked)
 		}
-		linked = storage.Beside(name, linked)
-		if s.Names = append(s.Names, linked); d.Reduction(l) > 0 {
+		if err == nil {
+			_, err = storage.Resolve(outermost, linked)
+		}
+		if err != nil {
+			return blame(l.File, err)
+		}
+		if storage.IsWeb(l.File.Name) {
+			s.URLs = append(s.URLs, linked)
+		}
+		first := len(s.Names)
+		if s.Names = append(s.Names, plainName(l.File, linked)); d.Reduction(l) > 0 && l.File.Secret == "" {
 			s.Names = append(s.Names, linked+levelsEnding)
 		}
-		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) {
+		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) && l.File.Secret == "" {
 			s.Names = append(s.Names, linked+maskEnding)
+		}
+		for i := first; onWeb && i < len(s.Names); i++ {
+			s.Confined[s.Names[i]] = true
 		}
 		if len(s.Names) > mostNames {
 			return fmt.Errorf("the VRT refers to more than %d files", mostNames)
-		} else if listed[linked] || ByExtension(linked).Name != "vrt" {
+		} else if ByExtension(l.File.Name).Name == "vrt" && whole[l.File] == "" {
+			inner, whole[l.File] = append(inner, l.File), linked
+		}
+	}
+	expected := 0
+	for _, file := range inner {
+		for expected < len(inner) && o.expect(storage.Expected{Name: whole[inner[expected]]}) {
+			expected++
+		}
+		linked := whole[file]
+		if listed[linked] {
 			continue
 		}
 		f, err := o.link(linked)
-		if err != nil {
+		if storage.IsAddress(linked) && err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return blame(file, err) // all processes must find the same scope
+		} else if err != nil {
 			continue // reading reports it, if the job needs the source
 		}
-		if inner, unknown := recognise(f, Options{}); unknown == nil && inner.Name == "vrt" {
-			err = s.addVRT(o, inner.src, linked, depth+1, listed)
+		if known, unknown := recognise(f, Options{}); unknown == nil && known.Name == "vrt" {
+			err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
 		}
 		if f.Close(); err != nil {
-			return blame(l.File, err)
+			return blame(file, err)
 		}
 		listed[linked] = true
 	}
 	return nil
+}
+
+// plainName returns the name under which a source is linked, without secrets.
+func plainName(f *vrt.File, linked string) string {
+	if f.Secret != "" {
+		return f.Name
+	}
+	return linked
 }
 
 // describeVRT sets the layout and the metadata, which are those of the TIFF that GDAL would make.

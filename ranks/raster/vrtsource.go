@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ const (
 // sourceName returns the name of a VRT's file for Options.link.
 func (o Options) sourceName(f *vrt.File) (string, error) {
 	if f.BesideVRT {
-		return f.Name, nil
+		return cmp.Or(f.Secret, f.Name), nil
 	}
 	return storage.Absolute(o.file.Object, f.Name)
 }
@@ -95,8 +96,13 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 	if err != nil {
 		return nil, err
 	}
+	if ending != "" && s.Secret != "" { // as in GDAL, since a signature may be valid for one file only
+		return nil, fs.ErrNotExist
+	}
 	f, err := outer.link(name + ending)
-	if err != nil {
+	if ending != "" && errors.Is(err, fs.ErrPermission) && (storage.IsWeb(name) || storage.IsWeb(outer.name())) {
+		return nil, fs.ErrNotExist // some servers hide what is missing
+	} else if err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"os"
 	"path"
+	"strings"
 )
 
 // Linker is an Object that may refer to others, as a VRT does to its sources, and the metadata of a Zarr to
@@ -12,6 +13,8 @@ import (
 type Linker interface {
 	// Link opens an object. Its name is absolute, or relative to the folder of this one. It is a Linker, too.
 	Link(ctx context.Context, name string) (Object, error)
+	// Expect says that an object will be linked soon. It never waits, and reports whether there was room for it.
+	Expect(ctx context.Context, e Expected) bool
 }
 
 // Opener is the part of a Store that a Linker needs.
@@ -41,10 +44,14 @@ func Linked(o Object, s Opener, name string) Object { return LinkedIn("", o, s, 
 
 // LinkedIn is Linked for a job that began in the given working directory.
 func LinkedIn(dir string, o Object, s Opener, name string) Object {
-	if m, ok := o.(Mapper); ok {
-		return mappedLinked{linked{o, s, name, dir}, m}
+	return linked{Object: o, cache: &linkCache{store: s}, name: name, dir: dir, root: true}.mapped()
+}
+
+func (l linked) mapped() Object {
+	if m, ok := l.Object.(Mapper); ok {
+		return mappedLinked{l, m}
 	}
-	return linked{o, s, name, dir}
+	return l
 }
 
 type mappedLinked struct {
@@ -54,7 +61,8 @@ type mappedLinked struct {
 
 type linked struct {
 	Object
-	store Opener
+	cache *linkCache
+	root  bool // owns the cache
 	name  string
 	dir   string // "": that of this process
 }
@@ -72,11 +80,45 @@ func Absolute(o Object, name string) (string, error) {
 	return Beside(dir+"/", name), err
 }
 
-func (l linked) Link(ctx context.Context, name string) (Object, error) {
-	name = Beside(l.name, name)
-	o, err := l.store.Open(ctx, name)
+func (l linked) resolve(link string) (string, error) {
+	name, err := Resolve(l.name, link)
 	if err != nil {
+		return "", err
+	}
+	if IsWeb(name) {
+		origin := Origin(Public(name))
+		name = strings.ToLower(origin) + Public(name)[len(origin):]
+	}
+	return name, Admit(l.cache.store, link)
+}
+
+func (l linked) Link(ctx context.Context, link string) (_ Object, err error) {
+	if l.name, err = l.resolve(link); err != nil {
 		return nil, err
 	}
-	return LinkedIn(l.dir, o, l.store, name), nil
+	if l.Object, err = l.cache.open(ctx, l.name); err != nil {
+		return nil, err
+	}
+	l.root = false
+	return l.mapped(), nil
 }
+
+func (l linked) Expect(ctx context.Context, e Expected) bool {
+	var err error
+	e.Name, err = l.resolve(e.Name)
+	return err != nil || !IsAddress(e.Name) || l.cache.expect(ctx, e) // Link reports the error
+}
+
+func (l linked) Close() error {
+	if l.root {
+		l.cache.close()
+	}
+	return l.Object.Close()
+}
+
+// Lend returns an object whose Close does nothing.
+func Lend(o Object) Object { return lent{o} }
+
+type lent struct{ Object }
+
+func (lent) Close() error { return nil }

@@ -13,13 +13,14 @@ import (
 // File is a file that sources name.
 type File struct {
 	fileName
+	Secret string // the URL with its query or password, which Name lacks; "" if it has neither
 	// The sizes are those of SourceProperties, or 0.
 	Width, Height           int
 	BlockWidth, BlockHeight int
 }
 
 type fileName struct {
-	Name      string
+	Name      string // a path, or an address such as s3://bucket/key
 	BesideVRT bool // a relative Name begins in the VRT's folder, not in the working directory
 }
 
@@ -96,26 +97,19 @@ func (s *sources) add(band, n *node) error {
 	return p.err
 }
 
-// drivers lists prefixes with which GDAL names parts of files.
-var drivers = []string{
-	"DERIVED_SUBDATASET", "GPKG", "GTI", "GTIFF_DIR", "GTIFF_RAW", "HDF4_EOS", "HDF4_SDS", "HDF5", "NETCDF", "NITF_IM", "PDF", "PG",
-	"SENTINEL1_CALIB", "SENTINEL2_L1B", "SENTINEL2_L1C", "SENTINEL2_L2A", "WMS", "WMTS", "ZARR",
-}
-
 // file returns the file of a source.
 func (s *sources) file(n *node, p *numbers) *File {
-	name := fileName{n.get("SourceFilename"), n.child("SourceFilename").flag("relativeToVRT")}
+	text, secret, err := sourceName(n.get("SourceFilename"))
+	name := fileName{text, n.child("SourceFilename").flag("relativeToVRT") || isAddress(text)}
 	f := s.files[name]
+	switch {
+	case err != nil:
+		p.err = err
+	case f != nil && f.Secret != secret:
+		p.err = unsupported("the URL %.200s has several queries", text)
+	}
 	if f == nil {
-		switch prefix, rest, cut := strings.Cut(name.Name, ":"); {
-		case name.Name == "":
-			p.err = damaged("a source has no SourceFilename")
-		case strings.HasPrefix(name.Name, "/vsi"), strings.HasPrefix(rest, "//"), strings.HasPrefix(name.Name, "<"):
-			p.err = unsupported("the source %.200s is a URL or a virtual path of GDAL", name.Name)
-		case cut && (strings.HasPrefix(rest, `"`) || slices.Contains(drivers, strings.ToUpper(prefix))):
-			p.err = unsupported("the source %.200s is a subdataset", name.Name)
-		}
-		f = &File{fileName: name}
+		f = &File{fileName: name, Secret: secret}
 		s.files[name], s.Files = f, append(s.Files, f)
 	}
 	size := func(name string) int { return int(p.within(n.child("SourceProperties"), name, 0, 0, math.MaxInt32)) }

@@ -200,17 +200,13 @@ func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader
 // file returns the file for a reader, which cannot close it.
 func (p *Picture) file(ctx context.Context) storage.File {
 	if l, ok := p.File.(storage.Linker); ok {
-		return storage.File{Context: ctx, Object: lentLinker{lent{p.File}, l}}
+		return storage.File{Context: ctx, Object: lentLinker{storage.Lend(p.File), l}}
 	}
-	return storage.File{Context: ctx, Object: lent{p.File}}
+	return storage.File{Context: ctx, Object: storage.Lend(p.File)}
 }
 
-type lent struct{ storage.Object }
-
-func (lent) Close() error { return nil }
-
 type lentLinker struct {
-	lent
+	storage.Object
 	storage.Linker
 }
 

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
+	"iter"
 	"strings"
 	"sync"
 
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/web"
 )
 
 // Root is local.Root for any name. At an address it returns the name itself unless that is a Zarr's. This takes
@@ -80,4 +83,53 @@ func (s Store) OpenInput(ctx context.Context, name string) (storage.File, error)
 		f.Object = storage.Linked(f.Object, s, root)
 	}
 	return f, err
+}
+
+// Admit implements storage.Admitter.
+func (s Store) Admit(name string) (string, error) {
+	if s.IsRemote(name) && s.Remote.Admit != nil {
+		return s.Remote.Admit(name)
+	}
+	return storage.Public(name), nil
+}
+
+// Scan is remote.Store.Scan. It is only for addresses.
+func (s Store) Scan(ctx context.Context, prefix string, shallow bool) iter.Seq2[storage.Info, error] {
+	if !s.IsRemote(prefix) {
+		return func(yield func(storage.Info, error) bool) { yield(storage.Info{}, errors.ErrUnsupported) }
+	}
+	return s.Remote.Scan(ctx, prefix, shallow)
+}
+
+// Load implements storage.Loader.
+func (s Store) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
+	if !s.IsRemote(name) {
+		return s.Open(ctx, name)
+	}
+	content, info, err := s.Remote.Get(ctx, name, most)
+	if errors.Is(err, web.ErrTooLarge) {
+		return s.Open(ctx, name)
+	} else if err != nil {
+		return nil, err
+	}
+	return loaded{bytes.NewReader(content), info}, nil
+}
+
+// loaded is an object in memory.
+type loaded struct {
+	content io.ReaderAt
+	info    storage.Info
+}
+
+func (l loaded) Stat(context.Context) (storage.Info, error) { return l.info, nil }
+func (l loaded) Close() error                               { return nil }
+
+func (l loaded) ReadAt(_ context.Context, at int64, bufs ...[]byte) (done int, err error) {
+	for _, b := range bufs {
+		n, err := l.content.ReadAt(b, at+int64(done))
+		if done += n; n < len(b) {
+			return done, err
+		}
+	}
+	return done, nil
 }

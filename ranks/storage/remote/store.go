@@ -17,6 +17,9 @@ import (
 // Store implements storage.Store and storage.Finder. All methods work in the launcher and in ranks, unless they say
 // otherwise. In a rank, Create works only for a Private draft, or a folder.
 type Store struct {
+	// Admit is that of storage.Admitter, in the launcher. It must be set before the first use.
+	Admit func(name string) (string, error)
+
 	client  *web.Client
 	scratch string
 	spools  spools

@@ -11,8 +11,11 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"time"
+
+	"halorun/ranks/storage"
 )
 
 const (
@@ -44,6 +47,8 @@ func (c *Client) attempt(ctx context.Context, r *Request, address string, signed
 			refusal = "the server redirects from https to http"
 		case isLinkLocal(next.Hostname()):
 			refusal = "the server redirects to a link-local address"
+		case storage.IsWithinOrigin(ctx) && (next.Scheme != u.Scheme || !strings.EqualFold(next.Host, u.Host)):
+			refusal = "the server redirects to another origin, which a VRT from the web may not name"
 		case redirects == mostRedirects:
 			refusal = fmt.Sprintf("more than %d redirects", mostRedirects)
 		}

@@ -100,7 +100,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/raster":                 {"halorun/ranks/raster/bands", "halorun/ranks/raster/cascade", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/kernels/orient", "halorun/kernels/stats"},
 	"halorun/ranks/raster/cascade":         {},
 	"halorun/internal/codec/pyramid":       {"halorun/kernels/simd"},
-	"halorun/ranks/raster/bands":           {},
+	"halorun/ranks/raster/bands":           {"halorun/ranks/storage"},
 	"halorun/internal/codec/alpha":         {},
 	"halorun/ranks/raster/codec":           {},
 	"halorun/internal/codec/blosc":         {"halorun/kernels/simd"},

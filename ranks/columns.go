@@ -19,10 +19,11 @@ func (r *Rank) firstStage() int {
 }
 
 // readsColumns reports whether lanes decode columns of blocks. Neighbouring runs may both decode one. That
-// must cost at most a row of blocks for each border between ranks, and a tenth in all.
+// must cost at most a row of blocks for each border between ranks, and a tenth in all. In a distant file, it would
+// take a request for each block.
 func (r *Rank) readsColumns() bool {
 	p := r.picture
-	if !p.Blocks.Any() || p.narrowed || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.stages[0].OnlyKeeps() || len(union(r.plan.Stages[0].Held...)) > 0 {
+	if !p.Blocks.Any() || p.narrowed || p.Distant > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.stages[0].OnlyKeeps() || len(union(r.plan.Stages[0].Held...)) > 0 {
 		return false
 	}
 	in, turned := p.stages[0].In, p.stages[1]

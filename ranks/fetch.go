@@ -19,7 +19,7 @@ import (
 	"halorun/ranks/storage"
 )
 
-// fetchBytes is the memory of each lane for bytes of INPUT that were fetched ahead.
+// fetchBytes is the memory of each lane for bytes of INPUT that were fetched without advice.
 const fetchBytes = 4 << 20
 
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
@@ -183,6 +183,8 @@ type timed struct {
 	storage.Object
 	sum *atomic.Int64
 }
+
+func (t timed) Unwrap() storage.Object { return t.Object }
 
 func (t timed) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
 	defer func(began time.Time) { t.sum.Add(int64(time.Since(began))) }(time.Now())

@@ -76,9 +76,9 @@ func (j Job) writing(p *Picture) int64 {
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
-// writing, and the garbage collector's reserve.
+// writing, bytes of a distant INPUT, and the garbage collector's reserve.
 func (j Job) available(p *Picture) int64 {
-	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - j.Bands
+	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - p.Fetching(j.lanes()) - j.Bands
 	decoder, ahead := j.decoding()
 	if p.Least > 0 {
 		n -= decoder
@@ -105,7 +105,7 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 			decisions += min(s.Global().DecisionBytes(s.Out), leastDecision)
 		}
 	}
-	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + j.writing(p)
+	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.lanes())
 	ahead := int64(0) // in eighths
 	if !p.Direct {
 		ahead = 1

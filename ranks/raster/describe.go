@@ -56,7 +56,7 @@ func Describe(in storage.File, name string) (*Description, error) {
 	default:
 		err = d.parse(f)
 	}
-	if err != nil {
+	if err = unlessFailed(in, err); err != nil {
 		return nil, &InputError{name, err}
 	}
 	d.Format, d.Bytes, d.Orientation = f.Name, f.src.Size(), max(1, d.Orientation)

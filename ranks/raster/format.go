@@ -58,6 +58,7 @@ type Decoding struct {
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
 	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file
+	walks    bool                                             // parse visits all parts of the file
 	explains bool                                             // the decoder's errors already say that the file is damaged
 }
 

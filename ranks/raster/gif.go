@@ -12,7 +12,7 @@ var _ = register(Format{
 	Name: "gif", Title: "GIF", Extensions: []string{"gif"}, MediaType: "image/gif", order: 70,
 	Reads: Decoding{
 		Code:      Code{Codec: "halorun/gif", Doc: "the first frame, or that of --page; interlaced, with transparency"},
-		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, pages: gifFrames,
+		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, walks: true, pages: gifFrames,
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole picture best"},

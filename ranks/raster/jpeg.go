@@ -7,6 +7,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/ranks/storage"
 )
 
 var _ = register(Format{
@@ -60,7 +61,8 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 		h.Width, h.Height = m.Width, m.Height
 	}
 	h.takes = need{m.Memory(), m.Least()}
-	if m.Random() || o.Apart && m.Sequential() {
+	// To find its rows, each process reads all bytes before them.
+	if !storage.IsDistant(o.file.Object) && (m.Random() || o.Apart && m.Sequential()) {
 		h.random = m.ReadRows
 	}
 	h.need = needOf(m)

@@ -12,7 +12,7 @@ var _ = register(Format{
 	Name: "png", Title: "PNG", Extensions: []string{"png"}, MediaType: "image/png", order: 10,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/png", Doc: "1 to 16 bits; grey, RGB, palette, with alpha; interlaced"},
-		Scale: true, recognise: beginsWith("\x89PNG\r\n\x1a\n"), parse: parsePNG, explains: true,
+		Scale: true, recognise: beginsWith("\x89PNG\r\n\x1a\n"), parse: parsePNG, walks: true, explains: true,
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/png", Doc: "grey or RGB of 8 or 16 bits, or a palette"},

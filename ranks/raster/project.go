@@ -3,12 +3,14 @@ package raster
 import (
 	"cmp"
 	"fmt"
+	"image"
 	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
+	"halorun/ranks/raster/bands"
 	"halorun/ranks/storage"
 )
 
@@ -52,14 +54,15 @@ func FirstPages(in storage.File) (pages []int, err error) {
 	for _, stack := range stacks {
 		pages = append(pages, stack[0].Number)
 	}
-	return pages, err
+	return pages, unlessFailed(in, err)
 }
 
 // Planes returns where the stored pages of a file lie.
 func Planes(in storage.File, o Options) (metadata.Planes, error) { return LeadingPlanes(in, o, 0) }
 
 // LeadingPlanes is Planes for as many pages as MainPages gives, or with 0 for all.
-func LeadingPlanes(in storage.File, o Options, pages int) (metadata.Planes, error) {
+func LeadingPlanes(in storage.File, o Options, pages int) (_ metadata.Planes, err error) {
+	defer func() { err = unlessFailed(in, err) }()
 	switch f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry}); { // as in Pages
 	case err != nil:
 		return metadata.Planes{}, err
@@ -73,7 +76,8 @@ func LeadingPlanes(in storage.File, o Options, pages int) (metadata.Planes, erro
 
 // CheckPlanes returns an error if the description of a TIFF lists planes that cannot be read from it.
 // With whole, it also refuses planes in other files, and a damaged link between pages.
-func CheckPlanes(in storage.File, whole bool) error {
+func CheckPlanes(in storage.File, whole bool) (err error) {
+	defer func() { err = unlessFailed(in, err) }()
 	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
 	if err != nil || f.Reads.pages == nil || f.Reads.planes != nil {
 		return nil // raw pictures are not recognised, and Open reports all else
@@ -85,8 +89,9 @@ func CheckPlanes(in storage.File, whole bool) error {
 }
 
 // MainPages is like Pages, without the labels and other small pictures of a slide. The notice about those may be
-// "". It returns an error only if the picture lacks planes; Open reports all else.
+// "". It returns an error only if the picture lacks planes or a read fails; Open reports all else.
 func MainPages(in storage.File) (pages int, notice string, err error) {
+	defer func() { err = unlessFailed(in, err) }()
 	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
 	if err == nil && f.Reads.pages != nil && f.Reads.planes == nil {
 		return tiff.MainPages(f.src)
@@ -176,6 +181,16 @@ func (p *projection) blocks(o Options) *blocks {
 	if first := p.pages[0].access.blocks; first != nil {
 		b.Grid = first.Grid
 	}
+	if p.pages[0].adviser() != nil {
+		b.advise = func(area image.Rectangle, v *storage.Advice) {
+			for _, page := range p.pages {
+				// More pages would not fit into a window, and read requests them piece by piece.
+				if advise := page.adviser(); advise != nil && (len(p.pages) <= fewPages || b.inOrder) {
+					advise(area, v)
+				}
+			}
+		}
+	}
 	var cursors int64
 	for _, page := range p.pages {
 		if own := page.access.blocks; own != nil && own.inOrder {
@@ -212,24 +227,61 @@ func (p *projection) read(x, y int, dst [][]byte) error {
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
 	in, size := p.pages[0].info, p.out.PixelBytes()
-	for len(dst) > 0 {
-		rows := dst[:min(len(dst), p.height-y%p.height)]
-		for left, end := x, x+len(dst[0])/size; left < end; {
-			columns := min(end-left, p.width-left%p.width)
-			w.result = resized(w.result, len(rows)*columns*size)
-			w.page = resized(w.page, len(rows)*columns*in.PixelBytes())
-			area := slices.Collect(slices.Chunk(w.page, columns*in.PixelBytes()))
-			if err := reducers[in.Type](p, w, func(page int) error { return p.pages[page].readPart(left, y, area) }); err != nil {
-				return err
-			}
-			for i, row := range rows {
-				copy(row[(left-x)*size:], w.result[i*columns*size:][:columns*size])
-			}
-			left += columns
+	ahead := pagesAhead{pages: p.pages, pieces: p.pieces(image.Rect(x, y, x+len(dst[0])/size, y+len(dst)))}
+	defer ahead.end()
+	for n, piece := range ahead.pieces {
+		columns := piece.Dx()
+		w.result = resized(w.result, piece.Dy()*columns*size)
+		w.page = resized(w.page, piece.Dy()*columns*in.PixelBytes())
+		area := slices.Collect(slices.Chunk(w.page, columns*in.PixelBytes()))
+		if err := reducers[in.Type](p, w, func(page int) error {
+			ahead.reach(n*len(p.pages) + page)
+			return p.pages[page].readPart(piece.Min.X, piece.Min.Y, area)
+		}); err != nil {
+			return err
 		}
-		y, dst = y+len(rows), dst[len(rows):]
+		for i, row := range dst[piece.Min.Y-y : piece.Max.Y-y] {
+			copy(row[(piece.Min.X-x)*size:], w.result[i*columns*size:][:columns*size])
+		}
 	}
 	return nil
+}
+
+// pieces cuts an area.
+func (p *projection) pieces(area image.Rectangle) (all []image.Rectangle) {
+	for y := area.Min.Y - area.Min.Y%p.height; y < area.Max.Y; y += p.height {
+		for x := area.Min.X - area.Min.X%p.width; x < area.Max.X; x += p.width {
+			all = append(all, image.Rect(x, y, x+p.width, y+p.height).Intersect(area))
+		}
+	}
+	return all
+}
+
+const fewPages = 4
+
+// pagesAhead requests the pieces of all pages before they are read. A step is one piece of one page.
+type pagesAhead struct {
+	pages       []*Reader
+	pieces      []image.Rectangle
+	now, next   storage.Advice
+	border, far int // the first step of next, and the step after its last
+}
+
+// reach is called before a step.
+func (a *pagesAhead) reach(step int) {
+	for steps := len(a.pages) * len(a.pieces); step >= a.border && a.border < steps; {
+		a.now.End()
+		a.now, a.next, a.border = a.next, storage.Advice{}, a.far
+		for ; a.far < steps && a.next.Bytes() < bands.WindowBytes/2; a.far++ {
+			a.pages[a.far%len(a.pages)].Advise(a.pieces[a.far/len(a.pages)], &a.next)
+		}
+		a.next.Start()
+	}
+}
+
+func (a *pagesAhead) end() {
+	a.now.End()
+	a.next.End()
 }
 
 var reducers = [...]func(p *projection, w *workspace, read func(page int) error) error{

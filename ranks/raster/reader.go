@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"image"
 	"io"
 	"math/bits"
 	"sync"
@@ -80,6 +81,7 @@ type Stream interface {
 type Reader struct {
 	name          string
 	file          storage.File
+	size          int64 // of the file
 	info          Info
 	stored        Stored
 	access        access
@@ -90,6 +92,8 @@ type Reader struct {
 	close         func()          // as in header
 	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
 	colour        *icc.Conversion // to sRGB; nil: none
+
+	streamed sync.Once // for adviseStream
 
 	mu     sync.Mutex // protects the fields below, which only streams use
 	stream Stream     // nil before the first read
@@ -103,6 +107,7 @@ type access struct {
 	blocks *blocks
 	random func(y int, dst [][]byte) error // decodes any rows, in several goroutines
 	stream func(budget) (Stream, error)    // decodes from top to bottom
+	advise adviser                         // for random; may be nil
 }
 
 // direct reports whether rows can be read in any order.
@@ -143,7 +148,7 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 		return openMeasured(f, name, o)
 	}
 	r, err := open(f, o)
-	if err != nil {
+	if err = unlessFailed(f, err); err != nil {
 		return nil, &InputError{name, err}
 	}
 	r.name = name
@@ -166,7 +171,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 	}
 	o.explainAlpha(h.Notices)
 	h.Notices = append(h.Notices, known.appendedNotices(h)...)
-	r := &Reader{file: f, info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
+	r := &Reader{file: f, size: known.src.Size(), info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
 	var takes need
 	r.access, takes = h.orient(&Reader{file: f, info: h.Info, access: h.access})
 	if takes.leastMemory > r.budget.memory {
@@ -244,7 +249,7 @@ func (h *header) check(size int64, o Options) error {
 }
 
 // Memory returns about how many bytes reading takes without a scratch file.
-func (r *Reader) Memory() int64 { return r.memory.memory }
+func (r *Reader) Memory() int64 { return r.memory.memory + r.Reading().Fetching(1) }
 
 // Reading describes how the rows of a picture are read, for planning.
 type Reading struct {
@@ -254,6 +259,13 @@ type Reading struct {
 	Blocks bands.Grid // if there are any, rows should be read through a Cache
 	Packed bool       // Blocks are compressed
 	Least  int64      // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
+	// Distant is the size of a file that storage.IsDistant, and otherwise 0.
+	Distant int64 `json:",omitempty"`
+}
+
+// Fetching returns the most memory for the bytes of a distant file, with a number of readers of a Cache.
+func (how Reading) Fetching(readers int) int64 {
+	return min(how.Distant, storage.KeptBytes+int64(readers)*bands.WindowBytes)
 }
 
 // Reading returns how the rows are read.
@@ -265,6 +277,11 @@ func (r *Reader) Reading() Reading {
 		how.Parts = p.rowBytes >= wideRow && (p.convert == nil || p.convert.pixels == 1)
 	} else if b := r.access.blocks; b != nil {
 		how.Parts, how.Blocks, how.Packed = true, b.Grid, b.packed && b.Any()
+	}
+	if storage.IsDistant(r.file.Object) {
+		if how.Distant, how.Blocks = r.size, r.grid(); how.Blocks.Any() {
+			how.Least = max(how.Least, 2*int64(r.info.Width*r.info.PixelBytes())+storedBand)
+		}
 	}
 	return how
 }
@@ -298,7 +315,19 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		return nil
 	}
 	defer func(began time.Time) { r.spent.Add(int64(time.Since(began))) }(time.Now())
+	if !r.Direct() {
+		r.streamed.Do(r.adviseStream)
+	} else if advise := r.adviser(); advise != nil { // finds all bytes in memory if a Cache has requested them
+		columns := len(dst[0]) / r.info.PixelBytes()
+		v := &storage.Advice{Gap: r.gap(columns)}
+		advise(image.Rect(x, y, x+columns, y+len(dst)), v)
+		v.Start()
+		defer v.End()
+	}
 	err := r.readPart(x, y, dst)
+	if failed := storage.Failure(r.file.Object); failed != nil && r.file.Context.Err() == nil {
+		return &InputError{r.name, failed}
+	}
 	if err == nil {
 		r.count(dst)
 		for i := 0; r.colour != nil && i < len(dst); i++ {

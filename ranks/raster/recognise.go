@@ -51,6 +51,11 @@ func recognise(in storage.File, o Options) (file, error) {
 	if _, follows := in.Object.(storage.Linker); f.Links() && !follows {
 		return file{}, &FormatError{Kind: f.Title, Links: true}
 	}
+	if f.Reads.walks {
+		var v storage.Advice
+		v.Add(in.Object, 0, info.Size)
+		v.Stream()
+	}
 	return file{f, src, in}, nil
 }
 
@@ -87,7 +92,7 @@ func FormatIn(in storage.File, o Options) string {
 // Recognise is FormatIn with the reason why there is no format, such as a *FormatError or *CameraRawError.
 func Recognise(in storage.File, o Options) (string, error) {
 	f, err := recognise(in, o)
-	if err != nil {
+	if err = unlessFailed(in, err); err != nil {
 		return "", err
 	}
 	return f.Name, nil
@@ -100,7 +105,8 @@ type PagesError = tiff.PagesError
 func Pages(in storage.File) (int, error) {
 	f, err := recognise(in, Options{Bands: []int{1}}) // with bands, some raw files are read as TIFFs
 	if err != nil || f.Reads.pages == nil {
-		return 1, nil // Open reports the error
+		return 1, unlessFailed(in, nil) // Open reports other errors
 	}
-	return f.Reads.pages(f.src)
+	pages, err := f.Reads.pages(f.src)
+	return pages, unlessFailed(in, err)
 }

@@ -1,12 +1,14 @@
 package raster
 
 import (
+	"image"
 	"io"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
+	"halorun/ranks/storage"
 )
 
 var _ = register(Format{
@@ -37,7 +39,11 @@ const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
-	m, err := tiff.Parse(src, src.Size(), tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block})
+	options, object := tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}, o.file.Object
+	if storage.IsDistant(object) {
+		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
+	}
+	m, err := tiff.Parse(src, src.Size(), options)
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +67,11 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 		}
 		b := &blocks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
 		b.Width, b.Height = m.Block()
+		if storage.TakesAdvice(object) {
+			b.advise = func(area image.Rectangle, v *storage.Advice) {
+				m.Locate(area, func(at, n int64) { v.Add(object, at, n) })
+			}
+		}
 		h.setBlocks(b)
 		h.decoded = m.Decoded
 		return nil

@@ -41,7 +41,8 @@ func (h *header) orient(from *Reader) (access, need) {
 	case a.direct() && a.blocks != nil:
 		return access{blocks: a.blocks.mirrored(from, orientation)}, need{}
 	case a.direct():
-		return access{random: func(y int, dst [][]byte) error { return from.readMirrored(orientation, 0, y, dst) }}, need{}
+		read := func(y int, dst [][]byte) error { return from.readMirrored(orientation, 0, y, dst) }
+		return access{random: read, advise: from.adviseMirrored(orientation)}, need{}
 	case orientation == 2:
 		return access{stream: func(r budget) (Stream, error) {
 			s, err := a.stream(r)

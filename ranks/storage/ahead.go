@@ -3,119 +3,371 @@ package storage
 import (
 	"context"
 	"io"
+	"io/fs"
+	"math/bits"
 	"slices"
+	"sort"
 	"sync"
 )
 
-const (
-	// aheadShare limits what is read in vain: a large request has at most this share of the bytes that were read
-	// in sequence before it, and two requests are ahead.
-	aheadShare = 16
-	mostAhead  = 512 << 10 // bytes of a request
-	leastAhead = 16 << 10  // bytes of a request that is worth the background
-	smallAhead = 64 << 10
-	mostGap    = 1 << 10 // between two reads in sequence
-	mostRanges = 512
-)
-
-// ReadAhead returns an object for many small reads of o, whose requests take long. It joins reads that
-// follow each other, and requests their continuation in the background, until ctx ends. Other reads cost
-// only their own bytes. It keeps about room bytes.
-func ReadAhead(ctx context.Context, o Object, size, room int64) Object {
-	return &ahead{Object: o, ctx: ctx, size: size, room: room}
-}
-
-// aheadOf returns the size of a request after so many bytes in sequence. Small requests cost their server
-// more than their bytes, so they grow faster.
-func aheadOf(sequence int64) int64 { return max(sequence/aheadShare, min(sequence/8, smallAhead)) }
-
-type ahead struct {
+// Ahead is an Object for many small reads of another one, whose requests take long. It requests ranges before they
+// are read: those of an Advice, and otherwise those that it guesses.
+//
+// A failed read is final, and fails all later ones. So Failure finds it even if a decoder has forgiven it.
+type Ahead struct {
 	Object
-	ctx      context.Context
+	life     context.Context
 	size     int64
+	capacity int64 // bytes that are kept at most
+	distant  bool  // requests go to a store: many run at once, and each may be cancelled
 	requests sync.WaitGroup
 
-	mu     sync.Mutex
-	room   int64
-	ranges []*requested // without overlap, the oldest first
+	mu      sync.Mutex
+	chunks  []*chunk // sorted, without overlap
+	queue   []*chunk // not yet requested
+	running int
+	room    int64 // bytes left for chunks that are kept
+	kept    int   // their number
+	clock   int64 // counts uses of chunks
+	guesses
+	err error
 }
 
-// requested is a range of the object.
-type requested struct {
-	from, to int64
-	sequence int64 // bytes that were read in sequence up to its end
-	begun    bool  // a read has used it
-	passed   bool  // a read has used its end
+// chunk is a range that one request fetches. It stays while it is held or kept.
+type chunk struct {
+	Range
+	holds  int   // by advice and by running reads
+	kept   bool  // until its room is needed
+	used   int64 // when it was last read or made
+	begun  bool  // a read has used it
+	passed bool  // a read has used its end
+	// sequence is the number of bytes that were read in sequence up to its end.
+	sequence int64
 
-	done  chan struct{}
-	bytes []byte
-	err   error
+	cancel func() // nil until it is requested
+	done   chan struct{}
+	bytes  []byte
+	err    error
 }
 
-func (a *ahead) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int, err error) {
+// KeptBytes is the most memory of a Distant object, apart from advice.
+const KeptBytes = 16 << 20
+
+const (
+	mostChunks    = 8192      // that are kept
+	headRequest   = 512 << 10 // most bytes of a request to another rank
+	storeRequest  = 8 << 20   // most bytes of a request to a store
+	storeRequests = 32        // that run at once
+)
+
+// ReadAhead returns an Ahead for an object that answers one request at a time, until ctx ends. It keeps about
+// room bytes.
+func ReadAhead(ctx context.Context, o Object, size, room int64) *Ahead {
+	return &Ahead{Object: o, life: ctx, size: size, capacity: room, room: room}
+}
+
+// Distant returns an Ahead for an object in a store at an address. known has bytes of the same version.
+func Distant(o Object, size int64, known ...Piece) *Ahead {
+	a := &Ahead{Object: o, life: context.Background(), size: size, capacity: KeptBytes, room: KeptBytes, distant: true}
+	a.credit = size / creditShare
+	arrived := make(chan struct{})
+	close(arrived)
+	for _, p := range known {
+		// A large piece would be recycled.
+		if r := (Range{p.At, p.At + int64(len(p.Bytes))}); r.Len() > 0 && r.Len() < pooledBytes && a.free(r.From) >= r.To {
+			a.insert(&chunk{Range: r, bytes: p.Bytes, done: arrived, cancel: func() {}, begun: true}, true)
+		}
+	}
+	return a
+}
+
+// Piece is bytes of an object. They must not be changed.
+type Piece struct {
+	At    int64
+	Bytes []byte
+}
+
+// Headers returns the small pieces that a keeps, for the next Distant of the same version.
+func (a *Ahead) Headers() (pieces []Piece) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, c := range a.chunks {
+		if c.kept && c.Len() < pooledBytes && c.arrived() && c.err == nil {
+			pieces = append(pieces, Piece{c.From, c.bytes})
+		}
+	}
+	return pieces
+}
+
+// aheadOf returns the Ahead in an object, or nil. An Object that wraps another one should have Unwrap.
+func aheadOf(o Object) *Ahead {
+	for {
+		switch w := o.(type) {
+		case interface{ ahead() *Ahead }:
+			return w.ahead()
+		case interface{ Unwrap() Object }:
+			o = w.Unwrap()
+		default:
+			return nil
+		}
+	}
+}
+
+func (a *Ahead) ahead() *Ahead { return a }
+
+// TakesAdvice reports whether an Advice has any effect on an object.
+func TakesAdvice(o Object) bool { return aheadOf(o) != nil }
+
+// IsDistant reports whether each request of an object takes long and is paid for, so that no byte should be
+// read twice.
+func IsDistant(o Object) bool {
+	a := aheadOf(o)
+	return a != nil && a.distant
+}
+
+// Failure returns the error of the first read of an Ahead that has failed, and otherwise nil.
+func Failure(o Object) error {
+	a := aheadOf(o)
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err
+}
+
+// ReadAt implements Object.
+func (a *Ahead) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int, err error) {
+	if at < 0 {
+		return a.Object.ReadAt(ctx, at, bufs...) // for its error
+	}
+	var left int64
 	for _, b := range bufs {
-		for len(b) > 0 {
-			if at >= a.size {
-				return done, io.EOF
+		left += int64(len(b))
+	}
+	for next, b := 0, []byte(nil); left > 0; {
+		c, err := a.use(ctx, at, left)
+		if err != nil {
+			return done, err
+		}
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+			return done, a.leave(c, nil, context.Cause(ctx))
+		}
+		for c.err == nil && left > 0 && at < c.To {
+			for ; len(b) == 0; next++ {
+				b = bufs[next]
 			}
-			r := a.use(at, int64(len(b)))
-			select {
-			case <-r.done:
-			case <-ctx.Done():
-				return done, context.Cause(ctx)
-			}
-			if r.err != nil {
-				return done, r.err
-			}
-			n := copy(b, r.bytes[at-r.from:])
-			b, at, done = b[n:], at+int64(n), done+n
+			n := copy(b, c.bytes[at-c.From:])
+			b, at, left, done = b[n:], at+int64(n), left-int64(n), done+n
+		}
+		if err := a.leave(c, c.err, c.err); err != nil {
+			return done, err
 		}
 	}
 	return done, nil
 }
 
-// use returns the range with the first of n bytes that are read.
-func (a *ahead) use(at, n int64) *requested {
+// use holds the chunk with the first of n bytes that are read.
+func (a *Ahead) use(ctx context.Context, at, n int64) (*chunk, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	r := a.request(at, n)
-	if !r.begun && aheadOf(r.sequence) >= leastAhead && r.to < a.size {
-		a.request(r.to, leastAhead)
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case a.err != nil:
+		return nil, a.err
+	case at >= a.size:
+		return nil, io.EOF
 	}
-	r.begun, r.passed = true, r.passed || at+n+mostGap >= r.to
-	return r
+	c := a.find(at)
+	if c == nil {
+		c = a.miss(at, n)
+	}
+	if c.cancel == nil { // a reader waits, so it goes first
+		i := slices.Index(a.queue, c)
+		copy(a.queue[1:], a.queue[:i])
+		a.queue[0] = c
+	}
+	a.clock++
+	first := !c.begun
+	c.holds, c.used, c.begun, c.passed = c.holds+1, a.clock, true, c.passed || at+n+mostGap >= c.To
+	if first && c.kept {
+		a.continueAfter(c)
+	}
+	a.dispatch()
+	return c, nil
 }
 
-// request returns the range with the byte at. A new one has n bytes, or more if it continues a sequence.
-func (a *ahead) request(at, n int64) *requested {
-	r := &requested{from: at, to: a.size}
-	for _, o := range slices.Backward(a.ranges) {
-		switch {
-		case at < o.from:
-			r.to = min(r.to, o.from)
-		case at < o.to:
-			return o
-		case at <= o.to+mostGap:
-			r.sequence = max(r.sequence, o.sequence)
+// leave ends a read of a chunk, remembers its failure, and returns result.
+func (a *Ahead) leave(c *chunk, failure, result error) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.err == nil {
+		a.err = failure
+	}
+	a.release(c)
+	return result
+}
+
+// after returns the index of the first chunk that ends after a byte. a.mu must be held, as for the methods below.
+func (a *Ahead) after(at int64) int {
+	return sort.Search(len(a.chunks), func(i int) bool { return a.chunks[i].To > at })
+}
+
+// find returns the chunk with a byte, or nil.
+func (a *Ahead) find(at int64) *chunk {
+	if i := a.after(at); i < len(a.chunks) && a.chunks[i].From <= at {
+		return a.chunks[i]
+	}
+	return nil
+}
+
+// free returns where the bytes from at on that no chunk has end.
+func (a *Ahead) free(at int64) int64 {
+	if i := a.after(at); i < len(a.chunks) {
+		return max(at, a.chunks[i].From)
+	}
+	return a.size
+}
+
+// request queues a chunk for as many of n bytes as are missing and fit into a request. The first one must be missing.
+func (a *Ahead) request(at, n int64, keep bool) *chunk {
+	most := int64(headRequest)
+	if a.distant {
+		most = storeRequest
+	}
+	c := &chunk{Range: Range{at, min(at+min(n, most), a.free(at))}, done: make(chan struct{})}
+	a.insert(c, keep)
+	a.queue = append(a.queue, c)
+	return c
+}
+
+func (a *Ahead) insert(c *chunk, keep bool) {
+	if c.kept = keep; keep {
+		for a.room, a.kept = a.room-c.Len(), a.kept+1; (a.room < 0 || a.kept > mostChunks) && a.evict(); {
 		}
 	}
-	n = min(max(n, aheadOf(r.sequence)), mostAhead, r.to-at)
-	r.to, r.sequence, r.done = at+n, r.sequence+n, make(chan struct{})
-	for a.room -= n; len(a.ranges) > 0 && (a.room < 0 || len(a.ranges) >= mostRanges); {
-		i := max(0, slices.IndexFunc(a.ranges, func(o *requested) bool { return o.passed }))
-		a.room += a.ranges[i].to - a.ranges[i].from
-		a.ranges = slices.Delete(a.ranges, i, i+1)
-	}
-	a.ranges = append(a.ranges, r)
-	a.requests.Go(func() {
-		defer close(r.done)
-		r.bytes = make([]byte, n)
-		_, r.err = a.Object.ReadAt(a.ctx, at, r.bytes)
-	})
-	return r
+	a.clock++
+	c.used = a.clock
+	a.chunks = slices.Insert(a.chunks, a.after(c.From), c)
 }
 
-func (a *ahead) Close() error {
+// evict gives up the oldest chunk that a sequence has passed, or else the oldest of all. It reports whether there was one.
+func (a *Ahead) evict() bool {
+	spent := func(c *chunk) bool { return c.passed && c.sequence > c.Len() }
+	var worst *chunk
+	for _, c := range a.chunks {
+		if c.kept && (worst == nil || spent(c) && !spent(worst) || spent(c) == spent(worst) && c.used < worst.used) {
+			worst = c
+		}
+	}
+	if worst != nil {
+		a.room, a.kept, worst.kept = a.room+worst.Len(), a.kept-1, false
+		worst.holds++
+		a.release(worst)
+	}
+	return worst != nil
+}
+
+// release ends one hold of a chunk.
+func (a *Ahead) release(c *chunk) {
+	if c.holds--; c.holds > 0 || c.kept {
+		return
+	}
+	i := a.after(c.From)
+	a.chunks = slices.Delete(a.chunks, i, i+1)
+	switch {
+	case c.cancel == nil:
+		a.queue = slices.DeleteFunc(a.queue, func(o *chunk) bool { return o == c })
+	case c.arrived():
+		recycle(c.bytes)
+	default:
+		c.cancel()
+	}
+}
+
+func (c *chunk) arrived() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// dispatch starts as many requests of the queue as may run.
+func (a *Ahead) dispatch() {
+	for len(a.queue) > 0 && (a.running == 0 || a.distant && a.running < storeRequests) {
+		c, ctx := a.queue[0], a.life
+		a.queue, a.running, c.cancel = a.queue[1:], a.running+1, func() {}
+		if a.distant {
+			ctx, c.cancel = context.WithCancel(ctx)
+		}
+		a.requests.Go(func() {
+			c.bytes = buffer(int(c.Len()))
+			_, c.err = a.Object.ReadAt(ctx, c.From, c.bytes)
+			close(c.done)
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			c.cancel()
+			a.running--
+			a.dispatch()
+		})
+	}
+}
+
+// Close implements Object. It ends all requests.
+func (a *Ahead) Close() error {
+	a.mu.Lock()
+	if a.err == nil {
+		a.err = fs.ErrClosed
+	}
+	for _, c := range a.queue {
+		c.cancel, c.err = func() {}, fs.ErrClosed
+		close(c.done)
+	}
+	a.queue = nil
+	for _, c := range slices.Backward(slices.Clone(a.chunks)) {
+		c.cancel()
+		c.kept, c.holds = false, c.holds+1
+		a.release(c)
+	}
+	a.mu.Unlock()
 	a.requests.Wait()
 	return a.Object.Close()
+}
+
+// pooledBytes is the size from which buffers are used again, since new memory takes longer than filling it.
+const pooledBytes = 128 << 10
+
+// buffers has a pool for each power of two, and for three sizes between them.
+var buffers [4 * 64]sync.Pool
+
+// class returns the pool for n bytes, and the size of its buffers.
+func class(n int) (pool *sync.Pool, size int) {
+	shift := bits.Len(uint(n-1)) - 3
+	quarters := (n-1)>>shift + 1
+	return &buffers[4*shift+quarters-5], quarters << shift
+}
+
+func buffer(n int) []byte {
+	if n < pooledBytes {
+		return make([]byte, n)
+	}
+	pool, size := class(n)
+	if b, ok := pool.Get().(*[]byte); ok {
+		return (*b)[:n]
+	}
+	return make([]byte, n, size)
+}
+
+func recycle(b []byte) {
+	if len(b) < pooledBytes {
+		return
+	}
+	if pool, size := class(len(b)); cap(b) == size {
+		pool.Put(&b)
+	}
 }

@@ -67,6 +67,9 @@ type linked struct {
 	dir   string // "": that of this process
 }
 
+// Unwrap returns the object without its links.
+func (l linked) Unwrap() Object { return l.Object }
+
 func (l linked) workingDir() string { return l.dir }
 
 // Absolute returns the name for o's Link of a file whose name may be relative to the working directory.

@@ -38,7 +38,7 @@ type Image struct {
 	unpack  *unpacker
 	pyramid *pyramid
 	level   level
-	whole   int64    // as in Options
+	options Options
 	blank   [][]byte // 8 decoded pixels of each plane where blocks are not stored; nil unless Sparse
 
 	step   *samples.Step
@@ -149,7 +149,7 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 		return nil, err
 	}
 	m = &Image{
-		Width: d.shown[0], Height: d.shown[1], Downsample: d.downsample, pyramid: p, level: d, whole: o.Whole,
+		Width: d.shown[0], Height: d.shown[1], Downsample: d.downsample, pyramid: p, level: d, options: o,
 		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file,
 	}
 	planes, inBlock := l.planes()
@@ -171,6 +171,7 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	}
 	background := p.background(d.directory, l, p.nodata())
 	m.blocks.sparse = background != nil
+	m.blocks.announce(o.Expect)
 	if err := m.blocks.check(expansion); err != nil {
 		return nil, damaged(err)
 	}
@@ -242,7 +243,7 @@ func (m *Image) chooseMode(l layout) mode {
 		return modeRaw
 	case cell <= wholeBytes || l.compression == compressLERC || l.compression == compressWebP || int64(m.blocks.blockH) == 1:
 		return modeWhole
-	case cell <= m.whole && m.blocks.down >= sharedRows:
+	case cell <= m.options.Whole && m.blocks.down >= sharedRows:
 		return modeWhole
 	case l.planar && m.Sparse(): // a cursor needs all planes
 		return modeWhole

@@ -30,7 +30,7 @@ func (p *pyramid) maskOf(l level) *directory {
 func (m *Image) openMask() (*Image, error) {
 	l := m.level
 	l.directory = m.pyramid.maskOf(l)
-	mask, err := m.pyramid.open(l, Options{Whole: m.whole})
+	mask, err := m.pyramid.open(l, Options{Whole: m.options.Whole, Expect: m.options.Expect})
 	if err != nil {
 		return nil, fmt.Errorf("mask: %w", err)
 	}

@@ -2,6 +2,9 @@ package tiff
 
 // Options say what to read from a file, and how.
 type Options struct {
+	// Expect, unless nil, is told of tables before they are read. It also means that small reads are costly.
+	Expect func(at, n int64)
+
 	// Page is the number of the page, from 1. 0 means that the file must be a slide or have only
 	// one page.
 	Page int

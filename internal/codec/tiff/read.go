@@ -15,10 +15,13 @@ func (m *Image) Random() bool { return m.mode != modeRows }
 // rawRows is how many rows of an uncompressed tile are worth a system call.
 const rawRows = 32
 
+// costlyTile is the largest uncompressed tile that is read as a whole if small reads are costly.
+const costlyTile = 4 << 20
+
 // Block returns the size of the areas that should be read at once, or zeros if single rows are as fast.
 func (m *Image) Block() (width, height int) {
 	switch b := m.blocks; {
-	case m.mode == modeWhole:
+	case m.mode == modeWhole, m.mode == modeRaw && b.across > 1 && m.options.Expect != nil && m.cellBytes() <= costlyTile:
 		return b.blockW, b.blockH
 	case m.mode == modeRaw && b.across > 1:
 		return b.blockW, min(b.blockH, rawRows)

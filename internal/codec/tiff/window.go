@@ -17,7 +17,11 @@ func (w *window) bytes(at int64, n int) ([]byte, error) {
 		return nil, io.ErrUnexpectedEOF
 	}
 	if at < w.at || at-w.at > int64(len(w.held)-n) {
-		got, err := w.src.ReadAt(w.buf[:], at)
+		b := w.buf[:]
+		if at-w.at > 2*int64(len(b)) { // pixels lie between the directories
+			b = b[:max(n, len(b)/4)]
+		}
+		got, err := w.src.ReadAt(b, at)
 		if w.at, w.held = at, w.buf[:got]; got < n {
 			return nil, shortRead(err)
 		}

@@ -26,6 +26,8 @@ type Cache struct {
 	heap    scratch.Heap
 	ahead   bool // only Ahead decodes
 	urgent  int  // the row before which readers wait for Ahead
+	windows []*window
+	spare   int64 // memory for windows
 	err     error
 }
 
@@ -35,7 +37,8 @@ type band struct {
 	wanted       int // sum of its slabs
 	begun, ended int // numbers of pieces
 	spilled      bool
-	at           int64 // in the scratch file, where piece follows piece
+	at           int64    // in the scratch file, where piece follows piece
+	batches      []*batch // of the first pieces; nil for those that were begun without one
 }
 
 type slab struct {
@@ -54,6 +57,12 @@ type worker struct {
 func New(src Source, wanted []Span, memory int64, create scratch.Maker) *Cache {
 	c := &Cache{src: src, rowBytes: src.rowBytes(), slabRows: src.slabRows(), bands: src.bands(wanted), heap: scratch.Heap{Make: create}}
 	c.changed.L, c.pieces = &c.mu, cut(src.Columns, src.pieceWidth(), src.Left)
+	if src.Advise != nil {
+		c.spare, memory = memory/memoryShare, memory-memory/memoryShare
+		if src.Columns.Hi-src.Columns.Lo <= src.pieceWidth() {
+			c.pieces = []Span{src.Columns} // and so one request
+		}
+	}
 	for range max(1, min(int64(runtime.GOMAXPROCS(0)), memory/2/src.Least())) {
 		c.idle, memory = append(c.idle, new(worker)), memory-src.Least()
 	}
@@ -102,11 +111,19 @@ func (c *Cache) release(b *band, s *slab) {
 }
 
 // Take copies the rows from y on to dst.
-func (c *Cache) Take(y int, dst [][]byte) error {
+func (c *Cache) Take(y int, dst [][]byte) error { return c.take(nil, y, dst) }
+
+// take is Take for a Reader with a window, which may be nil.
+func (c *Cache) take(w *window, y int, dst [][]byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(dst) > 0 && c.err == nil {
 		b, s, end := c.locate(Span{y, y + len(dst)})
+		if w != nil && b != nil && (!c.decoded(b) || y == b.Lo) {
+			if c.advance(w, y); c.err != nil {
+				break
+			}
+		}
 		switch {
 		case b == nil || s.wanted < end-y:
 			return fmt.Errorf("row %d was requested more often than planned", y)
@@ -114,6 +131,8 @@ func (c *Cache) Take(y int, dst [][]byte) error {
 			c.unlocked(func() error { return c.copyRows(b, s, y-b.Lo, dst[:end-y]) })
 			c.want(Span{y, end}, -1)
 			y, dst = end, dst[end-y:]
+		case b.batch(b.begun) != nil && !b.batch(b.begun).started:
+			c.changed.Wait()
 		case !c.ahead && b.begun < len(c.pieces) && len(c.idle) > 0:
 			c.decodePiece(b)
 		case c.ahead && c.urgent < b.Hi:
@@ -130,6 +149,13 @@ func (c *Cache) Take(y int, dst [][]byte) error {
 // leave some out.
 func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 	next := 0
+	var w *window
+	if c.src.Advise != nil && len(wanted) > 0 {
+		w = &window{wanted: wanted}
+		c.mu.Lock()
+		c.windows = append(c.windows, w)
+		c.mu.Unlock()
+	}
 	return func(y int, dst [][]byte) error {
 		c.mu.Lock()
 		for ; len(wanted) > 0; wanted = wanted[1:] {
@@ -139,7 +165,7 @@ func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 		}
 		c.mu.Unlock()
 		next = y + len(dst)
-		return c.Take(y, dst)
+		return c.take(w, y, dst)
 	}
 }
 
@@ -169,6 +195,11 @@ func (c *Cache) Close(why error) {
 	defer c.mu.Unlock()
 	c.fail(why)
 	c.heap.Close()
+	for _, w := range c.windows {
+		for _, t := range w.batches {
+			t.advice.End()
+		}
+	}
 }
 
 func (c *Cache) fail(err error) {
@@ -241,8 +272,11 @@ func (c *Cache) decodePiece(b *band) {
 		}
 	}
 	w, piece := c.idle[len(c.idle)-1], c.pieces[b.begun]
+	t := b.batch(b.begun)
+	t.enter()
 	c.idle, b.begun = c.idle[:len(c.idle)-1], b.begun+1
 	c.unlocked(func() error { return c.decode(w, b, piece) })
+	t.leave()
 	c.idle, b.ended = append(c.idle, w), b.ended+1
 	for i := range b.slabs {
 		c.release(b, &b.slabs[i])

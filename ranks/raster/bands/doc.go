@@ -17,6 +17,8 @@
 // Each block under a wanted row is decoded at most once, and no other block is, whatever the order and the
 // number of readers.
 //
+// Each block is requested at most once, unless a reader leaves it out and another one needs it later.
+//
 // The slabs in memory fit into the room. A band for which there is no room goes through a scratch file.
 //
 // A reader waits only for decoding, never for another reader to take its rows.

@@ -1,6 +1,11 @@
 package bands
 
-import "slices"
+import (
+	"image"
+	"slices"
+
+	"halorun/ranks/storage"
+)
 
 // Span is the rows or columns from Lo to Hi-1.
 type Span = struct{ Lo, Hi int }
@@ -29,6 +34,9 @@ type Source struct {
 	// blocks, several goroutines call it.
 	Read func(x, y int, dst [][]byte) error
 	Work int64
+	// Advise, unless nil, adds the bytes that Read needs for an area to an advice with the given Gap.
+	Advise func(area image.Rectangle, v *storage.Advice)
+	Gap    int64
 }
 
 const (
@@ -40,6 +48,9 @@ func (s Source) rowBytes() int { return (s.Columns.Hi - s.Columns.Lo) * s.PixelB
 
 func (s Source) bandRows() int {
 	h := max(1, s.Height)
+	if s.Gap > 0 { // a row of blocks may take much more than its pixels
+		return h
+	}
 	return max(1, slabBytes/s.rowBytes()/h) * h
 }
 

@@ -40,7 +40,7 @@ func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return o, nil
+	return s.cached(o), nil
 }
 
 func (s *Store) open(ctx context.Context, name string) (*object, error) {
@@ -59,7 +59,7 @@ func (s *Store) open(ctx context.Context, name string) (*object, error) {
 }
 
 // OpenKnown is Open without a request, for an object that a listing or another process has described.
-func (s *Store) OpenKnown(info storage.Info) storage.Object { return s.newObject(info) }
+func (s *Store) OpenKnown(info storage.Info) storage.Object { return s.cached(s.newObject(info)) }
 
 // Describe implements storage.Finder, with one request.
 func (s *Store) Describe(ctx context.Context, name string) (storage.Info, error) {

@@ -23,6 +23,7 @@ type Store struct {
 	client  *web.Client
 	scratch string
 	spools  spools
+	headers headers
 }
 
 // Services returns the Service for an address. It is called for each use.

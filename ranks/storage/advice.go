@@ -1,0 +1,157 @@
+package storage
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Range is the bytes from From to To-1.
+type Range struct{ From, To int64 }
+
+// Len returns the number of bytes.
+func (r Range) Len() int64 { return r.To - r.From }
+
+func (r Range) has(at int64) bool { return r.From <= at && at < r.To }
+
+// Advice is ranges of objects that will soon be read, in any order. Objects without an Ahead ignore it, and it never
+// changes what a read returns. The zero value is empty. One goroutine uses it at a time.
+type Advice struct {
+	// Gap is the most bytes between two ranges that are always fetched with them. Other gaps are
+	// fetched only if they are small beside the ranges.
+	Gap int64
+
+	parts []advised
+	bytes int64
+	ends  []func()
+}
+
+type advised struct {
+	*Ahead
+	ranges []Range
+	held   []*chunk
+}
+
+// Add adds n bytes of an object, before Start.
+func (v *Advice) Add(o Object, at, n int64) {
+	a := aheadOf(o)
+	if a == nil || at < 0 || at >= a.size || n <= 0 {
+		return
+	}
+	i := slices.IndexFunc(v.parts, func(p advised) bool { return p.Ahead == a })
+	if i < 0 {
+		i, v.parts = len(v.parts), append(v.parts, advised{Ahead: a})
+	}
+	p, r := &v.parts[i], Range{at, at + min(n, a.size-at)}
+	v.bytes += r.Len()
+	if last := len(p.ranges) - 1; last >= 0 {
+		before := &p.ranges[last]
+		if gap := max(r.From-before.To, before.From-r.To); gap > 0 && gap <= v.Gap {
+			v.bytes += gap
+		} else if r.From == before.To {
+			before.To = r.To
+			return
+		}
+	}
+	p.ranges = append(p.ranges, r)
+}
+
+// Bytes returns about how much memory the advice takes from Start to End.
+func (v *Advice) Bytes() int64 { return v.bytes }
+
+// AtEnd makes End call a function, such as one that closes an object.
+func (v *Advice) AtEnd(do func()) { v.ends = append(v.ends, do) }
+
+// mostAdvised is the most bytes that one advice fetches of an object, whatever a file's tables say.
+const mostAdvised = 64 << 20
+
+// Start joins neighbouring ranges, and requests those that are missing. They stay in memory until End.
+func (v *Advice) Start() {
+	for i := range v.parts {
+		p, left := &v.parts[i], int64(mostAdvised)
+		ranges := joined(p.ranges, v.Gap)
+		p.mu.Lock()
+		for _, r := range ranges {
+			r.To = min(r.To, r.From+left)
+			left -= r.Len()
+			p.cover(r, false, func(c *chunk) {
+				c.holds++
+				p.held = append(p.held, c)
+			})
+		}
+		p.mu.Unlock()
+	}
+}
+
+// cover visits the chunks of a range, and requests the missing ones. a.mu must be held.
+func (a *Ahead) cover(r Range, keep bool, visit func(*chunk)) {
+	for r.Len() > 0 && a.err == nil {
+		c := a.find(r.From)
+		if c == nil {
+			c = a.request(r.From, r.Len(), keep)
+		}
+		visit(c)
+		r.From = c.To
+	}
+	a.dispatch()
+}
+
+// joined sorts ranges and joins neighbours.
+func joined(ranges []Range, gap int64) (all []Range) {
+	const padding, wasteShare = 64, 10 // a COG has 8 bytes between tiles
+	slices.SortFunc(ranges, func(a, b Range) int { return cmp.Compare(a.From, b.From) })
+	var credit int64
+	for _, r := range ranges {
+		credit += r.Len() / wasteShare
+		if last := len(all) - 1; last >= 0 {
+			if between := r.From - all[last].To; between <= max(gap, padding, min(credit, smallAhead)) {
+				all[last].To, credit = max(all[last].To, r.To), credit-max(0, between)
+				continue
+			}
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// Late reports whether a reader would have to wait now, and starting advice earlier could have avoided that.
+func (v *Advice) Late() bool {
+	return slices.ContainsFunc(v.parts, func(p advised) bool {
+		return p.distant && slices.ContainsFunc(p.held, func(c *chunk) bool { return !c.arrived() })
+	})
+}
+
+// End frees the ranges and cancels their requests, unless other advice or a read needs them. The advice is then empty.
+func (v *Advice) End() {
+	for _, p := range v.parts {
+		p.mu.Lock()
+		for _, c := range p.held {
+			p.release(c)
+		}
+		p.mu.Unlock()
+	}
+	for _, do := range v.ends {
+		do()
+	}
+	*v = Advice{Gap: v.Gap}
+}
+
+// Stream replaces Start and End for ranges of any size that one reader reads in sequence, with all that lies
+// between them. A few large requests then stay ahead of the reader.
+func (v *Advice) Stream() {
+	for _, p := range v.parts {
+		all := joined(p.ranges, p.size)[0]
+		p.mu.Lock()
+		p.stream = all
+		p.mu.Unlock()
+	}
+	v.End()
+}
+
+// Expect requests n bytes that will be read often, such as a table or a small file, and keeps them while there is room.
+func Expect(o Object, at, n int64) {
+	if a := aheadOf(o); a != nil && at >= 0 && at < a.size {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.cover(Range{at, at + min(n, a.size-at, a.capacity/2)}, true, func(*chunk) {})
+	}
+}

@@ -1,0 +1,123 @@
+package storage
+
+// guesses is what an Ahead knows about the reads that no Advice has announced. Several processes may read the
+// same object, so a guess costs only a small share of what they need. Only a stream has one reader.
+type guesses struct {
+	stream Range // is read in sequence
+	credit int64 // bytes that may still be read around headers
+	// Small reads at equal distances are the directories of a stack.
+	last, stride, strides int64
+}
+
+const (
+	// aheadShare limits what is read in vain: a large request has at most this share of the bytes that were read
+	// in sequence before it, and two requests are ahead.
+	aheadShare = 16
+	leastAhead = 16 << 10 // bytes of a request that is worth the background
+	smallAhead = 64 << 10
+	mostGap    = 1 << 10 // between two reads in sequence
+
+	creditShare = 128     // of the size of the object
+	headerBytes = 8 << 10 // of a read that is probably part of a header
+
+	streamRequests = 4 // that are ahead of a stream
+)
+
+// afterSequence returns the size of a request after so many bytes in sequence. Small requests cost their server
+// more than their bytes, so they grow faster.
+func afterSequence(n int64) int64 { return max(n/aheadShare, min(n/8, smallAhead)) }
+
+// miss requests a byte that a read of n bytes needs, and what may be read next. a.mu must be held, as below.
+func (a *Ahead) miss(at, n int64) *chunk {
+	var before chunk
+	if i := a.after(at); i > 0 {
+		before.Range, before.sequence = a.chunks[i-1].Range, a.chunks[i-1].sequence
+	}
+	switch {
+	case a.stream.has(at):
+		return a.follow(at, max(n, a.streamRequest(at)), 1)
+	case at > before.To+mostGap:
+		before.sequence = 0
+	}
+	if !a.distant || n > headerBytes {
+		return a.follow(at, max(n, afterSequence(before.sequence)), before.sequence)
+	}
+	// The values of a directory lie before or after it.
+	around := min(smallAhead, a.credit/4)
+	from, n := max(before.To, at-around/4), max(n, mostGap, afterSequence(before.sequence))
+	a.credit -= around
+	c := a.follow(from, at-from+max(n, around), before.sequence)
+	c.holds++ // so that it is not evicted
+	a.followStride(at, n)
+	c.holds--
+	return c
+}
+
+// follow requests a chunk that continues a sequence of the given length.
+func (a *Ahead) follow(at, n, sequence int64) *chunk {
+	c := a.request(at, n, true)
+	c.sequence = sequence + c.Len()
+	return c
+}
+
+// followStride requests the next directories if the last three have had equal distances.
+func (a *Ahead) followStride(at, n int64) {
+	if d := at - a.last; d > 0 && d < headerBytes {
+		return // the same directory
+	} else if d != a.stride || d <= 0 {
+		a.last, a.stride, a.strides = at, d, 0
+		return
+	}
+	a.last, a.strides = at, min(2*a.strides+2, 2*storeRequests)
+	for range a.strides {
+		if a.last += a.stride; a.last < a.size && a.find(a.last) == nil {
+			a.follow(a.last, n, 0)
+		}
+	}
+}
+
+// continueAfter requests what follows a chunk that a reader has entered.
+func (a *Ahead) continueAfter(c *chunk) {
+	if !a.stream.has(c.From) {
+		if n := afterSequence(c.sequence); n >= leastAhead && c.sequence > c.Len() && c.To < a.size && a.find(c.To) == nil {
+			a.follow(c.To, n, c.sequence)
+		}
+		return
+	}
+	for at, i := c.To, 0; i < streamRequests && a.stream.has(at); i++ {
+		next := a.find(at)
+		if next == nil {
+			n := a.streamRequest(at)
+			if _, unread := a.streams(); unread+n > a.capacity/2 {
+				return
+			}
+			next = a.follow(at, n, 1)
+		}
+		at = next.To
+	}
+}
+
+// streamRequest returns the size of a request in the stream. Planes may be read side by side, and share the room.
+func (a *Ahead) streamRequest(at int64) int64 {
+	readers, _ := a.streams()
+	room, rest := a.capacity, a.stream.To-at
+	if a.stream.Len() <= room/2 {
+		return rest
+	}
+	return min(rest, max(leastAhead, room/2/streamRequests/max(1, readers)))
+}
+
+// streams returns the number of chunks that sequences are in, and the bytes that wait for them.
+func (a *Ahead) streams() (readers, unread int64) {
+	for i, c := range a.chunks {
+		entered := i+1 < len(a.chunks) && a.chunks[i+1].From == c.To && a.chunks[i+1].begun
+		switch {
+		case !c.kept || c.sequence <= c.Len() || entered:
+		case !c.begun:
+			unread += c.Len()
+		case !c.passed:
+			readers++
+		}
+	}
+	return readers, unread
+}

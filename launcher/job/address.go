@@ -31,6 +31,8 @@ type borrowed struct{ storage.Object }
 
 func (borrowed) Close() error { return nil }
 
+func (b borrowed) Unwrap() storage.Object { return b.Object }
+
 // openInput opens INPUT, or the root file of a picture that has many.
 func (r *run) openInput(ctx context.Context, p *picture) (err error) {
 	in := &p.job.Input

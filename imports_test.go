@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/observe":          {"halorun/launcher/roster"},
 	"halorun/launcher/observe/history":  {"halorun/launcher/jobs", "halorun/launcher/observe/messages", "halorun/launcher/observe"},
 	"halorun/launcher/job": {
-		"halorun/ranks/storage/web",
+		"halorun/ranks/storage/web", "halorun/ranks/storage/remote",
 		"halorun/ranks/storage/anywhere", "halorun/comm", "halorun/hostfiles", "halorun/kernels", "halorun/launcher", "halorun/launcher/direct", "halorun/launcher/jobs", "halorun/launcher/member", "halorun/launcher/observe",
 		"halorun/launcher/observe/messages", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster",
 		"halorun/kernels/features", "halorun/kernels/stats", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/storage", "halorun/ranks/storage/local",
@@ -75,7 +75,7 @@ var mayImport = map[string][]string{
 	"halorun/bench/prices":                 {},
 	"halorun/bench/scaling":                {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/job", "halorun/launcher/jobs", "halorun/bench", "halorun/bench/plots", "halorun/bench/prices", "halorun/comm", "halorun/ranks", "halorun/ranks/raster", "halorun/launcher/roster"},
 	"halorun/ranks":                        {"halorun/ranks/upload", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/kernels/features", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/bands", "halorun/ranks/raster/cascade", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/web"},
-	"halorun/ranks/folder":                 {"halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
+	"halorun/ranks/folder":                 {"halorun/ranks/storage/web", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
 	"halorun/kernels/features":             {"halorun/kernels/simd"},
 	"halorun/ranks/find":                   {"halorun/kernels/features"},
 	"halorun/ranks/find/index":             {"halorun/kernels/features", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage"},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -19,7 +20,9 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/web"
 )
 
 // folderFlags returns the flags for a folder or list of pictures.
@@ -60,12 +63,42 @@ func parseAllowance(text string) (a job.Allowance, err error) {
 
 // manyPictures reports whether INPUT means many pictures: a folder other than a Zarr, a list, or a
 // pattern such as *.jpg, unless a file has that name.
-func manyPictures(input string) bool {
-	if strings.HasPrefix(input, "@") {
-		return true
+func (o *runOptions) manyPictures(c *cli.Context) (bool, error) {
+	if strings.HasPrefix(o.Input, "@") {
+		return true, nil
 	}
-	st, err := os.Stat(local.Root(input))
-	return err == nil && st.IsDir() || err != nil && folder.IsGlob(input)
+	if o.Store.IsRemote(o.Input) {
+		return o.manyObjects(c.Context, !c.Bool("print-job"))
+	}
+	st, err := os.Stat(local.Root(o.Input))
+	return err == nil && st.IsDir() || err != nil && folder.IsGlob(o.Input), nil
+}
+
+// manyObjects is manyPictures for an address. It asks the store only if it may, and the name leaves a doubt.
+func (o *runOptions) manyObjects(ctx context.Context, mayAsk bool) (bool, error) {
+	_, key := storage.Split(o.Input)
+	isPrefix, isGlob := key == "" || strings.HasSuffix(key, "/"), folder.IsGlob(key)
+	format := raster.ByExtension(strings.TrimSuffix(key, "/"))
+	if storage.IsWeb(o.Input) || !isGlob && format.Name != "" && (!isPrefix || format.Name == "ome-zarr") {
+		return false, nil
+	}
+	if !mayAsk {
+		return isPrefix || isGlob, nil
+	}
+	if !isPrefix {
+		// Some stores have an empty object for each folder, and some hide a missing key behind a refusal.
+		switch info, err := o.Store.Describe(ctx, o.Input); {
+		case err == nil && info.Size > 0:
+			return false, nil
+		case errors.As(err, new(*web.Error)):
+			return false, &raster.InputError{Name: o.Input, Err: err}
+		}
+	}
+	root, err := o.Store.Root(ctx, o.Input)
+	if errors.As(err, new(*web.Error)) {
+		return false, &raster.InputError{Name: o.Input, Err: err}
+	}
+	return root == o.Input, nil // the listing reports other errors
 }
 
 // parseFolder parses the flags for a folder or list of pictures.
@@ -83,7 +116,11 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		}
 	}
 	pages := c.String("page") == allPages
-	many := manyPictures(o.Input) || o.Input == "" && some // --print-job may lack INPUT
+	many, err := o.manyPictures(c)
+	if err != nil {
+		return err
+	}
+	many = many || o.Input == "" && some // --print-job may lack INPUT
 	planes := o.joinsPlanes(pages)
 	isStack := planes || o.joinsPages(pages)
 	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
@@ -120,7 +157,6 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		}
 		m.Name, m.Update, m.Planes = "", false, planes
 	}
-	var err error
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {
 		return err
 	}
@@ -135,7 +171,10 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 			return usage("INPUT @: put the name of a list after the @, or - for stdin")
 		}
 	}
-	if m.Dir, err = filepath.Abs(c.String("list-dir")); err != nil && !c.IsSet("list-dir") {
+	if m.Dir, err = o.Admit(c.String("list-dir")); err != nil {
+		return usage("--list-dir: %v", err)
+	}
+	if m.Dir, err = storage.Abs(m.Dir); err != nil && !c.IsSet("list-dir") {
 		m.Dir, _ = unix.Getwd() // the working folder may not be readable, or may be gone
 		err = nil
 	}
@@ -186,6 +225,11 @@ func (o *runOptions) checkFolders() error {
 		return o.checkPaths()
 	}
 	switch {
+	case o.Store.IsRemote(o.Output):
+		if storage.Join(o.Input, "") == storage.Join(o.Output, "") {
+			return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
+		}
+		return nil
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) {
 			return usage("OUTPUT %s: its folder is missing", o.Output)
@@ -217,11 +261,13 @@ func (o *runOptions) checkNoStreams() error {
 // describes OUTPUT, or is nil if there is none yet.
 func (o *runOptions) checkPages(out fs.FileInfo) error {
 	switch st, err := os.Stat(local.Root(o.Input)); {
+	case o.Store.IsRemote(o.Input): // the job opens it
 	case err != nil:
 		return &raster.InputError{Name: o.Input, Err: err}
 	case !st.Mode().IsRegular():
 		return usage("--page all: INPUT %s is not a regular file", o.Input)
-	case o.Many.Stack:
+	}
+	if o.Many.Stack {
 		return nil
 	}
 	_, err := raster.FormatOf(o.Output)

@@ -44,7 +44,7 @@ func indexCommand() *cli.Command {
 }
 
 // checkIndexArgs returns an error if the arguments of halorun index are wrong.
-func (o *runOptions) checkIndexArgs() error {
+func (o *runOptions) checkIndexArgs(c *cli.Context) error {
 	switch {
 	case o.args < 2:
 		return usage("%s is missing: halorun index [flags] INPUT INDEX", []string{"INPUT", "INDEX"}[o.args])
@@ -58,7 +58,9 @@ func (o *runOptions) checkIndexArgs() error {
 	if err := o.checkInput(); err != nil {
 		return err
 	}
-	if !manyPictures(o.Input) {
+	if many, err := o.manyPictures(c); err != nil {
+		return err
+	} else if !many {
 		return usage("INPUT %s is a single file; name a folder, a quoted pattern such as '*.jpg', or @FILE for a list", o.Input)
 	}
 	return checkFolder("INDEX", o.Output)

@@ -107,7 +107,7 @@ func (o *runOptions) checkInput() error {
 
 // checkMatches returns an error if INPUT is a pattern that matches no file.
 func (o *runOptions) checkMatches() error {
-	if _, err := os.Stat(o.Input); err == nil || o.Many == nil || o.Many.List != "" || !folder.IsGlob(o.Input) {
+	if _, err := os.Stat(o.Input); err == nil || o.Many == nil || o.Many.List != "" || !folder.IsGlob(o.Input) || storage.IsAddress(o.Input) {
 		return nil
 	}
 	matches := 0

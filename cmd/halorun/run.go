@@ -152,7 +152,7 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 // check returns an error if the options are wrong.
 func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
-		if err := o.checkIndexArgs(); err != nil {
+		if err := o.checkIndexArgs(c); err != nil {
 			return err
 		}
 	}

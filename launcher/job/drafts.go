@@ -2,8 +2,11 @@ package job
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -21,15 +24,19 @@ type drafts struct {
 	record  *jobRecord
 	folders []string // the job's temporary folders
 
-	mu    sync.Mutex
-	paths []string
+	mu      sync.Mutex
+	paths   []string
+	uploads map[string]jobs.Upload
 }
 
 // newDrafts takes over the drafts of earlier attempts, and begins the record, which may be nil.
 func (r *run) newDrafts(record *jobRecord, folders []string) *drafts {
-	d := &drafts{run: r, record: record, folders: folders}
+	d := &drafts{run: r, record: record, folders: folders, uploads: make(map[string]jobs.Upload)}
 	if record != nil {
-		d.paths = slices.DeleteFunc(slices.Clone(record.job.Remove), func(path string) bool { return slices.Contains(folders, path) })
+		d.paths = slices.DeleteFunc(slices.Clone(record.job.Remove), func(path string) bool {
+			return slices.Contains(folders, path) || storage.IsAddress(path)
+		})
+		maps.Copy(d.uploads, record.job.Uploads)
 	}
 	d.list()
 	return d
@@ -40,7 +47,17 @@ func (d *drafts) list(added ...string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.paths = append(slices.DeleteFunc(d.paths, func(path string) bool { return !hasDraft(path) || slices.Contains(added, path) }), added...)
-	d.record.begin(slices.Concat(d.folders, d.paths))
+	all, uploads := slices.Concat(d.folders, d.paths), maps.Clone(d.uploads)
+	for _, u := range uploads {
+		all = append(all, u.Draft)
+	}
+	if d.record != nil {
+		d.record.do(func() bool {
+			d.record.job.Uploads = uploads
+			return true
+		})
+	}
+	d.record.begin(all)
 }
 
 // hasDraft reports whether a draft may exist, also in the middle of its commit.
@@ -60,6 +77,9 @@ func (d *drafts) Sum(input storage.File, size int64, set *links.Set) (string, er
 }
 
 func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
+	if d.Store.IsRemote(path) {
+		return d.upload(ctx, path, hex.EncodeToString(key[:]), o)
+	}
 	draft, err := files.Temporary(path, [4]byte(key[:]))
 	if err != nil {
 		return nil, err
@@ -72,6 +92,47 @@ func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage
 	return d.createOutput(ctx, path, o)
 }
 
+// upload is Draft for an address. The store names the draft, so the job's description keeps its key.
+func (d *drafts) upload(ctx context.Context, address, key string, o storage.Options) (storage.Target, error) {
+	d.mu.Lock()
+	earlier, found := d.uploads[address]
+	d.mu.Unlock()
+	if earlier.Key == key {
+		o.Resume = earlier.Draft
+	} else if found { // the picture has changed
+		if err := d.Store.Remote.Discard(ctx, earlier.Draft); err != nil {
+			return nil, err
+		}
+	}
+	target, err := d.createOutput(ctx, address, o)
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	d.uploads[address] = jobs.Upload{Draft: target.Draft(), Key: key}
+	d.mu.Unlock()
+	d.list()
+	return listedUpload{target, func() {
+		d.mu.Lock()
+		delete(d.uploads, address)
+		d.mu.Unlock()
+	}}, nil
+}
+
+// listedUpload is a Target that leaves the job's description when it is committed.
+type listedUpload struct {
+	storage.Target
+	forget func()
+}
+
+func (u listedUpload) Commit(ctx context.Context, durable bool) error {
+	err := u.Target.Commit(ctx, durable)
+	if err == nil {
+		u.forget()
+	}
+	return err
+}
+
 // remove removes all drafts. d may be nil.
 func (d *drafts) remove() {
 	if d == nil {
@@ -81,5 +142,10 @@ func (d *drafts) remove() {
 	defer d.mu.Unlock()
 	for _, path := range d.paths {
 		jobs.RemoveTemporary(path)
+	}
+	for address, u := range d.uploads {
+		if err := d.Store.Remote.Discard(context.Background(), u.Draft); err != nil {
+			d.Log.Warn(fmt.Sprintf("cannot abort the upload of %s: %v", address, err))
+		}
 	}
 }

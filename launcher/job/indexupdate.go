@@ -79,7 +79,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
 	related := inside || u.Many.List != ""
 	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
-		e, err := folder.NewLinkedEntry(ctx, p.path, false)
+		e, err := u.catalog.Entry(ctx, p.path)
 		return err == nil && u.current(ctx, &e) != nil
 	})) {
 		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"halorun/internal/readable"
 	"halorun/ranks"
@@ -31,19 +32,21 @@ func (f *manyRun) find(ctx context.Context, found folder.Find, unreadable func(p
 	case m.File:
 		return found(f.Input, filepath.Base(f.Input))
 	case m.List == "-":
-		return wrong(folder.Read(f.stdin, m.End, m.Dir, correct, found))
+		return wrong(f.catalog.Read(f.stdin, m.End, m.Dir, correct, found))
 	case m.List != "":
-		list, err := os.Open(m.List)
+		list, err := f.openList(ctx)
 		if err != nil {
 			return wrong(err)
 		}
 		defer list.Close()
-		if err := folder.Read(list, m.End, m.Dir, correct, found); err != nil && !isA[*folder.Clash](err) {
+		if err := f.catalog.Read(list, m.End, m.Dir, correct, found); err != nil && !isA[*folder.Clash](err) {
 			return &raster.InputError{Name: m.List, Err: err}
 		} else if err != nil {
 			return err
 		}
 		return nil
+	case f.Store.IsRemote(f.Input):
+		return f.findInPrefix(ctx, found)
 	case folder.IsGlob(f.Input):
 		if st, err := os.Stat(f.Input); err != nil || !st.IsDir() {
 			var err error
@@ -54,12 +57,16 @@ func (f *manyRun) find(ctx context.Context, found folder.Find, unreadable func(p
 			return wrong(err)
 		}
 	}
-	if (raster.Output{Format: f.recipe.Format}).InBlocks() || f.recipe.Asked() {
+	if f.writesPyramids() {
 		found = withoutTiles(found)
 	}
 	var err error
 	f.foreign, err = folder.Walk(ctx, f.Input, f.into, found, unreadable)
 	return wrong(err)
+}
+
+func (f *manyRun) writesPyramids() bool {
+	return (raster.Output{Format: f.recipe.Format}).InBlocks() || f.recipe.Asked()
 }
 
 // withoutTiles leaves out the tiles of Deep Zooms, which may be results of earlier jobs. Jobs that write no
@@ -75,69 +82,47 @@ func withoutTiles(found folder.Find) folder.Find {
 	}
 }
 
-// foundPicture has the arguments of a folder.Find.
-type foundPicture struct{ path, name string }
-
-// findAll is like find, but first finds all pictures, so that it can name their outputs well.
-func (f *manyRun) findAll(ctx context.Context, l *folder.Lister, found folder.Find, unreadable func(path string, err error) error) error {
-	var all []foundPicture
-	if err := f.find(ctx, func(path, name string) error {
-		all = append(all, foundPicture{path, name})
-		return nil
-	}, unreadable); err != nil {
-		return err
-	}
-	if f.index != nil {
-		if err := f.index.survey(ctx, all); err != nil {
-			return err
+// list queues the pictures to be done, and reports whether ranks are needed. A list on stdin, and one with
+// addresses, continues in the background while ranks work, and cancels them if it fails.
+func (f *manyRun) list(ctx context.Context, cancel context.CancelCauseFunc) (needsRanks bool, err error) {
+	ctx, stop := context.WithCancel(ctx)
+	begun, ended := make(chan struct{}), make(chan struct{})
+	l := &listing{manyRun: f, Lister: f.lister(ctx), ctx: ctx, begin: sync.OnceFunc(func() { close(begun) })}
+	var failure error
+	go func() {
+		defer close(ended)
+		defer f.outputs.Close()
+		if failure = f.each(ctx, l.Lister, l.add, l.unreadable); isA[*folder.Clash](failure) {
+			failure = &OptionError{Err: failure}
+		} else if failure == nil {
+			failure = l.end()
+		}
+		if failure != nil && ctx.Err() == nil {
+			cancel(failure)
+		}
+	}()
+	f.endListing = func() {
+		if stop(); !f.streams { // reading stdin cannot be interrupted
+			<-ended
 		}
 	}
-	for in, r := range f.earlier {
-		l.Keep(in.In, in.Page, r.Out)
-	}
-	for _, p := range all {
-		l.Claim(p.path, p.name)
-		f.inputs.add(p.path)
-	}
-	for _, p := range all {
-		if err := found(p.path, p.name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// list queues the pictures to be done. If the list comes from stdin, it continues in the background
-// while ranks work, and cancels them if it fails.
-func (f *manyRun) list(ctx context.Context, cancel context.CancelCauseFunc) error {
-	l := &listing{manyRun: f, Lister: f.lister(ctx), ctx: ctx}
 	if f.streams {
-		go func() {
-			err := f.find(ctx, l.add, l.unreadable)
-			if err == nil {
-				err = l.end()
-			}
-			if err != nil {
-				cancel(err)
-			}
-		}()
-		return nil
+		return true, nil
 	}
-	err := f.findAll(ctx, l.Lister, l.add, l.unreadable)
-	if isA[*folder.Clash](err) {
-		return &OptionError{Err: err}
+	select {
+	case <-begun:
+		return true, nil
+	case <-ended:
+		return f.queued > 0, failure
 	}
-	if err == nil {
-		err = l.end()
-	}
-	return err
 }
 
 // listing queues the pictures to be done.
 type listing struct {
 	*manyRun
 	*folder.Lister
-	ctx context.Context
+	ctx   context.Context
+	begin func() // lets ranks start before the list is complete
 }
 
 // add adds a picture, unless an earlier attempt has finished it.
@@ -160,19 +145,28 @@ func (l *listing) add(path, name string) error {
 			l.resume(r)
 			continue
 		}
+		if err := l.outputs.Err(); err != nil {
+			return &ranks.OutputError{Name: l.Output, Err: err}
+		}
 		if err := l.queue(e); err != nil && l.Many.FailFast && !l.streams {
 			return &folder.Clash{In: e.In, Why: l.whyNot(err)}
 		} else if err != nil {
 			l.fail(e, l.whyNot(err))
 		}
 	}
+	if l.queued > 0 && l.startsEarly {
+		l.begin()
+	}
 	return nil
 }
 
 // queue gives the ranks a picture, or those of its planes that no earlier attempt has finished.
 func (l *listing) queue(e *folder.Entry) error {
-	if err := l.checkEntry(e); err != nil {
+	if err := l.checkEntry(l.ctx, e); err != nil {
 		return err
+	}
+	if r := l.earlier.Of(e); r != nil {
+		e.Refused = r.Outage > 0
 	}
 	planes, err := l.planesOf(l.ctx, e)
 	if err == nil && planes == nil {
@@ -207,7 +201,7 @@ func (f *manyRun) finished(ctx context.Context, e *folder.Entry) *folder.Record 
 			return r
 		}
 	}
-	if r := f.earlier.Of(e); r.Counts(ctx, e, f.into) && f.isCurrent(ctx, e, r) {
+	if r := f.earlier.Of(e); r.Counts(ctx, e, f.outputs) && f.isCurrent(ctx, e, r) {
 		return r
 	}
 	return nil
@@ -253,7 +247,11 @@ func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 		more, err := f.reviser.Corrections(ctx, f.recipe, e) // an unreadable picture keeps its result
 		corrections, inspected = append(corrections, more...), err == nil
 	}
-	changed := ranks.RevisionsOf(e.Format(ctx, f.Read), f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
+	read := r.Format
+	if read == "" {
+		read = e.Format(ctx, f.Read)
+	}
+	changed := ranks.RevisionsOf(read, f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))
@@ -282,8 +280,9 @@ func (f *manyRun) tellForeign() {
 
 // lister returns a Lister for the pictures of INPUT.
 func (f *manyRun) lister(ctx context.Context) *folder.Lister {
+	f.names.Keys, f.catalog.Earlier, f.outputs = f.Store.IsRemote(f.into), f.earlier, folder.NewOutputs(ctx, f.Store, f.into)
 	l := folder.NewLister(f.into, f.names)
-	l.Describe = func(path string) (folder.Entry, error) { return folder.NewLinkedEntry(ctx, path, f.Many.File) }
+	l.Describe = func(path string) (folder.Entry, error) { return f.catalog.Entry(ctx, path) }
 	if f.Many.Pages {
 		l.Pages = func(e *folder.Entry) (int, error) {
 			if f.Read.Geometry != nil {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -25,37 +26,43 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/journal"
+	"halorun/ranks/storage"
 )
 
 // manyRun is a running job with many pictures.
 type manyRun struct {
 	*run
-	chain      kernels.Chain
-	output     string          // OUTPUT, as an absolute path
-	into       string          // the folder for the outputs of pictures: output, or the work folder
-	index      *indexing       // nil unless Many.Index
-	one        oneFile         // nil if OUTPUT is a folder
-	work       *jobs.Work      // of one
-	over       bool            // with one: resuming the job would be useless, even if it fails
-	stdin      io.Reader       // has the list, if its name is -
-	names      *folder.Pattern // the pattern for names of outputs
-	recipe     ranks.Recipe    // for the ranks
-	id         journal.ID
-	temp       string // folder for temporary files
-	record     *jobRecord
-	drafts     *drafts
-	attempt    string
-	journal    *os.File
-	dispatcher *folder.Dispatcher
-	queued     int // pictures that this attempt has to do, so far
-	earlier    folder.Earlier
-	foreign    folder.Foreign
-	inputs     inputFolders // of all pictures, unless the list streams
-	streams    bool         // the list is still being read while ranks work
-	outdated   int          // pictures that an earlier version finished with different results
-	changed    []string     // the operations and formats that changed; see ranks.Revisions
-	reviser    folder.Reviser
-	stacks     folderStacks
+	chain          kernels.Chain
+	output         string          // OUTPUT, as an absolute path or an address, without a final slash
+	into           string          // the folder for the outputs of pictures: output, or the work folder
+	index          *indexing       // nil unless Many.Index
+	one            oneFile         // nil if OUTPUT is a folder
+	work           *jobs.Work      // of one
+	over           bool            // with one: resuming the job would be useless, even if it fails
+	stdin          io.Reader       // has the list, if its name is -
+	names          *folder.Pattern // the pattern for names of outputs
+	recipe         ranks.Recipe    // for the ranks
+	id             journal.ID
+	temp           string // folder for temporary files
+	record         *jobRecord
+	drafts         *drafts
+	attempt        string
+	journal        *os.File
+	dispatcher     *folder.Dispatcher
+	queued         int // pictures that this attempt has to do, so far
+	earlier        folder.Earlier
+	foreign        folder.Foreign
+	inputs         inputFolders // of all pictures, unless the list streams
+	streams        bool         // the list is still being read while ranks work
+	outdated       int          // pictures that an earlier version finished with different results
+	changed        []string     // the operations and formats that changed; see ranks.Revisions
+	reviser        folder.Reviser
+	catalog        *folder.Catalog
+	outputs        *folder.Outputs // only the listing uses it
+	startsEarly    bool            // ranks need not wait for the end of the list, which takes requests
+	readsAddresses bool            // a list that does not stream has some
+	endListing     func()          // stops the listing if it still goes on
+	stacks         folderStacks
 	*tally
 }
 
@@ -73,6 +80,11 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		defer f.index.closeOld()
 		if err := f.one.prepare(ctx); err != nil {
 			return err
+		}
+	}
+	if f.Store.IsRemote(f.into) {
+		if err := f.Store.CheckWrite(ctx, storage.Join(f.into, failedName), nil); err != nil {
+			return r.outputError(err)
 		}
 	}
 	if err := f.openManyRecord(ctx); err != nil {
@@ -96,15 +108,20 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	if err := f.list(ctx, cancel); err != nil {
+	needsRanks, err := f.list(ctx, cancel)
+	defer f.endListing()
+	if err != nil {
 		return err
 	}
-	if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
-		return &ranks.OutputError{Name: r.Output, Err: err}
+	if !f.Store.IsRemote(f.into) {
+		if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+			return &ranks.OutputError{Name: r.Output, Err: err}
+		}
 	}
-	if f.streams || f.queued > 0 {
+	if needsRanks {
 		err = f.runRanks(ctx)
 	}
+	f.endListing()
 	if isA[interrupted](err) && f.record != nil {
 		f.dispatcher.Sync()
 		if err := f.dispatcher.JournalError(); err != nil {
@@ -116,9 +133,9 @@ func (r *run) pictures(ctx context.Context) (err error) {
 
 // newMany checks the Options, without opening any picture.
 func (r *run) newMany() (*manyRun, error) {
-	f := &manyRun{run: r, stdin: r.Stdin, attempt: NewID()}
+	f := &manyRun{run: r, stdin: r.Stdin, attempt: NewID(), catalog: &folder.Catalog{Store: r.Store, Admit: r.Admit, Only: r.Many.File}}
 	var err error
-	if f.output, err = filepath.Abs(r.Output); err != nil {
+	if f.output, err = absFolder(r.Output); err != nil {
 		return nil, err
 	}
 	if r.Many.Index {
@@ -148,12 +165,20 @@ func (r *run) newMany() (*manyRun, error) {
 	return f, nil
 }
 
+// absFolder is storage.Abs, which gives a prefix one name, with or without its final slash.
+func absFolder(name string) (string, error) {
+	if storage.IsAddress(name) && !storage.IsWeb(name) && !strings.HasSuffix(name, "//") {
+		name = strings.TrimSuffix(name, "/")
+	}
+	return storage.Abs(name)
+}
+
 // identify sets the job's ID, which depends on INPUT, OUTPUT, operations and settings. It returns INPUT
 // with an absolute path.
 func (f *manyRun) identify() (input string, err error) {
 	input = f.Input
 	if f.Many.List != "-" {
-		abs, err := filepath.Abs(cmp.Or(f.Many.List, f.Input))
+		abs, err := absFolder(cmp.Or(f.Many.List, f.Input))
 		if err != nil {
 			return "", err
 		}
@@ -208,12 +233,15 @@ const journalName = "pictures.seg"
 
 // open opens the journal and the queue, and begins an attempt.
 func (f *manyRun) open(ctx context.Context) (err error) {
-	f.temp = filepath.Join(f.into, folder.TempName(f.report.Job))
-	jobs.RemoveTemporary(f.temp)
-	f.temp = cmp.Or(f.ownTemporary("", func(id [4]byte) string {
-		return filepath.Join(f.into, folder.TempName(hex.EncodeToString(id[:])))
-	}), f.temp)
-	remove := []string{f.temp}
+	var remove []string
+	if !f.Store.IsRemote(f.into) {
+		f.temp = filepath.Join(f.into, folder.TempName(f.report.Job))
+		jobs.RemoveTemporary(f.temp)
+		f.temp = cmp.Or(f.ownTemporary("", func(id [4]byte) string {
+			return filepath.Join(f.into, folder.TempName(hex.EncodeToString(id[:])))
+		}), f.temp)
+		remove = []string{f.temp}
+	}
 	if f.one != nil {
 		remove = append(remove, f.into)
 	}
@@ -291,9 +319,15 @@ func (f *manyRun) close() {
 // folderJob returns the job for the dispatcher and the ranks.
 func (f *manyRun) folderJob() folder.Job {
 	j := folder.Job{
-		Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe,
+		Store: f.Store, Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe,
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
 		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Checkpoint: f.record.checkpoint(f.attempt),
+	}
+	if f.Memory == 0 {
+		j.Transit = folder.DefaultTransit * int64(f.Threads)
+	} else if f.readsAddresses || f.Store.IsRemote(f.Input) || f.Store.IsRemote(f.into) {
+		j.Transit = j.Memory / 4
+		j.Memory -= j.Transit
 	}
 	if f.index != nil {
 		j.Features, j.Update = true, true // the checksums of outputs choose the sample for the model
@@ -304,7 +338,9 @@ func (f *manyRun) folderJob() folder.Job {
 func (f *manyRun) runRanks(ctx context.Context) error {
 	job := f.folderJob()
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
-		c.Remove, c.Saving = append([]string{f.temp}, c.Remove...), f.saving(f.record, f.dispatcher.Save)
+		if c.Saving = f.saving(f.record, f.dispatcher.Save); f.temp != "" {
+			c.Remove = append([]string{f.temp}, c.Remove...)
+		}
 		if !f.record.isSaved() { // no later attempt would use the planes
 			c.Remove = append(c.Remove, f.stacks.path)
 		}
@@ -376,7 +412,7 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 		}
 		return f.one.complete(ctx)
 	}
-	list, listErr := f.writeFailed()
+	list, listErr := f.writeFailed(ctx, f.Store, err != nil)
 	if err == nil {
 		err = listErr
 	}

@@ -65,7 +65,7 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 func (r *run) outputFolder(format string, set *links.Set, record *jobRecord) *storage.Folder {
 	f := raster.FolderOf(format)
 	if f != nil {
-		f.Replace, f.Again, f.Inputs = r.Overwrite, record != nil && record.found, folder.Inputs(r.Input, set)
+		f.Replace, f.Again, f.Inputs = r.Overwrite, record != nil && record.found, folder.Inputs(r.Store, r.Input, set)
 	}
 	return f
 }

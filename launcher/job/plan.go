@@ -82,13 +82,8 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 		}
 	}
 	lister := f.lister(ctx)
-	find := f.find
-	if !f.streams {
-		find = func(ctx context.Context, found folder.Find, unreadable func(string, error) error) error {
-			return f.findAll(ctx, lister, found, unreadable)
-		}
-	}
-	err := find(ctx, func(path, name string) error {
+	defer f.outputs.Close()
+	err := f.each(ctx, lister, func(path, name string) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -104,12 +99,15 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 			if f.finished(ctx, e) != nil {
 				return true
 			}
-			err := f.checkEntry(e)
+			err := f.checkEntry(ctx, e)
 			if err != nil {
 				f.Log.Error(messages.OneLine(e.In + ": " + f.whyNot(err)))
 			}
 			return err != nil
 		})
+		if err := f.outputs.Err(); err != nil {
+			return &ranks.OutputError{Name: f.Output, Err: err}
+		}
 		if len(entries) == 0 {
 			return nil
 		}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"strings"
@@ -8,24 +9,30 @@ import (
 	"halorun/internal/files"
 	"halorun/ranks/folder"
 	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // checkEntry decides whether a picture may replace an output that is a folder. It returns an error if one is
 // in the way.
-func (f *manyRun) checkEntry(e *folder.Entry) error {
+func (f *manyRun) checkEntry(ctx context.Context, e *folder.Entry) error {
 	r := f.earlier.Of(e)
 	e.Replace = f.Overwrite || f.Many.Update || f.one != nil || r != nil && r.State == folder.Done && r.Out == e.Out
 	how := (&folder.Job{Recipe: f.recipe}).FolderOf(e)
 	if how == nil {
 		return nil
 	}
-	path := filepath.Join(f.into, e.Out)
-	how.Again = f.record != nil && f.record.found
-	if place, err := filepath.EvalSymlinks(how.Place(path)); err == nil && f.inputs.in(place) != "" {
-		how.Inputs = folder.Inputs(f.inputs.in(place), nil)
+	path := storage.Join(f.into, e.Out)
+	if !f.outputs.MayHave(path, how) {
+		return nil
 	}
-	if kept, ok := errors.AsType[*storage.KeptError](local.CheckFolder(path, how)); ok {
+	how.Again = f.record != nil && f.record.found
+	place := how.Place(path)
+	if !f.Store.IsRemote(place) {
+		place, _ = filepath.EvalSymlinks(place) // a missing folder holds no input
+	}
+	if input := f.inputs.in(place); input != "" {
+		how.Inputs = folder.Inputs(f.Store, input, nil)
+	}
+	if kept, ok := errors.AsType[*storage.KeptError](f.Store.CheckWrite(ctx, path, how)); ok {
 		return kept
 	}
 	return nil // writing the output reports other errors
@@ -45,8 +52,11 @@ func (f *inputFolders) in(folder string) string {
 		f.one = make(map[string]string)
 	}
 	for _, input := range f.added {
-		path, err := files.Target(strings.TrimRight(input, "/"))
-		for ; err == nil && f.one[path] == ""; path = filepath.Dir(path) {
+		path, err := strings.TrimRight(input, "/"), error(nil)
+		if !storage.IsAddress(path) {
+			path, err = files.Target(path)
+		}
+		for ; err == nil && f.one[path] == ""; path = storage.Dir(path) {
 			f.one[path] = input
 		}
 	}

@@ -19,6 +19,9 @@ import (
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/remote"
 )
 
 // tally counts how the pictures of a job end. It follows the records of the dispatcher.
@@ -96,7 +99,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 		switch r.State {
 		case folder.Done:
 			t.done++
-			if _, index := t.joiner.(*indexing); !index {
+			if _, index := t.joiner.(*indexing); !index && !storage.IsAddress(r.In) {
 				r.Notices = append(r.Notices, t.sidecars.notices(r.In)...)
 			}
 		case folder.Failed:
@@ -232,33 +235,53 @@ func (t *tally) sum() *PicturesReport {
 // failedName is the name of the list of failed pictures, in the output folder.
 const failedName = "failed.tsv"
 
-// writeFailed writes the list of failed pictures, or removes an old list. It returns its path.
-func (t *tally) writeFailed() (string, error) {
+// writeFailed writes the list of failed pictures, or removes an old list. It returns its name. A job that has
+// failed does not wait long for a store, which may be the cause.
+func (t *tally) writeFailed(ctx context.Context, to anywhere.Store, hasFailed bool) (string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	path := filepath.Join(t.into, failedName)
-	wrong := func(err error) error { return &ranks.OutputError{Name: path, Err: err} }
-	if len(t.failures) == 0 {
-		if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() {
-			err = os.Remove(path)
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return path, wrong(err)
-			}
-		}
-		return path, nil
-	}
-	var b strings.Builder
+	var list []byte
 	for _, f := range t.failures {
-		fmt.Fprintf(&b, "%s\t%s\n", tsv.Replace(f.in), tsv.Replace(f.reason))
+		list = fmt.Appendf(list, "%s\t%s\n", tsv.Replace(f.in), tsv.Replace(f.reason))
 	}
-	p, err := files.NewPending(path)
+	if hasFailed {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), patience)
+		defer cancel()
+	}
+	name := storage.Join(t.into, failedName)
+	var err error
+	switch {
+	case !to.IsRemote(name):
+		err = putOrRemove(name, list)
+	case list != nil:
+		_, err = to.Remote.Put(ctx, name, int64(len(list)), storage.Bytes(list), remote.Condition{})
+	default: // most jobs then need no right to delete
+		if _, missing := to.Describe(ctx, name); missing == nil {
+			err = to.Remote.Remove(ctx, name)
+		}
+	}
 	if err != nil {
-		return path, wrong(err)
+		return name, &ranks.OutputError{Name: name, Err: err}
 	}
-	if err := p.Put([]byte(b.String())); err != nil {
-		return path, wrong(err)
+	return name, nil
+}
+
+// putOrRemove replaces a file, or removes it if content is nil.
+func putOrRemove(path string, content []byte) error {
+	if content != nil {
+		p, err := files.NewPending(path)
+		if err != nil {
+			return err
+		}
+		return p.Put(content)
 	}
-	return path, nil
+	if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // tsv escapes a text so that it is one field.

@@ -56,11 +56,19 @@ type Job struct {
 	Revisions map[string]int    `json:"revisions,omitempty"` // as in ranks.Revisions
 	// Hosts are the hosts of the hostfile, one line each, in case it cannot be read again.
 	Hosts []string `json:"hosts,omitempty"`
+	// Uploads has the unfinished outputs of large pictures among many, by their addresses. Remove lists them, too.
+	Uploads map[string]Upload `json:"uploads,omitempty"`
 	// Index says that Output is an index of the pictures.
 	Index bool `json:"index,omitempty"`
 	// Open has those of Ops, by index, that show defaults for 8 bits which the user has omitted. A folder may
 	// hold deeper pictures, too.
 	Open map[int]string `json:"open_ops,omitempty"`
+}
+
+// Upload is the draft of an output in a store. Key is a checksum of all that decides its content.
+type Upload struct {
+	Draft string `json:"draft"`
+	Key   string `json:"key"`
 }
 
 // Links has the fields of a links.Set that tell a change.

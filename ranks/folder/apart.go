@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/ranks/storage"
 )
 
 // source is a picture that needs a name for its output.
@@ -26,16 +28,27 @@ func (l *Lister) Claim(path, name string) {
 	}
 }
 
+// Protect keeps outputs off an input at an address that is added later. Nothing else would tell that it exists.
+func (l *Lister) Protect(address string) { l.files[file{address: address}] = address }
+
+// Settled reports whether no picture from the name next on can Claim the usual output of an earlier one. Names
+// come in the order of their bytes.
+func (l *Lister) Settled(name, next string) bool {
+	dir, base := path.Split(name)
+	stem, _ := l.pattern.split(base)
+	return next >= dir+stem+"/" // the slash follows the dot
+}
+
 // Keep reserves the output that a picture had in an earlier run, so that pictures which were added
 // since then do not get it.
 func (l *Lister) Keep(path string, page int, out string) {
-	if filepath.IsLocal(filepath.FromSlash(out)) && l.claim(out, path) {
+	if (l.pattern.Keys || filepath.IsLocal(filepath.FromSlash(out))) && l.claim(out, path) {
 		l.earlier[Source{path, page}] = out
 	}
 }
 
 func (l *Lister) claim(out, path string) bool {
-	path, err := filepath.Abs(path)
+	path, err := storage.Abs(path)
 	if err != nil || l.claims[out] != "" {
 		return false
 	}
@@ -67,7 +80,7 @@ func (l *Lister) apart(in source, other string) string {
 		if out, ok := free(whole, in.name); ok {
 			return out
 		}
-	} else if above, ok := strings.CutSuffix(filepath.ToSlash(in.In), "/"+in.name); ok {
+	} else if above, ok := strings.CutSuffix(strings.TrimPrefix(in.In, storage.Scheme(in.In)+":/"), "/"+in.name); ok {
 		for name := in.name; above != "" && above != "/"; above = path.Dir(above) {
 			name = path.Join(path.Base(above), name)
 			if out, ok := free(l.pattern, name); ok {

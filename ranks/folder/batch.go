@@ -1,6 +1,9 @@
 package folder
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Small pictures are dealt out and reported in batches, since a message takes as long as computing
 // 100,000 pixels.
@@ -26,10 +29,16 @@ func (j *Job) batchTime() time.Duration {
 // timed notes how long the lane took to compute a picture, and with opening it.
 func (l *lane) timed(computing, took time.Duration) {
 	l.meter.busy.Add(int64(computing))
-	if pace := time.Duration(l.pace.Load()); pace > 0 {
-		took = (7*pace + took) / 8
+	average(&l.pace, took)
+	average(&l.computing, computing)
+}
+
+// average adds a time to a moving mean.
+func average(mean *atomic.Int64, took time.Duration) {
+	if before := time.Duration(mean.Load()); before > 0 {
+		took = (7*before + took) / 8
 	}
-	l.pace.Store(int64(took))
+	mean.Store(int64(took))
 }
 
 // batchSize returns how many pictures like its last ones the lane computes in the time of a batch.

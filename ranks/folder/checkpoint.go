@@ -14,7 +14,6 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // Keeper keeps the unfinished outputs of large pictures for later attempts at a job.
@@ -47,15 +46,16 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	})
 	c.Prefix = ledgerPrefix + hex.EncodeToString(c.ID[:8]) + "-"
 	c.Name = c.Prefix + c.Name
-	path := filepath.Join(d.job.Output, filepath.FromSlash(e.Out))
+	path := storage.Join(d.job.Output, e.Out)
+	o := storage.Options{Size: l.Bytes, Most: l.Most, Type: l.Type, Folder: d.job.FolderOf(e)}
 	if d.Keeper == nil {
-		out, err = d.store.prepare(e, l.Bytes)
-	} else if err = os.MkdirAll(filepath.Dir(path), 0o777); err == nil {
+		out, err = d.store.prepare(e, o)
+	} else if _, err = d.store.makeFolder(storage.Dir(path)); err == nil {
 		out = d.store.pendingOf(e, nil)
-		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, storage.Options{Size: l.Bytes, Folder: d.job.FolderOf(e)})
+		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, o)
 	}
 	if err != nil {
-		return nil, &ranks.OutputError{Name: e.Out, Err: err}
+		return nil, &ranks.OutputError{Name: e.Out, Err: ofStore(path, err, true)}
 	}
 	j.Checkpoint, j.Output.Path = c, out.Draft()
 	return out, nil
@@ -88,7 +88,7 @@ func (l *largeJob) checkInput(ctx context.Context) error {
 	if err := l.Job.InputID.Check(f); err != nil || !l.Entry.checksLinks() {
 		return err
 	}
-	return l.Entry.Links.Check(ctx, local.Store{})
+	return l.Entry.Links.Check(ctx, l.Entry.Store)
 }
 
 // removeLedger removes this host's segments whose names begin with prefix. Those that cannot be removed

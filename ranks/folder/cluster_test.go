@@ -159,7 +159,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 		if err != nil {
 			return err
 		}
-		if earlier.Of(es[0]).Counts(t.Context(), es[0], out) {
+		if earlier.Of(es[0]).Counts(t.Context(), es[0], folder.NewOutputs(t.Context(), a.job.Store, out)) {
 			a.resumed++
 			return nil
 		}

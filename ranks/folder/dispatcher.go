@@ -47,6 +47,7 @@ type Dispatcher struct {
 	failed   chan struct{} // closed when failure is set
 	together *together     // the large picture at work, or nil
 	blame    blame
+	outage   int            // see fullOutage
 	outputs  sync.WaitGroup // outputs of large pictures that are being created or committed
 }
 
@@ -269,6 +270,10 @@ func (d *Dispatcher) conclude(t *ticket, r *Record) {
 	if t.cancelled {
 		return
 	}
+	if d.isOutage(t, r) {
+		d.fail(&Failure{*r})
+		return
+	}
 	t.finished = true
 	if r.State == Done {
 		d.blame.inRow = 0
@@ -334,10 +339,12 @@ func (d *Dispatcher) Close() {
 	d.record.close()
 }
 
-// prepare makes the mark in the output folder, once.
+// prepare lets members write the output folder, once.
 func (d *Dispatcher) prepare() error {
 	d.begin.Do(func() {
-		if d.mark, d.beginErr = makeMark(d.job); d.beginErr != nil {
+		if d.job.inStore() {
+			d.job.Store.Remote.AllowWrites(d.job.Output)
+		} else if d.mark, d.beginErr = makeMark(d.job); d.beginErr != nil {
 			d.beginErr = &ranks.OutputError{Name: d.job.Output, Err: d.beginErr}
 			return
 		}

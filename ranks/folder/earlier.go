@@ -6,13 +6,12 @@ import (
 	"encoding/json"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"halorun/ranks/journal"
-	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // Earlier holds the latest record of each picture from earlier attempts at a job.
@@ -81,24 +80,15 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 
 // Counts reports whether the record makes it unnecessary to compute the picture again. The input
 // must be unchanged, and either the output exists or the picture itself is bad.
-func (r *Record) Counts(ctx context.Context, e *Entry, output string) bool {
-	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.ModTime != e.ModTime || r.State == Failed && r.Kind != BadData {
+func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
+	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.Tag != e.Tag || r.State == Failed && r.Kind != BadData {
 		return false
 	}
-	path := filepath.Join(output, filepath.FromSlash(r.Out))
-	if f := raster.FolderOf(r.Folder); f != nil {
-		size, written, err := measureFolder(ctx, path, f, false, r.Written != nil)
-		if err != nil || size != r.Bytes || !bytes.Equal(written, r.Written) || r.unproven {
-			return false
-		}
-	} else if r.State == Done {
-		st, err := os.Stat(path)
-		if err != nil || !st.Mode().IsRegular() || st.Size() != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
-			return false
-		}
-		if r.Written != nil && !hasSample(ctx, path, r.Written) {
-			return false
-		}
+	if r.ModTime != e.ModTime && e.Tag == "" || r.State == Done && !outputs.has(ctx, r) {
+		return false
+	}
+	if e.Tag != "" {
+		return true
 	}
 	f, err := e.Open(ctx)
 	if err != nil {
@@ -107,6 +97,19 @@ func (r *Record) Counts(ctx context.Context, e *Entry, output string) bool {
 	defer f.Close()
 	sample, err := e.Sample(f)
 	return err == nil && bytes.Equal(sample, r.Sample)
+}
+
+// isAt reports whether the recorded output is at path. f is nil unless it has many files.
+func (r *Record) isAt(ctx context.Context, path string, f *storage.Folder) bool {
+	if f != nil {
+		size, written, err := measureFolder(ctx, path, f, false, r.Written != nil)
+		return err == nil && size == r.Bytes && bytes.Equal(written, r.Written) && !r.unproven
+	}
+	st, err := os.Stat(path)
+	if err != nil || !st.Mode().IsRegular() || st.Size() != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
+		return false
+	}
+	return r.Written == nil || hasSample(ctx, path, r.Written)
 }
 
 func hasSample(ctx context.Context, path string, want []byte) bool {

@@ -75,12 +75,12 @@ func TestOutputsAfterABoot(t *testing.T) {
 		all, err := folder.ReadEarlier(log, journal.ID{1}, c.boot, "1")
 		must(err)
 		must(os.WriteFile(path, make([]byte, size), 0o666))
-		if got := all.Of(e).Counts(t.Context(), e, out); got != c.whole {
+		if got := all.Of(e).Counts(t.Context(), e, folder.NewOutputs(t.Context(), e.Store, out)); got != c.whole {
 			t.Errorf("%s: the whole output counts: %t", c.boot, got)
 		}
 		must(os.Truncate(path, size/2))
 		must(os.Truncate(path, size))
-		if got := all.Of(e).Counts(t.Context(), e, out); got != c.missing {
+		if got := all.Of(e).Counts(t.Context(), e, folder.NewOutputs(t.Context(), e.Store, out)); got != c.missing {
 			t.Errorf("%s: half of an output counts: %t", c.boot, got)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
+	"halorun/ranks/storage/web"
 )
 
 // transient lists the errors that may disappear on a retry.
@@ -30,6 +31,9 @@ func isTransient(err error) bool {
 	var remote *remoteError
 	if errors.As(err, &remote) {
 		return remote.Transient
+	}
+	if errors.As(err, new(*storeError)) {
+		return false
 	}
 	return slices.ContainsFunc(transient, func(e error) bool { return errors.Is(err, e) })
 }
@@ -56,7 +60,7 @@ func (e *Failure) Error() string { return fmt.Sprintf("%s: %s", e.In, e.Reason) 
 
 // failed returns the record of a failed picture.
 func failed(e *Entry, err error) *Record {
-	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: BadData, Reason: reason(err)}
+	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, State: Failed, Kind: BadData, Reason: reason(err)}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
 		r.Paged, r.Reason = true, pages.Count()+"; start a new job with option page=all"
 	}
@@ -67,6 +71,11 @@ func failed(e *Entry, err error) *Record {
 	}
 	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) {
 		r.Kind = IOError
+	}
+	if store, ok := errors.AsType[*storeError](err); ok {
+		r.Kind, r.Outage = IOError, store.weight
+	} else if errors.As(err, new(*web.Error)) { // from the sources of a picture, or the ranks of a large one
+		r.Kind, r.Outage = IOError, outageWeight(e.In, err, false)
 	}
 	if stopsAllOutputs(err) {
 		r.Kind = DiskFull

@@ -54,13 +54,7 @@ func Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(
 		}
 	}
 	for _, p := range slices.Sorted(slices.Values(g.paths)) {
-		if raster.IsCameraRawName(p) {
-			left.add(p)
-			continue
-		}
-		// Files with only samples, such as .npy, are taken here, but not from folders.
-		_, err := raster.FormatOf(p)
-		if (err != nil || raster.ByExtension(p).Links()) && strings.HasSuffix(pattern, "*") && local.ZarrRoot(p) == "" && !left.takes(ctx, p) {
+		if !isMatchedPicture(p, pattern) && local.ZarrRoot(p) == "" && !left.takesFile(ctx, p) {
 			continue
 		}
 		if err := find(p, strings.TrimPrefix(p, base)); err != nil {
@@ -68,6 +62,13 @@ func Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(
 		}
 	}
 	return left, nil
+}
+
+// isMatchedPicture reports whether a pattern makes a file that it matches a picture. So it does for files with
+// only samples, such as .npy, which are not taken from folders.
+func isMatchedPicture(name, pattern string) bool {
+	_, err := raster.FormatOf(name)
+	return !raster.IsCameraRawName(name) && (err == nil && !raster.ByExtension(name).Links() || !strings.HasSuffix(pattern, "*"))
 }
 
 func exists(path string) bool {

@@ -15,13 +15,14 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/anywhere"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
 type Job struct {
-	Output   string `json:"output"`    // absolute path of the output folder
-	Temp     string `json:"temp"`      // folder for incomplete outputs, within Output
+	Output   string `json:"output"`    // absolute path or address of the output folder
+	Temp     string `json:"temp"`      // folder for incomplete outputs, within Output; "" at an address
 	TileRows int    `json:"tile_rows"` // for large pictures
 	Threads  int    `json:"threads"`   // lanes per rank
 	Shrink   int    `json:"shrink"`
@@ -36,6 +37,8 @@ type Job struct {
 
 	Large  int64 `json:"large"`  // pixels above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
+	// Transit is the number of bytes, beside Memory, that a rank may hold on their way from and to stores.
+	Transit int64 `json:"transit,omitempty"`
 	// Limit is the number of bytes that a process may use for a large picture, as Memory in
 	// ranks.Job; 0 means as much as its host can spare.
 	Limit    int64  `json:"limit"`
@@ -61,9 +64,10 @@ type Job struct {
 
 // Defaults and minimum for pictures that one lane computes alone.
 const (
-	DefaultLarge  = 64 << 20  // pixels
-	DefaultMemory = 256 << 20 // bytes per rank
-	MinMemory     = 16 << 20  // bytes per rank
+	DefaultLarge   = 64 << 20  // pixels
+	DefaultMemory  = 256 << 20 // bytes per rank
+	MinMemory      = 16 << 20  // bytes per rank
+	DefaultTransit = 64 << 20  // bytes per lane
 )
 
 // SpareMemory returns what this host can spare for pictures whose codecs need more than DefaultMemory. It
@@ -113,13 +117,17 @@ func (j *Job) reading(e *Entry) raster.Options {
 // Entry is one picture.
 type Entry struct {
 	N       int    `json:"n"`              // position in the list, from 1; unique
-	In      string `json:"in"`             // absolute path of the input
+	In      string `json:"in"`             // absolute path or address of the input
 	Page    int    `json:"page,omitempty"` // page of the input, from 1; 0: as in Job.Read
 	Out     string `json:"out"`            // path of the output, relative to Job.Output
 	Size    int64  `json:"size"`
 	ModTime int64  `json:"mod_time"` // ns
 	Device  uint64 `json:"device"`
 	Inode   uint64 `json:"inode"`
+	Tag     string `json:"tag,omitempty"` // of an input that is one object at an address
+
+	Store   anywhere.Store `json:"-"` // this process's way to the input
+	Refused bool           `json:"-"` // a store has refused it in an earlier attempt
 
 	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
 	// is followed.
@@ -143,6 +151,13 @@ func NewEntry(path string) (Entry, error) {
 		return Entry{In: path}, err
 	}
 	return Entry{In: path, Size: st.Size(), ModTime: st.ModTime().UnixNano(), Device: deviceOf(st), Inode: inodeOf(st)}, nil
+}
+
+// pin makes the entry describe a version of an object at an address.
+func (e *Entry) pin(info storage.Info) { e.Size, e.ModTime, e.Tag = info.Size, info.ModTime, info.Tag }
+
+func (e *Entry) info() storage.Info {
+	return storage.Info{Name: e.In, Size: e.Size, Version: storage.Version{ModTime: e.ModTime, Tag: e.Tag}}
 }
 
 // States of a Record.
@@ -192,6 +207,12 @@ type Record struct {
 	Width   int    `json:"width,omitempty"` // of the input
 	Height  int    `json:"height,omitempty"`
 	Rank    int    `json:"rank,omitempty"`
+
+	// Only pictures with addresses have these fields.
+	Tag       string `json:"tag,omitempty"`        // as in Entry
+	Format    string `json:"format,omitempty"`     // of the input
+	OutputTag string `json:"output_tag,omitempty"` // the ETag of the output, or a checksum of those of its objects
+	Outage    int    `json:"outage,omitempty"`     // the weight of a store's error; see fullOutage
 
 	Revisions ranks.Revisions `json:"revisions,omitempty"` // of the code that made the output
 	Build     string          `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections

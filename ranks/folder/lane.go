@@ -22,7 +22,9 @@ type lane struct {
 	opened, computed chan *work
 	dealt            chan []*work // answers askNext
 	pace             atomic.Int64 // the mean time of its last pictures, in ns
+	computing        atomic.Int64 // the same without opening them
 
+	first   sync.Mutex // held for the one picture that is opened ahead
 	opening sync.Mutex // compute also opens pictures, when it tries them again
 	proofs  map[*work]*storage.Identity
 	asking  sync.Mutex             // compute asks for the files of a picture that has many
@@ -33,6 +35,8 @@ type lane struct {
 // fetch asks for pictures and opens them, one ahead of compute.
 func (l *lane) fetch(ctx context.Context) error {
 	defer close(l.opened)
+	d := &downloads{ended: make(chan struct{}, mostRequests)}
+	defer d.Wait()
 	for {
 		began := time.Now()
 		all, err := l.next(ctx)
@@ -41,7 +45,12 @@ func (l *lane) fetch(ctx context.Context) error {
 			return err
 		}
 		for _, w := range all {
-			if err := l.fetchOne(ctx, w); err != nil {
+			if w.Store.IsRemote(w.In) {
+				err = l.download(ctx, w, d)
+			} else {
+				err = l.fetchOne(ctx, w)
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -50,6 +59,8 @@ func (l *lane) fetch(ctx context.Context) error {
 
 // fetchOne opens a picture and sends it to compute.
 func (l *lane) fetchOne(ctx context.Context, w *work) error {
+	l.first.Lock()
+	defer l.first.Unlock()
 	w.began = time.Now()
 	l.at("read")
 	w.err = w.within(l.open)
@@ -126,7 +137,7 @@ func (l *lane) open(ctx context.Context, w *work) error {
 			w.close()
 			return err
 		}
-		if err := l.inspect(ctx, w); err != nil {
+		if err := w.readFailure(l.inspect(ctx, w)); err != nil {
 			w.close()
 			return err
 		}
@@ -211,6 +222,12 @@ func (l *lane) put(ctx context.Context) (err error) {
 			if !more {
 				return nil
 			}
+			if w.err == nil && w.large == nil && l.job.inStore() {
+				if err := l.upload(ctx, w); err != nil {
+					return err
+				}
+				continue
+			}
 			end, err := l.putOne(ctx, w)
 			if err != nil {
 				return err
@@ -256,7 +273,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		}
 		w.err = retry(ctx, func() (err error) {
 			if err = l.fault("write"); err == nil {
-				err = w.out.commit(r)
+				err = ofStore(l.job.Output, w.out.commit(r), true)
 			}
 			if err != nil {
 				err = &ranks.OutputError{Name: w.Out, Err: err}

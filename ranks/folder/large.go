@@ -22,6 +22,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	}}
 	l.Record.Rank = m.rank()
 	l.Bytes, _ = out.Size()
+	l.Most, l.Type = out.Most(), out.MediaType()
 	if j.Limit == 0 { // the limit for the garbage collector
 		l.Job.Memory = max(j.Memory+ranks.ProgramBytes, l.Job.MinMemory(w.picture, size))
 	}
@@ -146,6 +147,7 @@ func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.Worl
 		defer s.memory.Release(half)
 	}
 	job.Checkpoint.Dir = s.job.Dir // on this host
+	job.Use(s.job.Store)
 	s.atPicture(l.Entry)
 	defer s.follow(ctx, l.Entry, p.Rank)()
 	return p.Run(ctx, w, key, job)

@@ -6,66 +6,80 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 	"halorun/ranks/storage/local"
 )
 
 // follows reports whether the name of one of many pictures allows references to other files: it is that of a
 // Zarr folder, or has the extension of its format. So a VRT that is named x.tif leads nowhere.
-func follows(ctx context.Context, path string) bool {
+func follows(ctx context.Context, s anywhere.Store, path, root string) bool {
 	format := raster.ByExtension(path)
-	if local.ZarrRoot(path) != "" {
+	if isZarr(path, root) {
 		format = raster.Named("ome-zarr")
 	}
 	if !format.Links() {
 		return false
 	}
-	f, err := local.OpenInput(ctx, path)
+	f, err := storage.Open(ctx, s, root)
 	if err != nil {
-		return false
+		return s.IsRemote(root) // the survey reports the error
 	}
 	defer f.Close()
+	f.Object = storage.Linked(f.Object, s, root)
 	in := raster.Named(raster.FormatIn(f, raster.Options{}))
 	return in.Name == format.Name || !in.Links()
 }
 
+// isZarr reports whether the root file of a picture lies within the picture.
+func isZarr(path, root string) bool { return strings.HasPrefix(root, strings.TrimRight(path, "/")+"/") }
+
 // Open opens a picture as a job on many pictures does.
 func Open(ctx context.Context, path string) (storage.File, error) {
-	if follows(ctx, path) {
+	if follows(ctx, anywhere.Store{}, path, local.Root(path)) {
 		return local.OpenInput(ctx, path)
 	}
 	return local.Open(ctx, path)
 }
 
-// NewLinkedEntry is NewEntry for a picture that may have many files. If it is the only INPUT, its name does
-// not matter. A *raster.InputError says why the files cannot be listed.
-func NewLinkedEntry(ctx context.Context, path string, only bool) (Entry, error) {
-	e, err := NewEntry(path)
-	if err != nil || !only && !follows(ctx, path) {
-		return e, err
+// survey completes the entry of a picture that has many files. If it is the only INPUT, its name does not
+// matter. A *raster.InputError says why the files cannot be listed.
+func (e *Entry) survey(ctx context.Context, only bool) (err error) {
+	root := e.In
+	if e.Tag == "" { // otherwise it is an object, and so not a Zarr
+		if root, err = e.Store.Root(ctx, e.In); err != nil {
+			return &raster.InputError{Err: err}
+		}
 	}
-	root := local.Root(path)
-	if e.Links, err = links.Survey(ctx, local.Store{}, root); err != nil {
-		return e, &raster.InputError{Err: err}
+	if !only && !follows(ctx, e.Store, e.In, root) {
+		return nil
+	}
+	if e.Links, err = links.Survey(ctx, e.Store, root); err != nil {
+		return &raster.InputError{Err: err}
 	}
 	switch {
 	case e.Links != nil:
-		e.Size, e.ModTime = e.Links.Bytes, e.Links.ModTime
-	case local.ZarrRoot(path) != "":
-		return e, &raster.InputError{Err: errors.New("the folder has the files of a Zarr, but they describe no picture")}
+		e.Size, e.ModTime, e.Tag = e.Links.Bytes, e.Links.ModTime, ""
+	case isZarr(e.In, root):
+		return &raster.InputError{Err: errors.New("the folder has the files of a Zarr, but they describe no picture")}
 	}
-	return e, nil
+	return nil
 }
 
-// Open opens the picture's file, or its root file, on this host.
+// Open opens the picture's file, or its root file, on this host. An object that is pinned by its Tag costs no
+// request until it is read.
 func (e *Entry) Open(ctx context.Context) (storage.File, error) {
-	if e.Links != nil {
-		return e.Links.Open(ctx, local.Store{})
+	switch {
+	case e.Links != nil:
+		return e.Links.Open(ctx, e.Store)
+	case e.Tag != "":
+		return storage.File{Context: ctx, Object: storage.ReadAhead(ctx, e.Store.Remote.OpenKnown(e.info()), e.Size, laneRoom)}, nil
 	}
-	return local.Open(ctx, e.In)
+	return storage.Open(ctx, e.Store, e.In)
 }
 
 // Sample returns the checksum for Record.Sample of the open picture.
@@ -87,10 +101,10 @@ const linksRoom = 4 << 20
 
 // openLinked opens a picture of many files. The Dispatcher sends those that this host lacks while they are read.
 func (l *lane) openLinked(w *work) (err error) {
-	if w.Links.IsHere(w.ctx, local.Store{}) {
+	if w.Store.IsRemote(w.In) || w.Links.IsHere(w.ctx, w.Store) {
 		w.file, err = w.Entry.Open(w.ctx)
 	} else {
-		w.file, err = w.Links.Fetch(w.ctx, local.Store{}, links.Head{Room: linksRoom, Fail: w.cancel, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
+		w.file, err = w.Links.Fetch(w.ctx, w.Store, links.Head{Room: linksRoom, Fail: w.cancel, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
 			answer := new(bytes.Buffer)
 			err := l.askFile(ctx, &report{Kind: askLinks, N: w.N, Question: question}, answer)
 			return answer.Bytes(), err
@@ -105,6 +119,12 @@ func (l *lane) openLinked(w *work) (err error) {
 // checkLinks returns an error if the files of a computed picture have changed since they were listed.
 func (l *lane) checkLinks(ctx context.Context, w *work) error {
 	if !w.checksLinks() {
+		return nil
+	}
+	if w.Store.IsRemote(w.In) {
+		if err := w.Links.Check(ctx, w.Store); err != nil {
+			return &storeError{err, outageWeight(w.In, err, false)}
+		}
 		return nil
 	}
 	return l.askFile(ctx, &report{Kind: askLinks, N: w.N}, io.Discard)
@@ -124,11 +144,11 @@ func (s *service) sendLinks(r *report) {
 	case t == nil || t.Links == nil:
 		a = announcement{Error: "the picture is not assigned to this rank", Kind: IOError}
 	case len(r.Question) == 0:
-		if err := t.Links.Check(s.ctx, local.Store{}); err != nil {
+		if err := t.Links.Check(s.ctx, t.Store); err != nil {
 			a = announcement{Error: err.Error(), Kind: IOError}
 		}
 	default:
-		b := slices.Concat(t.Links.Answer(s.ctx, local.Store{}, r.Question)...)
+		b := slices.Concat(t.Links.Answer(s.ctx, t.Store, r.Question)...)
 		if a.Size = int64(len(b)); sendFile(s.ctx, s.link, r.Lane, bytes.NewReader(b), a.Size) != nil {
 			return // run learns why the link has ended
 		}

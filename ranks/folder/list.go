@@ -16,6 +16,7 @@ import (
 
 	"halorun/internal/plaintext"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
@@ -65,7 +66,7 @@ func (w *walker) walk(ctx context.Context, dir, below string) error {
 			} else {
 				err = w.walk(ctx, path, name+"/")
 			}
-		case w.left.takes(ctx, path):
+		case w.left.takesFile(ctx, path):
 			err = w.find(path, name)
 		}
 		if err != nil {
@@ -78,8 +79,12 @@ func (w *walker) walk(ctx context.Context, dir, below string) error {
 // systemFolders lists folders that file systems and operating systems reserve for themselves.
 var systemFolders = []string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}
 
-// takes reports whether a file is a picture to compute, and counts it if not.
-func (f *Foreign) takes(ctx context.Context, path string) bool {
+func (f *Foreign) takesFile(ctx context.Context, path string) bool {
+	return f.takes(path, exists, func() (string, error) { return content(ctx, path) })
+}
+
+// takes reports whether a file is a picture to compute, and counts it if not. content is as raster.Recognise.
+func (f *Foreign) takes(path string, exists func(string) bool, content func() (string, error)) bool {
 	switch {
 	case isPictureName(path):
 		return true
@@ -89,11 +94,11 @@ func (f *Foreign) takes(ctx context.Context, path string) bool {
 	case raster.IsCameraRawName(path):
 		f.add(path)
 		return false
-	case isSidecar(path):
+	case isSidecar(path, exists):
 		f.sidecars.add("." + extension(path))
 		return false
 	}
-	format, err := content(ctx, path)
+	format, err := content()
 	other, _ := errors.AsType[*raster.FormatError](err)
 	switch {
 	case err == nil:
@@ -114,7 +119,7 @@ func (f *Foreign) takes(ctx context.Context, path string) bool {
 }
 
 // isSidecar reports whether a file has GDAL's mask or overviews of another file. Both are TIFFs.
-func isSidecar(path string) bool {
+func isSidecar(path string, exists func(string) bool) bool {
 	ext := extension(path)
 	return (ext == "msk" || ext == "ovr") && exists(strings.TrimSuffix(path, filepath.Ext(path)))
 }
@@ -167,10 +172,10 @@ func content(ctx context.Context, path string) (string, error) {
 // maxName is the largest size of a name in a list, in bytes.
 const maxName = 64 << 10
 
-// Read calls find for each name in a list. The byte end, a newline or 0, ends each name. Relative
+// Read calls find for each path or address in a list. The byte end, a newline or 0, ends each name. Relative
 // names are relative to dir. For files outside dir, the name passed to find is the base name. If a
 // line does not name a file exactly, correct returns the name that it means, or "" if there is none.
-func Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, find Find) error {
+func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, find Find) error {
 	if end == '\n' {
 		list = plaintext.NewReader(list)
 	}
@@ -191,7 +196,15 @@ func Read(list io.Reader, end byte, dir string, correct func(dir, name string) s
 			continue
 		}
 		if strings.ContainsRune(text, 0) {
-			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", text)
+			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", storage.Public(text))
+		}
+		if address, name, err := c.address(text, end, dir); err != nil {
+			return err
+		} else if address != "" {
+			if err := find(address, name); err != nil {
+				return err
+			}
+			continue
 		}
 		path := within(dir, text)
 		if end == '\n' && !exists(path) {
@@ -227,7 +240,7 @@ type Lister struct {
 	// Pages returns the number of pages of an input; each page becomes a picture. If Pages is nil,
 	// each input is one picture.
 	Pages func(*Entry) (int, error)
-	// Describe is NewEntry, unless the caller chooses NewLinkedEntry.
+	// Describe is NewEntry, unless the caller chooses Catalog.Entry.
 	Describe func(path string) (Entry, error)
 
 	output   string
@@ -242,20 +255,30 @@ type Lister struct {
 }
 
 // file identifies a file.
-type file struct{ device, inode uint64 }
+type file struct {
+	device, inode uint64
+	address       string // "" for a path
+}
+
+func fileOf(name string, device, inode uint64) file {
+	if storage.IsAddress(name) {
+		return file{address: name}
+	}
+	return file{device: device, inode: inode}
+}
 
 // files returns the paths of what no output may replace: the input, and the sources of a VRT.
 func (e *Entry) files() map[file]string {
-	all := map[file]string{{e.Device, e.Inode}: e.In}
+	all := map[file]string{fileOf(e.In, e.Device, e.Inode): e.In}
 	if e.Links != nil && !e.Links.Tiles {
-		for f := range e.Links.All(context.Background(), local.Store{}) {
-			all[file{f.Device, f.Inode}] = f.Name
+		for f := range e.Links.All(context.Background(), e.Store) {
+			all[fileOf(f.Name, f.Device, f.Inode)] = f.Name
 		}
 	}
 	return all
 }
 
-// NewLister returns a Lister for outputs in the given folder, which must be an absolute path.
+// NewLister returns a Lister for outputs in the given folder, which must be an absolute path or an address.
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
 		Describe: NewEntry, output: output, pattern: p, inputs: make(map[string]bool), outputs: make(map[string]string), claims: make(map[string]string), earlier: make(map[Source]string),
@@ -286,7 +309,7 @@ func (e *Clash) Error() string { return e.In + ": " + e.Why }
 // Add returns the entries of a file: one for each page, or one for the whole file. It returns none
 // if the file was listed before. If the error is a *Clash, there is one entry, without an output.
 func (l *Lister) Add(path, name string) ([]*Entry, error) {
-	path, err := filepath.Abs(path)
+	path, err := storage.Abs(path)
 	if err != nil {
 		return nil, err
 	}
@@ -367,18 +390,30 @@ func (l *Lister) out(in source) (string, *Clash) {
 	case other != "":
 		out = l.apart(in, other)
 	}
-	if st, err := os.Stat(filepath.Join(l.output, filepath.FromSlash(out))); err == nil {
-		f := file{deviceOf(st), inodeOf(st)}
+	if f, isFolder, ok := l.fileAt(out); ok {
 		if input, ok := l.files[f]; ok {
 			return "", &Clash{Why: fmt.Sprintf("its output %s would overwrite the input %s", out, input)}
 		}
-		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); st.IsDir() && !raster.Named(format).Folder {
+		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
 			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Alone: true}
 		}
 		l.existing[f] = out
 	}
 	l.outputs[out] = in.In
 	return out, nil
+}
+
+// fileAt identifies the file that an output would replace, if there may be one.
+func (l *Lister) fileAt(out string) (f file, isFolder, ok bool) {
+	name := storage.Join(l.output, out)
+	if l.pattern.Keys {
+		return file{address: name}, false, true
+	}
+	st, err := os.Stat(name)
+	if err != nil {
+		return f, false, false
+	}
+	return file{device: deviceOf(st), inode: inodeOf(st)}, st.IsDir(), true
 }
 
 // Listed returns the number of pictures listed.

@@ -64,7 +64,7 @@ func FuzzPattern(f *testing.F) {
 
 func TestRead(t *testing.T) {
 	read := func(list string, end byte) (got []string, err error) {
-		err = folder.Read(strings.NewReader(list), end, "/d", func(_, name string) string { return name }, func(path, name string) error {
+		err = new(folder.Catalog).Read(strings.NewReader(list), end, "/d", func(_, name string) string { return name }, func(path, name string) error {
 			got = append(got, path+" "+name)
 			return nil
 		})

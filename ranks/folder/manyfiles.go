@@ -20,18 +20,18 @@ func (j *Job) FolderOf(e *Entry) *storage.Folder {
 	f := raster.FolderOf(j.recipe(e).Format)
 	if f != nil {
 		// A rank may have been lost between its commit and its report.
-		f.Replace, f.Again, f.Inputs = e.Replace, true, Inputs(e.In, e.Links)
+		f.Replace, f.Again, f.Inputs = e.Replace, true, Inputs(e.Store, e.In, e.Links)
 	}
 	return f
 }
 
 // Inputs returns storage.Folder.Inputs for a picture. set is nil unless it has many files.
-func Inputs(path string, set *links.Set) iter.Seq[string] {
+func Inputs(from storage.Store, path string, set *links.Set) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if !yield(path) || set == nil {
 			return
 		}
-		for f, err := range set.All(context.Background(), local.Store{}) {
+		for f, err := range set.All(context.Background(), from) {
 			if err != nil || !yield(f.Name) || set.Tiles && f.Name != set.Root { // one tile shows where all are
 				return
 			}
@@ -81,7 +81,13 @@ func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record)
 func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record) error {
 	r := *page
 	r.N, r.Page, r.Out, r.Durable = e.N, e.Page, e.Out, d.job.Fsync
-	if err := d.job.measure(ctx, filepath.Join(d.job.Output, filepath.FromSlash(e.Out)), false, &r); err != nil {
+	var err error
+	if d.job.inStore() {
+		err = d.job.describeOutput(ctx, nil, &r)
+	} else {
+		err = d.job.measure(ctx, filepath.Join(d.job.Output, e.Out), false, &r)
+	}
+	if err != nil {
 		return err
 	}
 	d.mu.Lock()

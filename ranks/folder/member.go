@@ -18,22 +18,24 @@ import (
 
 // Member is the work of one process on many pictures.
 type Member struct {
-	began      time.Time
-	probe      ranks.Probe
-	boot       string
-	meter      meter
-	store      store
-	memory     *semaphore.Weighted
-	spare      *semaphore.Weighted // of spareBytes
-	spareBytes int64               // see Job.spare
-	pictures   pictures
-	epochs     epochs
+	began             time.Time
+	probe             ranks.Probe
+	boot              string
+	meter             meter
+	store             store
+	memory            *semaphore.Weighted
+	spare             *semaphore.Weighted // of spareBytes
+	spareBytes        int64               // see Job.spare
+	inbound, outbound *semaphore.Weighted // halves of Job.Transit
+	pictures          pictures
+	epochs            epochs
 
 	job   *Job
 	link  Link
 	key   []byte // for storage.Identify
 	here  bool   // this is the Dispatcher's host
 	lanes []*lane
+	group *errgroup.Group // of all their goroutines
 	ended chan struct{}   // closed when there are no more pictures
 	quit  <-chan struct{} // closed when this member's work ends for any reason
 
@@ -58,6 +60,7 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error 
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
 	m.spareBytes = job.spare(m.epochs.get().Local)
 	m.spare = semaphore.NewWeighted(m.spareBytes)
+	m.inbound, m.outbound = semaphore.NewWeighted(job.Transit/2), semaphore.NewWeighted(job.Transit/2)
 	if err := m.meet(ctx, lanes); err != nil {
 		return cause(ctx, err)
 	}
@@ -65,7 +68,7 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g, gctx := errgroup.WithContext(ctx)
-	m.quit = gctx.Done()
+	m.group, m.quit = g, gctx.Done()
 	for _, l := range m.lanes {
 		g.Go(func() error { return l.fetch(gctx) })
 		g.Go(func() error { return l.compute(gctx) })
@@ -127,7 +130,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 		return errors.New(o.Reason)
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
-	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.canWrite(*o.Mark))
+	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.job.inStore() || m.canWrite(*o.Mark))
 	m.ready, m.cpuBefore = time.Now(), cpuTime()
 	e := m.epochs.get()
 	r := &report{Kind: tellReady, Head: e.Rank == e.Head}
@@ -203,6 +206,7 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range entries {
+		e.Store = m.job.Store
 		w := &work{Entry: e, size: e.Size, modTime: e.ModTime}
 		w.ctx, w.cancel = context.WithCancelCause(ctx)
 		m.working[e.N] = w

@@ -3,6 +3,7 @@ package folder
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strconv"
@@ -24,6 +25,7 @@ import (
 // {{ and }} stand for braces.
 type Pattern struct {
 	Tiling raster.Tiling // of the outputs
+	Keys   bool          // the outputs are at an address, where the folders of inputs stay as they are, even .. and empty ones
 
 	parts  []part
 	dir    bool   // there is a {dir}
@@ -101,10 +103,17 @@ func ParsePattern(text, format string) (*Pattern, error) {
 	return p, err
 }
 
+// IsOrderFree reports whether names of outputs follow from those of inputs, and not from their order.
+func (p *Pattern) IsOrderFree() bool { return p.named && !p.counts }
+
 // Name returns the output's name relative to the output folder. in is the input's name relative to
 // the input folder, n its position in the list. Both names use slashes.
 func (p *Pattern) Name(in string, n, page int) (string, error) {
 	dir, name := path.Split(in)
+	if p.Keys && dir != "" && utf8.ValidString(dir) && !fs.ValidPath(dir+"x") {
+		out, err := p.Name(keptFolder+"/"+name, n, page)
+		return strings.ReplaceAll(out, keptFolder, strings.TrimSuffix(dir, "/")), err
+	}
 	stem, ext := p.split(name)
 	var b strings.Builder
 	if !p.dir {
@@ -130,6 +139,9 @@ func (p *Pattern) Name(in string, n, page int) (string, error) {
 	}
 	return p.clean(b.String())
 }
+
+// keptFolder stands for the folders of a key while the rest of a name is cleaned.
+const keptFolder = "\uFFFF"
 
 // clean returns a name from a pattern without superfluous slashes, or an error if it does not name
 // a file in the output folder.

@@ -37,6 +37,9 @@ type work struct {
 	need    int64         // estimated bytes of memory
 	spare   bool          // its codecs take the memory from Job.spare
 	remote  bool          // the input was copied into memory
+	tried   bool          // its address has been opened before
+	fetched *fetched      // until it is opened
+	watched *watched      // nil unless a store is read while it is computed
 	large   *largeJob     // nil unless the picture is large
 	out     *pending
 }
@@ -78,12 +81,15 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 // record returns the picture's record, with the input as it was when it was opened.
 func (w *work) record(state string) *Record {
 	r := &Record{
-		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Sample: w.sample, State: state, Seconds: time.Since(w.began).Seconds(),
+		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, Sample: w.sample, State: state, Seconds: time.Since(w.began).Seconds(),
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
 		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage))
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
+		if w.Store.IsRemote(w.In) {
+			r.Format = w.picture.Input.Format
+		}
 	}
 	return r
 }
@@ -276,7 +282,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 		if e := recover(); e != nil {
 			err = fmt.Errorf("internal error: %v", e)
 		}
-		if err != nil && w.out != nil {
+		if err = w.readFailure(err); err != nil && w.out != nil {
 			w.out.abort()
 			w.out = nil
 		}
@@ -290,8 +296,8 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	}
 	defer memory.Release(need)
 	m.atPicture(w.Entry)
-	if w.out, err = m.store.create(w.Entry); err != nil {
-		return &ranks.OutputError{Name: w.Out, Err: err}
+	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
+		return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
 	}
 	to := m.job.writer(m.store.ctx, w.out.file, w.picture.Output)
 	defer to.Abort()
@@ -304,7 +310,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 			err = do()
 		}
 		if err != nil {
-			return &ranks.OutputError{Name: w.Out, Err: err}
+			return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
 		}
 		return nil
 	}

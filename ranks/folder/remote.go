@@ -16,6 +16,9 @@ func (l *lane) openInput(ctx context.Context, w *work) (err error) {
 	if w.Links != nil {
 		return l.openLinked(w)
 	}
+	if w.Store.IsRemote(w.In) {
+		return l.openAddress(w)
+	}
 	w.file.Context = w.ctx
 	if w.file.Object = l.openShared(ctx, w); w.file.Object != nil {
 		return nil

@@ -147,7 +147,7 @@ func (s *service) handle(r *report) error {
 	case tellLarge:
 		if t := s.has[r.Large.Entry.N]; t != nil {
 			s.release(t)
-			t.job = r.Large
+			t.job, r.Large.Entry.Store = r.Large, t.Store
 			s.again(t)
 		}
 	case tellReturn:
@@ -264,7 +264,7 @@ func (s *service) beginFile(lane int, r *Record) error {
 		e = t.Entry
 	}
 	s.mu.Unlock()
-	if f.out, f.err = s.store.create(e); f.err == nil && f.out.format != "" {
+	if f.out, f.err = s.store.create(e, ""); f.err == nil && f.out.format != "" {
 		f.parcel, f.err = newParcel()
 	}
 	s.files[lane] = f
@@ -309,7 +309,7 @@ func (s *service) commit(f *incoming) {
 		s.Fail(fatal)
 		return
 	}
-	end := failed(&Entry{N: r.N, In: r.In, Page: r.Page, Out: r.Out, Size: r.Size, ModTime: r.ModTime}, err)
+	end := failed(&Entry{N: r.N, In: r.In, Page: r.Page, Out: r.Out, Size: r.Size, ModTime: r.ModTime, Tag: r.Tag}, err)
 	end.Sample, end.Rank = r.Sample, r.Rank
 	s.finish(end)
 }

@@ -15,7 +15,6 @@ import (
 	"halorun/internal/machine"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // store holds the outputs of a process until they are complete. They are in the output folder or, if
@@ -32,6 +31,9 @@ type store struct {
 	folders map[string]bool
 	open    map[*pending]bool
 }
+
+// inStore reports whether the output folder is at an address, where every member can write.
+func (j *Job) inStore() bool { return j.Store.IsRemote(j.Output) }
 
 // begin prepares the store. No other process may have the same name.
 func (s *store) begin(ctx context.Context, j *Job, name string, writes bool) {
@@ -67,7 +69,7 @@ type pending struct {
 }
 
 // create creates and opens the file for a picture's output.
-func (s *store) create(e *Entry) (*pending, error) {
+func (s *store) create(e *Entry, mediaType string) (*pending, error) {
 	if !s.writes {
 		f, err := newParcel() // until Put is called, it is a plain file
 		if err != nil {
@@ -75,32 +77,32 @@ func (s *store) create(e *Entry) (*pending, error) {
 		}
 		return &pending{file: f, remote: true, store: s}, nil
 	}
-	p, err := s.prepare(e, 0)
+	p, err := s.prepare(e, storage.Options{Type: mediaType, Private: s.job.inStore()})
 	if err != nil {
 		return nil, err
 	}
-	if p.file, err = (local.Store{}).Write(s.ctx, p.Draft()); err != nil {
+	if p.file, err = s.job.Store.Write(s.ctx, p.Draft()); err != nil {
 		p.abort()
 		return nil, err
 	}
 	return p, nil
 }
 
-// prepare creates the file for a picture's output in the output folder, without opening it. size is as
-// in storage.Options.
-func (s *store) prepare(e *Entry, size int64) (*pending, error) {
-	target := filepath.Join(s.job.Output, filepath.FromSlash(e.Out))
-	renamable, err := s.makeFolder(filepath.Dir(target))
+// prepare creates the file for a picture's output in the output folder, without opening it. It completes
+// the options.
+func (s *store) prepare(e *Entry, o storage.Options) (*pending, error) {
+	target := storage.Join(s.job.Output, e.Out)
+	renamable, err := s.makeFolder(storage.Dir(target))
 	if err != nil {
 		return nil, err
 	}
-	o := storage.Options{Size: size, Folder: s.job.FolderOf(e)}
+	o.Folder = s.job.FolderOf(e)
 	if renamable && o.Folder != nil {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf(".%s.halorun-%08x", s.name, e.N)) // only such folders are ever removed
 	} else if renamable {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf("%s-%d", s.name, e.N))
 	}
-	p, err := local.Store{}.Create(s.ctx, target, o)
+	p, err := s.job.Store.Create(s.ctx, target, o)
 	if err != nil {
 		return nil, err
 	}
@@ -122,6 +124,9 @@ func (s *store) pendingOf(e *Entry, t storage.Target) *pending {
 // makeFolder creates a folder if it is missing, and reports whether files can be renamed from
 // Job.Temp into it.
 func (s *store) makeFolder(path string) (renamable bool, err error) {
+	if s.job.inStore() {
+		return false, nil
+	}
 	s.mu.Lock()
 	renamable, known := s.folders[path]
 	s.mu.Unlock()
@@ -149,13 +154,17 @@ func (p *pending) commit(r *Record) error {
 	if err := p.closeFile(r.Durable); err != nil {
 		return err
 	}
-	if err := job.measure(p.store.ctx, p.Draft(), true, r); err != nil {
-		return err
+	if !job.inStore() {
+		if err := job.measure(p.store.ctx, p.Draft(), true, r); err != nil {
+			return err
+		}
 	}
 	if err := p.Commit(p.store.ctx, r.Durable); err != nil {
 		return err
 	}
-	p.forget()
+	if p.forget(); job.inStore() {
+		return job.describeOutput(p.store.ctx, p.Target, r)
+	}
 	return nil
 }
 

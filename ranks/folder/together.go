@@ -159,7 +159,7 @@ func (g *together) commit() {
 	err := g.job.checkInput(d.store.ctx)
 	if err == nil {
 		if err = g.out.commit(&r); err != nil {
-			err = &ranks.OutputError{Name: g.Out, Err: err}
+			err = &ranks.OutputError{Name: g.Out, Err: ofStore(d.job.Output, err, true)}
 		}
 	}
 	d.mu.Lock()
@@ -180,6 +180,6 @@ func (g *together) conclude(r *Record) {
 		return
 	}
 	from := g.job.Record
-	r.Size, r.Sample, r.Rank, r.Seconds = from.Size, from.Sample, from.Rank, time.Since(g.began).Seconds()
+	r.Size, r.Tag, r.Sample, r.Rank, r.Seconds = from.Size, from.Tag, from.Sample, from.Rank, time.Since(g.began).Seconds()
 	g.dispatcher.conclude(g.ticket, r)
 }

@@ -120,6 +120,8 @@ type largeJob struct {
 	Job   ranks.Job `json:"job"`
 	Epoch uint32    `json:"epoch"` // whose members compute it
 	Bytes int64     `json:"bytes"` // of the output, if that is known
+	Most  int64     `json:"most"`  // as in storage.Options
+	Type  string    `json:"type"`  // the same
 	Share bool      `json:"share"` // small pictures are computed meanwhile
 
 	Record *Record `json:"record"` // of the picture if it is done, except Bytes and Durable

@@ -1,0 +1,126 @@
+package folder
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/url"
+	"path"
+	"strings"
+	"sync"
+
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+)
+
+// Catalog finds and describes pictures, whether they have paths or addresses. It remembers what listings say
+// about objects, so that describing those takes no request.
+type Catalog struct {
+	Store anywhere.Store
+	// Admit checks an address in a list, and returns it without secrets. It may be nil.
+	Admit   func(name string) (string, error)
+	Only    bool    // there is one INPUT, whose name then need not allow references to other files
+	Earlier Earlier // spares a look into objects that are known to be pictures; may be nil
+
+	listed   sync.Map // storage.Info by address
+	ready    sync.Map // described by address, from Ahead
+	answered sync.Map // has the origins that have described an object
+}
+
+type described struct {
+	Entry
+	err error
+}
+
+// Entry describes a picture, which may have many files. A *raster.InputError says why that picture cannot be
+// computed. A missing file is reported again when it is opened.
+func (c *Catalog) Entry(ctx context.Context, path string) (e Entry, err error) {
+	if !c.Store.IsRemote(path) {
+		if e, err = NewEntry(path); err == nil {
+			e.Store = c.Store
+			err = e.survey(ctx, c.Only)
+		}
+		return e, err
+	}
+	if d, ok := c.ready.LoadAndDelete(path); ok {
+		return d.(described).Entry, d.(described).err
+	}
+	e = Entry{In: path, Store: c.Store}
+	info, err := c.describe(ctx, path)
+	if err == nil {
+		e.pin(info)
+	}
+	if err == nil || errors.Is(err, fs.ErrNotExist) { // a Zarr is not an object
+		if unlinked := e.survey(ctx, c.Only); unlinked != nil || e.Links != nil {
+			err = unlinked
+		}
+	}
+	if err == nil {
+		c.answered.Store(storage.Origin(path), true)
+	} else if !errors.Is(err, fs.ErrNotExist) && !errors.As(err, new(*raster.InputError)) {
+		err = &raster.InputError{Err: err}
+	}
+	return e, err
+}
+
+func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, error) {
+	if info, ok := c.listed.Load(address); ok {
+		return info.(storage.Info), nil
+	}
+	return c.Store.Describe(ctx, address)
+}
+
+// Ahead passes the pictures that each finds on to found, in their order. Meanwhile it describes the next
+// addresses for Entry. An error of a store that would fail all its pictures ends it.
+func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) error {
+	o := newSequence(ctx)
+	return o.wait(each(func(path, name string) error {
+		if !c.Store.IsRemote(path) || !c.Only && c.isPlain(path) {
+			return o.then(func() error { return found(path, name) })
+		}
+		var d described
+		return o.after(func(ctx context.Context) { d.Entry, d.err = c.Entry(ctx, path) }, func() error {
+			// One object may be locked, but if the first one is, the credentials are probably wrong.
+			_, works := c.answered.Load(storage.Origin(path))
+			if w := outageWeight(path, d.err, false); w >= fullOutage || w > 0 && !works {
+				return d.err
+			}
+			c.ready.Store(path, d)
+			defer c.ready.Delete(path)
+			return found(path, name)
+		})
+	}))
+}
+
+// isPlain reports whether a listing has said all about a picture.
+func (c *Catalog) isPlain(address string) bool {
+	_, listed := c.listed.Load(address)
+	return listed && !raster.ByExtension(address).Links()
+}
+
+// address returns the address that a line of a list names, and its name for Find. Both are "" for a path.
+func (c *Catalog) address(line string, end byte, dir string) (address, name string, err error) {
+	if end == '\n' {
+		line = strings.Trim(strings.TrimSpace(line), `"`)
+	}
+	if c.Store.IsRemote(dir) && !storage.IsAddress(line) && !path.IsAbs(line) {
+		line = storage.Join(dir, line)
+	}
+	if !c.Store.IsRemote(line) {
+		return "", "", nil
+	}
+	if address = storage.Public(line); c.Admit != nil {
+		if address, err = c.Admit(line); err != nil {
+			return "", "", err
+		}
+	}
+	name, inside := strings.CutPrefix(address, storage.Join(dir, ""))
+	if name = strings.TrimSuffix(name, "/"); !inside || !storage.IsAddress(dir) {
+		name = path.Base(address)
+	}
+	if plain, err := url.PathUnescape(name); err == nil && storage.IsWeb(address) && strings.Count(plain, "/") == strings.Count(name, "/") {
+		name = plain
+	}
+	return address, name, nil
+}

@@ -1,0 +1,87 @@
+package folder
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"sync/atomic"
+
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/web"
+)
+
+// An error of a store may concern one object, or every picture that follows. So each has a weight. The job ends
+// when the weights add up to fullOutage while no picture is done. It can then be resumed.
+const fullOutage = 16
+
+// outageWeight returns the weight of an error in reading or writing an address. URLs have none, since a list may
+// name many servers.
+func outageWeight(address string, err error, writes bool) int {
+	failed, unanswered := errors.AsType[*web.Error](err)
+	refused := errors.Is(err, fs.ErrPermission)
+	switch {
+	case storage.IsWeb(address):
+	case unanswered && failed.Status == 0, refused && writes:
+		return fullOutage
+	case unanswered:
+		return fullOutage / 4 // each has taken all retries
+	case refused:
+		return 1
+	}
+	return 0
+}
+
+// storeError is an error of a store. Package web has already made all retries.
+type storeError struct {
+	error
+	weight int
+}
+
+func (e *storeError) Unwrap() error { return e.error }
+
+// ofStore marks an error in reading or writing a name, if that is an address.
+func ofStore(name string, err error, writes bool) error {
+	switch {
+	case err == nil || !storage.IsAddress(name):
+		return err
+	case errors.Is(err, storage.ErrChanged):
+		return errChanged
+	}
+	return &storeError{err, outageWeight(name, err, writes)}
+}
+
+// isOutage adds a record to the evidence, and reports whether the job must end. Objects that an earlier attempt
+// could not read either do not count, so that a resumed job gets past them. d.mu must be held.
+func (d *Dispatcher) isOutage(t *ticket, r *Record) bool {
+	if r.State == Done {
+		d.outage = 0
+	} else if !t.Refused || r.Outage >= fullOutage {
+		d.outage += r.Outage
+	}
+	return d.outage >= fullOutage
+}
+
+// watched is an input at an address. It keeps the first error of its reads, which a decoder may take for damage.
+type watched struct {
+	storage.Object
+	name string
+	err  atomic.Pointer[error]
+}
+
+func (o *watched) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	n, err := o.Object.ReadAt(ctx, at, bufs...)
+	if err != nil && err != io.EOF && ctx.Err() == nil {
+		marked := ofStore(o.name, err, false)
+		o.err.CompareAndSwap(nil, &marked)
+	}
+	return n, err
+}
+
+// failure returns the first error of a read, or else err. o may be nil.
+func (o *watched) failure(err error) error {
+	if o != nil && o.err.Load() != nil {
+		return *o.err.Load()
+	}
+	return err
+}

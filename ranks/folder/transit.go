@@ -1,0 +1,151 @@
+package folder
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"time"
+
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+)
+
+// A request to a store takes as long as computing several small pictures. So a lane has many under way: for its
+// next inputs and its last outputs. Each direction may hold half of Job.Transit.
+const (
+	mostRequests = 16 // of a lane, in each direction
+	// aheadTime is the work for which a lane holds inputs. More would leave other lanes idle at the end.
+	aheadTime = 250 * time.Millisecond
+	// mostWhole is the size above which only the parts of an input are read that a picture needs.
+	mostWhole = 16 << 20
+	// mostWholePaged replaces mostWhole if each page is a picture.
+	mostWholePaged = 256 << 10
+)
+
+// downloads are the pictures at addresses that a lane has, until it computes them. Only fetch uses it.
+type downloads struct {
+	sync.WaitGroup
+	count int
+	ended chan struct{} // gets a value for each
+}
+
+// download starts to fetch a picture at an address, and returns when the lane wants another.
+func (l *lane) download(ctx context.Context, w *work, d *downloads) error {
+	room := w.Size
+	if room > min(mostWhole, l.job.Transit/2) || w.Page > 0 && room > mostWholePaged || w.Tag == "" {
+		room = 0
+	}
+	if err := l.inbound.Acquire(ctx, room); err != nil {
+		return context.Cause(ctx)
+	}
+	d.count++
+	d.Go(func() {
+		defer func() { d.ended <- struct{}{} }()
+		defer l.inbound.Release(room)
+		if room > 0 {
+			w.fetched = l.fetchWhole(w)
+		}
+		_ = l.fetchOne(ctx, w) // its error is that of ctx
+	})
+	for ; d.count >= l.picturesAhead(); d.count-- {
+		<-d.ended
+	}
+	return context.Cause(ctx)
+}
+
+// picturesAhead returns how many pictures the lane should have under way.
+func (l *lane) picturesAhead() int {
+	if each := time.Duration(l.computing.Load()); each > 0 {
+		return int(min(max(aheadTime/each, 1), mostRequests))
+	}
+	return 1
+}
+
+// fetched is an input in memory, or the reason why it is not.
+type fetched struct {
+	storage.Info
+	bytes []byte
+	err   error
+}
+
+func (f *fetched) Stat(context.Context) (storage.Info, error) { return f.Info, nil }
+func (f *fetched) Close() error                               { return nil }
+
+func (f *fetched) ReadAt(_ context.Context, at int64, bufs ...[]byte) (done int, err error) {
+	for r := bytes.NewReader(f.bytes); len(bufs) > 0 && err == nil; bufs = bufs[1:] {
+		if n := 0; len(bufs[0]) > 0 {
+			n, err = r.ReadAt(bufs[0], at+int64(done))
+			done += n
+		}
+	}
+	return done, err
+}
+
+func (l *lane) fetchWhole(w *work) *fetched {
+	f := &fetched{Info: w.info(), bytes: make([]byte, w.Size)}
+	o := l.job.Store.Remote.OpenKnown(f.Info)
+	defer o.Close()
+	_, err := o.ReadAt(w.ctx, 0, f.bytes)
+	f.err = ofStore(w.In, err, false)
+	return f
+}
+
+// openAddress opens a picture of one object. A second call, or one for an object that the launcher has not found,
+// takes the object as it is now.
+func (l *lane) openAddress(w *work) (err error) {
+	whole, again := w.fetched, w.tried
+	w.fetched, w.tried, w.watched, w.remote = nil, true, nil, whole != nil
+	var o storage.Object
+	switch {
+	case whole != nil:
+		o, err = whole, whole.err
+	case again || w.Tag == "":
+		if o, err = l.job.Store.Open(w.ctx, w.In); err == nil {
+			info, _ := o.Stat(w.ctx) // sends no request
+			w.pin(info)
+		}
+		err = ofStore(w.In, err, false)
+	default:
+		o = l.job.Store.Remote.OpenKnown(w.info())
+	}
+	if err != nil {
+		return &raster.InputError{Name: w.In, Err: err}
+	}
+	if whole == nil {
+		w.watched = &watched{Object: o, name: w.In}
+		o = storage.ReadAhead(w.ctx, w.watched, w.Size, laneRoom)
+	}
+	w.file, w.modTime = storage.File{Context: w.ctx, Object: o}, w.ModTime
+	return nil
+}
+
+// laneRoom is a lane's memory for reading ahead in one object.
+const laneRoom = 4 << 20
+
+// readFailure returns the error of a read from the picture's store, or else err.
+func (w *work) readFailure(err error) error {
+	if failed := w.watched.failure(nil); failed != nil {
+		return &raster.InputError{Name: w.In, Err: failed}
+	}
+	return err
+}
+
+// upload starts to commit and report an output at an address. It returns when there is room for that.
+func (l *lane) upload(ctx context.Context, w *work) error {
+	half := l.job.Transit / 2
+	st, _ := w.out.file.Stat(ctx) // the commit reports an error
+	room := min(max(st.Size, half/int64(mostRequests*len(l.lanes))), half)
+	if err := l.outbound.Acquire(ctx, room); err != nil {
+		w.drop()
+		return context.Cause(ctx)
+	}
+	l.group.Go(func() error {
+		defer l.outbound.Release(room)
+		end, err := l.putOne(ctx, w)
+		if err != nil {
+			return err
+		}
+		return send(ctx, l.link, &report{Kind: tellEnd, Lane: l.number, Ends: []*Record{end}})
+	})
+	return nil
+}

@@ -14,6 +14,7 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/web"
 )
 
@@ -69,7 +70,7 @@ func failed(e *Entry, err error) *Record {
 	if errors.As(err, &errno) || errors.As(err, &out) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || isTransient(err) {
 		r.Kind = IOError
 	}
-	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) {
+	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) || errors.Is(err, storage.ErrChanged) {
 		r.Kind = IOError
 	}
 	if store, ok := errors.AsType[*storeError](err); ok {

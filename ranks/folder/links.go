@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -77,7 +78,7 @@ func (e *Entry) Open(ctx context.Context) (storage.File, error) {
 	case e.Links != nil:
 		return e.Links.Open(ctx, e.Store)
 	case e.Tag != "":
-		return storage.File{Context: ctx, Object: storage.ReadAhead(ctx, e.Store.Remote.OpenKnown(e.info()), e.Size, laneRoom)}, nil
+		return storage.File{Context: ctx, Object: e.Store.Remote.OpenKnown(e.info())}, nil
 	}
 	return storage.Open(ctx, e.Store, e.In)
 }
@@ -92,6 +93,9 @@ func (e *Entry) Sample(f storage.File) ([]byte, error) {
 func (e *Entry) withLinks(sample []byte) []byte {
 	if e.Links == nil {
 		return sample
+	}
+	if e.Links.Partial { // no later listing may match, since nothing tells whether the chunks have changed
+		return fmt.Append(slices.Clone(sample), e.Links.Sum, e.Links.Began)
 	}
 	return slices.Concat(sample, []byte(e.Links.Sum))
 }

@@ -1,11 +1,8 @@
 package folder
 
 import (
-	"context"
 	"errors"
-	"io"
 	"io/fs"
-	"sync/atomic"
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/web"
@@ -60,28 +57,4 @@ func (d *Dispatcher) isOutage(t *ticket, r *Record) bool {
 		d.outage += r.Outage
 	}
 	return d.outage >= fullOutage
-}
-
-// watched is an input at an address. It keeps the first error of its reads, which a decoder may take for damage.
-type watched struct {
-	storage.Object
-	name string
-	err  atomic.Pointer[error]
-}
-
-func (o *watched) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	n, err := o.Object.ReadAt(ctx, at, bufs...)
-	if err != nil && err != io.EOF && ctx.Err() == nil {
-		marked := ofStore(o.name, err, false)
-		o.err.CompareAndSwap(nil, &marked)
-	}
-	return n, err
-}
-
-// failure returns the first error of a read, or else err. o may be nil.
-func (o *watched) failure(err error) error {
-	if o != nil && o.err.Load() != nil {
-		return *o.err.Load()
-	}
-	return err
 }

@@ -39,7 +39,6 @@ type work struct {
 	remote  bool          // the input was copied into memory
 	tried   bool          // its address has been opened before
 	fetched *fetched      // until it is opened
-	watched *watched      // nil unless a store is read while it is computed
 	large   *largeJob     // nil unless the picture is large
 	out     *pending
 }

@@ -127,9 +127,9 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 	if s.parts != nil && isMatchedPicture(name, s.parts[len(s.parts)-1]) {
 		return s.then(take)
 	}
-	format, unknown := "", errUnread
+	format, unknown, unread := "", errUnread, false
 	step := func() error {
-		if errors.As(unknown, new(*storeError)) || // a lane reports it
+		if unread || // a lane reports why
 			s.left.takes(name, func(string) bool { return hasOwner }, func() (string, error) { return format, unknown }) {
 			return take()
 		}
@@ -139,10 +139,10 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 		format, unknown = r.Format, nil
 	} else if info.Size > 0 && !isToldByName(name) {
 		return s.after(func(ctx context.Context) {
-			o := &watched{Object: s.Store.Remote.OpenKnown(info), name: info.Name}
+			o := s.Store.Remote.OpenKnown(info)
 			defer o.Close()
 			format, unknown = raster.Recognise(storage.File{Context: ctx, Object: o}, raster.Options{})
-			unknown = o.failure(unknown)
+			unread = storage.Failure(o) != nil
 		}, step)
 	}
 	return s.then(step)

@@ -3,11 +3,13 @@ package folder
 import (
 	"bytes"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/web"
 )
 
 // A request to a store takes as long as computing several small pictures. So a lane has many under way: for its
@@ -81,12 +83,12 @@ func (f *fetched) ReadAt(_ context.Context, at int64, bufs ...[]byte) (done int,
 	return done, err
 }
 
+// fetchWhole takes the object as it is now. It returns nil if that has outgrown its room.
 func (l *lane) fetchWhole(w *work) *fetched {
-	f := &fetched{Info: w.info(), bytes: make([]byte, w.Size)}
-	o := l.job.Store.Remote.OpenKnown(f.Info)
-	defer o.Close()
-	_, err := o.ReadAt(w.ctx, 0, f.bytes)
-	f.err = ofStore(w.In, err, false)
+	f := new(fetched)
+	if f.bytes, f.Info, f.err = w.Store.Remote.Get(w.ctx, w.In, w.Size); errors.Is(f.err, web.ErrTooLarge) {
+		return nil
+	}
 	return f
 }
 
@@ -94,38 +96,29 @@ func (l *lane) fetchWhole(w *work) *fetched {
 // takes the object as it is now.
 func (l *lane) openAddress(w *work) (err error) {
 	whole, again := w.fetched, w.tried
-	w.fetched, w.tried, w.watched, w.remote = nil, true, nil, whole != nil
+	w.fetched, w.tried, w.remote = nil, true, whole != nil
 	var o storage.Object
 	switch {
 	case whole != nil:
 		o, err = whole, whole.err
 	case again || w.Tag == "":
-		if o, err = l.job.Store.Open(w.ctx, w.In); err == nil {
-			info, _ := o.Stat(w.ctx) // sends no request
-			w.pin(info)
-		}
-		err = ofStore(w.In, err, false)
+		o, err = w.Store.Open(w.ctx, w.In)
 	default:
-		o = l.job.Store.Remote.OpenKnown(w.info())
+		o = w.Store.Remote.OpenKnown(w.info())
 	}
 	if err != nil {
-		return &raster.InputError{Name: w.In, Err: err}
+		return &raster.InputError{Name: w.In, Err: ofStore(w.In, err, false)}
 	}
-	if whole == nil {
-		w.watched = &watched{Object: o, name: w.In}
-		o = storage.ReadAhead(w.ctx, w.watched, w.Size, laneRoom)
-	}
+	info, _ := o.Stat(w.ctx) // sends no request
+	w.pin(info)
 	w.file, w.modTime = storage.File{Context: w.ctx, Object: o}, w.ModTime
 	return nil
 }
 
-// laneRoom is a lane's memory for reading ahead in one object.
-const laneRoom = 4 << 20
-
-// readFailure returns the error of a read from the picture's store, or else err.
+// readFailure returns the error of a read from the picture's store, which a decoder may take for damage, or else err.
 func (w *work) readFailure(err error) error {
-	if failed := w.watched.failure(nil); failed != nil {
-		return &raster.InputError{Name: w.In, Err: failed}
+	if failed := storage.Failure(w.file.Object); failed != nil && w.Tag != "" && w.ctx.Err() == nil {
+		return &raster.InputError{Name: w.In, Err: ofStore(w.In, failed, false)}
 	}
 	return err
 }

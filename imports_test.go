@@ -139,6 +139,8 @@ var mayImport = map[string][]string{
 	"halorun/internal/testfacts":                     {},
 	"halorun/internal/testscene":                     {},
 	"halorun/internal/testsample":                    {},
+
+	"halorun/ranks/storage/remote/remotetest": {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web/webtest"},
 }
 
 // forTests lists what only the tests of a package may import.

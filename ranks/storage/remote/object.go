@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"sync"
-	"time"
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/web"
@@ -30,12 +28,15 @@ type object struct {
 }
 
 func (s *Store) newObject(info storage.Info) *object {
-	return &object{store: s, sign: s.readSigner(info.Name), info: info}
+	return &object{store: s, sign: s.signer(Need{Name: info.Name}), info: info}
 }
 
 // Open implements storage.Store. Its one request also fetches the first bytes. All reads are pinned to the version
 // that it finds, and fail with storage.ErrChanged if there is another.
 func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
+	if IsDraft(name) {
+		return s.openDraft(ctx, name)
+	}
 	o, err := s.open(ctx, name)
 	if err != nil {
 		return nil, err
@@ -141,26 +142,4 @@ func (o *object) Close() error {
 	}
 	o.closed = true
 	return nil
-}
-
-// readSigner returns a Signer that keeps its Grant for half of the Grant's life.
-func (s *Store) readSigner(name string) web.Signer {
-	var (
-		mu    sync.Mutex
-		grant Grant
-		since time.Time
-	)
-	return func(ctx context.Context, refused bool) (string, http.Header, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if refused || grant.URL == "" || grant.Life > 0 && time.Since(since) > grant.Life/2 {
-			now := time.Now()
-			fresh, err := s.sign(ctx, Need{Name: name})
-			if err != nil {
-				return "", nil, err
-			}
-			grant, since = fresh, now
-		}
-		return grant.URL, grant.Header, nil
-	}
 }

@@ -30,8 +30,9 @@ type Service interface {
 
 	Limits() storage.Limits
 	// Begin returns the ID of a new upload, whose parts never mix with those of another. The ID is not a secret.
+	// Begin also proves the right to write.
 	Begin(ctx context.Context, name, mediaType string) (id string, err error)
-	// Parts lists the parts of an upload.
+	// Parts lists the parts of an upload. One that has ended or expired is an fs.ErrNotExist.
 	Parts(ctx context.Context, u Upload) ([]storage.Part, error)
 	// Complete makes the object of these parts, or returns storage.ErrPartsLost if one is missing or has another
 	// size. It succeeds if a repeated request finds that the first one has worked.

@@ -3,14 +3,21 @@
 //	launcher: New(services) ◄── Answer ◄── control connection ◄── Connect(ask): a rank
 //	              │                                                      │
 //	              └────────────► signed GET and PUT, by package web ◄────┘
+//
+// There are three kinds of drafts:
+//
+//	upload   a file in numbered parts. Writers send whole parts themselves, and the rest to the launcher.
+//	private  a file that its process keeps, and sends with one PUT.
+//	folder   the final prefix, with a claim in it. Writers put files; the owner puts the roots last.
 package remote
 
 import (
 	"context"
-	"errors"
-	"iter"
+	"sync"
+	"time"
 
-	"halorun/ranks/storage"
+	"golang.org/x/sync/semaphore"
+
 	"halorun/ranks/storage/web"
 )
 
@@ -19,76 +26,62 @@ import (
 type Store struct {
 	// Admit is that of storage.Admitter, in the launcher. It must be set before the first use.
 	Admit func(name string) (string, error)
+	// Grace is how long a job waits after it has taken a folder from another, whose writers must notice that first.
+	// Tests may shorten it.
+	Grace time.Duration
 
-	client  *web.Client
-	scratch string
-	spools  spools
-	headers headers
+	client   *web.Client
+	scratch  string
+	services Services // nil in a rank
+	launcher *line    // nil in the launcher
+
+	spools    spools
+	headers   headers
+	room      room
+	cursors   cursors
+	fileBytes *semaphore.Weighted // of the files of folders that wait or are being sent
+	fileSlots *semaphore.Weighted
+
+	mu      sync.Mutex
+	owners  map[string]owner // of the drafts that this process has created, by their names
+	uploads map[Upload]int   // to which ranks may send parts; without media types
+	allowed map[string]int   // the names that ranks may write, with all below them
 }
 
 // Services returns the Service for an address. It is called for each use.
 type Services func(ctx context.Context, address string) (Service, error)
 
 // New returns the Store of a process with credentials.
-func New(client *web.Client, services Services) *Store { return &Store{client: client} }
+func New(client *web.Client, services Services) *Store {
+	return &Store{
+		Grace: 2 * claimCheck, client: client, services: services,
+		fileBytes: semaphore.NewWeighted(waitingBytes), fileSlots: semaphore.NewWeighted(filesAtOnce),
+		owners: make(map[string]owner), uploads: make(map[Upload]int), allowed: make(map[string]int),
+	}
+}
 
 // Connect returns the Store of a rank. ask returns the result of Answer in the launcher, and is called by several
 // goroutines. scratch is the folder for what does not fit into memory, as for scratch.In.
 func Connect(ask func(ctx context.Context, question []byte) ([]byte, error), scratch string) *Store {
-	return &Store{client: web.New(), scratch: scratch}
+	s := New(web.New(), nil)
+	s.launcher, s.scratch = &line{ask: ask}, scratch
+	return s
 }
 
-// Answer answers a question of a rank. Several goroutines may call it.
-func (s *Store) Answer(ctx context.Context, question []byte) []byte { return nil }
+// UseScratch sets the folder for what does not fit into memory, before the first use. s may be nil.
+func (s *Store) UseScratch(folder string) {
+	if s != nil {
+		s.scratch = folder
+	}
+}
 
-// AllowWrites lets ranks write and remove an object, and those below it as a folder. Create allows its own draft.
-func (s *Store) AllowWrites(name string) {}
+// Client returns what sends the requests of this process.
+func (s *Store) Client() *web.Client { return s.client }
 
 // Counts returns what this process has asked of stores. s may be nil.
-func (s *Store) Counts() web.Counts { return web.Counts{} }
-
-var errToDo = errors.ErrUnsupported
-
-// sign returns a Grant that is valid for a while.
-func (s *Store) sign(ctx context.Context, n Need) (Grant, error) { return Grant{}, errToDo }
-
-// explain is Service.Explain.
-func (s *Store) explain(ctx context.Context, n Need, status int, code string) error { return errToDo }
-
-// Create implements storage.Store.
-func (s *Store) Create(ctx context.Context, name string, o storage.Options) (storage.Target, error) {
-	return nil, errToDo
+func (s *Store) Counts() web.Counts {
+	if s == nil {
+		return web.Counts{}
+	}
+	return s.client.Counts()
 }
-
-// Write implements storage.Store. The result is a storage.FolderWriter for a folder, and a storage.PartWriter for
-// a file that is not Private.
-func (s *Store) Write(ctx context.Context, draft string) (storage.Writer, error) { return nil, errToDo }
-
-// CheckWrite returns the error that Create would, for the lack of a right or a folder that is in the way. f may be nil.
-func (s *Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) error { return errToDo }
-
-// Discard is Target.Abort for a draft of an earlier process. It ignores names that are not those of drafts.
-func (s *Store) Discard(ctx context.Context, draft string) error { return errToDo }
-
-// List implements storage.Store.
-func (s *Store) List(ctx context.Context, folder string) iter.Seq2[storage.Entry, error] {
-	return func(yield func(storage.Entry, error) bool) { yield(storage.Entry{}, errToDo) }
-}
-
-// Scan is Service.List.
-func (s *Store) Scan(ctx context.Context, prefix string, shallow bool) iter.Seq2[storage.Info, error] {
-	return func(yield func(storage.Info, error) bool) { yield(storage.Info{}, errToDo) }
-}
-
-// Find implements storage.Finder. On the web its error is errors.ErrUnsupported.
-func (s *Store) Find(ctx context.Context, folder string, takes func(name string, folder bool) bool) iter.Seq2[storage.Info, error] {
-	return s.Scan(ctx, folder, false)
-}
-
-// Put writes a whole object with one request, and returns its Tag. The media type follows from the name.
-func (s *Store) Put(ctx context.Context, name string, size int64, content storage.Content, c Condition) (tag string, err error) {
-	return "", errToDo
-}
-
-// Remove removes objects. Missing ones are no error.
-func (s *Store) Remove(ctx context.Context, names ...string) error { return errToDo }

@@ -1,0 +1,152 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/ranks/storage"
+)
+
+// These limits are for all folders of a process.
+const (
+	filesAtOnce  = 32
+	waitingFiles = 256
+	waitingBytes = 64 << 20
+)
+
+// folderWriter implements storage.FolderWriter.
+type folderWriter struct {
+	*place
+	name    string // of the draft
+	sending *background
+	stored  map[uint64]bool // the files that a resumed draft has
+
+	state    sync.Mutex
+	compared []uint64 // the files of a compareDraft that are equal, and of which the owner does not know
+}
+
+func (s *Store) newFolderWriter(ctx context.Context, d draft, opened answer) *folderWriter {
+	w := &folderWriter{place: s.placeOf(d), name: d.String(), sending: newBackground(ctx), stored: make(map[uint64]bool)}
+	if f, ok := s.ownerOf(w.name).(*folder); ok {
+		w.place = f.place // which has just seen the claim
+	}
+	for _, id := range opened.Files {
+		w.stored[id] = true
+	}
+	return w
+}
+
+func (w *folderWriter) Shared() bool                    { return true }
+func (w *folderWriter) Reset(ctx context.Context) error { return w.sending.check(ctx) }
+
+func (w *folderWriter) Stat(ctx context.Context) (storage.Info, error) {
+	return storage.Info{Name: w.draft.name, Version: storage.Version{Tag: w.draft.id}}, context.Cause(ctx)
+}
+
+func (w *folderWriter) WriteAt(context.Context, int64, ...[]byte) error {
+	return fmt.Errorf("%s: writing to the claim of a folder is %w", w.folder, unsupported{})
+}
+
+// isHeld reports whether a file is at the top of the draft, where the roots are. Commit writes those.
+func isHeld(file string) bool { return !strings.Contains(file, "/") }
+
+// Put returns before the file is in the store. Its error may be that of an earlier file.
+func (w *folderWriter) Put(ctx context.Context, file string, content []byte) error {
+	key, err := w.key(file)
+	if err == nil {
+		err = w.sending.check(ctx)
+	}
+	id := fileID(key, int64(len(content)))
+	switch {
+	case err != nil:
+		return err
+	case isHeld(file) && len(content) > mostRootBytes:
+		return fmt.Errorf("%s has more than %d bytes of metadata; write it to a disk", key, mostRootBytes)
+	case isHeld(file):
+		_, err := w.store.call(ctx, question{Verb: askHold, Draft: w.name, File: file, Bytes: content})
+		return err
+	case w.stored[id]:
+		return nil
+	}
+	s, weight := w.store, min(max(int64(len(content)), waitingBytes/waitingFiles), waitingBytes/2)
+	if !s.fileBytes.TryAcquire(weight) {
+		s.launcher.hurry()
+		if s.fileBytes.Acquire(ctx, weight) != nil {
+			return context.Cause(ctx)
+		}
+	}
+	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
+	if w.draft.kind == folderDraft {
+		object.sign = s.earlySigner(Need{Name: key, Write: true})
+	}
+	go func() {
+		err := w.send(w.sending.life, object)
+		if s.fileBytes.Release(weight); err == nil && w.draft.kind == compareDraft {
+			w.state.Lock()
+			w.compared = append(w.compared, id)
+			w.state.Unlock()
+		}
+		end(err)
+	}()
+	return nil
+}
+
+func (w *folderWriter) send(ctx context.Context, object whole) error {
+	if object.sign != nil {
+		if _, _, err := object.sign(ctx, false); err != nil { // waits for the grant without taking a slot
+			return err
+		}
+	}
+	if w.store.fileSlots.Acquire(ctx, 1) != nil {
+		return context.Cause(ctx)
+	}
+	defer w.store.fileSlots.Release(1)
+	if w.draft.kind == folderDraft {
+		if err := w.checkOften(ctx, ""); err != nil {
+			return err
+		}
+	}
+	return w.put(ctx, object)
+}
+
+// Get finds the files of other writers after their Sync.
+func (w *folderWriter) Get(ctx context.Context, file string) ([]byte, error) {
+	key, err := w.key(file)
+	if err == nil {
+		err = w.Sync(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if isHeld(file) {
+		a, err := w.store.call(ctx, question{Verb: askHeld, Draft: w.name, File: file})
+		return a.Bytes, err
+	}
+	content, _, err := w.store.Get(ctx, key, mostInOnePut)
+	return content, err
+}
+
+func (w *folderWriter) Sync(ctx context.Context) error {
+	w.store.launcher.hurry()
+	if err := w.sending.wait(ctx); err != nil {
+		return err
+	}
+	w.state.Lock()
+	defer w.state.Unlock()
+	for some := range slices.Chunk(w.compared, 32<<10) {
+		if _, err := w.store.call(ctx, question{Verb: askReport, Draft: w.name, Files: some}); err != nil {
+			return err
+		}
+	}
+	w.compared = nil
+	return nil
+}
+
+func (w *folderWriter) Close() error {
+	defer w.sending.stop()
+	return unlessClosed(w.Sync(w.sending.life))
+}

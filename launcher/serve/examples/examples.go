@@ -32,7 +32,7 @@ var calls = map[string]string{
 	"gradient":     "gradient:size=7",
 	"median":       "median:size=17",
 	"open":         "open:size=17",
-	"overlay":      "overlay:at=bottom-right,x=24,y=24,picture=" + logo(),
+	"overlay":      "overlay:at=bottom-right,x=24,y=24,picture=",
 	"resize":       "resize:width=50%",
 	"thumbnail":    "thumbnail:fit=160x160",
 	"tophat":       "tophat:size=25",
@@ -58,6 +58,8 @@ func Of(ctx context.Context, d kernels.Definition) ([]byte, error) {
 	call := calls[d.Name]
 	if call == "" {
 		call = d.Call()
+	} else if d.Name == "overlay" {
+		call += logo() // drawing it at the start would cost every command a millisecond
 	}
 	chain, err := kernels.ParseWithoutFiles([]string{call})
 	if err != nil {

@@ -46,7 +46,7 @@ func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) ([]*folder.Entr
 	if f.one != nil || f.Many.Pages || f.Read.Page > 0 || f.Read.Geometry != nil || !stack.ByDefault(f.recipe, format) {
 		return nil, nil
 	}
-	pages, err := f.defaultPages(ctx, e)
+	pages, err := f.pages(ctx, e)
 	if err != nil || pages <= 1 {
 		return nil, err
 	}

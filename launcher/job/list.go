@@ -284,17 +284,39 @@ func (f *manyRun) lister(ctx context.Context) *folder.Lister {
 	l := folder.NewLister(f.into, f.names)
 	l.Describe = func(path string) (folder.Entry, error) { return f.catalog.Entry(ctx, path) }
 	if f.Many.Pages {
-		l.Pages = func(e *folder.Entry) (int, error) {
-			if f.Read.Geometry != nil {
-				return 1, nil
-			}
-			if f.Many.Planes {
-				return f.defaultPages(ctx, e)
-			}
-			return e.Pages(ctx, f.Read)
-		}
+		l.Pages = func(e *folder.Entry) (int, error) { return f.pages(ctx, e) }
+	}
+	if f.Many.Pages || f.one == nil && f.Read.Page == 0 && f.writesPyramids() {
+		f.catalog.Pages = f.pagesAhead
 	}
 	return l
+}
+
+// pages returns how many pages of a picture the job converts, if it converts more than one.
+func (f *manyRun) pages(ctx context.Context, e *folder.Entry) (int, error) {
+	switch {
+	case e.PageCount > 0:
+		return e.PageCount, nil
+	case f.Read.Geometry != nil:
+		return 1, nil
+	case f.allPages():
+		return e.Pages(ctx, f.Read)
+	}
+	return f.defaultPages(ctx, e)
+}
+
+// pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
+func (f *manyRun) pagesAhead(ctx context.Context, e *folder.Entry) int {
+	for page := range 2 {
+		if r := f.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
+			return r.PageCount
+		}
+	}
+	pages, err := f.pages(ctx, e)
+	if err != nil {
+		return 0 // a second call reports it
+	}
+	return pages
 }
 
 // errNoPictures returns the error for an INPUT without pictures.

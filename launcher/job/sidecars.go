@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job reads
@@ -17,17 +18,21 @@ type sidecars struct {
 	// folders says for each folder whether it may have sidecars, which spares most pictures the search.
 	// If it is nil, no folder is listed.
 	folders map[string]bool
+	listed  func(address string) bool // nil: addresses have no sidecars
 }
 
 // notices returns a notice for each sidecar of a picture. They name only extensions, so that a folder's
 // pictures share them.
 func (s sidecars) notices(path string) (notices []string) {
-	if !s.possible(filepath.Dir(path)) {
+	if isAddress := storage.IsAddress(path); isAddress && s.listed == nil || !isAddress && !s.possible(filepath.Dir(path)) {
 		return nil
 	}
 	look := func(what, advice, base string, extensions ...string) {
 		for _, ext := range extensions {
 			if slices.ContainsFunc([]string{base + ext, base + strings.ToUpper(ext)}, func(name string) bool {
+				if storage.IsAddress(name) {
+					return name != path && s.listed(name)
+				}
 				st, err := os.Stat(name)
 				return err == nil && !st.IsDir() && name != path
 			}) {

@@ -90,12 +90,7 @@ func (f *manyRun) allPages() bool { return f.Many.Pages && !f.Many.Planes }
 
 // defaultPages calls stack.Pages for a listed picture.
 func (f *manyRun) defaultPages(ctx context.Context, e *folder.Entry) (int, error) {
-	in, err := e.Open(ctx)
-	if err != nil {
-		return 0, nil // a rank reports the error
-	}
-	defer in.Close()
-	return stack.Pages(in, f.Read)
+	return e.Count(ctx, f.Read, stack.Pages)
 }
 
 func (s *stacking) collect(r *folder.Record) {

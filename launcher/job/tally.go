@@ -68,7 +68,7 @@ type PicturesReport struct {
 }
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read}}
+	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read, listed: f.catalog.Saw}}
 	if s, ok := f.one.(*stacking); ok {
 		if t.notices.only = f.Input; s.links != nil {
 			t.told = make(map[string]bool)
@@ -99,7 +99,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 		switch r.State {
 		case folder.Done:
 			t.done++
-			if _, index := t.joiner.(*indexing); !index && !storage.IsAddress(r.In) {
+			if _, index := t.joiner.(*indexing); !index {
 				r.Notices = append(r.Notices, t.sidecars.notices(r.In)...)
 			}
 		case folder.Failed:

@@ -22,7 +22,11 @@ type Catalog struct {
 	Admit   func(name string) (string, error)
 	Only    bool    // there is one INPUT, whose name then need not allow references to other files
 	Earlier Earlier // spares a look into objects that are known to be pictures; may be nil
+	// Pages returns Entry.PageCount, or 0 if it is not needed. Ahead calls it for several addresses at a time. It
+	// may be nil.
+	Pages func(context.Context, *Entry) int
 
+	others   sync.Map // has the listed addresses without the names of pictures
 	listed   sync.Map // storage.Info by address
 	ready    sync.Map // described by address, from Ahead
 	answered sync.Map // has the origins that have described an object
@@ -76,11 +80,15 @@ func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, e
 func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) error {
 	o := newSequence(ctx)
 	return o.wait(each(func(path, name string) error {
-		if !c.Store.IsRemote(path) || !c.Only && c.isPlain(path) {
+		if !c.Store.IsRemote(path) || !c.Only && c.Pages == nil && c.isPlain(path) {
 			return o.then(func() error { return found(path, name) })
 		}
 		var d described
-		return o.after(func(ctx context.Context) { d.Entry, d.err = c.Entry(ctx, path) }, func() error {
+		return o.after(func(ctx context.Context) {
+			if d.Entry, d.err = c.Entry(ctx, path); d.err == nil && c.Pages != nil {
+				d.PageCount = c.Pages(ctx, &d.Entry)
+			}
+		}, func() error {
 			// One object may be locked, but if the first one is, the credentials are probably wrong.
 			_, works := c.answered.Load(storage.Origin(path))
 			if w := outageWeight(path, d.err, false); w >= fullOutage || w > 0 && !works {
@@ -91,6 +99,12 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 			return found(path, name)
 		})
 	}))
+}
+
+// Saw reports whether a listing had an object whose name is not that of a picture.
+func (c *Catalog) Saw(address string) bool {
+	_, ok := c.others.Load(address)
+	return ok
 }
 
 // isPlain reports whether a listing has said all about a picture.

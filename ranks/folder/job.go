@@ -125,6 +125,8 @@ type Entry struct {
 	Device  uint64 `json:"device"`
 	Inode   uint64 `json:"inode"`
 	Tag     string `json:"tag,omitempty"` // of an input that is one object at an address
+	// PageCount is the number of pages of an input at an address if the launcher has counted them, and otherwise 0.
+	PageCount int `json:"page_count,omitempty"`
 
 	Store   anywhere.Store `json:"-"` // this process's way to the input
 	Refused bool           `json:"-"` // a store has refused it in an earlier attempt
@@ -154,7 +156,12 @@ func NewEntry(path string) (Entry, error) {
 }
 
 // pin makes the entry describe a version of an object at an address.
-func (e *Entry) pin(info storage.Info) { e.Size, e.ModTime, e.Tag = info.Size, info.ModTime, info.Tag }
+func (e *Entry) pin(info storage.Info) {
+	if e.Tag != info.Tag {
+		e.PageCount = 0
+	}
+	e.Size, e.ModTime, e.Tag = info.Size, info.ModTime, info.Tag
+}
 
 func (e *Entry) info() storage.Info {
 	return storage.Info{Name: e.In, Size: e.Size, Version: storage.Version{ModTime: e.ModTime, Tag: e.Tag}}
@@ -210,6 +217,7 @@ type Record struct {
 
 	// Only pictures with addresses have these fields.
 	Tag       string `json:"tag,omitempty"`        // as in Entry
+	PageCount int    `json:"page_count,omitempty"` // the same
 	Format    string `json:"format,omitempty"`     // of the input
 	OutputTag string `json:"output_tag,omitempty"` // the ETag of the output, or a checksum of those of its objects
 	Outage    int    `json:"outage,omitempty"`     // the weight of a store's error; see fullOutage

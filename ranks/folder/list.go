@@ -345,7 +345,12 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 	pages := 1
 	if l.Pages != nil {
 		first.Page = 1
-		if pages, err = l.Pages(&first); err != nil || pages < 1 {
+		if pages = first.PageCount; pages == 0 {
+			pages, err = l.Pages(&first)
+		}
+		if errors.As(err, new(*storeError)) {
+			return bad(Clash{Why: err.Error(), Alone: true})
+		} else if err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
 		if err := CheckPages(pages); err != nil {

@@ -80,7 +80,7 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 // record returns the picture's record, with the input as it was when it was opened.
 func (w *work) record(state string) *Record {
 	r := &Record{
-		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, Sample: w.sample, State: state, Seconds: time.Since(w.began).Seconds(),
+		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, State: state, Seconds: time.Since(w.began).Seconds(),
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
@@ -105,7 +105,27 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 		return 0, err
 	}
 	defer f.Close()
-	return PagesIn(f, o)
+	return countPages(f, o, PagesIn)
+}
+
+// Count is Pages with another way to count. It returns 0 for a file that cannot be opened, which a lane reports.
+func (e *Entry) Count(ctx context.Context, o raster.Options, count func(storage.File, raster.Options) (int, error)) (int, error) {
+	f, err := e.Open(ctx)
+	if err != nil && e.Store.IsRemote(e.In) && e.Links != nil { // the lane might succeed, and drop pages
+		return 0, &storeError{error: err}
+	} else if err != nil {
+		return 0, nil
+	}
+	defer f.Close()
+	return countPages(f, o, count)
+}
+
+func countPages(f storage.File, o raster.Options, count func(storage.File, raster.Options) (int, error)) (int, error) {
+	pages, err := count(f, o)
+	if failed := storage.Failure(f.Object); failed != nil { // the pages after it would be missing
+		return 0, &storeError{error: failed}
+	}
+	return pages, err
 }
 
 // PagesIn is Pages for an open file.

@@ -109,6 +109,9 @@ func (s *scan) visit(info storage.Info) error {
 	}
 	hasOwner := slices.Contains(s.before, strings.TrimSuffix(address, path.Ext(address)))
 	s.before = append(s.before, address)
+	if !isPictureName(name) {
+		s.others.Store(address, true)
+	}
 	if stem, ok := strings.CutSuffix(address, ".dzi"); ok && !s.tiles && s.parts == nil {
 		s.zooms[stem+"_files"] = true
 	}

@@ -1,6 +1,7 @@
 package ranks
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"halorun/kernels"
 	"halorun/ranks/ledger"
 	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/mirror"
 )
 
 // Checkpoint describes what a job records in the ledger, so that it need not be computed again.
@@ -25,7 +27,9 @@ type Checkpoint struct {
 	// Resume means that the job uses the results of earlier attempts.
 	Resume bool `json:"resume"`
 
-	Store anywhere.Store `json:"-"` // this process's way to a ledger at an address
+	// Mirror is the job's folder in a store, which gets a copy of Dir; "" if there is none.
+	Mirror string         `json:"mirror,omitempty"`
+	Store  anywhere.Store `json:"-"` // this process's way to a ledger at an address
 }
 
 // Modes of a Checkpoint.
@@ -68,6 +72,10 @@ type checkpoints struct {
 	output atomic.Pointer[func() error] // as in the latest commit that had one
 	urgent atomic.Bool                  // see Rank.Save
 	closed bool                         // guarded by pacer.Hold
+
+	mirror *mirror.Ledger  // nil without Mirror
+	life   context.Context // of the mirror's uploads
+	end    context.CancelFunc
 }
 
 // openCheckpoints prepares this rank's part of the ledger.
@@ -88,6 +96,9 @@ func (r *Rank) openCheckpoints() {
 		b.writer.Store(w)
 		return w, err
 	})
+	if c.Mirror != "" {
+		b.openMirror()
+	}
 	r.checkpoints = b
 }
 
@@ -108,11 +119,14 @@ func (r *Rank) Save() {
 	if b.writer.Load() == nil || b.closed {
 		return
 	}
-	var output func() error
+	b.sync(b.latestOutput())
+}
+
+func (b *checkpoints) latestOutput() func() error {
 	if latest := b.output.Load(); latest != nil {
-		output = *latest
+		return *latest
 	}
-	b.sync(output)
+	return nil
 }
 
 // thrifty reports whether only cheap checkpoints are recorded.
@@ -208,7 +222,11 @@ func (b *checkpoints) sync(output func() error) {
 			return
 		}
 	}
-	b.record((*ledger.Writer).Sync)
+	if b.mirror != nil {
+		b.push()
+	} else {
+		b.record((*ledger.Writer).Sync)
+	}
 }
 
 // outputErr returns the error of a failed sync of OUTPUT in an earlier commit. The kernel reports
@@ -237,6 +255,7 @@ func (b *checkpoints) close() {
 	if b == nil {
 		return
 	}
+	b.endMirror()
 	defer b.pacer.Hold()()
 	b.closed = true
 	if w := b.writer.Load(); w != nil {

@@ -16,6 +16,12 @@ func (r *Rank) handOverLedger(ctx context.Context) error {
 	if r.checkpoints == nil {
 		return nil
 	}
+	if b := r.checkpoints; b.mirror != nil { // the store replaces the head's ledger
+		if r.isLeaving() {
+			b.push()
+		}
+		return nil
+	}
 	seen := r.viewLedger().Seen
 	if err := broadcast(ctx, r.world, r.job.Head, &seen); err != nil {
 		return err

@@ -10,11 +10,16 @@ const (
 	// disk is also left alone for syncPause times as long as the sync took.
 	syncEvery = 5 * time.Second
 	syncPause = 40
+	// An upload delays no other write, and everything since the last one is lost with the machine.
+	uploadEvery = 3 * time.Second
+	uploadPause = 4
 )
 
 // Pacer runs syncs at intervals in the background.
 type Pacer struct {
-	auto bool
+	auto   bool
+	least  time.Duration // in mode CheckpointAuto: the shortest pause
+	factor time.Duration // and the pause for each unit of time of a sync
 
 	mu    sync.Mutex
 	last  time.Time
@@ -24,11 +29,18 @@ type Pacer struct {
 // NewPacer returns a Pacer for a mode of Checkpoint. every is the interval for mode
 // CheckpointEvery.
 func NewPacer(mode string, every time.Duration) *Pacer {
-	p := &Pacer{auto: mode == CheckpointAuto, last: time.Now(), pause: syncEvery}
+	p := &Pacer{auto: mode == CheckpointAuto, least: syncEvery, factor: syncPause, last: time.Now(), pause: syncEvery}
 	if mode == CheckpointEvery {
 		p.pause = every
 	}
 	return p
+}
+
+// forStore adapts a new Pacer to syncs that are uploads.
+func (p *Pacer) forStore() {
+	if p.auto {
+		p.least, p.factor, p.pause = uploadEvery, uploadPause, uploadEvery
+	}
 }
 
 // Go starts sync in the background, unless it is too early or the previous call is still running.
@@ -46,7 +58,7 @@ func (p *Pacer) Go(sync func()) {
 		sync()
 		p.last = time.Now()
 		if p.auto {
-			p.pause = max(syncEvery, syncPause*p.last.Sub(began))
+			p.pause = max(p.least, p.factor*p.last.Sub(began))
 		}
 	}()
 }

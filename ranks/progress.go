@@ -44,7 +44,9 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 	if err := r.syncOutput(); err != nil {
 		return prior, err
 	}
-	claims, err := allgather(ctx, r.world, r.claim())
+	own := r.claim()
+	own.Mirrored = r.listMirror(ctx)
+	claims, err := allgather(ctx, r.world, own)
 	if err != nil {
 		return prior, fmt.Errorf("collect the results of all ranks: %w", err)
 	}

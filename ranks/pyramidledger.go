@@ -89,6 +89,9 @@ func (r *Rank) syncItems() error {
 	files := s.unsynced
 	s.unsynced = nil
 	s.mu.Unlock()
+	if r.checkpoints.mirror != nil {
+		return nil // the sync uploads them
+	}
 	if err := ledger.SyncPageFiles(files); err != nil {
 		r.checkpoints.stop(err)
 	}
@@ -101,8 +104,7 @@ func (r *Rank) adoptItem(name string, have map[cascade.Key]bool) (k cascade.Key,
 	if p == nil || p.saved.tried[name] || strings.HasPrefix(name, b.name+".") {
 		return k, false
 	}
-	_, err := fmt.Sscanf(name[strings.LastIndex(name, itemMark):], itemName, &k.Level, &k.Row, &k.From, new(int))
-	if err != nil || !p.Has(k) || have[k] {
+	if k, ok = itemKey(name); !ok || !p.Has(k) || have[k] {
 		return k, false
 	}
 	p.saved.tried[name] = true
@@ -116,6 +118,12 @@ func (r *Rank) adoptItem(name string, have map[cascade.Key]bool) (k cascade.Key,
 		p.saved.adopted[k.Band] = r.writerOf(name)
 	}
 	return k, true
+}
+
+// itemKey returns the key of the item in a file.
+func itemKey(name string) (k cascade.Key, ok bool) {
+	_, err := fmt.Sscanf(name[max(0, strings.LastIndex(name, itemMark)):], itemName, &k.Level, &k.Row, &k.From, new(int))
+	return k, err == nil
 }
 
 // countAdopted counts the bands from the ledger as restored tiles.

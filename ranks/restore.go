@@ -18,6 +18,7 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/cascade"
+	"halorun/ranks/storage/mirror"
 )
 
 // ledgerView lists the segments of the ledger that a member can see.
@@ -25,6 +26,8 @@ type ledgerView struct {
 	Writes string   // prefix of the names of its own segments
 	Seen   []string // all segments on its host
 	Loaded []string // segments that it has already read
+	// Mirrored has the segments in the store, which any member can download. Only the head sets it.
+	Mirrored mirror.Listing `json:",omitempty"`
 }
 
 // ledgerContent is what a member has found in the segments assigned to it.
@@ -80,6 +83,9 @@ func (r *Rank) loadLedger(ctx context.Context, claims []claim, have []rowSet, it
 	if !any {
 		return nil, nil
 	}
+	if r.fetchMirror(ctx, mine, claims, items); ctx.Err() != nil {
+		return nil, context.Cause(ctx) // an incomplete file must not count as read
+	}
 	all, err := allgather(ctx, r.world, r.load(mine, have, items))
 	if err != nil {
 		return nil, fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
@@ -104,6 +110,15 @@ func (r *Rank) assignSegments(claims []claim) (mine []string, any bool) {
 				names = append(names, name)
 			}
 			readers[name] = append(readers[name], m)
+		}
+	}
+	staying := make([]int, max(1, r.job.ranks(len(claims))-r.job.Leaving))
+	for m := range staying {
+		staying[m] = m
+	}
+	for name := range claims[r.job.Head].Mirrored {
+		if readers[name] == nil {
+			names, readers[name] = append(names, name), staying
 		}
 	}
 	slices.Sort(names)

@@ -14,6 +14,7 @@ import (
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
+	"halorun/ranks/storage"
 )
 
 // checkpointFlags returns the flags that say which checkpoints a job stores and whether it resumes
@@ -21,10 +22,24 @@ import (
 func checkpointFlags() []cli.Flag {
 	return []cli.Flag{
 		cmdline.AnyOf(&cli.StringFlag{Name: "checkpoint", Value: "auto", Usage: "save finished work; `MODE` auto: only cheap checkpoints; off: none; all: every tile at once; SECONDS: at that interval"}, "auto", "off", "all"),
-		&cli.StringFlag{Name: "checkpoint-dir", DefaultText: "~/.local/state/halorun/jobs on each host", Usage: "keep checkpoints in `DIR`, which hosts may share"},
+		&cli.StringFlag{Name: "checkpoint-dir", DefaultText: "~/.local/state/halorun/jobs on each host", Usage: "keep checkpoints in `DIR`, which hosts may share; with az:// or s3://, any machine can resume the job"},
 		&cli.BoolFlag{Name: "resume", Usage: "continue an earlier, unfinished run of the same job"},
 		cmdline.OneOf(&cli.StringFlag{Name: "verify-input", Value: "sample", Usage: "check a `sample` of INPUT for changes before resuming, or full: all of it"}, "sample", "full"),
 	}
+}
+
+// checkpointRoot returns the value of --checkpoint-dir as an absolute path, or an address without a slash at its end.
+func checkpointRoot(dir string, admit func(string) (string, error)) (string, error) {
+	if storage.IsWeb(dir) {
+		return "", usage("--checkpoint-dir %s: a URL cannot be written; use a folder, az://CONTAINER/PATH or s3://BUCKET/KEY", storage.Public(dir))
+	}
+	dir, err := admit(dir)
+	if err != nil {
+		return "", usage("--checkpoint-dir: %v", err)
+	} else if storage.IsAddress(dir) {
+		return strings.TrimRight(dir, "/"), nil
+	}
+	return filepath.Abs(dir)
 }
 
 // parseCheckpoint parses checkpointFlags.
@@ -60,7 +75,12 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 	}
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {
 		o.Shared = true
-		o.Root, err = filepath.Abs(o.Root)
+		if o.Root, err = checkpointRoot(o.Root, storesOf(c).Admit); storage.IsAddress(o.Root) {
+			login := o.Flags["login"]
+			if o.Flags, o.Hosts = flagsForStore(o.Flags), nil; login != nil {
+				o.Flags["login"] = login // for messages; resume does not take it
+			}
+		}
 		return o, err
 	}
 	root, err := jobs.Root()

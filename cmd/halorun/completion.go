@@ -70,7 +70,7 @@ func completeJobs(line *cmdline.Line, typed string) (all []cmdline.Candidate) {
 	ctx, cancel := context.WithTimeout(context.Background(), completeTimeout)
 	defer cancel()
 	list := func(h *history.History) (err error) {
-		rows, err = history.List(ctx, h, root, history.Wanted{Limit: defaultListed, Resumable: line.Command.Name == "resume"}, nil)
+		rows, err = history.List(ctx, h, jobs.Place{Root: root}, history.Wanted{Limit: defaultListed, Resumable: line.Command.Name == "resume"}, nil)
 		return err
 	}
 	if line.Command.Name == "add" || line.Command.Name == "remove" {

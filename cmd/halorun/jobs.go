@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -40,16 +41,16 @@ func jobsCommand() *cli.Command {
 			&cli.StringFlag{Name: "grep", Usage: "only jobs with `TEXT` in their details or log; ignores case"},
 			cmdline.Within(&cli.IntFlag{Name: "limit", Value: defaultListed, Usage: "only the latest `N` jobs; 0: all"}, "the number of jobs", 0, cmdline.NoLimit),
 			&cli.StringFlag{Name: "checkpoint-dir", DefaultText: defaultRoot, Usage: "only jobs that can be resumed from `DIR`"},
-			&cli.BoolFlag{Name: "remove", Usage: "delete the checkpoints of the JOBs; they cannot be resumed then"},
+			&cli.BoolFlag{Name: "remove", Usage: "delete the checkpoints of the JOBs and abort their uploads; they cannot be resumed then"},
 			&cli.BoolFlag{Name: "json", Usage: "print the list as JSON"},
-			logDBFlag(),
+			logDBFlag(), loginFlag(),
 		},
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "show all details of a job", ArgsUsage: "JOB", HideHelpCommand: true,
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "checkpoint-dir", DefaultText: defaultRoot, Usage: "look for resumable jobs in `DIR`"},
-					&cli.BoolFlag{Name: "json", Usage: "print JSON"}, logDBFlag(),
+					&cli.BoolFlag{Name: "json", Usage: "print JSON"}, logDBFlag(), loginFlag(),
 				},
 				OnUsageError: onUsageError, Action: showJob,
 			},
@@ -72,22 +73,22 @@ func jobsCommand() *cli.Command {
 }
 
 func listJobs(c *cli.Context) error {
-	root, err := jobsFolder(c)
-	if err != nil && !given(c, "log-db") { // without a folder of resumable jobs, list those in --log-db
+	place, err := jobsPlace(c)
+	if err != nil && (isA[usageError](err) || !given(c, "log-db")) { // without a folder of resumable jobs, list those in --log-db
 		return err
 	}
 	if c.Bool("remove") {
-		return removeJobs(root, c.Args().Slice())
+		return removeJobs(c.Context, place, c.Args().Slice())
 	}
 	w, err := parseWanted(c)
 	if err != nil {
 		return err
 	}
-	jobs.Prune(root, "", time.Now())
+	pruneResumable(c.Context, place)
 	var rows []history.Row
 	w.Resumable = c.IsSet("checkpoint-dir") && !fromVariable(c, "checkpoint-dir")
 	list := func(h *history.History) (err error) {
-		rows, err = history.List(c.Context, h, root, w, runningJobs(c.Context))
+		rows, err = history.List(c.Context, h, place, w, runningJobs(c.Context))
 		return err
 	}
 	lost := useHistory(c, list)
@@ -184,22 +185,29 @@ func checkAge(d time.Duration) error {
 	return nil
 }
 
-func removeJobs(root string, ids []string) error {
+// pruneTime limits how long a list waits for the stores of old jobs.
+const pruneTime = 10 * time.Second
+
+func pruneResumable(ctx context.Context, place jobs.Place) {
+	ctx, cancel := context.WithTimeout(ctx, pruneTime)
+	defer cancel()
+	for _, line := range place.Prune(ctx, "", time.Now()) {
+		fmt.Fprintln(os.Stderr, "halorun:", oneLine(line))
+	}
+}
+
+func removeJobs(ctx context.Context, place jobs.Place, ids []string) error {
 	if len(ids) == 0 {
 		return usage("--remove: name the JOBs to delete")
 	}
 	for _, id := range ids {
-		if _, err := jobs.Load(root, id); errors.Is(err, fs.ErrNotExist) {
-			return usageError{loadError(root, id, err)}
+		if _, err := place.Load(ctx, id); errors.Is(err, fs.ErrNotExist) {
+			return usageError{loadError(place.Root, id, err)}
 		} // other errors mean a damaged job, which can be removed, too
-		unlock, err := jobs.Lock(root, id)
-		if err != nil {
+		if err := place.Remove(ctx, id); errors.Is(err, jobs.ErrUploadStays) {
+			return fmt.Errorf("job %s %w", id, err)
+		} else if err != nil {
 			return fmt.Errorf("job %s: %w", id, err)
-		}
-		err = jobs.Remove(root, id)
-		unlock()
-		if err != nil {
-			return err
 		}
 	}
 	return nil

@@ -1,8 +1,12 @@
 package main
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"maps"
-	"path/filepath"
+	"os"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -10,6 +14,7 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/launcher/engine"
 	"halorun/launcher/jobs"
+	"halorun/ranks/storage"
 )
 
 // resumeCommand has the flags of run. Flags that are not given keep the job's values.
@@ -23,15 +28,27 @@ func resumeCommand() *cli.Command {
 			if c.NArg() != 1 {
 				return usage("name one JOB: halorun resume [flags] JOB; 'halorun jobs' lists all jobs")
 			}
-			root, err := jobsFolder(c)
+			place, err := jobsPlace(c)
 			if err != nil {
 				return err
 			}
-			j, err := jobs.Load(root, c.Args().First())
-			if err != nil {
-				return usageError{loadError(root, c.Args().First(), err)}
+			j, err := place.Load(c.Context, c.Args().First())
+			if err != nil && place.InStore() && !errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("--checkpoint-dir: %w", err)
+			} else if err != nil {
+				return usageError{loadError(place.Root, c.Args().First(), err)}
+			} else if j.Query {
+				return usage("job %s reads a URL whose query was not recorded; repeat its 'halorun run' command with --resume and the whole URL", j.ID)
 			}
-			args := resumed(j, flagsOf(c), clusterOf(c) != nil)
+			given := flagsOf(c)
+			if place.InStore() {
+				var omitted string
+				j.Hosts = nil
+				if j.Flags, omitted = flagsFromStore(j.Flags, given, flagNames(c)); omitted != "" && !c.Bool("quiet") {
+					fmt.Fprintf(os.Stderr, "halorun: job %s continues without %s: such flags are not taken from a store; give them again to use them\n", j.ID, omitted)
+				}
+			}
+			args := resumed(j, given, clusterOf(c) != nil)
 			for _, asked := range []string{"dry-run", "json"} { // these apply only to this command, not to the job
 				if c.Bool(asked) {
 					args = slices.Insert(args, 2, "--"+asked)
@@ -103,18 +120,28 @@ func flagsOf(c *cli.Context) map[string][]string {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}
 		if slices.Contains([]string{"hostfile", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file"}, name) && flags[name][0] != "" {
-			if abs, err := filepath.Abs(flags[name][0]); err == nil {
-				flags[name] = []string{abs}
+			if abs, err := storage.Abs(flags[name][0]); err == nil {
+				flags[name] = []string{storage.Public(abs)}
 			}
 		}
 	}
 	return flags
 }
 
-// jobsFolder returns the folder of resumable jobs that the command line selects.
-func jobsFolder(c *cli.Context) (string, error) {
-	if given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
-		return filepath.Abs(value(c, "checkpoint-dir"))
+func flagNames(c *cli.Context) (names []string) {
+	for _, f := range c.Command.Flags {
+		names = append(names, f.Names()[0])
 	}
-	return jobs.Root()
+	return names
+}
+
+// jobsPlace returns the folder of resumable jobs that the command line selects.
+func jobsPlace(c *cli.Context) (p jobs.Place, err error) {
+	stores := storesOf(cmp.Or(contextWith(c, "login"), c))
+	if p.Store = stores.Store; given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
+		p.Root, err = checkpointRoot(value(c, "checkpoint-dir"), stores.Admit)
+	} else {
+		p.Root, err = jobs.Root()
+	}
+	return p, err
 }

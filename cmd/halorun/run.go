@@ -486,9 +486,15 @@ func doneText(p *job.PicturesReport, took time.Duration, output string) string {
 
 // resumption returns the command that continues the job.
 func (o *runOptions) resumption(r *job.Report) string {
+	if o.InputQuery {
+		return "halorun run --resume …" // the query is not recorded
+	}
 	where := ""
 	if o.Checkpoint.Shared && os.Getenv(cmdline.Variable("checkpoint-dir")) == "" {
 		where = "--checkpoint-dir " + readable.Shell(o.Checkpoint.Root) + " "
+	}
+	if login := o.Checkpoint.Flags["login"]; len(login) > 0 && storage.IsAddress(o.Checkpoint.Root) {
+		where += "--login " + login[0] + " "
 	}
 	return "halorun resume " + where + r.Job
 }

@@ -32,8 +32,8 @@ func showJob(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	root, err := jobsFolder(c)
-	if err != nil && !given(c, "log-db") { // without a folder of resumable jobs, use --log-db
+	place, err := jobsPlace(c)
+	if err != nil && (isA[usageError](err) || !given(c, "log-db")) { // without a folder of resumable jobs, use --log-db
 		return err
 	}
 	return useHistory(c, func(h *history.History) error {
@@ -44,7 +44,7 @@ func showJob(c *cli.Context) error {
 		if len(shown.Attempts) > 0 {
 			shown.Job = shown.Attempts[0].Job
 		}
-		rows, err := history.List(c.Context, h, root, history.Wanted{IDs: []string{shown.Job}}, runningJobs(c.Context))
+		rows, err := history.List(c.Context, h, place, history.Wanted{IDs: []string{shown.Job}}, runningJobs(c.Context))
 		if err != nil {
 			return err
 		}

@@ -33,6 +33,9 @@ func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 		if err != nil {
 			mistake = usageError{err}
 		}
+		if name == &o.Input {
+			o.InputQuery = storage.IsWeb(rest) && strings.ContainsAny(rest, "?@") && !strings.EqualFold(public, rest)
+		}
 		if *name = public; isList {
 			*name = "@" + public
 		}

@@ -13,7 +13,7 @@ import (
 // resumeVariables are the flags of halorun resume that concern this run of the program, not the
 // job. Only these can come from environment variables, because a variable must not change a job
 // that has begun.
-var resumeVariables = []string{"cluster", "rendezvous", "checkpoint-dir", "quiet", "verbose", "progress", "metrics", "metrics-file", "on-end", "on-end-timeout", "log-format", "log-file", "log-db", "no-history"}
+var resumeVariables = []string{"cluster", "rendezvous", "checkpoint-dir", "login", "quiet", "verbose", "progress", "metrics", "metrics-file", "on-end", "on-end-timeout", "log-format", "log-file", "log-db", "no-history"}
 
 // withVariables lets all commands read flags that were not typed from environment variables.
 func withVariables(app *cli.App) {

@@ -20,6 +20,7 @@ import (
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/launcher/process"
+	"halorun/ranks/storage"
 )
 
 const (
@@ -252,7 +253,7 @@ func removeTemporary(files []string, keep string) {
 	}
 	for _, path := range files {
 		// Another rank may have removed it first.
-		if os.Remove(path) != nil {
+		if !storage.IsAddress(path) && os.Remove(path) != nil {
 			jobs.RemoveTemporary(path) // path may be a folder of temporary files
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"halorun/launcher/observe"
+	"halorun/ranks/storage"
 )
 
 // interrupted ends a job whose head will soon be taken away.
@@ -43,7 +44,9 @@ func (k *jobRecord) sync() {
 		return nil
 	})
 	for _, path := range k.job.Remove {
-		paths = append(paths, filepath.Dir(path), path)
+		if !storage.IsAddress(path) {
+			paths = append(paths, filepath.Dir(path), path)
+		}
 	}
 	for _, path := range paths {
 		f, err := os.Open(path)

@@ -27,7 +27,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	}
 	c.Events = r.event
 	if r.Store.Remote != nil {
-		c.Answer = r.Store.Remote.Answer
+		c.Answer = r.answer
 	}
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
@@ -47,6 +47,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 }
 
 func (r *run) event(e roster.Event) {
+	if r.isReplaced() {
+		return // a head that wakes up has lost its ranks, too
+	}
 	r.Board.Event(e)
 	r.Events(e)
 }

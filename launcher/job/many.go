@@ -48,6 +48,7 @@ type manyRun struct {
 	drafts         *drafts
 	attempt        string
 	journal        *os.File
+	mirrored       *mirrored // nil unless the journal is in a store
 	dispatcher     *folder.Dispatcher
 	queued         int // pictures that this attempt has to do, so far
 	earlier        folder.Earlier
@@ -96,7 +97,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		} else {
 			r.report.Resumable = f.record.end(err)
 		}
-		keep := r.report.Resumable && !isA[*PicturesFailed](err)
+		keep := r.report.Resumable && !isA[*PicturesFailed](err) || f.record.leavesDrafts() || isA[*TakenOver](context.Cause(ctx))
 		if f.stacks.close(keep); !keep {
 			f.drafts.remove()
 		}
@@ -214,14 +215,14 @@ func (f *manyRun) openManyRecord(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := f.initRecord(k); err != nil {
+	if err := f.initRecord(ctx, k); err != nil {
 		return err
 	}
 	if f.index == nil {
 		k.job.SetOpen(f.recipe.Ops)
 	}
 	copy(f.id[:], k.job.Ledger)
-	if err := k.lock(); err != nil {
+	if err := f.lockRecord(ctx, k); err != nil {
 		return err
 	}
 	f.record = k
@@ -235,7 +236,7 @@ const journalName = "pictures.seg"
 func (f *manyRun) open(ctx context.Context) (err error) {
 	var remove []string
 	if !f.Store.IsRemote(f.into) {
-		f.temp = filepath.Join(f.into, folder.TempName(f.report.Job))
+		f.temp = filepath.Join(f.into, folder.TempName(f.record.ownID(f.report.Job)))
 		jobs.RemoveTemporary(f.temp)
 		f.temp = cmp.Or(f.ownTemporary("", func(id [4]byte) string {
 			return filepath.Join(f.into, folder.TempName(hex.EncodeToString(id[:])))
@@ -247,34 +248,16 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	}
 	f.stacks.path = filepath.Join(f.into, folder.TempName(hashedName(string(f.id[:]))[:8]))
 	f.drafts = f.newDrafts(f.record, remove)
-	if f.Many.Update {
-		if f.journal, err = f.openUpdates(); err != nil {
-			return err
-		}
-	} else if f.record.isSaved() {
-		f.journal, err = os.OpenFile(filepath.Join(f.Checkpoint.Root, f.report.Job, journalName), os.O_RDWR|os.O_CREATE, 0o600)
-		if err != nil {
-			f.record.giveUp(err)
-		}
-	}
-	failed := func(err error) error {
-		return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
-	}
-	// Without a job's folder, the journal is a temporary file.
-	if f.journal == nil {
-		if f.journal, err = os.CreateTemp("", "halorun-"); err == nil {
-			err = os.Remove(f.journal.Name())
-		}
-		if err != nil {
-			return failed(err)
-		}
+	if err := f.openJournal(ctx); err != nil {
+		return err
 	}
 	boot := machine.Boot()
 	if f.earlier, err = folder.ReadEarlier(f.journal, f.id, boot, version.Exact()); err != nil {
-		return failed(err)
+		return journalFileError(err)
 	}
 	log, err := journal.Open(f.journal, f.id)
 	if err == nil {
+		f.mirrored.attach(log)
 		err = folder.Begin(log, f.attempt, boot, version.Build())
 		if err == nil {
 			f.tally, err = f.newTally(ctx)
@@ -283,13 +266,36 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	if err == nil {
 		f.dispatcher = folder.NewDispatcher(f.folderJob(), log)
 		if f.record.isSaved() {
-			f.dispatcher.Keeper = f.drafts
+			f.dispatcher.Keeper = f.drafts.keeper()
 		}
 		f.Board.CountPixelsWith(f.dispatcher.Pixels)
 	}
 	if err != nil && !isA[*ranks.OutputError](err) {
-		err = failed(err)
+		err = journalFileError(err)
 	}
+	return err
+}
+
+// openJournal sets f.journal. Without a job's folder, that is a temporary file.
+func (f *manyRun) openJournal(ctx context.Context) (err error) {
+	switch {
+	case f.Many.Update && f.Store.IsRemote(f.into):
+		return f.openStoredUpdates(ctx)
+	case f.Many.Update:
+		f.journal, err = f.openUpdates()
+		return err
+	case f.record.isSaved() && f.record.lease != nil:
+		if err := f.mirrorJournal(ctx, f.record.lease, nil); err != nil {
+			return f.record.storeError(err)
+		}
+		return nil
+	case f.record.isSaved():
+		if f.journal, err = os.OpenFile(filepath.Join(f.Checkpoint.Root, f.report.Job, journalName), os.O_RDWR|os.O_CREATE, 0o600); err == nil {
+			return nil
+		}
+		f.record.giveUp(err)
+	}
+	f.journal, err = newJournalFile()
 	return err
 }
 
@@ -308,7 +314,7 @@ func (f *manyRun) close() {
 	if f.temp != "" {
 		jobs.RemoveTemporary(f.temp)
 	}
-	if f.journal != nil {
+	if f.mirrored.close(); f.journal != nil {
 		f.journal.Close()
 	}
 	if f.tally != nil {
@@ -359,7 +365,7 @@ func (f *manyRun) commit(ctx context.Context) error {
 	if f.injected("rename") {
 		_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 	}
-	return context.Cause(ctx)
+	return cmp.Or(f.confirm(), context.Cause(ctx))
 }
 
 // pictureMemory returns how much of a process's memory may be used for pictures.
@@ -411,6 +417,9 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 			return err
 		}
 		return f.one.complete(ctx)
+	}
+	if err := f.confirm(); err != nil {
+		return err
 	}
 	list, listErr := f.writeFailed(ctx, f.Store, err != nil)
 	if err == nil {

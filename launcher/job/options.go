@@ -27,6 +27,8 @@ type Options struct {
 	Input, Output string
 	Stdin, Stdout *os.File
 	Many          *Many // set if INPUT is many pictures or pages
+	// InputQuery says that Input was a URL with more than its public part.
+	InputQuery bool
 	// Store has the files. Without its Remote, every name is a path.
 	Store anywhere.Store
 	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
@@ -70,7 +72,7 @@ type Options struct {
 type Checkpoint struct {
 	Mode   string        // as in ranks.Checkpoint; "" means off
 	Every  time.Duration // the interval for CheckpointEvery
-	Root   string        // folder of all jobs; see jobs.Root
+	Root   string        // folder of all jobs, which may be an address; see jobs.Root
 	Shared bool          // Root is the same folder on all hosts
 	Resume bool
 	ID     string // of the earlier job; "" finds it by INPUT, OUTPUT and operations

@@ -77,7 +77,7 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 		}
 	}
 	if f.Many.Update {
-		if err := f.readUpdates(); err != nil {
+		if err := f.readUpdates(ctx); err != nil {
 			return nil, err
 		}
 	}

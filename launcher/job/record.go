@@ -1,9 +1,11 @@
 package job
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -15,6 +17,8 @@ import (
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/ledger"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/mirror"
 )
 
 // jobRecord is what a running job stores so that it can be resumed: its description, in a folder
@@ -27,6 +31,9 @@ type jobRecord struct {
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
+	inputTag string                    // the version of an INPUT that is one object
+	lease    *mirror.Lease             // replaces the lock in a store
+	left     bool                      // see leavesDrafts
 
 	start    sync.Once
 	steps    chan func() (more bool)
@@ -42,6 +49,8 @@ type jobRecord struct {
 	unsaved    int64                   // rows of parts since the last save
 	all        int64                   // number of pictures, if there are many
 	hasResults bool                    // the ledger contains finished work
+	drafts     []string                // of this attempt
+	recorded   []string                // drafts that the saved description has, or has had
 }
 
 // The phases of a record.
@@ -79,6 +88,8 @@ func (o *Options) newRecord() *jobRecord {
 		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
 	}
 }
+
+func (k *jobRecord) place() jobs.Place { return jobs.Place{Root: k.Checkpoint.Root, Store: k.Store} }
 
 // do runs a step, and reports whether it ended in time.
 func (k *jobRecord) do(step func() (more bool)) bool {
@@ -181,12 +192,17 @@ func (k *jobRecord) save() {
 		return
 	}
 	k.phase.Store(upToDate)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.recorded = k.job.Remove
 }
 
 // stopSaving ends all updates after an error. Only steps may call it.
 func (k *jobRecord) stopSaving(err error) {
 	k.phase.Store(stopped[k.phase.Load()])
-	k.warn(err)
+	if !errors.Is(err, mirror.ErrLost) { // that ends the job
+		k.warn(err)
+	}
 }
 
 // warn says once that some or all ranks write no more checkpoints.
@@ -206,7 +222,9 @@ func (k *jobRecord) checkpoint(attempt string) ranks.Checkpoint {
 		c.Mode = ranks.CheckpointOff
 	}
 	copy(c.ID[:], k.job.Ledger)
-	if c.Dir = k.job.ID; k.Checkpoint.Shared {
+	if c.Dir = k.job.ID; k.lease != nil {
+		c.Mirror, c.Store = k.place().Folder(k.job.ID), k.Store
+	} else if k.Checkpoint.Shared {
 		c.Dir = filepath.Join(k.Checkpoint.Root, k.job.ID)
 	}
 	return c
@@ -223,9 +241,12 @@ func (k *jobRecord) giveUp(err error) {
 	})
 }
 
+// file returns a file that exists as long as the job can be resumed.
 func (k *jobRecord) file() string {
 	if k == nil {
 		return ""
+	} else if k.lease != nil {
+		return os.DevNull // the store has had the description from the start
 	}
 	return jobs.File(k.Checkpoint.Root, k.job.ID)
 }
@@ -238,14 +259,18 @@ func (k *jobRecord) leftover() string {
 	return k.job.Remove[0]
 }
 
-// begin sets the job's temporary files. It writes the description unless the job may end soon.
+// begin sets the job's temporary files. It writes the description unless the job may end soon. An upload
+// costs money until it is aborted, so it is recorded at once.
 func (k *jobRecord) begin(remove []string) {
 	if k == nil {
 		return
 	}
+	k.mu.Lock()
+	k.drafts = remove
+	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != ranks.CheckpointAuto || k.found || k.Many != nil {
+		if k.Checkpoint.Mode != ranks.CheckpointAuto || k.found || k.Many != nil || k.lease != nil || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true
@@ -304,7 +329,7 @@ func (k *jobRecord) freeze() {
 }
 
 // end releases the job. If it has failed and can be resumed, its files stay, and end returns true.
-// That does not depend on the error, because users may remove its cause.
+// Otherwise its uploads are aborted.
 func (k *jobRecord) end(err error) (resumable bool) {
 	if k == nil {
 		return false
@@ -313,7 +338,7 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		if err != nil && k.phase.Load() == upToDate {
 			k.save() // with the final progress
 			// An engine may have killed the ranks before they could report their first checkpoints.
-			segments, _ := ledger.Segments(filepath.Join(k.Checkpoint.Root, k.job.ID))
+			segments, _ := ledger.Segments(k.localFolder())
 			k.mu.Lock()
 			k.hasResults = k.hasResults || k.Many == nil && len(segments) > 0
 			k.mu.Unlock()
@@ -321,13 +346,23 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		return true
 	})
 	k.mu.Lock()
-	resumable = err != nil && (k.phase.Load() == upToDate || k.phase.Load() == stale) && (k.hasResults || k.found || isA[interrupted](err))
+	saved, hasResults, drafts := k.phase.Load() == upToDate || k.phase.Load() == stale, k.hasResults, k.drafts
 	k.mu.Unlock()
+	resumable = err != nil && saved && k.canResume(err, hasResults, drafts)
+	if k.lease != nil {
+		return k.endLease(err, resumable)
+	}
+	if err != nil && saved && !resumable {
+		if err := k.place().AbortUploads(context.Background(), drafts); err != nil {
+			k.left = true
+			k.warnKept(err)
+		}
+	}
 	if resumable && isA[interrupted](err) {
 		k.sync()
 	}
 	k.do(func() bool {
-		if !resumable {
+		if !resumable && !k.left {
 			// After an error, jobs.Prune removes the rest later.
 			_ = k.disk.sweep(filepath.Join(k.Checkpoint.Root, k.job.ID))
 		}

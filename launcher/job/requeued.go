@@ -2,11 +2,11 @@ package job
 
 import (
 	"os"
-	"path/filepath"
 	"strconv"
 
 	"halorun/internal/files"
 	"halorun/launcher/jobs"
+	"halorun/ranks/storage"
 )
 
 // Requeued names a job of an engine that may be started again, on a head that cannot see the earlier
@@ -24,10 +24,10 @@ const mostRestarts = 1000
 //
 // Each start has its own name, since a head that was only cut off must not commit its successor's file.
 func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
-	if r.Requeued.Job == "" {
+	if r.Requeued.Job == "" || r.Store.IsRemote(r.Output) {
 		return ""
 	}
-	input, _ := filepath.Abs(r.Input)
+	input, _ := storage.Abs(r.Input)
 	of := func(start int) string {
 		return path(files.ID(r.Requeued.Job, strconv.Itoa(start), input, r.Ops, r.Settings()))
 	}

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +25,8 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/ledger"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/mirror"
 )
 
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
@@ -50,32 +51,47 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 		if err := r.recordLinks(ctx, k, set); err != nil {
 			return nil, err
 		}
+	} else {
+		k.inputTag = p.job.InputID.Tag
 	}
-	if err := r.initRecord(k); err != nil {
+	if err := r.initRecord(ctx, k); err != nil {
 		return nil, err
 	}
 	if set := p.job.Input.Links; set != nil && k.job.Links.Began > 0 {
 		set.Began = k.job.Links.Began // of the first attempt
 	}
 	// A new job may end too soon to need a record, so it gets its lock later.
-	if k.found || r.Checkpoint.Mode != ranks.CheckpointAuto {
-		err = k.lock()
+	if k.found || r.Checkpoint.Mode != ranks.CheckpointAuto || k.place().InStore() {
+		err = r.lockRecord(ctx, k)
 	}
 	return k, err
 }
 
 // initRecord completes the record of a new job, or replaces it by that of the earlier job that this
 // one resumes. It also starts to remove old jobs.
-func (r *run) initRecord(k *jobRecord) error {
+func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 	if r.Checkpoint.Resume {
-		if err := k.resumeEarlier(); err != nil {
+		if err := k.resumeEarlier(ctx); err != nil {
 			return err
 		}
 		r.report.Job = k.job.ID
 	}
 	k.job.Flags, k.job.Hosts, k.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
-	go jobs.Prune(r.Checkpoint.Root, k.job.ID, time.Now())
+	k.job.Query = r.InputQuery
+	go k.prune(ctx, k.job.ID)
 	return nil
+}
+
+// prune removes old jobs other than this one.
+func (k *jobRecord) prune(ctx context.Context, id string) {
+	if k.place().InStore() {
+		jobs.Prune(jobs.HostRoot(), id, time.Now())
+	}
+	for _, line := range k.place().Prune(ctx, id, time.Now()) {
+		if ctx.Err() == nil {
+			k.warnf("%s", line)
+		}
+	}
 }
 
 // describe returns the description of a new job.
@@ -100,10 +116,10 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	identity := recipe.Key(facts)
 	j.Ledger = identity[:]
 	var err error
-	if j.Input, err = filepath.Abs(r.Input); err != nil {
+	if j.Input, err = storage.Abs(r.Input); err != nil {
 		return nil, err
 	}
-	if j.Output, err = filepath.Abs(r.Output); err != nil {
+	if j.Output, err = storage.Abs(r.Output); err != nil {
 		return nil, err
 	}
 	if set == nil && p.remote == nil {
@@ -132,10 +148,15 @@ func (r *run) fullSum(f io.ReaderAt, size int64) (string, error) {
 }
 
 // resumeEarlier continues an earlier job if there is one and nothing has changed.
-func (k *jobRecord) resumeEarlier() error {
-	old, err := k.earlierJob()
+func (k *jobRecord) resumeEarlier(ctx context.Context) error {
+	old, err := k.earlierJob(ctx)
 	if err != nil || old == nil {
 		return err
+	}
+	if old.Over && k.Checkpoint.ID != "" {
+		return mistake("", "job %s: %w; finish that with '%s'", old.ID, mirror.ErrOver, k.removeCommand(old.ID))
+	} else if old.Over {
+		return k.restart(ctx, old)
 	}
 	changed := func(format string, args ...any) error { return k.inputChanged(old, fmt.Sprintf(format, args...)) }
 	switch {
@@ -145,7 +166,7 @@ func (k *jobRecord) resumeEarlier() error {
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)
 	case !slices.Equal(old.Sample, k.job.Sample), old.Full != "" && k.job.Full != "" && old.Full != k.job.Full:
 		return changed("its content is different")
-	case !old.ModTime.Equal(k.job.ModTime):
+	case !old.ModTime.Equal(k.job.ModTime) && !storage.IsAddress(old.Input): // there, Sample has the ETag
 		return changed("it was modified at %s", k.job.ModTime.Format(time.DateTime))
 	}
 	if changes := changes(k.settingsOf(old), k.Settings()); len(changes) > 0 {
@@ -153,9 +174,9 @@ func (k *jobRecord) resumeEarlier() error {
 	}
 	if changed := ranks.Revisions(k.job.Revisions).Changed(old.Revisions); len(changed) > 0 {
 		k.warnf("job %s starts from the beginning: this version of Halorun gives different results than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
-		return k.restart(old)
+		return k.restart(ctx, old)
 	}
-	if k.Checkpoint.Full && old.Full == "" {
+	if k.Checkpoint.Full && old.Full == "" && !storage.IsAddress(old.Input) {
 		k.warnf("job %s has no checksum of all of INPUT: only rows that are read again are checked", old.ID)
 	}
 	k.job, k.found = old, true
@@ -190,13 +211,13 @@ func (k *jobRecord) warnf(format string, args ...any) {
 }
 
 // earlierJob returns the job to continue, or nil if there is none.
-func (k *jobRecord) earlierJob() (*jobs.Job, error) {
+func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 	same := func(j *jobs.Job) bool {
 		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index && slices.Equal(normalised(j.Ops), normalised(k.job.Ops))
 	}
 	root := k.Checkpoint.Root
 	if id := k.Checkpoint.ID; id != "" {
-		old, err := jobs.Load(root, id)
+		old, err := k.place().Load(ctx, id)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, mistake("", "no job %q in %s", id, root)
@@ -207,8 +228,10 @@ func (k *jobRecord) earlierJob() (*jobs.Job, error) {
 		}
 		return old, nil
 	}
-	all, err := jobs.List(root)
-	if err != nil {
+	all, err := k.place().List(ctx)
+	if err != nil && k.place().InStore() {
+		return nil, k.storeError(err)
+	} else if err != nil {
 		return nil, err
 	}
 	// Prefer a job that was started with the same settings.
@@ -235,15 +258,19 @@ func normalised(ops []string) []string {
 	return chain.Open()
 }
 
-// restart removes a job's stored results, so that it starts from the beginning with the same ID.
-func (k *jobRecord) restart(old *jobs.Job) error {
-	unlock, err := jobs.Lock(k.Checkpoint.Root, old.ID)
-	if err != nil {
+// restart removes a job's stored results, so that it starts from the beginning. It keeps its ID, except in a store,
+// where a former head may still remove objects with that ID.
+func (k *jobRecord) restart(ctx context.Context, old *jobs.Job) error {
+	if !k.place().InStore() {
+		k.job.ID = old.ID
+	}
+	switch err := k.place().Remove(ctx, old.ID); {
+	case errors.Is(err, jobs.ErrUploadStays):
+		return fmt.Errorf("job %s %w", old.ID, err)
+	case err != nil:
 		return mistake("", "job %s: %w", old.ID, err)
 	}
-	defer unlock()
-	k.job.ID = old.ID
-	return jobs.Remove(k.Checkpoint.Root, old.ID)
+	return nil
 }
 
 // Change is a setting that differs from the one with which a job was started; "" is the default.

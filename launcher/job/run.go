@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"sync"
 	"syscall"
 
 	"halorun/kernels"
@@ -14,6 +15,7 @@ import (
 	"halorun/launcher/observe"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage/mirror"
 )
 
 // Run does a job and returns its report, however the job ends. Status returns the exit status for
@@ -21,6 +23,8 @@ import (
 func Run(ctx context.Context, o Options) (*Report, error) {
 	o.setDefaults()
 	r := &run{Options: &o, report: o.NewReport()}
+	ctx, r.stop = context.WithCancelCause(ctx)
+	defer r.stop(nil)
 	do := r.picture
 	if o.Many != nil {
 		do = r.pictures
@@ -47,6 +51,10 @@ type run struct {
 	report *Report
 	// ranksBegin stops answering Suspend, before the launcher does so.
 	ranksBegin func()
+
+	stop        context.CancelCauseFunc
+	leases      []*mirror.Lease // all are taken before ranks start
+	unconfirmed sync.Once
 }
 
 // picture does a job with one picture.
@@ -75,7 +83,7 @@ func (r *run) picture(ctx context.Context) error {
 func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err error) {
 	out := new(output)
 	defer func() {
-		if r.report.Resumable = record.end(err); !r.report.Resumable {
+		if r.report.Resumable = record.end(err); !r.report.Resumable && !record.leavesDrafts() {
 			out.abort()
 		}
 	}()
@@ -97,6 +105,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 		}
 		record.freeze() // ranks will now remove the ledger
+		if err := r.confirm(); err != nil {
+			return err
+		}
 		return out.commit(ctx, r.Fsync)
 	}
 	var result *launcher.Result

@@ -1,11 +1,11 @@
 package job
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
@@ -14,6 +14,8 @@ import (
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/mirror"
 )
 
 // updatesName begins the name of the journal of all jobs with Many.Update that have the same INPUT,
@@ -23,15 +25,15 @@ const updatesName = ".halorun-update-"
 
 // updates returns the journal's path.
 func (f *manyRun) updates() string {
-	return filepath.Join(f.into, updatesName+hex.EncodeToString(f.id[:8]))
+	return storage.Join(f.into, updatesName+hex.EncodeToString(f.id[:8]))
 }
 
 // readUpdates reads what earlier jobs have recorded there, without changing anything.
-func (f *manyRun) readUpdates() error {
+func (f *manyRun) readUpdates(ctx context.Context) error {
 	if _, err := f.identify(); err != nil {
 		return err
 	}
-	journal, err := os.Open(f.updates())
+	journal, err := f.fetchUpdates(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // this would be the first job
 	} else if err != nil {
@@ -40,6 +42,39 @@ func (f *manyRun) readUpdates() error {
 	defer journal.Close()
 	f.earlier, err = folder.ReadEarlier(journal, f.id, machine.Boot(), version.Exact())
 	return err
+}
+
+func (f *manyRun) fetchUpdates(ctx context.Context) (*os.File, error) {
+	if !f.Store.IsRemote(f.into) {
+		return os.Open(f.updates())
+	}
+	journal, err := newJournalFile()
+	if err == nil {
+		if err = mirror.ReadJournal(ctx, f.Store.Remote, f.updates(), journal); err != nil {
+			journal.Close()
+		}
+	}
+	return journal, err
+}
+
+// openStoredUpdates is openUpdates for an OUTPUT in a store.
+func (f *manyRun) openStoredUpdates(ctx context.Context) error {
+	lease, err := f.takeLease(ctx, f.updates(), "the update of "+f.Output, []byte("{}"))
+	if errors.Is(err, jobs.ErrRuns) {
+		return f.updatesRun()
+	} else if err != nil {
+		return &ranks.OutputError{Name: f.Output, Err: err}
+	}
+	if err := f.mirrorJournal(ctx, lease, f.compactJournal); err != nil {
+		_ = lease.Release() // the next job then waits a few seconds
+		return &ranks.OutputError{Name: f.Output, Err: err}
+	}
+	f.mirrored.release = lease.Release
+	return nil
+}
+
+func (f *manyRun) updatesRun() error {
+	return mistake("update", "another job updates %s: %w", f.Output, jobs.ErrRuns)
 }
 
 // openUpdates opens the journal, and creates OUTPUT for it. No other job can open it meanwhile.
@@ -55,7 +90,7 @@ func (f *manyRun) openUpdates() (*os.File, error) {
 	}
 	if err := files.Lock(journal); errors.Is(err, files.ErrLocked) {
 		journal.Close()
-		return nil, mistake("update", "another job updates %s: %w", f.Output, jobs.ErrRuns)
+		return nil, f.updatesRun()
 	}
 	if files.LacksLocks(name) {
 		f.warnNoLocks()

@@ -4,12 +4,15 @@
 //	ROOT/JOB/job.json    the job's description; only on the machine where it was started
 //	ROOT/JOB/*.seg       the ledger: what ranks on this host have finished
 //
+// If ROOT is an address, the store has the description and a copy of all ledgers; see Place.
+//
 // Folders that have not changed for a long time are removed. If all folders together are too large,
 // the oldest ones are removed as well.
 package jobs
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,18 +28,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/mirror"
 )
 
 // Job describes a job that can be resumed.
 type Job struct {
 	ID      string              `json:"job"`
 	Begun   time.Time           `json:"begun"`
-	Input   string              `json:"input"`  // absolute path
-	Output  string              `json:"output"` // absolute path
+	Input   string              `json:"input"`  // absolute path, or address
+	Output  string              `json:"output"` // absolute path, or address
 	Ops     []string            `json:"ops"`
 	Flags   map[string][]string `json:"flags"`   // by name; 'halorun resume' uses them
 	Version string              `json:"version"` // of the program
-	Remove  []string            `json:"remove"`  // temporary files, by absolute path
+	Remove  []string            `json:"remove"`  // temporary files by absolute path, and drafts in stores
 	Size    int64               `json:"size"`    // of INPUT, in bytes
 	ModTime time.Time           `json:"mod_time"`
 	Sample  []byte              `json:"sample"` // checksum of parts of INPUT
@@ -63,6 +68,12 @@ type Job struct {
 	// Open has those of Ops, by index, that show defaults for 8 bits which the user has omitted. A folder may
 	// hold deeper pictures, too.
 	Open map[int]string `json:"open_ops,omitempty"`
+	// Query says that Input was a URL with a query or a password, which are not recorded.
+	Query bool `json:"query,omitempty"`
+	// Takeovers counts the heads that were replaced while they were only silent.
+	Takeovers int `json:"takeovers,omitempty"`
+	// Over says that a job in a store cannot be resumed any more, and only waits for its removal.
+	Over bool `json:"-"`
 }
 
 // Upload is the draft of an output in a store. Key is a checksum of all that decides its content.
@@ -111,6 +122,15 @@ func Root() (string, error) {
 	return filepath.Join(home, ".local", "state", "halorun", "jobs"), nil
 }
 
+// HostRoot returns Root, or a temporary folder if this user has no home.
+func HostRoot() string {
+	root, err := Root()
+	if err != nil {
+		return filepath.Join(os.TempDir(), fmt.Sprintf("halorun-%d", os.Getuid()))
+	}
+	return root
+}
+
 // homeFolder returns HOME. Services often start without it; then the user database is asked.
 func homeFolder() (string, error) {
 	home, err := os.UserHomeDir()
@@ -154,14 +174,7 @@ func Load(root, id string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := new(Job)
-	if err := json.Unmarshal(b, j); err != nil {
-		return nil, fmt.Errorf("%s: %w", File(root, id), err)
-	}
-	if j.ID != id {
-		return nil, fmt.Errorf("%s belongs to job %q", File(root, id), j.ID)
-	}
-	return j, nil
+	return Parse(b, File(root, id), id)
 }
 
 // maxFile limits the size of a description, in bytes.
@@ -181,7 +194,7 @@ func read(name string) ([]byte, error) {
 }
 
 // ErrRuns says that a job is running.
-var ErrRuns = errors.New("it is running")
+var ErrRuns = mirror.ErrHeld
 
 const lockFile = "lock"
 
@@ -252,28 +265,22 @@ func List(root string) ([]*Job, error) {
 			all = append(all, j)
 		}
 	}
-	slices.SortFunc(all, func(a, b *Job) int { return b.Begun.Compare(a.Begun) })
+	slices.SortFunc(all, latestFirst)
 	return all, nil
 }
 
+func latestFirst(a, b *Job) int { return b.Begun.Compare(a.Begun) }
+
 // Remove removes a job: its description, its temporary files and its ledger on this host.
-func Remove(root, id string) error {
-	j, err := Load(root, id)
-	if errors.Is(err, errNoID) {
-		return err
-	}
-	if err == nil {
-		for _, path := range j.Remove {
-			RemoveTemporary(path)
-		}
-	}
-	return Sweep(filepath.Join(root, id))
-}
+func Remove(root, id string) error { return Place{Root: root}.removeLocked(context.Background(), id) }
 
 // RemoveTemporary removes the draft of OUTPUT, or a folder with temporary files. The path
 // may come from a damaged or forged description, so only names that match our own pattern are
 // removed.
 func RemoveTemporary(path string) {
+	if storage.IsAddress(path) {
+		return // see Place.AbortUploads
+	}
 	path = strings.TrimSuffix(path, files.SwapSuffix)
 	if ours, _ := filepath.Match(".*.halorun-????????", filepath.Base(path)); ours {
 		files.RemoveDraft(path)
@@ -342,8 +349,13 @@ const (
 )
 
 // Prune removes jobs that have not changed for MaxAge. If the rest exceeds MaxBytes, it also
-// removes the oldest jobs that have not changed for an hour. It never removes the job keep.
+// removes the oldest jobs that have not changed for an hour. It never removes the job keep, nor
+// one with an upload.
 func Prune(root, keep string, now time.Time) {
+	Place{Root: root}.Prune(context.Background(), keep, now)
+}
+
+func prune(root, keep string, now time.Time, remove func(id string) bool) {
 	type folder struct {
 		id      string
 		touched time.Time
@@ -378,15 +390,8 @@ func Prune(root, keep string, now time.Time) {
 	}
 	slices.SortFunc(all, func(a, b folder) int { return a.touched.Compare(b.touched) })
 	for _, f := range all {
-		if age := now.Sub(f.touched); age > MaxAge || age > fresh && total > MaxBytes {
-			unlock, err := Lock(root, f.id)
-			if err != nil {
-				continue // the job is running
-			}
-			defer unlock()
-			if Remove(root, f.id) == nil {
-				total -= f.bytes
-			}
+		if age := now.Sub(f.touched); (age > MaxAge || age > fresh && total > MaxBytes) && remove(f.id) {
+			total -= f.bytes
 		}
 	}
 }

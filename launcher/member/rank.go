@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -144,10 +142,6 @@ func localCheckpoint(c ranks.Checkpoint) ranks.Checkpoint {
 	if c.Mode == ranks.CheckpointOff || filepath.IsAbs(c.Dir) {
 		return c
 	}
-	root, err := jobs.Root()
-	if err != nil {
-		root = filepath.Join(os.TempDir(), fmt.Sprintf("halorun-%d", os.Getuid()))
-	}
-	c.Dir = filepath.Join(root, c.Dir)
+	c.Dir = filepath.Join(jobs.HostRoot(), c.Dir)
 	return c
 }

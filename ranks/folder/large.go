@@ -166,6 +166,9 @@ func (s *sharing) end(over bool) {
 		_ = s.epochs.get().Joined() // see Member.Enter; an error means that the agent is gone
 		if p.Close(); over {
 			s.job.removeLedger(p.prefix)
+			if e := s.epochs.get(); e.Rank == e.Head {
+				s.job.RemoveMirrored(s.ctx, p.prefix)
+			}
 		}
 	})
 }

@@ -45,6 +45,7 @@ type Log struct {
 
 	syncMu sync.Mutex
 	synced int64 // bytes of the file
+	upload func()
 }
 
 // Open returns a Log that appends to f, after its present content. The caller closes f.
@@ -91,6 +92,9 @@ func (l *Log) Bytes() int64 {
 	return l.at
 }
 
+// SyncWith makes Sync call upload instead of waiting for the disk. It must precede the first Sync.
+func (l *Log) SyncWith(upload func()) { l.upload = upload }
+
 // Sync writes all records appended so far to the disk, so that they survive a crash of the host.
 // Calls that wait for a running fdatasync share the next one.
 func (l *Log) Sync() error {
@@ -101,7 +105,12 @@ func (l *Log) Sync() error {
 		return nil
 	}
 	upTo := l.Bytes()
-	err := datasync(l.file)
+	var err error
+	if l.upload != nil {
+		l.upload()
+	} else {
+		err = datasync(l.file)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {

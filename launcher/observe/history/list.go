@@ -75,8 +75,8 @@ func (w Wanted) IsAll() bool {
 
 // List returns the jobs of the history and the ledger, latest first. The ledger decides which jobs
 // can be resumed. If the history is unavailable, h is nil. Running jobs that are in neither are added.
-func List(ctx context.Context, h *History, root string, w Wanted, running []Row) ([]Row, error) {
-	ledger, err := jobs.List(root)
+func List(ctx context.Context, h *History, place jobs.Place, w Wanted, running []Row) ([]Row, error) {
+	ledger, err := place.List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -85,6 +85,7 @@ func List(ctx context.Context, h *History, root string, w Wanted, running []Row)
 		kept[j.ID] = j
 	}
 	var rows []Row
+	runs := place.Running(ctx, ledger)
 	found := make(map[string]bool)
 	if h != nil {
 		attempts, err := h.listed(ctx, w, ledger)
@@ -94,13 +95,13 @@ func List(ctx context.Context, h *History, root string, w Wanted, running []Row)
 		for _, a := range attempts {
 			if !found[a.Job] {
 				found[a.Job] = true
-				rows = append(rows, merged(root, a, kept[a.Job]))
+				rows = append(rows, merged(a, kept[a.Job], runs[a.Job]))
 			}
 		}
 	}
 	for _, j := range ledger {
 		if !found[j.ID] {
-			rows = append(rows, merged(root, nil, j))
+			rows = append(rows, merged(nil, j, runs[j.ID]))
 		}
 	}
 	for _, r := range running {
@@ -147,7 +148,7 @@ func (h *History) listed(ctx context.Context, w Wanted, ledger []*jobs.Job) ([]*
 }
 
 // merged combines a job of the history with one of the ledger; one of them may be nil.
-func merged(root string, a *Attempt, j *jobs.Job) Row {
+func merged(a *Attempt, j *jobs.Job, runs bool) Row {
 	if j == nil {
 		return Row{Attempt: a}
 	}
@@ -156,7 +157,7 @@ func merged(root string, a *Attempt, j *jobs.Job) Row {
 			Run: j.ID, Job: j.ID, State: Stopped, Version: j.Version, Begun: j.Begun, Seen: j.Begun, Input: j.Input, Output: j.Output, Ops: j.Ops,
 		}
 	}
-	if jobs.Runs(root, j.ID) {
+	if runs {
 		a.State = observe.Running
 	}
 	return Row{Attempt: a, Ledger: j}

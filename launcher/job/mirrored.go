@@ -1,0 +1,133 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"halorun/internal/machine"
+	"halorun/internal/version"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/journal"
+	"halorun/ranks/storage/mirror"
+)
+
+// journalEvery is the longest interval at which a journal is uploaded, and shortestEvery the shortest.
+const journalEvery, shortestEvery = 2 * time.Second, 100 * time.Millisecond
+
+// mirrored is a journal in a store, whose local copy is a temporary file.
+type mirrored struct {
+	*mirror.Journal
+	ctx     context.Context
+	cancel  context.CancelFunc
+	warn    func(error)
+	release func() error // of a lease that serves only the journal; may be nil
+}
+
+// newJournalFile returns a file that vanishes when it is closed.
+func newJournalFile() (*os.File, error) {
+	f, err := os.CreateTemp("", "halorun-")
+	if err == nil {
+		err = os.Remove(f.Name())
+	}
+	if err != nil {
+		return nil, journalFileError(err)
+	}
+	return f, nil
+}
+
+func journalFileError(err error) error {
+	return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
+}
+
+// mirrorJournal downloads the journal of a lease into f.journal, and uploads what is added until f.mirrored is closed.
+func (f *manyRun) mirrorJournal(ctx context.Context, lease *mirror.Lease, compact func() error) (err error) {
+	if f.journal, err = newJournalFile(); err != nil {
+		return err
+	}
+	m := new(mirrored)
+	if m.Journal, err = lease.OpenJournal(ctx, f.journal, compact); err != nil {
+		return err
+	}
+	var once sync.Once
+	m.warn = func(err error) {
+		once.Do(func() {
+			f.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
+		})
+	}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	every := journalEvery
+	if f.Checkpoint.Mode == ranks.CheckpointEvery {
+		every = min(every, max(f.Checkpoint.Every, shortestEvery))
+	}
+	go m.follow(every)
+	f.mirrored = m
+	return nil
+}
+
+func (m *mirrored) follow(every time.Duration) {
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	for {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-tick.C:
+			m.push()
+		}
+	}
+}
+
+func (m *mirrored) push() {
+	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, mirror.ErrLost) {
+		m.warn(err)
+	}
+}
+
+// attach makes each sync of the log an upload. m may be nil.
+func (m *mirrored) attach(log *journal.Log) {
+	if m != nil {
+		log.SyncWith(m.push)
+	}
+}
+
+// close uploads the rest. m may be nil.
+func (m *mirrored) close() {
+	if m == nil {
+		return
+	}
+	limit := time.AfterFunc(lastUpload, func() {
+		m.warn(errors.New("the store of the journal does not answer"))
+		m.cancel()
+	})
+	m.push()
+	limit.Stop()
+	if m.cancel(); m.release != nil {
+		_ = m.release() // the next job then waits a few seconds
+	}
+}
+
+// compactJournal leaves only the latest record of each picture in the journal.
+func (f *manyRun) compactJournal() error {
+	boot := machine.Boot()
+	earlier, err := folder.ReadEarlier(f.journal, f.id, boot, version.Exact())
+	if err == nil {
+		err = f.journal.Truncate(0)
+	}
+	var log *journal.Log
+	if err == nil {
+		log, err = journal.Open(f.journal, f.id)
+	}
+	if err == nil {
+		err = folder.Begin(log, f.attempt, boot, version.Build())
+	}
+	if err != nil {
+		return err
+	}
+	return earlier.AppendTo(log)
+}

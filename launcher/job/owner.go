@@ -1,0 +1,290 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"halorun/internal/files"
+	"halorun/launcher/jobs"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks/folder"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/mirror"
+)
+
+// A head whose checkpoints are in a store owns its job by a lease instead of a lock. It may be stopped, replaced and
+// woken at any moment. Its successor is safe, because:
+//
+//   - its description changes only by conditional writes, and one comes right before each commit;
+//   - ranks get no signed address while a renewal is overdue;
+//   - it destroys nothing before the lease says that the job is over, after which no successor exists;
+//   - a successor uses no local draft that a silent head or its ranks may still have open.
+
+// TakenOver ends a job whose lease another process has taken.
+type TakenOver struct{ What string }
+
+func (e *TakenOver) Error() string {
+	return fmt.Sprintf("another process has taken over or removed %s; this one stops and commits nothing more", e.What)
+}
+
+// takeLease takes a lease whose loss ends the job. what names it for the user.
+func (r *run) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*mirror.Lease, error) {
+	lease, err := mirror.Take(ctx, r.Store.Remote, address, mirror.Options{Initial: initial, Lost: func() { r.stop(&TakenOver{what}) }})
+	if err == nil {
+		r.leases = append(r.leases, lease)
+	}
+	return lease, err
+}
+
+// owns reports whether the job may go on. It sends nothing, but waits for overdue renewals.
+func (r *run) owns(ctx context.Context) error {
+	for _, lease := range r.leases {
+		if err := lease.Check(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isReplaced reports whether another process has taken over. It waits only briefly.
+func (r *run) isReplaced() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	return errors.Is(r.owns(ctx), mirror.ErrLost)
+}
+
+// answer answers a rank's question about a store.
+func (r *run) answer(ctx context.Context, question []byte) []byte {
+	if r.owns(ctx) != nil {
+		return nil // the job is ending
+	}
+	return r.Store.Remote.Answer(ctx, question)
+}
+
+// confirm proves that the job may commit. If the store of a lease fails, the job goes on, as with a disk for
+// checkpoints: a successor would have removed or used up the draft.
+func (r *run) confirm() error {
+	for _, lease := range r.leases {
+		if err := lease.Confirm(); errors.Is(err, mirror.ErrLost) {
+			return err
+		} else if err != nil {
+			r.unconfirmed.Do(func() {
+				r.Log.Warn(messages.OneLine("cannot check whether another process has taken over this job: " + err.Error()))
+			})
+		}
+	}
+	return nil
+}
+
+// lockRecord prevents other processes from running the job.
+func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
+	if !k.place().InStore() {
+		return k.lock()
+	}
+	var initial json.RawMessage
+	if !k.found {
+		initial, _ = json.Marshal(k.job) // a description can be marshalled
+	}
+	id, address := k.job.ID, k.place().Folder(k.job.ID)
+	lease, err := r.takeLease(ctx, address, "job "+id, initial)
+	switch {
+	case k.found && errors.Is(err, fs.ErrNotExist):
+		return mistake("", "job %s: %w", id, mirror.ErrOver)
+	case errors.Is(err, jobs.ErrRuns), errors.Is(err, mirror.ErrOver):
+		return mistake("", "job %s: %w", id, err)
+	case err != nil:
+		return k.storeError(err)
+	}
+	// The former head may have begun drafts since the description was read.
+	if latest, err := jobs.Parse(lease.Content(), address, id); err == nil {
+		k.job.Remove, k.job.Uploads, k.job.Takeovers = latest.Remove, latest.Uploads, latest.Takeovers
+	}
+	r.Store.Remote.AllowWrites(address)
+	k.lease, k.free, k.recorded = lease, func() {}, k.job.Remove
+	k.phase.Store(upToDate)
+	k.disk.save = func(j *jobs.Job, _ string) error {
+		b, _ := json.Marshal(j)
+		return lease.Set(b)
+	}
+	if lease.Contested {
+		k.job.Takeovers++
+		k.leaveLocalDrafts()
+	}
+	return nil
+}
+
+func (k *jobRecord) storeError(err error) error { return fmt.Errorf("option checkpoint-dir: %w", err) }
+
+// leaveLocalDrafts removes the local drafts of a head that may wake up. A single picture continues in a copy.
+func (k *jobRecord) leaveLocalDrafts() {
+	old := k.job.Remove
+	if draft := k.leftover(); k.Many == nil && draft != "" && !storage.IsAddress(draft) {
+		k.job.Remove = nil
+		if copied, err := copyDraft(k.Output, draft); err == nil { // otherwise its tiles are computed again
+			k.job.Remove = []string{copied}
+		}
+	}
+	for _, draft := range old {
+		jobs.RemoveTemporary(draft)
+	}
+}
+
+// copyDraft copies the unfinished file of an output, and returns the path of the copy.
+func copyDraft(output, draft string) (string, error) {
+	if _, err := files.ResumePending(output, draft); err != nil {
+		return "", err
+	}
+	from, st, err := files.OpenRegular(draft, os.O_RDONLY)
+	if err != nil {
+		return "", err
+	}
+	defer from.Close()
+	path, err := files.Temporary(output, files.ID(NewID()))
+	if err != nil {
+		return "", err
+	}
+	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, st.Mode().Perm())
+	if err != nil {
+		return "", err
+	}
+	_, err = io.Copy(to, from)
+	if err = cmp.Or(err, to.Close()); err != nil {
+		_ = os.Remove(path) // err says more
+	}
+	return path, err
+}
+
+// ownID turns the ID of a local draft into one that no replaced head has used. k may be nil.
+func (k *jobRecord) ownID(id string) string {
+	if k == nil || k.job.Takeovers == 0 {
+		return id
+	}
+	own := files.ID(id, strconv.Itoa(k.job.Takeovers))
+	return hex.EncodeToString(own[:])
+}
+
+// ownedDrafts is the folder.Keeper of a job with a lease.
+type ownedDrafts struct{ *drafts }
+
+// keeper returns the folder.Keeper for d.
+func (d *drafts) keeper() folder.Keeper {
+	if len(d.leases) == 0 {
+		return d
+	}
+	return ownedDrafts{d}
+}
+
+func (d ownedDrafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
+	if err := d.owns(ctx); err != nil {
+		return nil, err
+	}
+	if !storage.IsAddress(path) {
+		_, _ = hex.Decode(key[:], []byte(d.record.ownID(hex.EncodeToString(key[:4])))) // the digits are valid
+	}
+	target, err := d.drafts.Draft(ctx, path, key, o)
+	if err != nil {
+		return nil, err
+	}
+	return ownedTarget{target, d.run}, nil
+}
+
+// ownedTarget is a target that only the owner of the job commits or aborts.
+type ownedTarget struct {
+	storage.Target
+	run *run
+}
+
+func (t ownedTarget) Commit(ctx context.Context, durable bool) error {
+	if err := t.run.confirm(); err != nil {
+		return err
+	}
+	return t.Target.Commit(ctx, durable)
+}
+
+func (t ownedTarget) Abort(ctx context.Context) {
+	if t.run.confirm() == nil {
+		t.Target.Abort(ctx)
+	}
+}
+
+// lastUpload limits how long a failed job uploads this machine's latest checkpoints.
+const lastUpload = 10 * time.Second
+
+// endLease is the part of end for a job in a store. It reports whether the job can still be resumed by this user.
+func (k *jobRecord) endLease(failure error, resumable bool) bool {
+	ctx, place := context.Background(), k.place()
+	k.do(func() bool { return false })
+	k.mu.Lock()
+	id, drafts, recorded := k.job.ID, k.drafts, k.recorded
+	k.mu.Unlock()
+	var err error
+	if resumable {
+		k.completeLedger(failure)
+		err = k.lease.Release()
+	} else {
+		last := &jobs.Job{ID: id, Begun: k.job.Begun, Input: k.job.Input, Output: k.job.Output, Ops: k.job.Ops}
+		if failure != nil {
+			last.Remove = drafts
+		}
+		b, _ := json.Marshal(last) // a description can be marshalled
+		if err = k.lease.End(b); err == nil {
+			err = place.AbortUploads(ctx, last.Remove)
+		}
+		if err == nil {
+			err = place.Sweep(ctx, id)
+		}
+	}
+	k.left = err != nil && failure != nil
+	switch {
+	case errors.Is(err, mirror.ErrLost):
+		// No successor knows of drafts that this head has begun after the takeover. The last uploads of its ranks
+		// may have outlasted the job.
+		if failure != nil {
+			_ = place.RemoveDrafts(ctx, slices.DeleteFunc(slices.Clone(drafts), func(d string) bool { return slices.Contains(recorded, d) }))
+		}
+		if _, err := place.Load(ctx, id); errors.Is(err, fs.ErrNotExist) {
+			_ = place.Sweep(ctx, id) // this head has nothing more to say
+		}
+		return false
+	case errors.Is(err, jobs.ErrUploadStays):
+		k.warnKept(err)
+	case err != nil && !resumable:
+		k.warnKept(fmt.Errorf("cannot be removed from %s: %w", place.Root, err))
+	}
+	return resumable
+}
+
+// completeLedger uploads what this machine's ranks have recorded last.
+func (k *jobRecord) completeLedger(failure error) {
+	ctx := context.Background()
+	if !isA[interrupted](failure) { // otherwise the end of the machine is the deadline
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, lastUpload)
+		defer cancel()
+	}
+	if k.lease.Confirm() != nil {
+		return // Release has the same error
+	}
+	if err := mirror.Complete(ctx, k.Store.Remote, k.place().Folder(k.job.ID), k.localFolder()); err != nil {
+		k.warnUnsynced(err)
+	}
+}
+
+// localFolder returns the job's folder on this machine.
+func (k *jobRecord) localFolder() string {
+	if k.place().InStore() {
+		return filepath.Join(jobs.HostRoot(), k.job.ID)
+	}
+	return k.place().Folder(k.job.ID)
+}

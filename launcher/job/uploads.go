@@ -1,0 +1,54 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"halorun/ranks/storage"
+)
+
+// askTime limits what a failed job asks of stores in order to decide whether it can be resumed.
+const askTime = 10 * time.Second
+
+// canResume reports whether a job that has failed with err is worth keeping. hasResults says that it has checkpoints.
+// The answer depends on the error only for a changed object, because users may remove all other causes.
+func (k *jobRecord) canResume(err error, hasResults bool, drafts []string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	defer cancel()
+	if k.inputTag != "" && Status(err) == StatusInput {
+		if info, err := k.Store.Describe(ctx, k.Input); err == nil && info.Tag != k.inputTag {
+			return false
+		}
+	}
+	return hasResults || k.found || isA[interrupted](err) || slices.ContainsFunc(drafts, func(d string) bool { return k.hasParts(ctx, d) })
+}
+
+// hasParts reports whether a draft is an upload with parts. If the store does not answer, it may be one.
+func (k *jobRecord) hasParts(ctx context.Context, draft string) bool {
+	if !k.Store.IsRemote(draft) {
+		return false
+	}
+	w, err := k.Store.Write(ctx, draft)
+	if err != nil {
+		return false
+	}
+	defer w.Close()
+	upload, ok := w.(storage.PartWriter)
+	if !ok {
+		return false
+	}
+	parts, err := upload.Parts(ctx)
+	return len(parts) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrPartsLost) && !errors.Is(err, storage.ErrNoDraft)
+}
+
+// warnKept says why a job that cannot be resumed is still listed.
+func (k *jobRecord) warnKept(why error) {
+	k.warnf("job %s %v; remove it later with '%s'", k.job.ID, why, k.removeCommand(k.job.ID))
+}
+
+// leavesDrafts reports, after end, whether this process must not remove the job's drafts, although it cannot resume
+// the job: they may be those of a successor, or their store has just refused. k may be nil.
+func (k *jobRecord) leavesDrafts() bool { return k != nil && k.left }

@@ -1,0 +1,241 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/mirror"
+)
+
+// Place is where jobs are kept: a local folder, or one in a store. There, a job's description is the content of
+// the mirror.Lease of ROOT/JOB.
+type Place struct {
+	Root  string
+	Store anywhere.Store // leads to Root, and to the uploads of jobs
+}
+
+// atOnce is the number of jobs in a store that are read at the same time.
+const atOnce = 16
+
+// InStore reports whether Root is an address.
+func (p Place) InStore() bool { return p.Store.IsRemote(p.Root) }
+
+// Folder returns the folder of a job.
+func (p Place) Folder(id string) string { return storage.Join(p.Root, id) }
+
+// Load is the function Load for any place.
+func (p Place) Load(ctx context.Context, id string) (*Job, error) {
+	if !p.InStore() {
+		return Load(p.Root, id)
+	} else if !isID(id) {
+		return nil, fmt.Errorf("%q is %w", id, errNoID)
+	}
+	st, err := mirror.Read(ctx, p.Store.Remote, p.Folder(id))
+	if err != nil {
+		return nil, err
+	}
+	j, err := Parse(st.Content, p.Folder(id), id)
+	if err == nil {
+		j.Over = st.Over
+	}
+	return j, err
+}
+
+// stored returns the leases of the jobs in a store, by ID.
+func (p Place) stored(ctx context.Context) (map[string]storage.Info, error) {
+	all := make(map[string]storage.Info)
+	for info, err := range p.Store.Remote.Scan(ctx, p.Folder(""), true) {
+		if err != nil {
+			return nil, err
+		}
+		if id, ok := strings.CutSuffix(strings.TrimPrefix(info.Name, p.Folder("")), mirror.Suffix); ok && isID(id) {
+			all[id] = info
+		}
+	}
+	return all, nil
+}
+
+// List is the function List for any place. In a store, it includes jobs that are Over but still have drafts.
+func (p Place) List(ctx context.Context) (all []*Job, err error) {
+	if !p.InStore() {
+		return List(p.Root)
+	}
+	ids, err := p.stored(ctx)
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for id := range ids {
+		g.Go(func() error {
+			j, err := p.Load(ctx, id)
+			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, mirror.ErrDamaged) || err == nil && j.Over && len(j.Remove) == 0 {
+				return nil
+			} else if err != nil {
+				return err // otherwise a job would start again although it has checkpoints
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			all = append(all, j)
+			return nil
+		})
+	}
+	if err = errors.Join(err, g.Wait()); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(all, latestFirst)
+	return all, nil
+}
+
+// Running reports by ID which of the jobs run.
+func (p Place) Running(ctx context.Context, all []*Job) map[string]bool {
+	runs := make([]bool, len(all))
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for i, j := range all {
+		g.Go(func() error {
+			if p.InStore() {
+				runs[i] = mirror.Held(ctx, p.Store.Remote, p.Folder(j.ID))
+			} else {
+				runs[i] = Runs(p.Root, j.ID)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // nothing fails
+	byID := make(map[string]bool)
+	for i, j := range all {
+		byID[j.ID] = runs[i]
+	}
+	return byID
+}
+
+// Remove removes a job with its drafts, unless it runs. If an upload cannot be aborted, the job stays.
+func (p Place) Remove(ctx context.Context, id string) error { return p.remove(ctx, id, false) }
+
+// remove is Remove. stale says that the job has not changed for a long time.
+func (p Place) remove(ctx context.Context, id string, stale bool) error {
+	if !p.InStore() {
+		unlock, err := Lock(p.Root, id)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		return p.removeLocked(ctx, id)
+	}
+	if _, err := p.Load(ctx, id); err != nil { // objects of other programs stay
+		return err
+	}
+	lease, err := mirror.Take(ctx, p.Store.Remote, p.Folder(id), mirror.Options{AtOnce: stale})
+	if err == nil {
+		err = lease.End(lease.Content())
+	}
+	if err != nil && !errors.Is(err, mirror.ErrOver) {
+		return err
+	}
+	j, err := p.Load(ctx, id)
+	if err == nil {
+		err = p.RemoveDrafts(ctx, j.Remove)
+	}
+	if err != nil {
+		return err
+	}
+	return p.Sweep(ctx, id)
+}
+
+func (p Place) removeLocked(ctx context.Context, id string) error {
+	j, err := Load(p.Root, id)
+	if errors.Is(err, errNoID) {
+		return err
+	}
+	if err == nil {
+		if err := p.RemoveDrafts(ctx, j.Remove); err != nil {
+			return err
+		}
+	}
+	return Sweep(p.Folder(id))
+}
+
+// Sweep removes the description and the checkpoints of a job. In a store, the job must be Over.
+func (p Place) Sweep(ctx context.Context, id string) error {
+	if !p.InStore() {
+		return Sweep(p.Folder(id))
+	}
+	_ = Sweep(filepath.Join(HostRoot(), id)) // Prune removes what is left
+	return mirror.Sweep(ctx, p.Store.Remote, p.Folder(id))
+}
+
+// RemoveDrafts aborts uploads, and then removes the temporary files of RemoveTemporary.
+func (p Place) RemoveDrafts(ctx context.Context, drafts []string) error {
+	if err := p.AbortUploads(ctx, drafts); err != nil {
+		return err
+	}
+	for _, draft := range drafts {
+		RemoveTemporary(draft)
+	}
+	return nil
+}
+
+// AbortUploads discards those of the drafts that are in a store.
+func (p Place) AbortUploads(ctx context.Context, drafts []string) error {
+	for _, draft := range drafts {
+		var err error
+		if p.Store.IsRemote(draft) {
+			err = p.Store.Remote.Discard(ctx, draft)
+		} else if storage.IsAddress(draft) {
+			err = errors.New("this process has no credentials")
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrUploadStays, err)
+		}
+	}
+	return nil
+}
+
+// ErrUploadStays means that a job is kept, because nothing else knows its upload.
+var ErrUploadStays = errors.New("is kept, because its upload cannot be aborted")
+
+// Prune removes old jobs as the function Prune does. In a store, only their age counts. It returns a line for each
+// job that stays because of its upload.
+func (p Place) Prune(ctx context.Context, keep string, now time.Time) (kept []string) {
+	remove := func(id string) bool {
+		err := p.remove(ctx, id, true)
+		if errors.Is(err, ErrUploadStays) {
+			kept = append(kept, fmt.Sprintf("old job %s %v", id, err))
+		}
+		return err == nil
+	}
+	if !p.InStore() {
+		prune(p.Root, keep, now, remove)
+		return kept
+	}
+	all, _ := p.stored(ctx) // the next call tries again
+	for id, info := range all {
+		if id != keep && info.ModTime != 0 && now.Sub(time.Unix(0, info.ModTime)) > MaxAge {
+			remove(id)
+		}
+	}
+	return kept
+}
+
+// Parse returns the description of the job id, which was read from a place with the given name.
+func Parse(b []byte, name, id string) (*Job, error) {
+	j := new(Job)
+	if err := json.Unmarshal(b, j); err != nil {
+		return nil, fmt.Errorf("%s %w: %w", name, mirror.ErrDamaged, err)
+	}
+	if j.ID != id {
+		return nil, fmt.Errorf("%s %w: it belongs to job %q", name, mirror.ErrDamaged, j.ID)
+	}
+	return j, nil
+}

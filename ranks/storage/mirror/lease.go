@@ -1,0 +1,315 @@
+package mirror
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/remote"
+)
+
+// Period is the interval at which a lease is renewed. Only tests change it.
+var Period = time.Second
+
+const (
+	// silence is the number of periods without a renewal after which another process takes over. A wrong guess
+	// costs only work, since the former holder's next write fails.
+	silence = 5
+	// fresh is the number of periods after the start of a write in which nobody can have taken over.
+	fresh = silence - 2
+	// patience limits a write. After a failure, the shorter limit keeps a broken store from delaying the job.
+	patience, shortPatience = 15 * time.Second, 3 * time.Second
+
+	witnessPrefix = "owner-"
+)
+
+var (
+	// ErrLost means that another process has taken or removed the lease.
+	ErrLost = errors.New("another process has taken over")
+	// ErrOver means that a lease has State.Over.
+	ErrOver = errors.New("it has ended, or is being removed")
+)
+
+// Options are those of Take.
+type Options struct {
+	// Initial is the content of a lease that does not exist yet. If it is nil, a missing lease is an fs.ErrNotExist.
+	Initial json.RawMessage
+	AtOnce  bool   // do not wait for the holder's silence
+	Lost    func() // is called once when a write finds ErrLost; may be nil
+}
+
+// Lease makes this process the only owner of a folder in a store, as a lock does for a local one. A goroutine
+// renews it until Release or End. It is safe for concurrent use.
+type Lease struct {
+	folder
+	// Contested says that the former holder was only silent, so it may wake up.
+	Contested bool
+	onLost    func()
+	stop      context.CancelFunc
+
+	writing sync.Mutex
+	state   State // as written last; guarded by writing
+
+	mu      sync.Mutex
+	written time.Time     // when the latest successful write began
+	err     error         // of the latest write
+	changed chan struct{} // closed after each write
+}
+
+// Take returns the lease of the folder at an address, or ErrHeld. Of several callers, at most one succeeds.
+func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lease, error) {
+	st, err := Read(ctx, s, address)
+	if errors.Is(err, fs.ErrNotExist) && o.Initial != nil {
+		st, err = &State{Format: format, Released: true, Content: o.Initial}, nil
+	}
+	if err == nil && !o.AtOnce {
+		st, err = watch(ctx, s, address, st, silence, 1)
+	}
+	if err != nil {
+		return nil, err
+	} else if st.Over {
+		return nil, ErrOver
+	}
+	id := make([]byte, holderBytes)
+	rand.Read(id) // never fails
+	l := &Lease{folder: folder{s, address}, Contested: !st.ended(), state: *st, changed: make(chan struct{})}
+	l.state.Holder, l.state.Released, l.state.Processes, l.state.PID = hex.EncodeToString(id), false, processes(), os.Getpid()
+	l.state.Host, _ = os.Hostname()
+	if _, err := s.Put(ctx, l.witness(), int64(len(l.state.Holder)), storage.Bytes([]byte(l.state.Holder)), remote.Condition{}); err != nil {
+		return nil, err
+	}
+	l.written = time.Now()
+	if err := l.put(ctx, l.state, false); err != nil {
+		l.removeWitness(l.state.Holder)
+		if err == ErrLost {
+			err = ErrHeld
+		}
+		return nil, err
+	}
+	if !st.Released {
+		l.removeWitness(st.Holder)
+	}
+	l.onLost = o.Lost
+	ctx, l.stop = context.WithCancel(context.Background())
+	go l.renew(ctx, Period)
+	return l, nil
+}
+
+func (l *Lease) witness() string { return l.object(witnessPrefix + l.state.Holder) }
+
+func (l *Lease) removeWitness(holder string) {
+	ctx, cancel := context.WithTimeout(context.Background(), shortPatience)
+	defer cancel()
+	_ = l.store.Remove(ctx, l.object(witnessPrefix+holder)) // it holds no lease by itself, and Sweep removes it
+}
+
+func (l *Lease) renew(ctx context.Context, period time.Duration) {
+	tick := time.NewTicker(period)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if age, _ := l.latest(); age > period/2 {
+			_ = l.write(false, func(*State) {}) // Check and the next write report errors
+		}
+	}
+}
+
+// latest returns the age of the latest successful write, and the error of the latest one. The age includes the time
+// for which the machine was suspended, which only the wall clock counts.
+func (l *Lease) latest() (time.Duration, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(time.Since(l.written), time.Since(l.written.Round(0))), l.err
+}
+
+// write changes the state if this process still holds the lease. strict says that the caller acts on that.
+func (l *Lease) write(strict bool, change func(*State)) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	_, err := l.latest()
+	if err == ErrLost || l.state.Released || l.state.Over {
+		return ErrLost
+	}
+	// The first limit may have passed while this process was stopped, which says nothing about the store.
+	limits := []time.Duration{patience, shortPatience}
+	if err != nil {
+		limits = limits[1:]
+	}
+	next, began := l.state, time.Now()
+	change(&next)
+	for _, limit := range limits {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		err = l.put(ctx, next, strict)
+		if cancel(); err == nil || err == ErrLost {
+			break
+		}
+	}
+	if err == ErrLost {
+		if l.stop(); l.onLost != nil {
+			l.onLost()
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.err = err; err == nil {
+		l.written = began
+	}
+	close(l.changed)
+	l.changed = make(chan struct{})
+	return err
+}
+
+// put is one conditional write. Some stores, such as MinIO, ignore the condition if the object is missing. So a
+// process that may have slept through its successor's whole job also looks for its witness, which Sweep removes first.
+func (l *Lease) put(ctx context.Context, next State, strict bool) error {
+	overdue := func() bool {
+		age, _ := l.latest()
+		return age > fresh*Period
+	}
+	if overdue() {
+		if err := l.findWitness(ctx); err != nil {
+			return err
+		}
+	}
+	if err := l.replace(ctx, next); err != nil || !strict && !overdue() {
+		return err
+	}
+	err := l.findWitness(ctx)
+	if err != ErrLost {
+		return err
+	}
+	if found, _ := Read(ctx, l.store, l.address); found != nil && found.Holder == next.Holder {
+		_ = l.store.Remove(ctx, l.address+Suffix) // this write has brought it back; if it stays, it is pruned
+	}
+	return err
+}
+
+func (l *Lease) findWitness(ctx context.Context) error {
+	_, _, err := l.store.Get(ctx, l.witness(), maxState)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ErrLost
+	}
+	return err
+}
+
+// replace writes the next state over the one that this process knows.
+func (l *Lease) replace(ctx context.Context, next State) error {
+	for attempt := 0; ; attempt++ {
+		l.state.Beat++
+		next.Beat = l.state.Beat
+		b, err := json.Marshal(next)
+		if err != nil {
+			return err
+		}
+		next.tag, err = l.store.Put(ctx, l.address+Suffix, int64(len(b)), storage.Bytes(b), remote.Condition{Absent: l.state.tag == "", Tag: l.state.tag})
+		if err == nil {
+			l.state = next
+			return nil
+		} else if !errors.Is(err, remote.ErrCondition) && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		// The other version may be an own write whose answer was lost.
+		found, failed := Read(ctx, l.store, l.address)
+		switch {
+		case errors.Is(failed, fs.ErrNotExist), failed == nil && found.Holder != next.Holder:
+			return ErrLost
+		case failed != nil:
+			return failed
+		case found.Beat == next.Beat:
+			l.state = *found
+			return nil
+		case attempt == 2:
+			return err
+		}
+		l.state.tag = found.tag
+	}
+}
+
+// Content returns what the holder, or else the former one, has set.
+func (l *Lease) Content() json.RawMessage {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return l.state.Content
+}
+
+// Set replaces the content.
+func (l *Lease) Set(content json.RawMessage) error {
+	return l.write(false, func(st *State) { st.Content = content })
+}
+
+// Confirm proves by a conditional write that this process holds the lease.
+func (l *Lease) Confirm() error { return l.write(true, func(*State) {}) }
+
+// Check is a cheap Confirm. It sends nothing, but waits for a renewal that is overdue. Its errors are ErrLost and
+// that of ctx: a store that fails does not stop the holder.
+func (l *Lease) Check(ctx context.Context) error {
+	for {
+		l.mu.Lock()
+		changed := l.changed
+		l.mu.Unlock()
+		if age, err := l.latest(); err == ErrLost {
+			return err
+		} else if err != nil || age <= fresh*Period {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Release lets the next process take the lease without waiting.
+func (l *Lease) Release() error {
+	l.stop()
+	err := l.write(true, func(st *State) { st.Released = true })
+	if err == nil {
+		l.removeWitness(l.state.Holder)
+	}
+	return err
+}
+
+// End sets State.Over, and the last content. After it has succeeded, the caller may destroy what the content
+// names, however long that takes.
+func (l *Lease) End(content json.RawMessage) error {
+	l.stop()
+	return l.write(true, func(st *State) { st.Over, st.Content = true, content })
+}
+
+// Sweep removes a folder whose lease is over or gone, and then the lease. Objects of others stay.
+func Sweep(ctx context.Context, s *remote.Store, address string) error {
+	// Uploads that were under way may arrive after a listing.
+	for range 3 {
+		var names []string
+		for info, err := range s.Scan(ctx, address+"/", true) {
+			if err != nil {
+				return err
+			}
+			name := strings.TrimPrefix(info.Name, address+"/")
+			holder, isWitness := strings.CutPrefix(name, witnessPrefix)
+			if _, _, isChunk := parseChunk(name); isChunk || isWitness && isHolder(holder) {
+				names = append(names, info.Name)
+			}
+		}
+		if len(names) == 0 {
+			break
+		}
+		if err := s.Remove(ctx, names...); err != nil {
+			return err
+		}
+	}
+	return s.Remove(ctx, address+Suffix)
+}

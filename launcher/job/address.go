@@ -21,17 +21,10 @@ type pinned struct {
 
 func (p *pinned) Open(ctx context.Context, name string) (storage.Object, error) {
 	if name == p.name {
-		return borrowed{p.object}, nil
+		return storage.Lend(p.object), nil
 	}
 	return p.Store.Open(ctx, name)
 }
-
-// borrowed is an object that its owner closes.
-type borrowed struct{ storage.Object }
-
-func (borrowed) Close() error { return nil }
-
-func (b borrowed) Unwrap() storage.Object { return b.Object }
 
 // openInput opens INPUT, or the root file of a picture that has many.
 func (r *run) openInput(ctx context.Context, p *picture) (err error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"image"
 	"io"
 	"io/fs"
 	"math"
@@ -106,6 +107,9 @@ func parseDeepZoom(src *io.SectionReader, o Options) (*header, error) {
 		z.step = s
 		side := z.Block.Width + 2*z.Overlap
 		b := &blocks{read: z.read, work: tileWork(min(side, h.Width), min(side, h.Height)), packed: true}
+		if storage.IsAddress(o.name()) {
+			b.advise = z.advise
+		}
 		b.Width, b.Height = min(z.Block.Width, h.Width), min(z.Block.Height, h.Height)
 		h.setBlocks(b)
 		return need{memory: b.work}.check(budget{memory: o.mostForBlock()}, b.Width, b.Height)
@@ -184,6 +188,16 @@ func (z *deepZoom) parseTile(b pyramid.Block, t *tileBuffers) (*header, error) {
 		err = fmt.Errorf("the tile has %d×%d pixels, but the .dzi says %d×%d", h.Width, h.Height, width, height)
 	}
 	return h, err
+}
+
+// advise implements blocks.advise.
+func (z *deepZoom) advise(area image.Rectangle, v *storage.Advice) {
+	side := z.Block.Width
+	for tile := range cellsOf(area, image.Pt(side, side)) {
+		b := pyramid.Block{Level: z.level, Row: tile.Min.Y / side, Column: tile.Min.X / side}
+		width, height := z.Columns(b.Level, b.Column).Len(), z.Rows(b.Level, b.Row).Len()
+		z.options.expect(storage.Expected{Name: z.folder + z.Tile(b), Most: tileFileBytes(width, height), Raw: int64(width * height * z.first.PixelBytes())}, v)
+	}
 }
 
 // read implements blocks.read.

@@ -21,9 +21,10 @@ func (o Options) link(name string) (storage.File, error) {
 }
 
 // expect is storage.Linker.Expect.
-func (o Options) expect(e storage.Expected) bool {
-	l, ok := o.file.Object.(storage.Linker)
-	return ok && l.Expect(o.file.Context, e)
+func (o Options) expect(e storage.Expected, v *storage.Advice) {
+	if l, ok := o.file.Object.(storage.Linker); ok {
+		l.Expect(o.file.Context, e, v)
+	}
 }
 
 // name returns the path or address of the picture's file.

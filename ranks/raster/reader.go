@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"image"
 	"io"
+	"math"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -283,6 +284,9 @@ func (r *Reader) Reading() Reading {
 			how.Least = max(how.Least, 2*int64(r.info.Width*r.info.PixelBytes())+storedBand)
 		}
 	}
+	if Named(r.info.Format).Links() && r.adviser() != nil {
+		how.Distant = math.MaxInt64 // the size of all its files is unknown
+	}
 	return how
 }
 
@@ -322,6 +326,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		v := &storage.Advice{Gap: r.gap(columns)}
 		advise(image.Rect(x, y, x+columns, y+len(dst)), v)
 		v.Start()
+		v.Settle()
 		defer v.End()
 	}
 	err := r.readPart(x, y, dst)

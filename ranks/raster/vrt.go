@@ -43,7 +43,11 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
 			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
 		}
-		h.setBlocks(&blocks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.shelf.memory, packed: true})
+		b := &blocks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.shelf.memory, packed: true}
+		if m.hasAddresses() {
+			b.advise = m.advise
+		}
+		h.setBlocks(b)
 		if h.decoded = m.shelf.decoded.Load; o.nest == nil {
 			h.close = m.shelf.close
 		}
@@ -130,10 +134,11 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 			inner, whole[l.File] = append(inner, l.File), linked
 		}
 	}
+	const ahead = 64
 	expected := 0
-	for _, file := range inner {
-		for expected < len(inner) && o.expect(storage.Expected{Name: whole[inner[expected]]}) {
-			expected++
+	for i, file := range inner {
+		for ; expected < min(i+ahead, len(inner)); expected++ {
+			o.expect(storage.Expected{Name: whole[inner[expected]]}, nil)
 		}
 		linked := whole[file]
 		if listed[linked] {

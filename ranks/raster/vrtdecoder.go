@@ -56,6 +56,14 @@ func (d *decoder) close() {
 	}
 }
 
+// decoderFor returns a decoder that reaches row y soon. The caller must park or close it.
+func (s *source) decoderFor(y int) (*decoder, error) {
+	if d := s.mosaic.shelf.unpark(s, y); d != nil {
+		return d, nil
+	}
+	return s.newDecoder()
+}
+
 // decode reads an area of the source.
 func (s *source) decode(area image.Rectangle, dst [][]byte) (err error) {
 	defer func() {
@@ -65,11 +73,9 @@ func (s *source) decode(area image.Rectangle, dst [][]byte) (err error) {
 		}
 	}()
 	shelf := s.mosaic.shelf
-	d := shelf.unpark(s, area.Min.Y)
-	if d == nil {
-		if d, err = s.newDecoder(); err != nil {
-			return err
-		}
+	d, err := s.decoderFor(area.Min.Y)
+	if err != nil {
+		return err
 	}
 	before := d.Decoded()
 	if err = d.read(area, dst); err != nil {

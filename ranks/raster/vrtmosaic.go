@@ -199,11 +199,10 @@ func within(rows [][]byte, area image.Rectangle, size int) [][]byte {
 	return part
 }
 
-// paint fills the rows of an area, by plane. Planes without rows are left out.
-func (m *mosaic) paint(area image.Rectangle, rows [][][]byte) error {
+// visible returns the layers that show in an area, from the top, and the parts that none of them hides.
+func (m *mosaic) visible(area image.Rectangle) (visible []*layer, gaps []image.Rectangle) {
 	const mostGaps = 64 // beyond which it is faster to paint what is hidden
-	var visible []*layer
-	gaps := []image.Rectangle{area}
+	gaps = []image.Rectangle{area}
 	for _, under := range m.Under(area) {
 		if l := m.layers[under.Index]; l != nil && slices.ContainsFunc(gaps, l.Area.Overlaps) {
 			if visible = append(visible, l); l.hides && len(gaps) < mostGaps {
@@ -211,6 +210,12 @@ func (m *mosaic) paint(area image.Rectangle, rows [][][]byte) error {
 			}
 		}
 	}
+	return visible, gaps
+}
+
+// paint fills the rows of an area, by plane. Planes without rows are left out.
+func (m *mosaic) paint(area image.Rectangle, rows [][][]byte) error {
+	visible, gaps := m.visible(area)
 	for i, p := range m.planes {
 		for k := 0; rows[i] != nil && k < len(gaps); k++ {
 			fillRows(within(rows[i], gaps[k].Sub(area.Min), len(p.fill)), p.fill)
@@ -245,36 +250,54 @@ func fillRows(rows [][]byte, pixel []byte) {
 	}
 }
 
+// cellPart is some columns and rows of one cell, and their place in an area of the mosaic.
+type cellPart struct {
+	xs, ys []int
+	to     image.Rectangle
+}
+
+func (p cellPart) from() image.Rectangle {
+	return image.Rect(p.xs[0], p.ys[0], p.xs[len(p.xs)-1]+1, p.ys[len(p.ys)-1]+1)
+}
+
+// parts yields what an area shows of each cell. The source must be prepared.
+func (l *layer) parts(area image.Rectangle) iter.Seq[cellPart] {
+	return func(yield func(cellPart) bool) {
+		shown := area.Intersect(image.Rect(l.x.Lo, l.y.Lo, l.x.Hi, l.y.Hi))
+		if shown.Empty() {
+			return
+		}
+		xs, ys := l.x.Columns(shown.Min.X, shown.Max.X), l.y.Rows(shown.Min.Y, shown.Max.Y)
+		// inCell returns how many of some columns or rows lie in the cell of the first.
+		inCell := func(of []int, size int) int { return sort.SearchInts(of, (of[0]/size+1)*size) }
+		for y, height := 0, 0; y < len(ys); y += height {
+			height = inCell(ys[y:], l.source.cell.Y)
+			for x, width := 0, 0; x < len(xs); x += width {
+				width = inCell(xs[x:], l.source.cell.X)
+				if !yield(cellPart{xs[x : x+width], ys[y : y+height], image.Rect(x, y, x+width, y+height).Add(shown.Min.Sub(area.Min))}) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // paintLayer paints a layer cell by cell.
 func (m *mosaic) paintLayer(l *layer, area image.Rectangle, rows [][][]byte) error {
-	s := l.source
-	if err := s.prepare(); err != nil {
+	if err := l.source.prepare(); err != nil {
 		return err
 	}
-	shown := area.Intersect(image.Rect(l.x.Lo, l.y.Lo, l.x.Hi, l.y.Hi))
-	if shown.Empty() {
-		return nil
-	}
-	xs, ys := l.x.Columns(shown.Min.X, shown.Max.X), l.y.Rows(shown.Min.Y, shown.Max.Y)
-	// inCell returns how many of some columns or rows lie in the cell of the first.
-	inCell := func(of []int, size int) int { return sort.SearchInts(of, (of[0]/size+1)*size) }
-	for y, height := 0, 0; y < len(ys); y += height {
-		height = inCell(ys[y:], s.cell.Y)
-		for x, width := 0, 0; x < len(xs); x += width {
-			width = inCell(xs[x:], s.cell.X)
-			to := image.Rect(x, y, x+width, y+height).Add(shown.Min.Sub(area.Min))
-			if err := m.paintCell(l, xs[x:x+width], ys[y:y+height], to, rows); err != nil {
-				return err
-			}
+	for part := range l.parts(area) {
+		if err := m.paintCell(l, part, rows); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// paintCell paints some columns and rows of one cell on an area of the rows.
-func (m *mosaic) paintCell(l *layer, xs, ys []int, to image.Rectangle, rows [][][]byte) error {
-	s := l.source
-	from := image.Rect(xs[0], ys[0], xs[len(xs)-1]+1, ys[len(ys)-1]+1)
+// paintCell paints a part of one cell on the rows.
+func (m *mosaic) paintCell(l *layer, part cellPart, rows [][][]byte) error {
+	s, xs, ys, from, to := l.source, part.xs, part.ys, part.from(), part.to
 	cell, inRow := s.cellAround(from), consecutive(xs)
 	if i := l.onlyCopies(); i >= 0 && rows[i] != nil && inRow && consecutive(ys) && cell == from && len(s.layers) == 1 {
 		return s.decode(from, within(rows[i], to, s.pixelBytes))

@@ -101,6 +101,13 @@ func (s *shelf) take(from *source, whole, area image.Rectangle, uses int) (rows 
 	return rows, done, err
 }
 
+// has reports whether a cell is decoded, or being decoded.
+func (s *shelf) has(from *source, whole image.Rectangle) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cells[cellKey{from.key, whole.Min}] != nil
+}
+
 // reserve returns a cell, which the caller must release. If it is fresh, the caller must decode it.
 func (s *shelf) reserve(from *source, whole image.Rectangle, uses int) (c *cell, fresh bool) {
 	key := cellKey{from.key, whole.Min}

@@ -135,11 +135,17 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata = nil, false, 0, false, ""
 		return err
 	}
-	return open(f, o)
+	if r, err = open(f, o); storage.Failure(f.Object) != nil {
+		return nil, storage.Failure(f.Object)
+	}
+	return r, err
 }
 
 // isConverted reports whether GDAL gives a file's colours as RGB and opaque alpha, not as they are stored.
 func isConverted(l samples.Layout) bool { return l.Colours == 4 || l.Model != nil }
+
+// smallStream is the most bytes of a source that is read from top to bottom, and fetched when it is opened.
+const smallStream = 1 << 20
 
 // prepare reads the header when the source is first needed, and completes its layers.
 func (s *source) prepare() error {
@@ -178,7 +184,9 @@ func (s *source) prepare() error {
 		l.x, l.y = s.mosaic.Axes(l.Layer, full.X, full.Y)
 		l.x, l.y, l.brushes = l.x.In(s.size.X), l.y.In(s.size.Y), s.brushes(l, first.stored)
 	}
-	s.prepared = true
+	if s.prepared = true; s.inOrder && d.size <= smallStream && storage.IsDistant(d.file.Object) {
+		storage.Expect(d.file.Object, 0, d.size)
+	}
 	s.mosaic.shelf.park(d, s)
 	return nil
 }

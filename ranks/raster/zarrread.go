@@ -2,6 +2,7 @@ package raster
 
 import (
 	"fmt"
+	"image"
 	"io"
 	"math"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 	"halorun/internal/codec/zarr"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
+	"halorun/ranks/storage"
 )
 
 var zarrDecoding = Decoding{
@@ -45,7 +47,7 @@ func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match
 // openZarr reads the metadata. src is that of a file.
 func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 	o := linksOf(src)
-	return zarr.Open(src, func(name string) (zarr.File, error) {
+	open := func(name string) (zarr.File, error) {
 		f, err := o.link(name)
 		if err != nil {
 			return zarr.File{}, err
@@ -60,7 +62,32 @@ func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 			file.Version = info
 		}
 		return file, nil
-	})
+	}
+	var distant *zarr.Distant
+	if root, err := o.file.Stat(); err == nil && storage.IsAddress(root.Name) {
+		distant = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
+	}
+	return zarr.Open(src, open, distant)
+}
+
+// adviseZarr implements blocks.advise.
+func adviseZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Advice) {
+	for _, needed := range p.Locate(area) {
+		if needed.Ranges == nil {
+			o.expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
+			continue
+		}
+		v.Later(needed.Raw, func(v *storage.Advice) {
+			f, err := o.link(needed.Name)
+			if err != nil {
+				return // reading reports it
+			}
+			v.AtEnd(func() { f.Close() })
+			for at, n := range needed.Ranges {
+				v.Add(f.Object, at, n)
+			}
+		})
+	}
 }
 
 // zarrCacheBytes is the most memory for chunks that have several pages.
@@ -102,6 +129,9 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 		each, shared := p.Memory()
 		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
 		b.Width, b.Height = p.Block()
+		if storage.IsAddress(o.name()) {
+			b.advise = func(area image.Rectangle, v *storage.Advice) { adviseZarr(p, o, area, v) }
+		}
 		h.setBlocks(b)
 		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
 		if most := o.mostForBlock(); each > most {

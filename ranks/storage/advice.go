@@ -23,6 +23,15 @@ type Advice struct {
 	parts []advised
 	bytes int64
 	ends  []func()
+
+	awaited []chan struct{} // closed when an Expected object is there
+	later   []*later
+}
+
+// later is advice that a goroutine fills and starts.
+type later struct {
+	Advice
+	started chan struct{}
 }
 
 type advised struct {
@@ -60,6 +69,35 @@ func (v *Advice) Bytes() int64 { return v.bytes }
 
 // AtEnd makes End call a function, such as one that closes an object.
 func (v *Advice) AtEnd(do func()) { v.ends = append(v.ends, do) }
+
+// Later adds about n bytes whose places are known only after a request. fill adds them to another advice, in a
+// goroutine of its own.
+func (v *Advice) Later(n int64, fill func(*Advice)) {
+	l := &later{Advice{Gap: v.Gap}, make(chan struct{})}
+	v.bytes, v.later = v.bytes+n, append(v.later, l)
+	go func() {
+		defer close(l.started)
+		fill(&l.Advice)
+		l.Start()
+	}()
+}
+
+// Settle waits until all of Later is requested. Reads before that would request their bytes one by one.
+func (v *Advice) Settle() {
+	for _, l := range v.later {
+		<-l.started
+		l.Settle()
+	}
+}
+
+func isOpen(c chan struct{}) bool {
+	select {
+	case <-c:
+		return false
+	default:
+		return true
+	}
+}
 
 // mostAdvised is the most bytes that one advice fetches of an object, whatever a file's tables say.
 const mostAdvised = 64 << 20
@@ -115,6 +153,9 @@ func joined(ranges []Range, gap int64) (all []Range) {
 
 // Late reports whether a reader would have to wait now, and starting advice earlier could have avoided that.
 func (v *Advice) Late() bool {
+	if slices.ContainsFunc(v.awaited, isOpen) || slices.ContainsFunc(v.later, func(l *later) bool { return isOpen(l.started) || l.Late() }) {
+		return true
+	}
 	return slices.ContainsFunc(v.parts, func(p advised) bool {
 		return p.distant && slices.ContainsFunc(p.held, func(c *chunk) bool { return !c.arrived() })
 	})
@@ -128,6 +169,13 @@ func (v *Advice) End() {
 			p.release(c)
 		}
 		p.mu.Unlock()
+	}
+	for _, l := range v.later {
+		if isOpen(l.started) {
+			go func() { <-l.started; l.End() }()
+		} else {
+			l.End()
+		}
 	}
 	for _, do := range v.ends {
 		do()

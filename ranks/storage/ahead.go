@@ -288,14 +288,7 @@ func (a *Ahead) release(c *chunk) {
 	}
 }
 
-func (c *chunk) arrived() bool {
-	select {
-	case <-c.done:
-		return true
-	default:
-		return false
-	}
-}
+func (c *chunk) arrived() bool { return !isOpen(c.done) }
 
 // dispatch starts as many requests of the queue as may run.
 func (a *Ahead) dispatch() {

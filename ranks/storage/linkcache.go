@@ -13,8 +13,7 @@ type Expected struct {
 	Name string
 	// Most is more bytes than the object should have. If it is set, one request fetches all of them.
 	Most int64
-	Room int64 // for all expected objects, in bytes; 0 for the usual
-	Now  bool  // it is linked next, so it needs no room
+	Raw  int64 // its bytes without compression, if Most is set
 }
 
 // Loader is an Opener that can fetch a whole object with one request.
@@ -32,205 +31,208 @@ func Load(ctx context.Context, s Opener, name string, most int64) (Object, error
 }
 
 const (
-	expectedBytes = 32 << 20
-	usedBytes     = 16 << 20 // of objects that stay open after their use
-	openBytes     = 64 << 10 // about what an object takes that was not loaded
-	leastBytes    = 16 << 10 // counted for each object, which limits their number
-	mostOpening   = 64       // requests at a time
-	// mostOvertaken is how many objects may be linked while an expected one is not. Then it gives up its room.
-	mostOvertaken = 4096
+	leastBytes   = 8 << 10 // counted for each object, which limits their number
+	mostOpening  = 64      // requests at a time
+	mostExpected = 8192    // objects of one Advice
+	// Until its size is known, an object counts for at least this share of its raw bytes. So the first large chunks
+	// after many empty ones take at most so many times the planned memory.
+	leastShare = 8
 )
 
-// linkCache opens the files of one picture. It opens those at addresses ahead, and keeps the latest, also the
-// missing ones, since readers return to metadata, shards and sources.
+// linkCache opens the files of one picture. An object at an address is shared while a reader or an Advice holds it.
+// Unless it was loaded whole, it then stays while there is room, since readers return to metadata, shards and sources.
+// So does the knowledge that it is missing.
 type linkCache struct {
 	store Opener
+	name  string // of the root
+	root  Object
 
-	mu             sync.Mutex
-	entries        map[string]*linkEntry
-	expected, used linkQueue
-	links          int64 // calls of open
-	usual          int64 // bytes of the latest objects that were loaded
-	turns          chan struct{}
-	closed         bool
-}
-
-// linkQueue has entries, the oldest first.
-type linkQueue struct {
-	list.List
-	bytes int64
+	mu        sync.Mutex
+	entries   map[string]*linkEntry
+	idle      list.List // of the entries without holders, the oldest first
+	idleBytes int64
+	usual     int64 // bytes of the largest of the latest objects that were loaded
+	turns     chan struct{}
+	closed    bool
 }
 
 type linkEntry struct {
-	name   string
-	queue  *linkQueue // nil once the entry has left the cache
-	place  *list.Element
-	bytes  int64
-	since  int64 // linkCache.links when it was expected
-	users  int   // including the goroutine that opens it
-	cancel context.CancelFunc
+	Expected
+	holders int
+	place   *list.Element // in idle
+	bytes   int64         // counted in idleBytes
+	dropped bool          // from entries
+	cancel  context.CancelFunc
 
-	urgent chan struct{} // closed when it is linked
+	hurry  func()        // lets it pass the other requests
 	ready  chan struct{} // closed when the fields below are set
 	object Object
 	err    error
 }
 
-// move puts an entry at the end of a queue, or takes it out of the cache for nil. c.mu must be held, as for start,
-// release and trim.
-func (c *linkCache) move(e *linkEntry, to *linkQueue) {
-	if e.queue != nil {
-		e.queue.Remove(e.place)
-		e.queue.bytes -= e.bytes
+// hold returns the entry of an object, which is opened in the background. The request outlives ctx, since other
+// readers may wait for it. c.mu must be held, as for release and drop.
+func (c *linkCache) hold(ctx context.Context, want Expected) *linkEntry {
+	e := c.entries[want.Name]
+	if e != nil {
+		if e.holders++; e.place != nil {
+			c.idle.Remove(e.place)
+			c.idleBytes, e.place = c.idleBytes-e.bytes, nil
+		}
+		return e
 	}
-	if e.queue = to; to != nil {
-		e.place, to.bytes = to.PushBack(e), to.bytes+e.bytes
-		return
-	}
-	delete(c.entries, e.name)
-	c.release(e)
-}
-
-func (c *linkCache) release(e *linkEntry) {
-	if e.users--; e.users == 0 && e.object != nil {
-		_ = e.object.Close() // nothing was written
-	}
-}
-
-func (c *linkCache) trim() {
-	for c.used.bytes > usedBytes && c.used.Len() > 1 {
-		c.move(c.used.Front().Value.(*linkEntry), nil)
-	}
-}
-
-// start opens an object in the background. The request outlives ctx, since other readers may wait for it.
-func (c *linkCache) start(ctx context.Context, want Expected, bytes int64) *linkEntry {
 	if c.entries == nil {
 		c.entries, c.turns = map[string]*linkEntry{}, make(chan struct{}, mostOpening)
 	}
-	e := &linkEntry{name: want.Name, bytes: bytes, since: c.links, users: 2, urgent: make(chan struct{}), ready: make(chan struct{})}
+	urgent := make(chan struct{})
+	e = &linkEntry{Expected: want, holders: 1, hurry: sync.OnceFunc(func() { close(urgent) }), ready: make(chan struct{})}
 	ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	c.entries[e.name] = e
-	c.move(e, &c.expected)
+	c.entries[e.Name] = e
 	go func() {
 		defer e.cancel()
 		select {
 		case c.turns <- struct{}{}:
 			defer func() { <-c.turns }()
-		case <-e.urgent:
+		case <-urgent:
+		case <-ctx.Done():
 		}
-		o, err := Load(ctx, c.store, e.name, want.Most)
-		c.finish(ctx, e, want, o, err)
+		c.fetch(ctx, e)
 	}()
 	return e
 }
 
-func (c *linkCache) finish(ctx context.Context, e *linkEntry, want Expected, o Object, err error) {
-	bytes := int64(leastBytes)
+func (c *linkCache) fetch(ctx context.Context, e *linkEntry) {
+	var o Object
+	var info Info
+	err := ctx.Err()
 	if err == nil {
-		info, _ := o.Stat(ctx) // of an open object at an address
-		bytes = max(bytes, min(info.Size, max(want.Most, openBytes)))
+		o, err = Load(ctx, c.store, e.Name, e.Most)
+	}
+	if err == nil {
+		info, _ = o.Stat(ctx) // of an open object at an address
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e.err = err; err == nil {
 		e.object = o
 	}
-	if want.Most > 0 {
-		c.usual = max(bytes, c.usual-c.usual/8)
+	if e.Most > 0 && err == nil {
+		c.usual = max(info.Size, c.usual-c.usual/16)
 	}
-	if e.queue != nil {
-		e.queue.bytes += bytes - e.bytes
+	if close(e.ready); e.holders == 0 && e.dropped {
+		c.drop(e)
 	}
-	e.bytes = bytes
-	close(e.ready)
-	c.release(e)
-	c.trim()
 }
 
-func (c *linkCache) expect(ctx context.Context, want Expected) bool {
+func (c *linkCache) release(e *linkEntry) {
+	e.holders--
+	failed := e.err != nil && !errors.Is(e.err, fs.ErrNotExist) || Failure(e.object) != nil // a later reader tries again
+	switch {
+	case failed, e.holders == 0 && (e.Most > 0 || e.dropped):
+		c.drop(e)
+	case e.holders == 0:
+		e.bytes = leastBytes + keptBy(e.object)
+		e.place, c.idleBytes = c.idle.PushBack(e), c.idleBytes+e.bytes
+		for c.idleBytes > KeptBytes {
+			c.drop(c.idle.Front().Value.(*linkEntry))
+		}
+	}
+}
+
+// drop takes an entry out of the cache, and closes it unless it is held.
+func (c *linkCache) drop(e *linkEntry) {
+	if !e.dropped {
+		delete(c.entries, e.Name)
+	}
+	if e.dropped = true; e.place != nil {
+		c.idle.Remove(e.place)
+		c.idleBytes, e.place = c.idleBytes-e.bytes, nil
+	}
+	if e.holders > 0 {
+		return
+	}
+	if e.cancel(); e.object != nil {
+		_ = e.object.Close() // nothing was written
+		e.object = nil
+	}
+}
+
+// keptBy returns the memory of an object that is not being read.
+func keptBy(o Object) int64 {
+	a := aheadOf(o)
+	if a == nil {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.capacity - a.room
+}
+
+func (c *linkCache) releaser(e *linkEntry) func() {
+	return sync.OnceFunc(func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.release(e)
+	})
+}
+
+func (c *linkCache) expect(ctx context.Context, want Expected, v *Advice) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed || c.entries[want.Name] != nil {
-		return !c.closed
+	if c.closed || want.Name == c.name || v != nil && len(v.awaited) >= mostExpected {
+		return
 	}
-	bytes, room := int64(openBytes), int64(expectedBytes)
-	if want.Most > 0 {
-		bytes = want.Most
+	e := c.hold(ctx, want)
+	if v == nil {
+		c.release(e)
+		return
 	}
-	if want.Most > 0 && c.usual > 0 {
-		bytes = min(bytes, c.usual)
+	bytes := want.Raw
+	if c.usual > 0 {
+		bytes = max(min(bytes, c.usual), bytes/leastShare)
 	}
-	if want.Room > 0 {
-		room = min(room, want.Room)
+	if e.holders > 1 { // its memory is counted
+		bytes = 0
 	}
-	for !want.Now && c.expected.Len() > 0 && c.expected.bytes+bytes > room {
-		oldest := c.expected.Front().Value.(*linkEntry)
-		if c.links-oldest.since <= mostOvertaken {
-			return false
-		}
-		c.move(oldest, &c.used)
-	}
-	c.start(ctx, want, max(bytes, leastBytes))
-	return true
+	v.bytes, v.awaited = v.bytes+max(bytes, leastBytes), append(v.awaited, e.ready)
+	v.AtEnd(c.releaser(e))
 }
 
 func (c *linkCache) open(ctx context.Context, name string) (Object, error) {
-	c.mu.Lock()
-	if !IsAddress(name) || c.closed {
-		c.mu.Unlock()
+	if !IsAddress(name) {
 		return c.store.Open(ctx, name)
+	} else if name == c.name {
+		return Lend(c.root), nil
 	}
-	e := c.entries[name]
-	if e == nil {
-		e = c.start(ctx, Expected{Name: name}, openBytes)
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		return nil, fs.ErrClosed
 	}
-	if e.queue == &c.expected {
-		close(e.urgent)
-	}
-	c.links, e.users = c.links+1, e.users+1
-	c.move(e, &c.used)
-	c.trim()
+	e := c.hold(ctx, Expected{Name: name})
 	c.mu.Unlock()
-	var err error
+	done := c.releaser(e)
+	e.hurry()
 	select {
 	case <-e.ready:
-		err = e.err
 	case <-ctx.Done():
-		err = context.Cause(ctx)
-	}
-	done := sync.OnceFunc(func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if e.queue != nil && e.err != nil && !errors.Is(e.err, fs.ErrNotExist) { // a later reader tries again
-			c.move(e, nil)
-		}
-		c.release(e)
-	})
-	if err != nil {
 		done()
-		return nil, err
+		return nil, context.Cause(ctx)
 	}
-	return sharedObject{e.object, done}, nil
+	if e.err != nil {
+		done()
+		return nil, e.err
+	}
+	return lent{e.object, done}, nil
 }
 
-type sharedObject struct {
-	Object
-	done func()
-}
-
-func (s sharedObject) Close() error {
-	s.done()
-	return nil
-}
-
-// close ends all requests. An object is closed when its last user has closed it.
+// close ends all requests. An object is closed when its last holder has released it.
 func (c *linkCache) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
 	for _, e := range c.entries {
 		e.cancel()
-		c.move(e, nil)
+		c.drop(e)
 	}
 }

@@ -13,8 +13,9 @@ import (
 type Linker interface {
 	// Link opens an object. Its name is absolute, or relative to the folder of this one. It is a Linker, too.
 	Link(ctx context.Context, name string) (Object, error)
-	// Expect says that an object will be linked soon. It never waits, and reports whether there was room for it.
-	Expect(ctx context.Context, e Expected) bool
+	// Expect opens an object in the background, and keeps it until an advice ends. Without one, it is kept while there
+	// is room.
+	Expect(ctx context.Context, e Expected, v *Advice)
 }
 
 // Opener is the part of a Store that a Linker needs.
@@ -44,7 +45,7 @@ func Linked(o Object, s Opener, name string) Object { return LinkedIn("", o, s, 
 
 // LinkedIn is Linked for a job that began in the given working directory.
 func LinkedIn(dir string, o Object, s Opener, name string) Object {
-	return linked{Object: o, cache: &linkCache{store: s}, name: name, dir: dir, root: true}.mapped()
+	return linked{Object: o, cache: &linkCache{store: s, name: name, root: o}, name: name, dir: dir, root: true}.mapped()
 }
 
 func (l linked) mapped() Object {
@@ -106,10 +107,11 @@ func (l linked) Link(ctx context.Context, link string) (_ Object, err error) {
 	return l.mapped(), nil
 }
 
-func (l linked) Expect(ctx context.Context, e Expected) bool {
+func (l linked) Expect(ctx context.Context, e Expected, v *Advice) {
 	var err error
-	e.Name, err = l.resolve(e.Name)
-	return err != nil || !IsAddress(e.Name) || l.cache.expect(ctx, e) // Link reports the error
+	if e.Name, err = l.resolve(e.Name); err == nil && IsAddress(e.Name) { // Link reports the error
+		l.cache.expect(ctx, e, v)
+	}
 }
 
 func (l linked) Close() error {
@@ -120,8 +122,16 @@ func (l linked) Close() error {
 }
 
 // Lend returns an object whose Close does nothing.
-func Lend(o Object) Object { return lent{o} }
+func Lend(o Object) Object { return lent{o, func() {}} }
 
-type lent struct{ Object }
+type lent struct {
+	Object
+	back func()
+}
 
-func (lent) Close() error { return nil }
+func (l lent) Unwrap() Object { return l.Object }
+
+func (l lent) Close() error {
+	l.back()
+	return nil
+}

@@ -21,7 +21,7 @@ type File struct {
 
 type fileName struct {
 	Name      string // a path, or an address such as s3://bucket/key
-	BesideVRT bool // a relative Name begins in the VRT's folder, not in the working directory
+	BesideVRT bool   // a relative Name begins in the VRT's folder, not in the working directory
 }
 
 // Pick says how a band of a file gives samples of a band of the Dataset.

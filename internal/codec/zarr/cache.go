@@ -32,6 +32,12 @@ func (c *cache[K]) get(key K) []byte {
 	return e.bytes
 }
 
+func (c *cache[K]) has(key K) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.entries[key] != nil
+}
+
 // put keeps b for that many calls of get. limit is the most bytes of all entries.
 func (c *cache[K]) put(key K, b []byte, uses, limit int) {
 	c.mu.Lock()

@@ -32,6 +32,13 @@ type Image struct {
 	rgb        bool // a Writer has written the bands as RGB
 	units      []string
 	channels   []metadata.Channel
+	distant    *Distant
+}
+
+// Distant is for a Zarr whose files each take a request.
+type Distant struct {
+	Version any               // as in File, for all files
+	Expect  func(name string) // says that a file of metadata will be opened
 }
 
 // Level is an array of an Image.
@@ -52,13 +59,14 @@ const (
 	maxBands  = 1<<16 - 1
 )
 
-// Open reads the metadata of the Zarr that root, one of RootFiles, describes. It reads no chunk.
-func Open(root *io.SectionReader, open Opener) (*Image, error) {
+// Open reads the metadata of the Zarr that root, one of RootFiles, describes. It reads no chunk. distant may
+// be nil.
+func Open(root *io.SectionReader, open Opener, distant *Distant) (*Image, error) {
 	n, err := openRoot(root, open)
 	if err != nil {
 		return nil, err
 	}
-	m := new(Image)
+	m := &Image{distant: distant}
 	if n, err = m.choose(n, open); err != nil {
 		return nil, err
 	}

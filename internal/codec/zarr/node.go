@@ -190,10 +190,14 @@ func (e *extension) UnmarshalJSON(text []byte) error {
 
 func (n *node) isArray() bool { return n.Kind == "array" }
 
+func nodeFile(folder string, format int) string {
+	return path.Join(folder, map[int]string{2: ".zarray", 3: "zarr.json"}[format])
+}
+
 // node reads the description of a folder. It is nil if there is none. Zarr 2 has attributes in a file of their
 // own, which is only read if they are wanted.
 func (open Opener) node(folder string, format int, attributes bool) (*node, error) {
-	n := &node{folder: folder, file: path.Join(folder, map[int]string{2: ".zarray", 3: "zarr.json"}[format])}
+	n := &node{folder: folder, file: nodeFile(folder, format)}
 	found, err := open.load(n.file, n)
 	if found && n.Format != format {
 		return nil, inFile(n.file, unsupportedf("Zarr version %d; supported: 2 and 3", n.Format))

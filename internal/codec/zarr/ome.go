@@ -70,7 +70,13 @@ func (m *Image) readOME(n *node, open Opener) error {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)
 	}
 	m.Labels = ome["image-label"] != nil
-	for i, d := range s.Datasets[:min(len(s.Datasets), maxLevels)] {
+	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
+	for _, d := range levels {
+		if folder, err := n.below(d.Path); err == nil && m.distant != nil {
+			m.distant.Expect(nodeFile(folder, n.Format))
+		}
+	}
+	for i, d := range levels {
 		level, err := n.arrayAt(d.Path, open, false)
 		var a *array
 		if err == nil {

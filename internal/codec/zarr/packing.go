@@ -111,6 +111,9 @@ const slack = 64
 
 func resized(b []byte, n int) []byte { return slices.Grow(b[:0], n+slack)[:n] }
 
+// mostStored returns more bytes than any compressor makes of a chunk.
+func mostStored(total int64) int64 { return total + total/4 + 64<<10 }
+
 // unpack returns the bytes from lo to hi of a chunk of total bytes, in buf if that is large enough. Unless they are
 // the whole chunk, the packing must slice or stream.
 func (u *unpacker) unpack(p packing, buf []byte, lo, hi, total int, src *io.SectionReader) (_ []byte, err error) {
@@ -118,7 +121,7 @@ func (u *unpacker) unpack(p packing, buf []byte, lo, hi, total int, src *io.Sect
 	switch total += sums; {
 	case p.compressor == nil && src.Size() != int64(total):
 		return buf, fmt.Errorf("a chunk has %d bytes, not %d", src.Size(), total)
-	case src.Size() > int64(total+total/4+64<<10): // no compressor adds as much
+	case src.Size() > mostStored(int64(total)):
 		return buf, fmt.Errorf("a chunk of %d bytes is stored in %d", total, src.Size())
 	}
 	buf = resized(buf, hi-lo+sums)

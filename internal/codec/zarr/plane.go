@@ -90,6 +90,7 @@ func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	packing, chunk, span := p.files.packing, p.files.chunkBytes(), p.span(p.x.size, p.y.size)
 	fits, apart := p.pages > 1 && chunk <= cacheBytes/2, p.band.size == 1 || p.band.stride >= span
 	switch {
+	case fits && p.image.distant != nil && (packing.compressor != nil || span < 2*sliceBytes): // a part takes several requests
 	case packing.slices() && packing.compressor == nil:
 		p.inParts = true
 	case packing.slices():
@@ -237,8 +238,7 @@ func (p *Plane) decode(r *reading, x, y, width, height int) error {
 		if p.inPlace() {
 			buffer = &r.buffers[first]
 		}
-		at := p.offset + y%p.y.size*p.y.stride + x%p.x.size*p.x.stride + first%p.band.size*p.band.stride
-		values, err := p.values(r, buffer, at, p.extent(group, width, height))
+		values, err := p.values(r, buffer, p.offsetOf(group, x, y), p.extent(group, width, height))
 		if err != nil {
 			return err
 		}
@@ -260,8 +260,28 @@ func (p *Plane) decode(r *reading, x, y, width, height int) error {
 	return nil
 }
 
+// offsetOf returns where a pixel of the first band of a group lies in its chunk.
+func (p *Plane) offsetOf(group []int, x, y int) int {
+	return p.offset + y%p.y.size*p.y.stride + x%p.x.size*p.x.stride + group[0]%p.band.size*p.band.stride
+}
+
+// pinnedKey returns the key under which a chunk of a distant Zarr is kept, if it is. That key takes no request.
+func (p *Plane) pinnedKey(chunk []int) (key chunkKey, ok bool) {
+	if p.cacheBytes == 0 || p.image.distant == nil {
+		return key, false
+	}
+	name, entry := p.files.locate(chunk, p.files.separator)
+	return chunkKey{[2]any{p.image.distant.Version, name}, int64(entry), p.files.chunkBytes(), p.files.packing}, true
+}
+
 // values returns the bytes of r.chunk from at on, or nil if the chunk is missing. n is its extent.
 func (p *Plane) values(r *reading, buffer *[]byte, at, n int) (values []byte, err error) {
+	key, pinned := p.pinnedKey(r.chunk)
+	if pinned {
+		if values = sharedChunks.get(key); values != nil {
+			return values[at:], nil
+		}
+	}
 	f, stored, err := p.files.find(r.chunk, &r.files)
 	if err != nil || stored == nil {
 		return nil, inFile(f.name, err)
@@ -274,9 +294,11 @@ func (p *Plane) values(r *reading, buffer *[]byte, at, n int) (values []byte, er
 		*buffer, err = r.unpack(packing, *buffer, from, from+n, total, stored)
 		values = *buffer
 	} else {
-		key := chunkKey{version: cmp.Or[any](f.Version, [2]any{p.files, f.name}), bytes: total, packing: packing}
-		if _, key.at, _ = stored.Outer(); p.files.shards == nil {
-			key.at = -1
+		if !pinned {
+			key = chunkKey{version: cmp.Or[any](f.Version, [2]any{p.files, f.name}), at: -1, bytes: total, packing: packing}
+			if p.files.shards != nil {
+				_, key.at, _ = stored.Outer()
+			}
 		}
 		if values = sharedChunks.get(key); values == nil {
 			if values, err = r.unpack(packing, nil, 0, total, total, stored); err == nil {

@@ -210,6 +210,8 @@ type lentLinker struct {
 	storage.Linker
 }
 
+func (l lentLinker) Unwrap() storage.Object { return l.Object }
+
 // RequestError means that the picture has no such tile or look.
 type RequestError struct{ error }
 

@@ -22,6 +22,7 @@ import (
 // changing is a job whose members join and leave. The first member is the head.
 type changing struct {
 	job     ranks.Job
+	bucket  *bucket
 	private bool // only the head can open the files
 	eager   bool // as in setup
 	members []*ranks.Rank
@@ -66,6 +67,7 @@ func (c *changing) runEpoch(t *testing.T, steps int64, leaving int) {
 		if c.private && w.Rank() > 0 {
 			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 		}
+		c.bucket.direct(&job)
 		var err error
 		done := make(chan struct{})
 		go func() {
@@ -131,6 +133,7 @@ func TestChangesCostNothing(t *testing.T) {
 			job.Checkpoint = ranks.Checkpoint{Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
 			c := newChanging(t, job)
 			c.private, c.eager = rng.IntN(2) == 0, rng.IntN(2) == 0
+			c.bucket = anyBucket(t, rng, job.Format)
 			c.join(1)
 			for range 6 {
 				c.join(rng.IntN(3))
@@ -143,7 +146,7 @@ func TestChangesCostNothing(t *testing.T) {
 			for _, r := range c.all {
 				computed, redone = computed+r.Result().Computed, redone+r.Report().TilesRedone
 			}
-			got := content(t, c.job.Output.Path)
+			got := c.bucket.content(t, c.job.Output.Path)
 			exact := !c.eager || job.Block == 0 // when idle ranks take over rows, the others lose the band that they collect
 			if rows := c.all[0].Result().All; !bytes.Equal(got, want) || exact && (computed != rows || redone > 0) {
 				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone", job, bytes.Equal(got, want), computed, rows, redone)

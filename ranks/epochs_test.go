@@ -21,6 +21,7 @@ import (
 type disaster struct {
 	setup
 	job     ranks.Job
+	bucket  *bucket
 	members []*ranks.Rank
 	fates   []*commtest.Fate
 	nextID  uint32
@@ -91,6 +92,7 @@ func (d *disaster) attempt(t *testing.T, steps map[int]int64) bool {
 		if d.private && self != d.head {
 			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 		}
+		d.bucket.direct(&job)
 		job.Checkpoint.Dir = filepath.Join(job.Checkpoint.Dir, hosts[self])
 		err := d.members[self].Run(ctx, w, []byte("a key for all ranks of the test."), job)
 		all.Done()
@@ -194,12 +196,13 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery, ranks.CheckpointAuto}[rng.IntN(3)], Every: time.Millisecond,
 				Dir: t.TempDir(), Name: "first",
 			}
+			bucket := anyBucket(t, rng, job.Format)
 			for attempt := range 3 {
 				size := 1 + rng.IntN(5)
 				job.Ranks, job.Head = size, rng.IntN(size+1)
 				job.Memory = []int64{0, 1}[rng.IntN(2)]
 				job.TileRows, job.Threads = []int{0, 1, 2, 7, 30}[rng.IntN(5)], 1+rng.IntN(3)
-				d := &disaster{setup: setup{size: size, head: job.Head, hosts: 1 + rng.IntN(3), private: rng.IntN(3) == 0, eager: rng.IntN(2) == 0}, job: job}
+				d := &disaster{setup: setup{size: size, head: job.Head, hosts: 1 + rng.IntN(3), private: rng.IntN(3) == 0, eager: rng.IntN(2) == 0}, job: job, bucket: bucket}
 				d.members, d.fates = make([]*ranks.Rank, d.setup.members()), make([]*commtest.Fate, d.setup.members())
 				for m := range d.members {
 					d.startMember(m)
@@ -221,9 +224,10 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				if done {
 					break
 				}
+				bucket.launch(t)
 				job.Checkpoint.Resume, job.Checkpoint.Name = job.Checkpoint.Mode != ranks.CheckpointOff, fmt.Sprint("attempt", attempt)
 			}
-			if got := content(t, job.Output.Path); !bytes.Equal(got, want) {
+			if got := bucket.content(t, job.Output.Path); !bytes.Equal(got, want) {
 				at := 0
 				for at < min(len(got), len(want)) && got[at] == want[at] {
 					at++

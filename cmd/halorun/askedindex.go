@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math"
@@ -13,16 +14,20 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"halorun/launcher/cloud"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/find/index"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 )
 
 // askedIndex is the INDEX of halorun find and halorun label.
 type askedIndex struct {
 	*index.Index
+	name    string // INDEX, without secrets
+	stores  *cloud.Access
 	log     *slog.Logger
 	working []string // the working folder, with and without symbolic links
 }
@@ -31,11 +36,16 @@ func openAskedIndex(c *cli.Context) (*askedIndex, error) {
 	if slices.Contains(c.Args().Slice(), "") {
 		return nil, usage("names of files must not be empty: %s %s", c.Command.HelpName, c.Command.ArgsUsage)
 	}
-	opened, err := index.Open(c.Args().First())
+	stores := storesOf(c)
+	name, err := stores.Admit(c.Args().First())
+	if err != nil {
+		return nil, usageError{err}
+	}
+	opened, err := index.OpenIn(c.Context, stores.Store, name)
 	if err != nil {
 		return nil, err
 	}
-	x := &askedIndex{Index: opened, log: newCommandLog(c.Bool("quiet"), false)}
+	x := &askedIndex{Index: opened, name: name, stores: stores, log: newCommandLog(c.Bool("quiet"), false)}
 	for _, get := range []func() (string, error){os.Getwd, unix.Getwd} {
 		if dir, err := get(); err == nil {
 			x.working = append(x.working, dir)
@@ -58,14 +68,18 @@ func (x *askedIndex) shown(n int) string {
 	return path
 }
 
-// exists reports whether picture n may still be where the index has it.
+// exists reports whether picture n may still be where the index has it. No store is asked, so that a search needs
+// no credentials for the pictures.
 func (x *askedIndex) exists(n int) bool {
+	if storage.IsAddress(x.Path(n)) {
+		return true
+	}
 	_, err := os.Stat(x.Path(n))
 	return !errors.Is(err, os.ErrNotExist)
 }
 
 func (x *askedIndex) warnMoved() {
-	x.log.Warn(oneLine("warning: all results are missing from " + x.Folder + "; run 'halorun index --update FOLDER INDEX' with their present folder"))
+	x.log.Warn(oneLine("warning: all results are missing from " + cmp.Or(x.Folder, "their folders") + "; run 'halorun index --update FOLDER INDEX' with their present folder"))
 }
 
 func (x *askedIndex) warnOnWhite() {
@@ -94,7 +108,7 @@ func (x *askedIndex) withoutLinks(group []int) (kept []int) {
 }
 
 // openArgument opens the file that argument i names, or stdin for -.
-func openArgument(c *cli.Context, i int) (job.Input, error) {
+func (x *askedIndex) openArgument(c *cli.Context, i int) (job.Input, error) {
 	name := c.Args().Get(i)
 	if name == "-" && progress.IsTerminal(os.Stdin) {
 		return job.Input{}, usage("- is stdin, which is a terminal: redirect it, or name a file")
@@ -102,7 +116,7 @@ func openArgument(c *cli.Context, i int) (job.Input, error) {
 	if st, err := os.Stat(local.Root(name)); name != "-" && err == nil && st.IsDir() {
 		return job.Input{}, &raster.InputError{Name: name, Err: errors.New("is a folder; name a file")}
 	}
-	return openPicture(c.Context, storesOf(c), &name)
+	return openPicture(c.Context, x.stores, &name)
 }
 
 // shareDigits is the number of decimals of scores and of how sure a guess is, in all formats.

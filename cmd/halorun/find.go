@@ -34,6 +34,7 @@ func findCommand() *cli.Command {
 			&cli.BoolFlag{Name: "html", Usage: "print a web page that contains thumbnails"},
 			&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "read page or frame `N` of QUERY, from 1"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
+			loginFlag(),
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(queryReadFlags, f.Names()[0]) })...),
 		OnUsageError: onUsageError,
 		Action:       findPictures,
@@ -94,7 +95,7 @@ type foundPicture struct {
 }
 
 func (f finder) printMatches() error {
-	file, err := openArgument(f.c, 1)
+	file, err := f.openArgument(f.c, 1)
 	if err != nil {
 		return err
 	}
@@ -138,6 +139,9 @@ func (f finder) printMatches() error {
 }
 
 func (f finder) printDuplicates() error {
+	if err := f.Download(""); err != nil {
+		return err
+	}
 	groups, missed, err := f.Duplicates(f.c.Context)
 	if err != nil {
 		return err

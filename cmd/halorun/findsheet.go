@@ -45,7 +45,7 @@ func (f finder) printGroupSheet(groups [][]int) error {
 	if len(groups) == 0 {
 		sections = append(sections, sheet.Section{Heading: "No duplicates"})
 	}
-	return sheet.Write(f.c.App.Writer, "Near copies in "+labels.Cell(f.c.Args().First()), sections)
+	return sheet.Write(f.c.App.Writer, "Near copies in "+labels.Cell(f.name), sections)
 }
 
 func (f finder) sheetPicture(n int, score string) sheet.Picture {
@@ -60,7 +60,11 @@ func (f finder) sheetPicture(n int, score string) sheet.Picture {
 }
 
 func (f finder) reduceIndexed(path, name string) (*ranks.Reduced, error) {
-	file, err := folder.Open(f.c.Context, path)
+	path, err := f.stores.Admit(path) // anyone may have written the index
+	if err != nil {
+		return nil, err
+	}
+	file, err := folder.Open(f.c.Context, f.stores.Store, path)
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}

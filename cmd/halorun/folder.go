@@ -125,7 +125,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	isStack := planes || o.joinsPages(pages)
 	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
 		// Channels and times stay as a stack. All ranks share the rows of a single result.
-		if f, err := local.OpenInput(c.Context, o.Input); err == nil {
+		if f, err := o.Store.OpenInput(c.Context, o.Input); err == nil {
 			count := folder.PagesIn
 			if planes {
 				count = stack.Pages

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"halorun/ranks"
+	"halorun/ranks/storage"
 
 	"github.com/urfave/cli/v2"
 )
@@ -36,6 +37,7 @@ func indexCommand() *cli.Command {
 	return &cli.Command{
 		Name: "index", Usage: "make or update an index in which pictures can be found", ArgsUsage: "INPUT INDEX",
 		Description: "INPUT is a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
+			"INPUT, the names in a list and INDEX may be addresses such as az://CONTAINER/PATH or s3://BUCKET/KEY. " +
 			"The file INDEX appears or is replaced only when it is complete; 'halorun find' and 'halorun label' read it. " +
 			"A picture that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags: flags, OnUsageError: onUsageError,
@@ -62,6 +64,12 @@ func (o *runOptions) checkIndexArgs(c *cli.Context) error {
 		return err
 	} else if !many {
 		return usage("INPUT %s is a single file; name a folder, a quoted pattern such as '*.jpg', or @FILE for a list", o.Input)
+	}
+	if storage.IsAddress(o.Output) {
+		if _, key := storage.Split(o.Output); key == "" {
+			return usage("INDEX %s is not a file; name one, such as %[1]s/photos.index", o.Output)
+		}
+		return nil
 	}
 	return checkFolder("INDEX", o.Output)
 }

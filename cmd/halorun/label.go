@@ -4,9 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"io"
-	"math"
-	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
@@ -14,6 +11,7 @@ import (
 	"halorun/ranks/find"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 func labelCommand() *cli.Command {
@@ -27,6 +25,7 @@ func labelCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},
+			loginFlag(),
 		},
 		OnUsageError: onUsageError,
 		Action:       labelPictures,
@@ -48,16 +47,13 @@ func labelPictures(c *cli.Context) error {
 		return err
 	}
 	defer x.Close()
-	if err := onlyLocal("LABELS", c.Args().Get(1)); err != nil {
-		return err
-	}
-	in, err := openArgument(c, 1)
-	f, name := in.File, in.Name
+	in, err := x.openArgument(c, 1)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	known, err := x.readLabels(f, name)
+	defer in.Close()
+	name := in.Name
+	known, err := x.readLabels(in.Picture(c.Context), name)
 	if err != nil {
 		return &raster.InputError{Name: name, Err: err}
 	}
@@ -86,13 +82,19 @@ func labelPictures(c *cli.Context) error {
 }
 
 // readLabels returns the kinds in a table, and prints its first warnings.
-func (x *askedIndex) readLabels(r io.ReaderAt, name string) (map[int]string, error) {
-	const mostWarnings = 20
-	text, err := io.ReadAll(io.NewSectionReader(r, 0, math.MaxInt64))
+func (x *askedIndex) readLabels(f storage.File, name string) (map[int]string, error) {
+	const mostWarnings, mostBytes = 20, 1 << 30
+	info, err := f.Stat()
 	if err != nil {
 		return nil, err
+	} else if info.Size > mostBytes {
+		return nil, fmt.Errorf("a table of labels may have at most %d GiB", mostBytes>>30)
 	}
-	table, err := labels.Parse(text, filepath.Dir(name), x)
+	text := make([]byte, info.Size)
+	if _, err := f.ReadAt(text, 0); err != nil {
+		return nil, err
+	}
+	table, err := labels.Parse(text, storage.Dir(name), x)
 	if err != nil {
 		return nil, err
 	}

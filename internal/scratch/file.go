@@ -17,18 +17,23 @@ type Maker = func() (*os.File, error)
 // In returns a Maker of files in dir. If dir is empty, it uses the host's folder for temporary files.
 func In(dir string) Maker {
 	return func() (*os.File, error) {
-		dir := cmp.Or(dir, os.Getenv("TMPDIR"))
-		if dir == "" {
-			if st, err := os.Stat("/var/tmp"); err == nil && st.IsDir() {
-				dir = "/var/tmp" // unlike /tmp, never in memory
-			}
-		}
-		f, err := os.CreateTemp(dir, "halorun-*")
+		f, err := os.CreateTemp(Folder(dir), "halorun-*")
 		if err != nil {
 			return nil, err
 		}
 		return f, os.Remove(f.Name())
 	}
+}
+
+// Folder returns the folder that In uses.
+func Folder(dir string) string {
+	if dir = cmp.Or(dir, os.Getenv("TMPDIR")); dir != "" {
+		return dir
+	}
+	if st, err := os.Stat("/var/tmp"); err == nil && st.IsDir() {
+		return "/var/tmp" // unlike /tmp, never in memory
+	}
+	return os.TempDir()
 }
 
 // InMemory is a Maker of files in memory.

@@ -16,12 +16,16 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // folderStacks are those pictures of a folder job that have several planes, and whose outputs keep all. Ranks get
 // each plane as a picture with an output in a work folder. The planes are joined after the ranks have ended.
 type folderStacks struct {
 	path string // of the work folder, which is created for the first stack
+	// address is the folder in which ranks put the planes if OUTPUT is in a store. The launcher then downloads one
+	// stack at a time to the work folder.
+	address string
 
 	mu      sync.Mutex
 	work    *jobs.Work
@@ -58,18 +62,15 @@ func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) ([]*folder.Entr
 		return nil, err
 	}
 	s.listed.Store(int64(pages))
-	first, err := f.stacks.add(s, pages)
-	if err != nil {
+	if err := f.openStacks(ctx); err != nil {
 		return nil, err
 	}
-	if first == firstPlane {
-		f.drafts.list(f.stacks.path)
-	}
+	first := f.stacks.add(s, pages)
 	planes := make([]*folder.Entry, pages)
 	for i := range planes {
 		p := *e
 		p.N, p.Page, p.Recipe, p.Replace = first+i, i+1, &s.recipe, true
-		p.Out = fmt.Sprintf("%s/%s-%d.%s", filepath.Base(s.into), hashedName(e.Out), p.Page, raster.Named(format).Extension())
+		p.Out = fmt.Sprintf("%s/%s-%d.%s", filepath.Base(cmp.Or(f.stacks.address, s.into)), hashedName(e.Out), p.Page, raster.Named(format).Extension())
 		planes[i] = &p
 	}
 	return planes, nil
@@ -77,30 +78,52 @@ func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) ([]*folder.Entr
 
 func (f *manyRun) newFolderStack(ctx context.Context, e *folder.Entry, format string) (*folderStack, error) {
 	o := *f.Options
-	o.Input, o.Output, o.Overwrite, o.Inject = e.In, filepath.Join(f.into, e.Out), e.Replace, nil
+	o.Input, o.Output, o.Overwrite, o.Inject = e.In, storage.Join(f.into, e.Out), e.Replace, nil
 	own := &manyRun{run: &run{Options: &o}, chain: f.chain, into: f.stacks.path, recipe: f.recipe, id: f.id, record: f.record, drafts: f.drafts, tally: new(tally)}
 	own.recipe.Format = format
 	s, err := own.newStacking()
-	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(o.Output), 0o777)); err == nil {
+	if err == nil && f.stacks.address == "" {
+		err = os.MkdirAll(filepath.Dir(o.Output), 0o777)
+	}
+	if err == nil {
 		err = s.prepare(ctx)
 	}
 	return &folderStack{stacking: s, entry: e}, err
 }
 
+// openStacks creates the work folder, unless an earlier stack has. Only the listing calls it.
+func (f *manyRun) openStacks(ctx context.Context) error {
+	s := &f.stacks
+	if s.work != nil {
+		return nil
+	}
+	work, err := openWork(s.path, s.address != "")
+	if errors.Is(err, jobs.ErrRuns) {
+		return errors.New("another job is writing its output; wait until that ends")
+	} else if err != nil {
+		return err
+	}
+	if s.address != "" {
+		// As a draft that is never committed, the folder is kept for a later attempt, and removed with the job.
+		how := &storage.Folder{Roots: []string{"root"}, Owns: func(string) bool { return true }, Replace: true}
+		if _, err := f.drafts.Draft(ctx, s.address, f.id, storage.Options{Folder: how}); err != nil {
+			work.Remove()
+			return err
+		}
+	}
+	f.drafts.list(s.path)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.work, s.byInput = work, make(map[string]*folderStack)
+	return nil
+}
+
 // add returns the Entry.N of the stack's first plane.
-func (f *folderStacks) add(s *folderStack, planes int) (first int, err error) {
+func (f *folderStacks) add(s *folderStack, planes int) (first int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.work == nil {
-		if f.work, err = jobs.OpenWork(f.path); errors.Is(err, jobs.ErrRuns) {
-			return 0, errors.New("another job is writing its output; wait until that ends")
-		} else if err != nil {
-			return 0, err
-		}
-		f.byInput = make(map[string]*folderStack)
-	}
 	f.all, f.byInput[s.entry.In], f.planes = append(f.all, s), s, f.planes+planes
-	return firstPlane + f.planes - planes, nil
+	return firstPlane + f.planes - planes
 }
 
 // take reports whether a record is that of a plane, and if so gives it to its stack.
@@ -145,9 +168,16 @@ func (f *folderStacks) close(keep bool) {
 func (f *manyRun) joinStacks(ctx context.Context) error {
 	for _, s := range f.stacks.all {
 		var err error
+		var downloaded []string
 		if len(s.failures) > 0 {
 			err = errors.New(s.failures[0].reason)
-		} else if err = s.complete(ctx); err == nil {
+		} else if f.stacks.address != "" {
+			downloaded, err = download(ctx, f.Store.Remote, f.stacks.address, hashedName(s.entry.Out), s.into)
+		}
+		if err == nil {
+			err = s.complete(ctx)
+		}
+		if err == nil {
 			err = f.dispatcher.Joined(ctx, s.entry, s.done)
 		}
 		switch {
@@ -160,7 +190,9 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 		case err != nil:
 			f.fail(s.entry, f.whyNot(err))
 		default:
-			s.removePlanes()
+			if s.removePlanes(); downloaded != nil {
+				_ = f.Store.Remote.Remove(ctx, downloaded...) // the rest goes with the draft
+			}
 		}
 	}
 	return nil

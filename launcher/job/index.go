@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"halorun/internal/readable"
+	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/kernels/features"
 	"halorun/launcher/observe/messages"
@@ -21,6 +22,8 @@ import (
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/remote"
 )
 
 // indexing is a job with Many.Index. Ranks write the features of each picture to a work folder, and the
@@ -44,13 +47,16 @@ func (f *manyRun) newIndexing() (_ *indexing, err error) {
 // prepare opens the index that is to be updated. It also waits for all of a list on stdin, because the
 // number of pictures decides which are described.
 func (x *indexing) prepare(ctx context.Context) error {
-	if err := x.checkReplaceable(); err != nil {
+	if err := x.checkReplaceable(ctx); err != nil {
 		return err
 	}
 	if x.Many.Update {
-		if old, err := index.Open(x.Output); err == nil {
-			x.update = &indexUpdate{indexing: x, old: old, closed: make(map[string]bool)}
+		if old, err := index.OpenIn(ctx, x.Store, x.Output); err == nil {
+			x.update = &indexUpdate{indexing: x, ctx: ctx, old: old, closed: make(map[string]bool)}
 			if err := x.update.adoptSamples(); err != nil {
+				return err
+			}
+			if err := old.Download(x.Scratch); err != nil {
 				return err
 			}
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -82,8 +88,8 @@ func (x *indexing) closeOld() {
 }
 
 // checkReplaceable returns an error if OUTPUT is any other file than an index.
-func (x *indexing) checkReplaceable() error {
-	switch is, err := index.Is(x.Output); {
+func (x *indexing) checkReplaceable(ctx context.Context) error {
+	switch is, err := index.Is(ctx, x.Store, x.Output); {
 	case is, errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
@@ -97,16 +103,16 @@ func (x *indexing) checkReplaceable() error {
 func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 	dir := ""
 	for i, p := range all {
-		if p.path, err = filepath.Abs(p.path); err != nil {
+		if p.path, err = absFolder(p.path); err != nil {
 			return err
 		}
 		if i == 0 {
-			if dir = filepath.Dir(p.path); x.Many.List == "" {
-				dir = filepath.Clean(strings.TrimSuffix(p.path, p.name))
+			if dir = storage.Dir(p.path); x.Many.List == "" {
+				dir, _ = absFolder(strings.TrimSuffix(p.path, p.name)) // it is absolute
 			}
 		}
-		for !isBelow(p.path, dir) {
-			dir = filepath.Dir(dir)
+		for !index.IsBelow(p.path, dir) {
+			dir = index.Above(dir)
 		}
 		all[i] = foundPicture{p.path, hashedName(p.path)}
 	}
@@ -115,9 +121,6 @@ func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 	}
 	return nil
 }
-
-// isBelow reports whether path lies within dir. Both are absolute and clean.
-func isBelow(path, dir string) bool { return dir == "/" || strings.HasPrefix(path, dir+"/") }
 
 // settings returns the job's Settings, with those that an update takes from the old index.
 func (x *indexing) settings() map[string]string {
@@ -134,6 +137,9 @@ func sampleSettings(s index.Samples) map[string]string {
 // folder.Record.Counts and isCurrent.
 func (x *indexing) stamp(r *folder.Record) index.Stamp {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %x %v %q", r.Size, r.ModTime, r.Sample, r.Revisions, x.settings()))
+	if r.Tag != "" { // the revisions depend on the header, which would cost a request for each object
+		sum = sha256.Sum256(fmt.Appendf(nil, "%d %q %s %q", r.Size, r.Tag, version.Release, x.settings()))
+	}
 	return index.Stamp(sum[:])
 }
 
@@ -168,10 +174,17 @@ func (x *indexing) complete(ctx context.Context) error {
 	if x.update != nil {
 		changes = ": " + x.update.merge()
 	}
-	if err := x.checkReplaceable(); err != nil { // the job may have taken hours
+	if err := x.checkReplaceable(ctx); err != nil { // the job may have taken hours
 		return err
 	}
-	if err := x.write(ctx, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) }); err != nil {
+	unchanged := remote.Condition{Absent: x.Many.Update && x.update == nil}
+	if x.update != nil {
+		unchanged.Tag = x.update.old.Tag
+	}
+	err := x.write(ctx, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
+	if errors.Is(err, remote.ErrCondition) {
+		return mistake("", "another job has written %s meanwhile; update it again", x.Output)
+	} else if err != nil {
 		return &ranks.OutputError{Name: x.Output, Err: err}
 	}
 	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "picture"), changes)))

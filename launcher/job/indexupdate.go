@@ -1,13 +1,13 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"halorun/ranks"
@@ -15,11 +15,13 @@ import (
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
 )
 
 // indexUpdate decides what a new index takes over from the old one.
 type indexUpdate struct {
 	*indexing
+	ctx     context.Context // of the job
 	old     *index.Index
 	numbers map[string]int  // of the old pictures, by path
 	fates   []fate          // by number
@@ -67,14 +69,14 @@ func (u *indexUpdate) adoptSamples() error {
 func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	was, is := u.old.Folder, u.content.Folder
 	same := index.SameFolder(was, is)
-	if _, err := os.Stat(was); same || errors.Is(err, fs.ErrNotExist) {
+	if same || was != "" && is != "" && u.isGone(was) {
 		u.old.Folder = is
 	}
 	u.numbers, u.fates = make(map[string]int, u.old.Len()), make([]fate, u.old.Len())
 	inside := true
 	for n := range u.old.Len() {
 		path := u.old.Path(n)
-		u.numbers[path], inside = n, inside && isBelow(path, is)
+		u.numbers[path], inside = n, inside && index.IsBelow(path, is)
 	}
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
 	related := inside || u.Many.List != ""
@@ -82,10 +84,27 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 		e, err := u.catalog.Entry(ctx, p.path)
 		return err == nil && u.current(ctx, &e) != nil
 	})) {
-		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, was, is)
+		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, cmp.Or(was, "several places"), cmp.Or(is, "several places"))
 	}
 	u.again = u.old.LearnedFromBlanks() || u.outgrows(len(all)-u.old.Skipped) // bad files usually stay bad
 	return nil
+}
+
+// isGone reports whether a picture or a folder is known to be missing.
+func (u *indexUpdate) isGone(path string) bool {
+	if !u.Store.IsRemote(path) {
+		_, err := os.Stat(path)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if _, err := u.Store.Describe(u.ctx, path); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	if !storage.IsWeb(path) {
+		for range u.Store.Remote.Scan(u.ctx, storage.Join(path, ""), true) {
+			return false
+		}
+	}
+	return true
 }
 
 // current returns a record without an output if the old index has the picture as it is now. Otherwise
@@ -95,18 +114,18 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 	if !known || u.again {
 		return nil
 	}
-	f, err := e.Open(ctx)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	r := &folder.Record{
-		In: e.In, Size: e.Size, ModTime: e.ModTime, State: folder.Done, Revisions: ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format),
-	}
-	corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
-	r.Revisions = r.Revisions.With(corrections)
-	if r.Sample, err = e.Sample(f); err != nil {
-		return nil
+	r := &folder.Record{In: e.In, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, State: folder.Done}
+	if e.Tag == "" {
+		f, err := e.Open(ctx)
+		if err != nil {
+			return nil
+		}
+		defer f.Close()
+		corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
+		r.Revisions = ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format).With(corrections)
+		if r.Sample, err = e.Sample(f); err != nil {
+			return nil
+		}
 	}
 	if stamp, err := u.old.Stamp(n); err != nil || stamp != u.stamp(r) {
 		return nil
@@ -119,12 +138,12 @@ func (u *indexUpdate) note(r *folder.Record) {
 	n, known := u.numbers[r.In]
 	switch failed := r.State == folder.Failed; {
 	case failed && r.Out == "":
-		if path, err := filepath.Abs(r.In); err == nil {
+		if path, err := storage.Abs(r.In); err == nil {
 			u.closed[path] = true
 		}
 	case !known:
 	case failed:
-		if _, err := os.Stat(r.In); r.Kind != folder.BadData && !errors.Is(err, fs.ErrNotExist) {
+		if r.Kind != folder.BadData && !u.isGone(r.In) {
 			u.fates[n] = unavailable
 		}
 	case r.Out == "":
@@ -136,8 +155,8 @@ func (u *indexUpdate) note(r *folder.Record) {
 
 // isClosed reports whether path lies in a folder that cannot be read.
 func (u *indexUpdate) isClosed(path string) bool {
-	for path != "/" && !u.closed[path] {
-		path = filepath.Dir(path)
+	for path != "" && !u.closed[path] {
+		path = index.Above(path)
 	}
 	return u.closed[path]
 }

@@ -74,7 +74,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		return err
 	}
 	if f.one != nil {
-		if err := f.lock(); err != nil {
+		if err := f.lock(ctx); err != nil {
 			return err
 		}
 		defer f.unlock()
@@ -192,6 +192,9 @@ func (f *manyRun) identify() (input string, err error) {
 		facts = f.index.settings()
 	}
 	recipe.Ops, facts["input"], facts["output"] = f.report.Ops, input, f.into
+	if f.Store.IsRemote(f.output) { // a work folder depends on the machine
+		facts["output"] = f.output
+	}
 	f.id = recipe.Key(facts)
 	return input, nil
 }
@@ -246,7 +249,13 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	if f.one != nil {
 		remove = append(remove, f.into)
 	}
-	f.stacks.path = filepath.Join(f.into, folder.TempName(hashedName(string(f.id[:]))[:8]))
+	f.stacks.path = storage.Join(f.into, folder.TempName(hashedName(string(f.id[:]))[:8]))
+	if f.Store.IsRemote(f.into) {
+		f.stacks.address = f.stacks.path
+		if f.stacks.path, err = f.scratchFolder(f.stacks.address); err != nil {
+			return err
+		}
+	}
 	f.drafts = f.newDrafts(f.record, remove)
 	if err := f.openJournal(ctx); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,9 +15,11 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/storage/remote"
 )
 
-// oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder beside it.
+// oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder. That lies beside
+// OUTPUT, or in the scratch folder if OUTPUT is an address.
 type oneFile interface {
 	// prepare is called before the pictures are listed.
 	prepare(context.Context) error
@@ -27,7 +30,11 @@ type oneFile interface {
 }
 
 // useWorkFolder directs the outputs of pictures to the work folder.
-func (f *manyRun) useWorkFolder() error {
+func (f *manyRun) useWorkFolder() (err error) {
+	if f.Store.IsRemote(f.Output) {
+		f.into, err = f.scratchFolder(f.output)
+		return err
+	}
 	target, err := files.Target(strings.TrimRight(f.Output, "/"))
 	if err != nil {
 		return &ranks.OutputError{Name: f.Output, Err: err}
@@ -42,18 +49,39 @@ func hashedName(path string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// lock keeps other jobs from writing OUTPUT, until unlock is called.
-func (f *manyRun) lock() (err error) {
-	f.work, err = jobs.OpenWork(f.into)
+// lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
+// of this user on this machine.
+func (f *manyRun) lock(ctx context.Context) (err error) {
+	inStore := f.Store.IsRemote(f.Output)
+	if inStore && f.FolderFormat() == "" { // prepare checks a folder
+		if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
+			return cmp.Or(context.Cause(ctx), f.outputError(err))
+		}
+	}
+	f.work, err = openWork(f.into, inStore)
 	switch {
 	case errors.Is(err, jobs.ErrRuns):
 		return mistake("", "another job is writing %s; wait until it ends", f.Output)
+	case err != nil && inStore:
+		return fmt.Errorf("%s needs a work folder on this machine: %w", f.Output, err)
 	case err != nil:
 		return &ranks.OutputError{Name: f.Output, Err: err}
 	case f.work.LacksLocks:
 		f.warnNoLocks()
 	}
 	return nil
+}
+
+// openWork is jobs.OpenWork, also for a scratchFolder.
+func openWork(path string, inScratch bool) (*jobs.Work, error) {
+	w, err := jobs.OpenWork(path)
+	if err == nil && inScratch {
+		if err = makePrivate(path); err != nil {
+			w.Close()
+			return nil, err
+		}
+	}
+	return w, err
 }
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
@@ -65,8 +93,11 @@ func (f *manyRun) unlock() {
 	}
 }
 
-// write replaces OUTPUT atomically.
-func (f *manyRun) write(ctx context.Context, content func(*os.File) error) error {
+// write replaces OUTPUT atomically. The media type and the condition are for an address.
+func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Condition, content func(*os.File) error) error {
+	if f.Store.IsRemote(f.Output) {
+		return f.upload(ctx, mediaType, c, content)
+	}
 	durable := f.Fsync || f.Many.Index
 	temp := filepath.Join(f.into, "whole")
 	_ = os.Remove(temp) // of a job that was killed

@@ -17,7 +17,7 @@ import (
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/remote"
 )
 
 // stacking is a job with Many.Stack. Ranks write each page as a picture of its own, and the launcher joins them.
@@ -38,14 +38,17 @@ func (f *manyRun) newStacking() (_ *stacking, err error) {
 
 // prepare checks the options against the first page, so that a mistake is refused before ranks start.
 func (s *stacking) prepare(ctx context.Context) error {
-	var err error
-	if s.links, err = s.survey(ctx, s.Store, local.Root(s.Input)); err != nil {
+	root, err := s.Store.Root(ctx, s.Input)
+	if err != nil {
+		return &raster.InputError{Name: s.Input, Err: err}
+	}
+	if s.links, err = s.survey(ctx, s.Store, root); err != nil {
 		return err
 	}
 	if err := s.checkFolder(ctx, s.folder()); err != nil {
 		return err
 	}
-	in, err := local.OpenInput(ctx, s.Input)
+	in, err := s.Store.OpenInput(ctx, s.Input)
 	if err == nil {
 		defer in.Close()
 		s.input, err = ranks.IdentifyInput(in)
@@ -111,10 +114,10 @@ func (s *stacking) complete(ctx context.Context) error {
 		}
 		return err
 	}
-	in, err := local.OpenInput(ctx, s.Input)
+	in, err := s.Store.OpenInput(ctx, s.Input)
 	if err == nil {
 		defer in.Close()
-		err = cmp.Or(s.input.Check(in), s.links.Check(ctx, local.Store{}))
+		err = cmp.Or(s.input.Check(in), s.links.Check(ctx, s.Store))
 	}
 	if err != nil {
 		s.over = errors.Is(err, ranks.ErrInputChanged)
@@ -124,7 +127,7 @@ func (s *stacking) complete(ctx context.Context) error {
 	if s.folder() != nil {
 		err = s.writeFolder(ctx)
 	} else {
-		err = s.write(ctx, func(f *os.File) (err error) {
+		err = s.write(ctx, raster.Named(s.recipe.Format).MediaType, remote.Condition{}, func(f *os.File) (err error) {
 			notices, err = s.stack.Join(ctx, io.NewSectionReader(in, 0, s.input.Size), s.pages, f)
 			return err
 		})
@@ -153,17 +156,19 @@ func (s *stacking) folder() *storage.Folder {
 
 // writeFolder is like write, for an OME-Zarr.
 func (s *stacking) writeFolder(ctx context.Context) error {
-	draft, err := files.Temporary(strings.TrimRight(s.Output, "/"), [4]byte(s.id[:]))
+	var target storage.Target
+	draft, err := "", error(nil) // no draft in a store can get hard links
+	if s.Store.IsRemote(s.Output) {
+		target, err = s.createUpload(ctx, storage.Options{Folder: s.folder()})
+	} else if draft, err = files.Temporary(strings.TrimRight(s.Output, "/"), [4]byte(s.id[:])); err == nil {
+		s.drafts.list(draft)
+		target, err = s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
+	}
 	if err != nil {
 		return err
 	}
-	s.drafts.list(draft)
-	target, err := s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
-	if err != nil {
-		return err
-	}
-	defer target.Abort(ctx)
-	to, err := local.Store{}.Write(ctx, draft)
+	defer target.Abort(context.WithoutCancel(ctx))
+	to, err := s.Store.Write(ctx, target.Draft())
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/local"
 )
 
 // follows reports whether the name of one of many pictures allows references to other files: it is that of a
@@ -40,11 +39,15 @@ func follows(ctx context.Context, s anywhere.Store, path, root string) bool {
 func isZarr(path, root string) bool { return strings.HasPrefix(root, strings.TrimRight(path, "/")+"/") }
 
 // Open opens a picture as a job on many pictures does.
-func Open(ctx context.Context, path string) (storage.File, error) {
-	if follows(ctx, anywhere.Store{}, path, local.Root(path)) {
-		return local.OpenInput(ctx, path)
+func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, error) {
+	root, err := s.Root(ctx, path)
+	if err != nil {
+		return storage.File{}, err
 	}
-	return local.Open(ctx, path)
+	if follows(ctx, s, path, root) {
+		return s.OpenInput(ctx, path)
+	}
+	return storage.Open(ctx, s, path)
 }
 
 // survey completes the entry of a picture that has many files. If it is the only INPUT, its name does not

@@ -38,7 +38,7 @@ type header struct {
 	Learned    int    `json:"learned"`
 	Pictures   int64  `json:"pictures"`
 	Folder     string `json:"folder"`
-	Relative   string `json:"relative"` // Folder, from the folder of the index
+	Relative   string `json:"relative"` // Folder, from the folder of the index; "" if there is no way
 	ModelBytes int64  `json:"model_bytes"`
 	NameBytes  int64  `json:"name_bytes"`
 	Skipped    int    `json:"skipped,omitempty"`

@@ -2,17 +2,20 @@ package index
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"halorun/internal/files"
+	"halorun/internal/scratch"
 	"halorun/kernels/features"
 	"halorun/ranks/find"
 	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 )
 
 // The reasons why a file is refused. They come within a *raster.InputError.
@@ -26,52 +29,109 @@ var (
 // Index is an open index, with its pictures sorted by name. It is safe for concurrent use.
 type Index struct {
 	find.Collection
-	Folder  string // the absolute path at which the indexed folder is now
+	Folder  string // the absolute path or address at which the indexed folder is now; "" if the pictures share none
+	Tag     string // of an index at an address
 	Learned int    // how many pictures the index had when its Model was learned
 	Skipped int    // how many unreadable files were left out
 	Samples Samples
 
 	allOnWhite bool // even white shapes were put on white
-	file       *os.File
+	path       string
+	file       file
 	names      []byte // each ends with a zero byte
 	starts     []int  // of each name, and the end of the last
 	records    int64  // offset of the first
 }
 
-// Open reads an index, apart from the details. Errors are of type *raster.InputError.
-func Open(path string) (*Index, error) {
+type file interface {
+	io.ReaderAt
+	io.Closer
+}
+
+// open returns ErrNotIndex for anything but a regular file or an object.
+func open(ctx context.Context, s anywhere.Store, path string) (file, storage.Info, error) {
+	if s.IsRemote(path) {
+		f, err := storage.Open(ctx, s, path)
+		if err != nil {
+			return nil, storage.Info{}, err
+		}
+		info, err := f.Stat()
+		return f, info, err
+	}
 	f, st, err := files.OpenRegular(path, os.O_RDONLY)
 	if err != nil {
 		if st, _ := os.Stat(path); st != nil && !st.Mode().IsRegular() {
 			err = ErrNotIndex
 		}
+		return nil, storage.Info{}, err
+	}
+	return f, storage.Info{Size: st.Size()}, nil
+}
+
+// Open is OpenIn for a local file.
+func Open(path string) (*Index, error) { return OpenIn(context.Background(), anywhere.Store{}, path) }
+
+// OpenIn reads an index, apart from the details. ctx is that of all later reads, too. Errors are of type
+// *raster.InputError.
+func OpenIn(ctx context.Context, s anywhere.Store, path string) (*Index, error) {
+	f, info, err := open(ctx, s, path)
+	if err != nil {
 		return nil, &raster.InputError{Name: path, Err: err}
 	}
-	x := &Index{file: f}
+	x := &Index{Tag: info.Tag, path: path, file: f}
 	x.Detail = x.detail
-	h, err := x.read(st.Size())
+	h, err := x.read(info.Size)
 	if err != nil {
 		f.Close()
 		return nil, &raster.InputError{Name: path, Err: err}
 	}
-	x.Folder, x.Learned, x.Skipped, x.Samples = x.locate(path, h), h.Learned, h.Skipped, h.Samples
+	x.Folder, x.Learned, x.Skipped, x.Samples = x.locate(ctx, s, h), h.Learned, h.Skipped, h.Samples
 	x.allOnWhite = !h.Grounds
 	return x, nil
 }
 
-// Is reports whether a file is an index, even a damaged one or one of another version.
-func Is(path string) (bool, error) {
-	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
-		return false, err
+// Download copies the records of an index at an address to a scratch file in dir. It is for users of all records,
+// each of which would otherwise cost a request.
+func (x *Index) Download(dir string) error {
+	if x.Tag == "" {
+		return nil
 	}
-	f, err := os.Open(path)
+	const piece = 8 << 20
+	f, err := scratch.In(dir)()
 	if err != nil {
+		return fmt.Errorf("download %s: %w", x.path, err)
+	}
+	size := int64(x.Len()) * recordBytes
+	buffer := make([]byte, min(size, piece))
+	for at := int64(0); at < size && err == nil; at += piece {
+		b := buffer[:min(size-at, piece)]
+		if err = x.readAt(b, x.records+at); err != nil {
+			err = &raster.InputError{Name: x.path, Err: err}
+		} else if _, err = f.Write(b); err != nil {
+			err = fmt.Errorf("download %s: %w", x.path, err)
+		}
+	}
+	if err != nil {
+		f.Close()
+		return err
+	}
+	x.file.Close()
+	x.file, x.records = f, 0
+	return nil
+}
+
+// Is reports whether a file is an index, even a damaged one or one of another version.
+func Is(ctx context.Context, s anywhere.Store, path string) (bool, error) {
+	f, info, err := open(ctx, s, path)
+	if err == ErrNotIndex {
+		return false, nil
+	} else if err != nil {
 		return false, err
 	}
 	defer f.Close()
-	head, err := io.ReadAll(io.LimitReader(f, maxHeader))
+	head, err := io.ReadAll(io.NewSectionReader(f, 0, min(info.Size, maxHeader)))
 	_, _, wrong := parseHeader(head)
-	return wrong != ErrNotIndex, err
+	return err == nil && wrong != ErrNotIndex, err
 }
 
 // parseHeader returns the header at the beginning of a file, and the offset of its end.
@@ -141,8 +201,13 @@ func (x *Index) Close() error { return x.file.Close() }
 // Name returns the path of picture n, relative to Folder.
 func (x *Index) Name(n int) string { return string(x.names[x.starts[n] : x.starts[n+1]-1]) }
 
-// Path returns the absolute path of picture n.
-func (x *Index) Path(n int) string { return filepath.Join(x.Folder, x.Name(n)) }
+// Path returns the absolute path or the address of picture n.
+func (x *Index) Path(n int) string {
+	if x.Folder == "" {
+		return x.Name(n)
+	}
+	return storage.Join(x.Folder, x.Name(n))
+}
 
 // Stamp reads the stamp with which picture n was written.
 func (x *Index) Stamp(n int) (Stamp, error) {
@@ -156,7 +221,7 @@ func (x *Index) detail(n int) (d features.Detail, err error) {
 		return d, err
 	}
 	if d, err = features.DecodeDetail(b[:features.DetailBytes]); err != nil {
-		err = &raster.InputError{Name: x.file.Name(), Err: ErrDamaged}
+		err = &raster.InputError{Name: x.path, Err: ErrDamaged}
 	}
 	return d, err
 }
@@ -170,7 +235,7 @@ func (x *Index) record(n int) ([]byte, error) {
 		err = ErrRecord
 	}
 	if err != nil {
-		err = &raster.InputError{Name: x.file.Name(), Err: err}
+		err = &raster.InputError{Name: x.path, Err: err}
 	}
 	return b, err
 }

@@ -1,36 +1,79 @@
 package index
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"halorun/internal/files"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 )
 
 // probes is how many pictures are looked for to decide where their folder is.
 const probes = 16
 
-// locate returns where the folder of the index at path is now. Either both were moved or copied
+// locate returns where the folder of the index is now. Either both were moved or copied
 // together, or the folder has stayed.
-func (x *Index) locate(path string, h *header) string {
-	target, err := files.Target(path)
-	if err != nil {
-		return h.Folder
+func (x *Index) locate(ctx context.Context, s anywhere.Store, h *header) string {
+	moved, exists := "", func(path string) error { _, err := os.Lstat(path); return err }
+	if s.IsRemote(x.path) {
+		moved = strings.TrimSuffix(storage.Origin(x.path)+filepath.Join(keyPath(storage.Dir(x.path)), h.Relative), "/")
+		exists = func(address string) error { _, err := s.Describe(ctx, address); return err }
+	} else if target, err := files.Target(x.path); err == nil {
+		moved = filepath.Join(filepath.Dir(target), h.Relative)
 	}
-	moved := filepath.Join(filepath.Dir(target), h.Relative)
-	if SameFolder(moved, h.Folder) {
+	if moved == "" || h.Relative == "" || SameFolder(moved, h.Folder) {
 		return h.Folder
 	}
 	for n := 0; n < x.Len(); n += 1 + x.Len()/probes {
-		if _, err := os.Lstat(filepath.Join(moved, x.Name(n))); err == nil {
+		if exists(storage.Join(moved, x.Name(n))) == nil {
 			return moved
 		}
 	}
 	return h.Folder
 }
 
-// SameFolder reports whether two paths lead to the same existing folder.
+// keyPath returns the key of an address as an absolute path.
+func keyPath(address string) string {
+	_, key := storage.Split(address)
+	return "/" + key
+}
+
+// IsBelow reports whether a picture lies within a folder. Paths must be absolute and clean. The folder "" has all
+// paths and addresses.
+func IsBelow(path, folder string) bool {
+	return folder == "" || strings.HasPrefix(path, strings.TrimSuffix(folder, "/")+"/")
+}
+
+// Above returns the folder around a picture or folder, and "" for a root or a bucket.
+func Above(path string) string {
+	if above := storage.Dir(path); above != path && path != "" {
+		return above
+	}
+	return ""
+}
+
+// nameIn returns the name by which an index of a folder knows a picture.
+func nameIn(folder, path string) (string, error) {
+	switch {
+	case folder == "":
+		return path, nil
+	case !storage.IsAddress(folder):
+		return filepath.Rel(folder, path)
+	case !IsBelow(path, folder):
+		return "", fmt.Errorf("%s is not in %s", path, folder)
+	}
+	return strings.TrimPrefix(path, storage.Join(folder, "")), nil
+}
+
+// SameFolder reports whether two paths lead to the same existing folder. Addresses must be equal.
 func SameFolder(a, b string) bool {
+	if a == "" || storage.IsAddress(a) {
+		return a == b
+	}
 	first, errA := os.Stat(a)
 	second, errB := os.Stat(b)
 	return errA == nil && errB == nil && os.SameFile(first, second)
@@ -39,6 +82,16 @@ func SameFolder(a, b string) bool {
 // relative returns the way from the index at path to a folder. If the folder is a symbolic link, the
 // way ends at the link, which may be moved with the index.
 func relative(path, folder string) (string, error) {
+	if folder == "" || storage.Origin(path) != storage.Origin(folder) {
+		return "", nil
+	}
+	if storage.IsAddress(path) {
+		from, to := keyPath(storage.Dir(path)), keyPath(folder)
+		if filepath.Clean(from) != from || filepath.Clean(to) != to { // no way leads to a key such as a/../b
+			return "", nil
+		}
+		return filepath.Rel(from, to)
+	}
 	target, err := files.Target(path)
 	if err != nil {
 		return "", err

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"path/filepath"
 	"runtime"
 	"slices"
 
@@ -19,7 +18,7 @@ import (
 
 // Picture is a picture to be written to an index.
 type Picture struct {
-	Path  string // absolute
+	Path  string // absolute, or an address
 	Stamp Stamp
 	Hash  []byte // of its content
 	// Features loads the features. If it is nil, the picture is number N of Content.Old.
@@ -29,7 +28,7 @@ type Picture struct {
 
 // Content is what an index is made of.
 type Content struct {
-	Folder   string // absolute
+	Folder   string // as in Index
 	Pictures []Picture
 	Old      *Index // whose Model is kept; if nil, a Model is learned from the Pictures
 	Skipped  int    // how many unreadable files were left out
@@ -113,7 +112,7 @@ func (c *Content) model(ctx context.Context) (*find.Model, int, error) {
 func (c *Content) front(path string, model []byte, learned int) (front []byte, codes []int8, err error) {
 	var names []byte
 	for _, p := range c.Pictures {
-		name, err := filepath.Rel(c.Folder, p.Path)
+		name, err := nameIn(c.Folder, p.Path)
 		if err != nil {
 			return nil, nil, err
 		}

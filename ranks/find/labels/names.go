@@ -10,12 +10,14 @@ import (
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/text/unicode/norm"
+
+	"halorun/ranks/storage"
 )
 
 // Pictures are the pictures of an index.
 type Pictures interface {
 	Len() int
-	Path(n int) string // absolute
+	Path(n int) string // absolute, or an address
 	Name(n int) string // relative to the indexed folder
 }
 
@@ -50,6 +52,9 @@ func newNames(pictures Pictures, folder string) *names {
 // realPath returns an absolute path without links to folders. A link to a picture stays, since it is
 // indexed under its own name.
 func (s *names) realPath(path string) string {
+	if storage.IsAddress(path) {
+		return path
+	}
 	folder, file := filepath.Split(path)
 	resolved, ok := s.resolved[folder]
 	if !ok {
@@ -99,12 +104,17 @@ func (s *names) findIn(folder, name string) (n int, ok bool) {
 	tidy := strings.ReplaceAll(strings.TrimSpace(name), `\`, "/")
 	for _, path := range slices.Compact([]string{name, unescaped, tidy, norm.NFC.String(tidy), norm.NFD.String(tidy)}) {
 		switch {
+		case storage.IsAddress(path):
+			path = storage.Public(path)
 		case filepath.IsAbs(path):
 			path = s.realPath(path)
 		case folder != indexedFolder:
 			path = s.realPath(folder + "/" + path)
 		}
-		if n, ok = s.positions[filepath.Clean(path)]; ok {
+		if _, exact := s.positions[path]; !exact && !storage.IsAddress(path) {
+			path = filepath.Clean(path)
+		}
+		if n, ok = s.positions[path]; ok {
 			break
 		}
 	}

@@ -1,0 +1,165 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/scratch"
+	"halorun/ranks/folder"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/remote"
+)
+
+// An index or a stack is joined on the head. If it belongs in a store, the head then uploads it.
+
+const (
+	transfers    = 8       // requests at a time
+	transferSize = 8 << 20 // bytes of a download's request
+	mostPut      = 4 << 30 // bytes that all stores take with one request
+)
+
+// scratchFolder returns the path of the work folder for an address. Each attempt on this machine gets the same.
+func (o *Options) scratchFolder(address string) (string, error) {
+	return filepath.Abs(filepath.Join(scratch.Folder(o.Scratch), folder.TempName(hashedName(fmt.Sprint(os.Getuid(), address))[:8])))
+}
+
+// makePrivate keeps other users out of a scratchFolder, whose name they can guess.
+func makePrivate(path string) error {
+	st, err := os.Lstat(path)
+	if err != nil {
+		return err
+	}
+	if int(st.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
+		return fmt.Errorf("the work folder %s belongs to another user; name another scratch folder", path)
+	}
+	return os.Chmod(path, 0o700)
+}
+
+// section returns a part of a file as the body of a request.
+func section(f *os.File, at, size int64) storage.Content {
+	return func(yield func([]byte, error) bool) {
+		buffer := make([]byte, min(size, 256<<10))
+		for done := int64(0); done < size; done += int64(len(buffer)) {
+			b := buffer[:min(size-done, int64(len(buffer)))]
+			if _, err := f.ReadAt(b, at+done); !yield(b, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// createUpload begins OUTPUT in its store, and aborts an upload of an earlier attempt.
+func (f *manyRun) createUpload(ctx context.Context, o storage.Options) (storage.Target, error) {
+	return f.drafts.Draft(ctx, f.Output, sha256.Sum256([]byte(NewID())), o)
+}
+
+// upload is write for an OUTPUT in a store.
+func (f *manyRun) upload(ctx context.Context, mediaType string, c remote.Condition, content func(*os.File) error) error {
+	file, err := scratch.In(f.into)()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := content(file); err != nil {
+		return err
+	}
+	size, err := file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	if c != (remote.Condition{}) && size <= mostPut {
+		if err = f.commit(ctx); err == nil {
+			_, err = f.Store.Remote.Put(ctx, f.Output, size, section(file, 0, size), c)
+		}
+	} else {
+		err = f.uploadParts(ctx, file, storage.Options{Size: size, Most: size + 1, Type: mediaType}, c)
+	}
+	f.over = err == nil
+	return err
+}
+
+func (f *manyRun) uploadParts(ctx context.Context, file *os.File, o storage.Options, c remote.Condition) error {
+	target, err := f.createUpload(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer target.Abort(context.WithoutCancel(ctx))
+	w, err := f.Store.Write(ctx, target.Draft())
+	if err != nil {
+		return err
+	}
+	to := w.(storage.PartWriter)
+	puts, working := errgroup.WithContext(ctx)
+	puts.SetLimit(transfers)
+	var parts []storage.Part
+	for at := int64(0); at < o.Size && working.Err() == nil; at += to.Grid() {
+		p := storage.Part{Number: len(parts) + 1, Size: min(to.Grid(), o.Size-at)}
+		parts = append(parts, p)
+		puts.Go(func() error { return to.PutPart(working, p, section(file, at, p.Size)) })
+	}
+	if err = cmp.Or(puts.Wait(), context.Cause(ctx)); err == nil {
+		err = to.Choose(ctx, parts)
+	}
+	if err := cmp.Or(err, w.Close()); err != nil {
+		return err
+	}
+	if c != (remote.Condition{}) { // a commit of parts takes no condition
+		if now, err := f.Store.Describe(ctx, f.Output); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		} else if now.Tag != c.Tag {
+			return remote.ErrCondition
+		}
+	}
+	if err := f.commit(ctx); err != nil {
+		return err
+	}
+	return target.Commit(ctx, f.Fsync)
+}
+
+// download copies the objects of a folder whose names begin with start to a local folder, and returns their
+// addresses.
+func download(ctx context.Context, from *remote.Store, folder, start, into string) (addresses []string, _ error) {
+	gets, working := errgroup.WithContext(ctx)
+	gets.SetLimit(transfers)
+	for info, err := range from.Scan(working, storage.Join(folder, start), false) {
+		name := strings.TrimPrefix(info.Name, storage.Join(folder, ""))
+		if err == nil && !filepath.IsLocal(name) {
+			err = fmt.Errorf("%s was not written by this job; remove it", info.Name)
+		}
+		if err != nil {
+			return nil, cmp.Or(gets.Wait(), err)
+		}
+		if addresses = append(addresses, info.Name); info.Size > 0 { // some stores list folders as empty objects
+			gets.Go(func() error {
+				return downloadObject(working, from.OpenKnown(info), info.Size, filepath.Join(into, name))
+			})
+		}
+	}
+	return addresses, gets.Wait()
+}
+
+func downloadObject(ctx context.Context, o storage.Object, size int64, path string) error {
+	defer o.Close()
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	from := io.NewSectionReader(storage.File{Context: ctx, Object: o}, 0, size)
+	// Without its ReadFrom, the file cannot choose a smaller buffer, and so more requests.
+	_, err = io.CopyBuffer(struct{ io.Writer }{file}, from, make([]byte, min(size, transferSize)))
+	return cmp.Or(err, file.Close())
+}

@@ -18,4 +18,14 @@
 //     only as Folder allows, and is not lost if the process is killed meanwhile.
 //   - A listing is sorted. Drafts have hidden names in it, or are left out.
 //   - After its context has ended, a call fails and changes nothing. Only Abort still works.
+//
+// Package remote has the objects at addresses. Object stores cannot rename or change an object, so these laws differ:
+//
+//   - Of the draft of a file, only whole parts outlast the process that created it; PartWriter.Parts lists them.
+//     A draft cannot be read unless it is Private, and takes no bytes beyond Options.Size.
+//   - Reset drops only what writers have synced and what is not a whole part. So all attempts must write the same
+//     bytes to a place, except to the header that PartWriter describes.
+//   - The draft of a folder lies in its final place, without its roots. Create refuses a second job, and with
+//     Folder.Replace the former version is lost at the start. MarkFile is the claim, which writers cannot change.
+//   - A listing sorts a folder as if its name ended with a slash.
 package storage

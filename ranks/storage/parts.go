@@ -37,8 +37,10 @@ type Limits struct {
 // PartWriter is the Writer of a draft that consists of numbered parts. All attempts write a draft in the same one
 // of two ways: with WriteAt, or with PutPart and Choose.
 //
-// WriteAt cuts the object into parts of Grid bytes. It holds back part 1, which alone may be overwritten, until
-// Sync or Close. These pass the pieces of incomplete parts to the process that commits.
+// WriteAt cuts the object into parts of Grid bytes, and sends complete ones in the background. Sync and Close wait
+// for those, and pass the pieces of incomplete parts to the process that commits, with which they die. Only the
+// header may be overwritten with other bytes: that is part 1, and all parts that a write at byte 0 has reached.
+// These parts are always passed as pieces, and are sent by Commit.
 type PartWriter interface {
 	Writer
 	Limits() Limits

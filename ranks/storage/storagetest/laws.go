@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"math"
 	"math/rand/v2"
-	"path"
 	"slices"
 	"sync"
 	"testing"
@@ -30,9 +29,14 @@ func begin(t testing.TB, s storage.Store, name string, o storage.Options) (stora
 	t.Helper()
 	target, err := s.Create(t.Context(), name, o)
 	must(t, err)
+	return target, join(t, s, target)
+}
+
+func join(t testing.TB, s storage.Store, target storage.Target) storage.Writer {
+	t.Helper()
 	w, err := s.Write(t.Context(), target.Draft())
 	must(t, err)
-	return target, w
+	return w
 }
 
 // Put stores an object.
@@ -69,11 +73,17 @@ func noise(n int) []byte {
 }
 
 // Laws tests the laws of package storage. folder returns the name of a new empty folder.
-func Laws(t *testing.T, s storage.Store, folder func(name string) string) {
+func Laws(t *testing.T, s storage.Store, folder func(name string) string) { LawsWith(t, s, s, folder) }
+
+// LawsWith is Laws for a store whose second writers are those of another process.
+func LawsWith(t *testing.T, s, other storage.Store, folder func(name string) string) {
 	for name, law := range map[string]func(*testing.T, storage.Store, string){
-		"ranges": ranges, "parts": parts, "commit": commit, "resume": resume, "context": cancelled,
-		"folder":    func(t *testing.T, s storage.Store, name string) { folders(t, s, name, "") },
-		"two names": func(t *testing.T, s storage.Store, name string) { folders(t, s, name, "files") },
+		"ranges": ranges, "commit": commit, "resume": resume, "context": cancelled,
+		"parts":     func(t *testing.T, s storage.Store, name string) { parts(t, s, other, name) },
+		"grid":      func(t *testing.T, s storage.Store, name string) { grid(t, s, other, name) },
+		"chosen":    func(t *testing.T, s storage.Store, name string) { chosen(t, s, other, name) },
+		"folder":    func(t *testing.T, s storage.Store, name string) { folders(t, s, other, name, "") },
+		"two names": func(t *testing.T, s storage.Store, name string) { folders(t, s, other, name, "files") },
 	} {
 		t.Run(name, func(t *testing.T) { law(t, s, folder(name)+"/a +%é.tif") })
 	}
@@ -123,14 +133,19 @@ func Ranges(t *testing.T, o storage.Object, want []byte) {
 	all.Wait()
 }
 
-func parts(t *testing.T, s storage.Store, name string) {
+func parts(t *testing.T, s, other storage.Store, name string) {
 	const count, size = 20, 999
 	ctx, want := t.Context(), noise(count*size)
 	for _, o := range []storage.Options{{}, {Size: count * size}, {Private: true}} {
 		target, first := begin(t, s, name, o)
-		second, err := s.Write(ctx, target.Draft())
-		must(t, err)
-		must(t, errors.Join(first.WriteAt(ctx, count*size, want), second.Reset(ctx)))
+		if o.Private {
+			other = s
+		}
+		second := join(t, other, target)
+		if o.Size == 0 || !storage.IsAddress(name) {
+			lost := join(t, other, target)
+			must(t, errors.Join(lost.WriteAt(ctx, count*size, want), lost.Close(), second.Reset(ctx)))
+		}
 		var g errgroup.Group
 		for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(count + 5) {
 			w, at := []storage.Writer{first, second}[i%2], i%count*size
@@ -154,7 +169,7 @@ func commit(t *testing.T, s storage.Store, name string) {
 	for _, want := range []string{"old", "new"} {
 		target, w := begin(t, s, name, storage.Options{})
 		must(t, errors.Join(w.WriteAt(ctx, 0, []byte("new")), w.Close()))
-		visible := slices.DeleteFunc(list(t, s, path.Dir(name)), func(e storage.Entry) bool { return e.Name[0] == '.' })
+		visible := slices.DeleteFunc(list(t, s, storage.Dir(name)), func(e storage.Entry) bool { return e.Name[0] == '.' })
 		if got := Get(t, s, name); string(got) != "old" || len(visible) != 1 {
 			t.Errorf("before the commit: %q, %+v", got, visible)
 		}
@@ -162,7 +177,7 @@ func commit(t *testing.T, s storage.Store, name string) {
 			must(t, target.Commit(ctx, false))
 		}
 		target.Abort(ctx)
-		if got, left := Get(t, s, name), list(t, s, path.Dir(name)); string(got) != want || len(left) != 1 {
+		if got, left := Get(t, s, name), list(t, s, storage.Dir(name)); string(got) != want || len(left) != 1 {
 			t.Errorf("%q, want %q; %+v", got, want, left)
 		}
 	}
@@ -187,6 +202,9 @@ func resume(t *testing.T, s storage.Store, name string) {
 		t.Errorf("the draft of another name: %v", err)
 	}
 	second, w := begin(t, s, name, o)
+	if _, ok := w.(storage.PartWriter); ok { // only whole parts last
+		must(t, w.WriteAt(ctx, 2, []byte("cd")))
+	}
 	must(t, errors.Join(w.WriteAt(ctx, 0, []byte("ab")), w.Close(), second.Commit(ctx, false)))
 	if got := Get(t, s, name); string(got) != "abcd" {
 		t.Errorf("%q", got)
@@ -207,7 +225,7 @@ func cancelled(t *testing.T, s storage.Store, name string) {
 	cancel()
 	of := func(_ any, err error) error { return err }
 	var listing error
-	for _, listing = range s.List(ctx, path.Dir(name)) {
+	for _, listing = range s.List(ctx, storage.Dir(name)) {
 	}
 	for i, err := range []error{
 		of(s.Open(ctx, name)), of(s.Create(ctx, name, storage.Options{})), of(s.Write(ctx, target.Draft())), listing, of(o.Stat(ctx)),
@@ -218,7 +236,7 @@ func cancelled(t *testing.T, s storage.Store, name string) {
 		}
 	}
 	target.Abort(ctx)
-	if got, left := Get(t, s, name), list(t, s, path.Dir(name)); string(got) != "old" || len(left) != 1 {
+	if got, left := Get(t, s, name), list(t, s, storage.Dir(name)); string(got) != "old" || len(left) != 1 {
 		t.Errorf("%q, %+v", got, left)
 	}
 }

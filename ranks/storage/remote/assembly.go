@@ -95,12 +95,16 @@ func (a *assembly) write(ctx context.Context, at int64, bufs ...[]byte) error {
 	for _, b := range bufs {
 		for len(b) > 0 {
 			n := min(int64(len(b)), a.draft.grid-at%a.draft.grid)
-			send, err := a.add(at, b[:n])
-			if send != nil {
-				err = send(ctx)
-			}
+			begun, err := a.add(at, b[:n])
 			if err != nil {
 				return err
+			}
+			if begun != nil { // waiting for it bounds the unsent bytes
+				select {
+				case <-begun:
+				case <-ctx.Done():
+					return context.Cause(ctx)
+				}
 			}
 			at, b = at+n, b[n:]
 		}
@@ -114,8 +118,8 @@ func (a *assembly) hold(n int64) {
 	a.held = max(a.held, n)
 }
 
-// add keeps bytes of one part. If they complete it, the caller must call send, which waits until there is a free slot.
-func (a *assembly) add(at int64, b []byte) (send func(context.Context) error, err error) {
+// add keeps bytes of one part. If they complete it, the result is closed when its request begins.
+func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := context.Cause(a.sending.life); err != nil {
@@ -143,29 +147,24 @@ func (a *assembly) add(at int64, b []byte) (send func(context.Context) error, er
 	}
 	delete(a.open, number)
 	a.stored[number] = true
+	begun := make(chan struct{})
 	end := a.sending.begin() // under the lock, so that Sync finds the bytes in one place or the other
-	return func(ctx context.Context) error { return a.send(ctx, part, p, end) }, nil
+	go func() { end(a.send(part, p, begun)) }()
+	return begun, nil
 }
 
-func (a *assembly) send(ctx context.Context, part storage.Part, p *openPart, end func(error)) error {
-	select {
-	case a.slots <- struct{}{}:
-	case <-ctx.Done():
-		p.free()
-		end(context.Cause(ctx))
-		return context.Cause(ctx)
+func (a *assembly) send(part storage.Part, p *openPart, begun chan struct{}) error {
+	defer p.free()
+	a.slots <- struct{}{}
+	defer func() { <-a.slots }()
+	close(begun)
+	err := a.store.putPart(a.sending.life, a.draft, part, p.content(0, part.Size))
+	if err == nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.sent = append(a.sent, part.Number)
 	}
-	go func() {
-		err := a.store.putPart(a.sending.life, a.draft, part, p.content(0, part.Size))
-		p.free()
-		if <-a.slots; err == nil {
-			a.mu.Lock()
-			a.sent = append(a.sent, part.Number)
-			a.mu.Unlock()
-		}
-		end(err)
-	}()
-	return nil
+	return err
 }
 
 // learn notes parts that the store has, and drops their pieces.

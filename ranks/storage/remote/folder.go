@@ -208,7 +208,7 @@ func (f *folder) begin(ctx context.Context) error {
 	}
 	if err == nil && (!old.full() || taken || f.how.Replace) {
 		if !foreign {
-			f.seen = claimedAt
+			f.seen.Store(&claimedAt)
 		}
 		if !old.full() {
 			return nil
@@ -321,12 +321,14 @@ func (f *folder) Abort(ctx context.Context) {
 		return
 	}
 	if f.end(); f.draft.kind == folderDraft {
-		_ = f.abandon(context.WithoutCancel(ctx), f.claim.Owner, f.how.Owns) // the claim stays, and tells the next job
+		// After an error the claim stays, and tells the next job. The new place does not renew what writers have seen.
+		_ = f.store.placeOf(f.draft).abandon(context.WithoutCancel(ctx), f.claim.Owner, f.how.Owns)
 	}
 }
 
 func (f *folder) end() {
 	f.ended = true
+	f.seen.Store(nil)
 	if f.store.disown(f); f.draft.kind == folderDraft {
 		count(f.store, f.store.allowed, f.folder, -1)
 	}

@@ -113,7 +113,7 @@ func (s *Store) Get(ctx context.Context, name string, limit int64) (content []by
 	return content, o.info, nil
 }
 
-func (o *object) Stat(context.Context) (storage.Info, error) { return o.info, nil }
+func (o *object) Stat(ctx context.Context) (storage.Info, error) { return o.info, context.Cause(ctx) }
 
 func (o *object) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
 	if at < 0 {

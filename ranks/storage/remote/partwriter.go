@@ -86,8 +86,9 @@ func (w *partWriter) WriteAt(ctx context.Context, at int64, bufs ...[]byte) erro
 		if p == nil {
 			return nil
 		}
-		err := w.pass(ctx, number, p, p.unpassed, func() bool { return true })
+		err := w.pass(w.sending.life, number, p, p.unpassed, func() bool { return true })
 		if p.free(); err != nil {
+			w.sending.fail(err) // bytes of earlier calls are lost
 			return err
 		}
 	}
@@ -109,8 +110,7 @@ func (w *partWriter) takeOldest() (number int, oldest *openPart) {
 	return number, oldest
 }
 
-// pass gives the launcher pieces of a part, as long as wanted, which is called with the lock, says so. After an error
-// the pieces are lost, so all later calls fail.
+// pass gives the launcher pieces of a part, as long as wanted, which is called with the lock, says so.
 func (w *partWriter) pass(ctx context.Context, number int, p *openPart, pieces spans, wanted func() bool) error {
 	var piece []byte
 	for _, s := range pieces {
@@ -128,7 +128,6 @@ func (w *partWriter) pass(ctx context.Context, number int, p *openPart, pieces s
 				_, err = w.ask(ctx, question{Verb: askPiece, At: w.start(number) + at, Held: held, Bytes: piece})
 			}
 			if err != nil {
-				w.sending.fail(err)
 				return err
 			}
 		}
@@ -153,6 +152,9 @@ func (w *partWriter) Sync(ctx context.Context) error {
 		p.unpassed = nil
 		w.mu.Unlock()
 		if err := w.pass(ctx, number, p, pieces, func() bool { return w.open[number] == p }); err != nil {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			p.unpassed = slices.Clone(p.have) // for the next Sync
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"halorun/ranks/storage"
@@ -40,8 +41,8 @@ type place struct {
 	draft  draft
 	folder string // without a slash at the end
 
-	mu   sync.Mutex
-	seen time.Time // when the claim was last asked for and found
+	checking sync.Mutex
+	seen     atomic.Pointer[time.Time] // when the claim was last found
 }
 
 func (s *Store) placeOf(d draft) *place {
@@ -103,19 +104,33 @@ func (p *place) check(ctx context.Context, owner string) error {
 	return err
 }
 
-// checkOften is check, unless the last one is recent.
+// checkOften is check, unless the last one is recent. One caller renews it early, so that the others need not wait.
 func (p *place) checkOften(ctx context.Context, owner string) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	if now.Sub(p.seen) < claimCheck {
+	if p.seenWithin(claimCheck / 2) {
+		return nil
+	}
+	if !p.checking.TryLock() {
+		if p.seenWithin(claimCheck) {
+			return nil
+		}
+		p.checking.Lock()
+	}
+	defer p.checking.Unlock()
+	if p.seenWithin(claimCheck / 2) {
 		return nil
 	}
 	err := p.check(ctx, owner)
 	if err == nil {
-		p.seen = now
+		p.seen.Store(new(time.Now()))
+	} else {
+		p.seen.Store(nil)
 	}
 	return err
+}
+
+func (p *place) seenWithin(d time.Duration) bool {
+	seen := p.seen.Load()
+	return seen != nil && time.Since(*seen) < d
 }
 
 // put writes a file, or in a compareDraft checks that it is there.

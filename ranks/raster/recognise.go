@@ -98,6 +98,9 @@ func Recognise(in storage.File, o Options) (string, error) {
 	return f.Name, nil
 }
 
+// Walks reports whether reading the header of a file takes a pass over all its bytes.
+func Walks(in storage.File, o Options) bool { return Named(FormatIn(in, o)).Reads.walks }
+
 // PagesError says that a file has several pages, but no page was chosen.
 type PagesError = tiff.PagesError
 

@@ -17,8 +17,9 @@ const (
 	smallAhead = 64 << 10
 	mostGap    = 1 << 10 // between two reads in sequence
 
-	creditShare = 128     // of the size of the object
-	headerBytes = 8 << 10 // of a read that is probably part of a header
+	creditShare  = 128       // of the size of the object
+	headerBytes  = 8 << 10   // of a read that is probably part of a header
+	firstHeaders = 192 << 10 // holds the EXIF, profile and preview of a photo
 
 	streamRequests = 4 // that are ahead of a stream
 )
@@ -41,6 +42,9 @@ func (a *Ahead) miss(at, n int64) *chunk {
 	}
 	if !a.distant || n > headerBytes {
 		return a.follow(at, max(n, afterSequence(before.sequence)), before.sequence)
+	}
+	if at < min(firstHeaders, before.To+smallAhead) {
+		return a.follow(before.To, at-before.To+smallAhead, 0)
 	}
 	// The values of a directory lie before or after it.
 	around := min(smallAhead, a.credit/4)

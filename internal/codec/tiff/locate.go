@@ -8,6 +8,7 @@ func (m *Image) Locate(area image.Rectangle, need func(at, n int64)) {
 	if area = area.Intersect(image.Rect(0, 0, m.Width, m.Height)); area.Empty() {
 		return
 	}
+	_, whole := m.Block() // parts of neighbouring tiles could not be joined
 	for row := area.Min.Y / b.blockH; row*b.blockH < area.Max.Y; row++ {
 		top, end := max(0, area.Min.Y-row*b.blockH), min(b.blockH, area.Max.Y-row*b.blockH)
 		for _, plane := range m.planes {
@@ -16,7 +17,7 @@ func (m *Image) Locate(area image.Rectangle, need func(at, n int64)) {
 				case err != nil:
 					return
 				case n == 0:
-				case m.mode == modeRaw:
+				case m.mode == modeRaw && whole < b.blockH:
 					need(at+int64(top)*b.rowBytes, int64(end-top)*b.rowBytes)
 				default:
 					need(at, min(n, mostPacked(int64(b.stored(row))*b.rowBytes)))

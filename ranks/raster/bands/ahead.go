@@ -13,7 +13,7 @@ import (
 //	decoded │ batch │ batch │ batch │ batch │ not yet requested │ rows of other readers
 //
 // A new plan wastes what is in a window. So a window starts small, and grows only if its reader has to wait or has
-// read ten times as much.
+// read 16 times as much.
 const (
 	// WindowBytes is the memory for each Reader's window, besides that of the Cache.
 	WindowBytes = 8 << 20
@@ -21,7 +21,7 @@ const (
 	leastWindow   = 512 << 10
 	mostWindow    = 32 << 20
 	windowBatches = 4
-	windowShare   = 10
+	windowShare   = 16
 	memoryShare   = 8 // of the Cache, for windows beyond WindowBytes
 )
 

@@ -1,0 +1,76 @@
+package ranks_test
+
+import (
+	"bytes"
+	"context"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"halorun/internal/testsample"
+	"halorun/ranks"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
+)
+
+// distantStore opens local files as a store at an address does, and counts their bytes.
+type distantStore struct {
+	local.Store
+	bytes atomic.Int64
+}
+
+type countedObject struct {
+	storage.Object
+	bytes *atomic.Int64
+}
+
+func (s *distantStore) Open(ctx context.Context, name string) (storage.Object, error) {
+	o, err := s.Store.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	info, err := o.Stat(ctx)
+	return storage.Distant(countedObject{o, &s.bytes}, info.Size), err
+}
+
+func (o countedObject) Stat(ctx context.Context) (storage.Info, error) {
+	info, err := o.Object.Stat(ctx)
+	info.Tag = "1"
+	return info, err
+}
+
+func (o countedObject) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	n, err := o.Object.ReadAt(ctx, at, bufs...)
+	o.bytes.Add(int64(n))
+	return n, err
+}
+
+// All ranks together request each byte of a distant file once, apart from its header.
+func TestDistantBytesOnce(t *testing.T) {
+	t.Parallel()
+	const header = 80 << 10
+	ppm := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, ppm, 600, 2000, 3, 3)
+	cases, rng := 1, rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	if testsample.Long() {
+		cases = 100
+	}
+	for _, in := range []string{ppm, inBlocks(t, ppm, "-t -w 64 -l 48 -p separate"), inBlocks(t, ppm, "-c none -t -w 128 -l 128")} {
+		st, err := os.Stat(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range cases {
+			job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Format: []string{"jpeg", "ppm"}[rng.IntN(2)]}}
+			job.Ops = [][]string{{"blur"}, {"rotate:angle=90"}, {"rotate:angle=180"}}[rng.IntN(3)]
+			want, store := run(t, job, setup{size: 1}), new(distantStore)
+			job.Input.Store = store
+			s := setup{size: 1 + rng.IntN(5), threads: 1 + rng.IntN(3), hosts: rng.IntN(2), tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0}
+			if got := run(t, job, s); !bytes.Equal(got, want) || store.bytes.Load() > st.Size()+int64(s.size+1)*header {
+				t.Errorf("%s to %s, %+v: same bytes: %v; %d of %d bytes read", job.Ops, job.Format, s, bytes.Equal(got, want), store.bytes.Load(), st.Size())
+			}
+		}
+	}
+}

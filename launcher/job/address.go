@@ -45,10 +45,16 @@ func (r *run) openInput(ctx context.Context, p *picture) (err error) {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
 	*in = ranks.File{Name: r.Input, Path: root, Store: &pinned{r.Store, root, p.remote}}
-	return nil
+	if raster.Walks(storage.File{Context: ctx, Object: p.remote}, r.Read) { // each look at its header would download it
+		err = r.Store.Remote.Spool(ctx, p.remote)
+	}
+	if storage.Failure(p.remote) != nil {
+		return &raster.InputError{Name: r.Input, Err: storage.Failure(p.remote)}
+	}
+	return err
 }
 
-// passSpool lets ranks inherit the copy of an INPUT whose server has no ranges.
+// passSpool lets ranks inherit the copy of an INPUT that had to be downloaded.
 func (r *run) passSpool(p *picture) {
 	if p.remote == nil || p.job.Input.Links != nil {
 		return

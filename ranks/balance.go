@@ -99,6 +99,7 @@ func weights(paces []pace) []float64 {
 type round struct {
 	mu sync.Mutex
 	pace
+	stage int
 	since time.Time
 	idle  chan struct{} // closed when no row is left
 }
@@ -122,7 +123,7 @@ func (r *Rank) balanced(ctx context.Context, key []byte, stage int, work func(co
 	for r.round = new(round); !r.plan.Complete; {
 		plan, mine := r.plan.Stages[stage], r.round.pace
 		mine.Left = int64(plan.rowsToCount(r.world.Rank(), r.plan.Lanes))
-		r.round = &round{pace: mine, since: time.Now(), idle: make(chan struct{})}
+		r.round = &round{pace: mine, stage: stage, since: time.Now(), idle: make(chan struct{})}
 		if !plan.Balanced || r.readsColumns() {
 			return work(ctx)
 		}
@@ -250,6 +251,24 @@ func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(i
 	return err
 }
 
+// mostRepeated is the share of a distant INPUT that new plans may read again, unless they halve a stage's time.
+const mostRepeated = 0.1
+
+// repeats returns about which share of a distant INPUT ranks would read again after a new plan: the rows of
+// blocks that they are in, and what they have requested ahead.
+func (r *Rank) repeats(paces []pace, few int64) (share float64) {
+	const ahead = 2 << 20 // bytes of a lane
+	if r.picture.Distant == 0 || r.round.stage > 0 {
+		return 0
+	}
+	for _, p := range paces {
+		if p.Left > 0 {
+			share += float64(few)/float64(r.picture.stages[0].Out.Height) + float64(r.plan.Lanes*ahead)/float64(r.picture.Distant)
+		}
+	}
+	return share
+}
+
 // judge waits until all ranks are idle, or until a new plan is worth its cost, which it then reports.
 func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan, began time.Time) bool {
 	paces, known := make([]pace, r.world.Size()), make(map[int]bool)
@@ -269,8 +288,12 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 			continue
 		}
 		sooner, end := gain(paces, few)
-		if sooner > max(least, (time.Since(began)+end)/gainShare) && ripe(paces, few) && !headBound(paces, r.job.Head) || r.probe.Gain < 0 {
-			r.weights = weights(paces)
+		share, repeated := time.Duration(gainShare), r.repeated+r.repeats(paces, few)
+		if repeated > mostRepeated {
+			share = 2
+		}
+		if sooner > max(least, (time.Since(began)+end)/share) && ripe(paces, few) && !headBound(paces, r.job.Head) || r.probe.Gain < 0 {
+			r.weights, r.repeated = weights(paces), repeated
 			return true
 		}
 	}

@@ -42,6 +42,7 @@ type Rank struct {
 	out        *outlet
 	round      *round
 	planning   time.Duration // of the latest plan
+	repeated   float64       // on the head: the share of a distant INPUT that new plans have read again
 	weights    []float64     // on the head: the measured speeds of the members, or nil
 	inputBytes int64
 	fetched    atomic.Int64 // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them

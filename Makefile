@@ -1,6 +1,6 @@
 # make build | install PREFIX=… DESTDIR=… | dist | packages | image | lint
 #      test | test-program | test-packages | test-kernels | test-nlp | test-services | test-long | soak SECONDS=…
-#      test-kubernetes | bench | bench-peers | bench-pyramids | bench-kernels
+#      test-kubernetes | bench | bench-peers | bench-pyramids | bench-stores | bench-kernels
 
 GO      ?= go
 
@@ -42,7 +42,7 @@ NPM = test -e bin/$(3) || { mkdir -p bin && cd bin && file=$$(npm pack --silent 
 	tar -xzf $$file --to-stdout package/$(2) > $(3).part && mv $(3).part $(3) && rm $$file; }
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
-	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-kernels
+	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -251,6 +251,9 @@ bench-peers: build
 # PYRAMIDS has the flags of the script, such as the paths of current peers.
 bench-pyramids: build
 	bench/pyramids $(PYRAMIDS)
+
+bench-stores: build
+	bench/stores $(STORES)
 
 bench-kernels: build
 	bench/opencv

@@ -172,7 +172,8 @@ var forTests = map[string][]string{
 
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
 
-	"halorun/ranks/storage/web": {"halorun/ranks/storage/web/webtest"},
+	"halorun/ranks/storage/web":    {"halorun/ranks/storage/web/webtest"},
+	"halorun/ranks/storage/remote": {"halorun/ranks/storage/web/webtest"},
 
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 
 	"halorun/kernels"
 	"halorun/ranks/raster"
@@ -46,7 +47,7 @@ func (e *OutputError) Error() string {
 	if path != nil {
 		return fmt.Sprintf("write %s: cannot %s the file: %v", e.Name, path.Op, path.Err)
 	}
-	return fmt.Sprintf("write %s: %v", e.Name, e.Err)
+	return fmt.Sprintf("write %s: %s", e.Name, strings.TrimPrefix(fmt.Sprint(e.Err), e.Name+": ")) // stores name the object, too
 }
 func (e *OutputError) Unwrap() error { return e.Err }
 

@@ -137,6 +137,9 @@ func (o *runOptions) checkPaths() error {
 	}
 	if o.Output != "-" {
 		if st, err := os.Stat(o.Output); err == nil && st.IsDir() || strings.HasSuffix(o.Output, "/") {
+			if storage.IsWeb(o.Input) && (strings.HasSuffix(o.Input, "/") || strings.Contains(o.Input, "*")) {
+				return usage("INPUT %s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", o.Input)
+			}
 			file := filepath.Join(o.Output, filepath.Base(o.Input))
 			if _, err := raster.FormatOf(file); err != nil || file == filepath.Clean(o.Input) {
 				file = filepath.Join(o.Output, "picture.png")

@@ -22,7 +22,11 @@ func loginFlag() cli.Flag {
 }
 
 // storesOf returns the stores of a command that has loginFlag.
-func storesOf(c *cli.Context) *cloud.Access { return cloud.New(c.String("login"), os.Getenv) }
+func storesOf(c *cli.Context) *cloud.Access {
+	stores := cloud.New(c.String("login"), os.Getenv)
+	stores.Remote.UseScratch(c.String("scratch-dir"))
+	return stores
+}
 
 // admit gives the job its stores, and takes the secrets out of INPUT and OUTPUT.
 func (o *runOptions) admit(stores *cloud.Access) (mistake error) {

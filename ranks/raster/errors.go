@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 )
@@ -24,7 +25,7 @@ func (e *InputError) Error() string {
 	case errors.As(e.Err, &path):
 		return fmt.Sprintf("%scannot %s the file: %v", messagePrefix(e.Name), path.Op, path.Err)
 	}
-	return fmt.Sprintf("%s%v", messagePrefix(e.Name), e.Err)
+	return messagePrefix(e.Name) + strings.TrimPrefix(fmt.Sprint(e.Err), messagePrefix(e.Name)) // stores name the object, too
 }
 
 // messagePrefix returns the start of a message about a picture: its name, unless that is empty.

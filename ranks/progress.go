@@ -96,10 +96,10 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 		prior.done = r.pyramid.finishedRows(prior.todo)
 	}
 	if r.direct() {
-		if r.job.Output.inStore() {
-			err = r.findUploaded(ctx, done)
-		} else {
+		if !r.job.Output.inStore() {
 			err = r.verifyInPlace(restored, done)
+		} else if r.round == nil { // within an epoch, the members know what they have written
+			err = r.findUploaded(ctx, done)
 		}
 		if err != nil {
 			return prior, err

@@ -76,7 +76,7 @@ var mayImport = map[string][]string{
 	"halorun/bench/prices":                 {},
 	"halorun/bench/scaling":                {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/job", "halorun/launcher/jobs", "halorun/bench", "halorun/bench/plots", "halorun/bench/prices", "halorun/comm", "halorun/ranks", "halorun/ranks/raster", "halorun/launcher/roster"},
 	"halorun/ranks":                        {"halorun/ranks/storage/mirror", "halorun/ranks/upload", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/kernels/features", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/bands", "halorun/ranks/raster/cascade", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/web"},
-	"halorun/ranks/folder":                 {"halorun/ranks/storage/web", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
+	"halorun/ranks/folder":                 {"halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
 	"halorun/kernels/features":             {"halorun/kernels/simd"},
 	"halorun/ranks/find":                   {"halorun/kernels/features"},
 	"halorun/ranks/find/index":             {"halorun/kernels/features", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/anywhere"},
@@ -168,7 +168,7 @@ var forTests = map[string][]string{
 	"halorun/launcher/cloud/s3": {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 	"halorun/launcher/serve":    {"halorun/comm", "halorun/ranks/find/index/indextest"},
 
-	"halorun/ranks/folder": {"halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
+	"halorun/ranks/folder": {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
 
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
 

@@ -51,7 +51,7 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	if d.Keeper == nil {
 		out, err = d.store.prepare(e, o)
 	} else if _, err = d.store.makeFolder(storage.Dir(path)); err == nil {
-		out = d.store.pendingOf(e, nil)
+		out, o.Draft = d.store.pendingOf(e, nil), d.job.ID
 		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, o)
 	}
 	if err != nil {

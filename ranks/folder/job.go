@@ -21,10 +21,11 @@ import (
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
 type Job struct {
-	Output   string `json:"output"`    // absolute path or address of the output folder
-	Temp     string `json:"temp"`      // folder for incomplete outputs, within Output; "" at an address
-	TileRows int    `json:"tile_rows"` // for large pictures
-	Threads  int    `json:"threads"`   // lanes per rank
+	ID       string `json:"id,omitempty"` // the same in all attempts
+	Output   string `json:"output"`       // absolute path or address of the output folder
+	Temp     string `json:"temp"`         // folder for incomplete outputs, within Output; "" at an address
+	TileRows int    `json:"tile_rows"`    // for large pictures
+	Threads  int    `json:"threads"`      // lanes per rank
 	Shrink   int    `json:"shrink"`
 	Fsync    bool   `json:"fsync"`
 

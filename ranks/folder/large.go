@@ -212,6 +212,8 @@ func (m *meter) shared() *ranks.Result {
 func (j *Job) verdict(e *Entry, err error) verdict {
 	if errors.Is(err, ranks.ErrInputChanged) {
 		err = errChanged // a later attempt begins again
+	} else if errors.As(err, new(*ranks.OutputError)) && !errors.As(err, new(*storeError)) {
+		err = ofStore(j.Output, err, true)
 	}
 	return verdict{Failed: failed(e, err), Fatal: j.fatal(err) != nil}
 }

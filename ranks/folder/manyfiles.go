@@ -83,7 +83,7 @@ func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record) error {
 	r.N, r.Page, r.Out, r.Durable = e.N, e.Page, e.Out, d.job.Fsync
 	var err error
 	if d.job.inStore() {
-		err = d.job.describeOutput(ctx, nil, &r)
+		err = d.job.describeOutput(ctx, &r)
 	} else {
 		err = d.job.measure(ctx, filepath.Join(d.job.Output, e.Out), false, &r)
 	}

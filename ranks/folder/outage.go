@@ -23,7 +23,7 @@ func outageWeight(address string, err error, writes bool) int {
 		return fullOutage
 	case unanswered:
 		return fullOutage / 4 // each has taken all retries
-	case refused:
+	case refused, writes && err != nil && !errors.As(err, new(*storage.KeptError)):
 		return 1
 	}
 	return 0

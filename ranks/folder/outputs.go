@@ -102,14 +102,9 @@ func measureObjects(address string, f *storage.Folder, all []storage.Info) (size
 	return size, fmt.Sprintf("%x", h.Sum(nil))
 }
 
-// describeOutput sets the size and the tag in the record of an output at an address. t is its committed Target,
-// or nil.
-func (j *Job) describeOutput(ctx context.Context, t storage.Target, r *Record) error {
+// describeOutput sets the size and the tag in the record of an output at an address. It asks the store.
+func (j *Job) describeOutput(ctx context.Context, r *Record) error {
 	name, f := storage.Join(j.Output, r.Out), raster.FolderOf(r.Folder)
-	if t, ok := t.(interface{ Committed() storage.Info }); ok && t.Committed().Tag != "" {
-		r.Bytes, r.OutputTag = t.Committed().Size, t.Committed().Tag
-		return nil
-	}
 	var all []storage.Info
 	if f == nil || f.Files != "" {
 		info, err := j.Store.Describe(ctx, name)

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/remote"
 )
 
 // store holds the outputs of a process until they are complete. They are in the output folder or, if
@@ -65,6 +66,7 @@ type pending struct {
 	file           storage.Writer
 	remote         bool // the file is in memory
 	store          *store
+	size           int64  // set before the commit of one object at an address
 	format         string // set if it consists of many files
 }
 
@@ -97,7 +99,9 @@ func (s *store) prepare(e *Entry, o storage.Options) (*pending, error) {
 		return nil, err
 	}
 	o.Folder = s.job.FolderOf(e)
-	if renamable && o.Folder != nil {
+	if s.job.inStore() {
+		o.Draft = s.job.ID // lets it take over the folder of a lost rank
+	} else if renamable && o.Folder != nil {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf(".%s.halorun-%08x", s.name, e.N)) // only such folders are ever removed
 	} else if renamable {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf("%s-%d", s.name, e.N))
@@ -162,8 +166,11 @@ func (p *pending) commit(r *Record) error {
 	if err := p.Commit(p.store.ctx, r.Durable); err != nil {
 		return err
 	}
-	if p.forget(); job.inStore() {
-		return job.describeOutput(p.store.ctx, p.Target, r)
+	p.forget()
+	if r.OutputTag = remote.TagOf(p.Target); r.OutputTag != "" {
+		r.Bytes = p.size
+	} else if job.inStore() {
+		return job.describeOutput(p.store.ctx, r)
 	}
 	return nil
 }

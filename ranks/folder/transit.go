@@ -127,6 +127,7 @@ func (w *work) readFailure(err error) error {
 func (l *lane) upload(ctx context.Context, w *work) error {
 	half := l.job.Transit / 2
 	st, _ := w.out.file.Stat(ctx) // the commit reports an error
+	w.out.size = st.Size
 	room := min(max(st.Size, half/int64(mostRequests*len(l.lanes))), half)
 	if err := l.outbound.Acquire(ctx, room); err != nil {
 		w.drop()

@@ -98,7 +98,7 @@ func TestStoreIsFolder(t *testing.T) {
 			a.Set(out+"/failed.tsv", []byte("of an earlier job"))
 			_, err := a.run(a.Address("in"), out+"/", func(o *job.Options) {
 				o.Format, o.Launch = format, launcher.Config{Size: 2, MaxRestarts: 3}
-				o.Inject = []member.Injection{{What: "kill", At: "write", Rank: 1, Stage: -1}}
+				o.Inject = []member.Injection{{What: "kill", At: "write", Rank: 1, Epoch: 1, Stage: member.AnyStage}}
 			})
 			if got, want := a.files(out), a.files(local); err != nil || !maps.Equal(got, want) || a.Uploads() > 0 {
 				t.Errorf("%v: %d files instead of %d, or other ones; %d uploads; %s", err, len(got), len(want), a.Uploads(), got["failed.tsv"])

@@ -168,6 +168,7 @@ var forTests = map[string][]string{
 	"halorun/launcher/cloud/s3": {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 	"halorun/launcher/serve":    {"halorun/comm", "halorun/ranks/find/index/indextest"},
 
+	"halorun/launcher/job": {"halorun/ranks/storage/remote/remotetest"},
 	"halorun/ranks/folder": {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
 
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/remote"
 	"halorun/ranks/storage/web"
 )
 
@@ -23,7 +24,7 @@ func outageWeight(address string, err error, writes bool) int {
 		return fullOutage
 	case unanswered:
 		return fullOutage / 4 // each has taken all retries
-	case refused, writes && err != nil && !errors.As(err, new(*storage.KeptError)):
+	case refused, errors.As(err, new(remote.SignError)), writes && err != nil && !errors.As(err, new(*storage.KeptError)):
 		return 1
 	}
 	return 0

@@ -27,6 +27,11 @@ func (s *Store) earlySigner(n Need) web.Signer {
 	return (&grants{store: s, need: n, since: time.Now(), ordered: s.order(n, true)}).sign
 }
 
+// SignError means that a request was not sent, because it could not be signed. Often the credentials have expired.
+type SignError struct{ error }
+
+func (e SignError) Unwrap() error { return e.error }
+
 // grants gives one Need its current Grant.
 type grants struct {
 	store *Store
@@ -50,7 +55,7 @@ func (g *grants) sign(ctx context.Context, refused bool) (string, http.Header, e
 		}
 		a, err := g.ordered(ctx)
 		if g.grant, g.ordered = a.Grant, nil; err != nil {
-			return "", nil, err
+			return "", nil, SignError{err}
 		}
 	}
 	return g.grant.URL, g.grant.Header, nil

@@ -4,7 +4,9 @@ package azure
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -15,9 +17,12 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 	"halorun/launcher/cloud/cloudtest"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/remote/remotetest"
+	"halorun/ranks/storage/storagetest"
 	"halorun/ranks/storage/web/webtest"
 )
 
@@ -79,7 +84,23 @@ func send(t *testing.T, method string, g remote.Grant, content string) int {
 func (j *job) complete() error { return j.Complete(j.t.Context(), j.Upload, j.parts) }
 func (j *job) abort()          { must(j.t, j.Abort(j.t.Context(), j.Upload)) }
 
+func TestServiceLaws(t *testing.T) {
+	t.Parallel()
+	for _, rate := range []float64{0, 0.2} {
+		t.Run(fmt.Sprint("faults ", rate), func(t *testing.T) {
+			t.Parallel()
+			folder := cloudtest.Azure(t).Behind(&webtest.Server{Seed: testsample.Seed(t), Rate: rate})
+			client := webtest.Client()
+			s := connect(t, folder, client)
+			launcher := remote.New(client, func(context.Context, string) (remote.Service, error) { return s, nil })
+			launcher.Grace = 0
+			storagetest.LawsWith(t, launcher, remotetest.Rank(launcher), folder.Address)
+		})
+	}
+}
+
 func TestServiceUploadsNeverMix(t *testing.T) {
+	t.Parallel()
 	store := cloudtest.Azure(t)
 	first, second := upload(t, store, "aa", "bb"), upload(t, store, "xx", "yy")
 	late := first.put(1, "ccc")
@@ -100,6 +121,7 @@ func TestServiceUploadsNeverMix(t *testing.T) {
 }
 
 func TestServiceAbort(t *testing.T) {
+	t.Parallel()
 	for _, beside := range []string{"nothing", "a blob", "a job"} {
 		store := cloudtest.Azure(t)
 		var other *job
@@ -148,6 +170,7 @@ func (p *pausing) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Wherever one of Complete and Abort pauses for the other, the blob is the old one or the whole new one.
 func TestServiceCommitBesideAbort(t *testing.T) {
+	t.Parallel()
 	for _, old := range []string{"", "old"} {
 		for _, commitPauses := range []bool{false, true} {
 			for n, paused := 0, true; paused; n++ {
@@ -184,6 +207,7 @@ func TestServiceCommitBesideAbort(t *testing.T) {
 }
 
 func TestServiceGrantsAreNarrow(t *testing.T) {
+	t.Parallel()
 	store := cloudtest.Azure(t)
 	s := connect(t, store, webtest.Client())
 	store.Put("other", nil)
@@ -209,6 +233,7 @@ func TestServiceGrantsAreNarrow(t *testing.T) {
 }
 
 func TestServiceLeftoversOfOtherPrograms(t *testing.T) {
+	t.Parallel()
 	store := cloudtest.Azure(t)
 	s := connect(t, store, webtest.Client())
 	p, err := s.find(store.Address("a"))

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -160,7 +161,10 @@ func (s *service) find(address string) (place, error) {
 		return p, fmt.Errorf("%s is a container; add the name of a blob: %w", address, fs.ErrNotExist)
 	}
 	if flaw := flawOf(p.key, s.login.emulator && p.name == s.login.account); flaw != "" {
-		return p, fmt.Errorf("%q: Azure %s; use another name", address, flaw)
+		if !utf8.ValidString(address) || strings.ContainsFunc(address, unicode.IsControl) {
+			address = strconv.Quote(address)
+		}
+		return p, fmt.Errorf("%s: Azure %s; use another name", address, flaw)
 	}
 	return p, nil
 }

@@ -114,6 +114,9 @@ func (f *manyRun) findInPrefix(ctx context.Context, found folder.Find) (err erro
 	case errors.Is(err, path.ErrBadPattern):
 		return &OptionError{Err: err}
 	}
+	if strings.HasPrefix(err.Error(), storage.Origin(f.Input)) { // it names the prefix
+		return &raster.InputError{Err: err}
+	}
 	return &raster.InputError{Name: f.Input, Err: err}
 }
 

@@ -79,19 +79,28 @@ func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, e
 // addresses for Entry. An error of a store that would fail all its pictures ends it.
 func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) error {
 	o := newSequence(ctx)
+	var describing sync.RWMutex
 	return o.wait(each(func(path, name string) error {
 		if !c.Store.IsRemote(path) || !c.Only && c.Pages == nil && c.isPlain(path) {
 			return o.then(func() error { return found(path, name) })
 		}
 		var d described
+		describing.RLock()
 		return o.after(func(ctx context.Context) {
+			defer describing.RUnlock()
 			if d.Entry, d.err = c.Entry(ctx, path); d.err == nil && c.Pages != nil {
 				d.PageCount = c.Pages(ctx, &d.Entry)
 			}
 		}, func() error {
-			// One object may be locked, but if the first one is, the credentials are probably wrong.
-			_, works := c.answered.Load(storage.Origin(path))
-			if w := outageWeight(path, d.err, false); w >= fullOutage || w > 0 && !works {
+			w := outageWeight(path, d.err, false)
+			if w > 0 && !c.hasAnswered(path) { // one object may be locked, but not all that are under way
+				describing.Lock()
+				if !c.hasAnswered(path) {
+					w = fullOutage
+				}
+				describing.Unlock()
+			}
+			if w >= fullOutage || w == 0 && refusesAll(ctx, c.Store, path, d.err) {
 				return d.err
 			}
 			c.ready.Store(path, d)
@@ -99,6 +108,11 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 			return found(path, name)
 		})
 	}))
+}
+
+func (c *Catalog) hasAnswered(address string) bool {
+	_, ok := c.answered.Load(storage.Origin(address))
+	return ok
 }
 
 // Saw reports whether a listing had an object whose name is not that of a picture.

@@ -290,6 +290,9 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		l.meter.pictures.Add(1)
 	} else {
 		r = failed(w.Entry, w.err)
+		if r.Kind == IOError && r.Outage == 0 && refusesAll(ctx, w.Store, w.In, w.err) {
+			r.Outage = fullOutage
+		}
 		r.Sample, r.Size, r.Seconds = w.sample, w.size, time.Since(w.began).Seconds()
 	}
 	l.at("gather")

@@ -1,10 +1,12 @@
 package folder
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 	"halorun/ranks/storage/remote"
 	"halorun/ranks/storage/web"
 )
@@ -28,6 +30,16 @@ func outageWeight(address string, err error, writes bool) int {
 		return 1
 	}
 	return 0
+}
+
+// refusesAll reports whether an error without a weight is not about the object at an address, but about its
+// bucket or the credentials. The store then does not even say that an object beside it is missing.
+func refusesAll(ctx context.Context, s anywhere.Store, address string, err error) bool {
+	if err == nil || !s.IsRemote(address) || storage.IsWeb(address) || errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	_, err = s.Describe(ctx, storage.Origin(address)+"/"+tempPrefix+"missing")
+	return err != nil && ctx.Err() == nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission)
 }
 
 // storeError is an error of a store. Package web has already made all retries.

@@ -166,7 +166,7 @@ var forTests = map[string][]string{
 	"halorun/launcher/observe/history": {"halorun/launcher/roster"},
 
 	"halorun/launcher/cloud/azure": {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
-	"halorun/launcher/cloud/s3":    {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
+	"halorun/launcher/cloud/s3":    {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 	"halorun/launcher/serve":       {"halorun/comm", "halorun/ranks/find/index/indextest"},
 
 	"halorun/launcher/job": {"halorun/ranks/storage/remote/remotetest"},

@@ -23,10 +23,11 @@ import (
 type indexLab struct {
 	*testing.T
 	dir string
+	env []string
 }
 
 func newIndexLab(t *testing.T, pictures int) indexLab {
-	l := indexLab{t, t.TempDir()}
+	l := indexLab{T: t, dir: t.TempDir()}
 	for n := range pictures {
 		l.draw(fmt.Sprintf("photos/%d.ppm", n), n)
 	}
@@ -58,12 +59,20 @@ func (l indexLab) read(name string) []byte {
 // run runs a command that must end with the given status, and returns its messages.
 func (l indexLab) run(status int, line string) string {
 	l.Helper()
-	c := halorun(l.T, strings.Fields(line)...)
+	_, messages := l.output(status, line)
+	return messages
+}
+
+// output is run, but also returns stdout.
+func (l indexLab) output(status int, line string) (stdout, messages string) {
+	l.Helper()
+	c, out := halorun(l.T, strings.Fields(line)...), new(strings.Builder)
 	c.Dir, c.Env = l.dir, append(os.Environ(), "XDG_STATE_HOME="+l.path("state"), "HALORUN_REPORT="+l.path("report"))
+	c.Env, c.Stdout = append(c.Env, l.env...), out
 	if err := c.Run(); c.ProcessState.ExitCode() != status {
 		l.Fatalf("%s: %v, want status %d", line, err, status)
 	}
-	return fmt.Sprint(c.Stderr)
+	return out.String(), fmt.Sprint(c.Stderr)
 }
 
 // expect checks the latest report and the names in the index, which it returns.

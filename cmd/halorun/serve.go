@@ -67,6 +67,9 @@ func serveCommand() *cli.Command {
 				return err
 			}
 			if name := c.String("index"); name != "" {
+				if err := onlyLocal("--index", name); err != nil {
+					return err
+				}
 				if s.config.Index, err = serve.OpenIndex(name, s.log); err != nil {
 					return startError{fmt.Errorf("--index: %v", err)}
 				}

@@ -232,9 +232,12 @@ func (s *Store) list(prefix string, query url.Values) (names []string) {
 func (s *Store) Unfinished() (names []string) {
 	s.t.Helper()
 	if s.Scheme == "az" {
-		return slices.DeleteFunc(s.list("", url.Values{"include": {"uncommittedblobs"}}), func(name string) bool {
-			return len(s.page(s.prefix+name, url.Values{"comp": {"blocklist"}, "blocklisttype": {"uncommitted"}}).Blocks) == 0
-		})
+		for _, name := range s.list("", url.Values{"include": {"uncommittedblobs"}}) {
+			if s.page(s.prefix+name, url.Values{"comp": {"blocklist"}, "blocklisttype": {"uncommitted"}}).Blocks != nil {
+				names = append(names, name)
+			}
+		}
+		return names
 	}
 	// MinIO lists the uploads of one key or of the whole bucket.
 	for _, u := range s.page("", url.Values{"uploads": {""}}).Upload {

@@ -4,7 +4,9 @@ package s3
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"slices"
@@ -12,9 +14,12 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 	"halorun/launcher/cloud/cloudtest"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/remote/remotetest"
+	"halorun/ranks/storage/storagetest"
 	"halorun/ranks/storage/web/webtest"
 )
 
@@ -24,6 +29,21 @@ func connect(t *testing.T, folder *cloudtest.Store, changes string) remote.Servi
 		t.Fatal(err)
 	}
 	return s
+}
+
+func TestServiceLaws(t *testing.T) {
+	for _, rate := range []float64{0, 0.2} {
+		t.Run(fmt.Sprint("faults ", rate), func(t *testing.T) {
+			t.Parallel()
+			folder := cloudtest.S3(t).Behind(&webtest.Server{Seed: testsample.Seed(t), Rate: rate})
+			s := connect(t, folder, "")
+			launcher := remote.New(webtest.Client(), func(context.Context, string) (remote.Service, error) { return s, nil })
+			storagetest.LawsWith(t, launcher, remotetest.Rank(launcher), folder.Address)
+			if left := folder.Unfinished(); left != nil {
+				t.Errorf("uploads are left: %q", left)
+			}
+		})
+	}
 }
 
 // use sends a signed request, as a rank does.

@@ -1,0 +1,142 @@
+//go:build services
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"halorun/internal/testsample"
+	"halorun/launcher/cloud/cloudtest"
+	"halorun/launcher/job"
+	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/storagetest"
+	"halorun/ranks/storage/web/webtest"
+)
+
+// storeLab is an indexLab whose commands reach a store through a proxy, and have a scratch folder of their own.
+func storeLab(t *testing.T, s *cloudtest.Store, pictures int, proxy *webtest.Server) indexLab {
+	l := newIndexLab(t, pictures)
+	l.check(os.Mkdir(l.path("scratch"), 0o777))
+	l.env = append(s.Behind(proxy).Env(), "TMPDIR="+l.path("scratch"))
+	t.Cleanup(func() {
+		if left, _ := os.ReadDir(l.path("scratch")); len(left) > 0 || s.Unfinished() != nil {
+			t.Errorf("left behind: %v, uploads %q", left, s.Unfinished())
+		}
+	})
+	return l
+}
+
+func (l indexLab) counted(want job.PicturesReport) {
+	l.Helper()
+	var report struct{ Pictures job.PicturesReport }
+	if l.check(json.Unmarshal(l.read("report"), &report)); report.Pictures != want {
+		l.Errorf("%+v, want %+v", report.Pictures, want)
+	}
+}
+
+func TestServiceIndex(t *testing.T) {
+	t.Parallel()
+	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
+		proxy := &webtest.Server{Seed: testsample.Seed(t), Rate: 0.1}
+		l := storeLab(t, s, 3, proxy)
+		l.write("photos/ü+%/copy.ppm", l.read("photos/1.ppm"))
+		photos, x := s.PutFolder("photos", l.path("photos")), s.Address("x")
+		l.run(0, "index -n 1 photos x")
+		l.run(-1, "index -n 2 --inject kill:at=rename "+photos+" "+x)
+		l.run(0, "index -n 1 --resume "+photos+" "+x)
+		l.counted(job.PicturesReport{Resumed: 4})
+
+		l.write("labels", []byte("0.ppm\ta\n1.ppm\tb\n"))
+		s.Put("labels", []byte("photos/0.ppm\ta\n"+photos+"/1.ppm\tb\n"))
+		for _, line := range []string{"find --min-score 0 @x @photos/1.ppm", "find --duplicates @x", "label @x @labels"} {
+			want, _ := l.output(0, strings.ReplaceAll(line, "@", ""))
+			got, messages := l.output(0, strings.ReplaceAll(line, "@", s.Address("")))
+			if want == "" || messages != "" || got != strings.ReplaceAll(want, "photos", photos) {
+				t.Errorf("%s: %q, want %q; %s", line, got, want, messages)
+			}
+		}
+		if page, messages := l.output(0, "find --html --duplicates "+x); messages != "" || strings.Count(page, "data:image") < 2 {
+			t.Errorf("no thumbnails; %s", messages)
+		}
+
+		l.draw("new.ppm", 7)
+		s.Put("photos/2.ppm", l.read("new.ppm"))
+		s.Remove("photos/0.ppm")
+		before := len(proxy.Log())
+		l.run(0, "index -n 1 --update "+photos+"/ "+x)
+		l.counted(job.PicturesReport{Done: 1, Resumed: 2})
+		if slices.ContainsFunc(proxy.Log()[before:], func(r webtest.Request) bool { return strings.HasSuffix(r.Path, "/1.ppm") }) {
+			t.Error("an unchanged picture was read")
+		}
+		l.run(exitUsage, "index -n 1 "+photos+" "+photos+"/1.ppm")
+
+		// An index that is downloaded with its pictures finds them. One of several places needs no folder.
+		l.write("x", s.Get("x"))
+		l.write("list", []byte("new.ppm\n"+photos+"/2.ppm\n"))
+		l.run(0, "index -n 1 @list y")
+		l.run(0, "index -n 1 --update @list y")
+		l.counted(job.PicturesReport{Resumed: 2})
+		for name, want := range map[string]string{"x": "photos/1.ppm\nphotos/ü+%/copy.ppm\n", "y": "new.ppm\n" + photos + "/2.ppm\n"} {
+			if got, _ := l.output(0, "find --duplicates "+name); got != want {
+				t.Errorf("%s: %q", name, got)
+			}
+		}
+	})
+}
+
+func TestServiceIndexUpdatesDoNotLoseEachOther(t *testing.T) {
+	t.Parallel()
+	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
+		const other = "halorun index 1\nof another job"
+		write := sync.OnceFunc(func() { s.Put("x", []byte(other)) })
+		l := storeLab(t, s, 1, &webtest.Server{Choose: func(_ int, r *http.Request) webtest.Fault {
+			if r.Method == http.MethodPut && r.Header.Get("If-Match") != "" && strings.HasSuffix(r.URL.Path, "/x") {
+				write()
+			}
+			return webtest.None
+		}})
+		l.run(0, "index -n 1 --update photos "+s.Address("x"))
+		l.draw("photos/1.ppm", 1)
+		if l.run(exitUsage, "index -n 1 --checkpoint off --update photos "+s.Address("x")); string(s.Get("x")) != other {
+			t.Error("the other job's index is lost")
+		}
+	})
+}
+
+// Stacks have the same bytes as on the disk, on a bad day and after a kill.
+func TestServiceStacks(t *testing.T) {
+	t.Parallel()
+	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
+		l := storeLab(t, s, 1, &webtest.Server{Seed: testsample.Seed(t), Rate: 0.1})
+		l.write("photos/in.tif", stackOf(`<OME><Image><Pixels SizeZ="2"/></Image></OME>`))
+		s.PutFolder("photos", l.path("photos"))
+		l.check(os.Mkdir(l.path("out"), 0o777))
+		for _, line := range []string{
+			"--page all @photos/in.tif @out/a.tif resize:width=3000,height=2000", "@photos/in.tif @out/a.zarr invert",
+			"--format ome-tiff @out/a.zarr @out/b.tif invert", "--format ome-zarr @photos @out/all invert",
+		} {
+			l.run(0, "run -n 1 "+strings.ReplaceAll(line, "@", ""))
+			line = strings.ReplaceAll(line, "@", s.Address(""))
+			l.run(-1, "run -n 2 --inject kill:at=rename "+line)
+			l.run(0, "run -n 1 --resume "+line)
+		}
+		want := storagetest.Tree(t, local.Store{}, l.path("out"))
+		for _, name := range s.List("out/") {
+			content, ok := want[strings.TrimPrefix(name, "out/")]
+			if delete(want, strings.TrimPrefix(name, "out/")); !ok || !bytes.Equal(s.Get(name), []byte(content)) {
+				t.Errorf("%s differs, or should not exist", name)
+			}
+		}
+		if len(want) > 0 || s.Header("out/a.tif").Get("Content-Type") != "image/tiff" {
+			t.Error(slices.Collect(maps.Keys(want)), s.Header("out/a.tif"))
+		}
+	})
+}

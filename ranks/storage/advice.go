@@ -189,7 +189,7 @@ func (v *Advice) Stream() {
 	for _, p := range v.parts {
 		all := joined(p.ranges, p.size)[0]
 		p.mu.Lock()
-		p.stream = all
+		p.stream, p.starts = all, nil
 		p.mu.Unlock()
 	}
 	v.End()

@@ -69,7 +69,7 @@ func ReadAhead(ctx context.Context, o Object, size, room int64) *Ahead {
 // Distant returns an Ahead for an object in a store at an address. known has bytes of the same version.
 func Distant(o Object, size int64, known ...Piece) *Ahead {
 	a := &Ahead{Object: o, life: context.Background(), size: size, capacity: KeptBytes, room: KeptBytes, distant: true}
-	a.credit = size / creditShare
+	a.credit = size / creditShare / int64(max(1, len(known)*len(known))) // each page of a stack opens it again
 	arrived := make(chan struct{})
 	close(arrived)
 	for _, p := range known {

@@ -1,10 +1,13 @@
 package storage
 
+import "slices"
+
 // guesses is what an Ahead knows about the reads that no Advice has announced. Several processes may read the
 // same object, so a guess costs only a small share of what they need. Only a stream has one reader.
 type guesses struct {
-	stream Range // is read in sequence
-	credit int64 // bytes that may still be read around headers
+	stream Range   // is read in sequence
+	starts []int64 // where readers have entered it, as for each plane
+	credit int64   // bytes that may still be read around headers
 	// Small reads at equal distances are the directories of a stack.
 	last, stride, strides int64
 }
@@ -17,11 +20,13 @@ const (
 	smallAhead = 64 << 10
 	mostGap    = 1 << 10 // between two reads in sequence
 
-	creditShare  = 128       // of the size of the object
+	creditShare  = 128 // of the size of the object
+	leastHeader  = 512
 	headerBytes  = 8 << 10   // of a read that is probably part of a header
 	firstHeaders = 192 << 10 // holds the EXIF, profile and preview of a photo
 
 	streamRequests = 4 // that are ahead of a stream
+	mostStarts     = 1024
 )
 
 // afterSequence returns the size of a request after so many bytes in sequence. Small requests cost their server
@@ -36,6 +41,9 @@ func (a *Ahead) miss(at, n int64) *chunk {
 	}
 	switch {
 	case a.stream.has(at):
+		if at > before.To+mostGap && len(a.starts) < mostStarts {
+			a.starts = append(a.starts, at)
+		}
 		return a.follow(at, max(n, a.streamRequest(at)), 1)
 	case at > before.To+mostGap:
 		before.sequence = 0
@@ -48,7 +56,7 @@ func (a *Ahead) miss(at, n int64) *chunk {
 	}
 	// The values of a directory lie before or after it.
 	around := min(smallAhead, a.credit/4)
-	from, n := max(before.To, at-around/4), max(n, mostGap, afterSequence(before.sequence))
+	from, n := max(before.To, at-around/4), max(n, leastHeader, afterSequence(before.sequence))
 	a.credit -= around
 	c := a.follow(from, at-from+max(n, around), before.sequence)
 	c.holds++ // so that it is not evicted
@@ -92,7 +100,7 @@ func (a *Ahead) continueAfter(c *chunk) {
 		next := a.find(at)
 		if next == nil {
 			n := a.streamRequest(at)
-			if _, unread := a.streams(); unread+n > a.capacity/2 {
+			if _, unread := a.streams(); unread+n > a.capacity/2 || slices.Contains(a.starts, at) {
 				return
 			}
 			next = a.follow(at, n, 1)
@@ -107,6 +115,11 @@ func (a *Ahead) streamRequest(at int64) int64 {
 	room, rest := a.capacity, a.stream.To-at
 	if a.stream.Len() <= room/2 {
 		return rest
+	}
+	for _, start := range a.starts {
+		if start > at { // another reader has read on from there
+			rest = min(rest, start-at)
+		}
 	}
 	return min(rest, max(leastAhead, room/2/streamRequests/max(1, readers)))
 }

@@ -19,7 +19,7 @@ func (w *window) bytes(at int64, n int) ([]byte, error) {
 	if at < w.at || at-w.at > int64(len(w.held)-n) {
 		b := w.buf[:]
 		if at-w.at > 2*int64(len(b)) { // pixels lie between the directories
-			b = b[:max(n, len(b)/4)]
+			b = b[:max(n, len(b)/8)]
 		}
 		got, err := w.src.ReadAt(b, at)
 		if w.at, w.held = at, w.buf[:got]; got < n {

@@ -73,6 +73,9 @@ func (d *drafts) Sum(input storage.File, size int64, set *links.Set) (string, er
 	if set != nil && d.Checkpoint.Full {
 		return d.linksSum(input.Context, set)
 	}
+	if info, err := input.Stat(); err != nil || info.Tag != "" { // the store has summed it
+		return "", err
+	}
 	return d.fullSum(input, size)
 }
 

@@ -48,6 +48,14 @@
 // Dispatcher (remote.go, store.go). In both cases the output is written under a temporary name in
 // Job.Temp, a folder within the output folder, and then renamed.
 //
+// # Addresses
+//
+// A Catalog lists a prefix (prefix.go) or describes the addresses of a list (catalog.go), while ranks already
+// work. An Entry then has the ETag of its object. Every member fetches and puts objects itself, with several
+// requests under way for each lane (transit.go). One listing of the output folder shows which recorded outputs
+// are still there (outputs.go). Package web retries requests, so lanes do not. Errors that would fail every
+// picture end the job (outage.go).
+//
 // # Laws
 //
 // The output of a picture is the same, byte for byte, as that of a job for this picture alone. It

@@ -53,7 +53,8 @@ type Lease struct {
 	// Contested says that the former holder was only silent, so it may wake up.
 	Contested bool
 	onLost    func()
-	stop      context.CancelFunc
+	stop      context.CancelFunc // ends the renewals
+	stopped   <-chan struct{}
 
 	writing sync.Mutex
 	state   State // as written last; guarded by writing
@@ -99,6 +100,7 @@ func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lea
 	}
 	l.onLost = o.Lost
 	ctx, l.stop = context.WithCancel(context.Background())
+	l.stopped = ctx.Done()
 	go l.renew(ctx, Period)
 	return l, nil
 }
@@ -157,7 +159,8 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 		}
 	}
 	if err == ErrLost {
-		if l.stop(); l.onLost != nil {
+		defer l.stop() // after Check can see the error
+		if l.onLost != nil {
 			l.onLost()
 		}
 	}
@@ -266,6 +269,11 @@ func (l *Lease) Check(ctx context.Context) error {
 		}
 		select {
 		case <-changed:
+		case <-l.stopped:
+			if _, err := l.latest(); err == ErrLost {
+				return err
+			}
+			return nil
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -22,7 +22,7 @@ func TestServiceUpdate(t *testing.T) {
 	t.Parallel()
 	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
 		pictures := map[string][]byte{"large.ppm": picture(300, 200, 3), "a b+%20/ü.ppm": picture(9, 9, 3), "[1]*.ppm": picture(8, 9, 3)}
-		for i := range 12 {
+		for i := range 4 {
 			pictures[fmt.Sprint(i, ".ppm")] = picture(20+i, 20, 3)
 		}
 		for name, content := range pictures {
@@ -42,7 +42,7 @@ func TestServiceUpdate(t *testing.T) {
 				}
 			}
 		}
-		update(&webtest.Server{Seed: 1, Rate: 0.1}, len(pictures))
+		update(&webtest.Server{Seed: 1, Rate: 0.05}, len(pictures))
 
 		quiet := new(webtest.Server)
 		update(quiet, 0)

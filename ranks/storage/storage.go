@@ -95,7 +95,7 @@ type Writer interface {
 }
 
 // FolderWriter is the Writer of a draft that is a folder. Its other methods apply to the file MarkFile in it,
-// except Sync.
+// except Sync. At an address, Put works in the background: Sync and Close wait for it, and return its errors.
 type FolderWriter interface {
 	Writer
 	// Put writes a whole file. Its name may lead through folders. Writing the same content again is harmless.

@@ -49,6 +49,8 @@ type Server struct {
 	ReadOnly bool           // refuses all writing
 	URL      string
 
+	transport *http.Transport // of all its Stores; a real one would first read certificates
+
 	mu      sync.Mutex
 	handler http.Handler
 	objects map[string]*object
@@ -89,7 +91,8 @@ func New(t testing.TB, f Flavour) *Server {
 		locked(s, func() http.Handler { return s.handler }).ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	s.URL = server.URL
+	s.URL, s.transport = server.URL, &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}
+	t.Cleanup(s.transport.CloseIdleConnections)
 	return s
 }
 
@@ -109,7 +112,7 @@ func (s *Server) Wrap(wrap func(http.Handler) http.Handler) {
 // Launcher returns the Store of a new launcher, which repeats requests quickly. All addresses lead to s.
 func (s *Server) Launcher() *remote.Store {
 	store := remote.New(webtest.Client(), func(context.Context, string) (remote.Service, error) { return s.Service(), nil })
-	store.Grace = 0
+	store.Grace, store.Client().Transport = 0, s.transport
 	return store
 }
 
@@ -118,7 +121,8 @@ func Rank(launcher *remote.Store) *remote.Store {
 	store := remote.Connect(func(ctx context.Context, question []byte) ([]byte, error) {
 		return launcher.Answer(ctx, question), context.Cause(ctx)
 	}, "")
-	store.Grace, store.Client().Patience = launcher.Grace, launcher.Client().Patience
+	store.Grace = launcher.Grace
+	store.Client().Patience, store.Client().Transport = launcher.Client().Patience, launcher.Client().Transport
 	return store
 }
 

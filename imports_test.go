@@ -175,7 +175,7 @@ var forTests = map[string][]string{
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
 
 	"halorun/ranks/storage/web":    {"halorun/ranks/storage/web/webtest"},
-	"halorun/ranks/storage/remote": {"halorun/ranks/storage/web/webtest"},
+	"halorun/ranks/storage/remote": {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 

@@ -57,7 +57,7 @@ func (a *Ahead) miss(at, n int64) *chunk {
 	// The values of a directory lie before or after it.
 	around := min(smallAhead, a.credit/4)
 	from, n := max(before.To, at-around/4), max(n, leastHeader, afterSequence(before.sequence))
-	a.credit -= around
+	a.credit /= 2 // a long chain of directories gains nothing
 	c := a.follow(from, at-from+max(n, around), before.sequence)
 	c.holds++ // so that it is not evicted
 	a.followStride(at, n)

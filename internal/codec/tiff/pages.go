@@ -118,7 +118,7 @@ func (f *file) page(number int) (at uint64, err error) {
 				at = here
 			}
 		}
-		return pages < max(number, enough)
+		return pages < cmp.Or(number, enough)
 	})
 	pages, err = pageCount(pages, err)
 	switch {

@@ -330,8 +330,8 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		defer v.End()
 	}
 	err := r.readPart(x, y, dst)
-	if failed := storage.Failure(r.file.Object); failed != nil && r.file.Context.Err() == nil {
-		return &InputError{r.name, failed}
+	if failed := storage.Failure(r.file.Object); failed != nil {
+		return cmp.Or(context.Cause(r.file.Context), error(&InputError{r.name, failed}))
 	}
 	if err == nil {
 		r.count(dst)

@@ -20,7 +20,7 @@ const (
 	smallAhead = 64 << 10
 	mostGap    = 1 << 10 // between two reads in sequence
 
-	creditShare  = 128 // of the size of the object
+	creditShare  = 256 // of the size of the object
 	leastHeader  = 512
 	headerBytes  = 8 << 10   // of a read that is probably part of a header
 	firstHeaders = 192 << 10 // holds the EXIF, profile and preview of a photo

@@ -147,6 +147,7 @@ var mayImport = map[string][]string{
 
 // forTests lists what only the tests of a package may import.
 var forTests = map[string][]string{
+	"halorun/ranks/links":              {"halorun/ranks/raster/bands", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/web/webtest"},
 	"halorun/internal/codec/tiff":      {"halorun/kernels/simd/simdtest"},
 	"halorun/ranks/storage":            {"halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
 	"halorun/internal/codec/metadata":  {"halorun/ranks/raster"},

@@ -130,6 +130,7 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
 		b.Width, b.Height = p.Block()
 		if storage.IsAddress(o.name()) {
+			b.Width, b.Height = p.Joined()
 			b.advise = func(area image.Rectangle, v *storage.Advice) { adviseZarr(p, o, area, v) }
 		}
 		h.setBlocks(b)

@@ -68,3 +68,21 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestSourcesAtAddresses(t *testing.T) {
+	for text, want := range map[string][2]string{
+		"/vsiaz/c/a b.tif":                     {"az://c/a b.tif"},
+		"/vsis3_streaming/b/a?.tif":            {"s3://b/a?.tif"},
+		"/vsicurl/https://H/A.tif":             {"https://h/A.tif"},
+		"https://u:SECRET@h/a.tif?sig=SECRET":  {"https://h/a.tif", "https://u:SECRET@h/a.tif?sig=SECRET"},
+		"/vsicurl?url=https://h/a&pw=SECRET":   {},
+		"/vsizip//vsicurl/http://h/a?s=SECRET": {},
+		"ftp://u:SECRET@h/a.tif":               {},
+		"az://c/a.tif?sig=SECRET":              {},
+	} {
+		name, secret, err := sourceName(text)
+		if refused := want[0] == ""; refused != (err != nil) || refused && strings.Contains(err.Error(), "SECRET") || !refused && want != [2]string{name, secret} {
+			t.Errorf("%s: %q, %q, %v", text, name, secret, err)
+		}
+	}
+}

@@ -22,6 +22,23 @@ type part struct {
 	at, n int
 }
 
+// Joined returns the size of the areas that should be requested at once. zarr-python puts the chunks of a shard along
+// a Z curve, where those of a square lie together, but not those of a row.
+func (p *Plane) Joined() (width, height int) {
+	const side = 512
+	width, height = p.Block()
+	if s := p.files.shards; s != nil && !p.inParts {
+		grow := func(size, chunks int) int {
+			for ; chunks%2 == 0 && 2*size <= side; chunks /= 2 {
+				size *= 2
+			}
+			return size
+		}
+		width, height = grow(width, s.chunks[p.image.x]), grow(height, s.chunks[p.image.y])
+	}
+	return min(width, p.Width), min(height, p.Height)
+}
+
 // mostLocated limits the work for an area of tiny chunks.
 const mostLocated = 1 << 14
 

@@ -309,3 +309,21 @@ func FuzzAnswers(f *testing.F) {
 		}
 	})
 }
+
+// A slow machine only adds attempts here, each with twice the time.
+func TestStalledConnectionsAreGivenUp(t *testing.T) {
+	server := &webtest.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "4")
+			io.WriteString(w, "done")
+		}),
+		Choose: func(n int, _ *http.Request) webtest.Fault {
+			return []webtest.Fault{webtest.Stall, webtest.StalledBody, webtest.None}[min(n, 2)]
+		},
+	}
+	c := webtest.Client()
+	c.Patience.Stall, c.Patience.Attempts = 10*time.Millisecond, 50
+	if a, err := c.Do(t.Context(), request("GET", server.Start(t))); err != nil || string(a.Body) != "done" {
+		t.Error(a, err)
+	}
+}

@@ -8,12 +8,14 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"sync"
 	"time"
 )
 
 // network is the way to real servers.
 type network struct {
 	http.Transport
+	trust     sync.Once
 	badBundle string // a variable that names no certificates
 }
 
@@ -37,7 +39,11 @@ func newNetwork() *network {
 		WriteBufferSize:     64 << 10,
 	}}
 	n.Protocols.SetHTTP1(true) // HTTP/2 would put all requests on one connection, and so on one server
-	// Go itself reads SSL_CERT_FILE and SSL_CERT_DIR. These are the variables of aws, az and GDAL.
+	return n
+}
+
+// loadBundles reads the variables of aws, az and GDAL. Go itself reads SSL_CERT_FILE and SSL_CERT_DIR.
+func (n *network) loadBundles() {
 	for _, variable := range []string{"AWS_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"} {
 		path := os.Getenv(variable)
 		if path == "" {
@@ -53,12 +59,14 @@ func newNetwork() *network {
 			n.badBundle = variable
 		}
 	}
-	return n
 }
 
 func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
-	if n.badBundle != "" && r.URL.Scheme == "https" {
-		return nil, &failure{cause: "no certificate could be read from " + os.Getenv(n.badBundle), advice: "correct " + n.badBundle, final: true}
+	// Parsing a bundle takes 10 ms, which plain HTTP need not spend.
+	if proxy, _ := n.Proxy(r); r.URL.Scheme == "https" || proxy != nil && proxy.Scheme == "https" {
+		if n.trust.Do(n.loadBundles); n.badBundle != "" {
+			return nil, &failure{cause: "no certificate could be read from " + os.Getenv(n.badBundle), advice: "correct " + n.badBundle, final: true}
+		}
 	}
 	return n.Transport.RoundTrip(r)
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +37,16 @@ type TakenOver struct{ What string }
 
 func (e *TakenOver) Error() string {
 	return fmt.Sprintf("another process has taken over or removed %s; this one stops and commits nothing more", e.What)
+}
+
+// untilTakenOver drops all messages once the job's context has ended with a TakenOver, since they only follow from it.
+type untilTakenOver struct {
+	slog.Handler
+	job context.Context
+}
+
+func (h untilTakenOver) Enabled(ctx context.Context, level slog.Level) bool {
+	return h.Handler.Enabled(ctx, level) && !isA[*TakenOver](context.Cause(h.job))
 }
 
 // takeLease takes a lease whose loss ends the job. what names it for the user.

@@ -200,9 +200,7 @@ func (k *jobRecord) save() {
 // stopSaving ends all updates after an error. Only steps may call it.
 func (k *jobRecord) stopSaving(err error) {
 	k.phase.Store(stopped[k.phase.Load()])
-	if !errors.Is(err, mirror.ErrLost) { // that ends the job
-		k.warn(err)
-	}
+	k.warn(err)
 }
 
 // warn says once that some or all ranks write no more checkpoints.

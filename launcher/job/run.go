@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"log/slog"
 	"sync"
 	"syscall"
 
@@ -25,6 +26,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	r := &run{Options: &o, report: o.NewReport()}
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
+	o.Log = slog.New(untilTakenOver{o.Log.Handler(), ctx})
 	do := r.picture
 	if o.Many != nil {
 		do = r.pictures

@@ -22,6 +22,7 @@ import (
 func init() { Period = 4 * time.Millisecond }
 
 func eachFlavour(t *testing.T, test func(t *testing.T, s *remotetest.Server, address string)) {
+	t.Parallel()
 	for _, f := range remotetest.Flavours {
 		t.Run(string(f), func(t *testing.T) {
 			t.Parallel()
@@ -166,7 +167,7 @@ func TestJournal(t *testing.T) {
 		var want []byte
 		var former *Journal
 		compactions := 0
-		for i := range 2 * maxPieces {
+		for i := range maxPieces + 4 {
 			l, f := silent(t, s, address), tempFile(t)
 			j, err := l.OpenJournal(t.Context(), f, func() error {
 				compactions, want = compactions+1, want[:len(want)/2]

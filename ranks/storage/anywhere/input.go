@@ -9,6 +9,7 @@ import (
 	"iter"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
@@ -27,6 +28,9 @@ func (s Store) Root(ctx context.Context, name string) (string, error) {
 	if format != "" && format != "ome-zarr" || isZarrRoot(key) {
 		return name, nil
 	}
+	if last := lastZarr.Load(); last != nil && last.store == s && last.name == name {
+		return last.root, nil
+	}
 	var probes sync.WaitGroup
 	errs := make([]error, len(local.ZarrRoots))
 	for i, root := range local.ZarrRoots {
@@ -37,7 +41,9 @@ func (s Store) Root(ctx context.Context, name string) (string, error) {
 	for i, err := range errs {
 		switch {
 		case err == nil && (failure == nil || errors.Is(failure, fs.ErrPermission)): // some servers hide what is missing
-			return storage.Join(name, local.ZarrRoots[i]), nil
+			root := storage.Join(name, local.ZarrRoots[i])
+			lastZarr.Store(&foundZarr{s, name, root})
+			return root, nil
 		case failure == nil && !errors.Is(err, fs.ErrNotExist):
 			failure = err
 		}
@@ -47,6 +53,14 @@ func (s Store) Root(ctx context.Context, name string) (string, error) {
 		return name, nil
 	}
 	return name, failure
+}
+
+// lastZarr saves round trips, since several steps of a job ask for the root of INPUT.
+var lastZarr atomic.Pointer[foundZarr]
+
+type foundZarr struct {
+	store      Store
+	name, root string
 }
 
 func isZarrRoot(key string) bool {

@@ -1,0 +1,49 @@
+package jobs_test
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"halorun/launcher/jobs"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/mirror"
+	"halorun/ranks/storage/remote/remotetest"
+)
+
+// An old job is removed only together with its upload, wherever it is kept. Objects of other programs stay.
+func TestUploadsGoWithTheirJob(t *testing.T) {
+	s := remotetest.New(t, remotetest.S3)
+	foreign := []string{s.Address("jobs/20260101.json"), s.Address("jobs/20260101/a.seg.0-1")}
+	for _, name := range foreign {
+		s.Set(name, []byte("1"))
+	}
+	ctx, store, later := t.Context(), anywhere.Store{Remote: s.Launcher()}, time.Now().Add(2*jobs.MaxAge)
+	for _, root := range []string{t.TempDir(), s.Address("jobs")} {
+		place := jobs.Place{Root: root, Store: store}
+		target, err := store.Create(ctx, s.Address("out.tif"), storage.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		j := &jobs.Job{ID: "0123abcd", Remove: []string{target.Draft()}}
+		if place.InStore() {
+			b, _ := json.Marshal(j)
+			var lease *mirror.Lease
+			if lease, err = mirror.Take(ctx, store.Remote, place.Folder(j.ID), mirror.Options{Initial: b}); err == nil {
+				err = lease.Release()
+			}
+		} else if err = j.Save(root); !errors.Is(jobs.Remove(root, j.ID), jobs.ErrUploadStays) || len(jobs.Place{Root: root}.Prune(ctx, "", later)) != 1 {
+			t.Error("a process without credentials does not keep the job")
+		}
+		if all, failed := place.List(ctx); err != nil || failed != nil || len(all) != 1 || s.Uploads() != 1 {
+			t.Fatalf("%s has %v, and the store %d uploads: %v, %v", root, all, s.Uploads(), err, failed)
+		}
+		kept := place.Prune(ctx, "", later)
+		if all, _ := place.List(ctx); len(kept)+len(all)+s.Uploads() > 0 || !slices.Equal(s.Names(), foreign) {
+			t.Errorf("%s: %q; left are %v, %q and %d uploads", root, kept, all, s.Names(), s.Uploads())
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -158,7 +159,9 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 			break
 		}
 	}
-	if err == ErrLost {
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%s: the store does not answer", l.address+Suffix)
+	} else if err == ErrLost {
 		defer l.stop() // after Check can see the error
 		if l.onLost != nil {
 			l.onLost()

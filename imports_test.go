@@ -162,7 +162,7 @@ var forTests = map[string][]string{
 	"halorun/internal/codec/png":       {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/pyramid":   {"halorun/kernels/simd/simdtest"},
 	"halorun/comm":                     {"halorun/comm/commtest"},
-	"halorun/ranks":                    {"halorun/ranks/storage/mirror", "halorun/comm/commtest"},
+	"halorun/ranks":                    {"halorun/ranks/storage/remote", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/mirror", "halorun/comm/commtest"},
 	"halorun/launcher":                 {"halorun/launcher/client"},
 	"halorun/launcher/observe/history": {"halorun/launcher/roster"},
 
@@ -175,6 +175,8 @@ var forTests = map[string][]string{
 
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
 
+	"halorun/launcher/jobs":        {"halorun/ranks/storage/remote/remotetest"},
+	"halorun/ranks/storage/mirror": {"halorun/ranks/storage/remote/remotetest"},
 	"halorun/ranks/storage/web":    {"halorun/ranks/storage/web/webtest"},
 	"halorun/ranks/storage/remote": {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 

@@ -98,7 +98,7 @@ func (r *Rank) collectProgress(ctx context.Context) (prior progress, err error) 
 	if r.direct() {
 		if !r.job.Output.inStore() {
 			err = r.verifyInPlace(restored, done)
-		} else if r.round == nil { // within an epoch, the members know what they have written
+		} else if r.round == nil && !r.job.Output.Private { // within an epoch, the members know what they have written
 			err = r.findUploaded(ctx, done)
 		}
 		if err != nil {

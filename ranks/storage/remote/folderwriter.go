@@ -74,7 +74,9 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	}
 	s, weight := w.store, min(max(int64(len(content)), waitingBytes/waitingFiles), waitingBytes/2)
 	if !s.fileBytes.TryAcquire(weight) {
-		s.launcher.hurry()
+		if weight > waitingBytes/mostJoined { // too few files wait to fill a message
+			s.launcher.hurry()
+		}
 		if s.fileBytes.Acquire(ctx, weight) != nil {
 			return context.Cause(ctx)
 		}

@@ -38,6 +38,8 @@
 //
 // An OUTPUT in blocks, such as a pyramid, replaces gather and sink by the steps in pyramid.go.
 //
+// In an object store, members upload a compressed OUTPUT while they compute (uploads.go).
+//
 // When a member is lost, the others keep their results (progress.go). A new member reads from the
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.

@@ -262,7 +262,7 @@ func TestTokens(t *testing.T) {
 		case strings.HasSuffix(r.URL.Path, "openid-configuration"):
 			fmt.Fprintf(w, `{"token_endpoint": "%[1]s/token", "authorization_endpoint": "%[1]s/authorize", "issuer": "%[1]s/v2.0"}`, authority+"tenant")
 		case strings.HasSuffix(r.URL.Path, "/token") && r.FormValue("client_secret") == "wrong":
-			http.Error(w, `{"error": "invalid_client", "error_description": "AADSTS7000215: Invalid client secret provided.\r\nTrace"}`, 401)
+			http.Error(w, `{"error": "invalid_client", "error_description": "AADSTS7000215: Invalid client secret provided.\r\nTrace"}`, http.StatusUnauthorized)
 		case strings.HasSuffix(r.URL.Path, "/token"):
 			fmt.Fprint(w, `{"access_token": "granted", "expires_in": 36000, "token_type": "Bearer"}`)
 		case r.URL.Query().Get("comp") == "userdelegationkey" && r.Header.Get("Authorization") == "Bearer granted":

@@ -103,7 +103,7 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 	if earlier.Key == key {
 		o.Resume = earlier.Draft
 	} else if found { // the picture has changed
-		if err := d.Store.Remote.Discard(ctx, earlier.Draft); err != nil {
+		if err := d.Store.Discard(ctx, earlier.Draft); err != nil {
 			return nil, err
 		}
 	}
@@ -147,7 +147,7 @@ func (d *drafts) remove() {
 		jobs.RemoveTemporary(path)
 	}
 	for address, u := range d.uploads {
-		if err := d.Store.Remote.Discard(context.Background(), u.Draft); err != nil {
+		if err := d.Store.Discard(context.Background(), u.Draft); err != nil {
 			d.Log.Warn(fmt.Sprintf("cannot abort the upload of %s: %v", address, err))
 		}
 	}

@@ -191,7 +191,7 @@ func (p Place) AbortUploads(ctx context.Context, drafts []string) error {
 	for _, draft := range drafts {
 		var err error
 		if p.Store.IsRemote(draft) {
-			err = p.Store.Remote.Discard(ctx, draft)
+			err = p.Store.Discard(ctx, draft)
 		} else if storage.IsAddress(draft) {
 			err = errors.New("this process has no credentials")
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 
+	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
 	"halorun/ranks/storage/remote"
@@ -66,4 +67,9 @@ func (s Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) e
 		return local.CheckFolder(name, f)
 	}
 	return nil
+}
+
+// Discard aborts a draft that an earlier process has left at an address.
+func (s Store) Discard(ctx context.Context, draft string) error {
+	return s.Remote.Discard(ctx, draft, []*storage.Folder{raster.FolderOf("zarr"), raster.FolderOf("dzi")})
 }

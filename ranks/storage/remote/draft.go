@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -198,11 +199,12 @@ func (s *Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) 
 }
 
 // Discard is Target.Abort for a draft of an earlier process. It ignores names that are not those of drafts.
-func (s *Store) Discard(ctx context.Context, name string) error {
+// layouts says which files of a picture are Halorun's; a folder with other roots is a job's work folder.
+func (s *Store) Discard(ctx context.Context, name string, layouts []*storage.Folder) error {
 	switch d, ok := parseDraft(name); {
 	case !ok:
 	case d.kind == folderDraft:
-		return s.placeOf(d).abandon(ctx, "", nil)
+		return s.placeOf(d).abandon(ctx, "", d.owns(layouts))
 	case d.kind == uploadDraft && s.launcher != nil:
 		return fmt.Errorf("%s: only the launcher can abort an upload: %w", d.name, errors.ErrUnsupported)
 	case d.kind == uploadDraft:
@@ -215,6 +217,16 @@ func (s *Store) Discard(ctx context.Context, name string) error {
 		}
 	}
 	return nil
+}
+
+// owns returns the Folder.Owns of a draft.
+func (d draft) owns(layouts []*storage.Folder) func(string) bool {
+	for _, f := range layouts {
+		if f.Files == d.files && slices.Equal(f.Roots, d.roots) {
+			return f.Owns
+		}
+	}
+	return func(string) bool { return true }
 }
 
 // TagOf returns the Tag that the Commit of a Private draft has made, and "" for any other target.

@@ -87,7 +87,7 @@ func TestResumeFolder(t *testing.T) {
 			h.ServeHTTP(w, r)
 		})
 	})
-	succeed(t, fill(t, remotetest.Rank(launcher), second, "a", 203), second.Commit(ctx, false), launcher.Discard(ctx, first.Draft()))
+	succeed(t, fill(t, remotetest.Rank(launcher), second, "a", 203), second.Commit(ctx, false), launcher.Discard(ctx, first.Draft(), nil))
 	hasOnly(t, server, "a", 204)
 	hasObject(t, server, name+"/zarr.json", []byte("a"), "application/json")
 	if len(order) != 4 || !strings.HasSuffix(order[3], "zarr.json") {
@@ -100,9 +100,20 @@ func TestDiscardFolder(t *testing.T) {
 	server.Set(server.Address("a.zarr2"), []byte("b"))
 	launcher := server.Launcher()
 	target := createDraft(t, launcher, server.Address("a.zarr"), storage.Options{Folder: pyramid()})
-	succeed(t, fill(t, launcher, target, "a", 3), server.Launcher().Discard(t.Context(), target.Draft()))
+	succeed(t, fill(t, launcher, target, "a", 3), server.Launcher().Discard(t.Context(), target.Draft(), nil))
 	isKept(t, target.Commit(t.Context(), false))
 	hasOnly(t, server, "b", 1)
+}
+
+func TestDiscardKeepsWhatIsNotUnfinished(t *testing.T) {
+	for added, left := range map[string]int{"labels/0": 1, "zarr.json": 4} {
+		server := remotetest.New(t, remotetest.S3)
+		launcher, name := server.Launcher(), server.Address("a.zarr")
+		target := createDraft(t, launcher, name, storage.Options{Folder: pyramid()})
+		server.Set(name+"/"+added, []byte("a"))
+		succeed(t, fill(t, launcher, target, "a", 3), server.Launcher().Discard(t.Context(), target.Draft(), []*storage.Folder{pyramid()}))
+		hasOnly(t, server, "a", left)
+	}
 }
 
 func TestLaneTakesOverFolder(t *testing.T) {

@@ -172,21 +172,35 @@ func (p *place) files(ctx context.Context, progress func()) (sizes map[string]in
 	return sizes, marked, nil
 }
 
+// roots returns the addresses of the roots.
+func (p *place) roots() (keys []string) {
+	for _, root := range p.draft.roots {
+		if key, err := p.key(root); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func (p *place) hasRoot(ctx context.Context) (bool, error) {
+	for _, root := range p.roots() {
+		if _, err := p.store.Describe(ctx, root); !errors.Is(err, fs.ErrNotExist) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
 // filesInStep is how many files are removed between two looks at the claim. Azure needs a request for each.
 const filesInStep = 250
 
 // remove removes the roots, and then the given files, as long as the claim is the owner's.
 func (p *place) remove(ctx context.Context, owner string, files []string, progress func()) error {
-	var roots, others []string
-	for _, root := range p.draft.roots {
-		if key, err := p.key(root); err == nil {
-			roots = append(roots, key)
-		}
-	}
+	var others []string
 	for _, file := range files {
 		others = append(others, p.folder+"/"+file)
 	}
-	for _, step := range slices.AppendSeq([][]string{roots}, slices.Chunk(others, filesInStep)) {
+	for _, step := range slices.AppendSeq([][]string{p.roots()}, slices.Chunk(others, filesInStep)) {
 		err := p.checkOften(ctx, owner)
 		if err == nil {
 			err = p.store.Remove(ctx, step...)
@@ -198,7 +212,8 @@ func (p *place) remove(ctx context.Context, owner string, files []string, progre
 	return nil
 }
 
-// abandon removes the draft's files and its claim, unless the claim is another's. owner may be "", and owns nil.
+// abandon removes the draft's files and its claim, unless the claim is another's. owner is "" for the draft of
+// an earlier process. If that has a root, the picture is whole, and only the claim is removed.
 func (p *place) abandon(ctx context.Context, owner string, owns func(string) bool) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -214,6 +229,13 @@ func (p *place) abandon(ctx context.Context, owner string, owns func(string) boo
 	if err := p.writeClaim(ctx, c, c.tag); err != nil {
 		return err
 	}
+	if owner == "" {
+		if whole, err := p.hasRoot(ctx); err != nil {
+			return err
+		} else if whole {
+			return p.release(ctx, c.Owner)
+		}
+	}
 	for range 3 { // requests of writers that have just ended may still arrive
 		sizes, _, err := p.files(ctx, progress)
 		if err != nil {
@@ -221,7 +243,7 @@ func (p *place) abandon(ctx context.Context, owner string, owns func(string) boo
 		}
 		var files []string
 		for file := range sizes {
-			if owns == nil || owns(file) {
+			if owns(file) {
 				files = append(files, file)
 			}
 		}

@@ -172,7 +172,7 @@ func FuzzAnswer(f *testing.F) {
 		defer file.Abort(ctx)
 		folder := createDraft(t, launcher, server.Address("b"), storage.Options{Folder: pyramid()})
 		defer folder.Abort(ctx)
-		_ = launcher.Discard(ctx, message)
+		_ = launcher.Discard(ctx, message, nil)
 		if answer := launcher.Answer(ctx, []byte(strings.NewReplacer("FILE", file.Draft(), "FOLDER", folder.Draft()).Replace(message))); !json.Valid(answer) {
 			t.Errorf("%q", answer)
 		}

@@ -198,7 +198,7 @@ func TestResumeUpload(t *testing.T) {
 
 		o.Resume = ""
 		attempt(7000)
-		if succeed(t, server.Launcher().Discard(ctx, o.Resume), server.Launcher().Discard(ctx, name)); server.Uploads() > 0 {
+		if succeed(t, server.Launcher().Discard(ctx, o.Resume, nil), server.Launcher().Discard(ctx, name, nil)); server.Uploads() > 0 {
 			t.Error("the upload is left")
 		}
 		failWith(t, storage.ErrNoDraft, errorOf(server.Launcher().Create(ctx, name, o)))

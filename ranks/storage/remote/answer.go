@@ -78,6 +78,9 @@ func (s *Store) serve(ctx context.Context, q question) (a answer, err error) {
 		s.cursors.take(q.Page.Cursor).close()
 		return a, nil
 	case askRemove:
+		if d, ok := parseDraft(q.Folder); ok {
+			return a, s.placeOf(d).removeClaimed(ctx, q.Owner, q.Names)
+		}
 		return a, s.removeNow(ctx, q.Names)
 	}
 	service, err := s.services(ctx, q.Need.Name)

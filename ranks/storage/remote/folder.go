@@ -35,6 +35,7 @@ type folder struct {
 	held  map[string][]byte // the files at the top of the draft
 	// found has the files of a resumed draft. In a compareDraft it has those that no writer has compared yet.
 	found     map[uint64]bool
+	written   map[uint64]bool // the nameID of each file that was found, or that a writer has put
 	ended     bool
 	committed bool
 }
@@ -45,9 +46,12 @@ func fileID(key string, size int64) uint64 {
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
+// nameID stands for the address alone, since a file may be written again with another size.
+func nameID(key string) uint64 { return fileID(key, 0) }
+
 func (s *Store) newFolder(name string, how *storage.Folder) (*folder, error) {
 	d := draft{kind: folderDraft, name: name, id: newID(), files: how.Files, roots: how.Roots}
-	f := &folder{place: s.placeOf(d), how: *how, held: make(map[string][]byte), found: make(map[uint64]bool)}
+	f := &folder{place: s.placeOf(d), how: *how, held: make(map[string][]byte), found: make(map[uint64]bool), written: make(map[uint64]bool)}
 	if ext := path.Ext(how.Roots[0]); how.Files != "" && !strings.EqualFold(path.Ext(name), ext) {
 		return nil, &storage.KeptError{Name: name, Why: fmt.Sprintf("must end in %s, or viewers would not find its files", ext)}
 	}
@@ -174,6 +178,7 @@ func (f *folder) resume(ctx context.Context, name string) error {
 func (f *folder) note(sizes map[string]int64) {
 	for file, size := range sizes {
 		f.found[fileID(f.folder+"/"+file, size)] = true
+		f.written[nameID(f.folder+"/"+file)] = true
 	}
 }
 
@@ -253,7 +258,11 @@ func (f *folder) serve(_ context.Context, q question) (a answer, err error) {
 		}
 	case askReport:
 		for _, id := range q.Files {
-			delete(f.found, id)
+			if f.draft.kind == compareDraft {
+				delete(f.found, id)
+			} else {
+				f.written[id] = true
+			}
 		}
 	case askHold:
 		if _, err = f.key(q.File); err == nil {
@@ -291,7 +300,7 @@ func (f *folder) Commit(ctx context.Context, _ bool) (err error) {
 		return fmt.Errorf("%s is incomplete: its metadata was not written; run the job again", f.draft.name)
 	}
 	if f.draft.kind == folderDraft {
-		if err := f.check(ctx, f.claim.Owner); err != nil {
+		if err := f.verify(ctx); err != nil {
 			return err
 		}
 	}
@@ -312,6 +321,39 @@ func (f *folder) Commit(ctx context.Context, _ bool) (err error) {
 		f.end()
 	}
 	return err
+}
+
+// verify returns an error unless the folder has the owner's claim and just the files that were written. A late
+// request of a former job may have removed or added one, and readers take a missing chunk for an empty one.
+func (f *folder) verify(ctx context.Context) error {
+	sizes, _, err := f.files(ctx, func() {})
+	if err == nil {
+		err = f.check(ctx, f.claim.Owner)
+	}
+	if err != nil {
+		return err
+	}
+	missing, flaw := len(f.written), ""
+	for file := range sizes {
+		_, held := f.held[file] // an earlier Commit may have put it
+		if f.written[nameID(f.folder+"/"+file)] {
+			missing--
+		} else if !held && f.how.Owns(file) && !strings.HasSuffix("/"+file, "/") {
+			flaw = fmt.Sprintf("added %q", file)
+		}
+	}
+	if missing > 0 {
+		flaw = fmt.Sprintf("removed %d of its files", missing)
+	}
+	if flaw == "" {
+		return nil
+	}
+	c, err := f.readClaim(ctx)
+	if err == nil && c.Owner == f.claim.Owner {
+		c.Aborted = true // a job that resumes would trust the files
+		err = f.writeClaim(ctx, c, c.tag)
+	}
+	return cmp.Or(err, fmt.Errorf("%s: another process has %s; run the job again with option overwrite", f.folder, flaw))
 }
 
 func (f *folder) Abort(ctx context.Context) {

@@ -143,6 +143,26 @@ func TestLateFileOfAnotherJob(t *testing.T) {
 	hasOnly(t, server, "a", 3)
 }
 
+func TestCommitFindsLateRequests(t *testing.T) {
+	for _, removes := range []bool{true, false} {
+		ctx, server := t.Context(), remotetest.New(t, remotetest.S3)
+		launcher, name := server.Launcher(), server.Address("a.zarr")
+		target := createDraft(t, launcher, name, storage.Options{Folder: pyramid()})
+		succeed(t, fill(t, remotetest.Rank(launcher), target, "a", 3))
+		if removes {
+			succeed(t, server.Launcher().Remove(ctx, name+"/0/1"))
+		} else {
+			server.Set(name+"/0/7", []byte("b"))
+		}
+		if err := target.Commit(ctx, false); err == nil || slices.Contains(server.Names(), name+"/zarr.json") {
+			t.Fatalf("removes %v: %v, %q", removes, err, server.Names())
+		}
+		failWith(t, storage.ErrNoDraft, errorOf(server.Launcher().Create(ctx, name, storage.Options{Folder: pyramid(), Resume: target.Draft()})))
+		target.Abort(ctx)
+		hasOnly(t, server, "", 0)
+	}
+}
+
 func TestFoldersThatStay(t *testing.T) {
 	how := pyramid()
 	how.Replace, how.Added = true, func(_ string, read func() []byte) string { return string(read()) }

@@ -25,8 +25,8 @@ type folderWriter struct {
 	sending *background
 	stored  map[uint64]bool // the files that a resumed draft has
 
-	state    sync.Mutex
-	compared []uint64 // the files of a compareDraft that are equal, and of which the owner does not know
+	state      sync.Mutex
+	unreported []uint64 // the nameID of files that were put; in a compareDraft, the fileID of equal ones
 }
 
 func (s *Store) newFolderWriter(ctx context.Context, d draft, opened answer) *folderWriter {
@@ -84,12 +84,13 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
 	if w.draft.kind == folderDraft {
 		object.sign = s.earlySigner(Need{Name: key, Write: true})
+		id = nameID(key)
 	}
 	go func() {
 		err := w.send(w.sending.life, object)
-		if s.fileBytes.Release(weight); err == nil && w.draft.kind == compareDraft {
+		if s.fileBytes.Release(weight); err == nil {
 			w.state.Lock()
-			w.compared = append(w.compared, id)
+			w.unreported = append(w.unreported, id)
 			w.state.Unlock()
 		}
 		end(err)
@@ -139,12 +140,12 @@ func (w *folderWriter) Sync(ctx context.Context) error {
 	}
 	w.state.Lock()
 	defer w.state.Unlock()
-	for some := range slices.Chunk(w.compared, 32<<10) {
+	for some := range slices.Chunk(w.unreported, 32<<10) {
 		if _, err := w.store.call(ctx, question{Verb: askReport, Draft: w.name, Files: some}); err != nil {
 			return err
 		}
 	}
-	w.compared = nil
+	w.unreported = nil
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,8 @@ import (
 //     longer than that before it empties the folder.
 //   - A file is created on the condition that it is absent. A writer replaces one only if it still finds its claim
 //     after it has seen the file. So a request that arrives very late cannot damage a file of the next job.
+//   - Removing has no such condition. Each attempt needs a recent claim, and Commit compares the folder with what the
+//     writers have put.
 const claimCheck = time.Second
 
 // claim is the content of storage.MarkFile.
@@ -191,7 +194,7 @@ func (p *place) hasRoot(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// filesInStep is how many files are removed between two looks at the claim. Azure needs a request for each.
+// filesInStep is how many files are removed between two signs of progress. Azure needs a request for each.
 const filesInStep = 250
 
 // remove removes the roots, and then the given files, as long as the claim is the owner's.
@@ -203,13 +206,30 @@ func (p *place) remove(ctx context.Context, owner string, files []string, progre
 	for _, step := range slices.AppendSeq([][]string{p.roots()}, slices.Chunk(others, filesInStep)) {
 		err := p.checkOften(ctx, owner)
 		if err == nil {
-			err = p.store.Remove(ctx, step...)
+			err = p.removeClaimed(ctx, owner, step)
 		}
 		if progress(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// removeClaimed removes objects, and gives up when the owner has lost the claim.
+func (p *place) removeClaimed(ctx context.Context, owner string, names []string) error {
+	if p.store.launcher != nil { // which sends the requests, and so must watch the claim
+		_, err := p.store.call(ctx, question{Verb: askRemove, Names: names, Folder: p.draft.String(), Owner: owner})
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	err := p.store.removeNow(web.GuardDeletes(ctx, func() error {
+		if err := p.checkOften(ctx, owner); err != nil {
+			cancel(err) // an SDK would hide its type
+		}
+		return context.Cause(ctx)
+	}), names)
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // abandon removes the draft's files and its claim, unless the claim is another's. owner is "" for the draft of

@@ -43,6 +43,8 @@ type question struct {
 	Code   string   `json:",omitempty"`
 	Names  []string `json:",omitempty"`
 	Page   page     `json:",omitzero"`
+	// Names are removed only while Owner has the claim of this draft, if there is one.
+	Folder, Owner string `json:",omitempty"`
 
 	Draft  string         `json:",omitempty"`
 	File   string         `json:",omitempty"` // in a folder
@@ -50,7 +52,7 @@ type question struct {
 	Held   int64          `json:",omitempty"` // as in assembly
 	Stored []int          `json:",omitempty"` // numbers of parts
 	Parts  []storage.Part `json:",omitempty"`
-	Files  []uint64       `json:",omitempty"` // results of fileID
+	Files  []uint64       `json:",omitempty"` // results of fileID or nameID
 	Bytes  []byte         `json:"-"`          // follows the JSON, where it needs no Base64
 }
 

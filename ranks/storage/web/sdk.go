@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sync/atomic"
 
 	"halorun/ranks/storage"
 )
@@ -17,7 +16,13 @@ import (
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	request := &Request{
 		Method: cmp.Or(r.Method, http.MethodGet), Name: storage.Public(r.URL.String()), Header: r.Header, host: r.Host, signsOnce: true,
-		Sign: func(context.Context, bool) (string, http.Header, error) { return r.URL.String(), nil, nil },
+		Sign: func(ctx context.Context, _ bool) (_ string, _ http.Header, err error) {
+			// The guard may need credentials, so it must not run inside a request for them.
+			if guard, ok := ctx.Value(guardKey{}).(func() error); ok && (r.Method == http.MethodDelete || r.URL.Query().Has("delete")) {
+				err = guard()
+			}
+			return r.URL.String(), nil, err
+		},
 	}
 	if r.Body != nil {
 		body, err := io.ReadAll(r.Body)
@@ -28,9 +33,6 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 		request.Size, request.Content = int64(len(body)), storage.Bytes(body)
 	}
 	answer, err := c.Do(r.Context(), request)
-	if flag, ok := r.Context().Value(repeatKey{}).(*atomic.Bool); ok && answer.Repeated {
-		flag.Store(true)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -45,11 +47,10 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-type repeatKey struct{}
+type guardKey struct{}
 
-// WatchRepeats returns a context for a call of an SDK, and a function that reports whether Answer.Repeated held for
-// any request of that call.
-func WatchRepeats(ctx context.Context) (_ context.Context, repeated func() bool) {
-	flag := new(atomic.Bool)
-	return context.WithValue(ctx, repeatKey{}, flag), flag.Load
+// GuardDeletes returns a context in which RoundTrip calls guard before each attempt to delete objects. An error of
+// guard ends the request.
+func GuardDeletes(ctx context.Context, guard func() error) context.Context {
+	return context.WithValue(ctx, guardKey{}, guard)
 }

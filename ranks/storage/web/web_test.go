@@ -283,13 +283,12 @@ func TestRoundTrip(t *testing.T) {
 		},
 	}
 	client, url := &http.Client{Transport: webtest.Client()}, server.Start(t)+"/a?uploadId=1&"+signature
-	ctx, repeated := web.WatchRepeats(t.Context())
-	r, _ := http.NewRequestWithContext(ctx, "POST", url, strings.NewReader("parts"))
+	r, _ := http.NewRequestWithContext(t.Context(), "POST", url, strings.NewReader("parts"))
 	response, err := client.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body, _ := io.ReadAll(response.Body); response.StatusCode != 404 || string(body) != "parts" || !repeated() {
+	if body, _ := io.ReadAll(response.Body); response.StatusCode != 404 || string(body) != "parts" {
 		t.Errorf("%+v, %q", response, body)
 	}
 	_, err = client.Get(url)
@@ -325,5 +324,19 @@ func TestStalledConnectionsAreGivenUp(t *testing.T) {
 	c.Patience.Stall, c.Patience.Attempts = 10*time.Millisecond, 50
 	if a, err := c.Do(t.Context(), request("GET", server.Start(t))); err != nil || string(a.Body) != "done" {
 		t.Error(a, err)
+	}
+}
+
+func TestGuardEndsRepeatedDeletes(t *testing.T) {
+	for method, url := range map[string]string{"DELETE": "http://store.test/a", "POST": "http://store.test/?delete="} {
+		synctest.Test(t, func(t *testing.T) {
+			sent, lost := 0, errors.New("the claim is lost")
+			client := clientOf(func(*http.Request) (*http.Response, error) { sent++; return answer(503, "") })
+			ctx := web.GuardDeletes(t.Context(), func() error { return map[int]error{2: lost}[sent] })
+			r, _ := http.NewRequestWithContext(ctx, method, url, nil)
+			if _, err := client.RoundTrip(r); err != lost || sent != 2 {
+				t.Errorf("%s: %d attempts, %v", method, sent, err)
+			}
+		})
 	}
 }

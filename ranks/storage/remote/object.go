@@ -21,9 +21,11 @@ type object struct {
 	sign  web.Signer
 	info  storage.Info
 	first []byte // what Open has fetched
+	// confined keeps the storage.WithinOrigin of Open, since reading ahead has a context of its own.
+	confined bool
 
 	mu     sync.Mutex
-	spool  *spool // once the server has turned out to have no ranges
+	spool  *spool // if the server has no ranges, or after Spool
 	closed bool
 }
 
@@ -46,6 +48,7 @@ func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
 
 func (s *Store) open(ctx context.Context, name string) (*object, error) {
 	o := s.newObject(storage.Info{Name: name})
+	o.confined = storage.IsWithinOrigin(ctx)
 	if o.spool = s.spools.find(name); o.spool != nil {
 		o.info = o.spool.info
 		return o, nil
@@ -62,16 +65,22 @@ func (s *Store) open(ctx context.Context, name string) (*object, error) {
 // OpenKnown is Open without a request, for an object that a listing or another process has described.
 func (s *Store) OpenKnown(info storage.Info) storage.Object { return s.cached(s.newObject(info)) }
 
-// Describe implements storage.Finder, with one request.
+// Describe implements storage.Finder, with one request. For a spooled object without an ETag, it describes the spool.
 func (s *Store) Describe(ctx context.Context, name string) (storage.Info, error) {
 	o := s.newObject(storage.Info{Name: name})
 	defer o.Close()
-	if o.spool = s.spools.find(name); o.spool != nil {
-		return o.spool.info, nil
+	var copied storage.Info
+	if p := s.spools.find(name); p != nil {
+		copied = p.info
+		if s.spools.release(p); !isETag(copied.Tag) {
+			return copied, nil
+		}
 	}
 	t := transfer{object: o, end: 1, bufs: [][]byte{{0}}, begin: func() error { return nil }}
 	t.whole = func(body io.Reader, info storage.Info) error {
-		if info.Tag == "" || info.Size < 0 {
+		if info.Tag != "" && info.Tag == copied.Tag {
+			info = copied // which has the size
+		} else if info.Tag == "" || info.Size < 0 {
 			return o.keepWhole(body, info)
 		}
 		o.info = info
@@ -119,11 +128,11 @@ func (o *object) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, err
 	if at < 0 {
 		return 0, &fs.PathError{Op: "read", Path: o.info.Name, Err: fs.ErrInvalid}
 	}
-	var wanted int64
-	for _, b := range bufs {
-		wanted += int64(len(b))
-	}
+	wanted := length(bufs)
 	t := transfer{object: o, at: at, end: at + min(wanted, max(o.info.Size-at, 0)), bufs: append([][]byte(nil), bufs...)}
+	if o.confined {
+		ctx = storage.WithinOrigin(ctx)
+	}
 	err := ctx.Err()
 	if err == nil {
 		err = t.read(ctx)

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -167,6 +168,49 @@ func TestVersionsAreNeverMixed(t *testing.T) {
 		if _, err := store.Open(t.Context(), siteFile); s.spooled && (err != nil || len(server.Log()) > requests) || !s.spooled && !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: the second Open: %v", name, err)
 		}
+	}
+}
+
+func TestDescribeSeesPastASpool(t *testing.T) {
+	for _, name := range []string{"usual", "no ranges"} {
+		s := sites()[name]
+		s.url = (&webtest.Server{Handler: s}).Start(t)
+		s.put(100_000)
+		store := s.store()
+		o, err := store.Open(t.Context(), siteFile)
+		if err != nil || store.Spool(t.Context(), o) != nil {
+			t.Fatal(name, err)
+		}
+		old, _ := o.Stat(t.Context())
+		for _, changed := range []bool{false, true} {
+			if now, err := store.Describe(t.Context(), siteFile); err != nil || (now != old) != changed {
+				t.Errorf("%s: %+v, %v", name, now, err)
+			}
+			s.put(100_000)
+		}
+		o.Close()
+	}
+}
+
+func TestRangesStayWithinTheOrigin(t *testing.T) {
+	s := sites()["usual"]
+	s.put(1 << 20)
+	other := &webtest.Server{Handler: s}
+	elsewhere := other.Start(t)
+	s.url = (&webtest.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.Header.Get("Range"), "bytes=0-") {
+			s.ServeHTTP(w, r)
+		} else {
+			http.Redirect(w, r, elsewhere+"/?1", http.StatusFound)
+		}
+	})}).Start(t)
+	o, err := s.store().Open(storage.WithinOrigin(t.Context()), siteFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	if _, err := o.ReadAt(t.Context(), 1<<19, make([]byte, 1)); err == nil || len(other.Log()) > 0 {
+		t.Errorf("%d requests to another origin: %v", len(other.Log()), err)
 	}
 }
 

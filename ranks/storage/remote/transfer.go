@@ -25,6 +25,8 @@ const (
 	tagOfContent = "sha256 "
 )
 
+func isETag(tag string) bool { return !strings.Contains(tag, " ") }
+
 // errNoRanges means that the server cannot send a range of a certain version.
 var errNoRanges = errors.New("the server has no ranges")
 

@@ -25,6 +25,11 @@ const (
 	errorPrefix   = 1024 // the code of an error document lies within these bytes
 )
 
+const (
+	toLinkLocal = "the server redirects to a link-local address"
+	giveFinal   = "give the file's final address"
+)
+
 // attempt sends a request once, and follows its redirects. An error that is a *failure is the server's or the
 // network's.
 func (c *Client) attempt(ctx context.Context, r *Request, address string, signed http.Header, stall time.Duration) (Answer, error) {
@@ -45,22 +50,22 @@ func (c *Client) attempt(ctx context.Context, r *Request, address string, signed
 			refusal = "the server redirects to an invalid URL"
 		case u.Scheme == "https" && next.Scheme == "http":
 			refusal = "the server redirects from https to http"
-		case isLinkLocal(next.Hostname()):
-			refusal = "the server redirects to a link-local address"
+		case isLinkLocal(next.Hostname()): // checkDial refuses names of such addresses
+			refusal = toLinkLocal
 		case storage.IsWithinOrigin(ctx) && (next.Scheme != u.Scheme || !strings.EqualFold(next.Host, u.Host)):
 			refusal = "the server redirects to another origin, which a VRT from the web may not name"
 		case redirects == mostRedirects:
 			refusal = fmt.Sprintf("more than %d redirects", mostRedirects)
 		}
 		if refusal != "" {
-			return answer, &failure{cause: refusal, advice: "give the file's final address", final: true}
+			return answer, &failure{cause: refusal, advice: giveFinal, final: true}
 		}
 		if next.Scheme != u.Scheme || next.Host != u.Host {
 			signed = nil
 		} else if next.User == nil {
 			next.User = u.User
 		}
-		u = next
+		u, ctx = next, context.WithValue(ctx, redirectedKey{}, true)
 	}
 }
 

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -28,7 +30,7 @@ func newNetwork() *network {
 			return http.ProxyFromEnvironment(r)
 		},
 		// A connection goes on being made after its request has stalled. These limits end it.
-		DialContext:         (&net.Dialer{Timeout: time.Minute}).DialContext,
+		DialContext:         (&net.Dialer{Timeout: time.Minute, ControlContext: checkDial}).DialContext,
 		TLSHandshakeTimeout: time.Minute,
 		TLSClientConfig:     &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(0)},
 		Protocols:           new(http.Protocols),
@@ -71,8 +73,19 @@ func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
 	return n.Transport.RoundTrip(r)
 }
 
+// redirectedKey marks the context of a request that follows a redirect.
+type redirectedKey struct{}
+
+// checkDial sees the resolved address before each connection.
+func checkDial(ctx context.Context, _, address string, _ syscall.RawConn) error {
+	if host, _, _ := net.SplitHostPort(address); ctx.Value(redirectedKey{}) != nil && isLinkLocal(host) {
+		return &failure{cause: toLinkLocal, advice: giveFinal, final: true}
+	}
+	return nil
+}
+
 // isLinkLocal reports whether a host is where clouds serve the credentials of a machine.
 func isLinkLocal(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return err == nil && (ip.Unmap().IsLinkLocalUnicast() || ip == netip.MustParseAddr("fd00:ec2::254"))
+	return err == nil && (ip.Unmap().IsLinkLocalUnicast() || ip.WithZone("") == netip.MustParseAddr("fd00:ec2::254"))
 }

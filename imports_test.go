@@ -175,10 +175,11 @@ var forTests = map[string][]string{
 
 	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
 
-	"halorun/launcher/jobs":        {"halorun/ranks/storage/remote/remotetest"},
-	"halorun/ranks/storage/mirror": {"halorun/ranks/storage/remote/remotetest"},
-	"halorun/ranks/storage/web":    {"halorun/ranks/storage/web/webtest"},
-	"halorun/ranks/storage/remote": {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
+	"halorun/launcher/jobs":          {"halorun/ranks/storage/remote/remotetest"},
+	"halorun/ranks/storage/mirror":   {"halorun/ranks/storage/remote/remotetest"},
+	"halorun/ranks/storage/anywhere": {"halorun/ranks/storage/remote/remotetest"},
+	"halorun/ranks/storage/web":      {"halorun/ranks/storage/web/webtest"},
+	"halorun/ranks/storage/remote":   {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 

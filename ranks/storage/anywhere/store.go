@@ -71,5 +71,5 @@ func (s Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) e
 
 // Discard aborts a draft that an earlier process has left at an address.
 func (s Store) Discard(ctx context.Context, draft string) error {
-	return s.Remote.Discard(ctx, draft, []*storage.Folder{raster.FolderOf("zarr"), raster.FolderOf("dzi")})
+	return s.Remote.Discard(ctx, draft, []*storage.Folder{raster.FolderOf("ome-zarr"), raster.FolderOf("dzi")})
 }

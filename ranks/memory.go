@@ -5,15 +5,16 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/kernels"
+	"halorun/ranks/storage"
 )
 
 // A process's memory, limited by Job.Memory, is shared out like this:
 //
-//	program │ messages │ by lane: windows, received rows │ tiles │ decoder, rows ahead │ decisions
+//	program │ messages │ by lane: windows, received rows │ tiles │ decoder, rows ahead │ unsent │ decisions
 //
 // The decoder gets a quarter of the total, or what FitMemory gives it. Rows decoded ahead get
-// an eighth. Program, messages and lanes get what they need. Of the rest, tiles get at most half,
-// and decisions get the remainder.
+// an eighth, and so do the unsent bytes of an OUTPUT in a store. Program, messages and lanes get what
+// they need. Of the rest, tiles get at most half, and decisions get the remainder.
 const (
 	// ProgramBytes is the approximate memory of the program itself.
 	ProgramBytes = 32 << 20
@@ -44,6 +45,12 @@ func (j Job) decoding() (decoder, ahead int64) {
 	}
 	return max(j.Memory/4, j.Decoder), min(j.Memory/8, aheadBytes)
 }
+
+// UnsentBytes returns the part of a limit such as Job.Memory that is for bytes on their way to a store.
+func UnsentBytes(memory int64) int64 { return min(memory/8, storage.UnsentBytes) }
+
+// writesToStore reports whether OUTPUT is in a store. It has no Path before its draft is made.
+func (j Job) writesToStore() bool { return j.Output.inStore() || storage.IsAddress(j.Output.Name) }
 
 // working returns the memory needed to compute a stage with tiles of the given height, in a world
 // of the given size.
@@ -76,7 +83,7 @@ func (j Job) writing(p *Picture) int64 {
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
-// writing, bytes of a distant INPUT, and the garbage collector's reserve.
+// writing, bytes of a distant INPUT or OUTPUT, and the garbage collector's reserve.
 func (j Job) available(p *Picture) int64 {
 	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - p.Fetching(j.lanes()) - j.Bands
 	decoder, ahead := j.decoding()
@@ -85,6 +92,9 @@ func (j Job) available(p *Picture) int64 {
 	}
 	if !p.Direct {
 		n -= ahead
+	}
+	if j.writesToStore() {
+		n -= UnsentBytes(j.Memory)
 	}
 	return n * 9 / 10
 }
@@ -106,15 +116,18 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 		}
 	}
 	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.lanes())
-	ahead := int64(0) // in eighths
+	eighths := int64(0) // for rows decoded ahead, and for unsent bytes
 	if !p.Direct {
-		ahead = 1
+		eighths++
 	}
-	switch byShare := n * 8 / (6 - ahead); {
+	if j.writesToStore() {
+		eighths++
+	}
+	switch byShare := n * 8 / (6 - eighths); {
 	case p.Least == 0:
-		n = n * 8 / (8 - ahead)
+		n = n * 8 / (8 - eighths)
 	case byShare/4 < p.Least:
-		n = (n + p.Least) * 8 / (8 - ahead)
+		n = (n + p.Least) * 8 / (8 - eighths)
 	default:
 		n = byShare
 	}

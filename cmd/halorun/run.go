@@ -146,6 +146,7 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 	if o.mistake == nil {
 		o.mistake = o.check(c)
 	}
+	o.Store.Remote.LimitUnsent(ranks.UnsentBytes(o.Memory))
 	o.mistake = explain(c, o.mistake)
 }
 

@@ -45,9 +45,14 @@ func (s *Spec) connect(self *client.Rank) {
 	case !s.Addresses:
 	case s.Folder != nil:
 		store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Folder.Scratch)}
+		if s.Folder.Limit > 0 {
+			store.Remote.LimitUnsent(s.Folder.Transit / 2)
+		}
 		s.Folder.Store, s.Folder.Checkpoint.Store = store, store
 	default:
-		s.Job.Use(anywhere.Store{Remote: remote.Connect(self.Ask, s.Job.Scratch)})
+		store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Job.Scratch)}
+		store.Remote.LimitUnsent(ranks.UnsentBytes(s.Job.Memory))
+		s.Job.Use(store)
 	}
 }
 

@@ -20,6 +20,9 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
+	if j.inStore() { // FitMemory needs to know; the draft replaces it
+		l.Job.Output.Path = j.Output
+	}
 	l.Record.Rank = m.rank()
 	l.Bytes, _ = out.Size()
 	l.Most, l.Type = out.Most(), out.MediaType()

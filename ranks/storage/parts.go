@@ -55,3 +55,7 @@ type PartWriter interface {
 
 // ErrPartsLost means that a store no longer has parts of a draft. A resumed job sends them again.
 var ErrPartsLost = errors.New("uploaded parts are gone: they have expired, or another job has written the same object")
+
+// UnsentBytes is the most memory of a process for bytes on their way to a store. It holds the parts that a few
+// lanes fill and send.
+const UnsentBytes = 96 << 20

@@ -9,16 +9,14 @@ import (
 	"halorun/ranks/storage"
 )
 
-const (
-	blockBytes = 256 << 10
-	// blocksInMemory is for all drafts of a process. It holds the parts that a few lanes fill and send.
-	blocksInMemory = 96 << 20 / blockBytes
-)
+const blockBytes = 256 << 10
 
 var freeBlocks = sync.Pool{New: func() any { return new([blockBytes]byte) }}
 
-// room has the room for unsent bytes: memory first, then a scratch file.
+// room hands out the blocks for the unsent bytes of all drafts: from memory first, then from a scratch file.
 type room struct {
+	most int // blocks in memory
+
 	mu               sync.Mutex
 	inMemory, onDisk int
 	heap             scratch.Heap
@@ -34,7 +32,7 @@ type block struct {
 func (p *room) alloc(folder string) (block, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.inMemory < blocksInMemory {
+	if p.inMemory < p.most {
 		p.inMemory++
 		return block{memory: freeBlocks.Get().(*[blockBytes]byte)}, nil
 	}

@@ -163,6 +163,17 @@ func TestCommitFindsLateRequests(t *testing.T) {
 	}
 }
 
+func TestLargeFileIsSentWithoutACopy(t *testing.T) {
+	ctx, server := t.Context(), remotetest.New(t, remotetest.S3)
+	launcher, name, content := server.Launcher(), server.Address("a.zarr"), randomBytes(1000)
+	target, rank := createDraft(t, launcher, name, storage.Options{Folder: pyramid()}), remotetest.Rank(launcher)
+	rank.LimitUnsent(1000)
+	w := writerOf(t, rank, target).(storage.FolderWriter)
+	succeed(t, w.Put(ctx, "1/0", content))
+	hasObject(t, server, name+"/1/0", content, "application/octet-stream")
+	succeed(t, w.Close(), fill(t, rank, target, "a", 3), target.Commit(ctx, false))
+}
+
 func TestFoldersThatStay(t *testing.T) {
 	how := pyramid()
 	how.Replace, how.Added = true, func(_ string, read func() []byte) string { return string(read()) }

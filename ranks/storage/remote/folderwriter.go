@@ -15,7 +15,6 @@ import (
 const (
 	filesAtOnce  = 32
 	waitingFiles = 256
-	waitingBytes = 64 << 20
 )
 
 // folderWriter implements storage.FolderWriter.
@@ -54,13 +53,12 @@ func (w *folderWriter) WriteAt(context.Context, int64, ...[]byte) error {
 // isHeld reports whether a file is at the top of the draft, where the roots are. Commit writes those.
 func isHeld(file string) bool { return !strings.Contains(file, "/") }
 
-// Put returns before the file is in the store. Its error may be that of an earlier file.
+// Put returns before a small file is in the store. Its error may be that of an earlier file.
 func (w *folderWriter) Put(ctx context.Context, file string, content []byte) error {
 	key, err := w.key(file)
 	if err == nil {
 		err = w.sending.check(ctx)
 	}
-	id := fileID(key, int64(len(content)))
 	switch {
 	case err != nil:
 		return err
@@ -69,12 +67,22 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	case isHeld(file):
 		_, err := w.store.call(ctx, question{Verb: askHold, Draft: w.name, File: file, Bytes: content})
 		return err
-	case w.stored[id]:
+	case w.stored[fileID(key, int64(len(content)))]:
 		return nil
 	}
-	s, weight := w.store, min(max(int64(len(content)), waitingBytes/waitingFiles), waitingBytes/2)
+	s := w.store
+	weight := max(int64(len(content)), s.unsent/waitingFiles)
+	if weight > s.unsent/2 { // the caller waits, so that no copy is needed
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		defer context.AfterFunc(w.sending.life, func() { cancel(context.Cause(w.sending.life)) })()
+		end := w.sending.begin()
+		err := w.send(ctx, wholeOf(key, content))
+		end(err)
+		return err
+	}
 	if !s.fileBytes.TryAcquire(weight) {
-		if weight > waitingBytes/mostJoined { // too few files wait to fill a message
+		if weight > s.unsent/mostJoined { // too few files wait to fill a message
 			s.launcher.hurry()
 		}
 		if s.fileBytes.Acquire(ctx, weight) != nil {
@@ -84,15 +92,10 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
 	if w.draft.kind == folderDraft {
 		object.sign = s.earlySigner(Need{Name: key, Write: true})
-		id = nameID(key)
 	}
 	go func() {
 		err := w.send(w.sending.life, object)
-		if s.fileBytes.Release(weight); err == nil {
-			w.state.Lock()
-			w.unreported = append(w.unreported, id)
-			w.state.Unlock()
-		}
+		s.fileBytes.Release(weight)
 		end(err)
 	}()
 	return nil
@@ -108,12 +111,20 @@ func (w *folderWriter) send(ctx context.Context, object whole) error {
 		return context.Cause(ctx)
 	}
 	defer w.store.fileSlots.Release(1)
+	id := fileID(object.name, object.size)
 	if w.draft.kind == folderDraft {
+		id = nameID(object.name)
 		if err := w.checkOften(ctx, ""); err != nil {
 			return err
 		}
 	}
-	return w.put(ctx, object)
+	if err := w.put(ctx, object); err != nil {
+		return err
+	}
+	w.state.Lock()
+	defer w.state.Unlock()
+	w.unreported = append(w.unreported, id)
+	return nil
 }
 
 // Get finds the files of other writers after their Sync.

@@ -12,12 +12,14 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"halorun/ranks/storage"
 	"halorun/ranks/storage/web"
 )
 
@@ -39,6 +41,7 @@ type Store struct {
 	headers   headers
 	room      room
 	cursors   cursors
+	unsent    int64               // the size of room, and of fileBytes; an output uses only one of them
 	fileBytes *semaphore.Weighted // of the files of folders that wait or are being sent
 	fileSlots *semaphore.Weighted
 
@@ -53,10 +56,21 @@ type Services func(ctx context.Context, address string) (Service, error)
 
 // New returns the Store of a process with credentials.
 func New(client *web.Client, services Services) *Store {
-	return &Store{
+	s := &Store{
 		Grace: 2 * claimCheck, client: client, services: services,
-		fileBytes: semaphore.NewWeighted(waitingBytes), fileSlots: semaphore.NewWeighted(filesAtOnce),
-		owners: make(map[string]owner), uploads: make(map[Upload]int), allowed: make(map[string]int),
+		fileSlots: semaphore.NewWeighted(filesAtOnce),
+		owners:    make(map[string]owner), uploads: make(map[Upload]int), allowed: make(map[string]int),
+	}
+	s.LimitUnsent(0)
+	return s
+}
+
+// LimitUnsent sets the memory for bytes that are written but not yet sent, before the first use. 0 means the
+// default. s may be nil.
+func (s *Store) LimitUnsent(bytes int64) {
+	if s != nil {
+		s.unsent = min(cmp.Or(bytes, storage.UnsentBytes), storage.UnsentBytes)
+		s.room.most, s.fileBytes = int(s.unsent/blockBytes), semaphore.NewWeighted(s.unsent)
 	}
 }
 

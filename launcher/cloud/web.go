@@ -135,31 +135,22 @@ func (w *webService) Explain(n remote.Need, status int, code string) error {
 	w.mu.Unlock()
 	switch refused := status == http.StatusUnauthorized || status == http.StatusForbidden; {
 	case status == http.StatusNotFound || status == http.StatusGone:
-		return webError{fmt.Sprintf("%s: not found: %s", n.Name, what), fs.ErrNotExist}
+		return storage.Errorf(fs.ErrNotExist, "%s: not found: %s", n.Name, what)
 	case refused && hasSecret:
-		return webError{fmt.Sprintf("%s: access denied: %s; check that its signature or password is complete and has not expired, and quote the URL in a shell", n.Name, what), fs.ErrPermission}
+		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; check that its signature or password is complete and has not expired, and quote the URL in a shell", n.Name, what)
 	case refused:
-		return webError{fmt.Sprintf("%s: access denied: %s; give the URL with its signature or password; jobs keep neither, so continue one with 'halorun run --resume'", n.Name, what), fs.ErrPermission}
+		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; give the URL with its signature or password; jobs keep neither, so continue one with 'halorun run --resume'", n.Name, what)
 	}
 	return fmt.Errorf("%s: %s; check the URL", n.Name, what)
 }
 
-// webError is an error of a certain kind, which its text need not repeat.
-type webError struct {
-	text string
-	kind error
-}
-
-func (e webError) Error() string { return e.text }
-func (e webError) Unwrap() error { return e.kind }
-
 func readOnly(name string) error {
-	return webError{name + ": a URL can only be read; write to a path, az://CONTAINER/KEY or s3://BUCKET/KEY", errors.ErrUnsupported}
+	return storage.Errorf(errors.ErrUnsupported, "%s: a URL can only be read; write to a path, az://CONTAINER/KEY or s3://BUCKET/KEY", name)
 }
 
 func (*webService) List(_ context.Context, prefix string, _ bool) iter.Seq2[storage.Info, error] {
 	return func(yield func(storage.Info, error) bool) {
-		yield(storage.Info{}, webError{prefix + ": a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", errors.ErrUnsupported})
+		yield(storage.Info{}, storage.Errorf(errors.ErrUnsupported, "%s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", prefix))
 	}
 }
 

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 )
@@ -112,3 +113,16 @@ type Entry struct {
 	Name   string // within the listed folder
 	Folder bool
 }
+
+// Errorf returns an error that errors.Is takes for kind, and whose text need not repeat that of kind.
+func Errorf(kind error, format string, a ...any) error {
+	return kindError{fmt.Sprintf(format, a...), kind}
+}
+
+type kindError struct {
+	text string
+	kind error
+}
+
+func (e kindError) Error() string { return e.text }
+func (e kindError) Unwrap() error { return e.kind }

@@ -113,10 +113,6 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 		return say("%v", storage.ErrPartsLost)
 	case is("NoSuchKey") || r.code == "" && r.status == http.StatusNotFound && r.action == "GetObject":
 		return &fs.PathError{Op: "open", Path: r.name, Err: fs.ErrNotExist}
-	case r.status == http.StatusPreconditionFailed && r.action == "GetObject":
-		return fmt.Errorf("%s: %w", r.name, storage.ErrChanged)
-	case r.status == http.StatusPreconditionFailed || is("ConditionalRequestConflict"):
-		return fmt.Errorf("%s: %w", r.name, remote.ErrCondition)
 	case misdirected && isWord(region) && region != s.region:
 		return say("the bucket is in the region %s; set AWS_REGION=%[1]s", region)
 	case misdirected:

@@ -129,10 +129,6 @@ func TestServiceUploads(t *testing.T) {
 	if !bytes.Equal(folder.Get("a b+.tif"), make([]byte, 5<<20+3)) || folder.Header("a b+.tif").Get("Content-Type") != "image/tiff" || folder.Unfinished() != nil {
 		t.Error(folder.Header("a b+.tif"), folder.Unfinished())
 	}
-	id, _ := s.Begin(ctx, name, "")
-	if err := s.Complete(ctx, remote.Upload{Name: name, ID: id}, nil); err != nil || len(folder.Get("a b+.tif")) != 0 {
-		t.Error("an empty object:", err)
-	}
 }
 
 func TestServiceRefusals(t *testing.T) {

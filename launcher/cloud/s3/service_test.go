@@ -81,9 +81,7 @@ func TestExplain(t *testing.T) {
 		{status: 403, code: "AccessDenied", fact: "clock", skew: -2 * time.Hour},
 		{status: 403, code: "InvalidAccessKeyId", fact: "AWS_ACCESS_KEY_ID"},
 		{status: 400, code: "ExpiredToken", fact: "token"},
-		{status: 412, code: "PreconditionFailed", kind: storage.ErrChanged},
 		{write: true, status: 403, code: "AccessDenied", fact: "s3:PutObject", kind: fs.ErrPermission},
-		{write: true, status: 409, code: "ConditionalRequestConflict", kind: remote.ErrCondition},
 		{write: true, status: 400, code: "Unheard", fact: "Unheard"},
 	} {
 		s := amazon(t, "", func(w http.ResponseWriter, _ *http.Request) {

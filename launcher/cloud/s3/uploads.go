@@ -146,14 +146,6 @@ func (s *service) Complete(ctx context.Context, u remote.Upload, parts []storage
 }
 
 func (s *service) complete(ctx context.Context, u remote.Upload, parts []storage.Part) error {
-	if len(parts) == 0 { // an empty object needs a part, too
-		query := uploadQuery(u.ID)
-		query.Set("partNumber", "1")
-		if _, err := s.send(ctx, call{action: "PutObject", method: http.MethodPut, name: u.Name, query: query}, nil); err != nil {
-			return err
-		}
-		parts = []storage.Part{{Number: 1}}
-	}
 	listed, err := s.listParts(ctx, u)
 	if err != nil {
 		return err

@@ -1,8 +1,6 @@
 package remote
 
 import (
-	"context"
-	"io"
 	"slices"
 	"sync"
 
@@ -76,28 +74,4 @@ func (h *headers) keep(info storage.Info, pieces []storage.Piece) {
 	for h.all, h.bytes = append(h.all, kept), h.bytes+kept.bytes; h.bytes > keptHeaders; {
 		remove(0)
 	}
-}
-
-// Spool downloads an object that Open has returned into a scratch file, which then serves its reads. It is for files
-// that would otherwise be read several times. See Spooled.
-func (s *Store) Spool(ctx context.Context, o storage.Object) error {
-	c, ok := o.(cached)
-	if !ok || s.Spooled(o) != nil {
-		return nil
-	}
-	var all storage.Advice
-	all.Add(c, 0, c.plain.info.Size)
-	all.Stream()
-	p, err := s.download(io.NewSectionReader(storage.File{Context: ctx, Object: c}, 0, c.plain.info.Size), c.plain.info)
-	if err != nil {
-		return err
-	}
-	c.plain.mu.Lock()
-	defer c.plain.mu.Unlock()
-	if c.plain.spool == nil {
-		c.plain.spool = p
-	} else { // the server has turned out to have no ranges
-		s.spools.release(p)
-	}
-	return nil
 }

@@ -125,7 +125,7 @@ func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 	if err := context.Cause(a.sending.life); err != nil {
 		return nil, err
 	}
-	number, within := int(at/a.draft.grid)+1, span{at % a.draft.grid, at%a.draft.grid + int64(len(b))}
+	number, within := int(at/a.draft.grid)+1, storage.Range{From: at % a.draft.grid, To: at%a.draft.grid + int64(len(b))}
 	if a.end = max(a.end, at+int64(len(b))); a.stored[number] && !a.isHeld(number) {
 		return nil, nil
 	}
@@ -134,7 +134,7 @@ func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 		p = &openPart{buffer: buffer{store: a.store}}
 		a.open[number] = p
 	}
-	if err := p.write(within.from, b); err != nil {
+	if err := p.write(within.From, b); err != nil {
 		return nil, err
 	}
 	p.have.add(within)

@@ -126,27 +126,24 @@ func (b *buffer) free() {
 	b.blocks = nil
 }
 
-// span is the bytes from to to-1.
-type span struct{ from, to int64 }
-
 // spans are sorted, and do not touch each other.
-type spans []span
+type spans []storage.Range
 
-func (s *spans) add(n span) {
-	first := sort.Search(len(*s), func(i int) bool { return (*s)[i].to >= n.from })
+func (s *spans) add(n storage.Range) {
+	first := sort.Search(len(*s), func(i int) bool { return (*s)[i].To >= n.From })
 	end := first
-	for ; end < len(*s) && (*s)[end].from <= n.to; end++ {
-		n = span{min(n.from, (*s)[end].from), max(n.to, (*s)[end].to)}
+	for ; end < len(*s) && (*s)[end].From <= n.To; end++ {
+		n = storage.Range{From: min(n.From, (*s)[end].From), To: max(n.To, (*s)[end].To)}
 	}
 	*s = slices.Replace(*s, first, end, n)
 }
 
 // whole returns how many bytes are there from byte 0 on.
 func (s spans) whole() int64 {
-	if len(s) == 0 || s[0].from > 0 {
+	if len(s) == 0 || s[0].From > 0 {
 		return 0
 	}
-	return s[0].to
+	return s[0].To
 }
 
 func length(bufs [][]byte) (n int64) {

@@ -74,8 +74,8 @@ func parseDraft(name string) (d draft, ok bool) {
 	return d, ok && d.id != "" && storage.IsAddress(d.name) && d.String() == name
 }
 
-// IsDraft reports whether a name is that of a draft at an address.
-func IsDraft(name string) bool {
+// isDraft reports whether a name is that of a draft at an address.
+func isDraft(name string) bool {
 	_, ok := parseDraft(name)
 	return ok
 }
@@ -145,18 +145,12 @@ func checkName(ctx context.Context, name string, f *storage.Folder) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case storage.IsWeb(name):
-		return fmt.Errorf("%s: writing to the web is %w; use az:// or s3://", name, unsupported{})
+		return storage.Errorf(errors.ErrUnsupported, "%s: writing to the web is unsupported; use az:// or s3://", name)
 	case f == nil && key == "":
 		return &storage.KeptError{Name: name, Why: "has no key; add the name of a file"}
 	}
 	return nil
 }
-
-// unsupported is errors.ErrUnsupported in one word.
-type unsupported struct{}
-
-func (unsupported) Error() string { return "unsupported" }
-func (unsupported) Unwrap() error { return errors.ErrUnsupported }
 
 // Write implements storage.Store. The result is a storage.FolderWriter for a folder, and a storage.PartWriter for
 // a file that is not Private. Both send in the background, until they are closed or ctx ends.
@@ -183,7 +177,7 @@ func (s *Store) openDraft(ctx context.Context, name string) (storage.Object, err
 		return privateFile{p}, context.Cause(ctx)
 	}
 	d, _ := parseDraft(name)
-	return nil, fmt.Errorf("%s: reading an unfinished object is %w", d.name, unsupported{})
+	return nil, storage.Errorf(errors.ErrUnsupported, "%s: reading an unfinished object is unsupported", d.name)
 }
 
 // CheckWrite returns the error that Create would, for the lack of a right or a folder that is in the way. f may be nil.

@@ -3,6 +3,7 @@ package remote
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,7 +48,7 @@ func (w *folderWriter) Stat(ctx context.Context) (storage.Info, error) {
 }
 
 func (w *folderWriter) WriteAt(context.Context, int64, ...[]byte) error {
-	return fmt.Errorf("%s: writing to the claim of a folder is %w", w.folder, unsupported{})
+	return storage.Errorf(errors.ErrUnsupported, "%s: writing to the claim of a folder is unsupported", w.folder)
 }
 
 // isHeld reports whether a file is at the top of the draft, where the roots are. Commit writes those.

@@ -36,7 +36,7 @@ func (s *Store) newObject(info storage.Info) *object {
 // Open implements storage.Store. Its one request also fetches the first bytes. All reads are pinned to the version
 // that it finds, and fail with storage.ErrChanged if there is another.
 func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
-	if IsDraft(name) {
+	if isDraft(name) {
 		return s.openDraft(ctx, name)
 	}
 	o, err := s.open(ctx, name)

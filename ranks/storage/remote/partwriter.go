@@ -110,12 +110,12 @@ func (w *partWriter) takeOldest() (number int, oldest *openPart) {
 	return number, oldest
 }
 
-// pass gives the launcher pieces of a part, as long as wanted, which is called with the lock, says so.
+// pass sends pieces of a part to the launcher. It stops when wanted returns false. wanted is called with w.mu held.
 func (w *partWriter) pass(ctx context.Context, number int, p *openPart, pieces spans, wanted func() bool) error {
 	var piece []byte
 	for _, s := range pieces {
-		for at := s.from; at < s.to; at += pieceBytes {
-			n := min(s.to-at, pieceBytes)
+		for at := s.From; at < s.To; at += pieceBytes {
+			n := min(s.To-at, pieceBytes)
 			piece = slices.Grow(piece[:0], int(n))[:n]
 			w.mu.Lock()
 			if !wanted() {

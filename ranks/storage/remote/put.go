@@ -48,7 +48,7 @@ func (s *Store) put(ctx context.Context, w whole, c Condition) (tag string, err 
 	if r.Sign == nil {
 		r.Sign = s.signer(need)
 	}
-	r.Header = http.Header{"Content-Type": {cmp.Or(w.mediaType, MediaType(w.name))}}
+	r.Header = http.Header{"Content-Type": {cmp.Or(w.mediaType, mediaTypeOf(w.name))}}
 	if c.Absent {
 		r.Header.Set("If-None-Match", "*")
 	}
@@ -131,8 +131,8 @@ func (s *Store) Remove(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// MediaType returns the media type for the extension of a name. It is the same on all hosts.
-func MediaType(name string) string {
+// mediaTypeOf returns the media type for the extension of a name. It is the same on all hosts.
+func mediaTypeOf(name string) string {
 	switch extension := strings.ToLower(path.Ext(name)); extension {
 	case ".tif", ".tiff", ".btf", ".tf8", ".svs":
 		return "image/tiff"

@@ -34,7 +34,7 @@ type Service interface {
 	Begin(ctx context.Context, name, mediaType string) (id string, err error)
 	// Parts lists the parts of an upload. One that has ended or expired is an fs.ErrNotExist.
 	Parts(ctx context.Context, u Upload) ([]storage.Part, error)
-	// Complete makes the object of these parts, or returns storage.ErrPartsLost if one is missing or has another
+	// Complete makes the object of one or more parts, or returns storage.ErrPartsLost if one is missing or has another
 	// size. It succeeds if a repeated request finds that the first one has worked.
 	Complete(ctx context.Context, u Upload, parts []storage.Part) error
 	// Abort frees the parts of an upload, and leaves the object and other uploads as they are.
@@ -57,7 +57,7 @@ type Need struct {
 type Grant struct {
 	URL    string        // a secret
 	Header http.Header   `json:",omitempty"` // that the service demands; never credentials
-	Life   time.Duration // for which it is valid from now on, since the clocks of hosts differ; 0 means for ever
+	Life   time.Duration // counted from now, since the clocks of hosts differ; 0 means that it never expires
 }
 
 // ErrCondition means that an object is not in the state that a Condition demands.

@@ -15,7 +15,7 @@ import (
 // idleSpools is how many closed objects keep their spool, so that opening one again does not download it again.
 const idleSpools = 8
 
-// spool is the copy of an object whose server has no ranges, or cannot tell its versions apart.
+// spool is the copy of an object whose server has no ranges or no versions, or one that Spool has made.
 type spool struct {
 	info  storage.Info
 	file  *scratch.File
@@ -64,9 +64,8 @@ func (s *spools) release(p *spool) {
 	}
 }
 
-// Spooled returns the scratch file with all bytes of an object whose server has no ranges, and nil for any other
-// object. The file is open as long as the object. Each rank would download such an object again, so the launcher
-// passes it on instead. s may be nil.
+// Spooled returns the scratch file with all bytes of an object, or nil if the object has no spool. The file is open
+// as long as the object. Each rank would download such an object again, so the launcher passes it on. s may be nil.
 func (s *Store) Spooled(o storage.Object) *os.File {
 	if s == nil {
 		return nil
@@ -141,4 +140,28 @@ func (o *object) spooled(ctx context.Context) (*scratch.File, error) {
 		return nil, o.changed()
 	}
 	return o.spool.file, nil
+}
+
+// Spool downloads an object that Open has returned into a scratch file, which then serves its reads. It is for files
+// that would otherwise be read several times. See Spooled.
+func (s *Store) Spool(ctx context.Context, o storage.Object) error {
+	c, ok := o.(cached)
+	if !ok || s.Spooled(o) != nil {
+		return nil
+	}
+	var all storage.Advice
+	all.Add(c, 0, c.plain.info.Size)
+	all.Stream()
+	p, err := s.download(io.NewSectionReader(storage.File{Context: ctx, Object: c}, 0, c.plain.info.Size), c.plain.info)
+	if err != nil {
+		return err
+	}
+	c.plain.mu.Lock()
+	defer c.plain.mu.Unlock()
+	if c.plain.spool == nil {
+		c.plain.spool = p
+	} else { // the server has turned out to have no ranges
+		s.spools.release(p)
+	}
+	return nil
 }

@@ -39,7 +39,7 @@ func (s *Store) createUpload(ctx context.Context, name string, o storage.Options
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	d, ok := parseDraft(o.Resume)
-	mediaType := cmp.Or(o.Type, MediaType(name))
+	mediaType := cmp.Or(o.Type, mediaTypeOf(name))
 	if o.Resume == "" {
 		d = draft{kind: uploadDraft, name: name, grid: grid, size: o.Size}
 		if d.id, err = service.Begin(ctx, name, mediaType); err != nil {
@@ -133,7 +133,7 @@ func (u *upload) choose(parts []storage.Part) error {
 	return nil
 }
 
-// Commit may be called again after an error.
+// Commit joins the chosen parts, or else all parts of the grid. It may be called again after an error.
 func (u *upload) Commit(ctx context.Context, _ bool) (err error) {
 	u.state.Lock()
 	defer u.state.Unlock()

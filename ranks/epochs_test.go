@@ -147,7 +147,11 @@ func (d *disaster) mustAddUp(t *testing.T, done bool) {
 		}
 		since += r.Since
 	}
-	if latest != nil && (since > latest.Left || done && since != latest.Left) {
+	uncounted := int64(0)
+	if d.eager && d.job.Format == "dzi" {
+		uncounted = 1 // a last band of one row comes with the band above, whose lane does not count it
+	}
+	if latest != nil && (since > latest.Left || done && since < latest.Left-uncounted) {
 		t.Errorf("epoch %d: %d rows were left, %d were computed; done: %v", epoch, latest.Left, since, done)
 	}
 }

@@ -10,8 +10,8 @@ import (
 // questions are the calls of Ask that wait for their answers.
 type questions struct {
 	mu   sync.Mutex
-	last uint64
-	open map[uint64]chan []byte
+	last uint32
+	open map[uint32]chan []byte
 }
 
 // Ask returns what launcher.Config.Answer says to a question.
@@ -19,7 +19,7 @@ func (r *Rank) Ask(ctx context.Context, question []byte) ([]byte, error) {
 	q, answer := &r.questions, make(chan []byte, 1)
 	q.mu.Lock()
 	if q.last++; q.open == nil {
-		q.open = make(map[uint64]chan []byte)
+		q.open = make(map[uint32]chan []byte)
 	}
 	id := q.last
 	q.open[id] = answer
@@ -39,7 +39,7 @@ func (r *Rank) Ask(ctx context.Context, question []byte) ([]byte, error) {
 }
 
 // take returns where an answer belongs, or nil if nobody waits for it.
-func (q *questions) take(id uint64) chan<- []byte {
+func (q *questions) take(id uint32) chan<- []byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	answer := q.open[id]

@@ -277,7 +277,7 @@ type Credit struct {
 // Question is a rank's call of the launcher's caller, such as for a signed address. It may hold secrets, like its Answer.
 type Question struct {
 	Member uint32 `json:"member"`
-	ID     uint64 `json:"id"`
+	ID     uint32 `json:"id"`
 	Body   []byte `json:"body"`
 }
 

@@ -140,6 +140,8 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 	}
 	var wrong error
 	o.reporter, o.Log, wrong = newReporter(c, noLogFile)
+	log := o.Log
+	o.Store.Remote.Client().Notify = func(text string) { log.Warn(text) }
 	if o.mistake == nil {
 		o.mistake = cmp.Or(mistake, wrong)
 	}

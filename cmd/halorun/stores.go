@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strings"
 
@@ -25,6 +26,9 @@ func loginFlag() cli.Flag {
 func storesOf(c *cli.Context) *cloud.Access {
 	stores := cloud.New(c.String("login"), os.Getenv)
 	stores.Remote.UseScratch(c.String("scratch-dir"))
+	if !c.Bool("quiet") {
+		stores.Remote.Client().Notify = func(text string) { fmt.Fprintln(os.Stderr, "halorun:", oneLine(text)) }
+	}
 	return stores
 }
 

@@ -42,6 +42,7 @@ type service struct {
 	settings
 	client http.RoundTripper
 	keys   *keyring // nil for anonymous requests
+	warn   func(format string, a ...any)
 
 	mutex   sync.Mutex
 	buckets map[string]bucketFacts
@@ -53,6 +54,7 @@ func New(client *web.Client, login string, getenv func(string) string) (remote.S
 	if err != nil {
 		return nil, err
 	}
+	s.warn = client.Warn
 	return s, nil
 }
 
@@ -61,7 +63,7 @@ func newService(client http.RoundTripper, login string, getenv environment) (*se
 	if err != nil {
 		return nil, err
 	}
-	s := &service{client: client, buckets: map[string]bucketFacts{}}
+	s := &service{client: client, warn: func(string, ...any) {}, buckets: map[string]bucketFacts{}}
 	if s.settings, err = readSettings(getenv, p); err != nil {
 		return nil, err
 	}

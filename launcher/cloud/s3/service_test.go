@@ -210,3 +210,21 @@ func TestRemoveWhatABatchLeaves(t *testing.T) {
 		t.Error(err, batches, single)
 	}
 }
+
+func TestOnlyTheRightToPut(t *testing.T) {
+	s := amazon(t, "", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("uploads") {
+			fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>i</UploadId></InitiateMultipartUploadResult>")
+		} else {
+			refuse(w, http.StatusForbidden, "AccessDenied")
+		}
+	})
+	var warning error
+	s.(*service).warn = func(format string, a ...any) { warning = fmt.Errorf(format, a...) }
+	if err := s.CheckWrite(t.Context(), "s3://abc/k"); err != nil || !testfacts.States(warning, "s3://abc", "s3:AbortMultipartUpload") {
+		t.Error(err, warning)
+	}
+	if _, err := s.Begin(t.Context(), "s3://abc/k", ""); !testfacts.States(err, "s3:ListMultipartUploadParts") {
+		t.Error(err)
+	}
+}

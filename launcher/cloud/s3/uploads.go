@@ -40,8 +40,22 @@ func (s *service) Limits() storage.Limits {
 	return storage.Limits{Count: maxParts, Least: 5 << 20, Most: 5 << 30}
 }
 
-// Begin implements remote.Service.
+// Begin implements remote.Service. It also proves the right to list parts, which Complete needs after all the work.
+// That takes a real upload, since Amazon may give the right only to the user who has begun it.
 func (s *service) Begin(ctx context.Context, name, mediaType string) (string, error) {
+	id, err := s.begin(ctx, name, mediaType)
+	if err != nil {
+		return "", err
+	}
+	u := remote.Upload{Name: name, ID: id}
+	if _, err := s.listParts(ctx, u); err != nil {
+		s.dropEmpty(ctx, u)
+		return "", err
+	}
+	return id, nil
+}
+
+func (s *service) begin(ctx context.Context, name, mediaType string) (string, error) {
 	mark := rand.Text()
 	header := http.Header{markHeader: {mark}}
 	if mediaType != "" {
@@ -64,15 +78,20 @@ func (s *service) CheckWrite(ctx context.Context, name string) error {
 	if _, key := storage.Split(name); key == "" || strings.HasSuffix(key, "/") {
 		name = storage.Join(name, storage.MarkFile)
 	}
-	id, err := s.Begin(ctx, name, "")
-	if err != nil {
-		return err
+	id, err := s.begin(ctx, name, "")
+	if err == nil {
+		s.dropEmpty(ctx, remote.Upload{Name: name, ID: id})
 	}
+	return err
+}
+
+// dropEmpty aborts an upload without parts. Such an upload costs nothing, so a job can do without the right to abort.
+func (s *service) dropEmpty(ctx context.Context, u remote.Upload) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
-	// A job can do without the right to abort, and an upload without parts costs nothing.
-	_ = s.Abort(ctx, remote.Upload{Name: name, ID: id})
-	return nil
+	if err := s.Abort(ctx, u); errors.Is(err, fs.ErrPermission) {
+		s.warn("the check of the rights leaves an empty upload in %s; grant s3:AbortMultipartUpload to avoid that", storage.Origin(u.Name))
+	}
 }
 
 type listedPart struct {

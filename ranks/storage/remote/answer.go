@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"strings"
@@ -81,7 +82,13 @@ func (s *Store) serve(ctx context.Context, q question) (a answer, err error) {
 		if d, ok := parseDraft(q.Folder); ok {
 			return a, s.placeOf(d).removeClaimed(ctx, q.Owner, q.Names)
 		}
-		return a, s.removeNow(ctx, q.Names)
+		err := s.removeNow(ctx, q.Names)
+		// Releasing its claim is the only removal that a new picture needs, and the picture is whole by then.
+		if errors.Is(err, fs.ErrPermission) && len(q.Names) == 1 && strings.HasSuffix(q.Names[0], "/"+storage.MarkFile) {
+			s.client.Warn("%s stays, since the credentials may not delete it; it does not affect the picture", q.Names[0])
+			err = nil
+		}
+		return a, err
 	}
 	service, err := s.services(ctx, q.Need.Name)
 	if err != nil {

@@ -1,8 +1,10 @@
 package remote_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"slices"
 	"strings"
@@ -194,5 +196,32 @@ func TestFilesStayInTheirFolder(t *testing.T) {
 		if w.Put(t.Context(), file, nil) == nil {
 			t.Errorf("%q was put", file)
 		}
+	}
+}
+
+type withoutRemoving struct{ remote.Service }
+
+func (withoutRemoving) Remove(context.Context, ...string) error { return fs.ErrPermission }
+
+func TestAFolderNeedsNoRightToDelete(t *testing.T) {
+	server := remotetest.New(t, remotetest.S3)
+	launcher := remote.New(server.Launcher().Client(), func(context.Context, string) (remote.Service, error) {
+		return withoutRemoving{server.Service()}, nil
+	})
+	var warnings []string
+	launcher.Client().Notify = func(text string) { warnings = append(warnings, text) }
+	for i, s := range []*remote.Store{launcher, remotetest.Rank(launcher)} {
+		name := server.Address(fmt.Sprint(i, ".zarr"))
+		launcher.AllowWrites(name)
+		target, err := s.Create(t.Context(), name, storage.Options{Folder: pyramid()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(fill(t, s, target, "a", 1), target.Commit(t.Context(), false)); err != nil {
+			t.Error(err)
+		}
+	}
+	if len(warnings) != 1 || !strings.Contains(warnings[0], storage.MarkFile) {
+		t.Error(warnings)
 	}
 }

@@ -163,11 +163,7 @@ func receive(r *Request, response *http.Response) (a Answer, err error) {
 	if !isTransient(a.Status, a.Code) {
 		return a, nil
 	}
-	f := &failure{cause: fmt.Sprintf("status %d (%s)", response.StatusCode, cmp.Or(a.Code, http.StatusText(a.Status))), advice: "try again later"}
-	if a.Status == http.StatusTooManyRequests || a.Status == http.StatusServiceUnavailable {
-		f.advice = "try again later, or with fewer ranks"
-	}
-	return a, f
+	return a, &failure{cause: fmt.Sprintf("status %d (%s)", response.StatusCode, cmp.Or(a.Code, http.StatusText(a.Status))), advice: "try again later"}
 }
 
 // statusOf returns the status for an error that came inside status 200.

@@ -5,6 +5,7 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -21,9 +22,12 @@ import (
 type Client struct {
 	Patience  Patience
 	Transport http.RoundTripper // nil for the network
+	// Notify shows a warning to the user. It is nil in ranks.
+	Notify func(text string)
 
 	network  func() *network
 	answered sync.Map // the hosts that have ever answered
+	warned   sync.Map // the formats that Warn has used
 
 	requests, retries, bytesRead, bytesWritten atomic.Int64
 }
@@ -45,6 +49,9 @@ const (
 	strangerStalls   = 2
 )
 
+// quietTime is how long the pauses and stalls of a request may last before the user hears of them.
+const quietTime = 5 * time.Second
+
 // New returns a Client. It costs nothing until its first request.
 func New() *Client {
 	return &Client{
@@ -53,6 +60,13 @@ func New() *Client {
 			RetryAfter: time.Minute, Stall: 10 * time.Second, Total: 2 * time.Minute,
 		},
 		network: sync.OnceValue(newNetwork),
+	}
+}
+
+// Warn passes a warning to Notify, once for each format.
+func (c *Client) Warn(format string, a ...any) {
+	if _, again := c.warned.LoadOrStore(format, true); !again && c.Notify != nil {
+		c.Notify(fmt.Sprintf(format, a...))
 	}
 }
 
@@ -140,6 +154,9 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 		pause := p.pause(failures, answer.Header.Get("Retry-After"))
 		if spent += pause; f.final || stranger || failures >= p.Attempts || spent > p.Total {
 			return answer, &Error{Name: r.Name, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
+		}
+		if spent > quietTime {
+			c.Warn("%s: %s; trying again", r.Name, f.cause)
 		}
 		select {
 		case <-time.After(pause):

@@ -72,6 +72,8 @@ func checkObject(name string) error {
 		return fmt.Errorf("invalid container; write %s, with 3 to 63 lower-case letters, digits and hyphens, and name the account in AZURE_STORAGE_ACCOUNT", form)
 	case !valid:
 		return fmt.Errorf("invalid bucket; write %s, and name a server other than Amazon's in AWS_ENDPOINT_URL", form)
+	case strings.HasPrefix(strings.ToLower(query), "versionid="):
+		return errors.New("versions of objects are unsupported; remove the query, or copy that version to a key of its own")
 	case length > longestKey:
 		return fmt.Errorf("the key has a length of %d; the limit is %d", length, longestKey)
 	}
@@ -113,6 +115,9 @@ func checkPath(name string) error {
 	start, rest := name[:end], name[end:]
 	bare := strings.ToLower(strings.TrimLeft(start, " \t\"'<“‘\u00a0\u200b\ufeff"))
 	advice := foreign[bare]
+	if strings.HasPrefix(bare, "s3:") || strings.HasPrefix(bare, "az:") { // the slashes may be missing
+		advice = foreign[bare[:3]]
+	}
 	if advice == "" && !(strings.HasSuffix(start, ":") && strings.HasPrefix(rest, "//")) {
 		return nil
 	}

@@ -45,7 +45,7 @@ func TestAdmitRefuses(t *testing.T) {
 		"s3://b/" + strings.Repeat("ü", 513), "s3://b/a\nb", "s3://b/\xff", "https://h/a?x\r" + key, "https://", "https://h:99999/a?" + key,
 		"https://u:" + key + "/x@h/a", "abfs://c/a", "abfss://c@a.dfs.core.windows.net/a?sig=" + key, "wasbs://c@a/b", "gs://b/a", "s3a://b/a",
 		"/vsis3/b/a", "/vsiaz/c/a", "/vsicurl/https://h/a?" + key, "/vsicurl?url=https%3A%2F%2Fh%3Fsig%3D" + key, "file:///a", "ftp://u:" + key + "@h/a",
-		"s3:/b/a", "https:/h/a?" + key, " https://h/a?" + key, `"s3://b/a"`,
+		"s3:/b/a", "s3:b/a", "s3://b/a?versionId=1", "https:/h/a?" + key, " https://h/a?" + key, `"s3://b/a"`,
 	} {
 		shown, err := newAccess().Admit(name)
 		if err == nil || strings.Contains(shown+err.Error(), key) || strings.ContainsAny(err.Error(), "\r\n") || len(err.Error()) > 600 {

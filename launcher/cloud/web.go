@@ -15,6 +15,7 @@ import (
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/web"
 )
 
 // webService is the remote.Service of URLs. It can only read. To sign a name is to give it back its query and password.
@@ -131,15 +132,18 @@ func escape(text, special string) string {
 func (w *webService) Explain(n remote.Need, status int, code string) error {
 	what := fmt.Sprintf("status %d (%s)", status, cmp.Or(code, http.StatusText(status), "unknown"))
 	w.mu.Lock()
-	hasSecret := w.queryOf(n.Name) != "" || w.users[storage.Origin(n.Name)] != nil
+	query := w.queryOf(n.Name)
+	hasSecret := query != "" || w.users[storage.Origin(n.Name)] != nil
 	w.mu.Unlock()
 	switch refused := status == http.StatusUnauthorized || status == http.StatusForbidden; {
 	case status == http.StatusNotFound || status == http.StatusGone:
 		return storage.Errorf(fs.ErrNotExist, "%s: not found: %s", n.Name, what)
+	case refused && web.ExpiredOn(query) != "":
+		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; its signature expired on %s, so get a new URL", n.Name, what, web.ExpiredOn(query))
 	case refused && hasSecret:
 		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; check that its signature or password is complete and has not expired, and quote the URL in a shell", n.Name, what)
 	case refused:
-		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; give the URL with its signature or password; jobs keep neither, so continue one with 'halorun run --resume'", n.Name, what)
+		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; give the URL with its signature or password, or write az:// or s3:// for an object in a store", n.Name, what)
 	}
 	return fmt.Errorf("%s: %s; check the URL", n.Name, what)
 }

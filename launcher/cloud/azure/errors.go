@@ -109,6 +109,9 @@ func (s *service) reason(p place, action string, status int, code string) error 
 // refusal explains status 401 and 403.
 func (s *service) refusal(p place, action, code, answer string) error {
 	l := s.login
+	if end := web.ExpiredOn(l.sas); end != "" {
+		return denied(fmt.Sprintf("%s expired on %s (%s); use a new token", l.source, end, answer))
+	}
 	if !strings.HasPrefix(code, "Authorization") || !strings.HasSuffix(code, "Mismatch") {
 		check := "check the key, the account's name"
 		if l.sas != "" {

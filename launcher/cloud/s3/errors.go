@@ -105,6 +105,8 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 	switch {
 	case is("NoSuchBucket"):
 		return say("%s has no bucket %q; check the name and the endpoint, or create the bucket", s.host(), bucket)
+	case is("InvalidBucketName"):
+		return say("invalid bucket name %q; use 3 to 63 lower-case letters, digits, dots and hyphens", bucket)
 	case is("NoSuchUpload"):
 		r.kind = []error{fs.ErrNotExist, storage.ErrPartsLost}
 		return say("%v", storage.ErrPartsLost)
@@ -130,7 +132,7 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 	case s.keys != nil && is("SignatureDoesNotMatch"):
 		return say("the secret key is wrong; check %s", s.keys.source)
 	case s.keys != nil && is("ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired"):
-		return say("the session token is wrong or has expired; renew the credentials from %s", s.keys.source)
+		return say("the session token from %s is wrong or has expired; renew the credentials", cmp.Or(tokenVariables[s.keys.source], s.keys.source))
 	case denied && r.action == "GetObject":
 		r.kind = []error{fs.ErrPermission}
 		return say("the credentials lack the right s3:GetObject, or the object is missing and they lack s3:ListBucket; check the name and the rights")

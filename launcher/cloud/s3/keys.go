@@ -22,6 +22,14 @@ const (
 	processTimeout = 2 * time.Minute // the process may wait for a user
 )
 
+// These are values of keyring.source.
+const (
+	awsVariables    = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+	fsspecVariables = "FSSPEC_S3_KEY and FSSPEC_S3_SECRET"
+)
+
+var tokenVariables = map[string]string{awsVariables: "AWS_SESSION_TOKEN", fsspecVariables: "FSSPEC_S3_TOKEN"}
+
 // keys have the names that a credential_process prints.
 type keys struct {
 	AccessKeyID, SecretAccessKey, SessionToken string
@@ -82,10 +90,10 @@ func findKeys(client http.RoundTripper, login string, getenv environment, p prof
 	case getenv.value("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY") != "":
 		// 'aws configure export-credentials' sets the time. Without it, the server notices the end.
 		expiration, _ := time.Parse(time.RFC3339, getenv("AWS_CREDENTIAL_EXPIRATION"))
-		return fixedKeys("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+		return fixedKeys(awsVariables,
 			keys{getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN"), expiration})
 	case getenv.value("FSSPEC_S3_KEY", "FSSPEC_S3_SECRET") != "":
-		return fixedKeys("FSSPEC_S3_KEY and FSSPEC_S3_SECRET",
+		return fixedKeys(fsspecVariables,
 			keys{AccessKeyID: getenv("FSSPEC_S3_KEY"), SecretAccessKey: getenv("FSSPEC_S3_SECRET"), SessionToken: getenv("FSSPEC_S3_TOKEN")})
 	}
 	source := fmt.Sprintf("the AWS profile %q", p.name)

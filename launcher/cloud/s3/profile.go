@@ -24,11 +24,13 @@ type profile struct {
 func loadProfile(getenv environment) (profile, error) {
 	name := getenv.value("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "FSSPEC_S3_PROFILE")
 	p := profile{name: cmp.Or(name, "default"), values: map[string]string{}}
-	config, err := readSections(getenv, cmp.Or(getenv("AWS_CONFIG_FILE"), "~/.aws/config"))
+	configFile := cmp.Or(getenv("AWS_CONFIG_FILE"), "~/.aws/config")
+	credentialsFile := cmp.Or(getenv.value("AWS_SHARED_CREDENTIALS_FILE", "CPL_AWS_CREDENTIALS_FILE"), "~/.aws/credentials")
+	config, err := readSections(getenv, configFile)
 	if err != nil {
 		return p, err
 	}
-	credentials, err := readSections(getenv, cmp.Or(getenv.value("AWS_SHARED_CREDENTIALS_FILE", "CPL_AWS_CREDENTIALS_FILE"), "~/.aws/credentials"))
+	credentials, err := readSections(getenv, credentialsFile)
 	if err != nil {
 		return p, err
 	}
@@ -40,7 +42,7 @@ func loadProfile(getenv environment) (profile, error) {
 	maps.Copy(p.values, config["services "+p.values["services"]])
 	// The missing profile might have named another endpoint, so nothing is sent without it.
 	if p.name != "default" && config["profile "+p.name] == nil && credentials[p.name] == nil {
-		return p, fmt.Errorf("the AWS profile %q is not in the files config and credentials of aws; correct or unset AWS_PROFILE", p.name)
+		return p, fmt.Errorf("the AWS profile %q is in neither %s nor %s; correct or unset AWS_PROFILE", p.name, configFile, credentialsFile)
 	}
 	return p, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"sync"
 
 	"halorun/ranks/storage"
@@ -21,6 +22,8 @@ type object struct {
 	sign  web.Signer
 	info  storage.Info
 	first []byte // what Open has fetched
+	// encoding is the Content-Encoding of the first answer.
+	encoding string
 	// confined keeps the storage.WithinOrigin of Open, since reading ahead has a context of its own.
 	confined bool
 
@@ -42,6 +45,10 @@ func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
 	o, err := s.open(ctx, name)
 	if err != nil {
 		return nil, err
+	}
+	if slices.Contains([]string{"gzip", "deflate", "br", "zstd"}, o.encoding) {
+		o.Close()
+		return nil, storage.Errorf(errors.ErrUnsupported, "%s: Content-Encoding %s is unsupported; store the file without it", name, o.encoding)
 	}
 	return s.cached(o), nil
 }

@@ -135,6 +135,9 @@ func (t *transfer) receive(response *http.Response) (done bool, err error) {
 		return false, err
 	}
 	pinned, partial := t.info.Tag != "", response.StatusCode == http.StatusPartialContent
+	if !pinned {
+		t.encoding = response.Header.Get("Content-Encoding")
+	}
 	switch {
 	case pinned && (seen.Tag != "" && seen.Tag != t.info.Tag || seen.Size >= 0 && seen.Size != t.info.Size):
 		return false, t.changed() // the server has ignored the condition

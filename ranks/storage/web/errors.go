@@ -8,10 +8,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 )
 
 // Error means that a request got no usable answer, and that the Client has given up.
@@ -106,6 +108,17 @@ func plainCode(code string) string {
 		return ""
 	}
 	return code
+}
+
+// ExpiredOn returns the end of a SAS for a message, or "" unless that has passed.
+func ExpiredOn(query string) string {
+	v, _ := url.ParseQuery(query)
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly} {
+		if end, err := time.Parse(layout, v.Get("se")); err == nil && time.Since(end) > 0 {
+			return end.UTC().Format("2006-01-02 at 15:04 UTC")
+		}
+	}
+	return ""
 }
 
 var secrets = sync.OnceValue(func() *regexp.Regexp {

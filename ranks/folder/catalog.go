@@ -22,6 +22,9 @@ type Catalog struct {
 	Admit   func(name string) (string, error)
 	Only    bool    // there is one INPUT, whose name then need not allow references to other files
 	Earlier Earlier // spares a look into objects that are known to be pictures; may be nil
+	// RemoteList says that the list is at an address. Its author must not choose among the files of this machine,
+	// so Read refuses all paths outside its dir.
+	RemoteList bool
 	// Pages returns Entry.PageCount, or 0 if it is not needed. Ahead calls it for several addresses at a time. It
 	// may be nil.
 	Pages func(context.Context, *Entry) int

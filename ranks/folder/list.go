@@ -215,6 +215,9 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 		}
 		name, err := filepath.Rel(dir, path)
 		if err != nil || name == ".." || strings.HasPrefix(name, ".."+string(filepath.Separator)) {
+			if c.RemoteList {
+				return fmt.Errorf("%q is a local file, which a list from a store or the web may not name; name an address, or download the list", storage.Public(text))
+			}
 			name = filepath.Base(path)
 		}
 		if err := find(path, filepath.ToSlash(name)); err != nil {

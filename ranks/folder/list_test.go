@@ -12,6 +12,8 @@ import (
 
 	"halorun/internal/testfacts"
 	"halorun/ranks/folder"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/remote"
 )
 
 func TestPattern(t *testing.T) {
@@ -239,5 +241,22 @@ func TestWalkCountsWhatItLeavesOut(t *testing.T) {
 	left, err := folder.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
 	if err != nil || len(found) != 1 || !testfacts.StateEach(left.Lines(), "4 DICOM FITS VRT", "1 .msk") {
 		t.Error(found, left.Lines(), err)
+	}
+}
+
+func TestARemoteListNamesNoLocalFile(t *testing.T) {
+	c := &folder.Catalog{Store: anywhere.Store{Remote: new(remote.Store)}, RemoteList: true}
+	for _, test := range []struct{ dir, line, want string }{
+		{"s3://b/in", "a.png", "s3://b/in/a.png"}, {"s3://b/in", "az://c/a.png", "az://c/a.png"}, {"s3://b/in", "/d/a.png", ""},
+		{"/d", "a.png", "/d/a.png"}, {"/d", "../a.png", ""}, {"/d", "/a.png", ""},
+	} {
+		got := ""
+		err := c.Read(strings.NewReader(test.line), '\n', test.dir, func(_, name string) string { return name }, func(path, _ string) error {
+			got = path
+			return nil
+		})
+		if got != test.want || (err == nil) != (got != "") {
+			t.Errorf("%+v: %q, %v", test, got, err)
+		}
 	}
 }

@@ -69,6 +69,9 @@ func typedCommand(app *cli.App, args []string) (command *cli.Command, names int)
 	return command, names
 }
 
+// awsFlags has advice for flags of the aws program.
+var awsFlags = map[string]string{"no-sign-request": "use --login anonymous", "endpoint-url": "set AWS_ENDPOINT_URL"}
+
 // checkTyped returns an error for an unknown flag or a wrong value. All flags must come before
 // other arguments.
 func checkTyped(app *cli.App, args []string) error {
@@ -88,6 +91,9 @@ func checkTyped(app *cli.App, args []string) error {
 				return usage("%s begins with a dash; for a file write ./%s", rest[0], rest[0])
 			}
 			all := fmt.Sprintf("'halorun %s --help' lists all flags", strings.Join(args[1:names], " "))
+			if _, hasStores := cmdline.Find(command, "login"); hasStores && awsFlags[name] != "" {
+				return usage("unknown flag %s; %s", typed, awsFlags[name])
+			}
 			if near := cmdline.Nearest(name, cmdline.Names(command)); near != "" {
 				return usage("unknown flag %s; did you mean --%s? %s", typed, near, all)
 			}
@@ -103,7 +109,9 @@ func checkTyped(app *cli.App, args []string) error {
 			rest = rest[1:]
 			value = rest[0]
 		}
-		if err := f.Check(value); err != nil {
+		if err := f.Check(value); err != nil && f.Name == "profile" {
+			return usage("%s: %v; for a profile of aws, set AWS_PROFILE", typed, err)
+		} else if err != nil {
 			return usage("%s: %v", typed, err)
 		}
 	}

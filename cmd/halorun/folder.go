@@ -85,11 +85,14 @@ func (o *runOptions) manyObjects(ctx context.Context, mayAsk bool) (bool, error)
 	if !mayAsk {
 		return isPrefix || isGlob, nil
 	}
+	missing := false
 	if !isPrefix {
 		// Some stores have an empty object for each folder, and some hide a missing key behind a refusal.
 		switch info, err := o.Store.Describe(ctx, o.Input); {
 		case err == nil && info.Size > 0:
 			return false, nil
+		case errors.Is(err, fs.ErrNotExist):
+			missing = !isGlob
 		case errors.As(err, new(*web.Error)):
 			return false, &raster.InputError{Name: o.Input, Err: err}
 		}
@@ -97,6 +100,11 @@ func (o *runOptions) manyObjects(ctx context.Context, mayAsk bool) (bool, error)
 	root, err := o.Store.Root(ctx, o.Input)
 	if errors.As(err, new(*web.Error)) {
 		return false, &raster.InputError{Name: o.Input, Err: err}
+	}
+	if missing && root == o.Input {
+		if has, err := o.Store.HasKeys(ctx, o.Input+"/"); !has && err == nil {
+			return false, &raster.InputError{Name: o.Input, Err: errors.New("no object or folder has this name")}
+		}
 	}
 	return root == o.Input, nil // the listing reports other errors
 }
@@ -173,6 +181,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	if m.Dir, err = o.Admit(c.String("list-dir")); err != nil {
 		return usage("--list-dir: %v", err)
+	}
+	if o.Store.IsRemote(m.List) && !c.IsSet("list-dir") {
+		m.Dir = storage.Dir(m.List)
 	}
 	if m.Dir, err = storage.Abs(m.Dir); err != nil && !c.IsSet("list-dir") {
 		m.Dir, _ = unix.Getwd() // the working folder may not be readable, or may be gone

@@ -90,6 +90,9 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 		o.notice = "hostfile " + file + " cannot be read again; using the hosts that were kept with the job"
 		o.hosts, err = parser.Parse(strings.NewReader(strings.Join(kept.Hosts, "\n")), o.source)
 	case c.IsSet("hostfile"):
+		if err := localFlag(c, "hostfile"); err != nil {
+			return o, err
+		}
 		o.source = file
 		o.hosts, err = parser.Read(file)
 	case c.IsSet("host"):

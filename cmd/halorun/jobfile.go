@@ -42,6 +42,9 @@ func (o *runOptions) readJob(c *cli.Context) error {
 	if name == "" {
 		return nil
 	}
+	if err := localFlag(c, "job"); err != nil {
+		return err
+	}
 	file, err := jobfile.Read(name, os.Stdin, keys(c.Command))
 	if err != nil {
 		return usageError{err}
@@ -120,6 +123,9 @@ func (o *runOptions) isSinglePicture() bool {
 func (o *runOptions) printJob(c *cli.Context) error {
 	if o.mistake != nil {
 		return o.mistake
+	}
+	if o.InputQuery {
+		o.Log.Warn("the job file lacks the query and password of INPUT, which may be secret; add them if the URL needs them")
 	}
 	f := &jobfile.File{Input: o.Input, Output: o.Output, Ops: o.Ops}
 	for _, key := range keys(c.Command) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -68,7 +69,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		if name == "" {
 			continue
 		}
-		if err := checkFolder("--"+flag, name); err != nil {
+		if err := cmp.Or(localFlag(c, flag), checkFolder("--"+flag, name)); err != nil {
 			return err
 		}
 		this := file{"--" + flag, locate(name, nil)}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -115,6 +116,11 @@ func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File
 			err = errors.New("is a folder, not a picture")
 		} else if err == nil {
 			far, err = store.Open(ctx, root)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			if isFolder, _ := store.HasKeys(ctx, storage.Join(name, "")); isFolder {
+				err = errors.New("is a folder, not a picture")
+			}
 		}
 		if err != nil {
 			return Input{}, &raster.InputError{Name: name, Err: err}

@@ -84,8 +84,9 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		}
 	}
 	if f.Store.IsRemote(f.into) {
-		if err := f.Store.CheckWrite(ctx, storage.Join(f.into, failedName), nil); err != nil {
-			return r.outputError(err)
+		probe := storage.Join(f.into, failedName)
+		if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
+			return r.outputError(storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
 		}
 	}
 	if err := f.openManyRecord(ctx); err != nil {
@@ -134,7 +135,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 
 // newMany checks the Options, without opening any picture.
 func (r *run) newMany() (*manyRun, error) {
-	f := &manyRun{run: r, stdin: r.Stdin, attempt: NewID(), catalog: &folder.Catalog{Store: r.Store, Admit: r.Admit, Only: r.Many.File}}
+	f := &manyRun{run: r, stdin: r.Stdin, attempt: NewID(), catalog: &folder.Catalog{Store: r.Store, Admit: r.Admit, Only: r.Many.File, RemoteList: r.Store.IsRemote(r.Many.List)}}
 	var err error
 	if f.output, err = absFolder(r.Output); err != nil {
 		return nil, err

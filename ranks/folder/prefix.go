@@ -61,14 +61,14 @@ func (s *scan) parse(ctx context.Context, input string) (start string, err error
 	if !IsGlob(key) {
 		return s.base, nil
 	}
-	if plain, err := s.hasKeys(ctx, s.base); plain || err != nil {
+	if plain, err := s.Store.HasKeys(ctx, s.base); plain || err != nil {
 		return s.base, err
 	}
 	s.base, s.parts = storage.Origin(input)+"/", strings.Split(strings.TrimSuffix(key, "/"), "/")
 	for len(s.parts) > 1 && !strings.ContainsAny(s.parts[0], "*?") {
 		next := s.base + s.parts[0] + "/"
 		if IsGlob(s.parts[0]) { // folders have names such as [2024]
-			if plain, err := s.hasKeys(ctx, next); err != nil {
+			if plain, err := s.Store.HasKeys(ctx, next); err != nil {
 				return "", err
 			} else if !plain {
 				break
@@ -82,13 +82,6 @@ func (s *scan) parse(ctx context.Context, input string) (start string, err error
 		}
 	}
 	return s.base + s.parts[0][:strings.IndexAny(s.parts[0]+"*", `*?[\`)], nil
-}
-
-func (c *Catalog) hasKeys(ctx context.Context, prefix string) (bool, error) {
-	for _, err := range c.Store.Remote.Scan(ctx, prefix, true) {
-		return err == nil, err
-	}
-	return false, nil
 }
 
 // visit handles an entry of the listing.

@@ -115,6 +115,14 @@ func (s Store) Scan(ctx context.Context, prefix string, shallow bool) iter.Seq2[
 	return s.Remote.Scan(ctx, prefix, shallow)
 }
 
+// HasKeys reports whether any address begins with prefix.
+func (s Store) HasKeys(ctx context.Context, prefix string) (bool, error) {
+	for _, err := range s.Scan(ctx, prefix, true) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
 // Load implements storage.Loader.
 func (s Store) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
 	if !s.IsRemote(name) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"log/slog"
 	"maps"
 	"net/http"
 	"os"
@@ -104,6 +105,19 @@ func TestStoreIsFolder(t *testing.T) {
 				t.Errorf("%v: %d files instead of %d, or other ones; %d uploads; %s", err, len(got), len(want), a.Uploads(), got["failed.tsv"])
 			}
 		})
+	}
+}
+
+// A sync of the journal does not look for OUTPUT on the disk.
+func TestStoreNeedsNoSync(t *testing.T) {
+	a := newAlbum(t, remotetest.S3, "a.ppm", "b.ppm", "c.ppm", "large.ppm")
+	var warnings strings.Builder
+	_, err := a.run(a.Address("in"), a.Address("out/"), func(o *job.Options) {
+		o.Checkpoint.Mode, o.Checkpoint.Every = ranks.CheckpointEvery, 1
+		o.Log = slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	})
+	if err != nil || warnings.Len() > 0 {
+		t.Errorf("%v; %s", err, &warnings)
 	}
 }
 

@@ -101,13 +101,13 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 		target, err = r.Store.Create(ctx, path, o)
 	}
 	if errors.Is(err, storage.ErrNoDraft) {
-		if r.Store.IsRemote(path) {
-			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))
-		} else {
+		if !r.Store.IsRemote(path) {
 			jobs.RemoveTemporary(o.Resume)
 		}
 		o.Resume = ""
-		target, err = r.Store.Create(ctx, path, o)
+		if target, err = r.Store.Create(ctx, path, o); err == nil && r.Store.IsRemote(path) {
+			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))
+		}
 	}
 	return target, err
 }

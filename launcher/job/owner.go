@@ -112,7 +112,9 @@ func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
 	switch {
 	case k.found && errors.Is(err, fs.ErrNotExist):
 		return mistake("", "job %s: %w", id, mirror.ErrOver)
-	case errors.Is(err, jobs.ErrRuns), errors.Is(err, mirror.ErrOver):
+	case errors.Is(err, jobs.ErrRuns):
+		return mistake("", "job %s: %w: its head still renews the record; wait for it, or stop it", id, err)
+	case errors.Is(err, mirror.ErrOver):
 		return mistake("", "job %s: %w", id, err)
 	case err != nil:
 		return k.storeError(err)

@@ -10,7 +10,6 @@ import (
 	"halorun/internal/scratch"
 	"halorun/launcher/client"
 	"halorun/ranks"
-	"halorun/ranks/storage/web"
 )
 
 // runOne does the work of a rank on one picture, epoch after epoch. It returns client.ErrReleased if
@@ -63,15 +62,9 @@ func (p *program) conclude(self *client.Rank, epoch *client.Membership, e ranks.
 		}
 	} else if self.Context().Err() != nil || !e.Recovers(err) {
 		text := Cause(err).Error()
-		if isAboutHost(err) && epoch.Host != epoch.Hosts[epoch.Head] {
+		if errors.As(err, new(*scratch.Error)) && epoch.Host != epoch.Hosts[epoch.Head] {
 			text = "host " + epoch.Host + ": " + text
 		}
 		e.Quit(cmp.Or(epoch.Fail(status(err), text, result, isConsequence(err)), errReported))
 	}
-}
-
-// isAboutHost reports whether another host might not have an error: that of a scratch file, or a store's silence.
-func isAboutHost(err error) bool {
-	failed, ok := errors.AsType[*web.Error](err)
-	return ok && failed.Status == 0 || errors.As(err, new(*scratch.Error))
 }

@@ -41,19 +41,22 @@ type Spec struct {
 
 // connect gives the job its way to the stores.
 func (s *Spec) connect(self *client.Rank) {
-	switch {
-	case !s.Addresses:
-	case s.Folder != nil:
-		store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Folder.Scratch)}
-		if s.Folder.Limit > 0 {
-			store.Remote.LimitUnsent(s.Folder.Transit / 2)
-		}
-		s.Folder.Store, s.Folder.Checkpoint.Store = store, store
-	default:
-		store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Job.Scratch)}
+	if !s.Addresses {
+		return
+	}
+	store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Job.Scratch)}
+	if self.Host != self.Hosts[self.Head] {
+		store.Remote.Client().Host = self.Host
+	}
+	if s.Folder == nil {
 		store.Remote.LimitUnsent(ranks.UnsentBytes(s.Job.Memory))
 		s.Job.Use(store)
+		return
 	}
+	if store.Remote.UseScratch(s.Folder.Scratch); s.Folder.Limit > 0 {
+		store.Remote.LimitUnsent(s.Folder.Transit / 2)
+	}
+	s.Folder.Store, s.Folder.Checkpoint.Store = store, store
 }
 
 // Configure makes the launcher start ranks with this description.

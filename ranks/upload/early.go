@@ -1,6 +1,10 @@
 package upload
 
-import "halorun/ranks/storage"
+import (
+	"cmp"
+
+	"halorun/ranks/storage"
+)
 
 // Early finds the parts that one member can send while the others still compute.
 type Early struct {
@@ -36,22 +40,28 @@ func (e *Early) Add(piece int, size int64) {
 
 // Next returns a part to send, unless the member has too few pieces in a row.
 func (e *Early) Next() (p storage.Part, r Run, ok bool) {
+	unsure := e.state[0].stored // the size of a stored part that may end in the next cells
 	for from := 1; from < len(e.state); from++ {
+		c := e.state[from]
+		if c.sent {
+			unsure = 0
+		} else if c.stored > 0 {
+			unsure = c.stored
+		}
 		if !e.free(from) {
 			continue
 		}
-		least := e.Least
-		if e.state[from].stored > 0 {
-			least = e.state[from].stored
-		}
+		least := cmp.Or(c.stored, unsure+e.Least)
 		to, size := e.span(from, least)
 		_, after := e.span(to, e.Least)
 		switch {
-		case e.state[from].stored > 0:
+		case c.stored > 0:
 			if size == least {
 				e.mark(from, to)
+				unsure = 0
 			}
-		case from == 1: // the header needs these cells to become a part
+		case from == 1 || unsure > 0: // these cells become a part with the header, or close the gap after the stored part
+			unsure = 0
 		case size >= e.Least && size <= e.Most && after >= e.Least && e.state[to].stored == 0:
 			e.mark(from, to)
 			return storage.Part{Number: from + 1, Size: size}, Run{From: e.first(from), To: e.first(to)}, true

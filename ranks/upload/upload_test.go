@@ -82,6 +82,7 @@ func plan(t *testing.T, l Layout, pieces []Piece, stored []storage.Part) (all []
 }
 
 func TestAnyStoredPartsCanBeCompleted(t *testing.T) {
+	stored, lost := 0, 0
 	for seed := range uint64(500) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		l := Layout{storage.Limits{Count: 1 + rng.IntN(60), Least: 1 + rng.Int64N(300), Most: 1 << 30}, 2 + rng.IntN(200)}
@@ -105,7 +106,15 @@ func TestAnyStoredPartsCanBeCompleted(t *testing.T) {
 		}) {
 			t.Fatalf("seed %d: an early part replaces a stored one", seed)
 		}
-		plan(t, l, pieces, append(some, again...))
+		all, _ = plan(t, l, pieces, slices.Concat(some, again))
+		for _, p := range some {
+			if stored++; !slices.Contains(all, p) {
+				lost++
+			}
+		}
+	}
+	if lost > stored/200 {
+		t.Errorf("%d of %d stored parts are not used", lost, stored)
 	}
 }
 

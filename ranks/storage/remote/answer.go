@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"time"
 
 	"halorun/ranks/storage"
 )
@@ -49,6 +50,7 @@ func (s *Store) permit(q question) error {
 		if s.uploads[Upload{Name: n.Name, ID: n.Upload}] == 0 {
 			return fmt.Errorf("%s: the upload is not one of this job: %w", n.Name, fs.ErrPermission)
 		}
+		s.granted = time.Now()
 	} else if n.Write && q.Verb != askExplain {
 		names = append(names, n.Name)
 	}

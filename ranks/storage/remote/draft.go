@@ -204,7 +204,7 @@ func (s *Store) Discard(ctx context.Context, name string, layouts []*storage.Fol
 	case d.kind == uploadDraft:
 		service, err := s.service(ctx, d.name)
 		if err == nil {
-			err = service.Abort(ctx, Upload{Name: d.name, ID: d.id})
+			err = s.abortUpload(ctx, service, Upload{Name: d.name, ID: d.id})
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -29,7 +29,7 @@ type Store struct {
 	// Admit is that of storage.Admitter, in the launcher. It must be set before the first use.
 	Admit func(name string) (string, error)
 	// Grace is how long a job waits after it has taken a folder from another, whose writers must notice that first.
-	// Tests may shorten it.
+	// An abort waits half as long for the parts of ranks that have just ended. Tests may shorten it.
 	Grace time.Duration
 
 	client   *web.Client
@@ -48,6 +48,7 @@ type Store struct {
 	mu      sync.Mutex
 	owners  map[string]owner // of the drafts that this process has created, by their names
 	uploads map[Upload]int   // to which ranks may send parts; without media types
+	granted time.Time        // when a rank last got the signature for a part
 	allowed map[string]int   // the names that ranks may write, with all below them
 }
 

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -224,7 +225,18 @@ func (u *upload) Abort(ctx context.Context) {
 	u.release()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
 	defer cancel()
-	_ = u.service.Abort(ctx, u.upload)
+	_ = u.store.abortUpload(ctx, u.service, u.upload)
+}
+
+// abortUpload first waits for parts that may be on their way. One that arrives later would stay in the store.
+func (s *Store) abortUpload(ctx context.Context, service Service, u Upload) error {
+	s.mu.Lock()
+	recent := time.Since(s.granted) < time.Minute
+	s.granted = time.Time{} // one wait serves all uploads of a job
+	if s.mu.Unlock(); recent {
+		time.Sleep(s.Grace / 2)
+	}
+	return service.Abort(ctx, u)
 }
 
 func (u *upload) release() {

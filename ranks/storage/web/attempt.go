@@ -90,7 +90,7 @@ func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed ht
 	broken := func(err error) error {
 		f := diagnose(err, u.Host, connecting.Load() && connections.Load() == 0)
 		if f.stalled = watch.fired.Load(); f.stalled {
-			f.cause = fmt.Sprintf("%s sent and took nothing for %v", u.Host, stall)
+			f.cause = fmt.Sprintf("%s did not answer for %v", u.Host, stall)
 		}
 		return f
 	}

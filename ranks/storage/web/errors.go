@@ -19,6 +19,7 @@ import (
 // Error means that a request got no usable answer, and that the Client has given up.
 type Error struct {
 	Name, Method  string
+	Host          string // as in Client
 	Attempts      int
 	Status        int // of the last answer; 0 if there was none
 	Cause, Advice string
@@ -28,6 +29,9 @@ func (e *Error) Error() string {
 	often := ""
 	if e.Attempts > 1 {
 		often = fmt.Sprintf(" %d times", e.Attempts)
+	}
+	if e.Host != "" && e.Status == 0 { // other hosts may reach the store
+		often += " on host " + e.Host
 	}
 	return fmt.Sprintf("%s: %s failed%s: %s; %s", e.Name, e.Method, often, e.Cause, e.Advice)
 }

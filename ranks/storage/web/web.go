@@ -22,6 +22,7 @@ import (
 type Client struct {
 	Patience  Patience
 	Transport http.RoundTripper // nil for the network
+	Host      string            // for errors; "" on the head
 	// Notify shows a warning to the user. It is nil in ranks.
 	Notify func(text string)
 
@@ -153,7 +154,7 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 		stranger := f.unsent && !known && (failures >= strangerAttempts || stalls >= strangerStalls)
 		pause := p.pause(failures, answer.Header.Get("Retry-After"))
 		if spent += pause; f.final || stranger || failures >= p.Attempts || spent > p.Total {
-			return answer, &Error{Name: r.Name, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
+			return answer, &Error{Name: r.Name, Host: c.Host, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
 		}
 		if spent > quietTime {
 			c.Warn("%s: %s; trying again", r.Name, f.cause)

@@ -83,16 +83,29 @@ func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage
 	if d.Store.IsRemote(path) {
 		return d.upload(ctx, path, hex.EncodeToString(key[:]), o)
 	}
-	draft, err := files.Temporary(path, [4]byte(key[:]))
+	draft, err := d.localDraft(path, key)
 	if err != nil {
 		return nil, err
 	}
-	d.list(draft)
 	o.Draft = draft
 	if hasDraft(draft) {
 		o.Resume = draft
 	}
-	return d.createOutput(ctx, path, o)
+	target, err := d.createOutput(ctx, path, o)
+	if err != nil {
+		return nil, err
+	}
+	return target, nil
+}
+
+// localDraft lists and returns a path for the draft of a local output. No replaced head has used that path.
+func (d *drafts) localDraft(path string, key [32]byte) (string, error) {
+	id, _ := hex.DecodeString(d.record.ownID(hex.EncodeToString(key[:4]))) // the digits are valid
+	draft, err := files.Temporary(path, [4]byte(id))
+	if err == nil {
+		d.list(draft)
+	}
+	return draft, err
 }
 
 // upload is Draft for an address. The store names the draft, so the job's description keeps its key.
@@ -103,6 +116,9 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 	if earlier.Key == key {
 		o.Resume = earlier.Draft
 	} else if found { // the picture has changed
+		if err := d.confirm(ctx); err != nil {
+			return nil, err
+		}
 		if err := d.Store.Discard(ctx, earlier.Draft); err != nil {
 			return nil, err
 		}
@@ -115,28 +131,15 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 	d.uploads[address] = jobs.Upload{Draft: target.Draft(), Key: key}
 	d.mu.Unlock()
 	d.list()
-	return listedUpload{target, func() {
+	target.onCommit = func() {
 		d.mu.Lock()
+		defer d.mu.Unlock()
 		delete(d.uploads, address)
-		d.mu.Unlock()
-	}}, nil
-}
-
-// listedUpload is a Target that leaves the job's description when it is committed.
-type listedUpload struct {
-	storage.Target
-	forget func()
-}
-
-func (u listedUpload) Commit(ctx context.Context, durable bool) error {
-	err := u.Target.Commit(ctx, durable)
-	if err == nil {
-		u.forget()
 	}
-	return err
+	return target, nil
 }
 
-// remove removes all drafts. d may be nil.
+// remove removes all drafts that the record's end has not. d may be nil.
 func (d *drafts) remove() {
 	if d == nil {
 		return
@@ -146,9 +149,13 @@ func (d *drafts) remove() {
 	for _, path := range d.paths {
 		jobs.RemoveTemporary(path)
 	}
+	if d.paths = nil; d.record != nil && d.record.aborted {
+		return
+	}
 	for address, u := range d.uploads {
 		if err := d.Store.Discard(context.Background(), u.Draft); err != nil {
 			d.Log.Warn(fmt.Sprintf("cannot abort the upload of %s: %v", address, err))
 		}
 	}
+	clear(d.uploads)
 }

@@ -79,7 +79,7 @@ func (f *manyRun) planesOf(ctx context.Context, e *folder.Entry) ([]*folder.Entr
 func (f *manyRun) newFolderStack(ctx context.Context, e *folder.Entry, format string) (*folderStack, error) {
 	o := *f.Options
 	o.Input, o.Output, o.Overwrite, o.Inject = e.In, storage.Join(f.into, e.Out), e.Replace, nil
-	own := &manyRun{run: &run{Options: &o}, chain: f.chain, into: f.stacks.path, recipe: f.recipe, id: f.id, record: f.record, drafts: f.drafts, tally: new(tally)}
+	own := &manyRun{run: &run{Options: &o, leases: f.leases}, chain: f.chain, into: f.stacks.path, recipe: f.recipe, id: f.id, record: f.record, drafts: f.drafts, tally: new(tally)}
 	own.recipe.Format = format
 	s, err := own.newStacking()
 	if err == nil && f.stacks.address == "" {
@@ -190,7 +190,7 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 		case err != nil:
 			f.fail(s.entry, f.whyNot(err))
 		default:
-			if s.removePlanes(); downloaded != nil {
+			if s.removePlanes(); downloaded != nil && f.confirm(ctx) == nil {
 				_ = f.Store.Remote.Remove(ctx, downloaded...) // the rest goes with the draft
 			}
 		}

@@ -93,12 +93,16 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() {
+		if isA[*PicturesFailed](err) { // finish has just confirmed the lease, which the record is about to release
+			f.drafts.remove()
+			f.drafts.list()
+		}
 		if f.over {
 			f.record.end(nil)
 		} else {
 			r.report.Resumable = f.record.end(err)
 		}
-		keep := r.report.Resumable && !isA[*PicturesFailed](err) || f.record.leavesDrafts() || isA[*TakenOver](context.Cause(ctx))
+		keep := r.report.Resumable && !isA[*PicturesFailed](err) || f.record.leavesDrafts() || hasLostLease(ctx)
 		if f.stacks.close(keep); !keep {
 			f.drafts.remove()
 		}
@@ -276,7 +280,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	if err == nil {
 		f.dispatcher = folder.NewDispatcher(f.folderJob(), log)
 		if f.record.isSaved() {
-			f.dispatcher.Keeper = f.drafts.keeper()
+			f.dispatcher.Keeper = f.drafts
 		}
 		f.Board.CountPixelsWith(f.dispatcher.Pixels)
 	}
@@ -375,7 +379,7 @@ func (f *manyRun) commit(ctx context.Context) error {
 	if f.injected("rename") {
 		_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 	}
-	return cmp.Or(f.confirm(), context.Cause(ctx))
+	return cmp.Or(f.confirm(ctx), context.Cause(ctx))
 }
 
 // pictureMemory returns how much of a process's memory may be used for pictures.
@@ -428,7 +432,7 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 		}
 		return f.one.complete(ctx)
 	}
-	if err := f.confirm(); err != nil {
+	if err := f.confirm(ctx); err != nil {
 		return err
 	}
 	list, listErr := f.writeFailed(ctx, f.Store, err != nil)

@@ -224,3 +224,23 @@ func TestReadOnlyOutput(t *testing.T) {
 		t.Errorf("%v, %+v", err, a.Counts())
 	}
 }
+
+// A small job in this process writes the bytes of a local one. GIF stands for WebP, which needs halorun-codec:
+// the head writes both in order.
+func TestAloneToStore(t *testing.T) {
+	a := newAlbum(t, remotetest.S3, "a.ppm")
+	for _, format := range []string{"ppm", "png", "gif", "cog"} {
+		local, address := filepath.Join(a.dir, format), a.Address(format)
+		for _, out := range []string{local, address} {
+			if _, err := a.run(a.Address("in/a.ppm"), out, func(o *job.Options) {
+				o.Many, o.Alone, o.Format, o.Checkpoint = nil, true, format, job.Checkpoint{}
+			}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want, _ := os.ReadFile(local)
+		if got, _, _ := a.Object(address); len(got) == 0 || string(got) != string(want) || a.Uploads() > 0 {
+			t.Errorf("%s: %d bytes instead of %d, or other ones; %d uploads", format, len(got), len(want), a.Uploads())
+		}
+	}
+}

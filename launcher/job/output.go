@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -17,6 +18,7 @@ import (
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/local"
+	"halorun/ranks/storage/mirror"
 )
 
 // output is OUTPUT while the job runs.
@@ -92,7 +94,10 @@ func (r *run) outputError(err error) error {
 }
 
 // createOutput continues the draft o.Resume if that is possible, and otherwise creates a new one.
-func (r *run) createOutput(ctx context.Context, path string, o storage.Options) (storage.Target, error) {
+func (r *run) createOutput(ctx context.Context, path string, o storage.Options) (*ownTarget, error) {
+	if err := r.confirm(ctx); err != nil { // the draft of a folder in a store removes what it replaces
+		return nil, err
+	}
 	var target storage.Target
 	err := storage.ErrNoDraft
 	if o.Resume != "" && isDamaged(ctx, o.Resume) {
@@ -109,7 +114,36 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))
 		}
 	}
-	return target, err
+	if err != nil {
+		return nil, err
+	}
+	return &ownTarget{Target: target, run: r}, nil
+}
+
+// ownTarget is a Target that only the owner of the job commits or aborts.
+type ownTarget struct {
+	storage.Target
+	run       *run
+	committed bool
+	onCommit  func() // may be nil
+}
+
+func (t *ownTarget) Commit(ctx context.Context, durable bool) error {
+	if err := t.run.confirm(ctx); err != nil {
+		return err
+	}
+	err := t.Target.Commit(ctx, durable)
+	if t.committed = err == nil; t.committed && t.onCommit != nil {
+		t.onCommit()
+	}
+	return err
+}
+
+// Abort does not wait for a store that fails. The draft then stays in the job's description.
+func (t *ownTarget) Abort(ctx context.Context) {
+	if t.committed || !slices.ContainsFunc(t.run.leases, func(l *mirror.Lease) bool { return l.Confirm() != nil }) {
+		t.Target.Abort(ctx)
+	}
 }
 
 // streamOutput returns an OUTPUT that is written in order to an open file.

@@ -18,8 +18,6 @@ import (
 
 	"halorun/internal/files"
 	"halorun/launcher/jobs"
-	"halorun/launcher/observe/messages"
-	"halorun/ranks/folder"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/mirror"
 )
@@ -27,9 +25,10 @@ import (
 // A head whose checkpoints are in a store owns its job by a lease instead of a lock. It may be stopped, replaced and
 // woken at any moment. Its successor is safe, because:
 //
-//   - its description changes only by conditional writes, and one comes right before each commit;
-//   - ranks get no signed address while a renewal is overdue;
-//   - it destroys nothing before the lease says that the job is over, after which no successor exists;
+//   - its description changes only by conditional writes;
+//   - one of those must succeed right before it creates, commits or destroys a draft, unless the lease says that
+//     the job is over, after which no successor exists;
+//   - ranks get no signed address while a renewal is overdue, and the job ends if renewals keep failing;
 //   - a successor uses no local draft that a silent head or its ranks may still have open.
 
 // TakenOver ends a job whose lease another process has taken.
@@ -39,19 +38,40 @@ func (e *TakenOver) Error() string {
 	return fmt.Sprintf("another process has taken over or removed %s; this one stops and commits nothing more", e.What)
 }
 
-// untilTakenOver drops all messages once the job's context has ended with a TakenOver, since they only follow from it.
-type untilTakenOver struct {
+// cutOff ends a job whose lease cannot be renewed. Another process may have taken it.
+type cutOff struct {
+	what string
+	why  error
+}
+
+func (e *cutOff) Error() string {
+	return fmt.Sprintf("cannot check whether another process has taken over %s, so this one commits nothing more; resume it when the store works: %v", e.what, e.why)
+}
+
+// hasLostLease reports whether a job's context has ended for the lack of a lease.
+func hasLostLease(job context.Context) bool {
+	return isA[*TakenOver](context.Cause(job)) || isA[*cutOff](context.Cause(job))
+}
+
+// whileOwner drops all messages once the job has lost a lease, since they only follow from that.
+type whileOwner struct {
 	slog.Handler
 	job context.Context
 }
 
-func (h untilTakenOver) Enabled(ctx context.Context, level slog.Level) bool {
-	return h.Handler.Enabled(ctx, level) && !isA[*TakenOver](context.Cause(h.job))
+func (h whileOwner) Enabled(ctx context.Context, level slog.Level) bool {
+	return h.Handler.Enabled(ctx, level) && !hasLostLease(h.job)
 }
 
 // takeLease takes a lease whose loss ends the job. what names it for the user.
 func (r *run) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*mirror.Lease, error) {
-	lease, err := mirror.Take(ctx, r.Store.Remote, address, mirror.Options{Initial: initial, Lost: func() { r.stop(&TakenOver{what}) }})
+	lease, err := mirror.Take(ctx, r.Store.Remote, address, mirror.Options{Initial: initial, Lost: func(why error) {
+		if errors.Is(why, mirror.ErrLost) {
+			r.stop(&TakenOver{what})
+		} else {
+			r.stop(&cutOff{what, why})
+		}
+	}})
 	if err == nil {
 		r.leases = append(r.leases, lease)
 	}
@@ -83,16 +103,11 @@ func (r *run) answer(ctx context.Context, question []byte) []byte {
 	return r.Store.Remote.Answer(ctx, question)
 }
 
-// confirm proves that the job may commit. If the store of a lease fails, the job goes on, as with a disk for
-// checkpoints: a successor would have removed or used up the draft.
-func (r *run) confirm() error {
+// confirm proves that the job may change OUTPUT and its drafts. It waits while the store of a lease fails.
+func (r *run) confirm(ctx context.Context) error {
 	for _, lease := range r.leases {
-		if err := lease.Confirm(); errors.Is(err, mirror.ErrLost) {
+		if err := lease.Insist(ctx); err != nil {
 			return err
-		} else if err != nil {
-			r.unconfirmed.Do(func() {
-				r.Log.Warn(messages.OneLine("cannot check whether another process has taken over this job: " + err.Error()))
-			})
 		}
 	}
 	return nil
@@ -187,50 +202,6 @@ func (k *jobRecord) ownID(id string) string {
 	return hex.EncodeToString(own[:])
 }
 
-// ownedDrafts is the folder.Keeper of a job with a lease.
-type ownedDrafts struct{ *drafts }
-
-// keeper returns the folder.Keeper for d.
-func (d *drafts) keeper() folder.Keeper {
-	if len(d.leases) == 0 {
-		return d
-	}
-	return ownedDrafts{d}
-}
-
-func (d ownedDrafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
-	if err := d.owns(ctx); err != nil {
-		return nil, err
-	}
-	if !storage.IsAddress(path) {
-		_, _ = hex.Decode(key[:], []byte(d.record.ownID(hex.EncodeToString(key[:4])))) // the digits are valid
-	}
-	target, err := d.drafts.Draft(ctx, path, key, o)
-	if err != nil {
-		return nil, err
-	}
-	return ownedTarget{target, d.run}, nil
-}
-
-// ownedTarget is a target that only the owner of the job commits or aborts.
-type ownedTarget struct {
-	storage.Target
-	run *run
-}
-
-func (t ownedTarget) Commit(ctx context.Context, durable bool) error {
-	if err := t.run.confirm(); err != nil {
-		return err
-	}
-	return t.Target.Commit(ctx, durable)
-}
-
-func (t ownedTarget) Abort(ctx context.Context) {
-	if t.run.confirm() == nil {
-		t.Target.Abort(ctx)
-	}
-}
-
 // lastUpload limits how long a failed job uploads this machine's latest checkpoints.
 const lastUpload = 10 * time.Second
 
@@ -252,7 +223,7 @@ func (k *jobRecord) endLease(failure error, resumable bool) bool {
 		}
 		b, _ := json.Marshal(last) // a description can be marshalled
 		if err = k.lease.End(b); err == nil {
-			err = place.AbortUploads(ctx, last.Remove)
+			err, k.aborted = place.AbortUploads(ctx, last.Remove), failure != nil
 		}
 		if err == nil {
 			err = place.Sweep(ctx, id)
@@ -261,13 +232,13 @@ func (k *jobRecord) endLease(failure error, resumable bool) bool {
 	k.left = err != nil && failure != nil
 	switch {
 	case errors.Is(err, mirror.ErrLost):
-		// No successor knows of drafts that this head has begun after the takeover. The last uploads of its ranks
-		// may have outlasted the job.
+		// No successor knows of drafts that this head has begun after the takeover.
 		if failure != nil {
 			_ = place.RemoveDrafts(ctx, slices.DeleteFunc(slices.Clone(drafts), func(d string) bool { return slices.Contains(recorded, d) }))
 		}
+		// Checkpoints of this head's ranks may have arrived after the successor has removed the job.
 		if _, err := place.Load(ctx, id); errors.Is(err, fs.ErrNotExist) {
-			_ = place.Sweep(ctx, id) // this head has nothing more to say
+			_ = place.Sweep(ctx, id) // they are small, and the job's error says more
 		}
 		return false
 	case errors.Is(err, jobs.ErrUploadStays):

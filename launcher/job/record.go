@@ -34,6 +34,7 @@ type jobRecord struct {
 	inputTag string                    // the version of an INPUT that is one object
 	lease    *mirror.Lease             // replaces the lock in a store
 	left     bool                      // see leavesDrafts
+	aborted  bool                      // end has aborted the uploads
 
 	start    sync.Once
 	steps    chan func() (more bool)
@@ -351,6 +352,7 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		return k.endLease(err, resumable)
 	}
 	if err != nil && saved && !resumable {
+		k.aborted = true
 		if err := k.place().AbortUploads(context.Background(), drafts); err != nil {
 			k.left = true
 			k.warnKept(err)

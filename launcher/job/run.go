@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
-	"sync"
 	"syscall"
 
 	"halorun/kernels"
@@ -26,7 +25,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	r := &run{Options: &o, report: o.NewReport()}
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
-	o.Log = slog.New(untilTakenOver{o.Log.Handler(), ctx})
+	o.Log = slog.New(whileOwner{o.Log.Handler(), ctx})
 	do := r.picture
 	if o.Many != nil {
 		do = r.pictures
@@ -54,9 +53,8 @@ type run struct {
 	// ranksBegin stops answering Suspend, before the launcher does so.
 	ranksBegin func()
 
-	stop        context.CancelCauseFunc
-	leases      []*mirror.Lease // all are taken before ranks start
-	unconfirmed sync.Once
+	stop   context.CancelCauseFunc
+	leases []*mirror.Lease // all are taken before ranks start
 }
 
 // picture does a job with one picture.
@@ -107,7 +105,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 		}
 		record.freeze() // ranks will now remove the ledger
-		if err := r.confirm(); err != nil {
+		if err := r.confirm(ctx); err != nil {
 			return err
 		}
 		return out.commit(ctx, r.Fsync)

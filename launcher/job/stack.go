@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"halorun/internal/files"
 	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
@@ -160,8 +159,7 @@ func (s *stacking) writeFolder(ctx context.Context) error {
 	draft, err := "", error(nil) // no draft in a store can get hard links
 	if s.Store.IsRemote(s.Output) {
 		target, err = s.createUpload(ctx, storage.Options{Folder: s.folder()})
-	} else if draft, err = files.Temporary(strings.TrimRight(s.Output, "/"), [4]byte(s.id[:])); err == nil {
-		s.drafts.list(draft)
+	} else if draft, err = s.drafts.localDraft(strings.TrimRight(s.Output, "/"), s.id); err == nil {
 		target, err = s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
 	}
 	if err != nil {

@@ -16,6 +16,9 @@ const askTime = 10 * time.Second
 // canResume reports whether a job that has failed with err is worth keeping. hasResults says that it has checkpoints.
 // The answer depends on the error only for a changed object, because users may remove all other causes.
 func (k *jobRecord) canResume(err error, hasResults bool, drafts []string) bool {
+	if k.lease != nil && k.lease.GivenUp() { // its description stays in the store
+		return true
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), askTime)
 	defer cancel()
 	if k.inputTag != "" && Status(err) == StatusInput {

@@ -166,11 +166,8 @@ func (p Place) removeLocked(ctx context.Context, id string) error {
 	return Sweep(p.Folder(id))
 }
 
-// Sweep removes the description and the checkpoints of a job. In a store, the job must be Over.
+// Sweep removes the description and the checkpoints of a job in a store. The job must be Over.
 func (p Place) Sweep(ctx context.Context, id string) error {
-	if !p.InStore() {
-		return Sweep(p.Folder(id))
-	}
 	_ = Sweep(filepath.Join(HostRoot(), id)) // Prune removes what is left
 	return mirror.Sweep(ctx, p.Store.Remote, p.Folder(id))
 }

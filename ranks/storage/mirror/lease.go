@@ -26,6 +26,8 @@ const (
 	silence = 5
 	// fresh is the number of periods after the start of a write in which nobody can have taken over.
 	fresh = silence - 2
+	// outage is the number of periods for which writes may fail before the holder gives up.
+	outage = 30
 	// patience limits a write. After a failure, the shorter limit keeps a broken store from delaying the job.
 	patience, shortPatience = 15 * time.Second, 3 * time.Second
 
@@ -35,6 +37,8 @@ const (
 var (
 	// ErrLost means that another process has taken or removed the lease.
 	ErrLost = errors.New("another process has taken over")
+	// ErrGivenUp means that the lease could not be renewed for a long time, so another process may have taken it.
+	ErrGivenUp = errors.New("the lease cannot be renewed")
 	// ErrOver means that a lease has State.Over.
 	ErrOver = errors.New("it has ended, or is being removed")
 )
@@ -43,8 +47,9 @@ var (
 type Options struct {
 	// Initial is the content of a lease that does not exist yet. If it is nil, a missing lease is an fs.ErrNotExist.
 	Initial json.RawMessage
-	AtOnce  bool   // do not wait for the holder's silence
-	Lost    func() // is called once when a write finds ErrLost; may be nil
+	AtOnce  bool // do not wait for the holder's silence
+	// Lost is called once, with ErrLost or with the store's error that has led to ErrGivenUp. It may be nil.
+	Lost func(error)
 }
 
 // Lease makes this process the only owner of a folder in a store, as a lock does for a local one. A goroutine
@@ -53,12 +58,13 @@ type Lease struct {
 	folder
 	// Contested says that the former holder was only silent, so it may wake up.
 	Contested bool
-	onLost    func()
+	onLost    func(error)
 	stop      context.CancelFunc // ends the renewals
 	stopped   <-chan struct{}
 
 	writing sync.Mutex
-	state   State // as written last; guarded by writing
+	state   State     // as written last; guarded by writing
+	failing time.Time // when the first write failed since one succeeded; guarded by writing
 
 	mu      sync.Mutex
 	written time.Time     // when the latest successful write began
@@ -137,12 +143,17 @@ func (l *Lease) latest() (time.Duration, error) {
 	return max(time.Since(l.written), time.Since(l.written.Round(0))), l.err
 }
 
+// isFinal reports whether all later writes fail in the same way.
+func isFinal(err error) bool { return err == ErrLost || err == ErrGivenUp }
+
 // write changes the state if this process still holds the lease. strict says that the caller acts on that.
 func (l *Lease) write(strict bool, change func(*State)) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	_, err := l.latest()
-	if err == ErrLost || l.state.Released || l.state.Over {
+	if isFinal(err) {
+		return err
+	} else if l.state.Released || l.state.Over {
 		return ErrLost
 	}
 	// The first limit may have passed while this process was stopped, which says nothing about the store.
@@ -161,10 +172,19 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%s: the store does not answer", l.address+Suffix)
-	} else if err == ErrLost {
+	}
+	if err == nil {
+		l.failing = time.Time{}
+	} else if l.failing.IsZero() {
+		l.failing = time.Now()
+	}
+	if err == ErrLost || err != nil && time.Since(l.failing) > outage*Period {
 		defer l.stop() // after Check can see the error
 		if l.onLost != nil {
-			l.onLost()
+			l.onLost(err)
+		}
+		if err != ErrLost {
+			err = ErrGivenUp
 		}
 	}
 	l.mu.Lock()
@@ -255,25 +275,47 @@ func (l *Lease) Set(content json.RawMessage) error {
 	return l.write(false, func(st *State) { st.Content = content })
 }
 
-// Confirm proves by a conditional write that this process holds the lease.
-func (l *Lease) Confirm() error { return l.write(true, func(*State) {}) }
+// Confirm proves that no other process holds the lease: by a conditional write, or because this one has ended it.
+func (l *Lease) Confirm() error {
+	l.writing.Lock()
+	over := l.state.Over
+	l.writing.Unlock()
+	if over {
+		return nil
+	}
+	return l.write(true, func(*State) {})
+}
 
-// Check is a cheap Confirm. It sends nothing, but waits for a renewal that is overdue. Its errors are ErrLost and
-// that of ctx: a store that fails does not stop the holder.
+// Insist repeats Confirm while the store fails. Its errors are those of Check.
+func (l *Lease) Insist(ctx context.Context) error {
+	for {
+		if err := l.Confirm(); err == nil || isFinal(err) {
+			return err
+		}
+		select {
+		case <-time.After(Period): // a store that refuses at once must not be flooded
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Check is a cheap Insist. It sends nothing, but waits for a renewal that is overdue. Its errors are ErrLost,
+// ErrGivenUp and that of ctx.
 func (l *Lease) Check(ctx context.Context) error {
 	for {
 		l.mu.Lock()
 		changed := l.changed
 		l.mu.Unlock()
-		if age, err := l.latest(); err == ErrLost {
+		if age, err := l.latest(); isFinal(err) {
 			return err
-		} else if err != nil || age <= fresh*Period {
+		} else if age <= fresh*Period {
 			return nil
 		}
 		select {
 		case <-changed:
 		case <-l.stopped:
-			if _, err := l.latest(); err == ErrLost {
+			if _, err := l.latest(); isFinal(err) {
 				return err
 			}
 			return nil
@@ -281,6 +323,12 @@ func (l *Lease) Check(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// GivenUp reports whether the lease has ended with ErrGivenUp.
+func (l *Lease) GivenUp() bool {
+	_, err := l.latest()
+	return err == ErrGivenUp
 }
 
 // Release lets the next process take the lease without waiting.

@@ -1,0 +1,97 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"halorun/launcher"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/mirror"
+	"halorun/ranks/storage/remote/remotetest"
+)
+
+func init() { mirror.Period = 8 * time.Millisecond }
+
+// A replaced head neither empties, commits nor aborts anything.
+func TestFormerHead(t *testing.T) {
+	t.Parallel()
+	s, ctx := remotetest.New(t, remotetest.S3), t.Context()
+	o := Options{Output: s.Address("out.zarr"), Store: anywhere.Store{Remote: s.Launcher()}, Many: &Many{}}
+	o.setDefaults()
+	f := &manyRun{run: &run{Options: &o, stop: func(error) {}}, into: t.TempDir()}
+	f.drafts = f.newDrafts(nil, nil)
+	if _, err := f.takeLease(ctx, s.Address("job"), "the job", []byte("{}")); err != nil {
+		t.Fatal(err)
+	}
+	upload, err := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{1}, storage.Options{Most: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	next, err := mirror.Take(ctx, s.Launcher(), s.Address("job"), mirror.Options{AtOnce: true})
+	for errors.Is(err, mirror.ErrHeld) { // a renewal came between its read and its write
+		next, err = mirror.Take(ctx, s.Launcher(), s.Address("job"), mirror.Options{AtOnce: true})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer next.Release()
+	s.Set(o.Output+"/root", []byte("finished"))
+
+	how := &storage.Folder{Roots: []string{"root"}, Owns: func(string) bool { return true }, Replace: true}
+	_, replaced := f.createUpload(ctx, storage.Options{Folder: how})
+	_, changed := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{2}, storage.Options{Most: 1 << 20})
+	stack, _ := f.newFolderStack(ctx, &folder.Entry{In: filepath.Join(f.into, "missing.tif"), Out: "b.tif"}, "tiff")
+	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), stack.commit(ctx)} {
+		if !errors.Is(err, mirror.ErrLost) {
+			t.Errorf("step %d: %v", i, err)
+		}
+	}
+	if upload.Abort(ctx); s.Uploads() != 1 || !slices.Contains(s.Names(), o.Output+"/root") {
+		t.Errorf("%d uploads, %q", s.Uploads(), s.Names())
+	}
+}
+
+// A head that cannot renew its lease commits nothing, and its job can be resumed.
+func TestCutOffHead(t *testing.T) {
+	t.Parallel()
+	jobs, in := remotetest.New(t, remotetest.S3), filepath.Join(t.TempDir(), "in.pgm")
+	if err := os.WriteFile(in, []byte("P5 2 2 255\nabcd"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	var writes, allowed atomic.Int64
+	allowed.Store(1)
+	jobs.Wrap(func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, mirror.Suffix) && writes.Add(1) > allowed.Load() {
+				w.WriteHeader(http.StatusForbidden)
+			} else {
+				next.ServeHTTP(w, r)
+			}
+		})
+	})
+	o := Options{
+		Input: in, Output: filepath.Join(filepath.Dir(in), "out.pgm"), Store: anywhere.Store{Remote: jobs.Launcher()},
+		Recipe: ranks.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
+		Checkpoint: Checkpoint{Mode: ranks.CheckpointAll, Root: jobs.Address("jobs")},
+	}
+	report, err := Run(context.Background(), o)
+	if _, missing := os.Stat(o.Output); !isA[*cutOff](err) || Status(err) != StatusFailed || !report.Resumable || missing == nil {
+		t.Fatalf("%v, resumable: %t, OUTPUT: %v", err, report.Resumable, missing)
+	}
+	allowed.Store(1 << 60)
+	o.Checkpoint.Resume = true
+	if _, err := Run(context.Background(), o); err != nil || len(jobs.Names()) > 0 {
+		t.Errorf("%v, %q", err, jobs.Names())
+	}
+}

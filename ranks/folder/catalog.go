@@ -3,6 +3,7 @@ package folder
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/url"
 	"path"
@@ -12,6 +13,7 @@ import (
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/web"
 )
 
 // Catalog finds and describes pictures, whether they have paths or addresses. It remembers what listings say
@@ -31,7 +33,7 @@ type Catalog struct {
 
 	others   sync.Map // has the listed addresses without the names of pictures
 	listed   sync.Map // storage.Info by address
-	ready    sync.Map // described by address, from Ahead
+	ready    sync.Map // described by address, from Ahead until Entry takes it
 	answered sync.Map // has the origins that have described an object
 }
 
@@ -107,7 +109,6 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 				return d.err
 			}
 			c.ready.Store(path, d)
-			defer c.ready.Delete(path)
 			return found(path, name)
 		})
 	}))
@@ -135,6 +136,9 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 	if end == '\n' {
 		line = strings.Trim(strings.TrimSpace(line), `"`)
 	}
+	if err := c.checkForeign(line, dir); err != nil {
+		return "", "", err
+	}
 	if c.Store.IsRemote(dir) && !storage.IsAddress(line) && !path.IsAbs(line) {
 		line = storage.Join(dir, line)
 	}
@@ -154,4 +158,28 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 		name = plain
 	}
 	return address, name, nil
+}
+
+// checkForeign refuses a line with an address in another form. As the name of a missing file, its query would be
+// recorded.
+func (c *Catalog) checkForeign(line, dir string) error {
+	if c.Admit == nil || !strings.Contains(line, "://") || storage.IsAddress(line) || exists(within(dir, line)) {
+		return nil
+	}
+	if _, err := c.Admit(line); err != nil {
+		return err
+	}
+	if hidden(line) != strings.Join(strings.Fields(line), " ") {
+		return fmt.Errorf("%s: a line must have only the address", hidden(line))
+	}
+	return nil
+}
+
+// hidden returns a text of a list without secrets.
+func hidden(text string) string {
+	if !strings.Contains(text, "://") {
+		return text
+	}
+	before, _, _ := strings.Cut(text, "?")
+	return web.Redact(before)
 }

@@ -196,7 +196,7 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 			continue
 		}
 		if strings.ContainsRune(text, 0) {
-			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", storage.Public(text))
+			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", hidden(text))
 		}
 		if address, name, err := c.address(text, end, dir); err != nil {
 			return err

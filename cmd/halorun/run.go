@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -287,8 +288,12 @@ func (o *runOptions) checkExisting(ctx context.Context) error {
 	if o.Store.IsRemote(o.Output) {
 		if o.Many != nil && !o.Many.Stack || storage.IsWeb(o.Output) || strings.HasSuffix(o.Output, "/") {
 			return nil
-		} else if _, err := o.Store.Describe(ctx, o.Output); err != nil {
-			return nil // writing reports other errors
+		}
+		// Keys that may only write are refused, and so is a missing object in S3 without the right to list.
+		if _, err := o.Store.Describe(ctx, o.Output); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+			return nil
+		} else if err != nil {
+			return cmp.Or[error](context.Cause(ctx), &ranks.OutputError{Name: o.Output, Err: err})
 		}
 		return usage("OUTPUT %s exists; replace it with --overwrite", o.Output)
 	}

@@ -35,7 +35,9 @@ func (a *Access) Admit(name string) (string, error) {
 	default:
 		secret.Guard()
 		name = scheme + name[len(scheme):]
-		err = checkObject(name)
+		if err = checkObject(name); err == nil {
+			name = a.shortest(name)
+		}
 	}
 	if err == nil {
 		return name, nil
@@ -52,6 +54,17 @@ func (a *Access) Admit(name string) (string, error) {
 		shown = fmt.Sprintf("%.200s…", name)
 	}
 	return name, fmt.Errorf("%s: %w", shown, err)
+}
+
+// shortest gives a blob one name, since jobs compare names to protect their inputs.
+func (a *Access) shortest(address string) string {
+	if bucket, _ := storage.Split(address); strings.Contains(bucket, "/") {
+		service, _ := a.azure() // the first request reports the error
+		if s, ok := service.(interface{ Shorten(string) string }); ok {
+			return s.Shorten(address)
+		}
+	}
+	return address
 }
 
 // checkObject returns an error if an address in Azure Blob or S3 is invalid.

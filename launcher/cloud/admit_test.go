@@ -110,3 +110,15 @@ func FuzzAdmit(f *testing.F) {
 		}
 	})
 }
+
+func TestOneNameForABlob(t *testing.T) {
+	a := New("anonymous", func(name string) string {
+		return map[string]string{"AZURE_STORAGE_ACCOUNT": "mine", "AZURE_STORAGE_SERVICE_ENDPOINT": "http://127.0.0.1:1/mine"}[name]
+	})
+	const other = "az://other.blob.core.windows.net/abc/in/"
+	for name, want := range map[string]string{"az://mine.blob.core.windows.net/abc/in/": "az://abc/in/", other: other} {
+		if got, err := a.Admit(name); got != want || err != nil {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}

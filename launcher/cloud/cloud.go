@@ -21,7 +21,8 @@ var Logins = []string{"anonymous", "azure-cli", "managed-identity", "instance-ro
 // Access has the stores of one command.
 type Access struct {
 	anywhere.Store
-	web *webService
+	web   *webService
+	azure func() (remote.Service, error)
 }
 
 // New returns an Access. It reads no credentials and sends nothing until an address is used. login is "" or one of
@@ -38,7 +39,7 @@ func New(login string, getenv func(string) string) *Access {
 			return service()
 		}
 		return urls, nil
-	})}, urls}
+	})}, urls, services["az"]}
 	a.Remote.Admit = a.Admit
 	return a
 }

@@ -213,3 +213,11 @@ func each[T any](ctx context.Context, items []T, do func(context.Context, T) err
 	}
 	return context.Cause(ctx)
 }
+
+// Shorten returns an address without the name of the account if that is the configured one.
+func (s *service) Shorten(address string) string {
+	if rest, ok := strings.CutPrefix(address, "az://"+s.login.account+publicHost+"/"); ok {
+		return "az://" + rest
+	}
+	return address
+}

@@ -111,8 +111,8 @@ func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 				dir, _ = absFolder(strings.TrimSuffix(p.path, p.name)) // it is absolute
 			}
 		}
-		for !index.IsBelow(p.path, dir) {
-			dir = index.Above(dir)
+		for !storage.IsBelow(p.path, dir) {
+			dir = storage.Above(dir)
 		}
 		all[i] = foundPicture{p.path, hashedName(p.path)}
 	}

@@ -76,7 +76,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	inside := true
 	for n := range u.old.Len() {
 		path := u.old.Path(n)
-		u.numbers[path], inside = n, inside && index.IsBelow(path, is)
+		u.numbers[path], inside = n, inside && storage.IsBelow(path, is)
 	}
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
 	related := inside || u.Many.List != ""
@@ -156,7 +156,7 @@ func (u *indexUpdate) note(r *folder.Record) {
 // isClosed reports whether path lies in a folder that cannot be read.
 func (u *indexUpdate) isClosed(path string) bool {
 	for path != "" && !u.closed[path] {
-		path = index.Above(path)
+		path = storage.Above(path)
 	}
 	return u.closed[path]
 }

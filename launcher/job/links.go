@@ -14,7 +14,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"halorun/launcher/jobs"
-	"halorun/ranks/find/index"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
@@ -88,7 +87,7 @@ func (r *run) replaced(ctx context.Context, set *links.Set) string {
 			break // Set.Check reports it before the commit
 		}
 		dir, _ := filepath.Split(f.Name)
-		if f.Version == file || folder != "" && dir != last && index.IsBelow(realPath(dir)+"/", folder) {
+		if f.Version == file || folder != "" && dir != last && storage.IsBelow(realPath(dir)+"/", folder) {
 			return f.Name
 		}
 		last = dir

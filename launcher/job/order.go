@@ -1,17 +1,11 @@
 package job
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"io"
-	"os"
-	"path"
 	"slices"
 	"strings"
 
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 )
 
@@ -99,37 +93,4 @@ func (f *manyRun) eachListed(ctx context.Context, l *folder.Lister, find func(fo
 		return err
 	}
 	return passOn(held, found)
-}
-
-// findInPrefix is find for an INPUT at an address.
-func (f *manyRun) findInPrefix(ctx context.Context, found folder.Find) (err error) {
-	var own error // of found, and not of the listing
-	f.foreign, err = f.catalog.Prefix(ctx, f.Input, f.into, !f.writesPyramids(), func(path, name string) error {
-		own = found(path, name)
-		return own
-	})
-	switch {
-	case err == nil || own != nil || ctx.Err() != nil:
-		return err
-	case errors.Is(err, path.ErrBadPattern):
-		return &OptionError{Err: err}
-	}
-	if strings.HasPrefix(err.Error(), storage.Origin(f.Input)) { // it names the prefix
-		return &raster.InputError{Err: err}
-	}
-	return &raster.InputError{Name: f.Input, Err: err}
-}
-
-// maxList is the largest size of a list at an address, in bytes.
-const maxList = 256 << 20
-
-func (f *manyRun) openList(ctx context.Context) (io.ReadCloser, error) {
-	if !f.Store.IsRemote(f.Many.List) {
-		return os.Open(f.Many.List)
-	}
-	list, _, err := f.Store.Remote.Get(ctx, f.Many.List, maxList)
-	if err != nil {
-		return nil, &raster.InputError{Name: f.Many.List, Err: err}
-	}
-	return io.NopCloser(bytes.NewReader(list)), nil
 }

@@ -46,19 +46,6 @@ func makePrivate(path string) error {
 	return os.Chmod(path, 0o700)
 }
 
-// section returns a part of a file as the body of a request.
-func section(f *os.File, at, size int64) storage.Content {
-	return func(yield func([]byte, error) bool) {
-		buffer := make([]byte, min(size, 256<<10))
-		for done := int64(0); done < size; done += int64(len(buffer)) {
-			b := buffer[:min(size-done, int64(len(buffer)))]
-			if _, err := f.ReadAt(b, at+done); !yield(b, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
 // createUpload begins OUTPUT in its store, and aborts an upload of an earlier attempt.
 func (f *manyRun) createUpload(ctx context.Context, o storage.Options) (storage.Target, error) {
 	return f.drafts.Draft(ctx, f.Output, sha256.Sum256([]byte(NewID())), o)
@@ -80,7 +67,7 @@ func (f *manyRun) upload(ctx context.Context, mediaType string, c remote.Conditi
 	}
 	if c != (remote.Condition{}) && size <= mostPut {
 		if err = f.commit(ctx); err == nil {
-			_, err = f.Store.Remote.Put(ctx, f.Output, size, section(file, 0, size), c)
+			_, err = f.Store.Remote.Put(ctx, f.Output, size, storage.Section(file, 0, size), c)
 		}
 	} else {
 		err = f.uploadParts(ctx, file, storage.Options{Size: size, Most: size + 1, Type: mediaType}, c)
@@ -106,7 +93,7 @@ func (f *manyRun) uploadParts(ctx context.Context, file *os.File, o storage.Opti
 	for at := int64(0); at < o.Size && working.Err() == nil; at += to.Grid() {
 		p := storage.Part{Number: len(parts) + 1, Size: min(to.Grid(), o.Size-at)}
 		parts = append(parts, p)
-		puts.Go(func() error { return to.PutPart(working, p, section(file, at, p.Size)) })
+		puts.Go(func() error { return to.PutPart(working, p, storage.Section(file, at, p.Size)) })
 	}
 	if err = cmp.Or(puts.Wait(), context.Cause(ctx)); err == nil {
 		err = to.Choose(ctx, parts)

@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"sync"
@@ -9,6 +8,7 @@ import (
 
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/anywhere"
 	"halorun/ranks/storage/web"
 )
 
@@ -65,31 +65,17 @@ func (l *lane) picturesAhead() int {
 
 // fetched is an input in memory, or the reason why it is not.
 type fetched struct {
-	storage.Info
-	bytes []byte
-	err   error
-}
-
-func (f *fetched) Stat(context.Context) (storage.Info, error) { return f.Info, nil }
-func (f *fetched) Close() error                               { return nil }
-
-func (f *fetched) ReadAt(_ context.Context, at int64, bufs ...[]byte) (done int, err error) {
-	for r := bytes.NewReader(f.bytes); len(bufs) > 0 && err == nil; bufs = bufs[1:] {
-		if n := 0; len(bufs[0]) > 0 {
-			n, err = r.ReadAt(bufs[0], at+int64(done))
-			done += n
-		}
-	}
-	return done, err
+	object storage.Object
+	err    error
 }
 
 // fetchWhole takes the object as it is now. It returns nil if that has outgrown its room.
 func (l *lane) fetchWhole(w *work) *fetched {
-	f := new(fetched)
-	if f.bytes, f.Info, f.err = w.Store.Remote.Get(w.ctx, w.In, w.Size); errors.Is(f.err, web.ErrTooLarge) {
+	content, info, err := w.Store.Remote.Get(w.ctx, w.In, w.Size)
+	if errors.Is(err, web.ErrTooLarge) {
 		return nil
 	}
-	return f
+	return &fetched{anywhere.InMemory(content, info), err}
 }
 
 // openAddress opens a picture of one object. A second call, or one for an object that the launcher has not found,
@@ -100,7 +86,7 @@ func (l *lane) openAddress(w *work) (err error) {
 	var o storage.Object
 	switch {
 	case whole != nil:
-		o, err = whole, whole.err
+		o, err = whole.object, whole.err
 	case again || w.Tag == "":
 		o, err = w.Store.Open(w.ctx, w.In)
 	default:

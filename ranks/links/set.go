@@ -31,8 +31,8 @@ type Set struct {
 	Boot    string `json:"boot"`
 	Devices uint64 `json:"devices"`
 
-	// Partial says that Sum covers no address but the root's, and that Bytes is too few. Instead, an object that was
-	// modified after Began, in nanoseconds, counts as changed when it is opened.
+	// Partial says that the files at addresses were not listed: Sum and Bytes leave out all of them but the root.
+	// An object then counts as changed if it was modified after Began, a Unix time in nanoseconds.
 	Partial bool  `json:"partial,omitempty"`
 	Began   int64 `json:"began,omitempty"`
 

@@ -85,3 +85,17 @@ func Dir(name string) string {
 	folder, _ := path.Split(key)
 	return strings.TrimSuffix(Origin(name)+"/"+folder, "/")
 }
+
+// IsBelow reports whether a path or address lies within a folder. Paths must be absolute and clean. The folder "" has all
+// paths and addresses.
+func IsBelow(name, folder string) bool {
+	return folder == "" || strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/")
+}
+
+// Above returns the folder around a path or address, and "" for a root or a bucket.
+func Above(name string) string {
+	if above := Dir(name); above != name && name != "" {
+		return above
+	}
+	return ""
+}

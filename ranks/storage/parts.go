@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"io"
 	"iter"
 )
 
@@ -15,6 +16,19 @@ func Bytes(bufs ...[]byte) Content {
 	return func(yield func([]byte, error) bool) {
 		for _, b := range bufs {
 			if !yield(b, nil) {
+				return
+			}
+		}
+	}
+}
+
+// Section returns the Content that is a part of a file.
+func Section(file io.ReaderAt, at, size int64) Content {
+	return func(yield func([]byte, error) bool) {
+		buffer := make([]byte, min(size, 256<<10))
+		for done := int64(0); done < size; done += int64(len(buffer)) {
+			b := buffer[:min(size-done, int64(len(buffer)))]
+			if _, err := file.ReadAt(b, at+done); !yield(b, err) || err != nil {
 				return
 			}
 		}

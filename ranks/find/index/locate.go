@@ -42,20 +42,6 @@ func keyPath(address string) string {
 	return "/" + key
 }
 
-// IsBelow reports whether a picture lies within a folder. Paths must be absolute and clean. The folder "" has all
-// paths and addresses.
-func IsBelow(path, folder string) bool {
-	return folder == "" || strings.HasPrefix(path, strings.TrimSuffix(folder, "/")+"/")
-}
-
-// Above returns the folder around a picture or folder, and "" for a root or a bucket.
-func Above(path string) string {
-	if above := storage.Dir(path); above != path && path != "" {
-		return above
-	}
-	return ""
-}
-
 // nameIn returns the name by which an index of a folder knows a picture.
 func nameIn(folder, path string) (string, error) {
 	switch {
@@ -63,7 +49,7 @@ func nameIn(folder, path string) (string, error) {
 		return path, nil
 	case !storage.IsAddress(folder):
 		return filepath.Rel(folder, path)
-	case !IsBelow(path, folder):
+	case !storage.IsBelow(path, folder):
 		return "", fmt.Errorf("%s is not in %s", path, folder)
 	}
 	return strings.TrimPrefix(path, storage.Join(folder, "")), nil

@@ -134,10 +134,14 @@ func (s Store) Load(ctx context.Context, name string, most int64) (storage.Objec
 	} else if err != nil {
 		return nil, err
 	}
-	return loaded{bytes.NewReader(content), info}, nil
+	return InMemory(content, info), nil
 }
 
-// loaded is an object in memory.
+// InMemory returns an object that has been downloaded.
+func InMemory(content []byte, info storage.Info) storage.Object {
+	return loaded{bytes.NewReader(content), info}
+}
+
 type loaded struct {
 	content io.ReaderAt
 	info    storage.Info

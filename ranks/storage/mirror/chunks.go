@@ -84,25 +84,12 @@ func (f folder) remove(ctx context.Context, files Listing) error {
 func (f folder) upload(ctx context.Context, file string, from io.ReaderAt, at, end int64) (sent []Chunk, err error) {
 	for ; at < end; at += chunkBytes {
 		c := Chunk{at, min(at+chunkBytes, end)}
-		if _, err := f.store.Put(ctx, f.object(c.name(file)), c.End-c.At, c.in(from), remote.Condition{}); err != nil {
+		if _, err := f.store.Put(ctx, f.object(c.name(file)), c.End-c.At, storage.Section(from, c.At, c.End-c.At), remote.Condition{}); err != nil {
 			return sent, err
 		}
 		sent = append(sent, c)
 	}
 	return sent, nil
-}
-
-// in returns the content of a chunk.
-func (c Chunk) in(file io.ReaderAt) storage.Content {
-	return func(yield func([]byte, error) bool) {
-		b := make([]byte, min(c.End-c.At, 256<<10))
-		for at := c.At; at < c.End; at += int64(len(b)) {
-			b = b[:min(c.End-at, int64(len(b)))]
-			if _, err := file.ReadAt(b, at); !yield(b, err) || err != nil {
-				return
-			}
-		}
-	}
 }
 
 // covering returns the chunks that have the bytes from at on, up to limit or the first gap, and where those end.

@@ -69,7 +69,7 @@ func (u *indexUpdate) adoptSamples() error {
 func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	was, is := u.old.Folder, u.content.Folder
 	same := index.SameFolder(was, is)
-	if same || was != "" && is != "" && u.isGone(was) {
+	if same || is != "" && u.hasMoved(was) {
 		u.old.Folder = is
 	}
 	u.numbers, u.fates = make(map[string]int, u.old.Len()), make([]fate, u.old.Len())
@@ -88,6 +88,12 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	}
 	u.again = u.old.LearnedFromBlanks() || u.outgrows(len(all)-u.old.Skipped) // bad files usually stay bad
 	return nil
+}
+
+// hasMoved reports whether the folder of the old index may now have another name. A folder on the web looks missing
+// even if it has pictures.
+func (u *indexUpdate) hasMoved(folder string) bool {
+	return folder != "" && !storage.IsWeb(folder) && u.isGone(folder)
 }
 
 // isGone reports whether a picture or a folder is known to be missing.

@@ -75,6 +75,9 @@ func (s *stacking) prepare(ctx context.Context) error {
 	if s.stack, err = stack.New(in, s.allPages(), s.Read, s.chain, p); err != nil {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
+	if err := s.checkRoom(p.Output, max(1, pages)); err != nil {
+		return err
+	}
 	s.stack.Name = s.Output
 	s.tell(s.stack.Remarks)
 	if scale := s.Read.Scale; scale != nil && scale.Auto { // pages with scales of their own could not be compared

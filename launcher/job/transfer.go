@@ -17,6 +17,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/ranks/folder"
+	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
 )
@@ -44,6 +45,30 @@ func makePrivate(path string) error {
 		return fmt.Errorf("the work folder %s belongs to another user; name another scratch folder", path)
 	}
 	return os.Chmod(path, 0o700)
+}
+
+// checkRoom returns an error if the head's scratch folder is too small for a stack at an address whose pages are
+// like the first. The size of compressed pages is unknown, so those cause only a warning.
+func (s *stacking) checkRoom(first raster.Output, pages int) error {
+	dir := scratch.Folder(s.Scratch)
+	var disk syscall.Statfs_t
+	if !s.Store.IsRemote(s.Output) || syscall.Statfs(dir, &disk) != nil || disk.Blocks == 0 {
+		return nil
+	}
+	need := float64(first.Width) * float64(first.Height) * float64(first.PixelBytes()) * float64(pages)
+	if s.folder() == nil { // the pages, and the joined file
+		need *= 2
+	}
+	free := float64(disk.Bavail) * float64(disk.Bsize)
+	if need <= free {
+		return nil
+	}
+	why := fmt.Sprintf("%.0f MB in %s, where the head joins the stack, but %.0f MB are free; name a larger folder with option scratch-dir", need/1e6, dir, free/1e6)
+	if _, known := first.Size(); known && !s.Checkpoint.Resume { // the pages of an earlier attempt take room already
+		return fmt.Errorf("%s needs %s", s.Output, why)
+	}
+	s.Log.Warn(s.Words(fmt.Sprintf("%s may need up to %s", s.Output, why)))
+	return nil
 }
 
 // createUpload begins OUTPUT in its store, and aborts an upload of an earlier attempt.

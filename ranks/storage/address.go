@@ -86,8 +86,8 @@ func Dir(name string) string {
 	return strings.TrimSuffix(Origin(name)+"/"+folder, "/")
 }
 
-// IsBelow reports whether a path or address lies within a folder. Paths must be absolute and clean. The folder "" has all
-// paths and addresses.
+// IsBelow reports whether a path or address lies within a folder. Paths must be absolute and clean. The folder ""
+// has all paths and addresses.
 func IsBelow(name, folder string) bool {
 	return folder == "" || strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/")
 }

@@ -1,0 +1,40 @@
+package job
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"halorun/ranks/raster"
+	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/storage/remote/remotetest"
+)
+
+func TestRoomForAStack(t *testing.T) {
+	server := remotetest.New(t, remotetest.S3)
+	var log strings.Builder
+	o := Options{Output: server.Address("a.tif"), Store: anywhere.Store{Remote: server.Launcher()}, Scratch: t.TempDir(), Log: slog.New(slog.NewTextHandler(&log, nil))}
+	o.setDefaults()
+	s := &stacking{manyRun: &manyRun{run: &run{Options: &o}}}
+	page := raster.Output{Format: "ppm"}
+	page.Width, page.Height, page.Channels = 1, 1, 3
+	if err := s.checkRoom(page, 2); err != nil {
+		t.Error(err)
+	}
+	page.Width, page.Height = 1<<20, 1<<20
+	if err := s.checkRoom(page, 1<<20); err == nil || log.Len() > 0 {
+		t.Errorf("uncompressed: %v, %q", err, &log)
+	}
+	page.Format = "cog"
+	if err := s.checkRoom(page, 1<<20); err != nil || !strings.Contains(log.String(), "scratch-dir") {
+		t.Errorf("compressed: %v, %q", err, &log)
+	}
+}
+
+// The common folder of a list of URLs changes with the list, and not because pictures have moved.
+func TestWebFolderHasNotMoved(t *testing.T) {
+	u := &indexUpdate{indexing: &indexing{manyRun: &manyRun{run: &run{Options: new(Options)}}}}
+	if u.hasMoved("http://127.0.0.1:1/photos") || !u.hasMoved(t.TempDir()+"/gone") {
+		t.Error("only the local folder has moved")
+	}
+}

@@ -66,7 +66,7 @@ var samples = map[string][]string{
 	"ssh-arg": {"-v", "-oX=a,b", "-oY= z "}, "fanout": {"2"}, "launch-timeout": {"3s"}, "remote-path": {"/opt/halorun"}, "port-range": {"4000-4999"}, "iface": {"eth0"},
 	"heartbeat-timeout": {"700ms"}, "max-restarts": {"0"}, "on-failure": {"shrink"}, "spare": {"z1,z2"}, "bind-to": {"core"}, "profile": {"srgb"}, "x": {"A=1", "B=x, y", "C=", " D= both ends\t"},
 	"grow": {"0:20", "1:5"}, "grow-idle": {"5s"}, "provider": {"command:./machines"}, "provider-timeout": {"1m"},
-	"notice-url": {"http://127.0.0.1:1/events?a=b"}, "join-listen": {"127.0.0.1:0"}, "key-file": {"key"}, "cluster": {"auto", "slurm"}, "rendezvous": {"/shared/tasks"},
+	"notice-url": {"http://127.0.0.1:1/events?a=b"}, "join-listen": {"127.0.0.1:0"}, "key-file": {"key"}, "login": {"anonymous"}, "cluster": {"auto", "slurm"}, "rendezvous": {"/shared/tasks"},
 	"wdir": {"/var/tmp"}, "output-dir": {"logs"}, "progress": {"json", "none"}, "log-format": {"json"}, "log-file": {"log.txt"}, "metrics": {":9090"},
 	"log-db": {"jobs.db", "postgres://h/d"}, "metrics-file": {"a.prom"}, "on-end": {`jq .state > "$HOME/a: b"`}, "on-end-timeout": {"5s"},
 }
@@ -122,7 +122,7 @@ func TestPrintJob(t *testing.T) {
 		}
 		for _, o := range []*runOptions{want, got} {
 			o.Log, o.answer, o.reporter = slog.Default(), nil, nil
-			o.Launch.Fleet, o.fleetStarters = nil, nil
+			o.Launch.Fleet, o.fleetStarters, o.Store.Remote, o.Admit = nil, nil, nil, nil
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("%q: %+v became %+v by\n%s", args, want, got, printed)

@@ -72,7 +72,7 @@ func scalar(tag, text string) *yaml.Node {
 
 // plain reports whether text reads the same without quotes.
 func plain(text string) bool {
-	if text == "" || strings.ContainsAny(text, "\n\r\t") || strings.TrimSpace(text) != text || ambiguous(text) {
+	if text == "" || strings.ContainsAny(text, "\n\r\t\u200b") || strings.TrimSpace(text) != text || ambiguous(text) {
 		return false
 	}
 	var n yaml.Node

@@ -73,7 +73,11 @@ func (c *Client) attempt(ctx context.Context, r *Request, address string, signed
 func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed http.Header, stall time.Duration) (Answer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watch := newWatchdog(stall, cancel)
+	again := int32(0)
+	if r.Size >= 1<<20 { // a store that takes other parts is busy, and a repetition would add to its load
+		again = 4
+	}
+	watch := newWatchdog(stall, again, &c.bytesWritten, cancel)
 	defer watch.rest()
 	var connecting atomic.Bool
 	var connections atomic.Int32

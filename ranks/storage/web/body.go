@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,19 +17,32 @@ type watchdog struct {
 	timer *time.Timer
 	limit time.Duration
 	fired atomic.Bool
+	sent  *atomic.Int64 // by all requests of the process
+	seen  atomic.Int64  // of sent, when the wait began
 }
 
-func newWatchdog(limit time.Duration, cancel func()) *watchdog {
-	w := &watchdog{limit: limit}
-	w.timer = time.AfterFunc(limit, func() {
+// newWatchdog returns a watchdog that waits again, at most so often, if other requests have sent bytes meanwhile.
+func newWatchdog(limit time.Duration, again int32, sent *atomic.Int64, cancel func()) *watchdog {
+	w := &watchdog{limit: limit, sent: sent}
+	var waits atomic.Int32
+	w.timer = time.AfterFunc(math.MaxInt64, func() {
+		if sent.Load() != w.seen.Load() && waits.Add(1) <= again {
+			w.watch()
+			return
+		}
 		w.fired.Store(true)
 		cancel()
 	})
+	w.watch()
 	return w
 }
 
-func (w *watchdog) rest()  { w.timer.Stop() }
-func (w *watchdog) watch() { w.timer.Reset(w.limit) }
+func (w *watchdog) rest() { w.timer.Stop() }
+
+func (w *watchdog) watch() {
+	w.seen.Store(w.sent.Load())
+	w.timer.Reset(w.limit)
+}
 
 // download is the body of an answer. Its errors, except the regular end, are of type *failure.
 type download struct {

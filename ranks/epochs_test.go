@@ -147,11 +147,10 @@ func (d *disaster) mustAddUp(t *testing.T, done bool) {
 		}
 		since += r.Since
 	}
-	uncounted := int64(0)
-	if d.eager && d.job.Format == "dzi" {
-		uncounted = 1 // a last band of one row comes with the band above, whose lane does not count it
-	}
-	if latest != nil && (since > latest.Left || done && since < latest.Left-uncounted) {
+	// A new plan for blocks may need fewer bands than the first one, such as a last band of one row that came with
+	// the band above.
+	exact := done && (!d.eager || d.job.Block == 0)
+	if latest != nil && (since > latest.Left || exact && since != latest.Left) {
 		t.Errorf("epoch %d: %d rows were left, %d were computed; done: %v", epoch, latest.Left, since, done)
 	}
 }

@@ -379,7 +379,7 @@ func TestProgressOverLosses(t *testing.T) {
 		}
 		kinds[line.Kind]++
 		if f := line.Fraction; f != nil {
-			if *f < last || *f >= 1 && line.State != "done" { // a tick may come as the job ends
+			if *f < last || *f >= 1 {
 				t.Errorf("%s after %v", lines.Text(), last)
 			}
 			last = *f

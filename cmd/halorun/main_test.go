@@ -66,9 +66,22 @@ var builtProgram = sync.OnceValues(func() (string, error) {
 	// program that is open for writing.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	return path, errors.Join(os.WriteFile(path, built.whole, 0o777), os.WriteFile(path+"-rank", built.ranks, 0o777), os.WriteFile(path+"-codec", built.codec, 0o777),
+	return path, errors.Join(installProgram(path, built.whole), os.WriteFile(path+"-rank", built.ranks, 0o777), os.WriteFile(path+"-codec", built.codec, 0o777),
 		os.WriteFile(path+".notices", built.notices, 0o666))
 })
+
+// installProgram writes a program in small pieces. After one large write the kernel would map it in huge pages, and
+// count nearly all of it as the memory of each process.
+func installProgram(path string, content []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o777)
+	if err != nil {
+		return err
+	}
+	for ; len(content) > 0 && err == nil; content = content[min(len(content), 128<<10):] {
+		_, err = f.Write(content[:min(len(content), 128<<10)])
+	}
+	return errors.Join(err, f.Close())
+}
 
 // testedProgram returns the path of the program that most tests start. It is built as users build
 // it. In long tests it is this test binary, so that the race detector covers it.

@@ -83,8 +83,7 @@ func TestMemory(t *testing.T) {
 		if err != nil || len(r.Ranks) != 2 {
 			t.Fatalf("%v: %s", err, b)
 		}
-		// The kernel maps a program that was just written in large pages, and then counts nearly all 50 MiB of it.
-		peak = r.Launcher.MaxRSSBytes - 16<<20
+		peak = r.Launcher.MaxRSSBytes
 		for _, rank := range r.Ranks {
 			peak = max(peak, rank.MaxRSSBytes)
 		}

@@ -21,7 +21,7 @@ func accountID(group, name string) string {
 	return groupID(group) + "/providers/Microsoft.Storage/storageAccounts/" + name
 }
 
-// registerProvider notes the registration in each group, since there is no other state.
+// registerProvider saves the registration in each resource group, because only groups are saved.
 func registerProvider(r request) (any, error) {
 	for _, g := range r.groups {
 		g.Providers = append(g.Providers, r.value("namespace"))

@@ -97,7 +97,7 @@ func (e *Entry) withLinks(sample []byte) []byte {
 	if e.Links == nil {
 		return sample
 	}
-	if e.Links.Partial { // no later listing may match, since nothing tells whether the chunks have changed
+	if e.Links.Partial { // the chunks may change unnoticed, so the picture must never count as unchanged
 		return fmt.Append(slices.Clone(sample), e.Links.Sum, e.Links.Began)
 	}
 	return slices.Concat(sample, []byte(e.Links.Sum))

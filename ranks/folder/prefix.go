@@ -168,7 +168,7 @@ func (s *scan) wants(name string) bool {
 	return matchesKey(s.parts, names)
 }
 
-// isDots reports whether a part of a key is . or .., which is no hidden name.
+// isDots reports whether a part of a key is . or .., which do not count as hidden names.
 func isDots(name string) bool { return name == "." || name == ".." }
 
 // matchesKey reports whether the parts of a pattern match those of a key, as in Glob.

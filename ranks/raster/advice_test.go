@@ -32,7 +32,7 @@ func (s *slow) Stat(context.Context) (storage.Info, error) {
 }
 
 func (s *slow) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error) {
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // the latency of a request
 	s.requests.Add(1)
 	s.bytes.Add(int64(len(bufs[0])))
 	if s.bad > 0 && at <= s.bad && s.bad < at+int64(len(bufs[0])) && !s.failed.Swap(true) {

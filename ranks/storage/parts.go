@@ -35,7 +35,7 @@ func Section(file io.ReaderAt, at, size int64) Content {
 	}
 }
 
-// Part is a part of a draft in an object store. Within a draft, its number and size must tell its content. So
+// Part is a part of a draft in an object store. Within a draft, equal number and size must mean equal bytes. So
 // it does not matter which process or attempt has sent it, or how often.
 type Part struct {
 	Number int // from 1

@@ -10,7 +10,7 @@
 //
 // # Laws
 //
-// The number and size of a part tell its content. So a part serves whoever has sent it, in whichever attempt.
+// Two parts with the same number and size have the same bytes. So any member or attempt can use a stored part.
 //
 // Members keep their pieces until the end. So Plan can always complete a file, and an early part only saves time.
 //

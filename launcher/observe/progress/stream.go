@@ -157,6 +157,9 @@ func (s *Stream) Follow(b *observe.Board) *Teller {
 		var m Meter
 		for Wait(ctx, streamEvery) {
 			status := b.Snapshot()
+			if status.State == observe.Done {
+				return // the end line follows
+			}
 			st := m.Take(&status)
 			s.put(progressLine{head{st.Time, progress}, which{status.ID, status.Run}, st.Report(), status.Size, status.Fleet})
 		}

@@ -162,7 +162,7 @@ func (cs *cursors) keep(c *cursor) uint64 {
 	return id
 }
 
-// take returns nil if there is no such cursor.
+// take removes and returns a cursor, or nil for an unknown ID.
 func (cs *cursors) take(id uint64) *cursor {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

@@ -152,7 +152,7 @@ type trickle struct {
 }
 
 func (b *trickle) Read([]byte) (int, error) {
-	if time.Sleep(5 * time.Second); b.left == 0 {
+	if time.Sleep(5 * time.Second); b.left == 0 { // a slow server, on the clock of synctest
 		return 0, io.EOF
 	}
 	b.left--
@@ -168,12 +168,12 @@ func TestOnlySilenceIsAStall(t *testing.T) {
 		})
 		r := request("PUT", "http://127.0.0.1/a")
 		r.Size, r.Content = 1, func(yield func([]byte, error) bool) {
-			time.Sleep(time.Hour)
+			time.Sleep(time.Hour) // a slow encoder is not a stall
 			yield([]byte{1}, nil)
 		}
 		r.Receive = func(response *http.Response) error {
 			response.Body.Read([]byte{0})
-			time.Sleep(time.Hour)
+			time.Sleep(time.Hour) // nor is a slow decoder
 			_, err := io.Copy(io.Discard, response.Body)
 			return err
 		}
@@ -188,6 +188,7 @@ func TestSuspendedProcessRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var once sync.Once
 		c := clientOf(func(r *http.Request) (*http.Response, error) {
+			// The sleep stands for the time in which the process was suspended.
 			if once.Do(func() { time.Sleep(9 * time.Hour) }); r.Context().Err() != nil {
 				return nil, r.Context().Err()
 			}

@@ -185,7 +185,7 @@ func (s *Server) draw(_ int, r *http.Request) Fault {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := &exchange{ResponseWriter: w, server: s, ctx: r.Context(), entry: s.admit(r), body: r.Body}
 	r.Body = e
-	time.Sleep(s.Delay)
+	time.Sleep(s.Delay) // stands for the latency of a distant store
 	complain := func(status int, code string) {
 		io.Copy(io.Discard, r.Body)
 		e.Header().Set("Content-Type", "application/xml")
@@ -313,5 +313,5 @@ func (s *Server) pass(count *int64, n int) {
 	}
 	wait := time.Until(s.linkFree)
 	s.mu.Unlock()
-	time.Sleep(wait)
+	time.Sleep(wait) // until a link of BytesPerSecond would have carried the bytes
 }

@@ -71,6 +71,9 @@ func (c Chain) On(canvas Canvas) (adapted Chain, did Adaptation, err error) {
 
 // channelsAfter returns the number of channels of the call's result.
 func (c Call) channelsAfter(channels int) int {
+	if c.Def.RunsCode {
+		return c.Args.Int("bands")
+	}
 	ops, _ := c.Def.Build(c.Args, channels) // for 8 bits; Stages reports the error
 	shape, pixel := Shape{1, 1, channels}, Pixel{}
 	for _, op := range ops {

@@ -26,6 +26,10 @@ type Definition struct {
 	Content bool `json:"-"`
 	// KeepsDepth means that a job with this operation reads samples as they are, unless it asks for a depth.
 	KeepsDepth bool `json:"-"`
+	// AnyType means that the operation takes samples of any type as they are, not as float32.
+	AnyType bool `json:"-"`
+	// RunsCode means that the operation runs the user's code. See UserCode.
+	RunsCode bool `json:"-"`
 	// Decodes means that Build decodes a picture from the arguments.
 	Decodes bool `json:"-"`
 	Order   int  `json:"-"` // position in listings; operations with the same Order are sorted by name
@@ -62,6 +66,7 @@ const (
 	groupLight   = "Light and colour"
 	groupEdges   = "Edges"
 	groupSize    = "Size and shape"
+	groupCode    = "Your own code"
 )
 
 // NeedsColours reports whether the operation takes only grey and RGB pictures.

@@ -36,6 +36,9 @@ func (c Chain) NewRunner(in Shape, threads int) (*Runner, error) {
 
 // NewRunnerOf returns a Runner for pictures of shape in.
 func (c Chain) NewRunnerOf(in Shape, p Pixel, threads int) (*Runner, error) {
+	if c.UserCode() != nil {
+		return nil, errOnlyInJobs
+	}
 	stages, err := c.StagesOf(in, p)
 	if err != nil {
 		return nil, err

@@ -27,8 +27,13 @@ func register(d Definition) struct{} {
 	return struct{}{}
 }
 
-// Definitions returns all operations, sorted by Order and name.
+// Definitions returns the operations that run no code of the user, sorted by Order and name.
 func Definitions() []Definition {
+	return slices.DeleteFunc(AllDefinitions(), func(d Definition) bool { return d.RunsCode })
+}
+
+// AllDefinitions is Definitions with python and exec.
+func AllDefinitions() []Definition {
 	var ds []Definition
 	for n, d := range registry {
 		if d.Name == n {

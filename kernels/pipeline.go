@@ -67,6 +67,10 @@ type scratcher interface{ scratchBytes(in Shape) int64 }
 // Memory returns approximately the largest memory in bytes that a Pipeline for the stage needs,
 // without its input and result.
 func (s Stage) Memory() int64 {
+	if g := s.Grid(); g != nil {
+		before, after := s.Cut()
+		return before.Memory() + g.memory() + after.Memory()
+	}
 	var n int64
 	if s.Rearrange != nil {
 		n = blockMemory

@@ -37,6 +37,9 @@ type remarking interface {
 
 // after returns the pixel of an op's result.
 func (p Pixel) after(op Op) Pixel {
+	if g, ok := op.(*Grid); ok {
+		return g.OutPixel
+	}
 	if r, ok := op.(retyping); ok && r.outType(p.Type) != p.Type {
 		if _, ok := p.Nodata.In(p.Type); !ok {
 			p.Nodata = ""

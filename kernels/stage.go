@@ -61,7 +61,7 @@ var errBands = errors.New("needs a grey or an RGB picture")
 
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
 func (l *stageList) addCall(call Call) error {
-	if p := l.pixel(); !p.Type.Computes() && !call.picks() {
+	if p := l.pixel(); !p.Type.Computes() && !call.picks() && !call.Def.AnyType {
 		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
 			return err
 		}
@@ -138,11 +138,11 @@ func (l *stageList) addFitted(def *Definition, own respect, op Fitted) error {
 
 func (l *stageList) add(op Op) {
 	_, rearranges := op.(Rearranged)
-	if rearranges {
-		l.add(keep{})
-	}
 	in, pixel := l.out(), l.pixel()
 	step := Step{Op: op, In: in, Out: op.OutShape(in)}
+	if s := (*l)[len(*l)-1]; rearranges || s.Grid() != nil && s.Global() == nil && !step.mayFollowGrid() {
+		l.add(keep{})
+	}
 	switch {
 	case rearranges:
 		*l = append(*l, Stage{Rearrange: &step, In: step.Out, InPixel: pixel})

@@ -43,6 +43,7 @@ type Job struct {
 	InputID *InputID `json:"input_id"` // INPUT when the job began; nil to skip the check
 	Output  File     `json:"output"`
 	Recipe           // with a Format
+	Caller  Caller   `json:"caller,omitzero"`
 
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
 	Threads  int `json:"threads"`   // lanes per rank
@@ -167,6 +168,10 @@ type Picture struct {
 	Ops     []string       // normalised, by kernels.Chain.StringsFor
 	Reduced bool           // a smaller copy of INPUT is decoded
 	Canvas  kernels.Canvas // to which Ops are adapted
+	// Untried means that the result of python or exec is only assumed. Then the samples and the size of Output may
+	// be wrong, and the picture cannot be computed.
+	Untried bool
+	Caller  Caller
 	stages  []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.

@@ -1,0 +1,101 @@
+package kernels
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Grid is the op of python and exec: user code computes the blocks of a fixed grid. It has neither an Applier
+// nor a Reference, because this package runs no such code. See Stage.Cut.
+//
+// Any row of the result costs a whole row of blocks. So the rest of its stage reads no neighbouring rows.
+type Grid struct {
+	Op
+	Code              UserCode
+	In, Out           Shape
+	InPixel, OutPixel Pixel
+	Width, Height     int // of a block without its halo; the last ones may be smaller
+}
+
+func buildGrid(name string) func(Args, int) ([]Op, error) {
+	return func(a Args, _ int) ([]Op, error) {
+		code := userCode(name, a)
+		if code.Bands == 0 {
+			return nil, errOnlyInJobs
+		}
+		return []Op{moved(func(in Shape) ([]Op, error) { return []Op{NewGrid(code, in, a.Pixel())}, nil })}, nil
+	}
+}
+
+// NewGrid returns the grid for a picture. A result with the same bands keeps alpha. If it also has the same type,
+// it keeps the value of missing samples.
+func NewGrid(code UserCode, in Shape, p Pixel) *Grid {
+	g := &Grid{
+		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p, OutPixel: Pixel{Type: code.Type},
+		Width: min(cmp.Or(code.Block, in.Width), in.Width), Height: min(cmp.Or(code.Block, in.Height), in.Height),
+	}
+	if code.Bands == in.Channels/p.Type.Bytes() {
+		if g.OutPixel.Alpha = p.Alpha; code.Type == p.Type {
+			g.OutPixel.Nodata = p.Nodata
+		}
+	}
+	return g
+}
+
+// OutShape implements Op.
+func (g *Grid) OutShape(Shape) Shape { return g.Out }
+
+// Border implements Op.
+func (g *Grid) Border() Border { return BorderReflect101 }
+
+// InRows implements Op.
+func (g *Grid) InRows(out Rows) Rows {
+	return Rows{out.Lo / g.Height * g.Height, min((out.Hi+g.Height-1)/g.Height*g.Height, g.In.Height)}.Grow(g.Code.Halo)
+}
+
+// Across returns the number of blocks in a row.
+func (g *Grid) Across() int { return (g.In.Width + g.Width - 1) / g.Width }
+
+// Down returns the number of rows of blocks.
+func (g *Grid) Down() int { return (g.In.Height + g.Height - 1) / g.Height }
+
+// BlockBytes returns the memory that holds a block with its halo, before or after the call.
+func (g *Grid) BlockBytes() int {
+	return (g.Width + 2*g.Code.Halo) * (g.Height + 2*g.Code.Halo) * max(g.In.Channels, g.Out.Channels)
+}
+
+// memory returns the bytes of a row of blocks, of one more block, and of the rows that the next row shares.
+func (g *Grid) memory() int64 {
+	return int64(g.Across()+1)*int64(g.BlockBytes()) + int64(min(2*g.Code.Halo, g.In.Height)+1)*int64(g.In.RowBytes()) + stepBytes
+}
+
+// Grid returns the stage's Grid, or nil.
+func (s Stage) Grid() *Grid {
+	for _, step := range s.Steps {
+		if g, ok := step.Op.(*Grid); ok {
+			return g
+		}
+	}
+	return nil
+}
+
+// Cut returns the parts of a stage before and after its Grid. Each of them can have a Pipeline.
+func (s Stage) Cut() (before, after Stage) {
+	g := s.Grid()
+	i := slices.IndexFunc(s.Steps, func(step Step) bool { return step.Op == Op(g) })
+	return Stage{Rearrange: s.Rearrange, Steps: s.Steps[:i], In: s.In, Out: g.In, InPixel: s.InPixel, OutPixel: g.InPixel},
+		Stage{Steps: s.Steps[i+1:], In: g.Out, Out: s.Out, InPixel: g.OutPixel, OutPixel: s.OutPixel}
+}
+
+// mayFollowGrid reports whether each row of a step's result depends only on the same row of its input.
+func (s Step) mayFollowGrid() bool {
+	_, calls := s.Op.(*Grid)
+	first, last := Rows{0, 1}, Rows{s.In.Height - 1, s.In.Height}
+	return !calls && s.In.Height == s.Out.Height && s.Op.InRows(first) == first && s.Op.InRows(last) == last
+}
+
+// Keeping returns the stage with a decision that keeps its rows. It must not have a Global.
+func (s Stage) Keeping() Stage {
+	s.Steps = append(slices.Clip(s.Steps), Step{keep{}, s.Out, s.Out})
+	return s
+}

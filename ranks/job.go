@@ -44,6 +44,9 @@ type Job struct {
 	Output  File     `json:"output"`
 	Recipe           // with a Format
 	Caller  Caller   `json:"caller,omitzero"`
+	// Table, if it has a Name, gets the table of objects with its header. Its Path is an existing file, which the
+	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
+	Table File `json:"table,omitzero"`
 
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
 	Threads  int `json:"threads"`   // lanes per rank

@@ -79,6 +79,8 @@ type Result struct {
 	Rows       int64  `json:"rows"`       // finished rows of OUTPUT that this rank knows of
 	Kept       int64  `json:"kept"`       // size of the ledger in bytes
 	Checkpoint string `json:"checkpoint"` // why there are no more checkpoints, or ""
+	// Objects is the number of rows in Job.Table. Only the head sets it.
+	Objects int64 `json:"objects,omitempty"`
 	// Tried has the operations after the trial calls of python and exec. Only the head sets it.
 	Tried []string `json:"tried,omitempty"`
 	// Damage is the worst damage in the parts of INPUT that this rank has read.

@@ -52,6 +52,7 @@ func runCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file when converting without an OP"},
+			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to the CSV `FILE`"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
 			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),
@@ -118,7 +119,7 @@ type runOptions struct {
 func (o *runOptions) parse(c *cli.Context, mistake error) {
 	*o = runOptions{
 		Options: job.Options{
-			Input: o.Input, Output: o.Output, Stdin: os.Stdin, Stdout: os.Stdout, Recipe: o.Recipe, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
+			Input: o.Input, Output: o.Output, Table: c.String("table"), Stdin: os.Stdin, Stdout: os.Stdout, Recipe: o.Recipe, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
 		},
 		index: c.Command.Name == "index",
 		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,

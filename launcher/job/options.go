@@ -26,7 +26,8 @@ type Options struct {
 	// a pattern such as 'photos/*.jpg', or @ and the name of a list.
 	Input, Output string
 	Stdin, Stdout *os.File
-	Many          *Many // set if INPUT is many pictures or pages
+	Table         string // file or address for the table of objects; "" if none is wanted
+	Many          *Many  // set if INPUT is many pictures or pages
 	// InputQuery says that Input was a URL with more than its public part.
 	InputQuery bool
 	// Store has the files. Without its Remote, every name is a path.

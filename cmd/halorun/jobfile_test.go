@@ -67,7 +67,7 @@ var samples = map[string][]string{
 	"heartbeat-timeout": {"700ms"}, "max-restarts": {"0"}, "on-failure": {"shrink"}, "spare": {"z1,z2"}, "bind-to": {"core"}, "profile": {"srgb"}, "x": {"A=1", "B=x, y", "C=", " D= both ends\t"},
 	"grow": {"0:20", "1:5"}, "grow-idle": {"5s"}, "provider": {"command:./machines"}, "provider-timeout": {"1m"},
 	"notice-url": {"http://127.0.0.1:1/events?a=b"}, "join-listen": {"127.0.0.1:0"}, "key-file": {"key"}, "login": {"anonymous"}, "cluster": {"auto", "slurm"}, "rendezvous": {"/shared/tasks"},
-	"wdir": {"/var/tmp"}, "output-dir": {"logs"}, "progress": {"json", "none"}, "log-format": {"json"}, "log-file": {"log.txt"}, "metrics": {":9090"},
+	"wdir": {"/var/tmp"}, "python": {"python3.12", "/opt/venv/bin/python"}, "output-dir": {"logs"}, "progress": {"json", "none"}, "log-format": {"json"}, "log-file": {"log.txt"}, "metrics": {":9090"},
 	"log-db": {"jobs.db", "postgres://h/d"}, "metrics-file": {"a.prom"}, "on-end": {`jq .state > "$HOME/a: b"`}, "on-end-timeout": {"5s"},
 }
 

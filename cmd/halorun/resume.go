@@ -116,6 +116,9 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "provider" {
 			flags[name] = []string{absoluteProvider(flags[name][0])}
 		}
+		if name == "python" {
+			flags[name] = []string{absProgram(flags[name][0])}
+		}
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}

@@ -70,6 +70,7 @@ func runCommand() *cli.Command {
 			cmdline.OneOf(&cli.StringFlag{Name: "bind-to", Value: "none", Usage: "`core`: give each rank its own cores; none: let the kernel decide"}, "core", "none"),
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 			cmdline.Matching(&cli.StringFlag{Name: "wdir", Usage: "run the ranks in the folder `DIR`"}, absolute, `^/`),
+			&cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python with the interpreter `PATH` on each host; it needs NumPy"},
 			&cli.BoolFlag{Name: "tag-output", Usage: "put [rank@host] before each line that a rank prints"},
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
 		}),
@@ -312,6 +313,7 @@ func (o *runOptions) checkExisting(ctx context.Context) error {
 // too.
 func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Threads, o.TileRows, o.Fsync, o.Scratch = c.Int("threads"), c.Int("tile-rows"), c.Bool("fsync"), c.String("scratch-dir")
+	o.Python, o.OwnThreads = absProgram(c.String("python")), c.IsSet("threads")
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
@@ -335,11 +337,20 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	return err
 }
 
+// absProgram makes a program's relative path absolute. A name without a slash stays for PATH, and links stay, because
+// a virtual environment's interpreter is one.
+func absProgram(name string) string {
+	if abs, err := filepath.Abs(name); err == nil && strings.Contains(name, "/") {
+		return abs
+	}
+	return name
+}
+
 // applyGrant lets the engine decide what the flags leave open.
 func (o *runOptions) applyGrant(c *cli.Context) {
 	k := o.cluster
 	o.Threads, o.Requeued = k.threads, job.Requeued{Job: k.Job, Restarts: k.Restarts}
-	if !c.IsSet("memory") {
+	if o.OwnThreads = true; !c.IsSet("memory") {
 		o.Memory = k.memoryFor(o.Launch.Hosts, o.Launch.Placement)
 		o.granted = o.Memory > 0
 	}

@@ -37,6 +37,7 @@ type Rank struct {
 	Job         string
 	Files       int // how many of launcher.Config.Files this process inherited
 	Member      uint32
+	Local       int // as in control.Assigned
 	Threads     int
 	Spec        []byte        // as in launcher.Config
 	Save        chan struct{} // gets a value when the rank must write its checkpoints to the disk
@@ -107,7 +108,7 @@ func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, erro
 		return nil, err
 	}
 	r := &Rank{
-		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
+		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Local: w.Local, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
 		link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
 	}
 	context.AfterFunc(ctx, func() { r.link.Close(context.Cause(ctx)) })

@@ -65,6 +65,7 @@ type Start struct {
 type Assigned struct {
 	Rank   int    `json:"rank"`
 	Member uint32 `json:"member"`
+	Local  int    `json:"local"` // its number among the ranks on its machine, which never changes
 }
 
 // Started says that a member's process runs.
@@ -80,6 +81,7 @@ type Welcome struct {
 	Epoch   uint32   `json:"epoch"`
 	Rank    int      `json:"rank"`
 	Member  uint32   `json:"member"`
+	Local   int      `json:"local"`   // as in Assigned
 	Hosts   []string `json:"hosts"`   // of all members, by number
 	Size    int      `json:"size"`    // as in Start
 	Head    int      `json:"head"`    // as in Start

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 
 	"halorun/internal/machine"
 	"halorun/launcher/stack"
@@ -90,6 +91,12 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
+	if err := r.loadCode(p.Ops); err != nil {
+		return p, &OptionError{Err: err}
+	}
+	if r.code != nil {
+		p.job.Caller = ranks.Caller{Name: path.Base(storage.Public(r.Input)), Page: r.Read.Page}
+	}
 	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
@@ -103,7 +110,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
-	if p.alone = r.Alone && small && r.FolderFormat() == ""; p.alone {
+	if p.alone = r.Alone && small && r.code == nil && r.FolderFormat() == ""; p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()

@@ -15,7 +15,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		return nil, err
 	}
 	defer lines.close()
-	spec.Network, spec.Inject, spec.Addresses = r.Network, r.Inject, r.Store.Remote != nil
+	spec.Network, spec.Inject, spec.Code, spec.Addresses = r.Network, r.Inject, r.code, r.Store.Remote != nil
 	c := r.Launch
 	if err := spec.Configure(&c); err != nil {
 		return nil, err

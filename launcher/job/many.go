@@ -158,6 +158,9 @@ func (r *run) newMany() (*manyRun, error) {
 		return nil, err
 	}
 	f.recipe.Ops = f.chain.Open()
+	if err := r.loadCode(f.recipe.Ops); err != nil {
+		return nil, &OptionError{Err: err}
+	}
 	r.report.Ops = f.recipe.Shown()
 	if r.Many.Stack {
 		f.one, err = f.newStacking()

@@ -47,6 +47,9 @@ type Options struct {
 	TileRows int // 0 means a height that suits the picture
 	Memory   int64
 	Scratch  string // folder on each host for data that does not fit into memory
+	Python   string // the interpreter of the operation python on each host; "" is python3
+	// OwnThreads limits python and exec to Threads. Otherwise each rank may use its share of its host's cores.
+	OwnThreads bool
 	// Alone allows this process to do a small picture itself, which takes less time than starting
 	// ranks.
 	Alone bool

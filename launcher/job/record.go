@@ -30,6 +30,7 @@ type jobRecord struct {
 	patience time.Duration
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
+	runsCode bool                      // of python or exec, whose work is always worth keeping
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
 	inputTag string                    // the version of an INPUT that is one object
 	lease    *mirror.Lease             // replaces the lock in a store
@@ -269,7 +270,7 @@ func (k *jobRecord) begin(remove []string) {
 	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != ranks.CheckpointAuto || k.found || k.Many != nil || k.lease != nil || slices.ContainsFunc(remove, storage.IsAddress) {
+		if k.Checkpoint.Mode != ranks.CheckpointAuto || k.found || k.Many != nil || k.lease != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true

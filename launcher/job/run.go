@@ -50,6 +50,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 type run struct {
 	*Options
 	report *Report
+	code   *member.Code // nil without python and exec
 	// ranksBegin stops answering Suspend, before the launcher does so.
 	ranksBegin func()
 
@@ -72,6 +73,9 @@ func (r *run) picture(ctx context.Context) error {
 		if record, err = r.openRecord(ctx, p); err != nil {
 			return err
 		}
+	}
+	if record != nil {
+		record.runsCode = r.code != nil
 	}
 	in := p.Input
 	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(p.Ops))
@@ -117,7 +121,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		}
 	} else {
 		result, err = r.launch(ctx, member.Spec{Job: p.job}, func(c *launcher.Config) {
-			if p.Work() < smallWork && r.Threads == 1 {
+			if p.Work() < smallWork && r.Threads == 1 && r.code == nil {
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 			}

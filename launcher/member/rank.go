@@ -14,6 +14,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/worker"
 )
 
 // attach connects this process to its agent, and returns the job's description.
@@ -34,6 +35,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 		return err
 	}
 	spec.connect(self)
+	defer spec.openWorkers(self).Close()
 	c := &spec.Job.Checkpoint
 	if spec.Folder != nil {
 		c = &spec.Folder.Checkpoint
@@ -109,7 +111,7 @@ func (e joinFailed) Unwrap() error { return e.error }
 // status returns the exit status that a rank asks for after err.
 func status(err error) int {
 	switch {
-	case errors.As(err, new(joinFailed)):
+	case errors.As(err, new(joinFailed)), errors.As(err, new(*worker.StartError)):
 		return control.StatusStart
 	case errors.As(err, new(*raster.InputError)):
 		return control.StatusInput

@@ -35,6 +35,7 @@ type Spec struct {
 	Folder  *folder.Job `json:"folder,omitempty"` // set instead of Job for many pictures
 	Network Network     `json:"network"`
 	Inject  []Injection `json:"inject"`
+	Code    *Code       `json:"code,omitempty"` // set if the job has python or exec
 	// Addresses says that the launcher answers the questions of a remote.Store.
 	Addresses bool `json:"addresses"`
 }

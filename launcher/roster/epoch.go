@@ -83,17 +83,41 @@ func (r *Roster) begin() {
 		r.do(HeadLost{r.seats.headPID})
 		r.seats.headPID = 0
 	}
+	numberLocally(slices.Concat(staying, leaving))
 	var labels []string
 	assigned := make(map[*host][]control.Assigned)
 	for number, m := range e.members {
 		m.has, m.numbers, labels = [stages]bool{}, append(m.numbers, number), append(labels, m.Label)
-		assigned[m.host] = append(assigned[m.host], control.Assigned{Rank: number, Member: m.Member})
+		assigned[m.host] = append(assigned[m.host], control.Assigned{Rank: number, Member: m.Member, Local: m.local})
 	}
 	for _, h := range r.hosts.running {
 		r.do(Send{h.id, &control.Start{
 			Epoch: e.number, Hosts: labels, Size: len(staying) + len(leaving), Leaving: len(leaving), Head: r.seats.head.member.number(),
 			Planned: e.number > firstEpoch && !before.broken, Shrink: e.shrink, Ranks: assigned[h],
 		}})
+	}
+}
+
+// numberLocally gives each new rank the lowest number that is free on its machine. User code
+// chooses its GPU by that number, so running ranks keep theirs.
+func numberLocally(ranks []*member) {
+	type place struct {
+		label string
+		local int
+	}
+	taken, next := make(map[place]bool), make(map[string]int)
+	for _, m := range ranks {
+		if len(m.numbers) > 0 {
+			taken[place{m.Label, m.local}] = true
+		}
+	}
+	for _, m := range ranks {
+		if len(m.numbers) == 0 {
+			for m.local = next[m.Label]; taken[place{m.Label, m.local}]; {
+				m.local++
+			}
+			next[m.Label] = m.local + 1
+		}
 	}
 }
 

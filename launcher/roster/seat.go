@@ -77,6 +77,7 @@ type member struct {
 	seat    *seat
 	host    *host
 	first   uint32 // its first epoch
+	local   int    // as in control.Assigned
 	numbers []int  // its rank number in each epoch, starting with first
 	result  []byte // the latest that it reported
 

@@ -17,6 +17,7 @@ import (
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/anywhere"
+	"halorun/ranks/worker"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
@@ -29,7 +30,8 @@ type Job struct {
 	Shrink   int    `json:"shrink"`
 	Fsync    bool   `json:"fsync"`
 
-	Store anywhere.Store `json:"-"` // this process's way to inputs and outputs
+	Store   anywhere.Store `json:"-"` // this process's way to inputs and outputs
+	Workers *worker.Pool   `json:"-"` // of this process; nil without python and exec
 
 	ranks.Recipe // of each picture without its own; without a Format, the name of the output decides
 	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes

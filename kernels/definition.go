@@ -137,6 +137,7 @@ type Param struct {
 	forBytes func(text string) string
 	level    level      // if set, Default, Min and Max are those for 8 bits
 	unit     string     // may follow a number, such as px
+	optional bool       // the normalised form leaves it out if it has its default
 	file     *paramFile // allows @FILE instead of the text of a KindText; may be nil
 }
 

@@ -13,7 +13,7 @@ type paramFile struct {
 	kind    string // such as "a CSV file"
 	most    int64  // bytes
 	instead string // what to write where files are not allowed
-	// text converts the content to the normalised text of the parameter.
+	// text converts the content to the normalised text of the parameter. If it is nil, Normalise reads the file.
 	text func(content []byte) (string, error)
 }
 

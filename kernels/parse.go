@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"halorun/kernels/dtype"
 )
@@ -76,6 +77,12 @@ func (c Call) text(open bool) string {
 		if p.forBytes != nil && !open {
 			v.text = p.forBytes(v.text)
 		}
+		if p.optional && p.format(v) == p.DefaultText() {
+			continue
+		}
+		if c.Def.RunsCode {
+			v.text = quote(v.text)
+		}
 		if depends := p.forBytes != nil || p.level != noLevel && v.number != 0; !open || !v.omitted || !depends {
 			fmt.Fprintf(&b, "%s%s=%s", separator, p.Name, p.format(v))
 			separator = ","
@@ -106,11 +113,13 @@ func (c Chain) texts(open bool) []string {
 
 // KeepsDepth reports whether any argument of Parse names an operation with Definition.KeepsDepth.
 func KeepsDepth(args []string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool {
-		name, _, _ := strings.Cut(arg, ":")
-		def := registry[strings.ToLower(strings.TrimSpace(name))]
-		return def != nil && def.KeepsDepth
-	})
+	return slices.ContainsFunc(args, func(arg string) bool { def := named(arg); return def != nil && def.KeepsDepth })
+}
+
+// named returns the operation that an argument of Parse names, or nil.
+func named(arg string) *Definition {
+	name, _, _ := strings.Cut(arg, ":")
+	return registry[strings.ToLower(strings.TrimSpace(name))]
 }
 
 const (
@@ -122,8 +131,8 @@ const (
 // by the file's content where an operation allows that. Its errors have one line.
 func Parse(args []string) (Chain, error) { return parse(args, true) }
 
-// ParseWithoutFiles is like Parse, but refuses @FILE and opens no file. It is for chains that come
-// from other people, who may not read the files of this process.
+// ParseWithoutFiles is like Parse, but refuses @FILE, python and exec, and opens no file. It is for chains
+// that come from other people, who may not read the files of this process or run code in it.
 func ParseWithoutFiles(args []string) (Chain, error) { return parse(args, false) }
 
 func parse(args []string, files bool) (Chain, error) {
@@ -145,6 +154,9 @@ func parse(args []string, files bool) (Chain, error) {
 		if err != nil {
 			return nil, err
 		}
+		if c.Def.Content && len(chain.UserCode()) > 0 {
+			return nil, fmt.Errorf("%s cannot follow python or exec, because it needs their result before the job starts; put it first, or run it as a second job", c.Def.Name)
+		}
 		chain = append(chain, c)
 		if size += len(c.String()); size > maxChainBytes {
 			return nil, fmt.Errorf("kernels are too large: as text, all operations together must not exceed %d MiB", maxChainBytes>>20)
@@ -154,13 +166,22 @@ func parse(args []string, files bool) (Chain, error) {
 }
 
 // SplitChain splits text into the arguments of Parse. Spaces separate operations, but may also
-// occur within a KindText.
+// occur within a KindText. In python and exec, all text in double quotes stays as it is.
 func SplitChain(text string) []string {
 	var ops []string
-	inText := false
-	for _, field := range strings.Fields(text) {
-		name, rest, _ := strings.Cut(field, ":")
+	inText, inCode := false, false
+	for text = strings.TrimSpace(text); text != ""; text = strings.TrimLeftFunc(text, unicode.IsSpace) {
+		end := strings.IndexFunc(text, unicode.IsSpace)
+		if end < 0 {
+			end = len(text)
+		}
+		name, rest, _ := strings.Cut(text[:end], ":")
 		def := registry[strings.ToLower(name)]
+		if inCode = def != nil && def.RunsCode || def == nil && inText && inCode; inCode {
+			end, _ = indexOutsideQuotes(text, unicode.IsSpace)
+		}
+		field := text[:end]
+		text = text[end:]
 		if inText && def == nil {
 			ops[len(ops)-1] += " " + field
 			continue
@@ -179,10 +200,13 @@ func parseCall(arg string, files bool) (Call, error) {
 		hint := ""
 		if strings.ContainsAny(name, "“”„‘’–—") {
 			hint = "replace quotes and dashes of a word processor by \" and -; "
-		} else if similar := suggestions(name); len(similar) > 0 {
+		} else if similar := suggestions(name, files); len(similar) > 0 {
 			hint = "did you mean " + strings.Join(similar, " or ") + "? "
 		}
 		return Call{}, fmt.Errorf("unknown operation %q; %s'halorun ops' lists them", Brief(name), hint)
+	}
+	if def.RunsCode && !files {
+		return Call{}, fmt.Errorf("%s runs code, which is not allowed in a request; use 'halorun run' on the command line", def.Name)
 	}
 	c := Call{Def: def, Args: Args{}}
 	for _, p := range def.Params {
@@ -202,12 +226,20 @@ func parseCall(arg string, files bool) (Call, error) {
 		switch {
 		case i < 0 && len(def.Params) == 0:
 			return Call{}, fmt.Errorf("%s: unknown parameter %q; this operation has no parameters", def.Name, key)
+		case i < 0 && (given["args"] || given["command"]):
+			return Call{}, fmt.Errorf(`%s: unknown parameter %q; use %s; a value with commas needs double quotes that the shell keeps: '%[1]s:…,args="a=1,b=2"'`, def.Name, Brief(key), paramNames(def))
 		case i < 0:
 			return Call{}, fmt.Errorf("%s: unknown parameter %q; use %s", def.Name, key, paramNames(def))
 		case given[key]:
 			return Call{}, fmt.Errorf("%s: parameter %s is given twice", def.Name, key)
 		}
-		v, err := def.Params[i].parse(strings.TrimSpace(text), files)
+		if text = strings.TrimSpace(text); def.RunsCode {
+			var err error
+			if text, err = unquote(key, text); err != nil {
+				return Call{}, fmt.Errorf("%s: %w", def.Name, err)
+			}
+		}
+		v, err := def.Params[i].parse(text, files)
 		if err != nil {
 			return Call{}, fmt.Errorf("%s: %w", def.Name, err)
 		}
@@ -220,6 +252,9 @@ func parseCall(arg string, files bool) (Call, error) {
 // splitParams splits s at commas, except at commas within a KindText. A text ends before the next key=value
 // outside its parentheses.
 func splitParams(d *Definition, s string) (parts []string) {
+	if d.RunsCode {
+		return splitQuoted(s)
+	}
 	inText, from, to := false, 0, -1 // the last part is s[from:to]
 	open, isFile := 0, false         // parentheses in the name of a file need not match
 	for part := range strings.SplitSeq(s, ",") {
@@ -268,7 +303,7 @@ func (p Param) parse(s string, files bool) (value, error) {
 		return fail("must be one of %s", strings.Join(p.Choices, ", "))
 	case KindText:
 		normalise := p.Normalise
-		if name, ok := strings.CutPrefix(s, "@"); ok && p.file != nil {
+		if name, ok := strings.CutPrefix(s, "@"); ok && p.file != nil && p.file.text != nil {
 			if !files {
 				return fail("files work only on the command line; send %s instead", p.file.instead)
 			}

@@ -92,7 +92,7 @@ func TestSuggestions(t *testing.T) {
 		"negate": "invert", "gaussian": "blur", "outline": "edges",
 		"x": "", "": "",
 	} {
-		if got := strings.Join(suggestions(typed), " "); got != want {
+		if got := strings.Join(suggestions(typed, true), " "); got != want {
 			t.Errorf("%q: %q, want %q", typed, got, want)
 		}
 	}
@@ -120,7 +120,7 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		if _, err := ParseWithoutFiles([]string{chain[0].String()}); err != nil {
+		if _, err := ParseWithoutFiles([]string{chain[0].String()}); (err != nil) != chain[0].Def.RunsCode {
 			t.Errorf("%q is normalised to %q: %v", s, chain[0], err)
 		}
 	})

@@ -6,8 +6,9 @@ import (
 )
 
 // Short returns a normalised operation for people: without parameters that have their defaults, and
-// with long texts, such as the content of a file, cut.
+// with long texts, such as the content of a file, cut. A Python file has no hash.
 func Short(op string) string {
+	op = WithoutHashes([]string{op})[0]
 	return shortened(op, 60, func(p Param, text string) bool { return text != p.format(p.byDefault()) })
 }
 
@@ -34,7 +35,10 @@ func shortened(op string, most int, wanted func(p Param, text string) bool) stri
 		key, value, _ := strings.Cut(part, "=")
 		i := slices.IndexFunc(def.Params, func(p Param) bool { return p.Name == key })
 		if i < 0 || wanted(def.Params[i], value) {
-			text += separator + cut(part, most)
+			if !def.RunsCode || key != "file" { // the end of a path says most
+				part = cut(part, most)
+			}
+			text += separator + part
 			separator = ","
 		}
 	}

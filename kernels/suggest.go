@@ -99,13 +99,16 @@ var synonyms = map[string][]string{
 
 // suggestions returns the operations that a user may have meant by an unknown name: those with the
 // same meaning, or else the one with the most similar spelling. It returns none if no name is
-// similar.
-func suggestions(name string) []string {
+// similar. code allows python and exec.
+func suggestions(name string, code bool) []string {
 	if same := synonyms[strings.NewReplacer("_", "-", " ", "-").Replace(name)]; same != nil {
 		return same
 	}
 	best, least := "", 0
-	for _, d := range Definitions() {
+	for _, d := range AllDefinitions() {
+		if d.RunsCode && !code {
+			continue
+		}
 		known, edits := spelling.Nearest(name, append([]string{d.Name}, d.Aliases...))
 		if known != "" && (best == "" || edits < least) {
 			best, least = d.Name, edits

@@ -1,12 +1,19 @@
 package kernels
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"halorun/kernels/dtype"
 )
@@ -16,9 +23,10 @@ var _ = register(Definition{
 	Doc:     "calls your function on every block, with a NumPy array (like dask's map_overlap)",
 	Example: "python:file=@model.py,function=predict,halo=32",
 	Params: append([]Param{
-		{Name: "file", Label: "File", Kind: KindText, Normalise: asGiven, Doc: "@FILE with the function"},
-		{Name: "function", Label: "Function", Kind: KindText, Normalise: asGiven, Doc: "its name"},
+		{Name: "file", Label: "File", Kind: KindText, Normalise: normaliseCodeFile, file: &paramFile{kind: codeFileKind}, optional: true, Doc: "@FILE with the function; it is sent to all hosts"},
+		{Name: "function", Label: "Function", Kind: KindText, Normalise: normaliseIdentifier, optional: true, Doc: "its name, if the file has several functions"},
 	}, gridParams...),
+	Check: checkUserCode("file", "missing file; use file=@model.py"),
 	Build: buildGrid("python"),
 })
 
@@ -27,27 +35,121 @@ var _ = register(Definition{
 	Doc:     "sends every block to your program as .npy, and reads its result",
 	Example: "exec:command=./denoise,halo=32",
 	Params: append([]Param{
-		{Name: "command", Label: "Command", Kind: KindText, Normalise: asGiven, Doc: "a command line for sh"},
+		{Name: "command", Label: "Command", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "a command line for sh; put it in double quotes if it has commas"},
 	}, gridParams...),
+	Check: checkUserCode("command", "missing command; use command=./program"),
 	Build: buildGrid("exec"),
 })
 
 var gridParams = []Param{
-	{Name: "block", Label: "Block", Kind: KindText, Text: "1024", Normalise: asGiven, Doc: "the side of a block in pixels, or whole"},
-	{Name: "halo", Label: "Halo", Kind: KindInt, Max: 4096, Usual: Range{0, 64}, Step: 1, Doc: "pixels around each block that the function sees, too"},
-	{Name: "args", Label: "Arguments", Kind: KindText, Normalise: asGiven, Doc: "any text for the function"},
-	{Name: "timeout", Label: "Timeout", Kind: KindText, Text: "0", Normalise: asGiven, Doc: "how long a block may take, such as 90s; 0 is no limit"},
-	{Name: "type", Label: "Type", Kind: KindChoice, Text: "auto", Choices: []string{"auto", "uint8", "int8", "uint16", "int16", "uint32", "int32", "float32", "float64"}, Doc: "of the result; with bands, it spares the trial call"},
-	{Name: "bands", Label: "Bands", Kind: KindInt, Max: 65535, Usual: Range{0, 4}, Step: 1, Doc: "of the result; 0 is found by a trial call"},
+	{Name: "block", Label: "Block", Kind: KindText, Text: "1024", Normalise: normaliseBlock, Doc: "1 to 65536, or whole: the side of a block in pixels"},
+	{Name: "halo", Label: "Halo", Kind: KindInt, Max: 4096, Usual: Range{0, 64}, Step: 1, unit: "px", Doc: "pixels around each block that the code also sees"},
+	{Name: "args", Label: "Arguments", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "any text for the code; put it in double quotes if it has commas"},
+	{Name: "timeout", Label: "Timeout", Kind: KindText, Text: "0", Normalise: normaliseTimeout, optional: true, Doc: "how long a block may take, such as 90 (seconds) or 5m; 0 is no limit"},
+	{Name: "type", Label: "Type", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", "uint8", "int8", "uint16", "int16", "uint32", "int32", "float32", "float64"}, Doc: "of the result; with bands, it spares the trial call"},
+	{Name: "bands", Label: "Bands", Kind: KindInt, Max: 65535, Usual: Range{0, 4}, Step: 1, optional: true, Doc: "of the result; with 0, a trial call finds them"},
 }
 
-func asGiven(text string) (string, error) { return text, nil }
+const (
+	maxBlock     = 65536
+	maxFreeText  = 100_000 // Linux limits an argument or a variable of a process to 128 KiB
+	maxCodeBytes = 4 << 20 // of all files of a chain, which are sent to every rank
+	codeFileKind = "a Python file"
+)
+
+func checkUserCode(needed, missing string) func(Args) error {
+	return func(a Args) error {
+		if strings.TrimSpace(a.Text(needed)) == "" {
+			return errors.New(missing)
+		}
+		if (a.Text("type") == "auto") != (a.Int("bands") == 0) {
+			return errors.New("give both type and bands of the result, or neither")
+		}
+		return nil
+	}
+}
+
+var hashedPath = regexp.MustCompile(`(?s)^/.*#[0-9a-f]{64}$`)
+
+// normaliseCodeFile returns the absolute path of a file, # and the SHA-256 of its content.
+func normaliseCodeFile(text string) (string, error) {
+	if text == "" || hashedPath.MatchString(text) {
+		return text, nil
+	}
+	name := strings.TrimPrefix(text, "@")
+	content, err := readFile(name, codeFileKind, maxCodeBytes)
+	if err != nil {
+		return "", err
+	}
+	if slices.Contains(strings.Split(name, "/"), "..") { // Abs would remove a link before it
+		if name, err = filepath.EvalSymlinks(name); err != nil {
+			return "", bare(err)
+		}
+	}
+	if !filepath.IsAbs(name) {
+		dir, err := os.Getwd()
+		if err == nil && strings.HasPrefix(name, "../") {
+			dir, err = filepath.EvalSymlinks(dir)
+		}
+		if err != nil {
+			return "", bare(err)
+		}
+		name = filepath.Join(dir, name)
+	}
+	return filepath.Clean(name) + "#" + codeSum(content), nil
+}
+
+func codeSum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+var identifier = regexp.MustCompile(`^([\pL\p{Nl}_][\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}_]*)?$`)
+
+func normaliseIdentifier(text string) (string, error) {
+	if !identifier.MatchString(text) {
+		return "", errors.New("must be the name of a function, such as predict")
+	}
+	return normaliseFreeText(text)
+}
+
+func normaliseFreeText(text string) (string, error) {
+	if len(text) > maxFreeText {
+		return "", fmt.Errorf("too long; the limit is %d bytes", maxFreeText)
+	}
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
+		return "", errors.New("must be valid UTF-8 without NUL")
+	}
+	return text, nil
+}
+
+func normaliseBlock(text string) (string, error) {
+	if strings.EqualFold(text, "whole") {
+		return "whole", nil
+	}
+	v, err := parseNumber(strings.TrimSuffix(text, "px"))
+	if err != nil || v < 1 || v > maxBlock || v != math.Trunc(v) {
+		return "", fmt.Errorf("must be an integer from 1 to %d, or whole", maxBlock)
+	}
+	return readableNumber(v), nil
+}
+
+func normaliseTimeout(text string) (string, error) {
+	if seconds, err := parseNumber(text); err == nil {
+		text = readableNumber(seconds) + "s"
+	}
+	switch d, err := time.ParseDuration(text); {
+	case err != nil || d < 0:
+		return "", errors.New("must be a number of seconds, or a duration such as 5m")
+	case d == 0:
+		return "0", nil
+	default:
+		return d.String(), nil
+	}
+}
 
 // UserCode is a call of python or exec. It names the code, but does not contain it.
 type UserCode struct {
 	Op        string // "python" or "exec"
 	Path, Sum string // of the Python file: its absolute path on the head, and its SHA-256 in hexadecimal digits
-	Function  string
+	Function  string // "" means the only function of the file
 	Command   string
 	Args      string
 	Block     int // 0 means the whole picture
@@ -61,7 +163,10 @@ type UserCode struct {
 
 func userCode(op string, a Args) UserCode {
 	u := UserCode{Op: op, Function: a.Text("function"), Command: a.Text("command"), Args: a.Text("args"), Halo: a.Int("halo"), Bands: a.Int("bands")}
-	u.Path, u.Sum, _ = strings.Cut(a.Text("file"), "#")
+	file := a.Text("file")
+	if i := strings.LastIndexByte(file, '#'); i >= 0 {
+		u.Path, u.Sum = file[:i], file[i+1:]
+	}
 	u.Block, _ = strconv.Atoi(a.Text("block"))
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
 	u.Type, _ = dtype.Parse(a.Text("type"))
@@ -76,6 +181,82 @@ func (c Chain) UserCode() (all []UserCode) {
 		}
 	}
 	return all
+}
+
+// ErrCodeChanged says that a Python file differs from the hash in its operation.
+var ErrCodeChanged = errors.New("its content has changed since the job was started")
+
+// CodeFiles reads the Python files of the chain, and returns their contents by UserCode.Sum. It fails if a file is
+// missing or has changed.
+func (c Chain) CodeFiles() (map[string][]byte, error) {
+	var files map[string][]byte
+	size := 0
+	for _, code := range c.UserCode() {
+		if code.Path == "" {
+			continue
+		}
+		content, err := readFile(code.Path, codeFileKind, maxCodeBytes)
+		if err == nil && codeSum(content) != code.Sum {
+			err = ErrCodeChanged
+		}
+		if err != nil {
+			return nil, fmt.Errorf("python: %s: %w", quote(code.Path), err)
+		}
+		if files == nil {
+			files = map[string][]byte{}
+		}
+		if _, ok := files[code.Sum]; !ok {
+			files[code.Sum], size = content, size+len(content)
+		}
+		if size > maxCodeBytes {
+			return nil, fmt.Errorf("python: all files together must not exceed %d MiB; load large data in the function", maxCodeBytes>>20)
+		}
+	}
+	return files, nil
+}
+
+// RunsCode reports whether any argument of Parse names python or exec. It opens no file.
+func RunsCode(args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool { def := named(arg); return def != nil && def.RunsCode })
+}
+
+// WithoutTimeouts returns normalised operations without the time limits of user code, which change no result.
+func WithoutTimeouts(ops []string) []string {
+	return withCodeParams(ops, func(key, part string) string {
+		if key == "timeout" {
+			return ""
+		}
+		return part
+	})
+}
+
+// WithoutHashes returns normalised operations in which Python files are named as users name them, so that Parse
+// reads them again.
+func WithoutHashes(ops []string) []string {
+	return withCodeParams(ops, func(key, part string) string {
+		if text, _ := unquote(key, strings.TrimPrefix(part, "file=")); key == "file" && hashedPath.MatchString(text) {
+			return "file=@" + quote(text[:strings.LastIndexByte(text, '#')])
+		}
+		return part
+	})
+}
+
+// withCodeParams replaces each key=value of python and exec, or drops it if change returns "".
+func withCodeParams(ops []string, change func(key, part string) string) []string {
+	ops = slices.Clone(ops)
+	for i, op := range ops {
+		if name, rest, ok := strings.Cut(op, ":"); ok && RunsCode(ops[i:i+1]) {
+			var kept []string
+			for _, part := range splitQuoted(rest) {
+				key, _, _ := strings.Cut(part, "=")
+				if part = change(key, part); part != "" {
+					kept = append(kept, part)
+				}
+			}
+			ops[i] = name + ":" + strings.Join(kept, ",")
+		}
+	}
+	return ops
 }
 
 // Untried returns the index of the first call whose result is unknown until a trial call, or -1.

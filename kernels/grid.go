@@ -50,8 +50,14 @@ func (g *Grid) Border() Border { return BorderReflect101 }
 
 // InRows implements Op.
 func (g *Grid) InRows(out Rows) Rows {
-	return Rows{out.Lo / g.Height * g.Height, min((out.Hi+g.Height-1)/g.Height*g.Height, g.In.Height)}.Grow(g.Code.Halo)
+	return g.Rows(out.Lo / g.Height).hull(g.Rows((out.Hi - 1) / g.Height)).Grow(g.Code.Halo)
 }
+
+// Rows returns those of the i-th row of blocks.
+func (g *Grid) Rows(i int) Rows { return Rows{i * g.Height, min((i+1)*g.Height, g.In.Height)} }
+
+// Columns returns those of the i-th block in a row.
+func (g *Grid) Columns(i int) Rows { return Rows{i * g.Width, min((i+1)*g.Width, g.In.Width)} }
 
 // Across returns the number of blocks in a row.
 func (g *Grid) Across() int { return (g.In.Width + g.Width - 1) / g.Width }

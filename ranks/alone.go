@@ -44,7 +44,13 @@ func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, 
 		if stage.Rearrange != nil {
 			read = stage.Rearranged(area)
 		}
-		pipeline := kernels.NewPipeline(stage, read)
+		blocks := p.Caller.newGrid(ctx, stage)
+		advanced := func() {
+			if progress != nil {
+				progress(float64(done+blocks.Ahead()) / float64(all))
+			}
+		}
+		pipeline := newPipeline(ctx, stage, read, blocks, advanced)
 		height, most := min(autoRows(stage), stage.Out.Height), stepRows(stage)
 		rows := newRows(height, stage.Out.RowBytes())
 		for y := 0; y < stage.Out.Height; y += height {
@@ -57,9 +63,8 @@ func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, 
 				if err := pipeline.Run(step, rows[lo-y:step.Hi-y]); err != nil {
 					return fmt.Errorf("compute rows %v of stage %d: %w", step, i, err)
 				}
-				if done += step.Len(); progress != nil {
-					progress(float64(done) / float64(all))
-				}
+				done += step.Len()
+				advanced()
 			}
 			if err := take(y, rows[:tile.Len()]); err != nil {
 				return err

@@ -274,17 +274,25 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 	paces, known := make([]pace, r.world.Size()), make(map[int]bool)
 	least := cmp.Or(r.probe.Gain, max(leastGain, planCosts*r.planning))
 	few := int64(r.plan.Lanes * max(plan.TileRows, plan.BlockRows*3/2)) // a lane would decode these again
-	finished := false                                                   // a rank has done all its rows of this round, so that each round makes progress
+	var finished time.Time                                              // when a rank had done all its rows of this round, so that each round makes progress
 	for busy := len(paces); busy > 0; {
 		select {
 		case p := <-heard:
 			if paces[p.rank], known[p.rank] = p.pace, true; p.Left == 0 {
-				busy, finished = busy-1, finished || len(union(plan.lanesOf(p.rank, r.plan.Lanes)...)) > 0
+				if busy--; finished.IsZero() && len(union(plan.lanesOf(p.rank, r.plan.Lanes)...)) > 0 {
+					finished = time.Now()
+				}
 			}
 		case <-ctx.Done():
 			return false
 		}
-		if !finished || busy == 0 || len(known) < len(paces) || time.Since(began) < least {
+		if finished.IsZero() || busy == 0 || len(known) < len(paces) || time.Since(began) < least {
+			continue
+		}
+		if g := r.picture.stages[r.round.stage].Grid(); g != nil {
+			if worthStealing(paces, int64(g.Height), time.Since(finished), least) {
+				return true
+			}
 			continue
 		}
 		sooner, end := gain(paces, few)

@@ -52,12 +52,13 @@ const (
 // checkpoints is a rank's part of the ledger. A nil pointer records nothing.
 type checkpoints struct {
 	Checkpoint
-	name  string // prefix of the segments' names
-	began time.Time
-	lanes int
-	last  int // the last stage
-	probe Probe
-	meter *meter
+	name   string // prefix of the segments' names
+	began  time.Time
+	lanes  int
+	last   int  // the last stage
+	costly bool // the job runs user code, so even its first seconds are worth recording
+	probe  Probe
+	meter  *meter
 
 	open   func() (*ledger.Writer, error) // opens the ledger before the first record
 	writer atomic.Pointer[ledger.Writer]  // nil until the ledger is open
@@ -89,7 +90,7 @@ func (r *Rank) openCheckpoints() {
 		meter: r.meter, pacer: NewPacer(c.Mode, c.Every),
 	}
 	b.open = sync.OnceValues(func() (*ledger.Writer, error) {
-		w, err := ledger.Create(c.Dir, b.name, c.ID, ledger.Options{
+		w, err := ledger.Create(c.Dir, b.name, b.ID, ledger.Options{
 			WriteFault: func() error { return b.probe.fault("checkpoint") },
 			Damage:     func(stage int) bool { return b.probe.corrupt(min(stage, b.last)) },
 		})
@@ -134,7 +135,7 @@ func (b *checkpoints) thrifty() bool { return b.Mode == CheckpointAuto && !b.urg
 
 // inactive reports whether nothing should be recorded now.
 func (b *checkpoints) inactive() bool {
-	return b == nil || b.failed.Load() != nil || b.thrifty() && time.Since(b.began) < autoAfter
+	return b == nil || b.failed.Load() != nil || b.thrifty() && !b.costly && time.Since(b.began) < autoAfter
 }
 
 // stop ends recording. The job continues.

@@ -27,7 +27,7 @@ func (r *Rank) readsColumns() bool {
 		return false
 	}
 	in, turned := p.stages[0].In, p.stages[1]
-	if transposes, _, _ := turned.Turn(); !transposes || p.Blocks.Width >= in.Width {
+	if transposes, _, _ := turned.Turn(); !transposes || turned.Grid() != nil || p.Blocks.Width >= in.Width {
 		return false
 	}
 	repeated, ranks := -in.Width, make(map[int]bool) // columns of pixels

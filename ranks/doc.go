@@ -40,6 +40,8 @@
 //
 // In an object store, members upload a compressed OUTPUT while they compute (uploads.go).
 //
+// The operations python and exec give ranks whole rows of blocks (usercode.go).
+//
 // When a member is lost, the others keep their results (progress.go). A new member reads from the
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.

@@ -277,7 +277,9 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
 		})
 	} else if len(j.Ops) > 0 {
-		if chain, err = kernels.Parse(j.Ops); err == nil {
+		if chain, err = kernels.Parse(j.Ops); chain.Untried() >= 0 {
+			return j.assume(chain, info, reading)
+		} else if err == nil {
 			stages, err = build(chain)
 		}
 		if err != nil {
@@ -293,7 +295,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", j.Output.Name))
 	}
 	last := stages[len(stages)-1]
-	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats {
+	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats && !slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.Def.AnyType }) {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", info.Type))
 	}
 	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !j.Stats {
@@ -303,8 +305,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
 	}
 	if last.Global() != nil {
-		// One more stage copies the rows of the decision to OUTPUT.
-		stages = append(stages, kernels.Stage{In: last.Out, Out: last.Out, InPixel: last.OutPixel, OutPixel: last.OutPixel})
+		stages = append(stages, copying(last))
 	}
 	info.Width, info.Height = full.Width, full.Height
 	out, err := j.output()
@@ -313,7 +314,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(j.Scratch)
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{Input: info, Reduced: full != in, Canvas: canvas, stages: stages, Reading: reading, Output: out}
+	p := &Picture{Input: info, Reduced: full != in, Canvas: canvas, Caller: j.Caller, stages: stages, Reading: reading, Output: out}
 	if info.Alpha && j.isFeatureJob() {
 		p.correct("ground of transparent pictures")
 	}
@@ -336,7 +337,15 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
-	return p, p.Output.Check()
+	if err = p.Output.Check(); err == nil {
+		p.aroundGrid(j.Output.FD != 0)
+	}
+	return p, err
+}
+
+// copying returns the stage that copies the rows of a stage's decision to OUTPUT.
+func copying(s kernels.Stage) kernels.Stage {
+	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
 }
 
 // nodataNotice names the nodata value of a result whose input had another one.

@@ -33,6 +33,8 @@ const (
 	// leastDecision is the minimum memory for the decision of a large picture. With less, it would
 	// spend too much time on its scratch file.
 	leastDecision = 4 << 20
+	// besideCode is the most memory for the decisions of a job with user code, which may need all the rest.
+	besideCode = 128 << 20
 	// leastAhead is the minimum memory for rows decoded ahead.
 	leastAhead = 8 << 20
 )
@@ -59,6 +61,9 @@ func (j Job) working(s kernels.Stage, encodes bool, size, tileRows int) int64 {
 	chunk := int64(chunkBytes)
 	if s.Rearrange != nil {
 		chunk = j.rearrangedBytes()
+	}
+	if s.Grid() != nil {
+		j.Threads = 1 // see gridPlan
 	}
 	lane := s.Memory() + 3*max(chunk, int64(s.In.RowBytes()))
 	return ProgramBytes + int64(size)*messageBytes + int64(j.lanes())*lane + int64(tileRows)*j.tileRowBytes(s, encodes, size)
@@ -152,6 +157,9 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
+	if p.runsCode() {
+		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for a row of blocks; use option memory=%[1]dMiB, or a smaller block in python or exec", mib, j.Memory>>20)
+	}
 	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%d threads, rows of %d bytes); use option memory=%dMiB or fewer threads per rank",
 		mib, j.Memory>>20, j.lanes(), p.stages[0].In.RowBytes(), mib)
 }
@@ -183,6 +191,9 @@ func (j Job) mostTileRows(p *Picture, s kernels.Stage, encodes bool, size int) i
 // decision still uses.
 func (r *Rank) room(stage int, before int64) kernels.Room {
 	bytes, stages := r.memory(), int64(0)
+	if r.picture.runsCode() {
+		bytes = min(bytes, besideCode)
+	}
 	for i, s := range r.picture.stages {
 		if r.job.Memory > 0 {
 			encodes := r.encoder != nil && i == len(r.picture.stages)-1

@@ -123,6 +123,8 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		switch {
 		case d.ranks*d.lanes == 1:
 			return false // a single lane works from top to bottom in any case
+		case stages[i].Grid() != nil:
+			return false // see Picture.aroundGrid
 		case i == d.first && d.sequentialInput:
 			return true
 		case i == last-1 && !stages[last].Computes() && d.segment > 0:
@@ -145,18 +147,21 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 			former = prior.runs[i]
 			held, need = assign(prior.held[i], need)
 		}
-		balanced := d.spread && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && !p.Complete && !stages[0].Forgets()
-		if i > d.first && !inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
+		g := s.Grid()
+		balanced := (d.spread || g != nil) && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && !p.Complete && !stages[0].Forgets()
+		if i > d.first && g == nil && !inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
 			former = p.Stages[i-1].byLane(d.lanes, former)
 		}
 		inBlocks := i == last && d.band > 0
-		if i > 0 && !inBlocks && !s.Computes() && held == nil && p.Stages[i-1].Held == nil && len(prior.done) == 0 {
+		if i > 0 && !inBlocks && !s.Computes() && stages[i-1].Grid() == nil && held == nil && p.Stages[i-1].Held == nil && len(prior.done) == 0 {
 			same := p.Stages[i-1] // nothing to compute, so rows stay on their ranks
 			same.TileRows, same.Balanced = d.rows(i, autoRows(s)), balanced
 			p.Stages = append(p.Stages, same)
 			continue
 		}
 		switch {
+		case g != nil:
+			p.Stages = append(p.Stages, gridPlan(i, s, d, need, former))
 		case inBlocks:
 			p.Stages = append(p.Stages, pyramidPlan(i, s, d, need, former, inTurn(i)))
 		case inTurn(i) && i == 0 && d.blocks.Any():

@@ -16,7 +16,8 @@ import (
 type inputOffer struct {
 	Info raster.Info
 	raster.Reading
-	File storage.Identity // identifies INPUT, if Direct
+	File  storage.Identity // identifies INPUT, if Direct
+	Tried []string         // the operations after their trial calls; nil if the job needs none
 }
 
 // outputOffer is what the head tells the other members about OUTPUT.
@@ -68,6 +69,7 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 	r.probe.planned(r.plan)
 	r.limitWrites()
 	r.dropUnplanned()
+	r.dropBlocks()
 	r.followPlan()
 	return r.handOver(ctx)
 }
@@ -102,14 +104,19 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 			return o, err
 		}
 	}
+	if o.Tried, err = r.prepareCode(ctx); err != nil {
+		return o, err
+	}
 	if err := broadcast(ctx, r.world, r.job.Head, &o); err != nil {
 		return o, fmt.Errorf("broadcast the input's description: %w", err)
 	}
-	if r.picture == nil {
-		if r.picture, err = r.job.Describe(o.Info, o.Reading); err != nil {
-			return o, err
-		}
-		r.encoder = r.picture.Output.Encoder()
+	if o.Tried != nil {
+		err = r.describeTried(o)
+	} else if r.picture == nil {
+		err = r.describe(o)
+	}
+	if err != nil {
+		return o, err
 	}
 	if r.decisions == nil {
 		r.decisions = make([]*stageDecision, len(r.picture.stages))
@@ -117,10 +124,19 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 		if r.checkpoints != nil {
 			r.checkpoints.last = len(r.picture.stages) - 1
 		}
+		r.openGrids()
 	}
 	r.openPyramid()
 	r.inputBytes = o.File.Size
 	return o, r.openUploads()
+}
+
+func (r *Rank) describe(o inputOffer) error {
+	p, err := r.job.Describe(o.Info, o.Reading)
+	if err == nil {
+		r.Reuse(p)
+	}
+	return err
 }
 
 // prepareOutput opens OUTPUT on the head and describes it to the other members. The rows in done

@@ -46,7 +46,7 @@ func (r *Rank) saveItems(urgent bool) {
 	b.record(func(*ledger.Writer) error { return r.pyramid.SaveBlocks(r.saveItem) }) // the writer creates the folder
 	began := time.Now()
 	s.mu.Lock()
-	due := urgent || !b.thrifty() || began.After(s.next)
+	due := urgent || b.costly || !b.thrifty() || began.After(s.next)
 	if due {
 		s.next = began.Add(saveEvery)
 	}

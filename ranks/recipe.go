@@ -249,6 +249,7 @@ func (r Recipe) Reading() raster.Options {
 	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	o.Picks = chain.KeepsIndexes()
+	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

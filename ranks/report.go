@@ -79,7 +79,7 @@ type Result struct {
 	Rows       int64  `json:"rows"`       // finished rows of OUTPUT that this rank knows of
 	Kept       int64  `json:"kept"`       // size of the ledger in bytes
 	Checkpoint string `json:"checkpoint"` // why there are no more checkpoints, or ""
-	// Objects is the number of rows in Job.Table. Only the head sets it.
+	// Objects is the number of rows in Job.Table.
 	Objects int64 `json:"objects,omitempty"`
 	// Tried has the operations after the trial calls of python and exec. Only the head sets it.
 	Tried []string `json:"tried,omitempty"`
@@ -92,6 +92,7 @@ func (r *Rank) Result() *Result {
 	res := &Result{Report: *r.Report(), Usage: OwnUsage()}
 	r.mu.Lock()
 	checkpoints := r.checkpoints
+	res.Tried = r.tried
 	r.mu.Unlock()
 	if checkpoints != nil {
 		if w := checkpoints.writer.Load(); w != nil {
@@ -102,12 +103,13 @@ func (r *Rank) Result() *Result {
 		}
 	}
 	res.Rows = r.meter.rows.Load()
+	ahead := r.rowsAhead()
 	r.meter.mu.Lock()
 	defer r.meter.mu.Unlock()
 	m := r.meter
 	_, res.Damage = m.reading()
 	res.Planned, res.TileRows, res.Computed = m.planned, m.tileRows, m.computed.Load()
-	res.All, res.Epoch, res.Left, res.Since = m.all, m.epoch, m.left, res.Computed-m.before
+	res.All, res.Epoch, res.Left, res.Since = m.all, m.epoch, m.left, res.Computed-m.before+ahead
 	res.RestoredOf, res.Taken = maps.Clone(r.meter.restoredOf), maps.Clone(r.meter.taken)
 	return res
 }
@@ -181,8 +183,11 @@ func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 }
 
 // counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become
-// blocks, or if the job has no other work.
+// blocks, or if the job has no other work. Beside user code, nothing counts.
 func (p *Picture) counts(stage int) bool {
+	if p.runsCode() {
+		return p.stages[stage].Grid() != nil
+	}
 	return p.stages[stage].Computes() || stage == len(p.stages)-1 && (stage == 0 || p.Output.InBlocks())
 }
 
@@ -255,9 +260,10 @@ func (m *meter) time(a activity) (stop func()) {
 // Part returns which part of the job this rank has done: from 0 to 1, or less than 1 if there are
 // other ranks. It may be called at any time.
 func (r *Rank) Part() float64 {
+	ahead := r.rowsAhead()
 	r.meter.mu.Lock()
 	defer r.meter.mu.Unlock()
-	return float64(r.meter.passed.Load()) / float64(max(1, r.meter.whole))
+	return float64(r.meter.passed.Load()+ahead) / float64(max(1, r.meter.whole))
 }
 
 // Report returns the report so far. It may be called at any time.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/ranks/grid"
 	"halorun/ranks/raster"
 )
 
@@ -28,6 +29,8 @@ type Rank struct {
 	ledgers     map[string]loadedSegment // segments that this rank has read
 	storedTiles [][]storedTile           // by stage: sorted tiles in them that other ranks rely on
 	inputSums   map[int64]uint64         // checksums of INPUT by row group
+	grids       []*grid.Grid             // by stage; nil where it runs no code
+	tried       []string                 // as in Result
 	results
 
 	// For the present epoch:
@@ -98,6 +101,7 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 			return r.withInput(ctx, func(ctx context.Context) error { return compute(ctx, i, r.scatter()) })
 		})
 		if err == nil && i < last {
+			r.closeGrid(i)
 			err = r.resolve(ctx, i)
 			rows = r.halo(i, r.decisions[i])
 		}

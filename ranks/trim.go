@@ -18,8 +18,7 @@ func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, not
 		if remains == nil {
 			continue
 		}
-		// TIFF holds all samples. Without metadata, added colours are those of sRGB.
-		before, err := Job{Recipe: Recipe{Ops: trimmed[:i], Format: "tiff", Read: raster.Options{Strip: true}}}.Describe(in.Info(), in.Reading())
+		before, err := describePart(trimmed[:i], in)
 		if err == nil {
 			err = remains.SetPixel(before.stages[len(before.stages)-1].OutPixel)
 		}
@@ -39,4 +38,10 @@ func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, not
 		}
 	}
 	return trimmed, notices, nil
+}
+
+// describePart describes the result of the first operations of a chain.
+func describePart(ops []string, in *raster.Reader) (*Picture, error) {
+	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
+	return Job{Recipe: Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}}}.Describe(in.Info(), in.Reading())
 }

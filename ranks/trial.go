@@ -1,0 +1,202 @@
+package ranks
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+
+	"halorun/comm"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+	"halorun/ranks/grid"
+	"halorun/ranks/raster"
+	"halorun/ranks/worker"
+)
+
+// A trial call finds the type and the bands of the result of python or exec, and writes them into the
+// operation's text. Only ranks run code, so the launcher describes the picture with an assumed result.
+
+// trial is a trial call.
+type trial struct {
+	Code  kernels.UserCode
+	Block worker.Block
+}
+
+// returned is what a trial call has found.
+type returned struct {
+	Type  dtype.Type
+	Bands int
+}
+
+// UsageError says that the job's options do not suit what a trial call has found.
+type UsageError struct{ Err error }
+
+func (e *UsageError) Error() string { return e.Err.Error() }
+func (e *UsageError) Unwrap() error { return e.Err }
+
+// assume is Describe for a chain that has not been tried. It assumes results like INPUT, or else masks. If the rest
+// of the chain takes neither, it is left out.
+func (j Job) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
+	with := func(c kernels.Chain, t dtype.Type, bands int) []string {
+		c = slices.Clone(c)
+		for i := c.Untried(); i >= 0; i = c.Untried() {
+			c[i] = c[i].Returning(t, bands)
+		}
+		return c.Open()
+	}
+	for _, j.Ops = range [][]string{with(chain, info.Type, info.Channels), with(chain, dtype.Uint8, 1), with(chain[:chain.Untried()+1], dtype.Uint8, 1)} {
+		if p, err = j.Describe(info, reading); err == nil {
+			p.Untried, p.Ops, p.Input.Notices, p.revisions = true, chain.Open(), info.Notices, RevisionsOf(info.Format, j.Read, chain, j.Format)
+			break
+		}
+	}
+	return p, err
+}
+
+// Tried returns the operations with the type and the bands of the results of python and exec. It makes a trial
+// call for each of those that lacks them.
+func (c Caller) Tried(ctx context.Context, ops []string, in *raster.Reader) ([]string, error) {
+	return tried(ctx, ops, in, c.try)
+}
+
+func (c Caller) try(ctx context.Context, t trial) (found returned, err error) {
+	t.Block.Name, t.Block.Page = c.Name, c.Page
+	found.Type, found.Bands, err = c.Workers.Try(ctx, t.Code, t.Block)
+	return found, err
+}
+
+func tried(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, trial) (returned, error)) ([]string, error) {
+	chain, _ := kernels.Parse(ops) // Describe reports the error
+	for i := chain.Untried(); i >= 0; i = chain.Untried() {
+		code := chain[i:].UserCode()[0]
+		block, err := trialBlock(ctx, ops[:i], code, in)
+		if err != nil {
+			return nil, err
+		}
+		found, err := try(ctx, trial{code, block})
+		if err != nil {
+			return nil, err
+		}
+		chain[i] = chain[i].Returning(found.Type, found.Bands)
+		ops = chain.Open()
+	}
+	return ops, nil
+}
+
+// trialBlock returns the first block after the given operations. If they need the whole picture or run code,
+// its samples are 0.
+func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
+	p, err := describePart(ops, in)
+	if err != nil {
+		return worker.Block{}, &UsageError{err}
+	}
+	last := p.stages[len(p.stages)-1]
+	g := kernels.NewGrid(code, last.Out, last.OutPixel)
+	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
+	rows := newRows(corner.Height, corner.RowBytes())
+	if len(p.stages) == 1 && !p.runsCode() {
+		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), in); err == nil {
+			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
+		}
+		if err != nil {
+			return worker.Block{}, err
+		}
+	}
+	block, err := grid.First(ctx, kernels.NewGrid(code, corner, g.InPixel), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
+	block.PictureWidth, block.PictureHeight = g.In.Width, g.In.Height
+	return block, err
+}
+
+func copyRows(dst, src [][]byte) error {
+	for i := range min(len(dst), len(src)) {
+		copy(dst[i], src[i])
+	}
+	return nil
+}
+
+// prepareCode starts the job's code on all ranks. The head gets the operations after their trial calls, or nil
+// if none are needed. If it does not compute, rank 0 makes these calls.
+func (r *Rank) prepareCode(ctx context.Context) (ops []string, err error) {
+	chain, _ := kernels.Parse(r.job.Ops) // Describe reports the error
+	code, ranks := chain.UserCode(), r.job.ranks(r.world.Size())
+	// A later member starts the code with its first block, so that other ranks do not wait while it loads a model.
+	if code != nil && r.world.Rank() < ranks && r.world.Epoch() == firstEpoch && r.plans == 0 {
+		err = r.job.Caller.Workers.Start(ctx, code)
+	}
+	if err != nil || chain.Untried() < 0 {
+		return nil, err
+	}
+	tag, try := r.tag(), r.job.Caller.try
+	if r.job.Head == ranks && r.world.Rank() == 0 {
+		return nil, r.serveTrials(ctx, tag)
+	} else if r.job.Head == ranks {
+		try = func(ctx context.Context, t trial) (returned, error) { return r.requestTrial(ctx, tag, t) }
+	}
+	if ops = r.tried; r.isHead() && ops == nil {
+		ops, err = tried(ctx, r.job.Ops, r.source.Reader, try)
+	}
+	if err == nil && r.world.Rank() == ranks {
+		err = r.world.Send(ctx, 0, tag)
+	}
+	return ops, err
+}
+
+func (r *Rank) requestTrial(ctx context.Context, tag comm.Tag, t trial) (found returned, err error) {
+	samples := t.Block.Samples
+	t.Block.Samples = nil
+	b, _ := json.Marshal(t) // it has only numbers and texts
+	if err = r.world.Send(ctx, 0, tag, b); err == nil {
+		err = r.world.Send(ctx, 0, tag, samples)
+	}
+	if err == nil {
+		b, err = r.world.RecvBytes(ctx, 0, tag, maxNotice)
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &found)
+	}
+	return found, err
+}
+
+// serveTrials answers requestTrial until the head sends an empty message.
+func (r *Rank) serveTrials(ctx context.Context, tag comm.Tag) error {
+	for {
+		b, err := r.world.RecvBytes(ctx, r.job.Head, tag, maxNotice)
+		if err != nil || len(b) == 0 {
+			return err
+		}
+		var t trial
+		if err := json.Unmarshal(b, &t); err != nil {
+			return err
+		}
+		if t.Block.Samples, err = r.world.RecvBytes(ctx, r.job.Head, tag, math.MaxInt); err != nil {
+			return err
+		}
+		found, err := r.job.Caller.try(ctx, t)
+		if err != nil {
+			return err
+		}
+		b, _ = json.Marshal(found)
+		if err := r.world.Send(ctx, r.job.Head, tag, b); err != nil {
+			return err
+		}
+	}
+}
+
+// describeTried describes the picture after the trial calls, and checks what the launcher could only assume.
+func (r *Rank) describeTried(o inputOffer) (err error) {
+	if r.job.Ops = o.Tried; r.picture == nil {
+		if err := r.describe(o); err != nil {
+			return &UsageError{err}
+		}
+		r.mu.Lock()
+		r.tried = o.Tried
+		r.mu.Unlock()
+	}
+	// More ranks need a little more memory, which must not end a job that has begun.
+	if err := r.job.FitMemory(r.picture, r.job.ranks(r.world.Size())); err != nil && r.world.Epoch() == firstEpoch {
+		return &UsageError{err}
+	}
+	return nil
+}

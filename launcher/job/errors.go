@@ -49,11 +49,20 @@ func mistake(option, format string, args ...any) error {
 type PicturesFailed struct {
 	Failed, All int
 	List        string // the file that lists those that failed
+	Table       string // the table of objects of the others, or ""
 	Final       bool   // a resumed job would fail in the same way, whatever happens to the files
 }
 
 func (e *PicturesFailed) Error() string {
-	return fmt.Sprintf("%d of %d pictures failed; see %s", e.Failed, e.All, e.List)
+	return fmt.Sprintf("%d of %d pictures failed; see %s%s", e.Failed, e.All, e.List, onlyOthers(e.Table))
+}
+
+// onlyOthers ends a message about failed pictures, if the job has a table.
+func onlyOthers(table string) string {
+	if table == "" {
+		return ""
+	}
+	return "; the table " + table + " has only the other pictures"
 }
 
 // Unread says that the reader of a standard stream has closed it. The user knows that, so no

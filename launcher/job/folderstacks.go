@@ -178,7 +178,7 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 			err = s.complete(ctx)
 		}
 		if err == nil {
-			err = f.dispatcher.Joined(ctx, s.entry, s.done)
+			err = f.dispatcher.Joined(ctx, s.entry, s.done, s.count())
 		}
 		switch {
 		case ctx.Err() != nil:

@@ -75,6 +75,9 @@ func (l *listing) add(path, name string) error {
 		return nil
 	}
 	for _, e := range entries {
+		if err := l.table.list(e, name, l.into); err != nil {
+			return err
+		}
 		if r := l.finished(l.ctx, e); r != nil {
 			l.resume(r)
 			continue
@@ -135,7 +138,7 @@ func (f *manyRun) finished(ctx context.Context, e *folder.Entry) *folder.Record 
 			return r
 		}
 	}
-	if r := f.earlier.Of(e); r.Counts(ctx, e, f.outputs) && f.isCurrent(ctx, e, r) {
+	if r := f.earlier.Of(e); r.Counts(ctx, e, f.outputs) && !f.table.lacks(r, f.earlier) && f.isCurrent(ctx, e, r) {
 		return r
 	}
 	return nil

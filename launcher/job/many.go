@@ -64,6 +64,7 @@ type manyRun struct {
 	readsAddresses bool            // a list that does not stream has some
 	endListing     func()          // stops the listing if it still goes on
 	stacks         folderStacks
+	table          *manyTable // nil without Options.Table
 	*tally
 }
 
@@ -88,6 +89,9 @@ func (r *run) pictures(ctx context.Context) (err error) {
 		if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
 			return r.outputError(storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
 		}
+	}
+	if err := f.checkTable(ctx); err != nil {
+		return err
 	}
 	if err := f.openManyRecord(ctx); err != nil {
 		return err
@@ -155,6 +159,9 @@ func (r *run) newMany() (*manyRun, error) {
 		}
 	}
 	if f.recipe, err = r.withFormat(); err != nil {
+		return nil, err
+	}
+	if f.table, err = f.newTable(); err != nil {
 		return nil, err
 	}
 	f.recipe.Ops = f.chain.Open()
@@ -272,6 +279,10 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	if f.earlier, err = folder.ReadEarlier(f.journal, f.id, boot, version.Exact()); err != nil {
 		return journalFileError(err)
 	}
+	compacted, err := f.dropOldRows()
+	if err != nil {
+		return err
+	}
 	log, err := journal.Open(f.journal, f.id)
 	if err == nil {
 		f.mirrored.attach(log)
@@ -284,6 +295,9 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 		f.dispatcher = folder.NewDispatcher(f.folderJob(), log)
 		if f.record.isSaved() {
 			f.dispatcher.Keeper = f.drafts
+		}
+		if compacted {
+			f.dispatcher.Sync() // proves the outputs again, for jobs after the next boot
 		}
 		f.Board.CountPixelsWith(f.dispatcher.Pixels)
 	}
@@ -342,7 +356,7 @@ func (f *manyRun) close() {
 // folderJob returns the job for the dispatcher and the ranks.
 func (f *manyRun) folderJob() folder.Job {
 	j := folder.Job{
-		ID: f.report.Job, Store: f.Store, Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe,
+		ID: f.report.Job, Store: f.Store, Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe, Table: f.Table,
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
 		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Checkpoint: f.record.checkpoint(f.attempt),
 	}
@@ -433,14 +447,14 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 		if err != nil {
 			return err
 		}
-		return f.one.complete(ctx)
+		return f.writeTable(ctx, f.one.complete)
 	}
 	if err := f.confirm(ctx); err != nil {
 		return err
 	}
 	list, listErr := f.writeFailed(ctx, f.Store, err != nil)
 	if err == nil {
-		err = listErr
+		err = f.writeTable(ctx, func(context.Context) error { return listErr })
 	}
 	failed, all := len(f.failures), f.count()
 	switch {
@@ -450,8 +464,8 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 		f.Log.Debug("done", "output", f.Output, "pictures", all)
 		return nil
 	case f.Many.Allowed.covers(failed, all):
-		f.Log.Warn(fmt.Sprintf("%d of %d pictures failed, which is within the allowed number; see %s", failed, all, list))
+		f.Log.Warn(fmt.Sprintf("%d of %d pictures failed, which is within the allowed number; see %s%s", failed, all, list, onlyOthers(f.Table)))
 		return nil
 	}
-	return &PicturesFailed{Failed: failed, All: all, List: list, Final: f.final == failed}
+	return &PicturesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.final == failed}
 }

@@ -8,11 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"halorun/internal/machine"
-	"halorun/internal/version"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
-	"halorun/ranks/folder"
 	"halorun/ranks/journal"
 	"halorun/ranks/storage/mirror"
 )
@@ -110,24 +107,4 @@ func (m *mirrored) close() {
 	if m.cancel(); m.release != nil {
 		_ = m.release() // the next job then waits a few seconds
 	}
-}
-
-// compactJournal leaves only the latest record of each picture in the journal.
-func (f *manyRun) compactJournal() error {
-	boot := machine.Boot()
-	earlier, err := folder.ReadEarlier(f.journal, f.id, boot, version.Exact())
-	if err == nil {
-		err = f.journal.Truncate(0)
-	}
-	var log *journal.Log
-	if err == nil {
-		log, err = journal.Open(f.journal, f.id)
-	}
-	if err == nil {
-		err = folder.Begin(log, f.attempt, boot, version.Build())
-	}
-	if err != nil {
-		return err
-	}
-	return earlier.AppendTo(log)
 }

@@ -14,7 +14,7 @@ type foundPicture struct{ path, name string }
 
 // each is like find, but looks ahead as far as it can, so that the Lister can name the outputs well.
 func (f *manyRun) each(ctx context.Context, l *folder.Lister, found folder.Find, unreadable func(path string, err error) error) error {
-	find := func(found folder.Find) error { return f.find(ctx, found, unreadable) }
+	find := func(found folder.Find) error { return f.find(ctx, f.table.leftOut(found), unreadable) }
 	if f.streams {
 		return f.catalog.Ahead(ctx, find, found)
 	}

@@ -31,6 +31,7 @@ type tally struct {
 	into     string        // the folder OUTPUT
 	joiner   oneFile       // gets all records; may be nil
 	planes   *folderStacks // gets the records of planes, which do not count
+	table    *manyTable    // gets all records; may be nil
 	file     string        // the name of OUTPUT, with a joiner
 	details  io.WriteCloser
 	stop     func()       // closes details even if a write blocks
@@ -68,7 +69,7 @@ type PicturesReport struct {
 }
 
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read, listed: f.catalog.Saw}}
+	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, table: f.table, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read, listed: f.catalog.Saw}}
 	if s, ok := f.one.(*stacking); ok {
 		if t.notices.only = f.Input; s.links != nil {
 			t.told = make(map[string]bool)
@@ -93,6 +94,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 	defer t.mu.Unlock()
 	for _, r := range d.Recorded() {
 		if t.planes.take(r) {
+			t.table.collect(r, true)
 			continue
 		}
 		t.translate(r)
@@ -187,6 +189,7 @@ func (t *tally) detail(r *folder.Record) {
 		t.joiner.collect(r)
 		out = t.file
 	}
+	t.table.collect(r, false)
 	t.notices.add(r)
 	if t.details == nil || t.lost != nil {
 		return

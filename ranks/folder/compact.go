@@ -6,19 +6,59 @@ import (
 	"halorun/ranks/journal"
 )
 
-// AppendTo writes the records to a journal that replaces the one from which they were read. Their outputs must be
-// in a store, where no crash loses them.
-func (all Earlier) AppendTo(log *journal.Log) error {
-	const perWrite = 256
-	var batch [][]byte
+// AppendTo writes the records and their rows to an empty journal, which replaces the one from which they were read.
+// begin must call Begin.
+func (all Earlier) AppendTo(log *journal.Log, from *journal.Reader, begin func() error) error {
+	// Records that precede every attempt stay unproven.
+	err := all.appendSome(log, from, true)
+	if err == nil {
+		err = begin()
+	}
+	if err != nil {
+		return err
+	}
+	return all.appendSome(log, from, false)
+}
+
+func (all Earlier) appendSome(log *journal.Log, from *journal.Reader, unproven bool) error {
 	for _, r := range all {
+		if r.unproven != unproven {
+			continue
+		}
+		for _, at := range r.pieces() {
+			piece, err := readPiece(from, at)
+			if err == nil {
+				err = log.Append(piece)
+			}
+			if err != nil {
+				return err
+			}
+		}
 		b, err := json.Marshal(r)
-		if batch = append(batch, b); err == nil && len(batch) == perWrite {
-			batch, err = nil, log.Append(batch...)
+		if err == nil {
+			err = log.Append(b)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return log.Append(batch...)
+	return nil
+}
+
+func (r *Record) pieces() []int64 {
+	if r.Table == nil {
+		return nil
+	}
+	return r.Table.at
+}
+
+// Bytes estimates the size of the journal that AppendTo writes.
+func (all Earlier) Bytes() (sum int64) {
+	const record = 1 << 10
+	for _, r := range all {
+		if sum += record; r.Table != nil {
+			sum += r.Table.Bytes
+		}
+	}
+	return sum
 }

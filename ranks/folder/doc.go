@@ -48,6 +48,11 @@
 // Dispatcher (remote.go, store.go). In both cases the output is written under a temporary name in
 // Job.Temp, a folder within the output folder, and then renamed.
 //
+// # Tables
+//
+// With Job.Table, members send the rows of each picture's table of objects to the Dispatcher, which keeps them
+// in the journal (rows.go).
+//
 // # Addresses
 //
 // A Catalog lists a prefix (prefix.go) or describes the addresses of a list (catalog.go), while ranks already

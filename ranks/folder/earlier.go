@@ -28,12 +28,26 @@ func (all Earlier) Of(e *Entry) *Record { return all[Source{e.In, e.Page}] }
 
 // Next returns the next record of a journal, or nil if there is none yet.
 func Next(r *journal.Reader) (*Record, error) {
-	b, err := r.Next()
-	if b == nil || err != nil {
-		return nil, err
+	record, _, err := make(loosePieces).next(r)
+	return record, err
+}
+
+// next is Next that also returns the record's offset. It collects the pieces of tables on its way.
+func (l loosePieces) next(r *journal.Reader) (*Record, int64, error) {
+	for {
+		b, err := r.Next()
+		if b == nil || err != nil {
+			return nil, 0, err
+		}
+		if isRows(b) {
+			l.add(b, r.Last())
+			continue
+		}
+		record := new(Record)
+		err = json.Unmarshal(b, record)
+		l.claim(record)
+		return record, r.Last(), err
 	}
-	record := new(Record)
-	return record, json.Unmarshal(b, record)
 }
 
 // ReadEarlier reads a journal. It marks outputs as unproven if they may have been lost when the
@@ -47,10 +61,9 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 		at int64 // offset in the journal
 	}
 	var unproven []placed
-	r := journal.NewReader(f, id)
+	r, loose := journal.NewReader(f, id), make(loosePieces)
 	for {
-		at := r.At()
-		one, err := Next(r)
+		one, at, err := loose.next(r)
 		if err != nil {
 			return nil, err
 		}

@@ -37,6 +37,8 @@ type Job struct {
 	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes
 	// such a picture, however large it is.
 	Features bool `json:"features,omitempty"`
+	// Table is the name of the table of objects, or "". The journal then gets the rows of each picture.
+	Table string `json:"table,omitempty"`
 
 	Large  int64 `json:"large"`  // pixels above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
@@ -230,6 +232,9 @@ type Record struct {
 	// Chain is the ChainSum of the operations if the picture is deep or has nodata. The identity of a job may
 	// not tell an omitted level from its default for 8 bits.
 	Chain string `json:"chain,omitempty"`
+
+	Table  *Rows `json:"table,omitempty"`  // nil unless the journal has all rows of the picture's table
+	Planes int   `json:"planes,omitempty"` // of a stack in a folder; their records have the tables
 
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output

@@ -17,7 +17,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
 	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
-		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Recipe: r,
+		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Table: ranks.File{Name: j.Table}, Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	if j.inStore() { // FitMemory needs to know; the draft replaces it
@@ -100,8 +100,8 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 			epoch.Stuck(lost)
 		}
 	}
-	conclude := func(err error) {
-		v := verdict{Done: err == nil}
+	conclude := func(table *Rows, err error) {
+		v := verdict{Done: err == nil, Table: table}
 		if err != nil && p.ctx.Err() == nil && !e.Recovers(err) {
 			v = s.job.verdict(l.Entry, err)
 		}
@@ -115,13 +115,15 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 	if err := p.turns.Enter(entered, l.Job, func(ctx context.Context, w *comm.World, job ranks.Job) {
 		ctx, cancel := either(ctx, p.ctx)
 		defer cancel()
-		err := l.Entry.limit(ctx, 0, func(ctx context.Context) error { return s.run(ctx, p, l, w, e.Key, job) })
+		table, err := s.withTable(job, epoch, func(job ranks.Job) error {
+			return l.Entry.limit(ctx, 0, func(ctx context.Context) error { return s.run(ctx, p, l, w, e.Key, job) })
+		})
 		if err != nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
-		conclude(err)
+		conclude(table, err)
 	}); err != nil {
-		conclude(err)
+		conclude(nil, err)
 	}
 }
 

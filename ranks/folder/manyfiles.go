@@ -78,8 +78,9 @@ func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record)
 }
 
 // Joined records a picture whose output the caller has made of those of its pages. page is the record of one.
-func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record) error {
+func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record, pages int) error {
 	r := *page
+	r.Table, r.Planes = nil, pages
 	r.N, r.Page, r.Out, r.Durable = e.N, e.Page, e.Out, d.job.Fsync
 	var err error
 	if d.job.inStore() {

@@ -58,7 +58,7 @@ func New(began time.Time, p ranks.Probe) *Member {
 // large pictures for other hosts.
 func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error {
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
-	m.spareBytes = job.spare(m.epochs.get().Local)
+	m.spareBytes, m.pictures.table = job.spare(m.epochs.get().Local), job.Table
 	m.spare = semaphore.NewWeighted(m.spareBytes)
 	m.inbound, m.outbound = semaphore.NewWeighted(job.Transit/2), semaphore.NewWeighted(job.Transit/2)
 	if err := m.meet(ctx, lanes); err != nil {

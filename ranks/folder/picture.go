@@ -41,6 +41,7 @@ type work struct {
 	fetched *fetched      // until it is opened
 	large   *largeJob     // nil unless the picture is large
 	out     *pending
+	table   *Rows // nil until all rows are sent
 }
 
 func (w *work) close() {
@@ -80,7 +81,7 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 // record returns the picture's record, with the input as it was when it was opened.
 func (w *work) record(state string) *Record {
 	r := &Record{
-		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, State: state, Seconds: time.Since(w.began).Seconds(),
+		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, State: state, Table: w.table, Seconds: time.Since(w.began).Seconds(),
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
@@ -223,6 +224,7 @@ func sampleOf(ctx context.Context, path string) ([]byte, error) {
 type pictures struct {
 	mu    sync.Mutex
 	known map[shape]*description
+	table string // as in Job
 }
 
 // description describes the chain for pictures of one shape.
@@ -271,7 +273,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	p.mu.Unlock()
 	if one == nil {
 		r.Ops = ops
-		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}}
+		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: ranks.File{Name: p.table}}
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		made, err := job.Describe(bare, in.Reading())
@@ -336,10 +338,10 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	before := w.reader.Spent()
 	err = written(to.Begin)
 	if err == nil {
-		err = w.picture.Alone(ctx, w.reader, func(y int, rows [][]byte) error {
+		err = m.alone(ctx, w, func(y int, rows [][]byte) error {
 			m.at("compute")
 			return written(func() error { return to.WriteRows(y, rows) })
-		}, m.progress(ctx, w.Entry, w.pixels()))
+		})
 	}
 	w.damage = w.reader.Damage()
 	if err == nil {

@@ -23,11 +23,12 @@ type recorder struct {
 	closed bool         // guarded by pacer.Hold
 	syncs  sync.WaitGroup
 	broken atomic.Pointer[error]
-	fresh  []*Record // for Dispatcher.Recorded
+	fresh  []*Record   // for Dispatcher.Recorded
+	loose  loosePieces // guarded by Dispatcher.mu
 }
 
 func newRecorder(j *Job, log *journal.Log) *recorder {
-	return &recorder{job: j, log: log, pacer: ranks.NewPacer(j.Mode, j.Every)}
+	return &recorder{job: j, log: log, pacer: ranks.NewPacer(j.Mode, j.Every), loose: make(loosePieces)}
 }
 
 // add records how a picture ended. It makes the recorded outputs durable if a commit is due.
@@ -35,6 +36,7 @@ func (c *recorder) add(r *Record) {
 	if c.log == nil {
 		return
 	}
+	c.loose.claim(r)
 	own := *r
 	own.Notices = slices.Clone(r.Notices)
 	c.fresh = append(c.fresh, &own)

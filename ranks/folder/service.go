@@ -72,6 +72,10 @@ func (s *service) run() error {
 		if err != nil {
 			return err
 		}
+		if isRows(b) {
+			s.keepRows(b)
+			continue
+		}
 		var r report
 		lane, piece, err := parse(b, &r)
 		if err == nil && piece != nil {

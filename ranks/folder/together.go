@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -19,6 +20,7 @@ type together struct {
 	damage     raster.Damage        // of the input
 	busy       bool                 // the output is being opened or committed
 	failure    *Record              // the first one
+	table      *Rows
 
 	// For the latest epoch whose members were told of the picture:
 	epoch   uint32
@@ -119,7 +121,7 @@ func (g *together) hear(s *service, v *verdict) {
 	}
 	if v.Epoch == g.epoch {
 		if delete(g.waits, s); v.Done {
-			g.done++
+			g.done, g.table = g.done+1, cmp.Or(v.Table, g.table)
 		}
 	}
 }
@@ -167,7 +169,7 @@ func (g *together) commit() {
 	if g.busy = false; err != nil {
 		g.fail(d.job.verdict(g.Entry, err))
 	} else {
-		r.Notices = slices.Concat(r.Notices, raster.DamageNotices(g.damage))
+		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage)), g.table
 		g.conclude(&r)
 		d.forgetLarge(true)
 	}

@@ -137,12 +137,14 @@ type verdict struct {
 	Fatal  bool    `json:"fatal,omitempty"` // the failure ends the job
 
 	Damage raster.Damage `json:"damage,omitempty"` // the worst in what the member has read
+	Table  *Rows         `json:"table,omitempty"`  // from the head, if it is done
 }
 
 // pieceBytes is the size of the messages that carry a file.
 const pieceBytes = 128 << 10
 
-// A message is a JSON object or a piece of a lane's file: a zero byte, the lane in 4 bytes, and data.
+// A message is a JSON object, a piece of a table (rows.go), or a piece of a lane's file: a zero byte, the lane in
+// 4 bytes, and data.
 const pieceHead = 5
 
 func appendPiece(b []byte, lane int) []byte {

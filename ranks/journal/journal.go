@@ -61,6 +61,18 @@ func Open(f *os.File, id ID) (*Log, error) {
 func (l *Log) Append(payloads ...[]byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.append(payloads...)
+}
+
+// Put appends one record, and returns its offset for Reader.RecordAt.
+func (l *Log) Put(payload []byte) (at int64, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at = l.at
+	return at, l.append(payload)
+}
+
+func (l *Log) append(payloads ...[]byte) error {
 	if l.err != nil {
 		return l.err
 	}
@@ -138,21 +150,27 @@ func datasync(f *os.File) error {
 
 // Reader reads records in file order. It is not safe for concurrent use.
 type Reader struct {
-	file io.ReaderAt
-	id   ID
-	at   int64 // offset of the next record
-	buf  []byte
-	base int64 // offset of buf in the file
+	file   io.ReaderAt
+	id     ID
+	at     int64 // offset of the next record
+	last   int64 // offset of the record that was returned last
+	buf    []byte
+	base   int64 // offset of buf in the file
+	window int   // the number of bytes read at a time
 }
 
 // NewReader returns a Reader that starts at the beginning of f.
-func NewReader(f io.ReaderAt, id ID) *Reader { return &Reader{file: f, id: id} }
+func NewReader(f io.ReaderAt, id ID) *Reader { return &Reader{file: f, id: id, window: 256 << 10} }
 
-// At returns the offset of the next record, whether or not it has been written yet.
-func (r *Reader) At() int64 { return r.at }
+// Last returns the offset of the record that Next has returned last.
+func (r *Reader) Last() int64 { return r.last }
 
-// window is the number of bytes read at a time.
-const window = 256 << 10
+// RecordAt returns the record at an offset, or nil if it is damaged. The slice is valid until the
+// next call.
+func (r *Reader) RecordAt(at int64) ([]byte, error) {
+	r.window = 4 << 10 // the next record may be anywhere
+	return r.parse(at)
+}
 
 // Next returns the next record, or nil if there is none yet. The slice is valid until the next
 // call.
@@ -184,7 +202,7 @@ func (r *Reader) parse(at int64) (payload []byte, err error) {
 	if err != nil || len(b) < headerSize+int(n) || binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[headerSize:]) {
 		return nil, err
 	}
-	r.at = at + int64(len(b))
+	r.last, r.at = at, at+int64(len(b))
 	return b[headerSize:], nil
 }
 
@@ -214,7 +232,7 @@ func (r *Reader) view(at int64, n int) ([]byte, error) {
 	if skip := at - r.base; skip >= 0 && skip+int64(n) <= int64(len(r.buf)) {
 		return r.buf[skip : skip+int64(n)], nil
 	}
-	size := max(n, window)
+	size := max(n, r.window)
 	if cap(r.buf) < size {
 		r.buf = make([]byte, size)
 	}

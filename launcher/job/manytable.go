@@ -1,0 +1,221 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/ranks"
+	"halorun/ranks/folder"
+	"halorun/ranks/storage"
+)
+
+// manyTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
+// attempt that ends all pictures writes the whole table from there. A nil manyTable does nothing.
+type manyTable struct {
+	path     string // absolute
+	inOutput bool
+
+	mu     sync.Mutex
+	names  map[string]string // of inputs, by path
+	done   []*folder.Record
+	planes folder.Earlier // of stacks in a folder, from this attempt
+}
+
+// newTable returns the job's table, or nil if it has none.
+func (f *manyRun) newTable() (*manyTable, error) {
+	if f.Table == "" {
+		return nil, nil
+	}
+	path, err := storage.Abs(f.Table)
+	if err != nil {
+		return nil, err
+	}
+	t := &manyTable{
+		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(f.output, "/")+"/"),
+		names: make(map[string]string), planes: make(folder.Earlier),
+	}
+	switch {
+	case path == f.output || t.inOutput && f.Many.Stack:
+		return nil, mistake("table", "%s would be replaced by OUTPUT; choose another name", f.Table)
+	case path == storage.Join(f.output, failedName):
+		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", f.Table)
+	case f.Many.List != "" && t.is(f.Many.List):
+		return nil, mistake("table", "%s would overwrite the list of pictures; choose another name", f.Table)
+	}
+	return t, nil
+}
+
+// is reports whether a file is the table.
+func (t *manyTable) is(name string) bool {
+	if path, _ := storage.Abs(name); path == t.path {
+		return true
+	}
+	if filepath.Base(name) != filepath.Base(t.path) { // spares two system calls for each picture
+		return false
+	}
+	a, errA := os.Stat(name)
+	b, errB := os.Stat(t.path)
+	return errA == nil && errB == nil && os.SameFile(a, b)
+}
+
+// leftOut returns a Find that omits the table of an earlier job, which a pattern or a list may name.
+func (t *manyTable) leftOut(found folder.Find) folder.Find {
+	if t == nil || !strings.EqualFold(filepath.Ext(t.path), ".csv") {
+		return found
+	}
+	return func(path, name string) error {
+		if t.is(path) {
+			return nil
+		}
+		return found(path, name)
+	}
+}
+
+// list notes the name of a picture. It fails if the table would replace the picture or its output.
+func (t *manyTable) list(e *folder.Entry, name, into string) error {
+	if t == nil {
+		return nil
+	}
+	if t.is(e.In) || t.is(storage.Join(into, e.Out)) {
+		return mistake("table", "%s would overwrite the picture %s or its output; choose another name", t.path, e.In)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.names[e.In] = name
+	return nil
+}
+
+// collect takes the record of a picture or a plane that has ended.
+func (t *manyTable) collect(r *folder.Record, isPlane bool) {
+	if t == nil || r.State == folder.Failed {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if isPlane {
+		t.planes[folder.Source{In: r.In, Page: r.Page}] = r
+	} else {
+		t.done = append(t.done, r)
+	}
+}
+
+// parts returns the records with the rows of a finished picture: its own, or those of its planes. It returns
+// nil if rows are missing.
+func (t *manyTable) parts(r *folder.Record, earlier folder.Earlier) []*folder.Record {
+	if r.Table != nil {
+		return []*folder.Record{r}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var all []*folder.Record
+	for page := 1; page <= r.Planes; page++ {
+		source := folder.Source{In: r.In, Page: page}
+		plane := cmp.Or(t.planes[source], earlier[source])
+		if plane == nil || plane.Table == nil || !plane.HasSameInput(r) {
+			return nil
+		}
+		all = append(all, plane)
+	}
+	return all
+}
+
+// lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
+func (t *manyTable) lacks(r *folder.Record, earlier folder.Earlier) bool {
+	return t != nil && r.State == folder.Done && t.parts(r, earlier) == nil
+}
+
+// sections returns the rows of all finished pictures, sorted by name and page.
+func (t *manyTable) sections(earlier folder.Earlier) (all []section, _ error) {
+	uses := make(map[string]int)
+	for _, name := range t.names {
+		uses[name]++
+	}
+	for _, r := range t.done {
+		name, parts := t.names[r.In], t.parts(r, earlier)
+		if parts == nil {
+			return nil, fmt.Errorf("the rows of %s are missing; resume or repeat the job", r.In)
+		}
+		if uses[name] > 1 { // a list may name files of several folders
+			name = storage.Public(r.In)
+		}
+		for _, p := range parts {
+			all = append(all, section{name, p.Page, p.Table})
+		}
+	}
+	slices.SortFunc(all, func(a, b section) int { return cmp.Or(folder.Compare(a.picture, b.picture), a.page-b.page) })
+	return all, nil
+}
+
+// checkTable returns an error if the table cannot be written, before any picture is computed.
+func (f *manyRun) checkTable(ctx context.Context) (err error) {
+	if f.table == nil {
+		return nil
+	}
+	if f.Store.IsRemote(f.Table) {
+		err = f.Store.CheckWrite(ctx, f.Table, nil)
+	} else if target, failure := f.Store.Create(ctx, f.Table, storage.Options{Private: true}); failure == nil {
+		target.Abort(ctx)
+	} else if !f.table.inOutput || !errors.Is(failure, fs.ErrNotExist) {
+		err = failure
+	}
+	return f.tableError(err)
+}
+
+func (f *manyRun) tableError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &ranks.OutputError{Name: f.Table, Err: err}
+}
+
+// writeTable replaces the table after all pictures have ended. It calls first when only the rename is left.
+func (f *manyRun) writeTable(ctx context.Context, first func(context.Context) error) error {
+	if f.table == nil {
+		return first(ctx)
+	}
+	target, err := f.draftTable(ctx)
+	if target != nil {
+		defer target.Abort(context.WithoutCancel(ctx))
+	}
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), f.tableError(err))
+	}
+	if err := first(ctx); err != nil {
+		return err
+	}
+	err = target.Commit(context.WithoutCancel(ctx), f.Fsync) // the work is done
+	f.over = f.over && err == nil
+	return f.tableError(err)
+}
+
+// draftTable returns the complete draft of the table. There may be a draft in spite of an error.
+func (f *manyRun) draftTable(ctx context.Context) (storage.Target, error) {
+	sections, err := f.table.sections(f.earlier)
+	if err == nil && f.table.inOutput && !f.Store.IsRemote(f.Table) {
+		err = os.MkdirAll(filepath.Dir(f.table.path), 0o777)
+	}
+	if err != nil {
+		return nil, err
+	}
+	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: true})
+	if err != nil {
+		return nil, err
+	}
+	file, err := f.Store.Write(ctx, target.Draft())
+	if err != nil {
+		return target, err
+	}
+	err = joinSections(&storage.Cursor{Context: ctx, Writer: file}, folder.NewRowsReader(f.journal, f.id), sections, f.Many.Pages)
+	if err == nil && f.Fsync {
+		err = file.Sync(ctx)
+	}
+	return target, cmp.Or(err, file.Close())
+}

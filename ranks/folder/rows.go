@@ -1,0 +1,189 @@
+package folder
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"strings"
+
+	"halorun/internal/scratch"
+	"halorun/ranks"
+	"halorun/ranks/journal"
+	"halorun/ranks/storage"
+)
+
+// A picture's table of objects is CSV text with a header. A member sends the text in pieces while it
+// computes. The Dispatcher appends each piece to the journal as it is, before the picture's Record.
+// So rows are as durable as records, need no sync of their own, and are removed with the journal.
+//
+// A piece is the byte rowsMark, the ID of its Rows in 8 bytes, and text.
+const (
+	rowsMark = 1
+	rowsHead = 9
+)
+
+// Rows refers to a picture's table of objects in the journal.
+type Rows struct {
+	ID    uint64 `json:"id"`    // random, so that it differs from those of abandoned tries
+	Bytes int64  `json:"bytes"` // of the text
+
+	at []int64 // the offsets of the pieces
+}
+
+func isRows(b []byte) bool { return len(b) > rowsHead && b[0] == rowsMark }
+
+// loosePieces has the pieces that no record has claimed yet, by Rows.ID.
+type loosePieces map[uint64]Rows
+
+func (l loosePieces) add(piece []byte, at int64) {
+	id := binary.BigEndian.Uint64(piece[1:])
+	l[id] = Rows{id, l[id].Bytes + int64(len(piece)-rowsHead), append(l[id].at, at)}
+}
+
+// claim gives a record its pieces. If some are missing, the record loses its table.
+func (l loosePieces) claim(r *Record) {
+	if t := r.Table; t != nil {
+		if t.at = l[t.ID].at; t.at == nil || l[t.ID].Bytes != t.Bytes {
+			r.Table = nil
+		}
+		delete(l, t.ID)
+	}
+}
+
+// keepRows appends a piece to the journal. Without the piece, the job cannot complete its table.
+func (d *Dispatcher) keepRows(piece []byte) {
+	at, err := d.record.log.Put(piece)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil {
+		d.fail(fmt.Errorf("cannot keep the rows of the table in the journal: %w", err))
+	} else {
+		d.record.loose.add(piece, at)
+	}
+}
+
+// rowsSender sends a table to the Dispatcher. flush must be called at the end.
+type rowsSender struct {
+	ctx   context.Context
+	link  Link
+	rows  *Rows
+	piece []byte
+}
+
+func (s *rowsSender) Write(text []byte) (n int, err error) {
+	for n < len(text) && err == nil {
+		more := min(len(text)-n, pieceBytes-len(s.piece))
+		s.piece, n = append(s.piece, text[n:n+more]...), n+more
+		if len(s.piece) == pieceBytes {
+			err = s.flush()
+		}
+	}
+	return n, err
+}
+
+func (s *rowsSender) flush() error {
+	piece := s.piece
+	if s.piece = piece[:rowsHead]; !isRows(piece) {
+		return nil
+	}
+	s.rows.Bytes += int64(len(piece) - rowsHead)
+	return s.link.Send(s.ctx, piece)
+}
+
+// sendRows sends the table that write produces.
+func (m *Member) sendRows(ctx context.Context, write func(io.Writer) error) (*Rows, error) {
+	id := rand.Uint64()
+	s := &rowsSender{ctx, m.link, &Rows{ID: id}, binary.BigEndian.AppendUint64([]byte{rowsMark}, id)}
+	if err := write(s); err != nil {
+		return nil, err
+	}
+	return s.rows, s.flush()
+}
+
+// alone is ranks.Picture.Alone, with the table if the job has one.
+func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
+	progress := m.progress(ctx, w.Entry, w.pixels())
+	if m.job.Table == "" {
+		return w.picture.Alone(ctx, w.reader, put, progress)
+	}
+	w.table, err = m.sendRows(ctx, func(to io.Writer) error {
+		_, err := fmt.Fprintln(to, strings.Join(w.picture.TableColumns(), ","))
+		if err == nil {
+			_, err = w.picture.AloneWithTable(ctx, w.reader, put, progress, to)
+		}
+		return err
+	})
+	return err
+}
+
+// withTable calls run for a large picture. If the job has a table, the head then sends its rows.
+func (s *sharing) withTable(job ranks.Job, e Epoch, run func(ranks.Job) error) (*Rows, error) {
+	if job.Table.Name == "" || e.Rank != e.Head {
+		return nil, run(job)
+	}
+	file, err := scratch.In(job.Scratch)()
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	job.Table.Path = fmt.Sprintf("/proc/self/fd/%d", file.Fd())
+	if err := run(job); err != nil {
+		return nil, err
+	}
+	return s.sendRows(s.ctx, func(to io.Writer) error {
+		_, err := io.Copy(to, io.NewSectionReader(file, 0, math.MaxInt64))
+		return err
+	})
+}
+
+// RowsReader reads tables from a journal, one after the other.
+type RowsReader struct {
+	records *journal.Reader
+	left    []int64 // pieces
+	text    []byte
+}
+
+// NewRowsReader returns a RowsReader. Start chooses its table.
+func NewRowsReader(f io.ReaderAt, id journal.ID) *RowsReader {
+	return &RowsReader{records: journal.NewReader(f, id)}
+}
+
+// Start makes Read return the text of a table from its beginning.
+func (r *RowsReader) Start(table *Rows) { r.left, r.text = table.at, nil }
+
+var errRowsDamaged = errors.New("rows in the journal are damaged; resume or repeat the job")
+
+func (r *RowsReader) Read(b []byte) (int, error) {
+	if len(r.text) == 0 {
+		if len(r.left) == 0 {
+			return 0, io.EOF
+		}
+		piece, err := readPiece(r.records, r.left[0])
+		if err != nil {
+			return 0, err
+		}
+		r.left, r.text = r.left[1:], piece[rowsHead:]
+	}
+	n := copy(b, r.text)
+	r.text = r.text[n:]
+	return n, nil
+}
+
+func readPiece(from *journal.Reader, at int64) ([]byte, error) {
+	piece, err := from.RecordAt(at)
+	if err == nil && !isRows(piece) {
+		err = errRowsDamaged
+	}
+	return piece, err
+}
+
+// HasSameInput reports whether two records are of the same version of an input.
+func (r *Record) HasSameInput(other *Record) bool {
+	return r.Size == other.Size && r.Tag == other.Tag && bytes.Equal(r.Sample, other.Sample) &&
+		(r.ModTime == other.ModTime || storage.IsAddress(r.In))
+}

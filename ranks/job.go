@@ -175,6 +175,7 @@ type Picture struct {
 	// be wrong, and the picture cannot be computed.
 	Untried bool
 	Caller  Caller
+	header  raster.Info // as Describe got it
 	stages  []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
@@ -247,6 +248,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
+	header := info
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
 	pixel := kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata}
 	full := in
@@ -314,7 +316,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(j.Scratch)
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{Input: info, Reduced: full != in, Canvas: canvas, Caller: j.Caller, stages: stages, Reading: reading, Output: out}
+	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: j.Caller, stages: stages, Reading: reading, Output: out}
 	if info.Alpha && j.isFeatureJob() {
 		p.correct("ground of transparent pictures")
 	}

@@ -10,6 +10,7 @@ import (
 	"halorun/kernels"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // sink writes rows of OUTPUT.
@@ -84,6 +85,12 @@ func (r *Rank) openOutput(key []byte, done rowSet) (o outputOffer, err error) {
 			err = s.Begin()
 		}
 		return o, r.outputError(err)
+	}
+	if file, ok := s.file.(*local.File); ok && fresh && r.job.Caller.Workers != nil {
+		size, _ := r.picture.Output.Size() // the launcher did not know it before the trial call
+		if err := file.Reserve(size); err != nil {
+			return o, r.outputError(err)
+		}
 	}
 	if err := s.all.Begin(); err != nil {
 		return o, r.outputError(err)

@@ -44,7 +44,7 @@ func (o *runOptions) printPlan(ctx context.Context) error {
 
 // samplesText describes samples other than the usual ones, after a comma.
 func samplesText(p job.PictureReport) string {
-	if p.Type == dtype.Uint8 && p.Channels <= 4 {
+	if p.Assumed || p.Type == dtype.Uint8 && p.Channels <= 4 {
 		return ""
 	}
 	return fmt.Sprintf(", %s of %v", readable.Count(p.Channels, "band"), p.Type)
@@ -56,6 +56,9 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	}
 	fmt.Fprintf(to, "\n%s, %d × %d%s, to %s, %d × %d%s\n", d.Input.Path, d.Input.Width, d.Input.Height, samplesText(d.Input),
 		d.Output.Path, d.Output.Width, d.Output.Height, samplesText(d.Output))
+	if d.Output.Assumed {
+		fmt.Fprintln(to, "the result's type and bands are known only after a trial call, which --dry-run does not make; the plan may change")
+	}
 	if d.alone {
 		fmt.Fprintln(to, "a small picture: halorun computes it itself and starts no ranks")
 	}

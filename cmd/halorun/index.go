@@ -16,7 +16,7 @@ func forIndex(name string) bool {
 	if ranks.SettingNamed(name) != nil {
 		return name == "bands" || name == "scale" || name == "strict"
 	}
-	return !slices.Contains([]string{"job", "print-job", "tile-rows", "overwrite", "table", "fsync", "output-name", "split-pixels"}, name)
+	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "overwrite", "table", "fsync", "output-name", "split-pixels"}, name)
 }
 
 func indexCommand() *cli.Command {

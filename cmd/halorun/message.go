@@ -37,5 +37,7 @@ func nameFlags(text string) string {
 	})
 }
 
-// message returns the line that is printed for err.
-func message(err error) string { return nameFlags(job.Message(err)) }
+// message returns the line that is printed for err. The traceback of user code follows it.
+func message(err error) string {
+	return strings.TrimSuffix(nameFlags(job.Message(err))+"\n"+job.Traceback(err), "\n")
+}

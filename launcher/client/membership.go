@@ -202,6 +202,11 @@ func (m *Membership) Fail(status int, message string, result []byte, consequence
 	return m.finish(&control.Finished{Status: status, Message: message, Consequence: consequence, Result: result})
 }
 
+// FailUserCode is Fail for an error of python or exec; see control.Finished.
+func (m *Membership) FailUserCode(status int, message string, result []byte) error {
+	return m.finish(&control.Finished{Status: status, Message: message, UserCode: true, Result: result})
+}
+
 func (m *Membership) finish(f *control.Finished) error {
 	f.Epoch = m.Epoch
 	f.MaxRSSBytes = machine.MaxRSS()

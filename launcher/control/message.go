@@ -180,6 +180,7 @@ type Finished struct {
 	Status      int    `json:"status"` // 0, or the exit status for the job
 	Message     string `json:"message"`
 	Consequence bool   `json:"consequence"` // another rank's failure caused the error
+	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
 	Result      []byte `json:"result"`
 	MaxRSSBytes int64  `json:"max_rss_bytes"`
 }

@@ -3,7 +3,9 @@ package job
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
+	"unicode"
 
 	"halorun/internal/machine"
 	"halorun/internal/secret"
@@ -102,12 +104,26 @@ func Status(err error) int {
 }
 
 // Message returns err as one line for users, without the queries of URLs. It leaves out the rank if
-// INPUT or OUTPUT is to blame, because any rank would have failed in the same way.
+// INPUT, OUTPUT or an option is to blame, because any rank would have failed in the same way.
 func Message(err error) string {
-	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed) {
+	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed || failed.Status == StatusOptions) {
 		return secret.Hide(messages.OneLine(failed.Message))
 	}
 	return secret.Hide(messages.OneLine(err.Error()))
+}
+
+// Traceback returns the lines that follow the Message for an error of user code, or "". They are safe to print.
+func Traceback(err error) string {
+	failed, ok := errors.AsType[*roster.RankFailed](err)
+	if !ok {
+		return ""
+	}
+	return secret.Hide(strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			return ' '
+		}
+		return r
+	}, strings.TrimRight(failed.Traceback, "\r\n ")))
 }
 
 func isA[T error](err error) bool {

@@ -21,6 +21,7 @@ type picture struct {
 	job    ranks.Job
 	files  inherited
 	remote storage.Object // INPUT, if it is at an address
+	told   int            // how many of Input.Notices have been logged
 	alone  bool           // done by this process, without ranks
 }
 
@@ -101,12 +102,11 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
-	if r.Input != "-" && p.remote == nil {
-		p.Input.Notices = append(p.Input.Notices, sidecars{read: r.Read}.notices(r.Input)...)
-	}
 	r.report.describe(p.Picture)
-	for _, n := range p.Input.Notices {
-		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
+	p.told = p.CertainNotices()
+	r.tellNotices(p.Input.Notices[:p.told])
+	if r.Input != "-" && p.remote == nil {
+		r.tellNotices(sidecars{read: r.Read}.notices(r.Input))
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
@@ -116,6 +116,13 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		p.job.Threads = machine.CPUs()
 	}
 	return p, nil
+}
+
+// tellNotices logs notices about the picture.
+func (r *run) tellNotices(notices []string) {
+	for _, n := range notices {
+		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
+	}
 }
 
 // withPageAdvice fits the error about an INPUT of several pages to the format of OUTPUT.

@@ -35,8 +35,8 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 		return streamOutput(&p.files, "stdout", r.Stdout, true)
 	}
 	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
-	o.Size, _ = p.Output.Size()
-	o.Most, o.Type = p.Output.Most(), p.Output.MediaType()
+	o.Size, o.Most = p.draftSize()
+	o.Type = p.Output.MediaType()
 	if !r.Store.IsRemote(r.Output) {
 		o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
 			path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error

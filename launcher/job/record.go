@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,15 +45,16 @@ type jobRecord struct {
 	tick     *time.Ticker
 	free     func() // releases the lock; nil if it is not held
 
-	warned     sync.Once
-	mu         sync.Mutex
-	rows       map[uint32]int64        // rows or pictures done, by member
-	parts      map[uint32]observe.Part // by member, for a single picture
-	unsaved    int64                   // rows of parts since the last save
-	all        int64                   // number of pictures, if there are many
-	hasResults bool                    // the ledger contains finished work
-	drafts     []string                // of this attempt
-	recorded   []string                // drafts that the saved description has, or has had
+	warned       sync.Once
+	mu           sync.Mutex
+	rows         map[uint32]int64        // rows or pictures done, by member
+	parts        map[uint32]observe.Part // by member, for a single picture
+	unsaved      int64                   // rows of parts since the last save
+	all          int64                   // number of pictures, if there are many
+	rowsOfOutput int64                   // after a trial call, or 0
+	hasResults   bool                    // the ledger contains finished work
+	drafts       []string                // of this attempt
+	recorded     []string                // drafts that the saved description has, or has had
 }
 
 // The phases of a record.
@@ -181,9 +183,7 @@ func (k *jobRecord) save() {
 	for _, rows := range k.rows {
 		done += rows
 	}
-	if k.all > 0 {
-		k.job.Rows = k.all
-	}
+	k.job.Rows = cmp.Or(k.all, k.rowsOfOutput, k.job.Rows)
 	if all, computed, _, ok := observe.RowsOf(slices.Collect(maps.Values(k.parts))); ok {
 		k.job.Computed = max(k.job.Computed, computed/all)
 	}
@@ -315,6 +315,15 @@ func (k *jobRecord) count(member uint32, done, all int64, hasResults bool) {
 			k.save()
 			return true
 		}
+	}
+}
+
+// setRows corrects the height of OUTPUT. k may be nil.
+func (k *jobRecord) setRows(rows int) {
+	if k != nil {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.rowsOfOutput = int64(rows)
 	}
 }
 

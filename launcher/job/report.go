@@ -28,6 +28,7 @@ type Report struct {
 	State       string          `json:"state"` // done, failed, interrupted or timeout
 	ExitStatus  int             `json:"exit_status"`
 	Error       string          `json:"error"`
+	Traceback   string          `json:"traceback,omitempty"` // of python or exec, after Error
 	Size        int             `json:"size"`
 	Epochs      int             `json:"epochs"`
 	Restarts    int             `json:"restarts"`
@@ -66,6 +67,8 @@ type PictureReport struct {
 
 	Type   dtype.Type   `json:"type"` // of the samples that operations get, or that are written
 	Nodata dtype.Nodata `json:"nodata,omitempty"`
+	// Assumed says that channels, depth and type are unknown until a trial call of python or exec.
+	Assumed bool `json:"assumed,omitempty"`
 }
 
 type RankReport struct {
@@ -114,11 +117,16 @@ func (o *Options) NewReport() *Report {
 
 // describe adds the data from INPUT's header.
 func (r *Report) describe(p *ranks.Picture) {
-	in, out := p.Input, p.Output
-	r.Ops = p.Ops
-	r.figures.serial, r.figures.whole = !p.Direct, out.Beside() > 0
-	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata}
-	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata}
+	in := p.Input
+	r.Ops, r.figures.serial = p.Ops, !p.Direct
+	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata, false}
+	r.describeOutput(p.Output)
+	r.Output.Assumed = p.Untried
+}
+
+func (r *Report) describeOutput(out raster.Output) {
+	r.figures.whole = out.Beside() > 0
+	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
 }
 
 // Serial reports whether one thread must decode all of INPUT.
@@ -234,7 +242,7 @@ func headOf(l *launcher.Result) []roster.RankResult {
 // End sets how the job ended. An error with a method State() string has its own state; see
 // observe.States.
 func (r *Report) End(err error) {
-	r.State, r.ExitStatus, r.Error = observe.Done, Status(err), ""
+	r.State, r.ExitStatus, r.Error, r.Traceback = observe.Done, Status(err), "", Traceback(err)
 	if err != nil {
 		r.State, r.Error = observe.Failed, Message(err)
 		if r.words != nil {

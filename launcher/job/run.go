@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"syscall"
 
 	"halorun/kernels"
@@ -50,7 +51,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 type run struct {
 	*Options
 	report *Report
-	code   *member.Code // nil without python and exec
+	code   *member.Code                  // nil without python and exec
+	tried  atomic.Pointer[ranks.Picture] // after the trial calls, if the picture needed any
 	// ranksBegin stops answering Suspend, before the launcher does so.
 	ranksBegin func()
 
@@ -127,11 +129,16 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			}
 			c.Remove, c.Files, c.Keep = append(out.temporary(), c.Remove...), p.files.files, record.file()
 			c.HeadLost, c.Commit, c.Saving = out.pump.restart, commit, r.saving(record, func() {})
+			followTrial := r.followTrial(p, record)
 			c.Progress = func(rank int, member uint32, host string, result []byte) {
+				followTrial(result)
 				r.Board.Progress(rank, member, host, result)
 				record.progress(member, result)
 			}
 		})
+	}
+	if tried := r.tried.Load(); tried != nil {
+		r.report.describeOutput(tried.Output)
 	}
 	if err != nil {
 		return out.failure(err)

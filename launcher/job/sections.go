@@ -36,7 +36,7 @@ func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bo
 		return rows.Text(), rows
 	}
 	columns := strings.Split("label,area,x,y,width,height,centroid_x,centroid_y", ",") // also without sections
-	places := make(map[string][]int) // see placesIn; by header
+	places := make(map[string][]int)                                                   // see placesIn; by header
 	for _, s := range all {
 		header, rows := open(s)
 		if err := rows.Err(); err != nil {

@@ -1,32 +1,69 @@
 package job
 
 import (
-	"os"
-	"slices"
+	"encoding/json"
+	"fmt"
 
 	"halorun/kernels"
 	"halorun/launcher/member"
+	"halorun/ranks"
+	"halorun/ranks/storage"
 	"halorun/ranks/worker"
 )
 
 // loadCode sets r.code if the operations have python or exec.
 func (r *run) loadCode(ops []string) error {
-	if len(ops) == 0 {
+	if !kernels.RunsCode(ops) {
 		return nil
 	}
 	chain, err := kernels.Parse(ops)
-	if err != nil || chain.UserCode() == nil {
+	if err != nil {
 		return err
 	}
-	files := make(map[string][]byte)
-	for _, code := range slices.DeleteFunc(chain.UserCode(), func(u kernels.UserCode) bool { return u.Path == "" }) {
-		if files[code.Sum], err = os.ReadFile(code.Path); err != nil {
-			return err
-		}
-	}
-	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files}}
+	files, err := chain.CodeFiles()
+	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files}, Calls: chain.UserCode()}
 	if r.OwnThreads || r.Launch.Bind {
 		r.code.Threads = r.Threads
 	}
-	return nil
+	return err
+}
+
+// freeUpload is the size up to which the parts of an upload are as small as S3 and Azure allow.
+const freeUpload = 48 << 30
+
+// draftSize returns storage.Options.Size and Most for OUTPUT. Before the trial call, they allow for 16 bytes a pixel,
+// and for four times the assumed size. More would make the parts of a large upload needlessly large.
+func (p *picture) draftSize() (size, most int64) {
+	if o := p.Output; p.Untried {
+		return 0, int64(min(max(freeUpload, 4*float64(o.Most()), 17*float64(o.Width)*float64(o.Height)), 1<<62))
+	}
+	size, _ = p.Output.Size()
+	return size, p.Output.Most()
+}
+
+// followTrial returns a function for the results of ranks. It describes the picture again when the head has
+// reported the trial calls.
+func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
+	waits := p.Untried
+	return func(result []byte) {
+		var head struct {
+			Tried []string `json:"tried"`
+		}
+		if !waits || json.Unmarshal(result, &head) != nil || head.Tried == nil {
+			return
+		}
+		waits = false
+		tried, err := p.job.DescribeAgain(p.Picture, head.Tried)
+		if err != nil {
+			return // the ranks report it
+		}
+		r.tellNotices(tried.Input.Notices[p.told:])
+		r.tried.Store(tried)
+		record.setRows(tried.Output.Height)
+		_, most := p.draftSize()
+		if size, _ := tried.Output.Size(); size > most && storage.IsAddress(r.Output) {
+			r.stop(&ranks.OutputError{Name: r.Output, Err: fmt.Errorf(
+				"the upload was begun for at most %d bytes, but the result has %d; give type and bands of python or exec, or choose Zarr", most, size)})
+		}
+	}
 }

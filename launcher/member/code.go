@@ -2,8 +2,11 @@ package member
 
 import (
 	"cmp"
+	"syscall"
+	"time"
 
 	"halorun/internal/machine"
+	"halorun/kernels"
 	"halorun/launcher/client"
 	"halorun/ranks/worker"
 )
@@ -11,13 +14,17 @@ import (
 // Code says how ranks run the operations python and exec.
 type Code struct {
 	worker.Config
-	Threads int `json:"threads"` // that the code of a rank may use; 0 is the rank's share of its host
+	Calls   []kernels.UserCode `json:"calls"`
+	Threads int                `json:"threads"` // that the code of a rank may use; 0 is the rank's share of its host
 }
 
 // openWorkers gives the job this process's Pool, and returns it. It is nil for a job without user code.
 func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	if s.Code == nil {
 		return nil
+	}
+	for i := range self.Files {
+		syscall.CloseOnExec(client.FirstFile + i) // user code must not hold INPUT and OUTPUT open
 	}
 	place := worker.Place{Host: self.Host, Rank: self.Rank, LocalRank: self.Local}
 	for _, host := range self.Hosts[:self.Ranks] {
@@ -32,4 +39,20 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 		s.Folder.Workers = pool
 	}
 	return pool
+}
+
+// checkArrival returns an error if this rank joins a running job, but cannot run its code. Until the rank has
+// connected to the others, its failure costs the job only this host.
+func (s *Spec) checkArrival(self *client.Rank, pool *worker.Pool) error {
+	if pool == nil || !self.Planned {
+		return nil
+	}
+	started := make(chan error, 1)
+	go func() { started <- pool.Start(self.Context(), s.Code.Calls) }()
+	select {
+	case err := <-started:
+		return err
+	case <-time.After(joinTime / 2): // the other ranks must not give up on a host that loads a large model
+		return nil
+	}
 }

@@ -49,7 +49,7 @@ func runMany(self *client.Rank, inject *injector, r *program) error {
 		case <-ended:
 			result, _ := json.Marshal(r.result())
 			if failure != nil {
-				return epoch.Fail(status(failure), Cause(failure).Error(), result, isConsequence(failure))
+				return tellFailure(epoch, "", failure, result)
 			}
 			if err := epoch.Done(result); err != nil && epoch.Context().Err() == nil {
 				return err

@@ -61,10 +61,10 @@ func (p *program) conclude(self *client.Rank, epoch *client.Membership, e ranks.
 			e.Quit(err)
 		}
 	} else if self.Context().Err() != nil || !e.Recovers(err) {
-		text := Cause(err).Error()
+		where := ""
 		if errors.As(err, new(*scratch.Error)) && epoch.Host != epoch.Hosts[epoch.Head] {
-			text = "host " + epoch.Host + ": " + text
+			where = "host " + epoch.Host + ": "
 		}
-		e.Quit(cmp.Or(epoch.Fail(status(err), text, result, isConsequence(err)), errReported))
+		e.Quit(cmp.Or(tellFailure(epoch, where, err, result), errReported))
 	}
 }

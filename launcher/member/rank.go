@@ -35,7 +35,11 @@ func rankMain(ctx context.Context, began time.Time) error {
 		return err
 	}
 	spec.connect(self)
-	defer spec.openWorkers(self).Close()
+	workers := spec.openWorkers(self)
+	defer workers.Close()
+	if err := spec.checkArrival(self, workers); err != nil {
+		return tellFailure(self.Membership, "", err, nil)
+	}
 	c := &spec.Job.Checkpoint
 	if spec.Folder != nil {
 		c = &spec.Folder.Checkpoint
@@ -103,6 +107,17 @@ func tellDrained(self *client.Rank, r *program) {
 	_ = self.Drained(result) // an error means that the agent is gone
 }
 
+// tellFailure tells the launcher that this rank has failed. where precedes the message.
+func tellFailure(epoch *client.Membership, where string, err error, result []byte) error {
+	if e, ok := errors.AsType[*worker.StartError](err); ok {
+		return epoch.FailUserCode(control.StatusStart, e.Error(), result)
+	}
+	if e, ok := errors.AsType[*worker.Error](err); ok {
+		return epoch.FailUserCode(control.StatusFailed, e.Error(), result)
+	}
+	return epoch.Fail(status(err), where+Cause(err).Error(), result, isConsequence(err))
+}
+
 // joinFailed is the error of a rank that could not connect to the other ranks.
 type joinFailed struct{ error }
 
@@ -111,7 +126,7 @@ func (e joinFailed) Unwrap() error { return e.error }
 // status returns the exit status that a rank asks for after err.
 func status(err error) int {
 	switch {
-	case errors.As(err, new(joinFailed)), errors.As(err, new(*worker.StartError)):
+	case errors.As(err, new(joinFailed)):
 		return control.StatusStart
 	case errors.As(err, new(*raster.InputError)):
 		return control.StatusInput

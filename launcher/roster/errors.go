@@ -74,9 +74,15 @@ type RankFailed struct {
 	Host    string
 	Status  int // the exit status that it asks for; never 0
 	Message string
+
+	UserCode  bool   // python or exec has failed; Message names the host
+	Traceback string // of UserCode; several lines, or ""
 }
 
 func (e *RankFailed) Error() string {
+	if e.UserCode {
+		return e.Message
+	}
 	who := process(e.Rank, e.Host) + ": "
 	return who + strings.TrimPrefix(e.Message, who) // the message may already begin with it
 }

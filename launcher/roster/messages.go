@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"time"
 
@@ -101,7 +102,11 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 	}
 	m.seat.Result, m.seat.MaxRSSBytes = f.Result, max(m.seat.MaxRSSBytes, f.MaxRSSBytes)
 	if r.progressed(m, f.Result); f.Status != 0 {
-		r.failed(m, &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message}, f.Consequence)
+		err := &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message, UserCode: f.UserCode}
+		if f.UserCode {
+			err.Message, err.Traceback, _ = strings.Cut(f.Message, "\n")
+		}
+		r.failed(m, err, f.Consequence)
 	}
 }
 

@@ -99,13 +99,18 @@ func reserve(path string, size int64) error {
 		return err
 	}
 	defer f.Close()
+	return (&File{file: f}).Reserve(size)
+}
+
+// Reserve gives a draft its final size, and reserves the space.
+func (f *File) Reserve(size int64) error {
 	// The file of an earlier attempt may have been changed meanwhile.
-	if st, err := f.Stat(); err == nil && st.Size() > size {
-		if err := f.Truncate(size); err != nil {
+	if st, err := f.file.Stat(); err == nil && st.Size() > size {
+		if err := f.file.Truncate(size); err != nil {
 			return err
 		}
 	}
-	return files.Reserve(f, size)
+	return files.Reserve(f.file, size)
 }
 
 type target struct{ file *files.Pending }

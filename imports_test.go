@@ -119,6 +119,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/codec/png":           {"halorun/kernels/simd"},
 	"halorun/internal/codec/samples":       {},
 	"halorun/internal/codec/tiff":          {"halorun/kernels/simd"},
+	"halorun/internal/codec/npy":           {},
 	"halorun/internal/codec/vrt":           {},
 	"halorun/internal/codec/webp":          {},
 	"halorun/internal/codec/zarr":          {},

@@ -2,8 +2,14 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
 
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -24,15 +30,65 @@ type Place struct {
 }
 
 // Pool has the processes of one rank. It is safe for concurrent use; a process gets one block at a time.
-type Pool struct{}
+type Pool struct {
+	config Config
+	place  Place
+	closed context.Context
+	close  context.CancelFunc
+
+	mu    sync.Mutex
+	slots map[program]*slot
+}
+
+// program identifies a process. The zero value is the interpreter.
+type program struct{ command, args string }
+
+// attempts is how often a block is sent to a process that crashes or hangs.
+const attempts = 3
 
 // NewPool returns a Pool without processes.
-func NewPool(Config, Place) *Pool { return nil }
+func NewPool(c Config, at Place) *Pool {
+	p := &Pool{config: c, place: at, slots: make(map[program]*slot)}
+	p.closed, p.close = context.WithCancel(context.Background())
+	return p
+}
+
+// use calls do with the slot of the code, as soon as that is free. Close ends the context of do.
+func (p *Pool) use(ctx context.Context, code kernels.UserCode, do func(context.Context, *slot) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(p.closed, cancel)()
+	var key program
+	if code.Op != "python" {
+		key = program{code.Command, code.Args}
+	}
+	p.mu.Lock()
+	s := p.slots[key]
+	if s == nil {
+		s = &slot{pool: p, turn: make(chan struct{}, 1)}
+		p.slots[key] = s
+	}
+	p.mu.Unlock()
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+	}
+	if err := cmp.Or(context.Cause(ctx), p.closed.Err()); err != nil {
+		return err
+	}
+	return do(ctx, s)
+}
 
 // Start starts the processes for the code, unless they run, and waits until Python has loaded its files. It calls
 // no function. Its error is a *StartError, unless ctx has ended.
 func (p *Pool) Start(ctx context.Context, code []kernels.UserCode) error {
-	return errors.ErrUnsupported
+	for _, c := range code {
+		if err := p.use(ctx, c, func(ctx context.Context, s *slot) error { return s.ready(ctx, c) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Block is a block of a picture, with its halo.
@@ -55,16 +111,82 @@ type Info struct {
 // Call computes a block into result, which has its height and width, and the code's Type and Bands. Its error is
 // an *Error or a *StartError, unless ctx has ended. That kills the process; a later call starts another.
 func (p *Pool) Call(ctx context.Context, code kernels.UserCode, b Block, result []byte) error {
-	return errors.ErrUnsupported
+	if want := b.Height * b.Width * code.Bands * code.Type.Bytes(); len(result) != want {
+		return fmt.Errorf("internal error: the result of a block has %d bytes instead of %d", len(result), want)
+	}
+	return p.compute(ctx, &answer{code: code, block: b, result: result})
 }
 
 // Try is Call for code whose result is unknown. It returns the type and the bands of the result.
 func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (dtype.Type, int, error) {
-	return 0, 0, errors.ErrUnsupported
+	a := &answer{code: code, block: b, trial: true}
+	if err := p.compute(ctx, a); err != nil {
+		return 0, 0, err
+	}
+	return a.sampleType, a.bands, nil
+}
+
+// compute repeats a block until the process answers, or the attempts are used up.
+func (p *Pool) compute(ctx context.Context, a *answer) error {
+	where := func() string {
+		return fmt.Sprintf(", %sblock at x=%d, y=%d", map[bool]string{true: "trial "}[a.trial], a.block.X, a.block.Y)
+	}
+	return p.use(ctx, a.code, func(ctx context.Context, s *slot) error {
+		for failures := 0; ; {
+			err := s.attempt(ctx, a)
+			c, crashed := errors.AsType[*crash](err)
+			switch {
+			case err == nil, ctx.Err() != nil, errors.As(err, new(*StartError)):
+				return err
+			case !crashed:
+				return &Error{p.describe(a.code, where(), err)}
+			case a.code.Op == "python":
+			case c.answered && c.status == 0: // a program may end after any answer
+				continue
+			case !c.answered && (c.status == statusNotFound || c.status == statusNotExecutable):
+				c.text = fmt.Sprintf("the command is missing or not executable (exit status %d); install it on every host, or give its full path", c.status)
+				return &StartError{p.describe(a.code, "", c)}
+			}
+			if failures++; failures == attempts {
+				c.text = fmt.Sprintf("failed %d times: %s", attempts, c.text)
+				return &Error{p.describe(a.code, where(), c)}
+			}
+			fmt.Fprintln(os.Stderr, p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
+		}
+	})
+}
+
+// describe returns the text of an Error or a StartError.
+func (p *Pool) describe(code kernels.UserCode, where string, err error) string {
+	name := fmt.Sprintf("exec %.60q", code.Command)
+	if code.Op == "python" {
+		name = strings.TrimSuffix("python "+filepath.Base(code.Path)+":"+code.Function, ":")
+	}
+	text := fmt.Sprintf("%s on %s%s: %v", name, p.place.Host, where, err)
+	if c, ok := errors.AsType[*crash](err); ok && c.stderr != "" {
+		text += "\n" + c.stderr
+	}
+	return strings.ToValidUTF8(text, "\uFFFD")
 }
 
 // Close ends all processes. p may be nil.
-func (p *Pool) Close() {}
+func (p *Pool) Close() {
+	if p == nil {
+		return
+	}
+	p.close()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var all sync.WaitGroup
+	for _, s := range p.slots {
+		all.Go(func() {
+			s.turn <- struct{}{}
+			s.close()
+			<-s.turn
+		})
+	}
+	all.Wait()
+}
 
 // Error says that the code has failed on a block. The first line of its text names the code, the host, the block
 // and the reason. A traceback, or the end of the process's stderr, may follow.

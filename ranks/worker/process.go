@@ -1,0 +1,242 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"math/bits"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/machine"
+	"halorun/internal/secret"
+)
+
+const (
+	exitTime = 2 * time.Second        // for a process to end by itself, once a stream has ended
+	killTime = 500 * time.Millisecond // for a killed process; one that waits for a broken disk may never end
+)
+
+// process is the user's program or interpreter, below its keeper.
+type process struct {
+	in, out  *os.File // our ends of its stdin and stdout
+	lifeline *os.File
+	ended    chan struct{} // closed when all its descendants have ended, too
+	status   int           // valid after ended
+	stderr   tail          // valid after ended
+	ooms     int           // machine.OOMKills at its start
+
+	interrupted atomic.Bool
+	answered    bool
+	loaded      map[function]bool
+}
+
+// startProcess starts a command. prints becomes its descriptor 3.
+func startProcess(args, env []string, prints *os.File, at Place) (_ *process, err error) {
+	var ours, theirs [4]*os.File // stdin, stdout, stderr and the lifeline
+	defer func() {
+		for i := range ours {
+			if theirs[i].Close(); err != nil {
+				ours[i].Close()
+			}
+		}
+	}()
+	for i := range ours {
+		if ours[i], theirs[i], err = os.Pipe(); err != nil {
+			return nil, err
+		}
+		if i == 0 || i == lifelineFD {
+			ours[i], theirs[i] = theirs[i], ours[i]
+		}
+	}
+	// Linux shrinks all new pipes of a user whose pipes hold more than 64 MiB together.
+	size := 1 << min(20, max(16, 24-bits.Len(uint(max(1, at.LocalSize)-1))))
+	for _, f := range theirs[:2] {
+		_, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, size) // small pipes are only slower
+	}
+	cmd := &exec.Cmd{
+		Path: "/proc/self/exe", Args: append([]string{keeperName, strconv.Itoa(syscall.Getpgrp())}, args...), Env: env,
+		Stdin: theirs[0], Stdout: theirs[1], Stderr: theirs[2], ExtraFiles: []*os.File{theirs[lifelineFD], prints},
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
+	}
+	p := &process{
+		in: ours[0], out: ours[1], lifeline: ours[lifelineFD],
+		ended: make(chan struct{}), ooms: machine.OOMKills(), loaded: make(map[function]bool),
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	go p.await(cmd, ours[2])
+	return p, nil
+}
+
+// await forwards stderr until the keeper has ended.
+func (p *process) await(keeper *exec.Cmd, stderr *os.File) {
+	defer close(p.ended)
+	defer stderr.Close()
+	forwarded := make(chan struct{})
+	go func() {
+		defer close(forwarded)
+		_, _ = io.Copy(&p.stderr, stderr) // an error ends the stream, too
+		if n := len(p.stderr.text); n > 0 && p.stderr.text[n-1] != '\n' {
+			fmt.Fprintln(os.Stderr)
+		}
+	}()
+	_ = keeper.Wait() // the status says more
+	ws := keeper.ProcessState.Sys().(syscall.WaitStatus)
+	if p.status = statusOf(ws); ws.Signaled() {
+		// Orphans may keep the streams open.
+		p.interrupt()
+		_ = stderr.SetDeadline(time.Now().Add(killTime))
+	}
+	<-forwarded
+}
+
+// interrupt makes all reads and writes fail.
+func (p *process) interrupt() {
+	p.interrupted.Store(true)
+	_ = p.in.SetDeadline(time.Unix(1, 0)) // it may be closed
+	_ = p.out.SetDeadline(time.Unix(1, 0))
+}
+
+// endsWithin reports whether the process has ended or ends in time.
+func (p *process) endsWithin(limit time.Duration) bool {
+	expired, stop := after(limit)
+	defer stop()
+	select {
+	case <-p.ended:
+		return true
+	case <-expired:
+		return false
+	}
+}
+
+// kill ends the process and its descendants, and returns the end of their stderr.
+func (p *process) kill() (stderr string) {
+	p.lifeline.Close()
+	if p.endsWithin(killTime) {
+		stderr = p.stderr.String()
+	}
+	p.in.Close()
+	p.out.Close()
+	return stderr
+}
+
+// ending says how the process has ended.
+func (p *process) ending() string {
+	signal := syscall.Signal(p.status - statusSignal)
+	switch name := unix.SignalName(signal); {
+	case signal == syscall.SIGKILL && machine.OOMKills() > p.ooms:
+		return "was killed for lack of memory (SIGKILL); use a smaller block or fewer ranks"
+	case name != "":
+		return fmt.Sprintf("was ended by %s (%v)", name, signal)
+	}
+	return fmt.Sprintf("ended with exit status %d before it had answered", p.status)
+}
+
+// after is like time.After, but does not count the time in which this process is suspended. A limit
+// of 0 never expires.
+func after(limit time.Duration) (expired <-chan struct{}, stop func()) {
+	if limit <= 0 {
+		return nil, func() {}
+	}
+	steps := max(4, limit/(250*time.Millisecond))
+	over, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		for range steps { // a suspension costs one step at most
+			select {
+			case <-time.After(limit / steps):
+			case <-stopped:
+				return
+			}
+		}
+		close(over)
+	}()
+	return over, func() { close(stopped) }
+}
+
+// tail forwards a stream to stderr, and keeps its end.
+type tail struct{ text []byte }
+
+const tailBytes, tailLines = 4 << 10, 20
+
+func (t *tail) Write(b []byte) (int, error) {
+	_, _ = os.Stderr.Write(b) // the process must not fail because the user has closed stderr
+	t.text = append(t.text, b...)
+	t.text = t.text[max(0, len(t.text)-tailBytes):]
+	return len(b), nil
+}
+
+func (t *tail) String() string {
+	lines := strings.Split(string(bytes.TrimSpace(t.text)), "\n")
+	return strings.Join(lines[max(0, len(lines)-tailLines):], "\n")
+}
+
+// threadVariables limit the threads of common libraries.
+var threadVariables = []string{
+	"OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "BLIS_NUM_THREADS", "VECLIB_MAXIMUM_THREADS",
+	"NUMEXPR_NUM_THREADS", "NUMBA_NUM_THREADS", "OPENCV_FOR_THREADS_NUM", "TF_NUM_INTRAOP_THREADS", "TF_NUM_INTEROP_THREADS",
+	"ITK_GLOBAL_DEFAULT_NUMBER_OF_THREADS", "RAYON_NUM_THREADS", "VIPS_CONCURRENCY",
+}
+
+// environ returns the variables of the user's process.
+func (at Place) environ() []string {
+	env := slices.DeleteFunc(secret.CommandEnviron(), func(v string) bool {
+		return strings.HasPrefix(v, "HALORUN_LOG_DB=") // it may contain a password
+	})
+	// Most libraries fall back on OMP_NUM_THREADS, so our limits must not override the user's.
+	threads := strconv.Itoa(max(1, at.Threads))
+	if n, err := strconv.Atoi(os.Getenv("OMP_NUM_THREADS")); err == nil && n > 0 {
+		threads = strconv.Itoa(n)
+	}
+	for _, name := range threadVariables {
+		env = append(env, name+"="+cmp.Or(os.Getenv(name), threads))
+	}
+	return append(env, fmt.Sprint("HALORUN_RANK=", at.Rank),
+		fmt.Sprint("HALORUN_LOCAL_RANK=", at.LocalRank), fmt.Sprint("HALORUN_LOCAL_SIZE=", max(1, at.LocalSize)))
+}
+
+// send writes a header and samples to the process. The pipe refers to the samples instead of copying
+// them, so they must not change until the process has read them or is killed.
+func (p *process) send(header, samples []byte) error {
+	if _, err := p.in.Write(header); err != nil || len(samples) == 0 {
+		return err
+	}
+	raw, err := p.in.SyscallConn()
+	if err != nil {
+		return err
+	}
+	err = raw.Write(func(fd uintptr) (done bool) {
+		for len(samples) > 0 {
+			v := unix.Iovec{Base: &samples[0]}
+			v.SetLen(len(samples))
+			n, err := unix.Vmsplice(int(fd), []unix.Iovec{v}, unix.SPLICE_F_NONBLOCK)
+			if err != nil {
+				return err != unix.EAGAIN
+			}
+			samples = samples[n:]
+		}
+		return true
+	})
+	if err == nil && len(samples) > 0 { // containers may forbid vmsplice
+		_, err = p.in.Write(samples)
+	}
+	return err
+}
+
+// unread returns the number of bytes in a pipe.
+func unread(pipe *os.File) (n int) {
+	if raw, err := pipe.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.TIOCINQ) }) // 0 if it is closed
+	}
+	return n
+}

@@ -1,0 +1,291 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"os/exec"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/codec/npy"
+	"halorun/kernels"
+)
+
+//go:embed worker.py
+var script string
+
+const (
+	// loadTime is added to a block's timeout to give the limit for loading a Python file.
+	loadTime = 10 * time.Minute
+	// quietTime is how long a program may take for its first answer before the user gets a hint.
+	quietTime = 20 * time.Second
+)
+
+// slot is the interpreter of a rank, or one of its programs, across restarts.
+type slot struct {
+	pool    *Pool
+	turn    chan struct{} // holds a value while the slot is in use
+	process *process      // nil if none runs
+	info    *os.File      // for a program: the file that HALORUN_INFO names
+	scratch []byte
+	hinted  bool
+}
+
+// function identifies a Python function.
+type function struct {
+	Path string `json:"path"`
+	Sum  string `json:"sum"`
+	Name string `json:"name"`
+}
+
+func functionOf(code kernels.UserCode) function { return function{code.Path, code.Sum, code.Function} }
+
+// request is the line of JSON that the interpreter gets before a file or a block.
+type request struct {
+	Function function       `json:"function"`
+	Source   []byte         `json:"source,omitempty"`
+	Info     map[string]any `json:"info,omitempty"`
+	Fill     any            `json:"fill"` // for masked samples
+}
+
+// crash is the end of a process that has not answered. Repeating the block may help.
+type crash struct {
+	text, stderr string
+	status       int // -1 if it was killed for hanging
+	answered     bool
+}
+
+func (c *crash) Error() string { return c.text }
+
+// ready starts the process unless it runs, and loads the function. Its error is a *StartError, unless ctx has ended.
+func (s *slot) ready(ctx context.Context, code kernels.UserCode) error {
+	var err error
+	if s.process == nil {
+		err = s.start(code)
+	}
+	if err == nil && code.Op == "python" && !s.process.loaded[functionOf(code)] {
+		err = s.load(ctx, code)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	}
+	return &StartError{s.pool.describe(code, "", err)}
+}
+
+func (s *slot) start(code kernels.UserCode) (err error) {
+	env := s.pool.place.environ()
+	if code.Op == "python" {
+		python := cmp.Or(s.pool.config.Python, "python3")
+		if _, err := exec.LookPath(python); err != nil {
+			return fmt.Errorf("cannot run %s: %w; install Python with NumPy there, or name an interpreter with --python", python, errors.Unwrap(err))
+		}
+		// The script comes over stdin, which keeps the output of ps short.
+		boot := fmt.Sprintf("import sys; exec(compile(sys.stdin.buffer.read(%d), '<halorun>', 'exec'))", len(script))
+		s.process, err = startProcess([]string{python, "-u", "-B", "-c", boot}, env, os.Stdout, s.pool.place)
+		return err
+	}
+	if s.info == nil {
+		// A file in memory leaves nothing behind.
+		fd, err := unix.MemfdCreate("info", unix.MFD_CLOEXEC)
+		if err != nil {
+			return fmt.Errorf("create the file for HALORUN_INFO: %w", err)
+		}
+		s.info = os.NewFile(uintptr(fd), "HALORUN_INFO")
+		if err := s.writeInfo(&answer{code: code}); err != nil {
+			return err
+		}
+	}
+	self, _ := os.Readlink("/proc/self") // differs from Getpid if /proc belongs to another namespace
+	env = append(env, fmt.Sprintf("HALORUN_INFO=/proc/%s/fd/%d", self, s.info.Fd()))
+	s.process, err = startProcess([]string{"/bin/sh", "-c", code.Command}, env, nil, s.pool.place)
+	return err
+}
+
+// load makes the interpreter load a file and find the function. It answers with a text, which is empty after success.
+func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
+	source, ok := s.pool.config.Files[code.Sum]
+	if !ok {
+		return errors.New("the job does not contain this file; start the job again")
+	}
+	message, _ := json.Marshal(request{Function: functionOf(code), Source: source})
+	if !s.process.answered {
+		message = append([]byte(script), message...)
+	}
+	limit := code.Timeout
+	if limit > 0 {
+		limit += loadTime
+	}
+	err := s.exchange(ctx, code, append(message, '\n'), nil, limit, func(r io.Reader) error {
+		_, err := readHeader(r)
+		if text, ok := errors.AsType[*refusal](err); ok && text.text == "" {
+			return nil
+		}
+		return cmp.Or(err, error(&refusal{"answered with an array; check --python", -1}))
+	})
+	if c, ok := errors.AsType[*crash](err); ok {
+		c.text += ", while it loaded the file; check the file, and that --python names Python 3.8 or later"
+	}
+	if err == nil {
+		s.process.loaded[functionOf(code)] = true
+	} else if s.process != nil && len(s.process.loaded) == 0 {
+		s.kill()
+	}
+	return err
+}
+
+// info returns what the code learns about its block.
+func (a *answer) info() map[string]any {
+	b := a.block
+	return map[string]any{
+		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
+		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
+	}
+}
+
+// number returns a value for JSON: nil unless ok, and a string unless it is finite.
+func number(v float64, ok bool) any {
+	switch {
+	case !ok:
+		return nil
+	case math.IsNaN(v):
+		return "nan"
+	case math.IsInf(v, 1):
+		return "inf"
+	case math.IsInf(v, -1):
+		return "-inf"
+	}
+	return v
+}
+
+func (s *slot) writeInfo(a *answer) error {
+	text, _ := json.Marshal(a.info())
+	text = append(text, '\n')
+	_, err := s.info.WriteAt(text, 0)
+	return cmp.Or(err, s.info.Truncate(int64(len(text))))
+}
+
+// attempt sends a block to the process once.
+func (s *slot) attempt(ctx context.Context, a *answer) error {
+	if err := s.ready(ctx, a.code); err != nil {
+		return err
+	}
+	var header []byte
+	if a.code.Op == "python" {
+		header, _ = json.Marshal(request{Function: functionOf(a.code), Info: a.info(), Fill: number(a.block.Nodata.For(a.code.Type).Value())})
+		header = append(header, '\n')
+	} else if err := s.writeInfo(a); err != nil {
+		return err
+	}
+	b := a.block
+	header = append(header, npy.Begin(b.Type, b.Height, b.Width, b.Bands)...)
+	return s.exchange(ctx, a.code, header, b.Samples, a.code.Timeout, func(r io.Reader) error { return a.read(r, &s.scratch) })
+}
+
+// exchange sends a message while it reads the answer, because a program may answer before it has read all. Its error
+// is a *refusal or a *crash, unless ctx has ended. It kills a process that cannot take another message.
+func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samples []byte, limit time.Duration, read func(io.Reader) error) error {
+	p, python := s.process, code.Op == "python"
+	if p.answered && unread(p.out) > 0 {
+		// The next block would get this output as its result.
+		defer s.kill()
+		var stray [48]byte
+		if n, _ := p.out.Read(stray[:]); stray[0] != npy.Magic[0] {
+			return strayOutput(stray[:n])
+		}
+		return &refusal{text: "wrote more than one array for a block"}
+	}
+	sent, received := make(chan error, 1), make(chan error, 1)
+	go func() { sent <- p.send(header, samples) }()
+	go func() {
+		err := read(p.out)
+		// Only our own script is trusted to send as many bytes as it announces.
+		if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
+			n, _ := io.CopyN(io.Discard, p.out, r.rest)
+			r.rest -= n
+		}
+		received <- err
+	}()
+
+	expired, stop := after(limit)
+	defer stop()
+	var quiet <-chan time.Time
+	if !python && !p.answered && !s.hinted {
+		quiet = time.After(quietTime)
+	}
+	var err, sendErr error
+	var patience <-chan time.Time
+	hung := false
+	for done := ctx.Done(); sent != nil || received != nil; {
+		select {
+		case sendErr = <-sent:
+			sent = nil
+		case err = <-received:
+			if received = nil; sent != nil {
+				patience = time.After(exitTime)
+			}
+		case <-patience: // it has answered or closed stdout, but does not read
+			p.interrupt()
+		case <-expired:
+			expired, hung = nil, true
+			p.interrupt()
+		case <-done:
+			done = nil
+			p.interrupt()
+		case <-quiet:
+			s.hinted = true
+			fmt.Fprintln(os.Stderr, s.pool.describe(code, "", errors.New("no answer yet; a program must flush stdout after each array, and must not wait for the end of stdin")))
+		}
+	}
+
+	r, refused := errors.AsType[*refusal](err)
+	switch {
+	case ctx.Err() != nil:
+		s.kill()
+		return context.Cause(ctx)
+	case err == nil || refused:
+		p.answered = true
+		if p.interrupted.Load() || sendErr != nil || refused && r.rest != 0 {
+			s.kill()
+		}
+		return err
+	}
+	c := &crash{status: -1, answered: p.answered}
+	switch {
+	case hung:
+		c.text = fmt.Sprintf("gave no answer within %v (timeout=)", limit)
+	case p.endsWithin(exitTime):
+		c.text, c.status = p.ending(), p.status
+	default:
+		c.text = "closed its stdout"
+	}
+	c.text = map[bool]string{true: "the interpreter ", false: "the program "}[python] + c.text
+	c.stderr = s.kill()
+	return c
+}
+
+// kill ends the process, and returns the end of its stderr.
+func (s *slot) kill() string {
+	defer func() { s.process = nil }()
+	return s.process.kill()
+}
+
+// close lets the process end by itself, and then kills what is left.
+func (s *slot) close() {
+	if s.process != nil {
+		s.process.in.Close()
+		s.process.endsWithin(exitTime)
+		s.kill()
+	}
+	s.info.Close()
+}

@@ -1,0 +1,241 @@
+"""Calls the functions of the operation python. Halorun sends this script over stdin.
+
+Each request is a line of JSON. One without "info" loads a function, and its answer is a string that is
+empty after success. Any other is followed by a .npy array, and its answer is an array or a string.
+"""
+
+from __future__ import annotations
+
+import sys
+
+# Files in the working folder must not replace the modules below.
+sys.path[:] = [folder for folder in sys.path if folder]
+
+import ast
+import base64
+import importlib.machinery
+import importlib.util
+import inspect
+import json
+import linecache
+import os
+import signal
+import traceback
+from types import ModuleType
+from typing import Any, Callable
+
+MAX_TRACEBACK = 12000  # characters
+MAX_REASON = 500
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
+
+
+class Refusal(Exception):
+    """An error that needs no traceback."""
+
+
+class Info(dict):
+    """What a function learns about its block, as info.x or info["x"]."""
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in self:
+            raise AttributeError(f"info has no {name!r}; it has {', '.join(self)}")
+        return self[name]
+
+
+class Streams:
+    """Takes over stdin and stdout, so that the user's code cannot disturb the arrays."""
+
+    def __init__(self) -> None:
+        self.line = sys.stdin.buffer.readline()  # the first request came with the script
+        self.input = os.fdopen(os.dup(0), "rb")
+        self.output = os.dup(1)
+        self.splice: Callable[[int, int], int] | None = None
+        self.sent: Any = None
+        null = os.open(os.devnull, os.O_RDONLY)
+        os.dup2(null, 0)
+        os.close(null)
+        sys.stdout.reconfigure(errors="backslashreplace")  # type: ignore[union-attr]
+
+    def tune(self) -> None:
+        """Saves copies and page faults, where the C library allows it."""
+        try:
+            import ctypes
+
+            libc = ctypes.CDLL(None)
+            vmsplice, vector = libc.vmsplice, ctypes.c_size_t * 2
+            self.splice = lambda at, size: vmsplice(self.output, vector(at, size), ctypes.c_size_t(1), 0)
+            # Otherwise malloc returns the memory of arrays to the kernel after each block.
+            libc.mallopt(M_MMAP_THRESHOLD, 32 << 20)
+            libc.mallopt(M_TRIM_THRESHOLD, 128 << 20)
+        except (ImportError, OSError, AttributeError):
+            pass
+
+    def read_array(self) -> Any:
+        import numpy
+
+        size = int.from_bytes(self.input.read(10)[8:], "little")
+        if not size:
+            raise EOFError
+        header = ast.literal_eval(self.input.read(size).decode())
+        array = numpy.empty(header["shape"], header["descr"])
+        if self.input.readinto(array.data.cast("B")) != array.nbytes:  # type: ignore[attr-defined]
+            raise EOFError
+        return array
+
+    def write(self, data: Any) -> None:
+        rest = memoryview(data)
+        while len(rest):
+            rest = rest[os.write(self.output, rest) :]
+
+    def write_header(self, descr: str, shape: tuple[int, ...]) -> None:
+        text = repr({"descr": descr, "fortran_order": False, "shape": shape}).encode() + b"\n"
+        self.write(b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text)
+
+    def write_text(self, text: str) -> None:
+        data = text.encode(errors="backslashreplace")
+        self.write_header(f"|S{len(data)}", ())
+        self.write(data)
+
+    def write_array(self, array: Any) -> None:
+        self.write_header(array.dtype.str, array.shape)
+        # The pipe refers to this memory until Halorun has read it, which is before the next request.
+        self.sent = rest = array.reshape(-1).view("u1")
+        while self.splice and len(rest):
+            size = self.splice(rest.ctypes.data, len(rest))
+            if size < 0:
+                break
+            rest = rest[size:]
+        self.write(rest)
+
+
+def load_module(path: str, digest: str, source: bytes) -> ModuleType:
+    folder, name = os.path.split(os.path.splitext(path)[0])
+    if name in sys.modules or "." in name:
+        name = f"{name.replace('.', '_')}_{digest[:8]}"
+    code = compile(source, path, "exec", dont_inherit=True)
+    # Tracebacks need the lines, and this host may have no such file or another version of it.
+    lines = [line + "\n" for line in importlib.util.decode_source(source).split("\n")]
+    linecache.cache[path] = (len(source), None, lines, path)
+    spec = importlib.util.spec_from_file_location(name, path, loader=importlib.machinery.SourceFileLoader(name, path))
+    assert spec
+    module = sys.modules[name] = importlib.util.module_from_spec(spec)
+    if os.path.isdir(folder):
+        sys.path.insert(0, folder)
+    sys.argv = [path]
+    exec(code, vars(module))
+    return module
+
+
+def find_function(module: ModuleType, name: str) -> Callable[[Any, Info], Any]:
+    public = [
+        key
+        for key, value in vars(module).items()
+        if not key.startswith("_")
+        and callable(value)
+        and not inspect.isclass(value)
+        and getattr(value, "__module__", None) == module.__name__
+    ]
+    choice = f"choose one with function=: {', '.join(public)}" if public else "define one, such as def predict(block)"
+    if not name and len(public) != 1:
+        raise Refusal(f"the file has {len(public) or 'no'} public functions; {choice}")
+    name = name or public[0]
+    function: Any = module
+    for part in name.split("."):
+        function = getattr(function, part, None)
+    if not callable(function):
+        raise Refusal(f"the file has no function {name}; {choice}")
+    try:
+        parameters = list(inspect.signature(function).parameters.values())
+    except (TypeError, ValueError):  # functions in C may have no signature
+        parameters = []
+    for place, parameter in enumerate(parameters):
+        if parameter.name == "info" and parameter.kind == parameter.POSITIONAL_ONLY and place == 1:
+            return function
+        if parameter.name == "info" and place > 0:
+            return lambda block, info: function(block, info=info)
+    return lambda block, _: function(block)
+
+
+def as_array(result: Any, fill: float | str | None) -> Any:
+    import numpy
+
+    if result is None:
+        raise Refusal("returned None instead of an array; end the function with a return statement")
+    if isinstance(result, (tuple, dict)):
+        raise Refusal(f"returned a {type(result).__name__} of {len(result)} items instead of an array; return one item")
+    if fill is not None and hasattr(result, "mask") and numpy.ma.is_masked(result) and result.dtype.kind in "iuf":
+        result = numpy.where(result.mask, numpy.array(float(fill)).astype(result.dtype), result.data)
+    array = numpy.asarray(result, order="C")
+    if array.dtype.kind not in "biufc":
+        raise Refusal(f"returned {type(result).__name__} of type {array.dtype} instead of an array of numbers")
+    return array
+
+
+def explain(error: BaseException) -> str:
+    """Returns a line with the reason, and then the traceback without the frames of this script."""
+    if isinstance(error, Refusal):
+        return str(error)
+    report = traceback.TracebackException.from_exception(error)
+    report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>"]
+    reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]
+    if isinstance(error, SyntaxError) and error.lineno and "line" not in reason:
+        reason += f" (line {error.lineno})"
+    if isinstance(error, ModuleNotFoundError):
+        reason += f"; install it for {sys.executable} on this host, or name another interpreter with --python"
+    if not report.stack and not isinstance(error, SyntaxError):
+        return reason
+    text = "".join(report.format())
+    if len(text) > MAX_TRACEBACK:
+        text = text[: MAX_TRACEBACK // 2] + "\n  [...]\n" + text[-MAX_TRACEBACK // 2 :]
+    return f"{reason}\n{text}"
+
+
+def serve(streams: Streams) -> None:
+    modules: dict[tuple[str, str], ModuleType] = {}
+    functions: dict[tuple[str, str, str], Callable[[Any, Info], Any]] = {}
+    line = streams.line
+    while line.endswith(b"\n"):
+        streams.sent = block = result = None
+        request = json.loads(line)
+        path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
+        info = request.get("info")
+        if info:
+            block = streams.read_array()
+        text = ""
+        try:
+            if info:
+                if isinstance(info["nodata"], str):
+                    info["nodata"] = float(info["nodata"])
+                result = as_array(functions[path, digest, name](block, Info(info)), request["fill"])
+            else:
+                importlib.import_module("numpy")  # before the file's folder can hide it
+                if (path, digest) not in modules:
+                    modules[path, digest] = load_module(path, digest, base64.b64decode(request.get("source", "")))
+                functions[path, digest, name] = find_function(modules[path, digest], name)
+        except BaseException as error:  # also sys.exit
+            text = explain(error)
+        if result is None:
+            streams.write_text(text)
+        else:
+            streams.write_array(result)
+        line = streams.input.readline()
+
+
+def main() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    try:
+        prints = os.dup(3)  # the rank's stdout
+        os.close(3)
+    except OSError:  # a wrapper around the interpreter has closed it
+        prints = os.dup(2)
+    streams = Streams()
+    os.dup2(prints, 1)
+    os.close(prints)
+    streams.tune()
+    try:
+        serve(streams)
+    except (EOFError, BrokenPipeError):  # the rank has ended
+        pass
+
+
+main()

@@ -49,6 +49,8 @@ type Definition struct {
 	// ownNodata says that the ops respect Args.Pixel().Nodata themselves; see dtype.Gap. Other ops get
 	// the general rules of layers.
 	ownNodata bool
+	// ownAlpha says that the ops get rows with alpha, and respect it themselves.
+	ownAlpha bool
 	// colours says that the operation needs a grey or an RGB picture.
 	colours bool
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths

@@ -1,5 +1,12 @@
 package kernels
 
+import (
+	"context"
+	"slices"
+
+	"halorun/kernels/label"
+)
+
 // Labelled is the Decision of the operation components. Its methods work after Resolve, from any number of
 // goroutines, also with show=colours.
 type Labelled interface {
@@ -11,7 +18,17 @@ type Labelled interface {
 }
 
 // Span is a run of pixels of one object in a row: the columns [Lo, Hi).
-type Span struct{ Lo, Hi, Label uint32 }
+type Span = label.Span
+
+// Team is Peers that can also send messages to single ranks. Labelled needs it if there are several ranks.
+type Team interface {
+	Peers
+	label.Post
+	// Context ends when Resolve should give up.
+	Context() context.Context
+	// Lanes returns the number of goroutines in which this rank may compute.
+	Lanes() int
+}
 
 // labelling is a Global whose Decision is Labelled.
 type labelling interface{ labels() }
@@ -20,4 +37,38 @@ type labelling interface{ labels() }
 func (s Stage) Labels() bool {
 	_, ok := s.Global().(labelling)
 	return ok
+}
+
+// LocalBytes returns how many bytes at the beginning of each row of the stage's result count. The rest of a
+// row is undefined until the decision fills it, and need not be stored or sent.
+func (s Stage) LocalBytes() int {
+	if c, ok := s.Global().(components); ok {
+		return c.rule.MarkBytes(s.Out.Width)
+	}
+	return s.Out.RowBytes()
+}
+
+func (c Call) labels() bool { return c.Def.Name == "components" }
+
+// BeforeLabels returns the operations before the first components. ok is false if the chain has none.
+func (c Chain) BeforeLabels() (before Chain, ok bool) {
+	i := slices.IndexFunc(c, Call.labels)
+	return c[:max(0, i)], i >= 0
+}
+
+// GivesLabels reports whether the samples of the chain's result are the labels of components.
+func (c Chain) GivesLabels() bool {
+	for _, call := range slices.Backward(c) {
+		if !call.picks() && call.Def.Name != "cast" {
+			return call.labels() && call.Args.Text("show") == "labels"
+		}
+	}
+	return false
+}
+
+// Converts reports whether the chain makes float32 of samples that operations do not compute with, if its
+// input has such samples.
+func (c Chain) Converts() bool {
+	i := slices.IndexFunc(c, func(call Call) bool { return !call.picks() })
+	return i >= 0 && !c[i].Def.AnyType
 }

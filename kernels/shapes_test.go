@@ -23,6 +23,11 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 		return fmt.Sprintf("all=%d,top=%d,bottom=%d,left=%d,right=%d,value=%s,type=%s", side("all")+1, side("top"), side("bottom"), side("left"), side("right"), drawColour(t),
 			rapid.SampledFrom([]string{"constant", "replicate", "reflect", "reflect-101", "wrap"}).Draw(t, "type"))
 	},
+	"components": func(t *rapid.T, _ Shape) string {
+		oneOf := func(name string, values ...string) string { return name + "=" + rapid.SampledFrom(values).Draw(t, name) }
+		return oneOf("connectivity", "4", "8") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
+			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20")
+	},
 	"crop": func(t *rapid.T, s Shape) string {
 		part := func(name string, side int) (from, length int) {
 			from = rapid.IntRange(0, side-1).Draw(t, name)

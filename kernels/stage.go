@@ -82,7 +82,7 @@ func (l *stageList) addCall(call Call) error {
 	if err != nil {
 		return err
 	}
-	return l.addAll(call.Def, respect{nodata: call.Def.ownNodata}, ops...)
+	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, ops...)
 }
 
 // stageList is a chain of stages that grows op by op.

@@ -136,6 +136,24 @@ func (p *peers) SwapBorders(row func(y int) ([]byte, error), absorb func(y int, 
 	return nil
 }
 
+var _ kernels.Team = (*peers)(nil)
+
+func (p *peers) Context() context.Context { return p.ctx }
+func (p *peers) Lanes() int               { return p.r.plan.Lanes }
+func (p *peers) Place() (rank, ranks int) { return p.r.world.Rank(), p.r.world.Size() }
+
+// Send implements kernels.Team.
+func (p *peers) Send(to int, b []byte) error {
+	defer p.wait()()
+	return p.r.world.Send(p.ctx, to, p.tag, b)
+}
+
+// Receive implements kernels.Team.
+func (p *peers) Receive(from, limit int) ([]byte, error) {
+	defer p.wait()()
+	return p.r.world.RecvBytes(p.ctx, from, p.tag, limit)
+}
+
 // Any implements kernels.Peers.
 func (p *peers) Any(cond bool) (bool, error) {
 	defer p.wait()()

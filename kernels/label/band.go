@@ -1,0 +1,211 @@
+package label
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/kernels/dtype"
+)
+
+// band is adjacent local rows that one lane sweeps.
+type band struct {
+	stretch
+	records region // of its runs, and in the end their labels
+	summary region // and later the answer to it, which is shorter
+	answer  int    // its bytes
+}
+
+// Resolve computes the labels together with all other ranks, in the given number of goroutines. It
+// starts from the marks, so it can be repeated after a failure. post is nil if this rank has all rows.
+func (l *Labels) Resolve(ctx context.Context, lanes int, post Post) error {
+	if err := l.cut(lanes); err != nil {
+		return err
+	}
+	if err := l.eachBand(ctx, lanes, (*worker).summarise); err != nil {
+		return err
+	}
+	if err := l.exchange(ctx, post); err != nil {
+		return err
+	}
+	return l.eachBand(ctx, lanes, (*worker).label)
+}
+
+// cut divides the local rows into bands, so that each lane can get an equal share of the work.
+func (l *Labels) cut(lanes int) (err error) {
+	l.bands = nil
+	l.store.mu.Lock()
+	l.store.used = usage{int64(len(l.runs))*rowEntryBytes + int64(len(l.marks.memory)), l.marks.size - int64(len(l.marks.memory))}
+	l.store.mu.Unlock()
+	work := int64(len(l.runs)) * int64(l.words)
+	for _, n := range l.runs {
+		work += int64(n)
+	}
+	share, done := work/int64(lanes)+1, int64(0)
+	for _, rest := range l.local {
+		for rest.Lo < rest.Hi {
+			b, size := band{stretch: rest}, int64(0)
+			for end := (done/share + 1) * share; rest.Lo < rest.Hi && done < end; rest.Lo, rest.first = rest.Lo+1, rest.first+1 {
+				n := int64(l.runs[rest.first])
+				l.starts[rest.first], size, done = size, size+4*n, done+n+int64(l.words)
+			}
+			b.Hi = rest.Lo
+			if b.records, err = l.store.allocate(size); err != nil {
+				return err
+			}
+			l.bands = append(l.bands, b)
+		}
+	}
+	return nil
+}
+
+// readRecords returns the records of the local row with number i.
+func (l *Labels) readRecords(b *band, i int, buffer *[]byte) ([]uint32, error) {
+	records, err := b.records.read(l.starts[i], 4*int(l.runs[i]), buffer)
+	return dtype.View[uint32](records), err
+}
+
+// worker sweeps bands.
+type worker struct {
+	lane
+	ctx    context.Context
+	of     *Labels
+	sweep  sweep
+	buffer []byte
+}
+
+func (l *Labels) eachBand(ctx context.Context, lanes int, do func(*worker, *band) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	var taken atomic.Int64
+	for range min(lanes, len(l.bands)) {
+		g.Go(func() (err error) {
+			w := &worker{ctx: ctx, of: l, sweep: sweep{layout: l.layout}}
+			for i := int(taken.Add(1)); i <= len(l.bands) && err == nil; i = int(taken.Add(1)) {
+				err = do(w, &l.bands[i-1])
+			}
+			return err
+		})
+	}
+	return g.Wait()
+}
+
+// update applies a step of a sweep to the records of the local row with number i.
+func (w *worker) update(b *band, i int, step func(records []uint32)) error {
+	if w.ctx.Err() != nil {
+		return context.Cause(w.ctx)
+	}
+	records, err := w.of.readRecords(b, i, &w.records)
+	if err != nil {
+		return err
+	}
+	step(records)
+	return b.records.write(w.of.starts[i], bytesOf(records))
+}
+
+// join is the first sweep.
+func (w *worker) join(b *band) error {
+	l, s := w.of, &w.sweep
+	s.reset()
+	w.runs = w.runs[:0]
+	for y, i := b.Lo, b.first; y <= b.Hi; y, i = y+1, i+1 {
+		if w.ctx.Err() != nil {
+			return context.Cause(w.ctx)
+		}
+		var marks []byte
+		var flag uint64
+		if w.above, w.runs = w.runs, w.above[:0]; y < b.Hi {
+			var err error
+			if marks, err = l.readMarks(i, &w.marks); err != nil {
+				return err
+			}
+			w.runs = l.appendRuns(w.runs, marks, int(l.runs[i]))
+		}
+		if y == b.Lo && y > 0 || y == b.Hi-1 && b.Hi < l.height {
+			flag = openArea
+		}
+		areas := s.begin(len(w.runs))
+		for k, run := range w.runs {
+			w.runs[k].Label, areas[k] = uint32(k), uint64(run.Hi-run.Lo)|flag
+		}
+		s.connect(w.above, w.runs, marks)
+		if records := s.join(); y > b.Lo {
+			if err := b.records.write(l.starts[i-1], bytesOf(records)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// summarise applies the first two sweeps, and stores the band's summary.
+func (w *worker) summarise(b *band) error {
+	l, s := w.of, &w.sweep
+	err := w.join(b)
+	var sum summary
+	last := b.first + b.Hi - b.Lo - 1
+	for i := last; i >= b.first && err == nil; i-- {
+		if err = w.update(b, i, s.gather); err == nil && i == last && b.Hi < l.height {
+			sum.bottom, err = w.border(i)
+		}
+	}
+	if err == nil && b.Lo > 0 {
+		sum.top, err = w.border(b.first)
+	}
+	if err != nil {
+		return err
+	}
+	s.gather(nil)
+
+	n := len(s.opened)
+	sum.closed, sum.areas, sum.gaps = s.closed, make([]uint64, n), make([]uint32, n+1)
+	nodes, left := make([]uint32, n), s.closed
+	slices.Reverse(s.opened)
+	for node, o := range s.opened {
+		// A gap beyond 32 bits is wrong, but then closed is too great for any label.
+		nodes[o.index], sum.areas[node], sum.gaps[node] = uint32(node), s.openAreas[o.index], uint32(min(left-o.after, math.MaxUint32))
+		left = o.after
+	}
+	sum.gaps[n] = uint32(left)
+	for _, objects := range [][]uint32{sum.top.nodes, sum.bottom.nodes} {
+		for i, index := range objects {
+			objects[i] = nodes[index]
+		}
+	}
+	w.buffer = sum.appendTo(w.buffer[:0])
+	b.summary, err = l.store.keep(w.buffer)
+	return err
+}
+
+// border describes the row that the second sweep had last. It has the number i.
+func (w *worker) border(i int) (border, error) {
+	if w.of.runs[i] == 0 {
+		return border{}, nil
+	}
+	var buffer []byte
+	marks, err := w.of.readMarks(i, &buffer)
+	return border{marks, w.sweep.openObjects()}, err
+}
+
+// take stores the answer to the band's summary: the number of objects that begin above the band, and the
+// labels of its open objects.
+func (b *band) take(answer []byte) error {
+	b.answer = len(answer)
+	return b.summary.write(0, answer)
+}
+
+// label is the third sweep.
+func (w *worker) label(b *band) error {
+	answer, err := b.summary.read(0, b.answer, &w.buffer)
+	if err != nil {
+		return err
+	}
+	end, given := b.first+b.Hi-b.Lo, dtype.View[uint32](answer)
+	w.sweep.beginNumbers(int(slices.Max(w.of.runs[b.first:end])), given[0], given[1:])
+	for i := b.first; i < end && err == nil; i++ {
+		err = w.update(b, i, func(records []uint32) { w.sweep.number(records, nil) })
+	}
+	return err
+}

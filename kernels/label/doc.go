@@ -1,0 +1,16 @@
+// Package label numbers the connected objects of a picture whose rows are spread over ranks. Its memory
+// depends on the width of the picture, not on the number of objects; the rest can wait in a scratch file.
+//
+//	pixels ─► Marker ─► marks ─► Put ─► bands ─► join, gather ─► summaries ─► rank 0: join, gather, number
+//	                                                                                         │
+//	pixels ◄─ Row ◄─ a label for each run ◄─ number ◄─ labels of the objects at the borders ◄┘
+//
+// Marks have one bit for each pixel, or up to five if values count (marks.go). They are all that moves
+// to checkpoints and to new plans.
+//
+// Resolve cuts the rows of a rank into bands of adjacent rows, at least one for each lane (band.go). Three
+// sweeps go over the runs of a band (sweep.go). After the second, the band knows its closed objects, which
+// touch no other band. Its summary has their count, and the open objects with the band's first and last row.
+// Rank 0 applies the same three sweeps to the summaries, and answers each with the labels of its open
+// objects (merge.go). So every border travels once, whatever the shape of the objects.
+package label

@@ -1,6 +1,6 @@
 # make build | install PREFIX=… DESTDIR=… | dist | packages | image | lint
 #      test | test-program | test-packages | test-kernels | test-nlp | test-services | test-long | soak SECONDS=…
-#      test-kubernetes | bench | bench-peers | bench-pyramids | bench-stores | bench-kernels
+#      test-kubernetes | bench | bench-peers | bench-pyramids | bench-stores | bench-functions | bench-kernels
 
 GO      ?= go
 
@@ -22,13 +22,13 @@ BIN     ?= bin/halorun
 # libtiff, GDAL, libvips, tifffile and OpenSlide to read what Halorun writes; iproute2, nftables,
 # openssh and util-linux for a cluster of this machine's namespaces; qemu for other processors;
 # PostgreSQL for the history of jobs; shells for completions; curl and Python for the examples in
-# docs/serve.md; Chromium and npm for the web page.
+# docs/serve.md; NumPy, SciPy and scikit-image for functions; Chromium and npm for the web page.
 NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iproute2 cjpeg:libjpeg-turbo-progs \
 	djpeg:libjpeg-turbo-progs tiffcp:libtiff-tools vips:libvips-tools nft:nftables ssh:openssh-client \
 	ssh-keygen:openssh-client sshd:openssh-server initdb:postgresql qemu-aarch64:qemu-user qemu-x86_64:qemu-user \
 	nsenter:util-linux unshare:util-linux zstd:zstd fish:fish mandoc:mandoc zsh:zsh curl:curl python3:python3 \
 	chromium:chromium npm:npm tifffile:python3-tifffile \
-	/usr/lib/python3/dist-packages/openslide/__init__.py:python3-openslide
+	$(foreach m,openslide numpy scipy skimage,/usr/lib/python3/dist-packages/$(m)/__init__.py:python3-$(m))
 
 # axe-core checks that people with disabilities can use the web page.
 AXE := 4.14.1
@@ -42,7 +42,8 @@ NPM = test -e bin/$(3) || { mkdir -p bin && cd bin && file=$$(npm pack --silent 
 	tar -xzf $$file --to-stdout package/$(2) > $(3).part && mv $(3).part $(3) && rm $$file; }
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
-	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels
+	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels \
+	bench-functions test-in-turn test-vectors
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -143,14 +144,23 @@ RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client la
 	launcher/observe/progress ranks ranks/folder ranks/journal ranks/ledger)
 VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
-OTHERS    = $(JOBS) $(filter-out halorun/cmd/halorun $(RACING) $(VECTORS),$(shell $(GO) list ./...))
+# Slow packages come first, so that no processor waits for them at the end.
+OTHERS    = $(JOBS) $(VECTORS) $(filter-out halorun/cmd/halorun $(RACING) $(VECTORS),$(shell $(GO) list ./...))
+SAMPLES  := $(addprefix sample-,neon nehalem purego go avx2)
+.PHONY: $(SAMPLES)
 
+# The samples only compute. They run at a low priority while the other tests wait for processes and sockets.
+test: export NICE = nice -n 15
 test: export HALORUN_TEST_SKIPPED = $(CURDIR)/bin/skipped
 test: tools lint generated cross
 	@: > bin/skipped
-	$(MAKE) test-packages test-program
+	$(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn $(SAMPLES)
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
 	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
+
+# Together, these two would overload the machine, and their deadlines would pass.
+test-in-turn:
+	MAKEFLAGS='$(filter-out -j% --jobserver% -O%,$(MAKEFLAGS))' $(MAKE) test-packages test-program
 
 # Tests against real servers, which micromamba and npm install into folders that begin with SERVICES,
 # and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
@@ -185,7 +195,7 @@ test-program:
 test-packages:
 	CGO_ENABLED=1 $(TEST) -race -short $(RACING)
 	$(TEST) $(OTHERS)
-	$(MAKE) test-nlp test-kernels
+	$(MAKE) test-nlp
 
 # The adapter is a module of its own. A workspace replaces the package that it adapts by a stand-in.
 test-nlp:
@@ -198,12 +208,18 @@ SHORT  ?= -short
 CHECKS ?= 10
 FEW    ?= 3
 ALIKE  := Bombs|Bounded|Cost|Cut|Definitions|Flipped|Hysteresis$$|InPieces|Memory|Netpbm|Parse|Reduced|Size|Text
-SAMPLE := $(TEST) $(SHORT) -skip '$(ALIKE)' $(VECTORS)
+SAMPLE  = $(NICE) $(TEST) $(SHORT) -skip '$(ALIKE)' $(VECTORS)
 test-kernels: tools
+	$(MAKE) --no-print-directory --jobs=2 --output-sync=line test-vectors $(SAMPLES)
+test-vectors:
 	$(TEST) $(VECTORS)
-	for path in go avx2; do HALORUN_KERNELS=$$path $(SAMPLE) -rapid.checks=$(CHECKS) || exit 1; done
+sample-go sample-avx2: sample-%:
+	HALORUN_KERNELS=$* $(SAMPLE) -rapid.checks=$(CHECKS)
+sample-purego:
 	$(SAMPLE) -rapid.checks=$(CHECKS) -tags purego
+sample-nehalem:
 	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -skip '$(ALIKE)|FloatRow|LongRows|OrderBits|Tally' -exec 'qemu-x86_64 -cpu Nehalem'
+sample-neon:
 	HALORUN_KERNELS=neon GOARCH=arm64 $(SAMPLE) -rapid.checks=$(FEW) -exec qemu-aarch64
 
 # The manifests in real pods. micromamba installs Kubernetes from conda-forge into the folder KUBERNETES.
@@ -254,6 +270,9 @@ bench-pyramids: build
 
 bench-stores: build
 	bench/stores $(STORES)
+
+bench-functions: build
+	bench/functions $(FUNCTIONS)
 
 bench-kernels: build
 	bench/opencv

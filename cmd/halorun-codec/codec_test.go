@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tetratelabs/wazero"
+
 	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster"
@@ -22,11 +24,15 @@ import (
 
 // TestMain lets this program be halorun-codec, which package codec looks for beside it.
 func TestMain(m *testing.M) {
+	self, err := os.Executable()
 	if filepath.Base(os.Args[0]) == codec.Name {
+		// Compiling a module takes much longer than decoding these small pictures.
+		if cache, err := wazero.NewCompilationCacheWithDir(self + ".modules"); err == nil {
+			runtimeConfig = runtimeConfig.WithCompilationCache(cache)
+		}
 		main()
 		return
 	}
-	self, err := os.Executable()
 	path, pathErr := codec.Path(runtime.GOARCH)
 	if err = errors.Join(err, pathErr, os.Symlink(self, path)); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -36,6 +36,9 @@ type module struct {
 
 const pageBytes = 64 << 10 // of memory
 
+// runtimeConfig is a variable so that tests can add a cache of compiled modules.
+var runtimeConfig = wazero.NewRuntimeConfig()
+
 // start starts a module that may use the given memory.
 func start(packed []byte, memory int64) (*module, error) {
 	z, err := gzip.NewReader(bytes.NewReader(packed))
@@ -49,7 +52,7 @@ func start(packed []byte, memory int64) (*module, error) {
 	ctx := context.Background()
 	pages := uint32(min(1<<16, memory/pageBytes))
 	// Memory that grows would be copied, and take twice as much.
-	rt := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithMemoryLimitPages(pages).WithMemoryCapacityFromMax(true))
+	rt := wazero.NewRuntimeWithConfig(ctx, runtimeConfig.WithMemoryLimitPages(pages).WithMemoryCapacityFromMax(true))
 	if _, err := wasi_snapshot_preview1.Instantiate(ctx, rt); err != nil {
 		return nil, err
 	}

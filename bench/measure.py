@@ -1,9 +1,12 @@
 """Functions shared by the comparisons of whole jobs."""
-import os, subprocess, sys, time
+import os, resource, subprocess, sys, time
+from pathlib import Path
+from typing import NamedTuple
 
 here = os.path.dirname(os.path.abspath(__file__))
 root = os.path.dirname(here)
 halorun = os.path.join(root, "bin", "halorun")
+SAMPLING = 0.05  # seconds between two looks at the memory; a look takes processor time from the job
 
 def picture(path, width, height, seed=1):
     """Writes a photograph, enlarged to the given size, with added noise."""
@@ -25,3 +28,34 @@ def timed(cmd):
     if r.returncode:
         sys.exit(f"{' '.join(cmd)}: exit status {r.returncode}\n{r.stderr}")
     return t
+
+def memory(pid: int) -> list[int]:
+    """Returns the PSS of a process and of each descendant, in bytes."""
+    try:
+        own = sum(int(line.split()[1]) << 10 for line in Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines() if line.startswith("Pss:"))
+        return [own, *(n for f in Path(f"/proc/{pid}/task").glob("*/children") for child in f.read_text().split() for n in memory(int(child)))]
+    except OSError:  # it has ended
+        return [0]
+
+def processor_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+class Usage(NamedTuple):
+    wall: float
+    cpu: float
+    memory: float  # the peak of all processes together
+    largest: float  # the peak of one process
+
+def watched(command: list[str]) -> Usage:
+    """Returns what a command and its descendants use. Exits if the command fails."""
+    os.sync()  # so that it does not wait for the data of the run before
+    before, start, most, largest = processor_seconds(), time.perf_counter(), 0, 0
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
+        while process.poll() is None:
+            sizes = memory(process.pid)
+            most, largest = max(most, sum(sizes)), max(largest, *sizes)
+            time.sleep(SAMPLING)
+    if process.returncode:
+        sys.exit(f"{' '.join(command)}: exit status {process.returncode}")
+    return Usage(time.perf_counter() - start, processor_seconds() - before, most, largest)

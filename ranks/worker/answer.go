@@ -99,6 +99,7 @@ type answer struct {
 	// These describe the result that has arrived.
 	sampleType dtype.Type
 	bands      int
+	differs    bool // as in Error
 }
 
 // read reads the result. scratch is memory that it may use and replace.
@@ -164,7 +165,7 @@ func (a *answer) check(h *npy.Header, name string) string {
 	case a.bands < 1 || a.bands > maxBands:
 		return fmt.Sprintf("returned shape %s; a result has 1 to %d bands", npy.ShapeText(s), maxBands)
 	case !a.trial && (t != a.code.Type || a.bands != a.code.Bands):
-		if name != t.String() {
+		if a.differs = true; name != t.String() {
 			name += " (stored as " + t.String() + ")"
 		}
 		return fmt.Sprintf("returned %s with bands=%d instead of %s with bands=%d; every block must have the type and the bands "+

@@ -139,7 +139,7 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			case err == nil, ctx.Err() != nil, errors.As(err, new(*StartError)):
 				return err
 			case !crashed:
-				return &Error{p.describe(a.code, where(), err)}
+				return &Error{Text: p.describe(a.code, where(), err), Differs: a.differs}
 			case a.code.Op == "python":
 			case c.answered && c.status == 0: // a program may end after any answer
 				continue
@@ -149,7 +149,7 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			}
 			if failures++; failures == attempts {
 				c.text = fmt.Sprintf("failed %d times: %s", attempts, c.text)
-				return &Error{p.describe(a.code, where(), c)}
+				return &Error{Text: p.describe(a.code, where(), c)}
 			}
 			fmt.Fprintln(os.Stderr, p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
 		}
@@ -190,7 +190,10 @@ func (p *Pool) Close() {
 
 // Error says that the code has failed on a block. The first line of its text names the code, the host, the block
 // and the reason. A traceback, or the end of the process's stderr, may follow.
-type Error struct{ Text string }
+type Error struct {
+	Text    string
+	Differs bool // the result has another type or other bands than the code names
+}
 
 func (e *Error) Error() string { return e.Text }
 

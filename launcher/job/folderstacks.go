@@ -39,6 +39,7 @@ type folderStack struct {
 	*stacking
 	entry *folder.Entry
 	done  *folder.Record // of the first plane that is done, with the notices of all
+	code  *folder.Record // of the first plane on which the user's code has failed, or nil
 }
 
 // firstPlane is the Entry.N of a job's first plane. No list has that many pictures.
@@ -136,7 +137,9 @@ func (f *folderStacks) take(r *folder.Record) bool {
 	}
 	plane := *r
 	if plane.Out = filepath.Base(r.Out); r.State == folder.Failed {
-		s.failures = append(s.failures, failureOf(r))
+		if s.failures = append(s.failures, failureOf(r)); s.code == nil && r.Kind == folder.CodeFailed {
+			s.code = r
+		}
 		return true
 	}
 	s.collect(&plane)
@@ -187,6 +190,8 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 			return &ranks.OutputError{Name: f.Output, Err: err}
 		case err != nil && f.Many.FailFast:
 			return &folder.Failure{Record: folder.Record{In: s.entry.In, Kind: folder.BadData, Reason: f.whyNot(err)}}
+		case s.code != nil:
+			f.failAs(&folder.Record{In: s.entry.In, State: folder.Failed, Kind: s.code.Kind, Reason: failureOf(s.code).reason, Traceback: s.code.Traceback})
 		case err != nil:
 			f.fail(s.entry, f.whyNot(err))
 		default:

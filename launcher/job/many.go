@@ -439,6 +439,7 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		err = cause
 	}
+	f.logPlanesTraceback()
 	f.countPictures()
 	f.logNotices()
 	f.tellForeign()

@@ -26,6 +26,9 @@ type stacking struct {
 	pages []string // paths of their results
 	input *ranks.InputID
 	links *links.Set
+
+	first  ranks.Job       // for the first page
+	trials []*folder.Trial // of each page
 }
 
 // newStacking adapts the recipe and the names of outputs.
@@ -78,7 +81,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 	if err := s.checkRoom(p.Output, max(1, pages)); err != nil {
 		return err
 	}
-	s.stack.Name = s.Output
+	s.stack.Name, s.first = s.Output, j
 	s.tell(s.stack.Remarks)
 	if scale := s.Read.Scale; scale != nil && scale.Auto { // pages with scales of their own could not be compared
 		var notice string
@@ -101,7 +104,8 @@ func (f *manyRun) defaultPages(ctx context.Context, e *folder.Entry) (int, error
 func (s *stacking) collect(r *folder.Record) {
 	page := max(1, r.Page)
 	s.pages = append(s.pages, make([]string, max(0, page-len(s.pages)))...)
-	s.pages[page-1] = filepath.Join(s.into, r.Out)
+	s.trials = append(s.trials, make([]*folder.Trial, len(s.pages)-len(s.trials))...)
+	s.pages[page-1], s.trials[page-1] = filepath.Join(s.into, r.Out), r.Trial
 	r.Notices = s.stack.Notices(r.Notices)
 	if r.State == folder.Failed && r.Kind == folder.BadData {
 		s.over = true
@@ -124,6 +128,9 @@ func (s *stacking) complete(ctx context.Context) error {
 	if err != nil {
 		s.over = errors.Is(err, ranks.ErrInputChanged)
 		return &raster.InputError{Name: s.Input, Err: err}
+	}
+	if err := s.useTrials(ctx, in); err != nil {
+		return err
 	}
 	var notices []string
 	if s.folder() != nil {

@@ -45,6 +45,7 @@ type tally struct {
 	final    int             // failures that only a job with other options avoids
 	lost     error           // a write error of details
 	told     map[string]bool // reasons of failures; nil unless pages share chunks, and so their damage
+	traced   bool            // a traceback has been logged
 	notices  notices
 	sidecars sidecars
 }
@@ -116,7 +117,9 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 
 // translate replaces the names of options in a record by those that the user knows.
 func (t *tally) translate(r *folder.Record) {
-	r.Reason = t.words(r.Reason)
+	if r.Kind != folder.CodeFailed { // that text is the user's
+		r.Reason = t.words(r.Reason)
+	}
 	for i, text := range r.Notices {
 		r.Notices[i] = t.words(text)
 	}
@@ -135,15 +138,19 @@ func (t *tally) failed(r *folder.Record) {
 		t.told[r.Reason] = true
 	}
 	t.log.Error(f.line())
+	t.logTraceback(r.Traceback)
 }
 
 func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason) }
 
 // fail adds the failure of a picture that no rank will get.
 func (t *tally) fail(e *folder.Entry, reason string) {
+	t.failAs(&folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.BadData, Reason: reason})
+}
+
+func (t *tally) failAs(r *folder.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r := &folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.BadData, Reason: reason}
 	t.failed(r)
 	t.detail(r)
 }
@@ -171,7 +178,7 @@ type PictureLine struct {
 	Page    int     `json:"page,omitempty"` // if each page is a picture
 	Output  string  `json:"output"`
 	State   string  `json:"state"` // done, failed or resumed
-	Kind    string  `json:"kind"`  // of a failure: data, io or rank
+	Kind    string  `json:"kind"`  // of a failure: data, io, rank or code
 	Reason  string  `json:"reason"`
 	Width   int     `json:"width"`
 	Height  int     `json:"height"`

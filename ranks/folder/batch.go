@@ -13,14 +13,15 @@ const (
 	batchTime     = time.Second
 	// unreportedCPU bounds the finished work that a lane loses with its rank.
 	unreportedCPU = 50 * time.Millisecond
-	// serverTime replaces batchTime in a server, where a new client waits for the batches at work.
+	// serverTime replaces batchTime in a server, where a new client waits for the batches at work. It also
+	// does so for the user's code, which may be much slower for the next pictures.
 	serverTime = 10 * time.Millisecond
 )
 
 // batchTime is how long a lane should take for a batch, and how long a finished picture may wait to
 // be reported together with others.
 func (j *Job) batchTime() time.Duration {
-	if j.Serves {
+	if j.Serves || j.code != nil {
 		return serverTime
 	}
 	return batchTime

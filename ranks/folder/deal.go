@@ -58,15 +58,15 @@ func (d *Dispatcher) isTogether(s *service) bool { return d.together != nil && d
 // dealNext gives the next pictures to the lane that has the fewest, and reports whether it did. A
 // lane gets a picture early only if enough are left for all lanes that have fewer.
 func (d *Dispatcher) dealNext() bool {
+	if d.job.code != nil {
+		return d.dealToRank()
+	}
 	if d.queue.first() == nil {
 		return false
 	}
 	least := -1
 	for i, r := range d.requests {
-		if r.by.alone || d.isTogether(r.by) && r.by.lanes > 1 && len(r.by.has) > 0 {
-			continue // one lane is kept for small pictures
-		}
-		if least < 0 || r.has() < d.requests[least].has() {
+		if !d.isKept(r) && (least < 0 || r.has() < d.requests[least].has()) {
 			least = i
 		}
 	}
@@ -79,6 +79,11 @@ func (d *Dispatcher) dealNext() bool {
 	}
 	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, lanes)...)
 	return true
+}
+
+// isKept reports whether a lane is kept for a suspect or a large picture. One lane stays for small pictures.
+func (d *Dispatcher) isKept(r *request) bool {
+	return r.by.alone || d.isTogether(r.by) && r.by.lanes > 1 && len(r.by.has) > 0
 }
 
 // has returns how many pictures the lane has.

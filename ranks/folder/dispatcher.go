@@ -42,6 +42,7 @@ type Dispatcher struct {
 	lastPing int
 	complete bool  // no more pictures will be added
 	stopped  error // why the remaining pictures are not computed; nil unless Stop was called
+	loaded   bool  // see allLoaded
 	ended    bool  // all pictures are done or have failed
 	failure  error
 	failed   chan struct{} // closed when failure is set
@@ -71,6 +72,7 @@ type ticket struct {
 // NewDispatcher returns a Dispatcher for members with the same job. It records finished pictures in
 // log, unless log is nil. Close must be called when all calls of Serve have returned.
 func NewDispatcher(job Job, log *journal.Log) *Dispatcher {
+	job.findCode()
 	return &Dispatcher{
 		job: &job, key: randomBytes(32), record: newRecorder(&job, log),
 		queue: queue{serves: job.Serves}, blame: blame{excused: make(map[uint32]bool)},
@@ -267,7 +269,7 @@ func (d *Dispatcher) again(t *ticket) {
 
 // conclude records that a picture is done or has failed. d.mu must be held.
 func (d *Dispatcher) conclude(t *ticket, r *Record) {
-	if t.cancelled {
+	if t.cancelled || d.retryAlone(t, r) {
 		return
 	}
 	if d.isOutage(t, r) {

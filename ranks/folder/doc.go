@@ -61,6 +61,11 @@
 // are still there (outputs.go). Package web retries requests, so lanes do not. Errors that would fail every
 // picture end the job (outage.go).
 //
+// # The user's code
+//
+// All lanes of a member share its processes for python and exec, and its trial calls (usercode.go). Pictures are
+// then dealt out by the speed of each rank (slow.go).
+//
 // # Laws
 //
 // The output of a picture is the same, byte for byte, as that of a job for this picture alone. It

@@ -3,6 +3,7 @@ package folder
 import (
 	"context"
 	"sync"
+	"time"
 
 	"halorun/ranks"
 )
@@ -43,6 +44,9 @@ func (m *Member) Enter(ctx context.Context, link Link, e Epoch) error {
 	m.epochs.mu.Lock()
 	m.epochs.latest = &e
 	m.epochs.mu.Unlock()
+	if e.isLeaving() {
+		time.AfterFunc(leaveTime, m.returnSlow)
+	}
 	if m.meter.shared() == nil { // otherwise the large picture changes over first, or ends
 		if err := e.Joined(); err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"halorun/ranks/raster/codec"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/web"
+	"halorun/ranks/worker"
 )
 
 // transient lists the errors that may disappear on a retry.
@@ -44,9 +45,12 @@ func stopsAllOutputs(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
 }
 
-// fatal returns the error that ends the job because an output cannot be written, or nil if err does
-// not end it.
+// fatal returns the error that ends the job because an output cannot be written or the user's code
+// cannot start, or nil if err does not end it.
 func (j *Job) fatal(err error) error {
+	if start, ok := errors.AsType[*worker.StartError](err); ok {
+		return start
+	}
 	var out *ranks.OutputError
 	if errors.As(err, &out) && stopsAllOutputs(err) && !j.Serves {
 		return &ranks.OutputError{Name: j.Output, Err: out.Err}
@@ -87,6 +91,9 @@ func failed(e *Entry, err error) *Record {
 	}
 	if errors.As(err, new(*memoryError)) {
 		r.Kind = RankLost // it may succeed with more memory
+	}
+	if code, ok := errors.AsType[*worker.Error](err); ok {
+		r.blameCode(code)
 	}
 	return r
 }

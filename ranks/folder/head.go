@@ -50,7 +50,7 @@ func rest(own, others effort, serving, elapsed time.Duration, lanes int) time.Du
 }
 
 // mustRest reports whether the member's lanes rest. They never do in a server, where somebody waits for
-// each picture, or for the last pictures. d.mu must be held.
+// each picture, or for the last pictures, or with the user's code, whose CPU time is unknown. d.mu must be held.
 func (s *service) mustRest() bool {
 	var others effort
 	onHead, here, all := false, 0, 0
@@ -61,7 +61,7 @@ func (s *service) mustRest() bool {
 			others.CPU, others.Busy = others.CPU+o.account.CPU, others.Busy+o.account.Busy
 		}
 	}
-	if !onHead || here == 0 || here == all || s.job.Serves || s.queue.count <= all || s.place.Leaving {
+	if !onHead || here == 0 || here == all || s.job.Serves || s.job.code != nil || s.queue.count <= all || s.place.Leaving {
 		return false
 	}
 	serving := cpuTime() * time.Duration(s.lanes) / time.Duration(here)

@@ -12,6 +12,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/scratch"
+	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/links"
 	"halorun/ranks/raster"
@@ -32,6 +33,7 @@ type Job struct {
 
 	Store   anywhere.Store `json:"-"` // this process's way to inputs and outputs
 	Workers *worker.Pool   `json:"-"` // of this process; nil without python and exec
+	code    kernels.Chain  // of Recipe, if it has python or exec; otherwise nil
 
 	ranks.Recipe // of each picture without its own; without a Format, the name of the output decides
 	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes
@@ -142,6 +144,10 @@ type Entry struct {
 
 	Replace bool `json:"replace,omitempty"` // as in storage.Folder
 
+	// For python and exec:
+	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another picture has not held for this one
+	Among    int  `json:"among,omitempty"`     // the number of pictures of a job that has more ranks; otherwise 0
+
 	Recipe *ranks.Recipe `json:"recipe,omitempty"` // nil: as in Job
 	// Time limits how long a rank may compute the picture; 0 means no limit.
 	Time time.Duration `json:"time,omitempty"`
@@ -187,6 +193,9 @@ const (
 	// RankLost means that ranks were lost while they had the picture. With more memory it may
 	// succeed.
 	RankLost = "rank"
+	// CodeFailed means that python or exec has failed. A later attempt may succeed, since their code can use
+	// files and devices of which the job knows nothing.
+	CodeFailed = "code"
 )
 
 // Record is an entry of the journal: the state of a picture, or an event of the attempt.
@@ -238,6 +247,12 @@ type Record struct {
 
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output
+
+	// Only pictures with python or exec have these fields.
+	Trial     *Trial `json:"trial,omitempty"`     // nil if the operations name their results
+	Borrowed  bool   `json:"borrowed,omitempty"`  // the Trial was that of another picture
+	Differs   bool   `json:"differs,omitempty"`   // as in worker.Error
+	Traceback string `json:"traceback,omitempty"` // the lines after Reason; the journal leaves them out
 
 	unproven bool // the output may have been lost when the machine went down
 }

@@ -35,6 +35,9 @@ type lane struct {
 // fetch asks for pictures and opens them, one ahead of compute.
 func (l *lane) fetch(ctx context.Context) error {
 	defer close(l.opened)
+	if err := l.startCode(ctx); err != nil {
+		return err
+	}
 	d := &downloads{ended: make(chan struct{}, mostRequests)}
 	defer d.Wait()
 	for {
@@ -172,7 +175,9 @@ func (l *lane) compute(ctx context.Context) error {
 				w.err = l.checkLinks(w.ctx, w)
 			}
 		}
-		w.close()
+		if w.close(); w.err != nil && context.Cause(w.ctx) == errReturned {
+			w.err = errReturned
+		}
 		if ctx.Err() != nil {
 			w.drop()
 			return context.Cause(ctx)
@@ -293,7 +298,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		if r.Kind == IOError && r.Outage == 0 && refusesAll(ctx, w.Store, w.In, w.err) {
 			r.Outage = fullOutage
 		}
-		r.Sample, r.Size, r.Seconds = w.sample, w.size, time.Since(w.began).Seconds()
+		r.Sample, r.Size, r.Borrowed, r.Seconds = w.sample, w.size, w.borrowed, time.Since(w.began).Seconds()
 	}
 	l.at("gather")
 	r.Rank = l.rank()

@@ -9,6 +9,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/backlog"
 	"halorun/ranks"
+	"halorun/ranks/worker"
 )
 
 // newLargeJob returns the job in which all members compute a large picture.
@@ -23,7 +24,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	if j.inStore() { // FitMemory needs to know; the draft replaces it
 		l.Job.Output.Path = j.Output
 	}
-	l.Record.Rank = m.rank()
+	l.Record.Rank, l.Job.Caller = m.rank(), j.caller(w.Entry)
 	l.Bytes, _ = out.Size()
 	l.Most, l.Type = out.Most(), out.MediaType()
 	if j.Limit == 0 { // the limit for the garbage collector
@@ -101,6 +102,10 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 		}
 	}
 	conclude := func(table *Rows, err error) {
+		if start, ok := errors.AsType[*worker.StartError](err); ok { // it ends the job, not the picture
+			s.group.Go(func() error { return start })
+			return
+		}
 		v := verdict{Done: err == nil, Table: table}
 		if err != nil && p.ctx.Err() == nil && !e.Recovers(err) {
 			v = s.job.verdict(l.Entry, err)
@@ -153,6 +158,7 @@ func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.Worl
 	}
 	job.Checkpoint.Dir = s.job.Dir // on this host
 	job.Use(s.job.Store)
+	job.Caller.Workers = s.job.Workers
 	s.atPicture(l.Entry)
 	defer s.follow(ctx, l.Entry, p.Rank)()
 	return p.Run(ctx, w, key, job)

@@ -28,6 +28,7 @@ type Member struct {
 	spareBytes        int64               // see Job.spare
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
 	pictures          pictures
+	trials            trials
 	epochs            epochs
 
 	job   *Job
@@ -59,6 +60,8 @@ func New(began time.Time, p ranks.Probe) *Member {
 func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error {
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
 	m.spareBytes, m.pictures.table = job.spare(m.epochs.get().Local), job.Table
+	m.job.findCode()
+	m.trials.known = make(map[trialKey]*Trial)
 	m.spare = semaphore.NewWeighted(m.spareBytes)
 	m.inbound, m.outbound = semaphore.NewWeighted(job.Transit/2), semaphore.NewWeighted(job.Transit/2)
 	if err := m.meet(ctx, lanes); err != nil {

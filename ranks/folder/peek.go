@@ -17,7 +17,7 @@ import (
 // that the file does not cross the network twice. After false, the lane copies the file, and then also
 // finds its errors.
 func (l *lane) peek(ctx context.Context, w *work) bool {
-	if l.job.Features || w.Size < max(minPeek, min(l.job.Large/16, l.job.Memory)) {
+	if l.job.Features || l.job.callsWhole() && w.Size < l.job.Memory || w.Size < max(minPeek, min(l.job.Large/16, l.job.Memory)) {
 		return false
 	}
 	open := func() *distant {

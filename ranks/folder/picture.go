@@ -42,6 +42,10 @@ type work struct {
 	large   *largeJob     // nil unless the picture is large
 	out     *pending
 	table   *Rows // nil until all rows are sent
+
+	trial    *Trial
+	borrowed bool  // as in Record
+	trialErr error // of the user's code, which is not called again if the picture is opened again
 }
 
 func (w *work) close() {
@@ -86,6 +90,7 @@ func (w *work) record(state string) *Record {
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
 		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage))
+		r.Trial, r.Borrowed = w.trial, w.borrowed
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
 		if w.Store.IsRemote(w.In) {
 			r.Format = w.picture.Input.Format
@@ -168,15 +173,23 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	recipe := m.job.recipe(w.Entry)
 	ops, notices, err := ranks.Trimmed(ctx, recipe.Ops, w.reader)
+	if err == nil {
+		ops, err = m.tried(ctx, w, recipe, ops)
+	}
 	if err != nil {
 		return err
 	}
+	return m.plan(w, recipe, ops, notices...)
+}
+
+// plan describes the picture with the operations that are computed, and decides whether it is large.
+func (m *Member) plan(w *work, recipe ranks.Recipe, ops []string, notices ...string) error {
 	chain, err := m.pictures.describe(recipe, ops, w.Out, w.reader)
 	if err != nil {
 		return err
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
-	w.picture.Input.Notices = append(w.picture.Input.Notices, notices...)
+	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w.Entry)
 	if !w.picture.Input.IsPlain() {
 		w.chain = ChainSum(recipe.Ops)
 	}
@@ -184,9 +197,9 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		w.need += w.size
 	}
 	pixels := w.pixels() * int64(max(1, w.picture.Input.Projected))
-	// Sharing a picture does not help a codec that needs all of it in one place.
-	codecs := w.picture.Least + w.picture.Output.Beside()
-	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && codecs > m.job.Memory/2
+	// Sharing a picture does not help a codec or a function that needs all of it in one place.
+	codecs, whole := w.picture.Least+w.picture.Output.Beside(), m.job.callsWhole()
+	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && (whole || codecs > m.job.Memory/2)
 	if m.job.Features {
 		w.picture.Input.Notices = ranks.FeatureNotices(w.picture.Input.Notices)
 		if m.job.Limit > 0 && chain.memory > m.job.Memory {
@@ -194,7 +207,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		}
 	} else if w.need > m.job.Memory && !w.spare {
 		w.large, err = m.newLargeJob(w)
-	} else if pixels > m.job.Large {
+	} else if !whole && (pixels > m.job.Large || m.gainsBySharing(w)) {
 		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this lane computes it
 	}
 	return err
@@ -296,6 +309,18 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	return &description{&own, nil, one.memory}, nil
 }
 
+// reserve waits for the memory that a picture needs.
+func (m *Member) reserve(ctx context.Context, w *work) (release func(), err error) {
+	memory, need := m.memory, min(w.need, m.job.Memory)
+	if w.spare {
+		memory, need = m.spare, w.need
+	}
+	if err := memory.Acquire(ctx, need); err != nil {
+		return nil, context.Cause(ctx)
+	}
+	return func() { memory.Release(need) }, nil
+}
+
 // compute writes the picture's output under a temporary name.
 func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	defer func() {
@@ -308,14 +333,11 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 			w.out = nil
 		}
 	}()
-	memory, need := m.memory, min(w.need, m.job.Memory)
-	if w.spare {
-		memory, need = m.spare, w.need
+	release, err := m.reserve(ctx, w)
+	if err != nil {
+		return err
 	}
-	if err := memory.Acquire(ctx, need); err != nil {
-		return context.Cause(ctx)
-	}
-	defer memory.Release(need)
+	defer release()
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
 		return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}

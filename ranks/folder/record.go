@@ -40,7 +40,9 @@ func (c *recorder) add(r *Record) {
 	own := *r
 	own.Notices = slices.Clone(r.Notices)
 	c.fresh = append(c.fresh, &own)
-	b, err := json.Marshal(r)
+	kept := *r
+	kept.Traceback = ""
+	b, err := json.Marshal(&kept)
 	if err == nil {
 		err = c.log.Append(b)
 	}

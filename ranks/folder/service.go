@@ -38,6 +38,9 @@ type service struct {
 	holds   bool              // it may have tiles of a large picture
 	drained bool              // it has got orderLeave
 
+	asked     bool // for a picture
+	succeeded int  // the number of its pictures that are done
+
 	outbox  *backlog.Backlog[order]
 	sending sync.WaitGroup
 }
@@ -146,7 +149,7 @@ func (s *service) handle(r *report) error {
 		s.place = *r.Epoch
 		s.seat(s.place)
 	case askNext:
-		s.account.effort = r.Effort
+		s.account.effort, s.asked = r.Effort, true
 		s.enqueue(&request{s, r.Lane, r.BatchSize})
 	case tellLarge:
 		if t := s.has[r.Large.Entry.N]; t != nil {
@@ -178,7 +181,9 @@ func (s *service) finish(ends ...*Record) {
 	defer s.mu.Unlock()
 	for _, r := range ends {
 		if t := s.has[r.N]; t != nil {
-			s.release(t)
+			if s.release(t); r.State == Done {
+				s.succeeded++
+			}
 			s.conclude(t, r)
 		}
 	}

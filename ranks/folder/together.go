@@ -183,5 +183,6 @@ func (g *together) conclude(r *Record) {
 	}
 	from := g.job.Record
 	r.Size, r.Tag, r.Sample, r.Rank, r.Seconds = from.Size, from.Tag, from.Sample, from.Rank, time.Since(g.began).Seconds()
+	r.Borrowed = from.Borrowed
 	g.dispatcher.conclude(g.ticket, r)
 }

@@ -1,0 +1,82 @@
+package folder
+
+import (
+	"slices"
+	"time"
+)
+
+// The user's code may take minutes for a picture, and all lanes of a rank share one process for it. So such
+// pictures are dealt out to ranks, not to lanes, and a rank gets only those that it will soon begin.
+
+// dealToRank is dealNext for a job with python or exec.
+func (d *Dispatcher) dealToRank() bool {
+	if !d.allLoaded() || d.queue.first() == nil {
+		return false
+	}
+	least, lanes, speeds := -1, 0, 0
+	for _, s := range d.services {
+		if s.lanes > 0 {
+			lanes, speeds = lanes+s.lanes, speeds+s.speed()
+		}
+	}
+	for i, r := range d.requests {
+		if !d.isKept(r) && r.by.hasRoom(speeds-r.by.speed()) && (least < 0 || len(r.by.has) < len(d.requests[least].by.has)) {
+			least = i
+		}
+	}
+	if least < 0 {
+		return false
+	}
+	if t, all := d.queue.first(), d.turns+d.queue.count; d.complete && all < len(d.hosts) && t.turn == 0 {
+		t.Among = all
+	}
+	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, lanes)...)
+	return true
+}
+
+// allLoaded reports whether all ranks had loaded the user's code at some time. A host that lacks a module thus
+// ends the job before any picture is begun.
+func (d *Dispatcher) allLoaded() bool {
+	if !d.loaded {
+		members := d.latest()
+		d.loaded = members != nil && !slices.ContainsFunc(members, func(s *service) bool { return s.lanes > 0 && !s.asked })
+	}
+	return d.loaded
+}
+
+// speed estimates the member's speed, relative to that of the others.
+func (s *service) speed() int { return s.succeeded + 1 }
+
+// hasRoom reports whether the member would finish its pictures twice before the others, with the sum of their
+// speeds, have emptied the queue. While that estimate is poor, it gets few.
+func (s *service) hasRoom(others int) bool {
+	return others == 0 || len(s.has) < s.speed() && 2*len(s.has)*others < s.queue.count*s.speed()
+}
+
+// leaveTime is how long a member that leaves may go on with pictures on which the user's code works.
+const leaveTime = 3 * time.Second
+
+// returnSlow gives back the pictures of a job with python or exec.
+func (m *Member) returnSlow() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, w := range m.working {
+		if m.job.code != nil {
+			w.cancel(errReturned)
+		}
+	}
+}
+
+// gainsBySharing reports whether a few pictures like this one are done sooner if all ranks share the rows of
+// blocks of each, than if some ranks get none.
+func (m *Member) gainsBySharing(w *work) bool {
+	if w.Among == 0 || m.job.Large != DefaultLarge {
+		return false
+	}
+	rows, ranks := min(w.picture.Input.Height, w.picture.Output.Height), max(1, m.epochs.get().Ranks)
+	down := rows
+	for _, code := range m.job.code.UserCode() {
+		down = min(down, (rows+code.Block-1)/code.Block)
+	}
+	return w.Among*((down+ranks-1)/ranks) < down
+}

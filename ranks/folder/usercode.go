@@ -1,0 +1,159 @@
+package folder
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+	"halorun/ranks"
+	"halorun/ranks/storage"
+	"halorun/ranks/worker"
+)
+
+// findCode sets j.code.
+func (j *Job) findCode() {
+	if chain, _ := kernels.Parse(j.Ops); chain.UserCode() != nil { // describe reports the error
+		j.code = chain
+	}
+}
+
+// callsWhole reports whether the user's code gets whole pictures.
+func (j *Job) callsWhole() bool {
+	return slices.ContainsFunc(j.code.UserCode(), func(c kernels.UserCode) bool { return c.Block == 0 })
+}
+
+// caller returns the Caller of a picture.
+func (j *Job) caller(e *Entry) ranks.Caller {
+	if j.code == nil {
+		return ranks.Caller{}
+	}
+	return ranks.Caller{Workers: j.Workers, Name: path.Base(storage.Public(e.In)), Page: j.reading(e).Page}
+}
+
+// startCode waits until this rank has loaded the user's code, or the other ranks have finished all pictures.
+func (m *Member) startCode(ctx context.Context) error {
+	if m.job.code == nil {
+		return nil
+	}
+	started := make(chan error, 1)
+	go func() { started <- m.job.Workers.Start(ctx, m.job.code.UserCode()) }()
+	select {
+	case err := <-started:
+		return err
+	case <-m.ended:
+		return nil
+	}
+}
+
+// Kind is the type and the number of bands of a picture, or of a result of python or exec.
+type Kind struct {
+	Type  dtype.Type `json:"type"`
+	Bands int        `json:"bands"`
+}
+
+// Trial is what the trial calls have found for one kind of input.
+type Trial struct {
+	Input   Kind   `json:"input"`
+	Results []Kind `json:"results"` // of each python and exec
+}
+
+// Apply returns the operations with the results of the trial. chain has the same operations as they were given.
+func (t *Trial) Apply(ops []string, chain kernels.Chain) []string {
+	ops, results := slices.Clone(ops), t.Results
+	for i, call := range chain {
+		if call.Def.RunsCode && len(results) > 0 {
+			ops[i], results = call.Returning(results[0].Type, results[0].Bands).Open(), results[1:]
+		}
+	}
+	return ops
+}
+
+// trials has a rank's first Trial for each kind of input.
+type trials struct {
+	mu    sync.Mutex // held during a trial, so that other lanes do not repeat it
+	known map[trialKey]*Trial
+}
+
+// trialKey has all that decides which kind of block the operations before python or exec produce.
+type trialKey struct {
+	Kind
+	alpha, nodata, narrowed bool
+	format                  string
+}
+
+// tried returns the operations of a picture with the results of python and exec. It sets w.trial.
+func (m *Member) tried(ctx context.Context, w *work, recipe ranks.Recipe, ops []string) ([]string, error) {
+	if m.job.code.Untried() < 0 {
+		return ops, nil
+	}
+	in, all := w.reader.Info(), &m.trials
+	key := trialKey{Kind{in.Type, in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, recipe.Format}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if w.trial == nil && !w.OwnTrial {
+		w.trial = all.known[key]
+		w.borrowed = w.trial != nil
+	}
+	if w.trial == nil && w.trialErr == nil {
+		results, err := m.try(ctx, w, recipe, ops)
+		if err != nil {
+			return nil, err
+		}
+		if w.trial = (&Trial{key.Kind, results}); all.known[key] == nil {
+			all.known[key] = w.trial
+		}
+	}
+	if w.trialErr != nil {
+		return nil, w.trialErr
+	}
+	return w.trial.Apply(ops, m.job.code), nil
+}
+
+// try makes the trial calls for a picture.
+func (m *Member) try(ctx context.Context, w *work, recipe ranks.Recipe, ops []string) (results []Kind, err error) {
+	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
+	if err := m.plan(w, recipe, ops); errors.As(err, new(*memoryError)) {
+		return nil, err
+	}
+	w.picture, w.large = nil, nil
+	release, err := m.reserve(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	if ops, err = m.job.caller(w.Entry).Tried(ctx, ops, w.reader); err != nil {
+		if errors.As(err, new(*worker.Error)) {
+			w.trialErr = err
+		}
+		return nil, err
+	}
+	chain, err := kernels.Parse(ops)
+	for _, code := range chain.UserCode() {
+		results = append(results, Kind{code.Type, code.Bands})
+	}
+	return results, err
+}
+
+// blameCode completes the record of a picture on which the user's code has failed.
+func (r *Record) blameCode(err *worker.Error) {
+	first, rest, _ := strings.Cut(err.Text, "\n")
+	r.Kind, r.Reason, r.Traceback, r.Differs = CodeFailed, reason(errors.New(first)), rest, err.Differs
+}
+
+// retryAlone reports whether a failed picture waits again, for a trial of its own. In a job of its own, it would
+// not have to return the same kind of result as another picture. d.mu must be held.
+func (d *Dispatcher) retryAlone(t *ticket, r *Record) bool {
+	if !r.Differs || !r.Borrowed || t.OwnTrial {
+		return false
+	}
+	e := *t.Entry // an order may still refer to the old one
+	e.OwnTrial = true
+	t.Entry, t.job = &e, nil
+	d.again(t)
+	return true
+}

@@ -175,6 +175,7 @@ type Picture struct {
 	// be wrong, and the picture cannot be computed.
 	Untried bool
 	Caller  Caller
+	assumed []string    // the operations of stages, if Untried
 	header  raster.Info // as Describe got it
 	stages  []kernels.Stage
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an

@@ -65,30 +65,43 @@ func (p *Picture) stageOps() [][]string {
 	}
 	stage, shape, pixel, ended := 0, p.stages[0].In, p.stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
+	bands := pixel.Bands(shape)
+	var open kernels.Chain // since a Grid, which only some operations may follow in its stage
 	for i, op := range p.Ops {
-		chain, err := kernels.Parse([]string{op})
+		built := op
+		if p.Untried && i >= len(p.assumed) {
+			ops[len(ops)-1] = append(ops[len(ops)-1], op)
+			continue
+		} else if p.Untried {
+			built = p.assumed[i]
+		}
+		chain, err := kernels.Parse([]string{built})
 		if err == nil && i == 0 && p.Input.Narrowed {
 			chain = chain.OnNeeded()
 		}
 		if err == nil {
-			chain, _, err = chain.On(kernels.Canvas{Colours: pixel.Bands(shape), KeepsGrey: p.Canvas.KeepsGrey})
+			chain, _, err = chain.On(kernels.Canvas{Colours: bands, KeepsGrey: p.Canvas.KeepsGrey})
 		}
 		if err != nil {
 			panic(err) // p.Ops are normalised
 		}
-		of, err := chain.StagesOf(shape, pixel)
+		open = append(open, chain...)
+		of, err := open.StagesOf(shape, pixel)
 		if err != nil {
 			panic(err) // the whole chain was valid for this picture
 		}
 		last := of[len(of)-1]
-		if ended && len(of[0].Steps) > 0 {
+		if ended && len(of[0].Steps) > 0 || of[0].Grid() != nil && p.stages[stage].Grid() == nil { // see aroundGrid
 			stage++
 		}
 		if last.Computes() {
 			ended = last.Global() != nil
 		}
-		stage, shape, pixel = stage+len(of)-1, last.Out, last.OutPixel
-		ops[stage] = append(ops[stage], op)
+		at := stage + len(of) - 1
+		ops[at], bands = append(ops[at], op), last.OutPixel.Bands(last.Out)
+		if last.Grid() == nil || ended {
+			stage, shape, pixel, open = at, last.Out, last.OutPixel, nil
+		}
 	}
 	return ops
 }

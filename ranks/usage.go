@@ -23,6 +23,8 @@ type Usage struct {
 	// so each call of OwnUsage takes a sample.
 	DiskSeconds   float64 `json:"disk_seconds"`
 	ResidentBytes int64   `json:"resident_bytes"` // at present
+	// CodeMaxRSSBytes is the most memory that the processes of python and exec had. OwnUsage does not set it.
+	CodeMaxRSSBytes int64 `json:"code_max_rss_bytes,omitempty"`
 }
 
 var processBegan = time.Now()

@@ -26,8 +26,6 @@ import (
 const (
 	// controlFD is the descriptor of a rank's control stream.
 	controlFD = 3
-	// FirstFile is the descriptor of the first of Rank.Files.
-	FirstFile = controlFD + 1
 	// welcomeTime is how long a rank waits for its agent's first message.
 	welcomeTime = 30 * time.Second
 )

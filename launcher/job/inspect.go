@@ -108,6 +108,9 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if r.Input != "-" && p.remote == nil {
 		r.tellNotices(sidecars{read: r.Read}.notices(r.Input))
 	}
+	for _, notice := range p.job.GridNotices(p.Picture, n) {
+		r.Log.Info(notice)
+	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
 	if p.alone = r.Alone && small && r.code == nil && r.FolderFormat() == ""; p.alone {

@@ -31,6 +31,7 @@ type figures struct {
 	hosts  []HostReport // the head comes first
 	serial bool         // one thread must decode all of INPUT
 	whole  bool         // one thread must encode all of OUTPUT
+	code   bool         // the job has python or exec, whose time depends on the content of a block
 }
 
 const (
@@ -61,7 +62,7 @@ func (f figures) verdict() Verdict {
 	}
 	head, waited := f.hosts[0], waitedPart(workers)
 	is := func(limit, host string) Verdict { return Verdict{limit, host, waited} }
-	slow, loss := slowest(workers)
+	slow, loss := slowest(workers, f.code)
 	disk := slices.MaxFunc(f.hosts, func(a, b HostReport) int { return cmp.Compare(a.DiskSeconds, b.DiskSeconds) })
 	blocked := head.steps.Write - head.threadSeconds() // at pipes, which the kernel does not count as disks
 	coding := head.part(head.threadSeconds()-head.steps.Compute) > muchTime && head.part(head.threadSeconds()) > mostTime
@@ -90,6 +91,8 @@ func (f figures) verdict() Verdict {
 		return is(LimitSlowHost, slow)
 	case head.seconds() < leastSeconds:
 		return is(LimitStart, "")
+	case f.code && head.part(head.steps.Compute)/float64(max(1, head.Threads)) > mostTime:
+		return is(LimitComputing, "")
 	case starved && head.part(float64(head.BytesSent+head.BytesReceived)) > leastTraffic:
 		return is(LimitNetwork, head.Host)
 	}
@@ -120,7 +123,7 @@ func waitedPart(hosts []HostReport) float64 {
 
 // slowest returns the slowest of the busy hosts that are much slower than usual, or "", and the part of
 // all hosts' speed that they cost.
-func slowest(hosts []HostReport) (name string, loss float64) {
+func slowest(hosts []HostReport, code bool) (name string, loss float64) {
 	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h HostReport) bool { return h.Share == 0 || h.BusySeconds == 0 })
 	relative := func(of func(HostReport) float64) func(HostReport) float64 {
 		var all []float64
@@ -136,7 +139,7 @@ func slowest(hosts []HostReport) (name string, loss float64) {
 	least := slowSpeed
 	for _, h := range hosts {
 		// Fewer rows a second are no proof: some rows are harder to decode, and the head serves files.
-		proven := granted(h) < slowSpeed || !h.Local && operations(h) < slowSpeed
+		proven := granted(h) < slowSpeed || !h.Local && !code && operations(h) < slowSpeed
 		if s := speed(h); s < slowSpeed && proven && h.BusySeconds >= leastSeconds && h.part(h.BusySeconds) > mostTime {
 			if loss += (1 - s) / float64(len(hosts)); s < least {
 				name, least = h.Host, s
@@ -158,6 +161,9 @@ func (r *Report) Advice() string {
 		return ""
 	}
 	head, why := r.Hosts[0], "the work has too few parts for them; use fewer hosts"
+	if r.figures.code && r.Pictures == nil {
+		why += ", or a smaller block"
+	}
 	switch r.Limit {
 	case LimitDecoding:
 		why = "only " + r.LimitHost + " can decode INPUT; convert it to TIFF once, which all hosts can decode"

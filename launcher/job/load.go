@@ -106,6 +106,9 @@ func (r *Report) addLoads(own ranks.Usage) {
 			if r.Epochs == 1 {
 				p.AgeSeconds = longest // a rank that ends early waits for the others
 			}
+			if r.figures.code && r.Pictures == nil { // one thread waits while the code has the cores of all
+				p.Seconds.Compute = min(p.Seconds.Compute, p.AgeSeconds) * float64(max(1, p.threads))
+			}
 			sum.Add(&p.Report)
 			h.CPUSeconds += p.CPUSeconds
 			h.DiskSeconds = max(h.DiskSeconds, p.DiskSeconds)

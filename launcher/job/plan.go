@@ -63,6 +63,11 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	p.job.Output, p.job.Ranks = ranks.File{Name: o.Output, Path: o.Output}, size
 	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		p.job.Output.FD = firstFD // a stream
+		if r.code != nil {        // its results then need one more stage
+			if p.Picture, err = p.job.DescribeAgain(p.Picture, p.Ops); err != nil {
+				return nil, &OptionError{Err: err}
+			}
+		}
 	}
 	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.Outline(p.job, len(r.Launch.Hosts)), Alone: p.alone}, nil
 }

@@ -83,6 +83,8 @@ type RankReport struct {
 	Restarts     int     `json:"restarts"`
 	LostSeconds  float64 `json:"lost_seconds"` // from each loss until all ranks reconnected
 	MaxRSSBytes  int64   `json:"max_rss_bytes"`
+	// CodeMaxRSSBytes is the same for the processes of python and exec.
+	CodeMaxRSSBytes int64 `json:"code_max_rss_bytes,omitempty"`
 }
 
 // HostReport describes a host with an agent.
@@ -172,7 +174,7 @@ func newRankReport(rank *roster.RankResult, known *savedTiles) RankReport {
 	_ = json.Unmarshal(rank.Result, &one.Report)
 	var many folder.Result
 	_ = json.Unmarshal(rank.Result, &many)
-	one.Pictures, one.CPUSeconds = many.Pictures, many.CPUSeconds
+	one.Pictures, one.CPUSeconds, one.CodeMaxRSSBytes = many.Pictures, many.CPUSeconds, many.CodeMaxRSSBytes
 	for _, lost := range rank.Lost {
 		var before ranks.Report
 		_ = json.Unmarshal(lost.Result, &before)

@@ -22,6 +22,7 @@ func (r *run) loadCode(ops []string) error {
 	}
 	files, err := chain.CodeFiles()
 	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files}, Calls: chain.UserCode()}
+	r.report.figures.code = true
 	if r.OwnThreads || r.Launch.Bind {
 		r.code.Threads = r.Threads
 	}

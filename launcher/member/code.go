@@ -2,7 +2,6 @@ package member
 
 import (
 	"cmp"
-	"syscall"
 	"time"
 
 	"halorun/internal/machine"
@@ -22,9 +21,6 @@ type Code struct {
 func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	if s.Code == nil {
 		return nil
-	}
-	for i := range self.Files {
-		syscall.CloseOnExec(client.FirstFile + i) // user code must not hold INPUT and OUTPUT open
 	}
 	place := worker.Place{Host: self.Host, Rank: self.Rank, LocalRank: self.Local}
 	for _, host := range self.Hosts[:self.Ranks] {

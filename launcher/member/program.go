@@ -14,10 +14,14 @@ type program struct {
 	spec Spec
 	one  *ranks.Rank
 	many *folder.Member
+	code *codeUsage // nil without python and exec
 }
 
 func newProgram(began time.Time, spec Spec, probe ranks.Probe) *program {
 	p := &program{spec: spec}
+	if spec.Code != nil {
+		p.code = new(codeUsage)
+	}
 	if spec.Folder == nil {
 		limitMemory(spec.Job.Memory)
 		if spec.Job.InBlocks() && os.Getenv("GOGC") == "" {
@@ -41,10 +45,12 @@ func newProgram(began time.Time, spec Spec, probe ranks.Probe) *program {
 func (p *program) result() any {
 	if p.many != nil {
 		r := p.many.Result()
+		p.code.addTo(&r.Usage)
 		r.Stores = p.spec.Folder.Store.Remote.Counts()
 		return r
 	}
 	r := p.one.Result()
+	p.code.addTo(&r.Usage)
 	r.Stores = p.spec.Job.Checkpoint.Store.Remote.Counts()
 	return r
 }

@@ -130,6 +130,8 @@ func status(err error) int {
 		return control.StatusStart
 	case errors.As(err, new(*raster.InputError)):
 		return control.StatusInput
+	case errors.As(err, new(*ranks.UsageError)):
+		return control.StatusUsage
 	}
 	return control.StatusFailed
 }
@@ -140,16 +142,19 @@ func isConsequence(err error) bool {
 	return errors.As(err, &rankError) || errors.Is(err, context.Canceled)
 }
 
-// Cause returns the error of INPUT or OUTPUT in err, without what the rank was doing; otherwise it
-// returns err.
+// Cause returns the error of INPUT, OUTPUT or the options in err, without what the rank was doing;
+// otherwise it returns err.
 func Cause(err error) error {
 	var input *raster.InputError
 	var output *ranks.OutputError
+	var usage *ranks.UsageError
 	switch {
 	case errors.As(err, &input):
 		return input
 	case errors.As(err, &output):
 		return output
+	case errors.As(err, &usage):
+		return usage
 	}
 	return err
 }

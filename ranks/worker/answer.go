@@ -30,7 +30,7 @@ type refusal struct {
 	rest int64
 }
 
-func (r *refusal) Error() string { return r.text }
+func (r *refusal) Error() string { return cmp.Or(r.text, "returned an empty string") }
 
 // readHeader reads the header of an answer. If the answer is a string, it returns that as a *refusal.
 // Other errors than a *refusal are those of the stream.

@@ -178,8 +178,6 @@ def explain(error: BaseException) -> str:
     report = traceback.TracebackException.from_exception(error)
     report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>"]
     reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]
-    if isinstance(error, SyntaxError) and error.lineno and "line" not in reason:
-        reason += f" (line {error.lineno})"
     if isinstance(error, ModuleNotFoundError):
         reason += f"; install it for {sys.executable} on this host, or name another interpreter with --python"
     if not report.stack and not isinstance(error, SyntaxError):
@@ -193,7 +191,7 @@ def explain(error: BaseException) -> str:
 def serve(streams: Streams) -> None:
     modules: dict[tuple[str, str], ModuleType] = {}
     functions: dict[tuple[str, str, str], Callable[[Any, Info], Any]] = {}
-    line = streams.line
+    line, pid = streams.line, os.getpid()
     while line.endswith(b"\n"):
         streams.sent = block = result = None
         request = json.loads(line)
@@ -204,16 +202,18 @@ def serve(streams: Streams) -> None:
         text = ""
         try:
             if info:
-                if isinstance(info["nodata"], str):
+                if info["nodata"] is not None:
                     info["nodata"] = float(info["nodata"])
                 result = as_array(functions[path, digest, name](block, Info(info)), request["fill"])
             else:
-                importlib.import_module("numpy")  # before the file's folder can hide it
+                __import__("numpy")  # before the file's folder can hide it
                 if (path, digest) not in modules:
                     modules[path, digest] = load_module(path, digest, base64.b64decode(request.get("source", "")))
                 functions[path, digest, name] = find_function(modules[path, digest], name)
         except BaseException as error:  # also sys.exit
             text = explain(error)
+        if os.getpid() != pid:  # a child of os.fork must not answer, too
+            os._exit(0)
         if result is None:
             streams.write_text(text)
         else:

@@ -16,7 +16,7 @@ type Completion struct {
 func Complete(typed string) (all []Completion) {
 	name, rest, named := strings.Cut(typed, ":")
 	if !named {
-		for _, d := range Definitions() {
+		for _, d := range AllDefinitions() {
 			if strings.HasPrefix(d.Name, strings.ToLower(typed)) {
 				all = append(all, Completion{d.Name, d.Doc})
 			}

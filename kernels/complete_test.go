@@ -32,7 +32,7 @@ func TestComplete(t *testing.T) {
 			}
 		}
 		if first, last, ok := strings.Cut(want, " … "); ok {
-			if len(got) != len(Definitions()) || got[0] != first || got[len(got)-1] != last {
+			if len(got) != len(AllDefinitions()) || got[0] != first || got[len(got)-1] != last {
 				t.Errorf("%q: %v", typed, got)
 			}
 			continue

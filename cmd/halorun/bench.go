@@ -137,13 +137,21 @@ func subjectsOf(ops []string) (subjects []measure.Subject, err error) {
 		return measure.Operations()
 	}
 	for _, op := range ops {
-		chain, err := kernels.Parse(kernels.SplitChain(op))
+		chain, err := benchChain(kernels.SplitChain(op))
 		if err != nil {
 			return nil, usage("--op: %v", err)
 		}
 		subjects = append(subjects, measure.Subject{Name: op, Chain: chain})
 	}
 	return subjects, nil
+}
+
+// benchChain parses the operations of a benchmark.
+func benchChain(ops []string) (kernels.Chain, error) {
+	if kernels.RunsCode(ops) {
+		return nil, errors.New("benchmarks run no user code; measure python and exec with 'halorun run --report FILE'")
+	}
+	return kernels.Parse(ops)
 }
 
 func savePicture(name string, picture [][]byte, t dtype.Type) error {

@@ -11,7 +11,6 @@ import (
 	measure "halorun/bench"
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/version"
-	"halorun/kernels"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/raster"
 )
@@ -47,7 +46,7 @@ func benchPeers(c *cli.Context) error {
 	}
 	p := measure.PeersConfig{Input: c.Args().First(), Ops: c.Args().Tail(), Ranks: c.Int("ranks"), Repeat: c.Int("repeat"), Timeout: c.Duration("timeout"),
 		Dir: c.String("dir"), Version: version.Build()}
-	if _, err := kernels.Parse(p.Ops); err != nil {
+	if _, err := benchChain(p.Ops); err != nil {
 		return usageError{err}
 	}
 	if _, _, err := measure.ParseSynthetic(p.Input); err != nil {

@@ -22,7 +22,6 @@ import (
 	"halorun/bench/scaling"
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/version"
-	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
@@ -132,7 +131,7 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 	case p.Out == "":
 		return nil, usage("--out must not be empty")
 	}
-	if _, err := kernels.Parse(ops); err != nil {
+	if _, err := benchChain(ops); err != nil {
 		return nil, usageError{err}
 	}
 	if c.IsSet("prices") {

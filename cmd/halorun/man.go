@@ -70,7 +70,7 @@ func manPage(app *cli.App) *cmdline.Page {
 }
 
 func operationRows() (rows []cmdline.Row) {
-	for _, d := range kernels.Definitions() {
+	for _, d := range kernels.AllDefinitions() {
 		meaning := d.Doc + "; border: " + d.Border.String()
 		if len(d.Aliases) > 0 {
 			meaning += "; also called " + strings.Join(d.Aliases, ", ")

@@ -22,7 +22,7 @@ func opsCommand() *cli.Command {
 		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
 		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
-			wanted := kernels.Definitions()
+			wanted := kernels.AllDefinitions()
 			if c.Args().Present() {
 				wanted = nil
 				for _, name := range c.Args().Slice() {
@@ -48,7 +48,7 @@ func opsCommand() *cli.Command {
 
 // operation returns the operation with the given name or alias.
 func operation(name string) (d kernels.Definition, err error) {
-	for _, d := range kernels.Definitions() {
+	for _, d := range kernels.AllDefinitions() {
 		if d.Name == name || slices.Contains(d.Aliases, name) {
 			return d, nil
 		}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/kernels"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
 	"halorun/ranks/raster"
@@ -62,6 +63,12 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		if _, kernel, ok := strings.Cut(op, "kernel=@"); ok {
 			kernel, _, _ = strings.Cut(kernel, ",")
 			taken = append(taken, file{"the kernel", locate(kernel, nil)})
+		}
+	}
+	if kernels.RunsCode(o.Ops) {
+		chain, _ := kernels.Parse(o.Ops) // checkOps reports the error
+		for _, code := range chain.UserCode() {
+			taken = append(taken, file{"the Python file", locate(code.Path, nil)})
 		}
 	}
 	for _, flag := range flags {

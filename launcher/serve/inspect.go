@@ -112,7 +112,8 @@ func (o *order) chain() (kernels.Chain, error) {
 	if len(o.Ops) == 0 {
 		return nil, nil
 	}
-	return kernels.ParseWithoutFiles(o.Ops)
+	chain, err := kernels.ParseWithoutFiles(o.Ops) // a stored order may have been edited
+	return chain, mistake(err)
 }
 
 // light returns the operations that can be inspected without decoding a picture. The others need

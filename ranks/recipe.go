@@ -178,7 +178,7 @@ func (r Recipe) Settings() map[string]string {
 // Defaults are left out, so a new setting changes no stored key.
 func (r Recipe) Key(facts map[string]string) [32]byte {
 	all := r.Settings()
-	all["ops"] = fmt.Sprintf("%q", r.Ops)
+	all["ops"] = fmt.Sprintf("%q", kernels.WithoutTimeouts(r.Ops))
 	maps.Copy(all, facts)
 	var list []byte
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/kernels"
 	"halorun/launcher/engine"
 	"halorun/launcher/jobs"
 	"halorun/ranks/storage"
@@ -41,14 +42,21 @@ func resumeCommand() *cli.Command {
 				return usage("job %s reads a URL whose query was not recorded; repeat its 'halorun run' command with --resume and the whole URL", j.ID)
 			}
 			given := flagsOf(c)
-			if place.InStore() {
+			private, _ := jobs.Root()
+			shared, python := place.Root != private, j.Flags["python"]
+			if place.InStore() || shared && j.Foreign {
 				var omitted string
 				j.Hosts = nil
 				if j.Flags, omitted = flagsFromStore(j.Flags, given, flagNames(c)); omitted != "" && !c.Bool("quiet") {
-					fmt.Fprintf(os.Stderr, "halorun: job %s continues without %s: such flags are not taken from a store; give them again to use them\n", j.ID, omitted)
+					fmt.Fprintf(os.Stderr, "halorun: job %s continues without %s: such flags are not taken from a store, or from a record that other users can write; give them again to use them\n", j.ID, omitted)
 				}
 			}
 			args := resumed(j, given, clusterOf(c) != nil)
+			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 {
+				if err := prepareStoredCode(j, shared || j.Foreign, args); err != nil {
+					return err
+				}
+			}
 			for _, asked := range []string{"dry-run", "json"} { // these apply only to this command, not to the job
 				if c.Bool(asked) {
 					args = slices.Insert(args, 2, "--"+asked)

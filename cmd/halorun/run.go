@@ -24,6 +24,7 @@ import (
 	"halorun/internal/readable"
 	"halorun/kernels"
 	"halorun/launcher/job"
+	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
 	"halorun/ranks"
@@ -331,6 +332,9 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if !o.Stats {
 		o.Checkpoint, err = parseCheckpoint(c, o.hosts)
 	}
+	if !kernels.RunsCode(o.Ops) {
+		delete(o.Checkpoint.Flags, "python") // it has no effect, but would keep 'halorun resume' from a shared record
+	}
 	if err == nil && o.cluster != nil {
 		o.applyGrant(c)
 	}
@@ -508,8 +512,9 @@ func doneText(p *job.PicturesReport, took time.Duration, output string) string {
 
 // resumption returns the command that continues the job.
 func (o *runOptions) resumption(r *job.Report) string {
-	if o.InputQuery {
-		return "halorun run --resume …" // the query is not recorded
+	private, _ := jobs.Root()
+	if o.InputQuery || o.Checkpoint.Root != private && kernels.RunsCode(o.Ops) {
+		return "halorun run --resume …" // the query is not recorded, and a shared record runs no code
 	}
 	where := ""
 	if o.Checkpoint.Shared && os.Getenv(cmdline.Variable("checkpoint-dir")) == "" {

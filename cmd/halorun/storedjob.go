@@ -2,9 +2,13 @@ package main
 
 import (
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
+	"halorun/internal/readable"
+	"halorun/kernels"
+	"halorun/launcher/jobs"
 	"halorun/ranks"
 )
 
@@ -45,4 +49,31 @@ func flagsFromStore(stored, given map[string][]string, known []string) (flags ma
 		}
 	}
 	return flags, strings.Join(names, ", ")
+}
+
+// prepareStoredCode enters the working directory of a job with user code. It fails if the record is shared, or if the
+// code has changed; the error then has the command to type instead of args, which come from resumed.
+func prepareStoredCode(j *jobs.Job, shared bool, args []string) error {
+	first := len(args) - len(j.Ops)
+	command := readable.Shell(slices.Concat(args[:3], args[4:first], kernels.WithoutHashes(args[first:]))...) // without --resume-job
+	here, _ := os.Getwd()
+	if _, err := os.Stat(j.Dir); err == nil && j.Dir != here {
+		command = readable.Shell("cd", "--", j.Dir) + " && " + command
+	}
+	if shared {
+		return usage("job %s runs code, which 'halorun resume' does not take from a shared checkpoint; check this command, then run it: %s", j.ID, command)
+	}
+	chain, err := kernels.Parse(j.OpenOps())
+	if err == nil {
+		_, err = chain.CodeFiles()
+	}
+	if err != nil {
+		return usage("job %s: %v; restore the file, or start again: %s", j.ID, err, command)
+	}
+	if j.Dir != "" {
+		if err := os.Chdir(j.Dir); err != nil {
+			return usage("job %s: its code ran in a directory that is unavailable: %v; repeat its 'halorun run' command with --resume", j.ID, err)
+		}
+	}
+	return nil
 }

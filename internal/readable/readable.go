@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -49,15 +50,32 @@ func Count(n int, one string, many ...string) string {
 // Quote quotes any text as a single word for a shell.
 func Quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
-// Shell returns a command in the form in which it can be typed.
+// Shell returns a command in the form in which it can be typed. It has only printable characters.
 func Shell(args ...string) string {
 	all := make([]string, len(args))
 	for i, a := range args {
-		if all[i] = a; a == "" || strings.Trim(a, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=,@%+") != "" {
+		if all[i] = a; strings.ContainsFunc(a, unprintable) {
+			all[i] = escaped(a)
+		} else if a == "" || strings.Trim(a, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=,@%+") != "" {
 			all[i] = Quote(a)
 		}
 	}
 	return strings.Join(all, " ")
+}
+
+func unprintable(r rune) bool { return r == utf8.RuneError || !unicode.IsGraphic(r) }
+
+// escaped returns a word in the quotes $'…' of POSIX shells.
+func escaped(word string) string {
+	b := []byte("$'")
+	for _, c := range []byte(word) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+			b = fmt.Appendf(b, `\%03o`, c)
+		} else {
+			b = append(b, c)
+		}
+	}
+	return string(b) + "'"
 }
 
 // Columns is how wide tables and help texts are.

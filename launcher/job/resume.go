@@ -78,6 +78,9 @@ func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 	}
 	k.job.Flags, k.job.Hosts, k.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
 	k.job.Query = r.InputQuery
+	if kernels.RunsCode(k.job.Ops) {
+		k.job.Dir, _ = os.Getwd() // without one, the job resumes in any directory
+	}
 	go k.prune(ctx, k.job.ID)
 	return nil
 }
@@ -179,6 +182,9 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 	if k.Checkpoint.Full && old.Full == "" && !storage.IsAddress(old.Input) {
 		k.warnf("job %s has no checksum of all of INPUT: only rows that are read again are checked", old.ID)
 	}
+	if kernels.RunsCode(old.Ops) {
+		old.Ops = k.job.Ops // with the new timeouts
+	}
 	k.job, k.found = old, true
 	k.phase.Store(upToDate)
 	return nil
@@ -212,9 +218,11 @@ func (k *jobRecord) warnf(format string, args ...any) {
 
 // earlierJob returns the job to continue, or nil if there is none.
 func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
-	same := func(j *jobs.Job) bool {
-		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index && slices.Equal(normalised(j.Ops), normalised(k.job.Ops))
+	sameFiles := func(j *jobs.Job) bool {
+		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index
 	}
+	ops := normalised(k.job.Ops)
+	same := func(j *jobs.Job) bool { return sameFiles(j) && slices.Equal(normalised(j.Ops), ops) }
 	root := k.Checkpoint.Root
 	if id := k.Checkpoint.ID; id != "" {
 		old, err := k.place().Load(ctx, id)
@@ -239,23 +247,40 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 	if i < 0 {
 		i = slices.IndexFunc(all, same)
 	}
-	if i < 0 {
-		if k.Many == nil || !k.Many.Update { // an update continues in any case
-			k.warnf("no checkpoint found for this job; starting from the beginning")
-		}
-		return nil, nil
+	if i >= 0 {
+		return all[i], nil
 	}
-	return all[i], nil
+	i = slices.IndexFunc(all, func(j *jobs.Job) bool {
+		return sameFiles(j) && slices.Equal(kernels.WithoutHashes(normalised(j.Ops)), kernels.WithoutHashes(ops))
+	})
+	if i >= 0 {
+		k.warnf("%s has changed since job %s was started; starting from the beginning", changedCode(all[i].Ops, ops), all[i].ID)
+	} else if k.Many == nil || !k.Many.Update { // an update continues in any case
+		k.warnf("no checkpoint found for this job; starting from the beginning")
+	}
+	return nil, nil
+}
+
+// changedCode returns the first Python file whose hash differs between two chains.
+func changedCode(was, is []string) string {
+	old, _ := kernels.Parse(was)
+	now, _ := kernels.Parse(is)
+	for _, code := range now.UserCode() {
+		if slices.ContainsFunc(old.UserCode(), func(u kernels.UserCode) bool { return u.Path == code.Path && u.Sum != code.Sum }) {
+			return code.Path
+		}
+	}
+	return "the Python file"
 }
 
 // normalised returns operations as this version writes them, including parameters that an earlier
-// version did not have. Omitted levels stay omitted.
+// version did not have. Omitted levels stay omitted. Timeouts are left out, since they change no result.
 func normalised(ops []string) []string {
 	chain, err := kernels.Parse(ops)
 	if err != nil {
 		return ops
 	}
-	return chain.Open()
+	return kernels.WithoutTimeouts(chain.Open())
 }
 
 // restart removes a job's stored results, so that it starts from the beginning. It keeps its ID, except in a store,

@@ -23,6 +23,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -72,6 +73,10 @@ type Job struct {
 	Query bool `json:"query,omitempty"`
 	// Takeovers counts the heads that were replaced while they were only silent.
 	Takeovers int `json:"takeovers,omitempty"`
+	// Dir is the working directory of a job with python or exec, whose code may name files in it.
+	Dir string `json:"dir,omitempty"`
+	// Foreign says that another user may have written this description.
+	Foreign bool `json:"-"`
 	// Over says that a job in a store cannot be resumed any more, and only waits for its removal.
 	Over bool `json:"-"`
 }
@@ -170,28 +175,27 @@ func Load(root, id string) (*Job, error) {
 	if id == "" || id != filepath.Base(id) || strings.HasPrefix(id, ".") {
 		return nil, fmt.Errorf("%q is %w", id, errNoID)
 	}
-	b, err := read(File(root, id))
-	if err != nil {
-		return nil, err
-	}
-	return Parse(b, File(root, id), id)
-}
-
-// maxFile limits the size of a description, in bytes.
-const maxFile = 4 << 20
-
-// read reads the description of a job.
-func read(name string) ([]byte, error) {
-	f, st, err := files.OpenRegular(name, os.O_RDONLY)
+	f, st, err := files.OpenRegular(File(root, id), os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	if st.Size() > maxFile {
-		return nil, fmt.Errorf("%s is not the description of a job", name)
+		return nil, fmt.Errorf("%s is not the description of a job", File(root, id))
 	}
-	return io.ReadAll(io.LimitReader(f, maxFile))
+	b, err := io.ReadAll(io.LimitReader(f, maxFile))
+	if err != nil {
+		return nil, err
+	}
+	j, err := Parse(b, File(root, id), id)
+	if err == nil {
+		j.Foreign = int(st.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() || st.Mode()&0o022 != 0
+	}
+	return j, err
 }
+
+// maxFile limits the size of a description, in bytes.
+const maxFile = 4 << 20
 
 // ErrRuns says that a job is running.
 var ErrRuns = mirror.ErrHeld

@@ -259,7 +259,7 @@ type Record struct {
 
 // ChainSum returns a checksum of operations.
 func ChainSum(ops []string) string {
-	return strconv.FormatUint(xxh3.HashString(strings.Join(ops, "\x00")), 16)
+	return strconv.FormatUint(xxh3.HashString(strings.Join(kernels.WithoutTimeouts(ops), "\x00")), 16)
 }
 
 // ends reports whether the record is of a picture that is done or has failed.

@@ -15,13 +15,23 @@ import (
 // must not keep them. progress often gets the part that is done, from 0 to 1; it may be nil. Several
 // goroutines may use a Picture at the same time.
 func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64)) error {
-	read := func(y int, dst [][]byte) error { return in.ReadPart(p.columns.Lo, y, dst) }
-	if first := p.stages[0]; p.Blocks.Any() {
-		wanted := []bands.Span{first.InRows(kernels.Rows{Hi: first.Out.Height})}
-		cache := in.Cache(wanted, p.columns, 0)
-		defer cache.Close(fs.ErrClosed)
-		read = cache.Reader(wanted)
+	return p.alone(ctx, in, put, progress, nil)
+}
+
+// reader returns a reader for some rows of the input, from top to bottom.
+func (p *Picture) reader(in *raster.Reader, rows kernels.Rows) (read kernels.Reader, done func()) {
+	if !p.Blocks.Any() {
+		return func(y int, dst [][]byte) error { return in.ReadPart(p.columns.Lo, y, dst) }, func() {}
 	}
+	wanted := []bands.Span{rows}
+	cache := in.Cache(wanted, p.columns, 0)
+	return cache.Reader(wanted), func() { cache.Close(fs.ErrClosed) }
+}
+
+// alone is Alone. It passes the last labels to measure, unless that is nil.
+func (p *Picture) alone(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64), measure func(kernels.Labelled) error) error {
+	read, release := p.reader(in, p.stages[0].InRows(kernels.Rows{Hi: p.stages[0].Out.Height}))
+	defer release()
 	var area kernels.AreaReader
 	done, all := 0, rowsOf(p.stages)
 	for i, stage := range p.stages {
@@ -76,6 +86,11 @@ func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, 
 		if err := decision.Resolve(kernels.Alone{}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
+		if measure != nil && i == p.labelStages()-1 {
+			if err := measure(decision.(kernels.Labelled)); err != nil {
+				return err
+			}
+		}
 		area = areaOf(decision)
 		read = func(y int, dst [][]byte) error {
 			for i, row := range dst {
@@ -122,6 +137,9 @@ func (p *Picture) AloneMemory() int64 {
 	if p.Output.InBlocks() {
 		b := p.Output.Blocks()
 		most += b.BandBytes() + b.LaneBytes() + min(raster.BlocksRoom, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
+	}
+	if p.labels != nil {
+		most += p.tableBytes(1) + aloneRoom
 	}
 	return most + kept + p.Output.Beside()
 }

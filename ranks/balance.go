@@ -120,7 +120,7 @@ func (c *round) advance(rows int, starved time.Duration) pace {
 // balanced computes a stage. work does this rank's part of the present plan.
 func (r *Rank) balanced(ctx context.Context, key []byte, stage int, work func(context.Context) error) error {
 	began := time.Now()
-	for r.round = new(round); !r.plan.Complete; {
+	for r.round = new(round); r.plan.needs(stage); {
 		plan, mine := r.plan.Stages[stage], r.round.pace
 		mine.Left = int64(plan.rowsToCount(r.world.Rank(), r.plan.Lanes))
 		r.round = &round{pace: mine, stage: stage, since: time.Now(), idle: make(chan struct{})}

@@ -15,7 +15,7 @@ type consumer func(lane int, tile kernels.Rows, rows [][]byte) (next [][]byte, e
 
 // compute starts this rank's lanes.
 func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from supply, take consumer) {
-	readers := r.openReaders(ctx, g, stage, from)
+	readers := r.openReaders(ctx, g, r.picture.stages[stage], r.plan.Stages[stage], from)
 	for lane, runs := range r.plan.Stages[stage].lanesOf(r.world.Rank(), r.plan.Lanes) {
 		if len(runs) > 0 {
 			g.Go(func() error { return r.runLane(ctx, stage, lane, &readers[lane], take) })

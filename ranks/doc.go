@@ -42,6 +42,8 @@
 //
 // The operations python and exec give ranks whole rows of blocks (usercode.go).
 //
+// Ranks measure labelled objects, and the head writes their table (table.go).
+//
 // When a member is lost, the others keep their results (progress.go). A new member reads from the
 // ledger what the lost one has stored (restore.go). All members report their results to the head,
 // and its plan for the next epoch covers the missing rows.

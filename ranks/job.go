@@ -81,7 +81,9 @@ func (j Job) ranks(size int) int {
 func (j Job) lanes() int { return max(1, j.Threads) }
 
 // Use makes this process reach all files of the job through s.
-func (j *Job) Use(s anywhere.Store) { j.Input.Store, j.Output.Store, j.Checkpoint.Store = s, s, s }
+func (j *Job) Use(s anywhere.Store) {
+	j.Input.Store, j.Output.Store, j.Table.Store, j.Checkpoint.Store = s, s, s, s
+}
 
 // Elsewhere returns the job for a member that inherits no files, such as a member on another host
 // than the head. The paths stay: the member checks whether they lead to the head's files.
@@ -187,6 +189,7 @@ type Picture struct {
 	moves    bool               // all samples of the result are samples of the input
 	picks    bool               // see kernels.Chain.Picks
 	effect   metadata.Effect
+	labels   *labelled // nil unless the job has a table
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -201,8 +204,8 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 }
 
 // placement says how the result of the stages lies on the input.
-func (p *Picture) placement() metadata.Placement {
-	place := metadata.Placement(kernels.PlacementOf(p.stages))
+func (p *Picture) placement(stages []kernels.Stage) metadata.Placement {
+	place := metadata.Placement(kernels.PlacementOf(stages))
 	read := p.stages[0].In // smaller than the input if the decoder has shrunk it
 	for i := range 3 {
 		place[i] *= float64(p.Input.Width) / float64(read.Width)
@@ -325,8 +328,13 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if reading.Areas && j.Memory == 0 && stages[0].OnlyKeeps() {
 		p.first = 1
 	}
-	p.moves, p.place, p.columns = chain.Moves(), p.placement(), kernels.Rows{Hi: in.Width}
+	p.moves, p.place, p.columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
 	p.picks = chain.Picks()
+	if j.Table.Name != "" {
+		if p.labels, err = p.placeLabels(); err != nil {
+			return nil, err
+		}
+	}
 	p.effect = effectOf(chain, info.Channels < 3)
 	if reading.Parts {
 		stages[0], p.columns = stages[0].Narrowed()

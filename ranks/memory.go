@@ -51,8 +51,10 @@ func (j Job) decoding() (decoder, ahead int64) {
 // UnsentBytes returns the part of a limit such as Job.Memory that is for bytes on their way to a store.
 func UnsentBytes(memory int64) int64 { return min(memory/8, storage.UnsentBytes) }
 
-// writesToStore reports whether OUTPUT is in a store. It has no Path before its draft is made.
-func (j Job) writesToStore() bool { return j.Output.inStore() || storage.IsAddress(j.Output.Name) }
+// writesToStore reports whether OUTPUT or the table is in a store. They have no Path before their drafts are made.
+func (j Job) writesToStore() bool {
+	return j.Output.inStore() || storage.IsAddress(j.Output.Name) || storage.IsAddress(j.Table.Name)
+}
 
 // working returns the memory needed to compute a stage with tiles of the given height, in a world
 // of the given size.
@@ -79,12 +81,12 @@ func (j Job) tileRowBytes(s kernels.Stage, encodes bool, size int) int64 {
 	return (tiles + int64(size)) * int64(s.Out.RowBytes())
 }
 
-// writing returns the least memory for encoding blocks, or for another program that encodes.
+// writing returns the least memory for the table, and for encoding blocks or for another program that encodes.
 func (j Job) writing(p *Picture) int64 {
 	if p.Output.InBlocks() {
-		return int64(j.lanes()+1) * p.Output.Blocks().LaneBytes()
+		return p.tableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Blocks().LaneBytes()
 	}
-	return p.Output.Beside()
+	return p.tableBytes(j.lanes()) + p.Output.Beside()
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
@@ -209,7 +211,7 @@ func (r *Rank) room(stage int, before int64) kernels.Room {
 }
 
 // cacheBytes returns the memory for decoded rows of INPUT.
-func (r *Rank) cacheBytes() int64 {
+func (r *Rank) cacheBytes(st kernels.Stage, plan StagePlan) int64 {
 	decoder, ahead := r.job.decoding()
 	switch {
 	case r.picture.Direct && r.job.Memory == 0:
@@ -219,7 +221,6 @@ func (r *Rank) cacheBytes() int64 {
 	}
 	// Twice the rows that the lanes use at a time keeps all lanes busy. More would cost time for
 	// new memory.
-	st, plan := r.picture.stages[0], r.plan.Stages[0]
 	var wanted int64
 	for _, runs := range plan.Runs {
 		if len(runs) > 0 {

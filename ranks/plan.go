@@ -31,7 +31,12 @@ type Plan struct {
 	// Todo is what is left of an OUTPUT in blocks; nil once it is written. Done and Complete then only tell of the
 	// rows of level 0 that have been encoded.
 	Todo cascade.Todo `json:"todo"`
+	// ForTable is the number of stages that the table of objects needs, or 0 if none is left to write.
+	ForTable int `json:"for_table,omitempty"`
 }
+
+// needs reports whether ranks must have the result of a stage.
+func (p Plan) needs(stage int) bool { return !p.Complete || stage < p.ForTable }
 
 // StagePlan defines which lane computes which rows of a stage's result.
 type StagePlan struct {
@@ -68,6 +73,7 @@ type division struct {
 	tileRows         int                 // 0: automatic
 	shrink           int                 // number of times to halve the tile height
 	first            int                 // first stage to compute
+	forTable         int                 // as in Plan
 	segment          int                 // rows per segment of OUTPUT, or 0
 	band             int                 // rows of a block if OUTPUT is in blocks, or 0
 	limit            func(stage int) int // largest tile height that fits into memory
@@ -117,7 +123,7 @@ func (d division) rows(stage, auto int) int {
 // Otherwise some lanes would wait until half of the picture is decoded or written. In both cases
 // runs begin where rows of INPUT's blocks do.
 func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d division) Plan {
-	p := Plan{Readers: readers, Writers: writers, Lanes: d.lanes, Done: prior.done, InParts: d.inParts}
+	p := Plan{Readers: readers, Writers: writers, Lanes: d.lanes, Done: prior.done, InParts: d.inParts, ForTable: d.forTable}
 	last := len(stages) - 1
 	inTurn := func(i int) bool {
 		switch {
@@ -139,7 +145,7 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 		if i == last {
 			need = need.without(prior.done)
 		}
-		if p.Complete || i < d.first {
+		if !p.needs(i) || i < d.first {
 			need = nil
 		}
 		var held, former [][]kernels.Rows
@@ -148,7 +154,7 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 			held, need = assign(prior.held[i], need)
 		}
 		g := s.Grid()
-		balanced := (d.spread || g != nil) && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && !p.Complete && !stages[0].Forgets()
+		balanced := (d.spread || g != nil) && d.ranks > 1 && d.leaving == 0 && !inTurn(i) && p.needs(i) && !stages[0].Forgets()
 		if i > d.first && g == nil && !inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
 			former = p.Stages[i-1].byLane(d.lanes, former)
 		}

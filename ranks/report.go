@@ -102,7 +102,7 @@ func (r *Rank) Result() *Result {
 			res.Checkpoint = *why
 		}
 	}
-	res.Rows = r.meter.rows.Load()
+	res.Rows, res.Objects = r.meter.rows.Load(), r.meter.objects.Load()
 	ahead := r.rowsAhead()
 	r.meter.mu.Lock()
 	defer r.meter.mu.Unlock()
@@ -137,6 +137,7 @@ type meter struct {
 	spent                   [activities]atomic.Int64
 	tiles, restored, redone atomic.Int64
 	rows                    atomic.Int64 // of OUTPUT
+	objects                 atomic.Int64 // in the table
 	computed                atomic.Int64 // rows of all stages
 	passed                  atomic.Int64 // rows of all stages, including those that only copy
 
@@ -165,7 +166,7 @@ func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.epoch, m.left, m.before = epoch, 0, m.computed.Load()
-	if p.Complete && m.tileRows > 0 {
+	if !p.needs(0) && m.tileRows > 0 {
 		return // a plan without work does not show which stages were computed
 	}
 	m.all, m.whole = 0, rowsOf(picture.stages[first:])

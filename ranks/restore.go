@@ -342,6 +342,9 @@ func (r *Rank) checkInput(y int, dst [][]byte) error {
 	if r.picture.narrowed {
 		base = narrowedGroups
 	}
+	if r.job.Table.Name != "" { // an attempt without a table may have read fewer bands
+		base += 2 * narrowedGroups
+	}
 	for g := first; g*group < y+len(dst); g++ {
 		end := min((g+1)*group, height)
 		if end > y+len(dst) {

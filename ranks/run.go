@@ -31,6 +31,7 @@ type Rank struct {
 	inputSums   map[int64]uint64         // checksums of INPUT by row group
 	grids       []*grid.Grid             // by stage; nil where it runs no code
 	tried       []string                 // as in Result
+	measured    bool                     // on the head: it has written the table
 	results
 
 	// For the present epoch:
@@ -89,7 +90,7 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 	}
 	first, last := r.firstStage(), len(r.picture.stages)-1
 	var rows supply
-	for i := first; i <= last && err == nil && !r.plan.Complete; i++ {
+	for i := first; i <= last && err == nil && r.plan.needs(i); i++ {
 		compute := r.collect
 		if i == last {
 			compute = r.deliver
@@ -104,6 +105,9 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 			r.closeGrid(i)
 			err = r.resolve(ctx, i)
 			rows = r.halo(i, r.decisions[i])
+		}
+		if err == nil && i == r.plan.ForTable-1 {
+			err = r.measure(ctx, i)
 		}
 	}
 	if err == nil && r.plan.Todo != nil {

@@ -18,12 +18,16 @@ func (r *Rank) scatter() supply {
 	if r.readsColumns() {
 		return supply{turned: r.columnReader, kind: read, step: "read"}
 	}
-	p := r.picture
-	in := p.stages[0].In
+	return r.scatterFor(r.picture.stages[0], r.plan.Stages[0])
+}
+
+// scatterFor is scatter for any stage that reads rows of INPUT.
+func (r *Rank) scatterFor(st kernels.Stage, plan StagePlan) supply {
+	p, in := r.picture, st.In
 	all := kernels.Rows{Hi: in.Height}
 	s := supply{owned: make([]rowSet, r.world.Size()), kind: scatter, step: "scatter"}
 	if p.Blocks.Any() {
-		s.owned, s.asks = r.plan.decoders(p, r.job.Head), r.plan.Readers
+		s.owned, s.asks = r.plan.decoders(st, plan, p.Blocks, r.job.Head), r.plan.Readers
 		for m, runs := range s.owned {
 			for _, rows := range runs {
 				s.have = append(s.have, comm.Placed{Rank: m, Rect: rect(rows, in.RowBytes())})
@@ -44,7 +48,7 @@ func (r *Rank) scatter() supply {
 	take := func(y int, dst [][]byte) error { return r.source.ReadPart(p.columns.Lo, y, dst) }
 	s.read = func(int) kernels.Reader { return r.checked(take) }
 	if p.Blocks.Any() || !p.Direct {
-		take = r.cache(&s).Take
+		take = r.cache(st, plan, &s).Take
 	}
 	if p.Areas {
 		s.area = r.readArea
@@ -60,12 +64,11 @@ func (r *Rank) scatter() supply {
 // decoders returns by member the rows of INPUT that it decodes: whole rows of blocks. If several runs need
 // a row of blocks, the lowest one gets it, because that run begins with it while the others end with it.
 // The head decodes what no reader needs.
-func (p Plan) decoders(picture *Picture, head int) []rowSet {
-	st, of := picture.stages[0], make([]rowSet, len(p.Readers))
-	end := st.In.Height
-	for _, run := range slices.Backward(p.Stages[0].sortedRuns(p.Lanes)) {
+func (p Plan) decoders(st kernels.Stage, plan StagePlan, blocks bands.Grid, head int) []rowSet {
+	of, end := make([]rowSet, len(p.Readers)), st.In.Height
+	for _, run := range slices.Backward(plan.sortedRuns(p.Lanes)) {
 		need := st.InRows(run.tile)
-		rows := kernels.Rows(picture.Blocks.Around(need)).Clamp(end)
+		rows := kernels.Rows(blocks.Around(need)).Clamp(end)
 		if !run.held && p.Readers[run.rank] && need.Len() > 0 && rows.Len() > 0 {
 			of[run.rank] = append(of[run.rank], rows)
 			of[head] = append(of[head], kernels.Rows{Lo: rows.Hi, Hi: end})
@@ -86,15 +89,15 @@ func (r *Rank) readArea(a kernels.Area, dst [][]byte) error {
 
 // cache makes the lanes read through a cache, which keeps each row that this member decodes until all lanes
 // of all ranks have taken it.
-func (r *Rank) cache(s *supply) *bands.Cache {
-	st, plan, self := r.picture.stages[0], r.plan.Stages[0], r.world.Rank()
+func (r *Rank) cache(st kernels.Stage, plan StagePlan, s *supply) *bands.Cache {
+	self := r.world.Rank()
 	wanted := make([][]bands.Span, len(plan.Runs))
 	for l, runs := range plan.Runs {
 		for _, rows := range rowSet(chunks(st, runs, nil, st.In.Height)).and(s.owned[self]) {
 			wanted[l] = append(wanted[l], rows)
 		}
 	}
-	c := r.source.Cache(slices.Concat(wanted...), r.picture.columns, r.cacheBytes())
+	c := r.source.Cache(slices.Concat(wanted...), r.picture.columns, r.cacheBytes(st, plan))
 	s.begin = func(ctx context.Context, g *errgroup.Group) {
 		context.AfterFunc(ctx, func() { c.Close(context.Cause(ctx)) })
 		if !r.picture.Direct {

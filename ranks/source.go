@@ -19,7 +19,9 @@ type source struct {
 // readOptions returns the options for reading INPUT.
 func (j Job) readOptions() raster.Options {
 	o := j.Reading()
-	o.Memory, _ = j.decoding()
+	if o.Memory, _ = j.decoding(); j.Table.Name != "" {
+		o.Needs = nil // the table has all bands
+	}
 	// A decoder needs up to eight times a block's size.
 	o.Block = min(largestBlock, cmp.Or(j.Memory/4, o.Memory/int64(runtime.NumCPU()))/8)
 	o.Scratch = scratch.In(j.Scratch)

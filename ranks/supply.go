@@ -40,11 +40,10 @@ const (
 
 // openReaders starts sending and receiving the rows of a stage's input. It returns a reader for
 // each of this rank's lanes.
-func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, stage int, s supply) []laneReader {
+func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan StagePlan, s supply) []laneReader {
 	if s.begin != nil {
 		s.begin(ctx, g)
 	}
-	st, plan := r.picture.stages[stage], r.plan.Stages[stage]
 	if st.Rearrange != nil {
 		return r.openRearranged(ctx, g, st, plan, s)
 	}

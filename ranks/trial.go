@@ -47,6 +47,9 @@ func (j Job) assume(chain kernels.Chain, info raster.Info, reading raster.Readin
 		return c.Open()
 	}
 	for _, j.Ops = range [][]string{with(chain, info.Type, info.Channels), with(chain, dtype.Uint8, 1), with(chain[:chain.Untried()+1], dtype.Uint8, 1)} {
+		if len(j.Ops) < len(chain) {
+			j.Table = File{} // its labels may be left out
+		}
 		if p, err = j.Describe(info, reading); err == nil {
 			p.assumed = p.Ops
 			p.Untried, p.Ops, p.Input.Notices, p.revisions = true, chain.Open(), info.Notices, RevisionsOf(info.Format, j.Read, chain, j.Format)

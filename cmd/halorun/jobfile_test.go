@@ -59,7 +59,7 @@ func parsed(t rapid.TB, args ...string) (o *runOptions, printed string) {
 // samples are values of the flags of halorun run that are valid together.
 var samples = map[string][]string{
 	"np": {"1", "7"}, "host": {"a:2,b:8", "vm[01-03]:4"}, "map-by": {"slot", "node"}, "threads": {"3"}, "tile-rows": {"1", "99"},
-	"format": {"png", "TIFF"}, "quality": {"1", "77", "keep"}, "compression": {"3", "zstd:4"}, "report": {"r.json", "4", "a b: c #d"}, "timeout": {"90s", "1h3m"},
+	"format": {"png", "TIFF"}, "quality": {"1", "77", "keep"}, "compression": {"3", "zstd:4"}, "table": {"t.csv"}, "report": {"r.json", "4", "a b: c #d"}, "timeout": {"90s", "1h3m"},
 	"block": {"256"}, "pyramid-filter": {"mode"},
 	"geometry": {"4x5x3:2"}, "page": {"2"}, "input-level": {"1", "auto"}, "bands": {"2", "4,3,2"}, "scale": {"0,4095", "auto"}, "project": {"max"}, "depth": {"keep", "16"}, "nodata": {"file", "-9999"}, "background": {"white", "#ff8000", "1;2;3"}, "max-pixels": {"123456789012"}, "memory": {"256MiB", "300000000"},
 	"scratch-dir": {"/tmp"}, "checkpoint": {"off", "all", "2.5"}, "checkpoint-dir": {"kept"}, "verify-input": {"full"}, "ssh": {"ssh -F 'x'"},

@@ -51,6 +51,11 @@ func resumeCommand() *cli.Command {
 					fmt.Fprintf(os.Stderr, "halorun: job %s continues without %s: such flags are not taken from a store, or from a record that other users can write; give them again to use them\n", j.ID, omitted)
 				}
 			}
+			if place.InStore() && given["table"] == nil {
+				if err := checkStoredTable(j.ID, j.Output, j.Flags["table"]); err != nil {
+					return err
+				}
+			}
 			args := resumed(j, given, clusterOf(c) != nil)
 			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 {
 				if err := prepareStoredCode(j, shared || j.Foreign, args); err != nil {

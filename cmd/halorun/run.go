@@ -216,7 +216,7 @@ func (o *runOptions) check(c *cli.Context) error {
 	if err := o.checkOutput(c.Context); err != nil {
 		return cmp.Or(o.checkMatches(), err)
 	}
-	return nil
+	return o.checkTable(c)
 }
 
 // checkOutput returns an error if OUTPUT is wrong.

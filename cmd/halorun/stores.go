@@ -32,10 +32,10 @@ func storesOf(c *cli.Context) *cloud.Access {
 	return stores
 }
 
-// admit gives the job its stores, and takes the secrets out of INPUT and OUTPUT.
+// admit gives the job its stores, and takes the secrets out of INPUT, OUTPUT and the table.
 func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 	o.Store, o.Admit = stores.Store, stores.Admit
-	for _, name := range []*string{&o.Input, &o.Output} {
+	for _, name := range []*string{&o.Input, &o.Output, &o.Table} {
 		rest, isList := strings.CutPrefix(*name, "@")
 		public, err := stores.Admit(rest)
 		if err != nil {

@@ -53,7 +53,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.openInput(ctx, p); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
-	p.job.Output.Name = r.Output
+	p.job.Output.Name, p.job.Table.Name = r.Output, r.Table
 	in := p.source(ctx)
 	if input := &p.job.Input; input.FD == 0 {
 		if input.Links, err = r.glance(ctx, input.Store, input.Path); err != nil {

@@ -21,7 +21,7 @@ import (
 	"halorun/ranks/storage/mirror"
 )
 
-// output is OUTPUT while the job runs.
+// output is OUTPUT or the table while the job runs.
 type output struct {
 	ranks.File
 	target storage.Target // nil for a stream

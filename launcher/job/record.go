@@ -251,9 +251,9 @@ func (k *jobRecord) file() string {
 	return jobs.File(k.Checkpoint.Root, k.job.ID)
 }
 
-// leftover returns the temporary file of an earlier attempt, or "".
+// leftover returns the draft of OUTPUT from an earlier attempt, or "". That of a table follows it in the list.
 func (k *jobRecord) leftover() string {
-	if k == nil || !k.found || len(k.job.Remove) != 1 {
+	if k == nil || !k.found || len(k.job.Remove) == 0 {
 		return ""
 	}
 	return k.job.Remove[0]

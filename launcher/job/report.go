@@ -36,6 +36,7 @@ type Report struct {
 	Input       PictureReport   `json:"input"`
 	Output      PictureReport   `json:"output"`
 	Pictures    *PicturesReport `json:"pictures,omitempty"` // if there are many pictures
+	Objects     *int64          `json:"objects,omitempty"`  // rows of the table, if there is one
 	Ops         []string        `json:"ops"`                // in normal form
 	BindTo      string          `json:"bind_to"`
 	Ranks       []RankReport    `json:"ranks"`

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"syscall"
 
@@ -87,8 +88,9 @@ func (r *run) picture(ctx context.Context) error {
 
 // make creates OUTPUT and moves it into place.
 func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err error) {
-	out := new(output)
+	out, table := new(output), new(output)
 	defer func() {
+		table.abort()
 		if r.report.Resumable = record.end(err); !r.report.Resumable && !record.leavesDrafts() {
 			out.abort()
 		}
@@ -97,18 +99,29 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		out = new(output)
 		return err
 	}
-	p.job.Output = out.File
-	record.begin(out.temporary())
+	if table, err = r.openTable(ctx, p, record); err != nil {
+		return err
+	}
+	p.job.Output, p.job.Table = out.File, table.File
+	drafts := append(out.temporary(), table.temporary()...)
+	record.begin(drafts)
 	commit := func() error {
 		r.Board.Commit()
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if r.injected("rename") {
-			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
-		}
 		if err := r.checkInput(ctx, p); err != nil {
 			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
+		}
+		// The table comes first: while OUTPUT is a draft, the job can be resumed.
+		if err := out.pump.flush(ctx); err != nil {
+			return out.failure(err)
+		}
+		if err := table.commit(ctx, r.Fsync); err != nil {
+			return err
+		}
+		if r.injected("rename") {
+			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 		}
 		record.freeze() // ranks will now remove the ledger
 		if err := r.confirm(ctx); err != nil {
@@ -127,7 +140,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 			}
-			c.Remove, c.Files, c.Keep = append(out.temporary(), c.Remove...), p.files.files, record.file()
+			c.Remove, c.Files, c.Keep = slices.Concat(drafts, c.Remove), p.files.files, record.file()
 			c.HeadLost, c.Commit, c.Saving = out.pump.restart, commit, r.saving(record, func() {})
 			followTrial := r.followTrial(p, record)
 			c.Progress = func(rank int, member uint32, host string, result []byte) {
@@ -142,6 +155,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	}
 	if err != nil {
 		return out.failure(err)
+	}
+	if r.Table != "" {
+		r.report.countObjects()
 	}
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))

@@ -115,6 +115,9 @@ func (j *Job) reading(e *Entry) raster.Options {
 	if j.Limit == 0 {
 		o.Spare = SpareMemory()
 	}
+	if j.Table != "" {
+		o.Needs = nil // the table has all bands
+	}
 	if e.Page > 0 {
 		o.Page = e.Page
 	}

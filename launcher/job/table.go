@@ -1,0 +1,47 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"halorun/internal/files"
+	"halorun/ranks"
+	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
+)
+
+// openTable prepares the table of objects of one picture, or returns an output that does nothing. Each attempt
+// writes the whole table, so the draft of an earlier one is removed.
+func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*output, error) {
+	if record.leftover() != "" {
+		if err := record.place().RemoveDrafts(ctx, record.job.Remove[1:]); err != nil {
+			r.Log.Warn("the unfinished table " + err.Error())
+		}
+	}
+	if r.Table == "" {
+		return new(output), nil
+	}
+	o := storage.Options{Type: "text/csv"}
+	if !r.Store.IsRemote(r.Table) { // a private draft in a store would be kept in memory
+		o.Private, o.Draft = p.alone, r.ownTemporary("", func(id [4]byte) string {
+			path, _ := files.Temporary(r.Table, id) // creating the table reports the error
+			return path
+		})
+	}
+	target, err := r.createOutput(ctx, r.Table, o)
+	if errors.Is(err, local.ErrStream) {
+		return new(output), mistake("table", "%s is not a regular file; name a file such as objects.csv", r.Table)
+	} else if err != nil {
+		return new(output), cmp.Or[error](context.Cause(ctx), &ranks.OutputError{Name: r.Table, Err: err})
+	}
+	return &output{File: ranks.File{Name: r.Table, Path: target.Draft(), Store: r.Store, Private: o.Private}, target: target}, nil
+}
+
+// countObjects adds the number of rows of the table, which the head has reported.
+func (r *Report) countObjects() {
+	r.Objects = new(int64)
+	for _, p := range r.processes {
+		*r.Objects = max(*r.Objects, p.Objects)
+	}
+}

@@ -100,6 +100,7 @@ func (c *changing) runEpoch(t *testing.T, steps int64, leaving int) {
 // newChanging returns a job with an empty OUTPUT and without members.
 func newChanging(t *testing.T, job ranks.Job) *changing {
 	job.Output, job.Read.MaxPixels, job.Quality = emptyOutput(t, job.Format), 1<<30, 90
+	job.Caller.Workers = new(mirror)
 	c := &changing{job: job}
 	t.Cleanup(func() {
 		for _, r := range c.all {

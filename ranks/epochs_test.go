@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -89,6 +90,7 @@ func (d *disaster) attempt(t *testing.T, steps map[int]int64) bool {
 			d.fates[self].After(k)
 		}
 		job := d.job
+		job.Caller.Workers = new(mirror)
 		if d.private && self != d.head {
 			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 		}
@@ -127,6 +129,9 @@ func (d *disaster) attempt(t *testing.T, steps map[int]int64) bool {
 // finish.
 func (d *disaster) mustAddUp(t *testing.T, done bool) {
 	t.Helper()
+	if !done && strings.Contains(fmt.Sprint(d.job.Ops), "exec") {
+		return // blocks count before their rows do
+	}
 	var all []*ranks.Result
 	epoch := uint32(0)
 	for _, m := range d.members {

@@ -103,6 +103,7 @@ func (s setup) members() int { return max(s.size, s.head+1) }
 func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byte {
 	t.Helper()
 	job.TileRows, job.Threads, job.Read.MaxPixels, job.Quality = s.tileRows, s.threads, 1<<30, 90
+	job.Caller.Workers = cmp.Or[ranks.Workers](job.Caller.Workers, new(mirror))
 	if s.tight {
 		job.Memory = 1
 	}
@@ -192,6 +193,8 @@ var chains = [][]string{
 	{"brightness-contrast", "blur:size=7,sigma=1.5", "gray"},
 	{"rotate:angle=90", "blur:size=5"},
 	{"resize:width=150%,height=60%", "rotate:angle=12,expand=true", "flip:axis=y", "edges"},
+	{"exec:command=a,block=16,halo=3,type=uint8,bands=1"},
+	{"sharpen", "exec:command=a,block=20,type=uint8,bands=1", "blur:size=3"},
 }
 
 // TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the picture and the

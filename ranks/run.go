@@ -101,8 +101,10 @@ func (r *Rank) run(ctx context.Context, key []byte) error {
 			}
 			return r.withInput(ctx, func(ctx context.Context) error { return compute(ctx, i, r.scatter()) })
 		})
-		if err == nil && i < last {
+		if err == nil {
 			r.closeGrid(i)
+		}
+		if err == nil && i < last {
 			err = r.resolve(ctx, i)
 			rows = r.halo(i, r.decisions[i])
 		}

@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/readable"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/ranks/grid"
 	"halorun/ranks/raster/cascade"
 	"halorun/ranks/worker"
@@ -23,9 +24,16 @@ import (
 
 // Caller is what a picture needs to run the operations python and exec.
 type Caller struct {
-	Workers *worker.Pool `json:"-"`              // of this process
-	Name    string       `json:"name,omitempty"` // as in worker.Info, like Page
-	Page    int          `json:"page,omitempty"`
+	Workers Workers `json:"-"`              // of this process
+	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
+	Page    int     `json:"page,omitempty"`
+}
+
+// Workers is a *worker.Pool, except in tests.
+type Workers interface {
+	Start(context.Context, []kernels.UserCode) error
+	Try(context.Context, kernels.UserCode, worker.Block) (dtype.Type, int, error)
+	Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error
 }
 
 // newGrid returns the blocks of a stage, or nil if it runs no code.

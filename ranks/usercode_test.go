@@ -1,0 +1,164 @@
+package ranks_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"halorun/internal/testsample"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+	"halorun/ranks"
+	"halorun/ranks/worker"
+)
+
+// mirror stands in for user code. Its result has one band, which depends on the block's place, its size and all of its
+// halo.
+type mirror struct {
+	before func(worker.Block) // may be nil
+
+	mu     sync.Mutex
+	calls  map[string]int // by command and place
+	trials int
+}
+
+func (m *mirror) Start(context.Context, []kernels.UserCode) error { return nil }
+
+func (m *mirror) Try(context.Context, kernels.UserCode, worker.Block) (dtype.Type, int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.trials++
+	return dtype.Uint8, 1, nil
+}
+
+func (m *mirror) Call(_ context.Context, code kernels.UserCode, b worker.Block, result []byte) error {
+	if m.before != nil {
+		m.before(b)
+	}
+	sum := byte(b.X + 3*b.Y)
+	for i, v := range b.Samples {
+		sum += v * byte(i|1)
+	}
+	for i := range result {
+		result[i] = b.Samples[len(b.Samples)-1-i*b.Bands] + sum%16
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.calls == nil {
+		m.calls = make(map[string]int)
+	}
+	m.calls[fmt.Sprint(code.Command, b.X, b.Y)]++
+	return nil
+}
+
+func (m *mirror) mustCallOnce(t *testing.T) {
+	t.Helper()
+	if most := slices.Max(slices.Collect(maps.Values(m.calls))); most > 1 {
+		t.Errorf("blocks were computed again: %v", m.calls)
+	}
+}
+
+func codeJob(in string, m *mirror, format string, ops ...string) ranks.Job {
+	return ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format}, Caller: ranks.Caller{Workers: m}}
+}
+
+// The result is that of cutting the reflected picture into blocks, for any halo.
+func TestBlocksOfUserCode(t *testing.T) {
+	t.Parallel()
+	rng, in := rand.New(rand.NewPCG(testsample.Seed(t), 1)), filepath.Join(t.TempDir(), "in.ppm")
+	for range 20 {
+		width, height, block, halo := 1+rng.IntN(70), 1+rng.IntN(70), 16+rng.IntN(20), rng.IntN(1<<rng.IntN(7))
+		picture(t, in, width, height, 3, 1)
+		file, err := os.ReadFile(in)
+		must(t, err)
+		pixels, want := file[len(file)-3*width*height:], make([]byte, width*height)
+		for top := 0; top < height; top += block {
+			for left := 0; left < width; left += block {
+				b := worker.Block{Height: min(block, height-top) + 2*halo, Width: min(block, width-left) + 2*halo, Bands: 3, Info: worker.Info{X: left, Y: top}}
+				for i := range b.Height * b.Width {
+					y, x := kernels.BorderReflect101.At(top-halo+i/b.Width, height), kernels.BorderReflect101.At(left-halo+i%b.Width, width)
+					b.Samples = append(b.Samples, pixels[3*(y*width+x):][:3]...)
+				}
+				result := make([]byte, b.Height*b.Width)
+				must(t, new(mirror).Call(t.Context(), kernels.UserCode{}, b, result))
+				for y := range b.Height - 2*halo {
+					copy(want[(top+y)*width+left:], result[(y+halo)*b.Width+halo:][:b.Width-2*halo])
+				}
+			}
+		}
+		op := fmt.Sprintf("exec:command=a,block=%d,halo=%d", block, halo)
+		if got := run(t, codeJob(in, new(mirror), "raw", op), setup{size: 2}); !bytes.Equal(got, want) {
+			t.Errorf("%s of %d×%d pixels differs from the reference", op, width, height)
+		}
+	}
+}
+
+// Each block is computed once, and the bytes are those of one rank, whatever is before and after the code.
+func TestEachCallOnce(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 67, 191, 3, 4)
+	png := filepath.Join(t.TempDir(), "in.png")
+	must(t, os.WriteFile(png, run(t, codeJob(in, nil, "png"), setup{size: 1}), 0o666))
+	inputs, first := []string{in, png, inBlocks(t, in, "-t -w 32 -l 16")}, testsample.Seed(t)
+	cases := uint64(20)
+	if testsample.Long() {
+		cases = 3000
+	}
+	for seed := first; seed < first+cases; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			rng := rand.New(rand.NewPCG(seed, 2))
+			pick := func(all ...string) []string { return strings.Fields(all[rng.IntN(len(all))]) }
+			job := codeJob(inputs[rng.IntN(3)], new(mirror), "")
+			job.Recipe = anyRecipe(rng)
+			job.Ops = slices.Concat(
+				pick("", "", "blur:size=7", "crop:x=3,y=5", "rotate:angle=90", "otsu", "resize:height=150%"),
+				pick("exec:command=a,block=16,halo=3", "exec:command=a,block=32,halo=20", "exec:command=a,block=21", "exec:command=a,block=whole"),
+				pick("", "", "invert", "blur:size=5", "otsu", "edges", "flip:axis=y", "crop:y=20", "exec:command=b,block=24,halo=2"),
+			)
+			want, size := run(t, job, setup{size: 1}), 2+rng.IntN(4)
+			m := &mirror{before: func(b worker.Block) {
+				if b.Y < 64 {
+					time.Sleep(time.Millisecond) // so that new plans meet calls
+				}
+			}}
+			job.Caller.Workers = m
+			s := setup{
+				size: size, head: rng.IntN(size + 1), threads: 1 + rng.IntN(3), tileRows: []int{0, 1, 7, 50}[rng.IntN(4)], hosts: 1 + rng.IntN(2),
+				private: rng.IntN(2) == 0, eager: true, stream: job.Block == 0 && rng.IntN(4) == 0,
+			}
+			if got := run(t, job, s); !bytes.Equal(got, want) || m.trials != strings.Count(fmt.Sprint(job.Ops), "exec") {
+				t.Errorf("%v to %s, %+v: same bytes: %v; %d trial calls", job.Ops, job.Format, s, bytes.Equal(got, want), m.trials)
+			}
+			m.mustCallOnce(t)
+		})
+	}
+}
+
+// While one rank is busy with its first block, the others do all other rows of blocks.
+func TestIdleRanksStealBlocks(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 16, 12*16, 3, 4)
+	var others sync.WaitGroup
+	others.Add(11)
+	m := &mirror{before: func(b worker.Block) {
+		if b.Y == 0 {
+			others.Wait()
+		} else {
+			others.Done()
+		}
+	}}
+	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 3, hosts: 1, eager: true})
+	m.mustCallOnce(t)
+}

@@ -36,7 +36,7 @@ func (r *Rank) runLane(ctx context.Context, stage, lane int, reader *laneReader,
 	}
 	defer func() {
 		leave()
-		r.meter.takeBack(unfinished)
+		r.meter.takeBack(unfinished, r.picture.counts(stage))
 	}()
 	for _, s := range plan.stepsOf(number) {
 		err := context.Cause(ctx)

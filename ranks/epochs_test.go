@@ -130,7 +130,7 @@ func (d *disaster) attempt(t *testing.T, steps map[int]int64) bool {
 func (d *disaster) mustAddUp(t *testing.T, done bool) {
 	t.Helper()
 	if !done && strings.Contains(fmt.Sprint(d.job.Ops), "exec") {
-		return // blocks count before their rows do
+		return // blocks count before their rows are computed
 	}
 	var all []*ranks.Result
 	epoch := uint32(0)

@@ -19,6 +19,7 @@ import (
 func written(t *testing.T, job ranks.Job) []byte {
 	t.Helper()
 	job.Output, job.Read.MaxPixels, job.Quality = emptyOutput(t, job.Format), 1<<30, 90
+	job.Caller.Workers = new(mirror)
 	f, err := local.Open(t.Context(), job.Input.Path)
 	must(t, err)
 	p, err := job.Inspect(t.Context(), f)

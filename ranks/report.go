@@ -193,8 +193,10 @@ func (p *Picture) counts(stage int) bool {
 }
 
 // takeBack corrects the progress for rows that were computed in vain.
-func (m *meter) takeBack(rows int) {
-	m.rows.Add(-int64(rows))
+func (m *meter) takeBack(rows int, counted bool) {
+	if m.rows.Add(-int64(rows)); !counted {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.before += int64(rows)

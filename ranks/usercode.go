@@ -111,7 +111,7 @@ func (r *Rank) openGrids() {
 func (r *Rank) dropBlocks() {
 	for i, g := range r.grids {
 		mine := r.plan.Stages[i].lanesOf(r.world.Rank(), r.plan.Lanes)[0]
-		g.Keep(func(rows kernels.Rows) bool { return len(within(mine, rows)) > 0 })
+		g.Keep(func(rows kernels.Rows) int { return rowSet(mine).within(rows).len() })
 	}
 }
 

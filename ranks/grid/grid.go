@@ -26,9 +26,10 @@ type Grid struct {
 	life context.Context // of the calls
 	call Call
 
-	mu   sync.Mutex
-	rows map[int]*row // that have begun, by their number
-	free [][]byte     // memory for blocks
+	mu     sync.Mutex
+	wanted func(kernels.Rows) int // as in Keep
+	rows   map[int]*row           // that have begun, by their number
+	free   [][]byte               // memory for blocks
 }
 
 // row is a row of blocks.
@@ -38,13 +39,13 @@ type row struct {
 	ended   chan error   // gets nil for each computed block, and is closed after the last one or an error
 	err     error        // that a reader has taken from ended
 	done    atomic.Int64 // computed blocks
-	given   atomic.Int64 // rows from the top that a reader has had
+	left    atomic.Int64 // rows that a reader still wants
 	dropped atomic.Bool
 }
 
 // New returns a Grid whose calls end with life.
 func New(life context.Context, op *kernels.Grid, call Call) *Grid {
-	return &Grid{op: op, life: life, call: call, rows: make(map[int]*row)}
+	return &Grid{op: op, life: life, call: call, wanted: kernels.Rows.Len, rows: make(map[int]*row)}
 }
 
 // Reader returns a reader for the result, which must be read from top to bottom. It reads all input that
@@ -67,7 +68,7 @@ func (g *Grid) Reader(ctx context.Context, in kernels.Reader, advanced func()) k
 			}
 			g.join(r, y, line)
 			y++
-			r.given.Store(int64(y - r.Lo))
+			r.left.Add(-1)
 		}
 		return nil
 	}
@@ -92,6 +93,7 @@ func (g *Grid) begin(ctx context.Context, source *cutter, number int) (*row, err
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.rows[number] = r
+	r.left.Store(int64(g.wanted(r.Rows)))
 	go g.compute(r)
 	return r, nil
 }
@@ -141,15 +143,17 @@ func (g *Grid) release(r *row) {
 	delete(g.rows, r.Lo/g.op.Height)
 }
 
-// Keep drops the rows of blocks that are not wanted any more. The Grid must have no reader, and may be nil.
-func (g *Grid) Keep(wanted func(kernels.Rows) bool) {
+// Keep prepares for the next reader, and drops the rows of blocks that it does not need. wanted returns how many of
+// the given rows it will read. g may be nil.
+func (g *Grid) Keep(wanted func(kernels.Rows) int) {
 	if g == nil {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.wanted = wanted
 	for number, r := range g.rows {
-		if wanted(r.Rows) {
+		if r.left.Store(int64(wanted(r.Rows))); r.left.Load() > 0 {
 			continue
 		}
 		delete(g.rows, number)
@@ -159,7 +163,7 @@ func (g *Grid) Keep(wanted func(kernels.Rows) bool) {
 	}
 }
 
-// Ahead returns the computed part of the rows that no reader has had yet, in rows. g may be nil.
+// Ahead returns the computed part of the rows that a reader still wants, in rows. g may be nil.
 func (g *Grid) Ahead() (rows int) {
 	if g == nil {
 		return 0
@@ -167,7 +171,7 @@ func (g *Grid) Ahead() (rows int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, r := range g.rows {
-		rows += r.Len()*int(r.done.Load())/g.op.Across() - int(r.given.Load())
+		rows += int(r.left.Load()*r.done.Load()) / g.op.Across()
 	}
 	return rows
 }

@@ -13,6 +13,7 @@ sys.path[:] = [folder for folder in sys.path if folder]
 
 import ast
 import base64
+import functools
 import importlib.machinery
 import importlib.util
 import inspect
@@ -21,8 +22,9 @@ import linecache
 import os
 import signal
 import traceback
+from collections.abc import Callable
 from types import ModuleType
-from typing import Any, Callable
+from typing import Any
 
 MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
@@ -40,6 +42,11 @@ class Info(dict):
         if name not in self:
             raise AttributeError(f"info has no {name!r}; it has {', '.join(self)}")
         return self[name]
+
+
+@functools.lru_cache(maxsize=16)
+def parse_header(text: bytes) -> dict[str, Any]:
+    return ast.literal_eval(text.decode())
 
 
 class Streams:
@@ -76,7 +83,7 @@ class Streams:
         size = int.from_bytes(self.input.read(10)[8:], "little")
         if not size:
             raise EOFError
-        header = ast.literal_eval(self.input.read(size).decode())
+        header = parse_header(self.input.read(size))
         array = numpy.empty(header["shape"], header["descr"])
         if self.input.readinto(array.data.cast("B")) != array.nbytes:  # type: ignore[attr-defined]
             raise EOFError
@@ -99,13 +106,15 @@ class Streams:
     def write_array(self, array: Any) -> None:
         self.write_header(array.dtype.str, array.shape)
         # The pipe refers to this memory until Halorun has read it, which is before the next request.
-        self.sent = rest = array.reshape(-1).view("u1")
-        while self.splice and len(rest):
-            size = self.splice(rest.ctypes.data, len(rest))
+        self.sent = array
+        start, done = array.ctypes.data, 0
+        while self.splice and done < array.nbytes:
+            size = self.splice(start + done, array.nbytes - done)
             if size < 0:
                 break
-            rest = rest[size:]
-        self.write(rest)
+            done += size
+        if done < array.nbytes:
+            self.write(array.reshape(-1).view("u1")[done:])
 
 
 def load_module(path: str, digest: str, source: bytes) -> ModuleType:
@@ -122,7 +131,7 @@ def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     if os.path.isdir(folder):
         sys.path.insert(0, folder)
     sys.argv = [path]
-    exec(code, vars(module))
+    exec(code, vars(module))  # noqa: S102
     return module
 
 
@@ -210,7 +219,7 @@ def serve(streams: Streams) -> None:
                 if (path, digest) not in modules:
                     modules[path, digest] = load_module(path, digest, base64.b64decode(request.get("source", "")))
                 functions[path, digest, name] = find_function(modules[path, digest], name)
-        except BaseException as error:  # also sys.exit
+        except BaseException as error:  # noqa: BLE001 (also sys.exit)
             text = explain(error)
         if os.getpid() != pid:  # a child of os.fork must not answer, too
             os._exit(0)

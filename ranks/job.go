@@ -180,6 +180,7 @@ type Picture struct {
 	assumed []string    // the operations of stages, if Untried
 	header  raster.Info // as Describe got it
 	stages  []kernels.Stage
+	inOrder []kernels.Stage // before aroundGrid; nil without python and exec
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
 	first    int

@@ -67,6 +67,9 @@ func (p *Picture) runsCode() bool {
 // aroundGrid lets ranks compute rows of blocks in any order. A sequential INPUT is kept before. The result is kept
 // afterwards, unless OUTPUT takes each row of blocks by itself.
 func (p *Picture) aroundGrid(stream bool) {
+	if p.runsCode() {
+		p.inOrder = slices.Clone(p.stages)
+	}
 	if first := p.stages[0]; first.Grid() != nil && first.Grid().Down() > 1 && !p.Direct {
 		before, _ := first.Cut()
 		first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
@@ -75,6 +78,16 @@ func (p *Picture) aroundGrid(stream bool) {
 	if n := len(p.stages) - 1; p.stages[n].Grid() != nil && !p.takes(p.stages[n].Grid(), stream) {
 		p.stages = append(p.stages[:n], p.stages[n].Keeping(), copying(p.stages[n]))
 	}
+}
+
+// InOrder returns the picture without the rows that aroundGrid keeps. Only Alone can compute it.
+func (p *Picture) InOrder() *Picture {
+	if p.inOrder == nil {
+		return p
+	}
+	plain := *p
+	plain.stages = p.inOrder
+	return &plain
 }
 
 // takes reports whether OUTPUT can be written a row of g's blocks at a time, in any order.

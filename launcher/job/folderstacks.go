@@ -32,6 +32,7 @@ type folderStacks struct {
 	all     []*folderStack
 	byInput map[string]*folderStack
 	planes  int
+	ended   float64 // planes, each as its part of a stack
 }
 
 // folderStack is the job for one stack, without ranks of its own.
@@ -135,6 +136,7 @@ func (f *folderStacks) take(r *folder.Record) bool {
 	if s == nil || r.Page == 0 {
 		return false
 	}
+	f.ended += 1 / float64(s.count())
 	plane := *r
 	if plane.Out = filepath.Base(r.Out); r.State == folder.Failed {
 		if s.failures = append(s.failures, failureOf(r)); s.code == nil && r.Kind == folder.CodeFailed {

@@ -414,14 +414,16 @@ func (f *manyRun) progress(rank int, member uint32, host string, result []byte) 
 	if f.follow(f.dispatcher) != nil {
 		return // the error is reported at the end of the job
 	}
-	f.countPictures()
+	f.countPictures(f.begun())
 	if err := f.dispatcher.JournalError(); err != nil && f.record != nil {
 		f.record.warn(err)
 	}
 }
 
-func (f *manyRun) countPictures() {
-	f.Board.CountPictures(f.counted())
+func (f *manyRun) countPictures(begun float64) {
+	counts := f.counted()
+	counts.Begun = begun
+	f.Board.CountPictures(counts)
 	if f.record != nil {
 		done, ended := f.ended()
 		f.record.count(0, int64(done), int64(f.count()), ended > 0)
@@ -440,7 +442,7 @@ func (f *manyRun) finish(ctx context.Context, err error) error {
 		err = cause
 	}
 	f.logPlanesTraceback()
-	f.countPictures()
+	f.countPictures(0)
 	f.logNotices()
 	f.tellForeign()
 	f.report.Pictures = f.sum()

@@ -58,6 +58,28 @@ func describeResults(t *folder.Trial) string {
 	return strings.Join(all, " and then ")
 }
 
+// begun returns observe.Pictures.Begun. The user's code may take so long that whole pictures show no progress.
+func (f *manyRun) begun() (pictures float64) {
+	if f.code == nil {
+		return 0
+	}
+	parts := make(map[*folder.Entry]float64) // all ranks name a large picture
+	for _, rank := range f.dispatcher.Status() {
+		for _, w := range rank.Pictures {
+			parts[w.Entry] = w.Part
+		}
+	}
+	f.stacks.mu.Lock()
+	defer f.stacks.mu.Unlock()
+	for e, part := range parts {
+		if s := f.stacks.byInput[e.In]; s != nil {
+			part /= float64(s.count())
+		}
+		pictures += part
+	}
+	return pictures + f.stacks.ended
+}
+
 // logTraceback logs the first traceback of a job. Later ones are mostly the same. The caller holds the lock.
 func (t *tally) logTraceback(text string) {
 	if text == "" || t.traced {

@@ -117,7 +117,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 
 // translate replaces the names of options in a record by those that the user knows.
 func (t *tally) translate(r *folder.Record) {
-	if r.Kind != folder.CodeFailed { // that text is the user's
+	if r.Traceback == "" { // the text of an exception is the user's
 		r.Reason = t.words(r.Reason)
 	}
 	for i, text := range r.Notices {

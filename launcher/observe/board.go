@@ -68,6 +68,8 @@ type Pictures struct {
 	Resumed int  `json:"resumed"`
 	All     int  `json:"all"`      // found so far
 	Listed  bool `json:"complete"` // All is final
+	// Begun adds up the finished parts of the pictures that ranks compute. It is 0 without python and exec.
+	Begun float64 `json:"-"`
 }
 
 // End describes the end of a job.

@@ -173,11 +173,11 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	recipe := m.job.recipe(w.Entry)
 	ops, notices, err := ranks.Trimmed(ctx, recipe.Ops, w.reader)
-	if err == nil {
-		ops, err = m.tried(ctx, w, recipe, ops)
-	}
 	if err != nil {
 		return err
+	}
+	if m.job.code.Untried() >= 0 {
+		return m.planTried(ctx, w, recipe, ops, notices)
 	}
 	return m.plan(w, recipe, ops, notices...)
 }
@@ -293,7 +293,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 		if err != nil {
 			return nil, err
 		}
-		one = &description{made, made.Input.Notices, made.AloneMemory()}
+		one = &description{made, made.Input.Notices, made.InOrder().AloneMemory()}
 		p.mu.Lock()
 		if p.known == nil || len(p.known) >= maxShapes {
 			p.known = make(map[shape]*description)
@@ -338,6 +338,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 		return err
 	}
 	defer release()
+	w.picture = w.picture.InOrder()
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
 		return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}

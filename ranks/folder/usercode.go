@@ -86,32 +86,35 @@ type trialKey struct {
 	format                  string
 }
 
-// tried returns the operations of a picture with the results of python and exec. It sets w.trial.
-func (m *Member) tried(ctx context.Context, w *work, recipe ranks.Recipe, ops []string) ([]string, error) {
-	if m.job.code.Untried() < 0 {
-		return ops, nil
-	}
+// planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
+// this one fail.
+func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, ops, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
 	key := trialKey{Kind{in.Type, in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, recipe.Format}
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	if w.trialErr != nil {
+		return w.trialErr
+	}
 	if w.trial == nil && !w.OwnTrial {
 		w.trial = all.known[key]
 		w.borrowed = w.trial != nil
 	}
-	if w.trial == nil && w.trialErr == nil {
+	if w.trial == nil {
 		results, err := m.try(ctx, w, recipe, ops)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if w.trial = (&Trial{key.Kind, results}); all.known[key] == nil {
-			all.known[key] = w.trial
-		}
+		w.trial = &Trial{key.Kind, results}
 	}
-	if w.trialErr != nil {
-		return nil, w.trialErr
+	err := m.plan(w, recipe, w.trial.Apply(ops, m.job.code), notices...)
+	switch {
+	case err == nil && all.known[key] == nil:
+		all.known[key] = w.trial
+	case err != nil && !errors.As(err, new(*memoryError)):
+		err = &worker.Error{Text: err.Error()} // other code may return what OUTPUT can hold
 	}
-	return w.trial.Apply(ops, m.job.code), nil
+	return err
 }
 
 // try makes the trial calls for a picture.

@@ -100,7 +100,7 @@ func (m *Meter) Take(s *observe.Status) Standing {
 	st.Ranks = ranksOf(s)
 	now, all := moment{at: s.Time}, 0.0
 	if p := s.Pictures; p != nil {
-		now.pictures = float64(p.Done + p.Failed)
+		now.pictures = float64(p.Done+p.Failed) + p.Begun
 		if p.Listed {
 			all = float64(p.All)
 			st.Fraction = 1

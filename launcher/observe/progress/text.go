@@ -89,6 +89,9 @@ func (st *Standing) Sentence() string {
 			of = fmt.Sprintf(" of %d", p.All)
 		}
 		text = fmt.Sprintf("%d%s pictures done, %d failed", p.Done+p.Resumed, of, p.Failed)
+		if p.Begun > 0 && p.Listed {
+			text += fmt.Sprintf(", %d %% of the work done", Percent(st.Fraction))
+		}
 	case st.Fraction < 0:
 		return "starting, " + Duration(st.Elapsed) + " so far"
 	default:

@@ -244,7 +244,7 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samp
 			p.interrupt()
 		case <-quiet:
 			s.hinted = true
-			fmt.Fprintln(os.Stderr, s.pool.describe(code, "", errors.New("no answer yet; a program must flush stdout after each array, and must not wait for the end of stdin")))
+			fmt.Fprintln(os.Stderr, "halorun:", s.pool.describe(code, "", errors.New("no answer yet; a program must flush stdout after each array, and must not wait for the end of stdin")))
 		}
 	}
 

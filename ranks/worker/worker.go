@@ -151,7 +151,7 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 				c.text = fmt.Sprintf("failed %d times: %s", attempts, c.text)
 				return &Error{Text: p.describe(a.code, where(), c)}
 			}
-			fmt.Fprintln(os.Stderr, p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
+			fmt.Fprintln(os.Stderr, "halorun:", p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
 		}
 	})
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -205,7 +206,7 @@ func fixtures(t *testing.T) string {
 		raw = append(raw, byte(i*7), byte(i%width/30))
 	}
 	header := fmt.Sprintf("ENVI\nsamples = %d\nlines = %d\nbands = 4\ndata type = 12\ninterleave = bip\nbyte order = 0\n", width, height)
-	for name, b := range map[string][]byte{"scene.raw": raw, "scene.hdr": []byte(header)} {
+	for name, b := range map[string][]byte{"scene.raw": raw, "scene.hdr": []byte(header), "biopsy.ppm": biopsy()} {
 		if err := os.WriteFile(filepath.Join(dir, name), b, 0o666); err != nil {
 			t.Fatal(err)
 		}
@@ -214,6 +215,7 @@ func fixtures(t *testing.T) string {
 		"djpeg photo.jpg > photo.ppm",
 		"gdal_translate -q -a_srs EPSG:32632 -a_ullr 399960 5000040 402960 4998040 scene.raw scene.tif",
 		"vips tiffsave photo.ppm slide.tif --tile --pyramid --compression jpeg",
+		"vips tiffsave biopsy.ppm biopsy.tif --tile --compression jpeg --Q 85 && rm biopsy.ppm",
 	} {
 		cmd := exec.Command("bash", "-c", command)
 		cmd.Dir = dir
@@ -222,4 +224,41 @@ func fixtures(t *testing.T) string {
 		}
 	}
 	return dir
+}
+
+// biopsy returns a PPM in the colours of H&E, with glass on the left. It has 17 × 34 places, which lie on both
+// sides of the seams of blocks and on them. Every other place has two nuclei that touch, so there are 867. Specks
+// of the same colour lie between the places.
+func biopsy() []byte {
+	const width, height, glass, step = 2124, 1100, 1554, 32
+	random := rand.New(rand.NewPCG(1, 2))
+	pixels := make([]byte, 0, 3*width*height)
+	for i := range width * height {
+		colour, noise := []byte{230, 150, 200}, byte(random.IntN(8))
+		if i%width < glass {
+			colour = []byte{240, 240, 240}
+		}
+		pixels = append(pixels, colour[0]+noise, colour[1]+noise, colour[2]+noise)
+	}
+	disc := func(x, y, radius int) {
+		for dy := -radius; dy <= radius; dy++ {
+			for dx := -radius; dx <= radius; dx++ {
+				if dx*dx+dy*dy <= radius*radius {
+					copy(pixels[3*((y+dy)*width+x+dx):], []byte{100, 60, 145})
+				}
+			}
+		}
+	}
+	for i := range 17 * 34 {
+		// The places drift, so that any row of pixels crosses a nucleus.
+		x, y := glass+30+i%17*step+i/17%8-4, 14+i/17*step+i%17
+		if i%2 == 0 {
+			disc(x, y, 5+random.IntN(4))
+			disc(x+step/2, y+step/2-4, 2)
+		} else {
+			disc(x-4, y-4, 6)
+			disc(x+4, y+4, 6)
+		}
+	}
+	return append(fmt.Appendf(nil, "P6\n%d %d\n255\n", width, height), pixels...)
 }

@@ -474,8 +474,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 			when = ", once INPUT is readable and unchanged"
 		} else if isA[*roster.HostError](err) {
 			when = "; if hosts are gone, add --skip-unreachable, or name others with --host"
-		} else if failed, ok := errors.AsType[*roster.RankFailed](err); ok && failed.UserCode {
-			when = ", if the cause is outside your code; changed code needs a new job"
+		} else if job.InUserCode(err) {
+			when = " if the cause is outside your code; otherwise remove it with 'halorun jobs --remove', and start a new job"
 		}
 		o.Log.Warn(fmt.Sprintf("continue this job with '%s'%s", o.resumption(report), when))
 	}

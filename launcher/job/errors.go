@@ -118,12 +118,18 @@ func Traceback(err error) string {
 	if !ok {
 		return ""
 	}
-	return secret.Hide(strings.Map(func(r rune) rune {
+	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
 			return ' '
 		}
 		return r
-	}, strings.TrimRight(failed.Traceback, "\r\n ")))
+	}, strings.TrimRight(failed.Traceback, "\r\n "))
+}
+
+// InUserCode reports whether python or exec has failed.
+func InUserCode(err error) bool {
+	failed, ok := errors.AsType[*roster.RankFailed](err)
+	return ok && failed.UserCode
 }
 
 func isA[T error](err error) bool {

@@ -349,7 +349,7 @@ func (k *jobRecord) end(err error) (resumable bool) {
 			// An engine may have killed the ranks before they could report their first checkpoints.
 			segments, _ := ledger.Segments(k.localFolder())
 			k.mu.Lock()
-			k.hasResults = k.hasResults || k.Many == nil && len(segments) > 0
+			k.hasResults = k.hasResults || k.Many == nil && len(segments) > 0 && !InUserCode(err)
 			k.mu.Unlock()
 		}
 		return true

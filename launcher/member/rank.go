@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/secret"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
@@ -110,10 +111,10 @@ func tellDrained(self *client.Rank, r *program) {
 // tellFailure tells the launcher that this rank has failed. where precedes the message.
 func tellFailure(epoch *client.Membership, where string, err error, result []byte) error {
 	if e, ok := errors.AsType[*worker.StartError](err); ok {
-		return epoch.FailUserCode(control.StatusStart, e.Error(), result)
+		return epoch.FailUserCode(control.StatusStart, secret.Hide(e.Error()), result)
 	}
 	if e, ok := errors.AsType[*worker.Error](err); ok {
-		return epoch.FailUserCode(control.StatusFailed, e.Error(), result)
+		return epoch.FailUserCode(control.StatusFailed, secret.Hide(e.Error()), result)
 	}
 	return epoch.Fail(status(err), where+Cause(err).Error(), result, isConsequence(err))
 }

@@ -80,3 +80,17 @@ func TestRestartWindow(t *testing.T) {
 		}
 	}
 }
+
+// Running ranks keep their local numbers, and new ones fill the gaps on their own machine.
+func TestNumberLocally(t *testing.T) {
+	rank := func(label string, local int, numbers ...int) *member {
+		return &member{Who: Who{Label: label}, local: local, numbers: numbers}
+	}
+	ranks := []*member{rank("a", 0), rank("a", 0, 1), rank("b", 0), rank("a", 2, 3), rank("a", 0)}
+	numberLocally(ranks)
+	for i, want := range []int{1, 0, 0, 2, 3} {
+		if ranks[i].local != want {
+			t.Errorf("rank %d has %d, want %d", i, ranks[i].local, want)
+		}
+	}
+}

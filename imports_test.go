@@ -42,7 +42,7 @@ var mayImport = map[string][]string{
 		"halorun/ranks/storage/mirror", "halorun/ranks/worker",
 		"halorun/ranks/storage/web", "halorun/ranks/storage/remote",
 		"halorun/ranks/storage/anywhere", "halorun/comm", "halorun/hostfiles", "halorun/kernels", "halorun/launcher", "halorun/launcher/direct", "halorun/launcher/jobs", "halorun/launcher/member", "halorun/launcher/observe",
-		"halorun/launcher/observe/messages", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster",
+		"halorun/launcher/observe/messages", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/objects", "halorun/ranks/links", "halorun/ranks/raster",
 		"halorun/kernels/features", "halorun/kernels/stats", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/storage", "halorun/ranks/storage/local",
 		"halorun/launcher/control", "halorun/launcher/roster", "halorun/launcher/stack",
 	},

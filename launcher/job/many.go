@@ -356,7 +356,7 @@ func (f *manyRun) close() {
 // folderJob returns the job for the dispatcher and the ranks.
 func (f *manyRun) folderJob() folder.Job {
 	j := folder.Job{
-		ID: f.report.Job, Store: f.Store, Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe, Table: f.Table,
+		ID: f.report.Job, Store: f.Store, Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe, Table: f.table != nil,
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
 		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Checkpoint: f.record.checkpoint(f.attempt),
 	}

@@ -3,9 +3,7 @@ package job
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,19 +36,13 @@ func (f *manyRun) newTable() (*manyTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &manyTable{
+	if path == storage.Join(f.output, failedName) {
+		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", f.Table)
+	}
+	return &manyTable{
 		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(f.output, "/")+"/"),
 		names: make(map[string]string), planes: make(folder.Earlier),
-	}
-	switch {
-	case path == f.output || t.inOutput && f.Many.Stack:
-		return nil, mistake("table", "%s would be replaced by OUTPUT; choose another name", f.Table)
-	case path == storage.Join(f.output, failedName):
-		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", f.Table)
-	case f.Many.List != "" && t.is(f.Many.List):
-		return nil, mistake("table", "%s would overwrite the list of pictures; choose another name", f.Table)
-	}
-	return t, nil
+	}, nil
 }
 
 // is reports whether a file is the table.
@@ -154,19 +146,12 @@ func (t *manyTable) sections(earlier folder.Earlier) (all []section, _ error) {
 	return all, nil
 }
 
-// checkTable returns an error if the table cannot be written, before any picture is computed.
-func (f *manyRun) checkTable(ctx context.Context) (err error) {
+// checkTable returns an error if a store would refuse the table, before any picture is computed.
+func (f *manyRun) checkTable(ctx context.Context) error {
 	if f.table == nil {
 		return nil
 	}
-	if f.Store.IsRemote(f.Table) {
-		err = f.Store.CheckWrite(ctx, f.Table, nil)
-	} else if target, failure := f.Store.Create(ctx, f.Table, storage.Options{Private: true}); failure == nil {
-		target.Abort(ctx)
-	} else if !f.table.inOutput || !errors.Is(failure, fs.ErrNotExist) {
-		err = failure
-	}
-	return f.tableError(err)
+	return f.tableError(f.Store.CheckWrite(ctx, f.Table, nil))
 }
 
 func (f *manyRun) tableError(err error) error {
@@ -213,7 +198,8 @@ func (f *manyRun) draftTable(ctx context.Context) (storage.Target, error) {
 	if err != nil {
 		return target, err
 	}
-	err = joinSections(&storage.Cursor{Context: ctx, Writer: file}, folder.NewRowsReader(f.journal, f.id), sections, f.Many.Pages)
+	f.report.Objects = new(int64)
+	*f.report.Objects, err = joinSections(&storage.Cursor{Context: ctx, Writer: file}, folder.NewRowsReader(f.journal, f.id), sections, f.Many.Pages)
 	if err == nil && f.Fsync {
 		err = file.Sync(ctx)
 	}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"halorun/ranks/folder"
+	"halorun/ranks/objects"
 )
 
 // section is the part of a table that belongs to one picture.
@@ -24,9 +25,9 @@ type section struct {
 // longestRow limits a line of a picture's table, in bytes.
 const longestRow = 16 << 20
 
-// joinSections writes one CSV table with the columns of all sections. paged asks for the column page, even if no
-// section has one.
-func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bool) error {
+// joinSections writes one CSV table with the columns of all sections, and returns the number of rows. paged
+// asks for the column page, even if no section has one.
+func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bool) (count int64, _ error) {
 	buffer := make([]byte, 64<<10)
 	open := func(s section) (header string, rows *bufio.Scanner) {
 		from.Start(s.rows)
@@ -35,12 +36,12 @@ func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bo
 		rows.Scan() // Err reports a failure
 		return rows.Text(), rows
 	}
-	columns := strings.Split("label,area,x,y,width,height,centroid_x,centroid_y", ",") // also without sections
-	places := make(map[string][]int)                                                   // see placesIn; by header
+	columns := new(objects.Layout).Columns()
+	places := make(map[string][]int) // see placesIn; by header
 	for _, s := range all {
 		header, rows := open(s)
 		if err := rows.Err(); err != nil {
-			return err
+			return 0, err
 		}
 		if _, known := places[header]; !known {
 			columns, places[header] = union(columns, strings.Split(header, ",")), nil
@@ -64,7 +65,7 @@ func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bo
 			line = fmt.Appendf(line, ",%d", max(1, s.page))
 		}
 		header, rows := open(s)
-		for start, isWhole, places := len(line), header == whole, places[header]; rows.Scan(); {
+		for start, isWhole, places := len(line), header == whole, places[header]; rows.Scan(); count++ {
 			if line = line[:start]; isWhole {
 				line = append(append(line, ','), rows.Bytes()...)
 			} else {
@@ -73,14 +74,14 @@ func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bo
 			}
 			line = append(line, '\n')
 			if _, err := w.Write(line); err != nil {
-				return err
+				return 0, err
 			}
 		}
 		if err := rows.Err(); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	return w.Flush()
+	return count, w.Flush()
 }
 
 // union adds the columns of more that are new, each before the next known one, or else at the end.

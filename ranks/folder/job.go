@@ -39,8 +39,8 @@ type Job struct {
 	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes
 	// such a picture, however large it is.
 	Features bool `json:"features,omitempty"`
-	// Table is the name of the table of objects, or "". The journal then gets the rows of each picture.
-	Table string `json:"table,omitempty"`
+	// Table says that the journal gets each picture's table of objects.
+	Table bool `json:"table,omitempty"`
 
 	Large  int64 `json:"large"`  // pixels above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
@@ -115,7 +115,7 @@ func (j *Job) reading(e *Entry) raster.Options {
 	if j.Limit == 0 {
 		o.Spare = SpareMemory()
 	}
-	if j.Table != "" {
+	if j.Table {
 		o.Needs = nil // the table has all bands
 	}
 	if e.Page > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"halorun/comm"
@@ -18,7 +19,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
 	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
-		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Table: ranks.File{Name: j.Table}, Recipe: r,
+		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	if j.inStore() { // FitMemory needs to know; the draft replaces it
@@ -47,7 +48,8 @@ type portion struct {
 	turns  ranks.Turns
 	ctx    context.Context // ends with the picture
 	cancel context.CancelFunc
-	prefix string // of its segments in the ledger
+	prefix string   // of its segments in the ledger
+	table  *os.File // on the head, which may have filled it in an earlier epoch
 }
 
 // sharing follows a member's orders about large pictures, one after the other. Its methods do not wait for
@@ -120,7 +122,7 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 	if err := p.turns.Enter(entered, l.Job, func(ctx context.Context, w *comm.World, job ranks.Job) {
 		ctx, cancel := either(ctx, p.ctx)
 		defer cancel()
-		table, err := s.withTable(job, epoch, func(job ranks.Job) error {
+		table, err := s.withTable(p, job, epoch, func(job ranks.Job) error {
 			return l.Entry.limit(ctx, 0, func(ctx context.Context) error { return s.run(ctx, p, l, w, e.Key, job) })
 		})
 		if err != nil && ctx.Err() != nil {
@@ -175,6 +177,9 @@ func (s *sharing) end(over bool) {
 		p.turns.End()
 		s.meter.setShare(nil)
 		_ = s.epochs.get().Joined() // see Member.Enter; an error means that the agent is gone
+		if p.table != nil {
+			p.table.Close()
+		}
 		if p.Close(); over {
 			s.job.removeLedger(p.prefix)
 			if e := s.epochs.get(); e.Rank == e.Head {

@@ -237,7 +237,7 @@ func sampleOf(ctx context.Context, path string) ([]byte, error) {
 type pictures struct {
 	mu    sync.Mutex
 	known map[shape]*description
-	table string // as in Job
+	table ranks.File // from Job.tableFile
 }
 
 // description describes the chain for pictures of one shape.
@@ -286,7 +286,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	p.mu.Unlock()
 	if one == nil {
 		r.Ops = ops
-		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: ranks.File{Name: p.table}}
+		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table}
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		made, err := job.Describe(bare, in.Reading())

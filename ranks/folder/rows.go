@@ -105,10 +105,18 @@ func (m *Member) sendRows(ctx context.Context, write func(io.Writer) error) (*Ro
 	return s.rows, s.flush()
 }
 
+// tableFile returns ranks.Job.Table for a picture, without a path.
+func (j *Job) tableFile() ranks.File {
+	if !j.Table {
+		return ranks.File{}
+	}
+	return ranks.File{Name: "a scratch file for the table"}
+}
+
 // alone is ranks.Picture.Alone, with the table if the job has one.
 func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
 	progress := m.progress(ctx, w.Entry, w.pixels())
-	if m.job.Table == "" {
+	if !m.job.Table {
 		return w.picture.Alone(ctx, w.reader, put, progress)
 	}
 	w.table, err = m.sendRows(ctx, func(to io.Writer) error {
@@ -122,21 +130,21 @@ func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]by
 }
 
 // withTable calls run for a large picture. If the job has a table, the head then sends its rows.
-func (s *sharing) withTable(job ranks.Job, e Epoch, run func(ranks.Job) error) (*Rows, error) {
-	if job.Table.Name == "" || e.Rank != e.Head {
+func (s *sharing) withTable(p *portion, job ranks.Job, e Epoch, run func(ranks.Job) error) (_ *Rows, err error) {
+	if !s.job.Table || e.Rank != e.Head {
 		return nil, run(job)
 	}
-	file, err := scratch.In(job.Scratch)()
-	if err != nil {
-		return nil, err
+	if p.table == nil {
+		if p.table, err = scratch.In(job.Scratch)(); err != nil {
+			return nil, err
+		}
 	}
-	defer file.Close()
-	job.Table.Path = fmt.Sprintf("/proc/self/fd/%d", file.Fd())
+	job.Table.Path = fmt.Sprintf("/proc/self/fd/%d", p.table.Fd())
 	if err := run(job); err != nil {
 		return nil, err
 	}
 	return s.sendRows(s.ctx, func(to io.Writer) error {
-		_, err := io.Copy(to, io.NewSectionReader(file, 0, math.MaxInt64))
+		_, err := io.Copy(to, io.NewSectionReader(p.table, 0, math.MaxInt64))
 		return err
 	})
 }

@@ -37,7 +37,12 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 	if err := r.job.check(r.world.Size()); err != nil {
 		return err
 	}
-	defer func(began time.Time) { r.planning = time.Since(began) }(time.Now())
+	defer func(began time.Time) {
+		// The first plan has waited for the code to load, which says nothing about the next one.
+		if r.planning = time.Since(began); r.plans == 1 && r.picture.runsCode() {
+			r.planning = 0
+		}
+	}(time.Now())
 	input, err := r.prepareInput(ctx, key)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/serve":               {"halorun/kernels", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/launcher/serve/tiles", "halorun/launcher/stack", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/launcher/serve/page":          {"halorun/ranks/raster"},
 	"halorun/launcher/serve/examples":      {"halorun/kernels"},
-	"halorun/launcher/serve/preview":       {"halorun/kernels", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage/local"},
+	"halorun/launcher/serve/preview":       {"halorun/kernels", "halorun/kernels/label", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage/local"},
 	"halorun/launcher/serve/tiles":         {"halorun/kernels", "halorun/launcher/serve/preview", "halorun/ranks/raster", "halorun/ranks/storage"},
 	"halorun/launcher/serve/pool":          {"halorun/launcher", "halorun/launcher/direct", "halorun/launcher/member", "halorun/launcher/serve", "halorun/ranks/folder", "halorun/launcher/control", "halorun/launcher/roster"},
 	"halorun/launcher/serve/store":         {"halorun/ranks/journal"},

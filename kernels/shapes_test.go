@@ -24,7 +24,9 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 			rapid.SampledFrom([]string{"constant", "replicate", "reflect", "reflect-101", "wrap"}).Draw(t, "type"))
 	},
 	"components": func(t *rapid.T, _ Shape) string {
-		oneOf := func(name string, values ...string) string { return name + "=" + rapid.SampledFrom(values).Draw(t, name) }
+		oneOf := func(name string, values ...string) string {
+			return name + "=" + rapid.SampledFrom(values).Draw(t, name)
+		}
 		return oneOf("connectivity", "4", "8") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
 			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20")
 	},

@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -124,6 +125,12 @@ func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]
 		return err
 	}
 	r.add(&d.have, tile)
+	if n := r.picture.stages[stage].LocalBytes(); n < len(rows[0]) {
+		rows = slices.Clone(rows)
+		for i := range rows {
+			rows[i] = rows[i][:n]
+		}
+	}
 	r.checkpoints.store(stage, tile, rows, r.picture.stages[stage].Grid() != nil)
 	r.checkpoints.commit(nil)
 	return nil

@@ -89,7 +89,7 @@ func (r *Rank) give(ctx context.Context, tag comm.Tag, stage int, m Move) (err e
 		rows = make([][]byte, 1)
 		rows[0], err = r.heldTile(m.Rows)
 	} else {
-		rows = newRows(m.Len(), r.picture.stages[stage].Out.RowBytes())
+		rows = newRows(m.Len(), r.picture.stages[stage].LocalBytes())
 		err = r.readHeld(stage, m.Rows, func(y int, row []byte) error {
 			copy(rows[y-m.Lo], row)
 			return nil
@@ -109,7 +109,7 @@ func (r *Rank) take(ctx context.Context, tag comm.Tag, stage int, m Move) error 
 		}
 		return r.shelve(m.Rows, e)
 	}
-	rows := newRows(m.Len(), r.picture.stages[stage].Out.RowBytes())
+	rows := newRows(m.Len(), r.picture.stages[stage].LocalBytes())
 	if _, err := r.world.Recv(ctx, m.From, tag, rows...); err != nil {
 		return err
 	}

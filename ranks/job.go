@@ -191,6 +191,8 @@ type Picture struct {
 	picks    bool               // see kernels.Chain.Picks
 	effect   metadata.Effect
 	labels   *labelled // nil unless the job has a table
+	objects  bool      // the chain has components
+	numbers  bool      // see kernels.Chain.GivesLabels
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -201,6 +203,10 @@ type Picture struct {
 func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
 	info.Meta.Picture.Copied = p.picks
+	if p.objects { // nothing that describes the values of the input holds for labels or their colours
+		info.Meta = info.Meta.InSRGB().WithoutNoData()
+		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Labels = nil, nil, false, false, p.numbers
+	}
 	return p.Output.Carry(info, p.place, !p.moves)
 }
 
@@ -302,7 +308,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", j.Output.Name))
 	}
 	last := stages[len(stages)-1]
-	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats && !slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.Def.AnyType }) {
+	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats && chain.Converts() {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", info.Type))
 	}
 	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !j.Stats {
@@ -336,6 +342,8 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 			return nil, err
 		}
 	}
+	p.numbers = chain.GivesLabels()
+	_, p.objects = chain.BeforeLabels()
 	p.effect = effectOf(chain, info.Channels < 3)
 	if reading.Parts {
 		stages[0], p.columns = stages[0].Narrowed()
@@ -349,6 +357,9 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
+	if p.numbers && p.Output.Type == dtype.Uint32 && !raster.HoldsType(j.holder(), dtype.Uint32) {
+		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF, .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(j.holder()).Title)
+	}
 	if err = p.Output.Check(); err == nil {
 		p.aroundGrid(j.Output.FD != 0)
 	}

@@ -195,6 +195,7 @@ var chains = [][]string{
 	{"resize:width=150%,height=60%", "rotate:angle=12,expand=true", "flip:axis=y", "edges"},
 	{"exec:command=a,block=16,halo=3,type=uint8,bands=1"},
 	{"sharpen", "exec:command=a,block=20,type=uint8,bands=1", "blur:size=3"},
+	{"otsu", "components:by=value,connectivity=4,min-area=2,show=colours"},
 }
 
 // TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the picture and the

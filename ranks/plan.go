@@ -230,6 +230,9 @@ func autoRows(s kernels.Stage) int {
 	if halo := haloOf(s); halo > smallHalo {
 		least = min(2*halo, enough)
 	}
+	if s.Labels() { // if tiles are dealt in turn, the first and last row of each one travel
+		least = enough
+	}
 	return max(least, bytes/s.Out.RowBytes())
 }
 

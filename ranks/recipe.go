@@ -13,6 +13,7 @@ import (
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster"
 )
 
@@ -222,12 +223,26 @@ func (r Recipe) alphaHolder() string {
 func (r Recipe) InBlocks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() }
 
 // keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
-// are older than blocks have other defaults.
+// are older than blocks have other defaults. Labels are the same for all outputs.
 func (r Recipe) keepsAll() bool {
+	if masks, _ := r.labelling(); masks {
+		return true
+	}
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
 	}
 	return r.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+}
+
+// labelling reports whether the input's alpha and nodata reach components, and whether its values do. User
+// code before components gets the same bands as without it.
+func (r Recipe) labelling() (masks, values bool) {
+	if !kernels.KeepsDepth(r.Ops) {
+		return false, false
+	}
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	before, ok := chain.BeforeLabels()
+	return ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
 }
 
 // DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
@@ -243,12 +258,16 @@ func (r *Recipe) DropAlpha(output string) {
 // needs only a small one.
 func (r Recipe) Reading() raster.Options {
 	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
-	o.KeepsAll = r.keepsAll()
+	masks, values := r.labelling()
+	if masks && o.Background == nil { // the result has no alpha, so any format will do
+		o = o.WithAlpha(func(dtype.Type) bool { return true })
+	}
+	o.KeepsAll, o.Classes = r.keepsAll(), values
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
-	o.Indexes = o.Indexes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
+	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	o.Picks = chain.KeepsIndexes()
+	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {

@@ -163,7 +163,7 @@ func (r *Rank) load(names []string, have []rowSet, items map[cascade.Key]bool) l
 		}
 		for i, e := range l.Entries() {
 			stage, encoded := min(e.Stage, last), e.Stage == last+1 && r.encoder != nil // see encodeNew
-			if stage < 0 || e.Hi > stages[stage].Out.Height || !encoded && (e.Stage > last || e.RowBytes != stages[stage].Out.RowBytes()) {
+			if stage < 0 || e.Hi > stages[stage].Out.Height || !encoded && (e.Stage > last || e.RowBytes != stages[stage].LocalBytes()) {
 				continue
 			}
 			rows := kernels.Rows{Lo: e.Lo, Hi: e.Hi}

@@ -72,6 +72,13 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 			return err
 		}
 	}
+	if u.picture.Input.Uninverted { // unlike the copy
+		invert, err := kernels.Parse([]string{"invert"})
+		if err != nil {
+			return err
+		}
+		u.chain = append(invert, u.chain...)
+	}
 	if raster.GreyOnly(u.format) {
 		gray, err := kernels.Parse([]string{"gray"})
 		if err != nil {
@@ -98,6 +105,9 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 		if in.Nodata != "" {
 			read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
 		}
+	}
+	if u.order.Reading().Classes && u.picture.Input.Palette != nil {
+		read.Bands = []int{1} // the indexes
 	}
 	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)

@@ -72,3 +72,8 @@ func (o Output) Notices() []string {
 	}
 	return []string{fmt.Sprintf("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
 }
+
+// HoldsType reports whether a format can hold samples of a type.
+func HoldsType(format string, t dtype.Type) bool {
+	return slices.Contains(Named(format).Writes.types(), t)
+}

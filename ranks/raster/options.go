@@ -69,6 +69,9 @@ type Options struct {
 	Needs []int `json:"-"`
 	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
 	Indexes bool `json:"-"`
+	// Classes says that the samples are labelled, not shown. Then Indexes also holds for a palette with
+	// transparent colours, and a TIFF of one bit is not inverted; see Info.Uninverted.
+	Classes bool `json:"-"`
 
 	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
 	// 1, 2, 4 or 8. Other formats ignore it. MaxPixels limits the full size.

@@ -38,6 +38,7 @@ type Info struct {
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
 	Labels        bool             `json:",omitempty"` // the file says that the samples number objects
+	Uninverted    bool             `json:",omitempty"` // for Options.Classes, 0 is delivered for white
 	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.KeepsAll
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file

@@ -14,7 +14,7 @@ import (
 func (o Options) samples() samples.Options {
 	s := samples.Options{
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.KeepsAll, GreyOrRGB: o.GreyOrRGB,
-		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png",
+		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 		KeepsMask: o.Alpha == "" && o.Background == nil, Picks: o.Picks && o.Project == "",
 	}
@@ -35,7 +35,7 @@ func (h *header) convert(o Options) error {
 	if err != nil {
 		return err
 	}
-	if o.Averages && s.Palette != nil && !h.stored.Intensities {
+	if o.Averages && !o.Classes && s.Palette != nil && !h.stored.Intensities {
 		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
 	}
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
@@ -56,6 +56,14 @@ func (h *header) convert(o Options) error {
 // map. Those are classes, while other such pictures are pages that must look right. If 0 is white, a palette says so.
 func (h *header) withClasses(o Options) samples.Layout {
 	l := h.stored
+	if o.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
+		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
+		if h.Uninverted = l.Inverted; l.Inverted {
+			h.Notices = append(h.Notices, "the objects are the pixels stored as 1, which this file calls black; for the white ones, put threshold before components")
+		}
+		l.Inverted, l.White = false, 255
+		return l
+	}
 	keeps := o.KeepsAll && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
 	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {
 		return l

@@ -26,6 +26,7 @@ var calls = map[string]string{
 	"border":       "border:all=40,value=4682b4",
 	"calc":         "calc:expr=b3;b2;b1",
 	"close":        "close:size=17",
+	"components":   "otsu components:min-area=40,show=colours",
 	"crop":         "crop:x=120,y=20,width=240,height=200",
 	"dilate":       "dilate:size=11",
 	"erode":        "erode:size=11",
@@ -61,7 +62,7 @@ func Of(ctx context.Context, d kernels.Definition) ([]byte, error) {
 	} else if d.Name == "overlay" {
 		call += logo() // drawing it at the start would cost every command a millisecond
 	}
-	chain, err := kernels.ParseWithoutFiles([]string{call})
+	chain, err := kernels.ParseWithoutFiles(kernels.SplitChain(call))
 	if err != nil {
 		return nil, err
 	}

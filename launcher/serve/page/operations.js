@@ -16,7 +16,7 @@ export const operation = (name) => operations.find((d) => d.name === name);
 // exist, and its negative lengths would be hard to understand.
 export function newStep(name) {
   const text = operation(name).example ?? name;
-  const args = {};
+  const args = name === "components" ? { show: "colours" } : {}; // few formats hold labels
   for (const part of text.slice(text.indexOf(":") + 1).split(/,(?=[a-z-]+=)/)) {
     const [key, value] = part.split(/=(.*)/);
     const p = parameter(name, key);

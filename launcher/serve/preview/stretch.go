@@ -8,6 +8,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
+	"halorun/kernels/label"
 )
 
 // Stretch is the range of samples that a screen shows from black to white.
@@ -146,5 +147,14 @@ func (p *Part) show(pixel kernels.Pixel, ranges ...Stretch) {
 			}
 			p.Rows[y] = row[:in.Width*bands]
 		}
+	}
+}
+
+// paint replaces rows of labels by their colours. A stretch would hide the first objects.
+func (p *Part) paint() {
+	p.Shape.Channels, p.Exact, p.meta = 3, false, metadata.Metadata{}
+	for y, row := range p.Rows {
+		p.Rows[y] = make([]byte, p.Shape.RowBytes())
+		label.Paint(p.Rows[y], dtype.View[uint32](row))
 	}
 }

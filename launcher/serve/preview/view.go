@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 	"halorun/ranks/raster"
 )
 
@@ -111,6 +112,10 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 	g.Go(func() error {
 		if err := part.finish(ctx, o, shown, c.out); err != nil || isPlain(out, pixel) {
 			return err
+		}
+		if pixel.Type == dtype.Uint32 && plan.chain.GivesLabels() {
+			part.paint()
+			return nil
 		}
 		s, err := p.stretch(ctx, plan)
 		if err == nil {

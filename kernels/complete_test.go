@@ -9,7 +9,7 @@ import (
 // offered.
 func TestComplete(t *testing.T) {
 	for typed, want := range map[string]string{
-		"":                             "gray … pyrup",
+		"":                             "gray … exec",
 		"blu":                          "blur blue",
 		"blur:":                        "blur:size= blur:sigma=",
 		"bl:":                          "bl:size= bl:sigma=",

@@ -42,6 +42,9 @@ func (o *runOptions) readJob(c *cli.Context) error {
 	if name == "" {
 		return nil
 	}
+	if c.IsSet("resume-job") { // Halorun never records --job, and the file could name code
+		return usage("the record of job %s names a job file, so it was edited; repeat its 'halorun run' command with --resume", c.String("resume-job"))
+	}
 	if err := localFlag(c, "job"); err != nil {
 		return err
 	}

@@ -42,6 +42,13 @@ func (l indexLab) counted(want job.PicturesReport) {
 	}
 }
 
+func TestServiceStoredCode(t *testing.T) {
+	t.Parallel()
+	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
+		storeLab(t, s, 0, &webtest.Server{}).resumeSharedCode(s.Address("jobs"))
+	})
+}
+
 func TestServiceIndex(t *testing.T) {
 	t.Parallel()
 	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {

@@ -19,6 +19,7 @@ var storedFlags = []string{
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",
 	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output",
 	"table", // see checkStoredTable
+	"python", // only for the command that prepareStoredCode prints: resume refuses such a job
 }
 
 // flagsForStore returns the flags of a job in a store. Those that may not be there keep only their names.

@@ -295,7 +295,7 @@ func (k *jobRecord) progress(member uint32, result []byte) {
 		k.parts[member] = part
 		k.mu.Unlock()
 	}
-	k.count(member, r.Rows, 0, r.Kept > 0)
+	k.count(member, r.Rows, 0, r.Kept > 0 && (!k.runsCode || r.Tiles > 0)) // code may fail on its first block
 	if r.Checkpoint != "" {
 		k.warn(errors.New(r.Checkpoint)) // other hosts may still write checkpoints
 	}

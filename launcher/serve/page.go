@@ -24,7 +24,7 @@ func (s *Server) servePage(w http.ResponseWriter, r *http.Request, name string) 
 	return nil
 }
 
-// listOps answers with all operations, as 'halorun ops --json' prints them.
+// listOps answers like 'halorun ops --json', without the operations that run code.
 func listOps(w http.ResponseWriter, _ *http.Request) error {
 	return writeJSON(w, http.StatusOK, kernels.Definitions())
 }

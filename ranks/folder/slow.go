@@ -50,7 +50,10 @@ func (s *service) speed() int { return s.succeeded + 1 }
 // hasRoom reports whether the member would finish its pictures twice before the others, with the sum of their
 // speeds, have emptied the queue. While that estimate is poor, it gets few.
 func (s *service) hasRoom(others int) bool {
-	return others == 0 || len(s.has) < s.speed() && 2*len(s.has)*others < s.queue.count*s.speed()
+	if others == 0 { // hosts may still join
+		return len(s.has) < max(s.lanes, s.speed())
+	}
+	return len(s.has) < s.speed() && 2*len(s.has)*others < s.queue.count*s.speed()
 }
 
 // leaveTime is how long a member that leaves may go on with pictures on which the user's code works.

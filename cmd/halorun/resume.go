@@ -50,9 +50,7 @@ func resumeCommand() *cli.Command {
 				if j.Flags, omitted = flagsFromStore(j.Flags, given, flagNames(c)); omitted != "" && !c.Bool("quiet") {
 					fmt.Fprintf(os.Stderr, "halorun: job %s continues without %s: such flags are not taken from a store, or from a record that other users can write; give them again to use them\n", j.ID, omitted)
 				}
-			}
-			if place.InStore() && given["table"] == nil {
-				if err := checkStoredTable(j.ID, j.Output, j.Flags["table"]); err != nil {
+				if err := checkStoredTable(j.ID, j.Output, j.Flags["table"]); err != nil && given["table"] == nil {
 					return err
 				}
 			}

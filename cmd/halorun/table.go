@@ -52,8 +52,8 @@ func isInside(name, folder string) bool {
 	return err == nil && strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/")
 }
 
-// checkStoredTable returns an error unless a job in a store may name this table. Whoever can write to the store
-// can change that name. So it must be that of a new CSV file, or of one in the store beside OUTPUT.
+// checkStoredTable returns an error unless a record that other users can write may name this table: it must be
+// a new CSV file, or one in a store beside OUTPUT.
 func checkStoredTable(id, output string, table []string) error {
 	for _, name := range table {
 		_, err := os.Lstat(name)
@@ -62,7 +62,7 @@ func checkStoredTable(id, output string, table []string) error {
 			harmless = path.Dir(name) == path.Dir(strings.TrimSuffix(output, "/")) || isInside(name, output)
 		}
 		if name != "" && !(harmless && strings.EqualFold(path.Ext(name), ".csv")) {
-			return usage("job %s writes the table %q, which a job in a store may not choose; confirm or change it with --table FILE", id, name)
+			return usage("job %s writes the table %q, but other users can change its record; confirm or change that name with --table FILE", id, name)
 		}
 	}
 	return nil

@@ -30,14 +30,11 @@ var _ = register(Definition{
 	},
 	Build: func(a Args, bands int) ([]Op, error) {
 		p := a.Pixel()
-		ops := []Op{components{
+		return []Op{components{
 			label.Rule{Diagonal: a.Text("connectivity") == "8", ByValue: a.Text("by") == "value", MinArea: uint64(a.Float("min-area")), MaxArea: uint64(a.Float("max-area"))},
 			label.Samples{Type: p.Type, Bands: bands, Alpha: p.Alpha, Nodata: p.Nodata},
-		}}
-		if a.Text("show") == "colours" {
-			ops = append(ops, labelColours{})
-		}
-		return ops, nil
+			a.Text("show") == "colours",
+		}}, nil
 	},
 	reduce: func(a Args, r reduction) bool {
 		for _, name := range []string{"min-area", "max-area"} {
@@ -55,11 +52,26 @@ const mostArea = 1e15
 type components struct {
 	rule    label.Rule
 	samples label.Samples
+	colours bool // the result is RGB
 }
 
-func (components) labels()                 {}
-func (components) OutShape(in Shape) Shape { return Shape{in.Width, in.Height, 4} }
-func (components) Border() Border          { return BorderReplicate } // no mark depends on it
+func (components) Border() Border { return BorderReplicate } // no mark depends on it
+
+// OutShape implements Op.
+func (c components) OutShape(in Shape) Shape {
+	if c.colours {
+		return Shape{in.Width, in.Height, 3}
+	}
+	return Shape{in.Width, in.Height, 4}
+}
+
+// outPixel returns the pixel of the result, which has neither alpha nor missing samples.
+func (c components) outPixel() Pixel {
+	if c.colours {
+		return Pixel{}
+	}
+	return Pixel{Type: dtype.Uint32}
+}
 
 // InRows implements Op.
 func (c components) InRows(out Rows) Rows {
@@ -105,11 +117,22 @@ func (c components) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	return labelled{l}, nil
+	return labelled{l, c.colours}, nil
 }
 
 // labelled implements Labelled.
-type labelled struct{ *label.Labels }
+type labelled struct {
+	*label.Labels
+	colours bool
+}
+
+// Row implements Decision.
+func (l labelled) Row(y int, dst []byte) error {
+	if l.colours {
+		return l.ColourRow(y, dst)
+	}
+	return l.Labels.Row(y, dst)
+}
 
 // Resolve implements Decision.
 func (l labelled) Resolve(peers Peers) error {
@@ -162,32 +185,10 @@ func (c components) Reference(in Planes) Planes {
 			}
 		}
 	}
-	return out
-}
-
-// labelColours is the op that turns labels into RGB.
-type labelColours struct{}
-
-func (labelColours) outType(dtype.Type) dtype.Type { return dtype.Uint8 }
-func (labelColours) OutShape(in Shape) Shape       { return Shape{in.Width, in.Height, 3} }
-func (labelColours) InRows(out Rows) Rows          { return out }
-func (labelColours) beside() int                   { return 0 }
-func (labelColours) Border() Border                { return BorderNone }
-func (labelColours) Bind(Shape) Applier            { return labelColours{} }
-
-// Apply implements Applier.
-func (labelColours) Apply(dst, src [][]byte, _ Rows) {
-	for i, row := range dst {
-		label.Paint(row, dtype.View[uint32](src[i]))
+	if !c.colours {
+		return out
 	}
-}
-
-// Reference implements Op.
-func (labelColours) Reference(in Planes) Planes {
-	height, width := in[0].Dims()
 	return planesFrom(Shape{width, height, 3}, dtype.Uint8, func(y int, row []byte) {
-		for x := range width {
-			*(*[3]byte)(row[3*x:]) = label.Colour(uint32(in[0].At(y, x)))
-		}
+		label.Paint(row, dtype.View[uint32](out.row(y, dtype.Uint32)))
 	})
 }

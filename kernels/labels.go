@@ -30,12 +30,9 @@ type Team interface {
 	Lanes() int
 }
 
-// labelling is a Global whose Decision is Labelled.
-type labelling interface{ labels() }
-
 // Labels reports whether the stage's decision is Labelled.
 func (s Stage) Labels() bool {
-	_, ok := s.Global().(labelling)
+	_, ok := s.Global().(components)
 	return ok
 }
 

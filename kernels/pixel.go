@@ -40,8 +40,8 @@ func (p Pixel) after(op Op) Pixel {
 	if g, ok := op.(*Grid); ok {
 		return g.OutPixel
 	}
-	if _, ok := op.(labelling); ok {
-		return Pixel{Type: dtype.Uint32}
+	if c, ok := op.(components); ok {
+		return c.outPixel()
 	}
 	if r, ok := op.(retyping); ok && r.outType(p.Type) != p.Type {
 		if _, ok := p.Nodata.In(p.Type); !ok {

@@ -1,8 +1,10 @@
 package label
 
-// Colour returns a bright colour for a label, and black for 0. The hue advances by the golden angle, so
+import "halorun/kernels/dtype"
+
+// colour returns a bright colour for a label, and black for 0. The hue advances by the golden angle, so
 // that labels close to each other differ most. Two other irrational steps vary saturation and brightness.
-func Colour(label uint32) [3]byte {
+func colour(label uint32) [3]byte {
 	if label == 0 {
 		return [3]byte{}
 	}
@@ -15,16 +17,12 @@ func Colour(label uint32) [3]byte {
 
 // Paint writes the colours of labels as RGB.
 func Paint(dst []byte, labels []uint32) {
-	clear(dst[:3*len(labels)])
-	var latest uint32
-	var colour [3]byte
 	for x, label := range labels {
-		if label == 0 {
-			continue
-		}
-		if label != latest {
-			latest, colour = label, Colour(label)
-		}
-		*(*[3]byte)(dst[3*x:]) = colour
+		*(*[3]byte)(dst[3*x:]) = colour(label)
 	}
+}
+
+// ColourRow writes the colours of row y as RGB.
+func (l *Labels) ColourRow(y int, dst []byte) error {
+	return fillRow(l, y, dtype.View[[3]byte](dst), colour)
 }

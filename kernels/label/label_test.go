@@ -150,7 +150,7 @@ func deal(t testing.TB, r Rule, rows [][]byte, owners []int, ranks int, memory i
 		}
 		all = append(all, l)
 	}
-	marker, marks := NewMarker(r, width, Samples{Bands: 1}), make([]byte, 4*width)[:r.MarkBytes(width)]
+	marker, marks := NewMarker(r, width, Samples{Bands: 1}), make([]byte, 3*width)[:r.MarkBytes(width)]
 	for y, rank := range slices.Backward(owners) {
 		marker.Mark(marks, rows[y], rows[max(0, y-1)])
 		put := slices.Clone(marks)

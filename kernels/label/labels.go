@@ -139,16 +139,20 @@ func (l *Labels) spans(w *lane, y int, dst []Span) ([]Span, error) {
 }
 
 // Row writes the labels of row y as uint32.
-func (l *Labels) Row(y int, dst []byte) (err error) {
+func (l *Labels) Row(y int, dst []byte) error {
+	return fillRow(l, y, dtype.View[uint32](dst), func(label uint32) uint32 { return label })
+}
+
+// fillRow writes the pixel of each label in row y, and 0 for the background.
+func fillRow[T any](l *Labels, y int, row []T, pixelOf func(label uint32) T) (err error) {
 	w := l.lanes.Get().(*lane)
 	defer l.lanes.Put(w)
 	w.runs, err = l.spans(w, y, w.runs[:0])
-	row := dtype.View[uint32](dst)[:l.width]
-	clear(row)
+	clear(row[:l.width])
 	for _, run := range w.runs {
-		part := row[run.Lo:run.Hi]
+		part, pixel := row[run.Lo:run.Hi], pixelOf(run.Label)
 		for x := range part {
-			part[x] = run.Label
+			part[x] = pixel
 		}
 	}
 	return err

@@ -41,7 +41,7 @@ type layout struct {
 }
 
 func (r Rule) layout(width int) layout {
-	r.Diagonal = r.Diagonal && width > 1 // so that marks never take more than 4 bytes a pixel
+	r.Diagonal = r.Diagonal && width > 1 // so that marks never take more than 3 bytes a pixel
 	l := layout{r, width, 1, (width + 63) / 64}
 	if r.ByValue && r.Diagonal {
 		l.planes = unlikeAboveRight + 1
@@ -51,7 +51,7 @@ func (r Rule) layout(width int) layout {
 	return l
 }
 
-// MarkBytes returns the size of the marks of a row. It is at most that of its labels.
+// MarkBytes returns the size of the marks of a row. It is at most that of its colours.
 func (r Rule) MarkBytes(width int) int { return r.layout(width).planes * ((width + 7) / 8) }
 
 // rowBytes returns the size of a row's marks in memory.

@@ -67,6 +67,7 @@ func (p *Picture) runsCode() bool {
 // aroundGrid lets ranks compute rows of blocks in any order. A sequential INPUT is kept before. The result is kept
 // afterwards, unless OUTPUT takes each row of blocks by itself.
 func (p *Picture) aroundGrid(stream bool) {
+	p.Output.Disjoint = p.runsCode()
 	if p.runsCode() {
 		p.inOrder = slices.Clone(p.stages)
 	}

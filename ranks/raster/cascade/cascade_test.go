@@ -56,7 +56,7 @@ func TestLaws(t *testing.T) {
 		full, rng := pyramid.Size{Width: draw(1, 30), Height: draw(1, 150)}, rand.NewChaCha8([32]byte{byte(draw(0, 255))})
 		l := pyramid.Layout{Rounding: pyramid.Rounding(draw(0, 1)), Block: pyramid.Size{Width: draw(3, 9), Height: 2 * draw(2, 5)}, Overlap: draw(0, 1), Pieces: 2}
 		l.Levels = l.Rounding.Levels(full, []int{1, 8, 200}[draw(0, 2)])
-		p := Pyramid{plain{l}, Shape{l}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
+		p := Pyramid{plain{l}, Shape{l, draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
 		pixels := make([]byte, full.Height*p.rowBytes(0))
 		rng.Read(pixels)
 		rows := slices.Collect(slices.Chunk(pixels, p.rowBytes(0)))
@@ -119,7 +119,7 @@ func TestLaws(t *testing.T) {
 func TestFragmentsAreFew(t *testing.T) {
 	l := pyramid.Layout{Block: pyramid.Size{Width: 64, Height: 64}, Overlap: 1, Pieces: 2}
 	l.Levels = l.Rounding.Levels(pyramid.Size{Width: 255, Height: 8191}, 1)
-	c := New(Pyramid{plain{l}, Shape{l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}, 1<<30, nil)
+	c := New(Pyramid{plain{l}, Shape{Layout: l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}, 1<<30, nil)
 	c.Follow(c.Missing(nil))
 	lane := c.NewLane(c.BandBytes())
 	for y := range l.Levels[0].Height {

@@ -106,29 +106,57 @@ func (l *Lane) Make(ctx context.Context, b Band) error {
 // load copies the fragments of a band to the sheet.
 func (l *Lane) load(b Band) error {
 	l.begin(b)
+	var rims [][]byte
 	for _, k := range l.c.Fragments(b) {
-		y := l.c.RowsOf(k).Lo
+		rows := l.c.RowsOf(k)
+		before, _ := l.c.rims(k)
 		for page, err := range l.c.Pages(k) {
-			if err == nil {
-				err = l.sheet.put(y, page)
+			switch {
+			case err != nil:
+			case before.Len() > 0:
+				y, row := before.Lo/2-1, make([]byte, l.sheet.rowBytes)
+				l.reducer(0).Row(row, y, append(rims, page))
+				err, before, rims = l.sheet.put(y, row), pyramid.Span{}, nil
+			case rows.Len() > 0:
+				err = l.sheet.put(rows.Lo, page)
+				rows.Lo += len(page) / l.sheet.rowBytes
+			default:
+				rims = append(rims, slices.Clone(page))
 			}
 			if err != nil {
 				return err
 			}
-			y += len(page) / l.sheet.rowBytes
 		}
 	}
 	return nil
 }
 
+// reducer returns the one that makes the next level from the given one.
+func (l *Lane) reducer(from int) *pyramid.Reducer {
+	if c := l.c; l.reducers[from] == nil {
+		l.reducers[from] = pyramid.NewReducer(c.Samples, c.Filter, c.Rounding, c.Levels[from])
+	}
+	return l.reducers[from]
+}
+
+// rim yields rows of the sheet, each as a page. It reports whether to go on.
+func (l *Lane) rim(rows pyramid.Span, yield func([]byte, error) bool) bool {
+	all, err := l.sheet.area(rows, 0, l.sheet.rowBytes)
+	if err != nil {
+		yield(nil, err)
+	}
+	return err == nil && !slices.ContainsFunc(all, func(row []byte) bool { return !yield(row, nil) })
+}
+
 // reduced yields a fragment of the band on the sheet.
 func (l *Lane) reduced(k Key) Pages {
 	c, from := l.c, k.Level-1
-	if l.reducers[from] == nil {
-		l.reducers[from] = pyramid.NewReducer(c.Samples, c.Filter, c.Rounding, c.Levels[from])
-	}
 	return func(yield func([]byte, error) bool) {
 		rows, n := c.RowsOf(k), c.rowBytes(k.Level)
+		before, after := c.rims(k)
+		if !l.rim(before, yield) {
+			return
+		}
 		for y := rows.Lo; y < rows.Hi; {
 			count := min(max(1, pageBytes/n), rows.Hi-y)
 			l.page = slices.Grow(l.page[:0], count*n)[:count*n]
@@ -138,13 +166,14 @@ func (l *Lane) reduced(k Key) Pages {
 					yield(nil, err)
 					return
 				}
-				l.reducers[from].Row(dst, y, src)
+				l.reducer(from).Row(dst, y, src)
 				y++
 			}
 			if !yield(l.page, nil) {
 				return
 			}
 		}
+		l.rim(after, yield)
 	}
 }
 

@@ -25,7 +25,12 @@ func (b Band) Blocks() Key { return Key{b, encoded} }
 func (k Key) IsFragment() bool { return k.From != encoded }
 
 // Shape is the arithmetic of a pyramid.
-type Shape struct{ pyramid.Layout }
+type Shape struct {
+	pyramid.Layout
+	// Disjoint is for rows that cost too much to be computed twice. If the height is odd, a band of level 0 then
+	// does without the first row of the next one. Their fragments have rims instead of the row made from both.
+	Disjoint bool
+}
 
 // reduced returns the rows of the next level that a band makes.
 func (s Shape) reduced(b Band) pyramid.Span {
@@ -39,33 +44,58 @@ func (s Shape) reduced(b Band) pyramid.Span {
 // Needs returns the rows from which a band is made.
 func (s Shape) Needs(b Band) pyramid.Span {
 	rows := s.Rows(b.Level, b.Row)
-	if next := s.reduced(b); next.Len() > 0 {
+	if next := s.reduced(b); next.Len() > 0 && !(s.Disjoint && b.Level == 0) {
 		rows.Hi = max(rows.Hi, s.Rounding.Sources(next, s.Levels[b.Level].Height).Hi)
 	}
 	return rows
 }
 
-// RowsOf returns the rows of a fragment.
+// rims returns the rows of level 0 that a fragment has before and after its own rows: none, or one and two.
+func (s Shape) rims(k Key) (before, after pyramid.Span) {
+	need := s.Needs(k.Band)
+	straddles := func(border int) bool {
+		row := need.Intersect(pyramid.Span{Lo: border/2 - 1, Hi: border / 2})
+		return s.Disjoint && k.Level == 1 && row.Len() > 0 && s.Rounding.Sources(row, s.Levels[0].Height).Hi > border
+	}
+	if top := k.From * s.Block.Height; straddles(top) {
+		before = pyramid.Span{Lo: top, Hi: top + 1}
+	}
+	if end := (k.From + 1) * s.Block.Height; straddles(end) {
+		after = pyramid.Span{Lo: end - 2, Hi: end}
+	}
+	return before, after
+}
+
+// RowsOf returns the rows of a fragment, without its rims.
 func (s Shape) RowsOf(k Key) pyramid.Span {
-	return s.Needs(k.Band).Intersect(s.reduced(Band{k.Level - 1, k.From}))
+	rows := s.Needs(k.Band).Intersect(s.reduced(Band{k.Level - 1, k.From}))
+	if _, after := s.rims(k); after.Len() > 0 {
+		rows.Hi--
+	}
+	return rows
+}
+
+// hasFragment reports whether a band of a reduced level needs anything of band k.From above it.
+func (s Shape) hasFragment(k Key) bool {
+	before, after := s.rims(k)
+	return s.RowsOf(k).Len()+before.Len()+after.Len() > 0
 }
 
 // Fragments returns those from which a band is made, from top to bottom. Level 0 has none.
 func (s Shape) Fragments(b Band) (keys []Key) {
 	rows, half := s.Needs(b), s.Block.Height/2
-	for from := rows.Lo / half; b.Level > 0 && from*half < rows.Hi; from++ {
-		keys = append(keys, Key{b, from})
+	for from := rows.Lo / half; b.Level > 0 && from*half <= rows.Hi; from++ {
+		if k := (Key{b, from}); s.hasFragment(k) {
+			keys = append(keys, k)
+		}
 	}
 	return keys
 }
 
 // products returns the fragments that a band makes.
 func (s Shape) products(b Band) (keys []Key) {
-	if s.reduced(b).Len() == 0 {
-		return nil
-	}
-	for row := max(0, b.Row/2-1); row < min(b.Row/2+2, s.Bands(b.Level+1)); row++ {
-		if k := (Key{Band{b.Level + 1, row}, b.Row}); s.RowsOf(k).Len() > 0 {
+	for row := max(0, b.Row/2-1); b.Level+1 < len(s.Levels) && row < min(b.Row/2+2, s.Bands(b.Level+1)); row++ {
+		if k := (Key{Band{b.Level + 1, row}, b.Row}); s.hasFragment(k) {
 			keys = append(keys, k)
 		}
 	}
@@ -75,7 +105,7 @@ func (s Shape) products(b Band) (keys []Key) {
 // Has reports whether the pyramid has such an item.
 func (s Shape) Has(k Key) bool {
 	return 0 <= k.Level && k.Level < len(s.Levels) && 0 <= k.Row && k.Row < s.Bands(k.Level) &&
-		(!k.IsFragment() || k.Level > 0 && k.From >= 0 && s.RowsOf(k).Len() > 0)
+		(!k.IsFragment() || k.Level > 0 && k.From >= 0 && s.hasFragment(k))
 }
 
 // All yields the bands of all levels.

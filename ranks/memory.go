@@ -33,7 +33,7 @@ const (
 	// leastDecision is the minimum memory for the decision of a large picture. With less, it would
 	// spend too much time on its scratch file.
 	leastDecision = 4 << 20
-	// besideCode is the most memory for the decisions of a job with user code, which may need all the rest.
+	// besideCode is the limit of waitingBytes in a job with user code.
 	besideCode = 128 << 20
 	// leastAhead is the minimum memory for rows decoded ahead.
 	leastAhead = 8 << 20
@@ -192,10 +192,7 @@ func (j Job) mostTileRows(p *Picture, s kernels.Stage, encodes bool, size int) i
 // room returns the memory for a stage's decision. before is the number of bytes that the previous
 // decision still uses.
 func (r *Rank) room(stage int, before int64) kernels.Room {
-	bytes, stages := r.memory(), int64(0)
-	if r.picture.runsCode() {
-		bytes = min(bytes, besideCode)
-	}
+	bytes, stages := r.waitingBytes(), int64(0)
 	for i, s := range r.picture.stages {
 		if r.job.Memory > 0 {
 			encodes := r.encoder != nil && i == len(r.picture.stages)-1
@@ -233,7 +230,16 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan StagePlan) int64 {
 
 // shelfBytes returns the memory for segments that wait for their place. It is part of the garbage
 // collector's reserve.
-func (r *Rank) shelfBytes() int64 { return r.memory() / 32 }
+func (r *Rank) shelfBytes() int64 { return r.waitingBytes() / 32 }
+
+// waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
+// costs little, and a model may need all the memory.
+func (r *Rank) waitingBytes() int64 {
+	if r.picture.runsCode() {
+		return min(r.memory(), besideCode)
+	}
+	return r.memory()
+}
 
 // memory returns the number of bytes that this process may use: Job.Memory, or an equal share of
 // half of the host's available memory.

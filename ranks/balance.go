@@ -25,6 +25,7 @@ import (
 type pace struct {
 	Done, Left    int64         // rows: of all rounds, and of this one
 	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
+	Moving        time.Duration // of Busy; see meter.moving
 }
 
 // speed returns rows a second. A rank that has not finished a row yet is about to.
@@ -100,6 +101,7 @@ type round struct {
 	mu sync.Mutex
 	pace
 	stage int
+	moved time.Duration // meter.moving before the stage
 	since time.Time
 	idle  chan struct{} // closed when no row is left
 }
@@ -119,11 +121,11 @@ func (c *round) advance(rows int, starved time.Duration) pace {
 
 // balanced computes a stage. work does this rank's part of the present plan.
 func (r *Rank) balanced(ctx context.Context, key []byte, stage int, work func(context.Context) error) error {
-	began := time.Now()
+	began, moved := time.Now(), r.meter.moving()
 	for r.round = new(round); r.plan.needs(stage); {
 		plan, mine := r.plan.Stages[stage], r.round.pace
 		mine.Left = int64(plan.rowsToCount(r.world.Rank(), r.plan.Lanes))
-		r.round = &round{pace: mine, stage: stage, since: time.Now(), idle: make(chan struct{})}
+		r.round = &round{pace: mine, stage: stage, moved: moved, since: time.Now(), idle: make(chan struct{})}
 		if !plan.Balanced || r.readsColumns() {
 			return work(ctx)
 		}
@@ -222,6 +224,7 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, p
 func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, pace) error) (err error) {
 	for {
 		p := r.round.advance(0, 0)
+		p.Moving = r.meter.moving() - r.round.moved
 		if r.isHead() {
 			err = hear(r.job.Head, p)
 		} else {

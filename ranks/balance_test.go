@@ -40,3 +40,23 @@ func TestRootCause(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestWhenToSteal(t *testing.T) {
+	const s = time.Second
+	for _, c := range []struct {
+		left         int64
+		moving, idle time.Duration
+		want         bool
+	}{
+		{20, 0, 0, true},
+		{10, 0, time.Hour, false}, // its only row has begun
+		{20, 20 * s, 0, false},    // files take half of the time
+		{80, 20 * s, 0, true},
+		{20, 20 * s, 20 * s, true},
+	} {
+		paces := []pace{{Done: 40, Busy: 40 * s, Moving: c.moving}, {Done: 30, Left: c.left, Busy: 40 * s, Moving: c.moving}}
+		if got := worthStealing(paces, 10, c.idle, leastGain); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

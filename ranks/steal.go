@@ -1,6 +1,8 @@
 package ranks
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -28,7 +30,7 @@ func gridPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]ke
 			free = append(free, rows)
 		}
 	}
-	dealFree(of, free)
+	dealFree(of, free, d.weights)
 	steal(of)
 	p := StagePlan{TileRows: min(d.rows(stage, autoRows(s)), g.Height), Runs: make([][]kernels.Rows, d.ranks*d.lanes)}
 	for rank, all := range of {
@@ -39,8 +41,9 @@ func gridPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]ke
 	return p
 }
 
-// dealFree divides rows of blocks among the ranks that have the fewest.
-func dealFree(of [][]kernels.Rows, free []kernels.Rows) {
+// dealFree divides rows of blocks among the ranks that have the fewest. weights may be nil. They only decide who
+// is spared the rows that cannot be shared equally, because they do not know what the code costs.
+func dealFree(of [][]kernels.Rows, free []kernels.Rows, weights []float64) {
 	fewest := len(slices.MinFunc(of, func(a, b []kernels.Rows) int { return len(a) - len(b) }))
 	var takers []int
 	for rank := range of {
@@ -48,8 +51,21 @@ func dealFree(of [][]kernels.Rows, free []kernels.Rows) {
 			takers = append(takers, rank)
 		}
 	}
-	for i, rank := range takers {
-		of[rank] = append(of[rank], free[i*len(free)/len(takers):(i+1)*len(free)/len(takers)]...)
+	counts, most := make([]int, len(of)), (len(free)+len(takers)-1)/len(takers)
+	cost := func(rank int) float64 {
+		switch {
+		case counts[rank] == most:
+			return math.Inf(1)
+		case weights == nil:
+			return float64(counts[rank])
+		}
+		return float64(counts[rank]+1) / weights[rank]
+	}
+	for range free {
+		counts[slices.MinFunc(takers, func(a, b int) int { return cmp.Compare(cost(a), cost(b)) })]++
+	}
+	for rank, n := range counts {
+		of[rank], free = append(of[rank], free[:n]...), free[n:]
 		slices.SortFunc(of[rank], func(a, b kernels.Rows) int { return a.Lo - b.Lo })
 	}
 }
@@ -69,11 +85,25 @@ func steal(of [][]kernels.Rows) {
 	}
 }
 
-// worthStealing reports whether a rank has rows of blocks that have not begun, and that cost more than least.
-// They may cost more than those before them, so the time for which another rank has been idle counts, too.
+// worthStealing reports whether a rank has rows of blocks that have not begun, and that cost more than least and
+// more than a new plan. That plan makes every rank read, and perhaps encode, its present row again. Later rows may
+// cost more than earlier ones, so the time for which another rank has been idle counts, too.
 func worthStealing(paces []pace, height int64, idle, least time.Duration) bool {
+	var all pace
+	for _, p := range paces {
+		all.Done, all.Moving = all.Done+p.Done, all.Moving+p.Moving
+	}
+	least = max(least, planCosts*all.Moving/time.Duration(max(1, all.Done/height)))
 	return slices.ContainsFunc(paces, func(p pace) bool {
-		stolen := (p.Left + height - 1) / height / 2
-		return stolen > 0 && max(idle, p.Busy*time.Duration(stolen)/time.Duration(p.Done/height+1)) > least
+		stolen, each := (p.Left+height-1)/height/2, p.Busy/time.Duration(p.Done/height+1)
+		return stolen > 0 && max(idle, each*time.Duration(stolen)-each/2) > least // half of its present row is done
 	})
+}
+
+// moving returns the time so far for reading, sending and writing rows.
+func (m *meter) moving() (sum time.Duration) {
+	for _, a := range []activity{read, scatter, checkpoint, write} {
+		sum += time.Duration(m.spent[a].Load())
+	}
+	return sum
 }

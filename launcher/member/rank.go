@@ -70,17 +70,19 @@ func rankMain(ctx context.Context, began time.Time) error {
 }
 
 // progressTime is how often a rank reports its progress. progressEach lengthens that interval for
-// each rank, to limit the launcher's work.
+// each rank, to limit the launcher's work. On other hosts it grows with the job's age, up to progressMost.
 const (
 	progressTime = 200 * time.Millisecond
 	progressEach = 10 * time.Millisecond
+	progressMost = 2 * time.Second
 )
 
 // reportProgress reports this rank's progress regularly, so that the launcher knows it if the rank
 // is lost. It also passes on orders to save checkpoints.
 func reportProgress(self *client.Rank, r *program) {
 	every := progressTime + time.Duration(self.Size)*progressEach
-	if r.many != nil && self.Host != self.Hosts[self.Head] {
+	remote, began := self.Host != self.Hosts[self.Head], time.Now()
+	if r.many != nil && remote {
 		// The launcher counts pictures itself, and a message through ssh costs the head as much as several.
 		every = max(every, min(time.Duration(self.Size)*progressTime/4, 4*progressTime, r.spec.Network.Heartbeat/2))
 	}
@@ -93,7 +95,9 @@ func reportProgress(self *client.Rank, r *program) {
 		case <-self.Save:
 			go r.save() // reports go on while the disk is slow
 		case <-tick.C:
-			tellProgress(self, r)
+			if tellProgress(self, r); remote && r.many == nil { // at the first pace, 8 hosts take 3 % of the head's processor
+				tick.Reset(max(every, min(time.Since(began)/5, progressMost, r.spec.Network.Heartbeat/2)))
+			}
 		}
 	}
 }

@@ -17,7 +17,7 @@ type inputOffer struct {
 	Info raster.Info
 	raster.Reading
 	File  storage.Identity // identifies INPUT, if Direct
-	Tried []string         // the operations after their trial calls; nil if the job needs none
+	Tried []Kind           // the results of the trial calls; nil if the job needs none
 }
 
 // outputOffer is what the head tells the other members about OUTPUT.

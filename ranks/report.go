@@ -81,8 +81,8 @@ type Result struct {
 	Checkpoint string `json:"checkpoint"` // why there are no more checkpoints, or ""
 	// Objects is the number of rows in Job.Table.
 	Objects int64 `json:"objects,omitempty"`
-	// Tried has the operations after the trial calls of python and exec. Only the head sets it.
-	Tried []string `json:"tried,omitempty"`
+	// Tried has the results of the trial calls of python and exec.
+	Tried []Kind `json:"tried,omitempty"`
 	// Damage is the worst damage in the parts of INPUT that this rank has read.
 	Damage raster.Damage `json:"damage,omitempty"`
 }

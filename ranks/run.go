@@ -30,7 +30,7 @@ type Rank struct {
 	storedTiles [][]storedTile           // by stage: sorted tiles in them that other ranks rely on
 	inputSums   map[int64]uint64         // checksums of INPUT by row group
 	grids       []*grid.Grid             // by stage; nil where it runs no code
-	tried       []string                 // as in Result
+	tried       []Kind                   // as in Result
 	measured    bool                     // on the head: it has written the table
 	results
 

@@ -15,8 +15,8 @@ import (
 	"halorun/ranks/worker"
 )
 
-// A trial call finds the type and the bands of the result of python or exec, and writes them into the
-// operation's text. Only ranks run code, so the launcher describes the picture with an assumed result.
+// A trial call finds the type and the bands of the result of python or exec. WithResults writes them into the
+// operation's text.
 
 // trial is a trial call.
 type trial struct {
@@ -24,10 +24,10 @@ type trial struct {
 	Block worker.Block
 }
 
-// returned is what a trial call has found.
-type returned struct {
-	Type  dtype.Type
-	Bands int
+// Kind is the type and the number of bands of a picture, or of a result of python or exec.
+type Kind struct {
+	Type  dtype.Type `json:"type"`
+	Bands int        `json:"bands"`
 }
 
 // UsageError says that the job's options do not suit what a trial call has found.
@@ -36,46 +36,39 @@ type UsageError struct{ Err error }
 func (e *UsageError) Error() string { return e.Err.Error() }
 func (e *UsageError) Unwrap() error { return e.Err }
 
-// assume is Describe for a chain that has not been tried. It assumes results like INPUT, or else masks. If the rest
-// of the chain takes neither, it is left out.
-func (j Job) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
-	with := func(c kernels.Chain, t dtype.Type, bands int) []string {
-		c = slices.Clone(c)
-		for i := c.Untried(); i >= 0; i = c.Untried() {
-			c[i] = c[i].Returning(t, bands)
+// WithResults returns the operations in which each python and exec without type and bands has the next of results.
+func WithResults(ops []string, results []Kind) []string {
+	ops = slices.Clone(ops)
+	for i := range ops {
+		if len(results) == 0 || !kernels.RunsCode(ops[i:i+1]) {
+			continue
 		}
-		return c.Open()
-	}
-	for _, j.Ops = range [][]string{with(chain, info.Type, info.Channels), with(chain, dtype.Uint8, 1), with(chain[:chain.Untried()+1], dtype.Uint8, 1)} {
-		if len(j.Ops) < len(chain) {
-			j.Table = File{} // its labels may be left out
-		}
-		if p, err = j.Describe(info, reading); err == nil {
-			p.assumed = p.Ops
-			p.Untried, p.Ops, p.Input.Notices, p.revisions = true, chain.Open(), info.Notices, RevisionsOf(info.Format, j.Read, chain, j.Format)
-			break
+		if one, _ := kernels.Parse(ops[i : i+1]); one.Untried() == 0 { // Describe reports the error
+			ops[i], results = one[0].Returning(results[0].Type, results[0].Bands).Open(), results[1:]
 		}
 	}
-	return p, err
+	return ops
 }
 
-// Tried returns the operations with the type and the bands of the results of python and exec. It makes a trial
-// call for each of those that lacks them.
-func (c Caller) Tried(ctx context.Context, ops []string, in *raster.Reader) ([]string, error) {
-	return tried(ctx, ops, in, c.try)
+// Try makes a trial call for each python and exec without type and bands.
+func (c Caller) Try(ctx context.Context, ops []string, in *raster.Reader) ([]Kind, error) {
+	return tryAll(ctx, ops, in, c.try)
 }
 
-func (c Caller) try(ctx context.Context, t trial) (found returned, err error) {
+func (c Caller) try(ctx context.Context, t trial) (found Kind, err error) {
 	t.Block.Name, t.Block.Page = c.Name, c.Page
 	found.Type, found.Bands, err = c.Workers.Try(ctx, t.Code, t.Block)
 	return found, err
 }
 
-func tried(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, trial) (returned, error)) ([]string, error) {
+func tryAll(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, trial) (Kind, error)) (results []Kind, err error) {
 	chain, _ := kernels.Parse(ops) // Describe reports the error
-	for i := chain.Untried(); i >= 0; i = chain.Untried() {
+	for i := range chain {
+		if chain[i:].Untried() != 0 {
+			continue
+		}
 		code := chain[i:].UserCode()[0]
-		block, err := trialBlock(ctx, ops[:i], code, in)
+		block, err := trialBlock(ctx, WithResults(ops[:i], results), code, in)
 		if err != nil {
 			return nil, err
 		}
@@ -83,10 +76,9 @@ func tried(ctx context.Context, ops []string, in *raster.Reader, try func(contex
 		if err != nil {
 			return nil, err
 		}
-		chain[i] = chain[i].Returning(found.Type, found.Bands)
-		ops = chain.Open()
+		results = append(results, found)
 	}
-	return ops, nil
+	return results, nil
 }
 
 // trialBlock returns the first block after the given operations. If they need the whole picture or run code,
@@ -120,14 +112,17 @@ func copyRows(dst, src [][]byte) error {
 	return nil
 }
 
-// prepareCode starts the job's code on all ranks. The head gets the operations after their trial calls, or nil
+// prepareCode starts the job's code on all ranks. The head gets the results of the trial calls, or nil
 // if none are needed. If it does not compute, rank 0 makes these calls.
-func (r *Rank) prepareCode(ctx context.Context) (ops []string, err error) {
+func (r *Rank) prepareCode(ctx context.Context) (results []Kind, err error) {
+	if !kernels.RunsCode(r.job.Ops) {
+		return nil, nil
+	}
 	chain, _ := kernels.Parse(r.job.Ops) // Describe reports the error
-	code, ranks := chain.UserCode(), r.job.ranks(r.world.Size())
+	ranks := r.job.ranks(r.world.Size())
 	// A later member starts the code with its first block, so that other ranks do not wait while it loads a model.
-	if code != nil && r.world.Rank() < ranks && r.world.Epoch() == firstEpoch && r.plans == 0 {
-		err = r.job.Caller.Workers.Start(ctx, code)
+	if r.world.Rank() < ranks && r.world.Epoch() == firstEpoch && r.plans == 0 {
+		err = r.job.Caller.Workers.Start(ctx, chain.UserCode())
 	}
 	if err != nil || chain.Untried() < 0 {
 		return nil, err
@@ -136,18 +131,18 @@ func (r *Rank) prepareCode(ctx context.Context) (ops []string, err error) {
 	if r.job.Head == ranks && r.world.Rank() == 0 {
 		return nil, r.serveTrials(ctx, tag)
 	} else if r.job.Head == ranks {
-		try = func(ctx context.Context, t trial) (returned, error) { return r.requestTrial(ctx, tag, t) }
+		try = func(ctx context.Context, t trial) (Kind, error) { return r.requestTrial(ctx, tag, t) }
 	}
-	if ops = r.tried; r.isHead() && ops == nil {
-		ops, err = tried(ctx, r.job.Ops, r.source.Reader, try)
+	if results = r.tried; r.isHead() && results == nil {
+		results, err = tryAll(ctx, r.job.Ops, r.source.Reader, try)
 	}
 	if err == nil && r.world.Rank() == ranks {
 		err = r.world.Send(ctx, 0, tag)
 	}
-	return ops, err
+	return results, err
 }
 
-func (r *Rank) requestTrial(ctx context.Context, tag comm.Tag, t trial) (found returned, err error) {
+func (r *Rank) requestTrial(ctx context.Context, tag comm.Tag, t trial) (found Kind, err error) {
 	samples := t.Block.Samples
 	t.Block.Samples = nil
 	b, _ := json.Marshal(t) // it has only numbers and texts
@@ -190,7 +185,7 @@ func (r *Rank) serveTrials(ctx context.Context, tag comm.Tag) error {
 
 // describeTried describes the picture after the trial calls, and checks what the launcher could only assume.
 func (r *Rank) describeTried(o inputOffer) (err error) {
-	if r.job.Ops = o.Tried; r.picture == nil {
+	if r.job.Ops = WithResults(r.job.Ops, o.Tried); r.picture == nil {
 		if err := r.describe(o); err != nil {
 			return &UsageError{err}
 		}

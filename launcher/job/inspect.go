@@ -21,7 +21,6 @@ type picture struct {
 	job    ranks.Job
 	files  inherited
 	remote storage.Object // INPUT, if it is at an address
-	told   int            // how many of Input.Notices have been logged
 	alone  bool           // done by this process, without ranks
 }
 
@@ -103,8 +102,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
 	r.report.describe(p.Picture)
-	p.told = p.CertainNotices()
-	r.tellNotices(p.Input.Notices[:p.told])
+	r.tellNotices(p.Input.Notices)
 	if r.Input != "-" && p.remote == nil {
 		r.tellNotices(sidecars{read: r.Read}.notices(r.Input))
 	}

@@ -64,7 +64,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		p.job.Output.FD = firstFD // a stream
 		if r.code != nil {        // its results then need one more stage
-			if p.Picture, err = p.job.DescribeAgain(p.Picture, p.Ops); err != nil {
+			if p.Picture, err = p.job.DescribeAgain(p.Picture, nil); err != nil {
 				return nil, &OptionError{Err: err}
 			}
 		}

@@ -42,23 +42,21 @@ func (p *picture) draftSize() (size, most int64) {
 	return size, p.Output.Most()
 }
 
-// followTrial returns a function for the results of ranks. It describes the picture again when the head has
+// followTrial returns a function for the results of ranks. It describes the picture again when a rank has
 // reported the trial calls.
 func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 	waits := p.Untried
 	return func(result []byte) {
-		var head struct {
-			Tried []string `json:"tried"`
-		}
-		if !waits || json.Unmarshal(result, &head) != nil || head.Tried == nil {
+		var rank ranks.Result
+		if !waits || json.Unmarshal(result, &rank) != nil || rank.Tried == nil {
 			return
 		}
 		waits = false
-		tried, err := p.job.DescribeAgain(p.Picture, head.Tried)
+		tried, err := p.job.DescribeAgain(p.Picture, rank.Tried)
 		if err != nil {
 			return // the ranks report it
 		}
-		r.tellNotices(tried.Input.Notices[p.told:])
+		r.tellNotices(tried.Input.Notices[len(p.Input.Notices):])
 		r.tried.Store(tried)
 		record.setRows(tried.Output.Height)
 		_, most := p.draftSize()

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"halorun/kernels"
-	"halorun/kernels/dtype"
 	"halorun/ranks"
 	"halorun/ranks/storage"
 	"halorun/ranks/worker"
@@ -17,8 +16,8 @@ import (
 
 // findCode sets j.code.
 func (j *Job) findCode() {
-	if chain, _ := kernels.Parse(j.Ops); chain.UserCode() != nil { // describe reports the error
-		j.code = chain
+	if kernels.RunsCode(j.Ops) {
+		j.code, _ = kernels.Parse(j.Ops) // describe reports the error
 	}
 }
 
@@ -50,27 +49,10 @@ func (m *Member) startCode(ctx context.Context) error {
 	}
 }
 
-// Kind is the type and the number of bands of a picture, or of a result of python or exec.
-type Kind struct {
-	Type  dtype.Type `json:"type"`
-	Bands int        `json:"bands"`
-}
-
 // Trial is what the trial calls have found for one kind of input.
 type Trial struct {
-	Input   Kind   `json:"input"`
-	Results []Kind `json:"results"` // of each python and exec
-}
-
-// Apply returns the operations with the results of the trial. chain has the same operations as they were given.
-func (t *Trial) Apply(ops []string, chain kernels.Chain) []string {
-	ops, results := slices.Clone(ops), t.Results
-	for i, call := range chain {
-		if call.Def.RunsCode && len(results) > 0 {
-			ops[i], results = call.Returning(results[0].Type, results[0].Bands).Open(), results[1:]
-		}
-	}
-	return ops
+	Input   ranks.Kind   `json:"input"`
+	Results []ranks.Kind `json:"results"`
 }
 
 // trials has a rank's first Trial for each kind of input.
@@ -81,7 +63,7 @@ type trials struct {
 
 // trialKey has all that decides which kind of block the operations before python or exec produce.
 type trialKey struct {
-	Kind
+	ranks.Kind
 	alpha, nodata, narrowed bool
 	format                  string
 }
@@ -90,7 +72,7 @@ type trialKey struct {
 // this one fail.
 func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, ops, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{Kind{in.Type, in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, recipe.Format}
+	key := trialKey{ranks.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, recipe.Format}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if w.trialErr != nil {
@@ -107,7 +89,7 @@ func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, op
 		}
 		w.trial = &Trial{key.Kind, results}
 	}
-	err := m.plan(w, recipe, w.trial.Apply(ops, m.job.code), notices...)
+	err := m.plan(w, recipe, ranks.WithResults(ops, w.trial.Results), notices...)
 	switch {
 	case err == nil && all.known[key] == nil:
 		all.known[key] = w.trial
@@ -118,7 +100,7 @@ func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, op
 }
 
 // try makes the trial calls for a picture.
-func (m *Member) try(ctx context.Context, w *work, recipe ranks.Recipe, ops []string) (results []Kind, err error) {
+func (m *Member) try(ctx context.Context, w *work, recipe ranks.Recipe, ops []string) ([]ranks.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
 	if err := m.plan(w, recipe, ops); errors.As(err, new(*memoryError)) {
 		return nil, err
@@ -129,15 +111,9 @@ func (m *Member) try(ctx context.Context, w *work, recipe ranks.Recipe, ops []st
 		return nil, err
 	}
 	defer release()
-	if ops, err = m.job.caller(w.Entry).Tried(ctx, ops, w.reader); err != nil {
-		if errors.As(err, new(*worker.Error)) {
-			w.trialErr = err
-		}
-		return nil, err
-	}
-	chain, err := kernels.Parse(ops)
-	for _, code := range chain.UserCode() {
-		results = append(results, Kind{code.Type, code.Bands})
+	results, err := m.job.caller(w.Entry).Try(ctx, ops, w.reader)
+	if errors.As(err, new(*worker.Error)) {
+		w.trialErr = err
 	}
 	return results, err
 }

@@ -147,15 +147,15 @@ func (r *Rank) rowsAhead() (rows int64) {
 }
 
 // GridNotices returns advice if the picture has too few rows of blocks to keep the given number of ranks busy.
-func (j Job) GridNotices(p *Picture, ranks int) (notices []string) {
-	const least = 64 // pixels; the calls for smaller blocks would cost more than they save
+func (p *Picture) GridNotices(ranks int) (notices []string) {
+	const small, least = 64, 8 // pixels; smaller blocks cost many calls, so they are only for ranks that get none
 	for _, s := range p.stages {
 		g := s.Grid()
 		if g == nil || g.Code.Block == 0 {
 			continue
 		}
 		rounds, block := (g.Down()+ranks-1)/ranks, g.Code.Block
-		for block/2 >= least && g.In.Height < 4*ranks*block {
+		for block/2 >= small && g.In.Height < 4*ranks*block || block/2 >= least && g.Down() < ranks && g.In.Height < ranks*block {
 			block /= 2
 		}
 		if 4*g.Down() <= 3*rounds*ranks && block < min(g.Code.Block, g.In.Height) {

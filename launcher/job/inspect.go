@@ -106,7 +106,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if r.Input != "-" && p.remote == nil {
 		r.tellNotices(sidecars{read: r.Read}.notices(r.Input))
 	}
-	for _, notice := range p.job.GridNotices(p.Picture, n) {
+	for _, notice := range p.GridNotices(n) {
 		r.Log.Info(notice)
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.

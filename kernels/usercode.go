@@ -183,8 +183,7 @@ func (c Chain) UserCode() (all []UserCode) {
 	return all
 }
 
-// ErrCodeChanged says that a Python file differs from the hash in its operation.
-var ErrCodeChanged = errors.New("its content has changed since the job was started")
+var errCodeChanged = errors.New("its content has changed since the job was started")
 
 // CodeFiles reads the Python files of the chain, and returns their contents by UserCode.Sum. It fails if a file is
 // missing or has changed.
@@ -197,7 +196,7 @@ func (c Chain) CodeFiles() (map[string][]byte, error) {
 		}
 		content, err := readFile(code.Path, codeFileKind, maxCodeBytes)
 		if err == nil && codeSum(content) != code.Sum {
-			err = ErrCodeChanged
+			err = errCodeChanged
 		}
 		if err != nil {
 			return nil, fmt.Errorf("python: %s: %w", quote(code.Path), err)

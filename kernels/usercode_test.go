@@ -82,7 +82,7 @@ func TestCodeFiles(t *testing.T) {
 			t.Errorf("%q: %v", WithoutTimeouts(ops), err)
 		}
 		write("other")
-		if _, err := chain.CodeFiles(); !errors.Is(err, ErrCodeChanged) {
+		if _, err := chain.CodeFiles(); !errors.Is(err, errCodeChanged) {
 			t.Errorf("%q has changed: %v", name, err)
 		}
 		os.Remove(name)

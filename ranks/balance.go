@@ -277,7 +277,8 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 	paces, known := make([]pace, r.world.Size()), make(map[int]bool)
 	least := cmp.Or(r.probe.Gain, max(leastGain, planCosts*r.planning))
 	few := int64(r.plan.Lanes * max(plan.TileRows, plan.BlockRows*3/2)) // a lane would decode these again
-	var finished time.Time                                              // when a rank had done all its rows of this round, so that each round makes progress
+	// A new plan waits until a rank has finished its rows, so that each round makes progress.
+	var finished time.Time
 	for busy := len(paces); busy > 0; {
 		select {
 		case p := <-heard:

@@ -148,9 +148,7 @@ def find_function(module: ModuleType, name: str) -> Callable[[Any, Info], Any]:
     if not name and len(public) != 1:
         raise Refusal(f"the file has {len(public) or 'no'} public functions; {choice}")
     name = name or public[0]
-    function: Any = module
-    for part in name.split("."):
-        function = getattr(function, part, None)
+    function: Any = getattr(module, name, None)
     if not callable(function):
         raise Refusal(f"the file has no function {name}; {choice}")
     try:

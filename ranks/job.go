@@ -360,6 +360,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	if p.numbers && p.Output.Type == dtype.Uint32 && !raster.HoldsType(j.holder(), dtype.Uint32) {
 		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF, .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(j.holder()).Title)
 	}
+	p.Output.FromCode = p.runsCode()
 	if err = p.Output.Check(); err == nil {
 		p.aroundGrid(j.Output.FD != 0)
 	}

@@ -123,6 +123,9 @@ func (r *Rank) prepareInput(ctx context.Context, key []byte) (o inputOffer, err 
 	} else if r.picture == nil {
 		err = r.describe(o)
 	}
+	if err == nil && r.world.Rank() < r.job.ranks(r.world.Size()) {
+		err = r.picture.checkGridMemory()
+	}
 	if err != nil {
 		return o, err
 	}

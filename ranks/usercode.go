@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/machine"
 	"halorun/internal/readable"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -67,7 +68,6 @@ func (p *Picture) runsCode() bool {
 // aroundGrid lets ranks compute rows of blocks in any order. A sequential INPUT is kept before. The result is kept
 // afterwards, unless OUTPUT takes each row of blocks by itself.
 func (p *Picture) aroundGrid(stream bool) {
-	p.Output.Disjoint = p.runsCode()
 	if p.runsCode() {
 		p.inOrder = slices.Clone(p.stages)
 	}
@@ -104,6 +104,20 @@ func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 		}
 	}
 	return true
+}
+
+// checkGridMemory refuses rows of blocks that are larger than all memory of this host.
+func (p *Picture) checkGridMemory() error {
+	for _, s := range p.stages {
+		if s.Grid() == nil {
+			continue
+		}
+		if all, _ := machine.Memory(); s.Memory() > all {
+			return &UsageError{fmt.Errorf("%s: a row of blocks with their halos needs %d MiB, and a host has only %d MiB; use a smaller block or halo",
+				s.Grid().Code.Op, s.Memory()>>20, all>>20)}
+		}
+	}
+	return nil
 }
 
 // openGrids prepares this rank for the stages that run code.

@@ -49,6 +49,11 @@ func (o Output) holders() string {
 func (o Output) checkSamples() error {
 	w, title := o.writes(), Named(o.Format).Title
 	switch types := w.types(); {
+	case o.FromCode && !w.holdsBands(o.colours()):
+		return fmt.Errorf("%s cannot hold %d bands; write %s, or let your code return 1 or 3", title, o.colours(), o.holders())
+	case o.FromCode && !slices.Contains(types, o.Type):
+		return fmt.Errorf("%s cannot hold %s samples; write %s, let your code return %s, or end the chain with cast:type=%[4]s,from=MIN,to=MAX",
+			title, o.Type, o.holders(), types[0])
 	case !w.holdsBands(o.colours()):
 		return fmt.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.colours(), o.holders())
 	case !slices.Contains(types, o.Type) && !slices.Contains(unsignedTypes, o.Type) && !types[0].IsFloat():

@@ -31,7 +31,7 @@ type Output struct {
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Meta          metadata.Metadata
 	Tiling
-	Disjoint    bool          `json:"-"` // as in cascade.Shape; it does not change the bytes
+	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for blocks, and compressed TIFFs written to a stream; may be nil if there is no stream
 }

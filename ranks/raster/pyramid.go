@@ -23,7 +23,7 @@ func (o Output) Blocks() cascade.Pyramid {
 		panic(err)
 	}
 	filter := cmp.Or(o.Filter, UsualFilter(o.Type, o.Palette != nil))
-	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.Disjoint}, Samples: o.blockSamples(), Filter: filter}
+	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode}, Samples: o.blockSamples(), Filter: filter}
 }
 
 func (o Output) blockSamples() pyramid.Samples {

@@ -190,7 +190,13 @@ func (f *manyRun) draftTable(ctx context.Context) (storage.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: true})
+	var size int64
+	for _, s := range sections {
+		size += s.rows.Bytes
+	}
+	// A private draft vanishes with a killed job, but a store takes it in one request, whose size is limited.
+	private := !f.Store.IsRemote(f.Table) || size < smallUpload
+	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: private})
 	if err != nil {
 		return nil, err
 	}

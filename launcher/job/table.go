@@ -23,7 +23,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*ou
 		return new(output), nil
 	}
 	o := storage.Options{Type: "text/csv"}
-	if !r.Store.IsRemote(r.Table) { // a private draft in a store would be kept in memory
+	if !r.Store.IsRemote(r.Table) { // a store takes a private draft in one request, whose size is limited
 		o.Private, o.Draft = p.alone, r.ownTemporary("", func(id [4]byte) string {
 			path, _ := files.Temporary(r.Table, id) // creating the table reports the error
 			return path

@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"io"
 	"io/fs"
 
 	"halorun/kernels"
@@ -15,7 +16,7 @@ import (
 // must not keep them. progress often gets the part that is done, from 0 to 1; it may be nil. Several
 // goroutines may use a Picture at the same time.
 func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64)) error {
-	return p.alone(ctx, in, put, progress, nil)
+	return p.AloneWithTable(ctx, in, put, progress, nil)
 }
 
 // reader returns a reader for some rows of the input, from top to bottom.
@@ -28,8 +29,9 @@ func (p *Picture) reader(in *raster.Reader, rows kernels.Rows) (read kernels.Rea
 	return cache.Reader(wanted), func() { cache.Close(fs.ErrClosed) }
 }
 
-// alone is Alone. It passes the last labels to measure, unless that is nil.
-func (p *Picture) alone(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64), measure func(kernels.Labelled) error) error {
+// AloneWithTable is Alone that also writes the table of objects, unless table is nil. The Job of Describe must
+// then have a Table.
+func (p *Picture) AloneWithTable(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
 	read, release := p.reader(in, p.stages[0].InRows(kernels.Rows{Hi: p.stages[0].Out.Height}))
 	defer release()
 	var area kernels.AreaReader
@@ -86,8 +88,8 @@ func (p *Picture) alone(ctx context.Context, in *raster.Reader, put func(y int, 
 		if err := decision.Resolve(kernels.Alone{}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
-		if measure != nil && i == p.labelStages()-1 {
-			if err := measure(decision.(kernels.Labelled)); err != nil {
+		if table != nil && i == p.labelStages()-1 {
+			if err := p.measureAlone(ctx, in, decision.(kernels.Labelled), table); err != nil {
 				return err
 			}
 		}
@@ -138,7 +140,7 @@ func (p *Picture) AloneMemory() int64 {
 		b := p.Output.Blocks()
 		most += b.BandBytes() + b.LaneBytes() + min(raster.BlocksRoom, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
 	}
-	if p.labels != nil {
+	if p.table != nil {
 		most += p.tableBytes(1) + aloneRoom
 	}
 	return most + kept + p.Output.Beside()

@@ -183,16 +183,16 @@ type Picture struct {
 	inOrder []kernels.Stage // before aroundGrid; nil without python and exec
 	// first is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
-	first    int
-	columns  kernels.Rows       // of INPUT, that the first stage reads
-	narrowed bool               // they are not all columns
-	place    metadata.Placement // how the result lies on the input
-	moves    bool               // all samples of the result are samples of the input
-	picks    bool               // see kernels.Chain.Picks
-	effect   metadata.Effect
-	labels   *labelled // nil unless the job has a table
-	objects  bool      // the chain has components
-	numbers  bool      // see kernels.Chain.GivesLabels
+	first        int
+	columns      kernels.Rows       // of INPUT, that the first stage reads
+	narrowed     bool               // they are not all columns
+	place        metadata.Placement // how the result lies on the input
+	moves        bool               // all samples of the result are samples of the input
+	picks        bool               // see kernels.Chain.Picks
+	effect       metadata.Effect
+	table        *labelPlace // nil unless the job has a table
+	findsObjects bool        // the chain has components
+	givesLabels  bool        // see kernels.Chain.GivesLabels
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -203,9 +203,9 @@ type Picture struct {
 func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
 	info.Meta.Picture.Copied = p.picks
-	if p.objects { // nothing that describes the values of the input holds for labels or their colours
+	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
-		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Labels = nil, nil, false, false, p.numbers
+		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Labels = nil, nil, false, false, p.givesLabels
 	}
 	return p.Output.Carry(info, p.place, !p.moves)
 }
@@ -338,12 +338,12 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	p.moves, p.place, p.columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
 	p.picks = chain.Picks()
 	if j.Table.Name != "" {
-		if p.labels, err = p.placeLabels(); err != nil {
+		if p.table, err = p.placeLabels(); err != nil {
 			return nil, err
 		}
 	}
-	p.numbers = chain.GivesLabels()
-	_, p.objects = chain.BeforeLabels()
+	p.givesLabels = chain.GivesLabels()
+	_, p.findsObjects = chain.BeforeLabels()
 	p.effect = effectOf(chain, info.Channels < 3)
 	if reading.Parts {
 		stages[0], p.columns = stages[0].Narrowed()
@@ -357,7 +357,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	}
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
-	if p.numbers && p.Output.Type == dtype.Uint32 && !raster.HoldsType(j.holder(), dtype.Uint32) {
+	if p.givesLabels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(j.holder(), dtype.Uint32) {
 		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF, .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(j.holder()).Title)
 	}
 	p.Output.FromCode = p.runsCode()

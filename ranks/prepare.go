@@ -89,7 +89,7 @@ func (r *Rank) makePlan(answers []access, prior progress, output outputOffer) Pl
 	if d.turn, d.weights = r.probe.Turn, r.weights; d.weights == nil && d.spread {
 		d.weights = r.picture.servingWeights(readers, r.job.Head, d.lanes, r.storedBytes())
 	}
-	if r.picture.labels != nil && !r.measured {
+	if r.picture.table != nil && !r.measured {
 		d.forTable = r.picture.labelStages()
 	}
 	p := decide(r.picture.stages, readers, writers, prior, d)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -25,8 +24,8 @@ import (
 // ErrNoLabels means that a job has a table, but its chain finds no objects.
 var ErrNoLabels = errors.New("option table needs the operation components, which finds the objects; add it, as in 'otsu components'")
 
-// labelled says how the labels of a picture lie on INPUT.
-type labelled struct {
+// labelPlace says how the labels of a picture lie on INPUT.
+type labelPlace struct {
 	place   metadata.Placement
 	unmoved bool // each label has the place of a pixel of INPUT
 }
@@ -41,7 +40,7 @@ func (p *Picture) labelStages() int {
 }
 
 // placeLabels must be called before the first stage is narrowed.
-func (p *Picture) placeLabels() (*labelled, error) {
+func (p *Picture) placeLabels() (*labelPlace, error) {
 	stages := p.stages[:p.labelStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
@@ -50,58 +49,49 @@ func (p *Picture) placeLabels() (*labelled, error) {
 		place := metadata.Placement(kernels.PlacementOf([]kernels.Stage{{Steps: []kernels.Step{s}}}))
 		return place != metadata.Identity || s.In.Width != s.Out.Width || s.In.Height != s.Out.Height
 	}
-	return &labelled{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
+	return &labelPlace{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
 		return s.Rearrange != nil && moves(*s.Rearrange) || slices.ContainsFunc(s.Steps, moves)
 	})}, nil
 }
 
-// tableLayout returns the layout of the table. The picture must have labels.
+// tableLayout returns the layout of the table. The job must have one.
 func (p *Picture) tableLayout() *objects.Layout {
 	labels := p.stages[p.labelStages()-1].Out
 	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata}
-	if p.labels.unmoved {
+	if p.table.unmoved {
 		l.Bands = p.Input.Channels
 	}
-	l.Locate(p.Input.Meta, p.labels.place)
+	l.Locate(p.Input.Meta, p.table.place)
 	return l
 }
 
 // tableBytes returns the memory for measuring objects on some lanes.
 func (p *Picture) tableBytes(lanes int) int64 {
-	if p.labels == nil {
+	if p.table == nil {
 		return 0
 	}
 	return p.tableLayout().Memory(lanes)
 }
 
-// TableColumns returns the names of the columns of the picture's table of objects. They depend on its bands and
-// its metadata. Neither names nor values ever need quotes. The Job of Describe must have had a Table.
-func (p *Picture) TableColumns() []string { return p.tableLayout().Columns() }
-
-// aloneRoom is the memory for the finished lines of AloneWithTable.
+// aloneRoom is the memory for the finished lines of measureAlone.
 const aloneRoom = 4 << 20
 
-// AloneWithTable is Alone that also writes the rows of the table of objects, without a header. Each Write gets
-// whole lines, which end with "\n". It returns the number of rows. The Job of Describe must have had a Table.
-func (p *Picture) AloneWithTable(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) (count int64, err error) {
-	err = p.alone(ctx, in, put, progress, func(labels kernels.Labelled) error {
-		layout := p.tableLayout()
-		pages, all := layout.NewPages(aloneRoom, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
-		defer pages.Close()
-		var read kernels.Reader
-		if layout.Bands > 0 {
-			var done func()
-			read, done = p.reader(in, all)
-			defer done()
-		}
-		st, plan := p.measuring(rowSet{all})
-		if err := measureTiles(ctx, pages.NewLane(), labels, st.In, plan.sortedTiles(plan.Runs), read, func() {}); err != nil {
-			return err
-		}
-		count = int64(labels.Count())
-		return layout.Write(table, labels.Count(), []objects.Source{{Counts: pages.Counts(), Take: pages.Take}})
-	})
-	return count, err
+// measureAlone writes the table of objects in the calling goroutine.
+func (p *Picture) measureAlone(ctx context.Context, in *raster.Reader, labels kernels.Labelled, table io.Writer) error {
+	layout := p.tableLayout()
+	pages, all := layout.NewPages(aloneRoom, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
+	defer pages.Close()
+	var read kernels.Reader
+	if layout.Bands > 0 {
+		var done func()
+		read, done = p.reader(in, all)
+		defer done()
+	}
+	st, plan := p.measuring(rowSet{all})
+	if err := measureTiles(ctx, pages.NewLane(), labels, st.In, plan.sortedTiles(plan.Runs), read, func() {}); err != nil {
+		return err
+	}
+	return layout.Write(table, labels.Count(), pages.Source())
 }
 
 // measuring returns a stage that only reads INPUT, and its plan with the given runs of lanes.
@@ -196,7 +186,7 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 // gatherTable sends the pages of all ranks to the head, which writes the table.
 func (r *Rank) gatherTable(ctx context.Context, stage int, layout *objects.Layout, pages *objects.Pages, count uint32) error {
 	defer r.meter.time(gather)()
-	tag, mine := r.tag(), objects.Source{Counts: pages.Counts(), Take: pages.Take}
+	tag, mine := r.tag(), pages.Source()
 	counts, err := gatherAt(ctx, r.world, r.job.Head, mine.Counts)
 	if err != nil {
 		return fmt.Errorf("collect the measurements of all ranks: %w", err)
@@ -214,12 +204,7 @@ func (r *Rank) gatherTable(ctx context.Context, stage int, layout *objects.Layou
 		}}
 	}
 	sources[r.job.Head] = mine
-	if err := r.writeTable(ctx, stage, func(to io.Writer) error {
-		if _, err := fmt.Fprintln(to, strings.Join(layout.Columns(), ",")); err != nil {
-			return err
-		}
-		return layout.Write(to, count, sources)
-	}); err != nil {
+	if err := r.writeTable(ctx, stage, func(to io.Writer) error { return layout.Write(to, count, sources...) }); err != nil {
 		return err
 	}
 	r.measured = true

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -22,8 +21,8 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return nil
 	}
 	chain, _ := kernels.Parse(o.Ops) // checkOps has passed
-	switch {
-	case !slices.ContainsFunc(chain, func(call kernels.Call) bool { return call.Def.Name == "components" }):
+	switch _, labels := chain.BeforeLabels(); {
+	case !labels:
 		return usageError{ranks.ErrNoLabels}
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)

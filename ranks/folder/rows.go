@@ -9,7 +9,6 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
-	"strings"
 
 	"halorun/internal/scratch"
 	"halorun/ranks"
@@ -119,13 +118,7 @@ func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]by
 	if !m.job.Table {
 		return w.picture.Alone(ctx, w.reader, put, progress)
 	}
-	w.table, err = m.sendRows(ctx, func(to io.Writer) error {
-		_, err := fmt.Fprintln(to, strings.Join(w.picture.TableColumns(), ","))
-		if err == nil {
-			_, err = w.picture.AloneWithTable(ctx, w.reader, put, progress, to)
-		}
-		return err
-	})
+	w.table, err = m.sendRows(ctx, func(to io.Writer) error { return w.picture.AloneWithTable(ctx, w.reader, put, progress, to) })
 	return err
 }
 

@@ -78,7 +78,7 @@ func unitName(unit string) string {
 	return unit
 }
 
-// Columns returns the names of the columns. None needs quotes.
+// Columns returns the names of the columns.
 func (l *Layout) Columns() []string {
 	names := []string{"label", "area", "x", "y", "width", "height", "centroid_x", "centroid_y"}
 	for b := 1; b <= l.Bands; b++ {

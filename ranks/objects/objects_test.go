@@ -78,9 +78,9 @@ func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int)
 	}
 	for i, l := range lanes {
 		must(l.Finish())
-		sources[i] = Source{l.pages.Counts(), l.pages.Take}
+		sources[i] = l.pages.Source()
 	}
-	must(s.Write(to, s.count, sources))
+	must(s.Write(to, s.count, sources...))
 }
 
 // reference returns the fields of an object, from its pixels one by one. Empty fields are NaN.
@@ -135,7 +135,7 @@ func TestLaws(t *testing.T) {
 		s := newScene(rng, l, 4, 5)
 		var want bytes.Buffer
 		s.write(t, &want, 1, func(int) int { return 0 })
-		lines := strings.Split(strings.TrimSuffix(want.String(), "\n"), "\n")
+		lines := strings.Split(strings.TrimSuffix(want.String(), "\n"), "\n")[1:]
 		if len(lines) != int(s.count) {
 			t.Fatalf("%+v: %d lines for %d objects", l, len(lines), s.count)
 		}
@@ -184,7 +184,7 @@ func TestHugeObject(t *testing.T) {
 		s.spans = append(s.spans, []kernels.Span{{Hi: 1 << 31, Label: 1}})
 	}
 	var got strings.Builder
-	if s.write(t, &got, 2, func(y int) int { return y % 2 }); got.String() != "1,137438953472,0,0,2147483648,64,1073741823.5,31.5\n" {
+	if s.write(t, &got, 2, func(y int) int { return y % 2 }); got.String() != "label,area,x,y,width,height,centroid_x,centroid_y\n1,137438953472,0,0,2147483648,64,1073741823.5,31.5\n" {
 		t.Error(got.String())
 	}
 }
@@ -194,7 +194,7 @@ func FuzzPiece(f *testing.F) {
 	f.Add(new(pool).get(2, 1).appendPart([]byte("1,1\n")))
 	f.Fuzz(func(t *testing.T, piece []byte) {
 		l := Layout{Bands: 1, Type: dtype.Float32}
-		_ = l.Write(io.Discard, 2, []Source{{map[uint32]int{0: 1}, func([]byte, uint32) ([]byte, error) { return piece, nil }}})
+		_ = l.Write(io.Discard, 2, Source{map[uint32]int{0: 1}, func([]byte, uint32) ([]byte, error) { return piece, nil }})
 	})
 }
 

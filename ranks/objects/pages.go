@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"halorun/internal/scratch"
@@ -41,17 +42,16 @@ func (p *Pages) put(page uint32, piece []byte) error {
 	return p.shelf.Put(p.count, piece)
 }
 
-// Counts returns the number of pieces by page, after all lanes have finished.
-func (p *Pages) Counts() map[uint32]int {
+// Source returns the pieces, after all lanes have finished.
+func (p *Pages) Source() Source {
 	counts := make(map[uint32]int)
 	for page, pieces := range p.pieces {
 		counts[page] = len(pieces)
 	}
-	return counts
+	return Source{counts, p.take}
 }
 
-// Take removes the next piece of a page, and appends it to dst.
-func (p *Pages) Take(dst []byte, page uint32) ([]byte, error) {
+func (p *Pages) take(dst []byte, page uint32) ([]byte, error) {
 	number := p.pieces[page][0]
 	p.pieces[page] = p.pieces[page][1:]
 	defer p.shelf.Drop(number)
@@ -60,8 +60,9 @@ func (p *Pages) Take(dst []byte, page uint32) ([]byte, error) {
 
 // Source is the Pages of any process.
 type Source struct {
-	Counts map[uint32]int
-	Take   func(dst []byte, page uint32) ([]byte, error)
+	Counts map[uint32]int // of pieces, by page
+	// Take removes the next piece of a page, and appends it to dst.
+	Take func(dst []byte, page uint32) ([]byte, error)
 }
 
 // Each calls do for all pieces, in the order in which Write takes them.
@@ -80,9 +81,12 @@ func (s Source) Each(do func(piece []byte) error) (err error) {
 	return nil
 }
 
-// Write writes the lines of the objects with the labels 1 to count, in whole lines. It takes the pieces of each
-// source by ascending page.
-func (l *Layout) Write(to io.Writer, count uint32, sources []Source) (err error) {
+// Write writes the header and the lines of the objects with the labels 1 to count. No cell needs quotes. It takes
+// the pieces of each source by ascending page.
+func (l *Layout) Write(to io.Writer, count uint32, sources ...Source) (err error) {
+	if _, err := fmt.Fprintln(to, strings.Join(l.Columns(), ",")); err != nil {
+		return err
+	}
 	rows := l.pageRows()
 	s := sorter{Layout: l, slots: make([]slot, min(rows, count))}
 	var piece, lines []byte

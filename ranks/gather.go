@@ -121,17 +121,21 @@ func (r *Rank) newConsumer(stage int, shared []kernels.Rows, out *outlet) consum
 }
 
 // writeOwn writes a tile to OUTPUT, on a rank that writes itself. It records the tile in the ledger
-// only if the head writes none of its bytes.
+// only if the head writes none of its bytes. Otherwise it stores the tile, if user code has computed it.
 func (r *Rank) writeOwn(stage int, tile kernels.Rows, rows [][]byte, handed []kernels.Rows) error {
 	r.probe.at("write", stage)
 	if err := r.write(r.sink, tile, rows); err != nil {
 		return err
 	}
 	r.recordWritten(tile, handed)
-	if len(handed) > 0 {
-		return nil
+	if len(handed) == 0 {
+		return r.recordInPlace(stage, tile, rows)
 	}
-	return r.recordInPlace(stage, tile, rows)
+	if r.picture.stages[stage].Grid() != nil {
+		r.checkpoints.store(stage, tile, rows, true)
+		r.checkpoints.commit(nil)
+	}
+	return nil
 }
 
 // recordInPlace records in the ledger that a tile is in OUTPUT.

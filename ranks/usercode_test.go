@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/comm/commtest"
 	"halorun/internal/testsample"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -161,4 +162,31 @@ func TestIdleRanksStealBlocks(t *testing.T) {
 	}}
 	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 3, hosts: 1, eager: true})
 	m.mustCallOnce(t)
+}
+
+// Hosts that write one file leave the bytes at their borders to the head. Those rows of blocks need checkpoints, too.
+func TestBlocksAtBordersOfHostsAreRecorded(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 19, 6*16, 3, 4)
+	job := codeJob(in, new(mirror), "pgm", "exec:command=a,block=16,halo=2")
+	want := run(t, job, setup{size: 1})
+	job.Ranks, job.Read.MaxPixels, job.Output = 3, 1<<30, emptyOutput(t, job.Format)
+	for i, name := range []string{"first", "second"} {
+		job.Checkpoint = ranks.Checkpoint{Mode: ranks.CheckpointAuto, Dir: filepath.Dir(in), Name: name, Resume: i > 0}
+		d := &disaster{setup: setup{size: 3}, job: job, members: make([]*ranks.Rank, 3), fates: make([]*commtest.Fate, 3)}
+		for m := range d.members {
+			d.startMember(m)
+		}
+		d.attempt(t, nil)
+		for _, m := range d.members {
+			if rows := m.Result().Computed; i > 0 && rows > 0 {
+				t.Errorf("a rank computed %d rows again", rows)
+			}
+			m.Close()
+		}
+	}
+	if got, err := os.ReadFile(job.Output.Path); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the resumed result differs from that of one rank (%v)", err)
+	}
 }

@@ -177,5 +177,5 @@ func (p *Picture) GridNotices(ranks int) (notices []string) {
 				g.Code.Op, readable.Count(g.Down(), "row"), ranks, block))
 		}
 	}
-	return notices
+	return slices.Compact(notices)
 }

@@ -84,17 +84,24 @@ func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bo
 	return count, w.Flush()
 }
 
-// union adds the columns of more that are new, each before the next known one, or else at the end.
+// union adds the columns of more that are new. Those of bands come before those of units, as for one picture.
 func union(columns, more []string) []string {
-	at := len(columns)
-	for _, name := range slices.Backward(more) {
-		if i := slices.Index(columns, name); i >= 0 {
-			at = i
-		} else {
-			columns = slices.Insert(columns, at, name)
+	for _, name := range more {
+		if slices.Contains(columns, name) {
+			continue
 		}
+		at := len(columns)
+		for isOfBand(name) && !isOfBand(columns[at-1]) && columns[at-1] != "centroid_y" {
+			at--
+		}
+		columns = slices.Insert(columns, at, name)
 	}
 	return columns
+}
+
+func isOfBand(column string) bool {
+	kind, _, _ := strings.Cut(column, "_")
+	return kind == "mean" || kind == "min" || kind == "max"
 }
 
 // placesIn returns the index of each column in a header, or -1.

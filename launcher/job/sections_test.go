@@ -1,0 +1,16 @@
+package job
+
+import (
+	"strings"
+	"testing"
+)
+
+// The columns of bands stay together, whichever picture comes first.
+func TestUnionOfColumns(t *testing.T) {
+	grey, colour := strings.Fields("centroid_y max_1 map_x"), strings.Fields("centroid_y max_1 mean_2 max_2")
+	for _, got := range [][]string{union(union([]string{"centroid_y"}, grey), colour), union(union([]string{"centroid_y"}, colour), grey)} {
+		if text := strings.Join(got, " "); text != "centroid_y max_1 mean_2 max_2 map_x" {
+			t.Error(text)
+		}
+	}
+}

@@ -358,7 +358,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	p.noteColours(adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, j.Read, chain, j.Format)
 	if p.givesLabels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(j.holder(), dtype.Uint32) {
-		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF, .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(j.holder()).Title)
+		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(j.holder()).Title)
 	}
 	p.Output.FromCode = p.runsCode()
 	if err = p.Output.Check(); err == nil {

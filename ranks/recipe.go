@@ -225,8 +225,8 @@ func (r Recipe) InBlocks() bool { return raster.Output{Format: r.Format, Tiling:
 // keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
 // are older than blocks have other defaults. Labels are the same for all outputs.
 func (r Recipe) keepsAll() bool {
-	if masks, _ := r.labelling(); masks {
-		return true
+	if objects, masks, _ := r.labelling(); objects {
+		return masks
 	}
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
@@ -234,15 +234,15 @@ func (r Recipe) keepsAll() bool {
 	return r.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
 }
 
-// labelling reports whether the input's alpha and nodata reach components, and whether its values do. User
-// code before components gets the same bands as without it.
-func (r Recipe) labelling() (masks, values bool) {
+// labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
+// whether its values do. The mask that user code returns may have the value of nodata, such as 255, for objects.
+func (r Recipe) labelling() (objects, masks, values bool) {
 	if !kernels.KeepsDepth(r.Ops) {
-		return false, false
+		return false, false, false
 	}
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	before, ok := chain.BeforeLabels()
-	return ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
+	return ok, ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
 }
 
 // DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
@@ -258,11 +258,11 @@ func (r *Recipe) DropAlpha(output string) {
 // needs only a small one.
 func (r Recipe) Reading() raster.Options {
 	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
-	masks, values := r.labelling()
+	objects, masks, values := r.labelling()
 	if masks && o.Background == nil { // the result has no alpha, so any format will do
 		o = o.WithAlpha(func(dtype.Type) bool { return true })
 	}
-	o.KeepsAll, o.Classes = r.keepsAll(), values
+	o.KeepsAll, o.Objects, o.Classes = r.keepsAll(), objects, values
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average

@@ -57,6 +57,8 @@ type Options struct {
 	// KeepsAll also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
 	// leave out alpha and the mask, and Bands only alpha.
 	KeepsAll bool `json:"-"`
+	// Objects adds notices about what changes which pixels are objects.
+	Objects bool `json:"-"`
 	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless
 	// for levels, so the indexes of a palette are refused.
 	Picks, Averages bool `json:"-"`

@@ -43,7 +43,9 @@ func (h *header) convert(o Options) error {
 	h.AlphaFromMask = s.AlphaFromMask
 	h.NotRGB = o.KeepsAll && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
-	h.Unheeded = h.Tagged && s.Unheeded
+	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
+		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample; option nodata=file keeps such samples out of the objects")
+	}
 	if h.deliver == nil {
 		h.deliver = h.convertDecoded
 	}
@@ -63,6 +65,9 @@ func (h *header) withClasses(o Options) samples.Layout {
 		}
 		l.Inverted, l.White = false, 255
 		return l
+	}
+	if o.Objects && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
+		h.Notices = append(h.Notices, "the pixels stored as 1 became 0, because this file calls them black; if it is a mask from tifffile, put invert first")
 	}
 	keeps := o.KeepsAll && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
 	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {

@@ -3,6 +3,7 @@ package job
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 
 	"halorun/kernels"
 	"halorun/launcher/member"
@@ -21,7 +22,8 @@ func (r *run) loadCode(ops []string) error {
 		return err
 	}
 	files, err := chain.CodeFiles()
-	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files}, Calls: chain.UserCode()}
+	dir, _ := os.Getwd() // without one, the code starts where its rank does
+	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files, Dir: dir}, Calls: chain.UserCode()}
 	r.report.figures.code = true
 	if r.OwnThreads || r.Launch.Bind {
 		r.code.Threads = r.Threads

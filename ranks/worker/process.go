@@ -41,7 +41,7 @@ type process struct {
 }
 
 // startProcess starts a command. prints becomes its descriptor 3.
-func startProcess(args, env []string, prints *os.File, at Place) (_ *process, err error) {
+func (pool *Pool) startProcess(args, env []string, prints *os.File) (_ *process, err error) {
 	var ours, theirs [4]*os.File // stdin, stdout, stderr and the lifeline
 	defer func() {
 		for i := range ours {
@@ -59,7 +59,7 @@ func startProcess(args, env []string, prints *os.File, at Place) (_ *process, er
 		}
 	}
 	// Linux shrinks all new pipes of a user whose pipes hold more than 64 MiB together.
-	size := 1 << min(20, max(16, 24-bits.Len(uint(max(1, at.LocalSize)-1))))
+	size := 1 << min(20, max(16, 24-bits.Len(uint(max(1, pool.place.LocalSize)-1))))
 	for _, f := range theirs[:2] {
 		_, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, size) // small pipes are only slower
 	}
@@ -67,6 +67,9 @@ func startProcess(args, env []string, prints *os.File, at Place) (_ *process, er
 		Path: "/proc/self/exe", Args: append([]string{keeperName, strconv.Itoa(syscall.Getpgrp())}, args...), Env: env,
 		Stdin: theirs[0], Stdout: theirs[1], Stderr: theirs[2], ExtraFiles: []*os.File{theirs[lifelineFD], prints},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
+	}
+	if dir := pool.config.Dir; unix.Access(dir+"/.", unix.X_OK) == nil {
+		cmd.Dir = dir
 	}
 	p := &process{
 		in: ours[0], out: ours[1], lifeline: ours[lifelineFD],

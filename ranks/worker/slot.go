@@ -92,7 +92,7 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 		}
 		// The script comes over stdin, which keeps the output of ps short.
 		boot := fmt.Sprintf("import sys; exec(compile(sys.stdin.buffer.read(%d), '<halorun>', 'exec'))", len(script))
-		s.process, err = startProcess([]string{python, "-u", "-B", "-c", boot}, env, os.Stdout, s.pool.place)
+		s.process, err = s.pool.startProcess([]string{python, "-u", "-B", "-c", boot}, env, os.Stdout)
 		return err
 	}
 	if s.info == nil {
@@ -108,7 +108,7 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 	}
 	self, _ := os.Readlink("/proc/self") // differs from Getpid if /proc belongs to another namespace
 	env = append(env, fmt.Sprintf("HALORUN_INFO=/proc/%s/fd/%d", self, s.info.Fd()))
-	s.process, err = startProcess([]string{"/bin/sh", "-c", code.Command}, env, nil, s.pool.place)
+	s.process, err = s.pool.startProcess([]string{"/bin/sh", "-c", code.Command}, env, nil)
 	return err
 }
 

@@ -19,6 +19,7 @@ import (
 type Config struct {
 	Python string            `json:"python"` // the interpreter; "" is python3
 	Files  map[string][]byte `json:"files"`  // by kernels.UserCode.Sum
+	Dir    string            `json:"dir"`    // the working directory, on hosts that have it
 }
 
 // Place says where a Pool runs.

@@ -256,3 +256,15 @@ func BenchmarkIdentity(b *testing.B) {
 		}
 	}
 }
+
+func TestWorkingDirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for given, line := range map[string]string{dir: "[ . -ef '" + dir + "' ] && cat", filepath.Join(dir, "absent"): "cat"} {
+		p := newPool(t)
+		p.config.Dir = given
+		if _, err := call(t, p, command(line), randomBlock(2, 3, 1, dtype.Uint8)); err != nil {
+			t.Errorf("in %s: %v", given, err)
+		}
+	}
+}

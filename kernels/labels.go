@@ -62,10 +62,3 @@ func (c Chain) GivesLabels() bool {
 	}
 	return false
 }
-
-// Converts reports whether the chain makes float32 of samples that operations do not compute with, if its
-// input has such samples.
-func (c Chain) Converts() bool {
-	i := slices.IndexFunc(c, func(call Call) bool { return !call.picks() })
-	return i >= 0 && !c[i].Def.AnyType
-}

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -17,6 +18,18 @@ type Stage struct {
 	In, Out   Shape // In is the result of Rearrange
 
 	InPixel, OutPixel Pixel // beside In and Out
+
+	floated dtype.Type // see Floated
+}
+
+// Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
+func Floated(stages []Stage) (t dtype.Type, ok bool) {
+	for _, s := range stages {
+		if !s.floated.Computes() {
+			return s.floated, true
+		}
+	}
+	return t, false
 }
 
 // Computes reports whether the stage changes its input. Otherwise it copies it.
@@ -65,6 +78,8 @@ func (l *stageList) addCall(call Call) error {
 		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
 			return err
 		}
+		last := &(*l)[len(*l)-1]
+		last.floated = cmp.Or(last.floated, p.Type)
 	}
 	p := l.pixel()
 	if _, ok := p.Nodata.In(p.Type); !ok {

@@ -308,8 +308,8 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", j.Output.Name))
 	}
 	last := stages[len(stages)-1]
-	if !info.Type.Computes() && last.OutPixel.Type != info.Type && !j.Stats && chain.Converts() {
-		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", info.Type))
+	if t, ok := kernels.Floated(stages); ok {
+		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
 	}
 	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !j.Stats {
 		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))

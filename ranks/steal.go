@@ -41,8 +41,8 @@ func gridPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]ke
 	return p
 }
 
-// dealFree divides rows of blocks among the ranks that have the fewest. weights may be nil. They only decide who
-// is spared the rows that cannot be shared equally, because they do not know what the code costs.
+// dealFree divides rows of blocks among the ranks that have the fewest. weights may be nil. They do not know what
+// the code costs, so they add at most an eighth to the longest of equal shares.
 func dealFree(of [][]kernels.Rows, free []kernels.Rows, weights []float64) {
 	fewest := len(slices.MinFunc(of, func(a, b []kernels.Rows) int { return len(a) - len(b) }))
 	var takers []int
@@ -51,7 +51,7 @@ func dealFree(of [][]kernels.Rows, free []kernels.Rows, weights []float64) {
 			takers = append(takers, rank)
 		}
 	}
-	counts, most := make([]int, len(of)), (len(free)+len(takers)-1)/len(takers)
+	counts, most := make([]int, len(of)), (len(free)+len(takers)-1)/len(takers)*9/8
 	cost := func(rank int) float64 {
 		switch {
 		case counts[rank] == most:

@@ -3,9 +3,11 @@ package ranks
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"halorun/comm"
 	"halorun/kernels"
@@ -58,6 +60,10 @@ func (c Caller) Try(ctx context.Context, ops []string, in *raster.Reader) ([]Kin
 func (c Caller) try(ctx context.Context, t trial) (found Kind, err error) {
 	t.Block.Name, t.Block.Page = c.Name, c.Page
 	found.Type, found.Bands, err = c.Workers.Try(ctx, t.Code, t.Block)
+	if e, ok := errors.AsType[*worker.Error](err); ok && !slices.ContainsFunc(t.Block.Samples, func(b byte) bool { return b != 0 }) {
+		line, _, _ := strings.Cut(e.Text, "\n")
+		e.Text = line + " (the trial call got only zeros; type= and bands= spare it)" + e.Text[len(line):]
+	}
 	return found, err
 }
 

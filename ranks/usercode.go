@@ -137,9 +137,11 @@ func (r *Rank) openGrids() {
 
 // dropBlocks drops the rows of blocks that the plan does not give to this rank.
 func (r *Rank) dropBlocks() {
+	// Among several ranks, another one might steal a second row of blocks that has begun.
+	overlap := r.job.ranks(r.world.Size()) == 1 && r.job.Memory == 0
 	for i, g := range r.grids {
 		mine := r.plan.Stages[i].lanesOf(r.world.Rank(), r.plan.Lanes)[0]
-		g.Keep(func(rows kernels.Rows) int { return rowSet(mine).within(rows).len() })
+		g.Keep(func(rows kernels.Rows) int { return rowSet(mine).within(rows).len() }, overlap)
 	}
 }
 

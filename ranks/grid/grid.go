@@ -26,10 +26,11 @@ type Grid struct {
 	life context.Context // of the calls
 	call Call
 
-	mu     sync.Mutex
-	wanted func(kernels.Rows) int // as in Keep
-	rows   map[int]*row           // that have begun, by their number
-	free   [][]byte               // memory for blocks
+	mu      sync.Mutex
+	wanted  func(kernels.Rows) int // as in Keep
+	overlap bool                   // the same
+	rows    map[int]*row           // that have begun, by their number
+	free    [][]byte               // memory for blocks
 }
 
 // row is a row of blocks.
@@ -52,17 +53,32 @@ func New(life context.Context, op *kernels.Grid, call Call) *Grid {
 // kernels.Grid.InRows names, once, even for blocks that it has already. It calls advanced after each block.
 func (g *Grid) Reader(ctx context.Context, in kernels.Reader, advanced func()) kernels.Reader {
 	source := newCutter(g.op, in)
-	var r *row
-	return func(y int, dst [][]byte) (err error) {
+	var r, next *row
+	advance := func(number int) (err error) {
+		if r != nil {
+			g.release(r)
+		}
+		if r, next = next, nil; r == nil {
+			if r, err = g.load(ctx, source, number); err != nil {
+				return err
+			}
+			g.start(r)
+		}
+		if g.overlap && g.wanted(g.op.Rows(number+1)) > 0 {
+			next, err = g.load(ctx, source, number+1)
+		}
+		if err == nil {
+			err = r.wait(ctx, advanced)
+		}
+		if err == nil && next != nil {
+			g.start(next)
+		}
+		return err
+	}
+	return func(y int, dst [][]byte) error {
 		for _, line := range dst {
 			if r == nil || y >= r.Hi {
-				if r != nil {
-					g.release(r)
-				}
-				if r, err = g.begin(ctx, source, y/g.op.Height); err == nil {
-					err = r.wait(ctx, advanced)
-				}
-				if err != nil {
+				if err := advance(y / g.op.Height); err != nil {
 					return err
 				}
 			}
@@ -74,8 +90,8 @@ func (g *Grid) Reader(ctx context.Context, in kernels.Reader, advanced func()) k
 	}
 }
 
-// begin reads the input of a row of blocks, and starts its calls unless an earlier reader has.
-func (g *Grid) begin(ctx context.Context, source *cutter, number int) (*row, error) {
+// load reads the input of a row of blocks.
+func (g *Grid) load(ctx context.Context, source *cutter, number int) (*row, error) {
 	g.mu.Lock()
 	r := g.rows[number]
 	g.mu.Unlock()
@@ -90,12 +106,18 @@ func (g *Grid) begin(ctx context.Context, source *cutter, number int) (*row, err
 		g.recycle(r.blocks...)
 		return nil, err
 	}
+	return r, nil
+}
+
+// start starts the calls of a row of blocks, unless an earlier reader has.
+func (g *Grid) start(r *row) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.rows[number] = r
-	r.left.Store(int64(g.wanted(r.Rows)))
-	go g.compute(r)
-	return r, nil
+	if number := r.Lo / g.op.Height; g.rows[number] == nil {
+		g.rows[number] = r
+		r.left.Store(int64(g.wanted(r.Rows)))
+		go g.compute(r)
+	}
 }
 
 func (g *Grid) compute(r *row) {
@@ -144,14 +166,15 @@ func (g *Grid) release(r *row) {
 }
 
 // Keep prepares for the next reader, and drops the rows of blocks that it does not need. wanted returns how many of
-// the given rows it will read. g may be nil.
-func (g *Grid) Keep(wanted func(kernels.Rows) int) {
+// the given rows it will read. With overlap it holds two rows of blocks, so that calls go on while files are read
+// and written. g may be nil.
+func (g *Grid) Keep(wanted func(kernels.Rows) int, overlap bool) {
 	if g == nil {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.wanted = wanted
+	g.wanted, g.overlap = wanted, overlap
 	for number, r := range g.rows {
 		if r.left.Store(int64(wanted(r.Rows))); r.left.Load() > 0 {
 			continue

@@ -308,7 +308,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", j.Output.Name))
 	}
 	last := stages[len(stages)-1]
-	if t, ok := kernels.Floated(stages); ok {
+	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
 	}
 	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !j.Stats {

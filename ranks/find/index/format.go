@@ -3,7 +3,7 @@
 //	version, header, model, names, codes, checksum     read by Open
 //	detail, stamp, checksum                            for each picture; read on demand
 //
-// docs/index.md describes the parts. A file is never changed, only replaced, so an open Index stays
+// docs/search.md describes the parts. A file is never changed, only replaced, so an open Index stays
 // valid. Its bytes do not depend on the order of the pictures or on the number of threads.
 package index
 

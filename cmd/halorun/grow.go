@@ -24,7 +24,7 @@ var growPart = fleetPart{flags: growFlags, parse: parseGrow}
 
 func growFlags() []cli.Flag {
 	return []cli.Flag{
-		cmdline.Matching(&cli.StringFlag{Name: "grow", Usage: "get `MIN:MAX` more hosts from --provider, depending on the work that waits"},
+		cmdline.Matching(&cli.StringFlag{Name: "grow", Usage: "autoscaling: get `MIN:MAX` more hosts from --provider, depending on the work that waits"},
 			"MIN:MAX, such as 0:20", `^[0-9]+:[0-9]+$`),
 		cmdline.AtLeast(&cli.DurationFlag{Name: "grow-idle", Value: time.Minute, Usage: "give back the hosts above MIN after `D` without work"}, 1),
 		cmdline.Matching(&cli.StringFlag{Name: "provider", Usage: "create and delete the hosts of --grow with `command:SCRIPT`"},

@@ -17,11 +17,11 @@ import (
 func labelCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "label",
-		Usage:     "guess the kinds of indexed pictures from some labelled ones",
+		Usage:     "classify the pictures of an index from some labelled examples",
 		ArgsUsage: "INDEX LABELS",
 		Description: "Example: halorun label photos.index labels.tsv\n\n" +
-			"Each line of LABELS has a picture, a tab and its kind; CSV works too, and - is stdin. Names are absolute, or relative to the " +
-			"working folder, the folder of LABELS or the indexed folder. Prints each other picture, its kind, and how sure that is, from 0 to 1.",
+			"Each line of LABELS has a picture, a tab and its class; CSV works too, and - is stdin. Names are absolute, or relative to the " +
+			"working folder, the folder of LABELS or the indexed folder. Prints each other picture, its class, and a confidence from 0 to 1.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},

@@ -39,7 +39,7 @@ func main() {
 			os.Exit(status(err))
 		}
 	}
-	cli.HelpPrinter = cmdline.Help
+	cli.HelpPrinter = cmdline.Help(map[string][]string{"run": usualFlags})
 	app, out := newApp(os.Args[1:]...), new(stdout)
 	app.Writer = out
 	args := flagsFirst(app, os.Args)
@@ -66,7 +66,7 @@ func newApp(args ...string) *cli.App {
 
 	app := &cli.App{
 		Name:    "halorun",
-		Usage:   "filter and convert pictures too large or too many for one machine",
+		Usage:   "distributed batch image processing, in the style of MPI",
 		Version: fmt.Sprintf("%s (commit %s)", version.Release, version.Commit()),
 		Description: "Example: halorun run photo.jpg edges.png blur:size=5 edges\n\n" +
 			"'halorun COMMAND --help' explains a command. 'halorun man | man -l -' shows\n" +

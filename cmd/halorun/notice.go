@@ -14,7 +14,7 @@ const noticeSyncs = 5 * time.Second
 
 func noticeFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "notice-url", Usage: "each host asks `URL` every second for interruption notices (Azure's Scheduled Events), and is drained if one names it"},
+		&cli.StringFlag{Name: "notice-url", Usage: "for Spot VMs: each host asks `URL` every second for interruption notices (Azure's Scheduled Events), and is drained if one names it"},
 	}
 }
 

@@ -37,6 +37,9 @@ const maxRanks = roster.MaxRanks
 // absolute describes the value of a flag for a folder that must have the same path on all hosts.
 const absolute = "an absolute path, because it is used on every host"
 
+// usualFlags come first in the help of halorun run.
+var usualFlags = []string{"np", "hostfile", "cluster", "format", "quality", "compression", "pyramid", "depth", "memory", "overwrite", "resume", "dry-run"}
+
 func runCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "run",

@@ -3,6 +3,7 @@ package cmdline
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -13,14 +14,19 @@ import (
 // printHelp is the library's function for printing help.
 var printHelp = cli.HelpPrinter
 
-// Help prints the help of a command in lines of at most readable.Columns. All other help is printed
-// by the library. Help replaces cli.HelpPrinter.
-func Help(w io.Writer, template string, data any) {
-	c, ok := data.(*cli.Command)
-	if !ok {
-		printHelp(w, template, data)
-		return
+// Help returns a replacement for cli.HelpPrinter. It prints the help of a command in lines of at most
+// readable.Columns, and leaves all other help to the library. usual names by command the flags that come first.
+func Help(usual map[string][]string) func(w io.Writer, template string, data any) {
+	return func(w io.Writer, template string, data any) {
+		if c, ok := data.(*cli.Command); ok {
+			commandHelp(w, c, usual[c.Name])
+		} else {
+			printHelp(w, template, data)
+		}
 	}
+}
+
+func commandHelp(w io.Writer, c *cli.Command, usual []string) {
 	var b strings.Builder
 	paragraph := func(indent, text string) {
 		for _, line := range readable.Wrap(text, readable.Columns-len(indent)) {
@@ -54,13 +60,21 @@ func Help(w io.Writer, template string, data any) {
 			paragraph("      ", s.Usage)
 		}
 	}
-	if flags := Flags(c); len(flags) > 0 {
-		b.WriteString("\nflags:\n")
+	list := func(heading string, flags []Flag) {
 		for _, f := range flags {
 			names, value, usage := f.line()
-			b.WriteString("  " + strings.TrimSpace(names+" "+value) + "\n")
+			b.WriteString(heading + "  " + strings.TrimSpace(names+" "+value) + "\n")
 			paragraph("      ", usage)
+			heading = ""
 		}
 	}
+	flags, first, heading := Flags(c), []Flag(nil), "\nflags:\n"
+	for _, name := range usual {
+		i := slices.IndexFunc(flags, func(f Flag) bool { return f.Name == name })
+		first, heading = append(first, flags[i]), "\nother flags:\n"
+		flags = slices.Delete(flags, i, i+1)
+	}
+	list("\nusual flags:\n", first)
+	list(heading, flags)
 	_, _ = io.WriteString(w, b.String())
 }

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"halorun/ranks/raster/codec"
 )
 
 // Usage is a process's use of its host's resources. Seconds are totals so far.
 type Usage struct {
 	AgeSeconds float64 `json:"age_seconds"`
-	CPUSeconds float64 `json:"cpu_seconds"` // including children that have ended, such as codecs
+	CPUSeconds float64 `json:"cpu_seconds"` // including children that have ended, and codecs
 	// QueuedSeconds is the time in which threads could have run but got no processor, because of other
 	// processes or a quota. It is a sum over threads. StalledSeconds counts only the thread that waited
 	// longest between two calls of OwnUsage.
@@ -41,7 +43,7 @@ func OwnUsage() Usage {
 	sampled.Lock()
 	defer sampled.Unlock()
 	u := Usage{
-		AgeSeconds: time.Since(processBegan).Seconds(), DiskSeconds: sampled.DiskSeconds,
+		AgeSeconds: time.Since(processBegan).Seconds(), DiskSeconds: sampled.DiskSeconds, CPUSeconds: codec.RunningTime().Seconds(),
 		ResidentBytes: secondNumber("/proc/self/statm") * int64(os.Getpagesize()),
 	}
 	for _, who := range []int{unix.RUSAGE_SELF, unix.RUSAGE_CHILDREN} {

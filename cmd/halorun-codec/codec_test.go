@@ -13,8 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tetratelabs/wazero"
-
 	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
 	"halorun/ranks/raster"
@@ -26,15 +24,11 @@ import (
 func TestMain(m *testing.M) {
 	self, err := os.Executable()
 	if filepath.Base(os.Args[0]) == codec.Name {
-		// Compiling a module takes much longer than decoding these small pictures.
-		if cache, err := wazero.NewCompilationCacheWithDir(self + ".modules"); err == nil {
-			runtimeConfig = runtimeConfig.WithCompilationCache(cache)
-		}
 		main()
 		return
 	}
 	path, pathErr := codec.Path(runtime.GOARCH)
-	if err = errors.Join(err, pathErr, os.Symlink(self, path)); err != nil {
+	if err = errors.Join(err, pathErr, os.Symlink(self, path), os.Setenv("XDG_CACHE_HOME", self+".cache")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

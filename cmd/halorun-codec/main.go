@@ -1,16 +1,19 @@
-// Command halorun-codec decodes HEIC and AVIF, and encodes WebP. halorun starts it for such a picture
-// alone; see package codec. Users do not run it.
+// Command halorun-codec decodes HEIC and AVIF, and encodes WebP. halorun starts it only for such
+// pictures; see package codec. Users do not run it.
 //
 // It must be built with the tag nodynamic. Otherwise its packages use the host's libraries, whose
 // pixels differ between hosts.
 package main
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
-	"runtime/debug"
 	"strings"
+	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -18,12 +21,11 @@ import (
 )
 
 func main() {
-	if len(os.Args) < 3 || os.Args[1] != codec.Version {
+	if len(os.Args) != 4 || os.Args[1] != codec.Protocol {
 		fmt.Fprintln(os.Stderr, "halorun-codec is started by halorun of the same version; run 'halorun' instead")
 		os.Exit(codec.StatusOther)
 	}
-	debug.SetGCPercent(20)
-	if err := run(os.Args[2], os.Args[3:]); err != nil {
+	if err := serve(os.Stdin, os.Args[2], os.Args[3]); !errors.Is(err, errNoTask) {
 		fmt.Fprintln(os.Stderr, strings.ReplaceAll(err.Error(), "\n", " "))
 		if errors.As(err, new(*fullError)) {
 			os.Exit(codec.StatusFull)
@@ -32,20 +34,86 @@ func main() {
 	}
 }
 
-// limitTime ends the process after it has used a processor for so long.
+var errNoTask = errors.New("halorun has closed the socket")
+
+// serve does tasks until one fails.
+func serve(socket *os.File, cacheFolder, format string) error {
+	if err := openRuntime(cacheFolder); err != nil {
+		return err
+	}
+	if packed, ok := map[string][]byte{"heic": heicModule, "avif": avifModule, "webp": webpModule}[format]; ok {
+		if _, err := compile(packed); err != nil {
+			return err
+		}
+	}
+	for {
+		from, to, task, err := receive(socket)
+		if err == nil {
+			err = run(from, to, task[0], task[1:])
+		}
+		if err != nil {
+			return err
+		}
+		from.Close()
+		to.Close()
+		closeModules()
+		if err := binary.Write(socket, binary.LittleEndian, usedTime()); err != nil {
+			return errNoTask
+		}
+	}
+}
+
+// receive waits for a task.
+func receive(socket *os.File) (from, to *os.File, task []string, err error) {
+	text, rights := make([]byte, 256), make([]byte, unix.CmsgSpace(8))
+	n, rightsBytes, err := 0, 0, error(unix.EINTR)
+	for errors.Is(err, unix.EINTR) {
+		n, rightsBytes, _, _, err = unix.Recvmsg(int(socket.Fd()), text, rights, 0)
+	}
+	if err != nil || n == 0 {
+		return nil, nil, nil, errNoTask
+	}
+	if messages, _ := unix.ParseSocketControlMessage(rights[:rightsBytes]); len(messages) == 1 {
+		if fds, _ := unix.ParseUnixRights(&messages[0]); len(fds) == 2 {
+			return os.NewFile(uintptr(fds[0]), "input"), os.NewFile(uintptr(fds[1]), "output"), strings.Split(string(text[:n]), " "), nil
+		}
+	}
+	return nil, nil, nil, fmt.Errorf("receiving the files of a task: %w", io.ErrUnexpectedEOF)
+}
+
+// usedTime returns the processor time of this process so far.
+func usedTime() time.Duration {
+	var used unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &used) // this clock always exists
+	return time.Duration(used.Nano())
+}
+
+// limitTime ends the process after it has used a processor for so much longer.
 func limitTime(seconds uint64) error {
-	return unix.Setrlimit(unix.RLIMIT_CPU, &unix.Rlimit{Cur: seconds, Max: seconds + 1})
+	// Only the soft limit can be raised for the next task. Go ignores its signal, and a goroutine
+	// might not run while WebAssembly does. So the signal gets its default action, without a core file.
+	var defaultAction [4]uint64
+	const maskBytes = 8
+	if _, _, err := unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(unix.SIGXCPU), uintptr(unsafe.Pointer(&defaultAction)), 0, maskBytes, 0, 0); err != 0 {
+		return err
+	}
+	var limit unix.Rlimit
+	if err := errors.Join(unix.Setrlimit(unix.RLIMIT_CORE, new(unix.Rlimit)), unix.Getrlimit(unix.RLIMIT_CPU, &limit)); err != nil {
+		return err
+	}
+	limit.Cur = min(limit.Max, uint64(usedTime()/time.Second)+seconds)
+	return unix.Setrlimit(unix.RLIMIT_CPU, &limit)
 }
 
 // fullError says that the output cannot be written.
 type fullError struct{ error }
 
-func run(do string, args []string) error {
+func run(from, to *os.File, do string, args []string) error {
 	switch do {
 	case codec.Encode:
-		return encode(os.Stdin, os.Stdout, args)
+		return encode(from, to, args)
 	case codec.Decode, codec.DecodeAlpha:
-		return decode(os.Stdin, os.Stdout, do == codec.DecodeAlpha)
+		return decode(from, to, do == codec.DecodeAlpha)
 	}
 	return fmt.Errorf("unknown task %q", do)
 }

@@ -2,18 +2,21 @@ package main
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
+	"runtime/debug"
+	"sync"
 	_ "unsafe" // for go:linkname
 
 	_ "github.com/gen2brain/avif"
 	_ "github.com/gen2brain/heic"
 	_ "github.com/gen2brain/webp"
+	"github.com/klauspost/compress/gzip"
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
+	"github.com/tetratelabs/wazero/experimental"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 )
 
@@ -34,31 +37,95 @@ type module struct {
 	api.Module
 }
 
-const pageBytes = 64 << 10 // of memory
+// modules holds the runtime and what it has compiled and started.
+var modules struct {
+	sync.Mutex
+	runtime  wazero.Runtime
+	compiled map[*byte]wazero.CompiledModule // by the first byte of the packed module
+	running  []api.Module
+}
 
-// runtimeConfig is a variable so that tests can add a cache of compiled modules.
-var runtimeConfig = wazero.NewRuntimeConfig()
+// Settings of Go's collector. The compiler makes much garbage, which must fit into
+// codec.ProgramBytes. Everything else makes little.
+const (
+	compilingGCPercent = 20
+	runningGCPercent   = 400
+)
 
-// start starts a module that may use the given memory.
-func start(packed []byte, memory int64) (*module, error) {
+// openRuntime must be called before start.
+func openRuntime(cacheFolder string) error {
+	debug.SetGCPercent(runningGCPercent)
+	ctx, cache := context.Background(), codeCache{cacheFolder, func() { debug.SetGCPercent(compilingGCPercent) }}
+	modules.runtime = wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(cache.forWazero()).WithDebugInfoEnabled(false))
+	modules.compiled = make(map[*byte]wazero.CompiledModule)
+	_, err := wasi_snapshot_preview1.Instantiate(ctx, modules.runtime)
+	return err
+}
+
+// compile returns the machine code of a module.
+func compile(packed []byte) (wazero.CompiledModule, error) {
+	modules.Lock()
+	defer modules.Unlock()
+	if compiled, ok := modules.compiled[&packed[0]]; ok {
+		return compiled, nil
+	}
+	code, err := unpack(packed)
+	if err != nil {
+		return nil, err
+	}
+	compiled, err := modules.runtime.CompileModule(context.Background(), code)
+	if err != nil {
+		return nil, err
+	}
+	if debug.SetGCPercent(runningGCPercent) == compilingGCPercent {
+		debug.FreeOSMemory()
+	}
+	modules.compiled[&packed[0]] = compiled
+	return compiled, nil
+}
+
+func unpack(packed []byte) ([]byte, error) {
 	z, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
 		return nil, err
 	}
-	code, err := io.ReadAll(z)
+	code := make([]byte, binary.LittleEndian.Uint32(packed[len(packed)-4:])) // gzip ends with the size
+	_, err = io.ReadFull(z, code)
+	return code, err
+}
+
+// start starts an instance of a module that may use the given memory. The instance and its memory
+// last until the end of the task. start is safe for concurrent use.
+func start(packed []byte, limit int64) (*module, error) {
+	compiled, err := compile(packed)
+	if err != nil {
+		return nil, err
+	}
+	memory, err := newMemory(limit)
 	if err != nil {
 		return nil, err
 	}
 	ctx := context.Background()
-	pages := uint32(min(1<<16, memory/pageBytes))
-	// Memory that grows would be copied, and take twice as much.
-	rt := wazero.NewRuntimeWithConfig(ctx, runtimeConfig.WithMemoryLimitPages(pages).WithMemoryCapacityFromMax(true))
-	if _, err := wasi_snapshot_preview1.Instantiate(ctx, rt); err != nil {
+	// _initialize runs the constructors of C++. Without them, libheif ignores the matrix of a bitstream.
+	config := wazero.NewModuleConfig().WithName("").WithStartFunctions("_initialize")
+	m, err := modules.runtime.InstantiateModule(experimental.WithMemoryAllocator(ctx, memory), compiled, config)
+	if err != nil {
 		return nil, err
 	}
-	// _initialize runs the constructors of C++. Without them, libheif ignores the matrix of a bitstream.
-	m, err := rt.InstantiateWithConfig(ctx, code, wazero.NewModuleConfig().WithStartFunctions("_initialize"))
-	return &module{ctx, m}, err
+	modules.Lock()
+	defer modules.Unlock()
+	modules.running = append(modules.running, m)
+	return &module{ctx, m}, nil
+}
+
+// closeModules ends all instances and frees their memory.
+func closeModules() {
+	modules.Lock()
+	defer modules.Unlock()
+	for _, m := range modules.running {
+		m.Close(context.Background())
+	}
+	modules.running = nil
 }
 
 var errDecoder = errors.New("the decoder failed")

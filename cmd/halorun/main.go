@@ -16,6 +16,7 @@ import (
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/history"
+	"halorun/ranks/raster/codec"
 )
 
 // workingCommands start threads, and so must first check that they may.
@@ -47,6 +48,7 @@ func main() {
 	if err == nil {
 		err = app.RunContext(context.Background(), args)
 	}
+	codec.Stop()
 	if err == nil {
 		err = out.err
 	}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"halorun/ranks"
+	"halorun/ranks/raster/codec"
 )
 
 // codeUsage measures the running processes of python and exec, which are in the rank's process group. The kernel
@@ -30,7 +31,7 @@ func (c *codeUsage) addTo(u *ranks.Usage) {
 	entries, _ := os.ReadDir("/proc") // without it, only ended processes count
 	for _, e := range entries {
 		pid, err := strconv.Atoi(e.Name())
-		if err != nil || pid == self {
+		if err != nil || pid == self || codec.IsRunning(pid) { // OwnUsage has counted codecs
 			continue
 		}
 		if group, _ := syscall.Getpgid(pid); group != self {

@@ -15,6 +15,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/raster"
+	"halorun/ranks/raster/codec"
 	"halorun/ranks/worker"
 )
 
@@ -38,6 +39,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 	spec.connect(self)
 	workers := spec.openWorkers(self)
 	defer workers.Close()
+	defer codec.Stop()
 	if err := spec.checkArrival(self, workers); err != nil {
 		return tellFailure(self.Membership, "", err, nil)
 	}

@@ -71,7 +71,7 @@ type webpWriter struct {
 
 // Begin implements joiner.
 func (w *webpWriter) Begin() error {
-	if _, err := codec.Find(); err != nil {
+	if err := codec.Prepare("webp"); err != nil {
 		return err
 	}
 	return w.Segments.Begin()

@@ -1,27 +1,29 @@
 // Package codec runs halorun-codec, a program that lies beside halorun. It decodes HEIC and AVIF, and
 // encodes WebP. Its libraries are WebAssembly, which takes long to start and much memory. So only
-// pictures that need it start it, each its own process.
+// pictures that need it start it, and a process stays for the next picture. Each picture gets a new
+// instance of its library.
+//
+// The program's arguments are Protocol, the folder for compiled code, and a format to prepare for.
+// Its stdin is a socket. A task is one message with words and two files, the input and the output.
+// The answer is the processor time so far, in nanoseconds. If a task fails, the program exits instead.
 package codec
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
-
-	"halorun/internal/scratch"
 )
 
-// Version is the first argument of halorun-codec. Raise it with every change of the arguments or of
-// the pixels.
+// Version is part of the keys of results. Raise it with every change of the pixels.
 const Version = "2"
 
-// What the program does, as its second argument.
+// Protocol is the first argument of halorun-codec. Raise its second number with every change of the
+// arguments or the tasks.
+const Protocol = Version + ".1"
+
+// What the program does, as the first word of a task.
 const (
 	Decode      = "decode"       // writes red, green and blue
 	DecodeAlpha = "decode-alpha" // also alpha
@@ -50,7 +52,7 @@ func EncodingSeconds(pixels int64) uint64 { return 60 + uint64(pixels)/20_000 }
 // Exit statuses of the program.
 const (
 	StatusRefused = 1  // a line on stderr says why
-	StatusOther   = 64 // it has another Version
+	StatusOther   = 64 // it has another Protocol
 	StatusFull    = 65 // it cannot write; a line on stderr says why
 )
 
@@ -60,7 +62,7 @@ const Name = "halorun-codec"
 // ErrMissing says that the program is missing.
 var ErrMissing = errors.New("this format needs the program " + Name + " beside halorun; 'make install' puts it there")
 
-// ErrVersion follows the path of a program that has another Version.
+// ErrVersion follows the path of a program that has another Protocol.
 var ErrVersion = errors.New("is of another version; 'make install' replaces it")
 
 // Path returns where the program must lie for a processor, such as arm64: in the folder of this
@@ -88,46 +90,4 @@ func Find() (string, error) {
 		return "", ErrMissing
 	}
 	return path, nil
-}
-
-// Run runs the program, which reads one file and writes another, and waits for it.
-func Run(from *os.File, to *scratch.File, do string, args ...string) error {
-	path, err := Find()
-	if err != nil {
-		return err
-	}
-	said := new(beginning)
-	c := exec.Command(path, append([]string{Version, do}, args...)...)
-	c.Stdin, c.Stdout, c.Stderr = from, to.Descriptor(), said
-	c.Env = []string{"GOTRACEBACK=none"}
-	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	// The signal is sent when the thread that started the process ends.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	err = c.Run()
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) {
-		return err
-	}
-	status := exit.Sys().(syscall.WaitStatus)
-	line, _, _ := strings.Cut(said.String(), "\n")
-	switch {
-	case status.ExitStatus() == StatusOther:
-		return fmt.Errorf("%s %w", path, ErrVersion)
-	case status.ExitStatus() == StatusFull:
-		return to.Unwritten(errors.New(line))
-	case status.ExitStatus() == StatusRefused && line != "":
-		return errors.New(line)
-	case status.Signaled() && status.Signal() == syscall.SIGXCPU:
-		return errors.New("it takes too long")
-	}
-	return fmt.Errorf("%s crashed (%v)", Name, exit)
-}
-
-// beginning keeps the first bytes that are written to it.
-type beginning struct{ bytes.Buffer }
-
-func (b *beginning) Write(p []byte) (int, error) {
-	b.Buffer.Write(p[:min(len(p), 1000-min(1000, b.Len()))])
-	return len(p), nil
 }

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"github.com/tetratelabs/wazero/experimental"
+	"golang.org/x/sys/unix"
+)
+
+// linearMemory is the memory of a module. It is mapped at its limit, so that growing copies nothing,
+// and outside Go's heap, so that an idle process has given it back.
+type linearMemory []byte
+
+// newMemory reserves addresses for at most so many bytes.
+func newMemory(limit int64) (linearMemory, error) {
+	const pageBytes = 64 << 10
+	b, err := unix.Mmap(-1, 0, int(min(1<<32, limit/pageBytes*pageBytes)), unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_NORESERVE)
+	if err != nil {
+		return nil, errMemory
+	}
+	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // only advice; it saves most page faults
+	return b, nil
+}
+
+// Allocate implements experimental.MemoryAllocator.
+func (m linearMemory) Allocate(_, _ uint64) experimental.LinearMemory { return m }
+
+// Reallocate implements experimental.LinearMemory.
+func (m linearMemory) Reallocate(size uint64) []byte {
+	if size > uint64(len(m)) {
+		return nil
+	}
+	return m[:size]
+}
+
+// Free implements experimental.LinearMemory.
+func (m linearMemory) Free() { _ = unix.Munmap(m) }

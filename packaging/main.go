@@ -17,7 +17,7 @@ import (
 	_ "github.com/goreleaser/nfpm/v2/rpm"
 )
 
-const description = `filter and convert pictures on one or many machines
+const description = `distributed batch image processing, in the style of MPI
 Halorun resizes, crops, filters and converts one photograph, a folder of
 thousands, or a picture that is larger than memory.`
 

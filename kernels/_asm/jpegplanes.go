@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
@@ -69,6 +71,7 @@ func jpegColour() {
 	jpegConvert()
 	jpegInterleave()
 	jpegSplit()
+	jpegSplitWide()
 	jpegShrink()
 }
 
@@ -175,6 +178,54 @@ func jpegSplit() {
 		for c, dst := range []pointer{ys, cbs, crs} {
 			VPACKUSWB(out[c][1], out[c][0], out[c][0])
 			w.move(out[c][0], dst.at(0))
+		}
+	}, ys, cbs, crs, src)
+}
+
+// jpegSplitWide is jpegSplit for AVX-512. The weights of Y add up to 1 and those of Cb and Cr to 0, so each
+// component needs only two products, of R − G and B − G.
+func jpegSplitWide() {
+	w := avx512
+	w.routine("split", "(y, cb, cr, src *byte, n int)", "writes the YCbCr of n ≥ 64 pixels of RGB.")
+	ys, cbs, crs := param("y", 1), param("cb", 1), param("cr", 1)
+	src := param("src", 3)
+	n, row := arg("n"), GP64()
+	LEAQ(Mem{Base: n, Index: n, Scale: 2}, row)
+	pair := func(name string, a, b int) VecVirtual { return w.bytes(name, byte(a), byte(a>>8), byte(b), byte(b>>8)) }
+	// Chroma is computed with all bits inverted, because a factor of 32768 exists only as a negative word.
+	weights := [3]VecVirtual{pair("lumaWeights", 19595, 7471), pair("cbWeights", 11059, -32768), pair("crWeights", -32768, 5329)}
+	centre, half := w.bytes("centre", dwords(^(128<<16+1<<15-1))...), w.bytes("half", dwords(1<<15)...)
+	green, minus := w.bytes("green", 0, 0, 0xff, 0), w.bytes("minus", 0xff, 1)
+	// The last 16 pixels are loaded from further left, so that nothing after them is read.
+	var spread [2]VecVirtual
+	for i := range spread {
+		spread[i] = w.load(table(fmt.Sprint("spread", i), places(64, func(p int) int { return 16*i + p/4*3 + []int{1, 0, 1, 2}[p%4] })))
+	}
+	whole := w.load(table("wholeParts", places(64, func(p int) int { return p%32*4 + 2 })))
+	loop(n, 64, func() {
+		var sums [3][4]VecVirtual
+		for i := range 4 {
+			if i < 3 {
+				PREFETCHT1(Mem{Base: src, Index: row, Scale: 1, Disp: 64 * i}) // as in jpegSplit
+			}
+			v, differences := w.vec(), w.vec()
+			VPERMB(src.at(48*i-i/3*16), spread[i/3], v)
+			VPMADDUBSW(minus, v, differences)
+			VPTERNLOGD(Imm(0xea), half, green, v) // v&green | half
+			for c, sum := range []VecVirtual{v, w.copy(centre), w.copy(centre)} {
+				raw("VPDPWSSD", weights[c], differences, sum)
+				sums[c][i] = sum
+			}
+		}
+		for c, dst := range []pointer{ys, cbs, crs} {
+			s := sums[c]
+			VPERMT2B(s[1], whole, s[0])
+			VPERMT2B(s[3], whole, s[2])
+			VINSERTI64X4(Imm(1), s[2].AsY(), s[0], s[0])
+			if c > 0 {
+				VPTERNLOGD(Imm(0x55), s[0], s[0], s[0])
+			}
+			w.move(s[0], dst.at(0))
 		}
 	}, ys, cbs, crs, src)
 }

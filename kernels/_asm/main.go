@@ -76,6 +76,8 @@ var families = map[string]map[string]func(){
 	},
 	"internal/codec/jpeg": {
 		"colour":   jpegColour,
+		"decode":   jpegDecode,
+		"encode":   jpegEncode,
 		"fdct":     jpegFDCT,
 		"idct":     jpegIDCT,
 		"nonzero":  jpegNonzero,

@@ -8,7 +8,18 @@ package jpeg
 func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)           { panic("not amd64") }
 func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int) { panic("not amd64") }
 func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)             { panic("not amd64") }
+func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)           { panic("not amd64") }
 func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)          { panic("not amd64") }
+func blockAVX2(b *[64]int16, dc *uint32, pairs *uint64, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int) {
+	panic("not amd64")
+}
+func listAVX512(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int) {
+	panic("not amd64")
+}
+func symbolsAVX512(symbols *uint16, values *int16, places *byte, n int) { panic("not amd64") }
+func codesAVX512(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint) {
+	panic("not amd64")
+}
 func fdctPairAVX2(blocks *int16, zeros *[4]uint32, src *byte, stride int, divisors *[3][64]uint16) {
 	panic("not amd64")
 }

@@ -5,12 +5,13 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
+	"sync"
 )
 
 // huffmanCode is the code of a symbol, prepared for a value of size bits after it. The upper bits
 // hold the code, shifted left by size. The lowest codeShift bits hold the total length of code and
 // value.
-type huffmanCode uint32
+type huffmanCode = uint32
 
 const codeShift = 6 // enough bits for the total length
 
@@ -29,6 +30,13 @@ func codesOf(s *huffmanSpec) (codes [256]huffmanCode) {
 	}
 	return codes
 }
+
+// codeBook has the codes for AC coefficients of luma and of chroma, and then those for DC coefficients.
+type codeBook [4][256]huffmanCode
+
+var standardCodes = sync.OnceValue(func() *codeBook {
+	return &codeBook{codesOf(&standardACLuma), codesOf(&standardACChroma), codesOf(&standardDCLuma), codesOf(&standardDCChroma)}
+})
 
 // values maps the lowest 11 bits of a coefficient to its representation in the file, shifted left
 // by four, plus the number of its bits.
@@ -53,18 +61,19 @@ const (
 // use.
 type bitWriter struct {
 	acc   uint64 // its lowest n bits are not in plain yet
-	n     uint   // at most 31
+	n     uint   // at most 7
 	at    int    // index of the next byte in plain
-	plain [plainSize]byte
+	plain [plainSize + 8]byte
+	list  *codeList
 }
 
 // put writes the lowest n bits of v; n is at most 32.
 func (w *bitWriter) put(v uint64, n uint) {
 	w.acc = w.acc<<(n&63) | v
 	w.n += n
-	binary.BigEndian.PutUint32(w.plain[w.at&(plainSize-4):][:4], uint32(w.acc<<(-w.n&63)>>32))
-	w.at += int(w.n >> 5 << 2)
-	w.n &= 31
+	binary.BigEndian.PutUint64(w.plain[w.at&(plainSize-1):][:8], w.acc<<(-w.n&63))
+	w.at += int(w.n >> 3)
+	w.n &= 7
 }
 
 // flush moves complete bytes to dst if plain has no room for the given number of blocks.
@@ -94,9 +103,6 @@ func (w *bitWriter) finish(dst []byte) []byte {
 	if fill := -w.n & 7; fill > 0 {
 		w.put(1<<fill-1, fill)
 	}
-	binary.BigEndian.PutUint32(w.plain[w.at&(plainSize-4):][:4], uint32(w.acc<<(-w.n&63)>>32))
-	w.at += int(w.n >> 3)
-	w.n = 0
 	return w.stuff(dst)
 }
 
@@ -113,6 +119,52 @@ var zigzagBits = func() (t [8][256]uint64) {
 	return t
 }()
 
+// A blockRef is the index of a block's first coefficient, plus the block's component. Component 3 is for
+// luma blocks outside the picture. They are all zeros, so they repeat the DC coefficient before them.
+type blockRef = uint32
+
+// batchBlocks is how many blocks plain has room for.
+const batchBlocks = 64
+
+// codeList holds what the blocks of a batch need to write; see listAVX512.
+type codeList struct {
+	values  [64 * (batchBlocks + 1)]int16
+	symbols [64 * (batchBlocks + 1)]uint16
+	places  [1 + 64*(batchBlocks+1)]byte
+}
+
+// noSymbol is the index in a codeBook of a symbol without a code.
+const noSymbol = 0x2ff
+
+// blocks appends a segment with the given blocks to dst. masks has an element for each block in coefs.
+func (w *bitWriter) blocks(dst []byte, refs []blockRef, coefs []int16, masks []uint64) []byte {
+	var prior [4]int32
+	codes := standardCodes()
+	for batch := range slices.Chunk(refs, batchBlocks) {
+		if dst = w.flush(dst, len(batch)); wideVectors {
+			w.listed(batch, coefs, &prior, codes)
+			continue
+		}
+		for _, ref := range batch {
+			chroma := (ref ^ ref>>1) & 1
+			w.block((*[64]int16)(coefs[ref&^3:]), masks[ref/64], &prior[ref&3], &codes[2+chroma], &codes[chroma])
+		}
+	}
+	return w.finish(dst)
+}
+
+// listed writes a batch with AVX-512.
+func (w *bitWriter) listed(batch []blockRef, coefs []int16, prior *[4]int32, codes *codeBook) {
+	if w.list == nil {
+		w.list = new(codeList)
+	}
+	l := w.list
+	n := listAVX512(&l.values[0], &l.places[1], &coefs[0], &batch[0], len(batch), prior)
+	symbolsAVX512(&l.symbols[0], &l.values[0], &l.places[1], n)
+	l.symbols[n], l.values[n] = noSymbol, 0
+	w.at, w.acc, w.n = codesAVX512(&w.plain[0], w.at, w.acc, w.n, &l.symbols[0], &l.values[0], n, &codes[0][0])
+}
+
 // block writes the coefficients of a block. mask has a bit for each coefficient that is not zero.
 // The DC coefficient is written as the difference to that of the previous block. plain must have
 // room for the block.
@@ -125,9 +177,9 @@ func (w *bitWriter) block(b *[64]int16, mask uint64, prior *int32, dc, ac *[256]
 	acc := w.acc<<(c&63) | c>>codeShift | uint64(difference+sign)&(1<<(size&15)-1)
 	n := w.n + uint(c&63)
 	plain, at := &w.plain, w.at
-	binary.BigEndian.PutUint32(plain[at&(plainSize-4):][:4], uint32(acc<<(-n&63)>>32))
-	at += int(n >> 5 << 2)
-	n &= 31
+	binary.BigEndian.PutUint64(plain[at&(plainSize-1):][:8], acc<<(-n&63))
+	at += int(n >> 3)
+	n &= 7
 	z := zigzagBits[0][uint8(mask)] | zigzagBits[1][uint8(mask>>8)] | zigzagBits[2][uint8(mask>>16)] | zigzagBits[3][uint8(mask>>24)] |
 		zigzagBits[4][uint8(mask>>32)] | zigzagBits[5][uint8(mask>>40)] | zigzagBits[6][uint8(mask>>48)] | zigzagBits[7][uint8(mask>>56)]
 	last := 0
@@ -144,12 +196,11 @@ func (w *bitWriter) block(b *[64]int16, mask uint64, prior *int32, dc, ac *[256]
 		}
 		v := uint64(values[int(b[order[k&63]&63])&(len(values)-1)])
 		c := uint64(ac[uint8(run<<4|int(v&15))])
-		// acc holds up to 7 old bits, 22 bits of the DC coefficient, and 26 bits.
 		acc = acc<<(c&63) | c>>codeShift | v>>4
 		n += uint(c & 63)
-		binary.BigEndian.PutUint32(plain[at&(plainSize-4):][:4], uint32(acc<<(-n&63)>>32))
-		at += int(n >> 5 << 2)
-		n &= 31
+		binary.BigEndian.PutUint64(plain[at&(plainSize-1):][:8], acc<<(-n&63))
+		at += int(n >> 3)
+		n &= 7
 	}
 	w.acc, w.n, w.at = acc, n, at
 	if last < 63 {

@@ -12,7 +12,6 @@ import (
 // values, and with the longest runs of zeros. Skipping coefficients leads to the same next block.
 func TestBlocks(t *testing.T) {
 	for i, specs := range [][2]*huffmanSpec{{&standardDCLuma, &standardACLuma}, {&standardDCChroma, &standardACChroma}} {
-		dcCodes, acCodes := codesOf(specs[0]), codesOf(specs[1])
 		var dc, ac huffman
 		if err := dc.build(specs[0], dcTable, false); err != nil {
 			t.Fatal(err)
@@ -30,20 +29,17 @@ func TestBlocks(t *testing.T) {
 					blocks[i][rapid.IntRange(1, 63).Draw(r, "at")] = int16(value.Draw(r, "AC"))
 				}
 			}
-			var w bitWriter
-			var dst []byte
-			prior := int32(0)
-			for i := range blocks {
-				mask := uint64(0)
-				for at, v := range blocks[i] {
+			var coefs []int16
+			refs, masks := make([]blockRef, len(blocks)), make([]uint64, len(blocks))
+			for j := range blocks {
+				refs[j], coefs = blockRef(64*j+i), append(coefs, blocks[j][:]...)
+				for at, v := range blocks[j] {
 					if v != 0 {
-						mask |= 1 << at
+						masks[j] |= 1 << at
 					}
 				}
-				dst = w.flush(dst, 1)
-				w.block(&blocks[i], mask, &prior, &dcCodes, &acCodes)
 			}
-			dst = w.finish(dst)
+			dst := new(bitWriter).blocks(nil, refs, coefs, masks)
 			if len(dst) > len(blocks)*worstBlock {
 				r.Fatalf("%d blocks take %d bytes", len(blocks), len(dst))
 			}
@@ -51,7 +47,7 @@ func TestBlocks(t *testing.T) {
 			s.begin(0)
 			skipping := entropy{source: newSource(bytes.NewReader(dst), int64(len(dst)))}
 			skipping.begin(0)
-			prior = 0
+			prior := int32(0)
 			priorDC := prior
 			for i := range blocks {
 				if err := errors.Join(s.ready(), skipping.ready()); err != nil {

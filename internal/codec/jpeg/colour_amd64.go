@@ -19,6 +19,11 @@ func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int)
 //go:noescape
 func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)
 
+// splitAVX512 writes the YCbCr of n ≥ 64 pixels of RGB.
+//
+//go:noescape
+func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)
+
 // shrinkAVX2 writes 16 means of 2 × 2 samples for each 32 of both rows.
 //
 //go:noescape

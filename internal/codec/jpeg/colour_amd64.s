@@ -1351,6 +1351,760 @@ DATA pair5329and0AVX2<>+30(SB)/1, $0x00
 DATA pair5329and0AVX2<>+31(SB)/1, $0x00
 GLOBL pair5329and0AVX2<>(SB), RODATA|NOPTR, $32
 
+// func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·splitAVX512(SB), NOSPLIT, $0-40
+	MOVQ      y+0(FP), AX
+	MOVQ      cb+8(FP), CX
+	MOVQ      cr+16(FP), DX
+	MOVQ      src+24(FP), BX
+	MOVQ      n+32(FP), SI
+	LEAQ      (SI)(SI*2), DI
+	VMOVDQU64 lumaWeightsAVX512<>+0(SB), Z0
+	VMOVDQU64 cbWeightsAVX512<>+0(SB), Z1
+	VMOVDQU64 crWeightsAVX512<>+0(SB), Z2
+	VMOVDQU64 centreAVX512<>+0(SB), Z3
+	VMOVDQU64 halfAVX512<>+0(SB), Z4
+	VMOVDQU64 greenAVX512<>+0(SB), Z5
+	VMOVDQU64 minusAVX512<>+0(SB), Z6
+	VMOVDQU64 spread0<>+0(SB), Z7
+	VMOVDQU64 spread1<>+0(SB), Z8
+	VMOVDQU64 wholeParts<>+0(SB), Z9
+
+block:
+	PREFETCHT1   (BX)(DI*1)
+	VPERMB       (BX), Z7, Z10
+	VPMADDUBSW   Z6, Z10, Z11
+	VPTERNLOGD   $0xea, Z4, Z5, Z10
+	VMOVDQA64    Z3, Z12
+	VMOVDQA64    Z3, Z13
+	VPDPWSSD     Z0, Z11, Z10
+	VPDPWSSD     Z1, Z11, Z12
+	VPDPWSSD     Z2, Z11, Z13
+	PREFETCHT1   64(BX)(DI*1)
+	VPERMB       48(BX), Z7, Z11
+	VPMADDUBSW   Z6, Z11, Z14
+	VPTERNLOGD   $0xea, Z4, Z5, Z11
+	VMOVDQA64    Z3, Z15
+	VMOVDQA64    Z3, Z16
+	VPDPWSSD     Z0, Z14, Z11
+	VPDPWSSD     Z1, Z14, Z15
+	VPDPWSSD     Z2, Z14, Z16
+	PREFETCHT1   128(BX)(DI*1)
+	VPERMB       96(BX), Z7, Z14
+	VPMADDUBSW   Z6, Z14, Z17
+	VPTERNLOGD   $0xea, Z4, Z5, Z14
+	VMOVDQA64    Z3, Z18
+	VMOVDQA64    Z3, Z19
+	VPDPWSSD     Z0, Z17, Z14
+	VPDPWSSD     Z1, Z17, Z18
+	VPDPWSSD     Z2, Z17, Z19
+	VPERMB       128(BX), Z8, Z17
+	VPMADDUBSW   Z6, Z17, Z20
+	VPTERNLOGD   $0xea, Z4, Z5, Z17
+	VMOVDQA64    Z3, Z21
+	VMOVDQA64    Z3, Z22
+	VPDPWSSD     Z0, Z20, Z17
+	VPDPWSSD     Z1, Z20, Z21
+	VPDPWSSD     Z2, Z20, Z22
+	VPERMT2B     Z11, Z9, Z10
+	VPERMT2B     Z17, Z9, Z14
+	VINSERTI64X4 $0x01, Y14, Z10, Z10
+	VMOVDQU64    Z10, (AX)
+	VPERMT2B     Z15, Z9, Z12
+	VPERMT2B     Z21, Z9, Z18
+	VINSERTI64X4 $0x01, Y18, Z12, Z12
+	VPTERNLOGD   $0x55, Z12, Z12, Z12
+	VMOVDQU64    Z12, (CX)
+	VPERMT2B     Z16, Z9, Z13
+	VPERMT2B     Z22, Z9, Z19
+	VINSERTI64X4 $0x01, Y19, Z13, Z13
+	VPTERNLOGD   $0x55, Z13, Z13, Z13
+	VMOVDQU64    Z13, (DX)
+	ADDQ         $0x00000040, AX
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000040, DX
+	ADDQ         $0x000000c0, BX
+	SUBQ         $0x00000040, SI
+	CMPQ         SI, $0x00000040
+	JGE          block
+	TESTQ        SI, SI
+	JZ           done
+	IMUL3Q       $0x00000001, SI, R8
+	LEAQ         -64(AX)(R8*1), AX
+	IMUL3Q       $0x00000001, SI, R8
+	LEAQ         -64(CX)(R8*1), CX
+	IMUL3Q       $0x00000001, SI, R8
+	LEAQ         -64(DX)(R8*1), DX
+	IMUL3Q       $0x00000003, SI, R8
+	LEAQ         -192(BX)(R8*1), BX
+	MOVQ         $0x00000040, SI
+	JMP          block
+
+done:
+	VZEROUPPER
+	RET
+
+DATA lumaWeightsAVX512<>+0(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+1(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+2(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+3(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+4(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+5(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+6(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+7(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+8(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+9(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+10(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+11(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+12(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+13(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+14(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+15(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+16(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+17(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+18(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+19(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+20(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+21(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+22(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+23(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+24(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+25(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+26(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+27(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+28(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+29(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+30(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+31(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+32(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+33(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+34(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+35(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+36(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+37(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+38(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+39(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+40(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+41(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+42(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+43(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+44(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+45(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+46(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+47(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+48(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+49(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+50(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+51(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+52(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+53(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+54(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+55(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+56(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+57(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+58(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+59(SB)/1, $0x1d
+DATA lumaWeightsAVX512<>+60(SB)/1, $0x8b
+DATA lumaWeightsAVX512<>+61(SB)/1, $0x4c
+DATA lumaWeightsAVX512<>+62(SB)/1, $0x2f
+DATA lumaWeightsAVX512<>+63(SB)/1, $0x1d
+GLOBL lumaWeightsAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA cbWeightsAVX512<>+0(SB)/1, $0x33
+DATA cbWeightsAVX512<>+1(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+2(SB)/1, $0x00
+DATA cbWeightsAVX512<>+3(SB)/1, $0x80
+DATA cbWeightsAVX512<>+4(SB)/1, $0x33
+DATA cbWeightsAVX512<>+5(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+6(SB)/1, $0x00
+DATA cbWeightsAVX512<>+7(SB)/1, $0x80
+DATA cbWeightsAVX512<>+8(SB)/1, $0x33
+DATA cbWeightsAVX512<>+9(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+10(SB)/1, $0x00
+DATA cbWeightsAVX512<>+11(SB)/1, $0x80
+DATA cbWeightsAVX512<>+12(SB)/1, $0x33
+DATA cbWeightsAVX512<>+13(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+14(SB)/1, $0x00
+DATA cbWeightsAVX512<>+15(SB)/1, $0x80
+DATA cbWeightsAVX512<>+16(SB)/1, $0x33
+DATA cbWeightsAVX512<>+17(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+18(SB)/1, $0x00
+DATA cbWeightsAVX512<>+19(SB)/1, $0x80
+DATA cbWeightsAVX512<>+20(SB)/1, $0x33
+DATA cbWeightsAVX512<>+21(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+22(SB)/1, $0x00
+DATA cbWeightsAVX512<>+23(SB)/1, $0x80
+DATA cbWeightsAVX512<>+24(SB)/1, $0x33
+DATA cbWeightsAVX512<>+25(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+26(SB)/1, $0x00
+DATA cbWeightsAVX512<>+27(SB)/1, $0x80
+DATA cbWeightsAVX512<>+28(SB)/1, $0x33
+DATA cbWeightsAVX512<>+29(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+30(SB)/1, $0x00
+DATA cbWeightsAVX512<>+31(SB)/1, $0x80
+DATA cbWeightsAVX512<>+32(SB)/1, $0x33
+DATA cbWeightsAVX512<>+33(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+34(SB)/1, $0x00
+DATA cbWeightsAVX512<>+35(SB)/1, $0x80
+DATA cbWeightsAVX512<>+36(SB)/1, $0x33
+DATA cbWeightsAVX512<>+37(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+38(SB)/1, $0x00
+DATA cbWeightsAVX512<>+39(SB)/1, $0x80
+DATA cbWeightsAVX512<>+40(SB)/1, $0x33
+DATA cbWeightsAVX512<>+41(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+42(SB)/1, $0x00
+DATA cbWeightsAVX512<>+43(SB)/1, $0x80
+DATA cbWeightsAVX512<>+44(SB)/1, $0x33
+DATA cbWeightsAVX512<>+45(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+46(SB)/1, $0x00
+DATA cbWeightsAVX512<>+47(SB)/1, $0x80
+DATA cbWeightsAVX512<>+48(SB)/1, $0x33
+DATA cbWeightsAVX512<>+49(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+50(SB)/1, $0x00
+DATA cbWeightsAVX512<>+51(SB)/1, $0x80
+DATA cbWeightsAVX512<>+52(SB)/1, $0x33
+DATA cbWeightsAVX512<>+53(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+54(SB)/1, $0x00
+DATA cbWeightsAVX512<>+55(SB)/1, $0x80
+DATA cbWeightsAVX512<>+56(SB)/1, $0x33
+DATA cbWeightsAVX512<>+57(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+58(SB)/1, $0x00
+DATA cbWeightsAVX512<>+59(SB)/1, $0x80
+DATA cbWeightsAVX512<>+60(SB)/1, $0x33
+DATA cbWeightsAVX512<>+61(SB)/1, $0x2b
+DATA cbWeightsAVX512<>+62(SB)/1, $0x00
+DATA cbWeightsAVX512<>+63(SB)/1, $0x80
+GLOBL cbWeightsAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA crWeightsAVX512<>+0(SB)/1, $0x00
+DATA crWeightsAVX512<>+1(SB)/1, $0x80
+DATA crWeightsAVX512<>+2(SB)/1, $0xd1
+DATA crWeightsAVX512<>+3(SB)/1, $0x14
+DATA crWeightsAVX512<>+4(SB)/1, $0x00
+DATA crWeightsAVX512<>+5(SB)/1, $0x80
+DATA crWeightsAVX512<>+6(SB)/1, $0xd1
+DATA crWeightsAVX512<>+7(SB)/1, $0x14
+DATA crWeightsAVX512<>+8(SB)/1, $0x00
+DATA crWeightsAVX512<>+9(SB)/1, $0x80
+DATA crWeightsAVX512<>+10(SB)/1, $0xd1
+DATA crWeightsAVX512<>+11(SB)/1, $0x14
+DATA crWeightsAVX512<>+12(SB)/1, $0x00
+DATA crWeightsAVX512<>+13(SB)/1, $0x80
+DATA crWeightsAVX512<>+14(SB)/1, $0xd1
+DATA crWeightsAVX512<>+15(SB)/1, $0x14
+DATA crWeightsAVX512<>+16(SB)/1, $0x00
+DATA crWeightsAVX512<>+17(SB)/1, $0x80
+DATA crWeightsAVX512<>+18(SB)/1, $0xd1
+DATA crWeightsAVX512<>+19(SB)/1, $0x14
+DATA crWeightsAVX512<>+20(SB)/1, $0x00
+DATA crWeightsAVX512<>+21(SB)/1, $0x80
+DATA crWeightsAVX512<>+22(SB)/1, $0xd1
+DATA crWeightsAVX512<>+23(SB)/1, $0x14
+DATA crWeightsAVX512<>+24(SB)/1, $0x00
+DATA crWeightsAVX512<>+25(SB)/1, $0x80
+DATA crWeightsAVX512<>+26(SB)/1, $0xd1
+DATA crWeightsAVX512<>+27(SB)/1, $0x14
+DATA crWeightsAVX512<>+28(SB)/1, $0x00
+DATA crWeightsAVX512<>+29(SB)/1, $0x80
+DATA crWeightsAVX512<>+30(SB)/1, $0xd1
+DATA crWeightsAVX512<>+31(SB)/1, $0x14
+DATA crWeightsAVX512<>+32(SB)/1, $0x00
+DATA crWeightsAVX512<>+33(SB)/1, $0x80
+DATA crWeightsAVX512<>+34(SB)/1, $0xd1
+DATA crWeightsAVX512<>+35(SB)/1, $0x14
+DATA crWeightsAVX512<>+36(SB)/1, $0x00
+DATA crWeightsAVX512<>+37(SB)/1, $0x80
+DATA crWeightsAVX512<>+38(SB)/1, $0xd1
+DATA crWeightsAVX512<>+39(SB)/1, $0x14
+DATA crWeightsAVX512<>+40(SB)/1, $0x00
+DATA crWeightsAVX512<>+41(SB)/1, $0x80
+DATA crWeightsAVX512<>+42(SB)/1, $0xd1
+DATA crWeightsAVX512<>+43(SB)/1, $0x14
+DATA crWeightsAVX512<>+44(SB)/1, $0x00
+DATA crWeightsAVX512<>+45(SB)/1, $0x80
+DATA crWeightsAVX512<>+46(SB)/1, $0xd1
+DATA crWeightsAVX512<>+47(SB)/1, $0x14
+DATA crWeightsAVX512<>+48(SB)/1, $0x00
+DATA crWeightsAVX512<>+49(SB)/1, $0x80
+DATA crWeightsAVX512<>+50(SB)/1, $0xd1
+DATA crWeightsAVX512<>+51(SB)/1, $0x14
+DATA crWeightsAVX512<>+52(SB)/1, $0x00
+DATA crWeightsAVX512<>+53(SB)/1, $0x80
+DATA crWeightsAVX512<>+54(SB)/1, $0xd1
+DATA crWeightsAVX512<>+55(SB)/1, $0x14
+DATA crWeightsAVX512<>+56(SB)/1, $0x00
+DATA crWeightsAVX512<>+57(SB)/1, $0x80
+DATA crWeightsAVX512<>+58(SB)/1, $0xd1
+DATA crWeightsAVX512<>+59(SB)/1, $0x14
+DATA crWeightsAVX512<>+60(SB)/1, $0x00
+DATA crWeightsAVX512<>+61(SB)/1, $0x80
+DATA crWeightsAVX512<>+62(SB)/1, $0xd1
+DATA crWeightsAVX512<>+63(SB)/1, $0x14
+GLOBL crWeightsAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA centreAVX512<>+0(SB)/1, $0x00
+DATA centreAVX512<>+1(SB)/1, $0x80
+DATA centreAVX512<>+2(SB)/1, $0x7f
+DATA centreAVX512<>+3(SB)/1, $0xff
+DATA centreAVX512<>+4(SB)/1, $0x00
+DATA centreAVX512<>+5(SB)/1, $0x80
+DATA centreAVX512<>+6(SB)/1, $0x7f
+DATA centreAVX512<>+7(SB)/1, $0xff
+DATA centreAVX512<>+8(SB)/1, $0x00
+DATA centreAVX512<>+9(SB)/1, $0x80
+DATA centreAVX512<>+10(SB)/1, $0x7f
+DATA centreAVX512<>+11(SB)/1, $0xff
+DATA centreAVX512<>+12(SB)/1, $0x00
+DATA centreAVX512<>+13(SB)/1, $0x80
+DATA centreAVX512<>+14(SB)/1, $0x7f
+DATA centreAVX512<>+15(SB)/1, $0xff
+DATA centreAVX512<>+16(SB)/1, $0x00
+DATA centreAVX512<>+17(SB)/1, $0x80
+DATA centreAVX512<>+18(SB)/1, $0x7f
+DATA centreAVX512<>+19(SB)/1, $0xff
+DATA centreAVX512<>+20(SB)/1, $0x00
+DATA centreAVX512<>+21(SB)/1, $0x80
+DATA centreAVX512<>+22(SB)/1, $0x7f
+DATA centreAVX512<>+23(SB)/1, $0xff
+DATA centreAVX512<>+24(SB)/1, $0x00
+DATA centreAVX512<>+25(SB)/1, $0x80
+DATA centreAVX512<>+26(SB)/1, $0x7f
+DATA centreAVX512<>+27(SB)/1, $0xff
+DATA centreAVX512<>+28(SB)/1, $0x00
+DATA centreAVX512<>+29(SB)/1, $0x80
+DATA centreAVX512<>+30(SB)/1, $0x7f
+DATA centreAVX512<>+31(SB)/1, $0xff
+DATA centreAVX512<>+32(SB)/1, $0x00
+DATA centreAVX512<>+33(SB)/1, $0x80
+DATA centreAVX512<>+34(SB)/1, $0x7f
+DATA centreAVX512<>+35(SB)/1, $0xff
+DATA centreAVX512<>+36(SB)/1, $0x00
+DATA centreAVX512<>+37(SB)/1, $0x80
+DATA centreAVX512<>+38(SB)/1, $0x7f
+DATA centreAVX512<>+39(SB)/1, $0xff
+DATA centreAVX512<>+40(SB)/1, $0x00
+DATA centreAVX512<>+41(SB)/1, $0x80
+DATA centreAVX512<>+42(SB)/1, $0x7f
+DATA centreAVX512<>+43(SB)/1, $0xff
+DATA centreAVX512<>+44(SB)/1, $0x00
+DATA centreAVX512<>+45(SB)/1, $0x80
+DATA centreAVX512<>+46(SB)/1, $0x7f
+DATA centreAVX512<>+47(SB)/1, $0xff
+DATA centreAVX512<>+48(SB)/1, $0x00
+DATA centreAVX512<>+49(SB)/1, $0x80
+DATA centreAVX512<>+50(SB)/1, $0x7f
+DATA centreAVX512<>+51(SB)/1, $0xff
+DATA centreAVX512<>+52(SB)/1, $0x00
+DATA centreAVX512<>+53(SB)/1, $0x80
+DATA centreAVX512<>+54(SB)/1, $0x7f
+DATA centreAVX512<>+55(SB)/1, $0xff
+DATA centreAVX512<>+56(SB)/1, $0x00
+DATA centreAVX512<>+57(SB)/1, $0x80
+DATA centreAVX512<>+58(SB)/1, $0x7f
+DATA centreAVX512<>+59(SB)/1, $0xff
+DATA centreAVX512<>+60(SB)/1, $0x00
+DATA centreAVX512<>+61(SB)/1, $0x80
+DATA centreAVX512<>+62(SB)/1, $0x7f
+DATA centreAVX512<>+63(SB)/1, $0xff
+GLOBL centreAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA halfAVX512<>+0(SB)/1, $0x00
+DATA halfAVX512<>+1(SB)/1, $0x80
+DATA halfAVX512<>+2(SB)/1, $0x00
+DATA halfAVX512<>+3(SB)/1, $0x00
+DATA halfAVX512<>+4(SB)/1, $0x00
+DATA halfAVX512<>+5(SB)/1, $0x80
+DATA halfAVX512<>+6(SB)/1, $0x00
+DATA halfAVX512<>+7(SB)/1, $0x00
+DATA halfAVX512<>+8(SB)/1, $0x00
+DATA halfAVX512<>+9(SB)/1, $0x80
+DATA halfAVX512<>+10(SB)/1, $0x00
+DATA halfAVX512<>+11(SB)/1, $0x00
+DATA halfAVX512<>+12(SB)/1, $0x00
+DATA halfAVX512<>+13(SB)/1, $0x80
+DATA halfAVX512<>+14(SB)/1, $0x00
+DATA halfAVX512<>+15(SB)/1, $0x00
+DATA halfAVX512<>+16(SB)/1, $0x00
+DATA halfAVX512<>+17(SB)/1, $0x80
+DATA halfAVX512<>+18(SB)/1, $0x00
+DATA halfAVX512<>+19(SB)/1, $0x00
+DATA halfAVX512<>+20(SB)/1, $0x00
+DATA halfAVX512<>+21(SB)/1, $0x80
+DATA halfAVX512<>+22(SB)/1, $0x00
+DATA halfAVX512<>+23(SB)/1, $0x00
+DATA halfAVX512<>+24(SB)/1, $0x00
+DATA halfAVX512<>+25(SB)/1, $0x80
+DATA halfAVX512<>+26(SB)/1, $0x00
+DATA halfAVX512<>+27(SB)/1, $0x00
+DATA halfAVX512<>+28(SB)/1, $0x00
+DATA halfAVX512<>+29(SB)/1, $0x80
+DATA halfAVX512<>+30(SB)/1, $0x00
+DATA halfAVX512<>+31(SB)/1, $0x00
+DATA halfAVX512<>+32(SB)/1, $0x00
+DATA halfAVX512<>+33(SB)/1, $0x80
+DATA halfAVX512<>+34(SB)/1, $0x00
+DATA halfAVX512<>+35(SB)/1, $0x00
+DATA halfAVX512<>+36(SB)/1, $0x00
+DATA halfAVX512<>+37(SB)/1, $0x80
+DATA halfAVX512<>+38(SB)/1, $0x00
+DATA halfAVX512<>+39(SB)/1, $0x00
+DATA halfAVX512<>+40(SB)/1, $0x00
+DATA halfAVX512<>+41(SB)/1, $0x80
+DATA halfAVX512<>+42(SB)/1, $0x00
+DATA halfAVX512<>+43(SB)/1, $0x00
+DATA halfAVX512<>+44(SB)/1, $0x00
+DATA halfAVX512<>+45(SB)/1, $0x80
+DATA halfAVX512<>+46(SB)/1, $0x00
+DATA halfAVX512<>+47(SB)/1, $0x00
+DATA halfAVX512<>+48(SB)/1, $0x00
+DATA halfAVX512<>+49(SB)/1, $0x80
+DATA halfAVX512<>+50(SB)/1, $0x00
+DATA halfAVX512<>+51(SB)/1, $0x00
+DATA halfAVX512<>+52(SB)/1, $0x00
+DATA halfAVX512<>+53(SB)/1, $0x80
+DATA halfAVX512<>+54(SB)/1, $0x00
+DATA halfAVX512<>+55(SB)/1, $0x00
+DATA halfAVX512<>+56(SB)/1, $0x00
+DATA halfAVX512<>+57(SB)/1, $0x80
+DATA halfAVX512<>+58(SB)/1, $0x00
+DATA halfAVX512<>+59(SB)/1, $0x00
+DATA halfAVX512<>+60(SB)/1, $0x00
+DATA halfAVX512<>+61(SB)/1, $0x80
+DATA halfAVX512<>+62(SB)/1, $0x00
+DATA halfAVX512<>+63(SB)/1, $0x00
+GLOBL halfAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA greenAVX512<>+0(SB)/1, $0x00
+DATA greenAVX512<>+1(SB)/1, $0x00
+DATA greenAVX512<>+2(SB)/1, $0xff
+DATA greenAVX512<>+3(SB)/1, $0x00
+DATA greenAVX512<>+4(SB)/1, $0x00
+DATA greenAVX512<>+5(SB)/1, $0x00
+DATA greenAVX512<>+6(SB)/1, $0xff
+DATA greenAVX512<>+7(SB)/1, $0x00
+DATA greenAVX512<>+8(SB)/1, $0x00
+DATA greenAVX512<>+9(SB)/1, $0x00
+DATA greenAVX512<>+10(SB)/1, $0xff
+DATA greenAVX512<>+11(SB)/1, $0x00
+DATA greenAVX512<>+12(SB)/1, $0x00
+DATA greenAVX512<>+13(SB)/1, $0x00
+DATA greenAVX512<>+14(SB)/1, $0xff
+DATA greenAVX512<>+15(SB)/1, $0x00
+DATA greenAVX512<>+16(SB)/1, $0x00
+DATA greenAVX512<>+17(SB)/1, $0x00
+DATA greenAVX512<>+18(SB)/1, $0xff
+DATA greenAVX512<>+19(SB)/1, $0x00
+DATA greenAVX512<>+20(SB)/1, $0x00
+DATA greenAVX512<>+21(SB)/1, $0x00
+DATA greenAVX512<>+22(SB)/1, $0xff
+DATA greenAVX512<>+23(SB)/1, $0x00
+DATA greenAVX512<>+24(SB)/1, $0x00
+DATA greenAVX512<>+25(SB)/1, $0x00
+DATA greenAVX512<>+26(SB)/1, $0xff
+DATA greenAVX512<>+27(SB)/1, $0x00
+DATA greenAVX512<>+28(SB)/1, $0x00
+DATA greenAVX512<>+29(SB)/1, $0x00
+DATA greenAVX512<>+30(SB)/1, $0xff
+DATA greenAVX512<>+31(SB)/1, $0x00
+DATA greenAVX512<>+32(SB)/1, $0x00
+DATA greenAVX512<>+33(SB)/1, $0x00
+DATA greenAVX512<>+34(SB)/1, $0xff
+DATA greenAVX512<>+35(SB)/1, $0x00
+DATA greenAVX512<>+36(SB)/1, $0x00
+DATA greenAVX512<>+37(SB)/1, $0x00
+DATA greenAVX512<>+38(SB)/1, $0xff
+DATA greenAVX512<>+39(SB)/1, $0x00
+DATA greenAVX512<>+40(SB)/1, $0x00
+DATA greenAVX512<>+41(SB)/1, $0x00
+DATA greenAVX512<>+42(SB)/1, $0xff
+DATA greenAVX512<>+43(SB)/1, $0x00
+DATA greenAVX512<>+44(SB)/1, $0x00
+DATA greenAVX512<>+45(SB)/1, $0x00
+DATA greenAVX512<>+46(SB)/1, $0xff
+DATA greenAVX512<>+47(SB)/1, $0x00
+DATA greenAVX512<>+48(SB)/1, $0x00
+DATA greenAVX512<>+49(SB)/1, $0x00
+DATA greenAVX512<>+50(SB)/1, $0xff
+DATA greenAVX512<>+51(SB)/1, $0x00
+DATA greenAVX512<>+52(SB)/1, $0x00
+DATA greenAVX512<>+53(SB)/1, $0x00
+DATA greenAVX512<>+54(SB)/1, $0xff
+DATA greenAVX512<>+55(SB)/1, $0x00
+DATA greenAVX512<>+56(SB)/1, $0x00
+DATA greenAVX512<>+57(SB)/1, $0x00
+DATA greenAVX512<>+58(SB)/1, $0xff
+DATA greenAVX512<>+59(SB)/1, $0x00
+DATA greenAVX512<>+60(SB)/1, $0x00
+DATA greenAVX512<>+61(SB)/1, $0x00
+DATA greenAVX512<>+62(SB)/1, $0xff
+DATA greenAVX512<>+63(SB)/1, $0x00
+GLOBL greenAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA minusAVX512<>+0(SB)/1, $0xff
+DATA minusAVX512<>+1(SB)/1, $0x01
+DATA minusAVX512<>+2(SB)/1, $0xff
+DATA minusAVX512<>+3(SB)/1, $0x01
+DATA minusAVX512<>+4(SB)/1, $0xff
+DATA minusAVX512<>+5(SB)/1, $0x01
+DATA minusAVX512<>+6(SB)/1, $0xff
+DATA minusAVX512<>+7(SB)/1, $0x01
+DATA minusAVX512<>+8(SB)/1, $0xff
+DATA minusAVX512<>+9(SB)/1, $0x01
+DATA minusAVX512<>+10(SB)/1, $0xff
+DATA minusAVX512<>+11(SB)/1, $0x01
+DATA minusAVX512<>+12(SB)/1, $0xff
+DATA minusAVX512<>+13(SB)/1, $0x01
+DATA minusAVX512<>+14(SB)/1, $0xff
+DATA minusAVX512<>+15(SB)/1, $0x01
+DATA minusAVX512<>+16(SB)/1, $0xff
+DATA minusAVX512<>+17(SB)/1, $0x01
+DATA minusAVX512<>+18(SB)/1, $0xff
+DATA minusAVX512<>+19(SB)/1, $0x01
+DATA minusAVX512<>+20(SB)/1, $0xff
+DATA minusAVX512<>+21(SB)/1, $0x01
+DATA minusAVX512<>+22(SB)/1, $0xff
+DATA minusAVX512<>+23(SB)/1, $0x01
+DATA minusAVX512<>+24(SB)/1, $0xff
+DATA minusAVX512<>+25(SB)/1, $0x01
+DATA minusAVX512<>+26(SB)/1, $0xff
+DATA minusAVX512<>+27(SB)/1, $0x01
+DATA minusAVX512<>+28(SB)/1, $0xff
+DATA minusAVX512<>+29(SB)/1, $0x01
+DATA minusAVX512<>+30(SB)/1, $0xff
+DATA minusAVX512<>+31(SB)/1, $0x01
+DATA minusAVX512<>+32(SB)/1, $0xff
+DATA minusAVX512<>+33(SB)/1, $0x01
+DATA minusAVX512<>+34(SB)/1, $0xff
+DATA minusAVX512<>+35(SB)/1, $0x01
+DATA minusAVX512<>+36(SB)/1, $0xff
+DATA minusAVX512<>+37(SB)/1, $0x01
+DATA minusAVX512<>+38(SB)/1, $0xff
+DATA minusAVX512<>+39(SB)/1, $0x01
+DATA minusAVX512<>+40(SB)/1, $0xff
+DATA minusAVX512<>+41(SB)/1, $0x01
+DATA minusAVX512<>+42(SB)/1, $0xff
+DATA minusAVX512<>+43(SB)/1, $0x01
+DATA minusAVX512<>+44(SB)/1, $0xff
+DATA minusAVX512<>+45(SB)/1, $0x01
+DATA minusAVX512<>+46(SB)/1, $0xff
+DATA minusAVX512<>+47(SB)/1, $0x01
+DATA minusAVX512<>+48(SB)/1, $0xff
+DATA minusAVX512<>+49(SB)/1, $0x01
+DATA minusAVX512<>+50(SB)/1, $0xff
+DATA minusAVX512<>+51(SB)/1, $0x01
+DATA minusAVX512<>+52(SB)/1, $0xff
+DATA minusAVX512<>+53(SB)/1, $0x01
+DATA minusAVX512<>+54(SB)/1, $0xff
+DATA minusAVX512<>+55(SB)/1, $0x01
+DATA minusAVX512<>+56(SB)/1, $0xff
+DATA minusAVX512<>+57(SB)/1, $0x01
+DATA minusAVX512<>+58(SB)/1, $0xff
+DATA minusAVX512<>+59(SB)/1, $0x01
+DATA minusAVX512<>+60(SB)/1, $0xff
+DATA minusAVX512<>+61(SB)/1, $0x01
+DATA minusAVX512<>+62(SB)/1, $0xff
+DATA minusAVX512<>+63(SB)/1, $0x01
+GLOBL minusAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA spread0<>+0(SB)/1, $0x01
+DATA spread0<>+1(SB)/1, $0x00
+DATA spread0<>+2(SB)/1, $0x01
+DATA spread0<>+3(SB)/1, $0x02
+DATA spread0<>+4(SB)/1, $0x04
+DATA spread0<>+5(SB)/1, $0x03
+DATA spread0<>+6(SB)/1, $0x04
+DATA spread0<>+7(SB)/1, $0x05
+DATA spread0<>+8(SB)/1, $0x07
+DATA spread0<>+9(SB)/1, $0x06
+DATA spread0<>+10(SB)/1, $0x07
+DATA spread0<>+11(SB)/1, $0x08
+DATA spread0<>+12(SB)/1, $0x0a
+DATA spread0<>+13(SB)/1, $0x09
+DATA spread0<>+14(SB)/1, $0x0a
+DATA spread0<>+15(SB)/1, $0x0b
+DATA spread0<>+16(SB)/1, $0x0d
+DATA spread0<>+17(SB)/1, $0x0c
+DATA spread0<>+18(SB)/1, $0x0d
+DATA spread0<>+19(SB)/1, $0x0e
+DATA spread0<>+20(SB)/1, $0x10
+DATA spread0<>+21(SB)/1, $0x0f
+DATA spread0<>+22(SB)/1, $0x10
+DATA spread0<>+23(SB)/1, $0x11
+DATA spread0<>+24(SB)/1, $0x13
+DATA spread0<>+25(SB)/1, $0x12
+DATA spread0<>+26(SB)/1, $0x13
+DATA spread0<>+27(SB)/1, $0x14
+DATA spread0<>+28(SB)/1, $0x16
+DATA spread0<>+29(SB)/1, $0x15
+DATA spread0<>+30(SB)/1, $0x16
+DATA spread0<>+31(SB)/1, $0x17
+DATA spread0<>+32(SB)/1, $0x19
+DATA spread0<>+33(SB)/1, $0x18
+DATA spread0<>+34(SB)/1, $0x19
+DATA spread0<>+35(SB)/1, $0x1a
+DATA spread0<>+36(SB)/1, $0x1c
+DATA spread0<>+37(SB)/1, $0x1b
+DATA spread0<>+38(SB)/1, $0x1c
+DATA spread0<>+39(SB)/1, $0x1d
+DATA spread0<>+40(SB)/1, $0x1f
+DATA spread0<>+41(SB)/1, $0x1e
+DATA spread0<>+42(SB)/1, $0x1f
+DATA spread0<>+43(SB)/1, $0x20
+DATA spread0<>+44(SB)/1, $0x22
+DATA spread0<>+45(SB)/1, $0x21
+DATA spread0<>+46(SB)/1, $0x22
+DATA spread0<>+47(SB)/1, $0x23
+DATA spread0<>+48(SB)/1, $0x25
+DATA spread0<>+49(SB)/1, $0x24
+DATA spread0<>+50(SB)/1, $0x25
+DATA spread0<>+51(SB)/1, $0x26
+DATA spread0<>+52(SB)/1, $0x28
+DATA spread0<>+53(SB)/1, $0x27
+DATA spread0<>+54(SB)/1, $0x28
+DATA spread0<>+55(SB)/1, $0x29
+DATA spread0<>+56(SB)/1, $0x2b
+DATA spread0<>+57(SB)/1, $0x2a
+DATA spread0<>+58(SB)/1, $0x2b
+DATA spread0<>+59(SB)/1, $0x2c
+DATA spread0<>+60(SB)/1, $0x2e
+DATA spread0<>+61(SB)/1, $0x2d
+DATA spread0<>+62(SB)/1, $0x2e
+DATA spread0<>+63(SB)/1, $0x2f
+GLOBL spread0<>(SB), RODATA|NOPTR, $64
+
+DATA spread1<>+0(SB)/1, $0x11
+DATA spread1<>+1(SB)/1, $0x10
+DATA spread1<>+2(SB)/1, $0x11
+DATA spread1<>+3(SB)/1, $0x12
+DATA spread1<>+4(SB)/1, $0x14
+DATA spread1<>+5(SB)/1, $0x13
+DATA spread1<>+6(SB)/1, $0x14
+DATA spread1<>+7(SB)/1, $0x15
+DATA spread1<>+8(SB)/1, $0x17
+DATA spread1<>+9(SB)/1, $0x16
+DATA spread1<>+10(SB)/1, $0x17
+DATA spread1<>+11(SB)/1, $0x18
+DATA spread1<>+12(SB)/1, $0x1a
+DATA spread1<>+13(SB)/1, $0x19
+DATA spread1<>+14(SB)/1, $0x1a
+DATA spread1<>+15(SB)/1, $0x1b
+DATA spread1<>+16(SB)/1, $0x1d
+DATA spread1<>+17(SB)/1, $0x1c
+DATA spread1<>+18(SB)/1, $0x1d
+DATA spread1<>+19(SB)/1, $0x1e
+DATA spread1<>+20(SB)/1, $0x20
+DATA spread1<>+21(SB)/1, $0x1f
+DATA spread1<>+22(SB)/1, $0x20
+DATA spread1<>+23(SB)/1, $0x21
+DATA spread1<>+24(SB)/1, $0x23
+DATA spread1<>+25(SB)/1, $0x22
+DATA spread1<>+26(SB)/1, $0x23
+DATA spread1<>+27(SB)/1, $0x24
+DATA spread1<>+28(SB)/1, $0x26
+DATA spread1<>+29(SB)/1, $0x25
+DATA spread1<>+30(SB)/1, $0x26
+DATA spread1<>+31(SB)/1, $0x27
+DATA spread1<>+32(SB)/1, $0x29
+DATA spread1<>+33(SB)/1, $0x28
+DATA spread1<>+34(SB)/1, $0x29
+DATA spread1<>+35(SB)/1, $0x2a
+DATA spread1<>+36(SB)/1, $0x2c
+DATA spread1<>+37(SB)/1, $0x2b
+DATA spread1<>+38(SB)/1, $0x2c
+DATA spread1<>+39(SB)/1, $0x2d
+DATA spread1<>+40(SB)/1, $0x2f
+DATA spread1<>+41(SB)/1, $0x2e
+DATA spread1<>+42(SB)/1, $0x2f
+DATA spread1<>+43(SB)/1, $0x30
+DATA spread1<>+44(SB)/1, $0x32
+DATA spread1<>+45(SB)/1, $0x31
+DATA spread1<>+46(SB)/1, $0x32
+DATA spread1<>+47(SB)/1, $0x33
+DATA spread1<>+48(SB)/1, $0x35
+DATA spread1<>+49(SB)/1, $0x34
+DATA spread1<>+50(SB)/1, $0x35
+DATA spread1<>+51(SB)/1, $0x36
+DATA spread1<>+52(SB)/1, $0x38
+DATA spread1<>+53(SB)/1, $0x37
+DATA spread1<>+54(SB)/1, $0x38
+DATA spread1<>+55(SB)/1, $0x39
+DATA spread1<>+56(SB)/1, $0x3b
+DATA spread1<>+57(SB)/1, $0x3a
+DATA spread1<>+58(SB)/1, $0x3b
+DATA spread1<>+59(SB)/1, $0x3c
+DATA spread1<>+60(SB)/1, $0x3e
+DATA spread1<>+61(SB)/1, $0x3d
+DATA spread1<>+62(SB)/1, $0x3e
+DATA spread1<>+63(SB)/1, $0x3f
+GLOBL spread1<>(SB), RODATA|NOPTR, $64
+
+DATA wholeParts<>+0(SB)/1, $0x02
+DATA wholeParts<>+1(SB)/1, $0x06
+DATA wholeParts<>+2(SB)/1, $0x0a
+DATA wholeParts<>+3(SB)/1, $0x0e
+DATA wholeParts<>+4(SB)/1, $0x12
+DATA wholeParts<>+5(SB)/1, $0x16
+DATA wholeParts<>+6(SB)/1, $0x1a
+DATA wholeParts<>+7(SB)/1, $0x1e
+DATA wholeParts<>+8(SB)/1, $0x22
+DATA wholeParts<>+9(SB)/1, $0x26
+DATA wholeParts<>+10(SB)/1, $0x2a
+DATA wholeParts<>+11(SB)/1, $0x2e
+DATA wholeParts<>+12(SB)/1, $0x32
+DATA wholeParts<>+13(SB)/1, $0x36
+DATA wholeParts<>+14(SB)/1, $0x3a
+DATA wholeParts<>+15(SB)/1, $0x3e
+DATA wholeParts<>+16(SB)/1, $0x42
+DATA wholeParts<>+17(SB)/1, $0x46
+DATA wholeParts<>+18(SB)/1, $0x4a
+DATA wholeParts<>+19(SB)/1, $0x4e
+DATA wholeParts<>+20(SB)/1, $0x52
+DATA wholeParts<>+21(SB)/1, $0x56
+DATA wholeParts<>+22(SB)/1, $0x5a
+DATA wholeParts<>+23(SB)/1, $0x5e
+DATA wholeParts<>+24(SB)/1, $0x62
+DATA wholeParts<>+25(SB)/1, $0x66
+DATA wholeParts<>+26(SB)/1, $0x6a
+DATA wholeParts<>+27(SB)/1, $0x6e
+DATA wholeParts<>+28(SB)/1, $0x72
+DATA wholeParts<>+29(SB)/1, $0x76
+DATA wholeParts<>+30(SB)/1, $0x7a
+DATA wholeParts<>+31(SB)/1, $0x7e
+DATA wholeParts<>+32(SB)/1, $0x02
+DATA wholeParts<>+33(SB)/1, $0x06
+DATA wholeParts<>+34(SB)/1, $0x0a
+DATA wholeParts<>+35(SB)/1, $0x0e
+DATA wholeParts<>+36(SB)/1, $0x12
+DATA wholeParts<>+37(SB)/1, $0x16
+DATA wholeParts<>+38(SB)/1, $0x1a
+DATA wholeParts<>+39(SB)/1, $0x1e
+DATA wholeParts<>+40(SB)/1, $0x22
+DATA wholeParts<>+41(SB)/1, $0x26
+DATA wholeParts<>+42(SB)/1, $0x2a
+DATA wholeParts<>+43(SB)/1, $0x2e
+DATA wholeParts<>+44(SB)/1, $0x32
+DATA wholeParts<>+45(SB)/1, $0x36
+DATA wholeParts<>+46(SB)/1, $0x3a
+DATA wholeParts<>+47(SB)/1, $0x3e
+DATA wholeParts<>+48(SB)/1, $0x42
+DATA wholeParts<>+49(SB)/1, $0x46
+DATA wholeParts<>+50(SB)/1, $0x4a
+DATA wholeParts<>+51(SB)/1, $0x4e
+DATA wholeParts<>+52(SB)/1, $0x52
+DATA wholeParts<>+53(SB)/1, $0x56
+DATA wholeParts<>+54(SB)/1, $0x5a
+DATA wholeParts<>+55(SB)/1, $0x5e
+DATA wholeParts<>+56(SB)/1, $0x62
+DATA wholeParts<>+57(SB)/1, $0x66
+DATA wholeParts<>+58(SB)/1, $0x6a
+DATA wholeParts<>+59(SB)/1, $0x6e
+DATA wholeParts<>+60(SB)/1, $0x72
+DATA wholeParts<>+61(SB)/1, $0x76
+DATA wholeParts<>+62(SB)/1, $0x7a
+DATA wholeParts<>+63(SB)/1, $0x7e
+GLOBL wholeParts<>(SB), RODATA|NOPTR, $64
+
 // func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)
 // Requires: AVX, AVX2
 TEXT ·shrinkAVX2(SB), NOSPLIT, $0-32

@@ -2,6 +2,7 @@ package jpeg
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
 	"halorun/internal/codec/metadata"
@@ -35,7 +36,6 @@ type Encoder struct {
 	mcusX      int
 	quant      [2][64]uint16
 	divisors   [2]divisors
-	dc, ac     [2][256]huffmanCode
 	workspaces sync.Pool // of *workspace
 	perSegment int       // the largest size of a segment in bytes
 }
@@ -97,8 +97,6 @@ func NewEncoder(o Options) (*Encoder, error) {
 	for i := range e.quant {
 		e.divisors[i] = newDivisors(&e.quant[i])
 	}
-	e.dc = [2][256]huffmanCode{codesOf(&standardDCLuma), codesOf(&standardDCChroma)}
-	e.ac = [2][256]huffmanCode{codesOf(&standardACLuma), codesOf(&standardACChroma)}
 	e.perSegment = e.mcusX*e.blocksOfAnMCU()*worstBlock + 4
 	e.workspaces.New = func() any { return e.newWorkspace() }
 	return e, nil
@@ -123,13 +121,17 @@ type workspace struct {
 	stride int
 	planes [3][]byte // samples of one row of blocks, or two
 	full   [2][]byte // two rows of each chroma component, before they are reduced
-	coefs  [3][]int16
-	masks  [3][]uint64
+	coefs  []int16   // a block of zeros, and then the rows of blocks of each component
+	masks  []uint64
+	first  [3]int     // the first block of each component
+	refs   []blockRef // in the order of the file
+	down   int        // the rows of luma blocks for which refs holds
 	bits   bitWriter
 }
 
 func (e *Encoder) newWorkspace() *workspace {
 	s := &workspace{stride: 8*e.mcusX*e.h + 64}
+	all := 1
 	for c := range e.o.Channels {
 		rows, blocks := 8, e.mcusX
 		if c == 0 {
@@ -138,8 +140,9 @@ func (e *Encoder) newWorkspace() *workspace {
 			s.full[c-1] = make([]byte, 2*s.stride)
 		}
 		s.planes[c] = make([]byte, rows*s.stride)
-		s.coefs[c], s.masks[c] = make([]int16, 64*(blocks+2)), make([]uint64, blocks+2)
+		s.first[c], all = all, all+blocks+2
 	}
+	s.coefs, s.masks = make([]int16, 64*all), make([]uint64, all)
 	return s
 }
 
@@ -164,7 +167,10 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	if y > 0 {
 		dst = append(dst, 0xff, markerRST0+byte(y/e.SegmentRows()-1)&7)
 	}
-	return e.write(s, dst, down), nil
+	if s.down != down {
+		e.arrange(s, down)
+	}
+	return s.bits.blocks(dst, s.refs, s.coefs, s.masks), nil
 }
 
 // takeGrey copies rows, and repeats the last samples to complete the blocks.
@@ -230,34 +236,27 @@ func (s *workspace) repeatRows(plane, n, to int) {
 // row of coefficients has room for.
 func (e *Encoder) transform(s *workspace, c, across, down, room int) {
 	for y := range down {
-		fdcts(s.coefs[c][64*y*room:], s.masks[c][y*room:], s.planes[c][8*y*s.stride:], s.stride, across, &e.divisors[min(c, 1)])
+		at := s.first[c] + y*room
+		fdcts(s.coefs[64*at:], s.masks[at:], s.planes[c][8*y*s.stride:], s.stride, across, &e.divisors[min(c, 1)])
 	}
 }
 
-// write encodes the MCUs. Luma blocks outside the picture repeat the DC coefficient of the previous
-// block, and have no other coefficients.
-func (e *Encoder) write(s *workspace, dst []byte, down int) []byte {
+// arrange lists the blocks of all MCUs of a segment with down rows of luma blocks.
+func (e *Encoder) arrange(s *workspace, down int) {
+	s.refs, s.down = slices.Grow(s.refs[:0], e.mcusX*e.blocksOfAnMCU()), down
 	across := ceil(e.o.Width, 8)
-	w := &s.bits
-	var prior [3]int32
-	var empty [64]int16
 	for mx := range e.mcusX {
-		dst = w.flush(dst, e.blocksOfAnMCU())
 		for y := range e.v {
-			for x := range e.h {
-				bx := mx*e.h + x
-				if bx >= across || y >= down {
-					empty[0] = int16(prior[0])
-					w.block(&empty, 0, &prior[0], &e.dc[0], &e.ac[0])
-					continue
+			for x := mx * e.h; x < (mx+1)*e.h; x++ {
+				ref := blockRef(3)
+				if x < across && y < down {
+					ref = blockRef(64 * (s.first[0] + y*e.mcusX*e.h + x))
 				}
-				at := y*e.mcusX*e.h + bx
-				w.block((*[64]int16)(s.coefs[0][64*at:]), s.masks[0][at], &prior[0], &e.dc[0], &e.ac[0])
+				s.refs = append(s.refs, ref)
 			}
 		}
 		for c := 1; c < e.o.Channels; c++ {
-			w.block((*[64]int16)(s.coefs[c][64*mx:]), s.masks[c][mx], &prior[c], &e.dc[1], &e.ac[1])
+			s.refs = append(s.refs, blockRef(64*(s.first[c]+mx)+c))
 		}
 	}
-	return w.finish(dst)
 }

@@ -53,10 +53,8 @@ func (s *huffmanSpec) size() (n int) {
 // not fit into the index, the flag later is set. The lowest byte then has only the length of the
 // code, and the next byte has its symbol. If even the code does not fit, that length is 0.
 type huffman struct {
-	fast    [1 << fastBits]uint32
-	limit   [18]uint32 // for each length, the limit of the next 16 bits for such codes
-	delta   [17]int32  // for each length, index of a symbol minus its code
-	symbols [256]uint8
+	fast [1 << fastBits]uint32
+	longCodes
 	pairs   *pairs      // only for acTable
 	lenient bool        // reads invalid codes as libjpeg does
 	wrong   bool        // there was an invalid code
@@ -65,8 +63,16 @@ type huffman struct {
 	means   meaning
 }
 
+// longCodes decodes codes of any length. blockAVX2 depends on its layout.
+type longCodes struct {
+	limit   [18]uint32 // for each length, the limit of the next 16 bits for such codes
+	delta   [17]int32  // for each length, index of a symbol minus its code
+	symbols [256]uint8
+}
+
 const (
 	fastBits = 10
+	pairBits = 11
 	later    = 0x80
 	// endOfBlock is the number of coefficients that the end of a block skips. It is greater than
 	// any other skip, so it can be recognised afterwards.
@@ -92,7 +98,7 @@ func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 		h.wrong = false
 		return nil
 	}
-	*h = huffman{symbols: s.symbols, pairs: h.pairs, lenient: lenient}
+	*h = huffman{longCodes: longCodes{symbols: s.symbols}, pairs: h.pairs, lenient: lenient}
 	for i := range h.fast {
 		h.fast[i] = later
 	}
@@ -124,44 +130,46 @@ func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 	return nil
 }
 
-// pairs decodes two coefficients at once. The next bits of the data are the index. The bytes of an
-// entry, from the lowest, are: the number of bits consumed; the number of coefficients to move
-// forward; and the distances of both coefficients from the current one. The upper 32 bits hold the
+// pairs decodes two coefficients at once. The next pairBits bits of the data are the index. The bytes of
+// an entry, from the lowest, are: the number of bits consumed, at most 25; the number of coefficients to
+// move forward; and the distances of both coefficients from the current one. The upper 32 bits hold the
 // two values, which may be zero. If the bits contain only one coefficient, both are the same. If
 // they contain none, the distance of the first one is greater than a block.
-type pairs [1 << fastBits]uint64
+//
+// The bits of the second value may reach beyond the index, except its sign. To get that value, all
+// consumed bits are added to the entry's value as a number. So large values need no branch.
+type pairs [1 << pairBits]uint64
 
 // pairShift is the position of the number of coefficients to move forward. The distances of the two
 // coefficients follow 8 and 16 bits higher.
 const pairShift = 8
 
-// pair fills the table of pairs from the table of single coefficients.
+// pair fills the table of pairs.
 func (h *huffman) pair() {
 	if h.pairs == nil {
 		h.pairs = new(pairs)
 	}
 	for i := range h.pairs {
-		e := h.fast[i]
 		h.pairs[i] = 64 << (pairShift + 8)
-		if e&later != 0 {
-			continue
-		}
-		done, run, value := uint64(e&0x1f), uint64(e>>8&0xff), uint64(e>>16)
-		at, step, other, otherValue := run, run+1, run, value
-		if run == endOfBlock {
-			at, step, other = 0, endOfBlock, 0
-		} else if e = h.fast[i<<done&(1<<fastBits-1)]; e&later == 0 && done+uint64(e&0x1f) <= fastBits {
-			done += uint64(e & 0x1f)
-			run = uint64(e >> 8 & 0xff)
-			if run == endOfBlock {
-				step += endOfBlock
-			} else {
-				other, otherValue = step+run, uint64(e>>16)
-				step = other + 1
+		acc := uint64(i) << (64 - pairBits)
+		var done, step uint
+		var at, values [2]uint64
+		for c := 0; c < 2 && step < endOfBlock && done < pairBits; c++ {
+			symbol, length := h.long(acc << done)
+			size := uint(symbol & 15)
+			if length == 0 || done+length+min(size, 1) > pairBits {
+				break
 			}
+			if stepOf(symbol) != endOfBlock {
+				at[1], values[1] = uint64(step)+uint64(symbol>>4), uint64(uint16(difference(acc<<(done+length), size)))
+				at[c], values[c] = at[1], values[1]
+			}
+			done, step = done+length+size, step+stepOf(symbol)
+			h.pairs[i] = uint64(done|step<<pairShift) | at[0]<<(pairShift+8) | at[1]<<(pairShift+16) |
+				values[0]<<32 | (values[1]-acc>>(64-done))<<48
 		}
-		h.pairs[i] = done | step<<pairShift | at<<(pairShift+8) | other<<(pairShift+16) | value<<32 | otherValue<<48
 	}
+	h.wrong = false // these codes are not from the file
 }
 
 // enter fills all entries whose index begins with a code.

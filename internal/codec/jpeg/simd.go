@@ -2,10 +2,10 @@ package jpeg
 
 import "halorun/kernels/simd"
 
-// vectors reports whether the AVX2 routines are used. Results do not depend on it.
-var vectors = func() bool {
+// vectors and wideVectors report whether the routines for AVX2 and AVX-512 are used. Results do not depend on it.
+var vectors, wideVectors = func() (bool, bool) {
 	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
+	return path >= simd.AVX2, path >= simd.AVX512
 }()
 
 func idctPair(dst []byte, stride int, blocks []int16, two bool, q *[64]int16) {
@@ -99,6 +99,10 @@ func split(ys, cbs, crs, src []byte) {
 		return
 	}
 	_, _, _ = ys[n-1], cbs[n-1], crs[n-1]
+	if wideVectors && n >= 64 {
+		splitAVX512(&ys[0], &cbs[0], &crs[0], &src[0], n)
+		return
+	}
 	splitAVX2(&ys[0], &cbs[0], &crs[0], &src[0], n)
 }
 

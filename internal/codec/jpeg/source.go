@@ -9,6 +9,7 @@ import (
 const (
 	sourceSize  = 64 << 10 // size of each buffer
 	sourceAhead = 4 << 10  // more than the largest MCU: ten blocks of 64 coefficients of 31 bits
+	blockAhead  = 300      // the most that blockAVX2 reads
 )
 
 // source reads the bits of entropy-coded data up to the next marker. It removes the zero bytes that
@@ -228,9 +229,23 @@ func (h *huffman) invalid() uint {
 // coefficient is stored as the difference to that of the previous block. only reports whether the
 // block has only a DC coefficient.
 //
-// It is one long function because decoding spends most of its time here, and the bits stay in
-// registers from one code to the next.
+// The assembly leaves unusual blocks to blockGo, which begins them again.
 func (s *source) block(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bool) {
+	if vectors && s.pos+blockAhead <= len(s.buf) {
+		pos, acc, n, difference, k := blockAVX2(b, &dc.fast[0], &ac.pairs[0], &ac.limit[0], &s.buf[0], s.pos, s.acc, s.n)
+		if k > 0 {
+			s.pos, s.acc, s.n = pos, acc, n
+			*prior += difference
+			b[0] = int16(*prior)
+			return k == 1+endOfBlock, true
+		}
+	}
+	return s.blockGo(b, dc, ac, prior)
+}
+
+// blockGo is one long function because decoding spends most of its time here, and the bits stay in
+// registers from one code to the next.
+func (s *source) blockGo(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bool) {
 	acc, n, pos := s.acc, s.n, s.pos
 	buf := s.buf
 	if n < 32 && pos+8 <= len(buf) {
@@ -258,21 +273,21 @@ func (s *source) block(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bo
 			pos += int(63-n) >> 3
 			n |= 56
 		}
-		e := pairs[acc>>(64-fastBits)]
+		e := pairs[acc>>(64-pairBits)]
 		at := k + uint(e>>(pairShift+8)&0xff)
 		if at < 63 { // the block does not end before the second coefficient
+			b[zigzag[uint8(at)]&63] = int16(e >> 32)
+			b[zigzag[uint8(k+uint(e>>(pairShift+16)&0xff))]&63] = int16(e>>48 + acc>>(-e&63))
 			acc <<= e & 63
 			n -= uint(e & 63)
-			b[zigzag[uint8(at)]&63] = int16(e >> 32)
-			b[zigzag[uint8(k+uint(e>>(pairShift+16)&0xff))]&63] = int16(e >> 48)
 			k += uint(e >> pairShift & 0xff)
 			// acc still has enough bits for the next pair.
-			e = pairs[acc>>(64-fastBits)]
+			e = pairs[acc>>(64-pairBits)]
 			if at = k + uint(e>>(pairShift+8)&0xff); at < 63 {
+				b[zigzag[uint8(at)]&63] = int16(e >> 32)
+				b[zigzag[uint8(k+uint(e>>(pairShift+16)&0xff))]&63] = int16(e>>48 + acc>>(-e&63))
 				acc <<= e & 63
 				n -= uint(e & 63)
-				b[zigzag[uint8(at)]&63] = int16(e >> 32)
-				b[zigzag[uint8(k+uint(e>>(pairShift+16)&0xff))]&63] = int16(e >> 48)
 				k += uint(e >> pairShift & 0xff)
 			}
 			continue

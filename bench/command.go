@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -25,6 +26,7 @@ type Command struct {
 	Suspend <-chan func()
 	Grace   time.Duration // time to end after SIGTERM before SIGKILL; 0 for a default
 	Memory  bool          // find Cost.PSS, which takes processor time while the command runs
+	Stdout  io.Writer     // gets the standard output; may be nil
 }
 
 // grace is the default time to end: enough for a job on several hosts to clean up.
@@ -63,6 +65,9 @@ func (c Command) Run(ctx context.Context) (cost Cost, err error) {
 	cmd.Args, cmd.Dir, cmd.Env = c.Args, c.Dir, append(Environment(), c.Env...)
 	said := new(tail)
 	cmd.Stderr, cmd.Stdout = said, said
+	if c.Stdout != nil {
+		cmd.Stdout = c.Stdout
+	}
 	// In its own process group the command gets the terminal's signals only from us, once, so that
 	// a second ^C does not kill it during its cleanup.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}

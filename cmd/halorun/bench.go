@@ -23,7 +23,7 @@ func benchCommand() *cli.Command {
 		Usage:        "measure the speed of this machine",
 		OnUsageError: onUsageError,
 		Subcommands: []*cli.Command{
-			benchKernelsCommand(), benchScalingCommand(), benchPeersCommand(), benchFiguresCommand(), benchDiffCommand(),
+			benchKernelsCommand(), benchCommCommand(), benchScalingCommand(), benchPeersCommand(), benchFiguresCommand(), benchDiffCommand(),
 		},
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {

@@ -1,5 +1,5 @@
-// Package member contains the processes that the launcher starts for a job: agents, ranks, and the
-// probes of 'halorun hosts check'.
+// Package member contains the processes that the launcher starts for a job: agents, ranks, the
+// probes of 'halorun hosts check', and the ranks of 'halorun bench comm'.
 package member
 
 import (
@@ -12,9 +12,10 @@ import (
 
 // The arguments that select one of these processes.
 const (
-	AgentName = "agent"
-	RankName  = "rank"
-	ProbeName = "probe"
+	AgentName   = "agent"
+	RankName    = "rank"
+	ProbeName   = "probe"
+	TrafficName = "traffic"
 )
 
 // Main returns the function for a process of a job, or nil for any other command line.
@@ -29,6 +30,8 @@ func Main(args []string) func(context.Context) error {
 		return func(ctx context.Context) error { return rankMain(ctx, time.Now()) }
 	case ProbeName:
 		return probeMain
+	case TrafficName:
+		return trafficMain
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"halorun/bench/traffic"
 	"halorun/comm"
 	"halorun/internal/machine"
 	"halorun/internal/version"
@@ -38,6 +39,8 @@ type Spec struct {
 	Code    *Code       `json:"code,omitempty"` // set if the job has python or exec
 	// Addresses says that the launcher answers the questions of a remote.Store.
 	Addresses bool `json:"addresses"`
+	// Traffic is set instead of Job for the ranks of TrafficName.
+	Traffic *traffic.Plan `json:"traffic,omitempty"`
 }
 
 // connect gives the job its way to the stores.

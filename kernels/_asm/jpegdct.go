@@ -8,7 +8,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// The transforms of package jpeg process two blocks at a time, one in each half of the vectors.
+// The transforms of package jpeg process one block in each 16-byte lane of the vectors.
 // Their rotations are sums of two products, computed from pairs of 16-bit words.
 
 // Constants of the transforms, times 2^13.
@@ -28,17 +28,23 @@ const (
 )
 
 // pairOf returns a constant that repeats a pair of words.
-func pairOf(a, b int) Mem {
-	return avx2.constant(fmt.Sprintf("pair%dand%d", a&0xffff, b&0xffff), byte(a), byte(a>>8), byte(b), byte(b>>8))
+func (w width) pairOf(a, b int) Mem {
+	return w.constant(fmt.Sprintf("pair%dand%d", a&0xffff, b&0xffff), byte(a), byte(a>>8), byte(b), byte(b>>8))
 }
 
 // dwordOf returns a constant that repeats a 32-bit number.
-func dwordOf(n int) Mem { return avx2.constant(fmt.Sprint("dword", n), dwords(n)...) }
+func (w width) dwordOf(n int) Mem { return w.constant(fmt.Sprint("dword", n), dwords(n)...) }
+
+func pairOf(a, b int) Mem { return avx2.pairOf(a, b) }
+func dwordOf(n int) Mem   { return avx2.dwordOf(n) }
+
+// widthOf returns the width of a register.
+func widthOf(v VecVirtual) width { return width(v.Size()) }
 
 // unpack interleaves the words of two vectors, from the lower or the upper half of each 16-byte
 // lane.
 func unpack(upper bool, a VecVirtual, b Op) VecVirtual {
-	v := YMM()
+	v := widthOf(a).vec()
 	if upper {
 		VPUNPCKHWD(b, a, v)
 	} else {
@@ -48,32 +54,32 @@ func unpack(upper bool, a VecVirtual, b Op) VecVirtual {
 }
 
 func product(v VecVirtual, a, b int) VecVirtual {
-	p := YMM()
-	VPMADDWD(pairOf(a, b), v, p)
+	p := widthOf(v).vec()
+	VPMADDWD(widthOf(v).pairOf(a, b), v, p)
 	return p
 }
 
 func sum(a, b VecVirtual) VecVirtual {
-	v := YMM()
+	v := widthOf(a).vec()
 	VPADDD(b, a, v)
 	return v
 }
 
 func difference(a, b VecVirtual) VecVirtual {
-	v := YMM()
+	v := widthOf(a).vec()
 	VPSUBD(b, a, v)
 	return v
 }
 
 // sumWords and differenceWords are like sum and difference for 16-bit words.
 func sumWords(a VecVirtual, b Op) VecVirtual {
-	v := YMM()
+	v := widthOf(a).vec()
 	VPADDW(b, a, v)
 	return v
 }
 
 func differenceWords(a VecVirtual, b Op) VecVirtual {
-	v := YMM()
+	v := widthOf(a).vec()
 	VPSUBW(b, a, v)
 	return v
 }
@@ -87,6 +93,39 @@ func scratch() (ms [8]Mem) {
 	return ms
 }
 
+// stash is a place for eight vectors: memory, or the 16 more registers of AVX-512.
+func (w width) stash() (places [8]Op) {
+	if w == avx512 {
+		for i := range places {
+			places[i] = w.vec()
+		}
+		return places
+	}
+	for i, m := range scratch() {
+		places[i] = m
+	}
+	return places
+}
+
+// fetch returns a new register with a vector of a stash.
+func (w width) fetch(from Op) VecVirtual {
+	v := w.vec()
+	w.move(from, v)
+	return v
+}
+
+// transposeLanes exchanges rows and columns of 4 × 4 lanes.
+func transposeLanes(vs []VecVirtual) []VecVirtual {
+	for range 2 {
+		next := avx512.vecs(4)
+		for i, v := range next {
+			VSHUFI64X2(Imm([]uint64{0x88, 0xdd}[i/2]), vs[i%2*2+1], vs[i%2*2], v)
+		}
+		vs = next
+	}
+	return vs
+}
+
 // transpose exchanges rows and columns of 8 × 8 words in each 16-byte lane.
 func transpose(in [8]VecVirtual) (out [8]VecVirtual) {
 	for i := range 4 {
@@ -98,7 +137,7 @@ func transpose(in [8]VecVirtual) (out [8]VecVirtual) {
 		// For columns 0, 1; 2, 3; 4, 5; 6, 7: first the upper four rows, then the lower four.
 		at, upper := i/2, i%2 == 1
 		for j := range 2 {
-			a, b, v := out[4*j+at], out[4*j+at+2], YMM()
+			a, b, v := out[4*j+at], out[4*j+at+2], widthOf(in[0]).vec()
 			if upper {
 				VPUNPCKHDQ(b, a, v)
 			} else {
@@ -108,7 +147,7 @@ func transpose(in [8]VecVirtual) (out [8]VecVirtual) {
 		}
 	}
 	for i := range 4 {
-		a, b := YMM(), YMM()
+		a, b := widthOf(in[0]).vec(), widthOf(in[0]).vec()
 		VPUNPCKLQDQ(quads[2*i+1], quads[2*i], a)
 		VPUNPCKHQDQ(quads[2*i+1], quads[2*i], b)
 		out[2*i], out[2*i+1] = a, b
@@ -117,19 +156,19 @@ func transpose(in [8]VecVirtual) (out [8]VecVirtual) {
 }
 
 // inverse emits one dimension of the inverse transform. It converts eight vectors of words in
-// memory to eight vectors of words, and shifts the results to the right. upper is scratch memory.
-func inverse(in, upper [8]Mem, shift int) (out [8]VecVirtual) {
-	load := func(i int) VecVirtual { return avx2.load(in[i]) }
+// a stash to eight vectors of words, and shifts the results to the right. upper is overwritten.
+func (w width) inverse(in, upper [8]Op, shift int) (out [8]VecVirtual) {
+	load := func(i int) VecVirtual { return w.fetch(in[i]) }
 	for _, high := range []bool{true, false} {
 		var even, odd [4]VecVirtual
 		x2 := unpack(high, load(2), in[6])
 		c, d := product(x2, fix0541+fix0765, fix0541), product(x2, fix0541, fix0541-fix1847)
 		x0 := load(0)
-		zero := avx2.zero()
+		zero := w.zero()
 		a, b := unpack(high, zero, sumWords(x0, in[4])), unpack(high, zero, differenceWords(x0, in[4]))
 		for _, v := range []VecVirtual{a, b} {
 			VPSRAD(Imm(3), v, v) // from 16 fractional bits to 13
-			VPADDD(dwordOf(1<<(shift-1)), v, v)
+			VPADDD(w.dwordOf(1<<(shift-1)), v, v)
 		}
 		even = [4]VecVirtual{sum(a, c), sum(b, d), difference(b, d), difference(a, c)}
 
@@ -147,7 +186,7 @@ func inverse(in, upper [8]Mem, shift int) (out [8]VecVirtual) {
 			for _, j := range []int{i, 7 - i} {
 				VPSRAD(Imm(uint64(shift)), out[j], out[j])
 				if high {
-					avx2.move(out[j], upper[j])
+					w.move(out[j], upper[j])
 				} else {
 					VPACKSSDW(upper[j], out[j], out[j])
 				}
@@ -171,26 +210,44 @@ func jpegIDCT() {
 	w := avx2
 	w.routine("idctPair", "(dst *byte, stride int, blocks, quant *int16)",
 		"transforms two blocks of coefficients, multiplied by those of quant, to 8 rows of 16 samples.")
-	dst, stride := arg("dst"), arg("stride")
-	blocks, quant := param("blocks", 0), param("quant", 0)
-	in, upper := scratch(), scratch()
+	blocks, quant, in := param("blocks", 0), param("quant", 0), w.stash()
 	for i := range 8 {
 		w.move(coefficients(blocks, quant, i), in[i])
 	}
-	for i, v := range transpose(inverse(in, upper, 11)) {
+	w.inverseBoth(in)
+
+	w = avx512
+	w.routine("idctFour", "(dst *byte, stride int, blocks, quant *int16)", "is idctPairAVX2 for four blocks.")
+	blocks, quant, in = param("blocks", 0), param("quant", 0), w.stash()
+	for half := range 2 {
+		rows, q := w.vecs(4), w.load(quant.at(64*half))
+		for i, v := range rows {
+			VPMULLW(blocks.at(128*i+64*half), q, v)
+		}
+		for i, v := range transposeLanes(rows) {
+			in[4*half+i] = v
+		}
+	}
+	w.inverseBoth(in)
+}
+
+// inverseBoth emits both dimensions of the inverse transform, and the rest of the routine.
+func (w width) inverseBoth(in [8]Op) {
+	dst, stride, upper := arg("dst"), arg("stride"), w.stash()
+	for i, v := range transpose(w.inverse(in, upper, 11)) {
 		w.move(v, in[i])
 	}
-	columns := inverse(in, upper, 18)
+	columns := w.inverse(in, upper, 18)
 	// The bytes of columns i and i+4.
 	offset := w.constant("offset128", 128)
 	var bytes [4]VecVirtual
 	for i := range bytes {
-		bytes[i] = YMM()
+		bytes[i] = w.vec()
 		VPACKSSWB(columns[i+4], columns[i], bytes[i])
 		VPADDB(offset, bytes[i], bytes[i])
 	}
 	half := func(a, b VecVirtual) (low, high VecVirtual) {
-		low, high = YMM(), YMM()
+		low, high = w.vec(), w.vec()
 		VPUNPCKLBW(b, a, low)
 		VPUNPCKHBW(b, a, high)
 		return low, high
@@ -200,37 +257,43 @@ func jpegIDCT() {
 	for i := range 2 {
 		left, right := unpack(i == 1, c01, c23), unpack(i == 1, c45, c67) // of four rows
 		for j := range 2 {
-			v := YMM()
+			v := w.vec()
 			if j == 0 {
 				VPUNPCKLDQ(right, left, v)
 			} else {
 				VPUNPCKHDQ(right, left, v)
 			}
-			VPERMQ(Imm(0xd8), v, v)
-			VMOVDQU(v.AsX(), Mem{Base: dst})
-			VEXTRACTI128(Imm(1), v, Mem{Base: dst, Index: stride, Scale: 1})
+			if second := (Mem{Base: dst, Index: stride, Scale: 1}); w == avx512 {
+				VPERMQ(v, w.load(table("twoRows", dwords(0, 0, 2, 0, 4, 0, 6, 0, 1, 0, 3, 0, 5, 0, 7, 0))), v)
+				VMOVDQU64(v.AsY(), Mem{Base: dst})
+				VEXTRACTI64X4(Imm(1), v, second)
+			} else {
+				VPERMQ(Imm(0xd8), v, v)
+				VMOVDQU(v.AsX(), Mem{Base: dst})
+				VEXTRACTI128(Imm(1), v, second)
+			}
 			LEAQ(Mem{Base: dst, Index: stride, Scale: 2}, dst)
 		}
 	}
 	end()
 }
 
-// forward emits one dimension of the forward transform for eight vectors of words in memory. The
+// forward emits one dimension of the forward transform for eight vectors of words in a stash. The
 // results of the first pass have two extra bits, which the second pass removes.
-func forward(in, upper [8]Mem, second bool) (out [8]VecVirtual) {
+func (w width) forward(in, upper [8]Op, second bool) (out [8]VecVirtual) {
 	shift := 11
 	if second {
 		shift = 15
 	}
 	var sums [4]VecVirtual
 	for i := range sums {
-		v := avx2.load(in[i])
+		v := w.fetch(in[i])
 		sums[i] = sumWords(v, in[7-i])
-		avx2.move(differenceWords(v, in[7-i]), in[7-i]) // in[7−i] now holds the difference
+		w.move(differenceWords(v, in[7-i]), in[7-i]) // in[7−i] now holds the difference
 	}
 	plain := func(v VecVirtual) VecVirtual {
 		if second {
-			VPADDW(pairOf(2, 2), v, v)
+			VPADDW(w.pairOf(2, 2), v, v)
 			VPSRAW(Imm(2), v, v)
 		} else {
 			VPSLLW(Imm(2), v, v)
@@ -242,7 +305,7 @@ func forward(in, upper [8]Mem, second bool) (out [8]VecVirtual) {
 		var halves [2]VecVirtual
 		for i := range halves {
 			halves[i] = product(unpack(i == 1, a, b), c, d)
-			VPADDD(dwordOf(1<<(shift-1)), halves[i], halves[i])
+			VPADDD(w.dwordOf(1<<(shift-1)), halves[i], halves[i])
 			VPSRAD(Imm(uint64(shift)), halves[i], halves[i])
 		}
 		VPACKSSDW(halves[1], halves[0], halves[0])
@@ -254,15 +317,15 @@ func forward(in, upper [8]Mem, second bool) (out [8]VecVirtual) {
 	out[2] = rotate(t13, t12, fix0541+fix0765, fix0541)
 	out[6] = rotate(t13, t12, fix0541, fix0541-fix1847)
 	for _, i := range []int{0, 2, 4, 6} {
-		avx2.move(out[i], upper[i])
+		w.move(out[i], upper[i])
 	}
-	t4, t5, t6, t7 := avx2.load(in[4]), avx2.load(in[5]), avx2.load(in[6]), avx2.load(in[7])
+	t4, t5, t6, t7 := w.fetch(in[4]), w.fetch(in[5]), w.fetch(in[6]), w.fetch(in[7])
 	z3, z4 := sumWords(t4, t6), sumWords(t5, t7)
 	for _, high := range []bool{true, false} {
 		both := unpack(high, z3, z4)
 		e, f := product(both, fix1175-fix1961, fix1175), product(both, fix1175, fix1175-fix0390)
 		for _, v := range []VecVirtual{e, f} {
-			VPADDD(dwordOf(1<<(shift-1)), v, v)
+			VPADDD(w.dwordOf(1<<(shift-1)), v, v)
 		}
 		t47, t56 := unpack(high, t4, t7), unpack(high, t5, t6)
 		results := [8]VecVirtual{
@@ -274,7 +337,7 @@ func forward(in, upper [8]Mem, second bool) (out [8]VecVirtual) {
 		for _, i := range []int{1, 3, 5, 7} {
 			VPSRAD(Imm(uint64(shift)), results[i], results[i])
 			if high {
-				avx2.move(results[i], in[i])
+				w.move(results[i], in[i])
 			} else {
 				VPACKSSDW(in[i], results[i], results[i])
 				out[i] = results[i]
@@ -282,37 +345,61 @@ func forward(in, upper [8]Mem, second bool) (out [8]VecVirtual) {
 		}
 	}
 	for _, i := range []int{0, 2, 4, 6} {
-		out[i] = avx2.load(upper[i])
+		out[i] = w.fetch(upper[i])
 	}
 	return out
 }
 
+// forwardBoth emits both dimensions of the forward transform of the arguments src and stride.
+func (w width) forwardBoth(in [8]Op) [8]VecVirtual {
+	src, stride, upper := arg("src"), arg("stride"), w.stash()
+	rows := [8]VecVirtual(w.vecs(8))
+	for _, v := range rows {
+		VPMOVZXBW(Mem{Base: src}, v) // each lane receives the samples of one block
+		VPSUBW(w.pairOf(128, 128), v, v)
+		ADDQ(stride, src)
+	}
+	for i, v := range transpose(rows) {
+		w.move(v, in[i])
+	}
+	for i, v := range transpose(w.forward(in, upper, false)) {
+		w.move(v, in[i])
+	}
+	return w.forward(in, upper, true)
+}
+
+func jpegFDCTFour() {
+	w := avx512
+	w.routine("fdctFour", "(blocks *int16, src *byte, stride int, divisors *[3][64]uint16)", "is fdctPairAVX2 for four blocks, without zeros.")
+	blocks, divisors := param("blocks", 0), param("divisors", 0)
+	rows, zero := w.forwardBoth(w.stash()), w.zero()
+	for half := range 2 {
+		d := w.loads([]Mem{divisors.at(64 * half), divisors.at(128 + 64*half), divisors.at(256 + 64*half)})
+		for i, v := range transposeLanes(rows[4*half:][:4]) {
+			negative := K()
+			VPMOVW2M(v, negative)
+			VPABSW(v, v)
+			VPADDW(d[0], v, v)
+			VPMULHUW(d[1], v, v)
+			VPMULHUW(d[2], v, v)
+			VPSUBW(v, zero, negative, v)
+			w.move(v, blocks.at(128*i+64*half))
+		}
+	}
+	end()
+}
+
 func jpegFDCT() {
+	jpegFDCTFour()
 	w := avx2
 	w.routine("fdctPair", "(blocks *int16, zeros *[4]uint32, src *byte, stride int, divisors *[3][64]uint16)",
 		"transforms 8 rows of 16 samples to two blocks of coefficients, rounded quotients by what the table divides by:",
 		"half the divisor, its reciprocal, and a power of two by which that is too large. zeros has a bit for each coefficient that is",
 		"zero, of two rows of the one block, then of the other, in turn.")
 	zeros := param("zeros", 0)
-	blocks, src, stride := param("blocks", 0), arg("src"), arg("stride")
-	divisors := param("divisors", 0)
-	in, upper := scratch(), scratch()
-	offset := pairOf(128, 128)
-	var rows [8]VecVirtual
-	for i := range rows {
-		rows[i] = YMM()
-		// Each half of the register receives the samples of one block.
-		VPMOVZXBW(Mem{Base: src}, rows[i])
-		VPSUBW(offset, rows[i], rows[i])
-		ADDQ(stride, src)
-	}
-	for i, v := range transpose(rows) {
-		w.move(v, in[i])
-	}
-	for i, v := range transpose(forward(in, upper, false)) {
-		w.move(v, in[i])
-	}
-	for i, v := range forward(in, upper, true) {
+	blocks, divisors := param("blocks", 0), param("divisors", 0)
+	in := w.stash()
+	for i, v := range w.forwardBoth(in) {
 		size, q := YMM(), YMM()
 		VPABSW(v, size)
 		VBROADCASTI128(divisors.at(16*i), q)
@@ -329,7 +416,7 @@ func jpegFDCT() {
 			continue
 		}
 		mask := GP32()
-		VPACKSSWB(size, w.load(in[i-1]), size)
+		VPACKSSWB(size, w.fetch(in[i-1]), size)
 		VPCMPEQB(w.zero(), size, size)
 		VPMOVMSKB(size, mask)
 		MOVL(mask, zeros.at(2*i-2))

@@ -58,7 +58,7 @@ func jpegUpsample() {
 
 // words converts the lower or the upper halves of bytes to 16-bit words.
 func words(v VecVirtual, upper bool) VecVirtual {
-	to, zero := YMM(), avx2.zero()
+	to, zero := widthOf(v).vec(), widthOf(v).zero()
 	if upper {
 		VPUNPCKHBW(zero, v, to)
 	} else {
@@ -68,7 +68,8 @@ func words(v VecVirtual, upper bool) VecVirtual {
 }
 
 func jpegColour() {
-	jpegConvert()
+	avx2.jpegConvert()
+	avx512.jpegConvert()
 	jpegInterleave()
 	jpegSplit()
 	jpegSplitWide()
@@ -78,25 +79,24 @@ func jpegColour() {
 // jpegConvert generates the conversion from YCbCr to RGB. It multiplies only by the fractions of
 // the constants: 1.402 = 1 + 13173/32768, 1.772 = 1 + 25297/32768. For all 256 values, the
 // rounded products equal those of libjpeg.
-func jpegConvert() {
-	w := avx2
-	w.routine("convert", "(dst, y, cb, cr *byte, n int)", "writes the RGB of n ≥ 32 pixels of YCbCr.")
+func (w width) jpegConvert() {
+	w.routine("convert", "(dst, y, cb, cr *byte, n int)", fmt.Sprintf("writes the RGB of n ≥ %d pixels of YCbCr.", w))
 	dst := param("dst", 3)
 	ys, cbs, crs := param("y", 1), param("cb", 1), param("cr", 1)
 	n := arg("n")
 	fraction := func(v VecVirtual, c int) VecVirtual {
-		p := YMM()
-		VPMULHRSW(pairOf(c, c), v, p)
+		p := w.vec()
+		VPMULHRSW(w.pairOf(c, c), v, p)
 		return p
 	}
-	loop(n, 32, func() {
+	loop(n, int(w), func() {
 		y, cb, cr := w.load(ys.at(0)), w.load(cbs.at(0)), w.load(crs.at(0))
 		var channels [3][2]VecVirtual
 		for i := range 2 {
 			upper := i == 1
 			luma, b, r := words(y, upper), words(cb, upper), words(cr, upper)
-			VPSUBW(pairOf(128, 128), b, b)
-			VPSUBW(pairOf(128, 128), r, r)
+			VPSUBW(w.pairOf(128, 128), b, b)
+			VPSUBW(w.pairOf(128, 128), r, r)
 			red := fraction(r, 13173)
 			VPADDW(r, red, red)
 			VPADDW(luma, red, red)
@@ -106,7 +106,7 @@ func jpegConvert() {
 			var halves [2]VecVirtual
 			for j := range halves {
 				halves[j] = product(unpack(j == 1, b, r), -22554, 18734)
-				VPADDD(dwordOf(1<<15), halves[j], halves[j])
+				VPADDD(w.dwordOf(1<<15), halves[j], halves[j])
 				VPSRAD(Imm(16), halves[j], halves[j])
 			}
 			green := halves[0]
@@ -191,9 +191,8 @@ func jpegSplitWide() {
 	src := param("src", 3)
 	n, row := arg("n"), GP64()
 	LEAQ(Mem{Base: n, Index: n, Scale: 2}, row)
-	pair := func(name string, a, b int) VecVirtual { return w.bytes(name, byte(a), byte(a>>8), byte(b), byte(b>>8)) }
 	// Chroma is computed with all bits inverted, because a factor of 32768 exists only as a negative word.
-	weights := [3]VecVirtual{pair("lumaWeights", 19595, 7471), pair("cbWeights", 11059, -32768), pair("crWeights", -32768, 5329)}
+	weights := [3]VecVirtual{w.load(w.pairOf(19595, 7471)), w.load(w.pairOf(11059, -32768)), w.load(w.pairOf(-32768, 5329))}
 	centre, half := w.bytes("centre", dwords(^(128<<16+1<<15-1))...), w.bytes("half", dwords(1<<15)...)
 	green, minus := w.bytes("green", 0, 0, 0xff, 0), w.bytes("minus", 0xff, 1)
 	// The last 16 pixels are loaded from further left, so that nothing after them is read.

@@ -6,6 +6,7 @@ package jpeg
 
 // These are never called here.
 func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)           { panic("not amd64") }
+func convertAVX512(dst *byte, y *byte, cb *byte, cr *byte, n int)         { panic("not amd64") }
 func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int) { panic("not amd64") }
 func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)             { panic("not amd64") }
 func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)           { panic("not amd64") }
@@ -20,12 +21,16 @@ func symbolsAVX512(symbols *uint16, values *int16, places *byte, n int) { panic(
 func codesAVX512(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint) {
 	panic("not amd64")
 }
+func fdctFourAVX512(blocks *int16, src *byte, stride int, divisors *[3][64]uint16) {
+	panic("not amd64")
+}
 func fdctPairAVX2(blocks *int16, zeros *[4]uint32, src *byte, stride int, divisors *[3][64]uint16) {
 	panic("not amd64")
 }
-func idctPairAVX2(dst *byte, stride int, blocks *int16, quant *int16)  { panic("not amd64") }
-func nonzeroAVX2(block *[64]int16) (mask uint64)                       { panic("not amd64") }
-func idct4PairAVX2(dst *byte, stride int, blocks *int16, quant *int16) { panic("not amd64") }
-func idct2PairAVX2(dst *byte, stride int, blocks *int16, quant *int16) { panic("not amd64") }
-func upsampleWiderAVX2(dst *byte, src *byte, blocks int)               { panic("not amd64") }
-func upsampleBothAVX2(dst *byte, near *byte, far *byte, blocks int)    { panic("not amd64") }
+func idctPairAVX2(dst *byte, stride int, blocks *int16, quant *int16)   { panic("not amd64") }
+func idctFourAVX512(dst *byte, stride int, blocks *int16, quant *int16) { panic("not amd64") }
+func nonzeroAVX2(block *[64]int16) (mask uint64)                        { panic("not amd64") }
+func idct4PairAVX2(dst *byte, stride int, blocks *int16, quant *int16)  { panic("not amd64") }
+func idct2PairAVX2(dst *byte, stride int, blocks *int16, quant *int16)  { panic("not amd64") }
+func upsampleWiderAVX2(dst *byte, src *byte, blocks int)                { panic("not amd64") }
+func upsampleBothAVX2(dst *byte, near *byte, far *byte, blocks int)     { panic("not amd64") }

@@ -9,6 +9,11 @@ package jpeg
 //go:noescape
 func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)
 
+// convertAVX512 writes the RGB of n ≥ 64 pixels of YCbCr.
+//
+//go:noescape
+func convertAVX512(dst *byte, y *byte, cb *byte, cr *byte, n int)
+
 // interleaveAVX2 joins three planes to n ≥ 32 pixels.
 //
 //go:noescape

@@ -591,6 +591,837 @@ DATA join2from2AVX2<>+30(SB)/1, $0x80
 DATA join2from2AVX2<>+31(SB)/1, $0x0f
 GLOBL join2from2AVX2<>(SB), RODATA|NOPTR, $32
 
+// func convertAVX512(dst *byte, y *byte, cb *byte, cr *byte, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI
+TEXT ·convertAVX512(SB), NOSPLIT, $0-40
+	MOVQ dst+0(FP), AX
+	MOVQ y+8(FP), CX
+	MOVQ cb+16(FP), DX
+	MOVQ cr+24(FP), BX
+	MOVQ n+32(FP), SI
+
+block:
+	VMOVDQU64  (CX), Z0
+	VMOVDQU64  (DX), Z1
+	VMOVDQU64  (BX), Z2
+	VPXORQ     Z4, Z4, Z4
+	VPUNPCKLBW Z4, Z0, Z3
+	VPXORQ     Z6, Z6, Z6
+	VPUNPCKLBW Z6, Z1, Z5
+	VPXORQ     Z8, Z8, Z8
+	VPUNPCKLBW Z8, Z2, Z7
+	VPSUBW     pair128and128AVX512<>+0(SB), Z5, Z5
+	VPSUBW     pair128and128AVX512<>+0(SB), Z7, Z7
+	VPMULHRSW  pair13173and13173AVX512<>+0(SB), Z7, Z9
+	VPADDW     Z7, Z9, Z9
+	VPADDW     Z3, Z9, Z9
+	VPMULHRSW  pair25297and25297AVX512<>+0(SB), Z5, Z10
+	VPADDW     Z5, Z10, Z10
+	VPADDW     Z3, Z10, Z10
+	VPUNPCKLWD Z7, Z5, Z11
+	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z11, Z11
+	VPADDD     dword32768AVX512<>+0(SB), Z11, Z11
+	VPSRAD     $0x10, Z11, Z11
+	VPUNPCKHWD Z7, Z5, Z5
+	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z5, Z5
+	VPADDD     dword32768AVX512<>+0(SB), Z5, Z5
+	VPSRAD     $0x10, Z5, Z5
+	VPACKSSDW  Z5, Z11, Z11
+	VPSUBW     Z7, Z11, Z11
+	VPADDW     Z3, Z11, Z11
+	VPXORQ     Z12, Z12, Z12
+	VPUNPCKHBW Z12, Z0, Z0
+	VPXORQ     Z13, Z13, Z13
+	VPUNPCKHBW Z13, Z1, Z1
+	VPXORQ     Z14, Z14, Z14
+	VPUNPCKHBW Z14, Z2, Z2
+	VPSUBW     pair128and128AVX512<>+0(SB), Z1, Z1
+	VPSUBW     pair128and128AVX512<>+0(SB), Z2, Z2
+	VPMULHRSW  pair13173and13173AVX512<>+0(SB), Z2, Z3
+	VPADDW     Z2, Z3, Z3
+	VPADDW     Z0, Z3, Z3
+	VPMULHRSW  pair25297and25297AVX512<>+0(SB), Z1, Z5
+	VPADDW     Z1, Z5, Z5
+	VPADDW     Z0, Z5, Z5
+	VPUNPCKLWD Z2, Z1, Z7
+	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z7, Z7
+	VPADDD     dword32768AVX512<>+0(SB), Z7, Z7
+	VPSRAD     $0x10, Z7, Z7
+	VPUNPCKHWD Z2, Z1, Z1
+	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z1, Z1
+	VPADDD     dword32768AVX512<>+0(SB), Z1, Z1
+	VPSRAD     $0x10, Z1, Z1
+	VPACKSSDW  Z1, Z7, Z7
+	VPSUBW     Z2, Z7, Z7
+	VPADDW     Z0, Z7, Z7
+	VPACKUSWB  Z3, Z9, Z9
+	VPACKUSWB  Z7, Z11, Z11
+	VPACKUSWB  Z5, Z10, Z10
+	VMOVDQU64  join0<>+0(SB), Z0
+	VPERMI2B   Z11, Z9, Z0
+	VMOVDQU64  join0Third<>+0(SB), Z1
+	VPERMT2B   Z10, Z1, Z0
+	VMOVDQU64  Z0, (AX)
+	VMOVDQU64  join1<>+0(SB), Z0
+	VPERMI2B   Z11, Z9, Z0
+	VMOVDQU64  join1Third<>+0(SB), Z1
+	VPERMT2B   Z10, Z1, Z0
+	VMOVDQU64  Z0, 64(AX)
+	VMOVDQU64  join2<>+0(SB), Z0
+	VPERMI2B   Z11, Z9, Z0
+	VMOVDQU64  join2Third<>+0(SB), Z1
+	VPERMT2B   Z10, Z1, Z0
+	VMOVDQU64  Z0, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	ADDQ       $0x00000040, BX
+	SUBQ       $0x00000040, SI
+	CMPQ       SI, $0x00000040
+	JGE        block
+	TESTQ      SI, SI
+	JZ         done
+	IMUL3Q     $0x00000003, SI, DI
+	LEAQ       -192(AX)(DI*1), AX
+	IMUL3Q     $0x00000001, SI, DI
+	LEAQ       -64(CX)(DI*1), CX
+	IMUL3Q     $0x00000001, SI, DI
+	LEAQ       -64(DX)(DI*1), DX
+	IMUL3Q     $0x00000001, SI, DI
+	LEAQ       -64(BX)(DI*1), BX
+	MOVQ       $0x00000040, SI
+	JMP        block
+
+done:
+	VZEROUPPER
+	RET
+
+DATA pair128and128AVX512<>+0(SB)/1, $0x80
+DATA pair128and128AVX512<>+1(SB)/1, $0x00
+DATA pair128and128AVX512<>+2(SB)/1, $0x80
+DATA pair128and128AVX512<>+3(SB)/1, $0x00
+DATA pair128and128AVX512<>+4(SB)/1, $0x80
+DATA pair128and128AVX512<>+5(SB)/1, $0x00
+DATA pair128and128AVX512<>+6(SB)/1, $0x80
+DATA pair128and128AVX512<>+7(SB)/1, $0x00
+DATA pair128and128AVX512<>+8(SB)/1, $0x80
+DATA pair128and128AVX512<>+9(SB)/1, $0x00
+DATA pair128and128AVX512<>+10(SB)/1, $0x80
+DATA pair128and128AVX512<>+11(SB)/1, $0x00
+DATA pair128and128AVX512<>+12(SB)/1, $0x80
+DATA pair128and128AVX512<>+13(SB)/1, $0x00
+DATA pair128and128AVX512<>+14(SB)/1, $0x80
+DATA pair128and128AVX512<>+15(SB)/1, $0x00
+DATA pair128and128AVX512<>+16(SB)/1, $0x80
+DATA pair128and128AVX512<>+17(SB)/1, $0x00
+DATA pair128and128AVX512<>+18(SB)/1, $0x80
+DATA pair128and128AVX512<>+19(SB)/1, $0x00
+DATA pair128and128AVX512<>+20(SB)/1, $0x80
+DATA pair128and128AVX512<>+21(SB)/1, $0x00
+DATA pair128and128AVX512<>+22(SB)/1, $0x80
+DATA pair128and128AVX512<>+23(SB)/1, $0x00
+DATA pair128and128AVX512<>+24(SB)/1, $0x80
+DATA pair128and128AVX512<>+25(SB)/1, $0x00
+DATA pair128and128AVX512<>+26(SB)/1, $0x80
+DATA pair128and128AVX512<>+27(SB)/1, $0x00
+DATA pair128and128AVX512<>+28(SB)/1, $0x80
+DATA pair128and128AVX512<>+29(SB)/1, $0x00
+DATA pair128and128AVX512<>+30(SB)/1, $0x80
+DATA pair128and128AVX512<>+31(SB)/1, $0x00
+DATA pair128and128AVX512<>+32(SB)/1, $0x80
+DATA pair128and128AVX512<>+33(SB)/1, $0x00
+DATA pair128and128AVX512<>+34(SB)/1, $0x80
+DATA pair128and128AVX512<>+35(SB)/1, $0x00
+DATA pair128and128AVX512<>+36(SB)/1, $0x80
+DATA pair128and128AVX512<>+37(SB)/1, $0x00
+DATA pair128and128AVX512<>+38(SB)/1, $0x80
+DATA pair128and128AVX512<>+39(SB)/1, $0x00
+DATA pair128and128AVX512<>+40(SB)/1, $0x80
+DATA pair128and128AVX512<>+41(SB)/1, $0x00
+DATA pair128and128AVX512<>+42(SB)/1, $0x80
+DATA pair128and128AVX512<>+43(SB)/1, $0x00
+DATA pair128and128AVX512<>+44(SB)/1, $0x80
+DATA pair128and128AVX512<>+45(SB)/1, $0x00
+DATA pair128and128AVX512<>+46(SB)/1, $0x80
+DATA pair128and128AVX512<>+47(SB)/1, $0x00
+DATA pair128and128AVX512<>+48(SB)/1, $0x80
+DATA pair128and128AVX512<>+49(SB)/1, $0x00
+DATA pair128and128AVX512<>+50(SB)/1, $0x80
+DATA pair128and128AVX512<>+51(SB)/1, $0x00
+DATA pair128and128AVX512<>+52(SB)/1, $0x80
+DATA pair128and128AVX512<>+53(SB)/1, $0x00
+DATA pair128and128AVX512<>+54(SB)/1, $0x80
+DATA pair128and128AVX512<>+55(SB)/1, $0x00
+DATA pair128and128AVX512<>+56(SB)/1, $0x80
+DATA pair128and128AVX512<>+57(SB)/1, $0x00
+DATA pair128and128AVX512<>+58(SB)/1, $0x80
+DATA pair128and128AVX512<>+59(SB)/1, $0x00
+DATA pair128and128AVX512<>+60(SB)/1, $0x80
+DATA pair128and128AVX512<>+61(SB)/1, $0x00
+DATA pair128and128AVX512<>+62(SB)/1, $0x80
+DATA pair128and128AVX512<>+63(SB)/1, $0x00
+GLOBL pair128and128AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA pair13173and13173AVX512<>+0(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+1(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+2(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+3(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+4(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+5(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+6(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+7(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+8(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+9(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+10(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+11(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+12(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+13(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+14(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+15(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+16(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+17(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+18(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+19(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+20(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+21(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+22(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+23(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+24(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+25(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+26(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+27(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+28(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+29(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+30(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+31(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+32(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+33(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+34(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+35(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+36(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+37(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+38(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+39(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+40(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+41(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+42(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+43(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+44(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+45(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+46(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+47(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+48(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+49(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+50(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+51(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+52(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+53(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+54(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+55(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+56(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+57(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+58(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+59(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+60(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+61(SB)/1, $0x33
+DATA pair13173and13173AVX512<>+62(SB)/1, $0x75
+DATA pair13173and13173AVX512<>+63(SB)/1, $0x33
+GLOBL pair13173and13173AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA pair25297and25297AVX512<>+0(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+1(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+2(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+3(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+4(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+5(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+6(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+7(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+8(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+9(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+10(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+11(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+12(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+13(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+14(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+15(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+16(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+17(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+18(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+19(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+20(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+21(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+22(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+23(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+24(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+25(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+26(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+27(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+28(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+29(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+30(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+31(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+32(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+33(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+34(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+35(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+36(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+37(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+38(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+39(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+40(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+41(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+42(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+43(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+44(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+45(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+46(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+47(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+48(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+49(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+50(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+51(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+52(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+53(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+54(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+55(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+56(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+57(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+58(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+59(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+60(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+61(SB)/1, $0x62
+DATA pair25297and25297AVX512<>+62(SB)/1, $0xd1
+DATA pair25297and25297AVX512<>+63(SB)/1, $0x62
+GLOBL pair25297and25297AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA pair42982and18734AVX512<>+0(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+1(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+2(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+3(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+4(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+5(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+6(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+7(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+8(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+9(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+10(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+11(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+12(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+13(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+14(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+15(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+16(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+17(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+18(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+19(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+20(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+21(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+22(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+23(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+24(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+25(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+26(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+27(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+28(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+29(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+30(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+31(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+32(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+33(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+34(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+35(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+36(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+37(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+38(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+39(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+40(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+41(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+42(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+43(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+44(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+45(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+46(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+47(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+48(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+49(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+50(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+51(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+52(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+53(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+54(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+55(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+56(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+57(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+58(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+59(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+60(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+61(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+62(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+63(SB)/1, $0x49
+GLOBL pair42982and18734AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA dword32768AVX512<>+0(SB)/1, $0x00
+DATA dword32768AVX512<>+1(SB)/1, $0x80
+DATA dword32768AVX512<>+2(SB)/1, $0x00
+DATA dword32768AVX512<>+3(SB)/1, $0x00
+DATA dword32768AVX512<>+4(SB)/1, $0x00
+DATA dword32768AVX512<>+5(SB)/1, $0x80
+DATA dword32768AVX512<>+6(SB)/1, $0x00
+DATA dword32768AVX512<>+7(SB)/1, $0x00
+DATA dword32768AVX512<>+8(SB)/1, $0x00
+DATA dword32768AVX512<>+9(SB)/1, $0x80
+DATA dword32768AVX512<>+10(SB)/1, $0x00
+DATA dword32768AVX512<>+11(SB)/1, $0x00
+DATA dword32768AVX512<>+12(SB)/1, $0x00
+DATA dword32768AVX512<>+13(SB)/1, $0x80
+DATA dword32768AVX512<>+14(SB)/1, $0x00
+DATA dword32768AVX512<>+15(SB)/1, $0x00
+DATA dword32768AVX512<>+16(SB)/1, $0x00
+DATA dword32768AVX512<>+17(SB)/1, $0x80
+DATA dword32768AVX512<>+18(SB)/1, $0x00
+DATA dword32768AVX512<>+19(SB)/1, $0x00
+DATA dword32768AVX512<>+20(SB)/1, $0x00
+DATA dword32768AVX512<>+21(SB)/1, $0x80
+DATA dword32768AVX512<>+22(SB)/1, $0x00
+DATA dword32768AVX512<>+23(SB)/1, $0x00
+DATA dword32768AVX512<>+24(SB)/1, $0x00
+DATA dword32768AVX512<>+25(SB)/1, $0x80
+DATA dword32768AVX512<>+26(SB)/1, $0x00
+DATA dword32768AVX512<>+27(SB)/1, $0x00
+DATA dword32768AVX512<>+28(SB)/1, $0x00
+DATA dword32768AVX512<>+29(SB)/1, $0x80
+DATA dword32768AVX512<>+30(SB)/1, $0x00
+DATA dword32768AVX512<>+31(SB)/1, $0x00
+DATA dword32768AVX512<>+32(SB)/1, $0x00
+DATA dword32768AVX512<>+33(SB)/1, $0x80
+DATA dword32768AVX512<>+34(SB)/1, $0x00
+DATA dword32768AVX512<>+35(SB)/1, $0x00
+DATA dword32768AVX512<>+36(SB)/1, $0x00
+DATA dword32768AVX512<>+37(SB)/1, $0x80
+DATA dword32768AVX512<>+38(SB)/1, $0x00
+DATA dword32768AVX512<>+39(SB)/1, $0x00
+DATA dword32768AVX512<>+40(SB)/1, $0x00
+DATA dword32768AVX512<>+41(SB)/1, $0x80
+DATA dword32768AVX512<>+42(SB)/1, $0x00
+DATA dword32768AVX512<>+43(SB)/1, $0x00
+DATA dword32768AVX512<>+44(SB)/1, $0x00
+DATA dword32768AVX512<>+45(SB)/1, $0x80
+DATA dword32768AVX512<>+46(SB)/1, $0x00
+DATA dword32768AVX512<>+47(SB)/1, $0x00
+DATA dword32768AVX512<>+48(SB)/1, $0x00
+DATA dword32768AVX512<>+49(SB)/1, $0x80
+DATA dword32768AVX512<>+50(SB)/1, $0x00
+DATA dword32768AVX512<>+51(SB)/1, $0x00
+DATA dword32768AVX512<>+52(SB)/1, $0x00
+DATA dword32768AVX512<>+53(SB)/1, $0x80
+DATA dword32768AVX512<>+54(SB)/1, $0x00
+DATA dword32768AVX512<>+55(SB)/1, $0x00
+DATA dword32768AVX512<>+56(SB)/1, $0x00
+DATA dword32768AVX512<>+57(SB)/1, $0x80
+DATA dword32768AVX512<>+58(SB)/1, $0x00
+DATA dword32768AVX512<>+59(SB)/1, $0x00
+DATA dword32768AVX512<>+60(SB)/1, $0x00
+DATA dword32768AVX512<>+61(SB)/1, $0x80
+DATA dword32768AVX512<>+62(SB)/1, $0x00
+DATA dword32768AVX512<>+63(SB)/1, $0x00
+GLOBL dword32768AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA join0<>+0(SB)/1, $0x00
+DATA join0<>+1(SB)/1, $0x40
+DATA join0<>+2(SB)/1, $0x00
+DATA join0<>+3(SB)/1, $0x01
+DATA join0<>+4(SB)/1, $0x41
+DATA join0<>+5(SB)/1, $0x00
+DATA join0<>+6(SB)/1, $0x02
+DATA join0<>+7(SB)/1, $0x42
+DATA join0<>+8(SB)/1, $0x00
+DATA join0<>+9(SB)/1, $0x03
+DATA join0<>+10(SB)/1, $0x43
+DATA join0<>+11(SB)/1, $0x00
+DATA join0<>+12(SB)/1, $0x04
+DATA join0<>+13(SB)/1, $0x44
+DATA join0<>+14(SB)/1, $0x00
+DATA join0<>+15(SB)/1, $0x05
+DATA join0<>+16(SB)/1, $0x45
+DATA join0<>+17(SB)/1, $0x00
+DATA join0<>+18(SB)/1, $0x06
+DATA join0<>+19(SB)/1, $0x46
+DATA join0<>+20(SB)/1, $0x00
+DATA join0<>+21(SB)/1, $0x07
+DATA join0<>+22(SB)/1, $0x47
+DATA join0<>+23(SB)/1, $0x00
+DATA join0<>+24(SB)/1, $0x08
+DATA join0<>+25(SB)/1, $0x48
+DATA join0<>+26(SB)/1, $0x00
+DATA join0<>+27(SB)/1, $0x09
+DATA join0<>+28(SB)/1, $0x49
+DATA join0<>+29(SB)/1, $0x00
+DATA join0<>+30(SB)/1, $0x0a
+DATA join0<>+31(SB)/1, $0x4a
+DATA join0<>+32(SB)/1, $0x00
+DATA join0<>+33(SB)/1, $0x0b
+DATA join0<>+34(SB)/1, $0x4b
+DATA join0<>+35(SB)/1, $0x00
+DATA join0<>+36(SB)/1, $0x0c
+DATA join0<>+37(SB)/1, $0x4c
+DATA join0<>+38(SB)/1, $0x00
+DATA join0<>+39(SB)/1, $0x0d
+DATA join0<>+40(SB)/1, $0x4d
+DATA join0<>+41(SB)/1, $0x00
+DATA join0<>+42(SB)/1, $0x0e
+DATA join0<>+43(SB)/1, $0x4e
+DATA join0<>+44(SB)/1, $0x00
+DATA join0<>+45(SB)/1, $0x0f
+DATA join0<>+46(SB)/1, $0x4f
+DATA join0<>+47(SB)/1, $0x00
+DATA join0<>+48(SB)/1, $0x10
+DATA join0<>+49(SB)/1, $0x50
+DATA join0<>+50(SB)/1, $0x00
+DATA join0<>+51(SB)/1, $0x11
+DATA join0<>+52(SB)/1, $0x51
+DATA join0<>+53(SB)/1, $0x00
+DATA join0<>+54(SB)/1, $0x12
+DATA join0<>+55(SB)/1, $0x52
+DATA join0<>+56(SB)/1, $0x00
+DATA join0<>+57(SB)/1, $0x13
+DATA join0<>+58(SB)/1, $0x53
+DATA join0<>+59(SB)/1, $0x00
+DATA join0<>+60(SB)/1, $0x14
+DATA join0<>+61(SB)/1, $0x54
+DATA join0<>+62(SB)/1, $0x00
+DATA join0<>+63(SB)/1, $0x15
+GLOBL join0<>(SB), RODATA|NOPTR, $64
+
+DATA join0Third<>+0(SB)/1, $0x00
+DATA join0Third<>+1(SB)/1, $0x01
+DATA join0Third<>+2(SB)/1, $0x40
+DATA join0Third<>+3(SB)/1, $0x03
+DATA join0Third<>+4(SB)/1, $0x04
+DATA join0Third<>+5(SB)/1, $0x41
+DATA join0Third<>+6(SB)/1, $0x06
+DATA join0Third<>+7(SB)/1, $0x07
+DATA join0Third<>+8(SB)/1, $0x42
+DATA join0Third<>+9(SB)/1, $0x09
+DATA join0Third<>+10(SB)/1, $0x0a
+DATA join0Third<>+11(SB)/1, $0x43
+DATA join0Third<>+12(SB)/1, $0x0c
+DATA join0Third<>+13(SB)/1, $0x0d
+DATA join0Third<>+14(SB)/1, $0x44
+DATA join0Third<>+15(SB)/1, $0x0f
+DATA join0Third<>+16(SB)/1, $0x10
+DATA join0Third<>+17(SB)/1, $0x45
+DATA join0Third<>+18(SB)/1, $0x12
+DATA join0Third<>+19(SB)/1, $0x13
+DATA join0Third<>+20(SB)/1, $0x46
+DATA join0Third<>+21(SB)/1, $0x15
+DATA join0Third<>+22(SB)/1, $0x16
+DATA join0Third<>+23(SB)/1, $0x47
+DATA join0Third<>+24(SB)/1, $0x18
+DATA join0Third<>+25(SB)/1, $0x19
+DATA join0Third<>+26(SB)/1, $0x48
+DATA join0Third<>+27(SB)/1, $0x1b
+DATA join0Third<>+28(SB)/1, $0x1c
+DATA join0Third<>+29(SB)/1, $0x49
+DATA join0Third<>+30(SB)/1, $0x1e
+DATA join0Third<>+31(SB)/1, $0x1f
+DATA join0Third<>+32(SB)/1, $0x4a
+DATA join0Third<>+33(SB)/1, $0x21
+DATA join0Third<>+34(SB)/1, $0x22
+DATA join0Third<>+35(SB)/1, $0x4b
+DATA join0Third<>+36(SB)/1, $0x24
+DATA join0Third<>+37(SB)/1, $0x25
+DATA join0Third<>+38(SB)/1, $0x4c
+DATA join0Third<>+39(SB)/1, $0x27
+DATA join0Third<>+40(SB)/1, $0x28
+DATA join0Third<>+41(SB)/1, $0x4d
+DATA join0Third<>+42(SB)/1, $0x2a
+DATA join0Third<>+43(SB)/1, $0x2b
+DATA join0Third<>+44(SB)/1, $0x4e
+DATA join0Third<>+45(SB)/1, $0x2d
+DATA join0Third<>+46(SB)/1, $0x2e
+DATA join0Third<>+47(SB)/1, $0x4f
+DATA join0Third<>+48(SB)/1, $0x30
+DATA join0Third<>+49(SB)/1, $0x31
+DATA join0Third<>+50(SB)/1, $0x50
+DATA join0Third<>+51(SB)/1, $0x33
+DATA join0Third<>+52(SB)/1, $0x34
+DATA join0Third<>+53(SB)/1, $0x51
+DATA join0Third<>+54(SB)/1, $0x36
+DATA join0Third<>+55(SB)/1, $0x37
+DATA join0Third<>+56(SB)/1, $0x52
+DATA join0Third<>+57(SB)/1, $0x39
+DATA join0Third<>+58(SB)/1, $0x3a
+DATA join0Third<>+59(SB)/1, $0x53
+DATA join0Third<>+60(SB)/1, $0x3c
+DATA join0Third<>+61(SB)/1, $0x3d
+DATA join0Third<>+62(SB)/1, $0x54
+DATA join0Third<>+63(SB)/1, $0x3f
+GLOBL join0Third<>(SB), RODATA|NOPTR, $64
+
+DATA join1<>+0(SB)/1, $0x55
+DATA join1<>+1(SB)/1, $0x00
+DATA join1<>+2(SB)/1, $0x16
+DATA join1<>+3(SB)/1, $0x56
+DATA join1<>+4(SB)/1, $0x00
+DATA join1<>+5(SB)/1, $0x17
+DATA join1<>+6(SB)/1, $0x57
+DATA join1<>+7(SB)/1, $0x00
+DATA join1<>+8(SB)/1, $0x18
+DATA join1<>+9(SB)/1, $0x58
+DATA join1<>+10(SB)/1, $0x00
+DATA join1<>+11(SB)/1, $0x19
+DATA join1<>+12(SB)/1, $0x59
+DATA join1<>+13(SB)/1, $0x00
+DATA join1<>+14(SB)/1, $0x1a
+DATA join1<>+15(SB)/1, $0x5a
+DATA join1<>+16(SB)/1, $0x00
+DATA join1<>+17(SB)/1, $0x1b
+DATA join1<>+18(SB)/1, $0x5b
+DATA join1<>+19(SB)/1, $0x00
+DATA join1<>+20(SB)/1, $0x1c
+DATA join1<>+21(SB)/1, $0x5c
+DATA join1<>+22(SB)/1, $0x00
+DATA join1<>+23(SB)/1, $0x1d
+DATA join1<>+24(SB)/1, $0x5d
+DATA join1<>+25(SB)/1, $0x00
+DATA join1<>+26(SB)/1, $0x1e
+DATA join1<>+27(SB)/1, $0x5e
+DATA join1<>+28(SB)/1, $0x00
+DATA join1<>+29(SB)/1, $0x1f
+DATA join1<>+30(SB)/1, $0x5f
+DATA join1<>+31(SB)/1, $0x00
+DATA join1<>+32(SB)/1, $0x20
+DATA join1<>+33(SB)/1, $0x60
+DATA join1<>+34(SB)/1, $0x00
+DATA join1<>+35(SB)/1, $0x21
+DATA join1<>+36(SB)/1, $0x61
+DATA join1<>+37(SB)/1, $0x00
+DATA join1<>+38(SB)/1, $0x22
+DATA join1<>+39(SB)/1, $0x62
+DATA join1<>+40(SB)/1, $0x00
+DATA join1<>+41(SB)/1, $0x23
+DATA join1<>+42(SB)/1, $0x63
+DATA join1<>+43(SB)/1, $0x00
+DATA join1<>+44(SB)/1, $0x24
+DATA join1<>+45(SB)/1, $0x64
+DATA join1<>+46(SB)/1, $0x00
+DATA join1<>+47(SB)/1, $0x25
+DATA join1<>+48(SB)/1, $0x65
+DATA join1<>+49(SB)/1, $0x00
+DATA join1<>+50(SB)/1, $0x26
+DATA join1<>+51(SB)/1, $0x66
+DATA join1<>+52(SB)/1, $0x00
+DATA join1<>+53(SB)/1, $0x27
+DATA join1<>+54(SB)/1, $0x67
+DATA join1<>+55(SB)/1, $0x00
+DATA join1<>+56(SB)/1, $0x28
+DATA join1<>+57(SB)/1, $0x68
+DATA join1<>+58(SB)/1, $0x00
+DATA join1<>+59(SB)/1, $0x29
+DATA join1<>+60(SB)/1, $0x69
+DATA join1<>+61(SB)/1, $0x00
+DATA join1<>+62(SB)/1, $0x2a
+DATA join1<>+63(SB)/1, $0x6a
+GLOBL join1<>(SB), RODATA|NOPTR, $64
+
+DATA join1Third<>+0(SB)/1, $0x00
+DATA join1Third<>+1(SB)/1, $0x55
+DATA join1Third<>+2(SB)/1, $0x02
+DATA join1Third<>+3(SB)/1, $0x03
+DATA join1Third<>+4(SB)/1, $0x56
+DATA join1Third<>+5(SB)/1, $0x05
+DATA join1Third<>+6(SB)/1, $0x06
+DATA join1Third<>+7(SB)/1, $0x57
+DATA join1Third<>+8(SB)/1, $0x08
+DATA join1Third<>+9(SB)/1, $0x09
+DATA join1Third<>+10(SB)/1, $0x58
+DATA join1Third<>+11(SB)/1, $0x0b
+DATA join1Third<>+12(SB)/1, $0x0c
+DATA join1Third<>+13(SB)/1, $0x59
+DATA join1Third<>+14(SB)/1, $0x0e
+DATA join1Third<>+15(SB)/1, $0x0f
+DATA join1Third<>+16(SB)/1, $0x5a
+DATA join1Third<>+17(SB)/1, $0x11
+DATA join1Third<>+18(SB)/1, $0x12
+DATA join1Third<>+19(SB)/1, $0x5b
+DATA join1Third<>+20(SB)/1, $0x14
+DATA join1Third<>+21(SB)/1, $0x15
+DATA join1Third<>+22(SB)/1, $0x5c
+DATA join1Third<>+23(SB)/1, $0x17
+DATA join1Third<>+24(SB)/1, $0x18
+DATA join1Third<>+25(SB)/1, $0x5d
+DATA join1Third<>+26(SB)/1, $0x1a
+DATA join1Third<>+27(SB)/1, $0x1b
+DATA join1Third<>+28(SB)/1, $0x5e
+DATA join1Third<>+29(SB)/1, $0x1d
+DATA join1Third<>+30(SB)/1, $0x1e
+DATA join1Third<>+31(SB)/1, $0x5f
+DATA join1Third<>+32(SB)/1, $0x20
+DATA join1Third<>+33(SB)/1, $0x21
+DATA join1Third<>+34(SB)/1, $0x60
+DATA join1Third<>+35(SB)/1, $0x23
+DATA join1Third<>+36(SB)/1, $0x24
+DATA join1Third<>+37(SB)/1, $0x61
+DATA join1Third<>+38(SB)/1, $0x26
+DATA join1Third<>+39(SB)/1, $0x27
+DATA join1Third<>+40(SB)/1, $0x62
+DATA join1Third<>+41(SB)/1, $0x29
+DATA join1Third<>+42(SB)/1, $0x2a
+DATA join1Third<>+43(SB)/1, $0x63
+DATA join1Third<>+44(SB)/1, $0x2c
+DATA join1Third<>+45(SB)/1, $0x2d
+DATA join1Third<>+46(SB)/1, $0x64
+DATA join1Third<>+47(SB)/1, $0x2f
+DATA join1Third<>+48(SB)/1, $0x30
+DATA join1Third<>+49(SB)/1, $0x65
+DATA join1Third<>+50(SB)/1, $0x32
+DATA join1Third<>+51(SB)/1, $0x33
+DATA join1Third<>+52(SB)/1, $0x66
+DATA join1Third<>+53(SB)/1, $0x35
+DATA join1Third<>+54(SB)/1, $0x36
+DATA join1Third<>+55(SB)/1, $0x67
+DATA join1Third<>+56(SB)/1, $0x38
+DATA join1Third<>+57(SB)/1, $0x39
+DATA join1Third<>+58(SB)/1, $0x68
+DATA join1Third<>+59(SB)/1, $0x3b
+DATA join1Third<>+60(SB)/1, $0x3c
+DATA join1Third<>+61(SB)/1, $0x69
+DATA join1Third<>+62(SB)/1, $0x3e
+DATA join1Third<>+63(SB)/1, $0x3f
+GLOBL join1Third<>(SB), RODATA|NOPTR, $64
+
+DATA join2<>+0(SB)/1, $0x00
+DATA join2<>+1(SB)/1, $0x2b
+DATA join2<>+2(SB)/1, $0x6b
+DATA join2<>+3(SB)/1, $0x00
+DATA join2<>+4(SB)/1, $0x2c
+DATA join2<>+5(SB)/1, $0x6c
+DATA join2<>+6(SB)/1, $0x00
+DATA join2<>+7(SB)/1, $0x2d
+DATA join2<>+8(SB)/1, $0x6d
+DATA join2<>+9(SB)/1, $0x00
+DATA join2<>+10(SB)/1, $0x2e
+DATA join2<>+11(SB)/1, $0x6e
+DATA join2<>+12(SB)/1, $0x00
+DATA join2<>+13(SB)/1, $0x2f
+DATA join2<>+14(SB)/1, $0x6f
+DATA join2<>+15(SB)/1, $0x00
+DATA join2<>+16(SB)/1, $0x30
+DATA join2<>+17(SB)/1, $0x70
+DATA join2<>+18(SB)/1, $0x00
+DATA join2<>+19(SB)/1, $0x31
+DATA join2<>+20(SB)/1, $0x71
+DATA join2<>+21(SB)/1, $0x00
+DATA join2<>+22(SB)/1, $0x32
+DATA join2<>+23(SB)/1, $0x72
+DATA join2<>+24(SB)/1, $0x00
+DATA join2<>+25(SB)/1, $0x33
+DATA join2<>+26(SB)/1, $0x73
+DATA join2<>+27(SB)/1, $0x00
+DATA join2<>+28(SB)/1, $0x34
+DATA join2<>+29(SB)/1, $0x74
+DATA join2<>+30(SB)/1, $0x00
+DATA join2<>+31(SB)/1, $0x35
+DATA join2<>+32(SB)/1, $0x75
+DATA join2<>+33(SB)/1, $0x00
+DATA join2<>+34(SB)/1, $0x36
+DATA join2<>+35(SB)/1, $0x76
+DATA join2<>+36(SB)/1, $0x00
+DATA join2<>+37(SB)/1, $0x37
+DATA join2<>+38(SB)/1, $0x77
+DATA join2<>+39(SB)/1, $0x00
+DATA join2<>+40(SB)/1, $0x38
+DATA join2<>+41(SB)/1, $0x78
+DATA join2<>+42(SB)/1, $0x00
+DATA join2<>+43(SB)/1, $0x39
+DATA join2<>+44(SB)/1, $0x79
+DATA join2<>+45(SB)/1, $0x00
+DATA join2<>+46(SB)/1, $0x3a
+DATA join2<>+47(SB)/1, $0x7a
+DATA join2<>+48(SB)/1, $0x00
+DATA join2<>+49(SB)/1, $0x3b
+DATA join2<>+50(SB)/1, $0x7b
+DATA join2<>+51(SB)/1, $0x00
+DATA join2<>+52(SB)/1, $0x3c
+DATA join2<>+53(SB)/1, $0x7c
+DATA join2<>+54(SB)/1, $0x00
+DATA join2<>+55(SB)/1, $0x3d
+DATA join2<>+56(SB)/1, $0x7d
+DATA join2<>+57(SB)/1, $0x00
+DATA join2<>+58(SB)/1, $0x3e
+DATA join2<>+59(SB)/1, $0x7e
+DATA join2<>+60(SB)/1, $0x00
+DATA join2<>+61(SB)/1, $0x3f
+DATA join2<>+62(SB)/1, $0x7f
+DATA join2<>+63(SB)/1, $0x00
+GLOBL join2<>(SB), RODATA|NOPTR, $64
+
+DATA join2Third<>+0(SB)/1, $0x6a
+DATA join2Third<>+1(SB)/1, $0x01
+DATA join2Third<>+2(SB)/1, $0x02
+DATA join2Third<>+3(SB)/1, $0x6b
+DATA join2Third<>+4(SB)/1, $0x04
+DATA join2Third<>+5(SB)/1, $0x05
+DATA join2Third<>+6(SB)/1, $0x6c
+DATA join2Third<>+7(SB)/1, $0x07
+DATA join2Third<>+8(SB)/1, $0x08
+DATA join2Third<>+9(SB)/1, $0x6d
+DATA join2Third<>+10(SB)/1, $0x0a
+DATA join2Third<>+11(SB)/1, $0x0b
+DATA join2Third<>+12(SB)/1, $0x6e
+DATA join2Third<>+13(SB)/1, $0x0d
+DATA join2Third<>+14(SB)/1, $0x0e
+DATA join2Third<>+15(SB)/1, $0x6f
+DATA join2Third<>+16(SB)/1, $0x10
+DATA join2Third<>+17(SB)/1, $0x11
+DATA join2Third<>+18(SB)/1, $0x70
+DATA join2Third<>+19(SB)/1, $0x13
+DATA join2Third<>+20(SB)/1, $0x14
+DATA join2Third<>+21(SB)/1, $0x71
+DATA join2Third<>+22(SB)/1, $0x16
+DATA join2Third<>+23(SB)/1, $0x17
+DATA join2Third<>+24(SB)/1, $0x72
+DATA join2Third<>+25(SB)/1, $0x19
+DATA join2Third<>+26(SB)/1, $0x1a
+DATA join2Third<>+27(SB)/1, $0x73
+DATA join2Third<>+28(SB)/1, $0x1c
+DATA join2Third<>+29(SB)/1, $0x1d
+DATA join2Third<>+30(SB)/1, $0x74
+DATA join2Third<>+31(SB)/1, $0x1f
+DATA join2Third<>+32(SB)/1, $0x20
+DATA join2Third<>+33(SB)/1, $0x75
+DATA join2Third<>+34(SB)/1, $0x22
+DATA join2Third<>+35(SB)/1, $0x23
+DATA join2Third<>+36(SB)/1, $0x76
+DATA join2Third<>+37(SB)/1, $0x25
+DATA join2Third<>+38(SB)/1, $0x26
+DATA join2Third<>+39(SB)/1, $0x77
+DATA join2Third<>+40(SB)/1, $0x28
+DATA join2Third<>+41(SB)/1, $0x29
+DATA join2Third<>+42(SB)/1, $0x78
+DATA join2Third<>+43(SB)/1, $0x2b
+DATA join2Third<>+44(SB)/1, $0x2c
+DATA join2Third<>+45(SB)/1, $0x79
+DATA join2Third<>+46(SB)/1, $0x2e
+DATA join2Third<>+47(SB)/1, $0x2f
+DATA join2Third<>+48(SB)/1, $0x7a
+DATA join2Third<>+49(SB)/1, $0x31
+DATA join2Third<>+50(SB)/1, $0x32
+DATA join2Third<>+51(SB)/1, $0x7b
+DATA join2Third<>+52(SB)/1, $0x34
+DATA join2Third<>+53(SB)/1, $0x35
+DATA join2Third<>+54(SB)/1, $0x7c
+DATA join2Third<>+55(SB)/1, $0x37
+DATA join2Third<>+56(SB)/1, $0x38
+DATA join2Third<>+57(SB)/1, $0x7d
+DATA join2Third<>+58(SB)/1, $0x3a
+DATA join2Third<>+59(SB)/1, $0x3b
+DATA join2Third<>+60(SB)/1, $0x7e
+DATA join2Third<>+61(SB)/1, $0x3d
+DATA join2Third<>+62(SB)/1, $0x3e
+DATA join2Third<>+63(SB)/1, $0x7f
+GLOBL join2Third<>(SB), RODATA|NOPTR, $64
+
 // func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int)
 // Requires: AVX, AVX2
 TEXT ·interleaveAVX2(SB), NOSPLIT, $0-40
@@ -1360,9 +2191,9 @@ TEXT ·splitAVX512(SB), NOSPLIT, $0-40
 	MOVQ      src+24(FP), BX
 	MOVQ      n+32(FP), SI
 	LEAQ      (SI)(SI*2), DI
-	VMOVDQU64 lumaWeightsAVX512<>+0(SB), Z0
-	VMOVDQU64 cbWeightsAVX512<>+0(SB), Z1
-	VMOVDQU64 crWeightsAVX512<>+0(SB), Z2
+	VMOVDQU64 pair19595and7471AVX512<>+0(SB), Z0
+	VMOVDQU64 pair11059and32768AVX512<>+0(SB), Z1
+	VMOVDQU64 pair32768and5329AVX512<>+0(SB), Z2
 	VMOVDQU64 centreAVX512<>+0(SB), Z3
 	VMOVDQU64 halfAVX512<>+0(SB), Z4
 	VMOVDQU64 greenAVX512<>+0(SB), Z5
@@ -1445,203 +2276,203 @@ done:
 	VZEROUPPER
 	RET
 
-DATA lumaWeightsAVX512<>+0(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+1(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+2(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+3(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+4(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+5(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+6(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+7(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+8(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+9(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+10(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+11(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+12(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+13(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+14(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+15(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+16(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+17(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+18(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+19(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+20(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+21(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+22(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+23(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+24(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+25(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+26(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+27(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+28(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+29(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+30(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+31(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+32(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+33(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+34(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+35(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+36(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+37(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+38(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+39(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+40(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+41(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+42(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+43(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+44(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+45(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+46(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+47(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+48(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+49(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+50(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+51(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+52(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+53(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+54(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+55(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+56(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+57(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+58(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+59(SB)/1, $0x1d
-DATA lumaWeightsAVX512<>+60(SB)/1, $0x8b
-DATA lumaWeightsAVX512<>+61(SB)/1, $0x4c
-DATA lumaWeightsAVX512<>+62(SB)/1, $0x2f
-DATA lumaWeightsAVX512<>+63(SB)/1, $0x1d
-GLOBL lumaWeightsAVX512<>(SB), RODATA|NOPTR, $64
+DATA pair19595and7471AVX512<>+0(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+1(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+2(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+3(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+4(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+5(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+6(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+7(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+8(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+9(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+10(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+11(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+12(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+13(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+14(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+15(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+16(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+17(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+18(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+19(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+20(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+21(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+22(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+23(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+24(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+25(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+26(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+27(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+28(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+29(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+30(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+31(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+32(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+33(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+34(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+35(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+36(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+37(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+38(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+39(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+40(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+41(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+42(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+43(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+44(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+45(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+46(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+47(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+48(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+49(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+50(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+51(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+52(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+53(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+54(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+55(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+56(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+57(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+58(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+59(SB)/1, $0x1d
+DATA pair19595and7471AVX512<>+60(SB)/1, $0x8b
+DATA pair19595and7471AVX512<>+61(SB)/1, $0x4c
+DATA pair19595and7471AVX512<>+62(SB)/1, $0x2f
+DATA pair19595and7471AVX512<>+63(SB)/1, $0x1d
+GLOBL pair19595and7471AVX512<>(SB), RODATA|NOPTR, $64
 
-DATA cbWeightsAVX512<>+0(SB)/1, $0x33
-DATA cbWeightsAVX512<>+1(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+2(SB)/1, $0x00
-DATA cbWeightsAVX512<>+3(SB)/1, $0x80
-DATA cbWeightsAVX512<>+4(SB)/1, $0x33
-DATA cbWeightsAVX512<>+5(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+6(SB)/1, $0x00
-DATA cbWeightsAVX512<>+7(SB)/1, $0x80
-DATA cbWeightsAVX512<>+8(SB)/1, $0x33
-DATA cbWeightsAVX512<>+9(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+10(SB)/1, $0x00
-DATA cbWeightsAVX512<>+11(SB)/1, $0x80
-DATA cbWeightsAVX512<>+12(SB)/1, $0x33
-DATA cbWeightsAVX512<>+13(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+14(SB)/1, $0x00
-DATA cbWeightsAVX512<>+15(SB)/1, $0x80
-DATA cbWeightsAVX512<>+16(SB)/1, $0x33
-DATA cbWeightsAVX512<>+17(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+18(SB)/1, $0x00
-DATA cbWeightsAVX512<>+19(SB)/1, $0x80
-DATA cbWeightsAVX512<>+20(SB)/1, $0x33
-DATA cbWeightsAVX512<>+21(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+22(SB)/1, $0x00
-DATA cbWeightsAVX512<>+23(SB)/1, $0x80
-DATA cbWeightsAVX512<>+24(SB)/1, $0x33
-DATA cbWeightsAVX512<>+25(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+26(SB)/1, $0x00
-DATA cbWeightsAVX512<>+27(SB)/1, $0x80
-DATA cbWeightsAVX512<>+28(SB)/1, $0x33
-DATA cbWeightsAVX512<>+29(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+30(SB)/1, $0x00
-DATA cbWeightsAVX512<>+31(SB)/1, $0x80
-DATA cbWeightsAVX512<>+32(SB)/1, $0x33
-DATA cbWeightsAVX512<>+33(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+34(SB)/1, $0x00
-DATA cbWeightsAVX512<>+35(SB)/1, $0x80
-DATA cbWeightsAVX512<>+36(SB)/1, $0x33
-DATA cbWeightsAVX512<>+37(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+38(SB)/1, $0x00
-DATA cbWeightsAVX512<>+39(SB)/1, $0x80
-DATA cbWeightsAVX512<>+40(SB)/1, $0x33
-DATA cbWeightsAVX512<>+41(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+42(SB)/1, $0x00
-DATA cbWeightsAVX512<>+43(SB)/1, $0x80
-DATA cbWeightsAVX512<>+44(SB)/1, $0x33
-DATA cbWeightsAVX512<>+45(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+46(SB)/1, $0x00
-DATA cbWeightsAVX512<>+47(SB)/1, $0x80
-DATA cbWeightsAVX512<>+48(SB)/1, $0x33
-DATA cbWeightsAVX512<>+49(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+50(SB)/1, $0x00
-DATA cbWeightsAVX512<>+51(SB)/1, $0x80
-DATA cbWeightsAVX512<>+52(SB)/1, $0x33
-DATA cbWeightsAVX512<>+53(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+54(SB)/1, $0x00
-DATA cbWeightsAVX512<>+55(SB)/1, $0x80
-DATA cbWeightsAVX512<>+56(SB)/1, $0x33
-DATA cbWeightsAVX512<>+57(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+58(SB)/1, $0x00
-DATA cbWeightsAVX512<>+59(SB)/1, $0x80
-DATA cbWeightsAVX512<>+60(SB)/1, $0x33
-DATA cbWeightsAVX512<>+61(SB)/1, $0x2b
-DATA cbWeightsAVX512<>+62(SB)/1, $0x00
-DATA cbWeightsAVX512<>+63(SB)/1, $0x80
-GLOBL cbWeightsAVX512<>(SB), RODATA|NOPTR, $64
+DATA pair11059and32768AVX512<>+0(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+1(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+2(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+3(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+4(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+5(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+6(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+7(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+8(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+9(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+10(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+11(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+12(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+13(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+14(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+15(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+16(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+17(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+18(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+19(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+20(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+21(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+22(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+23(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+24(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+25(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+26(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+27(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+28(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+29(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+30(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+31(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+32(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+33(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+34(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+35(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+36(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+37(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+38(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+39(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+40(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+41(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+42(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+43(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+44(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+45(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+46(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+47(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+48(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+49(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+50(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+51(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+52(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+53(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+54(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+55(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+56(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+57(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+58(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+59(SB)/1, $0x80
+DATA pair11059and32768AVX512<>+60(SB)/1, $0x33
+DATA pair11059and32768AVX512<>+61(SB)/1, $0x2b
+DATA pair11059and32768AVX512<>+62(SB)/1, $0x00
+DATA pair11059and32768AVX512<>+63(SB)/1, $0x80
+GLOBL pair11059and32768AVX512<>(SB), RODATA|NOPTR, $64
 
-DATA crWeightsAVX512<>+0(SB)/1, $0x00
-DATA crWeightsAVX512<>+1(SB)/1, $0x80
-DATA crWeightsAVX512<>+2(SB)/1, $0xd1
-DATA crWeightsAVX512<>+3(SB)/1, $0x14
-DATA crWeightsAVX512<>+4(SB)/1, $0x00
-DATA crWeightsAVX512<>+5(SB)/1, $0x80
-DATA crWeightsAVX512<>+6(SB)/1, $0xd1
-DATA crWeightsAVX512<>+7(SB)/1, $0x14
-DATA crWeightsAVX512<>+8(SB)/1, $0x00
-DATA crWeightsAVX512<>+9(SB)/1, $0x80
-DATA crWeightsAVX512<>+10(SB)/1, $0xd1
-DATA crWeightsAVX512<>+11(SB)/1, $0x14
-DATA crWeightsAVX512<>+12(SB)/1, $0x00
-DATA crWeightsAVX512<>+13(SB)/1, $0x80
-DATA crWeightsAVX512<>+14(SB)/1, $0xd1
-DATA crWeightsAVX512<>+15(SB)/1, $0x14
-DATA crWeightsAVX512<>+16(SB)/1, $0x00
-DATA crWeightsAVX512<>+17(SB)/1, $0x80
-DATA crWeightsAVX512<>+18(SB)/1, $0xd1
-DATA crWeightsAVX512<>+19(SB)/1, $0x14
-DATA crWeightsAVX512<>+20(SB)/1, $0x00
-DATA crWeightsAVX512<>+21(SB)/1, $0x80
-DATA crWeightsAVX512<>+22(SB)/1, $0xd1
-DATA crWeightsAVX512<>+23(SB)/1, $0x14
-DATA crWeightsAVX512<>+24(SB)/1, $0x00
-DATA crWeightsAVX512<>+25(SB)/1, $0x80
-DATA crWeightsAVX512<>+26(SB)/1, $0xd1
-DATA crWeightsAVX512<>+27(SB)/1, $0x14
-DATA crWeightsAVX512<>+28(SB)/1, $0x00
-DATA crWeightsAVX512<>+29(SB)/1, $0x80
-DATA crWeightsAVX512<>+30(SB)/1, $0xd1
-DATA crWeightsAVX512<>+31(SB)/1, $0x14
-DATA crWeightsAVX512<>+32(SB)/1, $0x00
-DATA crWeightsAVX512<>+33(SB)/1, $0x80
-DATA crWeightsAVX512<>+34(SB)/1, $0xd1
-DATA crWeightsAVX512<>+35(SB)/1, $0x14
-DATA crWeightsAVX512<>+36(SB)/1, $0x00
-DATA crWeightsAVX512<>+37(SB)/1, $0x80
-DATA crWeightsAVX512<>+38(SB)/1, $0xd1
-DATA crWeightsAVX512<>+39(SB)/1, $0x14
-DATA crWeightsAVX512<>+40(SB)/1, $0x00
-DATA crWeightsAVX512<>+41(SB)/1, $0x80
-DATA crWeightsAVX512<>+42(SB)/1, $0xd1
-DATA crWeightsAVX512<>+43(SB)/1, $0x14
-DATA crWeightsAVX512<>+44(SB)/1, $0x00
-DATA crWeightsAVX512<>+45(SB)/1, $0x80
-DATA crWeightsAVX512<>+46(SB)/1, $0xd1
-DATA crWeightsAVX512<>+47(SB)/1, $0x14
-DATA crWeightsAVX512<>+48(SB)/1, $0x00
-DATA crWeightsAVX512<>+49(SB)/1, $0x80
-DATA crWeightsAVX512<>+50(SB)/1, $0xd1
-DATA crWeightsAVX512<>+51(SB)/1, $0x14
-DATA crWeightsAVX512<>+52(SB)/1, $0x00
-DATA crWeightsAVX512<>+53(SB)/1, $0x80
-DATA crWeightsAVX512<>+54(SB)/1, $0xd1
-DATA crWeightsAVX512<>+55(SB)/1, $0x14
-DATA crWeightsAVX512<>+56(SB)/1, $0x00
-DATA crWeightsAVX512<>+57(SB)/1, $0x80
-DATA crWeightsAVX512<>+58(SB)/1, $0xd1
-DATA crWeightsAVX512<>+59(SB)/1, $0x14
-DATA crWeightsAVX512<>+60(SB)/1, $0x00
-DATA crWeightsAVX512<>+61(SB)/1, $0x80
-DATA crWeightsAVX512<>+62(SB)/1, $0xd1
-DATA crWeightsAVX512<>+63(SB)/1, $0x14
-GLOBL crWeightsAVX512<>(SB), RODATA|NOPTR, $64
+DATA pair32768and5329AVX512<>+0(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+1(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+2(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+3(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+4(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+5(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+6(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+7(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+8(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+9(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+10(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+11(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+12(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+13(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+14(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+15(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+16(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+17(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+18(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+19(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+20(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+21(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+22(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+23(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+24(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+25(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+26(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+27(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+28(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+29(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+30(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+31(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+32(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+33(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+34(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+35(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+36(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+37(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+38(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+39(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+40(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+41(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+42(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+43(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+44(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+45(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+46(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+47(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+48(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+49(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+50(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+51(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+52(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+53(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+54(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+55(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+56(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+57(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+58(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+59(SB)/1, $0x14
+DATA pair32768and5329AVX512<>+60(SB)/1, $0x00
+DATA pair32768and5329AVX512<>+61(SB)/1, $0x80
+DATA pair32768and5329AVX512<>+62(SB)/1, $0xd1
+DATA pair32768and5329AVX512<>+63(SB)/1, $0x14
+GLOBL pair32768and5329AVX512<>(SB), RODATA|NOPTR, $64
 
 DATA centreAVX512<>+0(SB)/1, $0x00
 DATA centreAVX512<>+1(SB)/1, $0x80

@@ -140,7 +140,7 @@ func (e *Encoder) newWorkspace() *workspace {
 			s.full[c-1] = make([]byte, 2*s.stride)
 		}
 		s.planes[c] = make([]byte, rows*s.stride)
-		s.first[c], all = all, all+blocks+2
+		s.first[c], all = all, all+blocks+3
 	}
 	s.coefs, s.masks = make([]int16, 64*all), make([]uint64, all)
 	return s

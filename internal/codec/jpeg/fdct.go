@@ -68,9 +68,15 @@ func forward(x0, x1, x2, x3, x4, x5, x6, x7 int32, shift uint) (y0, y1, y2, y3, 
 		(t4*(fix0298-fix0899) - t7*fix0899 + e) >> shift
 }
 
-// fdcts transforms n adjacent blocks. If n is odd, the vector version also transforms the samples
-// to the right of them.
+// fdcts transforms n adjacent blocks. The vector versions also transform up to three blocks to the
+// right of them. With wideVectors, nothing needs the masks, so they are not set.
 func fdcts(blocks []int16, masks []uint64, src []byte, stride, n int, d *divisors) {
+	if wideVectors {
+		for i := 0; i < n; i += 4 {
+			fdctFour((*[256]int16)(blocks[64*i:]), src[8*i:], stride, d)
+		}
+		return
+	}
 	for i := 0; i < n; i += 2 {
 		masks[i], masks[i+1] = fdctPair(blocks[64*i:64*i+128], src[8*i:], stride, i+1 < n, d)
 	}

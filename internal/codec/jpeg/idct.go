@@ -83,9 +83,17 @@ func flat(dst []byte, stride int, dc int16, q *[64]int16) {
 // theirs.
 func idcts(dst []byte, stride int, blocks []int16, only []bool, q *[64]int16) {
 	most := (1<<13 - 1) / max(1, int32(q[0])) // of a DC coefficient, so that 4 times its product has 16 bits
+	large := func(dc int16) bool { return uint32(int32(dc)+most) > uint32(2*most) }
 	for i := 0; i < len(only); i += 2 {
 		two := i+1 < len(only)
 		at := dst[8*i:]
+		if wideVectors && q[0] > 0 && i+4 <= len(only) && [4]bool(only[i:]) != [4]bool{true, true, true, true} {
+			if b := (*[256]int16)(blocks[64*i:]); !large(b[0]) && !large(b[64]) && !large(b[128]) && !large(b[192]) {
+				idctFour(at, stride, b, q)
+				i += 2
+				continue
+			}
+		}
 		if only[i] && (!two || only[i+1]) {
 			flat(at, stride, blocks[64*i], q)
 			if two {
@@ -94,7 +102,7 @@ func idcts(dst []byte, stride int, blocks []int16, only []bool, q *[64]int16) {
 			continue
 		}
 		pair := blocks[64*i : 64*i+128]
-		if uint32(int32(pair[0])+most) > uint32(2*most) || two && uint32(int32(pair[64])+most) > uint32(2*most) {
+		if large(pair[0]) || two && large(pair[64]) {
 			idctLarge(at, stride, (*[64]int16)(pair), q)
 			if two {
 				idctLarge(at[8:], stride, (*[64]int16)(pair[64:]), q)

@@ -8,3 +8,8 @@ package jpeg
 //
 //go:noescape
 func idctPairAVX2(dst *byte, stride int, blocks *int16, quant *int16)
+
+// idctFourAVX512 is idctPairAVX2 for four blocks.
+//
+//go:noescape
+func idctFourAVX512(dst *byte, stride int, blocks *int16, quant *int16)

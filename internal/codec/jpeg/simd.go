@@ -17,6 +17,17 @@ func idctPair(dst []byte, stride int, blocks []int16, two bool, q *[64]int16) {
 	idctPairAVX2(&dst[0], stride, &blocks[0], &q[0])
 }
 
+// idctFour needs wideVectors, as does fdctFour.
+func idctFour(dst []byte, stride int, blocks *[256]int16, q *[64]int16) {
+	_ = dst[7*stride+31]
+	idctFourAVX512(&dst[0], stride, &blocks[0], &q[0])
+}
+
+func fdctFour(blocks *[256]int16, src []byte, stride int, d *divisors) {
+	_ = src[7*stride+31]
+	fdctFourAVX512(&blocks[0], &src[0], stride, (*[3][64]uint16)(d))
+}
+
 func idct4Pair(dst []byte, stride int, blocks []int16, two bool, q *[64]int16) {
 	if !vectors {
 		idct4PairGo(dst, stride, blocks, two, q)
@@ -66,6 +77,10 @@ func convert(dst, ys, cbs, crs []byte) {
 		return
 	}
 	_, _, _ = ys[n-1], cbs[n-1], crs[n-1]
+	if wideVectors && n >= 64 {
+		convertAVX512(&dst[0], &ys[0], &cbs[0], &crs[0], n)
+		return
+	}
 	convertAVX2(&dst[0], &ys[0], &cbs[0], &crs[0], n)
 }
 

@@ -116,6 +116,40 @@ func TestVectors(t *testing.T) {
 	}
 }
 
+func TestFourBlocks(t *testing.T) {
+	if !wideVectors {
+		t.Skip("needs AVX-512")
+	}
+	const stride = 33
+	rng := rand.New(rand.NewPCG(3, 4))
+	samples, want := simdtest.Fenced(t, 7*stride+32, false), make([]byte, 7*stride+32)
+	for range 2000 {
+		var blocks, got [256]int16
+		*(*[128]int16)(blocks[:]), *(*[128]int16)(blocks[128:]) = noisyBlocks(rng), noisyBlocks(rng)
+		q := noisyBlocks(rng)
+		copy(want, samples)
+		idctFour(samples, stride, &blocks, (*[64]int16)(q[:]))
+		for i := range 4 {
+			idct(want[8*i:], stride, (*[64]int16)(blocks[64*i:]), (*[64]int16)(q[:]))
+		}
+		if !bytes.Equal(samples, want) {
+			t.Fatalf("the inverse transform of %d by %d differs", blocks, q[:64])
+		}
+		var quant [64]uint16
+		for i := range quant {
+			quant[i] = uint16(1 + rng.IntN(255)>>rng.IntN(8))
+		}
+		d := newDivisors(&quant)
+		fdctFour(&got, samples, stride, &d)
+		for i := range 4 {
+			fdct((*[64]int16)(blocks[64*i:]), samples[8*i:], stride, &d)
+		}
+		if got != blocks {
+			t.Fatalf("the transform differs: %d, not %d", got, blocks)
+		}
+	}
+}
+
 // Quotients are rounded to the nearest integer, halves away from zero, for all possible results of
 // the transform.
 func TestDivisors(t *testing.T) {

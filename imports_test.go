@@ -113,6 +113,8 @@ var mayImport = map[string][]string{
 	"halorun/internal/codec/blosc":         {"halorun/kernels/simd"},
 	"halorun/internal/codec/zstdblock":     {},
 	"halorun/internal/codec/heif":          {},
+	"halorun/internal/codec/libwebp":       {},
+	"halorun/internal/wasm":                {},
 	"halorun/internal/codec/gif":           {},
 	"halorun/internal/codec/deepzoom":      {},
 	"halorun/internal/codec/icc":           {},

@@ -9,25 +9,23 @@ import (
 	"os"
 	"strconv"
 
+	"halorun/internal/codec/libwebp"
 	"halorun/ranks/raster/codec"
 )
-
-// method is how thoroughly libwebp compresses, from 0 to 6.
-const method = 4
 
 // encode encodes the rows of a picture as a WebP. args are its width, height, channels and quality.
 func encode(from, to *os.File, args []string) error {
 	if len(args) != 4 {
 		return fmt.Errorf("%d arguments instead of 4", len(args))
 	}
-	var n [4]int
+	var numbers [4]int
 	for i, arg := range args {
 		var err error
-		if n[i], err = strconv.Atoi(arg); err != nil && arg != codec.Lossless {
+		if numbers[i], err = strconv.Atoi(arg); err != nil && arg != codec.Lossless {
 			return err
 		}
 	}
-	width, height, channels, quality, lossless := n[0], n[1], n[2], n[3], uint64(0)
+	width, height, channels, quality, lossless := numbers[0], numbers[1], numbers[2], numbers[3], uint64(0)
 	if args[3] == codec.Lossless {
 		quality, lossless = 75, 1 // how thoroughly it compresses
 	}
@@ -40,23 +38,33 @@ func encode(from, to *os.File, args []string) error {
 	if err != nil {
 		return err
 	}
-	at, err := m.alloc(4 * pixels)
+	const fromRGBA, fromPlanes = 0, 4
+	layout, n := uint64(fromRGBA), 4*pixels
+	if lossless == 0 && channels%2 == 1 {
+		layout, n = fromPlanes, int64(libwebp.PlanesBytes(width, height))
+	}
+	at, err := m.alloc(n)
 	if err != nil {
 		return err
 	}
-	rgba, err := m.view(at, 4*pixels)
+	samples, err := m.view(at, n)
 	if err != nil {
 		return err
 	}
-	if err := readRGBA(rgba, io.NewSectionReader(from, 0, pixels*int64(channels)), channels); err != nil {
+	rows := bufio.NewReaderSize(io.NewSectionReader(from, 0, pixels*int64(channels)), 128<<10)
+	if layout == fromPlanes {
+		err = libwebp.ReadPlanes(samples, rows, width, height, channels)
+	} else {
+		err = readRGBA(samples, rows, width, channels)
+	}
+	if err != nil {
 		return err
 	}
 	size, err := m.alloc(8)
 	if err != nil {
 		return err
 	}
-	const fromRGBA = 0
-	coded, err := m.call("encode", at, uint64(width), uint64(height), size, fromRGBA, uint64(quality), method, lossless, lossless)
+	coded, err := m.call("encode", at, uint64(width), uint64(height), size, layout, uint64(quality), libwebp.Method, lossless, lossless)
 	if err != nil || coded == 0 {
 		return errors.New("the picture cannot be encoded; it may need too much memory")
 	}
@@ -74,21 +82,25 @@ func encode(from, to *os.File, args []string) error {
 }
 
 // readRGBA reads samples of 1 to 4 channels as red, green, blue and alpha.
-func readRGBA(dst []byte, from io.Reader, channels int) error {
-	r := bufio.NewReaderSize(from, 1<<20)
-	p := make([]byte, channels)
-	for ; len(dst) >= 4; dst = dst[4:] {
-		if _, err := io.ReadFull(r, p); err != nil {
+func readRGBA(dst []byte, from io.Reader, width, channels int) error {
+	if channels == 4 {
+		_, err := io.ReadFull(from, dst)
+		return err
+	}
+	row := make([]byte, width*channels)
+	for len(dst) > 0 {
+		if _, err := io.ReadFull(from, row); err != nil {
 			return err
 		}
-		switch channels {
-		case 1, 2:
-			dst[0], dst[1], dst[2], dst[3] = p[0], p[0], p[0], 255
-		default:
-			dst[0], dst[1], dst[2], dst[3] = p[0], p[1], p[2], 255
-		}
-		if channels%2 == 0 {
-			dst[3] = p[channels-1]
+		for p := row; len(p) > 0; p, dst = p[channels:], dst[4:] {
+			switch channels {
+			case 1:
+				dst[0], dst[1], dst[2], dst[3] = p[0], p[0], p[0], 255
+			case 2:
+				dst[0], dst[1], dst[2], dst[3] = p[0], p[0], p[0], p[1]
+			default:
+				dst[0], dst[1], dst[2], dst[3] = p[0], p[1], p[2], 255
+			}
 		}
 	}
 	return nil

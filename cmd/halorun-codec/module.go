@@ -18,6 +18,8 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
+
+	"halorun/internal/codec/libwebp"
 )
 
 // The codecs as WebAssembly, compressed by gzip. The functions of these packages are not used: that
@@ -70,6 +72,9 @@ func compile(packed []byte) (wazero.CompiledModule, error) {
 		return compiled, nil
 	}
 	code, err := unpack(packed)
+	if err == nil && &packed[0] == &webpModule[0] {
+		code, err = libwebp.Tune(code)
+	}
 	if err != nil {
 		return nil, err
 	}

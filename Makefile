@@ -1,6 +1,6 @@
 # make build | install PREFIX=… DESTDIR=… | dist | packages | image | lint
 #      test | test-program | test-packages | test-kernels | test-nlp | test-services | test-long | soak SECONDS=…
-#      test-kubernetes | bench | bench-peers | bench-pyramids | bench-stores | bench-functions | bench-kernels
+#      test-kubernetes | benchmarks SECTIONS=… | bench | bench-peers | bench-pyramids | bench-stores | bench-functions | bench-kernels
 
 GO      ?= go
 
@@ -40,10 +40,14 @@ MINIO   := 2025.01.20.14.49.07
 # $(call NPM,PACKAGE@VERSION,FILE,NAME) saves a file of a package as bin/NAME.
 NPM = test -e bin/$(3) || { mkdir -p bin && cd bin && file=$$(npm pack --silent $(1)) && \
 	tar -xzf $$file --to-stdout package/$(2) > $(3).part && mv $(3).part $(3) && rm $$file; }
+# $(call CONDA,FOLDER,FILE,PACKAGES) installs packages of conda-forge into FOLDER, unless it has FILE.
+CONDA = ls "$(1)"/$(2) >/dev/null 2>&1 || { command -v micromamba >/dev/null || \
+	{ echo "install micromamba (https://mamba.readthedocs.io), which fetches $(3)"; exit 1; }; \
+	micromamba create --yes --quiet --prefix "$(1)" --override-channels --channel conda-forge $(3); }
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels \
-	bench-functions test-in-turn test-vectors
+	bench-functions benchmarks benchmark-tools store-tools test-in-turn test-vectors
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -169,7 +173,7 @@ SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
 SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./launcher/cloud/... ./cmd/halorun
 DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
 ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
-test-services:
+test-services: store-tools
 	@test "$$(id -u)" = 0 || exit 0; PATH="$$PATH:/usr/sbin:/sbin"; new=; \
 	for d in $(DAEMONS); do command -v $${d%%:*} >/dev/null || new="$$new $${d#*:}"; done; \
 	$(MAKE) --no-print-directory tools NEEDS='$(NEEDS) $(ENGINES)' || exit 1; \
@@ -178,15 +182,16 @@ test-services:
 	@test -x "$(SERVICES)/bin/mongod" || { command -v micromamba >/dev/null || \
 		{ echo "install micromamba (https://mamba.readthedocs.io), or set SERVICES to a folder with bin/mongod"; exit 1; }; \
 		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
-	@"$(SERVICES)-zarr/bin/python" -c 'import ome_zarr, tensorstore, tifffile' 2>/dev/null || \
-		micromamba create --yes --quiet --prefix "$(SERVICES)-zarr" --override-channels --channel conda-forge 'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile
-	@test -x "$(SERVICES)-minio-$(MINIO)/bin/minio" || \
-		micromamba create --yes --quiet --prefix "$(SERVICES)-minio-$(MINIO)" --override-channels --channel conda-forge minio-server=$(MINIO)
-	@test -x "$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin/azurite-blob" || \
-		npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(SERVICES)-azurite-$(AZURITE)" azurite@$(AZURITE)
-	PATH="$(SERVICES)-minio-$(MINIO)/bin:$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin:$$PATH:$(SERVICES)/bin" \
+	PATH="$(STORE_PATH):$$PATH:$(SERVICES)/bin" \
 		HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
 	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
+
+STORE_PATH := $(SERVICES)-minio-$(MINIO)/bin:$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin
+store-tools:
+	@$(call CONDA,$(SERVICES)-zarr,conda-meta/ome-zarr-*,'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile)
+	@$(call CONDA,$(SERVICES)-minio-$(MINIO),bin/minio,minio-server=$(MINIO))
+	@test -x "$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin/azurite-blob" || \
+		npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(SERVICES)-azurite-$(AZURITE)" azurite@$(AZURITE)
 
 # The tests of the program often wait for real processes, so more of them run than there are processors.
 test-program:
@@ -245,6 +250,27 @@ test-long: tools
 SECONDS ?= 600
 soak: tools
 	HALORUN_SOAK_SECONDS=$(SECONDS) HALORUN_TEST_SEED=$(SEED) $(GO) test -count=1 -v -timeout 0 -run TestSoak ./cmd/halorun
+
+# Measures docs/benchmarks.md again: all sections, or those in SECTIONS. BENCHMARKS has the flags of the
+# script. The PEER_ variables name the folders of the peers; delete one to get its current version.
+PEERS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/peers
+export PEER_VIPS   ?= $(PEERS)-vips
+export PEER_OPENCV ?= $(PEERS)-opencv
+export PEER_DASK   ?= $(PEERS)-dask
+export PEER_ZARR   ?= $(SERVICES)-zarr
+export PEER_IPX    ?= $(PEERS)-ipx
+benchmarks: benchmark-tools
+	PATH="$(STORE_PATH):$$PATH" bench/benchmarks $(BENCHMARKS) $(SECTIONS)
+
+benchmark-tools: NEEDS = $(foreach m,cv2*:opencv osgeo:gdal,/usr/lib/python3/dist-packages/$(subst :,:python3-,$(m))) \
+	heif-enc:libheif-examples mpirun.mpich:mpich mpirun.openmpi:openmpi-bin mpicc.openmpi:libopenmpi-dev gcc:gcc curl:curl npm:npm \
+	ip:iproute2 nft:nftables ssh:openssh-client sshd:openssh-server
+benchmark-tools: tools store-tools build
+	@$(call CONDA,$(PEER_VIPS),bin/vips,libvips gdal)
+	@$(call CONDA,$(PEER_OPENCV),conda-meta/py-opencv-*,'py-opencv>=5')
+	@$(call CONDA,$(PEER_DASK),conda-meta/dask-image-*,dask-image 'zarr>=3')
+	@test -e "$(PEER_IPX)/node_modules/ipx" || npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(PEER_IPX)" ipx@3 sharp
+	$(GO) test -vet=off -c -o bin/ -tags=$(TAGS),services ./cmd/halorun ./ranks/find
 
 # Figures of this machine, for 'halorun bench diff' to compare with others.
 FIGURES ?= bin/figures-$(COMMIT).json

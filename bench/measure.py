@@ -1,5 +1,5 @@
 """Functions shared by the comparisons of whole jobs."""
-import os, resource, subprocess, sys, time
+import os, resource, select, subprocess, sys, time
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,11 +23,21 @@ def picture(path, width, height, seed=1):
 def timed(cmd):
     """Returns the seconds that a command takes. Exits if the command fails."""
     t = time.perf_counter()
-    r = subprocess.run(cmd, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    r = subprocess.run(cmd, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     t = time.perf_counter() - t
     if r.returncode:
         sys.exit(f"{' '.join(cmd)}: exit status {r.returncode}\n{r.stderr}")
     return t
+
+def with_projections(program: str) -> list[str]:
+    """Returns the command for a program of GDAL. Outside an active conda environment, PROJ does not find its data."""
+    data = Path(program).parent.parent / "share" / "proj"
+    return ["env", f"PROJ_DATA={data}", program] if data.is_dir() else [program]
+
+def sides(megapixels: float) -> tuple[int, int]:
+    """Returns an odd width and height in the proportion of 4 to 3."""
+    width = int((megapixels * 1e6 * 4 / 3) ** 0.5) | 1
+    return width, int(megapixels * 1e6 / width) | 1
 
 def memory(pid: int) -> list[int]:
     """Returns the PSS of a process and of each descendant, in bytes."""
@@ -51,11 +61,11 @@ def watched(command: list[str]) -> Usage:
     """Returns what a command and its descendants use. Exits if the command fails."""
     os.sync()  # so that it does not wait for the data of the run before
     before, start, most, largest = processor_seconds(), time.perf_counter(), 0, 0
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process, os.fdopen(os.pidfd_open(process.pid)) as ended:
         while process.poll() is None:
             sizes = memory(process.pid)
             most, largest = max(most, sum(sizes)), max(largest, *sizes)
-            time.sleep(SAMPLING)
+            select.select([ended], [], [], SAMPLING)
     if process.returncode:
         sys.exit(f"{' '.join(command)}: exit status {process.returncode}")
     return Usage(time.perf_counter() - start, processor_seconds() - before, most, largest)

@@ -250,7 +250,7 @@ func BenchmarkJoin(b *testing.B) {
 	for _, host := range strings.Fields("h2 h3 h4 h5") {
 		l.halfCore(host)
 	}
-	l.write(l.shared("in.ppm"), picture(6000, 6000, 3), 0o644)
+	l.write(l.shared("in.ppm"), picture(6000, scaledRows(6000), 3), 0o644)
 	args := []string{"--host", "h2,h3", l.shared("in.ppm"), l.shared("out.ppm"), "bilateral:d=25"}
 	for b.Loop() {
 		without := l.begin(args...).end().WallSeconds

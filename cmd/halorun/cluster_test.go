@@ -36,16 +36,19 @@ type programs struct{ whole, ranks, codec, notices []byte }
 
 // buildPrograms builds the programs once, as users do.
 var buildPrograms = sync.OnceValues(func() (p programs, err error) {
-	dir, err := os.MkdirTemp("", "halorun-build-")
-	if err != nil {
-		return p, err
-	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "halorun")
-	cmd := exec.Command("make", "-C", filepath.Join(sourceDir, "../.."), "build", "BIN="+path)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "MAKE") }) // set by a make that runs the tests
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return p, fmt.Errorf("%w: %s", err, out)
+	path := os.Getenv("HALORUN_TEST_PROGRAM") // set by 'make benchmarks', which measures one build
+	if path == "" {
+		dir, err := os.MkdirTemp("", "halorun-build-")
+		if err != nil {
+			return p, err
+		}
+		defer os.RemoveAll(dir)
+		path = filepath.Join(dir, "halorun")
+		cmd := exec.Command("make", "-C", filepath.Join(sourceDir, "../.."), "build", "BIN="+path)
+		cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "MAKE") }) // set by a make that runs the tests
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return p, fmt.Errorf("%w: %s", err, out)
+		}
 	}
 	if p.whole, err = os.ReadFile(path); err == nil {
 		p.ranks, err = os.ReadFile(path + "-rank")

@@ -64,11 +64,12 @@ def write(name, items, *links):
     open(name, "wb").write(begin + described(len(begin) + len(described(0)) + 8) + box(b"mdat", data))
 
 
-os.chdir(os.path.dirname(os.path.abspath(__file__)))
-photo = cv2.rotate(cv2.imread("picture.png"), cv2.ROTATE_90_CLOCKWISE)
-alpha = np.fromfunction(lambda y, x: (3 * x + y) % 256, (66, 86)).astype(np.uint8)
-turned, joined = (b"irot", b"\1"), (b"dimg", 5, 1, 2, 3, 4)
-write("grey.heic", tiles(photo[:, :, 1], turned), joined)
-kind, data, traits = encode(photo, "-q", "95", "-p", "chroma=444")
-mask = (b"auxC", b"\0\0\0\0urn:mpeg:hevc:2015:auxid:1\0")
-write("alphatiles.heic", tiles(cv2.rotate(alpha, cv2.ROTATE_90_CLOCKWISE), mask, turned) + [(kind, data, traits + [turned])], joined, (b"auxl", 5, 6))
+if __name__ == "__main__":  # bench/sections uses the functions
+    os.chdir(os.path.dirname(os.path.abspath(__file__)))
+    photo = cv2.rotate(cv2.imread("picture.png"), cv2.ROTATE_90_CLOCKWISE)
+    alpha = np.fromfunction(lambda y, x: (3 * x + y) % 256, (66, 86)).astype(np.uint8)
+    turned, joined = (b"irot", b"\1"), (b"dimg", 5, 1, 2, 3, 4)
+    write("grey.heic", tiles(photo[:, :, 1], turned), joined)
+    kind, data, traits = encode(photo, "-q", "95", "-p", "chroma=444")
+    mask = (b"auxC", b"\0\0\0\0urn:mpeg:hevc:2015:auxid:1\0")
+    write("alphatiles.heic", tiles(cv2.rotate(alpha, cv2.ROTATE_90_CLOCKWISE), mask, turned) + [(kind, data, traits + [turned])], joined, (b"auxl", 5, 6))

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 )
@@ -75,7 +76,7 @@ func splitQuoted(s string) (parts []string) {
 }
 
 // Other backslashes stay, as in sh, so that patterns and printf's formats arrive as they were typed.
-var escapes = regexp.MustCompile(`\\(["\\]|x\{[0-9A-F]{2}\})`)
+var escapes = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\(["\\]|x\{[0-9A-F]{2}\})`) })
 
 // unquote removes the quotes around the whole value of a parameter.
 func unquote(key, text string) (string, error) {
@@ -84,7 +85,7 @@ func unquote(key, text string) (string, error) {
 		at, text = "@", text[1:]
 	}
 	if n := quotedLength(text); n > 0 && n == len(text) {
-		return at + escapes.ReplaceAllStringFunc(text[1:n-1], func(escape string) string {
+		return at + escapes().ReplaceAllStringFunc(text[1:n-1], func(escape string) string {
 			if len(escape) == 2 {
 				return escape[1:]
 			}

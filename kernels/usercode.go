@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -69,11 +70,11 @@ func checkUserCode(needed, missing string) func(Args) error {
 	}
 }
 
-var hashedPath = regexp.MustCompile(`(?s)^/.*#[0-9a-f]{64}$`)
+var hashedPath = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^/.*#[0-9a-f]{64}$`) })
 
 // normaliseCodeFile returns the absolute path of a file, # and the SHA-256 of its content.
 func normaliseCodeFile(text string) (string, error) {
-	if text == "" || hashedPath.MatchString(text) {
+	if text == "" || hashedPath().MatchString(text) {
 		return text, nil
 	}
 	name := strings.TrimPrefix(text, "@")
@@ -101,10 +102,10 @@ func normaliseCodeFile(text string) (string, error) {
 
 func codeSum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
-var identifier = regexp.MustCompile(`^([\pL\p{Nl}_][\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}_]*)?$`)
+var identifier = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([\pL\p{Nl}_][\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}_]*)?$`) })
 
 func normaliseIdentifier(text string) (string, error) {
-	if !identifier.MatchString(text) {
+	if !identifier().MatchString(text) {
 		return "", errors.New("must be the name of a function, such as predict")
 	}
 	return normaliseFreeText(text)
@@ -233,7 +234,7 @@ func WithoutTimeouts(ops []string) []string {
 // reads them again.
 func WithoutHashes(ops []string) []string {
 	return withCodeParams(ops, func(key, part string) string {
-		if text, _ := unquote(key, strings.TrimPrefix(part, "file=")); key == "file" && hashedPath.MatchString(text) {
+		if text, _ := unquote(key, strings.TrimPrefix(part, "file=")); key == "file" && hashedPath().MatchString(text) {
 			return "file=@" + quote(text[:strings.LastIndexByte(text, '#')])
 		}
 		return part

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 )
@@ -102,11 +103,11 @@ func (f *Formula) Bands() (numbers []int) {
 	return numbers
 }
 
-var bandNames = regexp.MustCompile(`b\d+`)
+var bandNames = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`b\d+`) })
 
 // Renumbered returns the text of the formula for a picture that has only its Bands.
 func (f *Formula) Renumbered() string {
-	return bandNames.ReplaceAllStringFunc(f.text, func(name string) string {
+	return bandNames().ReplaceAllStringFunc(f.text, func(name string) string {
 		n, _ := strconv.Atoi(name[1:]) // Parse has checked it
 		return fmt.Sprint("b", slices.Index(f.bands, n-1)+1)
 	})
@@ -136,7 +137,9 @@ type parser struct {
 	err      *Error
 }
 
-var tokens = regexp.MustCompile(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[a-zA-Z_]\w*|[<>=!]=|\*\*|.|$)`)
+var tokens = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[a-zA-Z_]\w*|[<>=!]=|\*\*|.|$)`)
+})
 
 // signs are those that word processors write.
 var signs = strings.NewReplacer("−", "-", "–", "-", "×", "*")
@@ -146,7 +149,7 @@ func (p *parser) next() {
 		return
 	}
 	rest := strings.TrimLeftFunc(p.source[p.to:], unicode.IsSpace)
-	token := tokens.FindString(rest)
+	token := tokens().FindString(rest)
 	p.from = len(p.source) - len(rest)
 	p.to, p.token = p.from+len(token), signs.Replace(strings.ToLower(token))
 	p.normal.WriteString(p.token)

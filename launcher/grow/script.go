@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -30,13 +31,13 @@ type Script struct {
 	Timeout time.Duration `json:"timeout"` // for a call, and for a printed host to join
 }
 
-var hostLine = regexp.MustCompile(`(?m)^\s*[^#\s]`)
+var hostLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^\s*[^#\s]`) })
 
 // call runs the script and returns the hosts that it prints. running gets its process group, and 0
 // when it has ended.
 func (s Script) call(ctx context.Context, wanted int, remove []string, running func(group int)) (hosts []hostfiles.Host, err error) {
 	out, err := s.output(ctx, append([]string{strconv.Itoa(wanted)}, remove...), running)
-	if err == nil && hostLine.Match(out) {
+	if err == nil && hostLine().Match(out) {
 		hosts, err = hostfiles.Parse(bytes.NewReader(out), "stdout")
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package serve
 import (
 	"regexp"
 	"strings"
+	"sync"
 
 	"halorun/ranks"
 )
@@ -16,9 +17,9 @@ var clientAdvice = strings.NewReplacer(
 )
 
 var (
-	optionName = regexp.MustCompile(`\boption ([a-z]+(?:-[a-z]+)*)`)
+	optionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\boption ([a-z]+(?:-[a-z]+)*)`) })
 	// operatorAdvice matches what only the operator can do, apart from options.
-	operatorAdvice = regexp.MustCompile(`'halorun |'make |(^|[ (])--[a-z]`)
+	operatorAdvice = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`'halorun |'make |(^|[ (])--[a-z]`) })
 )
 
 // forClient returns a notice or an error in the words of the API. Options become parameters, and
@@ -34,7 +35,7 @@ func forClient(text string) string {
 			}
 		}
 	}
-	return optionName.ReplaceAllStringFunc(text, func(option string) string {
+	return optionName().ReplaceAllStringFunc(text, func(option string) string {
 		name := strings.TrimPrefix(option, "option ")
 		if serverOptions[name] {
 			return "the server's " + name
@@ -47,18 +48,18 @@ func forClient(text string) string {
 var serverOptions = map[string]bool{"memory": true, "max-pixels": true, "scratch": true}
 
 func clientCan(advice string) bool {
-	for _, m := range optionName.FindAllStringSubmatch(advice, -1) {
+	for _, m := range optionName().FindAllStringSubmatch(advice, -1) {
 		if ranks.SettingNamed(m[1]) == nil {
 			return false
 		}
 	}
-	return !operatorAdvice.MatchString(advice)
+	return !operatorAdvice().MatchString(advice)
 }
 
 // folders matches the folders of an absolute path.
-var folders = regexp.MustCompile(`(^|[ ("'])/([^\s/:;]+/)+`)
+var folders = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^|[ ("'])/([^\s/:;]+/)+`) })
 
 // withoutPaths returns a text of the ranks about the picture without the paths of the server.
 func (p *Picture) withoutPaths(text string) string {
-	return folders.ReplaceAllString(strings.NewReplacer(p.Input, "the picture", p.Output, "the result").Replace(text), "$1")
+	return folders().ReplaceAllString(strings.NewReplacer(p.Input, "the picture", p.Output, "the result").Replace(text), "$1")
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
@@ -32,8 +33,8 @@ var (
 )
 
 var (
-	uploadID = regexp.MustCompile(`^[0-9a-f]{20}$`)
-	blockID  = regexp.MustCompile(`^[0-9a-f]{20}[0-9]{16}$`)
+	uploadID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{20}$`) })
+	blockID  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{20}[0-9]{16}$`) })
 )
 
 func (b block) id() string {
@@ -43,7 +44,7 @@ func (b block) id() string {
 // parseBlock returns the zero block for an ID of another program.
 func parseBlock(id string) block {
 	text, err := base64.StdEncoding.DecodeString(id)
-	if err != nil || !blockID.Match(text) {
+	if err != nil || !blockID().Match(text) {
 		return block{}
 	}
 	number, _ := strconv.Atoi(string(text[20:26]))
@@ -53,7 +54,7 @@ func parseBlock(id string) block {
 
 // checkParts returns an error unless each part has an ID.
 func checkParts(name, upload string, parts ...storage.Part) error {
-	if !uploadID.MatchString(upload) {
+	if !uploadID().MatchString(upload) {
 		return fmt.Errorf("%s: upload %q: %w", name, upload, fs.ErrNotExist)
 	}
 	for _, p := range parts {

@@ -93,7 +93,7 @@ func (s *settings) fillFrom(file settings) {
 
 func (l *login) locate(s settings) error {
 	from := cmp.Or(s.from, "AZURE_STORAGE_ACCOUNT")
-	if l.account = s.account; l.account != "" && !accountName.MatchString(l.account) {
+	if l.account = s.account; l.account != "" && !accountName().MatchString(l.account) {
 		return fmt.Errorf("%s: the name of a storage account has 3 to 24 lower-case letters and digits", from)
 	}
 	if s.endpoint == "" {
@@ -111,7 +111,7 @@ func (l *login) locate(s settings) error {
 	if l.emulator = name != ""; !l.emulator {
 		name, _, _ = strings.Cut(u.Host, ".blob.")
 	}
-	if l.account == "" && accountName.MatchString(name) {
+	if l.account == "" && accountName().MatchString(name) {
 		l.account = name
 	}
 	if l.token != nil && u.Scheme != "https" {

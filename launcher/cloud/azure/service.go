@@ -130,8 +130,8 @@ func (p place) containerClient() *container.Client { return p.client.NewContaine
 func (p place) blob() *blockblob.Client { return p.containerClient().NewBlockBlobClient(p.key) }
 
 var (
-	accountName   = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
-	containerName = regexp.MustCompile(`^([a-z0-9][a-z0-9-]{1,61}[a-z0-9]|\$[a-z]+)$`)
+	accountName   = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9]{3,24}$`) })
+	containerName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([a-z0-9][a-z0-9-]{1,61}[a-z0-9]|\$[a-z]+)$`) })
 )
 
 // findPrefix resolves an address whose key may be any text.
@@ -139,10 +139,10 @@ func (s *service) findPrefix(address string) (p place, err error) {
 	p.address = address
 	p.container, p.key = storage.Split(address)
 	var name string
-	if host, rest, ok := strings.Cut(p.container, publicHost+"/"); ok && accountName.MatchString(host) {
+	if host, rest, ok := strings.Cut(p.container, publicHost+"/"); ok && accountName().MatchString(host) {
 		name, p.container = host, rest
 	}
-	if !containerName.MatchString(p.container) {
+	if !containerName().MatchString(p.container) {
 		return p, fmt.Errorf("%q: invalid container name; after az:// come 3 to 63 lower-case letters, digits or hyphens", address)
 	}
 	if p.account, err = s.account(name); err != nil {

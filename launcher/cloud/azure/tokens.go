@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
@@ -104,14 +105,16 @@ func (t tokens) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azc
 }
 
 // reasonInText finds the reason among the many lines of an error of azidentity.
-var reasonInText = regexp.MustCompile(`(AADSTS\d+: [^."\\\n]*)|"error_description": *"([^"\\\n]*)`)
+var reasonInText = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(AADSTS\d+: [^."\\\n]*)|"error_description": *"([^"\\\n]*)`)
+})
 
 func (t tokens) failure(err error) error {
 	text := err.Error()
 	if t.secret != "" {
 		text = strings.ReplaceAll(text, t.secret, "…")
 	}
-	if m := reasonInText.FindStringSubmatch(text); m != nil {
+	if m := reasonInText().FindStringSubmatch(text); m != nil {
 		text = m[1] + m[2]
 	}
 	return denied(fmt.Sprintf("cannot get a token for %s (%s); %s", t.name, firstLine(text), t.advice))

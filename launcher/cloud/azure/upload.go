@@ -136,7 +136,7 @@ func (s *service) Complete(ctx context.Context, u remote.Upload, parts []storage
 // Abort implements remote.Service. Azure has no such call. If the name has nothing but blocks of aborted uploads,
 // Abort deletes it. Otherwise it replaces each of its blocks by one byte, which Azure drops after a week.
 func (s *service) Abort(ctx context.Context, u remote.Upload) error {
-	if !uploadID.MatchString(u.ID) {
+	if !uploadID().MatchString(u.ID) {
 		return nil
 	}
 	p, l, err := s.findUpload(ctx, u)

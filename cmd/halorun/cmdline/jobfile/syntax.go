@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -16,7 +17,7 @@ var zeroBasedErrors = []string{"did not find expected node content", "did not fi
 var quoteErrors = []string{"cannot start any token", "not allowed in this context", "unknown anchor", "node content", "expected alphabetic", "expected key"}
 
 // noBreakKey matches a key and a no-break space, as in text copied from web pages.
-var noBreakKey = regexp.MustCompile(`(?m)^[\w-]+:\x{a0}`)
+var noBreakKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^[\w-]+:\x{a0}`) })
 
 // syntax converts an error of the YAML library to one with the name of the file and the right line.
 func syntax(name, text string, err error) error {
@@ -36,7 +37,7 @@ func syntax(name, text string, err error) error {
 	hint := ""
 	if !utf8.ValidString(text) {
 		hint = "; save the file as UTF-8"
-	} else if at := noBreakKey.FindStringIndex(text); at != nil {
+	} else if at := noBreakKey().FindStringIndex(text); at != nil {
 		line, hint = lineOf(text, at[0]), "; replace the no-break space after the colon by a space"
 	} else if slices.ContainsFunc(quoteErrors, func(p string) bool { return strings.Contains(message, p) }) {
 		hint = "; put quotes around a value that begins with @ * & ! % - [ or {, or contains ': ' or ' #'"

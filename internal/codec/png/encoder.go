@@ -63,8 +63,7 @@ const (
 // deflate stream. An Encoder is safe for concurrent use.
 type Encoder struct {
 	o      Options
-	rows   int    // per segment
-	head   []byte // of the file, before the picture data
+	rows   int // per segment
 	filter filterer
 }
 
@@ -107,9 +106,7 @@ func NewEncoder(o Options) (*Encoder, error) {
 	}
 	row := 1 + o.rowBytes()
 	rows := min(max(o.Height/segmentsEach, minSegment/row), maxSegment/row)
-	e := &Encoder{o: o, rows: min(max(1, rows), o.Height), filter: filterer{size: o.Channels * o.sampleBytes(), fast: fast()}}
-	e.head = e.appendHead(nil)
-	return e, nil
+	return &Encoder{o: o, rows: min(max(1, rows), o.Height), filter: filterer{size: o.Channels * o.sampleBytes(), fast: fast()}}, nil
 }
 
 // SegmentRows returns the number of rows per segment. The last segment has the remaining rows.

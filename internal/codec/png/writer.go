@@ -26,7 +26,7 @@ func (e *Encoder) NewWriter(w io.Writer) *Writer { return &Writer{w: w, e: e, su
 
 // Begin writes the part of the file before the picture data.
 func (w *Writer) Begin() error {
-	_, err := w.w.Write(w.e.head)
+	_, err := w.w.Write(w.e.appendHead(nil))
 	return err
 }
 

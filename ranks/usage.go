@@ -31,6 +31,10 @@ type Usage struct {
 
 var processBegan = time.Now()
 
+// youngSeconds is the age up to which OwnUsage leaves out the threads' waits. They are too short to
+// matter, and reading them would be a large part of a small job. Later calls include them.
+const youngSeconds = 0.05
+
 // sampled is the latest result of OwnUsage.
 var sampled struct {
 	sync.Mutex
@@ -51,6 +55,9 @@ func OwnUsage() Usage {
 		if unix.Getrusage(who, &spent) == nil {
 			u.CPUSeconds += time.Duration(spent.Utime.Nano() + spent.Stime.Nano()).Seconds()
 		}
+	}
+	if u.AgeSeconds < youngSeconds {
+		return u
 	}
 	threads, _ := os.ReadDir("/proc/self/task")
 	queued, longest := make(map[string]float64), 0.0

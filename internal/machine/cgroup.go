@@ -1,10 +1,10 @@
 package machine
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // group is a control group of a process.
@@ -29,8 +29,11 @@ func controlGroups(proc, controller string) []string {
 // the controller.
 func ownGroups(proc, controller string) []group {
 	paths := make(map[string]string) // in the hierarchy, by version
-	groups, _ := os.ReadFile(proc + "/cgroup")
-	for line := range strings.Lines(string(groups)) {
+	groups, mounts := ownPlacement()
+	if proc != "/proc/self" {
+		groups, mounts = placement(proc)
+	}
+	for line := range strings.Lines(groups) {
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		switch {
 		case len(parts) < 3:
@@ -41,9 +44,11 @@ func ownGroups(proc, controller string) []group {
 		}
 	}
 	var own []group
-	mounts, _ := os.ReadFile(proc + "/mountinfo")
-	for line := range strings.Lines(string(mounts)) {
+	for line := range strings.Lines(mounts) {
 		place, kind, _ := strings.Cut(line, " - ")
+		if !strings.HasPrefix(kind, "cgroup") {
+			continue
+		}
 		at, of := strings.Fields(place), strings.Fields(kind)
 		if len(at) < 5 || len(of) < 3 || of[0] == "cgroup" && !slices.Contains(strings.Split(of[2], ","), controller) {
 			continue
@@ -61,3 +66,12 @@ func ownGroups(proc, controller string) []group {
 	}
 	return own
 }
+
+// placement returns a process's lists of control groups and of mounts.
+func placement(proc string) (groups, mounts string) {
+	return string(read(proc + "/cgroup")), string(read(proc + "/mountinfo"))
+}
+
+// ownPlacement reads the lists once: the kernel is slow to write them, and processes are placed
+// before they start.
+var ownPlacement = sync.OnceValues(func() (groups, mounts string) { return placement("/proc/self") })

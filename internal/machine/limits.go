@@ -3,7 +3,6 @@ package machine
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"runtime"
 	"strconv"
 	"strings"
@@ -20,7 +19,7 @@ func quota(groups []string) int {
 	least := runtime.NumCPU()
 	for _, dir := range groups {
 		var time, period int
-		if b, err := os.ReadFile(dir + "/cpu.max"); err == nil { // version 2; "max" is no limit
+		if b := read(dir + "/cpu.max"); b != nil { // version 2; "max" is no limit
 			_, _ = fmt.Sscan(string(b), &time, &period)
 		} else {
 			time, period = int(number(dir+"/cpu.cfs_quota_us")), int(number(dir+"/cpu.cfs_period_us")) // −1 is no limit
@@ -40,7 +39,7 @@ func Memory() (all, available int64) {
 		all = int64(s.Totalram) * int64(s.Unit)
 	}
 	available = all
-	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
+	if b := read("/proc/meminfo"); b != nil {
 		available = min(available, field(b, "MemAvailable:")<<10)
 	}
 	limit, left := room(controlGroups("/proc/self", "memory"), all)
@@ -52,19 +51,19 @@ func Memory() (all, available int64) {
 func room(groups []string, all int64) (limit, left int64) {
 	limit, left = all, all
 	for _, dir := range groups {
-		most, used, unused := number(dir+"/memory.max"), number(dir+"/memory.current"), "inactive_file "
+		most, used, unused := number(dir+"/memory.max"), "/memory.current", "inactive_file "
 		if high := number(dir + "/memory.high"); high > 0 { // above it, the kernel slows the group to a crawl
 			most = min(high, cmp.Or(most, high))
 		}
-		if used == 0 { // version 1
-			most, used, unused = number(dir+"/memory.limit_in_bytes"), number(dir+"/memory.usage_in_bytes"), "total_inactive_file "
+		if most == 0 { // version 1, or no limit
+			most, used, unused = number(dir+"/memory.limit_in_bytes"), "/memory.usage_in_bytes", "total_inactive_file "
 		}
 		if most <= 0 || most > all {
 			continue
 		}
-		stat, _ := os.ReadFile(dir + "/memory.stat") // without it, nothing counts as unused
+		stat := read(dir + "/memory.stat") // without it, nothing counts as unused
 		limit = min(limit, most)
-		left = min(left, max(0, most-used+field(stat, unused)))
+		left = min(left, max(0, most-number(dir+used)+field(stat, unused)))
 	}
 	return limit, left
 }
@@ -75,7 +74,7 @@ func OOMKills() int {
 	kills := int64(0)
 	for _, g := range ownGroups("/proc/self", "memory") {
 		for _, name := range []string{"/memory.events", "/memory.oom_control"} { // of versions 2 and 1
-			events, _ := os.ReadFile(g.dir + name) // a missing file counts as no kills
+			events := read(g.dir + name) // a missing file counts as no kills
 			kills += field(events, "oom_kill ")
 		}
 	}
@@ -84,8 +83,7 @@ func OOMKills() int {
 
 // number reads a file with a number. It returns 0 for other files, such as one with "max".
 func number(path string) int64 {
-	b, _ := os.ReadFile(path)
-	n, _ := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
+	n, _ := strconv.ParseInt(strings.TrimSpace(string(read(path))), 10, 64)
 	return n
 }
 

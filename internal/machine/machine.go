@@ -14,8 +14,7 @@ import (
 // Boot returns an identifier of the current boot of this machine, or "" if the kernel does not
 // provide one. Data in memory does not survive until the next boot.
 func Boot() string {
-	b, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(b))
+	return strings.TrimSpace(string(read("/proc/sys/kernel/random/boot_id")))
 }
 
 // ID is the same for all processes that share a network stack.
@@ -28,16 +27,7 @@ func ID() string {
 // does not provide it. The value from wait4 is unsuitable: for a small process it includes memory
 // of the parent between fork and exec.
 func MaxRSS() int64 {
-	status, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		return 0
-	}
-	_, after, _ := bytes.Cut(status, []byte("\nVmHWM:"))
-	var kib int64
-	if _, err := fmt.Fscanf(bytes.NewReader(after), "%d kB", &kib); err != nil {
-		return 0
-	}
-	return kib << 10
+	return field(read("/proc/self/status"), "VmHWM:") << 10
 }
 
 // Age returns how long ago a process was started, or the machine if the kernel does not show the process.
@@ -60,4 +50,21 @@ func LoginAddresses() []string {
 		return words[2:3]
 	}
 	return nil
+}
+
+// read returns a file of the kernel, or nil. It needs less than half the system calls of
+// os.ReadFile, which offers each file to the poller.
+func read(path string) (b []byte) {
+	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil
+	}
+	defer unix.Close(fd)
+	for piece := make([]byte, 2048); ; {
+		n, _ := unix.Read(fd, piece)
+		if n <= 0 {
+			return b
+		}
+		b = append(b, piece[:n]...)
+	}
 }

@@ -64,6 +64,7 @@ func (t TCP) ListenFor(ctx context.Context, peers []netip.Addr) (Listener, error
 func (t TCP) listen(ctx context.Context, addrs []netip.Addr) (Listener, error) {
 	// Keepalive is not needed: TCP_USER_TIMEOUT and the launcher's heartbeats detect dead peers.
 	lc := net.ListenConfig{KeepAlive: -1}
+	lc.SetMultipathTCP(false) // no rank dials with it, and its sockets take longer to open
 	l := &tcpListener{t: t, accepted: make(chan accepted), closed: make(chan struct{})}
 	for _, a := range addrs {
 		ln, err := t.listenOn(ctx, lc, a)

@@ -96,9 +96,11 @@ func newApp(args ...string) *cli.App {
 		c.HideHelpCommand = true // an INPUT may be a file named help
 	}
 	for _, c := range cmdline.Commands(app) {
-		for _, f := range c.Flags {
+		for i, f := range c.Flags {
 			if repeated, ok := f.(*cli.StringSliceFlag); ok {
 				repeated.KeepSpace = true // do not trim values; other flags do not either
+			} else {
+				c.Flags[i] = cmdline.CacheNames(f)
 			}
 		}
 	}

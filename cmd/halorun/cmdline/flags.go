@@ -61,6 +61,7 @@ func AnyOf(f *cli.StringFlag, words ...string) *Choice {
 // describe returns the description of a flag.
 func describe(f cli.Flag) Flag {
 	d := Flag{Name: f.Names()[0], Aliases: f.Names()[1:]}
+	f = unwrap(f)
 	d.Limits, d.Kind = limitsOf(f)
 	switch f := f.(type) {
 	case *cli.BoolFlag:

@@ -80,7 +80,7 @@ func (f *Choice) UpTo(most int64) *Choice {
 
 // limitsOf returns the limits and kind of a flag. The limits are nil if it has none.
 func limitsOf(f cli.Flag) (*Limits, Kind) {
-	switch f := f.(type) {
+	switch f := unwrap(f).(type) {
 	case *limitedInt:
 		return &f.limits, Whole
 	case *limitedInt64:

@@ -1,10 +1,13 @@
 // Package launcher starts the processes of a job on its hosts, watches them, and ends them.
 //
-//	halorun run, with its agent ──fork──► halorun rank × n                this machine
-//	     │ control over the agent's stdin/stdout     control over a socket pair, descriptor 3
+//	halorun run ──fork──► halorun rank × n                                this machine
 //	     ├──ssh, srun──► halorun agent ──fork──► halorun rank × n         another host
 //	     │                    └──ssh──► halorun agent …                   beyond Config.Fanout hosts
 //	     ◄──TLS── halorun join, or a task of an engine ──fork──► halorun rank × n
+//
+// Each host has an agent. The agent of this machine is not a process: it runs as goroutines of the
+// launcher (agent.Here), and control messages reach it over a socket pair. They reach an agent that
+// ssh or srun has started over its stdin and stdout, and a rank over a socket pair, descriptor 3.
 //
 // The launcher (Run) runs in the process that the user started. The description of the job passes
 // through as opaque bytes. The parts are:
@@ -17,10 +20,10 @@
 //
 // What ends which process, so that none is left behind:
 //
-//	launcher dies    its agents' streams end, and the kernel signals the ranks on this machine:
-//	                 agents kill their ranks; ranks here remove the files in Config.Remove
+//	launcher dies    all its streams end: agents on other hosts kill their ranks; ranks on this
+//	                 machine remove the files in Config.Remove and exit, even if they were stopped
 //	ssh dies         the agent's stream ends on both sides, with the same effect
-//	agent dies       the kernel kills its ranks; the launcher sees the end of its stream
+//	agent dies       on another host: the kernel kills its ranks; the launcher sees its stream end
 //	rank dies        its agent reports it; the launcher replaces the rank or ends the job
 //	rank hangs       its agent kills it after it was silent for Config.Heartbeat
 //	cable is cut     the launcher gives up the host after a silence of Config.Heartbeat;
@@ -31,5 +34,5 @@
 // the same streams. It outlasts epochs, and ends with the process of the rank. Package direct adds a
 // faster way for its messages.
 //
-// Agents and ranks have their own process groups, so ^C in a terminal reaches only the launcher.
+// Ranks, ssh and srun have their own process groups, so ^C in a terminal reaches only the launcher.
 package launcher

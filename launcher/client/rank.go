@@ -66,8 +66,8 @@ func Attach(ctx context.Context) (*Rank, error) {
 		return nil, fmt.Errorf("attach: %w", process.ErrByHand)
 	}
 	// The end of the stream reports the launcher's death. The kernel also sends SIGHUP to stopped
-	// ranks then.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	// ranks then. Catching that signal would cost two threads.
+	signal.Ignore(syscall.SIGHUP)
 	file := os.NewFile(controlFD, "control")
 	socket, err := net.FileConn(file) // a duplicate that child processes do not inherit
 	file.Close()

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
@@ -47,10 +48,21 @@ func NewSpawner() *Spawner {
 	return k
 }
 
+// slack is by how much the timers of a process with one thread may be late. Otherwise the monitor of
+// Go's runtime wakes every 70 µs while the process starts, and adds threads for short system calls.
+const slack = 500 * time.Microsecond
+
 // start starts c, bound to the given CPUs, if any.
 func (k *Spawner) start(c *exec.Cmd, cpus []int) error {
 	result := make(chan error)
-	k.calls <- func() { result <- startBound(cpus, c.Start) }
+	k.calls <- func() {
+		if slices.Contains(c.Environ(), "GOMAXPROCS=1") {
+			// The process inherits the slack. An error only costs time.
+			_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0)
+			defer unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // 0 is the default
+		}
+		result <- startBound(cpus, c.Start)
+	}
 	return <-result
 }
 

@@ -39,6 +39,7 @@ func main() {
 		if err := machine.CheckThreads(machine.RuntimeThreads); err != nil {
 			os.Exit(status(err))
 		}
+		machine.DelayCollection()
 	}
 	cli.HelpPrinter = cmdline.Help(map[string][]string{"run": usualFlags})
 	app, out := newApp(os.Args[1:]...), new(stdout)

@@ -1,0 +1,17 @@
+package machine
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+)
+
+// DelayCollection lets the heap grow to 12 MB instead of 4 MB before the first garbage collection,
+// so that a small job needs none. It leaves the user's GOGC alone.
+func DelayCollection() {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	usual := debug.SetGCPercent(300)
+	runtime.AddCleanup(new([32]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
+}

@@ -146,7 +146,7 @@ TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
 RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster launcher/jobs \
 	launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
 	launcher/observe/progress ranks ranks/folder ranks/journal ranks/ledger)
-VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
+VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
 # Slow packages come first, so that no processor waits for them at the end.
 OTHERS    = $(JOBS) $(VECTORS) $(filter-out halorun/cmd/halorun $(RACING) $(VECTORS),$(shell $(GO) list ./...))

@@ -15,7 +15,7 @@ import (
 // be imported everywhere. Add a new package with as few imports as it needs.
 var mayImport = map[string][]string{
 	"halorun/cmd/halorun":               {"*"},
-	"halorun/cmd/halorun-codec":         {"halorun/ranks/raster/codec"},
+	"halorun/cmd/halorun-codec":         {"halorun/kernels/orient", "halorun/ranks/raster/codec"},
 	"halorun/cmd/halorun-rank":          {"halorun/launcher/member"},
 	"halorun/hostfiles":                 {},
 	"halorun/launcher":                  {"halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/agent", "halorun/launcher/process", "halorun/launcher/roster", "halorun/launcher/transport", "halorun/launcher/transport/ssh"},
@@ -112,6 +112,7 @@ var mayImport = map[string][]string{
 	"halorun/ranks/raster/codec":           {},
 	"halorun/internal/codec/blosc":         {"halorun/kernels/simd"},
 	"halorun/internal/codec/zstdblock":     {},
+	"halorun/internal/codec/hevc":          {"halorun/kernels/simd"},
 	"halorun/internal/codec/heif":          {},
 	"halorun/internal/codec/libwebp":       {},
 	"halorun/internal/wasm":                {},
@@ -166,6 +167,7 @@ var forTests = map[string][]string{
 	"halorun/ranks/raster":             {"halorun/comm", "halorun/comm/commtest", "halorun/ranks", "halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
 	"halorun/internal/codec/inflate":   {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/blosc":     {"halorun/kernels/simd/simdtest"},
+	"halorun/internal/codec/hevc":      {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/jpeg":      {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/png":       {"halorun/kernels/simd/simdtest"},
 	"halorun/internal/codec/pyramid":   {"halorun/kernels/simd/simdtest"},

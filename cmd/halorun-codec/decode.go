@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -9,12 +8,6 @@ import (
 
 	"halorun/internal/codec/heif"
 )
-
-// picture delivers rows with red, green and blue.
-type picture struct {
-	width, height int
-	row           func(dst []byte, y int)
-}
 
 // decode decodes a HEIC or AVIF, and writes its rows.
 func decode(from, to *os.File, withAlpha bool) error {
@@ -33,40 +26,15 @@ func decode(from, to *os.File, withAlpha bool) error {
 	if err != nil {
 		return err
 	}
-	channels := 3
+	defer colours.memory.Free()
 	var opacity *picture
 	if withAlpha {
-		channels = 4
 		if opacity, err = decodeItem(from, st.Size(), m, true); err != nil {
 			return fmt.Errorf("alpha: %w", err)
 		}
+		defer opacity.memory.Free()
 	}
-	w := bufio.NewWriterSize(to, 1<<20)
-	row, rgb, grey := make([]byte, channels*m.Width), make([]byte, 3*m.Width), make([]byte, 3*m.Width)
-	for y := range m.Height {
-		colours.row(rgb, y)
-		if !withAlpha {
-			copy(row, rgb)
-		} else {
-			opacity.row(grey, y)
-			for x := range m.Width {
-				copy(row[4*x:], rgb[3*x:][:3])
-				row[4*x+3] = grey[3*x+1]
-				if a := int(row[4*x+3]); m.Multiplied && a > 0 {
-					for i, v := range rgb[3*x:][:3] {
-						row[4*x+i] = byte(min((int(v)*255+a/2)/a, 255))
-					}
-				}
-			}
-		}
-		if _, err := w.Write(row); err != nil {
-			break // Flush returns the same error
-		}
-	}
-	if err := w.Flush(); err != nil {
-		return &fullError{errors.Unwrap(err)}
-	}
-	return nil
+	return write(to, m, colours, opacity)
 }
 
 // decodeItem decodes the colours or the alpha of a picture.
@@ -74,6 +42,8 @@ func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*picture,
 	decoder := decodeHEIC
 	if m.Codec == "avif" {
 		decoder = decodeAVIF
+	} else if p := decodeTiles(m, alpha); p != nil {
+		return p, nil
 	}
 	p, err := decoder(m, io.NewSectionReader(from, 0, size), alpha)
 	if err == nil && (p.width != m.Width || p.height != m.Height) {
@@ -150,12 +120,5 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, er
 	if c.X+c.Width > width || c.Y+c.Height > height {
 		return nil, errDamaged
 	}
-	return &picture{c.Width, c.Height, func(dst []byte, y int) {
-		src := pixels[4*bytes*((y+c.Y)*width+c.X):]
-		for x := range c.Width {
-			for i := range 3 { // of two bytes, the second has the upper bits
-				dst[3*x+i] = src[(4*x+i)*bytes+bytes-1]
-			}
-		}
-	}}, nil
+	return ofRGBA(pixels[4*bytes*(c.Y*width+c.X):], c.Width, c.Height, 4*bytes*width, bytes), nil
 }

@@ -7,7 +7,7 @@ import (
 	"halorun/internal/codec/heif"
 )
 
-// decodeHEIC returns a picture that is already cropped and turned.
+// decodeHEIC lets libheif decode a picture, which is then already cropped and turned.
 func decodeHEIC(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, error) {
 	wrapper, err := m.Wrapper(alpha)
 	if err != nil {
@@ -54,10 +54,5 @@ func decodeHEIC(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, er
 	if err != nil {
 		return nil, err
 	}
-	return &picture{width, height, func(dst []byte, y int) {
-		src := b[y*stride:]
-		for x := range width {
-			copy(dst[3*x:][:3], src[4*x:])
-		}
-	}}, nil
+	return ofRGBA(b, width, height, stride, 1), nil
 }

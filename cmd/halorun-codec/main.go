@@ -41,7 +41,7 @@ func serve(socket *os.File, cacheFolder, format string) error {
 	if err := openRuntime(cacheFolder); err != nil {
 		return err
 	}
-	if packed, ok := map[string][]byte{"heic": heicModule, "avif": avifModule, "webp": webpModule}[format]; ok {
+	if packed, ok := map[string][]byte{"avif": avifModule, "webp": webpModule}[format]; ok {
 		if _, err := compile(packed); err != nil {
 			return err
 		}

@@ -5,8 +5,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// linearMemory is the memory of a module. It is mapped at its limit, so that growing copies nothing,
-// and outside Go's heap, so that an idle process has given it back.
+// linearMemory is the memory of a module or of decoded tiles. It is mapped at its limit, so that growing
+// copies nothing, and outside Go's heap, so that an idle process has given it back.
 type linearMemory []byte
 
 // newMemory reserves addresses for at most so many bytes.

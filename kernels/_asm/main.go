@@ -59,6 +59,9 @@ var families = map[string]map[string]func(){
 	"internal/codec/blosc": {
 		"unshuffle": bloscUnshuffle,
 	},
+	"internal/codec/hevc": {
+		"vector": hevcVectors,
+	},
 	"internal/codec/inflate": {
 		"adler": inflateAdler,
 		"bulk":  inflateBulk,

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Makes grey.heic and alphatiles.heic from picture.png: four tiles without colours, which are turned.
+Also makes tiles.heic: six tiles with colours, and with properties for cropping, turning and mirroring.
 
 Needs Debian's python3-opencv and libheif-examples.
 """
@@ -73,3 +74,8 @@ if __name__ == "__main__":  # bench/sections uses the functions
     kind, data, traits = encode(photo, "-q", "95", "-p", "chroma=444")
     mask = (b"auxC", b"\0\0\0\0urn:mpeg:hevc:2015:auxid:1\0")
     write("alphatiles.heic", tiles(cv2.rotate(alpha, cv2.ROTATE_90_CLOCKWISE), mask, turned) + [(kind, data, traits + [turned])], joined, (b"auxl", 5, 6))
+    large = cv2.resize(photo, (192, 128))
+    parts = [encode(large[y:y + 64, x:x + 64], "-q", "30") for y in (0, 64) for x in (0, 64, 128)]
+    crop = (b"clap", struct.pack(">8i", 150, 1, 100, 1, 0, 2, 0, 2))
+    grid = (b"grid", struct.pack(">BBBBHH", 0, 0, 1, 2, 171, 119), [(b"ispe", struct.pack(">III", 0, 171, 119)), crop, turned, (b"imir", b"\0")])
+    write("tiles.heic", parts + [grid], (b"dimg", 7, 1, 2, 3, 4, 5, 6))

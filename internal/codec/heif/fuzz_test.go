@@ -32,6 +32,9 @@ func FuzzParse(f *testing.F) {
 				t.Error(err)
 			}
 		}
+		if g := m.Grid(m.Alpha); g != nil {
+			m.Units(g.Tiles[0])
+		}
 		m.Prepare(b, m.Alpha)
 	})
 }

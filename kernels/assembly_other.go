@@ -183,12 +183,15 @@ func cannyMagnitudesL2AVX512(dst *float64, above *float32, here *float32, below 
 func cannyPeaksAVX512(dst *byte, above *float32, here *float32, below *float32, upper *float64, middle *float64, lower *float64, low float64, high float64, n int) {
 	panic("not amd64")
 }
-func hsvAVX2(dst *byte, src *byte, n int)                          { panic("not amd64") }
-func hsvAVX512(dst *byte, src *byte, n int)                        { panic("not amd64") }
-func grayAVX2(dst *byte, src *byte, n int)                         { panic("not amd64") }
-func grayAVX512(dst *byte, src *byte, n int)                       { panic("not amd64") }
-func coloursAVX512(dst *byte, src *byte, n int, tables *[768]byte) { panic("not amd64") }
-func convLoadAVX2(dst *float32, src *byte, spans int)              { panic("not amd64") }
+func hsvAVX2(dst *byte, src *byte, n int, uncached bool)                          { panic("not amd64") }
+func hsvAVX512(dst *byte, src *byte, n int, uncached bool)                        { panic("not amd64") }
+func grayAVX2(dst *byte, src *byte, n int)                                        { panic("not amd64") }
+func grayAVX512(dst *byte, src *byte, n int, uncached bool)                       { panic("not amd64") }
+func coloursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte) { panic("not amd64") }
+func grayColoursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte) {
+	panic("not amd64")
+}
+func convLoadAVX2(dst *float32, src *byte, spans int) { panic("not amd64") }
 func convOne32AVX2(dst *float32, src *float32, taps *byte, count int, spans int, add int) {
 	panic("not amd64")
 }
@@ -394,24 +397,24 @@ func findWordsAVX2(row *byte, value *byte, n int) int               { panic("not
 func findFloatsAVX2(row *byte, value *byte, n int) int              { panic("not amd64") }
 func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
 func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
-func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32) {
+func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
 	panic("not amd64")
 }
-func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32) {
+func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
 	panic("not amd64")
 }
 func gaussPairColourAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
 func gaussPairColourAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
-func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32) {
+func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
 	panic("not amd64")
 }
-func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32) {
+func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
 	panic("not amd64")
 }
-func gaussColumnsAVX512(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int) {
+func gaussColumnsAVX512(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int, pairStride int, twos int) {
 	panic("not amd64")
 }
-func gaussColumnsAVX2(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int) {
+func gaussColumnsAVX2(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int, pairStride int, twos int) {
 	panic("not amd64")
 }
 func halveAVX2(dst *byte, upper *byte, lower *byte, order *byte, lane int, blocks int) {
@@ -582,17 +585,18 @@ func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, w
 func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
-func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)          { panic("not amd64") }
-func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)        { panic("not amd64") }
-func invertAVX2(dst *byte, src *byte, n int)                              { panic("not amd64") }
-func keepAVX2(dst *byte, src *byte, n int, mask *byte)                    { panic("not amd64") }
-func invertAVX512(dst *byte, src *byte, n int)                            { panic("not amd64") }
-func keepAVX512(dst *byte, src *byte, n int, mask *byte)                  { panic("not amd64") }
-func invertUncachedAVX2(dst *byte, src *byte, n int)                      { panic("not amd64") }
-func storeFenceAVX2()                                                     { panic("not amd64") }
-func lookUpAVX2(dst *byte, src *byte, n int, table *[256]byte)            { panic("not amd64") }
-func linearAVX2(dst *byte, src *byte, n int, alpha float32, beta float32) { panic("not amd64") }
-func lookUpAVX512(dst *byte, src *byte, n int, table *[256]byte)          { panic("not amd64") }
+func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)              { panic("not amd64") }
+func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)            { panic("not amd64") }
+func invertAVX2(dst *byte, src *byte, n int, uncached bool)                   { panic("not amd64") }
+func keepAVX2(dst *byte, src *byte, n int, uncached bool, mask *byte)         { panic("not amd64") }
+func invertAVX512(dst *byte, src *byte, n int, uncached bool)                 { panic("not amd64") }
+func keepAVX512(dst *byte, src *byte, n int, uncached bool, mask *byte)       { panic("not amd64") }
+func storeFenceAVX2()                                                         { panic("not amd64") }
+func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte) { panic("not amd64") }
+func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32) {
+	panic("not amd64")
+}
+func lookUpAVX512(dst *byte, src *byte, n int, uncached bool, table *[256]byte) { panic("not amd64") }
 func similarMeansAVX2(dst *float32, middle *float32, stride int, bands int, taps *byte, count int, weights *float32, powers *[6]float32) {
 	panic("not amd64")
 }
@@ -617,10 +621,22 @@ func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors 
 func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
-func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)      { panic("not amd64") }
-func tapsAbsAVX2(dst *byte, pairs *byte, count int, n int, delta int)   { panic("not amd64") }
+func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)    { panic("not amd64") }
+func tapsAbsAVX2(dst *byte, pairs *byte, count int, n int, delta int) { panic("not amd64") }
+func symmetricAVX2(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8) {
+	panic("not amd64")
+}
+func symmetricAbsAVX2(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8) {
+	panic("not amd64")
+}
 func tapsAVX512(dst *byte, pairs *byte, count int, n int, delta int)    { panic("not amd64") }
 func tapsAbsAVX512(dst *byte, pairs *byte, count int, n int, delta int) { panic("not amd64") }
+func symmetricAVX512(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8) {
+	panic("not amd64")
+}
+func symmetricAbsAVX512(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8) {
+	panic("not amd64")
+}
 func unsharpAVX2(blurred *byte, own *byte, weights *[2]float32, threshold int, n int) {
 	panic("not amd64")
 }

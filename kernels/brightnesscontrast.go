@@ -17,14 +17,14 @@ var _ = register(Definition{
 func brightnessContrast(t dtype.Type, alpha, beta float64) pointwise {
 	l := line{gain: float32(alpha), offset: float32(beta), absolute: true, most: infinity32}
 	op := l.on(t)
-	if byTable := op.row; t == dtype.Uint8 {
-		op.row = func(dst, src []byte) {
-			if n := len(dst); path == isaAVX2 && n >= 32 { // AVX2 has too few registers for a table
-				linearAVX2(&dst[0], &src[0], n, l.gain, l.offset)
-				return
-			}
-			byTable(dst, src)
-		}
+	if t != dtype.Uint8 || path != isaAVX2 {
+		return op
 	}
-	return op
+	return op.writing(func(dst, src []byte, uncached bool) { // AVX2 has too few registers for a table
+		if n := len(dst); n >= 32 {
+			linearAVX2(&dst[0], &src[0], n, uncached, l.gain, l.offset)
+			return
+		}
+		op.row(dst, src)
+	})
 }

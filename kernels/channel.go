@@ -35,25 +35,24 @@ func keepChannel(t dtype.Type, keep int) Op {
 	routine := deepRoutine{avx2: deepKeepAVX2, avx512: deepKeepAVX512, in: 3, out: 3}
 	routine.factors[keep] = math.Float32frombits(math.MaxUint32)
 	return routine.speedUp(t, pointwise{
-		row: func(dst, src []byte) {
-			n := len(dst)
-			src = src[:n]
-			switch {
-			case path >= isaAVX512 && n >= 3*64:
-				keepAVX512(&dst[0], &src[0], n, &mask[0])
-			case path >= isaAVX2 && n >= 3*32:
-				keepAVX2(&dst[0], &src[0], n, &mask[0])
-			case path == isaNEON && n >= 3*16:
-				keepNEON(&dst[0], &src[0], n, &mask[0])
-			default:
-				keepWords(dst, src, &mask)
-			}
-		},
 		pixel: func(out, in []float64) {
 			clear(out)
 			out[keep] = in[keep]
 		},
-	})
+	}.writing(func(dst, src []byte, uncached bool) {
+		n := len(dst)
+		src = src[:n]
+		switch {
+		case path >= isaAVX512 && n >= 3*64:
+			keepAVX512(&dst[0], &src[0], n/3, uncached, &mask[0])
+		case path >= isaAVX2 && n >= 3*32:
+			keepAVX2(&dst[0], &src[0], n/3, uncached, &mask[0])
+		case path == isaNEON && n >= 3*16:
+			keepNEON(&dst[0], &src[0], n, &mask[0])
+		default:
+			keepWords(dst, src, &mask)
+		}
+	}))
 }
 
 func keepWords(dst, src []byte, mask *keepMask) {

@@ -38,10 +38,13 @@ func colourMapNames() (names []string) {
 
 // inColourMap returns the ops that map a picture in grey to colours of 8 bits. The map reaches from 0 to white.
 func inColourMap(a Args, channels int, name string) []Op {
-	if t := a.Type(); t != dtype.Uint8 {
-		return inGray(a, channels, eightBits(t), colours(colourMap(name)))
+	switch t := a.Type(); {
+	case t != dtype.Uint8:
+		return inGray(a, channels, eightBits(t), colours(colourMap(name), 1))
+	case a.Pixel().Nodata != "": // the grey between the ops may be missing
+		return inGray(a, channels, colours(colourMap(name), 1))
 	}
-	return inGray(a, channels, colours(colourMap(name)))
+	return []Op{colours(colourMap(name), channels)}
 }
 
 // eightBits returns the op that converts samples to uint8, so that white stays white.
@@ -57,8 +60,9 @@ func colourMap(name string) []byte {
 	return colours
 }
 
-// colours returns the op that maps each grey sample to one of 256 colours of red, green and blue.
-func colours(colourMap []byte) pointwise {
+// colours returns the op that maps the grey of each pixel to one of 256 colours of red, green and blue.
+// The pixels have one band or three.
+func colours(colourMap []byte, bands int) pointwise {
 	var words [256]uint32 // red in the lowest bits
 	var planes [768]byte  // a table for each channel
 	for v := range words {
@@ -67,25 +71,41 @@ func colours(colourMap []byte) pointwise {
 			planes[256*c+v] = colourMap[3*v+c]
 		}
 	}
-	return pointwise{
-		channels: 3,
-		row: func(dst, src []byte) {
-			n := len(src)
-			switch {
-			case path >= isaAVX512 && n >= 64:
-				coloursAVX512(&dst[0], &src[0], n, &planes)
-			case path == isaNEON && n >= 32:
-				coloursNEON(&dst[0], &src[0], n, &planes)
-			default:
-				colourWords(dst, src, &words)
-			}
-		},
-		pixel: func(out, in []float64) {
-			for c := range out {
-				out[c] = float64(colourMap[3*int(in[0])+c])
-			}
-		},
+	ofGrey := func(dst, src []byte, uncached bool) {
+		switch n := len(src); {
+		case path >= isaAVX512 && n >= 64:
+			coloursAVX512(&dst[0], &src[0], n, uncached, &planes)
+		case path == isaNEON && n >= 32:
+			coloursNEON(&dst[0], &src[0], n, &planes)
+		default:
+			colourWords(dst, src, &words)
+		}
 	}
+	op := pointwise{channels: 3, pixel: func(out, in []float64) {
+		if bands == 3 {
+			gray.pixel(out, in)
+			in = out
+		}
+		v := int(in[0])
+		for c := range out {
+			out[c] = float64(colourMap[3*v+c])
+		}
+	}}
+	return op.writing(func(dst, src []byte, uncached bool) {
+		switch n := len(dst) / 3; {
+		case bands == 1:
+			ofGrey(dst, src, uncached)
+		case path >= isaAVX512 && n >= 64: // in one loop, reading and writing overlap
+			grayColoursAVX512(&dst[0], &src[0], n, uncached, &planes)
+		default:
+			var grey [1024]byte
+			for x := 0; x < n; x += len(grey) {
+				part := grey[:min(len(grey), n-x)]
+				grayRow(part, src[3*x:], false)
+				ofGrey(dst[3*x:], part, uncached)
+			}
+		}
+	})
 }
 
 // colourWords writes four bytes for each pixel. The next pixel overwrites the fourth byte.

@@ -7,12 +7,12 @@ package kernels
 // hsvAVX2 converts n ≥ 32 pixels of three bytes to HSV.
 //
 //go:noescape
-func hsvAVX2(dst *byte, src *byte, n int)
+func hsvAVX2(dst *byte, src *byte, n int, uncached bool)
 
 // hsvAVX512 converts n ≥ 64 pixels of three bytes to HSV.
 //
 //go:noescape
-func hsvAVX512(dst *byte, src *byte, n int)
+func hsvAVX512(dst *byte, src *byte, n int, uncached bool)
 
 // grayAVX2 converts n ≥ 34 pixels of three bytes to grey, except for the last two.
 //
@@ -22,10 +22,16 @@ func grayAVX2(dst *byte, src *byte, n int)
 // grayAVX512 converts n ≥ 64 pixels of three bytes to grey.
 //
 //go:noescape
-func grayAVX512(dst *byte, src *byte, n int)
+func grayAVX512(dst *byte, src *byte, n int, uncached bool)
 
 // coloursAVX512 writes n ≥ 64 pixels of three bytes.
-// Each byte of src selects an entry in the tables for red, green and blue.
+// The grey of each pixel of src selects an entry in the tables for red, green and blue.
 //
 //go:noescape
-func coloursAVX512(dst *byte, src *byte, n int, tables *[768]byte)
+func coloursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte)
+
+// grayColoursAVX512 writes n ≥ 64 pixels of three bytes.
+// The grey of each pixel of src selects an entry in the tables for red, green and blue.
+//
+//go:noescape
+func grayColoursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte)

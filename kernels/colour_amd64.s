@@ -4,180 +4,515 @@
 
 #include "textflag.h"
 
-// func hsvAVX2(dst *byte, src *byte, n int)
-// Requires: AVX, AVX2
-TEXT ·hsvAVX2(SB), NOSPLIT, $0-24
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ n+16(FP), DX
+// func hsvAVX2(dst *byte, src *byte, n int, uncached bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·hsvAVX2(SB), NOSPLIT, $0-25
+	MOVQ           dst+0(FP), AX
+	MOVQ           src+8(FP), CX
+	MOVQ           n+16(FP), DX
+	MOVB           uncached+24(FP), BL
+	TESTB          BL, BL
+	JZ             block
+	CMPQ           DX, $0x00000040
+	JLT            block
+	IMUL3Q         $0x00000015, AX, BX
+	ANDQ           $0x1f, BX
+	JZ             uncached
+	VBROADCASTI128 (CX), Y0
+	VINSERTI128    $0x01, 48(CX), Y0, Y0
+	VBROADCASTI128 16(CX), Y1
+	VINSERTI128    $0x01, 64(CX), Y1, Y1
+	VBROADCASTI128 32(CX), Y2
+	VINSERTI128    $0x01, 80(CX), Y2, Y2
+	VPSHUFB        split0from0AVX2<>+0(SB), Y0, Y3
+	VPSHUFB        split0from1AVX2<>+0(SB), Y1, Y4
+	VPOR           Y4, Y3, Y4
+	VPSHUFB        split0from2AVX2<>+0(SB), Y2, Y3
+	VPOR           Y3, Y4, Y3
+	VPSHUFB        split1from0AVX2<>+0(SB), Y0, Y4
+	VPSHUFB        split1from1AVX2<>+0(SB), Y1, Y5
+	VPOR           Y5, Y4, Y5
+	VPSHUFB        split1from2AVX2<>+0(SB), Y2, Y4
+	VPOR           Y4, Y5, Y4
+	VPSHUFB        split2from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB        split2from1AVX2<>+0(SB), Y1, Y1
+	VPOR           Y1, Y0, Y1
+	VPSHUFB        split2from2AVX2<>+0(SB), Y2, Y0
+	VPOR           Y0, Y1, Y0
+	VPMAXUB        Y3, Y4, Y1
+	VPMAXUB        Y0, Y1, Y1
+	VPMINUB        Y3, Y4, Y2
+	VPMINUB        Y0, Y2, Y2
+	VPSUBB         Y2, Y1, Y2
+	VPCMPEQB       Y3, Y1, Y5
+	VPCMPEQB       Y4, Y1, Y6
+	VPBLENDVB      Y6, Y0, Y3, Y7
+	VPBLENDVB      Y5, Y4, Y7, Y7
+	VPBLENDVB      Y6, Y3, Y4, Y3
+	VPBLENDVB      Y5, Y0, Y3, Y3
+	VPANDN         Y2, Y6, Y0
+	VPANDN         Y0, Y5, Y0
+	VPAND          Y2, Y6, Y4
+	VPANDN         Y4, Y5, Y4
+	VPUNPCKLBW     Y3, Y7, Y5
+	VPUNPCKLBW     Y0, Y4, Y6
+	VPMADDUBSW     hsvDifferenceAVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     hsvRangesAVX2<>+0(SB), Y6, Y6
+	VPADDW         Y6, Y5, Y5
+	VPUNPCKHBW     Y3, Y7, Y3
+	VPUNPCKHBW     Y0, Y4, Y0
+	VPMADDUBSW     hsvDifferenceAVX2<>+0(SB), Y3, Y3
+	VPMADDUBSW     hsvRangesAVX2<>+0(SB), Y0, Y0
+	VPADDW         Y0, Y3, Y3
+	VPUNPCKLWD     Y5, Y5, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide0AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide0AVX2<>+0(SB), Y1, Y6
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y8
+	VCVTDQ2PS      Y4, Y7
+	VDIVPS         Y7, Y8, Y7
+	VCVTPS2DQ      Y7, Y7
+	VPMULLD        Y0, Y7, Y7
+	VPADDD         hsvHalfAVX2<>+0(SB), Y7, Y7
+	VPSRAD         $0x0c, Y7, Y7
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y6, Y6
+	VDIVPS         Y6, Y0, Y6
+	VCVTPS2DQ      Y6, Y6
+	VPMULLD        Y4, Y6, Y6
+	VPADDD         hsvHalfAVX2<>+0(SB), Y6, Y6
+	VPSRAD         $0x0c, Y6, Y6
+	VPADDD         hsvTurnAVX2<>+0(SB), Y7, Y0
+	VPMINUD        Y0, Y7, Y7
+	VPUNPCKHWD     Y5, Y5, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide1AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide1AVX2<>+0(SB), Y1, Y5
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y4, Y8
+	VDIVPS         Y8, Y9, Y8
+	VCVTPS2DQ      Y8, Y8
+	VPMULLD        Y0, Y8, Y8
+	VPADDD         hsvHalfAVX2<>+0(SB), Y8, Y8
+	VPSRAD         $0x0c, Y8, Y8
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y5, Y5
+	VDIVPS         Y5, Y0, Y5
+	VCVTPS2DQ      Y5, Y5
+	VPMULLD        Y4, Y5, Y5
+	VPADDD         hsvHalfAVX2<>+0(SB), Y5, Y5
+	VPSRAD         $0x0c, Y5, Y5
+	VPADDD         hsvTurnAVX2<>+0(SB), Y8, Y0
+	VPMINUD        Y0, Y8, Y8
+	VPACKUSDW      Y8, Y7, Y7
+	VPACKUSDW      Y5, Y6, Y6
+	VPUNPCKLWD     Y3, Y3, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide2AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide2AVX2<>+0(SB), Y1, Y5
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y4, Y8
+	VDIVPS         Y8, Y9, Y8
+	VCVTPS2DQ      Y8, Y8
+	VPMULLD        Y0, Y8, Y8
+	VPADDD         hsvHalfAVX2<>+0(SB), Y8, Y8
+	VPSRAD         $0x0c, Y8, Y8
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y5, Y5
+	VDIVPS         Y5, Y0, Y5
+	VCVTPS2DQ      Y5, Y5
+	VPMULLD        Y4, Y5, Y5
+	VPADDD         hsvHalfAVX2<>+0(SB), Y5, Y5
+	VPSRAD         $0x0c, Y5, Y5
+	VPADDD         hsvTurnAVX2<>+0(SB), Y8, Y0
+	VPMINUD        Y0, Y8, Y8
+	VPUNPCKHWD     Y3, Y3, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide3AVX2<>+0(SB), Y2, Y2
+	VPSHUFB        hsvWide3AVX2<>+0(SB), Y1, Y3
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y2, Y4
+	VDIVPS         Y4, Y9, Y4
+	VCVTPS2DQ      Y4, Y4
+	VPMULLD        Y0, Y4, Y4
+	VPADDD         hsvHalfAVX2<>+0(SB), Y4, Y4
+	VPSRAD         $0x0c, Y4, Y4
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y3, Y3
+	VDIVPS         Y3, Y0, Y3
+	VCVTPS2DQ      Y3, Y3
+	VPMULLD        Y2, Y3, Y3
+	VPADDD         hsvHalfAVX2<>+0(SB), Y3, Y3
+	VPSRAD         $0x0c, Y3, Y3
+	VPADDD         hsvTurnAVX2<>+0(SB), Y4, Y0
+	VPMINUD        Y0, Y4, Y4
+	VPACKUSDW      Y4, Y8, Y8
+	VPACKUSDW      Y3, Y5, Y5
+	VPACKUSWB      Y8, Y7, Y7
+	VPACKUSWB      Y5, Y6, Y6
+	VPSHUFB        join0from0AVX2<>+0(SB), Y1, Y0
+	VPSHUFB        join0from1AVX2<>+0(SB), Y6, Y2
+	VPOR           Y2, Y0, Y2
+	VPSHUFB        join0from2AVX2<>+0(SB), Y7, Y0
+	VPOR           Y0, Y2, Y0
+	VPSHUFB        join1from0AVX2<>+0(SB), Y1, Y2
+	VPSHUFB        join1from1AVX2<>+0(SB), Y6, Y3
+	VPOR           Y3, Y2, Y3
+	VPSHUFB        join1from2AVX2<>+0(SB), Y7, Y2
+	VPOR           Y2, Y3, Y2
+	VPSHUFB        join2from0AVX2<>+0(SB), Y1, Y1
+	VPSHUFB        join2from1AVX2<>+0(SB), Y6, Y3
+	VPOR           Y3, Y1, Y3
+	VPSHUFB        join2from2AVX2<>+0(SB), Y7, Y1
+	VPOR           Y1, Y3, Y1
+	VPERM2I128     $0x20, Y2, Y0, Y3
+	VMOVDQU        Y3, (AX)
+	VPERM2I128     $0x30, Y0, Y1, Y0
+	VMOVDQU        Y0, 32(AX)
+	VPERM2I128     $0x31, Y1, Y2, Y0
+	VMOVDQU        Y0, 64(AX)
+	SUBQ           BX, DX
+	ADDQ           BX, AX
+	ADDQ           BX, AX
+	ADDQ           BX, AX
+	ADDQ           BX, CX
+	ADDQ           BX, CX
+	ADDQ           BX, CX
+
+uncached:
+	PREFETCHT0     2048(CX)
+	PREFETCHT0     2112(CX)
+	VBROADCASTI128 (CX), Y0
+	VINSERTI128    $0x01, 48(CX), Y0, Y0
+	VBROADCASTI128 16(CX), Y1
+	VINSERTI128    $0x01, 64(CX), Y1, Y1
+	VBROADCASTI128 32(CX), Y2
+	VINSERTI128    $0x01, 80(CX), Y2, Y2
+	VPSHUFB        split0from0AVX2<>+0(SB), Y0, Y3
+	VPSHUFB        split0from1AVX2<>+0(SB), Y1, Y4
+	VPOR           Y4, Y3, Y4
+	VPSHUFB        split0from2AVX2<>+0(SB), Y2, Y3
+	VPOR           Y3, Y4, Y3
+	VPSHUFB        split1from0AVX2<>+0(SB), Y0, Y4
+	VPSHUFB        split1from1AVX2<>+0(SB), Y1, Y5
+	VPOR           Y5, Y4, Y5
+	VPSHUFB        split1from2AVX2<>+0(SB), Y2, Y4
+	VPOR           Y4, Y5, Y4
+	VPSHUFB        split2from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB        split2from1AVX2<>+0(SB), Y1, Y1
+	VPOR           Y1, Y0, Y1
+	VPSHUFB        split2from2AVX2<>+0(SB), Y2, Y0
+	VPOR           Y0, Y1, Y0
+	VPMAXUB        Y3, Y4, Y1
+	VPMAXUB        Y0, Y1, Y1
+	VPMINUB        Y3, Y4, Y2
+	VPMINUB        Y0, Y2, Y2
+	VPSUBB         Y2, Y1, Y2
+	VPCMPEQB       Y3, Y1, Y5
+	VPCMPEQB       Y4, Y1, Y6
+	VPBLENDVB      Y6, Y0, Y3, Y7
+	VPBLENDVB      Y5, Y4, Y7, Y7
+	VPBLENDVB      Y6, Y3, Y4, Y3
+	VPBLENDVB      Y5, Y0, Y3, Y3
+	VPANDN         Y2, Y6, Y0
+	VPANDN         Y0, Y5, Y0
+	VPAND          Y2, Y6, Y4
+	VPANDN         Y4, Y5, Y4
+	VPUNPCKLBW     Y3, Y7, Y5
+	VPUNPCKLBW     Y0, Y4, Y6
+	VPMADDUBSW     hsvDifferenceAVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     hsvRangesAVX2<>+0(SB), Y6, Y6
+	VPADDW         Y6, Y5, Y5
+	VPUNPCKHBW     Y3, Y7, Y3
+	VPUNPCKHBW     Y0, Y4, Y0
+	VPMADDUBSW     hsvDifferenceAVX2<>+0(SB), Y3, Y3
+	VPMADDUBSW     hsvRangesAVX2<>+0(SB), Y0, Y0
+	VPADDW         Y0, Y3, Y3
+	VPUNPCKLWD     Y5, Y5, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide0AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide0AVX2<>+0(SB), Y1, Y6
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y8
+	VCVTDQ2PS      Y4, Y7
+	VDIVPS         Y7, Y8, Y7
+	VCVTPS2DQ      Y7, Y7
+	VPMULLD        Y0, Y7, Y7
+	VPADDD         hsvHalfAVX2<>+0(SB), Y7, Y7
+	VPSRAD         $0x0c, Y7, Y7
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y6, Y6
+	VDIVPS         Y6, Y0, Y6
+	VCVTPS2DQ      Y6, Y6
+	VPMULLD        Y4, Y6, Y6
+	VPADDD         hsvHalfAVX2<>+0(SB), Y6, Y6
+	VPSRAD         $0x0c, Y6, Y6
+	VPADDD         hsvTurnAVX2<>+0(SB), Y7, Y0
+	VPMINUD        Y0, Y7, Y7
+	VPUNPCKHWD     Y5, Y5, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide1AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide1AVX2<>+0(SB), Y1, Y5
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y4, Y8
+	VDIVPS         Y8, Y9, Y8
+	VCVTPS2DQ      Y8, Y8
+	VPMULLD        Y0, Y8, Y8
+	VPADDD         hsvHalfAVX2<>+0(SB), Y8, Y8
+	VPSRAD         $0x0c, Y8, Y8
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y5, Y5
+	VDIVPS         Y5, Y0, Y5
+	VCVTPS2DQ      Y5, Y5
+	VPMULLD        Y4, Y5, Y5
+	VPADDD         hsvHalfAVX2<>+0(SB), Y5, Y5
+	VPSRAD         $0x0c, Y5, Y5
+	VPADDD         hsvTurnAVX2<>+0(SB), Y8, Y0
+	VPMINUD        Y0, Y8, Y8
+	VPACKUSDW      Y8, Y7, Y7
+	VPACKUSDW      Y5, Y6, Y6
+	VPUNPCKLWD     Y3, Y3, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide2AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide2AVX2<>+0(SB), Y1, Y5
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y4, Y8
+	VDIVPS         Y8, Y9, Y8
+	VCVTPS2DQ      Y8, Y8
+	VPMULLD        Y0, Y8, Y8
+	VPADDD         hsvHalfAVX2<>+0(SB), Y8, Y8
+	VPSRAD         $0x0c, Y8, Y8
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y5, Y5
+	VDIVPS         Y5, Y0, Y5
+	VCVTPS2DQ      Y5, Y5
+	VPMULLD        Y4, Y5, Y5
+	VPADDD         hsvHalfAVX2<>+0(SB), Y5, Y5
+	VPSRAD         $0x0c, Y5, Y5
+	VPADDD         hsvTurnAVX2<>+0(SB), Y8, Y0
+	VPMINUD        Y0, Y8, Y8
+	VPUNPCKHWD     Y3, Y3, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide3AVX2<>+0(SB), Y2, Y2
+	VPSHUFB        hsvWide3AVX2<>+0(SB), Y1, Y3
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y2, Y4
+	VDIVPS         Y4, Y9, Y4
+	VCVTPS2DQ      Y4, Y4
+	VPMULLD        Y0, Y4, Y4
+	VPADDD         hsvHalfAVX2<>+0(SB), Y4, Y4
+	VPSRAD         $0x0c, Y4, Y4
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y3, Y3
+	VDIVPS         Y3, Y0, Y3
+	VCVTPS2DQ      Y3, Y3
+	VPMULLD        Y2, Y3, Y3
+	VPADDD         hsvHalfAVX2<>+0(SB), Y3, Y3
+	VPSRAD         $0x0c, Y3, Y3
+	VPADDD         hsvTurnAVX2<>+0(SB), Y4, Y0
+	VPMINUD        Y0, Y4, Y4
+	VPACKUSDW      Y4, Y8, Y8
+	VPACKUSDW      Y3, Y5, Y5
+	VPACKUSWB      Y8, Y7, Y7
+	VPACKUSWB      Y5, Y6, Y6
+	VPSHUFB        join0from0AVX2<>+0(SB), Y1, Y0
+	VPSHUFB        join0from1AVX2<>+0(SB), Y6, Y2
+	VPOR           Y2, Y0, Y2
+	VPSHUFB        join0from2AVX2<>+0(SB), Y7, Y0
+	VPOR           Y0, Y2, Y0
+	VPSHUFB        join1from0AVX2<>+0(SB), Y1, Y2
+	VPSHUFB        join1from1AVX2<>+0(SB), Y6, Y3
+	VPOR           Y3, Y2, Y3
+	VPSHUFB        join1from2AVX2<>+0(SB), Y7, Y2
+	VPOR           Y2, Y3, Y2
+	VPSHUFB        join2from0AVX2<>+0(SB), Y1, Y1
+	VPSHUFB        join2from1AVX2<>+0(SB), Y6, Y3
+	VPOR           Y3, Y1, Y3
+	VPSHUFB        join2from2AVX2<>+0(SB), Y7, Y1
+	VPOR           Y1, Y3, Y1
+	VPERM2I128     $0x20, Y2, Y0, Y3
+	VMOVNTDQ       Y3, (AX)
+	VPERM2I128     $0x30, Y0, Y1, Y0
+	VMOVNTDQ       Y0, 32(AX)
+	VPERM2I128     $0x31, Y1, Y2, Y0
+	VMOVNTDQ       Y0, 64(AX)
+	ADDQ           $0x00000060, AX
+	ADDQ           $0x00000060, CX
+	SUBQ           $0x00000020, DX
+	CMPQ           DX, $0x00000020
+	JGE            uncached
+	JMP            rest
 
 block:
-	VMOVDQU      (CX), X0
-	VINSERTI128  $0x01, 48(CX), Y0, Y0
-	VMOVDQU      16(CX), X1
-	VINSERTI128  $0x01, 64(CX), Y1, Y1
-	VMOVDQU      32(CX), X2
-	VINSERTI128  $0x01, 80(CX), Y2, Y2
-	VPSHUFB      split0from0AVX2<>+0(SB), Y0, Y3
-	VPSHUFB      split0from1AVX2<>+0(SB), Y1, Y4
-	VPOR         Y4, Y3, Y4
-	VPSHUFB      split0from2AVX2<>+0(SB), Y2, Y3
-	VPOR         Y3, Y4, Y3
-	VPSHUFB      split1from0AVX2<>+0(SB), Y0, Y4
-	VPSHUFB      split1from1AVX2<>+0(SB), Y1, Y5
-	VPOR         Y5, Y4, Y5
-	VPSHUFB      split1from2AVX2<>+0(SB), Y2, Y4
-	VPOR         Y4, Y5, Y4
-	VPSHUFB      split2from0AVX2<>+0(SB), Y0, Y5
-	VPSHUFB      split2from1AVX2<>+0(SB), Y1, Y6
-	VPOR         Y6, Y5, Y6
-	VPSHUFB      split2from2AVX2<>+0(SB), Y2, Y5
-	VPOR         Y5, Y6, Y5
-	VPMAXUB      Y3, Y4, Y6
-	VPMAXUB      Y5, Y6, Y6
-	VPMINUB      Y3, Y4, Y7
-	VPMINUB      Y5, Y7, Y7
-	VPSUBB       Y7, Y6, Y7
-	VPCMPEQB     Y3, Y6, Y8
-	VPCMPEQB     Y4, Y6, Y9
-	VPBLENDVB    Y9, Y5, Y3, Y10
-	VPBLENDVB    Y8, Y4, Y10, Y10
-	VPBLENDVB    Y9, Y3, Y4, Y3
-	VPBLENDVB    Y8, Y5, Y3, Y3
-	VPANDN       Y7, Y9, Y4
-	VPANDN       Y4, Y8, Y4
-	VPAND        Y7, Y9, Y5
-	VPANDN       Y5, Y8, Y5
-	VPUNPCKLBW   Y3, Y10, Y8
-	VPUNPCKLBW   Y4, Y5, Y9
-	VPMADDUBSW   hsvDifferenceAVX2<>+0(SB), Y8, Y8
-	VPMADDUBSW   hsvRangesAVX2<>+0(SB), Y9, Y9
-	VPADDW       Y9, Y8, Y8
-	VPUNPCKHBW   Y3, Y10, Y3
-	VPUNPCKHBW   Y4, Y5, Y4
-	VPMADDUBSW   hsvDifferenceAVX2<>+0(SB), Y3, Y3
-	VPMADDUBSW   hsvRangesAVX2<>+0(SB), Y4, Y4
-	VPADDW       Y4, Y3, Y3
-	VPUNPCKLWD   Y8, Y8, Y4
-	VPSRAD       $0x10, Y4, Y4
-	VPSHUFB      hsvWide0AVX2<>+0(SB), Y7, Y5
-	VPSHUFB      hsvWide0AVX2<>+0(SB), Y6, Y9
-	VMOVDQU      hsvHueAVX2<>+0(SB), Y11
-	VCVTDQ2PS    Y5, Y10
-	VDIVPS       Y10, Y11, Y10
-	VCVTPS2DQ    Y10, Y10
-	VPMULLD      Y4, Y10, Y10
-	VPADDD       hsvHalfAVX2<>+0(SB), Y10, Y10
-	VPSRAD       $0x0c, Y10, Y10
-	VMOVDQU      hsvSaturationAVX2<>+0(SB), Y4
-	VCVTDQ2PS    Y9, Y9
-	VDIVPS       Y9, Y4, Y9
-	VCVTPS2DQ    Y9, Y9
-	VPMULLD      Y5, Y9, Y9
-	VPADDD       hsvHalfAVX2<>+0(SB), Y9, Y9
-	VPSRAD       $0x0c, Y9, Y9
-	VPADDD       hsvTurnAVX2<>+0(SB), Y10, Y4
-	VPMINUD      Y4, Y10, Y10
-	VPUNPCKHWD   Y8, Y8, Y4
-	VPSRAD       $0x10, Y4, Y4
-	VPSHUFB      hsvWide1AVX2<>+0(SB), Y7, Y5
-	VPSHUFB      hsvWide1AVX2<>+0(SB), Y6, Y8
-	VMOVDQU      hsvHueAVX2<>+0(SB), Y12
-	VCVTDQ2PS    Y5, Y11
-	VDIVPS       Y11, Y12, Y11
-	VCVTPS2DQ    Y11, Y11
-	VPMULLD      Y4, Y11, Y11
-	VPADDD       hsvHalfAVX2<>+0(SB), Y11, Y11
-	VPSRAD       $0x0c, Y11, Y11
-	VMOVDQU      hsvSaturationAVX2<>+0(SB), Y4
-	VCVTDQ2PS    Y8, Y8
-	VDIVPS       Y8, Y4, Y8
-	VCVTPS2DQ    Y8, Y8
-	VPMULLD      Y5, Y8, Y8
-	VPADDD       hsvHalfAVX2<>+0(SB), Y8, Y8
-	VPSRAD       $0x0c, Y8, Y8
-	VPADDD       hsvTurnAVX2<>+0(SB), Y11, Y4
-	VPMINUD      Y4, Y11, Y11
-	VPACKUSDW    Y11, Y10, Y10
-	VPACKUSDW    Y8, Y9, Y9
-	VPUNPCKLWD   Y3, Y3, Y4
-	VPSRAD       $0x10, Y4, Y4
-	VPSHUFB      hsvWide2AVX2<>+0(SB), Y7, Y5
-	VPSHUFB      hsvWide2AVX2<>+0(SB), Y6, Y8
-	VMOVDQU      hsvHueAVX2<>+0(SB), Y12
-	VCVTDQ2PS    Y5, Y11
-	VDIVPS       Y11, Y12, Y11
-	VCVTPS2DQ    Y11, Y11
-	VPMULLD      Y4, Y11, Y11
-	VPADDD       hsvHalfAVX2<>+0(SB), Y11, Y11
-	VPSRAD       $0x0c, Y11, Y11
-	VMOVDQU      hsvSaturationAVX2<>+0(SB), Y4
-	VCVTDQ2PS    Y8, Y8
-	VDIVPS       Y8, Y4, Y8
-	VCVTPS2DQ    Y8, Y8
-	VPMULLD      Y5, Y8, Y8
-	VPADDD       hsvHalfAVX2<>+0(SB), Y8, Y8
-	VPSRAD       $0x0c, Y8, Y8
-	VPADDD       hsvTurnAVX2<>+0(SB), Y11, Y4
-	VPMINUD      Y4, Y11, Y11
-	VPUNPCKHWD   Y3, Y3, Y3
-	VPSRAD       $0x10, Y3, Y3
-	VPSHUFB      hsvWide3AVX2<>+0(SB), Y7, Y4
-	VPSHUFB      hsvWide3AVX2<>+0(SB), Y6, Y5
-	VMOVDQU      hsvHueAVX2<>+0(SB), Y12
-	VCVTDQ2PS    Y4, Y7
-	VDIVPS       Y7, Y12, Y7
-	VCVTPS2DQ    Y7, Y7
-	VPMULLD      Y3, Y7, Y7
-	VPADDD       hsvHalfAVX2<>+0(SB), Y7, Y7
-	VPSRAD       $0x0c, Y7, Y7
-	VMOVDQU      hsvSaturationAVX2<>+0(SB), Y3
-	VCVTDQ2PS    Y5, Y5
-	VDIVPS       Y5, Y3, Y5
-	VCVTPS2DQ    Y5, Y5
-	VPMULLD      Y4, Y5, Y5
-	VPADDD       hsvHalfAVX2<>+0(SB), Y5, Y5
-	VPSRAD       $0x0c, Y5, Y5
-	VPADDD       hsvTurnAVX2<>+0(SB), Y7, Y3
-	VPMINUD      Y3, Y7, Y7
-	VPACKUSDW    Y7, Y11, Y11
-	VPACKUSDW    Y5, Y8, Y8
-	VPACKUSWB    Y11, Y10, Y10
-	VPACKUSWB    Y8, Y9, Y9
-	VPSHUFB      join0from0AVX2<>+0(SB), Y6, Y3
-	VPSHUFB      join0from1AVX2<>+0(SB), Y9, Y4
-	VPOR         Y4, Y3, Y4
-	VPSHUFB      join0from2AVX2<>+0(SB), Y10, Y3
-	VPOR         Y3, Y4, Y3
-	VMOVDQU      X3, (AX)
-	VEXTRACTI128 $0x01, Y3, 48(AX)
-	VPSHUFB      join1from0AVX2<>+0(SB), Y6, Y3
-	VPSHUFB      join1from1AVX2<>+0(SB), Y9, Y4
-	VPOR         Y4, Y3, Y4
-	VPSHUFB      join1from2AVX2<>+0(SB), Y10, Y3
-	VPOR         Y3, Y4, Y3
-	VMOVDQU      X3, 16(AX)
-	VEXTRACTI128 $0x01, Y3, 64(AX)
-	VPSHUFB      join2from0AVX2<>+0(SB), Y6, Y3
-	VPSHUFB      join2from1AVX2<>+0(SB), Y9, Y4
-	VPOR         Y4, Y3, Y4
-	VPSHUFB      join2from2AVX2<>+0(SB), Y10, Y3
-	VPOR         Y3, Y4, Y3
-	VMOVDQU      X3, 32(AX)
-	VEXTRACTI128 $0x01, Y3, 80(AX)
-	ADDQ         $0x00000060, AX
-	ADDQ         $0x00000060, CX
-	SUBQ         $0x00000020, DX
-	CMPQ         DX, $0x00000020
-	JGE          block
-	TESTQ        DX, DX
-	JZ           done
-	IMUL3Q       $0x00000003, DX, BX
-	LEAQ         -96(AX)(BX*1), AX
-	IMUL3Q       $0x00000003, DX, BX
-	LEAQ         -96(CX)(BX*1), CX
-	MOVQ         $0x00000020, DX
-	JMP          block
+	PREFETCHT0     2048(CX)
+	PREFETCHT0     2112(CX)
+	VBROADCASTI128 (CX), Y0
+	VINSERTI128    $0x01, 48(CX), Y0, Y0
+	VBROADCASTI128 16(CX), Y1
+	VINSERTI128    $0x01, 64(CX), Y1, Y1
+	VBROADCASTI128 32(CX), Y2
+	VINSERTI128    $0x01, 80(CX), Y2, Y2
+	VPSHUFB        split0from0AVX2<>+0(SB), Y0, Y3
+	VPSHUFB        split0from1AVX2<>+0(SB), Y1, Y4
+	VPOR           Y4, Y3, Y4
+	VPSHUFB        split0from2AVX2<>+0(SB), Y2, Y3
+	VPOR           Y3, Y4, Y3
+	VPSHUFB        split1from0AVX2<>+0(SB), Y0, Y4
+	VPSHUFB        split1from1AVX2<>+0(SB), Y1, Y5
+	VPOR           Y5, Y4, Y5
+	VPSHUFB        split1from2AVX2<>+0(SB), Y2, Y4
+	VPOR           Y4, Y5, Y4
+	VPSHUFB        split2from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB        split2from1AVX2<>+0(SB), Y1, Y1
+	VPOR           Y1, Y0, Y1
+	VPSHUFB        split2from2AVX2<>+0(SB), Y2, Y0
+	VPOR           Y0, Y1, Y0
+	VPMAXUB        Y3, Y4, Y1
+	VPMAXUB        Y0, Y1, Y1
+	VPMINUB        Y3, Y4, Y2
+	VPMINUB        Y0, Y2, Y2
+	VPSUBB         Y2, Y1, Y2
+	VPCMPEQB       Y3, Y1, Y5
+	VPCMPEQB       Y4, Y1, Y6
+	VPBLENDVB      Y6, Y0, Y3, Y7
+	VPBLENDVB      Y5, Y4, Y7, Y7
+	VPBLENDVB      Y6, Y3, Y4, Y3
+	VPBLENDVB      Y5, Y0, Y3, Y3
+	VPANDN         Y2, Y6, Y0
+	VPANDN         Y0, Y5, Y0
+	VPAND          Y2, Y6, Y4
+	VPANDN         Y4, Y5, Y4
+	VPUNPCKLBW     Y3, Y7, Y5
+	VPUNPCKLBW     Y0, Y4, Y6
+	VPMADDUBSW     hsvDifferenceAVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     hsvRangesAVX2<>+0(SB), Y6, Y6
+	VPADDW         Y6, Y5, Y5
+	VPUNPCKHBW     Y3, Y7, Y3
+	VPUNPCKHBW     Y0, Y4, Y0
+	VPMADDUBSW     hsvDifferenceAVX2<>+0(SB), Y3, Y3
+	VPMADDUBSW     hsvRangesAVX2<>+0(SB), Y0, Y0
+	VPADDW         Y0, Y3, Y3
+	VPUNPCKLWD     Y5, Y5, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide0AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide0AVX2<>+0(SB), Y1, Y6
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y8
+	VCVTDQ2PS      Y4, Y7
+	VDIVPS         Y7, Y8, Y7
+	VCVTPS2DQ      Y7, Y7
+	VPMULLD        Y0, Y7, Y7
+	VPADDD         hsvHalfAVX2<>+0(SB), Y7, Y7
+	VPSRAD         $0x0c, Y7, Y7
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y6, Y6
+	VDIVPS         Y6, Y0, Y6
+	VCVTPS2DQ      Y6, Y6
+	VPMULLD        Y4, Y6, Y6
+	VPADDD         hsvHalfAVX2<>+0(SB), Y6, Y6
+	VPSRAD         $0x0c, Y6, Y6
+	VPADDD         hsvTurnAVX2<>+0(SB), Y7, Y0
+	VPMINUD        Y0, Y7, Y7
+	VPUNPCKHWD     Y5, Y5, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide1AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide1AVX2<>+0(SB), Y1, Y5
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y4, Y8
+	VDIVPS         Y8, Y9, Y8
+	VCVTPS2DQ      Y8, Y8
+	VPMULLD        Y0, Y8, Y8
+	VPADDD         hsvHalfAVX2<>+0(SB), Y8, Y8
+	VPSRAD         $0x0c, Y8, Y8
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y5, Y5
+	VDIVPS         Y5, Y0, Y5
+	VCVTPS2DQ      Y5, Y5
+	VPMULLD        Y4, Y5, Y5
+	VPADDD         hsvHalfAVX2<>+0(SB), Y5, Y5
+	VPSRAD         $0x0c, Y5, Y5
+	VPADDD         hsvTurnAVX2<>+0(SB), Y8, Y0
+	VPMINUD        Y0, Y8, Y8
+	VPACKUSDW      Y8, Y7, Y7
+	VPACKUSDW      Y5, Y6, Y6
+	VPUNPCKLWD     Y3, Y3, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide2AVX2<>+0(SB), Y2, Y4
+	VPSHUFB        hsvWide2AVX2<>+0(SB), Y1, Y5
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y4, Y8
+	VDIVPS         Y8, Y9, Y8
+	VCVTPS2DQ      Y8, Y8
+	VPMULLD        Y0, Y8, Y8
+	VPADDD         hsvHalfAVX2<>+0(SB), Y8, Y8
+	VPSRAD         $0x0c, Y8, Y8
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y5, Y5
+	VDIVPS         Y5, Y0, Y5
+	VCVTPS2DQ      Y5, Y5
+	VPMULLD        Y4, Y5, Y5
+	VPADDD         hsvHalfAVX2<>+0(SB), Y5, Y5
+	VPSRAD         $0x0c, Y5, Y5
+	VPADDD         hsvTurnAVX2<>+0(SB), Y8, Y0
+	VPMINUD        Y0, Y8, Y8
+	VPUNPCKHWD     Y3, Y3, Y0
+	VPSRAD         $0x10, Y0, Y0
+	VPSHUFB        hsvWide3AVX2<>+0(SB), Y2, Y2
+	VPSHUFB        hsvWide3AVX2<>+0(SB), Y1, Y3
+	VMOVDQU        hsvHueAVX2<>+0(SB), Y9
+	VCVTDQ2PS      Y2, Y4
+	VDIVPS         Y4, Y9, Y4
+	VCVTPS2DQ      Y4, Y4
+	VPMULLD        Y0, Y4, Y4
+	VPADDD         hsvHalfAVX2<>+0(SB), Y4, Y4
+	VPSRAD         $0x0c, Y4, Y4
+	VMOVDQU        hsvSaturationAVX2<>+0(SB), Y0
+	VCVTDQ2PS      Y3, Y3
+	VDIVPS         Y3, Y0, Y3
+	VCVTPS2DQ      Y3, Y3
+	VPMULLD        Y2, Y3, Y3
+	VPADDD         hsvHalfAVX2<>+0(SB), Y3, Y3
+	VPSRAD         $0x0c, Y3, Y3
+	VPADDD         hsvTurnAVX2<>+0(SB), Y4, Y0
+	VPMINUD        Y0, Y4, Y4
+	VPACKUSDW      Y4, Y8, Y8
+	VPACKUSDW      Y3, Y5, Y5
+	VPACKUSWB      Y8, Y7, Y7
+	VPACKUSWB      Y5, Y6, Y6
+	VPSHUFB        join0from0AVX2<>+0(SB), Y1, Y0
+	VPSHUFB        join0from1AVX2<>+0(SB), Y6, Y2
+	VPOR           Y2, Y0, Y2
+	VPSHUFB        join0from2AVX2<>+0(SB), Y7, Y0
+	VPOR           Y0, Y2, Y0
+	VPSHUFB        join1from0AVX2<>+0(SB), Y1, Y2
+	VPSHUFB        join1from1AVX2<>+0(SB), Y6, Y3
+	VPOR           Y3, Y2, Y3
+	VPSHUFB        join1from2AVX2<>+0(SB), Y7, Y2
+	VPOR           Y2, Y3, Y2
+	VPSHUFB        join2from0AVX2<>+0(SB), Y1, Y1
+	VPSHUFB        join2from1AVX2<>+0(SB), Y6, Y3
+	VPOR           Y3, Y1, Y3
+	VPSHUFB        join2from2AVX2<>+0(SB), Y7, Y1
+	VPOR           Y1, Y3, Y1
+	VPERM2I128     $0x20, Y2, Y0, Y3
+	VMOVDQU        Y3, (AX)
+	VPERM2I128     $0x30, Y0, Y1, Y0
+	VMOVDQU        Y0, 32(AX)
+	VPERM2I128     $0x31, Y1, Y2, Y0
+	VMOVDQU        Y0, 64(AX)
+	ADDQ           $0x00000060, AX
+	ADDQ           $0x00000060, CX
+	SUBQ           $0x00000020, DX
+	CMPQ           DX, $0x00000020
+	JGE            block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -96(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -96(CX)(BX*1), CX
+	MOVQ   $0x00000020, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -1135,307 +1470,1545 @@ DATA join2from2AVX2<>+30(SB)/1, $0x80
 DATA join2from2AVX2<>+31(SB)/1, $0x0f
 GLOBL join2from2AVX2<>(SB), RODATA|NOPTR, $32
 
-// func hsvAVX512(dst *byte, src *byte, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI
-TEXT ·hsvAVX512(SB), NOSPLIT, $0-24
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ n+16(FP), DX
-
-block:
-	VMOVDQU64  (CX), Z0
-	VMOVDQU64  64(CX), Z1
-	VMOVDQU64  128(CX), Z2
-	VMOVDQU64  split0<>+0(SB), Z3
-	VPERMI2B   Z1, Z0, Z3
-	VMOVDQU64  split0Third<>+0(SB), Z4
-	VPERMT2B   Z2, Z4, Z3
-	VMOVDQU64  split1<>+0(SB), Z4
-	VPERMI2B   Z1, Z0, Z4
-	VMOVDQU64  split1Third<>+0(SB), Z5
-	VPERMT2B   Z2, Z5, Z4
-	VMOVDQU64  split2<>+0(SB), Z5
-	VPERMI2B   Z1, Z0, Z5
-	VMOVDQU64  split2Third<>+0(SB), Z0
-	VPERMT2B   Z2, Z0, Z5
-	VPMAXUB    Z3, Z4, Z0
-	VPMAXUB    Z5, Z0, Z0
-	VPMINUB    Z3, Z4, Z1
-	VPMINUB    Z5, Z1, Z1
-	VPSUBB     Z1, Z0, Z1
-	VPCMPEQB   Z3, Z0, K1
-	VPCMPEQB   Z4, Z0, K2
+// func hsvAVX512(dst *byte, src *byte, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·hsvAVX512(SB), NOSPLIT, $0-25
+	MOVQ       dst+0(FP), AX
+	MOVQ       src+8(FP), CX
+	MOVQ       n+16(FP), DX
+	LEAQ       hsvHueDivider<>+0(SB), BX
+	VMOVDQU64  (BX), Z0
+	VMOVDQU64  64(BX), Z1
+	VMOVDQU64  128(BX), Z2
+	VMOVDQU64  192(BX), Z3
+	VMOVDQU64  256(BX), Z4
+	VMOVDQU64  320(BX), Z5
+	VMOVDQU64  384(BX), Z6
+	VMOVDQU64  448(BX), Z7
+	VMOVDQU64  512(BX), Z8
+	LEAQ       hsvSaturationDivider<>+0(SB), BX
+	VMOVDQU64  (BX), Z9
+	VMOVDQU64  64(BX), Z10
+	VMOVDQU64  128(BX), Z11
+	VMOVDQU64  192(BX), Z12
+	VMOVDQU64  256(BX), Z13
+	VMOVDQU64  320(BX), Z14
+	VMOVDQU64  384(BX), Z15
+	VMOVDQU64  448(BX), Z16
+	VMOVDQU64  512(BX), Z17
+	VPXORQ     Z18, Z18, Z18
+	MOVB       uncached+24(FP), BL
+	TESTB      BL, BL
+	JZ         block
+	CMPQ       DX, $0x00000080
+	JLT        block
+	IMUL3Q     $0x00000015, AX, BX
+	ANDQ       $0x3f, BX
+	JZ         uncached
+	VMOVDQU64  (CX), Z19
+	VMOVDQU64  64(CX), Z20
+	VMOVDQU64  128(CX), Z21
+	VMOVDQU64  split0<>+0(SB), Z22
+	VPERMI2B   Z20, Z19, Z22
+	VMOVDQU64  split0Third<>+0(SB), Z23
+	VPERMT2B   Z21, Z23, Z22
+	VMOVDQU64  split1<>+0(SB), Z23
+	VPERMI2B   Z20, Z19, Z23
+	VMOVDQU64  split1Third<>+0(SB), Z24
+	VPERMT2B   Z21, Z24, Z23
+	VMOVDQU64  split2<>+0(SB), Z24
+	VPERMI2B   Z20, Z19, Z24
+	VMOVDQU64  split2Third<>+0(SB), Z19
+	VPERMT2B   Z21, Z19, Z24
+	VPMAXUB    Z22, Z23, Z19
+	VPMAXUB    Z24, Z19, Z19
+	VPMINUB    Z22, Z23, Z20
+	VPMINUB    Z24, Z20, Z20
+	VPSUBB     Z20, Z19, Z20
+	VPCMPEQB   Z22, Z19, K1
+	VPCMPEQB   Z23, Z19, K2
 	KANDNQ     K2, K1, K2
-	VMOVDQA64  Z3, Z2
-	VMOVDQA64  Z4, Z6
+	VMOVDQA64  Z22, Z21
+	VMOVDQA64  Z23, Z25
 	KORQ       K1, K2, K3
 	KNOTQ      K3, K3
-	VMOVDQU8   Z4, K1, Z2
-	VMOVDQU8   Z5, K2, Z2
-	VMOVDQU8   Z5, K1, Z6
-	VMOVDQU8   Z3, K2, Z6
-	VMOVDQU8.Z Z1, K2, Z3
-	VMOVDQU8.Z Z1, K3, Z4
-	VPUNPCKLBW Z6, Z2, Z5
-	VPUNPCKLBW Z4, Z3, Z7
-	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z5, Z5
-	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z7, Z7
-	VPADDW     Z7, Z5, Z5
-	VPUNPCKHBW Z6, Z2, Z2
-	VPUNPCKHBW Z4, Z3, Z3
-	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z2, Z2
-	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z3, Z3
-	VPADDW     Z3, Z2, Z2
-	VPUNPCKLWD Z5, Z5, Z3
-	VPSRAD     $0x10, Z3, Z3
-	VPSHUFB    hsvWide0AVX512<>+0(SB), Z1, Z4
-	VPSHUFB    hsvWide0AVX512<>+0(SB), Z0, Z6
-	VMOVDQU64  hsvHueAVX512<>+0(SB), Z8
-	VCVTDQ2PS  Z4, Z7
-	VDIVPS     Z7, Z8, Z7
-	VCVTPS2DQ  Z7, Z7
-	VPMULLD    Z3, Z7, Z7
-	VPADDD     hsvHalfAVX512<>+0(SB), Z7, Z7
-	VPSRAD     $0x0c, Z7, Z7
-	VMOVDQU64  hsvSaturationAVX512<>+0(SB), Z3
-	VCVTDQ2PS  Z6, Z6
-	VDIVPS     Z6, Z3, Z6
-	VCVTPS2DQ  Z6, Z6
-	VPMULLD    Z4, Z6, Z6
-	VPADDD     hsvHalfAVX512<>+0(SB), Z6, Z6
-	VPSRAD     $0x0c, Z6, Z6
-	VPADDD     hsvTurnAVX512<>+0(SB), Z7, Z3
-	VPMINUD    Z3, Z7, Z7
-	VPUNPCKHWD Z5, Z5, Z3
-	VPSRAD     $0x10, Z3, Z3
-	VPSHUFB    hsvWide1AVX512<>+0(SB), Z1, Z4
-	VPSHUFB    hsvWide1AVX512<>+0(SB), Z0, Z5
-	VMOVDQU64  hsvHueAVX512<>+0(SB), Z9
-	VCVTDQ2PS  Z4, Z8
-	VDIVPS     Z8, Z9, Z8
-	VCVTPS2DQ  Z8, Z8
-	VPMULLD    Z3, Z8, Z8
-	VPADDD     hsvHalfAVX512<>+0(SB), Z8, Z8
-	VPSRAD     $0x0c, Z8, Z8
-	VMOVDQU64  hsvSaturationAVX512<>+0(SB), Z3
-	VCVTDQ2PS  Z5, Z5
-	VDIVPS     Z5, Z3, Z5
-	VCVTPS2DQ  Z5, Z5
-	VPMULLD    Z4, Z5, Z5
-	VPADDD     hsvHalfAVX512<>+0(SB), Z5, Z5
-	VPSRAD     $0x0c, Z5, Z5
-	VPADDD     hsvTurnAVX512<>+0(SB), Z8, Z3
-	VPMINUD    Z3, Z8, Z8
-	VPACKUSDW  Z8, Z7, Z7
-	VPACKUSDW  Z5, Z6, Z6
-	VPUNPCKLWD Z2, Z2, Z3
-	VPSRAD     $0x10, Z3, Z3
-	VPSHUFB    hsvWide2AVX512<>+0(SB), Z1, Z4
-	VPSHUFB    hsvWide2AVX512<>+0(SB), Z0, Z5
-	VMOVDQU64  hsvHueAVX512<>+0(SB), Z9
-	VCVTDQ2PS  Z4, Z8
-	VDIVPS     Z8, Z9, Z8
-	VCVTPS2DQ  Z8, Z8
-	VPMULLD    Z3, Z8, Z8
-	VPADDD     hsvHalfAVX512<>+0(SB), Z8, Z8
-	VPSRAD     $0x0c, Z8, Z8
-	VMOVDQU64  hsvSaturationAVX512<>+0(SB), Z3
-	VCVTDQ2PS  Z5, Z5
-	VDIVPS     Z5, Z3, Z5
-	VCVTPS2DQ  Z5, Z5
-	VPMULLD    Z4, Z5, Z5
-	VPADDD     hsvHalfAVX512<>+0(SB), Z5, Z5
-	VPSRAD     $0x0c, Z5, Z5
-	VPADDD     hsvTurnAVX512<>+0(SB), Z8, Z3
-	VPMINUD    Z3, Z8, Z8
-	VPUNPCKHWD Z2, Z2, Z2
-	VPSRAD     $0x10, Z2, Z2
-	VPSHUFB    hsvWide3AVX512<>+0(SB), Z1, Z1
-	VPSHUFB    hsvWide3AVX512<>+0(SB), Z0, Z3
-	VMOVDQU64  hsvHueAVX512<>+0(SB), Z9
-	VCVTDQ2PS  Z1, Z4
-	VDIVPS     Z4, Z9, Z4
-	VCVTPS2DQ  Z4, Z4
-	VPMULLD    Z2, Z4, Z4
-	VPADDD     hsvHalfAVX512<>+0(SB), Z4, Z4
-	VPSRAD     $0x0c, Z4, Z4
-	VMOVDQU64  hsvSaturationAVX512<>+0(SB), Z2
-	VCVTDQ2PS  Z3, Z3
-	VDIVPS     Z3, Z2, Z3
-	VCVTPS2DQ  Z3, Z3
-	VPMULLD    Z1, Z3, Z3
-	VPADDD     hsvHalfAVX512<>+0(SB), Z3, Z3
-	VPSRAD     $0x0c, Z3, Z3
-	VPADDD     hsvTurnAVX512<>+0(SB), Z4, Z1
-	VPMINUD    Z1, Z4, Z4
-	VPACKUSDW  Z4, Z8, Z8
-	VPACKUSDW  Z3, Z5, Z5
-	VPACKUSWB  Z8, Z7, Z7
-	VPACKUSWB  Z5, Z6, Z6
-	VMOVDQU64  join0<>+0(SB), Z1
-	VPERMI2B   Z6, Z0, Z1
-	VMOVDQU64  join0Third<>+0(SB), Z2
-	VPERMT2B   Z7, Z2, Z1
-	VMOVDQU64  Z1, (AX)
-	VMOVDQU64  join1<>+0(SB), Z1
-	VPERMI2B   Z6, Z0, Z1
-	VMOVDQU64  join1Third<>+0(SB), Z2
-	VPERMT2B   Z7, Z2, Z1
-	VMOVDQU64  Z1, 64(AX)
-	VMOVDQU64  join2<>+0(SB), Z1
-	VPERMI2B   Z6, Z0, Z1
-	VMOVDQU64  join2Third<>+0(SB), Z0
-	VPERMT2B   Z7, Z0, Z1
-	VMOVDQU64  Z1, 128(AX)
+	VMOVDQU8   Z23, K1, Z21
+	VMOVDQU8   Z24, K2, Z21
+	VMOVDQU8   Z24, K1, Z25
+	VMOVDQU8   Z22, K2, Z25
+	VMOVDQU8.Z Z20, K2, Z22
+	VMOVDQU8.Z Z20, K3, Z23
+	VPUNPCKLBW Z25, Z21, Z24
+	VPUNPCKLBW Z23, Z22, Z26
+	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z24, Z24
+	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z26, Z26
+	VPADDW     Z26, Z24, Z24
+	VPUNPCKHBW Z25, Z21, Z21
+	VPUNPCKHBW Z23, Z22, Z22
+	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z21, Z21
+	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z22, Z22
+	VPADDW     Z22, Z21, Z21
+	VPUNPCKLBW Z18, Z20, Z22
+	VPUNPCKHBW Z18, Z20, Z23
+	VPMOVB2M   Z20, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z20, Z25
+	VPERMI2B   Z3, Z2, K1, Z25
+	VPERMI2B   Z1, Z0, K2, Z25
+	VMOVDQA64  Z20, Z26
+	VPERMI2B   Z7, Z6, K1, Z26
+	VPERMI2B   Z5, Z4, K2, Z26
+	VPMINUB    hsvLastShiftAVX512<>+0(SB), Z20, Z20
+	VPERMB     Z8, Z20, Z20
+	VPUNPCKLBW Z18, Z20, Z27
+	VPUNPCKHBW Z18, Z20, Z20
+	VPUNPCKLBW Z26, Z25, Z28
+	VPSLLVW    Z27, Z24, Z24
+	VPMULHRSW  Z28, Z24, Z24
+	VPUNPCKHBW Z26, Z25, Z25
+	VPSLLVW    Z20, Z21, Z21
+	VPMULHRSW  Z25, Z21, Z21
+	VPMOVB2M   Z19, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z19, Z20
+	VPERMI2B   Z12, Z11, K1, Z20
+	VPERMI2B   Z10, Z9, K2, Z20
+	VMOVDQA64  Z19, Z25
+	VPERMI2B   Z16, Z15, K1, Z25
+	VPERMI2B   Z14, Z13, K2, Z25
+	VPMINUB    hsvLastShiftAVX512<>+0(SB), Z19, Z26
+	VPERMB     Z17, Z26, Z26
+	VPUNPCKLBW Z18, Z26, Z27
+	VPUNPCKHBW Z18, Z26, Z26
+	VPUNPCKLBW Z25, Z20, Z28
+	VPSLLVW    Z27, Z22, Z22
+	VPMULHRSW  Z28, Z22, Z22
+	VPUNPCKHBW Z25, Z20, Z20
+	VPSLLVW    Z26, Z23, Z23
+	VPMULHRSW  Z20, Z23, Z23
+	VPADDW     hsvTurnAVX512<>+0(SB), Z24, Z20
+	VPMINUW    Z20, Z24, Z24
+	VPADDW     hsvTurnAVX512<>+0(SB), Z21, Z20
+	VPMINUW    Z20, Z21, Z21
+	VPACKUSWB  Z21, Z24, Z24
+	VPACKUSWB  Z23, Z22, Z22
+	VMOVDQU64  join0<>+0(SB), Z20
+	VPERMI2B   Z22, Z19, Z20
+	VMOVDQU64  join0Third<>+0(SB), Z21
+	VPERMT2B   Z24, Z21, Z20
+	VMOVDQU64  join1<>+0(SB), Z21
+	VPERMI2B   Z22, Z19, Z21
+	VMOVDQU64  join1Third<>+0(SB), Z23
+	VPERMT2B   Z24, Z23, Z21
+	VMOVDQU64  join2<>+0(SB), Z23
+	VPERMI2B   Z22, Z19, Z23
+	VMOVDQU64  join2Third<>+0(SB), Z19
+	VPERMT2B   Z24, Z19, Z23
+	VMOVDQU64  Z20, (AX)
+	VMOVDQU64  Z21, 64(AX)
+	VMOVDQU64  Z23, 128(AX)
+	SUBQ       BX, DX
+	ADDQ       BX, AX
+	ADDQ       BX, AX
+	ADDQ       BX, AX
+	ADDQ       BX, CX
+	ADDQ       BX, CX
+	ADDQ       BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z19
+	VMOVDQU64  64(CX), Z20
+	VMOVDQU64  128(CX), Z21
+	VMOVDQU64  split0<>+0(SB), Z22
+	VPERMI2B   Z20, Z19, Z22
+	VMOVDQU64  split0Third<>+0(SB), Z23
+	VPERMT2B   Z21, Z23, Z22
+	VMOVDQU64  split1<>+0(SB), Z23
+	VPERMI2B   Z20, Z19, Z23
+	VMOVDQU64  split1Third<>+0(SB), Z24
+	VPERMT2B   Z21, Z24, Z23
+	VMOVDQU64  split2<>+0(SB), Z24
+	VPERMI2B   Z20, Z19, Z24
+	VMOVDQU64  split2Third<>+0(SB), Z19
+	VPERMT2B   Z21, Z19, Z24
+	VPMAXUB    Z22, Z23, Z19
+	VPMAXUB    Z24, Z19, Z19
+	VPMINUB    Z22, Z23, Z20
+	VPMINUB    Z24, Z20, Z20
+	VPSUBB     Z20, Z19, Z20
+	VPCMPEQB   Z22, Z19, K1
+	VPCMPEQB   Z23, Z19, K2
+	KANDNQ     K2, K1, K2
+	VMOVDQA64  Z22, Z21
+	VMOVDQA64  Z23, Z25
+	KORQ       K1, K2, K3
+	KNOTQ      K3, K3
+	VMOVDQU8   Z23, K1, Z21
+	VMOVDQU8   Z24, K2, Z21
+	VMOVDQU8   Z24, K1, Z25
+	VMOVDQU8   Z22, K2, Z25
+	VMOVDQU8.Z Z20, K2, Z22
+	VMOVDQU8.Z Z20, K3, Z23
+	VPUNPCKLBW Z25, Z21, Z24
+	VPUNPCKLBW Z23, Z22, Z26
+	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z24, Z24
+	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z26, Z26
+	VPADDW     Z26, Z24, Z24
+	VPUNPCKHBW Z25, Z21, Z21
+	VPUNPCKHBW Z23, Z22, Z22
+	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z21, Z21
+	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z22, Z22
+	VPADDW     Z22, Z21, Z21
+	VPUNPCKLBW Z18, Z20, Z22
+	VPUNPCKHBW Z18, Z20, Z23
+	VPMOVB2M   Z20, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z20, Z25
+	VPERMI2B   Z3, Z2, K1, Z25
+	VPERMI2B   Z1, Z0, K2, Z25
+	VMOVDQA64  Z20, Z26
+	VPERMI2B   Z7, Z6, K1, Z26
+	VPERMI2B   Z5, Z4, K2, Z26
+	VPMINUB    hsvLastShiftAVX512<>+0(SB), Z20, Z20
+	VPERMB     Z8, Z20, Z20
+	VPUNPCKLBW Z18, Z20, Z27
+	VPUNPCKHBW Z18, Z20, Z20
+	VPUNPCKLBW Z26, Z25, Z28
+	VPSLLVW    Z27, Z24, Z24
+	VPMULHRSW  Z28, Z24, Z24
+	VPUNPCKHBW Z26, Z25, Z25
+	VPSLLVW    Z20, Z21, Z21
+	VPMULHRSW  Z25, Z21, Z21
+	VPMOVB2M   Z19, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z19, Z20
+	VPERMI2B   Z12, Z11, K1, Z20
+	VPERMI2B   Z10, Z9, K2, Z20
+	VMOVDQA64  Z19, Z25
+	VPERMI2B   Z16, Z15, K1, Z25
+	VPERMI2B   Z14, Z13, K2, Z25
+	VPMINUB    hsvLastShiftAVX512<>+0(SB), Z19, Z26
+	VPERMB     Z17, Z26, Z26
+	VPUNPCKLBW Z18, Z26, Z27
+	VPUNPCKHBW Z18, Z26, Z26
+	VPUNPCKLBW Z25, Z20, Z28
+	VPSLLVW    Z27, Z22, Z22
+	VPMULHRSW  Z28, Z22, Z22
+	VPUNPCKHBW Z25, Z20, Z20
+	VPSLLVW    Z26, Z23, Z23
+	VPMULHRSW  Z20, Z23, Z23
+	VPADDW     hsvTurnAVX512<>+0(SB), Z24, Z20
+	VPMINUW    Z20, Z24, Z24
+	VPADDW     hsvTurnAVX512<>+0(SB), Z21, Z20
+	VPMINUW    Z20, Z21, Z21
+	VPACKUSWB  Z21, Z24, Z24
+	VPACKUSWB  Z23, Z22, Z22
+	VMOVDQU64  join0<>+0(SB), Z20
+	VPERMI2B   Z22, Z19, Z20
+	VMOVDQU64  join0Third<>+0(SB), Z21
+	VPERMT2B   Z24, Z21, Z20
+	VMOVDQU64  join1<>+0(SB), Z21
+	VPERMI2B   Z22, Z19, Z21
+	VMOVDQU64  join1Third<>+0(SB), Z23
+	VPERMT2B   Z24, Z23, Z21
+	VMOVDQU64  join2<>+0(SB), Z23
+	VPERMI2B   Z22, Z19, Z23
+	VMOVDQU64  join2Third<>+0(SB), Z19
+	VPERMT2B   Z24, Z19, Z23
+	VMOVNTDQ   Z20, (AX)
+	VMOVNTDQ   Z21, 64(AX)
+	VMOVNTDQ   Z23, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z19
+	VMOVDQU64  64(CX), Z20
+	VMOVDQU64  128(CX), Z21
+	VMOVDQU64  split0<>+0(SB), Z22
+	VPERMI2B   Z20, Z19, Z22
+	VMOVDQU64  split0Third<>+0(SB), Z23
+	VPERMT2B   Z21, Z23, Z22
+	VMOVDQU64  split1<>+0(SB), Z23
+	VPERMI2B   Z20, Z19, Z23
+	VMOVDQU64  split1Third<>+0(SB), Z24
+	VPERMT2B   Z21, Z24, Z23
+	VMOVDQU64  split2<>+0(SB), Z24
+	VPERMI2B   Z20, Z19, Z24
+	VMOVDQU64  split2Third<>+0(SB), Z19
+	VPERMT2B   Z21, Z19, Z24
+	VPMAXUB    Z22, Z23, Z19
+	VPMAXUB    Z24, Z19, Z19
+	VPMINUB    Z22, Z23, Z20
+	VPMINUB    Z24, Z20, Z20
+	VPSUBB     Z20, Z19, Z20
+	VPCMPEQB   Z22, Z19, K1
+	VPCMPEQB   Z23, Z19, K2
+	KANDNQ     K2, K1, K2
+	VMOVDQA64  Z22, Z21
+	VMOVDQA64  Z23, Z25
+	KORQ       K1, K2, K3
+	KNOTQ      K3, K3
+	VMOVDQU8   Z23, K1, Z21
+	VMOVDQU8   Z24, K2, Z21
+	VMOVDQU8   Z24, K1, Z25
+	VMOVDQU8   Z22, K2, Z25
+	VMOVDQU8.Z Z20, K2, Z22
+	VMOVDQU8.Z Z20, K3, Z23
+	VPUNPCKLBW Z25, Z21, Z24
+	VPUNPCKLBW Z23, Z22, Z26
+	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z24, Z24
+	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z26, Z26
+	VPADDW     Z26, Z24, Z24
+	VPUNPCKHBW Z25, Z21, Z21
+	VPUNPCKHBW Z23, Z22, Z22
+	VPMADDUBSW hsvDifferenceAVX512<>+0(SB), Z21, Z21
+	VPMADDUBSW hsvRangesAVX512<>+0(SB), Z22, Z22
+	VPADDW     Z22, Z21, Z21
+	VPUNPCKLBW Z18, Z20, Z22
+	VPUNPCKHBW Z18, Z20, Z23
+	VPMOVB2M   Z20, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z20, Z25
+	VPERMI2B   Z3, Z2, K1, Z25
+	VPERMI2B   Z1, Z0, K2, Z25
+	VMOVDQA64  Z20, Z26
+	VPERMI2B   Z7, Z6, K1, Z26
+	VPERMI2B   Z5, Z4, K2, Z26
+	VPMINUB    hsvLastShiftAVX512<>+0(SB), Z20, Z20
+	VPERMB     Z8, Z20, Z20
+	VPUNPCKLBW Z18, Z20, Z27
+	VPUNPCKHBW Z18, Z20, Z20
+	VPUNPCKLBW Z26, Z25, Z28
+	VPSLLVW    Z27, Z24, Z24
+	VPMULHRSW  Z28, Z24, Z24
+	VPUNPCKHBW Z26, Z25, Z25
+	VPSLLVW    Z20, Z21, Z21
+	VPMULHRSW  Z25, Z21, Z21
+	VPMOVB2M   Z19, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z19, Z20
+	VPERMI2B   Z12, Z11, K1, Z20
+	VPERMI2B   Z10, Z9, K2, Z20
+	VMOVDQA64  Z19, Z25
+	VPERMI2B   Z16, Z15, K1, Z25
+	VPERMI2B   Z14, Z13, K2, Z25
+	VPMINUB    hsvLastShiftAVX512<>+0(SB), Z19, Z26
+	VPERMB     Z17, Z26, Z26
+	VPUNPCKLBW Z18, Z26, Z27
+	VPUNPCKHBW Z18, Z26, Z26
+	VPUNPCKLBW Z25, Z20, Z28
+	VPSLLVW    Z27, Z22, Z22
+	VPMULHRSW  Z28, Z22, Z22
+	VPUNPCKHBW Z25, Z20, Z20
+	VPSLLVW    Z26, Z23, Z23
+	VPMULHRSW  Z20, Z23, Z23
+	VPADDW     hsvTurnAVX512<>+0(SB), Z24, Z20
+	VPMINUW    Z20, Z24, Z24
+	VPADDW     hsvTurnAVX512<>+0(SB), Z21, Z20
+	VPMINUW    Z20, Z21, Z21
+	VPACKUSWB  Z21, Z24, Z24
+	VPACKUSWB  Z23, Z22, Z22
+	VMOVDQU64  join0<>+0(SB), Z20
+	VPERMI2B   Z22, Z19, Z20
+	VMOVDQU64  join0Third<>+0(SB), Z21
+	VPERMT2B   Z24, Z21, Z20
+	VMOVDQU64  join1<>+0(SB), Z21
+	VPERMI2B   Z22, Z19, Z21
+	VMOVDQU64  join1Third<>+0(SB), Z23
+	VPERMT2B   Z24, Z23, Z21
+	VMOVDQU64  join2<>+0(SB), Z23
+	VPERMI2B   Z22, Z19, Z23
+	VMOVDQU64  join2Third<>+0(SB), Z19
+	VPERMT2B   Z24, Z19, Z23
+	VMOVDQU64  Z20, (AX)
+	VMOVDQU64  Z21, 64(AX)
+	VMOVDQU64  Z23, 128(AX)
 	ADDQ       $0x000000c0, AX
 	ADDQ       $0x000000c0, CX
 	SUBQ       $0x00000040, DX
 	CMPQ       DX, $0x00000040
 	JGE        block
-	TESTQ      DX, DX
-	JZ         done
-	IMUL3Q     $0x00000003, DX, BX
-	LEAQ       -192(AX)(BX*1), AX
-	IMUL3Q     $0x00000003, DX, BX
-	LEAQ       -192(CX)(BX*1), CX
-	MOVQ       $0x00000040, DX
-	JMP        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER
 	RET
 
-DATA hsvHueAVX512<>+0(SB)/1, $0x00
-DATA hsvHueAVX512<>+1(SB)/1, $0x00
-DATA hsvHueAVX512<>+2(SB)/1, $0xf0
-DATA hsvHueAVX512<>+3(SB)/1, $0x47
-DATA hsvHueAVX512<>+4(SB)/1, $0x00
-DATA hsvHueAVX512<>+5(SB)/1, $0x00
-DATA hsvHueAVX512<>+6(SB)/1, $0xf0
-DATA hsvHueAVX512<>+7(SB)/1, $0x47
-DATA hsvHueAVX512<>+8(SB)/1, $0x00
-DATA hsvHueAVX512<>+9(SB)/1, $0x00
-DATA hsvHueAVX512<>+10(SB)/1, $0xf0
-DATA hsvHueAVX512<>+11(SB)/1, $0x47
-DATA hsvHueAVX512<>+12(SB)/1, $0x00
-DATA hsvHueAVX512<>+13(SB)/1, $0x00
-DATA hsvHueAVX512<>+14(SB)/1, $0xf0
-DATA hsvHueAVX512<>+15(SB)/1, $0x47
-DATA hsvHueAVX512<>+16(SB)/1, $0x00
-DATA hsvHueAVX512<>+17(SB)/1, $0x00
-DATA hsvHueAVX512<>+18(SB)/1, $0xf0
-DATA hsvHueAVX512<>+19(SB)/1, $0x47
-DATA hsvHueAVX512<>+20(SB)/1, $0x00
-DATA hsvHueAVX512<>+21(SB)/1, $0x00
-DATA hsvHueAVX512<>+22(SB)/1, $0xf0
-DATA hsvHueAVX512<>+23(SB)/1, $0x47
-DATA hsvHueAVX512<>+24(SB)/1, $0x00
-DATA hsvHueAVX512<>+25(SB)/1, $0x00
-DATA hsvHueAVX512<>+26(SB)/1, $0xf0
-DATA hsvHueAVX512<>+27(SB)/1, $0x47
-DATA hsvHueAVX512<>+28(SB)/1, $0x00
-DATA hsvHueAVX512<>+29(SB)/1, $0x00
-DATA hsvHueAVX512<>+30(SB)/1, $0xf0
-DATA hsvHueAVX512<>+31(SB)/1, $0x47
-DATA hsvHueAVX512<>+32(SB)/1, $0x00
-DATA hsvHueAVX512<>+33(SB)/1, $0x00
-DATA hsvHueAVX512<>+34(SB)/1, $0xf0
-DATA hsvHueAVX512<>+35(SB)/1, $0x47
-DATA hsvHueAVX512<>+36(SB)/1, $0x00
-DATA hsvHueAVX512<>+37(SB)/1, $0x00
-DATA hsvHueAVX512<>+38(SB)/1, $0xf0
-DATA hsvHueAVX512<>+39(SB)/1, $0x47
-DATA hsvHueAVX512<>+40(SB)/1, $0x00
-DATA hsvHueAVX512<>+41(SB)/1, $0x00
-DATA hsvHueAVX512<>+42(SB)/1, $0xf0
-DATA hsvHueAVX512<>+43(SB)/1, $0x47
-DATA hsvHueAVX512<>+44(SB)/1, $0x00
-DATA hsvHueAVX512<>+45(SB)/1, $0x00
-DATA hsvHueAVX512<>+46(SB)/1, $0xf0
-DATA hsvHueAVX512<>+47(SB)/1, $0x47
-DATA hsvHueAVX512<>+48(SB)/1, $0x00
-DATA hsvHueAVX512<>+49(SB)/1, $0x00
-DATA hsvHueAVX512<>+50(SB)/1, $0xf0
-DATA hsvHueAVX512<>+51(SB)/1, $0x47
-DATA hsvHueAVX512<>+52(SB)/1, $0x00
-DATA hsvHueAVX512<>+53(SB)/1, $0x00
-DATA hsvHueAVX512<>+54(SB)/1, $0xf0
-DATA hsvHueAVX512<>+55(SB)/1, $0x47
-DATA hsvHueAVX512<>+56(SB)/1, $0x00
-DATA hsvHueAVX512<>+57(SB)/1, $0x00
-DATA hsvHueAVX512<>+58(SB)/1, $0xf0
-DATA hsvHueAVX512<>+59(SB)/1, $0x47
-DATA hsvHueAVX512<>+60(SB)/1, $0x00
-DATA hsvHueAVX512<>+61(SB)/1, $0x00
-DATA hsvHueAVX512<>+62(SB)/1, $0xf0
-DATA hsvHueAVX512<>+63(SB)/1, $0x47
-GLOBL hsvHueAVX512<>(SB), RODATA|NOPTR, $64
+DATA hsvHueDivider<>+0(SB)/1, $0x00
+DATA hsvHueDivider<>+1(SB)/1, $0x00
+DATA hsvHueDivider<>+2(SB)/1, $0x00
+DATA hsvHueDivider<>+3(SB)/1, $0x00
+DATA hsvHueDivider<>+4(SB)/1, $0x00
+DATA hsvHueDivider<>+5(SB)/1, $0x00
+DATA hsvHueDivider<>+6(SB)/1, $0x00
+DATA hsvHueDivider<>+7(SB)/1, $0x92
+DATA hsvHueDivider<>+8(SB)/1, $0x00
+DATA hsvHueDivider<>+9(SB)/1, $0x55
+DATA hsvHueDivider<>+10(SB)/1, $0x00
+DATA hsvHueDivider<>+11(SB)/1, $0xa3
+DATA hsvHueDivider<>+12(SB)/1, $0x00
+DATA hsvHueDivider<>+13(SB)/1, $0xec
+DATA hsvHueDivider<>+14(SB)/1, $0x49
+DATA hsvHueDivider<>+15(SB)/1, $0x00
+DATA hsvHueDivider<>+16(SB)/1, $0x00
+DATA hsvHueDivider<>+17(SB)/1, $0x3c
+DATA hsvHueDivider<>+18(SB)/1, $0xab
+DATA hsvHueDivider<>+19(SB)/1, $0x43
+DATA hsvHueDivider<>+20(SB)/1, $0x00
+DATA hsvHueDivider<>+21(SB)/1, $0xdb
+DATA hsvHueDivider<>+22(SB)/1, $0xd1
+DATA hsvHueDivider<>+23(SB)/1, $0xdf
+DATA hsvHueDivider<>+24(SB)/1, $0x00
+DATA hsvHueDivider<>+25(SB)/1, $0x33
+DATA hsvHueDivider<>+26(SB)/1, $0x76
+DATA hsvHueDivider<>+27(SB)/1, $0xc7
+DATA hsvHueDivider<>+28(SB)/1, $0x25
+DATA hsvHueDivider<>+29(SB)/1, $0x8d
+DATA hsvHueDivider<>+30(SB)/1, $0x00
+DATA hsvHueDivider<>+31(SB)/1, $0x7c
+DATA hsvHueDivider<>+32(SB)/1, $0x00
+DATA hsvHueDivider<>+33(SB)/1, $0x8c
+DATA hsvHueDivider<>+34(SB)/1, $0x1e
+DATA hsvHueDivider<>+35(SB)/1, $0xb7
+DATA hsvHueDivider<>+36(SB)/1, $0x55
+DATA hsvHueDivider<>+37(SB)/1, $0xf9
+DATA hsvHueDivider<>+38(SB)/1, $0xa2
+DATA hsvHueDivider<>+39(SB)/1, $0x4f
+DATA hsvHueDivider<>+40(SB)/1, $0x00
+DATA hsvHueDivider<>+41(SB)/1, $0xb5
+DATA hsvHueDivider<>+42(SB)/1, $0x6e
+DATA hsvHueDivider<>+43(SB)/1, $0x2a
+DATA hsvHueDivider<>+44(SB)/1, $0xe9
+DATA hsvHueDivider<>+45(SB)/1, $0xab
+DATA hsvHueDivider<>+46(SB)/1, $0x6f
+DATA hsvHueDivider<>+47(SB)/1, $0x36
+DATA hsvHueDivider<>+48(SB)/1, $0x00
+DATA hsvHueDivider<>+49(SB)/1, $0xcc
+DATA hsvHueDivider<>+50(SB)/1, $0x9a
+DATA hsvHueDivider<>+51(SB)/1, $0x69
+DATA hsvHueDivider<>+52(SB)/1, $0x3b
+DATA hsvHueDivider<>+53(SB)/1, $0x0e
+DATA hsvHueDivider<>+54(SB)/1, $0xe4
+DATA hsvHueDivider<>+55(SB)/1, $0xba
+DATA hsvHueDivider<>+56(SB)/1, $0x92
+DATA hsvHueDivider<>+57(SB)/1, $0x6c
+DATA hsvHueDivider<>+58(SB)/1, $0x47
+DATA hsvHueDivider<>+59(SB)/1, $0x23
+DATA hsvHueDivider<>+60(SB)/1, $0x00
+DATA hsvHueDivider<>+61(SB)/1, $0xde
+DATA hsvHueDivider<>+62(SB)/1, $0xbe
+DATA hsvHueDivider<>+63(SB)/1, $0x9e
+DATA hsvHueDivider<>+64(SB)/1, $0x80
+DATA hsvHueDivider<>+65(SB)/1, $0x62
+DATA hsvHueDivider<>+66(SB)/1, $0x46
+DATA hsvHueDivider<>+67(SB)/1, $0x2a
+DATA hsvHueDivider<>+68(SB)/1, $0x0f
+DATA hsvHueDivider<>+69(SB)/1, $0xf5
+DATA hsvHueDivider<>+70(SB)/1, $0xdb
+DATA hsvHueDivider<>+71(SB)/1, $0xc3
+DATA hsvHueDivider<>+72(SB)/1, $0xab
+DATA hsvHueDivider<>+73(SB)/1, $0x93
+DATA hsvHueDivider<>+74(SB)/1, $0x7d
+DATA hsvHueDivider<>+75(SB)/1, $0x66
+DATA hsvHueDivider<>+76(SB)/1, $0x51
+DATA hsvHueDivider<>+77(SB)/1, $0x3c
+DATA hsvHueDivider<>+78(SB)/1, $0x27
+DATA hsvHueDivider<>+79(SB)/1, $0x13
+DATA hsvHueDivider<>+80(SB)/1, $0x00
+DATA hsvHueDivider<>+81(SB)/1, $0xed
+DATA hsvHueDivider<>+82(SB)/1, $0xdb
+DATA hsvHueDivider<>+83(SB)/1, $0xc8
+DATA hsvHueDivider<>+84(SB)/1, $0xb7
+DATA hsvHueDivider<>+85(SB)/1, $0xa6
+DATA hsvHueDivider<>+86(SB)/1, $0x95
+DATA hsvHueDivider<>+87(SB)/1, $0x84
+DATA hsvHueDivider<>+88(SB)/1, $0x74
+DATA hsvHueDivider<>+89(SB)/1, $0x65
+DATA hsvHueDivider<>+90(SB)/1, $0x55
+DATA hsvHueDivider<>+91(SB)/1, $0x46
+DATA hsvHueDivider<>+92(SB)/1, $0x38
+DATA hsvHueDivider<>+93(SB)/1, $0x29
+DATA hsvHueDivider<>+94(SB)/1, $0x1b
+DATA hsvHueDivider<>+95(SB)/1, $0x0d
+DATA hsvHueDivider<>+96(SB)/1, $0x00
+DATA hsvHueDivider<>+97(SB)/1, $0xf3
+DATA hsvHueDivider<>+98(SB)/1, $0xe6
+DATA hsvHueDivider<>+99(SB)/1, $0xd9
+DATA hsvHueDivider<>+100(SB)/1, $0xcd
+DATA hsvHueDivider<>+101(SB)/1, $0xc1
+DATA hsvHueDivider<>+102(SB)/1, $0xb5
+DATA hsvHueDivider<>+103(SB)/1, $0xa9
+DATA hsvHueDivider<>+104(SB)/1, $0x9e
+DATA hsvHueDivider<>+105(SB)/1, $0x92
+DATA hsvHueDivider<>+106(SB)/1, $0x87
+DATA hsvHueDivider<>+107(SB)/1, $0x7c
+DATA hsvHueDivider<>+108(SB)/1, $0x72
+DATA hsvHueDivider<>+109(SB)/1, $0x67
+DATA hsvHueDivider<>+110(SB)/1, $0x5d
+DATA hsvHueDivider<>+111(SB)/1, $0x53
+DATA hsvHueDivider<>+112(SB)/1, $0x49
+DATA hsvHueDivider<>+113(SB)/1, $0x3f
+DATA hsvHueDivider<>+114(SB)/1, $0x36
+DATA hsvHueDivider<>+115(SB)/1, $0x2d
+DATA hsvHueDivider<>+116(SB)/1, $0x23
+DATA hsvHueDivider<>+117(SB)/1, $0x1a
+DATA hsvHueDivider<>+118(SB)/1, $0x11
+DATA hsvHueDivider<>+119(SB)/1, $0x09
+DATA hsvHueDivider<>+120(SB)/1, $0x00
+DATA hsvHueDivider<>+121(SB)/1, $0xf8
+DATA hsvHueDivider<>+122(SB)/1, $0xef
+DATA hsvHueDivider<>+123(SB)/1, $0xe7
+DATA hsvHueDivider<>+124(SB)/1, $0xdf
+DATA hsvHueDivider<>+125(SB)/1, $0xd7
+DATA hsvHueDivider<>+126(SB)/1, $0xcf
+DATA hsvHueDivider<>+127(SB)/1, $0xc8
+DATA hsvHueDivider<>+128(SB)/1, $0xc0
+DATA hsvHueDivider<>+129(SB)/1, $0xb9
+DATA hsvHueDivider<>+130(SB)/1, $0xb1
+DATA hsvHueDivider<>+131(SB)/1, $0xaa
+DATA hsvHueDivider<>+132(SB)/1, $0xa3
+DATA hsvHueDivider<>+133(SB)/1, $0x9c
+DATA hsvHueDivider<>+134(SB)/1, $0x95
+DATA hsvHueDivider<>+135(SB)/1, $0x8e
+DATA hsvHueDivider<>+136(SB)/1, $0x88
+DATA hsvHueDivider<>+137(SB)/1, $0x81
+DATA hsvHueDivider<>+138(SB)/1, $0x7a
+DATA hsvHueDivider<>+139(SB)/1, $0x74
+DATA hsvHueDivider<>+140(SB)/1, $0x6e
+DATA hsvHueDivider<>+141(SB)/1, $0x67
+DATA hsvHueDivider<>+142(SB)/1, $0x61
+DATA hsvHueDivider<>+143(SB)/1, $0x5b
+DATA hsvHueDivider<>+144(SB)/1, $0x55
+DATA hsvHueDivider<>+145(SB)/1, $0x4f
+DATA hsvHueDivider<>+146(SB)/1, $0x4a
+DATA hsvHueDivider<>+147(SB)/1, $0x44
+DATA hsvHueDivider<>+148(SB)/1, $0x3e
+DATA hsvHueDivider<>+149(SB)/1, $0x39
+DATA hsvHueDivider<>+150(SB)/1, $0x33
+DATA hsvHueDivider<>+151(SB)/1, $0x2e
+DATA hsvHueDivider<>+152(SB)/1, $0x28
+DATA hsvHueDivider<>+153(SB)/1, $0x23
+DATA hsvHueDivider<>+154(SB)/1, $0x1e
+DATA hsvHueDivider<>+155(SB)/1, $0x19
+DATA hsvHueDivider<>+156(SB)/1, $0x14
+DATA hsvHueDivider<>+157(SB)/1, $0x0f
+DATA hsvHueDivider<>+158(SB)/1, $0x0a
+DATA hsvHueDivider<>+159(SB)/1, $0x05
+DATA hsvHueDivider<>+160(SB)/1, $0x00
+DATA hsvHueDivider<>+161(SB)/1, $0xfb
+DATA hsvHueDivider<>+162(SB)/1, $0xf7
+DATA hsvHueDivider<>+163(SB)/1, $0xf2
+DATA hsvHueDivider<>+164(SB)/1, $0xed
+DATA hsvHueDivider<>+165(SB)/1, $0xe9
+DATA hsvHueDivider<>+166(SB)/1, $0xe4
+DATA hsvHueDivider<>+167(SB)/1, $0xe0
+DATA hsvHueDivider<>+168(SB)/1, $0xdb
+DATA hsvHueDivider<>+169(SB)/1, $0xd7
+DATA hsvHueDivider<>+170(SB)/1, $0xd3
+DATA hsvHueDivider<>+171(SB)/1, $0xcf
+DATA hsvHueDivider<>+172(SB)/1, $0xca
+DATA hsvHueDivider<>+173(SB)/1, $0xc6
+DATA hsvHueDivider<>+174(SB)/1, $0xc2
+DATA hsvHueDivider<>+175(SB)/1, $0xbe
+DATA hsvHueDivider<>+176(SB)/1, $0xba
+DATA hsvHueDivider<>+177(SB)/1, $0xb6
+DATA hsvHueDivider<>+178(SB)/1, $0xb2
+DATA hsvHueDivider<>+179(SB)/1, $0xae
+DATA hsvHueDivider<>+180(SB)/1, $0xab
+DATA hsvHueDivider<>+181(SB)/1, $0xa7
+DATA hsvHueDivider<>+182(SB)/1, $0xa3
+DATA hsvHueDivider<>+183(SB)/1, $0x9f
+DATA hsvHueDivider<>+184(SB)/1, $0x9c
+DATA hsvHueDivider<>+185(SB)/1, $0x98
+DATA hsvHueDivider<>+186(SB)/1, $0x95
+DATA hsvHueDivider<>+187(SB)/1, $0x91
+DATA hsvHueDivider<>+188(SB)/1, $0x8e
+DATA hsvHueDivider<>+189(SB)/1, $0x8a
+DATA hsvHueDivider<>+190(SB)/1, $0x87
+DATA hsvHueDivider<>+191(SB)/1, $0x83
+DATA hsvHueDivider<>+192(SB)/1, $0x80
+DATA hsvHueDivider<>+193(SB)/1, $0x7d
+DATA hsvHueDivider<>+194(SB)/1, $0x79
+DATA hsvHueDivider<>+195(SB)/1, $0x76
+DATA hsvHueDivider<>+196(SB)/1, $0x73
+DATA hsvHueDivider<>+197(SB)/1, $0x70
+DATA hsvHueDivider<>+198(SB)/1, $0x6d
+DATA hsvHueDivider<>+199(SB)/1, $0x69
+DATA hsvHueDivider<>+200(SB)/1, $0x66
+DATA hsvHueDivider<>+201(SB)/1, $0x63
+DATA hsvHueDivider<>+202(SB)/1, $0x60
+DATA hsvHueDivider<>+203(SB)/1, $0x5d
+DATA hsvHueDivider<>+204(SB)/1, $0x5a
+DATA hsvHueDivider<>+205(SB)/1, $0x57
+DATA hsvHueDivider<>+206(SB)/1, $0x55
+DATA hsvHueDivider<>+207(SB)/1, $0x52
+DATA hsvHueDivider<>+208(SB)/1, $0x4f
+DATA hsvHueDivider<>+209(SB)/1, $0x4c
+DATA hsvHueDivider<>+210(SB)/1, $0x49
+DATA hsvHueDivider<>+211(SB)/1, $0x46
+DATA hsvHueDivider<>+212(SB)/1, $0x44
+DATA hsvHueDivider<>+213(SB)/1, $0x41
+DATA hsvHueDivider<>+214(SB)/1, $0x3e
+DATA hsvHueDivider<>+215(SB)/1, $0x3c
+DATA hsvHueDivider<>+216(SB)/1, $0x39
+DATA hsvHueDivider<>+217(SB)/1, $0x36
+DATA hsvHueDivider<>+218(SB)/1, $0x34
+DATA hsvHueDivider<>+219(SB)/1, $0x31
+DATA hsvHueDivider<>+220(SB)/1, $0x2f
+DATA hsvHueDivider<>+221(SB)/1, $0x2c
+DATA hsvHueDivider<>+222(SB)/1, $0x2a
+DATA hsvHueDivider<>+223(SB)/1, $0x27
+DATA hsvHueDivider<>+224(SB)/1, $0x25
+DATA hsvHueDivider<>+225(SB)/1, $0x22
+DATA hsvHueDivider<>+226(SB)/1, $0x20
+DATA hsvHueDivider<>+227(SB)/1, $0x1d
+DATA hsvHueDivider<>+228(SB)/1, $0x1b
+DATA hsvHueDivider<>+229(SB)/1, $0x19
+DATA hsvHueDivider<>+230(SB)/1, $0x16
+DATA hsvHueDivider<>+231(SB)/1, $0x14
+DATA hsvHueDivider<>+232(SB)/1, $0x12
+DATA hsvHueDivider<>+233(SB)/1, $0x0f
+DATA hsvHueDivider<>+234(SB)/1, $0x0d
+DATA hsvHueDivider<>+235(SB)/1, $0x0b
+DATA hsvHueDivider<>+236(SB)/1, $0x09
+DATA hsvHueDivider<>+237(SB)/1, $0x06
+DATA hsvHueDivider<>+238(SB)/1, $0x04
+DATA hsvHueDivider<>+239(SB)/1, $0x02
+DATA hsvHueDivider<>+240(SB)/1, $0x00
+DATA hsvHueDivider<>+241(SB)/1, $0xfe
+DATA hsvHueDivider<>+242(SB)/1, $0xfc
+DATA hsvHueDivider<>+243(SB)/1, $0xfa
+DATA hsvHueDivider<>+244(SB)/1, $0xf8
+DATA hsvHueDivider<>+245(SB)/1, $0xf6
+DATA hsvHueDivider<>+246(SB)/1, $0xf4
+DATA hsvHueDivider<>+247(SB)/1, $0xf1
+DATA hsvHueDivider<>+248(SB)/1, $0xef
+DATA hsvHueDivider<>+249(SB)/1, $0xed
+DATA hsvHueDivider<>+250(SB)/1, $0xec
+DATA hsvHueDivider<>+251(SB)/1, $0xea
+DATA hsvHueDivider<>+252(SB)/1, $0xe8
+DATA hsvHueDivider<>+253(SB)/1, $0xe6
+DATA hsvHueDivider<>+254(SB)/1, $0xe4
+DATA hsvHueDivider<>+255(SB)/1, $0xe2
+DATA hsvHueDivider<>+256(SB)/1, $0x00
+DATA hsvHueDivider<>+257(SB)/1, $0x78
+DATA hsvHueDivider<>+258(SB)/1, $0x78
+DATA hsvHueDivider<>+259(SB)/1, $0x50
+DATA hsvHueDivider<>+260(SB)/1, $0x78
+DATA hsvHueDivider<>+261(SB)/1, $0x60
+DATA hsvHueDivider<>+262(SB)/1, $0x50
+DATA hsvHueDivider<>+263(SB)/1, $0x44
+DATA hsvHueDivider<>+264(SB)/1, $0x3c
+DATA hsvHueDivider<>+265(SB)/1, $0x35
+DATA hsvHueDivider<>+266(SB)/1, $0x30
+DATA hsvHueDivider<>+267(SB)/1, $0x2b
+DATA hsvHueDivider<>+268(SB)/1, $0x28
+DATA hsvHueDivider<>+269(SB)/1, $0x24
+DATA hsvHueDivider<>+270(SB)/1, $0x22
+DATA hsvHueDivider<>+271(SB)/1, $0x20
+DATA hsvHueDivider<>+272(SB)/1, $0x1e
+DATA hsvHueDivider<>+273(SB)/1, $0x1c
+DATA hsvHueDivider<>+274(SB)/1, $0x1a
+DATA hsvHueDivider<>+275(SB)/1, $0x19
+DATA hsvHueDivider<>+276(SB)/1, $0x18
+DATA hsvHueDivider<>+277(SB)/1, $0x16
+DATA hsvHueDivider<>+278(SB)/1, $0x15
+DATA hsvHueDivider<>+279(SB)/1, $0x14
+DATA hsvHueDivider<>+280(SB)/1, $0x14
+DATA hsvHueDivider<>+281(SB)/1, $0x13
+DATA hsvHueDivider<>+282(SB)/1, $0x12
+DATA hsvHueDivider<>+283(SB)/1, $0x11
+DATA hsvHueDivider<>+284(SB)/1, $0x11
+DATA hsvHueDivider<>+285(SB)/1, $0x10
+DATA hsvHueDivider<>+286(SB)/1, $0x10
+DATA hsvHueDivider<>+287(SB)/1, $0x0f
+DATA hsvHueDivider<>+288(SB)/1, $0x0f
+DATA hsvHueDivider<>+289(SB)/1, $0x0e
+DATA hsvHueDivider<>+290(SB)/1, $0x0e
+DATA hsvHueDivider<>+291(SB)/1, $0x0d
+DATA hsvHueDivider<>+292(SB)/1, $0x0d
+DATA hsvHueDivider<>+293(SB)/1, $0x0c
+DATA hsvHueDivider<>+294(SB)/1, $0x0c
+DATA hsvHueDivider<>+295(SB)/1, $0x0c
+DATA hsvHueDivider<>+296(SB)/1, $0x0c
+DATA hsvHueDivider<>+297(SB)/1, $0x0b
+DATA hsvHueDivider<>+298(SB)/1, $0x0b
+DATA hsvHueDivider<>+299(SB)/1, $0x0b
+DATA hsvHueDivider<>+300(SB)/1, $0x0a
+DATA hsvHueDivider<>+301(SB)/1, $0x0a
+DATA hsvHueDivider<>+302(SB)/1, $0x0a
+DATA hsvHueDivider<>+303(SB)/1, $0x0a
+DATA hsvHueDivider<>+304(SB)/1, $0x0a
+DATA hsvHueDivider<>+305(SB)/1, $0x09
+DATA hsvHueDivider<>+306(SB)/1, $0x09
+DATA hsvHueDivider<>+307(SB)/1, $0x09
+DATA hsvHueDivider<>+308(SB)/1, $0x09
+DATA hsvHueDivider<>+309(SB)/1, $0x09
+DATA hsvHueDivider<>+310(SB)/1, $0x08
+DATA hsvHueDivider<>+311(SB)/1, $0x08
+DATA hsvHueDivider<>+312(SB)/1, $0x08
+DATA hsvHueDivider<>+313(SB)/1, $0x08
+DATA hsvHueDivider<>+314(SB)/1, $0x08
+DATA hsvHueDivider<>+315(SB)/1, $0x08
+DATA hsvHueDivider<>+316(SB)/1, $0x08
+DATA hsvHueDivider<>+317(SB)/1, $0x07
+DATA hsvHueDivider<>+318(SB)/1, $0x07
+DATA hsvHueDivider<>+319(SB)/1, $0x07
+DATA hsvHueDivider<>+320(SB)/1, $0x07
+DATA hsvHueDivider<>+321(SB)/1, $0x07
+DATA hsvHueDivider<>+322(SB)/1, $0x07
+DATA hsvHueDivider<>+323(SB)/1, $0x07
+DATA hsvHueDivider<>+324(SB)/1, $0x07
+DATA hsvHueDivider<>+325(SB)/1, $0x06
+DATA hsvHueDivider<>+326(SB)/1, $0x06
+DATA hsvHueDivider<>+327(SB)/1, $0x06
+DATA hsvHueDivider<>+328(SB)/1, $0x06
+DATA hsvHueDivider<>+329(SB)/1, $0x06
+DATA hsvHueDivider<>+330(SB)/1, $0x06
+DATA hsvHueDivider<>+331(SB)/1, $0x06
+DATA hsvHueDivider<>+332(SB)/1, $0x06
+DATA hsvHueDivider<>+333(SB)/1, $0x06
+DATA hsvHueDivider<>+334(SB)/1, $0x06
+DATA hsvHueDivider<>+335(SB)/1, $0x06
+DATA hsvHueDivider<>+336(SB)/1, $0x06
+DATA hsvHueDivider<>+337(SB)/1, $0x05
+DATA hsvHueDivider<>+338(SB)/1, $0x05
+DATA hsvHueDivider<>+339(SB)/1, $0x05
+DATA hsvHueDivider<>+340(SB)/1, $0x05
+DATA hsvHueDivider<>+341(SB)/1, $0x05
+DATA hsvHueDivider<>+342(SB)/1, $0x05
+DATA hsvHueDivider<>+343(SB)/1, $0x05
+DATA hsvHueDivider<>+344(SB)/1, $0x05
+DATA hsvHueDivider<>+345(SB)/1, $0x05
+DATA hsvHueDivider<>+346(SB)/1, $0x05
+DATA hsvHueDivider<>+347(SB)/1, $0x05
+DATA hsvHueDivider<>+348(SB)/1, $0x05
+DATA hsvHueDivider<>+349(SB)/1, $0x05
+DATA hsvHueDivider<>+350(SB)/1, $0x05
+DATA hsvHueDivider<>+351(SB)/1, $0x05
+DATA hsvHueDivider<>+352(SB)/1, $0x05
+DATA hsvHueDivider<>+353(SB)/1, $0x04
+DATA hsvHueDivider<>+354(SB)/1, $0x04
+DATA hsvHueDivider<>+355(SB)/1, $0x04
+DATA hsvHueDivider<>+356(SB)/1, $0x04
+DATA hsvHueDivider<>+357(SB)/1, $0x04
+DATA hsvHueDivider<>+358(SB)/1, $0x04
+DATA hsvHueDivider<>+359(SB)/1, $0x04
+DATA hsvHueDivider<>+360(SB)/1, $0x04
+DATA hsvHueDivider<>+361(SB)/1, $0x04
+DATA hsvHueDivider<>+362(SB)/1, $0x04
+DATA hsvHueDivider<>+363(SB)/1, $0x04
+DATA hsvHueDivider<>+364(SB)/1, $0x04
+DATA hsvHueDivider<>+365(SB)/1, $0x04
+DATA hsvHueDivider<>+366(SB)/1, $0x04
+DATA hsvHueDivider<>+367(SB)/1, $0x04
+DATA hsvHueDivider<>+368(SB)/1, $0x04
+DATA hsvHueDivider<>+369(SB)/1, $0x04
+DATA hsvHueDivider<>+370(SB)/1, $0x04
+DATA hsvHueDivider<>+371(SB)/1, $0x04
+DATA hsvHueDivider<>+372(SB)/1, $0x04
+DATA hsvHueDivider<>+373(SB)/1, $0x04
+DATA hsvHueDivider<>+374(SB)/1, $0x04
+DATA hsvHueDivider<>+375(SB)/1, $0x04
+DATA hsvHueDivider<>+376(SB)/1, $0x04
+DATA hsvHueDivider<>+377(SB)/1, $0x03
+DATA hsvHueDivider<>+378(SB)/1, $0x03
+DATA hsvHueDivider<>+379(SB)/1, $0x03
+DATA hsvHueDivider<>+380(SB)/1, $0x03
+DATA hsvHueDivider<>+381(SB)/1, $0x03
+DATA hsvHueDivider<>+382(SB)/1, $0x03
+DATA hsvHueDivider<>+383(SB)/1, $0x03
+DATA hsvHueDivider<>+384(SB)/1, $0x03
+DATA hsvHueDivider<>+385(SB)/1, $0x03
+DATA hsvHueDivider<>+386(SB)/1, $0x03
+DATA hsvHueDivider<>+387(SB)/1, $0x03
+DATA hsvHueDivider<>+388(SB)/1, $0x03
+DATA hsvHueDivider<>+389(SB)/1, $0x03
+DATA hsvHueDivider<>+390(SB)/1, $0x03
+DATA hsvHueDivider<>+391(SB)/1, $0x03
+DATA hsvHueDivider<>+392(SB)/1, $0x03
+DATA hsvHueDivider<>+393(SB)/1, $0x03
+DATA hsvHueDivider<>+394(SB)/1, $0x03
+DATA hsvHueDivider<>+395(SB)/1, $0x03
+DATA hsvHueDivider<>+396(SB)/1, $0x03
+DATA hsvHueDivider<>+397(SB)/1, $0x03
+DATA hsvHueDivider<>+398(SB)/1, $0x03
+DATA hsvHueDivider<>+399(SB)/1, $0x03
+DATA hsvHueDivider<>+400(SB)/1, $0x03
+DATA hsvHueDivider<>+401(SB)/1, $0x03
+DATA hsvHueDivider<>+402(SB)/1, $0x03
+DATA hsvHueDivider<>+403(SB)/1, $0x03
+DATA hsvHueDivider<>+404(SB)/1, $0x03
+DATA hsvHueDivider<>+405(SB)/1, $0x03
+DATA hsvHueDivider<>+406(SB)/1, $0x03
+DATA hsvHueDivider<>+407(SB)/1, $0x03
+DATA hsvHueDivider<>+408(SB)/1, $0x03
+DATA hsvHueDivider<>+409(SB)/1, $0x03
+DATA hsvHueDivider<>+410(SB)/1, $0x03
+DATA hsvHueDivider<>+411(SB)/1, $0x03
+DATA hsvHueDivider<>+412(SB)/1, $0x03
+DATA hsvHueDivider<>+413(SB)/1, $0x03
+DATA hsvHueDivider<>+414(SB)/1, $0x03
+DATA hsvHueDivider<>+415(SB)/1, $0x03
+DATA hsvHueDivider<>+416(SB)/1, $0x03
+DATA hsvHueDivider<>+417(SB)/1, $0x02
+DATA hsvHueDivider<>+418(SB)/1, $0x02
+DATA hsvHueDivider<>+419(SB)/1, $0x02
+DATA hsvHueDivider<>+420(SB)/1, $0x02
+DATA hsvHueDivider<>+421(SB)/1, $0x02
+DATA hsvHueDivider<>+422(SB)/1, $0x02
+DATA hsvHueDivider<>+423(SB)/1, $0x02
+DATA hsvHueDivider<>+424(SB)/1, $0x02
+DATA hsvHueDivider<>+425(SB)/1, $0x02
+DATA hsvHueDivider<>+426(SB)/1, $0x02
+DATA hsvHueDivider<>+427(SB)/1, $0x02
+DATA hsvHueDivider<>+428(SB)/1, $0x02
+DATA hsvHueDivider<>+429(SB)/1, $0x02
+DATA hsvHueDivider<>+430(SB)/1, $0x02
+DATA hsvHueDivider<>+431(SB)/1, $0x02
+DATA hsvHueDivider<>+432(SB)/1, $0x02
+DATA hsvHueDivider<>+433(SB)/1, $0x02
+DATA hsvHueDivider<>+434(SB)/1, $0x02
+DATA hsvHueDivider<>+435(SB)/1, $0x02
+DATA hsvHueDivider<>+436(SB)/1, $0x02
+DATA hsvHueDivider<>+437(SB)/1, $0x02
+DATA hsvHueDivider<>+438(SB)/1, $0x02
+DATA hsvHueDivider<>+439(SB)/1, $0x02
+DATA hsvHueDivider<>+440(SB)/1, $0x02
+DATA hsvHueDivider<>+441(SB)/1, $0x02
+DATA hsvHueDivider<>+442(SB)/1, $0x02
+DATA hsvHueDivider<>+443(SB)/1, $0x02
+DATA hsvHueDivider<>+444(SB)/1, $0x02
+DATA hsvHueDivider<>+445(SB)/1, $0x02
+DATA hsvHueDivider<>+446(SB)/1, $0x02
+DATA hsvHueDivider<>+447(SB)/1, $0x02
+DATA hsvHueDivider<>+448(SB)/1, $0x02
+DATA hsvHueDivider<>+449(SB)/1, $0x02
+DATA hsvHueDivider<>+450(SB)/1, $0x02
+DATA hsvHueDivider<>+451(SB)/1, $0x02
+DATA hsvHueDivider<>+452(SB)/1, $0x02
+DATA hsvHueDivider<>+453(SB)/1, $0x02
+DATA hsvHueDivider<>+454(SB)/1, $0x02
+DATA hsvHueDivider<>+455(SB)/1, $0x02
+DATA hsvHueDivider<>+456(SB)/1, $0x02
+DATA hsvHueDivider<>+457(SB)/1, $0x02
+DATA hsvHueDivider<>+458(SB)/1, $0x02
+DATA hsvHueDivider<>+459(SB)/1, $0x02
+DATA hsvHueDivider<>+460(SB)/1, $0x02
+DATA hsvHueDivider<>+461(SB)/1, $0x02
+DATA hsvHueDivider<>+462(SB)/1, $0x02
+DATA hsvHueDivider<>+463(SB)/1, $0x02
+DATA hsvHueDivider<>+464(SB)/1, $0x02
+DATA hsvHueDivider<>+465(SB)/1, $0x02
+DATA hsvHueDivider<>+466(SB)/1, $0x02
+DATA hsvHueDivider<>+467(SB)/1, $0x02
+DATA hsvHueDivider<>+468(SB)/1, $0x02
+DATA hsvHueDivider<>+469(SB)/1, $0x02
+DATA hsvHueDivider<>+470(SB)/1, $0x02
+DATA hsvHueDivider<>+471(SB)/1, $0x02
+DATA hsvHueDivider<>+472(SB)/1, $0x02
+DATA hsvHueDivider<>+473(SB)/1, $0x02
+DATA hsvHueDivider<>+474(SB)/1, $0x02
+DATA hsvHueDivider<>+475(SB)/1, $0x02
+DATA hsvHueDivider<>+476(SB)/1, $0x02
+DATA hsvHueDivider<>+477(SB)/1, $0x02
+DATA hsvHueDivider<>+478(SB)/1, $0x02
+DATA hsvHueDivider<>+479(SB)/1, $0x02
+DATA hsvHueDivider<>+480(SB)/1, $0x02
+DATA hsvHueDivider<>+481(SB)/1, $0x02
+DATA hsvHueDivider<>+482(SB)/1, $0x02
+DATA hsvHueDivider<>+483(SB)/1, $0x02
+DATA hsvHueDivider<>+484(SB)/1, $0x02
+DATA hsvHueDivider<>+485(SB)/1, $0x02
+DATA hsvHueDivider<>+486(SB)/1, $0x02
+DATA hsvHueDivider<>+487(SB)/1, $0x02
+DATA hsvHueDivider<>+488(SB)/1, $0x02
+DATA hsvHueDivider<>+489(SB)/1, $0x02
+DATA hsvHueDivider<>+490(SB)/1, $0x02
+DATA hsvHueDivider<>+491(SB)/1, $0x02
+DATA hsvHueDivider<>+492(SB)/1, $0x02
+DATA hsvHueDivider<>+493(SB)/1, $0x02
+DATA hsvHueDivider<>+494(SB)/1, $0x02
+DATA hsvHueDivider<>+495(SB)/1, $0x02
+DATA hsvHueDivider<>+496(SB)/1, $0x02
+DATA hsvHueDivider<>+497(SB)/1, $0x01
+DATA hsvHueDivider<>+498(SB)/1, $0x01
+DATA hsvHueDivider<>+499(SB)/1, $0x01
+DATA hsvHueDivider<>+500(SB)/1, $0x01
+DATA hsvHueDivider<>+501(SB)/1, $0x01
+DATA hsvHueDivider<>+502(SB)/1, $0x01
+DATA hsvHueDivider<>+503(SB)/1, $0x01
+DATA hsvHueDivider<>+504(SB)/1, $0x01
+DATA hsvHueDivider<>+505(SB)/1, $0x01
+DATA hsvHueDivider<>+506(SB)/1, $0x01
+DATA hsvHueDivider<>+507(SB)/1, $0x01
+DATA hsvHueDivider<>+508(SB)/1, $0x01
+DATA hsvHueDivider<>+509(SB)/1, $0x01
+DATA hsvHueDivider<>+510(SB)/1, $0x01
+DATA hsvHueDivider<>+511(SB)/1, $0x01
+DATA hsvHueDivider<>+512(SB)/1, $0x00
+DATA hsvHueDivider<>+513(SB)/1, $0x05
+DATA hsvHueDivider<>+514(SB)/1, $0x04
+DATA hsvHueDivider<>+515(SB)/1, $0x04
+DATA hsvHueDivider<>+516(SB)/1, $0x03
+DATA hsvHueDivider<>+517(SB)/1, $0x03
+DATA hsvHueDivider<>+518(SB)/1, $0x03
+DATA hsvHueDivider<>+519(SB)/1, $0x03
+DATA hsvHueDivider<>+520(SB)/1, $0x03
+DATA hsvHueDivider<>+521(SB)/1, $0x03
+DATA hsvHueDivider<>+522(SB)/1, $0x03
+DATA hsvHueDivider<>+523(SB)/1, $0x03
+DATA hsvHueDivider<>+524(SB)/1, $0x03
+DATA hsvHueDivider<>+525(SB)/1, $0x03
+DATA hsvHueDivider<>+526(SB)/1, $0x03
+DATA hsvHueDivider<>+527(SB)/1, $0x03
+DATA hsvHueDivider<>+528(SB)/1, $0x03
+DATA hsvHueDivider<>+529(SB)/1, $0x03
+DATA hsvHueDivider<>+530(SB)/1, $0x03
+DATA hsvHueDivider<>+531(SB)/1, $0x03
+DATA hsvHueDivider<>+532(SB)/1, $0x03
+DATA hsvHueDivider<>+533(SB)/1, $0x03
+DATA hsvHueDivider<>+534(SB)/1, $0x03
+DATA hsvHueDivider<>+535(SB)/1, $0x03
+DATA hsvHueDivider<>+536(SB)/1, $0x03
+DATA hsvHueDivider<>+537(SB)/1, $0x03
+DATA hsvHueDivider<>+538(SB)/1, $0x03
+DATA hsvHueDivider<>+539(SB)/1, $0x03
+DATA hsvHueDivider<>+540(SB)/1, $0x03
+DATA hsvHueDivider<>+541(SB)/1, $0x03
+DATA hsvHueDivider<>+542(SB)/1, $0x03
+DATA hsvHueDivider<>+543(SB)/1, $0x03
+DATA hsvHueDivider<>+544(SB)/1, $0x03
+DATA hsvHueDivider<>+545(SB)/1, $0x03
+DATA hsvHueDivider<>+546(SB)/1, $0x03
+DATA hsvHueDivider<>+547(SB)/1, $0x03
+DATA hsvHueDivider<>+548(SB)/1, $0x03
+DATA hsvHueDivider<>+549(SB)/1, $0x03
+DATA hsvHueDivider<>+550(SB)/1, $0x03
+DATA hsvHueDivider<>+551(SB)/1, $0x03
+DATA hsvHueDivider<>+552(SB)/1, $0x03
+DATA hsvHueDivider<>+553(SB)/1, $0x03
+DATA hsvHueDivider<>+554(SB)/1, $0x03
+DATA hsvHueDivider<>+555(SB)/1, $0x03
+DATA hsvHueDivider<>+556(SB)/1, $0x03
+DATA hsvHueDivider<>+557(SB)/1, $0x03
+DATA hsvHueDivider<>+558(SB)/1, $0x03
+DATA hsvHueDivider<>+559(SB)/1, $0x03
+DATA hsvHueDivider<>+560(SB)/1, $0x03
+DATA hsvHueDivider<>+561(SB)/1, $0x03
+DATA hsvHueDivider<>+562(SB)/1, $0x03
+DATA hsvHueDivider<>+563(SB)/1, $0x03
+DATA hsvHueDivider<>+564(SB)/1, $0x03
+DATA hsvHueDivider<>+565(SB)/1, $0x03
+DATA hsvHueDivider<>+566(SB)/1, $0x03
+DATA hsvHueDivider<>+567(SB)/1, $0x03
+DATA hsvHueDivider<>+568(SB)/1, $0x03
+DATA hsvHueDivider<>+569(SB)/1, $0x03
+DATA hsvHueDivider<>+570(SB)/1, $0x03
+DATA hsvHueDivider<>+571(SB)/1, $0x03
+DATA hsvHueDivider<>+572(SB)/1, $0x03
+DATA hsvHueDivider<>+573(SB)/1, $0x03
+DATA hsvHueDivider<>+574(SB)/1, $0x03
+DATA hsvHueDivider<>+575(SB)/1, $0x03
+GLOBL hsvHueDivider<>(SB), RODATA|NOPTR, $576
 
-DATA hsvSaturationAVX512<>+0(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+1(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+2(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+3(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+4(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+5(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+6(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+7(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+8(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+9(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+10(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+11(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+12(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+13(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+14(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+15(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+16(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+17(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+18(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+19(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+20(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+21(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+22(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+23(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+24(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+25(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+26(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+27(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+28(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+29(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+30(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+31(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+32(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+33(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+34(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+35(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+36(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+37(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+38(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+39(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+40(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+41(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+42(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+43(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+44(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+45(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+46(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+47(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+48(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+49(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+50(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+51(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+52(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+53(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+54(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+55(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+56(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+57(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+58(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+59(SB)/1, $0x49
-DATA hsvSaturationAVX512<>+60(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+61(SB)/1, $0x00
-DATA hsvSaturationAVX512<>+62(SB)/1, $0x7f
-DATA hsvSaturationAVX512<>+63(SB)/1, $0x49
-GLOBL hsvSaturationAVX512<>(SB), RODATA|NOPTR, $64
+DATA hsvSaturationDivider<>+0(SB)/1, $0x00
+DATA hsvSaturationDivider<>+1(SB)/1, $0x80
+DATA hsvSaturationDivider<>+2(SB)/1, $0x80
+DATA hsvSaturationDivider<>+3(SB)/1, $0x00
+DATA hsvSaturationDivider<>+4(SB)/1, $0x80
+DATA hsvSaturationDivider<>+5(SB)/1, $0x00
+DATA hsvSaturationDivider<>+6(SB)/1, $0x00
+DATA hsvSaturationDivider<>+7(SB)/1, $0xdb
+DATA hsvSaturationDivider<>+8(SB)/1, $0x80
+DATA hsvSaturationDivider<>+9(SB)/1, $0x55
+DATA hsvSaturationDivider<>+10(SB)/1, $0x00
+DATA hsvSaturationDivider<>+11(SB)/1, $0xbb
+DATA hsvSaturationDivider<>+12(SB)/1, $0x00
+DATA hsvSaturationDivider<>+13(SB)/1, $0x77
+DATA hsvSaturationDivider<>+14(SB)/1, $0xdc
+DATA hsvSaturationDivider<>+15(SB)/1, $0x00
+DATA hsvSaturationDivider<>+16(SB)/1, $0x80
+DATA hsvSaturationDivider<>+17(SB)/1, $0x00
+DATA hsvSaturationDivider<>+18(SB)/1, $0x56
+DATA hsvSaturationDivider<>+19(SB)/1, $0x5f
+DATA hsvSaturationDivider<>+20(SB)/1, $0x00
+DATA hsvSaturationDivider<>+21(SB)/1, $0x24
+DATA hsvSaturationDivider<>+22(SB)/1, $0xba
+DATA hsvSaturationDivider<>+23(SB)/1, $0xb2
+DATA hsvSaturationDivider<>+24(SB)/1, $0x00
+DATA hsvSaturationDivider<>+25(SB)/1, $0x99
+DATA hsvSaturationDivider<>+26(SB)/1, $0x76
+DATA hsvSaturationDivider<>+27(SB)/1, $0x8e
+DATA hsvSaturationDivider<>+28(SB)/1, $0xdc
+DATA hsvSaturationDivider<>+29(SB)/1, $0x59
+DATA hsvSaturationDivider<>+30(SB)/1, $0x00
+DATA hsvSaturationDivider<>+31(SB)/1, $0xcf
+DATA hsvSaturationDivider<>+32(SB)/1, $0x80
+DATA hsvSaturationDivider<>+33(SB)/1, $0xa3
+DATA hsvSaturationDivider<>+34(SB)/1, $0x00
+DATA hsvSaturationDivider<>+35(SB)/1, $0x92
+DATA hsvSaturationDivider<>+36(SB)/1, $0x55
+DATA hsvSaturationDivider<>+37(SB)/1, $0x45
+DATA hsvSaturationDivider<>+38(SB)/1, $0x5e
+DATA hsvSaturationDivider<>+39(SB)/1, $0x9e
+DATA hsvSaturationDivider<>+40(SB)/1, $0x00
+DATA hsvSaturationDivider<>+41(SB)/1, $0x83
+DATA hsvSaturationDivider<>+42(SB)/1, $0x25
+DATA hsvSaturationDivider<>+43(SB)/1, $0xe2
+DATA hsvSaturationDivider<>+44(SB)/1, $0xba
+DATA hsvSaturationDivider<>+45(SB)/1, $0xab
+DATA hsvSaturationDivider<>+46(SB)/1, $0xb2
+DATA hsvSaturationDivider<>+47(SB)/1, $0xcf
+DATA hsvSaturationDivider<>+48(SB)/1, $0x00
+DATA hsvSaturationDivider<>+49(SB)/1, $0x44
+DATA hsvSaturationDivider<>+50(SB)/1, $0x9a
+DATA hsvSaturationDivider<>+51(SB)/1, $0x00
+DATA hsvSaturationDivider<>+52(SB)/1, $0x76
+DATA hsvSaturationDivider<>+53(SB)/1, $0xfb
+DATA hsvSaturationDivider<>+54(SB)/1, $0x8e
+DATA hsvSaturationDivider<>+55(SB)/1, $0x2f
+DATA hsvSaturationDivider<>+56(SB)/1, $0xdb
+DATA hsvSaturationDivider<>+57(SB)/1, $0x94
+DATA hsvSaturationDivider<>+58(SB)/1, $0x58
+DATA hsvSaturationDivider<>+59(SB)/1, $0x27
+DATA hsvSaturationDivider<>+60(SB)/1, $0x00
+DATA hsvSaturationDivider<>+61(SB)/1, $0xe3
+DATA hsvSaturationDivider<>+62(SB)/1, $0xce
+DATA hsvSaturationDivider<>+63(SB)/1, $0xc3
+DATA hsvSaturationDivider<>+64(SB)/1, $0xc0
+DATA hsvSaturationDivider<>+65(SB)/1, $0xc5
+DATA hsvSaturationDivider<>+66(SB)/1, $0xd1
+DATA hsvSaturationDivider<>+67(SB)/1, $0xe5
+DATA hsvSaturationDivider<>+68(SB)/1, $0x00
+DATA hsvSaturationDivider<>+69(SB)/1, $0x21
+DATA hsvSaturationDivider<>+70(SB)/1, $0x49
+DATA hsvSaturationDivider<>+71(SB)/1, $0x77
+DATA hsvSaturationDivider<>+72(SB)/1, $0xab
+DATA hsvSaturationDivider<>+73(SB)/1, $0xe4
+DATA hsvSaturationDivider<>+74(SB)/1, $0x23
+DATA hsvSaturationDivider<>+75(SB)/1, $0x66
+DATA hsvSaturationDivider<>+76(SB)/1, $0xaf
+DATA hsvSaturationDivider<>+77(SB)/1, $0xfd
+DATA hsvSaturationDivider<>+78(SB)/1, $0x4f
+DATA hsvSaturationDivider<>+79(SB)/1, $0xa5
+DATA hsvSaturationDivider<>+80(SB)/1, $0x00
+DATA hsvSaturationDivider<>+81(SB)/1, $0x5f
+DATA hsvSaturationDivider<>+82(SB)/1, $0xc2
+DATA hsvSaturationDivider<>+83(SB)/1, $0x28
+DATA hsvSaturationDivider<>+84(SB)/1, $0x92
+DATA hsvSaturationDivider<>+85(SB)/1, $0x00
+DATA hsvSaturationDivider<>+86(SB)/1, $0x71
+DATA hsvSaturationDivider<>+87(SB)/1, $0xe6
+DATA hsvSaturationDivider<>+88(SB)/1, $0x5d
+DATA hsvSaturationDivider<>+89(SB)/1, $0xd8
+DATA hsvSaturationDivider<>+90(SB)/1, $0x55
+DATA hsvSaturationDivider<>+91(SB)/1, $0xd6
+DATA hsvSaturationDivider<>+92(SB)/1, $0x59
+DATA hsvSaturationDivider<>+93(SB)/1, $0xdf
+DATA hsvSaturationDivider<>+94(SB)/1, $0x67
+DATA hsvSaturationDivider<>+95(SB)/1, $0xf3
+DATA hsvSaturationDivider<>+96(SB)/1, $0x80
+DATA hsvSaturationDivider<>+97(SB)/1, $0x10
+DATA hsvSaturationDivider<>+98(SB)/1, $0xa2
+DATA hsvSaturationDivider<>+99(SB)/1, $0x36
+DATA hsvSaturationDivider<>+100(SB)/1, $0xcd
+DATA hsvSaturationDivider<>+101(SB)/1, $0x65
+DATA hsvSaturationDivider<>+102(SB)/1, $0x00
+DATA hsvSaturationDivider<>+103(SB)/1, $0x9d
+DATA hsvSaturationDivider<>+104(SB)/1, $0x3b
+DATA hsvSaturationDivider<>+105(SB)/1, $0xdb
+DATA hsvSaturationDivider<>+106(SB)/1, $0x7e
+DATA hsvSaturationDivider<>+107(SB)/1, $0x21
+DATA hsvSaturationDivider<>+108(SB)/1, $0xc7
+DATA hsvSaturationDivider<>+109(SB)/1, $0x6e
+DATA hsvSaturationDivider<>+110(SB)/1, $0x17
+DATA hsvSaturationDivider<>+111(SB)/1, $0xc2
+DATA hsvSaturationDivider<>+112(SB)/1, $0x6e
+DATA hsvSaturationDivider<>+113(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+114(SB)/1, $0xca
+DATA hsvSaturationDivider<>+115(SB)/1, $0x7a
+DATA hsvSaturationDivider<>+116(SB)/1, $0x2c
+DATA hsvSaturationDivider<>+117(SB)/1, $0xdf
+DATA hsvSaturationDivider<>+118(SB)/1, $0x94
+DATA hsvSaturationDivider<>+119(SB)/1, $0x49
+DATA hsvSaturationDivider<>+120(SB)/1, $0x00
+DATA hsvSaturationDivider<>+121(SB)/1, $0xb8
+DATA hsvSaturationDivider<>+122(SB)/1, $0x71
+DATA hsvSaturationDivider<>+123(SB)/1, $0x2c
+DATA hsvSaturationDivider<>+124(SB)/1, $0xe7
+DATA hsvSaturationDivider<>+125(SB)/1, $0xa4
+DATA hsvSaturationDivider<>+126(SB)/1, $0x62
+DATA hsvSaturationDivider<>+127(SB)/1, $0x20
+DATA hsvSaturationDivider<>+128(SB)/1, $0xe0
+DATA hsvSaturationDivider<>+129(SB)/1, $0xa1
+DATA hsvSaturationDivider<>+130(SB)/1, $0x62
+DATA hsvSaturationDivider<>+131(SB)/1, $0x25
+DATA hsvSaturationDivider<>+132(SB)/1, $0xe9
+DATA hsvSaturationDivider<>+133(SB)/1, $0xad
+DATA hsvSaturationDivider<>+134(SB)/1, $0x73
+DATA hsvSaturationDivider<>+135(SB)/1, $0x39
+DATA hsvSaturationDivider<>+136(SB)/1, $0x00
+DATA hsvSaturationDivider<>+137(SB)/1, $0xc8
+DATA hsvSaturationDivider<>+138(SB)/1, $0x91
+DATA hsvSaturationDivider<>+139(SB)/1, $0x5a
+DATA hsvSaturationDivider<>+140(SB)/1, $0x25
+DATA hsvSaturationDivider<>+141(SB)/1, $0xf0
+DATA hsvSaturationDivider<>+142(SB)/1, $0xbb
+DATA hsvSaturationDivider<>+143(SB)/1, $0x88
+DATA hsvSaturationDivider<>+144(SB)/1, $0x55
+DATA hsvSaturationDivider<>+145(SB)/1, $0x23
+DATA hsvSaturationDivider<>+146(SB)/1, $0xf2
+DATA hsvSaturationDivider<>+147(SB)/1, $0xc1
+DATA hsvSaturationDivider<>+148(SB)/1, $0x91
+DATA hsvSaturationDivider<>+149(SB)/1, $0x62
+DATA hsvSaturationDivider<>+150(SB)/1, $0x33
+DATA hsvSaturationDivider<>+151(SB)/1, $0x05
+DATA hsvSaturationDivider<>+152(SB)/1, $0xd8
+DATA hsvSaturationDivider<>+153(SB)/1, $0xab
+DATA hsvSaturationDivider<>+154(SB)/1, $0x7e
+DATA hsvSaturationDivider<>+155(SB)/1, $0x53
+DATA hsvSaturationDivider<>+156(SB)/1, $0x27
+DATA hsvSaturationDivider<>+157(SB)/1, $0xfd
+DATA hsvSaturationDivider<>+158(SB)/1, $0xd3
+DATA hsvSaturationDivider<>+159(SB)/1, $0xa9
+DATA hsvSaturationDivider<>+160(SB)/1, $0x80
+DATA hsvSaturationDivider<>+161(SB)/1, $0x57
+DATA hsvSaturationDivider<>+162(SB)/1, $0x2f
+DATA hsvSaturationDivider<>+163(SB)/1, $0x08
+DATA hsvSaturationDivider<>+164(SB)/1, $0xe1
+DATA hsvSaturationDivider<>+165(SB)/1, $0xba
+DATA hsvSaturationDivider<>+166(SB)/1, $0x94
+DATA hsvSaturationDivider<>+167(SB)/1, $0x6e
+DATA hsvSaturationDivider<>+168(SB)/1, $0x49
+DATA hsvSaturationDivider<>+169(SB)/1, $0x24
+DATA hsvSaturationDivider<>+170(SB)/1, $0x00
+DATA hsvSaturationDivider<>+171(SB)/1, $0xdc
+DATA hsvSaturationDivider<>+172(SB)/1, $0xb9
+DATA hsvSaturationDivider<>+173(SB)/1, $0x95
+DATA hsvSaturationDivider<>+174(SB)/1, $0x73
+DATA hsvSaturationDivider<>+175(SB)/1, $0x50
+DATA hsvSaturationDivider<>+176(SB)/1, $0x2f
+DATA hsvSaturationDivider<>+177(SB)/1, $0x0d
+DATA hsvSaturationDivider<>+178(SB)/1, $0xec
+DATA hsvSaturationDivider<>+179(SB)/1, $0xcb
+DATA hsvSaturationDivider<>+180(SB)/1, $0xab
+DATA hsvSaturationDivider<>+181(SB)/1, $0x8b
+DATA hsvSaturationDivider<>+182(SB)/1, $0x6b
+DATA hsvSaturationDivider<>+183(SB)/1, $0x4c
+DATA hsvSaturationDivider<>+184(SB)/1, $0x2d
+DATA hsvSaturationDivider<>+185(SB)/1, $0x0e
+DATA hsvSaturationDivider<>+186(SB)/1, $0xef
+DATA hsvSaturationDivider<>+187(SB)/1, $0xd1
+DATA hsvSaturationDivider<>+188(SB)/1, $0xb4
+DATA hsvSaturationDivider<>+189(SB)/1, $0x96
+DATA hsvSaturationDivider<>+190(SB)/1, $0x79
+DATA hsvSaturationDivider<>+191(SB)/1, $0x5c
+DATA hsvSaturationDivider<>+192(SB)/1, $0x40
+DATA hsvSaturationDivider<>+193(SB)/1, $0x24
+DATA hsvSaturationDivider<>+194(SB)/1, $0x08
+DATA hsvSaturationDivider<>+195(SB)/1, $0xec
+DATA hsvSaturationDivider<>+196(SB)/1, $0xd1
+DATA hsvSaturationDivider<>+197(SB)/1, $0xb6
+DATA hsvSaturationDivider<>+198(SB)/1, $0x9b
+DATA hsvSaturationDivider<>+199(SB)/1, $0x81
+DATA hsvSaturationDivider<>+200(SB)/1, $0x66
+DATA hsvSaturationDivider<>+201(SB)/1, $0x4c
+DATA hsvSaturationDivider<>+202(SB)/1, $0x33
+DATA hsvSaturationDivider<>+203(SB)/1, $0x19
+DATA hsvSaturationDivider<>+204(SB)/1, $0x00
+DATA hsvSaturationDivider<>+205(SB)/1, $0xe7
+DATA hsvSaturationDivider<>+206(SB)/1, $0xce
+DATA hsvSaturationDivider<>+207(SB)/1, $0xb6
+DATA hsvSaturationDivider<>+208(SB)/1, $0x9e
+DATA hsvSaturationDivider<>+209(SB)/1, $0x86
+DATA hsvSaturationDivider<>+210(SB)/1, $0x6e
+DATA hsvSaturationDivider<>+211(SB)/1, $0x56
+DATA hsvSaturationDivider<>+212(SB)/1, $0x3f
+DATA hsvSaturationDivider<>+213(SB)/1, $0x28
+DATA hsvSaturationDivider<>+214(SB)/1, $0x11
+DATA hsvSaturationDivider<>+215(SB)/1, $0xfa
+DATA hsvSaturationDivider<>+216(SB)/1, $0xe4
+DATA hsvSaturationDivider<>+217(SB)/1, $0xcd
+DATA hsvSaturationDivider<>+218(SB)/1, $0xb7
+DATA hsvSaturationDivider<>+219(SB)/1, $0xa1
+DATA hsvSaturationDivider<>+220(SB)/1, $0x8c
+DATA hsvSaturationDivider<>+221(SB)/1, $0x76
+DATA hsvSaturationDivider<>+222(SB)/1, $0x61
+DATA hsvSaturationDivider<>+223(SB)/1, $0x4c
+DATA hsvSaturationDivider<>+224(SB)/1, $0x37
+DATA hsvSaturationDivider<>+225(SB)/1, $0x22
+DATA hsvSaturationDivider<>+226(SB)/1, $0x0e
+DATA hsvSaturationDivider<>+227(SB)/1, $0xf9
+DATA hsvSaturationDivider<>+228(SB)/1, $0xe5
+DATA hsvSaturationDivider<>+229(SB)/1, $0xd1
+DATA hsvSaturationDivider<>+230(SB)/1, $0xbd
+DATA hsvSaturationDivider<>+231(SB)/1, $0xaa
+DATA hsvSaturationDivider<>+232(SB)/1, $0x96
+DATA hsvSaturationDivider<>+233(SB)/1, $0x83
+DATA hsvSaturationDivider<>+234(SB)/1, $0x70
+DATA hsvSaturationDivider<>+235(SB)/1, $0x5d
+DATA hsvSaturationDivider<>+236(SB)/1, $0x4a
+DATA hsvSaturationDivider<>+237(SB)/1, $0x37
+DATA hsvSaturationDivider<>+238(SB)/1, $0x25
+DATA hsvSaturationDivider<>+239(SB)/1, $0x12
+DATA hsvSaturationDivider<>+240(SB)/1, $0x00
+DATA hsvSaturationDivider<>+241(SB)/1, $0xee
+DATA hsvSaturationDivider<>+242(SB)/1, $0xdc
+DATA hsvSaturationDivider<>+243(SB)/1, $0xca
+DATA hsvSaturationDivider<>+244(SB)/1, $0xb9
+DATA hsvSaturationDivider<>+245(SB)/1, $0xa7
+DATA hsvSaturationDivider<>+246(SB)/1, $0x96
+DATA hsvSaturationDivider<>+247(SB)/1, $0x85
+DATA hsvSaturationDivider<>+248(SB)/1, $0x74
+DATA hsvSaturationDivider<>+249(SB)/1, $0x63
+DATA hsvSaturationDivider<>+250(SB)/1, $0x52
+DATA hsvSaturationDivider<>+251(SB)/1, $0x41
+DATA hsvSaturationDivider<>+252(SB)/1, $0x31
+DATA hsvSaturationDivider<>+253(SB)/1, $0x20
+DATA hsvSaturationDivider<>+254(SB)/1, $0x10
+DATA hsvSaturationDivider<>+255(SB)/1, $0x00
+DATA hsvSaturationDivider<>+256(SB)/1, $0x00
+DATA hsvSaturationDivider<>+257(SB)/1, $0x7f
+DATA hsvSaturationDivider<>+258(SB)/1, $0x7f
+DATA hsvSaturationDivider<>+259(SB)/1, $0x55
+DATA hsvSaturationDivider<>+260(SB)/1, $0x7f
+DATA hsvSaturationDivider<>+261(SB)/1, $0x66
+DATA hsvSaturationDivider<>+262(SB)/1, $0x55
+DATA hsvSaturationDivider<>+263(SB)/1, $0x48
+DATA hsvSaturationDivider<>+264(SB)/1, $0x7f
+DATA hsvSaturationDivider<>+265(SB)/1, $0x71
+DATA hsvSaturationDivider<>+266(SB)/1, $0x66
+DATA hsvSaturationDivider<>+267(SB)/1, $0x5c
+DATA hsvSaturationDivider<>+268(SB)/1, $0x55
+DATA hsvSaturationDivider<>+269(SB)/1, $0x4e
+DATA hsvSaturationDivider<>+270(SB)/1, $0x48
+DATA hsvSaturationDivider<>+271(SB)/1, $0x44
+DATA hsvSaturationDivider<>+272(SB)/1, $0x7f
+DATA hsvSaturationDivider<>+273(SB)/1, $0x78
+DATA hsvSaturationDivider<>+274(SB)/1, $0x71
+DATA hsvSaturationDivider<>+275(SB)/1, $0x6b
+DATA hsvSaturationDivider<>+276(SB)/1, $0x66
+DATA hsvSaturationDivider<>+277(SB)/1, $0x61
+DATA hsvSaturationDivider<>+278(SB)/1, $0x5c
+DATA hsvSaturationDivider<>+279(SB)/1, $0x58
+DATA hsvSaturationDivider<>+280(SB)/1, $0x55
+DATA hsvSaturationDivider<>+281(SB)/1, $0x51
+DATA hsvSaturationDivider<>+282(SB)/1, $0x4e
+DATA hsvSaturationDivider<>+283(SB)/1, $0x4b
+DATA hsvSaturationDivider<>+284(SB)/1, $0x48
+DATA hsvSaturationDivider<>+285(SB)/1, $0x46
+DATA hsvSaturationDivider<>+286(SB)/1, $0x44
+DATA hsvSaturationDivider<>+287(SB)/1, $0x41
+DATA hsvSaturationDivider<>+288(SB)/1, $0x7f
+DATA hsvSaturationDivider<>+289(SB)/1, $0x7b
+DATA hsvSaturationDivider<>+290(SB)/1, $0x78
+DATA hsvSaturationDivider<>+291(SB)/1, $0x74
+DATA hsvSaturationDivider<>+292(SB)/1, $0x71
+DATA hsvSaturationDivider<>+293(SB)/1, $0x6e
+DATA hsvSaturationDivider<>+294(SB)/1, $0x6b
+DATA hsvSaturationDivider<>+295(SB)/1, $0x68
+DATA hsvSaturationDivider<>+296(SB)/1, $0x66
+DATA hsvSaturationDivider<>+297(SB)/1, $0x63
+DATA hsvSaturationDivider<>+298(SB)/1, $0x61
+DATA hsvSaturationDivider<>+299(SB)/1, $0x5e
+DATA hsvSaturationDivider<>+300(SB)/1, $0x5c
+DATA hsvSaturationDivider<>+301(SB)/1, $0x5a
+DATA hsvSaturationDivider<>+302(SB)/1, $0x58
+DATA hsvSaturationDivider<>+303(SB)/1, $0x56
+DATA hsvSaturationDivider<>+304(SB)/1, $0x55
+DATA hsvSaturationDivider<>+305(SB)/1, $0x53
+DATA hsvSaturationDivider<>+306(SB)/1, $0x51
+DATA hsvSaturationDivider<>+307(SB)/1, $0x50
+DATA hsvSaturationDivider<>+308(SB)/1, $0x4e
+DATA hsvSaturationDivider<>+309(SB)/1, $0x4c
+DATA hsvSaturationDivider<>+310(SB)/1, $0x4b
+DATA hsvSaturationDivider<>+311(SB)/1, $0x4a
+DATA hsvSaturationDivider<>+312(SB)/1, $0x48
+DATA hsvSaturationDivider<>+313(SB)/1, $0x47
+DATA hsvSaturationDivider<>+314(SB)/1, $0x46
+DATA hsvSaturationDivider<>+315(SB)/1, $0x45
+DATA hsvSaturationDivider<>+316(SB)/1, $0x44
+DATA hsvSaturationDivider<>+317(SB)/1, $0x42
+DATA hsvSaturationDivider<>+318(SB)/1, $0x41
+DATA hsvSaturationDivider<>+319(SB)/1, $0x40
+DATA hsvSaturationDivider<>+320(SB)/1, $0x3f
+DATA hsvSaturationDivider<>+321(SB)/1, $0x3e
+DATA hsvSaturationDivider<>+322(SB)/1, $0x3d
+DATA hsvSaturationDivider<>+323(SB)/1, $0x3c
+DATA hsvSaturationDivider<>+324(SB)/1, $0x3c
+DATA hsvSaturationDivider<>+325(SB)/1, $0x3b
+DATA hsvSaturationDivider<>+326(SB)/1, $0x3a
+DATA hsvSaturationDivider<>+327(SB)/1, $0x39
+DATA hsvSaturationDivider<>+328(SB)/1, $0x38
+DATA hsvSaturationDivider<>+329(SB)/1, $0x37
+DATA hsvSaturationDivider<>+330(SB)/1, $0x37
+DATA hsvSaturationDivider<>+331(SB)/1, $0x36
+DATA hsvSaturationDivider<>+332(SB)/1, $0x35
+DATA hsvSaturationDivider<>+333(SB)/1, $0x34
+DATA hsvSaturationDivider<>+334(SB)/1, $0x34
+DATA hsvSaturationDivider<>+335(SB)/1, $0x33
+DATA hsvSaturationDivider<>+336(SB)/1, $0x33
+DATA hsvSaturationDivider<>+337(SB)/1, $0x32
+DATA hsvSaturationDivider<>+338(SB)/1, $0x31
+DATA hsvSaturationDivider<>+339(SB)/1, $0x31
+DATA hsvSaturationDivider<>+340(SB)/1, $0x30
+DATA hsvSaturationDivider<>+341(SB)/1, $0x30
+DATA hsvSaturationDivider<>+342(SB)/1, $0x2f
+DATA hsvSaturationDivider<>+343(SB)/1, $0x2e
+DATA hsvSaturationDivider<>+344(SB)/1, $0x2e
+DATA hsvSaturationDivider<>+345(SB)/1, $0x2d
+DATA hsvSaturationDivider<>+346(SB)/1, $0x2d
+DATA hsvSaturationDivider<>+347(SB)/1, $0x2c
+DATA hsvSaturationDivider<>+348(SB)/1, $0x2c
+DATA hsvSaturationDivider<>+349(SB)/1, $0x2b
+DATA hsvSaturationDivider<>+350(SB)/1, $0x2b
+DATA hsvSaturationDivider<>+351(SB)/1, $0x2a
+DATA hsvSaturationDivider<>+352(SB)/1, $0x2a
+DATA hsvSaturationDivider<>+353(SB)/1, $0x2a
+DATA hsvSaturationDivider<>+354(SB)/1, $0x29
+DATA hsvSaturationDivider<>+355(SB)/1, $0x29
+DATA hsvSaturationDivider<>+356(SB)/1, $0x28
+DATA hsvSaturationDivider<>+357(SB)/1, $0x28
+DATA hsvSaturationDivider<>+358(SB)/1, $0x28
+DATA hsvSaturationDivider<>+359(SB)/1, $0x27
+DATA hsvSaturationDivider<>+360(SB)/1, $0x27
+DATA hsvSaturationDivider<>+361(SB)/1, $0x26
+DATA hsvSaturationDivider<>+362(SB)/1, $0x26
+DATA hsvSaturationDivider<>+363(SB)/1, $0x26
+DATA hsvSaturationDivider<>+364(SB)/1, $0x25
+DATA hsvSaturationDivider<>+365(SB)/1, $0x25
+DATA hsvSaturationDivider<>+366(SB)/1, $0x25
+DATA hsvSaturationDivider<>+367(SB)/1, $0x24
+DATA hsvSaturationDivider<>+368(SB)/1, $0x24
+DATA hsvSaturationDivider<>+369(SB)/1, $0x24
+DATA hsvSaturationDivider<>+370(SB)/1, $0x23
+DATA hsvSaturationDivider<>+371(SB)/1, $0x23
+DATA hsvSaturationDivider<>+372(SB)/1, $0x23
+DATA hsvSaturationDivider<>+373(SB)/1, $0x22
+DATA hsvSaturationDivider<>+374(SB)/1, $0x22
+DATA hsvSaturationDivider<>+375(SB)/1, $0x22
+DATA hsvSaturationDivider<>+376(SB)/1, $0x22
+DATA hsvSaturationDivider<>+377(SB)/1, $0x21
+DATA hsvSaturationDivider<>+378(SB)/1, $0x21
+DATA hsvSaturationDivider<>+379(SB)/1, $0x21
+DATA hsvSaturationDivider<>+380(SB)/1, $0x20
+DATA hsvSaturationDivider<>+381(SB)/1, $0x20
+DATA hsvSaturationDivider<>+382(SB)/1, $0x20
+DATA hsvSaturationDivider<>+383(SB)/1, $0x20
+DATA hsvSaturationDivider<>+384(SB)/1, $0x1f
+DATA hsvSaturationDivider<>+385(SB)/1, $0x1f
+DATA hsvSaturationDivider<>+386(SB)/1, $0x1f
+DATA hsvSaturationDivider<>+387(SB)/1, $0x1f
+DATA hsvSaturationDivider<>+388(SB)/1, $0x1e
+DATA hsvSaturationDivider<>+389(SB)/1, $0x1e
+DATA hsvSaturationDivider<>+390(SB)/1, $0x1e
+DATA hsvSaturationDivider<>+391(SB)/1, $0x1e
+DATA hsvSaturationDivider<>+392(SB)/1, $0x1e
+DATA hsvSaturationDivider<>+393(SB)/1, $0x1d
+DATA hsvSaturationDivider<>+394(SB)/1, $0x1d
+DATA hsvSaturationDivider<>+395(SB)/1, $0x1d
+DATA hsvSaturationDivider<>+396(SB)/1, $0x1d
+DATA hsvSaturationDivider<>+397(SB)/1, $0x1c
+DATA hsvSaturationDivider<>+398(SB)/1, $0x1c
+DATA hsvSaturationDivider<>+399(SB)/1, $0x1c
+DATA hsvSaturationDivider<>+400(SB)/1, $0x1c
+DATA hsvSaturationDivider<>+401(SB)/1, $0x1c
+DATA hsvSaturationDivider<>+402(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+403(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+404(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+405(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+406(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+407(SB)/1, $0x1b
+DATA hsvSaturationDivider<>+408(SB)/1, $0x1a
+DATA hsvSaturationDivider<>+409(SB)/1, $0x1a
+DATA hsvSaturationDivider<>+410(SB)/1, $0x1a
+DATA hsvSaturationDivider<>+411(SB)/1, $0x1a
+DATA hsvSaturationDivider<>+412(SB)/1, $0x1a
+DATA hsvSaturationDivider<>+413(SB)/1, $0x19
+DATA hsvSaturationDivider<>+414(SB)/1, $0x19
+DATA hsvSaturationDivider<>+415(SB)/1, $0x19
+DATA hsvSaturationDivider<>+416(SB)/1, $0x19
+DATA hsvSaturationDivider<>+417(SB)/1, $0x19
+DATA hsvSaturationDivider<>+418(SB)/1, $0x19
+DATA hsvSaturationDivider<>+419(SB)/1, $0x19
+DATA hsvSaturationDivider<>+420(SB)/1, $0x18
+DATA hsvSaturationDivider<>+421(SB)/1, $0x18
+DATA hsvSaturationDivider<>+422(SB)/1, $0x18
+DATA hsvSaturationDivider<>+423(SB)/1, $0x18
+DATA hsvSaturationDivider<>+424(SB)/1, $0x18
+DATA hsvSaturationDivider<>+425(SB)/1, $0x18
+DATA hsvSaturationDivider<>+426(SB)/1, $0x18
+DATA hsvSaturationDivider<>+427(SB)/1, $0x17
+DATA hsvSaturationDivider<>+428(SB)/1, $0x17
+DATA hsvSaturationDivider<>+429(SB)/1, $0x17
+DATA hsvSaturationDivider<>+430(SB)/1, $0x17
+DATA hsvSaturationDivider<>+431(SB)/1, $0x17
+DATA hsvSaturationDivider<>+432(SB)/1, $0x17
+DATA hsvSaturationDivider<>+433(SB)/1, $0x17
+DATA hsvSaturationDivider<>+434(SB)/1, $0x16
+DATA hsvSaturationDivider<>+435(SB)/1, $0x16
+DATA hsvSaturationDivider<>+436(SB)/1, $0x16
+DATA hsvSaturationDivider<>+437(SB)/1, $0x16
+DATA hsvSaturationDivider<>+438(SB)/1, $0x16
+DATA hsvSaturationDivider<>+439(SB)/1, $0x16
+DATA hsvSaturationDivider<>+440(SB)/1, $0x16
+DATA hsvSaturationDivider<>+441(SB)/1, $0x16
+DATA hsvSaturationDivider<>+442(SB)/1, $0x15
+DATA hsvSaturationDivider<>+443(SB)/1, $0x15
+DATA hsvSaturationDivider<>+444(SB)/1, $0x15
+DATA hsvSaturationDivider<>+445(SB)/1, $0x15
+DATA hsvSaturationDivider<>+446(SB)/1, $0x15
+DATA hsvSaturationDivider<>+447(SB)/1, $0x15
+DATA hsvSaturationDivider<>+448(SB)/1, $0x15
+DATA hsvSaturationDivider<>+449(SB)/1, $0x15
+DATA hsvSaturationDivider<>+450(SB)/1, $0x15
+DATA hsvSaturationDivider<>+451(SB)/1, $0x14
+DATA hsvSaturationDivider<>+452(SB)/1, $0x14
+DATA hsvSaturationDivider<>+453(SB)/1, $0x14
+DATA hsvSaturationDivider<>+454(SB)/1, $0x14
+DATA hsvSaturationDivider<>+455(SB)/1, $0x14
+DATA hsvSaturationDivider<>+456(SB)/1, $0x14
+DATA hsvSaturationDivider<>+457(SB)/1, $0x14
+DATA hsvSaturationDivider<>+458(SB)/1, $0x14
+DATA hsvSaturationDivider<>+459(SB)/1, $0x14
+DATA hsvSaturationDivider<>+460(SB)/1, $0x14
+DATA hsvSaturationDivider<>+461(SB)/1, $0x13
+DATA hsvSaturationDivider<>+462(SB)/1, $0x13
+DATA hsvSaturationDivider<>+463(SB)/1, $0x13
+DATA hsvSaturationDivider<>+464(SB)/1, $0x13
+DATA hsvSaturationDivider<>+465(SB)/1, $0x13
+DATA hsvSaturationDivider<>+466(SB)/1, $0x13
+DATA hsvSaturationDivider<>+467(SB)/1, $0x13
+DATA hsvSaturationDivider<>+468(SB)/1, $0x13
+DATA hsvSaturationDivider<>+469(SB)/1, $0x13
+DATA hsvSaturationDivider<>+470(SB)/1, $0x13
+DATA hsvSaturationDivider<>+471(SB)/1, $0x12
+DATA hsvSaturationDivider<>+472(SB)/1, $0x12
+DATA hsvSaturationDivider<>+473(SB)/1, $0x12
+DATA hsvSaturationDivider<>+474(SB)/1, $0x12
+DATA hsvSaturationDivider<>+475(SB)/1, $0x12
+DATA hsvSaturationDivider<>+476(SB)/1, $0x12
+DATA hsvSaturationDivider<>+477(SB)/1, $0x12
+DATA hsvSaturationDivider<>+478(SB)/1, $0x12
+DATA hsvSaturationDivider<>+479(SB)/1, $0x12
+DATA hsvSaturationDivider<>+480(SB)/1, $0x12
+DATA hsvSaturationDivider<>+481(SB)/1, $0x12
+DATA hsvSaturationDivider<>+482(SB)/1, $0x12
+DATA hsvSaturationDivider<>+483(SB)/1, $0x11
+DATA hsvSaturationDivider<>+484(SB)/1, $0x11
+DATA hsvSaturationDivider<>+485(SB)/1, $0x11
+DATA hsvSaturationDivider<>+486(SB)/1, $0x11
+DATA hsvSaturationDivider<>+487(SB)/1, $0x11
+DATA hsvSaturationDivider<>+488(SB)/1, $0x11
+DATA hsvSaturationDivider<>+489(SB)/1, $0x11
+DATA hsvSaturationDivider<>+490(SB)/1, $0x11
+DATA hsvSaturationDivider<>+491(SB)/1, $0x11
+DATA hsvSaturationDivider<>+492(SB)/1, $0x11
+DATA hsvSaturationDivider<>+493(SB)/1, $0x11
+DATA hsvSaturationDivider<>+494(SB)/1, $0x11
+DATA hsvSaturationDivider<>+495(SB)/1, $0x11
+DATA hsvSaturationDivider<>+496(SB)/1, $0x11
+DATA hsvSaturationDivider<>+497(SB)/1, $0x10
+DATA hsvSaturationDivider<>+498(SB)/1, $0x10
+DATA hsvSaturationDivider<>+499(SB)/1, $0x10
+DATA hsvSaturationDivider<>+500(SB)/1, $0x10
+DATA hsvSaturationDivider<>+501(SB)/1, $0x10
+DATA hsvSaturationDivider<>+502(SB)/1, $0x10
+DATA hsvSaturationDivider<>+503(SB)/1, $0x10
+DATA hsvSaturationDivider<>+504(SB)/1, $0x10
+DATA hsvSaturationDivider<>+505(SB)/1, $0x10
+DATA hsvSaturationDivider<>+506(SB)/1, $0x10
+DATA hsvSaturationDivider<>+507(SB)/1, $0x10
+DATA hsvSaturationDivider<>+508(SB)/1, $0x10
+DATA hsvSaturationDivider<>+509(SB)/1, $0x10
+DATA hsvSaturationDivider<>+510(SB)/1, $0x10
+DATA hsvSaturationDivider<>+511(SB)/1, $0x10
+DATA hsvSaturationDivider<>+512(SB)/1, $0x00
+DATA hsvSaturationDivider<>+513(SB)/1, $0x08
+DATA hsvSaturationDivider<>+514(SB)/1, $0x07
+DATA hsvSaturationDivider<>+515(SB)/1, $0x07
+DATA hsvSaturationDivider<>+516(SB)/1, $0x06
+DATA hsvSaturationDivider<>+517(SB)/1, $0x06
+DATA hsvSaturationDivider<>+518(SB)/1, $0x06
+DATA hsvSaturationDivider<>+519(SB)/1, $0x06
+DATA hsvSaturationDivider<>+520(SB)/1, $0x05
+DATA hsvSaturationDivider<>+521(SB)/1, $0x05
+DATA hsvSaturationDivider<>+522(SB)/1, $0x05
+DATA hsvSaturationDivider<>+523(SB)/1, $0x05
+DATA hsvSaturationDivider<>+524(SB)/1, $0x05
+DATA hsvSaturationDivider<>+525(SB)/1, $0x05
+DATA hsvSaturationDivider<>+526(SB)/1, $0x05
+DATA hsvSaturationDivider<>+527(SB)/1, $0x05
+DATA hsvSaturationDivider<>+528(SB)/1, $0x04
+DATA hsvSaturationDivider<>+529(SB)/1, $0x04
+DATA hsvSaturationDivider<>+530(SB)/1, $0x04
+DATA hsvSaturationDivider<>+531(SB)/1, $0x04
+DATA hsvSaturationDivider<>+532(SB)/1, $0x04
+DATA hsvSaturationDivider<>+533(SB)/1, $0x04
+DATA hsvSaturationDivider<>+534(SB)/1, $0x04
+DATA hsvSaturationDivider<>+535(SB)/1, $0x04
+DATA hsvSaturationDivider<>+536(SB)/1, $0x04
+DATA hsvSaturationDivider<>+537(SB)/1, $0x04
+DATA hsvSaturationDivider<>+538(SB)/1, $0x04
+DATA hsvSaturationDivider<>+539(SB)/1, $0x04
+DATA hsvSaturationDivider<>+540(SB)/1, $0x04
+DATA hsvSaturationDivider<>+541(SB)/1, $0x04
+DATA hsvSaturationDivider<>+542(SB)/1, $0x04
+DATA hsvSaturationDivider<>+543(SB)/1, $0x04
+DATA hsvSaturationDivider<>+544(SB)/1, $0x03
+DATA hsvSaturationDivider<>+545(SB)/1, $0x03
+DATA hsvSaturationDivider<>+546(SB)/1, $0x03
+DATA hsvSaturationDivider<>+547(SB)/1, $0x03
+DATA hsvSaturationDivider<>+548(SB)/1, $0x03
+DATA hsvSaturationDivider<>+549(SB)/1, $0x03
+DATA hsvSaturationDivider<>+550(SB)/1, $0x03
+DATA hsvSaturationDivider<>+551(SB)/1, $0x03
+DATA hsvSaturationDivider<>+552(SB)/1, $0x03
+DATA hsvSaturationDivider<>+553(SB)/1, $0x03
+DATA hsvSaturationDivider<>+554(SB)/1, $0x03
+DATA hsvSaturationDivider<>+555(SB)/1, $0x03
+DATA hsvSaturationDivider<>+556(SB)/1, $0x03
+DATA hsvSaturationDivider<>+557(SB)/1, $0x03
+DATA hsvSaturationDivider<>+558(SB)/1, $0x03
+DATA hsvSaturationDivider<>+559(SB)/1, $0x03
+DATA hsvSaturationDivider<>+560(SB)/1, $0x03
+DATA hsvSaturationDivider<>+561(SB)/1, $0x03
+DATA hsvSaturationDivider<>+562(SB)/1, $0x03
+DATA hsvSaturationDivider<>+563(SB)/1, $0x03
+DATA hsvSaturationDivider<>+564(SB)/1, $0x03
+DATA hsvSaturationDivider<>+565(SB)/1, $0x03
+DATA hsvSaturationDivider<>+566(SB)/1, $0x03
+DATA hsvSaturationDivider<>+567(SB)/1, $0x03
+DATA hsvSaturationDivider<>+568(SB)/1, $0x03
+DATA hsvSaturationDivider<>+569(SB)/1, $0x03
+DATA hsvSaturationDivider<>+570(SB)/1, $0x03
+DATA hsvSaturationDivider<>+571(SB)/1, $0x03
+DATA hsvSaturationDivider<>+572(SB)/1, $0x03
+DATA hsvSaturationDivider<>+573(SB)/1, $0x03
+DATA hsvSaturationDivider<>+574(SB)/1, $0x03
+DATA hsvSaturationDivider<>+575(SB)/1, $0x03
+GLOBL hsvSaturationDivider<>(SB), RODATA|NOPTR, $576
 
 DATA split0<>+0(SB)/1, $0x00
 DATA split0<>+1(SB)/1, $0x03
@@ -1965,401 +3538,137 @@ DATA hsvRangesAVX512<>+62(SB)/1, $0x02
 DATA hsvRangesAVX512<>+63(SB)/1, $0x04
 GLOBL hsvRangesAVX512<>(SB), RODATA|NOPTR, $64
 
-DATA hsvWide0AVX512<>+0(SB)/1, $0x00
-DATA hsvWide0AVX512<>+1(SB)/1, $0x80
-DATA hsvWide0AVX512<>+2(SB)/1, $0x80
-DATA hsvWide0AVX512<>+3(SB)/1, $0x80
-DATA hsvWide0AVX512<>+4(SB)/1, $0x01
-DATA hsvWide0AVX512<>+5(SB)/1, $0x80
-DATA hsvWide0AVX512<>+6(SB)/1, $0x80
-DATA hsvWide0AVX512<>+7(SB)/1, $0x80
-DATA hsvWide0AVX512<>+8(SB)/1, $0x02
-DATA hsvWide0AVX512<>+9(SB)/1, $0x80
-DATA hsvWide0AVX512<>+10(SB)/1, $0x80
-DATA hsvWide0AVX512<>+11(SB)/1, $0x80
-DATA hsvWide0AVX512<>+12(SB)/1, $0x03
-DATA hsvWide0AVX512<>+13(SB)/1, $0x80
-DATA hsvWide0AVX512<>+14(SB)/1, $0x80
-DATA hsvWide0AVX512<>+15(SB)/1, $0x80
-DATA hsvWide0AVX512<>+16(SB)/1, $0x00
-DATA hsvWide0AVX512<>+17(SB)/1, $0x80
-DATA hsvWide0AVX512<>+18(SB)/1, $0x80
-DATA hsvWide0AVX512<>+19(SB)/1, $0x80
-DATA hsvWide0AVX512<>+20(SB)/1, $0x01
-DATA hsvWide0AVX512<>+21(SB)/1, $0x80
-DATA hsvWide0AVX512<>+22(SB)/1, $0x80
-DATA hsvWide0AVX512<>+23(SB)/1, $0x80
-DATA hsvWide0AVX512<>+24(SB)/1, $0x02
-DATA hsvWide0AVX512<>+25(SB)/1, $0x80
-DATA hsvWide0AVX512<>+26(SB)/1, $0x80
-DATA hsvWide0AVX512<>+27(SB)/1, $0x80
-DATA hsvWide0AVX512<>+28(SB)/1, $0x03
-DATA hsvWide0AVX512<>+29(SB)/1, $0x80
-DATA hsvWide0AVX512<>+30(SB)/1, $0x80
-DATA hsvWide0AVX512<>+31(SB)/1, $0x80
-DATA hsvWide0AVX512<>+32(SB)/1, $0x00
-DATA hsvWide0AVX512<>+33(SB)/1, $0x80
-DATA hsvWide0AVX512<>+34(SB)/1, $0x80
-DATA hsvWide0AVX512<>+35(SB)/1, $0x80
-DATA hsvWide0AVX512<>+36(SB)/1, $0x01
-DATA hsvWide0AVX512<>+37(SB)/1, $0x80
-DATA hsvWide0AVX512<>+38(SB)/1, $0x80
-DATA hsvWide0AVX512<>+39(SB)/1, $0x80
-DATA hsvWide0AVX512<>+40(SB)/1, $0x02
-DATA hsvWide0AVX512<>+41(SB)/1, $0x80
-DATA hsvWide0AVX512<>+42(SB)/1, $0x80
-DATA hsvWide0AVX512<>+43(SB)/1, $0x80
-DATA hsvWide0AVX512<>+44(SB)/1, $0x03
-DATA hsvWide0AVX512<>+45(SB)/1, $0x80
-DATA hsvWide0AVX512<>+46(SB)/1, $0x80
-DATA hsvWide0AVX512<>+47(SB)/1, $0x80
-DATA hsvWide0AVX512<>+48(SB)/1, $0x00
-DATA hsvWide0AVX512<>+49(SB)/1, $0x80
-DATA hsvWide0AVX512<>+50(SB)/1, $0x80
-DATA hsvWide0AVX512<>+51(SB)/1, $0x80
-DATA hsvWide0AVX512<>+52(SB)/1, $0x01
-DATA hsvWide0AVX512<>+53(SB)/1, $0x80
-DATA hsvWide0AVX512<>+54(SB)/1, $0x80
-DATA hsvWide0AVX512<>+55(SB)/1, $0x80
-DATA hsvWide0AVX512<>+56(SB)/1, $0x02
-DATA hsvWide0AVX512<>+57(SB)/1, $0x80
-DATA hsvWide0AVX512<>+58(SB)/1, $0x80
-DATA hsvWide0AVX512<>+59(SB)/1, $0x80
-DATA hsvWide0AVX512<>+60(SB)/1, $0x03
-DATA hsvWide0AVX512<>+61(SB)/1, $0x80
-DATA hsvWide0AVX512<>+62(SB)/1, $0x80
-DATA hsvWide0AVX512<>+63(SB)/1, $0x80
-GLOBL hsvWide0AVX512<>(SB), RODATA|NOPTR, $64
-
-DATA hsvHalfAVX512<>+0(SB)/1, $0x00
-DATA hsvHalfAVX512<>+1(SB)/1, $0x08
-DATA hsvHalfAVX512<>+2(SB)/1, $0x00
-DATA hsvHalfAVX512<>+3(SB)/1, $0x00
-DATA hsvHalfAVX512<>+4(SB)/1, $0x00
-DATA hsvHalfAVX512<>+5(SB)/1, $0x08
-DATA hsvHalfAVX512<>+6(SB)/1, $0x00
-DATA hsvHalfAVX512<>+7(SB)/1, $0x00
-DATA hsvHalfAVX512<>+8(SB)/1, $0x00
-DATA hsvHalfAVX512<>+9(SB)/1, $0x08
-DATA hsvHalfAVX512<>+10(SB)/1, $0x00
-DATA hsvHalfAVX512<>+11(SB)/1, $0x00
-DATA hsvHalfAVX512<>+12(SB)/1, $0x00
-DATA hsvHalfAVX512<>+13(SB)/1, $0x08
-DATA hsvHalfAVX512<>+14(SB)/1, $0x00
-DATA hsvHalfAVX512<>+15(SB)/1, $0x00
-DATA hsvHalfAVX512<>+16(SB)/1, $0x00
-DATA hsvHalfAVX512<>+17(SB)/1, $0x08
-DATA hsvHalfAVX512<>+18(SB)/1, $0x00
-DATA hsvHalfAVX512<>+19(SB)/1, $0x00
-DATA hsvHalfAVX512<>+20(SB)/1, $0x00
-DATA hsvHalfAVX512<>+21(SB)/1, $0x08
-DATA hsvHalfAVX512<>+22(SB)/1, $0x00
-DATA hsvHalfAVX512<>+23(SB)/1, $0x00
-DATA hsvHalfAVX512<>+24(SB)/1, $0x00
-DATA hsvHalfAVX512<>+25(SB)/1, $0x08
-DATA hsvHalfAVX512<>+26(SB)/1, $0x00
-DATA hsvHalfAVX512<>+27(SB)/1, $0x00
-DATA hsvHalfAVX512<>+28(SB)/1, $0x00
-DATA hsvHalfAVX512<>+29(SB)/1, $0x08
-DATA hsvHalfAVX512<>+30(SB)/1, $0x00
-DATA hsvHalfAVX512<>+31(SB)/1, $0x00
-DATA hsvHalfAVX512<>+32(SB)/1, $0x00
-DATA hsvHalfAVX512<>+33(SB)/1, $0x08
-DATA hsvHalfAVX512<>+34(SB)/1, $0x00
-DATA hsvHalfAVX512<>+35(SB)/1, $0x00
-DATA hsvHalfAVX512<>+36(SB)/1, $0x00
-DATA hsvHalfAVX512<>+37(SB)/1, $0x08
-DATA hsvHalfAVX512<>+38(SB)/1, $0x00
-DATA hsvHalfAVX512<>+39(SB)/1, $0x00
-DATA hsvHalfAVX512<>+40(SB)/1, $0x00
-DATA hsvHalfAVX512<>+41(SB)/1, $0x08
-DATA hsvHalfAVX512<>+42(SB)/1, $0x00
-DATA hsvHalfAVX512<>+43(SB)/1, $0x00
-DATA hsvHalfAVX512<>+44(SB)/1, $0x00
-DATA hsvHalfAVX512<>+45(SB)/1, $0x08
-DATA hsvHalfAVX512<>+46(SB)/1, $0x00
-DATA hsvHalfAVX512<>+47(SB)/1, $0x00
-DATA hsvHalfAVX512<>+48(SB)/1, $0x00
-DATA hsvHalfAVX512<>+49(SB)/1, $0x08
-DATA hsvHalfAVX512<>+50(SB)/1, $0x00
-DATA hsvHalfAVX512<>+51(SB)/1, $0x00
-DATA hsvHalfAVX512<>+52(SB)/1, $0x00
-DATA hsvHalfAVX512<>+53(SB)/1, $0x08
-DATA hsvHalfAVX512<>+54(SB)/1, $0x00
-DATA hsvHalfAVX512<>+55(SB)/1, $0x00
-DATA hsvHalfAVX512<>+56(SB)/1, $0x00
-DATA hsvHalfAVX512<>+57(SB)/1, $0x08
-DATA hsvHalfAVX512<>+58(SB)/1, $0x00
-DATA hsvHalfAVX512<>+59(SB)/1, $0x00
-DATA hsvHalfAVX512<>+60(SB)/1, $0x00
-DATA hsvHalfAVX512<>+61(SB)/1, $0x08
-DATA hsvHalfAVX512<>+62(SB)/1, $0x00
-DATA hsvHalfAVX512<>+63(SB)/1, $0x00
-GLOBL hsvHalfAVX512<>(SB), RODATA|NOPTR, $64
+DATA hsvLastShiftAVX512<>+0(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+1(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+2(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+3(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+4(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+5(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+6(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+7(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+8(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+9(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+10(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+11(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+12(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+13(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+14(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+15(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+16(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+17(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+18(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+19(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+20(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+21(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+22(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+23(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+24(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+25(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+26(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+27(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+28(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+29(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+30(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+31(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+32(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+33(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+34(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+35(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+36(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+37(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+38(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+39(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+40(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+41(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+42(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+43(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+44(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+45(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+46(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+47(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+48(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+49(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+50(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+51(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+52(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+53(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+54(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+55(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+56(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+57(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+58(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+59(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+60(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+61(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+62(SB)/1, $0x3f
+DATA hsvLastShiftAVX512<>+63(SB)/1, $0x3f
+GLOBL hsvLastShiftAVX512<>(SB), RODATA|NOPTR, $64
 
 DATA hsvTurnAVX512<>+0(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+1(SB)/1, $0x00
-DATA hsvTurnAVX512<>+2(SB)/1, $0x00
+DATA hsvTurnAVX512<>+2(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+3(SB)/1, $0x00
 DATA hsvTurnAVX512<>+4(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+5(SB)/1, $0x00
-DATA hsvTurnAVX512<>+6(SB)/1, $0x00
+DATA hsvTurnAVX512<>+6(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+7(SB)/1, $0x00
 DATA hsvTurnAVX512<>+8(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+9(SB)/1, $0x00
-DATA hsvTurnAVX512<>+10(SB)/1, $0x00
+DATA hsvTurnAVX512<>+10(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+11(SB)/1, $0x00
 DATA hsvTurnAVX512<>+12(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+13(SB)/1, $0x00
-DATA hsvTurnAVX512<>+14(SB)/1, $0x00
+DATA hsvTurnAVX512<>+14(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+15(SB)/1, $0x00
 DATA hsvTurnAVX512<>+16(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+17(SB)/1, $0x00
-DATA hsvTurnAVX512<>+18(SB)/1, $0x00
+DATA hsvTurnAVX512<>+18(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+19(SB)/1, $0x00
 DATA hsvTurnAVX512<>+20(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+21(SB)/1, $0x00
-DATA hsvTurnAVX512<>+22(SB)/1, $0x00
+DATA hsvTurnAVX512<>+22(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+23(SB)/1, $0x00
 DATA hsvTurnAVX512<>+24(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+25(SB)/1, $0x00
-DATA hsvTurnAVX512<>+26(SB)/1, $0x00
+DATA hsvTurnAVX512<>+26(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+27(SB)/1, $0x00
 DATA hsvTurnAVX512<>+28(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+29(SB)/1, $0x00
-DATA hsvTurnAVX512<>+30(SB)/1, $0x00
+DATA hsvTurnAVX512<>+30(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+31(SB)/1, $0x00
 DATA hsvTurnAVX512<>+32(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+33(SB)/1, $0x00
-DATA hsvTurnAVX512<>+34(SB)/1, $0x00
+DATA hsvTurnAVX512<>+34(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+35(SB)/1, $0x00
 DATA hsvTurnAVX512<>+36(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+37(SB)/1, $0x00
-DATA hsvTurnAVX512<>+38(SB)/1, $0x00
+DATA hsvTurnAVX512<>+38(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+39(SB)/1, $0x00
 DATA hsvTurnAVX512<>+40(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+41(SB)/1, $0x00
-DATA hsvTurnAVX512<>+42(SB)/1, $0x00
+DATA hsvTurnAVX512<>+42(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+43(SB)/1, $0x00
 DATA hsvTurnAVX512<>+44(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+45(SB)/1, $0x00
-DATA hsvTurnAVX512<>+46(SB)/1, $0x00
+DATA hsvTurnAVX512<>+46(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+47(SB)/1, $0x00
 DATA hsvTurnAVX512<>+48(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+49(SB)/1, $0x00
-DATA hsvTurnAVX512<>+50(SB)/1, $0x00
+DATA hsvTurnAVX512<>+50(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+51(SB)/1, $0x00
 DATA hsvTurnAVX512<>+52(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+53(SB)/1, $0x00
-DATA hsvTurnAVX512<>+54(SB)/1, $0x00
+DATA hsvTurnAVX512<>+54(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+55(SB)/1, $0x00
 DATA hsvTurnAVX512<>+56(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+57(SB)/1, $0x00
-DATA hsvTurnAVX512<>+58(SB)/1, $0x00
+DATA hsvTurnAVX512<>+58(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+59(SB)/1, $0x00
 DATA hsvTurnAVX512<>+60(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+61(SB)/1, $0x00
-DATA hsvTurnAVX512<>+62(SB)/1, $0x00
+DATA hsvTurnAVX512<>+62(SB)/1, $0xb4
 DATA hsvTurnAVX512<>+63(SB)/1, $0x00
 GLOBL hsvTurnAVX512<>(SB), RODATA|NOPTR, $64
-
-DATA hsvWide1AVX512<>+0(SB)/1, $0x04
-DATA hsvWide1AVX512<>+1(SB)/1, $0x80
-DATA hsvWide1AVX512<>+2(SB)/1, $0x80
-DATA hsvWide1AVX512<>+3(SB)/1, $0x80
-DATA hsvWide1AVX512<>+4(SB)/1, $0x05
-DATA hsvWide1AVX512<>+5(SB)/1, $0x80
-DATA hsvWide1AVX512<>+6(SB)/1, $0x80
-DATA hsvWide1AVX512<>+7(SB)/1, $0x80
-DATA hsvWide1AVX512<>+8(SB)/1, $0x06
-DATA hsvWide1AVX512<>+9(SB)/1, $0x80
-DATA hsvWide1AVX512<>+10(SB)/1, $0x80
-DATA hsvWide1AVX512<>+11(SB)/1, $0x80
-DATA hsvWide1AVX512<>+12(SB)/1, $0x07
-DATA hsvWide1AVX512<>+13(SB)/1, $0x80
-DATA hsvWide1AVX512<>+14(SB)/1, $0x80
-DATA hsvWide1AVX512<>+15(SB)/1, $0x80
-DATA hsvWide1AVX512<>+16(SB)/1, $0x04
-DATA hsvWide1AVX512<>+17(SB)/1, $0x80
-DATA hsvWide1AVX512<>+18(SB)/1, $0x80
-DATA hsvWide1AVX512<>+19(SB)/1, $0x80
-DATA hsvWide1AVX512<>+20(SB)/1, $0x05
-DATA hsvWide1AVX512<>+21(SB)/1, $0x80
-DATA hsvWide1AVX512<>+22(SB)/1, $0x80
-DATA hsvWide1AVX512<>+23(SB)/1, $0x80
-DATA hsvWide1AVX512<>+24(SB)/1, $0x06
-DATA hsvWide1AVX512<>+25(SB)/1, $0x80
-DATA hsvWide1AVX512<>+26(SB)/1, $0x80
-DATA hsvWide1AVX512<>+27(SB)/1, $0x80
-DATA hsvWide1AVX512<>+28(SB)/1, $0x07
-DATA hsvWide1AVX512<>+29(SB)/1, $0x80
-DATA hsvWide1AVX512<>+30(SB)/1, $0x80
-DATA hsvWide1AVX512<>+31(SB)/1, $0x80
-DATA hsvWide1AVX512<>+32(SB)/1, $0x04
-DATA hsvWide1AVX512<>+33(SB)/1, $0x80
-DATA hsvWide1AVX512<>+34(SB)/1, $0x80
-DATA hsvWide1AVX512<>+35(SB)/1, $0x80
-DATA hsvWide1AVX512<>+36(SB)/1, $0x05
-DATA hsvWide1AVX512<>+37(SB)/1, $0x80
-DATA hsvWide1AVX512<>+38(SB)/1, $0x80
-DATA hsvWide1AVX512<>+39(SB)/1, $0x80
-DATA hsvWide1AVX512<>+40(SB)/1, $0x06
-DATA hsvWide1AVX512<>+41(SB)/1, $0x80
-DATA hsvWide1AVX512<>+42(SB)/1, $0x80
-DATA hsvWide1AVX512<>+43(SB)/1, $0x80
-DATA hsvWide1AVX512<>+44(SB)/1, $0x07
-DATA hsvWide1AVX512<>+45(SB)/1, $0x80
-DATA hsvWide1AVX512<>+46(SB)/1, $0x80
-DATA hsvWide1AVX512<>+47(SB)/1, $0x80
-DATA hsvWide1AVX512<>+48(SB)/1, $0x04
-DATA hsvWide1AVX512<>+49(SB)/1, $0x80
-DATA hsvWide1AVX512<>+50(SB)/1, $0x80
-DATA hsvWide1AVX512<>+51(SB)/1, $0x80
-DATA hsvWide1AVX512<>+52(SB)/1, $0x05
-DATA hsvWide1AVX512<>+53(SB)/1, $0x80
-DATA hsvWide1AVX512<>+54(SB)/1, $0x80
-DATA hsvWide1AVX512<>+55(SB)/1, $0x80
-DATA hsvWide1AVX512<>+56(SB)/1, $0x06
-DATA hsvWide1AVX512<>+57(SB)/1, $0x80
-DATA hsvWide1AVX512<>+58(SB)/1, $0x80
-DATA hsvWide1AVX512<>+59(SB)/1, $0x80
-DATA hsvWide1AVX512<>+60(SB)/1, $0x07
-DATA hsvWide1AVX512<>+61(SB)/1, $0x80
-DATA hsvWide1AVX512<>+62(SB)/1, $0x80
-DATA hsvWide1AVX512<>+63(SB)/1, $0x80
-GLOBL hsvWide1AVX512<>(SB), RODATA|NOPTR, $64
-
-DATA hsvWide2AVX512<>+0(SB)/1, $0x08
-DATA hsvWide2AVX512<>+1(SB)/1, $0x80
-DATA hsvWide2AVX512<>+2(SB)/1, $0x80
-DATA hsvWide2AVX512<>+3(SB)/1, $0x80
-DATA hsvWide2AVX512<>+4(SB)/1, $0x09
-DATA hsvWide2AVX512<>+5(SB)/1, $0x80
-DATA hsvWide2AVX512<>+6(SB)/1, $0x80
-DATA hsvWide2AVX512<>+7(SB)/1, $0x80
-DATA hsvWide2AVX512<>+8(SB)/1, $0x0a
-DATA hsvWide2AVX512<>+9(SB)/1, $0x80
-DATA hsvWide2AVX512<>+10(SB)/1, $0x80
-DATA hsvWide2AVX512<>+11(SB)/1, $0x80
-DATA hsvWide2AVX512<>+12(SB)/1, $0x0b
-DATA hsvWide2AVX512<>+13(SB)/1, $0x80
-DATA hsvWide2AVX512<>+14(SB)/1, $0x80
-DATA hsvWide2AVX512<>+15(SB)/1, $0x80
-DATA hsvWide2AVX512<>+16(SB)/1, $0x08
-DATA hsvWide2AVX512<>+17(SB)/1, $0x80
-DATA hsvWide2AVX512<>+18(SB)/1, $0x80
-DATA hsvWide2AVX512<>+19(SB)/1, $0x80
-DATA hsvWide2AVX512<>+20(SB)/1, $0x09
-DATA hsvWide2AVX512<>+21(SB)/1, $0x80
-DATA hsvWide2AVX512<>+22(SB)/1, $0x80
-DATA hsvWide2AVX512<>+23(SB)/1, $0x80
-DATA hsvWide2AVX512<>+24(SB)/1, $0x0a
-DATA hsvWide2AVX512<>+25(SB)/1, $0x80
-DATA hsvWide2AVX512<>+26(SB)/1, $0x80
-DATA hsvWide2AVX512<>+27(SB)/1, $0x80
-DATA hsvWide2AVX512<>+28(SB)/1, $0x0b
-DATA hsvWide2AVX512<>+29(SB)/1, $0x80
-DATA hsvWide2AVX512<>+30(SB)/1, $0x80
-DATA hsvWide2AVX512<>+31(SB)/1, $0x80
-DATA hsvWide2AVX512<>+32(SB)/1, $0x08
-DATA hsvWide2AVX512<>+33(SB)/1, $0x80
-DATA hsvWide2AVX512<>+34(SB)/1, $0x80
-DATA hsvWide2AVX512<>+35(SB)/1, $0x80
-DATA hsvWide2AVX512<>+36(SB)/1, $0x09
-DATA hsvWide2AVX512<>+37(SB)/1, $0x80
-DATA hsvWide2AVX512<>+38(SB)/1, $0x80
-DATA hsvWide2AVX512<>+39(SB)/1, $0x80
-DATA hsvWide2AVX512<>+40(SB)/1, $0x0a
-DATA hsvWide2AVX512<>+41(SB)/1, $0x80
-DATA hsvWide2AVX512<>+42(SB)/1, $0x80
-DATA hsvWide2AVX512<>+43(SB)/1, $0x80
-DATA hsvWide2AVX512<>+44(SB)/1, $0x0b
-DATA hsvWide2AVX512<>+45(SB)/1, $0x80
-DATA hsvWide2AVX512<>+46(SB)/1, $0x80
-DATA hsvWide2AVX512<>+47(SB)/1, $0x80
-DATA hsvWide2AVX512<>+48(SB)/1, $0x08
-DATA hsvWide2AVX512<>+49(SB)/1, $0x80
-DATA hsvWide2AVX512<>+50(SB)/1, $0x80
-DATA hsvWide2AVX512<>+51(SB)/1, $0x80
-DATA hsvWide2AVX512<>+52(SB)/1, $0x09
-DATA hsvWide2AVX512<>+53(SB)/1, $0x80
-DATA hsvWide2AVX512<>+54(SB)/1, $0x80
-DATA hsvWide2AVX512<>+55(SB)/1, $0x80
-DATA hsvWide2AVX512<>+56(SB)/1, $0x0a
-DATA hsvWide2AVX512<>+57(SB)/1, $0x80
-DATA hsvWide2AVX512<>+58(SB)/1, $0x80
-DATA hsvWide2AVX512<>+59(SB)/1, $0x80
-DATA hsvWide2AVX512<>+60(SB)/1, $0x0b
-DATA hsvWide2AVX512<>+61(SB)/1, $0x80
-DATA hsvWide2AVX512<>+62(SB)/1, $0x80
-DATA hsvWide2AVX512<>+63(SB)/1, $0x80
-GLOBL hsvWide2AVX512<>(SB), RODATA|NOPTR, $64
-
-DATA hsvWide3AVX512<>+0(SB)/1, $0x0c
-DATA hsvWide3AVX512<>+1(SB)/1, $0x80
-DATA hsvWide3AVX512<>+2(SB)/1, $0x80
-DATA hsvWide3AVX512<>+3(SB)/1, $0x80
-DATA hsvWide3AVX512<>+4(SB)/1, $0x0d
-DATA hsvWide3AVX512<>+5(SB)/1, $0x80
-DATA hsvWide3AVX512<>+6(SB)/1, $0x80
-DATA hsvWide3AVX512<>+7(SB)/1, $0x80
-DATA hsvWide3AVX512<>+8(SB)/1, $0x0e
-DATA hsvWide3AVX512<>+9(SB)/1, $0x80
-DATA hsvWide3AVX512<>+10(SB)/1, $0x80
-DATA hsvWide3AVX512<>+11(SB)/1, $0x80
-DATA hsvWide3AVX512<>+12(SB)/1, $0x0f
-DATA hsvWide3AVX512<>+13(SB)/1, $0x80
-DATA hsvWide3AVX512<>+14(SB)/1, $0x80
-DATA hsvWide3AVX512<>+15(SB)/1, $0x80
-DATA hsvWide3AVX512<>+16(SB)/1, $0x0c
-DATA hsvWide3AVX512<>+17(SB)/1, $0x80
-DATA hsvWide3AVX512<>+18(SB)/1, $0x80
-DATA hsvWide3AVX512<>+19(SB)/1, $0x80
-DATA hsvWide3AVX512<>+20(SB)/1, $0x0d
-DATA hsvWide3AVX512<>+21(SB)/1, $0x80
-DATA hsvWide3AVX512<>+22(SB)/1, $0x80
-DATA hsvWide3AVX512<>+23(SB)/1, $0x80
-DATA hsvWide3AVX512<>+24(SB)/1, $0x0e
-DATA hsvWide3AVX512<>+25(SB)/1, $0x80
-DATA hsvWide3AVX512<>+26(SB)/1, $0x80
-DATA hsvWide3AVX512<>+27(SB)/1, $0x80
-DATA hsvWide3AVX512<>+28(SB)/1, $0x0f
-DATA hsvWide3AVX512<>+29(SB)/1, $0x80
-DATA hsvWide3AVX512<>+30(SB)/1, $0x80
-DATA hsvWide3AVX512<>+31(SB)/1, $0x80
-DATA hsvWide3AVX512<>+32(SB)/1, $0x0c
-DATA hsvWide3AVX512<>+33(SB)/1, $0x80
-DATA hsvWide3AVX512<>+34(SB)/1, $0x80
-DATA hsvWide3AVX512<>+35(SB)/1, $0x80
-DATA hsvWide3AVX512<>+36(SB)/1, $0x0d
-DATA hsvWide3AVX512<>+37(SB)/1, $0x80
-DATA hsvWide3AVX512<>+38(SB)/1, $0x80
-DATA hsvWide3AVX512<>+39(SB)/1, $0x80
-DATA hsvWide3AVX512<>+40(SB)/1, $0x0e
-DATA hsvWide3AVX512<>+41(SB)/1, $0x80
-DATA hsvWide3AVX512<>+42(SB)/1, $0x80
-DATA hsvWide3AVX512<>+43(SB)/1, $0x80
-DATA hsvWide3AVX512<>+44(SB)/1, $0x0f
-DATA hsvWide3AVX512<>+45(SB)/1, $0x80
-DATA hsvWide3AVX512<>+46(SB)/1, $0x80
-DATA hsvWide3AVX512<>+47(SB)/1, $0x80
-DATA hsvWide3AVX512<>+48(SB)/1, $0x0c
-DATA hsvWide3AVX512<>+49(SB)/1, $0x80
-DATA hsvWide3AVX512<>+50(SB)/1, $0x80
-DATA hsvWide3AVX512<>+51(SB)/1, $0x80
-DATA hsvWide3AVX512<>+52(SB)/1, $0x0d
-DATA hsvWide3AVX512<>+53(SB)/1, $0x80
-DATA hsvWide3AVX512<>+54(SB)/1, $0x80
-DATA hsvWide3AVX512<>+55(SB)/1, $0x80
-DATA hsvWide3AVX512<>+56(SB)/1, $0x0e
-DATA hsvWide3AVX512<>+57(SB)/1, $0x80
-DATA hsvWide3AVX512<>+58(SB)/1, $0x80
-DATA hsvWide3AVX512<>+59(SB)/1, $0x80
-DATA hsvWide3AVX512<>+60(SB)/1, $0x0f
-DATA hsvWide3AVX512<>+61(SB)/1, $0x80
-DATA hsvWide3AVX512<>+62(SB)/1, $0x80
-DATA hsvWide3AVX512<>+63(SB)/1, $0x80
-GLOBL hsvWide3AVX512<>(SB), RODATA|NOPTR, $64
 
 DATA join0<>+0(SB)/1, $0x00
 DATA join0<>+1(SB)/1, $0x40
@@ -3038,73 +4347,168 @@ DATA grayQuadAVX2<>+30(SB)/1, $0x0b
 DATA grayQuadAVX2<>+31(SB)/1, $0x0b
 GLOBL grayQuadAVX2<>(SB), RODATA|NOPTR, $32
 
-// func grayAVX512(dst *byte, src *byte, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI
-TEXT ·grayAVX512(SB), NOSPLIT, $0-24
-	MOVQ      dst+0(FP), AX
-	MOVQ      src+8(FP), CX
-	MOVQ      n+16(FP), DX
-	VMOVDQU64 grayHighAVX512<>+0(SB), Z0
-	VMOVDQU64 grayLowAVX512<>+0(SB), Z1
-	VMOVDQU64 grayHalfAVX512<>+0(SB), Z2
-	VMOVDQU64 grayQuad0<>+0(SB), Z3
-	VMOVDQU64 grayQuad1<>+0(SB), Z4
-	VMOVDQU64 grayQuad2<>+0(SB), Z5
-	VMOVDQU64 grayQuad3<>+0(SB), Z6
-	VMOVDQU64 grayOrder<>+0(SB), Z7
+// func grayAVX512(dst *byte, src *byte, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·grayAVX512(SB), NOSPLIT, $0-25
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	VMOVDQU64    grayHighAVX512<>+0(SB), Z0
+	VMOVDQU64    grayLowAVX512<>+0(SB), Z1
+	MOVL         $0x00000040, BX
+	VMOVD        BX, X2
+	VPBROADCASTD X2, Z2
+	VMOVDQU64    grayQuad0<>+0(SB), Z3
+	VMOVDQU64    grayQuad1<>+0(SB), Z4
+	VMOVDQU64    grayQuad2<>+0(SB), Z5
+	VMOVDQU64    grayQuad3<>+0(SB), Z6
+	VMOVDQU64    grayOrder<>+0(SB), Z7
+	MOVB         uncached+24(FP), BL
+	TESTB        BL, BL
+	JZ           block
+	CMPQ         DX, $0x00000080
+	JLT          block
+	IMUL3Q       $0x0000003f, AX, BX
+	ANDQ         $0x3f, BX
+	JZ           uncached
+	VMOVDQU64    (CX), Z8
+	VMOVDQU64    64(CX), Z9
+	VMOVDQU64    128(CX), Z10
+	VMOVDQA64    Z4, Z12
+	VMOVDQA64    Z5, Z13
+	VPERMB       Z8, Z3, Z11
+	VPERMI2B     Z9, Z8, Z12
+	VPERMI2B     Z10, Z9, Z13
+	VPERMB       Z10, Z6, Z8
+	VMOVDQA64    Z2, Z9
+	VPDPBUSD     Z0, Z11, Z9
+	VPSLLD       $0x08, Z9, Z9
+	VPDPBUSD     Z1, Z11, Z9
+	VPSRLD       $0x0f, Z9, Z9
+	VMOVDQA64    Z2, Z10
+	VPDPBUSD     Z0, Z12, Z10
+	VPSLLD       $0x08, Z10, Z10
+	VPDPBUSD     Z1, Z12, Z10
+	VPSRLD       $0x0f, Z10, Z10
+	VMOVDQA64    Z2, Z11
+	VPDPBUSD     Z0, Z13, Z11
+	VPSLLD       $0x08, Z11, Z11
+	VPDPBUSD     Z1, Z13, Z11
+	VPSRLD       $0x0f, Z11, Z11
+	VMOVDQA64    Z2, Z12
+	VPDPBUSD     Z0, Z8, Z12
+	VPSLLD       $0x08, Z12, Z12
+	VPDPBUSD     Z1, Z8, Z12
+	VPSRLD       $0x0f, Z12, Z12
+	VPACKUSDW    Z10, Z9, Z9
+	VPACKUSDW    Z12, Z11, Z11
+	VPACKUSWB    Z11, Z9, Z9
+	VPERMD       Z9, Z7, Z9
+	VMOVDQU64    Z9, (AX)
+	SUBQ         BX, DX
+	ADDQ         BX, AX
+	ADDQ         BX, CX
+	ADDQ         BX, CX
+	ADDQ         BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z8
+	VMOVDQU64  64(CX), Z9
+	VMOVDQU64  128(CX), Z10
+	VMOVDQA64  Z4, Z12
+	VMOVDQA64  Z5, Z13
+	VPERMB     Z8, Z3, Z11
+	VPERMI2B   Z9, Z8, Z12
+	VPERMI2B   Z10, Z9, Z13
+	VPERMB     Z10, Z6, Z8
+	VMOVDQA64  Z2, Z9
+	VPDPBUSD   Z0, Z11, Z9
+	VPSLLD     $0x08, Z9, Z9
+	VPDPBUSD   Z1, Z11, Z9
+	VPSRLD     $0x0f, Z9, Z9
+	VMOVDQA64  Z2, Z10
+	VPDPBUSD   Z0, Z12, Z10
+	VPSLLD     $0x08, Z10, Z10
+	VPDPBUSD   Z1, Z12, Z10
+	VPSRLD     $0x0f, Z10, Z10
+	VMOVDQA64  Z2, Z11
+	VPDPBUSD   Z0, Z13, Z11
+	VPSLLD     $0x08, Z11, Z11
+	VPDPBUSD   Z1, Z13, Z11
+	VPSRLD     $0x0f, Z11, Z11
+	VMOVDQA64  Z2, Z12
+	VPDPBUSD   Z0, Z8, Z12
+	VPSLLD     $0x08, Z12, Z12
+	VPDPBUSD   Z1, Z8, Z12
+	VPSRLD     $0x0f, Z12, Z12
+	VPACKUSDW  Z10, Z9, Z9
+	VPACKUSDW  Z12, Z11, Z11
+	VPACKUSWB  Z11, Z9, Z9
+	VPERMD     Z9, Z7, Z9
+	VMOVNTDQ   Z9, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
 
 block:
-	VMOVDQU64 (CX), Z8
-	VMOVDQU64 64(CX), Z9
-	VMOVDQU64 128(CX), Z10
-	VMOVDQA64 Z4, Z12
-	VMOVDQA64 Z5, Z13
-	VPERMB    Z8, Z3, Z11
-	VPERMI2B  Z9, Z8, Z12
-	VPERMI2B  Z10, Z9, Z13
-	VPERMB    Z10, Z6, Z8
-	VPXORQ    Z14, Z14, Z14
-	VPDPBUSD  Z0, Z11, Z14
-	VPSLLD    $0x08, Z14, Z14
-	VPADDD    Z2, Z14, Z14
-	VPDPBUSD  Z1, Z11, Z14
-	VPSRLD    $0x0f, Z14, Z14
-	VPXORQ    Z15, Z15, Z15
-	VPDPBUSD  Z0, Z12, Z15
-	VPSLLD    $0x08, Z15, Z15
-	VPADDD    Z2, Z15, Z15
-	VPDPBUSD  Z1, Z12, Z15
-	VPSRLD    $0x0f, Z15, Z15
-	VPXORQ    Z16, Z16, Z16
-	VPDPBUSD  Z0, Z13, Z16
-	VPSLLD    $0x08, Z16, Z16
-	VPADDD    Z2, Z16, Z16
-	VPDPBUSD  Z1, Z13, Z16
-	VPSRLD    $0x0f, Z16, Z16
-	VPXORQ    Z17, Z17, Z17
-	VPDPBUSD  Z0, Z8, Z17
-	VPSLLD    $0x08, Z17, Z17
-	VPADDD    Z2, Z17, Z17
-	VPDPBUSD  Z1, Z8, Z17
-	VPSRLD    $0x0f, Z17, Z17
-	VPACKUSDW Z15, Z14, Z14
-	VPACKUSDW Z17, Z16, Z16
-	VPACKUSWB Z16, Z14, Z14
-	VPERMD    Z14, Z7, Z14
-	VMOVDQU64 Z14, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x000000c0, CX
-	SUBQ      $0x00000040, DX
-	CMPQ      DX, $0x00000040
-	JGE       block
-	TESTQ     DX, DX
-	JZ        done
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -64(AX)(BX*1), AX
-	IMUL3Q    $0x00000003, DX, BX
-	LEAQ      -192(CX)(BX*1), CX
-	MOVQ      $0x00000040, DX
-	JMP       block
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z8
+	VMOVDQU64  64(CX), Z9
+	VMOVDQU64  128(CX), Z10
+	VMOVDQA64  Z4, Z12
+	VMOVDQA64  Z5, Z13
+	VPERMB     Z8, Z3, Z11
+	VPERMI2B   Z9, Z8, Z12
+	VPERMI2B   Z10, Z9, Z13
+	VPERMB     Z10, Z6, Z8
+	VMOVDQA64  Z2, Z9
+	VPDPBUSD   Z0, Z11, Z9
+	VPSLLD     $0x08, Z9, Z9
+	VPDPBUSD   Z1, Z11, Z9
+	VPSRLD     $0x0f, Z9, Z9
+	VMOVDQA64  Z2, Z10
+	VPDPBUSD   Z0, Z12, Z10
+	VPSLLD     $0x08, Z10, Z10
+	VPDPBUSD   Z1, Z12, Z10
+	VPSRLD     $0x0f, Z10, Z10
+	VMOVDQA64  Z2, Z11
+	VPDPBUSD   Z0, Z13, Z11
+	VPSLLD     $0x08, Z11, Z11
+	VPDPBUSD   Z1, Z13, Z11
+	VPSRLD     $0x0f, Z11, Z11
+	VMOVDQA64  Z2, Z12
+	VPDPBUSD   Z0, Z8, Z12
+	VPSLLD     $0x08, Z12, Z12
+	VPDPBUSD   Z1, Z8, Z12
+	VPSRLD     $0x0f, Z12, Z12
+	VPACKUSDW  Z10, Z9, Z9
+	VPACKUSDW  Z12, Z11, Z11
+	VPACKUSWB  Z11, Z9, Z9
+	VPERMD     Z9, Z7, Z9
+	VMOVDQU64  Z9, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -3241,72 +4645,6 @@ DATA grayLowAVX512<>+61(SB)/1, $0x23
 DATA grayLowAVX512<>+62(SB)/1, $0x97
 DATA grayLowAVX512<>+63(SB)/1, $0x00
 GLOBL grayLowAVX512<>(SB), RODATA|NOPTR, $64
-
-DATA grayHalfAVX512<>+0(SB)/1, $0x00
-DATA grayHalfAVX512<>+1(SB)/1, $0x40
-DATA grayHalfAVX512<>+2(SB)/1, $0x00
-DATA grayHalfAVX512<>+3(SB)/1, $0x00
-DATA grayHalfAVX512<>+4(SB)/1, $0x00
-DATA grayHalfAVX512<>+5(SB)/1, $0x40
-DATA grayHalfAVX512<>+6(SB)/1, $0x00
-DATA grayHalfAVX512<>+7(SB)/1, $0x00
-DATA grayHalfAVX512<>+8(SB)/1, $0x00
-DATA grayHalfAVX512<>+9(SB)/1, $0x40
-DATA grayHalfAVX512<>+10(SB)/1, $0x00
-DATA grayHalfAVX512<>+11(SB)/1, $0x00
-DATA grayHalfAVX512<>+12(SB)/1, $0x00
-DATA grayHalfAVX512<>+13(SB)/1, $0x40
-DATA grayHalfAVX512<>+14(SB)/1, $0x00
-DATA grayHalfAVX512<>+15(SB)/1, $0x00
-DATA grayHalfAVX512<>+16(SB)/1, $0x00
-DATA grayHalfAVX512<>+17(SB)/1, $0x40
-DATA grayHalfAVX512<>+18(SB)/1, $0x00
-DATA grayHalfAVX512<>+19(SB)/1, $0x00
-DATA grayHalfAVX512<>+20(SB)/1, $0x00
-DATA grayHalfAVX512<>+21(SB)/1, $0x40
-DATA grayHalfAVX512<>+22(SB)/1, $0x00
-DATA grayHalfAVX512<>+23(SB)/1, $0x00
-DATA grayHalfAVX512<>+24(SB)/1, $0x00
-DATA grayHalfAVX512<>+25(SB)/1, $0x40
-DATA grayHalfAVX512<>+26(SB)/1, $0x00
-DATA grayHalfAVX512<>+27(SB)/1, $0x00
-DATA grayHalfAVX512<>+28(SB)/1, $0x00
-DATA grayHalfAVX512<>+29(SB)/1, $0x40
-DATA grayHalfAVX512<>+30(SB)/1, $0x00
-DATA grayHalfAVX512<>+31(SB)/1, $0x00
-DATA grayHalfAVX512<>+32(SB)/1, $0x00
-DATA grayHalfAVX512<>+33(SB)/1, $0x40
-DATA grayHalfAVX512<>+34(SB)/1, $0x00
-DATA grayHalfAVX512<>+35(SB)/1, $0x00
-DATA grayHalfAVX512<>+36(SB)/1, $0x00
-DATA grayHalfAVX512<>+37(SB)/1, $0x40
-DATA grayHalfAVX512<>+38(SB)/1, $0x00
-DATA grayHalfAVX512<>+39(SB)/1, $0x00
-DATA grayHalfAVX512<>+40(SB)/1, $0x00
-DATA grayHalfAVX512<>+41(SB)/1, $0x40
-DATA grayHalfAVX512<>+42(SB)/1, $0x00
-DATA grayHalfAVX512<>+43(SB)/1, $0x00
-DATA grayHalfAVX512<>+44(SB)/1, $0x00
-DATA grayHalfAVX512<>+45(SB)/1, $0x40
-DATA grayHalfAVX512<>+46(SB)/1, $0x00
-DATA grayHalfAVX512<>+47(SB)/1, $0x00
-DATA grayHalfAVX512<>+48(SB)/1, $0x00
-DATA grayHalfAVX512<>+49(SB)/1, $0x40
-DATA grayHalfAVX512<>+50(SB)/1, $0x00
-DATA grayHalfAVX512<>+51(SB)/1, $0x00
-DATA grayHalfAVX512<>+52(SB)/1, $0x00
-DATA grayHalfAVX512<>+53(SB)/1, $0x40
-DATA grayHalfAVX512<>+54(SB)/1, $0x00
-DATA grayHalfAVX512<>+55(SB)/1, $0x00
-DATA grayHalfAVX512<>+56(SB)/1, $0x00
-DATA grayHalfAVX512<>+57(SB)/1, $0x40
-DATA grayHalfAVX512<>+58(SB)/1, $0x00
-DATA grayHalfAVX512<>+59(SB)/1, $0x00
-DATA grayHalfAVX512<>+60(SB)/1, $0x00
-DATA grayHalfAVX512<>+61(SB)/1, $0x40
-DATA grayHalfAVX512<>+62(SB)/1, $0x00
-DATA grayHalfAVX512<>+63(SB)/1, $0x00
-GLOBL grayHalfAVX512<>(SB), RODATA|NOPTR, $64
 
 DATA grayQuad0<>+0(SB)/1, $0x00
 DATA grayQuad0<>+1(SB)/1, $0x01
@@ -3638,13 +4976,13 @@ DATA grayOrder<>+62(SB)/1, $0x00
 DATA grayOrder<>+63(SB)/1, $0x00
 GLOBL grayOrder<>(SB), RODATA|NOPTR, $64
 
-// func coloursAVX512(dst *byte, src *byte, n int, tables *[768]byte)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI
-TEXT ·coloursAVX512(SB), NOSPLIT, $0-32
+// func coloursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·coloursAVX512(SB), NOSPLIT, $0-40
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      n+16(FP), DX
-	MOVQ      tables+24(FP), BX
+	MOVQ      tables+32(FP), BX
 	VMOVDQU64 (BX), Z0
 	VMOVDQU64 64(BX), Z1
 	VMOVDQU64 128(BX), Z2
@@ -3657,55 +4995,384 @@ TEXT ·coloursAVX512(SB), NOSPLIT, $0-32
 	VMOVDQU64 576(BX), Z9
 	VMOVDQU64 640(BX), Z10
 	VMOVDQU64 704(BX), Z11
-
-block:
+	MOVB      uncached+24(FP), BL
+	TESTB     BL, BL
+	JZ        block
+	CMPQ      DX, $0x00000080
+	JLT       block
+	IMUL3Q    $0x00000015, AX, BX
+	ANDQ      $0x3f, BX
+	JZ        uncached
 	VMOVDQU64 (CX), Z12
 	VPMOVB2M  Z12, K1
+	KNOTQ     K1, K2
 	VMOVDQA64 Z12, Z13
+	VPERMI2B  Z3, Z2, K1, Z13
+	VPERMI2B  Z1, Z0, K2, Z13
 	VMOVDQA64 Z12, Z14
-	VPERMI2B  Z1, Z0, Z13
-	VPERMI2B  Z3, Z2, Z14
-	VMOVDQU8  Z14, K1, Z13
-	VPMOVB2M  Z12, K1
-	VMOVDQA64 Z12, Z14
-	VMOVDQA64 Z12, Z15
-	VPERMI2B  Z5, Z4, Z14
-	VPERMI2B  Z7, Z6, Z15
-	VMOVDQU8  Z15, K1, Z14
-	VPMOVB2M  Z12, K1
-	VMOVDQA64 Z12, Z15
+	VPERMI2B  Z7, Z6, K1, Z14
+	VPERMI2B  Z5, Z4, K2, Z14
 	VMOVDQA64 Z12, Z12
-	VPERMI2B  Z9, Z8, Z15
-	VPERMI2B  Z11, Z10, Z12
-	VMOVDQU8  Z12, K1, Z15
-	VMOVDQU64 join0<>+0(SB), Z12
-	VPERMI2B  Z14, Z13, Z12
+	VPERMI2B  Z11, Z10, K1, Z12
+	VPERMI2B  Z9, Z8, K2, Z12
+	VMOVDQU64 join0<>+0(SB), Z15
+	VPERMI2B  Z14, Z13, Z15
 	VMOVDQU64 join0Third<>+0(SB), Z16
-	VPERMT2B  Z15, Z16, Z12
-	VMOVDQU64 Z12, (AX)
-	VMOVDQU64 join1<>+0(SB), Z12
-	VPERMI2B  Z14, Z13, Z12
-	VMOVDQU64 join1Third<>+0(SB), Z16
-	VPERMT2B  Z15, Z16, Z12
-	VMOVDQU64 Z12, 64(AX)
-	VMOVDQU64 join2<>+0(SB), Z12
-	VPERMI2B  Z14, Z13, Z12
+	VPERMT2B  Z12, Z16, Z15
+	VMOVDQU64 join1<>+0(SB), Z16
+	VPERMI2B  Z14, Z13, Z16
+	VMOVDQU64 join1Third<>+0(SB), Z17
+	VPERMT2B  Z12, Z17, Z16
+	VMOVDQU64 join2<>+0(SB), Z17
+	VPERMI2B  Z14, Z13, Z17
 	VMOVDQU64 join2Third<>+0(SB), Z13
-	VPERMT2B  Z15, Z13, Z12
-	VMOVDQU64 Z12, 128(AX)
-	ADDQ      $0x000000c0, AX
-	ADDQ      $0x00000040, CX
-	SUBQ      $0x00000040, DX
-	CMPQ      DX, $0x00000040
-	JGE       block
-	TESTQ     DX, DX
-	JZ        done
-	IMUL3Q    $0x00000003, DX, BX
-	LEAQ      -192(AX)(BX*1), AX
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -64(CX)(BX*1), CX
-	MOVQ      $0x00000040, DX
-	JMP       block
+	VPERMT2B  Z12, Z13, Z17
+	VMOVDQU64 Z15, (AX)
+	VMOVDQU64 Z16, 64(AX)
+	VMOVDQU64 Z17, 128(AX)
+	SUBQ      BX, DX
+	ADDQ      BX, AX
+	ADDQ      BX, AX
+	ADDQ      BX, AX
+	ADDQ      BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z12
+	VPMOVB2M   Z12, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z12, Z13
+	VPERMI2B   Z3, Z2, K1, Z13
+	VPERMI2B   Z1, Z0, K2, Z13
+	VMOVDQA64  Z12, Z14
+	VPERMI2B   Z7, Z6, K1, Z14
+	VPERMI2B   Z5, Z4, K2, Z14
+	VMOVDQA64  Z12, Z12
+	VPERMI2B   Z11, Z10, K1, Z12
+	VPERMI2B   Z9, Z8, K2, Z12
+	VMOVDQU64  join0<>+0(SB), Z15
+	VPERMI2B   Z14, Z13, Z15
+	VMOVDQU64  join0Third<>+0(SB), Z16
+	VPERMT2B   Z12, Z16, Z15
+	VMOVDQU64  join1<>+0(SB), Z16
+	VPERMI2B   Z14, Z13, Z16
+	VMOVDQU64  join1Third<>+0(SB), Z17
+	VPERMT2B   Z12, Z17, Z16
+	VMOVDQU64  join2<>+0(SB), Z17
+	VPERMI2B   Z14, Z13, Z17
+	VMOVDQU64  join2Third<>+0(SB), Z13
+	VPERMT2B   Z12, Z13, Z17
+	VMOVNTDQ   Z15, (AX)
+	VMOVNTDQ   Z16, 64(AX)
+	VMOVNTDQ   Z17, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z12
+	VPMOVB2M   Z12, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z12, Z13
+	VPERMI2B   Z3, Z2, K1, Z13
+	VPERMI2B   Z1, Z0, K2, Z13
+	VMOVDQA64  Z12, Z14
+	VPERMI2B   Z7, Z6, K1, Z14
+	VPERMI2B   Z5, Z4, K2, Z14
+	VMOVDQA64  Z12, Z12
+	VPERMI2B   Z11, Z10, K1, Z12
+	VPERMI2B   Z9, Z8, K2, Z12
+	VMOVDQU64  join0<>+0(SB), Z15
+	VPERMI2B   Z14, Z13, Z15
+	VMOVDQU64  join0Third<>+0(SB), Z16
+	VPERMT2B   Z12, Z16, Z15
+	VMOVDQU64  join1<>+0(SB), Z16
+	VPERMI2B   Z14, Z13, Z16
+	VMOVDQU64  join1Third<>+0(SB), Z17
+	VPERMT2B   Z12, Z17, Z16
+	VMOVDQU64  join2<>+0(SB), Z17
+	VPERMI2B   Z14, Z13, Z17
+	VMOVDQU64  join2Third<>+0(SB), Z13
+	VPERMT2B   Z12, Z13, Z17
+	VMOVDQU64  Z15, (AX)
+	VMOVDQU64  Z16, 64(AX)
+	VMOVDQU64  Z17, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(AX)(BX*1), AX
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
+
+done:
+	VZEROUPPER
+	RET
+
+// func grayColoursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·grayColoursAVX512(SB), NOSPLIT, $0-40
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         tables+32(FP), BX
+	VMOVDQU64    (BX), Z0
+	VMOVDQU64    64(BX), Z1
+	VMOVDQU64    128(BX), Z2
+	VMOVDQU64    192(BX), Z3
+	VMOVDQU64    256(BX), Z4
+	VMOVDQU64    320(BX), Z5
+	VMOVDQU64    384(BX), Z6
+	VMOVDQU64    448(BX), Z7
+	VMOVDQU64    512(BX), Z8
+	VMOVDQU64    576(BX), Z9
+	VMOVDQU64    640(BX), Z10
+	VMOVDQU64    704(BX), Z11
+	VMOVDQU64    grayHighAVX512<>+0(SB), Z12
+	VMOVDQU64    grayLowAVX512<>+0(SB), Z13
+	MOVL         $0x00000040, BX
+	VMOVD        BX, X14
+	VPBROADCASTD X14, Z14
+	VMOVDQU64    grayQuad0<>+0(SB), Z15
+	VMOVDQU64    grayQuad1<>+0(SB), Z16
+	VMOVDQU64    grayQuad2<>+0(SB), Z17
+	VMOVDQU64    grayQuad3<>+0(SB), Z18
+	VMOVDQU64    grayOrder<>+0(SB), Z19
+	MOVB         uncached+24(FP), BL
+	TESTB        BL, BL
+	JZ           block
+	CMPQ         DX, $0x00000080
+	JLT          block
+	IMUL3Q       $0x00000015, AX, BX
+	ANDQ         $0x3f, BX
+	JZ           uncached
+	VMOVDQU64    (CX), Z20
+	VMOVDQU64    64(CX), Z21
+	VMOVDQU64    128(CX), Z22
+	VMOVDQA64    Z16, Z24
+	VMOVDQA64    Z17, Z25
+	VPERMB       Z20, Z15, Z23
+	VPERMI2B     Z21, Z20, Z24
+	VPERMI2B     Z22, Z21, Z25
+	VPERMB       Z22, Z18, Z20
+	VMOVDQA64    Z14, Z21
+	VPDPBUSD     Z12, Z23, Z21
+	VPSLLD       $0x08, Z21, Z21
+	VPDPBUSD     Z13, Z23, Z21
+	VPSRLD       $0x0f, Z21, Z21
+	VMOVDQA64    Z14, Z22
+	VPDPBUSD     Z12, Z24, Z22
+	VPSLLD       $0x08, Z22, Z22
+	VPDPBUSD     Z13, Z24, Z22
+	VPSRLD       $0x0f, Z22, Z22
+	VMOVDQA64    Z14, Z23
+	VPDPBUSD     Z12, Z25, Z23
+	VPSLLD       $0x08, Z23, Z23
+	VPDPBUSD     Z13, Z25, Z23
+	VPSRLD       $0x0f, Z23, Z23
+	VMOVDQA64    Z14, Z24
+	VPDPBUSD     Z12, Z20, Z24
+	VPSLLD       $0x08, Z24, Z24
+	VPDPBUSD     Z13, Z20, Z24
+	VPSRLD       $0x0f, Z24, Z24
+	VPACKUSDW    Z22, Z21, Z21
+	VPACKUSDW    Z24, Z23, Z23
+	VPACKUSWB    Z23, Z21, Z21
+	VPERMD       Z21, Z19, Z21
+	VPMOVB2M     Z21, K1
+	KNOTQ        K1, K2
+	VMOVDQA64    Z21, Z20
+	VPERMI2B     Z3, Z2, K1, Z20
+	VPERMI2B     Z1, Z0, K2, Z20
+	VMOVDQA64    Z21, Z22
+	VPERMI2B     Z7, Z6, K1, Z22
+	VPERMI2B     Z5, Z4, K2, Z22
+	VMOVDQA64    Z21, Z21
+	VPERMI2B     Z11, Z10, K1, Z21
+	VPERMI2B     Z9, Z8, K2, Z21
+	VMOVDQU64    join0<>+0(SB), Z23
+	VPERMI2B     Z22, Z20, Z23
+	VMOVDQU64    join0Third<>+0(SB), Z24
+	VPERMT2B     Z21, Z24, Z23
+	VMOVDQU64    join1<>+0(SB), Z24
+	VPERMI2B     Z22, Z20, Z24
+	VMOVDQU64    join1Third<>+0(SB), Z25
+	VPERMT2B     Z21, Z25, Z24
+	VMOVDQU64    join2<>+0(SB), Z25
+	VPERMI2B     Z22, Z20, Z25
+	VMOVDQU64    join2Third<>+0(SB), Z20
+	VPERMT2B     Z21, Z20, Z25
+	VMOVDQU64    Z23, (AX)
+	VMOVDQU64    Z24, 64(AX)
+	VMOVDQU64    Z25, 128(AX)
+	SUBQ         BX, DX
+	ADDQ         BX, AX
+	ADDQ         BX, AX
+	ADDQ         BX, AX
+	ADDQ         BX, CX
+	ADDQ         BX, CX
+	ADDQ         BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z20
+	VMOVDQU64  64(CX), Z21
+	VMOVDQU64  128(CX), Z22
+	VMOVDQA64  Z16, Z24
+	VMOVDQA64  Z17, Z25
+	VPERMB     Z20, Z15, Z23
+	VPERMI2B   Z21, Z20, Z24
+	VPERMI2B   Z22, Z21, Z25
+	VPERMB     Z22, Z18, Z20
+	VMOVDQA64  Z14, Z21
+	VPDPBUSD   Z12, Z23, Z21
+	VPSLLD     $0x08, Z21, Z21
+	VPDPBUSD   Z13, Z23, Z21
+	VPSRLD     $0x0f, Z21, Z21
+	VMOVDQA64  Z14, Z22
+	VPDPBUSD   Z12, Z24, Z22
+	VPSLLD     $0x08, Z22, Z22
+	VPDPBUSD   Z13, Z24, Z22
+	VPSRLD     $0x0f, Z22, Z22
+	VMOVDQA64  Z14, Z23
+	VPDPBUSD   Z12, Z25, Z23
+	VPSLLD     $0x08, Z23, Z23
+	VPDPBUSD   Z13, Z25, Z23
+	VPSRLD     $0x0f, Z23, Z23
+	VMOVDQA64  Z14, Z24
+	VPDPBUSD   Z12, Z20, Z24
+	VPSLLD     $0x08, Z24, Z24
+	VPDPBUSD   Z13, Z20, Z24
+	VPSRLD     $0x0f, Z24, Z24
+	VPACKUSDW  Z22, Z21, Z21
+	VPACKUSDW  Z24, Z23, Z23
+	VPACKUSWB  Z23, Z21, Z21
+	VPERMD     Z21, Z19, Z21
+	VPMOVB2M   Z21, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z21, Z20
+	VPERMI2B   Z3, Z2, K1, Z20
+	VPERMI2B   Z1, Z0, K2, Z20
+	VMOVDQA64  Z21, Z22
+	VPERMI2B   Z7, Z6, K1, Z22
+	VPERMI2B   Z5, Z4, K2, Z22
+	VMOVDQA64  Z21, Z21
+	VPERMI2B   Z11, Z10, K1, Z21
+	VPERMI2B   Z9, Z8, K2, Z21
+	VMOVDQU64  join0<>+0(SB), Z23
+	VPERMI2B   Z22, Z20, Z23
+	VMOVDQU64  join0Third<>+0(SB), Z24
+	VPERMT2B   Z21, Z24, Z23
+	VMOVDQU64  join1<>+0(SB), Z24
+	VPERMI2B   Z22, Z20, Z24
+	VMOVDQU64  join1Third<>+0(SB), Z25
+	VPERMT2B   Z21, Z25, Z24
+	VMOVDQU64  join2<>+0(SB), Z25
+	VPERMI2B   Z22, Z20, Z25
+	VMOVDQU64  join2Third<>+0(SB), Z20
+	VPERMT2B   Z21, Z20, Z25
+	VMOVNTDQ   Z23, (AX)
+	VMOVNTDQ   Z24, 64(AX)
+	VMOVNTDQ   Z25, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VMOVDQU64  (CX), Z20
+	VMOVDQU64  64(CX), Z21
+	VMOVDQU64  128(CX), Z22
+	VMOVDQA64  Z16, Z24
+	VMOVDQA64  Z17, Z25
+	VPERMB     Z20, Z15, Z23
+	VPERMI2B   Z21, Z20, Z24
+	VPERMI2B   Z22, Z21, Z25
+	VPERMB     Z22, Z18, Z20
+	VMOVDQA64  Z14, Z21
+	VPDPBUSD   Z12, Z23, Z21
+	VPSLLD     $0x08, Z21, Z21
+	VPDPBUSD   Z13, Z23, Z21
+	VPSRLD     $0x0f, Z21, Z21
+	VMOVDQA64  Z14, Z22
+	VPDPBUSD   Z12, Z24, Z22
+	VPSLLD     $0x08, Z22, Z22
+	VPDPBUSD   Z13, Z24, Z22
+	VPSRLD     $0x0f, Z22, Z22
+	VMOVDQA64  Z14, Z23
+	VPDPBUSD   Z12, Z25, Z23
+	VPSLLD     $0x08, Z23, Z23
+	VPDPBUSD   Z13, Z25, Z23
+	VPSRLD     $0x0f, Z23, Z23
+	VMOVDQA64  Z14, Z24
+	VPDPBUSD   Z12, Z20, Z24
+	VPSLLD     $0x08, Z24, Z24
+	VPDPBUSD   Z13, Z20, Z24
+	VPSRLD     $0x0f, Z24, Z24
+	VPACKUSDW  Z22, Z21, Z21
+	VPACKUSDW  Z24, Z23, Z23
+	VPACKUSWB  Z23, Z21, Z21
+	VPERMD     Z21, Z19, Z21
+	VPMOVB2M   Z21, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z21, Z20
+	VPERMI2B   Z3, Z2, K1, Z20
+	VPERMI2B   Z1, Z0, K2, Z20
+	VMOVDQA64  Z21, Z22
+	VPERMI2B   Z7, Z6, K1, Z22
+	VPERMI2B   Z5, Z4, K2, Z22
+	VMOVDQA64  Z21, Z21
+	VPERMI2B   Z11, Z10, K1, Z21
+	VPERMI2B   Z9, Z8, K2, Z21
+	VMOVDQU64  join0<>+0(SB), Z23
+	VPERMI2B   Z22, Z20, Z23
+	VMOVDQU64  join0Third<>+0(SB), Z24
+	VPERMT2B   Z21, Z24, Z23
+	VMOVDQU64  join1<>+0(SB), Z24
+	VPERMI2B   Z22, Z20, Z24
+	VMOVDQU64  join1Third<>+0(SB), Z25
+	VPERMT2B   Z21, Z25, Z24
+	VMOVDQU64  join2<>+0(SB), Z25
+	VPERMI2B   Z22, Z20, Z25
+	VMOVDQU64  join2Third<>+0(SB), Z20
+	VPERMT2B   Z21, Z20, Z25
+	VMOVDQU64  Z23, (AX)
+	VMOVDQU64  Z24, 64(AX)
+	VMOVDQU64  Z25, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER

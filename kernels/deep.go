@@ -36,7 +36,7 @@ func (r deepRoutine) speedUp(t dtype.Type, op pointwise) pointwise {
 		}
 		return first
 	}
-	row := func(dst, src []byte, uncached bool) {
+	return op.writing(func(dst, src []byte, uncached bool) {
 		n, first := len(dst)/out, 0
 		if path < isaAVX2 || n < deepBlock {
 			plain(dst, src)
@@ -54,10 +54,7 @@ func (r deepRoutine) speedUp(t dtype.Type, op pointwise) pointwise {
 		if blocks(dst, src, first, n, uncached) < n {
 			blocks(dst, src, n-deepBlock, n, false) // it overlaps the block before
 		}
-	}
-	op.row = func(dst, src []byte) { row(dst, src, false) }
-	op.uncached = func(dst, src []byte) { row(dst, src, true) }
-	return op
+	})
 }
 
 // byColours returns the op that computes RGB pixels of a type in float32. f gives the same values as the routine.

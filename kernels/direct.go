@@ -11,10 +11,11 @@ import (
 // in 32 bits.
 type direct struct {
 	finish
-	in    Shape
-	taps  []tap
-	small *small // replaces sums; nil if the kernel's sums are too large for it
-	sums  []int32
+	in        Shape
+	taps      []tap
+	small     *small // replaces sums; nil if the kernel's sums are too large for it
+	sums      []int32
+	symmetric *symmetric // computes all but the ends of rows; may be nil
 	// The ends of rows are computed from copies, which include the samples that the border rule
 	// puts beyond the edge. Whole rows are copied if they are hardly longer than their ends. They
 	// are also copied if the kernel has many rows, because the picture's rows may compete for the
@@ -55,6 +56,8 @@ func newDirect(kernel mat.Matrix, f finish, in Shape) *direct {
 	d := &direct{finish: f, in: in, taps: tapsOf(kernel), reach: r / 2, edges: newEdges(in, c/2)}
 	if d.small = newSmall(d.taps, f); d.small == nil {
 		d.sums = make([]int32, stripSamples)
+	} else {
+		d.symmetric = newSymmetric(kernel, f)
 	}
 	d.end = d.edges.pad
 	if d.small != nil && path >= isaAVX2 {
@@ -95,8 +98,12 @@ func (d *direct) Apply(dst, src [][]byte, _ Rows) {
 		}
 		return
 	}
-	for y, out := range dst {
-		d.samples(out[pad:n-pad], src[y:], pad)
+	if d.symmetric != nil && len(dst) >= symmetricRows {
+		d.symmetric.middle(dst, src, pad)
+	} else {
+		for y, out := range dst {
+			d.samples(out[pad:n-pad], src[y:], pad)
+		}
 	}
 	if pad > 0 {
 		d.fromCopies(dst, src, interval{0, d.end}, interval{n - d.end, n})

@@ -24,7 +24,7 @@
 //	types              pixel (and levels of parameters), deep; alpha and nodata: layers, nodata, gaps
 //	single pixels      pointwise, lookup (tables), matrix (of colours); levels (uses the picture's histogram)
 //	whole kernels      convolve (a Convolution), which chooses:
-//	                     binomial (blurs of 3 and 5) · gauss, twopass (other blurs) · direct, small (all others)
+//	                     binomial (blurs of 3 and 5) · gauss, twopass (other blurs) · direct, small, symmetric (all others)
 //	any kernel         conv, convtext (kernels as text), convscheme, which chooses:
 //	                     direct · convsums (in float32 or float64)
 //	sums of rows       weigh (in 16-bit lanes), wide (in 32), words (eight samples in a 64-bit word)

@@ -31,7 +31,7 @@ type gauss struct {
 	lag         int // groups of column sums needed before the first group of results
 	pairs       []byte
 	pairStride  int // in bytes
-	// mid holds two rows of column sums: row.reach groups of the previous strip, the current strip,
+	// mid holds gaussMids rows of column sums: row.reach groups of the previous strip, the current strip,
 	// and mirrored samples.
 	mid         []int16
 	midStride   int
@@ -47,14 +47,15 @@ const (
 	gaussSlack  = 4        // samples after the last block that the assembly may read
 	gaussUnit   = 192      // like gaussBlock, for columns
 	gaussRows   = 32       // rows of results computed from the same row pairs
+	gaussMids   = 8        // rows of column sums computed at a time
 	gaussCached = 64 << 10 // number of samples in row pairs that should stay in the cache
 )
 
 // gaussCode has the assembly for an instruction set and a number of channels.
 type gaussCode struct {
 	pair    func(pairs, a, b *byte, blocks int)
-	columns func(mid *int16, stride int, pairs, steps *byte, count, blocks int)
-	row     func(out *byte, mid *int16, steps *byte, count, blocks int, bias int32)
+	columns func(mid *int16, stride int, pairs, steps *byte, count, blocks, pairStride, twos int)
+	row     func(out *byte, mid *int16, steps *byte, count, blocks, next int, bias int32)
 }
 
 // gaussCodes has the assembly for each instruction set, for one channel and for three.
@@ -127,6 +128,8 @@ func newGauss(column, row []int, in Shape, by isa) *gauss {
 	p.bias = int32(128*total(column)*total(row) + 1<<15)
 
 	strip := min(max(gaussCached/(len(column)/2+2), 1), in.RowBytes()+p.group)
+	strips := (in.RowBytes() + p.group + strip - 1) / strip
+	strip = (in.RowBytes() + p.group + strips - 1) / strips // of equal width, since each prefetches the next
 	strip = (strip + gaussUnit - 1) / gaussUnit * gaussUnit
 	p.strip = strip / p.group
 	p.pairStride = 2*strip + 64
@@ -138,8 +141,8 @@ func newGauss(column, row []int, in Shape, by isa) *gauss {
 	p.groups = (in.Width + p.lead + 1) / 2
 	p.lag = (reach + p.lead) / 2
 	p.pairs = make([]byte, (gaussRows/2+p.column.reach)*p.pairStride)
-	p.midStride = (2*reach+1)*p.group + strip + gaussBlock
-	p.mid = make([]int16, 2*p.midStride)
+	p.midStride = stride(2*((2*reach+1)*p.group+strip+gaussBlock)) / 2
+	p.mid = make([]int16, gaussMids*p.midStride+32)[-reach*p.group&31:] // the strip begins a cache line
 	p.carry = make([]int16, gaussRows*reach*p.group)
 	last := (p.groups - 1) / p.strip * p.strip // the first group of the last strip
 	for x := -reach; x < 0; x++ {
@@ -185,13 +188,18 @@ func (p *gauss) applyStrip(dst, src [][]byte, first int) {
 	}
 	blocks := ((end-first)*p.group + gaussUnit - 1) / gaussUnit
 	paired := 0
-	for y := 0; y < len(dst); y += 2 {
-		for ; paired <= y/2+p.column.reach; paired++ {
+	next := end * p.group // the next strip of a row of src
+	if end == p.groups {  // or the first strip of the next rows, if they follow at the same distance
+		next = len(dst) * distance(src[0], src[min(1, len(src)-1)])
+	}
+	for y := 0; y < len(dst); y += gaussMids {
+		twos := (min(gaussMids, len(dst)-y) + 1) / 2
+		for ; paired < y/2+twos+p.column.reach; paired++ {
 			// If the number of rows is odd, the partner of the last row has no effect.
 			p.pairRows(paired, src[2*paired], src[min(2*paired+1, len(src)-1)], first, end)
 		}
-		p.code.columns(&p.mid[reach*p.group], 2*p.midStride, &p.pairs[y/2*p.pairStride], gaussSteps(p.column.steps), len(p.column.steps), blocks)
-		for i := y; i < min(y+2, len(dst)); i++ {
+		p.code.columns(&p.mid[reach*p.group], 2*p.midStride, &p.pairs[y/2*p.pairStride], gaussSteps(p.column.steps), len(p.column.steps), blocks, p.pairStride, twos)
+		for i := y; i < min(y+gaussMids, len(dst)); i++ {
 			mid := p.mid[(i-y)*p.midStride:][:p.midStride]
 			carry := p.carry[i*reach*p.group:][:reach*p.group]
 			copy(mid, carry)
@@ -203,7 +211,8 @@ func (p *gauss) applyStrip(dst, src [][]byte, first int) {
 			}
 			copy(carry, mid[(end-first)*p.group:])
 			if lo < hi {
-				p.sumRow(dst[i][lo:hi], mid[lo-(first-p.lag)*p.group:])
+				out := dst[i][lo:hi]
+				p.sumRow(out, mid[lo-(first-p.lag)*p.group:], distance(out, src[i+2*p.column.reach])+next)
 			}
 		}
 	}
@@ -248,15 +257,15 @@ func (p *gauss) pairBlock(to, a, b []byte, x int) {
 	p.code.pair(&to[0], &p.stage[0][0], &p.stage[1][0], 1)
 }
 
-// sumRow adds up column sums along a row.
-func (p *gauss) sumRow(out []byte, mid []int16) {
+// sumRow adds up column sums along a row. It has time to prefetch the samples next bytes after out.
+func (p *gauss) sumRow(out []byte, mid []int16, next int) {
 	steps, count := gaussSteps(p.row.steps), len(p.row.steps)
 	blocks := len(out) / gaussBlock
 	if blocks > 0 {
-		p.code.row(&out[0], &mid[0], steps, count, blocks, p.bias)
+		p.code.row(&out[0], &mid[0], steps, count, blocks, next, p.bias)
 	}
 	if rest := out[blocks*gaussBlock:]; len(rest) > 0 {
-		p.code.row(&p.tail[0], &mid[blocks*gaussBlock], steps, count, 1, p.bias)
+		p.code.row(&p.tail[0], &mid[blocks*gaussBlock], steps, count, 1, 0, p.bias)
 		copy(rest, p.tail[:])
 	}
 }

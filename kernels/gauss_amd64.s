@@ -203,7 +203,7 @@ DATA pairGrey2<>+63(SB)/1, $0x7f
 GLOBL pairGrey2<>(SB), RODATA|NOPTR, $64
 
 // func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int)
-// Requires: AVX, AVX512F, AVX512VBMI, MMX+
+// Requires: AVX, AVX512F, AVX512VBMI
 TEXT ·gaussPairGreyAVX512(SB), NOSPLIT, $0-32
 	MOVQ         pairs+0(FP), AX
 	MOVQ         a+8(FP), CX
@@ -217,32 +217,28 @@ TEXT ·gaussPairGreyAVX512(SB), NOSPLIT, $0-32
 	VMOVDQU64    pairGrey2<>+0(SB), Z3
 
 block:
-	VMOVDQU64  (CX), Z4
-	VPERMT2B   (DX), Z1, Z4
-	VPXORQ     Z0, Z4, Z4
-	VMOVDQU64  Z4, (AX)
-	VMOVDQU64  16(CX), Z4
-	VPERMT2B   16(DX), Z2, Z4
-	VPXORQ     Z0, Z4, Z4
-	VMOVDQU64  Z4, 64(AX)
-	VMOVDQU64  32(CX), Z4
-	VPERMT2B   32(DX), Z3, Z4
-	VPXORQ     Z0, Z4, Z4
-	VMOVDQU64  Z4, 128(AX)
-	PREFETCHT1 4096(CX)
-	PREFETCHT1 4144(CX)
-	PREFETCHT1 4096(DX)
-	PREFETCHT1 4144(DX)
-	ADDQ       $0x00000060, CX
-	ADDQ       $0x00000060, DX
-	ADDQ       $0x000000c0, AX
-	DECQ       BX
-	JNZ        block
+	VMOVDQU64 (CX), Z4
+	VPERMT2B  (DX), Z1, Z4
+	VPXORQ    Z0, Z4, Z4
+	VMOVDQU64 Z4, (AX)
+	VMOVDQU64 16(CX), Z4
+	VPERMT2B  16(DX), Z2, Z4
+	VPXORQ    Z0, Z4, Z4
+	VMOVDQU64 Z4, 64(AX)
+	VMOVDQU64 32(CX), Z4
+	VPERMT2B  32(DX), Z3, Z4
+	VPXORQ    Z0, Z4, Z4
+	VMOVDQU64 Z4, 128(AX)
+	ADDQ      $0x00000060, CX
+	ADDQ      $0x00000060, DX
+	ADDQ      $0x000000c0, AX
+	DECQ      BX
+	JNZ       block
 	VZEROUPPER
 	RET
 
 // func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)
-// Requires: AVX, AVX2, MMX+
+// Requires: AVX, AVX2
 TEXT ·gaussPairGreyAVX2(SB), NOSPLIT, $0-32
 	MOVQ         pairs+0(FP), AX
 	MOVQ         a+8(FP), CX
@@ -277,10 +273,6 @@ block:
 	VMOVDQU      X1, 144(AX)
 	VEXTRACTI128 $0x01, Y3, 160(AX)
 	VEXTRACTI128 $0x01, Y1, 176(AX)
-	PREFETCHT1   4096(CX)
-	PREFETCHT1   4144(CX)
-	PREFETCHT1   4096(DX)
-	PREFETCHT1   4144(DX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, DX
 	ADDQ         $0x000000c0, AX
@@ -355,16 +347,17 @@ DATA joinGrey<>+62(SB)/1, $0x3e
 DATA joinGrey<>+63(SB)/1, $0x7e
 GLOBL joinGrey<>(SB), RODATA|NOPTR, $64
 
-// func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32)
+// func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
 // Requires: AVX, AVX512F, AVX512VBMI, MMX+
-TEXT ·gaussRowGreyAVX512(SB), NOSPLIT, $0-44
+TEXT ·gaussRowGreyAVX512(SB), NOSPLIT, $0-52
 	MOVQ      out+0(FP), AX
 	MOVQ      mid+8(FP), CX
 	MOVQ      steps+16(FP), DX
 	MOVQ      count+24(FP), BX
 	MOVQ      blocks+32(FP), SI
-	MOVL      bias+40(FP), DI
+	MOVL      bias+48(FP), DI
 	VMOVDQU64 joinGrey<>+0(SB), Z0
+	MOVQ      next+40(FP), R8
 
 block:
 	VMOVD        DI, X1
@@ -374,24 +367,24 @@ block:
 	VMOVDQA64    Z1, Z4
 	VMOVDQA64    Z1, Z5
 	VMOVDQA64    Z1, Z6
-	MOVQ         DX, R8
-	MOVQ         BX, R9
+	MOVQ         DX, R9
+	MOVQ         BX, R10
 
 step:
-	MOVQ         (R8), R10
-	VPBROADCASTD 8(R8), Z7
-	VPBROADCASTD 12(R8), Z8
-	VMOVDQU64    (CX)(R10*1), Z9
+	MOVQ         (R9), R11
+	VPBROADCASTD 8(R9), Z7
+	VPBROADCASTD 12(R9), Z8
+	VMOVDQU64    (CX)(R11*1), Z9
 	VPDPWSSD     Z7, Z9, Z1
 	VPDPWSSD     Z8, Z9, Z4
-	VMOVDQU64    64(CX)(R10*1), Z9
+	VMOVDQU64    64(CX)(R11*1), Z9
 	VPDPWSSD     Z7, Z9, Z2
 	VPDPWSSD     Z8, Z9, Z5
-	VMOVDQU64    128(CX)(R10*1), Z9
+	VMOVDQU64    128(CX)(R11*1), Z9
 	VPDPWSSD     Z7, Z9, Z3
 	VPDPWSSD     Z8, Z9, Z6
-	ADDQ         $0x10, R8
-	DECQ         R9
+	ADDQ         $0x10, R9
+	DECQ         R10
 	JNZ          step
 	VPERMT2B     Z4, Z0, Z1
 	VPERMT2B     Z5, Z0, Z2
@@ -401,6 +394,8 @@ step:
 	VMOVDQU      Y3, 64(AX)
 	PREFETCHT1   4096(AX)
 	PREFETCHT1   4144(AX)
+	PREFETCHT1   (AX)(R8*1)
+	PREFETCHT1   48(AX)(R8*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -408,15 +403,16 @@ step:
 	VZEROUPPER
 	RET
 
-// func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32)
-// Requires: AVX, AVX2
-TEXT ·gaussRowGreyAVX2(SB), NOSPLIT, $0-44
+// func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+// Requires: AVX, AVX2, MMX+
+TEXT ·gaussRowGreyAVX2(SB), NOSPLIT, $0-52
 	MOVQ out+0(FP), AX
 	MOVQ mid+8(FP), CX
 	MOVQ steps+16(FP), DX
 	MOVQ count+24(FP), BX
 	MOVQ blocks+32(FP), SI
-	MOVL bias+40(FP), DI
+	MOVL bias+48(FP), DI
+	MOVQ next+40(FP), R8
 
 block:
 	VMOVD        DI, X0
@@ -432,45 +428,45 @@ block:
 	VMOVDQA      Y0, Y9
 	VMOVDQA      Y0, Y10
 	VMOVDQA      Y0, Y11
-	MOVQ         DX, R8
-	MOVQ         BX, R9
+	MOVQ         DX, R9
+	MOVQ         BX, R10
 
 step:
-	MOVQ         (R8), R10
-	VPBROADCASTD 8(R8), Y12
-	VPBROADCASTD 12(R8), Y13
-	VMOVDQU      (CX)(R10*1), Y14
+	MOVQ         (R9), R11
+	VPBROADCASTD 8(R9), Y12
+	VPBROADCASTD 12(R9), Y13
+	VMOVDQU      (CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y0, Y0
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y6, Y6
-	VMOVDQU      32(CX)(R10*1), Y14
+	VMOVDQU      32(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y1, Y1
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y7, Y7
-	VMOVDQU      64(CX)(R10*1), Y14
+	VMOVDQU      64(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y2, Y2
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y8, Y8
-	VMOVDQU      96(CX)(R10*1), Y14
+	VMOVDQU      96(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y3, Y3
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y9, Y9
-	VMOVDQU      128(CX)(R10*1), Y14
+	VMOVDQU      128(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y4, Y4
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y10, Y10
-	VMOVDQU      160(CX)(R10*1), Y14
+	VMOVDQU      160(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y12
 	VPADDD       Y12, Y5, Y5
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y11, Y11
-	ADDQ         $0x10, R8
-	DECQ         R9
+	ADDQ         $0x10, R9
+	DECQ         R10
 	JNZ          step
 	VPSRLD       $0x10, Y0, Y0
 	VPBLENDW     $0xaa, Y6, Y0, Y0
@@ -496,6 +492,8 @@ step:
 	VPACKUSWB    X0, X5, X0
 	VMOVDQU      Y3, 48(AX)
 	VMOVDQU      X0, 80(AX)
+	PREFETCHT1   (AX)(R8*1)
+	PREFETCHT1   48(AX)(R8*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -702,7 +700,7 @@ DATA pairColour2<>+63(SB)/1, $0x7f
 GLOBL pairColour2<>(SB), RODATA|NOPTR, $64
 
 // func gaussPairColourAVX512(pairs *byte, a *byte, b *byte, blocks int)
-// Requires: AVX, AVX512F, AVX512VBMI, MMX+
+// Requires: AVX, AVX512F, AVX512VBMI
 TEXT ·gaussPairColourAVX512(SB), NOSPLIT, $0-32
 	MOVQ         pairs+0(FP), AX
 	MOVQ         a+8(FP), CX
@@ -716,27 +714,23 @@ TEXT ·gaussPairColourAVX512(SB), NOSPLIT, $0-32
 	VMOVDQU64    pairColour2<>+0(SB), Z3
 
 block:
-	VMOVDQU64  (CX), Z4
-	VPERMT2B   (DX), Z1, Z4
-	VPXORQ     Z0, Z4, Z4
-	VMOVDQU64  Z4, (AX)
-	VMOVDQU64  16(CX), Z4
-	VPERMT2B   16(DX), Z2, Z4
-	VPXORQ     Z0, Z4, Z4
-	VMOVDQU64  Z4, 64(AX)
-	VMOVDQU64  32(CX), Z4
-	VPERMT2B   32(DX), Z3, Z4
-	VPXORQ     Z0, Z4, Z4
-	VMOVDQU64  Z4, 128(AX)
-	PREFETCHT1 4096(CX)
-	PREFETCHT1 4144(CX)
-	PREFETCHT1 4096(DX)
-	PREFETCHT1 4144(DX)
-	ADDQ       $0x00000060, CX
-	ADDQ       $0x00000060, DX
-	ADDQ       $0x000000c0, AX
-	DECQ       BX
-	JNZ        block
+	VMOVDQU64 (CX), Z4
+	VPERMT2B  (DX), Z1, Z4
+	VPXORQ    Z0, Z4, Z4
+	VMOVDQU64 Z4, (AX)
+	VMOVDQU64 16(CX), Z4
+	VPERMT2B  16(DX), Z2, Z4
+	VPXORQ    Z0, Z4, Z4
+	VMOVDQU64 Z4, 64(AX)
+	VMOVDQU64 32(CX), Z4
+	VPERMT2B  32(DX), Z3, Z4
+	VPXORQ    Z0, Z4, Z4
+	VMOVDQU64 Z4, 128(AX)
+	ADDQ      $0x00000060, CX
+	ADDQ      $0x00000060, DX
+	ADDQ      $0x000000c0, AX
+	DECQ      BX
+	JNZ       block
 	VZEROUPPER
 	RET
 
@@ -775,7 +769,7 @@ DATA pairColourAVX2<>+31(SB)/1, $0x80
 GLOBL pairColourAVX2<>(SB), RODATA|NOPTR, $32
 
 // func gaussPairColourAVX2(pairs *byte, a *byte, b *byte, blocks int)
-// Requires: AVX, AVX2, MMX+
+// Requires: AVX, AVX2
 TEXT ·gaussPairColourAVX2(SB), NOSPLIT, $0-32
 	MOVQ         pairs+0(FP), AX
 	MOVQ         a+8(FP), CX
@@ -843,10 +837,6 @@ block:
 	VMOVDQU      X5, 160(AX)
 	VEXTRACTI128 $0x01, Y4, 168(AX)
 	VEXTRACTI128 $0x01, Y5, 184(AX)
-	PREFETCHT1   4096(CX)
-	PREFETCHT1   4144(CX)
-	PREFETCHT1   4096(DX)
-	PREFETCHT1   4144(DX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, DX
 	ADDQ         $0x000000c0, AX
@@ -1053,18 +1043,19 @@ DATA secondColour<>+62(SB)/1, $0x5d
 DATA secondColour<>+63(SB)/1, $0x5f
 GLOBL secondColour<>(SB), RODATA|NOPTR, $64
 
-// func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32)
+// func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
 // Requires: AVX, AVX512F, AVX512VBMI, MMX+
-TEXT ·gaussRowColourAVX512(SB), NOSPLIT, $0-44
+TEXT ·gaussRowColourAVX512(SB), NOSPLIT, $0-52
 	MOVQ      out+0(FP), AX
 	MOVQ      mid+8(FP), CX
 	MOVQ      steps+16(FP), DX
 	MOVQ      count+24(FP), BX
 	MOVQ      blocks+32(FP), SI
-	MOVL      bias+40(FP), DI
+	MOVL      bias+48(FP), DI
 	VMOVDQU64 joinColour<>+0(SB), Z0
 	VMOVDQU64 firstColour<>+0(SB), Z1
 	VMOVDQU64 secondColour<>+0(SB), Z2
+	MOVQ      next+40(FP), R8
 
 block:
 	VMOVD        DI, X3
@@ -1074,24 +1065,24 @@ block:
 	VMOVDQA64    Z3, Z6
 	VMOVDQA64    Z3, Z7
 	VMOVDQA64    Z3, Z8
-	MOVQ         DX, R8
-	MOVQ         BX, R9
+	MOVQ         DX, R9
+	MOVQ         BX, R10
 
 step:
-	MOVQ         (R8), R10
-	VPBROADCASTD 8(R8), Z9
-	VPBROADCASTD 12(R8), Z10
-	VMOVDQU64    (CX)(R10*1), Z11
+	MOVQ         (R9), R11
+	VPBROADCASTD 8(R9), Z9
+	VPBROADCASTD 12(R9), Z10
+	VMOVDQU64    (CX)(R11*1), Z11
 	VPDPWSSD     Z9, Z11, Z3
 	VPDPWSSD     Z10, Z11, Z6
-	VMOVDQU64    64(CX)(R10*1), Z11
+	VMOVDQU64    64(CX)(R11*1), Z11
 	VPDPWSSD     Z9, Z11, Z4
 	VPDPWSSD     Z10, Z11, Z7
-	VMOVDQU64    128(CX)(R10*1), Z11
+	VMOVDQU64    128(CX)(R11*1), Z11
 	VPDPWSSD     Z9, Z11, Z5
 	VPDPWSSD     Z10, Z11, Z8
-	ADDQ         $0x10, R8
-	DECQ         R9
+	ADDQ         $0x10, R9
+	DECQ         R10
 	JNZ          step
 	VPERMT2B     Z6, Z0, Z3
 	VPERMT2B     Z7, Z0, Z4
@@ -1104,6 +1095,8 @@ step:
 	VMOVDQU      Y4, 64(AX)
 	PREFETCHT1   4096(AX)
 	PREFETCHT1   4144(AX)
+	PREFETCHT1   (AX)(R8*1)
+	PREFETCHT1   48(AX)(R8*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -1111,15 +1104,16 @@ step:
 	VZEROUPPER
 	RET
 
-// func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, bias int32)
-// Requires: AVX, AVX2
-TEXT ·gaussRowColourAVX2(SB), NOSPLIT, $0-44
+// func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+// Requires: AVX, AVX2, MMX+
+TEXT ·gaussRowColourAVX2(SB), NOSPLIT, $0-52
 	MOVQ out+0(FP), AX
 	MOVQ mid+8(FP), CX
 	MOVQ steps+16(FP), DX
 	MOVQ count+24(FP), BX
 	MOVQ blocks+32(FP), SI
-	MOVL bias+40(FP), DI
+	MOVL bias+48(FP), DI
+	MOVQ next+40(FP), R8
 
 block:
 	VMOVD        DI, X0
@@ -1135,45 +1129,45 @@ block:
 	VMOVDQA      Y0, Y9
 	VMOVDQA      Y0, Y10
 	VMOVDQA      Y0, Y11
-	MOVQ         DX, R8
-	MOVQ         BX, R9
+	MOVQ         DX, R9
+	MOVQ         BX, R10
 
 step:
-	MOVQ         (R8), R10
-	VPBROADCASTD 8(R8), Y12
-	VPBROADCASTD 12(R8), Y13
-	VMOVDQU      (CX)(R10*1), Y14
+	MOVQ         (R9), R11
+	VPBROADCASTD 8(R9), Y12
+	VPBROADCASTD 12(R9), Y13
+	VMOVDQU      (CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y0, Y0
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y6, Y6
-	VMOVDQU      32(CX)(R10*1), Y14
+	VMOVDQU      32(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y1, Y1
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y7, Y7
-	VMOVDQU      64(CX)(R10*1), Y14
+	VMOVDQU      64(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y2, Y2
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y8, Y8
-	VMOVDQU      96(CX)(R10*1), Y14
+	VMOVDQU      96(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y3, Y3
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y9, Y9
-	VMOVDQU      128(CX)(R10*1), Y14
+	VMOVDQU      128(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y4, Y4
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y10, Y10
-	VMOVDQU      160(CX)(R10*1), Y14
+	VMOVDQU      160(CX)(R11*1), Y14
 	VPMADDWD     Y14, Y12, Y12
 	VPADDD       Y12, Y5, Y5
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y11, Y11
-	ADDQ         $0x10, R8
-	DECQ         R9
+	ADDQ         $0x10, R9
+	DECQ         R10
 	JNZ          step
 	VPSRLD       $0x10, Y0, Y0
 	VPBLENDW     $0xaa, Y6, Y0, Y0
@@ -1225,6 +1219,8 @@ step:
 	VPSHUFB      unfold2from2AVX2<>+0(SB), X0, X0
 	VPOR         X0, X1, X0
 	VMOVDQU      X0, 80(AX)
+	PREFETCHT1   (AX)(R8*1)
+	PREFETCHT1   48(AX)(R8*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -1358,17 +1354,23 @@ DATA unfold2from2AVX2<>+14(SB)/1, $0x0d
 DATA unfold2from2AVX2<>+15(SB)/1, $0x0f
 GLOBL unfold2from2AVX2<>(SB), RODATA|NOPTR, $16
 
-// func gaussColumnsAVX512(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int)
+// func gaussColumnsAVX512(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int, pairStride int, twos int)
 // Requires: AVX, AVX512BW, AVX512F
-TEXT ·gaussColumnsAVX512(SB), NOSPLIT, $0-48
+TEXT ·gaussColumnsAVX512(SB), NOSPLIT, $0-64
 	MOVQ mid+0(FP), AX
 	MOVQ stride+8(FP), CX
 	MOVQ pairs+16(FP), DX
 	MOVQ steps+24(FP), BX
-	MOVQ count+32(FP), SI
-	MOVQ blocks+40(FP), DI
+	MOVQ pairStride+48(FP), SI
+	MOVQ count+32(FP), DI
+	MOVQ blocks+40(FP), R8
 
 block:
+	MOVQ twos+56(FP), R11
+	MOVQ AX, R9
+	MOVQ DX, R10
+
+two:
 	VPXORQ Z0, Z0, Z0
 	VPXORQ Z6, Z6, Z6
 	VPXORQ Z1, Z1, Z1
@@ -1381,77 +1383,87 @@ block:
 	VPXORQ Z10, Z10, Z10
 	VPXORQ Z5, Z5, Z5
 	VPXORQ Z11, Z11, Z11
-	MOVQ   BX, R8
-	MOVQ   SI, R9
+	MOVQ   BX, R12
+	MOVQ   DI, R13
 
 step:
-	MOVQ         (R8), R10
-	VPBROADCASTD 8(R8), Z12
-	VPBROADCASTD 12(R8), Z13
-	VMOVDQU64    (DX)(R10*1), Z14
+	MOVQ         (R12), R14
+	VPBROADCASTD 8(R12), Z12
+	VPBROADCASTD 12(R12), Z13
+	VMOVDQU64    (R10)(R14*1), Z14
 	VPMADDUBSW   Z14, Z12, Z15
 	VPADDW       Z15, Z0, Z0
 	VPMADDUBSW   Z14, Z13, Z14
 	VPADDW       Z14, Z6, Z6
-	VMOVDQU64    64(DX)(R10*1), Z14
+	VMOVDQU64    64(R10)(R14*1), Z14
 	VPMADDUBSW   Z14, Z12, Z15
 	VPADDW       Z15, Z1, Z1
 	VPMADDUBSW   Z14, Z13, Z14
 	VPADDW       Z14, Z7, Z7
-	VMOVDQU64    128(DX)(R10*1), Z14
+	VMOVDQU64    128(R10)(R14*1), Z14
 	VPMADDUBSW   Z14, Z12, Z15
 	VPADDW       Z15, Z2, Z2
 	VPMADDUBSW   Z14, Z13, Z14
 	VPADDW       Z14, Z8, Z8
-	VMOVDQU64    192(DX)(R10*1), Z14
+	VMOVDQU64    192(R10)(R14*1), Z14
 	VPMADDUBSW   Z14, Z12, Z15
 	VPADDW       Z15, Z3, Z3
 	VPMADDUBSW   Z14, Z13, Z14
 	VPADDW       Z14, Z9, Z9
-	VMOVDQU64    256(DX)(R10*1), Z14
+	VMOVDQU64    256(R10)(R14*1), Z14
 	VPMADDUBSW   Z14, Z12, Z15
 	VPADDW       Z15, Z4, Z4
 	VPMADDUBSW   Z14, Z13, Z14
 	VPADDW       Z14, Z10, Z10
-	VMOVDQU64    320(DX)(R10*1), Z14
+	VMOVDQU64    320(R10)(R14*1), Z14
 	VPMADDUBSW   Z14, Z12, Z12
 	VPADDW       Z12, Z5, Z5
 	VPMADDUBSW   Z14, Z13, Z14
 	VPADDW       Z14, Z11, Z11
-	ADDQ         $0x10, R8
-	DECQ         R9
+	ADDQ         $0x10, R12
+	DECQ         R13
 	JNZ          step
-	VMOVDQU64    Z0, (AX)
-	VMOVDQU64    Z6, (AX)(CX*1)
-	VMOVDQU64    Z1, 64(AX)
-	VMOVDQU64    Z7, 64(AX)(CX*1)
-	VMOVDQU64    Z2, 128(AX)
-	VMOVDQU64    Z8, 128(AX)(CX*1)
-	VMOVDQU64    Z3, 192(AX)
-	VMOVDQU64    Z9, 192(AX)(CX*1)
-	VMOVDQU64    Z4, 256(AX)
-	VMOVDQU64    Z10, 256(AX)(CX*1)
-	VMOVDQU64    Z5, 320(AX)
-	VMOVDQU64    Z11, 320(AX)(CX*1)
+	VMOVDQU64    Z0, (R9)
+	VMOVDQU64    Z6, (R9)(CX*1)
+	VMOVDQU64    Z1, 64(R9)
+	VMOVDQU64    Z7, 64(R9)(CX*1)
+	VMOVDQU64    Z2, 128(R9)
+	VMOVDQU64    Z8, 128(R9)(CX*1)
+	VMOVDQU64    Z3, 192(R9)
+	VMOVDQU64    Z9, 192(R9)(CX*1)
+	VMOVDQU64    Z4, 256(R9)
+	VMOVDQU64    Z10, 256(R9)(CX*1)
+	VMOVDQU64    Z5, 320(R9)
+	VMOVDQU64    Z11, 320(R9)(CX*1)
+	LEAQ         (R9)(CX*2), R9
+	ADDQ         SI, R10
+	DECQ         R11
+	JNZ          two
 	ADDQ         $0x00000180, AX
 	ADDQ         $0x00000180, DX
-	DECQ         DI
+	DECQ         R8
 	JNZ          block
 	VZEROUPPER
 	RET
 
-// func gaussColumnsAVX2(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int)
+// func gaussColumnsAVX2(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int, pairStride int, twos int)
 // Requires: AVX, AVX2
-TEXT ·gaussColumnsAVX2(SB), NOSPLIT, $0-48
+TEXT ·gaussColumnsAVX2(SB), NOSPLIT, $0-64
 	MOVQ mid+0(FP), AX
 	MOVQ stride+8(FP), CX
 	MOVQ pairs+16(FP), DX
 	MOVQ steps+24(FP), BX
-	MOVQ count+32(FP), SI
-	MOVQ blocks+40(FP), DI
-	ADDQ DI, DI
+	MOVQ pairStride+48(FP), SI
+	MOVQ count+32(FP), DI
+	MOVQ blocks+40(FP), R8
+	ADDQ R8, R8
 
 block:
+	MOVQ twos+56(FP), R11
+	MOVQ AX, R9
+	MOVQ DX, R10
+
+two:
 	VPXOR Y0, Y0, Y0
 	VPXOR Y6, Y6, Y6
 	VPXOR Y1, Y1, Y1
@@ -1464,61 +1476,65 @@ block:
 	VPXOR Y10, Y10, Y10
 	VPXOR Y5, Y5, Y5
 	VPXOR Y11, Y11, Y11
-	MOVQ  BX, R8
-	MOVQ  SI, R9
+	MOVQ  BX, R12
+	MOVQ  DI, R13
 
 step:
-	MOVQ         (R8), R10
-	VPBROADCASTD 8(R8), Y12
-	VPBROADCASTD 12(R8), Y13
-	VMOVDQU      (DX)(R10*1), Y14
+	MOVQ         (R12), R14
+	VPBROADCASTD 8(R12), Y12
+	VPBROADCASTD 12(R12), Y13
+	VMOVDQU      (R10)(R14*1), Y14
 	VPMADDUBSW   Y14, Y12, Y15
 	VPADDW       Y15, Y0, Y0
 	VPMADDUBSW   Y14, Y13, Y14
 	VPADDW       Y14, Y6, Y6
-	VMOVDQU      32(DX)(R10*1), Y14
+	VMOVDQU      32(R10)(R14*1), Y14
 	VPMADDUBSW   Y14, Y12, Y15
 	VPADDW       Y15, Y1, Y1
 	VPMADDUBSW   Y14, Y13, Y14
 	VPADDW       Y14, Y7, Y7
-	VMOVDQU      64(DX)(R10*1), Y14
+	VMOVDQU      64(R10)(R14*1), Y14
 	VPMADDUBSW   Y14, Y12, Y15
 	VPADDW       Y15, Y2, Y2
 	VPMADDUBSW   Y14, Y13, Y14
 	VPADDW       Y14, Y8, Y8
-	VMOVDQU      96(DX)(R10*1), Y14
+	VMOVDQU      96(R10)(R14*1), Y14
 	VPMADDUBSW   Y14, Y12, Y15
 	VPADDW       Y15, Y3, Y3
 	VPMADDUBSW   Y14, Y13, Y14
 	VPADDW       Y14, Y9, Y9
-	VMOVDQU      128(DX)(R10*1), Y14
+	VMOVDQU      128(R10)(R14*1), Y14
 	VPMADDUBSW   Y14, Y12, Y15
 	VPADDW       Y15, Y4, Y4
 	VPMADDUBSW   Y14, Y13, Y14
 	VPADDW       Y14, Y10, Y10
-	VMOVDQU      160(DX)(R10*1), Y14
+	VMOVDQU      160(R10)(R14*1), Y14
 	VPMADDUBSW   Y14, Y12, Y12
 	VPADDW       Y12, Y5, Y5
 	VPMADDUBSW   Y14, Y13, Y14
 	VPADDW       Y14, Y11, Y11
-	ADDQ         $0x10, R8
-	DECQ         R9
+	ADDQ         $0x10, R12
+	DECQ         R13
 	JNZ          step
-	VMOVDQU      Y0, (AX)
-	VMOVDQU      Y6, (AX)(CX*1)
-	VMOVDQU      Y1, 32(AX)
-	VMOVDQU      Y7, 32(AX)(CX*1)
-	VMOVDQU      Y2, 64(AX)
-	VMOVDQU      Y8, 64(AX)(CX*1)
-	VMOVDQU      Y3, 96(AX)
-	VMOVDQU      Y9, 96(AX)(CX*1)
-	VMOVDQU      Y4, 128(AX)
-	VMOVDQU      Y10, 128(AX)(CX*1)
-	VMOVDQU      Y5, 160(AX)
-	VMOVDQU      Y11, 160(AX)(CX*1)
+	VMOVDQU      Y0, (R9)
+	VMOVDQU      Y6, (R9)(CX*1)
+	VMOVDQU      Y1, 32(R9)
+	VMOVDQU      Y7, 32(R9)(CX*1)
+	VMOVDQU      Y2, 64(R9)
+	VMOVDQU      Y8, 64(R9)(CX*1)
+	VMOVDQU      Y3, 96(R9)
+	VMOVDQU      Y9, 96(R9)(CX*1)
+	VMOVDQU      Y4, 128(R9)
+	VMOVDQU      Y10, 128(R9)(CX*1)
+	VMOVDQU      Y5, 160(R9)
+	VMOVDQU      Y11, 160(R9)(CX*1)
+	LEAQ         (R9)(CX*2), R9
+	ADDQ         SI, R10
+	DECQ         R11
+	JNZ          two
 	ADDQ         $0x000000c0, AX
 	ADDQ         $0x000000c0, DX
-	DECQ         DI
+	DECQ         R8
 	JNZ          block
 	VZEROUPPER
 	RET

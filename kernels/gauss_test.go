@@ -121,7 +121,7 @@ func gaussCodeIsPlain(t *testing.T, by isa) {
 				}
 				out := slices.Repeat([]byte{77}, n+2)
 				bias := int32(128*256*total(weights) + 1<<15)
-				code.row(&out[1], &mid[0], gaussSteps(taps.steps), len(taps.steps), blocks, bias)
+				code.row(&out[1], &mid[0], gaussSteps(taps.steps), len(taps.steps), blocks, 0, bias)
 				for i := range n {
 					x, c := i/channels, i%channels
 					sum := bias
@@ -142,8 +142,9 @@ func gaussCodeIsPlain(t *testing.T, by isa) {
 				n := blocks * gaussUnit
 				weights := [][]int{{128, 0, 128}, {1, 254, 1}, {255}, {1, 2, 3, 100, 47, 0, 0, 100, 3}}[rng.IntN(4)]
 				taps := newGaussTaps(weights, 2*n, 8)
-				rows := make([][]byte, 2*(taps.reach+1))
-				pairs := make([]byte, 2*n*(taps.reach+1))
+				twos := 1 + rng.IntN(3)
+				rows := make([][]byte, 2*(taps.reach+twos))
+				pairs := make([]byte, n*len(rows))
 				for y := range rows {
 					rows[y] = make([]byte, n)
 					simdtest.Fill(rng, rows[y])
@@ -152,10 +153,9 @@ func gaussCodeIsPlain(t *testing.T, by isa) {
 					}
 				}
 				stride := n + 1
-				mid := make([]int16, stride+n+1)
-				mid[n], mid[stride+n] = 77, 77
-				code.columns(&mid[0], 2*stride, &pairs[0], gaussSteps(taps.steps), len(taps.steps), blocks)
-				for y := range 2 {
+				mid := slices.Repeat([]int16{77}, 2*twos*stride)
+				code.columns(&mid[0], 2*stride, &pairs[0], gaussSteps(taps.steps), len(taps.steps), blocks, 2*n, twos)
+				for y := range 2 * twos {
 					for i := range n {
 						sum := 0
 						for j, w := range weights {
@@ -166,7 +166,7 @@ func gaussCodeIsPlain(t *testing.T, by isa) {
 						}
 					}
 				}
-				if mid[n] != 77 || mid[stride+n] != 77 {
+				if mid[n] != 77 || mid[len(mid)-1] != 77 {
 					t.Error("writes beyond the end")
 				}
 			})

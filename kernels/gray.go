@@ -19,22 +19,23 @@ const (
 
 var gray = pointwise{
 	channels: 1,
-	row: func(dst, src []byte) {
-		n := len(dst)
-		src = src[:3*n]
-		switch {
-		case path >= isaAVX512 && n >= 64:
-			grayAVX512(&dst[0], &src[0], n)
-		case path >= isaAVX2 && n >= 34:
-			grayAVX2(&dst[0], &src[0], n)
-			grayPixels(dst[n-2:], src[3*(n-2):])
-		default:
-			grayPixels(dst, src)
-		}
-	},
 	pixel: func(out, in []float64) {
 		out[0] = math.Floor((in[0]*grayR+in[1]*grayG+in[2]*grayB)/(1<<grayShift) + 0.5)
 	},
+}.writing(grayRow)
+
+func grayRow(dst, src []byte, uncached bool) {
+	n := len(dst)
+	src = src[:3*n]
+	switch {
+	case path >= isaAVX512 && n >= 64:
+		grayAVX512(&dst[0], &src[0], n, uncached)
+	case path >= isaAVX2 && n >= 34:
+		grayAVX2(&dst[0], &src[0], n)
+		grayPixels(dst[n-2:], src[3*(n-2):])
+	default:
+		grayPixels(dst, src)
+	}
 }
 
 func grayPixels(dst, src []byte) {
@@ -55,6 +56,9 @@ func grayOf(r, g, b byte) byte {
 
 // grayFor returns the op that makes RGB of a type grey.
 func grayFor(t dtype.Type) pointwise {
+	if t == dtype.Uint8 {
+		return gray
+	}
 	op, bits := gray, math.Float32frombits
 	routine := deepRoutine{deepGrayAVX2, deepGrayAVX512, 3, 1, [9]float32{bits(grayR), bits(grayG), bits(grayB)}}
 	if t.IsFloat() {

@@ -89,17 +89,6 @@ func hsvPixels(dst, src []byte, byValue, byRange *[256]int32) {
 var hsv = func() Op {
 	byValue, byRange := hsvDivide(255), hsvDivide(30)
 	return pointwise{
-		row: func(dst, src []byte) {
-			n := len(dst) / 3
-			switch {
-			case path >= isaAVX512 && n >= 64:
-				hsvAVX512(&dst[0], &src[0], n)
-			case path >= isaAVX2 && n >= 32:
-				hsvAVX2(&dst[0], &src[0], n)
-			default:
-				hsvPixels(dst, src, byValue, byRange)
-			}
-		},
 		pixel: func(out, in []float64) {
 			r, g, b := in[0], in[1], in[2]
 			v := math.Max(r, math.Max(g, b))
@@ -122,5 +111,15 @@ var hsv = func() Op {
 			}
 			out[0], out[1], out[2] = v, scaled(d, 255, v), h
 		},
-	}
+	}.writing(func(dst, src []byte, uncached bool) {
+		n := len(dst) / 3
+		switch {
+		case path >= isaAVX512 && n >= 64:
+			hsvAVX512(&dst[0], &src[0], n, uncached)
+		case path >= isaAVX2 && n >= 32:
+			hsvAVX2(&dst[0], &src[0], n, uncached)
+		default:
+			hsvPixels(dst, src, byValue, byRange)
+		}
+	})
 }()

@@ -22,31 +22,20 @@ func invertFor(t dtype.Type) pointwise {
 	return op
 }
 
-var invert = pointwise{
-	row: func(dst, src []byte) {
-		n := len(dst)
-		src = src[:n]
-		switch {
-		case path >= isaAVX512 && n >= 64:
-			invertAVX512(&dst[0], &src[0], n)
-		case path >= isaAVX2 && n >= 32:
-			invertAVX2(&dst[0], &src[0], n)
-		case path == isaNEON && n >= 16:
-			invertNEON(&dst[0], &src[0], n)
-		default:
-			invertWords(dst, src)
-		}
-	},
-	uncached: func(dst, src []byte) {
-		n := len(dst)
-		src = src[:n]
-		if path < isaAVX2 || n < 256 {
-			invertWords(dst, src)
-			return
-		}
-		invertUncachedAVX2(&dst[0], &src[0], n) // stores of 64 bytes are not faster
-	},
-}
+var invert = pointwise{}.writing(func(dst, src []byte, uncached bool) {
+	n := len(dst)
+	src = src[:n]
+	switch {
+	case path >= isaAVX512 && n >= 64:
+		invertAVX512(&dst[0], &src[0], n, uncached)
+	case path >= isaAVX2 && n >= 64:
+		invertAVX2(&dst[0], &src[0], n, uncached)
+	case path == isaNEON && n >= 16:
+		invertNEON(&dst[0], &src[0], n)
+	default:
+		invertWords(dst, src)
+	}
+})
 
 func invertWords(dst, src []byte) {
 	const block = 4 * wordsz

@@ -34,7 +34,7 @@ func byFunction(t dtype.Type, name string, f func(v float64) float64) pointwise 
 		for v := range table {
 			table[v] = byte(f(float64(v)))
 		}
-		op.row = func(dst, src []byte) { lookUp(dst, src, &table) }
+		op = op.writing(func(dst, src []byte, uncached bool) { lookUp(dst, src, &table, uncached) })
 	case dtype.Float32:
 		op.row = func(dst, src []byte) {
 			to := typed[float32](dst)
@@ -96,15 +96,15 @@ func lookUpWords(dst, src []uint16, table *wordTable) {
 }
 
 // lookUp replaces every sample by its entry in the table.
-func lookUp(dst, src []byte, table *[256]byte) {
+func lookUp(dst, src []byte, table *[256]byte, uncached bool) {
 	n := len(src)
 	dst = dst[:n]
 	switch {
 	case path >= isaAVX512 && n >= 64:
-		lookUpAVX512(&dst[0], &src[0], n, table)
+		lookUpAVX512(&dst[0], &src[0], n, uncached, table)
 	case path >= isaAVX2 && n >= 4*32:
 		steps := steps(table)
-		lookUpAVX2(&dst[0], &src[0], n, &steps)
+		lookUpAVX2(&dst[0], &src[0], n, uncached, &steps)
 	case path == isaNEON && n >= 16:
 		lookUpNEON(&dst[0], &src[0], n, table)
 	default:

@@ -18,6 +18,13 @@ type pointwise struct {
 	pixel    func(out, in []float64) // the reference, on a pixel's channels
 }
 
+// writing returns p with a fast path that can write through the cache or past it.
+func (p pointwise) writing(row func(dst, src []byte, uncached bool)) pointwise {
+	p.row = func(dst, src []byte) { row(dst, src, false) }
+	p.uncached = func(dst, src []byte) { row(dst, src, true) }
+	return p
+}
+
 func (p pointwise) OutShape(in Shape) Shape {
 	in.Channels = cmp.Or(p.channels, in.Channels/p.from.Bytes()) * p.to.Bytes()
 	return in

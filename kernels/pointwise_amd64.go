@@ -4,32 +4,25 @@
 
 package kernels
 
-// invertAVX2 writes 255 − v for each of n ≥ 32 bytes of src.
+// invertAVX2 writes 255 − v for each of n ≥ 64 bytes of src.
 //
 //go:noescape
-func invertAVX2(dst *byte, src *byte, n int)
+func invertAVX2(dst *byte, src *byte, n int, uncached bool)
 
-// keepAVX2 combines src with three vectors of mask by AND, repeatedly.
-// n must be a multiple of 3 and at least 96.
+// keepAVX2 combines n ≥ 32 pixels of three bytes with three vectors of mask by AND.
 //
 //go:noescape
-func keepAVX2(dst *byte, src *byte, n int, mask *byte)
+func keepAVX2(dst *byte, src *byte, n int, uncached bool, mask *byte)
 
 // invertAVX512 writes 255 − v for each of n ≥ 64 bytes of src.
 //
 //go:noescape
-func invertAVX512(dst *byte, src *byte, n int)
+func invertAVX512(dst *byte, src *byte, n int, uncached bool)
 
-// keepAVX512 combines src with three vectors of mask by AND, repeatedly.
-// n must be a multiple of 3 and at least 192.
+// keepAVX512 combines n ≥ 64 pixels of three bytes with three vectors of mask by AND.
 //
 //go:noescape
-func keepAVX512(dst *byte, src *byte, n int, mask *byte)
-
-// invertUncachedAVX2 is like invert for n ≥ 256 bytes, but writes past the cache.
-//
-//go:noescape
-func invertUncachedAVX2(dst *byte, src *byte, n int)
+func keepAVX512(dst *byte, src *byte, n int, uncached bool, mask *byte)
 
 // storeFenceAVX2 waits until other processors can see what was written past the cache.
 //
@@ -40,14 +33,14 @@ func storeFenceAVX2()
 // Each group of 16 entries must be XORed with the one before it, except the first of each half.
 //
 //go:noescape
-func lookUpAVX2(dst *byte, src *byte, n int, table *[256]byte)
+func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte)
 
 // linearAVX2 writes |alpha·v + beta| for n ≥ 32 bytes, rounded half to even and saturated.
 //
 //go:noescape
-func linearAVX2(dst *byte, src *byte, n int, alpha float32, beta float32)
+func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32)
 
 // lookUpAVX512 replaces n ≥ 64 bytes by their entries in the table.
 //
 //go:noescape
-func lookUpAVX512(dst *byte, src *byte, n int, table *[256]byte)
+func lookUpAVX512(dst *byte, src *byte, n int, uncached bool, table *[256]byte)

@@ -4,30 +4,63 @@
 
 #include "textflag.h"
 
-// func invertAVX2(dst *byte, src *byte, n int)
-// Requires: AVX, AVX2
-TEXT ·invertAVX2(SB), NOSPLIT, $0-24
+// func invertAVX2(dst *byte, src *byte, n int, uncached bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·invertAVX2(SB), NOSPLIT, $0-25
 	MOVQ    dst+0(FP), AX
 	MOVQ    src+8(FP), CX
 	MOVQ    n+16(FP), DX
 	VMOVDQU allAVX2<>+0(SB), Y0
-
-block:
+	MOVB    uncached+24(FP), BL
+	TESTB   BL, BL
+	JZ      block
+	CMPQ    DX, $0x00000080
+	JLT     block
+	IMUL3Q  $0x0000003f, AX, BX
+	ANDQ    $0x1f, BX
+	JZ      uncached
 	VPXOR   (CX), Y0, Y1
 	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	SUBQ    $0x00000020, DX
-	CMPQ    DX, $0x00000020
-	JGE     block
-	TESTQ   DX, DX
-	JZ      done
-	IMUL3Q  $0x00000001, DX, BX
-	LEAQ    -32(AX)(BX*1), AX
-	IMUL3Q  $0x00000001, DX, BX
-	LEAQ    -32(CX)(BX*1), CX
-	MOVQ    $0x00000020, DX
-	JMP     block
+	VPXOR   32(CX), Y0, Y1
+	VMOVDQU Y1, 32(AX)
+	SUBQ    BX, DX
+	ADDQ    BX, AX
+	ADDQ    BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	VPXOR      (CX), Y0, Y1
+	VMOVNTDQ   Y1, (AX)
+	VPXOR      32(CX), Y0, Y1
+	VMOVNTDQ   Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	VPXOR      (CX), Y0, Y1
+	VMOVDQU    Y1, (AX)
+	VPXOR      32(CX), Y0, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(AX)(BX*1), AX
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -67,66 +100,134 @@ DATA allAVX2<>+30(SB)/1, $0xff
 DATA allAVX2<>+31(SB)/1, $0xff
 GLOBL allAVX2<>(SB), RODATA|NOPTR, $32
 
-// func keepAVX2(dst *byte, src *byte, n int, mask *byte)
-// Requires: AVX, AVX2
-TEXT ·keepAVX2(SB), NOSPLIT, $0-32
+// func keepAVX2(dst *byte, src *byte, n int, uncached bool, mask *byte)
+// Requires: AVX, AVX2, MMX+
+TEXT ·keepAVX2(SB), NOSPLIT, $0-40
 	MOVQ    dst+0(FP), AX
 	MOVQ    src+8(FP), CX
 	MOVQ    n+16(FP), DX
-	MOVQ    mask+24(FP), BX
+	MOVQ    mask+32(FP), BX
 	VMOVDQU (BX), Y0
 	VMOVDQU 32(BX), Y1
 	VMOVDQU 64(BX), Y2
-
-block:
+	MOVB    uncached+24(FP), BL
+	TESTB   BL, BL
+	JZ      block
+	CMPQ    DX, $0x00000040
+	JLT     block
+	IMUL3Q  $0x00000015, AX, BX
+	ANDQ    $0x1f, BX
+	JZ      uncached
 	VPAND   (CX), Y0, Y3
 	VMOVDQU Y3, (AX)
 	VPAND   32(CX), Y1, Y3
 	VMOVDQU Y3, 32(AX)
 	VPAND   64(CX), Y2, Y3
 	VMOVDQU Y3, 64(AX)
-	ADDQ    $0x00000060, AX
-	ADDQ    $0x00000060, CX
-	SUBQ    $0x00000060, DX
-	CMPQ    DX, $0x00000060
-	JGE     block
-	TESTQ   DX, DX
-	JZ      done
-	IMUL3Q  $0x00000001, DX, BX
-	LEAQ    -96(AX)(BX*1), AX
-	IMUL3Q  $0x00000001, DX, BX
-	LEAQ    -96(CX)(BX*1), CX
-	MOVQ    $0x00000060, DX
-	JMP     block
+	SUBQ    BX, DX
+	ADDQ    BX, AX
+	ADDQ    BX, AX
+	ADDQ    BX, AX
+	ADDQ    BX, CX
+	ADDQ    BX, CX
+	ADDQ    BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VPAND      (CX), Y0, Y3
+	VMOVNTDQ   Y3, (AX)
+	VPAND      32(CX), Y1, Y3
+	VMOVNTDQ   Y3, 32(AX)
+	VPAND      64(CX), Y2, Y3
+	VMOVNTDQ   Y3, 64(AX)
+	ADDQ       $0x00000060, AX
+	ADDQ       $0x00000060, CX
+	SUBQ       $0x00000020, DX
+	CMPQ       DX, $0x00000020
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VPAND      (CX), Y0, Y3
+	VMOVDQU    Y3, (AX)
+	VPAND      32(CX), Y1, Y3
+	VMOVDQU    Y3, 32(AX)
+	VPAND      64(CX), Y2, Y3
+	VMOVDQU    Y3, 64(AX)
+	ADDQ       $0x00000060, AX
+	ADDQ       $0x00000060, CX
+	SUBQ       $0x00000020, DX
+	CMPQ       DX, $0x00000020
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -96(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -96(CX)(BX*1), CX
+	MOVQ   $0x00000020, DX
+	JMP    block
 
 done:
 	VZEROUPPER
 	RET
 
-// func invertAVX512(dst *byte, src *byte, n int)
-// Requires: AVX, AVX512F
-TEXT ·invertAVX512(SB), NOSPLIT, $0-24
+// func invertAVX512(dst *byte, src *byte, n int, uncached bool)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·invertAVX512(SB), NOSPLIT, $0-25
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      n+16(FP), DX
 	VMOVDQU64 allAVX512<>+0(SB), Z0
-
-block:
+	MOVB      uncached+24(FP), BL
+	TESTB     BL, BL
+	JZ        block
+	CMPQ      DX, $0x00000080
+	JLT       block
+	IMUL3Q    $0x0000003f, AX, BX
+	ANDQ      $0x3f, BX
+	JZ        uncached
 	VPXORQ    (CX), Z0, Z1
 	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	SUBQ      $0x00000040, DX
-	CMPQ      DX, $0x00000040
-	JGE       block
-	TESTQ     DX, DX
-	JZ        done
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -64(AX)(BX*1), AX
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -64(CX)(BX*1), CX
-	MOVQ      $0x00000040, DX
-	JMP       block
+	SUBQ      BX, DX
+	ADDQ      BX, AX
+	ADDQ      BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	VPXORQ     (CX), Z0, Z1
+	VMOVNTDQ   Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	VPXORQ     (CX), Z0, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(AX)(BX*1), AX
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -198,78 +299,82 @@ DATA allAVX512<>+62(SB)/1, $0xff
 DATA allAVX512<>+63(SB)/1, $0xff
 GLOBL allAVX512<>(SB), RODATA|NOPTR, $64
 
-// func keepAVX512(dst *byte, src *byte, n int, mask *byte)
-// Requires: AVX, AVX512F
-TEXT ·keepAVX512(SB), NOSPLIT, $0-32
+// func keepAVX512(dst *byte, src *byte, n int, uncached bool, mask *byte)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·keepAVX512(SB), NOSPLIT, $0-40
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      n+16(FP), DX
-	MOVQ      mask+24(FP), BX
+	MOVQ      mask+32(FP), BX
 	VMOVDQU64 (BX), Z0
 	VMOVDQU64 64(BX), Z1
 	VMOVDQU64 128(BX), Z2
-
-block:
+	MOVB      uncached+24(FP), BL
+	TESTB     BL, BL
+	JZ        block
+	CMPQ      DX, $0x00000080
+	JLT       block
+	IMUL3Q    $0x00000015, AX, BX
+	ANDQ      $0x3f, BX
+	JZ        uncached
 	VPANDQ    (CX), Z0, Z3
 	VMOVDQU64 Z3, (AX)
 	VPANDQ    64(CX), Z1, Z3
 	VMOVDQU64 Z3, 64(AX)
 	VPANDQ    128(CX), Z2, Z3
 	VMOVDQU64 Z3, 128(AX)
-	ADDQ      $0x000000c0, AX
-	ADDQ      $0x000000c0, CX
-	SUBQ      $0x000000c0, DX
-	CMPQ      DX, $0x000000c0
-	JGE       block
-	TESTQ     DX, DX
-	JZ        done
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -192(AX)(BX*1), AX
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -192(CX)(BX*1), CX
-	MOVQ      $0x000000c0, DX
-	JMP       block
+	SUBQ      BX, DX
+	ADDQ      BX, AX
+	ADDQ      BX, AX
+	ADDQ      BX, AX
+	ADDQ      BX, CX
+	ADDQ      BX, CX
+	ADDQ      BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VPANDQ     (CX), Z0, Z3
+	VMOVNTDQ   Z3, (AX)
+	VPANDQ     64(CX), Z1, Z3
+	VMOVNTDQ   Z3, 64(AX)
+	VPANDQ     128(CX), Z2, Z3
+	VMOVNTDQ   Z3, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	PREFETCHT0 2176(CX)
+	VPANDQ     (CX), Z0, Z3
+	VMOVDQU64  Z3, (AX)
+	VPANDQ     64(CX), Z1, Z3
+	VMOVDQU64  Z3, 64(AX)
+	VPANDQ     128(CX), Z2, Z3
+	VMOVDQU64  Z3, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x000000c0, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
-	VZEROUPPER
-	RET
-
-// func invertUncachedAVX2(dst *byte, src *byte, n int)
-// Requires: AVX, AVX2
-TEXT ·invertUncachedAVX2(SB), NOSPLIT, $0-24
-	MOVQ    dst+0(FP), AX
-	MOVQ    src+8(FP), CX
-	MOVQ    n+16(FP), DX
-	VMOVDQU allAVX2<>+0(SB), Y0
-	VPXOR   (CX), Y0, Y1
-	VMOVDQU Y1, (AX)
-	VPXOR   32(CX), Y0, Y1
-	VMOVDQU Y1, 32(AX)
-	MOVQ    AX, BX
-	NEGQ    BX
-	ANDQ    $0x3f, BX
-	ADDQ    BX, AX
-	ADDQ    BX, CX
-	SUBQ    BX, DX
-
-line:
-	VPXOR    (CX), Y0, Y1
-	VMOVNTDQ Y1, (AX)
-	VPXOR    32(CX), Y0, Y1
-	VMOVNTDQ Y1, 32(AX)
-	ADDQ     $0x40, AX
-	ADDQ     $0x40, CX
-	SUBQ     $0x40, DX
-	CMPQ     DX, $0x40
-	JGE      line
-	SUBQ     $0x40, DX
-	ADDQ     DX, AX
-	ADDQ     DX, CX
-	SUBQ     DX, DX
-	VPXOR    (CX), Y0, Y1
-	VMOVDQU  Y1, (AX)
-	VPXOR    32(CX), Y0, Y0
-	VMOVDQU  Y0, 32(AX)
 	VZEROUPPER
 	RET
 
@@ -279,17 +384,480 @@ TEXT ·storeFenceAVX2(SB), NOSPLIT, $0
 	SFENCE
 	RET
 
-// func lookUpAVX2(dst *byte, src *byte, n int, table *[256]byte)
-// Requires: AVX, AVX2
-TEXT ·lookUpAVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    src+8(FP), CX
-	MOVQ    n+16(FP), DX
-	MOVQ    table+24(FP), BX
-	VMOVDQU sixteenAVX2<>+0(SB), Y0
-	VMOVDQU topAVX2<>+0(SB), Y1
+// func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte)
+// Requires: AVX, AVX2, MMX+
+TEXT ·lookUpAVX2(SB), NOSPLIT, $0-40
+	MOVQ           dst+0(FP), AX
+	MOVQ           src+8(FP), CX
+	MOVQ           n+16(FP), DX
+	MOVQ           table+32(FP), BX
+	VMOVDQU        sixteenAVX2<>+0(SB), Y0
+	VMOVDQU        topAVX2<>+0(SB), Y1
+	MOVB           uncached+24(FP), SI
+	TESTB          SI, SI
+	JZ             block
+	CMPQ           DX, $0x00000100
+	JLT            block
+	IMUL3Q         $0x0000003f, AX, SI
+	ANDQ           $0x1f, SI
+	JZ             uncached
+	VPXOR          Y2, Y2, Y2
+	VPXOR          Y3, Y3, Y3
+	VPXOR          Y4, Y4, Y4
+	VPXOR          Y5, Y5, Y5
+	VMOVDQU        (CX), Y6
+	VMOVDQU        32(CX), Y7
+	VMOVDQU        64(CX), Y8
+	VMOVDQU        96(CX), Y9
+	VBROADCASTI128 (BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 16(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 32(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 48(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 64(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 80(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 96(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 112(BX), Y10
+	VPSHUFB        Y6, Y10, Y6
+	VPXOR          Y6, Y2, Y2
+	VPSHUFB        Y7, Y10, Y6
+	VPXOR          Y6, Y3, Y3
+	VPSHUFB        Y8, Y10, Y6
+	VPXOR          Y6, Y4, Y4
+	VPSHUFB        Y9, Y10, Y6
+	VPXOR          Y6, Y5, Y5
+	VMOVDQU        (CX), Y6
+	VPXOR          Y1, Y6, Y6
+	VMOVDQU        32(CX), Y7
+	VPXOR          Y1, Y7, Y7
+	VMOVDQU        64(CX), Y8
+	VPXOR          Y1, Y8, Y8
+	VMOVDQU        96(CX), Y9
+	VPXOR          Y1, Y9, Y9
+	VBROADCASTI128 128(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 144(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 160(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 176(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 192(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 208(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 224(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 240(BX), Y10
+	VPSHUFB        Y6, Y10, Y6
+	VPXOR          Y6, Y2, Y2
+	VPSHUFB        Y7, Y10, Y6
+	VPXOR          Y6, Y3, Y3
+	VPSHUFB        Y8, Y10, Y6
+	VPXOR          Y6, Y4, Y4
+	VPSHUFB        Y9, Y10, Y6
+	VPXOR          Y6, Y5, Y5
+	VMOVDQU        Y2, (AX)
+	VMOVDQU        Y3, 32(AX)
+	VMOVDQU        Y4, 64(AX)
+	VMOVDQU        Y5, 96(AX)
+	SUBQ           SI, DX
+	ADDQ           SI, AX
+	ADDQ           SI, CX
+
+uncached:
+	PREFETCHT0     2048(CX)
+	PREFETCHT0     2112(CX)
+	VPXOR          Y2, Y2, Y2
+	VPXOR          Y3, Y3, Y3
+	VPXOR          Y4, Y4, Y4
+	VPXOR          Y5, Y5, Y5
+	VMOVDQU        (CX), Y6
+	VMOVDQU        32(CX), Y7
+	VMOVDQU        64(CX), Y8
+	VMOVDQU        96(CX), Y9
+	VBROADCASTI128 (BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 16(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 32(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 48(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 64(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 80(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 96(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 112(BX), Y10
+	VPSHUFB        Y6, Y10, Y6
+	VPXOR          Y6, Y2, Y2
+	VPSHUFB        Y7, Y10, Y6
+	VPXOR          Y6, Y3, Y3
+	VPSHUFB        Y8, Y10, Y6
+	VPXOR          Y6, Y4, Y4
+	VPSHUFB        Y9, Y10, Y6
+	VPXOR          Y6, Y5, Y5
+	VMOVDQU        (CX), Y6
+	VPXOR          Y1, Y6, Y6
+	VMOVDQU        32(CX), Y7
+	VPXOR          Y1, Y7, Y7
+	VMOVDQU        64(CX), Y8
+	VPXOR          Y1, Y8, Y8
+	VMOVDQU        96(CX), Y9
+	VPXOR          Y1, Y9, Y9
+	VBROADCASTI128 128(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 144(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 160(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 176(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 192(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 208(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 224(BX), Y10
+	VPSHUFB        Y6, Y10, Y11
+	VPXOR          Y11, Y2, Y2
+	VPSUBSB        Y0, Y6, Y6
+	VPSHUFB        Y7, Y10, Y11
+	VPXOR          Y11, Y3, Y3
+	VPSUBSB        Y0, Y7, Y7
+	VPSHUFB        Y8, Y10, Y11
+	VPXOR          Y11, Y4, Y4
+	VPSUBSB        Y0, Y8, Y8
+	VPSHUFB        Y9, Y10, Y10
+	VPXOR          Y10, Y5, Y5
+	VPSUBSB        Y0, Y9, Y9
+	VBROADCASTI128 240(BX), Y10
+	VPSHUFB        Y6, Y10, Y6
+	VPXOR          Y6, Y2, Y2
+	VPSHUFB        Y7, Y10, Y6
+	VPXOR          Y6, Y3, Y3
+	VPSHUFB        Y8, Y10, Y6
+	VPXOR          Y6, Y4, Y4
+	VPSHUFB        Y9, Y10, Y6
+	VPXOR          Y6, Y5, Y5
+	VMOVNTDQ       Y2, (AX)
+	VMOVNTDQ       Y3, 32(AX)
+	VMOVNTDQ       Y4, 64(AX)
+	VMOVNTDQ       Y5, 96(AX)
+	ADDQ           $0x00000080, AX
+	ADDQ           $0x00000080, CX
+	SUBQ           $0x00000080, DX
+	CMPQ           DX, $0x00000080
+	JGE            uncached
+	JMP            rest
 
 block:
+	PREFETCHT0     2048(CX)
+	PREFETCHT0     2112(CX)
 	VPXOR          Y2, Y2, Y2
 	VPXOR          Y3, Y3, Y3
 	VPXOR          Y4, Y4, Y4
@@ -515,14 +1083,16 @@ block:
 	SUBQ           $0x00000080, DX
 	CMPQ           DX, $0x00000080
 	JGE            block
-	TESTQ          DX, DX
-	JZ             done
-	IMUL3Q         $0x00000001, DX, SI
-	LEAQ           -128(AX)(SI*1), AX
-	IMUL3Q         $0x00000001, DX, SI
-	LEAQ           -128(CX)(SI*1), CX
-	MOVQ           $0x00000080, DX
-	JMP            block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, SI
+	LEAQ   -128(AX)(SI*1), AX
+	IMUL3Q $0x00000001, DX, SI
+	LEAQ   -128(CX)(SI*1), CX
+	MOVQ   $0x00000080, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -596,18 +1166,89 @@ DATA topAVX2<>+30(SB)/1, $0x80
 DATA topAVX2<>+31(SB)/1, $0x80
 GLOBL topAVX2<>(SB), RODATA|NOPTR, $32
 
-// func linearAVX2(dst *byte, src *byte, n int, alpha float32, beta float32)
-// Requires: AVX, AVX2, FMA3
-TEXT ·linearAVX2(SB), NOSPLIT, $0-32
+// func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32)
+// Requires: AVX, AVX2, FMA3, MMX+
+TEXT ·linearAVX2(SB), NOSPLIT, $0-36
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
-	VBROADCASTSS alpha+24(FP), Y0
-	VBROADCASTSS beta+28(FP), Y1
+	VBROADCASTSS alpha+28(FP), Y0
+	VBROADCASTSS beta+32(FP), Y1
 	VMOVDQU      linearPositiveAVX2<>+0(SB), Y2
 	VMOVDQU      linearOrderAVX2<>+0(SB), Y3
+	MOVB         uncached+24(FP), BL
+	TESTB        BL, BL
+	JZ           block
+	CMPQ         DX, $0x00000040
+	JLT          block
+	IMUL3Q       $0x0000003f, AX, BX
+	ANDQ         $0x1f, BX
+	JZ           uncached
+	VPMOVZXBD    (CX), Y4
+	VCVTDQ2PS    Y4, Y4
+	VFMADD213PS  Y1, Y0, Y4
+	VPAND        Y2, Y4, Y4
+	VCVTPS2DQ    Y4, Y4
+	VPMOVZXBD    8(CX), Y5
+	VCVTDQ2PS    Y5, Y5
+	VFMADD213PS  Y1, Y0, Y5
+	VPAND        Y2, Y5, Y5
+	VCVTPS2DQ    Y5, Y5
+	VPMOVZXBD    16(CX), Y6
+	VCVTDQ2PS    Y6, Y6
+	VFMADD213PS  Y1, Y0, Y6
+	VPAND        Y2, Y6, Y6
+	VCVTPS2DQ    Y6, Y6
+	VPMOVZXBD    24(CX), Y7
+	VCVTDQ2PS    Y7, Y7
+	VFMADD213PS  Y1, Y0, Y7
+	VPAND        Y2, Y7, Y7
+	VCVTPS2DQ    Y7, Y7
+	VPACKSSDW    Y5, Y4, Y4
+	VPACKSSDW    Y7, Y6, Y6
+	VPACKUSWB    Y6, Y4, Y4
+	VPERMD       Y4, Y3, Y4
+	VMOVDQU      Y4, (AX)
+	SUBQ         BX, DX
+	ADDQ         BX, AX
+	ADDQ         BX, CX
+
+uncached:
+	PREFETCHT0  2048(CX)
+	VPMOVZXBD   (CX), Y4
+	VCVTDQ2PS   Y4, Y4
+	VFMADD213PS Y1, Y0, Y4
+	VPAND       Y2, Y4, Y4
+	VCVTPS2DQ   Y4, Y4
+	VPMOVZXBD   8(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VPAND       Y2, Y5, Y5
+	VCVTPS2DQ   Y5, Y5
+	VPMOVZXBD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VPAND       Y2, Y6, Y6
+	VCVTPS2DQ   Y6, Y6
+	VPMOVZXBD   24(CX), Y7
+	VCVTDQ2PS   Y7, Y7
+	VFMADD213PS Y1, Y0, Y7
+	VPAND       Y2, Y7, Y7
+	VCVTPS2DQ   Y7, Y7
+	VPACKSSDW   Y5, Y4, Y4
+	VPACKSSDW   Y7, Y6, Y6
+	VPACKUSWB   Y6, Y4, Y4
+	VPERMD      Y4, Y3, Y4
+	VMOVNTDQ    Y4, (AX)
+	ADDQ        $0x00000020, AX
+	ADDQ        $0x00000020, CX
+	SUBQ        $0x00000020, DX
+	CMPQ        DX, $0x00000020
+	JGE         uncached
+	JMP         rest
 
 block:
+	PREFETCHT0  2048(CX)
 	VPMOVZXBD   (CX), Y4
 	VCVTDQ2PS   Y4, Y4
 	VFMADD213PS Y1, Y0, Y4
@@ -638,14 +1279,16 @@ block:
 	SUBQ        $0x00000020, DX
 	CMPQ        DX, $0x00000020
 	JGE         block
-	TESTQ       DX, DX
-	JZ          done
-	IMUL3Q      $0x00000001, DX, BX
-	LEAQ        -32(AX)(BX*1), AX
-	IMUL3Q      $0x00000001, DX, BX
-	LEAQ        -32(CX)(BX*1), CX
-	MOVQ        $0x00000020, DX
-	JMP         block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -32(AX)(BX*1), AX
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -32(CX)(BX*1), CX
+	MOVQ   $0x00000020, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -719,40 +1362,76 @@ DATA linearOrderAVX2<>+30(SB)/1, $0x00
 DATA linearOrderAVX2<>+31(SB)/1, $0x00
 GLOBL linearOrderAVX2<>(SB), RODATA|NOPTR, $32
 
-// func lookUpAVX512(dst *byte, src *byte, n int, table *[256]byte)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI
-TEXT ·lookUpAVX512(SB), NOSPLIT, $0-32
+// func lookUpAVX512(dst *byte, src *byte, n int, uncached bool, table *[256]byte)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·lookUpAVX512(SB), NOSPLIT, $0-40
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      n+16(FP), DX
-	MOVQ      table+24(FP), BX
+	MOVQ      table+32(FP), BX
 	VMOVDQU64 (BX), Z0
 	VMOVDQU64 64(BX), Z1
 	VMOVDQU64 128(BX), Z2
 	VMOVDQU64 192(BX), Z3
-
-block:
+	MOVB      uncached+24(FP), BL
+	TESTB     BL, BL
+	JZ        block
+	CMPQ      DX, $0x00000080
+	JLT       block
+	IMUL3Q    $0x0000003f, AX, BX
+	ANDQ      $0x3f, BX
+	JZ        uncached
 	VMOVDQU64 (CX), Z4
 	VPMOVB2M  Z4, K1
-	VMOVDQA64 Z4, Z5
+	KNOTQ     K1, K2
 	VMOVDQA64 Z4, Z4
-	VPERMI2B  Z1, Z0, Z5
-	VPERMI2B  Z3, Z2, Z4
-	VMOVDQU8  Z4, K1, Z5
-	VMOVDQU64 Z5, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	SUBQ      $0x00000040, DX
-	CMPQ      DX, $0x00000040
-	JGE       block
-	TESTQ     DX, DX
-	JZ        done
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -64(AX)(BX*1), AX
-	IMUL3Q    $0x00000001, DX, BX
-	LEAQ      -64(CX)(BX*1), CX
-	MOVQ      $0x00000040, DX
-	JMP       block
+	VPERMI2B  Z3, Z2, K1, Z4
+	VPERMI2B  Z1, Z0, K2, Z4
+	VMOVDQU64 Z4, (AX)
+	SUBQ      BX, DX
+	ADDQ      BX, AX
+	ADDQ      BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z4
+	VPMOVB2M   Z4, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z4, Z4
+	VPERMI2B   Z3, Z2, K1, Z4
+	VPERMI2B   Z1, Z0, K2, Z4
+	VMOVNTDQ   Z4, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z4
+	VPMOVB2M   Z4, K1
+	KNOTQ      K1, K2
+	VMOVDQA64  Z4, Z4
+	VPERMI2B   Z3, Z2, K1, Z4
+	VPERMI2B   Z1, Z0, K2, Z4
+	VMOVDQU64  Z4, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(AX)(BX*1), AX
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER

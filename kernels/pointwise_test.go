@@ -11,8 +11,8 @@ import (
 )
 
 // TestRows compares the fast paths of single pixels with plain loops, for all lengths around the
-// size of a block, at any alignment, and with extreme samples. It checks that nothing outside the
-// row is read or written.
+// size of a block, at any alignment, and with extreme samples, through the cache and past it. It
+// checks that nothing outside the row is read or written.
 func TestRows(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	var table [256]byte
@@ -28,28 +28,38 @@ func TestRows(t *testing.T) {
 	for i := 1; i < len(mask); i += 3 {
 		mask[i] = 255
 	}
-	row := func(op Op) func(dst, src []byte) { return op.(pointwise).row }
+	byTable := byFunction(dtype.Uint8, "", func(v float64) float64 { return float64(table[int(v)]) })
 	const most = 400 // in pixels
 	for _, c := range []struct {
-		name       string
-		in, out    int // bytes in a pixel
-		fast, slow func(dst, src []byte)
+		name    string
+		in, out int // bytes in a pixel
+		op      Op
+		slow    func(dst, src []byte)
 	}{
-		{"invert", 1, 1, invert.row, func(dst, src []byte) {
+		{"invert", 1, 1, invert, func(dst, src []byte) {
 			for i, v := range src {
 				dst[i] = 255 - v
 			}
 		}},
-		{"invert uncached", 1, 1, invert.uncached, invertWords},
-		{"keep", 3, 3, row(keepChannel(dtype.Uint8, 1)), func(dst, src []byte) { keepWords(dst, src, &mask) }},
-		{"look up", 1, 1, func(dst, src []byte) { lookUp(dst, src, &table) }, func(dst, src []byte) { lookUpBytes(dst, src, &table) }},
-		{"gray", 3, 1, gray.row, grayPixels},
-		{"hsv", 3, 3, row(hsv), func(dst, src []byte) { hsvPixels(dst, src, hsvDivide(255), hsvDivide(30)) }},
-		{"colours", 1, 3, row(colours(colourMap)), func(dst, src []byte) { colourWords(dst, src, &words) }},
+		{"keep", 3, 3, keepChannel(dtype.Uint8, 1), func(dst, src []byte) { keepWords(dst, src, &mask) }},
+		{"look up", 1, 1, byTable, func(dst, src []byte) { lookUpBytes(dst, src, &table) }},
+		{"brightness", 1, 1, brightnessContrast(dtype.Uint8, -1, 255), invertWords},
+		{"gray", 3, 1, gray, grayPixels},
+		{"hsv", 3, 3, hsv, func(dst, src []byte) { hsvPixels(dst, src, hsvDivide(255), hsvDivide(30)) }},
+		{"colours", 1, 3, colours(colourMap, 1), func(dst, src []byte) { colourWords(dst, src, &words) }},
+		{"colours of RGB", 3, 3, colours(colourMap, 3), func(dst, src []byte) {
+			grey := make([]byte, len(src)/3)
+			grayPixels(grey, src)
+			colourWords(dst, grey, &words)
+		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inMemory, outMemory := simdtest.Fenced(t, most*c.in+16, false), simdtest.Fenced(t, most*c.out+16, false)
-			for n := range most {
+			inMemory, outMemory := simdtest.Fenced(t, most*c.in+72, false), simdtest.Fenced(t, most*c.out+72, false)
+			for i := range 2 * most {
+				n, fast := i/2, c.op.(pointwise).row
+				if i%2 == 1 {
+					fast = c.op.(pointwise).uncached
+				}
 				kind := rng.IntN(4)
 				for i := range inMemory {
 					inMemory[i] = byte(rng.IntN(256))
@@ -57,7 +67,7 @@ func TestRows(t *testing.T) {
 						inMemory[i] = byte(-rng.IntN(2))
 					}
 				}
-				skip := rng.IntN(8) // distance to the inaccessible memory after the row
+				skip := rng.IntN(8) * rng.IntN(9) // distance to the inaccessible memory after the row
 				src := inMemory[len(inMemory)-skip-n*c.in:][:n*c.in]
 				whole := outMemory[len(outMemory)-skip-n*c.out-8:]
 				for i := range whole {
@@ -65,7 +75,7 @@ func TestRows(t *testing.T) {
 				}
 				before := bytes.Clone(src)
 				got := whole[8:][:n*c.out]
-				c.fast(got, src)
+				fast(got, src)
 				want := make([]byte, n*c.out)
 				c.slow(want, src)
 				for i := range want {

@@ -18,6 +18,18 @@ func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)
 //go:noescape
 func tapsAbsAVX2(dst *byte, pairs *byte, count int, n int, delta int)
 
+// symmetricAVX2 computes four rows of dst from six of src, in blocks of 64 samples from x on.
+// The columns of a sum are step bytes apart. dstAhead is the distance in bytes for prefetching.
+//
+//go:noescape
+func symmetricAVX2(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8)
+
+// symmetricAbsAVX2 computes four rows of dst from six of src, in blocks of 64 samples from x on.
+// The columns of a sum are step bytes apart. dstAhead is the distance in bytes for prefetching.
+//
+//go:noescape
+func symmetricAbsAVX2(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8)
+
 // tapsAVX512 writes saturate(Σ weight·sample + delta) over count pairs for n ≥ 128 samples.
 // pairs points to the first pair. The weight of a pair holds two signed bytes. No partial sum, with
 // or without delta, may exceed 16 bits.
@@ -31,3 +43,15 @@ func tapsAVX512(dst *byte, pairs *byte, count int, n int, delta int)
 //
 //go:noescape
 func tapsAbsAVX512(dst *byte, pairs *byte, count int, n int, delta int)
+
+// symmetricAVX512 computes four rows of dst from six of src, in blocks of 64 samples from x on.
+// The columns of a sum are step bytes apart. dstAhead is the distance in bytes for prefetching.
+//
+//go:noescape
+func symmetricAVX512(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8)
+
+// symmetricAbsAVX512 computes four rows of dst from six of src, in blocks of 64 samples from x on.
+// The columns of a sum are step bytes apart. dstAhead is the distance in bytes for prefetching.
+//
+//go:noescape
+func symmetricAbsAVX512(dst *[]byte, src *[]byte, x int, step int, blocks int, dstAhead int, weights *int8)

@@ -218,8 +218,12 @@ func TestTaps(t *testing.T) {
 // checks that nothing outside a row is read or written.
 func TestDirect(t *testing.T) {
 	rng := rand.New(rand.NewPCG(6, 6))
-	for _, width := range []int{1, 2, 31, 32, 62, 63, 64, 65, 66, 85, 86, 127, 128, 129, 255, 256, 257, 300, stripNumbers + 9} {
-		for _, size := range [][2]int{{1, 1}, {3, 1}, {1, 3}, {3, 3}, {5, 5}, {1, 77}, {7, 3}} {
+	for _, width := range []int{1, 2, 31, 32, 62, 63, 64, 65, 66, 85, 86, 127, 128, 129, 255, 256, 257, 258, 300, 321, stripNumbers + 9} {
+		for _, size := range [][2]int{{1, 1}, {3, 1}, {1, 3}, {3, 3}, {5, 5}, {1, 77}, {7, 3}, {}, {}, {}} {
+			mirrored := size == [2]int{} // for symmetric
+			if mirrored {
+				size = [2]int{3, 3}
+			}
 			s := Shape{width, 1 + rng.IntN(5), 1 + 2*rng.IntN(2)}
 			kernel := mat.NewDense(size[0], size[1], nil)
 			most := []int{1, 300}[rng.IntN(2)]
@@ -227,6 +231,14 @@ func TestDirect(t *testing.T) {
 				kernel.Set(rng.IntN(size[0]), rng.IntN(size[1]), float64(rng.IntN(2*most+1)-most))
 			}
 			f := finish{delta: rng.IntN(201) - 100, abs: rng.IntN(2) == 0}
+			if mirrored {
+				most := []int{8, 40, 128}[rng.IntN(3)]
+				weight := func() float64 { return float64(rng.IntN(2*most+1) - most) }
+				corner, top, side := weight()/8, weight()/4, weight()/4
+				corner, top, side = math.Trunc(corner), math.Trunc(top), math.Trunc(side)
+				kernel = mat.NewDense(3, 3, []float64{corner, top, corner, side, weight(), side, corner, top, corner})
+				s.Height, f.delta = 3+rng.IntN(7), 0
+			}
 			rows := noisy(rng, s)
 			var src, got [][]byte
 			var checks []func() bool

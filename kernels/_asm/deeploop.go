@@ -48,10 +48,7 @@ func (l deepLoop) size() int { return int(l.width) / 4 * l.storedType.bytes }
 func (l deepLoop) each(in, out int, body func()) {
 	emit := func(label string) {
 		repeat(fmt.Sprint(label, l.number()), l.blocks, func() {
-			const ahead = 2048 // the processor's own prefetching stops at each page
-			for at := 0; at < in*l.size(); at += 64 {
-				PREFETCHT0(Mem{Base: l.src, Disp: ahead + at})
-			}
+			fetchAhead(Mem{Base: l.src}, in*l.size())
 			body()
 			advance(in*l.size(), l.src)
 			advance(out*l.size(), l.dst)

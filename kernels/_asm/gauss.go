@@ -59,18 +59,16 @@ func (w width) gaussPairs(channels int, orders []Mem, block func(pairs, a, b Reg
 	loaded := w.loads(orders)
 	repeat("block", blocks, func() {
 		block(pairs, a, b, flip, loaded)
-		prefetch(a)
-		prefetch(b)
 		advance(gaussBlock, a, b)
 		advance(2*gaussBlock, pairs)
 	})
 	end()
 }
 
-// prefetch loads the samples gaussAhead after p into the cache.
-func prefetch(p Register) {
+// prefetch loads the block of samples at m into the cache.
+func prefetch(m Mem) {
 	for i := 0; i < gaussBlock; i += 48 {
-		PREFETCHT1(Mem{Base: p, Disp: gaussAhead + i})
+		PREFETCHT1(m.Offset(i))
 	}
 }
 
@@ -137,16 +135,23 @@ func gaussPairAVX2(channels int) {
 // gaussColumns generates the routine that adds up pairs of bytes, for two rows at a time.
 func (w width) gaussColumns() {
 	const registers = 6 // for each row; with AVX2, all 16 registers are in use
-	w.routine("gaussColumns", "(mid *int16, stride int, pairs, steps *byte, count, blocks int)",
+	w.routine("gaussColumns", "(mid *int16, stride int, pairs, steps *byte, count, blocks, pairStride, twos int)",
 		"adds up pairs of samples over count steps, in blocks of 192 samples.",
-		"It writes two rows of mid, which are stride bytes apart.")
-	mid, stride, pairs, steps := arg("mid"), arg("stride"), arg("pairs"), arg("steps")
+		"It writes twos times two rows of mid, which are stride bytes apart. Each two rows start",
+		"pairStride bytes further in pairs.")
+	firstMid, stride, firstPairs, steps := arg("mid"), arg("stride"), arg("pairs"), arg("steps")
+	pairStride := arg("pairStride")
 	count, blocks := arg("count"), arg("blocks")
 	part := registers * int(w)
 	if part < 2*gaussUnit {
 		ADDQ(blocks, blocks)
 	}
 	repeat("block", blocks, func() {
+		// The next two rows find all but one of their pairs in the first-level cache.
+		mid, pairs, twos := GP64(), GP64(), arg("twos")
+		MOVQ(firstMid, mid)
+		MOVQ(firstPairs, pairs)
+		Label("two")
 		even, odd := w.vecs(registers), w.vecs(registers)
 		for i := range registers {
 			w.xor(even[i], even[i], even[i])
@@ -163,7 +168,11 @@ func (w width) gaussColumns() {
 			w.move(even[i], Mem{Base: mid, Disp: int(w) * i})
 			w.move(odd[i], Mem{Base: mid, Index: stride, Scale: 1, Disp: int(w) * i})
 		}
-		advance(part, mid, pairs)
+		LEAQ(Mem{Base: mid, Index: stride, Scale: 2}, mid)
+		ADDQ(pairStride, pairs)
+		DECQ(twos)
+		JNZ(LabelRef("two"))
+		advance(part, firstMid, firstPairs)
 	})
 	end()
 }
@@ -190,12 +199,13 @@ func (w width) gaussSteps(steps, count, src Register, registers int, sum func(i 
 // gaussRow generates a routine that adds up blocks of pairs of columns, for even and odd pixels, in
 // 32-bit lanes. finish stores the results.
 func (w width) gaussRow(channels int, orders []Mem, finish func(out Register, even, odd, orders []VecVirtual)) {
-	w.routine("gaussRow"+suffix(channels), "(out *byte, mid *int16, steps *byte, count, blocks int, bias int32)",
+	w.routine("gaussRow"+suffix(channels), "(out *byte, mid *int16, steps *byte, count, blocks, next int, bias int32)",
 		"adds up pairs of columns over count steps, in blocks of 96 samples.",
-		"It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.")
+		"It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.",
+		"It prefetches as many samples, from next bytes after out.")
 	out, mid, steps, count, blocks := arg("out"), arg("mid"), arg("steps"), arg("count"), arg("blocks")
 	bias := Load(Param("bias"), GP32()).(GPVirtual)
-	loaded := w.loads(orders)
+	loaded, next := w.loads(orders), arg("next")
 	repeat("block", blocks, func() {
 		even, odd := []VecVirtual{w.lanes(32, bias)}, []VecVirtual{}
 		for len(even)*int(w) < 2*gaussBlock {
@@ -217,6 +227,7 @@ func (w width) gaussRow(channels int, orders []Mem, finish func(out Register, ev
 			VPADDD(v, odd[i], odd[i])
 		})
 		finish(out, even, odd, loaded)
+		prefetch(Mem{Base: out, Index: next, Scale: 1})
 		advance(gaussBlock, out)
 		advance(2*gaussBlock, mid)
 	})
@@ -244,7 +255,7 @@ func gaussRowAVX512(channels int) {
 		}
 		avx512.move(e[0], Mem{Base: out})
 		VMOVDQU(e[2].AsY(), Mem{Base: out, Disp: 64})
-		prefetch(out)
+		prefetch(Mem{Base: out, Disp: gaussAhead})
 	})
 }
 

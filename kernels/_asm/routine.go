@@ -65,12 +65,8 @@ func (p pointer) at(disp int) Mem { return Mem{Base: p, Disp: disp} }
 func loop(n Register, block int, body func(), pointers ...pointer) {
 	Label("block")
 	body()
-	for _, p := range pointers {
-		advance(block*p.step, p)
-	}
-	SUBQ(U32(block), n)
-	CMPQ(n, U32(block))
-	JGE(LabelRef("block"))
+	nextBlock("block", n, block, pointers...)
+	Label("rest")
 	TESTQ(n, n)
 	JZ(LabelRef("done"))
 	// Move the pointers back by block−n units.
@@ -83,6 +79,16 @@ func loop(n Register, block int, body func(), pointers ...pointer) {
 	JMP(LabelRef("block"))
 	Label("done")
 	end()
+}
+
+// nextBlock advances by a block, and jumps to the label if another whole block remains.
+func nextBlock(label string, n Register, block int, pointers ...pointer) {
+	for _, p := range pointers {
+		advance(block*p.step, p)
+	}
+	SUBQ(U32(block), n)
+	CMPQ(n, U32(block))
+	JGE(LabelRef(label))
 }
 
 // parts emits a loop over n bytes, one register at a time. With AVX-512, a mask selects the

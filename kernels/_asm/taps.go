@@ -15,6 +15,8 @@ func taps() {
 	for _, w := range []width{avx2, avx512} {
 		w.taps("taps", "saturate(Σ weight·sample + delta)", false)
 		w.taps("tapsAbs", "saturate(|Σ weight·sample + delta|)", true)
+		w.symmetric("symmetric", false)
+		w.symmetric("symmetricAbs", true)
 	}
 }
 
@@ -75,5 +77,83 @@ func (w width) taps(base, what string, abs bool) {
 	MOVQ(last, at) // the last block ends with the last sample
 	JMP(LabelRef("block"))
 	Label("done")
+	end()
+}
+
+// symmetric generates kernels of 3 × 3 that equal their mirror images. It multiplies two kinds of pairs:
+// the left and right neighbours in a row, and a sample with the one above it.
+func (w width) symmetric(base string, abs bool) {
+	const rows, block, sliceSize = 4, 64, 24
+	w.routine(base, "(dst, src *[]byte, x, step, blocks, dstAhead int, weights *int8)",
+		"computes four rows of dst from six of src, in blocks of 64 samples from x on.",
+		"The columns of a sum are step bytes apart. dstAhead is the distance in bytes for prefetching.")
+	x, step := arg("x"), arg("step")
+	starts := func(slices Register, n int) (ps []Register) {
+		for i := range n {
+			p := GP64()
+			MOVQ(Mem{Base: slices, Disp: sliceSize * i}, p)
+			ADDQ(x, p)
+			ps = append(ps, p)
+		}
+		return ps
+	}
+	to := starts(arg("dst"), rows)
+	SUBQ(step, x)
+	from := starts(arg("src"), rows+2)
+	table, blocks := arg("weights"), arg("blocks")
+	var weights [4]Op
+	for i := range weights {
+		m := Mem{Base: table, Disp: block * i}
+		if weights[i] = m; w == avx512 { // AVX2 has too few registers
+			weights[i] = w.load(m)
+		}
+	}
+	corners, sides, topAndCentre, bottom := weights[0], weights[1], weights[2], weights[3]
+	if w < block {
+		ADDQ(blocks, blocks)
+	}
+	times := func(weights Op, pairs VecVirtual) VecVirtual {
+		v := w.vec()
+		VPMADDUBSW(weights, pairs, v)
+		return v
+	}
+	dstAhead := arg("dstAhead")
+	repeat("block", blocks, func() {
+		var above VecVirtual
+		var outer, open [2]VecVirtual // of the row above: its corners, and its sum without the row below
+		for y, p := range from {
+			left, here := w.load(Mem{Base: p}), w.load(Mem{Base: p, Index: step, Scale: 1})
+			right := w.load(Mem{Base: p, Index: step, Scale: 2})
+			var sums [2]VecVirtual
+			for half, unpack := range unpackBytes {
+				across, down := w.vec(), w.vec()
+				unpack(right, left, across)
+				if y > 0 {
+					unpack(here, above, down)
+				}
+				corner := times(corners, across)
+				if y > 1 {
+					sums[half] = open[half]
+					VPADDW(corner, sums[half], sums[half])
+					VPADDW(times(bottom, down), sums[half], sums[half])
+					if abs {
+						VPABSW(sums[half], sums[half])
+					}
+				}
+				if y > 0 && y <= rows {
+					open[half] = outer[half]
+					VPADDW(times(sides, across), open[half], open[half])
+					VPADDW(times(topAndCentre, down), open[half], open[half])
+				}
+				outer[half] = corner
+			}
+			if above = here; y > 1 {
+				VPACKUSWB(sums[1], sums[0], sums[0])
+				w.move(sums[0], Mem{Base: to[y-2]})
+				PREFETCHT1(Mem{Base: to[y-2], Index: dstAhead, Scale: 1})
+			}
+		}
+		advance(int(w), append(from, to...)...)
+	})
 	end()
 }

@@ -661,17 +661,17 @@ block:
 	VPERMI2B   Z11, Z9, Z0
 	VMOVDQU64  join0Third<>+0(SB), Z1
 	VPERMT2B   Z10, Z1, Z0
+	VMOVDQU64  join1<>+0(SB), Z1
+	VPERMI2B   Z11, Z9, Z1
+	VMOVDQU64  join1Third<>+0(SB), Z2
+	VPERMT2B   Z10, Z2, Z1
+	VMOVDQU64  join2<>+0(SB), Z2
+	VPERMI2B   Z11, Z9, Z2
+	VMOVDQU64  join2Third<>+0(SB), Z3
+	VPERMT2B   Z10, Z3, Z2
 	VMOVDQU64  Z0, (AX)
-	VMOVDQU64  join1<>+0(SB), Z0
-	VPERMI2B   Z11, Z9, Z0
-	VMOVDQU64  join1Third<>+0(SB), Z1
-	VPERMT2B   Z10, Z1, Z0
-	VMOVDQU64  Z0, 64(AX)
-	VMOVDQU64  join2<>+0(SB), Z0
-	VPERMI2B   Z11, Z9, Z0
-	VMOVDQU64  join2Third<>+0(SB), Z1
-	VPERMT2B   Z10, Z1, Z0
-	VMOVDQU64  Z0, 128(AX)
+	VMOVDQU64  Z1, 64(AX)
+	VMOVDQU64  Z2, 128(AX)
 	ADDQ       $0x000000c0, AX
 	ADDQ       $0x00000040, CX
 	ADDQ       $0x00000040, DX
@@ -1491,148 +1491,148 @@ TEXT ·splitAVX2(SB), NOSPLIT, $0-40
 	LEAQ (SI)(SI*2), DI
 
 block:
-	PREFETCHT1  (BX)(DI*1)
-	PREFETCHT1  48(BX)(DI*1)
-	VMOVDQU     (BX), X0
-	VINSERTI128 $0x01, 48(BX), Y0, Y0
-	VMOVDQU     16(BX), X1
-	VINSERTI128 $0x01, 64(BX), Y1, Y1
-	VMOVDQU     32(BX), X2
-	VINSERTI128 $0x01, 80(BX), Y2, Y2
-	VPSHUFB     split0from0AVX2<>+0(SB), Y0, Y3
-	VPSHUFB     split0from1AVX2<>+0(SB), Y1, Y4
-	VPOR        Y4, Y3, Y4
-	VPSHUFB     split0from2AVX2<>+0(SB), Y2, Y3
-	VPOR        Y3, Y4, Y3
-	VPSHUFB     split1from0AVX2<>+0(SB), Y0, Y4
-	VPSHUFB     split1from1AVX2<>+0(SB), Y1, Y5
-	VPOR        Y5, Y4, Y5
-	VPSHUFB     split1from2AVX2<>+0(SB), Y2, Y4
-	VPOR        Y4, Y5, Y4
-	VPSHUFB     split2from0AVX2<>+0(SB), Y0, Y5
-	VPSHUFB     split2from1AVX2<>+0(SB), Y1, Y6
-	VPOR        Y6, Y5, Y6
-	VPSHUFB     split2from2AVX2<>+0(SB), Y2, Y5
-	VPOR        Y5, Y6, Y5
-	VPXOR       Y6, Y6, Y6
-	VPUNPCKLBW  Y6, Y3, Y6
-	VPXOR       Y7, Y7, Y7
-	VPUNPCKLBW  Y7, Y4, Y7
-	VPXOR       Y8, Y8, Y8
-	VPUNPCKLBW  Y8, Y5, Y8
-	VPUNPCKLWD  Y7, Y6, Y9
-	VPUNPCKLWD  Y7, Y8, Y10
-	VPMADDWD    pair19595and19235AVX2<>+0(SB), Y9, Y11
-	VPMADDWD    pair7471and19235AVX2<>+0(SB), Y10, Y12
-	VPADDD      Y12, Y11, Y11
-	VPADDD      dword32768AVX2<>+0(SB), Y11, Y11
-	VPSRLD      $0x10, Y11, Y11
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y12
-	VPMADDWD    pair11059and21709AVX2<>+0(SB), Y9, Y13
-	VPSUBD      Y13, Y12, Y12
-	VPMADDWD    pair32768and0AVX2<>+0(SB), Y10, Y13
-	VPSUBD      Y13, Y12, Y12
-	VPSRLD      $0x10, Y12, Y12
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y13
-	VPMADDWD    pair32768and27439AVX2<>+0(SB), Y9, Y9
-	VPSUBD      Y9, Y13, Y13
-	VPMADDWD    pair5329and0AVX2<>+0(SB), Y10, Y9
-	VPSUBD      Y9, Y13, Y13
-	VPSRLD      $0x10, Y13, Y13
-	VPUNPCKHWD  Y7, Y6, Y6
-	VPUNPCKHWD  Y7, Y8, Y7
-	VPMADDWD    pair19595and19235AVX2<>+0(SB), Y6, Y8
-	VPMADDWD    pair7471and19235AVX2<>+0(SB), Y7, Y9
-	VPADDD      Y9, Y8, Y8
-	VPADDD      dword32768AVX2<>+0(SB), Y8, Y8
-	VPSRLD      $0x10, Y8, Y8
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y9
-	VPMADDWD    pair11059and21709AVX2<>+0(SB), Y6, Y10
-	VPSUBD      Y10, Y9, Y9
-	VPMADDWD    pair32768and0AVX2<>+0(SB), Y7, Y10
-	VPSUBD      Y10, Y9, Y9
-	VPSRLD      $0x10, Y9, Y9
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y10
-	VPMADDWD    pair32768and27439AVX2<>+0(SB), Y6, Y6
-	VPSUBD      Y6, Y10, Y10
-	VPMADDWD    pair5329and0AVX2<>+0(SB), Y7, Y6
-	VPSUBD      Y6, Y10, Y10
-	VPSRLD      $0x10, Y10, Y10
-	VPACKUSDW   Y8, Y11, Y11
-	VPACKUSDW   Y9, Y12, Y12
-	VPACKUSDW   Y10, Y13, Y13
-	VPXOR       Y6, Y6, Y6
-	VPUNPCKHBW  Y6, Y3, Y3
-	VPXOR       Y6, Y6, Y6
-	VPUNPCKHBW  Y6, Y4, Y4
-	VPXOR       Y6, Y6, Y6
-	VPUNPCKHBW  Y6, Y5, Y5
-	VPUNPCKLWD  Y4, Y3, Y6
-	VPUNPCKLWD  Y4, Y5, Y7
-	VPMADDWD    pair19595and19235AVX2<>+0(SB), Y6, Y8
-	VPMADDWD    pair7471and19235AVX2<>+0(SB), Y7, Y9
-	VPADDD      Y9, Y8, Y8
-	VPADDD      dword32768AVX2<>+0(SB), Y8, Y8
-	VPSRLD      $0x10, Y8, Y8
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y9
-	VPMADDWD    pair11059and21709AVX2<>+0(SB), Y6, Y10
-	VPSUBD      Y10, Y9, Y9
-	VPMADDWD    pair32768and0AVX2<>+0(SB), Y7, Y10
-	VPSUBD      Y10, Y9, Y9
-	VPSRLD      $0x10, Y9, Y9
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y10
-	VPMADDWD    pair32768and27439AVX2<>+0(SB), Y6, Y6
-	VPSUBD      Y6, Y10, Y10
-	VPMADDWD    pair5329and0AVX2<>+0(SB), Y7, Y6
-	VPSUBD      Y6, Y10, Y10
-	VPSRLD      $0x10, Y10, Y10
-	VPUNPCKHWD  Y4, Y3, Y3
-	VPUNPCKHWD  Y4, Y5, Y4
-	VPMADDWD    pair19595and19235AVX2<>+0(SB), Y3, Y5
-	VPMADDWD    pair7471and19235AVX2<>+0(SB), Y4, Y6
-	VPADDD      Y6, Y5, Y5
-	VPADDD      dword32768AVX2<>+0(SB), Y5, Y5
-	VPSRLD      $0x10, Y5, Y5
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y6
-	VPMADDWD    pair11059and21709AVX2<>+0(SB), Y3, Y7
-	VPSUBD      Y7, Y6, Y6
-	VPMADDWD    pair32768and0AVX2<>+0(SB), Y4, Y7
-	VPSUBD      Y7, Y6, Y6
-	VPSRLD      $0x10, Y6, Y6
-	VMOVDQU     dword8421375AVX2<>+0(SB), Y7
-	VPMADDWD    pair32768and27439AVX2<>+0(SB), Y3, Y3
-	VPSUBD      Y3, Y7, Y7
-	VPMADDWD    pair5329and0AVX2<>+0(SB), Y4, Y3
-	VPSUBD      Y3, Y7, Y7
-	VPSRLD      $0x10, Y7, Y7
-	VPACKUSDW   Y5, Y8, Y8
-	VPACKUSDW   Y6, Y9, Y9
-	VPACKUSDW   Y7, Y10, Y10
-	VPACKUSWB   Y8, Y11, Y11
-	VMOVDQU     Y11, (AX)
-	VPACKUSWB   Y9, Y12, Y12
-	VMOVDQU     Y12, (CX)
-	VPACKUSWB   Y10, Y13, Y13
-	VMOVDQU     Y13, (DX)
-	ADDQ        $0x00000020, AX
-	ADDQ        $0x00000020, CX
-	ADDQ        $0x00000020, DX
-	ADDQ        $0x00000060, BX
-	SUBQ        $0x00000020, SI
-	CMPQ        SI, $0x00000020
-	JGE         block
-	TESTQ       SI, SI
-	JZ          done
-	IMUL3Q      $0x00000001, SI, R8
-	LEAQ        -32(AX)(R8*1), AX
-	IMUL3Q      $0x00000001, SI, R8
-	LEAQ        -32(CX)(R8*1), CX
-	IMUL3Q      $0x00000001, SI, R8
-	LEAQ        -32(DX)(R8*1), DX
-	IMUL3Q      $0x00000003, SI, R8
-	LEAQ        -96(BX)(R8*1), BX
-	MOVQ        $0x00000020, SI
-	JMP         block
+	PREFETCHT1     (BX)(DI*1)
+	PREFETCHT1     48(BX)(DI*1)
+	VBROADCASTI128 (BX), Y0
+	VINSERTI128    $0x01, 48(BX), Y0, Y0
+	VBROADCASTI128 16(BX), Y1
+	VINSERTI128    $0x01, 64(BX), Y1, Y1
+	VBROADCASTI128 32(BX), Y2
+	VINSERTI128    $0x01, 80(BX), Y2, Y2
+	VPSHUFB        split0from0AVX2<>+0(SB), Y0, Y3
+	VPSHUFB        split0from1AVX2<>+0(SB), Y1, Y4
+	VPOR           Y4, Y3, Y4
+	VPSHUFB        split0from2AVX2<>+0(SB), Y2, Y3
+	VPOR           Y3, Y4, Y3
+	VPSHUFB        split1from0AVX2<>+0(SB), Y0, Y4
+	VPSHUFB        split1from1AVX2<>+0(SB), Y1, Y5
+	VPOR           Y5, Y4, Y5
+	VPSHUFB        split1from2AVX2<>+0(SB), Y2, Y4
+	VPOR           Y4, Y5, Y4
+	VPSHUFB        split2from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB        split2from1AVX2<>+0(SB), Y1, Y1
+	VPOR           Y1, Y0, Y1
+	VPSHUFB        split2from2AVX2<>+0(SB), Y2, Y0
+	VPOR           Y0, Y1, Y0
+	VPXOR          Y1, Y1, Y1
+	VPUNPCKLBW     Y1, Y3, Y1
+	VPXOR          Y2, Y2, Y2
+	VPUNPCKLBW     Y2, Y4, Y2
+	VPXOR          Y5, Y5, Y5
+	VPUNPCKLBW     Y5, Y0, Y5
+	VPUNPCKLWD     Y2, Y1, Y6
+	VPUNPCKLWD     Y2, Y5, Y7
+	VPMADDWD       pair19595and19235AVX2<>+0(SB), Y6, Y8
+	VPMADDWD       pair7471and19235AVX2<>+0(SB), Y7, Y9
+	VPADDD         Y9, Y8, Y8
+	VPADDD         dword32768AVX2<>+0(SB), Y8, Y8
+	VPSRLD         $0x10, Y8, Y8
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y9
+	VPMADDWD       pair11059and21709AVX2<>+0(SB), Y6, Y10
+	VPSUBD         Y10, Y9, Y9
+	VPMADDWD       pair32768and0AVX2<>+0(SB), Y7, Y10
+	VPSUBD         Y10, Y9, Y9
+	VPSRLD         $0x10, Y9, Y9
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y10
+	VPMADDWD       pair32768and27439AVX2<>+0(SB), Y6, Y6
+	VPSUBD         Y6, Y10, Y10
+	VPMADDWD       pair5329and0AVX2<>+0(SB), Y7, Y6
+	VPSUBD         Y6, Y10, Y10
+	VPSRLD         $0x10, Y10, Y10
+	VPUNPCKHWD     Y2, Y1, Y1
+	VPUNPCKHWD     Y2, Y5, Y2
+	VPMADDWD       pair19595and19235AVX2<>+0(SB), Y1, Y5
+	VPMADDWD       pair7471and19235AVX2<>+0(SB), Y2, Y6
+	VPADDD         Y6, Y5, Y5
+	VPADDD         dword32768AVX2<>+0(SB), Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y6
+	VPMADDWD       pair11059and21709AVX2<>+0(SB), Y1, Y7
+	VPSUBD         Y7, Y6, Y6
+	VPMADDWD       pair32768and0AVX2<>+0(SB), Y2, Y7
+	VPSUBD         Y7, Y6, Y6
+	VPSRLD         $0x10, Y6, Y6
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y7
+	VPMADDWD       pair32768and27439AVX2<>+0(SB), Y1, Y1
+	VPSUBD         Y1, Y7, Y7
+	VPMADDWD       pair5329and0AVX2<>+0(SB), Y2, Y1
+	VPSUBD         Y1, Y7, Y7
+	VPSRLD         $0x10, Y7, Y7
+	VPACKUSDW      Y5, Y8, Y8
+	VPACKUSDW      Y6, Y9, Y9
+	VPACKUSDW      Y7, Y10, Y10
+	VPXOR          Y1, Y1, Y1
+	VPUNPCKHBW     Y1, Y3, Y1
+	VPXOR          Y2, Y2, Y2
+	VPUNPCKHBW     Y2, Y4, Y2
+	VPXOR          Y3, Y3, Y3
+	VPUNPCKHBW     Y3, Y0, Y0
+	VPUNPCKLWD     Y2, Y1, Y3
+	VPUNPCKLWD     Y2, Y0, Y4
+	VPMADDWD       pair19595and19235AVX2<>+0(SB), Y3, Y5
+	VPMADDWD       pair7471and19235AVX2<>+0(SB), Y4, Y6
+	VPADDD         Y6, Y5, Y5
+	VPADDD         dword32768AVX2<>+0(SB), Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y6
+	VPMADDWD       pair11059and21709AVX2<>+0(SB), Y3, Y7
+	VPSUBD         Y7, Y6, Y6
+	VPMADDWD       pair32768and0AVX2<>+0(SB), Y4, Y7
+	VPSUBD         Y7, Y6, Y6
+	VPSRLD         $0x10, Y6, Y6
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y7
+	VPMADDWD       pair32768and27439AVX2<>+0(SB), Y3, Y3
+	VPSUBD         Y3, Y7, Y7
+	VPMADDWD       pair5329and0AVX2<>+0(SB), Y4, Y3
+	VPSUBD         Y3, Y7, Y7
+	VPSRLD         $0x10, Y7, Y7
+	VPUNPCKHWD     Y2, Y1, Y1
+	VPUNPCKHWD     Y2, Y0, Y0
+	VPMADDWD       pair19595and19235AVX2<>+0(SB), Y1, Y2
+	VPMADDWD       pair7471and19235AVX2<>+0(SB), Y0, Y3
+	VPADDD         Y3, Y2, Y2
+	VPADDD         dword32768AVX2<>+0(SB), Y2, Y2
+	VPSRLD         $0x10, Y2, Y2
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y3
+	VPMADDWD       pair11059and21709AVX2<>+0(SB), Y1, Y4
+	VPSUBD         Y4, Y3, Y3
+	VPMADDWD       pair32768and0AVX2<>+0(SB), Y0, Y4
+	VPSUBD         Y4, Y3, Y3
+	VPSRLD         $0x10, Y3, Y3
+	VMOVDQU        dword8421375AVX2<>+0(SB), Y4
+	VPMADDWD       pair32768and27439AVX2<>+0(SB), Y1, Y1
+	VPSUBD         Y1, Y4, Y4
+	VPMADDWD       pair5329and0AVX2<>+0(SB), Y0, Y0
+	VPSUBD         Y0, Y4, Y4
+	VPSRLD         $0x10, Y4, Y4
+	VPACKUSDW      Y2, Y5, Y5
+	VPACKUSDW      Y3, Y6, Y6
+	VPACKUSDW      Y4, Y7, Y7
+	VPACKUSWB      Y5, Y8, Y8
+	VMOVDQU        Y8, (AX)
+	VPACKUSWB      Y6, Y9, Y9
+	VMOVDQU        Y9, (CX)
+	VPACKUSWB      Y7, Y10, Y10
+	VMOVDQU        Y10, (DX)
+	ADDQ           $0x00000020, AX
+	ADDQ           $0x00000020, CX
+	ADDQ           $0x00000020, DX
+	ADDQ           $0x00000060, BX
+	SUBQ           $0x00000020, SI
+	CMPQ           SI, $0x00000020
+	JGE            block
+	TESTQ          SI, SI
+	JZ             done
+	IMUL3Q         $0x00000001, SI, R8
+	LEAQ           -32(AX)(R8*1), AX
+	IMUL3Q         $0x00000001, SI, R8
+	LEAQ           -32(CX)(R8*1), CX
+	IMUL3Q         $0x00000001, SI, R8
+	LEAQ           -32(DX)(R8*1), DX
+	IMUL3Q         $0x00000003, SI, R8
+	LEAQ           -96(BX)(R8*1), BX
+	MOVQ           $0x00000020, SI
+	JMP            block
 
 done:
 	VZEROUPPER

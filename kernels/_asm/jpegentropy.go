@@ -9,10 +9,11 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// As in huffman.go and bitwriter.go of package jpeg.
+// As in huffman.go, skip.go and bitwriter.go of package jpeg.
 const (
 	jpegFastBits   = 10
 	jpegPairBits   = 11
+	jpegSkipBits   = 11
 	jpegEndOfBlock = 80
 	jpegDeltaAt    = 4 * 18 // offsets in longCodes
 	jpegSymbolsAt  = jpegDeltaAt + 4*17
@@ -92,59 +93,22 @@ func (b jpegBits) value(size Register) GPVirtual {
 	return v
 }
 
-// jpegDecode generates the Huffman decoding of a block.
-func jpegDecode() {
-	avx2.routine("block", "(b *[64]int16, dc *uint32, pairs *uint64, long *uint32, in *byte, pos int, acc uint64, n uint) "+
-		"(newPos int, newAcc uint64, newN uint, difference int32, k int)",
-		"is source.block, except that it returns the DC difference. k is the position after the last code. It is 0 if",
-		"a code is invalid, or too long for the table dc. The routine reads less than 300 bytes from pos on.")
-	b := jpegBits{arg("in"), arg("acc"), arg("n")}
-	ADDQ(arg("pos"), b.in)
-	block, pairs, k, order := arg("b"), arg("pairs"), GP64(), zigzagOrder()
-	zigzag := address(table("zigzagPlaces", places(128, func(k int) int { return order[min(k, 63)] })))
-	store := func(at Register, v GPVirtual) {
-		MOVW(v.As16(), Mem{Base: block, Index: byteAt(Mem{Base: zigzag, Index: at, Scale: 1}), Scale: 2})
-	}
-
+// difference reads a DC difference into the result of that name, and returns the position after it.
+func (b jpegBits) difference() GPVirtual {
 	b.fill()
 	dc := Mem{Base: arg("dc"), Index: b.peek(jpegFastBits), Scale: 4}
-	length := byteAt(dc)
+	length, k := byteAt(dc), GP64()
+	MOVL(U32(1), k.As32())
 	ANDQ(Imm(0x1f), length)
 	JZ(LabelRef("refuse"))
 	b.take(length)
 	Store(b.value(byteAt(dc.Offset(1))).As32(), Return("difference"))
-	MOVL(U32(1), k.As32())
+	return k
+}
 
-	// An entry takes at most 25 bits. So the index after two entries need not wait for the next fill.
-	Label("next")
-	for i := range 2 {
-		entry := Mem{Base: pairs, Index: b.peek(jpegPairBits), Scale: 8}
-		if i == 0 {
-			b.fill()
-		}
-		length, first := byteAt(entry), byteAt(entry.Offset(2))
-		ADDQ(k, first)
-		CMPQ(first, Imm(63))
-		JCC(LabelRef("single"))
-		second, v, top := byteAt(entry.Offset(3)), GP64(), GP64()
-		ADDQ(k, second)
-		ADDQ(byteAt(entry.Offset(1)), k)
-		MOVQ(length, top)
-		NEGQ(top)
-		SHRXQ(top, b.acc, top)
-		b.take(length)
-		MOVWQZX(entry.Offset(4), v)
-		store(first, v)
-		MOVWQZX(entry.Offset(6), v)
-		ADDQ(top, v)
-		store(second, v)
-		CMPQ(k, Imm(64))
-		if i == 0 {
-			JCC(LabelRef("done"))
-		} else {
-			JCS(LabelRef("next"))
-		}
-	}
+// finish emits the end of a routine, and then the label "single". That decodes one code of any length,
+// passes its coefficient to store, and continues at "next".
+func (b jpegBits) finish(k GPVirtual, store func(at Register, v GPVirtual)) {
 	Label("done")
 	SUBQ(arg("in"), b.in)
 	Store(b.in, Return("newPos"))
@@ -156,7 +120,7 @@ func jpegDecode() {
 	// The length of a code is found without a branch, by counting the limits above it.
 	Label("single")
 	b.fill()
-	long, code, above, t := arg("long"), b.peek(16), GP64(), GP64()
+	long, code, above, length, t := arg("long"), b.peek(16), GP64(), GP64(), GP64()
 	codes, short, longer := avx2.lanes(32, code), avx2.load(Mem{Base: long, Disp: 4}), avx2.load(Mem{Base: long, Disp: 36})
 	VPCMPGTD(codes, short, short)
 	VPCMPGTD(codes, longer, longer)
@@ -193,6 +157,121 @@ func jpegDecode() {
 	Label("refuse")
 	XORQ(k, k)
 	JMP(LabelRef("done"))
+}
+
+// jpegDecode generates the Huffman decoding of a block.
+func jpegDecode() {
+	const common = "dc, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)"
+	begin := func() jpegBits {
+		b := jpegBits{arg("in"), arg("acc"), arg("n")}
+		ADDQ(arg("pos"), b.in)
+		return b
+	}
+	avx2.routine("block", "(b *[64]int16, pairs *uint64, "+common,
+		"is source.block, except that it returns the DC difference. k is the position after the last code. It is 0 if",
+		"a code is invalid, or too long for the table dc. The routine reads less than 300 bytes from pos on.")
+	b, block, pairs, order := begin(), arg("b"), arg("pairs"), zigzagOrder()
+	zigzag := address(table("zigzagPlaces", places(128, func(k int) int { return order[min(k, 63)] })))
+	store := func(at Register, v GPVirtual) {
+		MOVW(v.As16(), Mem{Base: block, Index: byteAt(Mem{Base: zigzag, Index: at, Scale: 1}), Scale: 2})
+	}
+	k := b.difference()
+	// An entry takes at most 25 bits. So the index after two entries need not wait for the next fill.
+	Label("next")
+	for i := range 2 {
+		entry := Mem{Base: pairs, Index: b.peek(jpegPairBits), Scale: 8}
+		if i == 0 {
+			b.fill()
+		}
+		length, first := byteAt(entry), byteAt(entry.Offset(2))
+		ADDQ(k, first)
+		CMPQ(first, Imm(63))
+		JCC(LabelRef("single"))
+		second, v, top := byteAt(entry.Offset(3)), GP64(), GP64()
+		ADDQ(k, second)
+		ADDQ(byteAt(entry.Offset(1)), k)
+		MOVQ(length, top)
+		NEGQ(top)
+		SHRXQ(top, b.acc, top)
+		b.take(length)
+		MOVWQZX(entry.Offset(4), v)
+		store(first, v)
+		MOVWQZX(entry.Offset(6), v)
+		ADDQ(top, v)
+		store(second, v)
+		CMPQ(k, Imm(64))
+		if i == 0 {
+			JCC(LabelRef("done"))
+		} else {
+			JCS(LabelRef("next"))
+		}
+	}
+	b.finish(k, store)
+
+	avx2.routine("skip", "(skips *uint32, "+common, "is blockAVX2 without the AC coefficients.")
+	b, skips := begin(), arg("skips")
+	k = b.difference()
+	Label("next") // an entry takes at most 26 bits
+	for i := range 2 {
+		entry := Mem{Base: skips, Index: b.peek(jpegSkipBits), Scale: 4}
+		if i == 0 {
+			b.fill()
+		}
+		length, last := byteAt(entry), byteAt(entry.Offset(2))
+		ADDQ(k, last)
+		CMPQ(last, Imm(64))
+		JCC(LabelRef("single"))
+		b.take(length)
+		ADDQ(byteAt(entry.Offset(1)), k)
+		CMPQ(k, Imm(64))
+		if i == 0 {
+			JCC(LabelRef("done"))
+		} else {
+			JCS(LabelRef("next"))
+		}
+	}
+	b.finish(k, func(Register, GPVirtual) {})
+
+	jpegUnstuff()
+}
+
+func jpegUnstuff() {
+	w := avx512
+	w.routine("unstuff", "(dst, src *byte, n int) (written, read int)",
+		"copies the first of n > 64 bytes, without the zeros after bytes 0xff. It stops up to 64 bytes before",
+		"a marker or the end, and may overwrite all n bytes of dst.")
+	dst, src, last, ones := arg("dst"), arg("src"), arg("n"), w.bytes("ones", 0xff)
+	written, read, carry := GP64(), GP64(), GP64()
+	for _, r := range []Register{written, read, carry} {
+		XORQ(r, r)
+	}
+	SUBQ(Imm(64), last)
+	Label("part")
+	v, next := w.load(Mem{Base: src, Index: read, Scale: 1}), w.load(Mem{Base: src, Index: read, Scale: 1, Disp: 1})
+	stuffed, markers, keep := K(), K(), GP64()
+	VPCMPEQB(ones, v, stuffed)
+	VPTESTMB(next, next, markers)
+	KTESTQ(stuffed, markers)
+	JNZ(LabelRef("done"))
+	t := GP64()
+	KMOVQ(stuffed, t)
+	LEAQ(Mem{Base: carry, Index: t, Scale: 2}, keep)
+	SHRQ(Imm(63), t)
+	MOVQ(t, carry)
+	NOTQ(keep)
+	KMOVQ(keep, stuffed)
+	raw("VPCOMPRESSB.Z", v, stuffed, v)
+	w.move(v, Mem{Base: dst, Index: written, Scale: 1})
+	POPCNTQ(keep, keep)
+	ADDQ(keep, written)
+	ADDQ(Imm(64), read)
+	CMPQ(read, last)
+	JLT(LabelRef("part"))
+	Label("done")
+	ADDQ(carry, read)
+	Store(written, Return("written"))
+	Store(read, Return("read"))
+	end()
 }
 
 // jpegEncode generates Huffman encoding in three passes over many blocks, so that the number of

@@ -11,9 +11,13 @@ func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int) { pani
 func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)             { panic("not amd64") }
 func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)           { panic("not amd64") }
 func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)          { panic("not amd64") }
-func blockAVX2(b *[64]int16, dc *uint32, pairs *uint64, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int) {
+func blockAVX2(b *[64]int16, pairs *uint64, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int) {
 	panic("not amd64")
 }
+func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int) {
+	panic("not amd64")
+}
+func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int) { panic("not amd64") }
 func listAVX512(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int) {
 	panic("not amd64")
 }

@@ -3,6 +3,8 @@ package jpeg
 import (
 	"bytes"
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -68,6 +70,55 @@ func TestBlocks(t *testing.T) {
 		})
 		if t.Failed() {
 			t.Fatalf("table %d has invalid codes", i)
+		}
+	}
+}
+
+// Stuffed zeros are removed wherever they lie in a vector, and the data ends at the marker.
+func TestUnstuffing(t *testing.T) {
+	rng := rand.New(rand.NewPCG(5, 6))
+	s := newSource(nil, 0)
+	for n := range 600 {
+		want := make([]byte, n)
+		for i := range want {
+			want[i] = []byte{0, 0xff, byte(i)}[rng.IntN(3)]
+		}
+		file := slices.Concat(bytes.ReplaceAll(want, []byte{0xff}, []byte{0xff, 0}), []byte{0xff, markerEOI}, make([]byte, n%3*50))
+		s.src, s.size = bytes.NewReader(file), int64(len(file))
+		s.begin(0)
+		if err := s.ready(); err != nil || !bytes.Equal(s.buf[:s.end], want) || s.marker != markerEOI {
+			t.Fatalf("%x became %x before marker %#x: %v", file, s.buf[:s.end], s.marker, err)
+		}
+	}
+}
+
+// The assembly decodes any bits as the Go code does, also those that no encoder writes.
+func TestBlocksOfNoise(t *testing.T) {
+	rng := rand.New(rand.NewPCG(7, 8))
+	for round := range 40 {
+		spec := standardACChroma
+		if round > 0 { // short codes then have long values and runs, too
+			rng.Shuffle(spec.size(), func(i, j int) { spec.symbols[i], spec.symbols[j] = spec.symbols[j], spec.symbols[i] })
+			spec.symbols[rng.IntN(8)] |= 15
+		}
+		var dc, ac huffman
+		if err := errors.Join(dc.build(&standardDCChroma, dcTable, true), ac.build(&spec, acTable, true)); err != nil {
+			t.Fatal(err)
+		}
+		data := make([]byte, 8<<10)
+		for i := range data {
+			data[i] = byte(rng.Uint32() | rng.Uint32()&uint32(-round%2))
+		}
+		fast, plain, skipping := source{buf: data}, source{buf: data}, entropy{source: &source{buf: data}}
+		var priors [3]int32
+		for plain.pos < len(data)-blockAhead {
+			var got, want, first [64]int16
+			only, _ := fast.block(&got, &dc, &ac, &priors[0])
+			wantOnly, _ := plain.blockGo(&want, &dc, &ac, &priors[1])
+			skipping.blockDC(&first, &dc, &ac, &priors[2])
+			if got != want || only != wantOnly || first[0] != want[0] {
+				t.Fatalf("round %d: got %d, and %d when skipping, not %d", round, got, first[0], want)
+			}
 		}
 	}
 }

@@ -8,4 +8,15 @@ package jpeg
 // a code is invalid, or too long for the table dc. The routine reads less than 300 bytes from pos on.
 //
 //go:noescape
-func blockAVX2(b *[64]int16, dc *uint32, pairs *uint64, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+func blockAVX2(b *[64]int16, pairs *uint64, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+
+// skipAVX2 is blockAVX2 without the AC coefficients.
+//
+//go:noescape
+func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+
+// unstuffAVX512 copies the first of n > 64 bytes, without the zeros after bytes 0xff. It stops up to 64 bytes before
+// a marker or the end, and may overwrite all n bytes of dst.
+//
+//go:noescape
+func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int)

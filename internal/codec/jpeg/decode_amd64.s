@@ -4,7 +4,7 @@
 
 #include "textflag.h"
 
-// func blockAVX2(b *[64]int16, dc *uint32, pairs *uint64, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+// func blockAVX2(b *[64]int16, pairs *uint64, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
 // Requires: AVX, AVX2, BMI2, POPCNT
 TEXT ·blockAVX2(SB), NOSPLIT, $0-104
 	MOVQ    in+32(FP), AX
@@ -13,100 +13,100 @@ TEXT ·blockAVX2(SB), NOSPLIT, $0-104
 	MOVQ    pos+40(FP), BX
 	ADDQ    BX, AX
 	MOVQ    b+0(FP), BX
-	MOVQ    pairs+16(FP), SI
-	LEAQ    zigzagPlaces<>+0(SB), R8
-	MOVQ    (AX), DI
-	BSWAPQ  DI
-	SHRXQ   DX, DI, DI
-	ORQ     DI, CX
-	MOVQ    DX, DI
-	XORQ    $0x3f, DI
-	SHRQ    $0x03, DI
-	ADDQ    DI, AX
+	MOVQ    pairs+8(FP), SI
+	LEAQ    zigzagPlaces<>+0(SB), DI
+	MOVQ    (AX), R8
+	BSWAPQ  R8
+	SHRXQ   DX, R8, R8
+	ORQ     R8, CX
+	MOVQ    DX, R8
+	XORQ    $0x3f, R8
+	SHRQ    $0x03, R8
+	ADDQ    R8, AX
 	ORQ     $0x38, DX
-	MOVQ    dc+8(FP), DI
-	MOVQ    CX, R10
-	SHRQ    $0x36, R10
-	MOVBQZX (DI)(R10*4), R9
-	ANDQ    $0x1f, R9
+	MOVQ    dc+16(FP), R8
+	MOVQ    CX, R9
+	SHRQ    $0x36, R9
+	MOVBQZX (R8)(R9*4), R10
+	MOVL    $0x00000001, R11
+	ANDQ    $0x1f, R10
 	JZ      refuse
-	SHLXQ   R9, CX, CX
-	SUBQ    R9, DX
-	MOVBQZX 1(DI)(R10*4), DI
+	SHLXQ   R10, CX, CX
+	SUBQ    R10, DX
+	MOVBQZX 1(R8)(R9*4), R8
 	MOVQ    CX, R9
 	SHRQ    $0x01, R9
-	MOVQ    DI, R10
+	MOVQ    R8, R10
 	NOTQ    R10
 	SHRXQ   R10, R9, R9
 	MOVQ    CX, R10
 	NOTQ    R10
 	SARQ    $0x3f, R10
-	BZHIQ   DI, R10, R10
+	BZHIQ   R8, R10, R10
 	SUBQ    R10, R9
-	SHLXQ   DI, CX, CX
-	SUBQ    DI, DX
+	SHLXQ   R8, CX, CX
+	SUBQ    R8, DX
 	MOVL    R9, difference+88(FP)
-	MOVL    $0x00000001, DI
 
 next:
-	MOVQ    CX, R9
-	SHRQ    $0x35, R9
-	MOVQ    (AX), R10
-	BSWAPQ  R10
-	SHRXQ   DX, R10, R10
-	ORQ     R10, CX
-	MOVQ    DX, R10
-	XORQ    $0x3f, R10
-	SHRQ    $0x03, R10
-	ADDQ    R10, AX
+	MOVQ    CX, R8
+	SHRQ    $0x35, R8
+	MOVQ    (AX), R9
+	BSWAPQ  R9
+	SHRXQ   DX, R9, R9
+	ORQ     R9, CX
+	MOVQ    DX, R9
+	XORQ    $0x3f, R9
+	SHRQ    $0x03, R9
+	ADDQ    R9, AX
 	ORQ     $0x38, DX
-	MOVBQZX (SI)(R9*8), R10
-	MOVBQZX 2(SI)(R9*8), R11
-	ADDQ    DI, R11
-	CMPQ    R11, $0x3f
+	MOVBQZX (SI)(R8*8), R9
+	MOVBQZX 2(SI)(R8*8), R10
+	ADDQ    R11, R10
+	CMPQ    R10, $0x3f
 	JCC     single
-	MOVBQZX 3(SI)(R9*8), R12
-	ADDQ    DI, R12
-	MOVBQZX 1(SI)(R9*8), R13
-	ADDQ    R13, DI
-	MOVQ    R10, R13
+	MOVBQZX 3(SI)(R8*8), R12
+	ADDQ    R11, R12
+	MOVBQZX 1(SI)(R8*8), R13
+	ADDQ    R13, R11
+	MOVQ    R9, R13
 	NEGQ    R13
 	SHRXQ   R13, CX, R13
-	SHLXQ   R10, CX, CX
-	SUBQ    R10, DX
-	MOVWQZX 4(SI)(R9*8), R10
-	MOVBQZX (R8)(R11*1), R11
-	MOVW    R10, (BX)(R11*2)
-	MOVWQZX 6(SI)(R9*8), R10
-	ADDQ    R13, R10
-	MOVBQZX (R8)(R12*1), R9
-	MOVW    R10, (BX)(R9*2)
-	CMPQ    DI, $0x40
+	SHLXQ   R9, CX, CX
+	SUBQ    R9, DX
+	MOVWQZX 4(SI)(R8*8), R9
+	MOVBQZX (DI)(R10*1), R10
+	MOVW    R9, (BX)(R10*2)
+	MOVWQZX 6(SI)(R8*8), R9
+	ADDQ    R13, R9
+	MOVBQZX (DI)(R12*1), R8
+	MOVW    R9, (BX)(R8*2)
+	CMPQ    R11, $0x40
 	JCC     done
-	MOVQ    CX, R9
-	SHRQ    $0x35, R9
-	MOVBQZX (SI)(R9*8), R10
-	MOVBQZX 2(SI)(R9*8), R11
-	ADDQ    DI, R11
-	CMPQ    R11, $0x3f
+	MOVQ    CX, R8
+	SHRQ    $0x35, R8
+	MOVBQZX (SI)(R8*8), R9
+	MOVBQZX 2(SI)(R8*8), R10
+	ADDQ    R11, R10
+	CMPQ    R10, $0x3f
 	JCC     single
-	MOVBQZX 3(SI)(R9*8), R12
-	ADDQ    DI, R12
-	MOVBQZX 1(SI)(R9*8), R13
-	ADDQ    R13, DI
-	MOVQ    R10, R13
+	MOVBQZX 3(SI)(R8*8), R12
+	ADDQ    R11, R12
+	MOVBQZX 1(SI)(R8*8), R13
+	ADDQ    R13, R11
+	MOVQ    R9, R13
 	NEGQ    R13
 	SHRXQ   R13, CX, R13
-	SHLXQ   R10, CX, CX
-	SUBQ    R10, DX
-	MOVWQZX 4(SI)(R9*8), R10
-	MOVBQZX (R8)(R11*1), R11
-	MOVW    R10, (BX)(R11*2)
-	MOVWQZX 6(SI)(R9*8), R10
-	ADDQ    R13, R10
-	MOVBQZX (R8)(R12*1), R9
-	MOVW    R10, (BX)(R9*2)
-	CMPQ    DI, $0x40
+	SHLXQ   R9, CX, CX
+	SUBQ    R9, DX
+	MOVWQZX 4(SI)(R8*8), R9
+	MOVBQZX (DI)(R10*1), R10
+	MOVW    R9, (BX)(R10*2)
+	MOVWQZX 6(SI)(R8*8), R9
+	ADDQ    R13, R9
+	MOVBQZX (DI)(R12*1), R8
+	MOVW    R9, (BX)(R8*2)
+	CMPQ    R11, $0x40
 	JCS     next
 
 done:
@@ -115,75 +115,75 @@ done:
 	MOVQ AX, newPos+64(FP)
 	MOVQ CX, newAcc+72(FP)
 	MOVQ DX, newN+80(FP)
-	MOVQ DI, k+96(FP)
+	MOVQ R11, k+96(FP)
 	RET
 
 single:
-	MOVQ         (AX), R9
-	BSWAPQ       R9
-	SHRXQ        DX, R9, R9
-	ORQ          R9, CX
-	MOVQ         DX, R9
-	XORQ         $0x3f, R9
-	SHRQ         $0x03, R9
-	ADDQ         R9, AX
+	MOVQ         (AX), R8
+	BSWAPQ       R8
+	SHRXQ        DX, R8, R8
+	ORQ          R8, CX
+	MOVQ         DX, R8
+	XORQ         $0x3f, R8
+	SHRQ         $0x03, R8
+	ADDQ         R8, AX
 	ORQ          $0x38, DX
-	MOVQ         long+24(FP), R10
-	MOVQ         CX, R11
-	SHRQ         $0x30, R11
-	VMOVD        R11, X0
+	MOVQ         long+24(FP), R8
+	MOVQ         CX, R9
+	SHRQ         $0x30, R9
+	VMOVD        R9, X0
 	VPBROADCASTD X0, Y0
-	VMOVDQU      4(R10), Y1
-	VMOVDQU      36(R10), Y2
+	VMOVDQU      4(R8), Y1
+	VMOVDQU      36(R8), Y2
 	VPCMPGTD     Y0, Y1, Y1
 	VPCMPGTD     Y0, Y2, Y2
 	VPACKSSDW    Y2, Y1, Y1
-	VPMOVMSKB    Y1, R12
+	VPMOVMSKB    Y1, R10
 	VZEROUPPER
-	POPCNTQ      R12, R12
+	POPCNTQ      R10, R10
 	JZ           refuse
-	SHRQ         $0x01, R12
-	MOVL         $0x00000011, R9
-	SUBQ         R12, R9
-	DECQ         R12
-	SHRXQ        R12, R11, R11
-	ADDL         72(R10)(R9*4), R11
-	MOVBQZX      R11, R11
-	MOVBQZX      140(R10)(R11*1), R10
-	SHLXQ        R9, CX, CX
-	SUBQ         R9, DX
-	MOVQ         R10, R9
+	SHRQ         $0x01, R10
+	MOVL         $0x00000011, R12
+	SUBQ         R10, R12
+	DECQ         R10
+	SHRXQ        R10, R9, R9
+	ADDL         72(R8)(R12*4), R9
+	MOVBQZX      R9, R9
+	MOVBQZX      140(R8)(R9*1), R8
+	SHLXQ        R12, CX, CX
+	SUBQ         R12, DX
+	MOVQ         R8, R9
 	ANDQ         $0x0f, R9
 	JNZ          coefficient
-	CMPQ         R10, $0x000000f0
+	CMPQ         R8, $0x000000f0
 	JEQ          coefficient
-	ADDQ         $0x50, DI
+	ADDQ         $0x50, R11
 	JMP          done
 
 coefficient:
-	SHRQ    $0x04, R10
-	ADDQ    R10, DI
+	SHRQ    $0x04, R8
+	ADDQ    R8, R11
+	MOVQ    CX, R8
+	SHRQ    $0x01, R8
+	MOVQ    R9, R10
+	NOTQ    R10
+	SHRXQ   R10, R8, R8
 	MOVQ    CX, R10
-	SHRQ    $0x01, R10
-	MOVQ    R9, R11
-	NOTQ    R11
-	SHRXQ   R11, R10, R10
-	MOVQ    CX, R11
-	NOTQ    R11
-	SARQ    $0x3f, R11
-	BZHIQ   R9, R11, R11
-	SUBQ    R11, R10
+	NOTQ    R10
+	SARQ    $0x3f, R10
+	BZHIQ   R9, R10, R10
+	SUBQ    R10, R8
 	SHLXQ   R9, CX, CX
 	SUBQ    R9, DX
-	MOVBQZX (R8)(DI*1), R9
-	MOVW    R10, (BX)(R9*2)
-	INCQ    DI
-	CMPQ    DI, $0x40
+	MOVBQZX (DI)(R11*1), R9
+	MOVW    R8, (BX)(R9*2)
+	INCQ    R11
+	CMPQ    R11, $0x40
 	JCS     next
 	JMP     done
 
 refuse:
-	XORQ DI, DI
+	XORQ R11, R11
 	JMP  done
 
 DATA zigzagPlaces<>+0(SB)/1, $0x00
@@ -315,3 +315,263 @@ DATA zigzagPlaces<>+125(SB)/1, $0x3f
 DATA zigzagPlaces<>+126(SB)/1, $0x3f
 DATA zigzagPlaces<>+127(SB)/1, $0x3f
 GLOBL zigzagPlaces<>(SB), RODATA|NOPTR, $128
+
+// func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+// Requires: AVX, AVX2, BMI2, POPCNT
+TEXT ·skipAVX2(SB), NOSPLIT, $0-96
+	MOVQ    in+24(FP), AX
+	MOVQ    acc+40(FP), CX
+	MOVQ    n+48(FP), DX
+	MOVQ    pos+32(FP), BX
+	ADDQ    BX, AX
+	MOVQ    skips+0(FP), BX
+	MOVQ    (AX), SI
+	BSWAPQ  SI
+	SHRXQ   DX, SI, SI
+	ORQ     SI, CX
+	MOVQ    DX, SI
+	XORQ    $0x3f, SI
+	SHRQ    $0x03, SI
+	ADDQ    SI, AX
+	ORQ     $0x38, DX
+	MOVQ    dc+8(FP), SI
+	MOVQ    CX, DI
+	SHRQ    $0x36, DI
+	MOVBQZX (SI)(DI*4), R8
+	MOVL    $0x00000001, R9
+	ANDQ    $0x1f, R8
+	JZ      refuse
+	SHLXQ   R8, CX, CX
+	SUBQ    R8, DX
+	MOVBQZX 1(SI)(DI*4), SI
+	MOVQ    CX, DI
+	SHRQ    $0x01, DI
+	MOVQ    SI, R8
+	NOTQ    R8
+	SHRXQ   R8, DI, DI
+	MOVQ    CX, R8
+	NOTQ    R8
+	SARQ    $0x3f, R8
+	BZHIQ   SI, R8, R8
+	SUBQ    R8, DI
+	SHLXQ   SI, CX, CX
+	SUBQ    SI, DX
+	MOVL    DI, difference+80(FP)
+
+next:
+	MOVQ    CX, SI
+	SHRQ    $0x35, SI
+	MOVQ    (AX), DI
+	BSWAPQ  DI
+	SHRXQ   DX, DI, DI
+	ORQ     DI, CX
+	MOVQ    DX, DI
+	XORQ    $0x3f, DI
+	SHRQ    $0x03, DI
+	ADDQ    DI, AX
+	ORQ     $0x38, DX
+	MOVBQZX (BX)(SI*4), DI
+	MOVBQZX 2(BX)(SI*4), R8
+	ADDQ    R9, R8
+	CMPQ    R8, $0x40
+	JCC     single
+	SHLXQ   DI, CX, CX
+	SUBQ    DI, DX
+	MOVBQZX 1(BX)(SI*4), SI
+	ADDQ    SI, R9
+	CMPQ    R9, $0x40
+	JCC     done
+	MOVQ    CX, SI
+	SHRQ    $0x35, SI
+	MOVBQZX (BX)(SI*4), DI
+	MOVBQZX 2(BX)(SI*4), R8
+	ADDQ    R9, R8
+	CMPQ    R8, $0x40
+	JCC     single
+	SHLXQ   DI, CX, CX
+	SUBQ    DI, DX
+	MOVBQZX 1(BX)(SI*4), SI
+	ADDQ    SI, R9
+	CMPQ    R9, $0x40
+	JCS     next
+
+done:
+	MOVQ in+24(FP), BX
+	SUBQ BX, AX
+	MOVQ AX, newPos+56(FP)
+	MOVQ CX, newAcc+64(FP)
+	MOVQ DX, newN+72(FP)
+	MOVQ R9, k+88(FP)
+	RET
+
+single:
+	MOVQ         (AX), SI
+	BSWAPQ       SI
+	SHRXQ        DX, SI, SI
+	ORQ          SI, CX
+	MOVQ         DX, SI
+	XORQ         $0x3f, SI
+	SHRQ         $0x03, SI
+	ADDQ         SI, AX
+	ORQ          $0x38, DX
+	MOVQ         long+16(FP), SI
+	MOVQ         CX, DI
+	SHRQ         $0x30, DI
+	VMOVD        DI, X0
+	VPBROADCASTD X0, Y0
+	VMOVDQU      4(SI), Y1
+	VMOVDQU      36(SI), Y2
+	VPCMPGTD     Y0, Y1, Y1
+	VPCMPGTD     Y0, Y2, Y2
+	VPACKSSDW    Y2, Y1, Y1
+	VPMOVMSKB    Y1, R8
+	VZEROUPPER
+	POPCNTQ      R8, R8
+	JZ           refuse
+	SHRQ         $0x01, R8
+	MOVL         $0x00000011, R10
+	SUBQ         R8, R10
+	DECQ         R8
+	SHRXQ        R8, DI, DI
+	ADDL         72(SI)(R10*4), DI
+	MOVBQZX      DI, DI
+	MOVBQZX      140(SI)(DI*1), SI
+	SHLXQ        R10, CX, CX
+	SUBQ         R10, DX
+	MOVQ         SI, DI
+	ANDQ         $0x0f, DI
+	JNZ          coefficient
+	CMPQ         SI, $0x000000f0
+	JEQ          coefficient
+	ADDQ         $0x50, R9
+	JMP          done
+
+coefficient:
+	SHRQ  $0x04, SI
+	ADDQ  SI, R9
+	MOVQ  CX, SI
+	SHRQ  $0x01, SI
+	MOVQ  DI, R8
+	NOTQ  R8
+	SHRXQ R8, SI, SI
+	MOVQ  CX, R8
+	NOTQ  R8
+	SARQ  $0x3f, R8
+	BZHIQ DI, R8, R8
+	SUBQ  R8, SI
+	SHLXQ DI, CX, CX
+	SUBQ  DI, DX
+	INCQ  R9
+	CMPQ  R9, $0x40
+	JCS   next
+	JMP   done
+
+refuse:
+	XORQ R9, R9
+	JMP  done
+
+// func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int)
+// Requires: AVX, AVX512BW, AVX512F, POPCNT
+TEXT ·unstuffAVX512(SB), NOSPLIT, $0-40
+	MOVQ      dst+0(FP), AX
+	MOVQ      src+8(FP), CX
+	MOVQ      n+16(FP), DX
+	VMOVDQU64 onesAVX512<>+0(SB), Z0
+	XORQ      BX, BX
+	XORQ      SI, SI
+	XORQ      DI, DI
+	SUBQ      $0x40, DX
+
+part:
+	VMOVDQU64     (CX)(SI*1), Z1
+	VMOVDQU64     1(CX)(SI*1), Z2
+	VPCMPEQB      Z0, Z1, K1
+	VPTESTMB      Z2, Z2, K2
+	KTESTQ        K1, K2
+	JNZ           done
+	KMOVQ         K1, R9
+	LEAQ          (DI)(R9*2), R8
+	SHRQ          $0x3f, R9
+	MOVQ          R9, DI
+	NOTQ          R8
+	KMOVQ         R8, K1
+	VPCOMPRESSB.Z Z1, K1, Z1
+	VMOVDQU64     Z1, (AX)(BX*1)
+	POPCNTQ       R8, R8
+	ADDQ          R8, BX
+	ADDQ          $0x40, SI
+	CMPQ          SI, DX
+	JLT           part
+
+done:
+	ADDQ DI, SI
+	MOVQ BX, written+24(FP)
+	MOVQ SI, read+32(FP)
+	VZEROUPPER
+	RET
+
+DATA onesAVX512<>+0(SB)/1, $0xff
+DATA onesAVX512<>+1(SB)/1, $0xff
+DATA onesAVX512<>+2(SB)/1, $0xff
+DATA onesAVX512<>+3(SB)/1, $0xff
+DATA onesAVX512<>+4(SB)/1, $0xff
+DATA onesAVX512<>+5(SB)/1, $0xff
+DATA onesAVX512<>+6(SB)/1, $0xff
+DATA onesAVX512<>+7(SB)/1, $0xff
+DATA onesAVX512<>+8(SB)/1, $0xff
+DATA onesAVX512<>+9(SB)/1, $0xff
+DATA onesAVX512<>+10(SB)/1, $0xff
+DATA onesAVX512<>+11(SB)/1, $0xff
+DATA onesAVX512<>+12(SB)/1, $0xff
+DATA onesAVX512<>+13(SB)/1, $0xff
+DATA onesAVX512<>+14(SB)/1, $0xff
+DATA onesAVX512<>+15(SB)/1, $0xff
+DATA onesAVX512<>+16(SB)/1, $0xff
+DATA onesAVX512<>+17(SB)/1, $0xff
+DATA onesAVX512<>+18(SB)/1, $0xff
+DATA onesAVX512<>+19(SB)/1, $0xff
+DATA onesAVX512<>+20(SB)/1, $0xff
+DATA onesAVX512<>+21(SB)/1, $0xff
+DATA onesAVX512<>+22(SB)/1, $0xff
+DATA onesAVX512<>+23(SB)/1, $0xff
+DATA onesAVX512<>+24(SB)/1, $0xff
+DATA onesAVX512<>+25(SB)/1, $0xff
+DATA onesAVX512<>+26(SB)/1, $0xff
+DATA onesAVX512<>+27(SB)/1, $0xff
+DATA onesAVX512<>+28(SB)/1, $0xff
+DATA onesAVX512<>+29(SB)/1, $0xff
+DATA onesAVX512<>+30(SB)/1, $0xff
+DATA onesAVX512<>+31(SB)/1, $0xff
+DATA onesAVX512<>+32(SB)/1, $0xff
+DATA onesAVX512<>+33(SB)/1, $0xff
+DATA onesAVX512<>+34(SB)/1, $0xff
+DATA onesAVX512<>+35(SB)/1, $0xff
+DATA onesAVX512<>+36(SB)/1, $0xff
+DATA onesAVX512<>+37(SB)/1, $0xff
+DATA onesAVX512<>+38(SB)/1, $0xff
+DATA onesAVX512<>+39(SB)/1, $0xff
+DATA onesAVX512<>+40(SB)/1, $0xff
+DATA onesAVX512<>+41(SB)/1, $0xff
+DATA onesAVX512<>+42(SB)/1, $0xff
+DATA onesAVX512<>+43(SB)/1, $0xff
+DATA onesAVX512<>+44(SB)/1, $0xff
+DATA onesAVX512<>+45(SB)/1, $0xff
+DATA onesAVX512<>+46(SB)/1, $0xff
+DATA onesAVX512<>+47(SB)/1, $0xff
+DATA onesAVX512<>+48(SB)/1, $0xff
+DATA onesAVX512<>+49(SB)/1, $0xff
+DATA onesAVX512<>+50(SB)/1, $0xff
+DATA onesAVX512<>+51(SB)/1, $0xff
+DATA onesAVX512<>+52(SB)/1, $0xff
+DATA onesAVX512<>+53(SB)/1, $0xff
+DATA onesAVX512<>+54(SB)/1, $0xff
+DATA onesAVX512<>+55(SB)/1, $0xff
+DATA onesAVX512<>+56(SB)/1, $0xff
+DATA onesAVX512<>+57(SB)/1, $0xff
+DATA onesAVX512<>+58(SB)/1, $0xff
+DATA onesAVX512<>+59(SB)/1, $0xff
+DATA onesAVX512<>+60(SB)/1, $0xff
+DATA onesAVX512<>+61(SB)/1, $0xff
+DATA onesAVX512<>+62(SB)/1, $0xff
+DATA onesAVX512<>+63(SB)/1, $0xff
+GLOBL onesAVX512<>(SB), RODATA|NOPTR, $64

@@ -58,7 +58,7 @@ type huffman struct {
 	pairs   *pairs      // only for acTable
 	lenient bool        // reads invalid codes as libjpeg does
 	wrong   bool        // there was an invalid code
-	skips   *skips      // filled by the first call of skipAC
+	skips   *skips      // filled by the first call of blockDC
 	spec    huffmanSpec // from which the tables were built
 	means   meaning
 }

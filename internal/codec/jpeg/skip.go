@@ -44,15 +44,24 @@ func stepOf(symbol uint8) uint {
 
 // blockDC is block if only the DC coefficient is needed.
 func (e *entropy) blockDC(b *[64]int16, dc, ac *huffman, prior *int32) (ok bool) {
+	if ac.skips == nil {
+		ac.skips = newSkips(ac)
+	}
+	if s := e.source; vectors && s.pos+blockAhead <= len(s.buf) {
+		pos, acc, n, difference, k := skipAVX2(&ac.skips[0], &dc.fast[0], &ac.limit[0], &s.buf[0], s.pos, s.acc, s.n)
+		if k > 0 {
+			s.pos, s.acc, s.n = pos, acc, n
+			*prior += difference
+			b[0] = int16(*prior)
+			return true
+		}
+	}
 	return e.firstDC(b, dc, prior, 0) && e.skipAC(ac)
 }
 
 // skipAC skips all coefficients of a block except the first. It returns false if the data has an
 // invalid code.
 func (s *source) skipAC(h *huffman) bool {
-	if h.skips == nil {
-		h.skips = newSkips(h)
-	}
 	acc, n, pos, buf, skips := s.acc, s.n, s.pos, s.buf, h.skips
 	for k := uint(1); k < 64; {
 		if pos+8 <= len(buf) {

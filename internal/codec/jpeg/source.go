@@ -9,7 +9,7 @@ import (
 const (
 	sourceSize  = 64 << 10 // size of each buffer
 	sourceAhead = 4 << 10  // more than the largest MCU: ten blocks of 64 coefficients of 31 bits
-	blockAhead  = 300      // the most that blockAVX2 reads
+	blockAhead  = 300      // the most that the assembly reads for a block
 )
 
 // source reads the bits of entropy-coded data up to the next marker. It removes the zero bytes that
@@ -69,6 +69,12 @@ func (s *source) fill() error {
 			if len(s.raw) == 0 {
 				s.finish(0)
 				return nil
+			}
+		}
+		if n := min(len(s.raw), sourceSize-s.end); wideVectors && n > 64 {
+			if written, read := unstuffAVX512(&s.buf[s.end], &s.raw[0], n); read > 0 {
+				s.end, s.raw = s.end+written, s.raw[read:]
+				continue
 			}
 		}
 		plain := bytes.IndexByte(s.raw, 0xff)
@@ -232,7 +238,7 @@ func (h *huffman) invalid() uint {
 // The assembly leaves unusual blocks to blockGo, which begins them again.
 func (s *source) block(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bool) {
 	if vectors && s.pos+blockAhead <= len(s.buf) {
-		pos, acc, n, difference, k := blockAVX2(b, &dc.fast[0], &ac.pairs[0], &ac.limit[0], &s.buf[0], s.pos, s.acc, s.n)
+		pos, acc, n, difference, k := blockAVX2(b, &ac.pairs[0], &dc.fast[0], &ac.limit[0], &s.buf[0], s.pos, s.acc, s.n)
 		if k > 0 {
 			s.pos, s.acc, s.n = pos, acc, n
 			*prior += difference

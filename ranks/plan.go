@@ -172,6 +172,8 @@ func decide(stages []kernels.Stage, readers, writers []bool, prior progress, d d
 			p.Stages = append(p.Stages, pyramidPlan(i, s, d, need, former, inTurn(i)))
 		case inTurn(i) && i == 0 && d.blocks.Any():
 			p.Stages = append(p.Stages, blockwisePlan(s, d, need))
+		case inTurn(i) && last == 0 && d.segment > 0 && !d.sequentialInput && d.ranks == 1 && haloTurn(s) > 0:
+			p.Stages = append(p.Stages, encodedPlan(s, d, need))
 		case inTurn(i):
 			p.Stages = append(p.Stages, cyclicPlan(i, s, d, need))
 		default:
@@ -220,10 +222,14 @@ func assign(claims [][]kernels.Rows, need rowSet) (held [][]kernels.Rows, lackin
 const localBytes = 256 << 10
 
 func autoRows(s kernels.Stage) int {
-	bytes := tileBytes
 	if s.Global() != nil {
-		bytes = localBytes
+		return rowsFor(s, localBytes)
 	}
+	return rowsFor(s, tileBytes)
+}
+
+// rowsFor returns the height of a tile with about the given bytes.
+func rowsFor(s kernels.Stage, bytes int) int {
 	// Large filters share work between the rows of a tile, so they need several even if rows are long.
 	const smallHalo, enough = 6, 32
 	least := 1

@@ -19,6 +19,30 @@ func TestNewRanksTakeFarHalves(t *testing.T) {
 	}
 }
 
+// Threads that encode their results take turns of many tiles, so that they repeat few rows of the halo.
+func TestEncodedTurns(t *testing.T) {
+	chain, err := kernels.Parse([]string{"blur"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stages, err := chain.StagesOf(kernels.Shape{Width: 5000, Height: 4001, Channels: 3}, kernels.Pixel{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := division{ranks: 1, lanes: 3, segment: 16, sequentialOutput: true, limit: func(int) int { return 1000 }}
+	plan := decide(stages, []bool{true}, []bool{true}, progress{}, d).Stages[0]
+	next, read := 0, 0
+	for _, run := range plan.sortedRuns(d.lanes) {
+		if run.tile.Lo != next || next%d.segment != 0 || run.tile.Len() > plan.Ahead {
+			t.Fatalf("the runs are %v, and tiles may be %d rows early", plan.Runs, plan.Ahead)
+		}
+		next, read = run.tile.Hi, read+stages[0].InRows(run.tile).Len()
+	}
+	if next != 4001 || read > 4001*11/10 {
+		t.Errorf("the runs %v read %d rows", plan.Runs, read)
+	}
+}
+
 // With one of four hosts at half speed, a new plan ends a stage of 7 seconds after 8 instead of 14.
 func TestGain(t *testing.T) {
 	fast := pace{Done: 1000, Busy: 7 * time.Second}

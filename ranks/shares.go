@@ -42,11 +42,13 @@ func bandedPlan(stage int, s kernels.Stage, d division, need rowSet, former [][]
 	return p
 }
 
+// cyclicRows is the default tile height of cyclicPlan. Each tile computes and receives its halo again, so a
+// tile should be several times as high as its halo.
+func cyclicRows(s kernels.Stage) int { return max(autoRows(s), 4*haloOf(s)) }
+
 // cyclicPlan deals tiles to the lanes in turn.
 func cyclicPlan(stage int, s kernels.Stage, d division, need rowSet) StagePlan {
-	// Each tile computes and receives its halo again, so a tile should be several times as high as
-	// its halo.
-	p, tiles := d.tiles(stage, max(autoRows(s), 4*haloOf(s)), need)
+	p, tiles := d.tiles(stage, cyclicRows(s), need)
 	for i, tile := range tiles {
 		l := i%d.ranks*d.lanes + i/d.ranks%d.lanes
 		p.Runs[l] = append(p.Runs[l], tile)
@@ -57,12 +59,38 @@ func cyclicPlan(stage int, s kernels.Stage, d division, need rowSet) StagePlan {
 // turnBytes is the least input of a lane's turn in blockwisePlan. Each turn ends with a message.
 const turnBytes = 16 << 20
 
-// blockwisePlan deals runs of whole rows of blocks to the lanes in turn, for the first stage. What is left
-// after the last full round is shared equally.
+// blockwisePlan deals runs of whole rows of blocks to the lanes in turn, for the first stage.
 func blockwisePlan(s kernels.Stage, d division, need rowSet) StagePlan {
-	lanes := d.ranks * d.lanes
 	p, tiles := d.tiles(0, autoRows(s), need)
-	starts, least := d.blockStarts(0, s, tiles), max(8*haloOf(s), cmp.Or(d.turn, turnBytes)/s.In.RowBytes())
+	return d.inTurns(p, s, tiles, d.blockStarts(0, s, tiles), max(8*haloOf(s), cmp.Or(d.turn, turnBytes)/s.In.RowBytes()))
+}
+
+// haloTurn returns how many rows of input a turn needs so that reading and computing its halo again costs
+// little. It is 0 if a tile of cyclicPlan has as many.
+func haloTurn(s kernels.Stage) int {
+	rows := min(24*haloOf(s), turnBytes/s.In.RowBytes())
+	if rows <= s.InRows(kernels.Rows{Hi: min(cyclicRows(s), s.Out.Height)}).Len() {
+		return 0
+	}
+	return rows
+}
+
+// encodedPlan deals runs of small tiles to the lanes in turn, for a single stage whose lanes read any rows
+// and encode their results. Only segments wait for their place, so a run can be long. Several ranks
+// would lose more by waiting for the head after each small tile.
+func encodedPlan(s kernels.Stage, d division, need rowSet) StagePlan {
+	p, tiles := d.tiles(0, rowsFor(s, localBytes), need)
+	starts := make([]int, len(tiles)+1)
+	for i := range starts {
+		starts[i] = i
+	}
+	return d.inTurns(p, s, tiles, starts, haloTurn(s))
+}
+
+// inTurns gives p runs of tiles that begin at starts and read at least the given rows. What is left after
+// the last full round is shared equally.
+func (d division) inTurns(p StagePlan, s kernels.Stage, tiles []kernels.Rows, starts []int, least int) StagePlan {
+	lanes := d.ranks * d.lanes
 	turns := []int{0}
 	for _, i := range starts {
 		if first := turns[len(turns)-1]; i > first && s.InRows(kernels.Rows{Lo: tiles[first].Lo, Hi: tiles[i-1].Hi}).Len() >= least {

@@ -34,9 +34,18 @@ func writeFlags() []cli.Flag {
 // compressions describes the values of --compression and their defaults, and lists those to complete.
 func compressions() (syntax, usual string, values []string) {
 	var syntaxes, usuals []string
+	// Consecutive formats with the same text share an entry.
+	add := func(entries []string, title, text string) []string {
+		if last := len(entries) - 1; last >= 0 {
+			if titles, same := strings.CutSuffix(entries[last], ": "+text); same {
+				entries, title = entries[:last], titles+", "+title
+			}
+		}
+		return append(entries, title+": "+text)
+	}
 	for _, f := range raster.Formats() {
 		if len(f.Writes.Compressions) > 0 {
-			syntaxes, usuals = append(syntaxes, f.Title+": "+f.Writes.CompressionSyntax()), append(usuals, f.Title+": "+f.Writes.Usual)
+			syntaxes, usuals = add(syntaxes, f.Title, f.Writes.CompressionSyntax()), add(usuals, f.Title, f.Writes.Usual)
 		}
 		for _, c := range f.Writes.Compressions {
 			if !c.Unnamed {

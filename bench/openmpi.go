@@ -68,7 +68,7 @@ func (m OpenMPI) Traffic(ctx context.Context, plan traffic.Plan) (name string, m
 	if ctx.Err() == nil && err != nil {
 		return "", nil, fmt.Errorf("%v; %v", err, ErrNoOpenMPI)
 	}
-	args := append(append([]string{mpirun}, m.flags()...), "./traffic", fmt.Sprint(plan.Duration.Seconds()))
+	args := append(append([]string{mpirun}, m.flags()...), fmt.Sprint(plan.Duration.Seconds()))
 	for _, c := range plan.Cases {
 		args = append(args, c.Test, fmt.Sprint(c.Bytes))
 	}
@@ -96,19 +96,21 @@ func openMPIProgram(name string) string {
 	return path
 }
 
-// flags returns the flags of mpirun.
+// flags returns the flags of mpirun, and the program that it starts.
 func (m OpenMPI) flags() []string {
 	flags := strings.Fields("--allow-run-as-root --oversubscribe --bind-to none --mca pml ob1 --mca btl tcp,self -np " + fmt.Sprint(m.Ranks))
 	if m.Crowded { // otherwise a waiting rank spins for its whole time slice
 		flags = append(flags, "--mca", "mpi_yield_when_idle", "1")
 	}
 	if len(m.Hostfile) == 0 {
-		return append(flags, "--mca", "btl_tcp_if_include", "lo", "--host", fmt.Sprint("localhost:", m.Ranks))
+		return append(flags, "--mca", "btl_tcp_if_include", "lo", "--host", fmt.Sprint("localhost:", m.Ranks), "./traffic")
 	}
 	if m.Interface != "" {
 		flags = append(flags, "--mca", "btl_tcp_if_include", m.Interface)
 	}
-	return append(flags, "--hostfile", "hosts", "--map-by", m.MapBy, "--preload-binary",
+	return append(flags, "--hostfile", "hosts", "--map-by", m.MapBy,
 		"--mca", "plm_rsh_no_tree_spawn", "1", "--mca", "plm_rsh_agent", m.SSH[0],
-		"--mca", "plm_rsh_args", strings.Join(m.SSH[1:], " ")+" -o BatchMode=yes")
+		"--mca", "plm_rsh_args", strings.Join(m.SSH[1:], " ")+" -o BatchMode=yes",
+		// --preload-binary of Open MPI 4.1 does not find the program on other hosts, and --preload-files drops its mode.
+		"--preload-files", "traffic", "--set-cwd-to-session-dir", "sh", "-c", `chmod +x traffic && exec ./traffic "$@"`, "sh")
 }

@@ -58,6 +58,7 @@ func Cases(ranks, perHost int) (cases []Case) {
 type Measured struct {
 	Transport    string    `json:"transport"`
 	Cores        int       `json:"cores"`        // of the rank's host
+	Boot         string    `json:"boot"`         // the ID of the kernel; containers with the same ID share cores
 	Microseconds []float64 `json:"microseconds"` // the median of each case
 }
 

@@ -137,9 +137,9 @@ func openMPIFor(c launcher.Config, hosts []placedHost, result *launcher.Result, 
 		m.Interface = c.Interface
 	}
 	sharing := make(map[string]int)
-	for i, r := range result.Ranks {
-		sharing[r.Host]++
-		m.Crowded = m.Crowded || sharing[r.Host] > reports[i].Cores
+	for _, r := range reports {
+		sharing[r.Boot]++
+		m.Crowded = m.Crowded || sharing[r.Boot] > r.Cores
 	}
 	if slices.ContainsFunc(result.Hosts, func(h launcher.HostResult) bool { return !h.Local }) {
 		for _, h := range hosts {

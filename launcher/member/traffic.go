@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"encoding/json"
+	"os"
 
 	"halorun/bench/traffic"
 	"halorun/comm"
@@ -35,7 +36,8 @@ func trafficMain(ctx context.Context) error {
 	}
 	defer world.Abandon()
 	self.OnPause(world.Suspend)
-	measured := traffic.Measured{Transport: world.Transport(), Cores: machine.CPUs()}
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, all hosts count as one
+	measured := traffic.Measured{Transport: world.Transport(), Cores: machine.CPUs(), Boot: string(boot)}
 	if err = self.Put(ctx, joinedKey, []byte{1}); err == nil {
 		err = self.Fence(ctx)
 	}

@@ -1,6 +1,7 @@
 package comm
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -111,10 +112,11 @@ func (w *World) Scatterv(ctx context.Context, root int, parts [][]byte, mine []b
 			return w.recvWhole(ctx, root, tag, [][]byte{mine})
 		}
 		w.checkParts(parts)
-		if err := copyWhole(mine, parts[root]); err != nil {
+		if err := checkLength(len(parts[root]), len(mine)); err != nil {
 			return err
 		}
-		return w.eachPeer(func(peer int) error { return w.send(ctx, peer, tag, [][]byte{parts[peer]}) })
+		defer copy(mine, parts[root]) // while the other ranks still receive
+		return w.eachPeer(func(peer int) error { return w.send(ctx, peer, tag, parts[peer:peer+1]) })
 	})
 }
 
@@ -127,10 +129,10 @@ func (w *World) Gatherv(ctx context.Context, root int, mine []byte, parts [][]by
 			return w.send(ctx, root, tag, [][]byte{mine})
 		}
 		w.checkParts(parts)
-		if err := copyWhole(parts[root], mine); err != nil {
+		if err := checkLength(len(mine), len(parts[root])); err != nil {
 			return err
 		}
-		return w.eachPeer(func(peer int) error { return w.recvWhole(ctx, peer, tag, [][]byte{parts[peer]}) })
+		return w.exchange(ctx, tag, parts, func([]posting) error { copy(parts[root], mine); return nil })
 	})
 }
 
@@ -236,6 +238,38 @@ func (w *World) eachPeer(f func(peer int) error) error {
 	return nil
 }
 
+// exchange receives exactly into[i] from every other rank i. It calls meanwhile after it has posted
+// the receives, so that no message is early.
+func (w *World) exchange(ctx context.Context, tag Tag, into [][]byte, meanwhile func([]posting) error) error {
+	posted := make([]posting, 0, w.Size()-1)
+	err := w.eachPeer(func(peer int) error {
+		p := posting{w.links[peer], w.newReceive(tag, into[peer:peer+1])}
+		err := p.link.post(ctx, p.receive)
+		if err == nil {
+			posted = append(posted, p)
+		}
+		return w.wrap(opRecv, peer, tag, err)
+	})
+	if err == nil {
+		err = meanwhile(posted)
+	}
+	for _, p := range posted {
+		if err != nil {
+			p.link.withdraw(p.receive)
+		}
+		n, failed := w.finish(ctx, p.link, p.receive)
+		err = cmp.Or(err, failed, w.wrap(opRecv, p.link.peer, tag, checkLength(n, len(into[p.link.peer]))))
+	}
+	return err
+}
+
+// allToAll sends from[i] to every other rank i, and receives into[i] from it.
+func (w *World) allToAll(ctx context.Context, tag Tag, from, into [][]byte) error {
+	return w.exchange(ctx, tag, into, func(posted []posting) error {
+		return w.eachPeer(func(peer int) error { return w.sendPiece(ctx, peer, tag, from[peer:peer+1], false, posted) })
+	})
+}
+
 // recvWhole receives a message that must have exactly the length of bufs.
 func (w *World) recvWhole(ctx context.Context, from int, tag Tag, bufs [][]byte) error {
 	n, err := w.recv(ctx, from, tag, bufs)
@@ -243,11 +277,6 @@ func (w *World) recvWhole(ctx context.Context, from int, tag Tag, bufs [][]byte)
 		return err
 	}
 	return w.wrap(opRecv, from, tag, checkLength(n, int(total(bufs))))
-}
-
-func copyWhole(dst, src []byte) error {
-	copy(dst, src)
-	return checkLength(len(src), len(dst))
 }
 
 // checkLength returns an error if a message does not have the expected length.

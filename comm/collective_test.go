@@ -216,3 +216,27 @@ func TestCollectivesUnderDelay(t *testing.T) {
 		})
 	}
 }
+
+// TestAllreduceInPieces sums more values than fit into one message for each rank.
+func TestAllreduceInPieces(t *testing.T) {
+	value := func(rank, i int) float32 { return 1 / float32(1+rank+i) } // their sum depends on the order
+	for _, n := range []int{2, 3} {
+		commtest.Run(t, n, commtest.Options{}, func(ctx context.Context, w *comm.World) error {
+			v := make([]float32, 3<<16+1)
+			for i := range v {
+				v[i] = value(w.Rank(), i)
+			}
+			err := comm.Allreduce(ctx, w, v, comm.Sum)
+			for i, got := range v {
+				want := float32(0)
+				for rank := range n {
+					want += value(rank, i)
+				}
+				if got != want && err == nil {
+					return fmt.Errorf("element %d is %v, want %v", i, got, want)
+				}
+			}
+			return err
+		})
+	}
+}

@@ -21,9 +21,10 @@
 //	  ├── data, 512 KiB ───────────────────────────▶  │
 //	returns                                          returns
 //
-// Other messages may be sent between two data frames. Each link has a reader that always reads and
-// never writes. So ranks that send to each other cannot block each other, and a peer that is slow
-// to receive is not mistaken for a dead one.
+// Other messages may be sent between two data frames. Each link is read all the time, except for
+// pauses of milliseconds: by a call that waits, or else by a goroutine of its own. Reading never
+// waits for writing. So ranks that send to each other cannot block each other, and a peer that is
+// slow to receive is not mistaken for a dead one.
 //
 // # Failure
 //

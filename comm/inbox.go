@@ -7,6 +7,7 @@ import "slices"
 type inbox struct {
 	boxes     map[Tag]*box
 	spare     []*box              // empty boxes for reuse
+	posted    int                 // number of receives in the boxes
 	held      int                 // bytes of the window that early eager messages occupy
 	announced int                 // number of early messages that still wait at the sender
 	landing   *receive            // the receive whose eager payload is being read
@@ -97,6 +98,7 @@ func (in *inbox) takePosted(tag Tag) *receive {
 	}
 	r := b.posted.pop()
 	r.posted = false
+	in.posted--
 	in.tidy(tag, b)
 	return r
 }
@@ -120,6 +122,7 @@ func (in *inbox) withdraw(r *receive) {
 	i := slices.Index(b.posted.items, r)
 	b.posted.items = slices.Delete(b.posted.items, i, i+1)
 	r.posted = false
+	in.posted--
 	in.tidy(r.tag, b)
 }
 
@@ -129,6 +132,7 @@ func (in *inbox) cancelPosted(err error) {
 		for !b.posted.empty() {
 			r := b.posted.pop()
 			r.posted = false
+			in.posted--
 			r.complete(err)
 		}
 		in.tidy(tag, b)

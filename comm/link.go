@@ -10,23 +10,29 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // link connects this rank with one peer and holds the state of all transfers between them.
 //
 // Callers of Send write their own frames. They hold the token in writing for one frame at a time.
-// The reader goroutine does all reading and matching and never writes, so that two ranks that send
-// to each other cannot block each other. It leaves its answers in replies for the flusher
+// The goroutine that reads (see reader.go) does all matching and never writes, so that two ranks
+// that send to each other cannot block each other. It leaves its answers in replies for the flusher
 // goroutine, which waits for the token like any sender. So answers are sent between two frames of a
 // long message.
 type link struct {
 	world *World
 	peer  int
 	conn  Link // nil until up is closed
-	in    *bufio.Reader
 
-	writing chan struct{} // contains a token while a frame is being written
-	header  [headerSize]byte
+	in        *bufio.Reader // in and frame belong to the goroutine that reads
+	frame     incoming
+	callsRead bool          // conn is interruptible
+	pause     *time.Timer   // of the reader goroutine
+	resume    chan struct{} // ends that pause
+
+	writing chan struct{}        // contains a token while a frame is being written
+	headers [2 * headerSize]byte // of a credit and of the frame
 	parts   net.Buffers
 
 	flush   chan struct{}   // wakes the flusher
@@ -42,6 +48,7 @@ type link struct {
 	err     error // why the link failed; set before alive ends
 	readErr error // why nothing more will be received; set when the reader has stopped
 	noSend  error // why nothing more may be sent
+	unread  bool  // no goroutine reads
 	bye     bool  // the peer has sent its bye frame
 
 	watched, called, dialed bool // the steps that arrange has started
@@ -61,14 +68,12 @@ type announced struct {
 	size  uint64
 }
 
-// readBuffer is small, because payload bytes that are read into this buffer must be copied again.
-const readBuffer = 4 << 10
-
 func newLink(w *World, peer int) *link {
 	l := &link{
 		world: w, peer: peer,
 		writing: make(chan struct{}, 1),
 		flush:   make(chan struct{}, 1),
+		resume:  make(chan struct{}, 1),
 		up:      make(chan struct{}),
 		byeRead: make(chan struct{}),
 		credit:  w.cfg.Window,
@@ -88,6 +93,9 @@ func (l *link) attach(conn Link) {
 		return
 	}
 	l.conn, l.in = conn, bufio.NewReaderSize(countingReader{conn, &l.received}, readBuffer)
+	if l.callsRead = setReadDeadline(conn, time.Time{}) == nil; l.callsRead {
+		l.pause = time.NewTimer(readerPause)
+	}
 	if l.world.suspended.Load() {
 		l.suspend(true)
 	}
@@ -156,6 +164,7 @@ func (l *link) failLocked(err error) {
 		return
 	}
 	l.conn.Close()
+	l.resumeReader()
 }
 
 // cancelSends ends every announced Send. The caller must hold l.mu.
@@ -190,13 +199,16 @@ func (l *link) write(ctx context.Context, h header, payload [][]byte) (started b
 		return false, err
 	}
 	defer func() { <-l.writing }()
-	h.epoch, h.source = l.world.cfg.Epoch, uint32(l.world.cfg.Rank)
-	h.put(l.header[:])
+	headers := l.headers[:0]
+	if credit := l.takeOwed(l.world.cfg.Window / 32); credit > 0 { // saves the flusher a frame of its own
+		headers = l.appendHeader(headers, header{kind: kindCredit, size: credit})
+	}
+	headers = l.appendHeader(headers, h)
 	// WriteFrame may modify the slice that it is given, so parts keeps the array.
-	l.parts = append(append(l.parts[:0], l.header[:]), payload...)
+	l.parts = append(append(l.parts[:0], headers), payload...)
 	err = l.conn.WriteFrame(ctx, l.parts)
 	clear(l.parts)
-	l.sent.Add(int64(headerSize) + int64(h.length))
+	l.sent.Add(int64(len(headers)) + int64(h.length))
 	switch {
 	case err == nil:
 		return true, nil
@@ -208,6 +220,26 @@ func (l *link) write(ctx context.Context, h header, payload [][]byte) (started b
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return true, l.noSend
+}
+
+// appendHeader appends h to b, which must have room for it.
+func (l *link) appendHeader(b []byte, h header) []byte {
+	h.epoch, h.source = l.world.cfg.Epoch, uint32(l.world.cfg.Rank)
+	b = b[:len(b)+headerSize]
+	h.put(b[len(b)-headerSize:])
+	return b
+}
+
+// takeOwed returns the credit to report to the peer now, or 0 if less than least bytes are owed.
+func (l *link) takeOwed(least int) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	owed := l.owed
+	if owed < least {
+		return 0
+	}
+	l.owed = 0
+	return uint64(owed)
 }
 
 // lostError returns ErrLost for all errors with which the network reports a closed connection, and
@@ -266,10 +298,10 @@ func (l *link) flushReplies() {
 }
 
 // consumed adds free bytes to those owed to the peer, and wakes the flusher if there are enough for
-// a frame. The caller must hold l.mu.
+// a frame. The credit of one longest message can wait for the answer to it. The caller must hold l.mu.
 func (l *link) consumed(bytes int) {
 	l.owed += bytes
-	if l.owed >= l.world.cfg.Window/4 {
+	if l.owed > l.world.cfg.Window/4+min(headerSize, l.world.cfg.Window/4) {
 		l.wakeFlusher()
 	}
 }
@@ -282,6 +314,8 @@ func (l *link) close(ctx context.Context) error {
 	l.cancelSends(ErrClosed)
 	l.inbox.cancelPosted(ErrClosed)
 	l.reply(header{kind: kindBye}) // after the answers that receives have queued
+	l.resumeReader()
+	l.interrupt()
 	l.mu.Unlock()
 
 	var err error
@@ -296,46 +330,8 @@ func (l *link) close(ctx context.Context) error {
 	return err
 }
 
-// read runs in the reader goroutine.
-func (l *link) read() {
-	l.fail(lostError(l.readFrames()))
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.readErr = l.err
-	if l.bye {
-		l.readErr = ErrGoodbye // regardless of the socket's error after it
-	}
-	l.inbox.cancelAll(l.readErr)
-}
-
-// readFrames processes frames until the link ends.
-func (l *link) readFrames() error {
-	for {
-		b, err := l.in.Peek(headerSize)
-		if err != nil {
-			return err
-		}
-		h, err := parseHeader(b)
-		if err != nil {
-			return err
-		}
-		l.in.Discard(headerSize)
-		if h.epoch != l.world.cfg.Epoch || h.source != uint32(l.peer) {
-			return fmt.Errorf("%w: from rank %d of epoch %d", errFrame, h.source, h.epoch)
-		}
-		if err := l.handle(h); err != nil {
-			return err
-		}
-	}
-}
-
+// handle processes a control frame.
 func (l *link) handle(h header) error {
-	switch h.kind {
-	case kindEager:
-		return l.takeEager(h)
-	case kindData:
-		return l.takeData(h)
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch h.kind {

@@ -112,7 +112,7 @@ func (m *Mover) serve(ctx context.Context, to int) error {
 				err = checkRows(rows, p.Rect)
 			}
 			if err == nil {
-				err = m.world.sendPiece(ctx, to, m.tag, rows, m.Ask)
+				err = m.world.sendPiece(ctx, to, m.tag, rows, m.Ask, nil)
 			}
 			if err != nil {
 				return fmt.Errorf("serve %v: %w", p.Rect, err)

@@ -19,7 +19,7 @@ func (w *World) Send(ctx context.Context, to int, tag Tag, bufs ...[]byte) error
 // the message is short. So no message is on its way to a receiver that may never take it.
 func (w *World) SendAsked(ctx context.Context, to int, tag Tag, bufs ...[]byte) error {
 	checkTag(tag)
-	return w.sendPiece(ctx, to, tag, bufs, true)
+	return w.sendPiece(ctx, to, tag, bufs, true, nil)
 }
 
 // Recv receives one message into bufs, which it fills in order, and returns the length of the
@@ -71,17 +71,17 @@ func (w *World) link(peer int) (*link, error) {
 }
 
 func (w *World) send(ctx context.Context, to int, tag Tag, bufs [][]byte) error {
-	return w.sendPiece(ctx, to, tag, bufs, false)
+	return w.sendPiece(ctx, to, tag, bufs, false, nil)
 }
 
 // sendPiece is like Send. If ask is set, it waits until the receiver asks for the message, whatever
-// its size.
-func (w *World) sendPiece(ctx context.Context, to int, tag Tag, bufs [][]byte, ask bool) error {
+// its size. posted are the caller's receives that must go on while the message waits.
+func (w *World) sendPiece(ctx context.Context, to int, tag Tag, bufs [][]byte, ask bool, posted []posting) error {
 	ctx, cancel := w.withDeadline(ctx)
 	defer cancel()
 	l, err := w.link(to)
 	if err == nil {
-		err = l.send(ctx, tag, bufs, ask)
+		err = l.send(ctx, tag, bufs, ask, posted)
 	}
 	return w.wrap(opSend, to, tag, err)
 }
@@ -122,6 +122,12 @@ func (w *World) recvBytes(ctx context.Context, from int, tag Tag, limit int) ([]
 	return b, w.wrap(opRecv, from, tag, err)
 }
 
+// posting is a receive that is posted, and for which its caller does not wait yet.
+type posting struct {
+	link    *link
+	receive *receive
+}
+
 func (w *World) sendrecv(ctx context.Context, to int, sendTag Tag, send [][]byte, from int, recvTag Tag, recv [][]byte) (int, error) {
 	l, err := w.link(from)
 	if err != nil {
@@ -131,7 +137,7 @@ func (w *World) sendrecv(ctx context.Context, to int, sendTag Tag, send [][]byte
 	if err := l.post(ctx, r); err != nil {
 		return 0, w.wrap(opRecv, from, recvTag, err)
 	}
-	if err := w.send(ctx, to, sendTag, send); err != nil {
+	if err := w.sendPiece(ctx, to, sendTag, send, false, []posting{{l, r}}); err != nil {
 		l.withdraw(r)
 		w.finish(ctx, l, r)
 		return 0, err
@@ -140,7 +146,7 @@ func (w *World) sendrecv(ctx context.Context, to int, sendTag Tag, send [][]byte
 }
 
 // send sends a message over this link.
-func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool) (err error) {
+func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, posted []posting) (err error) {
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
@@ -169,6 +175,11 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool) (err 
 	s := &announced{id: l.lastID, clear: make(chan error, 1)}
 	l.sends[s.id] = s
 	l.mu.Unlock()
+	for _, p := range posted {
+		if p.link != l { // this link is read until the answer comes, and resumed then
+			p.link.resumeReader()
+		}
+	}
 	return l.sendAnnounced(ctx, transfer, tag, bufs, size, s)
 }
 
@@ -193,6 +204,7 @@ func (l *link) sendAnnounced(ctx, transfer context.Context, tag Tag, bufs [][]by
 		}
 		return err
 	}
+	readUntil(ctx, l, s.clear)
 	select {
 	case err = <-s.clear:
 	case <-ctx.Done():

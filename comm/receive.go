@@ -3,7 +3,6 @@ package comm
 import (
 	"context"
 	"fmt"
-	"io"
 )
 
 // receive is a pending Recv.
@@ -59,19 +58,6 @@ func (r *receive) prepare(size uint64) {
 		}
 		r.err = &TruncatedError{Size: int64(size), Room: room}
 	}
-}
-
-// fill reads n bytes into their place. r must still want them.
-func (r *receive) fill(in io.Reader, n uint64) error {
-	for end := r.got + n; r.got < end; {
-		b := r.place.next(int(end - r.got))
-		k, err := io.ReadFull(in, b)
-		r.got += uint64(k)
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // adopt completes r with an eager message that arrived early.
@@ -131,6 +117,7 @@ func (l *link) match(r *receive) error {
 		l.ask(r, m.id, m.size)
 	default:
 		r.posted = true
+		l.inbox.posted++
 		l.inbox.box(r.tag).posted.push(r)
 	}
 	return nil
@@ -139,6 +126,7 @@ func (l *link) match(r *receive) error {
 // wait returns when r is complete. If ctx ends first, it withdraws r. If the message is already on
 // its way, it breaks the link instead, unless the cause is ErrWithdrawn.
 func (l *link) wait(ctx context.Context, r *receive) error {
+	readUntil(ctx, l, r.done)
 	select {
 	case <-r.done:
 		return r.err
@@ -214,73 +202,65 @@ func (l *link) takeRTS(h header) error {
 	return nil
 }
 
-// takeEager reads an eager message into the buffers of its receive, or stores it.
-func (l *link) takeEager(h header) error {
-	cost := headerSize + int(h.length)
+// beginEager chooses the place for an eager message: the buffers of its receive, or new memory.
+func (l *link) beginEager(h header) error {
 	l.mu.Lock()
 	r := l.inbox.takePosted(h.tag)
 	l.inbox.landing = r
 	if r == nil {
-		l.inbox.held += cost
+		l.inbox.held += headerSize + int(h.length)
 	}
 	over := l.inbox.held > l.world.cfg.Window
 	l.mu.Unlock()
-	if over {
+	switch {
+	case over:
 		return fmt.Errorf("%w: more data than the window of %d bytes; Config.Window must be the same on all ranks", errFrame, l.world.cfg.Window)
-	}
-
-	var payload []byte
-	if r != nil {
+	case r == nil:
+		payload := make([]byte, h.length)
+		l.frame = incoming{header: h, early: payload, run: payload}
+	default:
 		r.prepare(h.size)
-		if err := r.fill(l.in, r.want); err != nil {
-			return err
-		}
-		if _, err := l.in.Discard(int(h.size - r.want)); err != nil {
-			return err
-		}
-	} else {
-		payload = make([]byte, h.length)
-		if _, err := io.ReadFull(l.in, payload); err != nil {
-			return err
-		}
+		l.frame = incoming{header: h, to: r, keep: int(r.want), drop: int(h.size - r.want)}
 	}
-
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if r != nil {
-		l.inbox.landing = nil
-		l.consumed(cost)
-		r.complete(nil)
-		return nil
-	}
-	if r := l.inbox.takePosted(h.tag); r != nil { // posted in the meantime
-		l.inbox.held -= cost
-		l.consumed(cost)
-		r.adopt(payload)
-		r.complete(nil)
-		return nil
-	}
-	l.inbox.box(h.tag).early.push(early{payload: payload})
-	l.dropRetired(h.tag)
 	return nil
 }
 
-// takeData reads a part of a requested message into its place.
-func (l *link) takeData(h header) error {
+// beginData finds the receive for a part of a requested message.
+func (l *link) beginData(h header) error {
 	l.mu.Lock()
 	r := l.inbox.transfers[h.id]
 	l.mu.Unlock()
 	if r == nil || h.size != r.got || h.length == 0 || uint64(h.length) > r.want-r.got {
 		return fmt.Errorf("%w: unexpected data", errFrame)
 	}
-	if err := r.fill(l.in, uint64(h.length)); err != nil {
-		return err
-	}
-	if r.got == r.want {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		delete(l.inbox.transfers, h.id)
-		r.complete(nil)
-	}
+	l.frame = incoming{header: h, to: r, keep: int(h.length)}
 	return nil
+}
+
+// endPayload completes the receive of a frame that has been read, or stores its early message. It
+// reports whether a receive is complete.
+func (l *link) endPayload(f *incoming) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r, cost := f.to, headerSize+int(f.length)
+	switch {
+	case f.kind == kindData && r.got < r.want:
+		return false
+	case f.kind == kindData:
+		delete(l.inbox.transfers, f.id)
+	case r != nil:
+		l.inbox.landing = nil
+		l.consumed(cost)
+	default:
+		if r = l.inbox.takePosted(f.tag); r == nil { // unless posted in the meantime
+			l.inbox.box(f.tag).early.push(early{payload: f.early})
+			l.dropRetired(f.tag)
+			return false
+		}
+		l.inbox.held -= cost
+		l.consumed(cost)
+		r.adopt(f.early)
+	}
+	r.complete(nil)
+	return true
 }

@@ -2,6 +2,10 @@ package comm
 
 import (
 	"context"
+	"reflect"
+	"runtime"
+	"slices"
+	"sync"
 	"unsafe"
 )
 
@@ -24,7 +28,11 @@ func Max[T Number](a, b T) T { return max(a, b) }
 
 // smallReduce is the largest size in bytes, of all ranks together, for which Allreduce sends all
 // values to all ranks. This takes the fewest rounds.
-const smallReduce = 64 << 10
+const smallReduce = 256 << 10
+
+// reducePiece is the most bytes in a message of Allreduce. Such a message needs no announcement, and
+// is still in the processor's cache when it is combined.
+const reducePiece = 256 << 10
 
 // Allreduce replaces v, which must have the same length on every rank, with
 //
@@ -34,61 +42,72 @@ const smallReduce = 64 << 10
 // every rank and in every run.
 func Allreduce[T Number](ctx context.Context, w *World, v []T, op func(a, b T) T) error {
 	return w.collect(ctx, allreduce, func(ctx context.Context, tag Tag) error {
-		size := len(v) * int(unsafe.Sizeof(*new(T)))
-		if size*w.Size() <= smallReduce {
-			return reduceAll(ctx, w, tag, v, op)
-		}
-		if w.cfg.Sparse {
+		n, size := w.Size(), int(unsafe.Sizeof(*new(T)))
+		reduce, piece := reduceShares[T], n*reducePiece
+		switch {
+		case n == 1:
+			return nil
+		case n == 2 || len(v)*size*n <= smallReduce: // two ranks send the same bytes either way
+			reduce, piece = reduceAll[T], reducePiece
+		case w.cfg.Sparse:
 			return reduceChain(ctx, w, tag, v, op)
 		}
-		return reduceShares(ctx, w, tag, v, op)
+		for piece /= size; len(v) > piece; v = v[piece:] {
+			if err := reduce(ctx, w, tag, v[:piece], op); err != nil {
+				return err
+			}
+		}
+		return reduce(ctx, w, tag, v, op)
 	})
+}
+
+// scratch holds the memory for the values of other ranks, as *[]uint64.
+var scratch = sync.Pool{New: func() any { return new([]uint64) }}
+
+// valuesOf returns mine at the index of this rank, and as many elements of memory for each other rank.
+func valuesOf[T Number](w *World, mine []T, memory *[]uint64) (values [][]T, parts [][]byte) {
+	n := w.Size()
+	*memory = slices.Grow((*memory)[:0], (len(asBytes(mine))*(n-1))/8+1)
+	others := unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(*memory))), len(mine)*(n-1))
+	values, parts = make([][]T, n), make([][]byte, n)
+	for i := range values {
+		if values[i] = mine; i != w.Rank() {
+			values[i], others = others[:len(mine)], others[len(mine):]
+		}
+		parts[i] = asBytes(values[i])
+	}
+	return values, parts
 }
 
 // reduceAll receives the values of all ranks and combines them.
 func reduceAll[T Number](ctx context.Context, w *World, tag Tag, v []T, op func(a, b T) T) error {
-	n := w.Size()
-	all := make([]T, len(v)*n)
-	values, parts := make([][]T, n), make([][]byte, n)
-	for i := range values {
-		values[i] = all[i*len(v) : (i+1)*len(v)]
-		parts[i] = asBytes(values[i])
-	}
-	copy(values[w.Rank()], v)
+	memory := scratch.Get().(*[]uint64)
+	defer scratch.Put(memory)
+	values, parts := valuesOf(w, v, memory)
 	if err := w.exchangeParts(ctx, tag, parts); err != nil {
 		return err
 	}
-	copy(v, fold(values, op))
+	fold(v, values, op)
 	return nil
 }
 
 // reduceShares lets each rank combine a share of the elements and send the result to all ranks. For
 // any number of ranks, each rank sends and receives about twice the size of v.
 func reduceShares[T Number](ctx context.Context, w *World, tag Tag, v []T, op func(a, b T) T) error {
-	n, rank := w.Size(), w.Rank()
-	shares, parts := make([][]T, n), make([][]byte, n)
+	n := w.Size()
+	share := func(i int) []T { return v[len(v)*i/n : len(v)*(i+1)/n] }
+	mine, shares, result := share(w.Rank()), make([][]byte, n), make([][]byte, n)
 	for i := range shares {
-		shares[i] = v[len(v)*i/n : len(v)*(i+1)/n]
-		parts[i] = asBytes(shares[i])
+		shares[i], result[i] = asBytes(share(i)), asBytes(mine)
 	}
-	mine := shares[rank]
-	others := make([]T, len(mine)*(n-1))
-	values := make([][]T, n)
-	for d := 1; d < n; d++ {
-		to, from := (rank+d)%n, (rank-d+n)%n
-		values[from] = others[(d-1)*len(mine) : d*len(mine)]
-		into := asBytes(values[from])
-		got, err := w.sendrecv(ctx, to, tag, parts[to:to+1], from, tag, [][]byte{into})
-		if err == nil {
-			err = w.wrap(opRecv, from, tag, checkLength(got, len(into)))
-		}
-		if err != nil {
-			return err
-		}
+	memory := scratch.Get().(*[]uint64)
+	defer scratch.Put(memory)
+	values, parts := valuesOf(w, mine, memory)
+	if err := w.allToAll(ctx, tag, shares, parts); err != nil {
+		return err
 	}
-	values[rank] = mine
-	copy(mine, fold(values, op))
-	return w.exchangeParts(ctx, tag, parts)
+	fold(mine, values, op)
+	return w.allToAll(ctx, tag, result, shares)
 }
 
 // reduceChain passes the result so far from each rank to the next, and spreads that of the last. It
@@ -100,7 +119,7 @@ func reduceChain[T Number](ctx context.Context, w *World, tag Tag, v []T, op fun
 		if err := w.recvWhole(ctx, rank-1, tag, [][]byte{asBytes(before)}); err != nil {
 			return err
 		}
-		copy(v, fold([][]T{before, v}, op))
+		fold(v, [][]T{before, v}, op)
 	}
 	if rank < last {
 		if err := w.send(ctx, rank+1, tag, [][]byte{asBytes(v)}); err != nil {
@@ -110,15 +129,34 @@ func reduceChain[T Number](ctx context.Context, w *World, tag Tag, v []T, op fun
 	return w.spread(ctx, last, tag, asBytes(v))
 }
 
-// fold combines the values of all ranks in rank order. It overwrites the first.
-func fold[T Number](values [][]T, op func(a, b T) T) []T {
-	out := values[0]
-	for _, v := range values[1:] {
-		for i, x := range v {
-			out[i] = op(out[i], x)
+// fold combines the values of two or more ranks in rank order into out, which may be one of them. It
+// overwrites the first.
+func fold[T Number](out []T, values [][]T, op func(a, b T) T) {
+	// Go cannot compare functions, and a call for each element takes longer than its transfer.
+	sums := runtime.FuncForPC(reflect.ValueOf(op).Pointer()).Name() == "halorun/comm.Sum[...]"
+	for i, next := range values[1:] {
+		to := values[0]
+		if i == len(values)-2 {
+			to = out
+		}
+		done := 0
+		if sums {
+			done = add(to, values[0], next)
+		}
+		for j := done; j < len(to); j++ {
+			to[j] = op(values[0][j], next[j])
 		}
 	}
-	return out
+}
+
+// add sets to[i] = a[i] + b[i] in blocks, and returns how many elements it has set.
+func add[T Number](to, a, b []T) (done int) {
+	for ; done+8 <= len(to); done += 8 {
+		t, x, y := (*[8]T)(to[done:done+8]), (*[8]T)(a[done:done+8]), (*[8]T)(b[done:done+8])
+		t[0], t[1], t[2], t[3] = x[0]+y[0], x[1]+y[1], x[2]+y[2], x[3]+y[3]
+		t[4], t[5], t[6], t[7] = x[4]+y[4], x[5]+y[5], x[6]+y[6], x[7]+y[7]
+	}
+	return done
 }
 
 // asBytes returns the memory of v as bytes.

@@ -63,7 +63,7 @@ func (t TCP) ListenFor(ctx context.Context, peers []netip.Addr) (Listener, error
 
 func (t TCP) listen(ctx context.Context, addrs []netip.Addr) (Listener, error) {
 	// Keepalive is not needed: TCP_USER_TIMEOUT and the launcher's heartbeats detect dead peers.
-	lc := net.ListenConfig{KeepAlive: -1}
+	lc := net.ListenConfig{KeepAlive: -1, Control: unpaced}
 	lc.SetMultipathTCP(false) // no rank dials with it, and its sockets take longer to open
 	l := &tcpListener{t: t, accepted: make(chan accepted), closed: make(chan struct{})}
 	for _, a := range addrs {
@@ -78,6 +78,17 @@ func (t TCP) listen(ctx context.Context, addrs []netip.Addr) (Listener, error) {
 		go l.accept(ln)
 	}
 	return l, nil
+}
+
+// unpaced chooses Reno for sockets on loopback, which has no congestion. The host's default may be
+// BBR, whose timers delay the packets of a burst.
+func unpaced(_, address string, c syscall.RawConn) error {
+	if a, err := netip.ParseAddrPort(address); err != nil || !a.Addr().IsLoopback() {
+		return nil
+	}
+	return c.Control(func(fd uintptr) {
+		_ = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno") // the default works too
+	})
 }
 
 var errNoPort = errors.New("no free port")
@@ -108,7 +119,7 @@ const refusedTime = time.Second
 
 // Dial connects to addr.
 func (t TCP) Dial(ctx context.Context, addr string) (Link, error) {
-	d := net.Dialer{KeepAlive: -1}
+	d := net.Dialer{KeepAlive: -1, Control: unpaced}
 	began := time.Now()
 	for pause := redialFirst; ; pause = min(2*pause, redialMost) {
 		c, err := d.DialContext(ctx, "tcp", addr)

@@ -93,6 +93,9 @@ func (l *tlsLink) WriteFrame(ctx context.Context, parts net.Buffers) error {
 	return l.raw.flush(ctx)
 }
 
+// SetReadDeadline forwards the call to the underlying link. TLS can go on reading after a timeout.
+func (l *tlsLink) SetReadDeadline(t time.Time) error { return setReadDeadline(l.Link, t) }
+
 // Suspend forwards the call to the underlying link.
 func (l *tlsLink) Suspend(on bool) error {
 	if s, ok := l.Link.(interface{ Suspend(bool) error }); ok {

@@ -2,6 +2,7 @@ package commtest
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -126,6 +127,14 @@ func (l *faultyLink) WriteFrame(ctx context.Context, parts net.Buffers) error {
 		}
 	}
 	return nil
+}
+
+// SetReadDeadline lets calls read a faulty link themselves, as they read the underlying link.
+func (l *faultyLink) SetReadDeadline(t time.Time) error {
+	if c, ok := l.Link.(net.Conn); ok {
+		return c.SetReadDeadline(t)
+	}
+	return errors.ErrUnsupported
 }
 
 func (l *faultyLink) Read(p []byte) (int, error) {

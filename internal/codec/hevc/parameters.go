@@ -101,7 +101,7 @@ func skipReferences(f *fields, orderBits int) {
 			previous := pictures
 			pictures = 0
 			for range previous + 1 {
-				if f.flag() || f.flag() {
+				if used := f.flag(); used || f.flag() {
 					pictures++
 				}
 			}

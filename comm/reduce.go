@@ -3,7 +3,6 @@ package comm
 import (
 	"context"
 	"reflect"
-	"runtime"
 	"slices"
 	"sync"
 	"unsafe"
@@ -129,11 +128,14 @@ func reduceChain[T Number](ctx context.Context, w *World, tag Tag, v []T, op fun
 	return w.spread(ctx, last, tag, asBytes(v))
 }
 
+// sumCode has the addresses of the usual sums. Go cannot compare functions, and a call for each element takes
+// longer than its transfer. A sum at another address is only slower.
+var sumCode = []uintptr{reflect.ValueOf(Sum[float64]).Pointer(), reflect.ValueOf(Sum[int64]).Pointer()}
+
 // fold combines the values of two or more ranks in rank order into out, which may be one of them. It
 // overwrites the first.
 func fold[T Number](out []T, values [][]T, op func(a, b T) T) {
-	// Go cannot compare functions, and a call for each element takes longer than its transfer.
-	sums := runtime.FuncForPC(reflect.ValueOf(op).Pointer()).Name() == "halorun/comm.Sum[...]"
+	sums := slices.Contains(sumCode, reflect.ValueOf(op).Pointer())
 	for i, next := range values[1:] {
 		to := values[0]
 		if i == len(values)-2 {

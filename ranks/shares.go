@@ -56,7 +56,8 @@ func cyclicPlan(stage int, s kernels.Stage, d division, need rowSet) StagePlan {
 	return p
 }
 
-// turnBytes is the least input of a lane's turn in blockwisePlan. Each turn ends with a message.
+// turnBytes is the least input of a lane's turn in blockwisePlan, where each turn ends with a message. It is the
+// most in haloTurn.
 const turnBytes = 16 << 20
 
 // blockwisePlan deals runs of whole rows of blocks to the lanes in turn, for the first stage.
@@ -68,7 +69,7 @@ func blockwisePlan(s kernels.Stage, d division, need rowSet) StagePlan {
 // haloTurn returns how many rows of input a turn needs so that reading and computing its halo again costs
 // little. It is 0 if a tile of cyclicPlan has as many.
 func haloTurn(s kernels.Stage) int {
-	rows := min(24*haloOf(s), turnBytes/s.In.RowBytes())
+	rows := min(24*haloOf(s), turnBytes/s.In.RowBytes()) // repeats 4 % of the rows
 	if rows <= s.InRows(kernels.Rows{Hi: min(cyclicRows(s), s.Out.Height)}).Len() {
 		return 0
 	}

@@ -25,7 +25,8 @@ func decodeTiles(m *heif.Image, alpha bool) *picture {
 	if g == nil || len(g.Tiles) > 1 && g.TileWidth*g.TileHeight < leastTile {
 		return nil
 	}
-	n, threads := len(g.Tiles), runtime.GOMAXPROCS(0)
+	const mostThreads = 8 // each rank of a host may have such a process
+	n, threads := len(g.Tiles), min(runtime.GOMAXPROCS(0), mostThreads)
 	t := &tiles{g, make([]*hevc.Picture, n), make([]*hevc.Matrix, n)}
 	// The first tile says how much memory each one needs.
 	if !t.parse(m, 0) {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"halorun/internal/scratch"
 )
 
@@ -23,32 +25,37 @@ var spent sync.Map
 
 // Run lets the program read one file and write another, and waits for it.
 func Run(from *os.File, to *scratch.File, do string, args ...string) error {
-	p := take()
-	if p == nil {
-		var err error
-		if p, err = start(""); err != nil {
-			return err
-		}
+	p, err := takeOrStart("")
+	if err != nil {
+		return err
 	}
 	if !p.do(from, to.Descriptor(), append([]string{do}, args...)) {
 		return p.failure(to)
 	}
-	keep(p)
+	var cpu unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_CPU, &cpu) == nil && cpu.Max != unix.RLIM_INFINITY {
+		p.stop() // the times of its pictures would add up to the hard limit
+	} else {
+		keep(p)
+	}
 	return nil
 }
 
 // Prepare starts the program for a picture of a format, such as webp, so that it is ready when Run
 // needs it. It does nothing if a process is idle.
 func Prepare(format string) error {
-	p := take()
-	if p == nil {
-		var err error
-		if p, err = start(format); err != nil {
-			return err
-		}
+	p, err := takeOrStart(format)
+	if err == nil {
+		keep(p)
 	}
-	keep(p)
-	return nil
+	return err
+}
+
+func takeOrStart(format string) (*process, error) {
+	if p := take(); p != nil {
+		return p, nil
+	}
+	return start(format)
 }
 
 // take returns an idle process, or nil.

@@ -1,7 +1,6 @@
 package codec
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -125,9 +124,11 @@ func (p *process) failure(to *scratch.File) error {
 }
 
 // beginning keeps the first bytes that are written to it.
-type beginning struct{ bytes.Buffer }
+type beginning []byte
 
 func (b *beginning) Write(p []byte) (int, error) {
-	b.Buffer.Write(p[:min(len(p), 1000-min(1000, b.Len()))])
+	*b = append(*b, p[:min(len(p), 1000-len(*b))]...)
 	return len(p), nil
 }
+
+func (b beginning) String() string { return string(b) }

@@ -25,7 +25,7 @@ func TestFewProcesses(t *testing.T) {
 		}
 	}
 	for _, ranks := range []string{"1", "8"} {
-		c := halorun(t, "--nproc=14", program, "run", "--no-history", "--checkpoint", "off", "-n", ranks, "-", filepath.Join(dir, "out.pgm"), "invert")
+		c := halorun(t, "--nproc=12", program, "run", "--no-history", "--checkpoint", "off", "-n", ranks, "-", filepath.Join(dir, "out.pgm"), "invert")
 		c.Path, c.Env = "/usr/bin/prlimit", append(os.Environ(), "TMPDIR="+dir)
 		c.Stdin = strings.NewReader("P5 2 1 255\nab")
 		c.SysProcAttr = as

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"unsafe"
 
+	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
+
 	"halorun/kernels/simd/simdtest"
 )
 

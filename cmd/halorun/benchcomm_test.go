@@ -44,7 +44,7 @@ func TestBenchComm(t *testing.T) {
 		t.Parallel()
 		for _, program := range []string{"mpirun.openmpi", "cc"} {
 			if _, err := exec.LookPath(program); err != nil {
-				t.Skip(err)
+				t.Skipf("the peer needs Open MPI and a C compiler, which 'make test-services' installs: %v", err)
 			}
 		}
 		for _, r := range run(t, "1", os.Getenv("PATH")) {

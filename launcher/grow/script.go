@@ -86,7 +86,8 @@ func (s Script) output(ctx context.Context, args []string, running func(group in
 	}
 }
 
-// awaitGroup reports whether all processes of a group end within the limit.
+// awaitGroup reports whether all processes of a group end within the limit. It polls, because the
+// kernel reports no end of a group.
 func awaitGroup(group int, limit time.Duration) bool {
 	for end := time.Now().Add(limit); syscall.Kill(-group, 0) == nil; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {

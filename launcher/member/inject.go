@@ -83,7 +83,7 @@ func (i *injector) enter(epoch *client.Membership) {
 // at injects the failures that are due at a step of a stage.
 func (i *injector) at(step string, stage int) {
 	if slices.ContainsFunc(i.todo, func(in Injection) bool { return in.What == Slow && in.At == step }) {
-		time.Sleep(slowPause)
+		time.Sleep(slowPause) // the pause is the injection itself
 	}
 	for _, in := range i.due(step, stage) {
 		switch in.What {

@@ -7,7 +7,7 @@ type decoder struct {
 	cabac
 	refused bool
 
-	// The modes of the latest blocks in each row and column of the tree, for every 4 samples.
+	// The intra modes to the left and above: one for every 4 rows or columns of the coding tree block.
 	leftModes, topModes [16]uint8
 	// The coding unit, with the modes of its quarters.
 	lumaModes, chromaModes [4]int

@@ -64,12 +64,16 @@ func (s settings) sessionOptions() (options []string) {
 // connects to many hosts.
 const quickKex = "curve25519-sha256"
 
-// kexOption returns the option that makes ssh prefer quickKex. It returns none if the key exchanges
-// are not those of ssh's defaults, because somebody has chosen them.
+// kexOption returns the option that makes ssh prefer quickKex. It returns none if somebody has chosen the
+// key exchanges. Removing the old Diffie-Hellman ones, which end ssh's defaults, is not such a choice.
 func (s settings) kexOption(defaults settings) []string {
+	curves := func(s settings) string {
+		before, _, _ := strings.Cut(s["kexalgorithms"], ",diffie-hellman-")
+		return before
+	}
 	list := strings.Split(s["kexalgorithms"], ",")
 	i := slices.Index(list, quickKex)
-	if i < 0 || s["kexalgorithms"] != defaults["kexalgorithms"] {
+	if i < 0 || curves(s) != curves(defaults) {
 		return nil
 	}
 	return []string{"-o", fmt.Sprintf("KexAlgorithms=%s,%s", quickKex, strings.Join(slices.Delete(list, i, i+1), ","))}

@@ -370,7 +370,7 @@ func (w width) forwardBoth(in [8]Op) [8]VecVirtual {
 
 func jpegFDCTFour() {
 	w := avx512
-	w.routine("fdctFour", "(blocks *int16, src *byte, stride int, divisors *[3][64]uint16)", "is fdctPairAVX2 for four blocks, without zeros.")
+	w.routine("fdctFour", "(blocks *int16, src *byte, stride int, divisors *[3][64]uint16)", "is fdctPairAVX2 for four blocks.")
 	blocks, divisors := param("blocks", 0), param("divisors", 0)
 	rows, zero := w.forwardBoth(w.stash()), w.zero()
 	for half := range 2 {
@@ -392,14 +392,11 @@ func jpegFDCTFour() {
 func jpegFDCT() {
 	jpegFDCTFour()
 	w := avx2
-	w.routine("fdctPair", "(blocks *int16, zeros *[4]uint32, src *byte, stride int, divisors *[3][64]uint16)",
+	w.routine("fdctPair", "(blocks *int16, src *byte, stride int, divisors *[3][64]uint16)",
 		"transforms 8 rows of 16 samples to two blocks of coefficients, rounded quotients by what the table divides by:",
-		"half the divisor, its reciprocal, and a power of two by which that is too large. zeros has a bit for each coefficient that is",
-		"zero, of two rows of the one block, then of the other, in turn.")
-	zeros := param("zeros", 0)
+		"half the divisor, its reciprocal, and a power of two by which that is too large.")
 	blocks, divisors := param("blocks", 0), param("divisors", 0)
-	in := w.stash()
-	for i, v := range w.forwardBoth(in) {
+	for i, v := range w.forwardBoth(w.stash()) {
 		size, q := YMM(), YMM()
 		VPABSW(v, size)
 		VBROADCASTI128(divisors.at(16*i), q)
@@ -411,33 +408,6 @@ func jpegFDCT() {
 		VPSIGNW(v, size, size)
 		VMOVDQU(size.AsX(), blocks.at(16*i))
 		VEXTRACTI128(Imm(1), size, blocks.at(128+16*i))
-		if i%2 == 0 {
-			w.move(size, in[i])
-			continue
-		}
-		mask := GP32()
-		VPACKSSWB(size, w.fetch(in[i-1]), size)
-		VPCMPEQB(w.zero(), size, size)
-		VPMOVMSKB(size, mask)
-		MOVL(mask, zeros.at(2*i-2))
 	}
-	end()
-}
-
-func jpegNonzero() {
-	w := avx2
-	w.routine("nonzero", "(block *[64]int16) (mask uint64)", "returns a bit for each coefficient that is not zero.")
-	block, zero, halves := param("block", 0), w.zero(), [2]GPVirtual{GP64(), GP64()}
-	for i, half := range halves {
-		v := w.load(block.at(64 * i))
-		VPACKSSWB(block.at(64*i+32), v, v)
-		VPERMQ(Imm(0b11_01_10_00), v, v)
-		VPCMPEQB(zero, v, v)
-		VPMOVMSKB(v, half.As32())
-	}
-	SHLQ(Imm(32), halves[1])
-	ORQ(halves[1], halves[0])
-	NOTQ(halves[0])
-	Store(halves[0], ReturnIndex(0))
 	end()
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
 
@@ -18,6 +19,7 @@ const (
 	jpegDeltaAt    = 4 * 18 // offsets in longCodes
 	jpegSymbolsAt  = jpegDeltaAt + 4*17
 	jpegCodeShift  = 6
+	jpegBatch      = 64
 )
 
 // zigzagOrder returns the indexes of the coefficients in the order of the file.
@@ -170,8 +172,7 @@ func jpegDecode() {
 	avx2.routine("block", "(b *[64]int16, pairs *uint64, "+common,
 		"is source.block, except that it returns the DC difference. k is the position after the last code. It is 0 if",
 		"a code is invalid, or too long for the table dc. The routine reads less than 300 bytes from pos on.")
-	b, block, pairs, order := begin(), arg("b"), arg("pairs"), zigzagOrder()
-	zigzag := address(table("zigzagPlaces", places(128, func(k int) int { return order[min(k, 63)] })))
+	b, block, pairs, zigzag := begin(), arg("b"), arg("pairs"), zigzagPlaces()
 	store := func(at Register, v GPVirtual) {
 		MOVW(v.As16(), Mem{Base: block, Index: byteAt(Mem{Base: zigzag, Index: at, Scale: 1}), Scale: 2})
 	}
@@ -277,7 +278,8 @@ func jpegUnstuff() {
 // jpegEncode generates Huffman encoding in three passes over many blocks, so that the number of
 // coefficients in a block decides no branch.
 func jpegEncode() {
-	jpegList()
+	jpegListAVX2()
+	jpegListAVX512()
 	jpegSymbols()
 	jpegCodes()
 }
@@ -287,13 +289,139 @@ func wordTable(name string, f func(i int) int) VecVirtual {
 	return avx512.load(table(name, places(64, func(i int) int { return f(i/2) >> (i % 2 * 8) })))
 }
 
-func jpegList() {
-	w := avx512
+func jpegNonzero() {
+	avx2.routine("nonzero", "(block *[64]int16) (mask uint64)", "returns a bit for each coefficient that is not zero, in the order of the file.")
+	Store(nonzeroBits(Mem{Base: arg("block")}), ReturnIndex(0))
+	end()
+}
+
+func nonzeroBits(block Mem) GPVirtual {
+	w, order := avx2, zigzagOrder()
+	// Part 2·i has rows 4·i and 4·i+2 as bytes in its first lane, and the rows after them in its second.
+	// Part 2·i+1 has the lanes swapped.
+	var parts []VecVirtual
+	for i := range 2 {
+		v, swapped := w.load(block.Offset(64*i)), w.vec()
+		VPACKSSWB(block.Offset(64*i+32), v, v)
+		VPERMQ(Imm(0b01_00_11_10), v, swapped)
+		parts = append(parts, v, swapped)
+	}
+	halves := [2]GPVirtual{GP64(), GP64()}
+	for half, mask := range halves {
+		all := w.zero()
+		for i, part := range parts {
+			index := places(32, func(k int) int {
+				if row, x := order[32*half+k]/8, order[32*half+k]%8; row/4*2+(row+k/16)%2 == i {
+					return row%4/2*8 + x
+				}
+				return none
+			})
+			if slices.Min(index) != none {
+				v := w.vec()
+				VPSHUFB(table(fmt.Sprint("zigzag", half, "from", i), index), part, v)
+				VPOR(v, all, all)
+			}
+		}
+		VPCMPEQB(w.zero(), all, all)
+		VPMOVMSKB(all, mask.As32())
+	}
+	SHLQ(Imm(32), halves[1])
+	ORQ(halves[1], halves[0])
+	NOTQ(halves[0])
+	return halves[0]
+}
+
+// zigzagPlaces returns the address of zigzagOrder as bytes. Positions up to 127 give the last coefficient.
+func zigzagPlaces() GPVirtual {
+	order := zigzagOrder()
+	return address(table("zigzagPlaces", places(128, func(k int) int { return order[min(k, 63)] })))
+}
+
+func (w width) jpegListRoutine() (values, at, coefs, blocks, prior, n GPVirtual) {
 	w.routine("list", "(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int)",
-		"lists what must be written of count > 0 blocks: the DC difference, the other coefficients that are not zero,",
+		"lists what must be written of 1 to 64 blocks: the DC difference, the other coefficients that are not zero,",
 		"and a zero for the end of the block. places has their positions in the block, 64 for the end, plus 128 for chroma.",
 		"The routine may write 64 more elements.")
-	values, at, coefs, blocks, prior, n := arg("values"), arg("places"), arg("coefs"), arg("blocks"), arg("prior"), GP64()
+	return arg("values"), arg("places"), arg("coefs"), arg("blocks"), arg("prior"), GP64()
+}
+
+// jpegBlock returns the address and the component of the blockRef at blocks.
+func jpegBlock(coefs, blocks Register) (block, component GPVirtual) {
+	block, component = GP64(), GP64()
+	MOVL(Mem{Base: blocks}, block.As32())
+	MOVQ(block, component)
+	ANDQ(Imm(3), component)
+	SUBQ(component, block)
+	LEAQ(Mem{Base: coefs, Index: block, Scale: 2}, block)
+	return block, component
+}
+
+// jpegDifference stores the difference of a block's DC coefficient from the one before.
+func jpegDifference(block, prior, component Register, to Mem) {
+	before, old, t := Mem{Base: prior, Index: component, Scale: 4}, GP32(), GP32()
+	MOVWLSX(Mem{Base: block}, t)
+	MOVL(before, old)
+	MOVL(t, before)
+	SUBL(old, t)
+	MOVW(t.As16(), to)
+}
+
+// jpegListAVX2 copies coefficients in groups, so that blocks of similar detail take the same branches. It
+// computes all masks first, so that a wrong guess of a branch is noticed early.
+func jpegListAVX2() {
+	const group = 4
+	values, at, coefs, blocks, prior, n := avx2.jpegListRoutine()
+	masks, zigzag := AllocLocal(8*jpegBatch), zigzagPlaces()
+	next := address(masks)
+	repeat("mask", arg("count"), func() {
+		block, _ := jpegBlock(coefs, blocks)
+		MOVQ(nonzeroBits(Mem{Base: block}), Mem{Base: next})
+		advance(4, blocks)
+		advance(8, next)
+	})
+	next, blocks = address(masks), arg("blocks")
+	XORQ(n, n)
+	repeat("block", arg("count"), func() {
+		block, chroma := jpegBlock(coefs, blocks)
+		value, place := Mem{Base: values, Index: n, Scale: 2}, Mem{Base: at, Index: n, Scale: 1}
+		jpegDifference(block, prior, chroma, value)
+		INCQ(chroma) // components 1 and 2 now have bit 1
+		ANDQ(Imm(2), chroma)
+		SHLQ(Imm(6), chroma)
+		MOVB(chroma.As8L(), place)
+		mask, last := GP64(), GP64()
+		MOVQ(Mem{Base: next}, mask)
+		ANDQ(I8(-2), mask)
+		POPCNTQ(mask, last)
+		ADDQ(n, last)
+		Label("group")
+		for i := 1; i <= group; i++ {
+			k := GP64()
+			TZCNTQ(mask, k)
+			BLSRQ(mask, mask)
+			v := byteAt(Mem{Base: zigzag, Index: k, Scale: 1})
+			MOVWQZX(Mem{Base: block, Index: v, Scale: 2}, v)
+			MOVW(v.As16(), value.Offset(2*i))
+			ORQ(chroma, k)
+			MOVB(k.As8L(), place.Offset(i))
+		}
+		ADDQ(Imm(group), n)
+		CMPQ(n, last)
+		JLE(LabelRef("group")) // so the place of the end has been written
+		MOVQ(last, n)
+		MOVW(U16(0), value.Offset(2))
+		CMPW(Mem{Base: block, Disp: 2 * 63}, Imm(1)) // after the last coefficient, the end has no code
+		ADCQ(Imm(1), n)
+		advance(8, next)
+		advance(4, blocks)
+	})
+	Store(n, Return("n"))
+	end()
+}
+
+func jpegListAVX512() {
+	w := avx512
+	values, at, coefs, blocks, prior, n := w.jpegListRoutine()
 	order := zigzagOrder()
 	orders := [2]VecVirtual{wordTable("firstHalf", func(k int) int { return order[k] }), wordTable("secondHalf", func(k int) int { return order[32+k] })}
 	// The zeros after the compressed positions become 64 when bit 6 is flipped back.
@@ -304,12 +432,7 @@ func jpegList() {
 	KMOVD(n.As32(), always)
 	XORQ(n, n)
 	repeat("block", arg("count"), func() {
-		block, component := GP64(), GP64()
-		MOVL(Mem{Base: blocks}, block.As32())
-		MOVQ(block, component)
-		ANDQ(Imm(3), component)
-		SUBQ(component, block)
-		LEAQ(Mem{Base: coefs, Index: block, Scale: 2}, block)
+		block, component := jpegBlock(coefs, blocks)
 		upper, lower := w.load(Mem{Base: block}), w.load(Mem{Base: block, Disp: 64})
 		masks, halves := [2]Register{K(), K()}, [2]VecVirtual{}
 		for i := range halves {
@@ -335,12 +458,7 @@ func jpegList() {
 		SHRL(Imm(31), mask.As32()) // after the last coefficient, the end has no code
 		XORL(Imm(1), mask.As32())
 		ADDQ(mask, n)
-		before := Mem{Base: prior, Index: component, Scale: 4}
-		MOVWLSX(Mem{Base: block}, t.As32())
-		MOVL(before, mask.As32())
-		MOVL(t.As32(), before)
-		SUBL(mask.As32(), t.As32())
-		MOVW(t.As16(), Mem{Base: first})
+		jpegDifference(block, prior, component, Mem{Base: first})
 		advance(4, blocks)
 	})
 	Store(n, Return("n"))
@@ -348,57 +466,62 @@ func jpegList() {
 }
 
 func jpegSymbols() {
-	w := avx512
+	w := avx2
 	w.routine("symbols", "(symbols *uint16, values *int16, places *byte, n int)",
 		"replaces n > 0 listed values by their bits, and writes the indexes of their codes. Bits 10 and 11 of an index",
-		"count the runs of 16 zeros that come first. The routine reads one place before the first, and works on up to 31 more elements.")
+		"count the runs of 16 zeros that come first. The routine reads one place before the first, and works on up to 15 more elements.")
 	symbols, values, at, n := arg("symbols"), arg("values"), arg("places"), arg("n")
-	word := func(name string, v int) VecVirtual { return w.bytes(name, byte(v), byte(v>>8)) }
-	size := func(name string, from, shift int) VecVirtual {
-		return wordTable(name, func(i int) int { return bits.Len(uint(from+i) << shift) })
-	}
-	small, middle, large := size("smallSizes", 0, 0), size("middleSizes", 0, 5), size("largeSizes", 32, 5)
-	ones, position, chroma := word("allBits", 0xffff), word("positionBits", 63), word("chromaBit", 128)
-	notFirst, lowRun, highRun, dc := word("placeBits", 127), word("lowRunBits", 0xf0), word("highRunBits", 0xc00), word("dcBit", 0x200)
+	word := func(name string, v int) Mem { return w.constant(name, byte(v), byte(v>>8)) }
+	nibbles := w.bytes("nibbles", 15)
+	ones, counts := w.bytes("allBits", 0xff), w.bytes("bitCounts", places(16, func(i int) int { return bits.OnesCount(uint(i)) })...)
+	zero := w.zero()
 	Label("part")
-	v, magnitude, sizes, t := w.load(Mem{Base: values}), w.vec(), w.vec(), w.vec()
-	VPABSW(v, magnitude)
-	VPERMW(small, magnitude, sizes)
-	VPSRLW(Imm(5), magnitude, magnitude)
-	VPERMI2W(large, middle, magnitude)
-	VPMAXUW(magnitude, sizes, sizes)
+	v, mask, sizes, t := w.load(Mem{Base: values}), w.vec(), w.vec(), w.vec()
+	VPABSW(v, mask)
+	for shift := uint64(1); shift < 16; shift *= 2 { // sets all bits below the highest
+		VPSRLW(Imm(shift), mask, t)
+		VPOR(t, mask, mask)
+	}
 	VPSRAW(Imm(15), v, t)
 	VPADDW(t, v, v)
-	VPSLLVW(sizes, ones, t)
-	VPANDNQ(v, t, v)
+	VPAND(mask, v, v)
 	w.move(v, Mem{Base: values})
+	VPSRLW(Imm(4), mask, t)
+	for _, half := range []VecVirtual{mask, t} {
+		VPAND(nibbles, half, half)
+		VPSHUFB(half, counts, half)
+	}
+	VPADDB(t, mask, sizes)
+	VPMADDUBSW(w.constant("bothBytes", 1), sizes, sizes)
 
-	place, run, mask := w.vec(), w.vec(), K()
+	place, run := w.vec(), w.vec()
 	VPMOVZXBW(Mem{Base: at}, place)
 	VPMOVZXBW(Mem{Base: at, Disp: -1}, run)
 	VPSUBW(run, place, run)
-	VPTESTMW(position, place, mask) // neither a DC coefficient nor an end
-	VPADDW_Z(ones, run, mask, run)
-	const orMasked = 0xf8 // the third operand, or the first and the second
-	VPSLLW(Imm(4), run, t)
-	VPTERNLOGD(Imm(orMasked), lowRun, t, sizes)
-	VPSLLW(Imm(6), run, t)
-	VPTERNLOGD(Imm(orMasked), highRun, t, sizes)
-	w.and(chroma, place, t)
-	VPADDW(t, t, t)
-	w.or(t, sizes, sizes)
-	VPTESTNMW(notFirst, place, mask)
-	VPADDW(dc, sizes, mask, sizes)
+	VPADDW(ones, run, run)
+	VPAND(word("positionBits", 63), place, t)
+	VPSIGNW(t, run, run) // a DC coefficient and an end have no run
+	add := func(v VecVirtual, shift uint64, bits Mem) {
+		VPSLLW(Imm(shift), v, t)
+		VPAND(bits, t, t)
+		VPOR(t, sizes, sizes)
+	}
+	add(run, 4, word("lowRunBits", 0xf0))
+	add(run, 6, word("highRunBits", 0xc00))
+	add(place, 1, word("chromaBit", 0x100))
+	VPAND(word("placeBits", 127), place, place)
+	VPCMPEQW(zero, place, place)
+	add(place, 0, word("dcBit", 0x200))
 	w.move(sizes, Mem{Base: symbols})
-	advance(64, symbols, values)
-	advance(32, at)
-	SUBQ(Imm(32), n)
+	advance(32, symbols, values)
+	advance(16, at)
+	SUBQ(Imm(16), n)
 	JGT(LabelRef("part"))
 	end()
 }
 
 func jpegCodes() {
-	avx512.routine("codes", "(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint)",
+	avx2.routine("codes", "(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint)",
 		"writes the codes of n > 0 symbols, each with its bits, as bitWriter.put does. It may also write the symbol",
 		"after them, which must have neither code nor bits.")
 	out, acc, have, symbols, values, codes, n := arg("plain"), arg("acc"), arg("have"), arg("symbols"), arg("values"), arg("codes"), arg("n")

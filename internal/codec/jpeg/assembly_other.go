@@ -18,23 +18,24 @@ func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc ui
 	panic("not amd64")
 }
 func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int) { panic("not amd64") }
+func listAVX2(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int) {
+	panic("not amd64")
+}
 func listAVX512(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int) {
 	panic("not amd64")
 }
-func symbolsAVX512(symbols *uint16, values *int16, places *byte, n int) { panic("not amd64") }
-func codesAVX512(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint) {
+func symbolsAVX2(symbols *uint16, values *int16, places *byte, n int) { panic("not amd64") }
+func codesAVX2(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint) {
 	panic("not amd64")
 }
 func fdctFourAVX512(blocks *int16, src *byte, stride int, divisors *[3][64]uint16) {
 	panic("not amd64")
 }
-func fdctPairAVX2(blocks *int16, zeros *[4]uint32, src *byte, stride int, divisors *[3][64]uint16) {
-	panic("not amd64")
-}
-func idctPairAVX2(dst *byte, stride int, blocks *int16, quant *int16)   { panic("not amd64") }
-func idctFourAVX512(dst *byte, stride int, blocks *int16, quant *int16) { panic("not amd64") }
-func nonzeroAVX2(block *[64]int16) (mask uint64)                        { panic("not amd64") }
-func idct4PairAVX2(dst *byte, stride int, blocks *int16, quant *int16)  { panic("not amd64") }
-func idct2PairAVX2(dst *byte, stride int, blocks *int16, quant *int16)  { panic("not amd64") }
-func upsampleWiderAVX2(dst *byte, src *byte, blocks int)                { panic("not amd64") }
-func upsampleBothAVX2(dst *byte, near *byte, far *byte, blocks int)     { panic("not amd64") }
+func fdctPairAVX2(blocks *int16, src *byte, stride int, divisors *[3][64]uint16) { panic("not amd64") }
+func idctPairAVX2(dst *byte, stride int, blocks *int16, quant *int16)            { panic("not amd64") }
+func idctFourAVX512(dst *byte, stride int, blocks *int16, quant *int16)          { panic("not amd64") }
+func nonzeroAVX2(block *[64]int16) (mask uint64)                                 { panic("not amd64") }
+func idct4PairAVX2(dst *byte, stride int, blocks *int16, quant *int16)           { panic("not amd64") }
+func idct2PairAVX2(dst *byte, stride int, blocks *int16, quant *int16)           { panic("not amd64") }
+func upsampleWiderAVX2(dst *byte, src *byte, blocks int)                         { panic("not amd64") }
+func upsampleBothAVX2(dst *byte, near *byte, far *byte, blocks int)              { panic("not amd64") }

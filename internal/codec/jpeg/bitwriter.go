@@ -106,19 +106,6 @@ func (w *bitWriter) finish(dst []byte) []byte {
 	return w.stuff(dst)
 }
 
-// zigzagBits converts a mask of coefficients from row order to the order of the file. It has one
-// table for each byte of the mask.
-var zigzagBits = func() (t [8][256]uint64) {
-	for k, at := range order {
-		for m := range 256 {
-			if m>>(at%8)&1 == 1 {
-				t[at/8][m] |= 1 << k
-			}
-		}
-	}
-	return t
-}()
-
 // A blockRef is the index of a block's first coefficient, plus the block's component. Component 3 is for
 // luma blocks outside the picture. They are all zeros, so they repeat the DC coefficient before them.
 type blockRef = uint32
@@ -126,7 +113,7 @@ type blockRef = uint32
 // batchBlocks is how many blocks plain has room for.
 const batchBlocks = 64
 
-// codeList holds what the blocks of a batch need to write; see listAVX512.
+// codeList holds what the blocks of a batch need to write; see listAVX2.
 type codeList struct {
 	values  [64 * (batchBlocks + 1)]int16
 	symbols [64 * (batchBlocks + 1)]uint16
@@ -136,39 +123,41 @@ type codeList struct {
 // noSymbol is the index in a codeBook of a symbol without a code.
 const noSymbol = 0x2ff
 
-// blocks appends a segment with the given blocks to dst. masks has an element for each block in coefs.
-func (w *bitWriter) blocks(dst []byte, refs []blockRef, coefs []int16, masks []uint64) []byte {
+// blocks appends a segment with the given blocks to dst.
+func (w *bitWriter) blocks(dst []byte, refs []blockRef, coefs []int16) []byte {
 	var prior [4]int32
 	codes := standardCodes()
 	for batch := range slices.Chunk(refs, batchBlocks) {
-		if dst = w.flush(dst, len(batch)); wideVectors {
+		if dst = w.flush(dst, len(batch)); vectors {
 			w.listed(batch, coefs, &prior, codes)
 			continue
 		}
 		for _, ref := range batch {
 			chroma := (ref ^ ref>>1) & 1
-			w.block((*[64]int16)(coefs[ref&^3:]), masks[ref/64], &prior[ref&3], &codes[2+chroma], &codes[chroma])
+			w.block((*[64]int16)(coefs[ref&^3:]), &prior[ref&3], &codes[2+chroma], &codes[chroma])
 		}
 	}
 	return w.finish(dst)
 }
 
-// listed writes a batch with AVX-512.
+// listed writes a batch with vector instructions.
 func (w *bitWriter) listed(batch []blockRef, coefs []int16, prior *[4]int32, codes *codeBook) {
 	if w.list == nil {
 		w.list = new(codeList)
 	}
-	l := w.list
-	n := listAVX512(&l.values[0], &l.places[1], &coefs[0], &batch[0], len(batch), prior)
-	symbolsAVX512(&l.symbols[0], &l.values[0], &l.places[1], n)
+	l, list := w.list, listAVX2
+	if wideVectors {
+		list = listAVX512
+	}
+	n := list(&l.values[0], &l.places[1], &coefs[0], &batch[0], len(batch), prior)
+	symbolsAVX2(&l.symbols[0], &l.values[0], &l.places[1], n)
 	l.symbols[n], l.values[n] = noSymbol, 0
-	w.at, w.acc, w.n = codesAVX512(&w.plain[0], w.at, w.acc, w.n, &l.symbols[0], &l.values[0], n, &codes[0][0])
+	w.at, w.acc, w.n = codesAVX2(&w.plain[0], w.at, w.acc, w.n, &l.symbols[0], &l.values[0], n, &codes[0][0])
 }
 
-// block writes the coefficients of a block. mask has a bit for each coefficient that is not zero.
-// The DC coefficient is written as the difference to that of the previous block. plain must have
-// room for the block.
-func (w *bitWriter) block(b *[64]int16, mask uint64, prior *int32, dc, ac *[256]huffmanCode) {
+// block writes the coefficients of a block. The DC coefficient is written as the difference to that of
+// the previous block. plain must have room for the block.
+func (w *bitWriter) block(b *[64]int16, prior *int32, dc, ac *[256]huffmanCode) {
 	difference := int32(b[0]) - *prior
 	*prior = int32(b[0])
 	sign := difference >> 31
@@ -180,10 +169,8 @@ func (w *bitWriter) block(b *[64]int16, mask uint64, prior *int32, dc, ac *[256]
 	binary.BigEndian.PutUint64(plain[at&(plainSize-1):][:8], acc<<(-n&63))
 	at += int(n >> 3)
 	n &= 7
-	z := zigzagBits[0][uint8(mask)] | zigzagBits[1][uint8(mask>>8)] | zigzagBits[2][uint8(mask>>16)] | zigzagBits[3][uint8(mask>>24)] |
-		zigzagBits[4][uint8(mask>>32)] | zigzagBits[5][uint8(mask>>40)] | zigzagBits[6][uint8(mask>>48)] | zigzagBits[7][uint8(mask>>56)]
 	last := 0
-	for z &^= 1; z != 0; z &= z - 1 {
+	for z := nonzero(b) &^ 1; z != 0; z &= z - 1 {
 		k := bits.TrailingZeros64(z)
 		run := k - last - 1
 		last = k

@@ -32,16 +32,11 @@ func TestBlocks(t *testing.T) {
 				}
 			}
 			var coefs []int16
-			refs, masks := make([]blockRef, len(blocks)), make([]uint64, len(blocks))
+			refs := make([]blockRef, len(blocks))
 			for j := range blocks {
 				refs[j], coefs = blockRef(64*j+i), append(coefs, blocks[j][:]...)
-				for at, v := range blocks[j] {
-					if v != 0 {
-						masks[j] |= 1 << at
-					}
-				}
 			}
-			dst := new(bitWriter).blocks(nil, refs, coefs, masks)
+			dst := new(bitWriter).blocks(nil, refs, coefs)
 			if len(dst) > len(blocks)*worstBlock {
 				r.Fatalf("%d blocks take %d bytes", len(blocks), len(dst))
 			}

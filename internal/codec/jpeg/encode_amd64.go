@@ -4,21 +4,28 @@
 
 package jpeg
 
-// listAVX512 lists what must be written of count > 0 blocks: the DC difference, the other coefficients that are not zero,
+// listAVX2 lists what must be written of 1 to 64 blocks: the DC difference, the other coefficients that are not zero,
+// and a zero for the end of the block. places has their positions in the block, 64 for the end, plus 128 for chroma.
+// The routine may write 64 more elements.
+//
+//go:noescape
+func listAVX2(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int)
+
+// listAVX512 lists what must be written of 1 to 64 blocks: the DC difference, the other coefficients that are not zero,
 // and a zero for the end of the block. places has their positions in the block, 64 for the end, plus 128 for chroma.
 // The routine may write 64 more elements.
 //
 //go:noescape
 func listAVX512(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int)
 
-// symbolsAVX512 replaces n > 0 listed values by their bits, and writes the indexes of their codes. Bits 10 and 11 of an index
-// count the runs of 16 zeros that come first. The routine reads one place before the first, and works on up to 31 more elements.
+// symbolsAVX2 replaces n > 0 listed values by their bits, and writes the indexes of their codes. Bits 10 and 11 of an index
+// count the runs of 16 zeros that come first. The routine reads one place before the first, and works on up to 15 more elements.
 //
 //go:noescape
-func symbolsAVX512(symbols *uint16, values *int16, places *byte, n int)
+func symbolsAVX2(symbols *uint16, values *int16, places *byte, n int)
 
-// codesAVX512 writes the codes of n > 0 symbols, each with its bits, as bitWriter.put does. It may also write the symbol
+// codesAVX2 writes the codes of n > 0 symbols, each with its bits, as bitWriter.put does. It may also write the symbol
 // after them, which must have neither code nor bits.
 //
 //go:noescape
-func codesAVX512(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint)
+func codesAVX2(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint)

@@ -4,6 +4,533 @@
 
 #include "textflag.h"
 
+// func listAVX2(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int)
+// Requires: AVX, AVX2, BMI, POPCNT
+TEXT ·listAVX2(SB), NOSPLIT, $512-56
+	MOVQ values+0(FP), AX
+	MOVQ places+8(FP), CX
+	MOVQ coefs+16(FP), DX
+	MOVQ blocks+24(FP), BX
+	MOVQ prior+40(FP), SI
+	LEAQ zigzagPlaces<>+0(SB), DI
+	LEAQ (SP), R8
+	MOVQ count+32(FP), R9
+
+mask:
+	MOVL      (BX), R10
+	MOVQ      R10, R11
+	ANDQ      $0x03, R11
+	SUBQ      R11, R10
+	LEAQ      (DX)(R10*2), R10
+	VMOVDQU   (R10), Y0
+	VPACKSSWB 32(R10), Y0, Y0
+	VPERMQ    $0x4e, Y0, Y1
+	VMOVDQU   64(R10), Y2
+	VPACKSSWB 96(R10), Y2, Y2
+	VPERMQ    $0x4e, Y2, Y3
+	VPXOR     Y4, Y4, Y4
+	VPSHUFB   zigzag0from0<>+0(SB), Y0, Y5
+	VPOR      Y5, Y4, Y4
+	VPSHUFB   zigzag0from1<>+0(SB), Y1, Y5
+	VPOR      Y5, Y4, Y4
+	VPSHUFB   zigzag0from2<>+0(SB), Y2, Y5
+	VPOR      Y5, Y4, Y4
+	VPSHUFB   zigzag0from3<>+0(SB), Y3, Y5
+	VPOR      Y5, Y4, Y4
+	VPXOR     Y5, Y5, Y5
+	VPCMPEQB  Y5, Y4, Y4
+	VPMOVMSKB Y4, R10
+	VPXOR     Y4, Y4, Y4
+	VPSHUFB   zigzag1from0<>+0(SB), Y0, Y0
+	VPOR      Y0, Y4, Y4
+	VPSHUFB   zigzag1from1<>+0(SB), Y1, Y0
+	VPOR      Y0, Y4, Y4
+	VPSHUFB   zigzag1from2<>+0(SB), Y2, Y0
+	VPOR      Y0, Y4, Y4
+	VPSHUFB   zigzag1from3<>+0(SB), Y3, Y0
+	VPOR      Y0, Y4, Y4
+	VPXOR     Y0, Y0, Y0
+	VPCMPEQB  Y0, Y4, Y4
+	VPMOVMSKB Y4, R11
+	SHLQ      $0x20, R11
+	ORQ       R11, R10
+	NOTQ      R10
+	MOVQ      R10, (R8)
+	ADDQ      $0x00000004, BX
+	ADDQ      $0x00000008, R8
+	DECQ      R9
+	JNZ       mask
+	LEAQ      (SP), R8
+	MOVQ      blocks+24(FP), R9
+	XORQ      BX, BX
+	MOVQ      count+32(FP), R10
+
+block:
+	MOVL    (R9), R11
+	MOVQ    R11, R12
+	ANDQ    $0x03, R12
+	SUBQ    R12, R11
+	LEAQ    (DX)(R11*2), R11
+	MOVWLSX (R11), R14
+	MOVL    (SI)(R12*4), R13
+	MOVL    R14, (SI)(R12*4)
+	SUBL    R13, R14
+	MOVW    R14, (AX)(BX*2)
+	INCQ    R12
+	ANDQ    $0x02, R12
+	SHLQ    $0x06, R12
+	MOVB    R12, (CX)(BX*1)
+	MOVQ    (R8), R13
+	ANDQ    $-2, R13
+	POPCNTQ R13, R14
+	ADDQ    BX, R14
+
+group:
+	TZCNTQ  R13, R15
+	BLSRQ   R13, R13
+	MOVBQZX (DI)(R15*1), BP
+	MOVWQZX (R11)(BP*2), BP
+	MOVW    BP, 2(AX)(BX*2)
+	ORQ     R12, R15
+	MOVB    R15, 1(CX)(BX*1)
+	TZCNTQ  R13, R15
+	BLSRQ   R13, R13
+	MOVBQZX (DI)(R15*1), BP
+	MOVWQZX (R11)(BP*2), BP
+	MOVW    BP, 4(AX)(BX*2)
+	ORQ     R12, R15
+	MOVB    R15, 2(CX)(BX*1)
+	TZCNTQ  R13, R15
+	BLSRQ   R13, R13
+	MOVBQZX (DI)(R15*1), BP
+	MOVWQZX (R11)(BP*2), BP
+	MOVW    BP, 6(AX)(BX*2)
+	ORQ     R12, R15
+	MOVB    R15, 3(CX)(BX*1)
+	TZCNTQ  R13, R15
+	BLSRQ   R13, R13
+	MOVBQZX (DI)(R15*1), BP
+	MOVWQZX (R11)(BP*2), BP
+	MOVW    BP, 8(AX)(BX*2)
+	ORQ     R12, R15
+	MOVB    R15, 4(CX)(BX*1)
+	ADDQ    $0x04, BX
+	CMPQ    BX, R14
+	JLE     group
+	MOVQ    R14, BX
+	MOVW    $0x0000, 2(AX)(BX*2)
+	CMPW    126(R11), $0x01
+	ADCQ    $0x01, BX
+	ADDQ    $0x00000008, R8
+	ADDQ    $0x00000004, R9
+	DECQ    R10
+	JNZ     block
+	MOVQ    BX, n+48(FP)
+	VZEROUPPER
+	RET
+
+DATA zigzagPlaces<>+0(SB)/1, $0x00
+DATA zigzagPlaces<>+1(SB)/1, $0x01
+DATA zigzagPlaces<>+2(SB)/1, $0x08
+DATA zigzagPlaces<>+3(SB)/1, $0x10
+DATA zigzagPlaces<>+4(SB)/1, $0x09
+DATA zigzagPlaces<>+5(SB)/1, $0x02
+DATA zigzagPlaces<>+6(SB)/1, $0x03
+DATA zigzagPlaces<>+7(SB)/1, $0x0a
+DATA zigzagPlaces<>+8(SB)/1, $0x11
+DATA zigzagPlaces<>+9(SB)/1, $0x18
+DATA zigzagPlaces<>+10(SB)/1, $0x20
+DATA zigzagPlaces<>+11(SB)/1, $0x19
+DATA zigzagPlaces<>+12(SB)/1, $0x12
+DATA zigzagPlaces<>+13(SB)/1, $0x0b
+DATA zigzagPlaces<>+14(SB)/1, $0x04
+DATA zigzagPlaces<>+15(SB)/1, $0x05
+DATA zigzagPlaces<>+16(SB)/1, $0x0c
+DATA zigzagPlaces<>+17(SB)/1, $0x13
+DATA zigzagPlaces<>+18(SB)/1, $0x1a
+DATA zigzagPlaces<>+19(SB)/1, $0x21
+DATA zigzagPlaces<>+20(SB)/1, $0x28
+DATA zigzagPlaces<>+21(SB)/1, $0x30
+DATA zigzagPlaces<>+22(SB)/1, $0x29
+DATA zigzagPlaces<>+23(SB)/1, $0x22
+DATA zigzagPlaces<>+24(SB)/1, $0x1b
+DATA zigzagPlaces<>+25(SB)/1, $0x14
+DATA zigzagPlaces<>+26(SB)/1, $0x0d
+DATA zigzagPlaces<>+27(SB)/1, $0x06
+DATA zigzagPlaces<>+28(SB)/1, $0x07
+DATA zigzagPlaces<>+29(SB)/1, $0x0e
+DATA zigzagPlaces<>+30(SB)/1, $0x15
+DATA zigzagPlaces<>+31(SB)/1, $0x1c
+DATA zigzagPlaces<>+32(SB)/1, $0x23
+DATA zigzagPlaces<>+33(SB)/1, $0x2a
+DATA zigzagPlaces<>+34(SB)/1, $0x31
+DATA zigzagPlaces<>+35(SB)/1, $0x38
+DATA zigzagPlaces<>+36(SB)/1, $0x39
+DATA zigzagPlaces<>+37(SB)/1, $0x32
+DATA zigzagPlaces<>+38(SB)/1, $0x2b
+DATA zigzagPlaces<>+39(SB)/1, $0x24
+DATA zigzagPlaces<>+40(SB)/1, $0x1d
+DATA zigzagPlaces<>+41(SB)/1, $0x16
+DATA zigzagPlaces<>+42(SB)/1, $0x0f
+DATA zigzagPlaces<>+43(SB)/1, $0x17
+DATA zigzagPlaces<>+44(SB)/1, $0x1e
+DATA zigzagPlaces<>+45(SB)/1, $0x25
+DATA zigzagPlaces<>+46(SB)/1, $0x2c
+DATA zigzagPlaces<>+47(SB)/1, $0x33
+DATA zigzagPlaces<>+48(SB)/1, $0x3a
+DATA zigzagPlaces<>+49(SB)/1, $0x3b
+DATA zigzagPlaces<>+50(SB)/1, $0x34
+DATA zigzagPlaces<>+51(SB)/1, $0x2d
+DATA zigzagPlaces<>+52(SB)/1, $0x26
+DATA zigzagPlaces<>+53(SB)/1, $0x1f
+DATA zigzagPlaces<>+54(SB)/1, $0x27
+DATA zigzagPlaces<>+55(SB)/1, $0x2e
+DATA zigzagPlaces<>+56(SB)/1, $0x35
+DATA zigzagPlaces<>+57(SB)/1, $0x3c
+DATA zigzagPlaces<>+58(SB)/1, $0x3d
+DATA zigzagPlaces<>+59(SB)/1, $0x36
+DATA zigzagPlaces<>+60(SB)/1, $0x2f
+DATA zigzagPlaces<>+61(SB)/1, $0x37
+DATA zigzagPlaces<>+62(SB)/1, $0x3e
+DATA zigzagPlaces<>+63(SB)/1, $0x3f
+DATA zigzagPlaces<>+64(SB)/1, $0x3f
+DATA zigzagPlaces<>+65(SB)/1, $0x3f
+DATA zigzagPlaces<>+66(SB)/1, $0x3f
+DATA zigzagPlaces<>+67(SB)/1, $0x3f
+DATA zigzagPlaces<>+68(SB)/1, $0x3f
+DATA zigzagPlaces<>+69(SB)/1, $0x3f
+DATA zigzagPlaces<>+70(SB)/1, $0x3f
+DATA zigzagPlaces<>+71(SB)/1, $0x3f
+DATA zigzagPlaces<>+72(SB)/1, $0x3f
+DATA zigzagPlaces<>+73(SB)/1, $0x3f
+DATA zigzagPlaces<>+74(SB)/1, $0x3f
+DATA zigzagPlaces<>+75(SB)/1, $0x3f
+DATA zigzagPlaces<>+76(SB)/1, $0x3f
+DATA zigzagPlaces<>+77(SB)/1, $0x3f
+DATA zigzagPlaces<>+78(SB)/1, $0x3f
+DATA zigzagPlaces<>+79(SB)/1, $0x3f
+DATA zigzagPlaces<>+80(SB)/1, $0x3f
+DATA zigzagPlaces<>+81(SB)/1, $0x3f
+DATA zigzagPlaces<>+82(SB)/1, $0x3f
+DATA zigzagPlaces<>+83(SB)/1, $0x3f
+DATA zigzagPlaces<>+84(SB)/1, $0x3f
+DATA zigzagPlaces<>+85(SB)/1, $0x3f
+DATA zigzagPlaces<>+86(SB)/1, $0x3f
+DATA zigzagPlaces<>+87(SB)/1, $0x3f
+DATA zigzagPlaces<>+88(SB)/1, $0x3f
+DATA zigzagPlaces<>+89(SB)/1, $0x3f
+DATA zigzagPlaces<>+90(SB)/1, $0x3f
+DATA zigzagPlaces<>+91(SB)/1, $0x3f
+DATA zigzagPlaces<>+92(SB)/1, $0x3f
+DATA zigzagPlaces<>+93(SB)/1, $0x3f
+DATA zigzagPlaces<>+94(SB)/1, $0x3f
+DATA zigzagPlaces<>+95(SB)/1, $0x3f
+DATA zigzagPlaces<>+96(SB)/1, $0x3f
+DATA zigzagPlaces<>+97(SB)/1, $0x3f
+DATA zigzagPlaces<>+98(SB)/1, $0x3f
+DATA zigzagPlaces<>+99(SB)/1, $0x3f
+DATA zigzagPlaces<>+100(SB)/1, $0x3f
+DATA zigzagPlaces<>+101(SB)/1, $0x3f
+DATA zigzagPlaces<>+102(SB)/1, $0x3f
+DATA zigzagPlaces<>+103(SB)/1, $0x3f
+DATA zigzagPlaces<>+104(SB)/1, $0x3f
+DATA zigzagPlaces<>+105(SB)/1, $0x3f
+DATA zigzagPlaces<>+106(SB)/1, $0x3f
+DATA zigzagPlaces<>+107(SB)/1, $0x3f
+DATA zigzagPlaces<>+108(SB)/1, $0x3f
+DATA zigzagPlaces<>+109(SB)/1, $0x3f
+DATA zigzagPlaces<>+110(SB)/1, $0x3f
+DATA zigzagPlaces<>+111(SB)/1, $0x3f
+DATA zigzagPlaces<>+112(SB)/1, $0x3f
+DATA zigzagPlaces<>+113(SB)/1, $0x3f
+DATA zigzagPlaces<>+114(SB)/1, $0x3f
+DATA zigzagPlaces<>+115(SB)/1, $0x3f
+DATA zigzagPlaces<>+116(SB)/1, $0x3f
+DATA zigzagPlaces<>+117(SB)/1, $0x3f
+DATA zigzagPlaces<>+118(SB)/1, $0x3f
+DATA zigzagPlaces<>+119(SB)/1, $0x3f
+DATA zigzagPlaces<>+120(SB)/1, $0x3f
+DATA zigzagPlaces<>+121(SB)/1, $0x3f
+DATA zigzagPlaces<>+122(SB)/1, $0x3f
+DATA zigzagPlaces<>+123(SB)/1, $0x3f
+DATA zigzagPlaces<>+124(SB)/1, $0x3f
+DATA zigzagPlaces<>+125(SB)/1, $0x3f
+DATA zigzagPlaces<>+126(SB)/1, $0x3f
+DATA zigzagPlaces<>+127(SB)/1, $0x3f
+GLOBL zigzagPlaces<>(SB), RODATA|NOPTR, $128
+
+DATA zigzag0from0<>+0(SB)/1, $0x00
+DATA zigzag0from0<>+1(SB)/1, $0x01
+DATA zigzag0from0<>+2(SB)/1, $0x80
+DATA zigzag0from0<>+3(SB)/1, $0x08
+DATA zigzag0from0<>+4(SB)/1, $0x80
+DATA zigzag0from0<>+5(SB)/1, $0x02
+DATA zigzag0from0<>+6(SB)/1, $0x03
+DATA zigzag0from0<>+7(SB)/1, $0x80
+DATA zigzag0from0<>+8(SB)/1, $0x09
+DATA zigzag0from0<>+9(SB)/1, $0x80
+DATA zigzag0from0<>+10(SB)/1, $0x80
+DATA zigzag0from0<>+11(SB)/1, $0x80
+DATA zigzag0from0<>+12(SB)/1, $0x0a
+DATA zigzag0from0<>+13(SB)/1, $0x80
+DATA zigzag0from0<>+14(SB)/1, $0x04
+DATA zigzag0from0<>+15(SB)/1, $0x05
+DATA zigzag0from0<>+16(SB)/1, $0x04
+DATA zigzag0from0<>+17(SB)/1, $0x80
+DATA zigzag0from0<>+18(SB)/1, $0x0a
+DATA zigzag0from0<>+19(SB)/1, $0x80
+DATA zigzag0from0<>+20(SB)/1, $0x80
+DATA zigzag0from0<>+21(SB)/1, $0x80
+DATA zigzag0from0<>+22(SB)/1, $0x80
+DATA zigzag0from0<>+23(SB)/1, $0x80
+DATA zigzag0from0<>+24(SB)/1, $0x0b
+DATA zigzag0from0<>+25(SB)/1, $0x80
+DATA zigzag0from0<>+26(SB)/1, $0x05
+DATA zigzag0from0<>+27(SB)/1, $0x80
+DATA zigzag0from0<>+28(SB)/1, $0x80
+DATA zigzag0from0<>+29(SB)/1, $0x06
+DATA zigzag0from0<>+30(SB)/1, $0x80
+DATA zigzag0from0<>+31(SB)/1, $0x0c
+GLOBL zigzag0from0<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag0from1<>+0(SB)/1, $0x80
+DATA zigzag0from1<>+1(SB)/1, $0x80
+DATA zigzag0from1<>+2(SB)/1, $0x00
+DATA zigzag0from1<>+3(SB)/1, $0x80
+DATA zigzag0from1<>+4(SB)/1, $0x01
+DATA zigzag0from1<>+5(SB)/1, $0x80
+DATA zigzag0from1<>+6(SB)/1, $0x80
+DATA zigzag0from1<>+7(SB)/1, $0x02
+DATA zigzag0from1<>+8(SB)/1, $0x80
+DATA zigzag0from1<>+9(SB)/1, $0x08
+DATA zigzag0from1<>+10(SB)/1, $0x80
+DATA zigzag0from1<>+11(SB)/1, $0x09
+DATA zigzag0from1<>+12(SB)/1, $0x80
+DATA zigzag0from1<>+13(SB)/1, $0x03
+DATA zigzag0from1<>+14(SB)/1, $0x80
+DATA zigzag0from1<>+15(SB)/1, $0x80
+DATA zigzag0from1<>+16(SB)/1, $0x80
+DATA zigzag0from1<>+17(SB)/1, $0x0b
+DATA zigzag0from1<>+18(SB)/1, $0x80
+DATA zigzag0from1<>+19(SB)/1, $0x80
+DATA zigzag0from1<>+20(SB)/1, $0x80
+DATA zigzag0from1<>+21(SB)/1, $0x80
+DATA zigzag0from1<>+22(SB)/1, $0x80
+DATA zigzag0from1<>+23(SB)/1, $0x80
+DATA zigzag0from1<>+24(SB)/1, $0x80
+DATA zigzag0from1<>+25(SB)/1, $0x0c
+DATA zigzag0from1<>+26(SB)/1, $0x80
+DATA zigzag0from1<>+27(SB)/1, $0x06
+DATA zigzag0from1<>+28(SB)/1, $0x07
+DATA zigzag0from1<>+29(SB)/1, $0x80
+DATA zigzag0from1<>+30(SB)/1, $0x0d
+DATA zigzag0from1<>+31(SB)/1, $0x80
+GLOBL zigzag0from1<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag0from2<>+0(SB)/1, $0x80
+DATA zigzag0from2<>+1(SB)/1, $0x80
+DATA zigzag0from2<>+2(SB)/1, $0x80
+DATA zigzag0from2<>+3(SB)/1, $0x80
+DATA zigzag0from2<>+4(SB)/1, $0x80
+DATA zigzag0from2<>+5(SB)/1, $0x80
+DATA zigzag0from2<>+6(SB)/1, $0x80
+DATA zigzag0from2<>+7(SB)/1, $0x80
+DATA zigzag0from2<>+8(SB)/1, $0x80
+DATA zigzag0from2<>+9(SB)/1, $0x80
+DATA zigzag0from2<>+10(SB)/1, $0x00
+DATA zigzag0from2<>+11(SB)/1, $0x80
+DATA zigzag0from2<>+12(SB)/1, $0x80
+DATA zigzag0from2<>+13(SB)/1, $0x80
+DATA zigzag0from2<>+14(SB)/1, $0x80
+DATA zigzag0from2<>+15(SB)/1, $0x80
+DATA zigzag0from2<>+16(SB)/1, $0x80
+DATA zigzag0from2<>+17(SB)/1, $0x80
+DATA zigzag0from2<>+18(SB)/1, $0x80
+DATA zigzag0from2<>+19(SB)/1, $0x80
+DATA zigzag0from2<>+20(SB)/1, $0x00
+DATA zigzag0from2<>+21(SB)/1, $0x80
+DATA zigzag0from2<>+22(SB)/1, $0x01
+DATA zigzag0from2<>+23(SB)/1, $0x80
+DATA zigzag0from2<>+24(SB)/1, $0x80
+DATA zigzag0from2<>+25(SB)/1, $0x80
+DATA zigzag0from2<>+26(SB)/1, $0x80
+DATA zigzag0from2<>+27(SB)/1, $0x80
+DATA zigzag0from2<>+28(SB)/1, $0x80
+DATA zigzag0from2<>+29(SB)/1, $0x80
+DATA zigzag0from2<>+30(SB)/1, $0x80
+DATA zigzag0from2<>+31(SB)/1, $0x80
+GLOBL zigzag0from2<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag0from3<>+0(SB)/1, $0x80
+DATA zigzag0from3<>+1(SB)/1, $0x80
+DATA zigzag0from3<>+2(SB)/1, $0x80
+DATA zigzag0from3<>+3(SB)/1, $0x80
+DATA zigzag0from3<>+4(SB)/1, $0x80
+DATA zigzag0from3<>+5(SB)/1, $0x80
+DATA zigzag0from3<>+6(SB)/1, $0x80
+DATA zigzag0from3<>+7(SB)/1, $0x80
+DATA zigzag0from3<>+8(SB)/1, $0x80
+DATA zigzag0from3<>+9(SB)/1, $0x80
+DATA zigzag0from3<>+10(SB)/1, $0x80
+DATA zigzag0from3<>+11(SB)/1, $0x80
+DATA zigzag0from3<>+12(SB)/1, $0x80
+DATA zigzag0from3<>+13(SB)/1, $0x80
+DATA zigzag0from3<>+14(SB)/1, $0x80
+DATA zigzag0from3<>+15(SB)/1, $0x80
+DATA zigzag0from3<>+16(SB)/1, $0x80
+DATA zigzag0from3<>+17(SB)/1, $0x80
+DATA zigzag0from3<>+18(SB)/1, $0x80
+DATA zigzag0from3<>+19(SB)/1, $0x01
+DATA zigzag0from3<>+20(SB)/1, $0x80
+DATA zigzag0from3<>+21(SB)/1, $0x08
+DATA zigzag0from3<>+22(SB)/1, $0x80
+DATA zigzag0from3<>+23(SB)/1, $0x02
+DATA zigzag0from3<>+24(SB)/1, $0x80
+DATA zigzag0from3<>+25(SB)/1, $0x80
+DATA zigzag0from3<>+26(SB)/1, $0x80
+DATA zigzag0from3<>+27(SB)/1, $0x80
+DATA zigzag0from3<>+28(SB)/1, $0x80
+DATA zigzag0from3<>+29(SB)/1, $0x80
+DATA zigzag0from3<>+30(SB)/1, $0x80
+DATA zigzag0from3<>+31(SB)/1, $0x80
+GLOBL zigzag0from3<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from0<>+0(SB)/1, $0x80
+DATA zigzag1from0<>+1(SB)/1, $0x80
+DATA zigzag1from0<>+2(SB)/1, $0x80
+DATA zigzag1from0<>+3(SB)/1, $0x80
+DATA zigzag1from0<>+4(SB)/1, $0x80
+DATA zigzag1from0<>+5(SB)/1, $0x80
+DATA zigzag1from0<>+6(SB)/1, $0x80
+DATA zigzag1from0<>+7(SB)/1, $0x80
+DATA zigzag1from0<>+8(SB)/1, $0x80
+DATA zigzag1from0<>+9(SB)/1, $0x0e
+DATA zigzag1from0<>+10(SB)/1, $0x80
+DATA zigzag1from0<>+11(SB)/1, $0x0f
+DATA zigzag1from0<>+12(SB)/1, $0x80
+DATA zigzag1from0<>+13(SB)/1, $0x80
+DATA zigzag1from0<>+14(SB)/1, $0x80
+DATA zigzag1from0<>+15(SB)/1, $0x80
+DATA zigzag1from0<>+16(SB)/1, $0x80
+DATA zigzag1from0<>+17(SB)/1, $0x80
+DATA zigzag1from0<>+18(SB)/1, $0x80
+DATA zigzag1from0<>+19(SB)/1, $0x80
+DATA zigzag1from0<>+20(SB)/1, $0x80
+DATA zigzag1from0<>+21(SB)/1, $0x0f
+DATA zigzag1from0<>+22(SB)/1, $0x80
+DATA zigzag1from0<>+23(SB)/1, $0x80
+DATA zigzag1from0<>+24(SB)/1, $0x80
+DATA zigzag1from0<>+25(SB)/1, $0x80
+DATA zigzag1from0<>+26(SB)/1, $0x80
+DATA zigzag1from0<>+27(SB)/1, $0x80
+DATA zigzag1from0<>+28(SB)/1, $0x80
+DATA zigzag1from0<>+29(SB)/1, $0x80
+DATA zigzag1from0<>+30(SB)/1, $0x80
+DATA zigzag1from0<>+31(SB)/1, $0x80
+GLOBL zigzag1from0<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from1<>+0(SB)/1, $0x80
+DATA zigzag1from1<>+1(SB)/1, $0x80
+DATA zigzag1from1<>+2(SB)/1, $0x80
+DATA zigzag1from1<>+3(SB)/1, $0x80
+DATA zigzag1from1<>+4(SB)/1, $0x80
+DATA zigzag1from1<>+5(SB)/1, $0x80
+DATA zigzag1from1<>+6(SB)/1, $0x80
+DATA zigzag1from1<>+7(SB)/1, $0x80
+DATA zigzag1from1<>+8(SB)/1, $0x0d
+DATA zigzag1from1<>+9(SB)/1, $0x80
+DATA zigzag1from1<>+10(SB)/1, $0x07
+DATA zigzag1from1<>+11(SB)/1, $0x80
+DATA zigzag1from1<>+12(SB)/1, $0x0e
+DATA zigzag1from1<>+13(SB)/1, $0x80
+DATA zigzag1from1<>+14(SB)/1, $0x80
+DATA zigzag1from1<>+15(SB)/1, $0x80
+DATA zigzag1from1<>+16(SB)/1, $0x80
+DATA zigzag1from1<>+17(SB)/1, $0x80
+DATA zigzag1from1<>+18(SB)/1, $0x80
+DATA zigzag1from1<>+19(SB)/1, $0x80
+DATA zigzag1from1<>+20(SB)/1, $0x80
+DATA zigzag1from1<>+21(SB)/1, $0x80
+DATA zigzag1from1<>+22(SB)/1, $0x80
+DATA zigzag1from1<>+23(SB)/1, $0x80
+DATA zigzag1from1<>+24(SB)/1, $0x80
+DATA zigzag1from1<>+25(SB)/1, $0x80
+DATA zigzag1from1<>+26(SB)/1, $0x80
+DATA zigzag1from1<>+27(SB)/1, $0x80
+DATA zigzag1from1<>+28(SB)/1, $0x80
+DATA zigzag1from1<>+29(SB)/1, $0x80
+DATA zigzag1from1<>+30(SB)/1, $0x80
+DATA zigzag1from1<>+31(SB)/1, $0x80
+GLOBL zigzag1from1<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from2<>+0(SB)/1, $0x03
+DATA zigzag1from2<>+1(SB)/1, $0x80
+DATA zigzag1from2<>+2(SB)/1, $0x09
+DATA zigzag1from2<>+3(SB)/1, $0x80
+DATA zigzag1from2<>+4(SB)/1, $0x80
+DATA zigzag1from2<>+5(SB)/1, $0x0a
+DATA zigzag1from2<>+6(SB)/1, $0x80
+DATA zigzag1from2<>+7(SB)/1, $0x04
+DATA zigzag1from2<>+8(SB)/1, $0x80
+DATA zigzag1from2<>+9(SB)/1, $0x80
+DATA zigzag1from2<>+10(SB)/1, $0x80
+DATA zigzag1from2<>+11(SB)/1, $0x80
+DATA zigzag1from2<>+12(SB)/1, $0x80
+DATA zigzag1from2<>+13(SB)/1, $0x05
+DATA zigzag1from2<>+14(SB)/1, $0x80
+DATA zigzag1from2<>+15(SB)/1, $0x0b
+DATA zigzag1from2<>+16(SB)/1, $0x0a
+DATA zigzag1from2<>+17(SB)/1, $0x0b
+DATA zigzag1from2<>+18(SB)/1, $0x80
+DATA zigzag1from2<>+19(SB)/1, $0x05
+DATA zigzag1from2<>+20(SB)/1, $0x80
+DATA zigzag1from2<>+21(SB)/1, $0x80
+DATA zigzag1from2<>+22(SB)/1, $0x80
+DATA zigzag1from2<>+23(SB)/1, $0x06
+DATA zigzag1from2<>+24(SB)/1, $0x80
+DATA zigzag1from2<>+25(SB)/1, $0x0c
+DATA zigzag1from2<>+26(SB)/1, $0x0d
+DATA zigzag1from2<>+27(SB)/1, $0x80
+DATA zigzag1from2<>+28(SB)/1, $0x07
+DATA zigzag1from2<>+29(SB)/1, $0x80
+DATA zigzag1from2<>+30(SB)/1, $0x0e
+DATA zigzag1from2<>+31(SB)/1, $0x0f
+GLOBL zigzag1from2<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from3<>+0(SB)/1, $0x80
+DATA zigzag1from3<>+1(SB)/1, $0x02
+DATA zigzag1from3<>+2(SB)/1, $0x80
+DATA zigzag1from3<>+3(SB)/1, $0x08
+DATA zigzag1from3<>+4(SB)/1, $0x09
+DATA zigzag1from3<>+5(SB)/1, $0x80
+DATA zigzag1from3<>+6(SB)/1, $0x03
+DATA zigzag1from3<>+7(SB)/1, $0x80
+DATA zigzag1from3<>+8(SB)/1, $0x80
+DATA zigzag1from3<>+9(SB)/1, $0x80
+DATA zigzag1from3<>+10(SB)/1, $0x80
+DATA zigzag1from3<>+11(SB)/1, $0x80
+DATA zigzag1from3<>+12(SB)/1, $0x80
+DATA zigzag1from3<>+13(SB)/1, $0x80
+DATA zigzag1from3<>+14(SB)/1, $0x04
+DATA zigzag1from3<>+15(SB)/1, $0x80
+DATA zigzag1from3<>+16(SB)/1, $0x80
+DATA zigzag1from3<>+17(SB)/1, $0x80
+DATA zigzag1from3<>+18(SB)/1, $0x0c
+DATA zigzag1from3<>+19(SB)/1, $0x80
+DATA zigzag1from3<>+20(SB)/1, $0x06
+DATA zigzag1from3<>+21(SB)/1, $0x80
+DATA zigzag1from3<>+22(SB)/1, $0x07
+DATA zigzag1from3<>+23(SB)/1, $0x80
+DATA zigzag1from3<>+24(SB)/1, $0x0d
+DATA zigzag1from3<>+25(SB)/1, $0x80
+DATA zigzag1from3<>+26(SB)/1, $0x80
+DATA zigzag1from3<>+27(SB)/1, $0x0e
+DATA zigzag1from3<>+28(SB)/1, $0x80
+DATA zigzag1from3<>+29(SB)/1, $0x0f
+DATA zigzag1from3<>+30(SB)/1, $0x80
+DATA zigzag1from3<>+31(SB)/1, $0x80
+GLOBL zigzag1from3<>(SB), RODATA|NOPTR, $32
+
 // func listAVX512(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int)
 // Requires: AVX, AVX512BW, AVX512F, POPCNT
 TEXT ·listAVX512(SB), NOSPLIT, $0-56
@@ -56,11 +583,11 @@ block:
 	SHRL          $0x1f, R13
 	XORL          $0x01, R13
 	ADDQ          R13, DI
-	MOVWLSX       (R10), R14
-	MOVL          (SI)(R11*4), R13
-	MOVL          R14, (SI)(R11*4)
-	SUBL          R13, R14
-	MOVW          R14, (R12)
+	MOVWLSX       (R10), R13
+	MOVL          (SI)(R11*4), R10
+	MOVL          R13, (SI)(R11*4)
+	SUBL          R10, R13
+	MOVW          R13, (R12)
 	ADDQ          $0x00000004, BX
 	DECQ          R9
 	JNZ           block
@@ -284,722 +811,412 @@ DATA flips<>+14(SB)/1, $0x40
 DATA flips<>+15(SB)/1, $0x40
 GLOBL flips<>(SB), RODATA|NOPTR, $16
 
-// func symbolsAVX512(symbols *uint16, values *int16, places *byte, n int)
-// Requires: AVX, AVX512BW, AVX512F
-TEXT ·symbolsAVX512(SB), NOSPLIT, $0-32
-	MOVQ      symbols+0(FP), AX
-	MOVQ      values+8(FP), CX
-	MOVQ      places+16(FP), DX
-	MOVQ      n+24(FP), BX
-	VMOVDQU64 smallSizes<>+0(SB), Z0
-	VMOVDQU64 middleSizes<>+0(SB), Z1
-	VMOVDQU64 largeSizes<>+0(SB), Z2
-	VMOVDQU64 allBitsAVX512<>+0(SB), Z3
-	VMOVDQU64 positionBitsAVX512<>+0(SB), Z4
-	VMOVDQU64 chromaBitAVX512<>+0(SB), Z5
-	VMOVDQU64 placeBitsAVX512<>+0(SB), Z6
-	VMOVDQU64 lowRunBitsAVX512<>+0(SB), Z7
-	VMOVDQU64 highRunBitsAVX512<>+0(SB), Z8
-	VMOVDQU64 dcBitAVX512<>+0(SB), Z9
+// func symbolsAVX2(symbols *uint16, values *int16, places *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·symbolsAVX2(SB), NOSPLIT, $0-32
+	MOVQ    symbols+0(FP), AX
+	MOVQ    values+8(FP), CX
+	MOVQ    places+16(FP), DX
+	MOVQ    n+24(FP), BX
+	VMOVDQU nibblesAVX2<>+0(SB), Y0
+	VMOVDQU allBitsAVX2<>+0(SB), Y1
+	VMOVDQU bitCountsAVX2<>+0(SB), Y2
+	VPXOR   Y3, Y3, Y3
 
 part:
-	VMOVDQU64  (CX), Z10
-	VPABSW     Z10, Z11
-	VPERMW     Z0, Z11, Z12
-	VPSRLW     $0x05, Z11, Z11
-	VPERMI2W   Z2, Z1, Z11
-	VPMAXUW    Z11, Z12, Z12
-	VPSRAW     $0x0f, Z10, Z11
-	VPADDW     Z11, Z10, Z10
-	VPSLLVW    Z12, Z3, Z11
-	VPANDNQ    Z10, Z11, Z10
-	VMOVDQU64  Z10, (CX)
-	VPMOVZXBW  (DX), Z10
-	VPMOVZXBW  -1(DX), Z13
-	VPSUBW     Z13, Z10, Z13
-	VPTESTMW   Z4, Z10, K1
-	VPADDW.Z   Z3, Z13, K1, Z13
-	VPSLLW     $0x04, Z13, Z11
-	VPTERNLOGD $0xf8, Z7, Z11, Z12
-	VPSLLW     $0x06, Z13, Z11
-	VPTERNLOGD $0xf8, Z8, Z11, Z12
-	VPANDQ     Z5, Z10, Z11
-	VPADDW     Z11, Z11, Z11
-	VPORQ      Z11, Z12, Z12
-	VPTESTNMW  Z6, Z10, K1
-	VPADDW     Z9, Z12, K1, Z12
-	VMOVDQU64  Z12, (AX)
-	ADDQ       $0x00000040, AX
-	ADDQ       $0x00000040, CX
-	ADDQ       $0x00000020, DX
-	SUBQ       $0x20, BX
+	VMOVDQU    (CX), Y4
+	VPABSW     Y4, Y5
+	VPSRLW     $0x01, Y5, Y6
+	VPOR       Y6, Y5, Y5
+	VPSRLW     $0x02, Y5, Y6
+	VPOR       Y6, Y5, Y5
+	VPSRLW     $0x04, Y5, Y6
+	VPOR       Y6, Y5, Y5
+	VPSRLW     $0x08, Y5, Y6
+	VPOR       Y6, Y5, Y5
+	VPSRAW     $0x0f, Y4, Y6
+	VPADDW     Y6, Y4, Y4
+	VPAND      Y5, Y4, Y4
+	VMOVDQU    Y4, (CX)
+	VPSRLW     $0x04, Y5, Y6
+	VPAND      Y0, Y5, Y5
+	VPSHUFB    Y5, Y2, Y5
+	VPAND      Y0, Y6, Y6
+	VPSHUFB    Y6, Y2, Y6
+	VPADDB     Y6, Y5, Y4
+	VPMADDUBSW bothBytesAVX2<>+0(SB), Y4, Y4
+	VPMOVZXBW  (DX), Y5
+	VPMOVZXBW  -1(DX), Y7
+	VPSUBW     Y7, Y5, Y7
+	VPADDW     Y1, Y7, Y7
+	VPAND      positionBitsAVX2<>+0(SB), Y5, Y6
+	VPSIGNW    Y6, Y7, Y7
+	VPSLLW     $0x04, Y7, Y6
+	VPAND      lowRunBitsAVX2<>+0(SB), Y6, Y6
+	VPOR       Y6, Y4, Y4
+	VPSLLW     $0x06, Y7, Y6
+	VPAND      highRunBitsAVX2<>+0(SB), Y6, Y6
+	VPOR       Y6, Y4, Y4
+	VPSLLW     $0x01, Y5, Y6
+	VPAND      chromaBitAVX2<>+0(SB), Y6, Y6
+	VPOR       Y6, Y4, Y4
+	VPAND      placeBitsAVX2<>+0(SB), Y5, Y5
+	VPCMPEQW   Y3, Y5, Y5
+	VPSLLW     $0x00, Y5, Y6
+	VPAND      dcBitAVX2<>+0(SB), Y6, Y6
+	VPOR       Y6, Y4, Y4
+	VMOVDQU    Y4, (AX)
+	ADDQ       $0x00000020, AX
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000010, DX
+	SUBQ       $0x10, BX
 	JGT        part
 	VZEROUPPER
 	RET
 
-DATA smallSizes<>+0(SB)/1, $0x00
-DATA smallSizes<>+1(SB)/1, $0x00
-DATA smallSizes<>+2(SB)/1, $0x01
-DATA smallSizes<>+3(SB)/1, $0x00
-DATA smallSizes<>+4(SB)/1, $0x02
-DATA smallSizes<>+5(SB)/1, $0x00
-DATA smallSizes<>+6(SB)/1, $0x02
-DATA smallSizes<>+7(SB)/1, $0x00
-DATA smallSizes<>+8(SB)/1, $0x03
-DATA smallSizes<>+9(SB)/1, $0x00
-DATA smallSizes<>+10(SB)/1, $0x03
-DATA smallSizes<>+11(SB)/1, $0x00
-DATA smallSizes<>+12(SB)/1, $0x03
-DATA smallSizes<>+13(SB)/1, $0x00
-DATA smallSizes<>+14(SB)/1, $0x03
-DATA smallSizes<>+15(SB)/1, $0x00
-DATA smallSizes<>+16(SB)/1, $0x04
-DATA smallSizes<>+17(SB)/1, $0x00
-DATA smallSizes<>+18(SB)/1, $0x04
-DATA smallSizes<>+19(SB)/1, $0x00
-DATA smallSizes<>+20(SB)/1, $0x04
-DATA smallSizes<>+21(SB)/1, $0x00
-DATA smallSizes<>+22(SB)/1, $0x04
-DATA smallSizes<>+23(SB)/1, $0x00
-DATA smallSizes<>+24(SB)/1, $0x04
-DATA smallSizes<>+25(SB)/1, $0x00
-DATA smallSizes<>+26(SB)/1, $0x04
-DATA smallSizes<>+27(SB)/1, $0x00
-DATA smallSizes<>+28(SB)/1, $0x04
-DATA smallSizes<>+29(SB)/1, $0x00
-DATA smallSizes<>+30(SB)/1, $0x04
-DATA smallSizes<>+31(SB)/1, $0x00
-DATA smallSizes<>+32(SB)/1, $0x05
-DATA smallSizes<>+33(SB)/1, $0x00
-DATA smallSizes<>+34(SB)/1, $0x05
-DATA smallSizes<>+35(SB)/1, $0x00
-DATA smallSizes<>+36(SB)/1, $0x05
-DATA smallSizes<>+37(SB)/1, $0x00
-DATA smallSizes<>+38(SB)/1, $0x05
-DATA smallSizes<>+39(SB)/1, $0x00
-DATA smallSizes<>+40(SB)/1, $0x05
-DATA smallSizes<>+41(SB)/1, $0x00
-DATA smallSizes<>+42(SB)/1, $0x05
-DATA smallSizes<>+43(SB)/1, $0x00
-DATA smallSizes<>+44(SB)/1, $0x05
-DATA smallSizes<>+45(SB)/1, $0x00
-DATA smallSizes<>+46(SB)/1, $0x05
-DATA smallSizes<>+47(SB)/1, $0x00
-DATA smallSizes<>+48(SB)/1, $0x05
-DATA smallSizes<>+49(SB)/1, $0x00
-DATA smallSizes<>+50(SB)/1, $0x05
-DATA smallSizes<>+51(SB)/1, $0x00
-DATA smallSizes<>+52(SB)/1, $0x05
-DATA smallSizes<>+53(SB)/1, $0x00
-DATA smallSizes<>+54(SB)/1, $0x05
-DATA smallSizes<>+55(SB)/1, $0x00
-DATA smallSizes<>+56(SB)/1, $0x05
-DATA smallSizes<>+57(SB)/1, $0x00
-DATA smallSizes<>+58(SB)/1, $0x05
-DATA smallSizes<>+59(SB)/1, $0x00
-DATA smallSizes<>+60(SB)/1, $0x05
-DATA smallSizes<>+61(SB)/1, $0x00
-DATA smallSizes<>+62(SB)/1, $0x05
-DATA smallSizes<>+63(SB)/1, $0x00
-GLOBL smallSizes<>(SB), RODATA|NOPTR, $64
+DATA nibblesAVX2<>+0(SB)/1, $0x0f
+DATA nibblesAVX2<>+1(SB)/1, $0x0f
+DATA nibblesAVX2<>+2(SB)/1, $0x0f
+DATA nibblesAVX2<>+3(SB)/1, $0x0f
+DATA nibblesAVX2<>+4(SB)/1, $0x0f
+DATA nibblesAVX2<>+5(SB)/1, $0x0f
+DATA nibblesAVX2<>+6(SB)/1, $0x0f
+DATA nibblesAVX2<>+7(SB)/1, $0x0f
+DATA nibblesAVX2<>+8(SB)/1, $0x0f
+DATA nibblesAVX2<>+9(SB)/1, $0x0f
+DATA nibblesAVX2<>+10(SB)/1, $0x0f
+DATA nibblesAVX2<>+11(SB)/1, $0x0f
+DATA nibblesAVX2<>+12(SB)/1, $0x0f
+DATA nibblesAVX2<>+13(SB)/1, $0x0f
+DATA nibblesAVX2<>+14(SB)/1, $0x0f
+DATA nibblesAVX2<>+15(SB)/1, $0x0f
+DATA nibblesAVX2<>+16(SB)/1, $0x0f
+DATA nibblesAVX2<>+17(SB)/1, $0x0f
+DATA nibblesAVX2<>+18(SB)/1, $0x0f
+DATA nibblesAVX2<>+19(SB)/1, $0x0f
+DATA nibblesAVX2<>+20(SB)/1, $0x0f
+DATA nibblesAVX2<>+21(SB)/1, $0x0f
+DATA nibblesAVX2<>+22(SB)/1, $0x0f
+DATA nibblesAVX2<>+23(SB)/1, $0x0f
+DATA nibblesAVX2<>+24(SB)/1, $0x0f
+DATA nibblesAVX2<>+25(SB)/1, $0x0f
+DATA nibblesAVX2<>+26(SB)/1, $0x0f
+DATA nibblesAVX2<>+27(SB)/1, $0x0f
+DATA nibblesAVX2<>+28(SB)/1, $0x0f
+DATA nibblesAVX2<>+29(SB)/1, $0x0f
+DATA nibblesAVX2<>+30(SB)/1, $0x0f
+DATA nibblesAVX2<>+31(SB)/1, $0x0f
+GLOBL nibblesAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA middleSizes<>+0(SB)/1, $0x00
-DATA middleSizes<>+1(SB)/1, $0x00
-DATA middleSizes<>+2(SB)/1, $0x06
-DATA middleSizes<>+3(SB)/1, $0x00
-DATA middleSizes<>+4(SB)/1, $0x07
-DATA middleSizes<>+5(SB)/1, $0x00
-DATA middleSizes<>+6(SB)/1, $0x07
-DATA middleSizes<>+7(SB)/1, $0x00
-DATA middleSizes<>+8(SB)/1, $0x08
-DATA middleSizes<>+9(SB)/1, $0x00
-DATA middleSizes<>+10(SB)/1, $0x08
-DATA middleSizes<>+11(SB)/1, $0x00
-DATA middleSizes<>+12(SB)/1, $0x08
-DATA middleSizes<>+13(SB)/1, $0x00
-DATA middleSizes<>+14(SB)/1, $0x08
-DATA middleSizes<>+15(SB)/1, $0x00
-DATA middleSizes<>+16(SB)/1, $0x09
-DATA middleSizes<>+17(SB)/1, $0x00
-DATA middleSizes<>+18(SB)/1, $0x09
-DATA middleSizes<>+19(SB)/1, $0x00
-DATA middleSizes<>+20(SB)/1, $0x09
-DATA middleSizes<>+21(SB)/1, $0x00
-DATA middleSizes<>+22(SB)/1, $0x09
-DATA middleSizes<>+23(SB)/1, $0x00
-DATA middleSizes<>+24(SB)/1, $0x09
-DATA middleSizes<>+25(SB)/1, $0x00
-DATA middleSizes<>+26(SB)/1, $0x09
-DATA middleSizes<>+27(SB)/1, $0x00
-DATA middleSizes<>+28(SB)/1, $0x09
-DATA middleSizes<>+29(SB)/1, $0x00
-DATA middleSizes<>+30(SB)/1, $0x09
-DATA middleSizes<>+31(SB)/1, $0x00
-DATA middleSizes<>+32(SB)/1, $0x0a
-DATA middleSizes<>+33(SB)/1, $0x00
-DATA middleSizes<>+34(SB)/1, $0x0a
-DATA middleSizes<>+35(SB)/1, $0x00
-DATA middleSizes<>+36(SB)/1, $0x0a
-DATA middleSizes<>+37(SB)/1, $0x00
-DATA middleSizes<>+38(SB)/1, $0x0a
-DATA middleSizes<>+39(SB)/1, $0x00
-DATA middleSizes<>+40(SB)/1, $0x0a
-DATA middleSizes<>+41(SB)/1, $0x00
-DATA middleSizes<>+42(SB)/1, $0x0a
-DATA middleSizes<>+43(SB)/1, $0x00
-DATA middleSizes<>+44(SB)/1, $0x0a
-DATA middleSizes<>+45(SB)/1, $0x00
-DATA middleSizes<>+46(SB)/1, $0x0a
-DATA middleSizes<>+47(SB)/1, $0x00
-DATA middleSizes<>+48(SB)/1, $0x0a
-DATA middleSizes<>+49(SB)/1, $0x00
-DATA middleSizes<>+50(SB)/1, $0x0a
-DATA middleSizes<>+51(SB)/1, $0x00
-DATA middleSizes<>+52(SB)/1, $0x0a
-DATA middleSizes<>+53(SB)/1, $0x00
-DATA middleSizes<>+54(SB)/1, $0x0a
-DATA middleSizes<>+55(SB)/1, $0x00
-DATA middleSizes<>+56(SB)/1, $0x0a
-DATA middleSizes<>+57(SB)/1, $0x00
-DATA middleSizes<>+58(SB)/1, $0x0a
-DATA middleSizes<>+59(SB)/1, $0x00
-DATA middleSizes<>+60(SB)/1, $0x0a
-DATA middleSizes<>+61(SB)/1, $0x00
-DATA middleSizes<>+62(SB)/1, $0x0a
-DATA middleSizes<>+63(SB)/1, $0x00
-GLOBL middleSizes<>(SB), RODATA|NOPTR, $64
+DATA allBitsAVX2<>+0(SB)/1, $0xff
+DATA allBitsAVX2<>+1(SB)/1, $0xff
+DATA allBitsAVX2<>+2(SB)/1, $0xff
+DATA allBitsAVX2<>+3(SB)/1, $0xff
+DATA allBitsAVX2<>+4(SB)/1, $0xff
+DATA allBitsAVX2<>+5(SB)/1, $0xff
+DATA allBitsAVX2<>+6(SB)/1, $0xff
+DATA allBitsAVX2<>+7(SB)/1, $0xff
+DATA allBitsAVX2<>+8(SB)/1, $0xff
+DATA allBitsAVX2<>+9(SB)/1, $0xff
+DATA allBitsAVX2<>+10(SB)/1, $0xff
+DATA allBitsAVX2<>+11(SB)/1, $0xff
+DATA allBitsAVX2<>+12(SB)/1, $0xff
+DATA allBitsAVX2<>+13(SB)/1, $0xff
+DATA allBitsAVX2<>+14(SB)/1, $0xff
+DATA allBitsAVX2<>+15(SB)/1, $0xff
+DATA allBitsAVX2<>+16(SB)/1, $0xff
+DATA allBitsAVX2<>+17(SB)/1, $0xff
+DATA allBitsAVX2<>+18(SB)/1, $0xff
+DATA allBitsAVX2<>+19(SB)/1, $0xff
+DATA allBitsAVX2<>+20(SB)/1, $0xff
+DATA allBitsAVX2<>+21(SB)/1, $0xff
+DATA allBitsAVX2<>+22(SB)/1, $0xff
+DATA allBitsAVX2<>+23(SB)/1, $0xff
+DATA allBitsAVX2<>+24(SB)/1, $0xff
+DATA allBitsAVX2<>+25(SB)/1, $0xff
+DATA allBitsAVX2<>+26(SB)/1, $0xff
+DATA allBitsAVX2<>+27(SB)/1, $0xff
+DATA allBitsAVX2<>+28(SB)/1, $0xff
+DATA allBitsAVX2<>+29(SB)/1, $0xff
+DATA allBitsAVX2<>+30(SB)/1, $0xff
+DATA allBitsAVX2<>+31(SB)/1, $0xff
+GLOBL allBitsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA largeSizes<>+0(SB)/1, $0x0b
-DATA largeSizes<>+1(SB)/1, $0x00
-DATA largeSizes<>+2(SB)/1, $0x0b
-DATA largeSizes<>+3(SB)/1, $0x00
-DATA largeSizes<>+4(SB)/1, $0x0b
-DATA largeSizes<>+5(SB)/1, $0x00
-DATA largeSizes<>+6(SB)/1, $0x0b
-DATA largeSizes<>+7(SB)/1, $0x00
-DATA largeSizes<>+8(SB)/1, $0x0b
-DATA largeSizes<>+9(SB)/1, $0x00
-DATA largeSizes<>+10(SB)/1, $0x0b
-DATA largeSizes<>+11(SB)/1, $0x00
-DATA largeSizes<>+12(SB)/1, $0x0b
-DATA largeSizes<>+13(SB)/1, $0x00
-DATA largeSizes<>+14(SB)/1, $0x0b
-DATA largeSizes<>+15(SB)/1, $0x00
-DATA largeSizes<>+16(SB)/1, $0x0b
-DATA largeSizes<>+17(SB)/1, $0x00
-DATA largeSizes<>+18(SB)/1, $0x0b
-DATA largeSizes<>+19(SB)/1, $0x00
-DATA largeSizes<>+20(SB)/1, $0x0b
-DATA largeSizes<>+21(SB)/1, $0x00
-DATA largeSizes<>+22(SB)/1, $0x0b
-DATA largeSizes<>+23(SB)/1, $0x00
-DATA largeSizes<>+24(SB)/1, $0x0b
-DATA largeSizes<>+25(SB)/1, $0x00
-DATA largeSizes<>+26(SB)/1, $0x0b
-DATA largeSizes<>+27(SB)/1, $0x00
-DATA largeSizes<>+28(SB)/1, $0x0b
-DATA largeSizes<>+29(SB)/1, $0x00
-DATA largeSizes<>+30(SB)/1, $0x0b
-DATA largeSizes<>+31(SB)/1, $0x00
-DATA largeSizes<>+32(SB)/1, $0x0b
-DATA largeSizes<>+33(SB)/1, $0x00
-DATA largeSizes<>+34(SB)/1, $0x0b
-DATA largeSizes<>+35(SB)/1, $0x00
-DATA largeSizes<>+36(SB)/1, $0x0b
-DATA largeSizes<>+37(SB)/1, $0x00
-DATA largeSizes<>+38(SB)/1, $0x0b
-DATA largeSizes<>+39(SB)/1, $0x00
-DATA largeSizes<>+40(SB)/1, $0x0b
-DATA largeSizes<>+41(SB)/1, $0x00
-DATA largeSizes<>+42(SB)/1, $0x0b
-DATA largeSizes<>+43(SB)/1, $0x00
-DATA largeSizes<>+44(SB)/1, $0x0b
-DATA largeSizes<>+45(SB)/1, $0x00
-DATA largeSizes<>+46(SB)/1, $0x0b
-DATA largeSizes<>+47(SB)/1, $0x00
-DATA largeSizes<>+48(SB)/1, $0x0b
-DATA largeSizes<>+49(SB)/1, $0x00
-DATA largeSizes<>+50(SB)/1, $0x0b
-DATA largeSizes<>+51(SB)/1, $0x00
-DATA largeSizes<>+52(SB)/1, $0x0b
-DATA largeSizes<>+53(SB)/1, $0x00
-DATA largeSizes<>+54(SB)/1, $0x0b
-DATA largeSizes<>+55(SB)/1, $0x00
-DATA largeSizes<>+56(SB)/1, $0x0b
-DATA largeSizes<>+57(SB)/1, $0x00
-DATA largeSizes<>+58(SB)/1, $0x0b
-DATA largeSizes<>+59(SB)/1, $0x00
-DATA largeSizes<>+60(SB)/1, $0x0b
-DATA largeSizes<>+61(SB)/1, $0x00
-DATA largeSizes<>+62(SB)/1, $0x0b
-DATA largeSizes<>+63(SB)/1, $0x00
-GLOBL largeSizes<>(SB), RODATA|NOPTR, $64
+DATA bitCountsAVX2<>+0(SB)/1, $0x00
+DATA bitCountsAVX2<>+1(SB)/1, $0x01
+DATA bitCountsAVX2<>+2(SB)/1, $0x01
+DATA bitCountsAVX2<>+3(SB)/1, $0x02
+DATA bitCountsAVX2<>+4(SB)/1, $0x01
+DATA bitCountsAVX2<>+5(SB)/1, $0x02
+DATA bitCountsAVX2<>+6(SB)/1, $0x02
+DATA bitCountsAVX2<>+7(SB)/1, $0x03
+DATA bitCountsAVX2<>+8(SB)/1, $0x01
+DATA bitCountsAVX2<>+9(SB)/1, $0x02
+DATA bitCountsAVX2<>+10(SB)/1, $0x02
+DATA bitCountsAVX2<>+11(SB)/1, $0x03
+DATA bitCountsAVX2<>+12(SB)/1, $0x02
+DATA bitCountsAVX2<>+13(SB)/1, $0x03
+DATA bitCountsAVX2<>+14(SB)/1, $0x03
+DATA bitCountsAVX2<>+15(SB)/1, $0x04
+DATA bitCountsAVX2<>+16(SB)/1, $0x00
+DATA bitCountsAVX2<>+17(SB)/1, $0x01
+DATA bitCountsAVX2<>+18(SB)/1, $0x01
+DATA bitCountsAVX2<>+19(SB)/1, $0x02
+DATA bitCountsAVX2<>+20(SB)/1, $0x01
+DATA bitCountsAVX2<>+21(SB)/1, $0x02
+DATA bitCountsAVX2<>+22(SB)/1, $0x02
+DATA bitCountsAVX2<>+23(SB)/1, $0x03
+DATA bitCountsAVX2<>+24(SB)/1, $0x01
+DATA bitCountsAVX2<>+25(SB)/1, $0x02
+DATA bitCountsAVX2<>+26(SB)/1, $0x02
+DATA bitCountsAVX2<>+27(SB)/1, $0x03
+DATA bitCountsAVX2<>+28(SB)/1, $0x02
+DATA bitCountsAVX2<>+29(SB)/1, $0x03
+DATA bitCountsAVX2<>+30(SB)/1, $0x03
+DATA bitCountsAVX2<>+31(SB)/1, $0x04
+GLOBL bitCountsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA allBitsAVX512<>+0(SB)/1, $0xff
-DATA allBitsAVX512<>+1(SB)/1, $0xff
-DATA allBitsAVX512<>+2(SB)/1, $0xff
-DATA allBitsAVX512<>+3(SB)/1, $0xff
-DATA allBitsAVX512<>+4(SB)/1, $0xff
-DATA allBitsAVX512<>+5(SB)/1, $0xff
-DATA allBitsAVX512<>+6(SB)/1, $0xff
-DATA allBitsAVX512<>+7(SB)/1, $0xff
-DATA allBitsAVX512<>+8(SB)/1, $0xff
-DATA allBitsAVX512<>+9(SB)/1, $0xff
-DATA allBitsAVX512<>+10(SB)/1, $0xff
-DATA allBitsAVX512<>+11(SB)/1, $0xff
-DATA allBitsAVX512<>+12(SB)/1, $0xff
-DATA allBitsAVX512<>+13(SB)/1, $0xff
-DATA allBitsAVX512<>+14(SB)/1, $0xff
-DATA allBitsAVX512<>+15(SB)/1, $0xff
-DATA allBitsAVX512<>+16(SB)/1, $0xff
-DATA allBitsAVX512<>+17(SB)/1, $0xff
-DATA allBitsAVX512<>+18(SB)/1, $0xff
-DATA allBitsAVX512<>+19(SB)/1, $0xff
-DATA allBitsAVX512<>+20(SB)/1, $0xff
-DATA allBitsAVX512<>+21(SB)/1, $0xff
-DATA allBitsAVX512<>+22(SB)/1, $0xff
-DATA allBitsAVX512<>+23(SB)/1, $0xff
-DATA allBitsAVX512<>+24(SB)/1, $0xff
-DATA allBitsAVX512<>+25(SB)/1, $0xff
-DATA allBitsAVX512<>+26(SB)/1, $0xff
-DATA allBitsAVX512<>+27(SB)/1, $0xff
-DATA allBitsAVX512<>+28(SB)/1, $0xff
-DATA allBitsAVX512<>+29(SB)/1, $0xff
-DATA allBitsAVX512<>+30(SB)/1, $0xff
-DATA allBitsAVX512<>+31(SB)/1, $0xff
-DATA allBitsAVX512<>+32(SB)/1, $0xff
-DATA allBitsAVX512<>+33(SB)/1, $0xff
-DATA allBitsAVX512<>+34(SB)/1, $0xff
-DATA allBitsAVX512<>+35(SB)/1, $0xff
-DATA allBitsAVX512<>+36(SB)/1, $0xff
-DATA allBitsAVX512<>+37(SB)/1, $0xff
-DATA allBitsAVX512<>+38(SB)/1, $0xff
-DATA allBitsAVX512<>+39(SB)/1, $0xff
-DATA allBitsAVX512<>+40(SB)/1, $0xff
-DATA allBitsAVX512<>+41(SB)/1, $0xff
-DATA allBitsAVX512<>+42(SB)/1, $0xff
-DATA allBitsAVX512<>+43(SB)/1, $0xff
-DATA allBitsAVX512<>+44(SB)/1, $0xff
-DATA allBitsAVX512<>+45(SB)/1, $0xff
-DATA allBitsAVX512<>+46(SB)/1, $0xff
-DATA allBitsAVX512<>+47(SB)/1, $0xff
-DATA allBitsAVX512<>+48(SB)/1, $0xff
-DATA allBitsAVX512<>+49(SB)/1, $0xff
-DATA allBitsAVX512<>+50(SB)/1, $0xff
-DATA allBitsAVX512<>+51(SB)/1, $0xff
-DATA allBitsAVX512<>+52(SB)/1, $0xff
-DATA allBitsAVX512<>+53(SB)/1, $0xff
-DATA allBitsAVX512<>+54(SB)/1, $0xff
-DATA allBitsAVX512<>+55(SB)/1, $0xff
-DATA allBitsAVX512<>+56(SB)/1, $0xff
-DATA allBitsAVX512<>+57(SB)/1, $0xff
-DATA allBitsAVX512<>+58(SB)/1, $0xff
-DATA allBitsAVX512<>+59(SB)/1, $0xff
-DATA allBitsAVX512<>+60(SB)/1, $0xff
-DATA allBitsAVX512<>+61(SB)/1, $0xff
-DATA allBitsAVX512<>+62(SB)/1, $0xff
-DATA allBitsAVX512<>+63(SB)/1, $0xff
-GLOBL allBitsAVX512<>(SB), RODATA|NOPTR, $64
+DATA bothBytesAVX2<>+0(SB)/1, $0x01
+DATA bothBytesAVX2<>+1(SB)/1, $0x01
+DATA bothBytesAVX2<>+2(SB)/1, $0x01
+DATA bothBytesAVX2<>+3(SB)/1, $0x01
+DATA bothBytesAVX2<>+4(SB)/1, $0x01
+DATA bothBytesAVX2<>+5(SB)/1, $0x01
+DATA bothBytesAVX2<>+6(SB)/1, $0x01
+DATA bothBytesAVX2<>+7(SB)/1, $0x01
+DATA bothBytesAVX2<>+8(SB)/1, $0x01
+DATA bothBytesAVX2<>+9(SB)/1, $0x01
+DATA bothBytesAVX2<>+10(SB)/1, $0x01
+DATA bothBytesAVX2<>+11(SB)/1, $0x01
+DATA bothBytesAVX2<>+12(SB)/1, $0x01
+DATA bothBytesAVX2<>+13(SB)/1, $0x01
+DATA bothBytesAVX2<>+14(SB)/1, $0x01
+DATA bothBytesAVX2<>+15(SB)/1, $0x01
+DATA bothBytesAVX2<>+16(SB)/1, $0x01
+DATA bothBytesAVX2<>+17(SB)/1, $0x01
+DATA bothBytesAVX2<>+18(SB)/1, $0x01
+DATA bothBytesAVX2<>+19(SB)/1, $0x01
+DATA bothBytesAVX2<>+20(SB)/1, $0x01
+DATA bothBytesAVX2<>+21(SB)/1, $0x01
+DATA bothBytesAVX2<>+22(SB)/1, $0x01
+DATA bothBytesAVX2<>+23(SB)/1, $0x01
+DATA bothBytesAVX2<>+24(SB)/1, $0x01
+DATA bothBytesAVX2<>+25(SB)/1, $0x01
+DATA bothBytesAVX2<>+26(SB)/1, $0x01
+DATA bothBytesAVX2<>+27(SB)/1, $0x01
+DATA bothBytesAVX2<>+28(SB)/1, $0x01
+DATA bothBytesAVX2<>+29(SB)/1, $0x01
+DATA bothBytesAVX2<>+30(SB)/1, $0x01
+DATA bothBytesAVX2<>+31(SB)/1, $0x01
+GLOBL bothBytesAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA positionBitsAVX512<>+0(SB)/1, $0x3f
-DATA positionBitsAVX512<>+1(SB)/1, $0x00
-DATA positionBitsAVX512<>+2(SB)/1, $0x3f
-DATA positionBitsAVX512<>+3(SB)/1, $0x00
-DATA positionBitsAVX512<>+4(SB)/1, $0x3f
-DATA positionBitsAVX512<>+5(SB)/1, $0x00
-DATA positionBitsAVX512<>+6(SB)/1, $0x3f
-DATA positionBitsAVX512<>+7(SB)/1, $0x00
-DATA positionBitsAVX512<>+8(SB)/1, $0x3f
-DATA positionBitsAVX512<>+9(SB)/1, $0x00
-DATA positionBitsAVX512<>+10(SB)/1, $0x3f
-DATA positionBitsAVX512<>+11(SB)/1, $0x00
-DATA positionBitsAVX512<>+12(SB)/1, $0x3f
-DATA positionBitsAVX512<>+13(SB)/1, $0x00
-DATA positionBitsAVX512<>+14(SB)/1, $0x3f
-DATA positionBitsAVX512<>+15(SB)/1, $0x00
-DATA positionBitsAVX512<>+16(SB)/1, $0x3f
-DATA positionBitsAVX512<>+17(SB)/1, $0x00
-DATA positionBitsAVX512<>+18(SB)/1, $0x3f
-DATA positionBitsAVX512<>+19(SB)/1, $0x00
-DATA positionBitsAVX512<>+20(SB)/1, $0x3f
-DATA positionBitsAVX512<>+21(SB)/1, $0x00
-DATA positionBitsAVX512<>+22(SB)/1, $0x3f
-DATA positionBitsAVX512<>+23(SB)/1, $0x00
-DATA positionBitsAVX512<>+24(SB)/1, $0x3f
-DATA positionBitsAVX512<>+25(SB)/1, $0x00
-DATA positionBitsAVX512<>+26(SB)/1, $0x3f
-DATA positionBitsAVX512<>+27(SB)/1, $0x00
-DATA positionBitsAVX512<>+28(SB)/1, $0x3f
-DATA positionBitsAVX512<>+29(SB)/1, $0x00
-DATA positionBitsAVX512<>+30(SB)/1, $0x3f
-DATA positionBitsAVX512<>+31(SB)/1, $0x00
-DATA positionBitsAVX512<>+32(SB)/1, $0x3f
-DATA positionBitsAVX512<>+33(SB)/1, $0x00
-DATA positionBitsAVX512<>+34(SB)/1, $0x3f
-DATA positionBitsAVX512<>+35(SB)/1, $0x00
-DATA positionBitsAVX512<>+36(SB)/1, $0x3f
-DATA positionBitsAVX512<>+37(SB)/1, $0x00
-DATA positionBitsAVX512<>+38(SB)/1, $0x3f
-DATA positionBitsAVX512<>+39(SB)/1, $0x00
-DATA positionBitsAVX512<>+40(SB)/1, $0x3f
-DATA positionBitsAVX512<>+41(SB)/1, $0x00
-DATA positionBitsAVX512<>+42(SB)/1, $0x3f
-DATA positionBitsAVX512<>+43(SB)/1, $0x00
-DATA positionBitsAVX512<>+44(SB)/1, $0x3f
-DATA positionBitsAVX512<>+45(SB)/1, $0x00
-DATA positionBitsAVX512<>+46(SB)/1, $0x3f
-DATA positionBitsAVX512<>+47(SB)/1, $0x00
-DATA positionBitsAVX512<>+48(SB)/1, $0x3f
-DATA positionBitsAVX512<>+49(SB)/1, $0x00
-DATA positionBitsAVX512<>+50(SB)/1, $0x3f
-DATA positionBitsAVX512<>+51(SB)/1, $0x00
-DATA positionBitsAVX512<>+52(SB)/1, $0x3f
-DATA positionBitsAVX512<>+53(SB)/1, $0x00
-DATA positionBitsAVX512<>+54(SB)/1, $0x3f
-DATA positionBitsAVX512<>+55(SB)/1, $0x00
-DATA positionBitsAVX512<>+56(SB)/1, $0x3f
-DATA positionBitsAVX512<>+57(SB)/1, $0x00
-DATA positionBitsAVX512<>+58(SB)/1, $0x3f
-DATA positionBitsAVX512<>+59(SB)/1, $0x00
-DATA positionBitsAVX512<>+60(SB)/1, $0x3f
-DATA positionBitsAVX512<>+61(SB)/1, $0x00
-DATA positionBitsAVX512<>+62(SB)/1, $0x3f
-DATA positionBitsAVX512<>+63(SB)/1, $0x00
-GLOBL positionBitsAVX512<>(SB), RODATA|NOPTR, $64
+DATA positionBitsAVX2<>+0(SB)/1, $0x3f
+DATA positionBitsAVX2<>+1(SB)/1, $0x00
+DATA positionBitsAVX2<>+2(SB)/1, $0x3f
+DATA positionBitsAVX2<>+3(SB)/1, $0x00
+DATA positionBitsAVX2<>+4(SB)/1, $0x3f
+DATA positionBitsAVX2<>+5(SB)/1, $0x00
+DATA positionBitsAVX2<>+6(SB)/1, $0x3f
+DATA positionBitsAVX2<>+7(SB)/1, $0x00
+DATA positionBitsAVX2<>+8(SB)/1, $0x3f
+DATA positionBitsAVX2<>+9(SB)/1, $0x00
+DATA positionBitsAVX2<>+10(SB)/1, $0x3f
+DATA positionBitsAVX2<>+11(SB)/1, $0x00
+DATA positionBitsAVX2<>+12(SB)/1, $0x3f
+DATA positionBitsAVX2<>+13(SB)/1, $0x00
+DATA positionBitsAVX2<>+14(SB)/1, $0x3f
+DATA positionBitsAVX2<>+15(SB)/1, $0x00
+DATA positionBitsAVX2<>+16(SB)/1, $0x3f
+DATA positionBitsAVX2<>+17(SB)/1, $0x00
+DATA positionBitsAVX2<>+18(SB)/1, $0x3f
+DATA positionBitsAVX2<>+19(SB)/1, $0x00
+DATA positionBitsAVX2<>+20(SB)/1, $0x3f
+DATA positionBitsAVX2<>+21(SB)/1, $0x00
+DATA positionBitsAVX2<>+22(SB)/1, $0x3f
+DATA positionBitsAVX2<>+23(SB)/1, $0x00
+DATA positionBitsAVX2<>+24(SB)/1, $0x3f
+DATA positionBitsAVX2<>+25(SB)/1, $0x00
+DATA positionBitsAVX2<>+26(SB)/1, $0x3f
+DATA positionBitsAVX2<>+27(SB)/1, $0x00
+DATA positionBitsAVX2<>+28(SB)/1, $0x3f
+DATA positionBitsAVX2<>+29(SB)/1, $0x00
+DATA positionBitsAVX2<>+30(SB)/1, $0x3f
+DATA positionBitsAVX2<>+31(SB)/1, $0x00
+GLOBL positionBitsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA chromaBitAVX512<>+0(SB)/1, $0x80
-DATA chromaBitAVX512<>+1(SB)/1, $0x00
-DATA chromaBitAVX512<>+2(SB)/1, $0x80
-DATA chromaBitAVX512<>+3(SB)/1, $0x00
-DATA chromaBitAVX512<>+4(SB)/1, $0x80
-DATA chromaBitAVX512<>+5(SB)/1, $0x00
-DATA chromaBitAVX512<>+6(SB)/1, $0x80
-DATA chromaBitAVX512<>+7(SB)/1, $0x00
-DATA chromaBitAVX512<>+8(SB)/1, $0x80
-DATA chromaBitAVX512<>+9(SB)/1, $0x00
-DATA chromaBitAVX512<>+10(SB)/1, $0x80
-DATA chromaBitAVX512<>+11(SB)/1, $0x00
-DATA chromaBitAVX512<>+12(SB)/1, $0x80
-DATA chromaBitAVX512<>+13(SB)/1, $0x00
-DATA chromaBitAVX512<>+14(SB)/1, $0x80
-DATA chromaBitAVX512<>+15(SB)/1, $0x00
-DATA chromaBitAVX512<>+16(SB)/1, $0x80
-DATA chromaBitAVX512<>+17(SB)/1, $0x00
-DATA chromaBitAVX512<>+18(SB)/1, $0x80
-DATA chromaBitAVX512<>+19(SB)/1, $0x00
-DATA chromaBitAVX512<>+20(SB)/1, $0x80
-DATA chromaBitAVX512<>+21(SB)/1, $0x00
-DATA chromaBitAVX512<>+22(SB)/1, $0x80
-DATA chromaBitAVX512<>+23(SB)/1, $0x00
-DATA chromaBitAVX512<>+24(SB)/1, $0x80
-DATA chromaBitAVX512<>+25(SB)/1, $0x00
-DATA chromaBitAVX512<>+26(SB)/1, $0x80
-DATA chromaBitAVX512<>+27(SB)/1, $0x00
-DATA chromaBitAVX512<>+28(SB)/1, $0x80
-DATA chromaBitAVX512<>+29(SB)/1, $0x00
-DATA chromaBitAVX512<>+30(SB)/1, $0x80
-DATA chromaBitAVX512<>+31(SB)/1, $0x00
-DATA chromaBitAVX512<>+32(SB)/1, $0x80
-DATA chromaBitAVX512<>+33(SB)/1, $0x00
-DATA chromaBitAVX512<>+34(SB)/1, $0x80
-DATA chromaBitAVX512<>+35(SB)/1, $0x00
-DATA chromaBitAVX512<>+36(SB)/1, $0x80
-DATA chromaBitAVX512<>+37(SB)/1, $0x00
-DATA chromaBitAVX512<>+38(SB)/1, $0x80
-DATA chromaBitAVX512<>+39(SB)/1, $0x00
-DATA chromaBitAVX512<>+40(SB)/1, $0x80
-DATA chromaBitAVX512<>+41(SB)/1, $0x00
-DATA chromaBitAVX512<>+42(SB)/1, $0x80
-DATA chromaBitAVX512<>+43(SB)/1, $0x00
-DATA chromaBitAVX512<>+44(SB)/1, $0x80
-DATA chromaBitAVX512<>+45(SB)/1, $0x00
-DATA chromaBitAVX512<>+46(SB)/1, $0x80
-DATA chromaBitAVX512<>+47(SB)/1, $0x00
-DATA chromaBitAVX512<>+48(SB)/1, $0x80
-DATA chromaBitAVX512<>+49(SB)/1, $0x00
-DATA chromaBitAVX512<>+50(SB)/1, $0x80
-DATA chromaBitAVX512<>+51(SB)/1, $0x00
-DATA chromaBitAVX512<>+52(SB)/1, $0x80
-DATA chromaBitAVX512<>+53(SB)/1, $0x00
-DATA chromaBitAVX512<>+54(SB)/1, $0x80
-DATA chromaBitAVX512<>+55(SB)/1, $0x00
-DATA chromaBitAVX512<>+56(SB)/1, $0x80
-DATA chromaBitAVX512<>+57(SB)/1, $0x00
-DATA chromaBitAVX512<>+58(SB)/1, $0x80
-DATA chromaBitAVX512<>+59(SB)/1, $0x00
-DATA chromaBitAVX512<>+60(SB)/1, $0x80
-DATA chromaBitAVX512<>+61(SB)/1, $0x00
-DATA chromaBitAVX512<>+62(SB)/1, $0x80
-DATA chromaBitAVX512<>+63(SB)/1, $0x00
-GLOBL chromaBitAVX512<>(SB), RODATA|NOPTR, $64
+DATA lowRunBitsAVX2<>+0(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+1(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+2(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+3(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+4(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+5(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+6(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+7(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+8(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+9(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+10(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+11(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+12(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+13(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+14(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+15(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+16(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+17(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+18(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+19(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+20(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+21(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+22(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+23(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+24(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+25(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+26(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+27(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+28(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+29(SB)/1, $0x00
+DATA lowRunBitsAVX2<>+30(SB)/1, $0xf0
+DATA lowRunBitsAVX2<>+31(SB)/1, $0x00
+GLOBL lowRunBitsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA placeBitsAVX512<>+0(SB)/1, $0x7f
-DATA placeBitsAVX512<>+1(SB)/1, $0x00
-DATA placeBitsAVX512<>+2(SB)/1, $0x7f
-DATA placeBitsAVX512<>+3(SB)/1, $0x00
-DATA placeBitsAVX512<>+4(SB)/1, $0x7f
-DATA placeBitsAVX512<>+5(SB)/1, $0x00
-DATA placeBitsAVX512<>+6(SB)/1, $0x7f
-DATA placeBitsAVX512<>+7(SB)/1, $0x00
-DATA placeBitsAVX512<>+8(SB)/1, $0x7f
-DATA placeBitsAVX512<>+9(SB)/1, $0x00
-DATA placeBitsAVX512<>+10(SB)/1, $0x7f
-DATA placeBitsAVX512<>+11(SB)/1, $0x00
-DATA placeBitsAVX512<>+12(SB)/1, $0x7f
-DATA placeBitsAVX512<>+13(SB)/1, $0x00
-DATA placeBitsAVX512<>+14(SB)/1, $0x7f
-DATA placeBitsAVX512<>+15(SB)/1, $0x00
-DATA placeBitsAVX512<>+16(SB)/1, $0x7f
-DATA placeBitsAVX512<>+17(SB)/1, $0x00
-DATA placeBitsAVX512<>+18(SB)/1, $0x7f
-DATA placeBitsAVX512<>+19(SB)/1, $0x00
-DATA placeBitsAVX512<>+20(SB)/1, $0x7f
-DATA placeBitsAVX512<>+21(SB)/1, $0x00
-DATA placeBitsAVX512<>+22(SB)/1, $0x7f
-DATA placeBitsAVX512<>+23(SB)/1, $0x00
-DATA placeBitsAVX512<>+24(SB)/1, $0x7f
-DATA placeBitsAVX512<>+25(SB)/1, $0x00
-DATA placeBitsAVX512<>+26(SB)/1, $0x7f
-DATA placeBitsAVX512<>+27(SB)/1, $0x00
-DATA placeBitsAVX512<>+28(SB)/1, $0x7f
-DATA placeBitsAVX512<>+29(SB)/1, $0x00
-DATA placeBitsAVX512<>+30(SB)/1, $0x7f
-DATA placeBitsAVX512<>+31(SB)/1, $0x00
-DATA placeBitsAVX512<>+32(SB)/1, $0x7f
-DATA placeBitsAVX512<>+33(SB)/1, $0x00
-DATA placeBitsAVX512<>+34(SB)/1, $0x7f
-DATA placeBitsAVX512<>+35(SB)/1, $0x00
-DATA placeBitsAVX512<>+36(SB)/1, $0x7f
-DATA placeBitsAVX512<>+37(SB)/1, $0x00
-DATA placeBitsAVX512<>+38(SB)/1, $0x7f
-DATA placeBitsAVX512<>+39(SB)/1, $0x00
-DATA placeBitsAVX512<>+40(SB)/1, $0x7f
-DATA placeBitsAVX512<>+41(SB)/1, $0x00
-DATA placeBitsAVX512<>+42(SB)/1, $0x7f
-DATA placeBitsAVX512<>+43(SB)/1, $0x00
-DATA placeBitsAVX512<>+44(SB)/1, $0x7f
-DATA placeBitsAVX512<>+45(SB)/1, $0x00
-DATA placeBitsAVX512<>+46(SB)/1, $0x7f
-DATA placeBitsAVX512<>+47(SB)/1, $0x00
-DATA placeBitsAVX512<>+48(SB)/1, $0x7f
-DATA placeBitsAVX512<>+49(SB)/1, $0x00
-DATA placeBitsAVX512<>+50(SB)/1, $0x7f
-DATA placeBitsAVX512<>+51(SB)/1, $0x00
-DATA placeBitsAVX512<>+52(SB)/1, $0x7f
-DATA placeBitsAVX512<>+53(SB)/1, $0x00
-DATA placeBitsAVX512<>+54(SB)/1, $0x7f
-DATA placeBitsAVX512<>+55(SB)/1, $0x00
-DATA placeBitsAVX512<>+56(SB)/1, $0x7f
-DATA placeBitsAVX512<>+57(SB)/1, $0x00
-DATA placeBitsAVX512<>+58(SB)/1, $0x7f
-DATA placeBitsAVX512<>+59(SB)/1, $0x00
-DATA placeBitsAVX512<>+60(SB)/1, $0x7f
-DATA placeBitsAVX512<>+61(SB)/1, $0x00
-DATA placeBitsAVX512<>+62(SB)/1, $0x7f
-DATA placeBitsAVX512<>+63(SB)/1, $0x00
-GLOBL placeBitsAVX512<>(SB), RODATA|NOPTR, $64
+DATA highRunBitsAVX2<>+0(SB)/1, $0x00
+DATA highRunBitsAVX2<>+1(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+2(SB)/1, $0x00
+DATA highRunBitsAVX2<>+3(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+4(SB)/1, $0x00
+DATA highRunBitsAVX2<>+5(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+6(SB)/1, $0x00
+DATA highRunBitsAVX2<>+7(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+8(SB)/1, $0x00
+DATA highRunBitsAVX2<>+9(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+10(SB)/1, $0x00
+DATA highRunBitsAVX2<>+11(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+12(SB)/1, $0x00
+DATA highRunBitsAVX2<>+13(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+14(SB)/1, $0x00
+DATA highRunBitsAVX2<>+15(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+16(SB)/1, $0x00
+DATA highRunBitsAVX2<>+17(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+18(SB)/1, $0x00
+DATA highRunBitsAVX2<>+19(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+20(SB)/1, $0x00
+DATA highRunBitsAVX2<>+21(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+22(SB)/1, $0x00
+DATA highRunBitsAVX2<>+23(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+24(SB)/1, $0x00
+DATA highRunBitsAVX2<>+25(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+26(SB)/1, $0x00
+DATA highRunBitsAVX2<>+27(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+28(SB)/1, $0x00
+DATA highRunBitsAVX2<>+29(SB)/1, $0x0c
+DATA highRunBitsAVX2<>+30(SB)/1, $0x00
+DATA highRunBitsAVX2<>+31(SB)/1, $0x0c
+GLOBL highRunBitsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA lowRunBitsAVX512<>+0(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+1(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+2(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+3(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+4(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+5(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+6(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+7(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+8(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+9(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+10(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+11(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+12(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+13(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+14(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+15(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+16(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+17(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+18(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+19(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+20(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+21(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+22(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+23(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+24(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+25(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+26(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+27(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+28(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+29(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+30(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+31(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+32(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+33(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+34(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+35(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+36(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+37(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+38(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+39(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+40(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+41(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+42(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+43(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+44(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+45(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+46(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+47(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+48(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+49(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+50(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+51(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+52(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+53(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+54(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+55(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+56(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+57(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+58(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+59(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+60(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+61(SB)/1, $0x00
-DATA lowRunBitsAVX512<>+62(SB)/1, $0xf0
-DATA lowRunBitsAVX512<>+63(SB)/1, $0x00
-GLOBL lowRunBitsAVX512<>(SB), RODATA|NOPTR, $64
+DATA chromaBitAVX2<>+0(SB)/1, $0x00
+DATA chromaBitAVX2<>+1(SB)/1, $0x01
+DATA chromaBitAVX2<>+2(SB)/1, $0x00
+DATA chromaBitAVX2<>+3(SB)/1, $0x01
+DATA chromaBitAVX2<>+4(SB)/1, $0x00
+DATA chromaBitAVX2<>+5(SB)/1, $0x01
+DATA chromaBitAVX2<>+6(SB)/1, $0x00
+DATA chromaBitAVX2<>+7(SB)/1, $0x01
+DATA chromaBitAVX2<>+8(SB)/1, $0x00
+DATA chromaBitAVX2<>+9(SB)/1, $0x01
+DATA chromaBitAVX2<>+10(SB)/1, $0x00
+DATA chromaBitAVX2<>+11(SB)/1, $0x01
+DATA chromaBitAVX2<>+12(SB)/1, $0x00
+DATA chromaBitAVX2<>+13(SB)/1, $0x01
+DATA chromaBitAVX2<>+14(SB)/1, $0x00
+DATA chromaBitAVX2<>+15(SB)/1, $0x01
+DATA chromaBitAVX2<>+16(SB)/1, $0x00
+DATA chromaBitAVX2<>+17(SB)/1, $0x01
+DATA chromaBitAVX2<>+18(SB)/1, $0x00
+DATA chromaBitAVX2<>+19(SB)/1, $0x01
+DATA chromaBitAVX2<>+20(SB)/1, $0x00
+DATA chromaBitAVX2<>+21(SB)/1, $0x01
+DATA chromaBitAVX2<>+22(SB)/1, $0x00
+DATA chromaBitAVX2<>+23(SB)/1, $0x01
+DATA chromaBitAVX2<>+24(SB)/1, $0x00
+DATA chromaBitAVX2<>+25(SB)/1, $0x01
+DATA chromaBitAVX2<>+26(SB)/1, $0x00
+DATA chromaBitAVX2<>+27(SB)/1, $0x01
+DATA chromaBitAVX2<>+28(SB)/1, $0x00
+DATA chromaBitAVX2<>+29(SB)/1, $0x01
+DATA chromaBitAVX2<>+30(SB)/1, $0x00
+DATA chromaBitAVX2<>+31(SB)/1, $0x01
+GLOBL chromaBitAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA highRunBitsAVX512<>+0(SB)/1, $0x00
-DATA highRunBitsAVX512<>+1(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+2(SB)/1, $0x00
-DATA highRunBitsAVX512<>+3(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+4(SB)/1, $0x00
-DATA highRunBitsAVX512<>+5(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+6(SB)/1, $0x00
-DATA highRunBitsAVX512<>+7(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+8(SB)/1, $0x00
-DATA highRunBitsAVX512<>+9(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+10(SB)/1, $0x00
-DATA highRunBitsAVX512<>+11(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+12(SB)/1, $0x00
-DATA highRunBitsAVX512<>+13(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+14(SB)/1, $0x00
-DATA highRunBitsAVX512<>+15(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+16(SB)/1, $0x00
-DATA highRunBitsAVX512<>+17(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+18(SB)/1, $0x00
-DATA highRunBitsAVX512<>+19(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+20(SB)/1, $0x00
-DATA highRunBitsAVX512<>+21(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+22(SB)/1, $0x00
-DATA highRunBitsAVX512<>+23(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+24(SB)/1, $0x00
-DATA highRunBitsAVX512<>+25(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+26(SB)/1, $0x00
-DATA highRunBitsAVX512<>+27(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+28(SB)/1, $0x00
-DATA highRunBitsAVX512<>+29(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+30(SB)/1, $0x00
-DATA highRunBitsAVX512<>+31(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+32(SB)/1, $0x00
-DATA highRunBitsAVX512<>+33(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+34(SB)/1, $0x00
-DATA highRunBitsAVX512<>+35(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+36(SB)/1, $0x00
-DATA highRunBitsAVX512<>+37(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+38(SB)/1, $0x00
-DATA highRunBitsAVX512<>+39(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+40(SB)/1, $0x00
-DATA highRunBitsAVX512<>+41(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+42(SB)/1, $0x00
-DATA highRunBitsAVX512<>+43(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+44(SB)/1, $0x00
-DATA highRunBitsAVX512<>+45(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+46(SB)/1, $0x00
-DATA highRunBitsAVX512<>+47(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+48(SB)/1, $0x00
-DATA highRunBitsAVX512<>+49(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+50(SB)/1, $0x00
-DATA highRunBitsAVX512<>+51(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+52(SB)/1, $0x00
-DATA highRunBitsAVX512<>+53(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+54(SB)/1, $0x00
-DATA highRunBitsAVX512<>+55(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+56(SB)/1, $0x00
-DATA highRunBitsAVX512<>+57(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+58(SB)/1, $0x00
-DATA highRunBitsAVX512<>+59(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+60(SB)/1, $0x00
-DATA highRunBitsAVX512<>+61(SB)/1, $0x0c
-DATA highRunBitsAVX512<>+62(SB)/1, $0x00
-DATA highRunBitsAVX512<>+63(SB)/1, $0x0c
-GLOBL highRunBitsAVX512<>(SB), RODATA|NOPTR, $64
+DATA placeBitsAVX2<>+0(SB)/1, $0x7f
+DATA placeBitsAVX2<>+1(SB)/1, $0x00
+DATA placeBitsAVX2<>+2(SB)/1, $0x7f
+DATA placeBitsAVX2<>+3(SB)/1, $0x00
+DATA placeBitsAVX2<>+4(SB)/1, $0x7f
+DATA placeBitsAVX2<>+5(SB)/1, $0x00
+DATA placeBitsAVX2<>+6(SB)/1, $0x7f
+DATA placeBitsAVX2<>+7(SB)/1, $0x00
+DATA placeBitsAVX2<>+8(SB)/1, $0x7f
+DATA placeBitsAVX2<>+9(SB)/1, $0x00
+DATA placeBitsAVX2<>+10(SB)/1, $0x7f
+DATA placeBitsAVX2<>+11(SB)/1, $0x00
+DATA placeBitsAVX2<>+12(SB)/1, $0x7f
+DATA placeBitsAVX2<>+13(SB)/1, $0x00
+DATA placeBitsAVX2<>+14(SB)/1, $0x7f
+DATA placeBitsAVX2<>+15(SB)/1, $0x00
+DATA placeBitsAVX2<>+16(SB)/1, $0x7f
+DATA placeBitsAVX2<>+17(SB)/1, $0x00
+DATA placeBitsAVX2<>+18(SB)/1, $0x7f
+DATA placeBitsAVX2<>+19(SB)/1, $0x00
+DATA placeBitsAVX2<>+20(SB)/1, $0x7f
+DATA placeBitsAVX2<>+21(SB)/1, $0x00
+DATA placeBitsAVX2<>+22(SB)/1, $0x7f
+DATA placeBitsAVX2<>+23(SB)/1, $0x00
+DATA placeBitsAVX2<>+24(SB)/1, $0x7f
+DATA placeBitsAVX2<>+25(SB)/1, $0x00
+DATA placeBitsAVX2<>+26(SB)/1, $0x7f
+DATA placeBitsAVX2<>+27(SB)/1, $0x00
+DATA placeBitsAVX2<>+28(SB)/1, $0x7f
+DATA placeBitsAVX2<>+29(SB)/1, $0x00
+DATA placeBitsAVX2<>+30(SB)/1, $0x7f
+DATA placeBitsAVX2<>+31(SB)/1, $0x00
+GLOBL placeBitsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA dcBitAVX512<>+0(SB)/1, $0x00
-DATA dcBitAVX512<>+1(SB)/1, $0x02
-DATA dcBitAVX512<>+2(SB)/1, $0x00
-DATA dcBitAVX512<>+3(SB)/1, $0x02
-DATA dcBitAVX512<>+4(SB)/1, $0x00
-DATA dcBitAVX512<>+5(SB)/1, $0x02
-DATA dcBitAVX512<>+6(SB)/1, $0x00
-DATA dcBitAVX512<>+7(SB)/1, $0x02
-DATA dcBitAVX512<>+8(SB)/1, $0x00
-DATA dcBitAVX512<>+9(SB)/1, $0x02
-DATA dcBitAVX512<>+10(SB)/1, $0x00
-DATA dcBitAVX512<>+11(SB)/1, $0x02
-DATA dcBitAVX512<>+12(SB)/1, $0x00
-DATA dcBitAVX512<>+13(SB)/1, $0x02
-DATA dcBitAVX512<>+14(SB)/1, $0x00
-DATA dcBitAVX512<>+15(SB)/1, $0x02
-DATA dcBitAVX512<>+16(SB)/1, $0x00
-DATA dcBitAVX512<>+17(SB)/1, $0x02
-DATA dcBitAVX512<>+18(SB)/1, $0x00
-DATA dcBitAVX512<>+19(SB)/1, $0x02
-DATA dcBitAVX512<>+20(SB)/1, $0x00
-DATA dcBitAVX512<>+21(SB)/1, $0x02
-DATA dcBitAVX512<>+22(SB)/1, $0x00
-DATA dcBitAVX512<>+23(SB)/1, $0x02
-DATA dcBitAVX512<>+24(SB)/1, $0x00
-DATA dcBitAVX512<>+25(SB)/1, $0x02
-DATA dcBitAVX512<>+26(SB)/1, $0x00
-DATA dcBitAVX512<>+27(SB)/1, $0x02
-DATA dcBitAVX512<>+28(SB)/1, $0x00
-DATA dcBitAVX512<>+29(SB)/1, $0x02
-DATA dcBitAVX512<>+30(SB)/1, $0x00
-DATA dcBitAVX512<>+31(SB)/1, $0x02
-DATA dcBitAVX512<>+32(SB)/1, $0x00
-DATA dcBitAVX512<>+33(SB)/1, $0x02
-DATA dcBitAVX512<>+34(SB)/1, $0x00
-DATA dcBitAVX512<>+35(SB)/1, $0x02
-DATA dcBitAVX512<>+36(SB)/1, $0x00
-DATA dcBitAVX512<>+37(SB)/1, $0x02
-DATA dcBitAVX512<>+38(SB)/1, $0x00
-DATA dcBitAVX512<>+39(SB)/1, $0x02
-DATA dcBitAVX512<>+40(SB)/1, $0x00
-DATA dcBitAVX512<>+41(SB)/1, $0x02
-DATA dcBitAVX512<>+42(SB)/1, $0x00
-DATA dcBitAVX512<>+43(SB)/1, $0x02
-DATA dcBitAVX512<>+44(SB)/1, $0x00
-DATA dcBitAVX512<>+45(SB)/1, $0x02
-DATA dcBitAVX512<>+46(SB)/1, $0x00
-DATA dcBitAVX512<>+47(SB)/1, $0x02
-DATA dcBitAVX512<>+48(SB)/1, $0x00
-DATA dcBitAVX512<>+49(SB)/1, $0x02
-DATA dcBitAVX512<>+50(SB)/1, $0x00
-DATA dcBitAVX512<>+51(SB)/1, $0x02
-DATA dcBitAVX512<>+52(SB)/1, $0x00
-DATA dcBitAVX512<>+53(SB)/1, $0x02
-DATA dcBitAVX512<>+54(SB)/1, $0x00
-DATA dcBitAVX512<>+55(SB)/1, $0x02
-DATA dcBitAVX512<>+56(SB)/1, $0x00
-DATA dcBitAVX512<>+57(SB)/1, $0x02
-DATA dcBitAVX512<>+58(SB)/1, $0x00
-DATA dcBitAVX512<>+59(SB)/1, $0x02
-DATA dcBitAVX512<>+60(SB)/1, $0x00
-DATA dcBitAVX512<>+61(SB)/1, $0x02
-DATA dcBitAVX512<>+62(SB)/1, $0x00
-DATA dcBitAVX512<>+63(SB)/1, $0x02
-GLOBL dcBitAVX512<>(SB), RODATA|NOPTR, $64
+DATA dcBitAVX2<>+0(SB)/1, $0x00
+DATA dcBitAVX2<>+1(SB)/1, $0x02
+DATA dcBitAVX2<>+2(SB)/1, $0x00
+DATA dcBitAVX2<>+3(SB)/1, $0x02
+DATA dcBitAVX2<>+4(SB)/1, $0x00
+DATA dcBitAVX2<>+5(SB)/1, $0x02
+DATA dcBitAVX2<>+6(SB)/1, $0x00
+DATA dcBitAVX2<>+7(SB)/1, $0x02
+DATA dcBitAVX2<>+8(SB)/1, $0x00
+DATA dcBitAVX2<>+9(SB)/1, $0x02
+DATA dcBitAVX2<>+10(SB)/1, $0x00
+DATA dcBitAVX2<>+11(SB)/1, $0x02
+DATA dcBitAVX2<>+12(SB)/1, $0x00
+DATA dcBitAVX2<>+13(SB)/1, $0x02
+DATA dcBitAVX2<>+14(SB)/1, $0x00
+DATA dcBitAVX2<>+15(SB)/1, $0x02
+DATA dcBitAVX2<>+16(SB)/1, $0x00
+DATA dcBitAVX2<>+17(SB)/1, $0x02
+DATA dcBitAVX2<>+18(SB)/1, $0x00
+DATA dcBitAVX2<>+19(SB)/1, $0x02
+DATA dcBitAVX2<>+20(SB)/1, $0x00
+DATA dcBitAVX2<>+21(SB)/1, $0x02
+DATA dcBitAVX2<>+22(SB)/1, $0x00
+DATA dcBitAVX2<>+23(SB)/1, $0x02
+DATA dcBitAVX2<>+24(SB)/1, $0x00
+DATA dcBitAVX2<>+25(SB)/1, $0x02
+DATA dcBitAVX2<>+26(SB)/1, $0x00
+DATA dcBitAVX2<>+27(SB)/1, $0x02
+DATA dcBitAVX2<>+28(SB)/1, $0x00
+DATA dcBitAVX2<>+29(SB)/1, $0x02
+DATA dcBitAVX2<>+30(SB)/1, $0x00
+DATA dcBitAVX2<>+31(SB)/1, $0x02
+GLOBL dcBitAVX2<>(SB), RODATA|NOPTR, $32
 
-// func codesAVX512(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint)
+// func codesAVX2(plain *byte, at int, acc uint64, have uint, symbols *uint16, values *int16, n int, codes *uint32) (newAt int, newAcc uint64, newHave uint)
 // Requires: BMI2
-TEXT ·codesAVX512(SB), NOSPLIT, $0-88
+TEXT ·codesAVX2(SB), NOSPLIT, $0-88
 	MOVQ plain+0(FP), AX
 	MOVQ acc+16(FP), CX
 	MOVQ have+24(FP), DX

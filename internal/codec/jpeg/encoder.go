@@ -122,7 +122,6 @@ type workspace struct {
 	planes [3][]byte // samples of one row of blocks, or two
 	full   [2][]byte // two rows of each chroma component, before they are reduced
 	coefs  []int16   // a block of zeros, and then the rows of blocks of each component
-	masks  []uint64
 	first  [3]int     // the first block of each component
 	refs   []blockRef // in the order of the file
 	down   int        // the rows of luma blocks for which refs holds
@@ -142,7 +141,7 @@ func (e *Encoder) newWorkspace() *workspace {
 		s.planes[c] = make([]byte, rows*s.stride)
 		s.first[c], all = all, all+blocks+3
 	}
-	s.coefs, s.masks = make([]int16, 64*all), make([]uint64, all)
+	s.coefs = make([]int16, 64*all)
 	return s
 }
 
@@ -170,7 +169,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	if s.down != down {
 		e.arrange(s, down)
 	}
-	return s.bits.blocks(dst, s.refs, s.coefs, s.masks), nil
+	return s.bits.blocks(dst, s.refs, s.coefs), nil
 }
 
 // takeGrey copies rows, and repeats the last samples to complete the blocks.
@@ -237,7 +236,7 @@ func (s *workspace) repeatRows(plane, n, to int) {
 func (e *Encoder) transform(s *workspace, c, across, down, room int) {
 	for y := range down {
 		at := s.first[c] + y*room
-		fdcts(s.coefs[64*at:], s.masks[at:], s.planes[c][8*y*s.stride:], s.stride, across, &e.divisors[min(c, 1)])
+		fdcts(s.coefs[64*at:], s.planes[c][8*y*s.stride:], s.stride, across, &e.divisors[min(c, 1)])
 	}
 }
 

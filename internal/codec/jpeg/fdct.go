@@ -22,9 +22,8 @@ func newDivisors(quant *[64]uint16) (d divisors) {
 	return d
 }
 
-// fdct transforms 8 × 8 samples and divides the coefficients by d. mask has a bit for each result
-// that is not zero. It is the inverse of idct.
-func fdct(b *[64]int16, src []byte, stride int, d *divisors) (mask uint64) {
+// fdct transforms 8 × 8 samples and divides the coefficients by d. It is the inverse of idct.
+func fdct(b *[64]int16, src []byte, stride int, d *divisors) {
 	var w [64]int32
 	for y := range 8 {
 		s, to := src[y*stride:][:8], w[8*y:8*y+8:8*y+8]
@@ -43,9 +42,7 @@ func fdct(b *[64]int16, src []byte, stride int, d *divisors) (mask uint64) {
 		n := uint32((v^sign)-sign) + uint32(d[0][at])
 		n = n * uint32(d[1][at]) >> 16 * uint32(d[2][at]) >> 16
 		b[at] = int16((int32(n) ^ sign) - sign)
-		mask |= uint64(-n>>31) << at // n is below 2^31
 	}
-	return mask
 }
 
 // forward is the transform in one dimension. The first and the fifth result keep their scale. The
@@ -69,8 +66,8 @@ func forward(x0, x1, x2, x3, x4, x5, x6, x7 int32, shift uint) (y0, y1, y2, y3, 
 }
 
 // fdcts transforms n adjacent blocks. The vector versions also transform up to three blocks to the
-// right of them. With wideVectors, nothing needs the masks, so they are not set.
-func fdcts(blocks []int16, masks []uint64, src []byte, stride, n int, d *divisors) {
+// right of them.
+func fdcts(blocks []int16, src []byte, stride, n int, d *divisors) {
 	if wideVectors {
 		for i := 0; i < n; i += 4 {
 			fdctFour((*[256]int16)(blocks[64*i:]), src[8*i:], stride, d)
@@ -78,14 +75,13 @@ func fdcts(blocks []int16, masks []uint64, src []byte, stride, n int, d *divisor
 		return
 	}
 	for i := 0; i < n; i += 2 {
-		masks[i], masks[i+1] = fdctPair(blocks[64*i:64*i+128], src[8*i:], stride, i+1 < n, d)
+		fdctPair(blocks[64*i:64*i+128], src[8*i:], stride, i+1 < n, d)
 	}
 }
 
-func fdctPairGo(blocks []int16, src []byte, stride int, two bool, d *divisors) (a, b uint64) {
-	a = fdct((*[64]int16)(blocks), src, stride, d)
+func fdctPairGo(blocks []int16, src []byte, stride int, two bool, d *divisors) {
+	fdct((*[64]int16)(blocks), src, stride, d)
 	if two {
-		b = fdct((*[64]int16)(blocks[64:]), src[8:], stride, d)
+		fdct((*[64]int16)(blocks[64:]), src[8:], stride, d)
 	}
-	return a, b
 }

@@ -4,7 +4,7 @@
 
 package jpeg
 
-// nonzeroAVX2 returns a bit for each coefficient that is not zero.
+// nonzeroAVX2 returns a bit for each coefficient that is not zero, in the order of the file.
 //
 //go:noescape
 func nonzeroAVX2(block *[64]int16) (mask uint64)

@@ -8,20 +8,311 @@
 // Requires: AVX, AVX2
 TEXT ·nonzeroAVX2(SB), NOSPLIT, $0-16
 	MOVQ      block+0(FP), AX
+	VMOVDQU   (AX), Y0
+	VPACKSSWB 32(AX), Y0, Y0
+	VPERMQ    $0x4e, Y0, Y1
+	VMOVDQU   64(AX), Y2
+	VPACKSSWB 96(AX), Y2, Y2
+	VPERMQ    $0x4e, Y2, Y3
+	VPXOR     Y4, Y4, Y4
+	VPSHUFB   zigzag0from0<>+0(SB), Y0, Y5
+	VPOR      Y5, Y4, Y4
+	VPSHUFB   zigzag0from1<>+0(SB), Y1, Y5
+	VPOR      Y5, Y4, Y4
+	VPSHUFB   zigzag0from2<>+0(SB), Y2, Y5
+	VPOR      Y5, Y4, Y4
+	VPSHUFB   zigzag0from3<>+0(SB), Y3, Y5
+	VPOR      Y5, Y4, Y4
+	VPXOR     Y5, Y5, Y5
+	VPCMPEQB  Y5, Y4, Y4
+	VPMOVMSKB Y4, AX
+	VPXOR     Y4, Y4, Y4
+	VPSHUFB   zigzag1from0<>+0(SB), Y0, Y0
+	VPOR      Y0, Y4, Y4
+	VPSHUFB   zigzag1from1<>+0(SB), Y1, Y0
+	VPOR      Y0, Y4, Y4
+	VPSHUFB   zigzag1from2<>+0(SB), Y2, Y0
+	VPOR      Y0, Y4, Y4
+	VPSHUFB   zigzag1from3<>+0(SB), Y3, Y0
+	VPOR      Y0, Y4, Y4
 	VPXOR     Y0, Y0, Y0
-	VMOVDQU   (AX), Y1
-	VPACKSSWB 32(AX), Y1, Y1
-	VPERMQ    $0xd8, Y1, Y1
-	VPCMPEQB  Y0, Y1, Y1
-	VPMOVMSKB Y1, CX
-	VMOVDQU   64(AX), Y1
-	VPACKSSWB 96(AX), Y1, Y1
-	VPERMQ    $0xd8, Y1, Y1
-	VPCMPEQB  Y0, Y1, Y1
-	VPMOVMSKB Y1, AX
-	SHLQ      $0x20, AX
-	ORQ       AX, CX
-	NOTQ      CX
-	MOVQ      CX, mask+8(FP)
+	VPCMPEQB  Y0, Y4, Y4
+	VPMOVMSKB Y4, CX
+	SHLQ      $0x20, CX
+	ORQ       CX, AX
+	NOTQ      AX
+	MOVQ      AX, mask+8(FP)
 	VZEROUPPER
 	RET
+
+DATA zigzag0from0<>+0(SB)/1, $0x00
+DATA zigzag0from0<>+1(SB)/1, $0x01
+DATA zigzag0from0<>+2(SB)/1, $0x80
+DATA zigzag0from0<>+3(SB)/1, $0x08
+DATA zigzag0from0<>+4(SB)/1, $0x80
+DATA zigzag0from0<>+5(SB)/1, $0x02
+DATA zigzag0from0<>+6(SB)/1, $0x03
+DATA zigzag0from0<>+7(SB)/1, $0x80
+DATA zigzag0from0<>+8(SB)/1, $0x09
+DATA zigzag0from0<>+9(SB)/1, $0x80
+DATA zigzag0from0<>+10(SB)/1, $0x80
+DATA zigzag0from0<>+11(SB)/1, $0x80
+DATA zigzag0from0<>+12(SB)/1, $0x0a
+DATA zigzag0from0<>+13(SB)/1, $0x80
+DATA zigzag0from0<>+14(SB)/1, $0x04
+DATA zigzag0from0<>+15(SB)/1, $0x05
+DATA zigzag0from0<>+16(SB)/1, $0x04
+DATA zigzag0from0<>+17(SB)/1, $0x80
+DATA zigzag0from0<>+18(SB)/1, $0x0a
+DATA zigzag0from0<>+19(SB)/1, $0x80
+DATA zigzag0from0<>+20(SB)/1, $0x80
+DATA zigzag0from0<>+21(SB)/1, $0x80
+DATA zigzag0from0<>+22(SB)/1, $0x80
+DATA zigzag0from0<>+23(SB)/1, $0x80
+DATA zigzag0from0<>+24(SB)/1, $0x0b
+DATA zigzag0from0<>+25(SB)/1, $0x80
+DATA zigzag0from0<>+26(SB)/1, $0x05
+DATA zigzag0from0<>+27(SB)/1, $0x80
+DATA zigzag0from0<>+28(SB)/1, $0x80
+DATA zigzag0from0<>+29(SB)/1, $0x06
+DATA zigzag0from0<>+30(SB)/1, $0x80
+DATA zigzag0from0<>+31(SB)/1, $0x0c
+GLOBL zigzag0from0<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag0from1<>+0(SB)/1, $0x80
+DATA zigzag0from1<>+1(SB)/1, $0x80
+DATA zigzag0from1<>+2(SB)/1, $0x00
+DATA zigzag0from1<>+3(SB)/1, $0x80
+DATA zigzag0from1<>+4(SB)/1, $0x01
+DATA zigzag0from1<>+5(SB)/1, $0x80
+DATA zigzag0from1<>+6(SB)/1, $0x80
+DATA zigzag0from1<>+7(SB)/1, $0x02
+DATA zigzag0from1<>+8(SB)/1, $0x80
+DATA zigzag0from1<>+9(SB)/1, $0x08
+DATA zigzag0from1<>+10(SB)/1, $0x80
+DATA zigzag0from1<>+11(SB)/1, $0x09
+DATA zigzag0from1<>+12(SB)/1, $0x80
+DATA zigzag0from1<>+13(SB)/1, $0x03
+DATA zigzag0from1<>+14(SB)/1, $0x80
+DATA zigzag0from1<>+15(SB)/1, $0x80
+DATA zigzag0from1<>+16(SB)/1, $0x80
+DATA zigzag0from1<>+17(SB)/1, $0x0b
+DATA zigzag0from1<>+18(SB)/1, $0x80
+DATA zigzag0from1<>+19(SB)/1, $0x80
+DATA zigzag0from1<>+20(SB)/1, $0x80
+DATA zigzag0from1<>+21(SB)/1, $0x80
+DATA zigzag0from1<>+22(SB)/1, $0x80
+DATA zigzag0from1<>+23(SB)/1, $0x80
+DATA zigzag0from1<>+24(SB)/1, $0x80
+DATA zigzag0from1<>+25(SB)/1, $0x0c
+DATA zigzag0from1<>+26(SB)/1, $0x80
+DATA zigzag0from1<>+27(SB)/1, $0x06
+DATA zigzag0from1<>+28(SB)/1, $0x07
+DATA zigzag0from1<>+29(SB)/1, $0x80
+DATA zigzag0from1<>+30(SB)/1, $0x0d
+DATA zigzag0from1<>+31(SB)/1, $0x80
+GLOBL zigzag0from1<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag0from2<>+0(SB)/1, $0x80
+DATA zigzag0from2<>+1(SB)/1, $0x80
+DATA zigzag0from2<>+2(SB)/1, $0x80
+DATA zigzag0from2<>+3(SB)/1, $0x80
+DATA zigzag0from2<>+4(SB)/1, $0x80
+DATA zigzag0from2<>+5(SB)/1, $0x80
+DATA zigzag0from2<>+6(SB)/1, $0x80
+DATA zigzag0from2<>+7(SB)/1, $0x80
+DATA zigzag0from2<>+8(SB)/1, $0x80
+DATA zigzag0from2<>+9(SB)/1, $0x80
+DATA zigzag0from2<>+10(SB)/1, $0x00
+DATA zigzag0from2<>+11(SB)/1, $0x80
+DATA zigzag0from2<>+12(SB)/1, $0x80
+DATA zigzag0from2<>+13(SB)/1, $0x80
+DATA zigzag0from2<>+14(SB)/1, $0x80
+DATA zigzag0from2<>+15(SB)/1, $0x80
+DATA zigzag0from2<>+16(SB)/1, $0x80
+DATA zigzag0from2<>+17(SB)/1, $0x80
+DATA zigzag0from2<>+18(SB)/1, $0x80
+DATA zigzag0from2<>+19(SB)/1, $0x80
+DATA zigzag0from2<>+20(SB)/1, $0x00
+DATA zigzag0from2<>+21(SB)/1, $0x80
+DATA zigzag0from2<>+22(SB)/1, $0x01
+DATA zigzag0from2<>+23(SB)/1, $0x80
+DATA zigzag0from2<>+24(SB)/1, $0x80
+DATA zigzag0from2<>+25(SB)/1, $0x80
+DATA zigzag0from2<>+26(SB)/1, $0x80
+DATA zigzag0from2<>+27(SB)/1, $0x80
+DATA zigzag0from2<>+28(SB)/1, $0x80
+DATA zigzag0from2<>+29(SB)/1, $0x80
+DATA zigzag0from2<>+30(SB)/1, $0x80
+DATA zigzag0from2<>+31(SB)/1, $0x80
+GLOBL zigzag0from2<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag0from3<>+0(SB)/1, $0x80
+DATA zigzag0from3<>+1(SB)/1, $0x80
+DATA zigzag0from3<>+2(SB)/1, $0x80
+DATA zigzag0from3<>+3(SB)/1, $0x80
+DATA zigzag0from3<>+4(SB)/1, $0x80
+DATA zigzag0from3<>+5(SB)/1, $0x80
+DATA zigzag0from3<>+6(SB)/1, $0x80
+DATA zigzag0from3<>+7(SB)/1, $0x80
+DATA zigzag0from3<>+8(SB)/1, $0x80
+DATA zigzag0from3<>+9(SB)/1, $0x80
+DATA zigzag0from3<>+10(SB)/1, $0x80
+DATA zigzag0from3<>+11(SB)/1, $0x80
+DATA zigzag0from3<>+12(SB)/1, $0x80
+DATA zigzag0from3<>+13(SB)/1, $0x80
+DATA zigzag0from3<>+14(SB)/1, $0x80
+DATA zigzag0from3<>+15(SB)/1, $0x80
+DATA zigzag0from3<>+16(SB)/1, $0x80
+DATA zigzag0from3<>+17(SB)/1, $0x80
+DATA zigzag0from3<>+18(SB)/1, $0x80
+DATA zigzag0from3<>+19(SB)/1, $0x01
+DATA zigzag0from3<>+20(SB)/1, $0x80
+DATA zigzag0from3<>+21(SB)/1, $0x08
+DATA zigzag0from3<>+22(SB)/1, $0x80
+DATA zigzag0from3<>+23(SB)/1, $0x02
+DATA zigzag0from3<>+24(SB)/1, $0x80
+DATA zigzag0from3<>+25(SB)/1, $0x80
+DATA zigzag0from3<>+26(SB)/1, $0x80
+DATA zigzag0from3<>+27(SB)/1, $0x80
+DATA zigzag0from3<>+28(SB)/1, $0x80
+DATA zigzag0from3<>+29(SB)/1, $0x80
+DATA zigzag0from3<>+30(SB)/1, $0x80
+DATA zigzag0from3<>+31(SB)/1, $0x80
+GLOBL zigzag0from3<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from0<>+0(SB)/1, $0x80
+DATA zigzag1from0<>+1(SB)/1, $0x80
+DATA zigzag1from0<>+2(SB)/1, $0x80
+DATA zigzag1from0<>+3(SB)/1, $0x80
+DATA zigzag1from0<>+4(SB)/1, $0x80
+DATA zigzag1from0<>+5(SB)/1, $0x80
+DATA zigzag1from0<>+6(SB)/1, $0x80
+DATA zigzag1from0<>+7(SB)/1, $0x80
+DATA zigzag1from0<>+8(SB)/1, $0x80
+DATA zigzag1from0<>+9(SB)/1, $0x0e
+DATA zigzag1from0<>+10(SB)/1, $0x80
+DATA zigzag1from0<>+11(SB)/1, $0x0f
+DATA zigzag1from0<>+12(SB)/1, $0x80
+DATA zigzag1from0<>+13(SB)/1, $0x80
+DATA zigzag1from0<>+14(SB)/1, $0x80
+DATA zigzag1from0<>+15(SB)/1, $0x80
+DATA zigzag1from0<>+16(SB)/1, $0x80
+DATA zigzag1from0<>+17(SB)/1, $0x80
+DATA zigzag1from0<>+18(SB)/1, $0x80
+DATA zigzag1from0<>+19(SB)/1, $0x80
+DATA zigzag1from0<>+20(SB)/1, $0x80
+DATA zigzag1from0<>+21(SB)/1, $0x0f
+DATA zigzag1from0<>+22(SB)/1, $0x80
+DATA zigzag1from0<>+23(SB)/1, $0x80
+DATA zigzag1from0<>+24(SB)/1, $0x80
+DATA zigzag1from0<>+25(SB)/1, $0x80
+DATA zigzag1from0<>+26(SB)/1, $0x80
+DATA zigzag1from0<>+27(SB)/1, $0x80
+DATA zigzag1from0<>+28(SB)/1, $0x80
+DATA zigzag1from0<>+29(SB)/1, $0x80
+DATA zigzag1from0<>+30(SB)/1, $0x80
+DATA zigzag1from0<>+31(SB)/1, $0x80
+GLOBL zigzag1from0<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from1<>+0(SB)/1, $0x80
+DATA zigzag1from1<>+1(SB)/1, $0x80
+DATA zigzag1from1<>+2(SB)/1, $0x80
+DATA zigzag1from1<>+3(SB)/1, $0x80
+DATA zigzag1from1<>+4(SB)/1, $0x80
+DATA zigzag1from1<>+5(SB)/1, $0x80
+DATA zigzag1from1<>+6(SB)/1, $0x80
+DATA zigzag1from1<>+7(SB)/1, $0x80
+DATA zigzag1from1<>+8(SB)/1, $0x0d
+DATA zigzag1from1<>+9(SB)/1, $0x80
+DATA zigzag1from1<>+10(SB)/1, $0x07
+DATA zigzag1from1<>+11(SB)/1, $0x80
+DATA zigzag1from1<>+12(SB)/1, $0x0e
+DATA zigzag1from1<>+13(SB)/1, $0x80
+DATA zigzag1from1<>+14(SB)/1, $0x80
+DATA zigzag1from1<>+15(SB)/1, $0x80
+DATA zigzag1from1<>+16(SB)/1, $0x80
+DATA zigzag1from1<>+17(SB)/1, $0x80
+DATA zigzag1from1<>+18(SB)/1, $0x80
+DATA zigzag1from1<>+19(SB)/1, $0x80
+DATA zigzag1from1<>+20(SB)/1, $0x80
+DATA zigzag1from1<>+21(SB)/1, $0x80
+DATA zigzag1from1<>+22(SB)/1, $0x80
+DATA zigzag1from1<>+23(SB)/1, $0x80
+DATA zigzag1from1<>+24(SB)/1, $0x80
+DATA zigzag1from1<>+25(SB)/1, $0x80
+DATA zigzag1from1<>+26(SB)/1, $0x80
+DATA zigzag1from1<>+27(SB)/1, $0x80
+DATA zigzag1from1<>+28(SB)/1, $0x80
+DATA zigzag1from1<>+29(SB)/1, $0x80
+DATA zigzag1from1<>+30(SB)/1, $0x80
+DATA zigzag1from1<>+31(SB)/1, $0x80
+GLOBL zigzag1from1<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from2<>+0(SB)/1, $0x03
+DATA zigzag1from2<>+1(SB)/1, $0x80
+DATA zigzag1from2<>+2(SB)/1, $0x09
+DATA zigzag1from2<>+3(SB)/1, $0x80
+DATA zigzag1from2<>+4(SB)/1, $0x80
+DATA zigzag1from2<>+5(SB)/1, $0x0a
+DATA zigzag1from2<>+6(SB)/1, $0x80
+DATA zigzag1from2<>+7(SB)/1, $0x04
+DATA zigzag1from2<>+8(SB)/1, $0x80
+DATA zigzag1from2<>+9(SB)/1, $0x80
+DATA zigzag1from2<>+10(SB)/1, $0x80
+DATA zigzag1from2<>+11(SB)/1, $0x80
+DATA zigzag1from2<>+12(SB)/1, $0x80
+DATA zigzag1from2<>+13(SB)/1, $0x05
+DATA zigzag1from2<>+14(SB)/1, $0x80
+DATA zigzag1from2<>+15(SB)/1, $0x0b
+DATA zigzag1from2<>+16(SB)/1, $0x0a
+DATA zigzag1from2<>+17(SB)/1, $0x0b
+DATA zigzag1from2<>+18(SB)/1, $0x80
+DATA zigzag1from2<>+19(SB)/1, $0x05
+DATA zigzag1from2<>+20(SB)/1, $0x80
+DATA zigzag1from2<>+21(SB)/1, $0x80
+DATA zigzag1from2<>+22(SB)/1, $0x80
+DATA zigzag1from2<>+23(SB)/1, $0x06
+DATA zigzag1from2<>+24(SB)/1, $0x80
+DATA zigzag1from2<>+25(SB)/1, $0x0c
+DATA zigzag1from2<>+26(SB)/1, $0x0d
+DATA zigzag1from2<>+27(SB)/1, $0x80
+DATA zigzag1from2<>+28(SB)/1, $0x07
+DATA zigzag1from2<>+29(SB)/1, $0x80
+DATA zigzag1from2<>+30(SB)/1, $0x0e
+DATA zigzag1from2<>+31(SB)/1, $0x0f
+GLOBL zigzag1from2<>(SB), RODATA|NOPTR, $32
+
+DATA zigzag1from3<>+0(SB)/1, $0x80
+DATA zigzag1from3<>+1(SB)/1, $0x02
+DATA zigzag1from3<>+2(SB)/1, $0x80
+DATA zigzag1from3<>+3(SB)/1, $0x08
+DATA zigzag1from3<>+4(SB)/1, $0x09
+DATA zigzag1from3<>+5(SB)/1, $0x80
+DATA zigzag1from3<>+6(SB)/1, $0x03
+DATA zigzag1from3<>+7(SB)/1, $0x80
+DATA zigzag1from3<>+8(SB)/1, $0x80
+DATA zigzag1from3<>+9(SB)/1, $0x80
+DATA zigzag1from3<>+10(SB)/1, $0x80
+DATA zigzag1from3<>+11(SB)/1, $0x80
+DATA zigzag1from3<>+12(SB)/1, $0x80
+DATA zigzag1from3<>+13(SB)/1, $0x80
+DATA zigzag1from3<>+14(SB)/1, $0x04
+DATA zigzag1from3<>+15(SB)/1, $0x80
+DATA zigzag1from3<>+16(SB)/1, $0x80
+DATA zigzag1from3<>+17(SB)/1, $0x80
+DATA zigzag1from3<>+18(SB)/1, $0x0c
+DATA zigzag1from3<>+19(SB)/1, $0x80
+DATA zigzag1from3<>+20(SB)/1, $0x06
+DATA zigzag1from3<>+21(SB)/1, $0x80
+DATA zigzag1from3<>+22(SB)/1, $0x07
+DATA zigzag1from3<>+23(SB)/1, $0x80
+DATA zigzag1from3<>+24(SB)/1, $0x0d
+DATA zigzag1from3<>+25(SB)/1, $0x80
+DATA zigzag1from3<>+26(SB)/1, $0x80
+DATA zigzag1from3<>+27(SB)/1, $0x0e
+DATA zigzag1from3<>+28(SB)/1, $0x80
+DATA zigzag1from3<>+29(SB)/1, $0x0f
+DATA zigzag1from3<>+30(SB)/1, $0x80
+DATA zigzag1from3<>+31(SB)/1, $0x80
+GLOBL zigzag1from3<>(SB), RODATA|NOPTR, $32

@@ -102,9 +102,7 @@ func nonzero(b *[64]int16) (mask uint64) {
 		}
 		return mask
 	}
-	m, z := nonzeroAVX2(b), &zigzagBits
-	return z[0][byte(m)] | z[1][byte(m>>8)] | z[2][byte(m>>16)] | z[3][byte(m>>24)] |
-		z[4][byte(m>>32)] | z[5][byte(m>>40)] | z[6][byte(m>>48)] | z[7][m>>56]
+	return nonzeroAVX2(b)
 }
 
 func split(ys, cbs, crs, src []byte) {
@@ -133,16 +131,11 @@ func shrink(dst, upper, lower []byte, n int) {
 	shrinkAVX2(&dst[0], &upper[0], &lower[0], blocks)
 }
 
-func fdctPair(blocks []int16, src []byte, stride int, two bool, d *divisors) (a, b uint64) {
+func fdctPair(blocks []int16, src []byte, stride int, two bool, d *divisors) {
 	if !vectors {
-		return fdctPairGo(blocks, src, stride, two, d)
+		fdctPairGo(blocks, src, stride, two, d)
+		return
 	}
 	_, _ = blocks[127], src[7*stride+15]
-	var zeros [4]uint32
-	fdctPairAVX2(&blocks[0], &zeros, &src[0], stride, (*[3][64]uint16)(d))
-	for i, z := range &zeros {
-		a |= uint64(uint16(^z)) << (16 * i)
-		b |= uint64(^z>>16) << (16 * i)
-	}
-	return a, b
+	fdctPairAVX2(&blocks[0], &src[0], stride, (*[3][64]uint16)(d))
 }

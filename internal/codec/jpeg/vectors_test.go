@@ -107,10 +107,10 @@ func TestVectors(t *testing.T) {
 			}
 			d := newDivisors(&quant)
 			var got, want [128]int16
-			a, b := fdctPair(got[:], src, stride, true, &d)
-			c, e := fdctPairGo(want[:], src, stride, true, &d)
-			if got != want || a != c || b != e {
-				t.Fatalf("the transform differs: %d, not %d; %x %x, not %x %x", got, want, a, b, c, e)
+			fdctPair(got[:], src, stride, true, &d)
+			fdctPairGo(want[:], src, stride, true, &d)
+			if got != want {
+				t.Fatalf("the transform differs: %d, not %d", got, want)
 			}
 		}
 	}

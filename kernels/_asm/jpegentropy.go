@@ -16,10 +16,19 @@ const (
 	jpegPairBits   = 11
 	jpegSkipBits   = 11
 	jpegEndOfBlock = 80
-	jpegDeltaAt    = 4 * 18 // offsets in longCodes
-	jpegSymbolsAt  = jpegDeltaAt + 4*17
 	jpegCodeShift  = 6
 	jpegBatch      = 64
+)
+
+// The layouts of types huffman and blockPlace.
+const (
+	huffmanLimit   = 4 << jpegFastBits
+	huffmanDelta   = huffmanLimit + 4*18
+	huffmanSymbols = huffmanDelta + 4*17
+	huffmanPairs   = huffmanSymbols + 256 + 4
+	huffmanSkips   = huffmanPairs + 8
+
+	placeAt, placeStep, placeComp, placeMean, placeDC, placeAC, placeSize = 0, 8, 16, 24, 32, 40, 48
 )
 
 // zigzagOrder returns the indexes of the coefficients in the order of the file.
@@ -47,6 +56,13 @@ func address(m Mem) GPVirtual {
 func byteAt(m Mem) GPVirtual {
 	r := GP64()
 	MOVBQZX(m, r)
+	return r
+}
+
+// pointerAt returns a new register with the 64 bits at m.
+func pointerAt(m Mem) GPVirtual {
+	r := GP64()
+	MOVQ(m, r)
 	return r
 }
 
@@ -95,143 +111,158 @@ func (b jpegBits) value(size Register) GPVirtual {
 	return v
 }
 
-// difference reads a DC difference into the result of that name, and returns the position after it.
-func (b jpegBits) difference() GPVirtual {
-	b.fill()
-	dc := Mem{Base: arg("dc"), Index: b.peek(jpegFastBits), Scale: 4}
-	length, k := byteAt(dc), GP64()
-	MOVL(U32(1), k.As32())
-	ANDQ(Imm(0x1f), length)
-	JZ(LabelRef("refuse"))
-	b.take(length)
-	Store(b.value(byteAt(dc.Offset(1))).As32(), Return("difference"))
-	return k
-}
-
-// finish emits the end of a routine, and then the label "single". That decodes one code of any length,
-// passes its coefficient to store, and continues at "next".
-func (b jpegBits) finish(k GPVirtual, store func(at Register, v GPVirtual)) {
-	Label("done")
-	SUBQ(arg("in"), b.in)
-	Store(b.in, Return("newPos"))
-	Store(b.acc, Return("newAcc"))
-	Store(b.have, Return("newN"))
-	Store(k, Return("k"))
-	RET()
-
+// single emits a label that decodes one code of any length, and passes its coefficient to store. It continues
+// at next, or at done after the block's last code.
+func (b jpegBits) single(label, next, done string, ac Mem, k GPVirtual, store func(at Register, v GPVirtual)) {
 	// The length of a code is found without a branch, by counting the limits above it.
-	Label("single")
+	Label(label)
 	b.fill()
-	long, code, above, length, t := arg("long"), b.peek(16), GP64(), GP64(), GP64()
-	codes, short, longer := avx2.lanes(32, code), avx2.load(Mem{Base: long, Disp: 4}), avx2.load(Mem{Base: long, Disp: 36})
+	h, code, above, length := Mem{Base: pointerAt(ac)}, b.peek(16), GP64(), GP64()
+	codes, short, longer := avx2.lanes(32, code), avx2.load(h.Offset(huffmanLimit+4)), avx2.load(h.Offset(huffmanLimit+36))
 	VPCMPGTD(codes, short, short)
 	VPCMPGTD(codes, longer, longer)
 	VPACKSSDW(longer, short, short)
 	VPMOVMSKB(short, above.As32())
 	VZEROUPPER()
 	POPCNTQ(above, above)
-	JZ(LabelRef("refuse"))
+	JZ(LabelRef("end"))
 	SHRQ(Imm(1), above)
 	MOVL(U32(17), length.As32())
 	SUBQ(above, length)
 	DECQ(above)
 	SHRXQ(above, code, code)
-	ADDL(Mem{Base: long, Index: length, Scale: 4, Disp: jpegDeltaAt}, code.As32())
+	ADDL(h.Idx(length, 4).Offset(huffmanDelta), code.As32())
 	MOVBQZX(code.As8(), code)
-	symbol := byteAt(Mem{Base: long, Index: code, Scale: 1, Disp: jpegSymbolsAt})
+	symbol, size := byteAt(h.Idx(code, 1).Offset(huffmanSymbols)), GP64()
 	b.take(length)
-	MOVQ(symbol, t)
-	ANDQ(Imm(15), t)
-	JNZ(LabelRef("coefficient"))
+	MOVQ(symbol, size)
+	ANDQ(Imm(15), size)
+	JNZ(LabelRef(label + "Value"))
 	CMPQ(symbol, U32(0xf0))
-	JEQ(LabelRef("coefficient"))
+	JEQ(LabelRef(label + "Value"))
 	ADDQ(Imm(jpegEndOfBlock), k)
-	JMP(LabelRef("done"))
-	Label("coefficient")
+	JMP(LabelRef(done))
+	Label(label + "Value")
 	SHRQ(Imm(4), symbol)
 	ADDQ(symbol, k)
-	store(k, b.value(t))
+	store(k, b.value(size))
 	INCQ(k)
 	CMPQ(k, Imm(64))
-	JCS(LabelRef("next"))
-	JMP(LabelRef("done"))
-
-	Label("refuse")
-	XORQ(k, k)
-	JMP(LabelRef("done"))
+	JCS(LabelRef(next))
+	JMP(LabelRef(done))
 }
 
-// jpegDecode generates the Huffman decoding of a block.
-func jpegDecode() {
-	const common = "dc, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)"
-	begin := func() jpegBits {
-		b := jpegBits{arg("in"), arg("acc"), arg("n")}
-		ADDQ(arg("pos"), b.in)
-		return b
-	}
-	avx2.routine("block", "(b *[64]int16, pairs *uint64, "+common,
-		"is source.block, except that it returns the DC difference. k is the position after the last code. It is 0 if",
-		"a code is invalid, or too long for the table dc. The routine reads less than 300 bytes from pos on.")
-	b, block, pairs, zigzag := begin(), arg("b"), arg("pairs"), zigzagPlaces()
-	store := func(at Register, v GPVirtual) {
-		MOVW(v.As16(), Mem{Base: block, Index: byteAt(Mem{Base: zigzag, Index: at, Scale: 1}), Scale: 2})
-	}
-	k := b.difference()
-	// An entry takes at most 25 bits. So the index after two entries need not wait for the next fill.
-	Label("next")
+// entries emits the loop next over a table of AC codes. take consumes an entry, or jumps away. An entry
+// takes at most 26 bits, so the index after two entries need not wait for the next fill.
+func (b jpegBits) entries(next, done string, table Register, bits uint64, size uint8, k Register, take func(entry Mem)) {
+	Label(next)
 	for i := range 2 {
-		entry := Mem{Base: pairs, Index: b.peek(jpegPairBits), Scale: 8}
+		entry := Mem{Base: table, Index: b.peek(bits), Scale: size}
 		if i == 0 {
 			b.fill()
 		}
+		take(entry)
+		CMPQ(k, Imm(64))
+		if i == 0 {
+			JCC(LabelRef(done))
+		} else {
+			JCS(LabelRef(next))
+		}
+	}
+	Label(done)
+}
+
+// jpegDecode generates the Huffman decoding of blocks.
+func jpegDecode() {
+	avx2.routine("blocks", "(places *int, count, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, "+
+		"in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)",
+		"is entropy.blocks for count > 0 places. It leaves the blocks from the first one with an invalid code, a long",
+		"DC code or a missing table of skips. The routine reads less than 300 bytes for each block.")
+	b, place := jpegBits{arg("in"), arg("acc"), arg("n")}, Mem{Base: arg("places")}
+	ADDQ(arg("pos"), b.in)
+	locals, left := AllocLocal(16), arg("count")
+	difference, at, ac := locals, locals.Offset(8), place.Offset(placeAC)
+
+	Label("block")
+	pos := address(Mem{Base: b.in})
+	SUBQ(arg("in"), pos)
+	for i, r := range []Register{pos, b.acc, b.have, left} {
+		Store(r, ReturnIndex(i))
+	}
+	TESTQ(left, left)
+	JZ(LabelRef("end"))
+	block, k := arg("mcu"), GP64()
+	IMULQ(place.Offset(placeStep), block)
+	ADDQ(place.Offset(placeAt), block)
+	MOVQ(block, at)
+	SHLQ(Imm(7), block)
+	ADDQ(arg("coefs"), block)
+	b.fill()
+	dc := Mem{Base: pointerAt(place.Offset(placeDC)), Index: b.peek(jpegFastBits), Scale: 4}
+	length := byteAt(dc)
+	ANDQ(Imm(0x1f), length)
+	JZ(LabelRef("end"))
+	b.take(length)
+	MOVQ(b.value(byteAt(dc.Offset(1))), difference)
+	MOVL(U32(1), k.As32())
+	table, skip := pointerAt(ac), Load(Param("skip"), GP8())
+	ORB(place.Offset(placeMean), skip)
+	JNZ(LabelRef("skip"))
+
+	store := func(at Register, v GPVirtual) {
+		index := zigzagPlaces()
+		MOVBQZX(Mem{Base: index, Index: at, Scale: 1}, index)
+		MOVW(v.As16(), Mem{Base: block, Index: index, Scale: 2})
+	}
+	MOVQ(Mem{Base: table, Disp: huffmanPairs}, table)
+	b.entries("pair", "decoded", table, jpegPairBits, 8, k, func(entry Mem) {
 		length, first := byteAt(entry), byteAt(entry.Offset(2))
 		ADDQ(k, first)
 		CMPQ(first, Imm(63))
-		JCC(LabelRef("single"))
-		second, v, top := byteAt(entry.Offset(3)), GP64(), GP64()
-		ADDQ(k, second)
-		ADDQ(byteAt(entry.Offset(1)), k)
+		JCC(LabelRef("decodeOne"))
+		v, top := GP64(), GP64()
+		MOVWQZX(entry.Offset(4), v)
+		store(first, v)
 		MOVQ(length, top)
 		NEGQ(top)
 		SHRXQ(top, b.acc, top)
 		b.take(length)
-		MOVWQZX(entry.Offset(4), v)
-		store(first, v)
-		MOVWQZX(entry.Offset(6), v)
-		ADDQ(top, v)
-		store(second, v)
-		CMPQ(k, Imm(64))
-		if i == 0 {
-			JCC(LabelRef("done"))
-		} else {
-			JCS(LabelRef("next"))
-		}
-	}
-	b.finish(k, store)
+		ADDW(entry.Offset(6), top.As16())
+		second := byteAt(entry.Offset(3))
+		ADDQ(k, second)
+		ADDQ(byteAt(entry.Offset(1)), k)
+		store(second, top)
+	})
+	only := Mem{Base: arg("only"), Index: pointerAt(at), Scale: 1}
+	CMPQ(k, Imm(1+jpegEndOfBlock))
+	SETEQ(only)
 
-	avx2.routine("skip", "(skips *uint32, "+common, "is blockAVX2 without the AC coefficients.")
-	b, skips := begin(), arg("skips")
-	k = b.difference()
-	Label("next") // an entry takes at most 26 bits
-	for i := range 2 {
-		entry := Mem{Base: skips, Index: b.peek(jpegSkipBits), Scale: 4}
-		if i == 0 {
-			b.fill()
-		}
+	Label("finish")
+	prior, sum := Mem{Base: arg("prior"), Index: pointerAt(place.Offset(placeComp)), Scale: 4}, pointerAt(difference)
+	ADDL(prior, sum.As32())
+	MOVL(sum.As32(), prior)
+	MOVW(sum.As16(), Mem{Base: block})
+	advance(placeSize, place.Base)
+	DECQ(left)
+	JMP(LabelRef("block"))
+
+	Label("skip")
+	MOVQ(Mem{Base: table, Disp: huffmanSkips}, table)
+	TESTQ(table, table)
+	JZ(LabelRef("end"))
+	b.entries("skips", "skipped", table, jpegSkipBits, 4, k, func(entry Mem) {
 		length, last := byteAt(entry), byteAt(entry.Offset(2))
 		ADDQ(k, last)
 		CMPQ(last, Imm(64))
-		JCC(LabelRef("single"))
+		JCC(LabelRef("skipOne"))
 		b.take(length)
 		ADDQ(byteAt(entry.Offset(1)), k)
-		CMPQ(k, Imm(64))
-		if i == 0 {
-			JCC(LabelRef("done"))
-		} else {
-			JCS(LabelRef("next"))
-		}
-	}
-	b.finish(k, func(Register, GPVirtual) {})
+	})
+	JMP(LabelRef("finish"))
+	b.single("decodeOne", "pair", "decoded", ac, k, store)
+	b.single("skipOne", "skips", "finish", ac, k, func(Register, GPVirtual) {})
+	Label("end")
+	RET()
 
 	jpegUnstuff()
 }

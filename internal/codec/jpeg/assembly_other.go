@@ -11,10 +11,7 @@ func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int) { pani
 func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)             { panic("not amd64") }
 func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)           { panic("not amd64") }
 func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)          { panic("not amd64") }
-func blockAVX2(b *[64]int16, pairs *uint64, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int) {
-	panic("not amd64")
-}
-func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int) {
+func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int) {
 	panic("not amd64")
 }
 func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int) { panic("not amd64") }

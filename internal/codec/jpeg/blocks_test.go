@@ -40,25 +40,25 @@ func TestBlocks(t *testing.T) {
 			if len(dst) > len(blocks)*worstBlock {
 				r.Fatalf("%d blocks take %d bytes", len(blocks), len(dst))
 			}
-			s := newSource(bytes.NewReader(dst), int64(len(dst)))
+			s := entropy{source: newSource(bytes.NewReader(dst), int64(len(dst)))}
 			s.begin(0)
 			skipping := entropy{source: newSource(bytes.NewReader(dst), int64(len(dst)))}
 			skipping.begin(0)
-			prior := int32(0)
-			priorDC := prior
+			place := []blockPlace{{dc: &dc, ac: &ac}}
 			for i := range blocks {
 				if err := errors.Join(s.ready(), skipping.ready()); err != nil {
 					r.Fatal(err)
 				}
 				var got, first [64]int16
-				if !skipping.blockDC(&first, &dc, &ac, &priorDC) || first != [64]int16{blocks[i][0]} || skipping.overrun() {
+				var only [1]bool
+				if !skipping.blocks(place, 0, first[:], only[:], true) || first != [64]int16{blocks[i][0]} || skipping.overrun() {
 					r.Fatalf("block %d has the DC coefficient %d, not %d", i, first[0], blocks[i][0])
 				}
-				only, ok := s.block(&got, &dc, &ac, &prior)
+				ok := s.blocks(place, 0, got[:], only[:], false)
 				if !ok || got != blocks[i] || s.overrun() {
 					r.Fatalf("block %d is %d (%v), not %d", i, got, ok, blocks[i])
 				}
-				if only != (got == [64]int16{got[0]}) {
+				if only[0] != (got == [64]int16{got[0]}) {
 					r.Fatalf("block %d: %d has only a DC coefficient: %v", i, got, only)
 				}
 			}
@@ -104,15 +104,22 @@ func TestBlocksOfNoise(t *testing.T) {
 		for i := range data {
 			data[i] = byte(rng.Uint32() | rng.Uint32()&uint32(-round%2))
 		}
-		fast, plain, skipping := source{buf: data}, source{buf: data}, entropy{source: &source{buf: data}}
-		var priors [3]int32
-		for plain.pos < len(data)-blockAhead {
-			var got, want, first [64]int16
-			only, _ := fast.block(&got, &dc, &ac, &priors[0])
-			wantOnly, _ := plain.blockGo(&want, &dc, &ac, &priors[1])
-			skipping.blockDC(&first, &dc, &ac, &priors[2])
-			if got != want || only != wantOnly || first[0] != want[0] {
-				t.Fatalf("round %d: got %d, and %d when skipping, not %d", round, got, first[0], want)
+		fast, plain, skipping := entropy{source: &source{buf: data}}, entropy{source: &source{buf: data}}, entropy{source: &source{buf: data}}
+		places := []blockPlace{{at: 0, step: 2, dc: &dc, ac: &ac}, {at: 1, step: 2, dc: &dc, ac: &ac}, {at: 4, step: 1, comp: 2, mean: true, dc: &dc, ac: &ac}}
+		for mcu := 0; plain.pos < len(data)-len(places)*blockAhead; mcu ^= 1 {
+			var got, want, first, wantFirst [6 * 64]int16
+			var only, wantOnly [6]bool
+			fast.blocks(places, mcu, got[:], only[:], false)
+			skipping.blocks(places, mcu, first[:], only[:], true)
+			for _, p := range places {
+				at, b := p.at+mcu*p.step, new([64]int16)
+				flat, _ := plain.block(b, &dc, &ac, &plain.prior[p.comp])
+				if want[64*at], wantFirst[64*at] = b[0], b[0]; !p.mean {
+					*(*[64]int16)(want[64*at:]), wantOnly[at] = *b, flat
+				}
+			}
+			if got != want || only != wantOnly || first != wantFirst {
+				t.Fatalf("round %d: got %d, and %d when skipping, not %d", round, got, first, want)
 			}
 		}
 	}

@@ -4,16 +4,11 @@
 
 package jpeg
 
-// blockAVX2 is source.block, except that it returns the DC difference. k is the position after the last code. It is 0 if
-// a code is invalid, or too long for the table dc. The routine reads less than 300 bytes from pos on.
+// blocksAVX2 is entropy.blocks for count > 0 places. It leaves the blocks from the first one with an invalid code, a long
+// DC code or a missing table of skips. The routine reads less than 300 bytes for each block.
 //
 //go:noescape
-func blockAVX2(b *[64]int16, pairs *uint64, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
-
-// skipAVX2 is blockAVX2 without the AC coefficients.
-//
-//go:noescape
-func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)
 
 // unstuffAVX512 copies the first of n > 64 bytes, without the zeros after bytes 0xff. It stops up to 64 bytes before
 // a marker or the end, and may overwrite all n bytes of dst.

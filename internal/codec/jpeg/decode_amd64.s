@@ -4,17 +4,34 @@
 
 #include "textflag.h"
 
-// func blockAVX2(b *[64]int16, pairs *uint64, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
+// func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)
 // Requires: AVX, AVX2, BMI2, POPCNT
-TEXT ·blockAVX2(SB), NOSPLIT, $0-104
-	MOVQ    in+32(FP), AX
-	MOVQ    acc+48(FP), CX
-	MOVQ    n+56(FP), DX
-	MOVQ    pos+40(FP), BX
-	ADDQ    BX, AX
-	MOVQ    b+0(FP), BX
-	MOVQ    pairs+8(FP), SI
-	LEAQ    zigzagPlaces<>+0(SB), DI
+TEXT ·blocksAVX2(SB), NOSPLIT, $16-120
+	MOVQ in+56(FP), AX
+	MOVQ acc+72(FP), CX
+	MOVQ n+80(FP), DX
+	MOVQ places+0(FP), BX
+	MOVQ pos+64(FP), SI
+	ADDQ SI, AX
+	MOVQ count+8(FP), SI
+
+block:
+	LEAQ    (AX), DI
+	MOVQ    in+56(FP), R8
+	SUBQ    R8, DI
+	MOVQ    DI, newPos+88(FP)
+	MOVQ    CX, newAcc+96(FP)
+	MOVQ    DX, newN+104(FP)
+	MOVQ    SI, left+112(FP)
+	TESTQ   SI, SI
+	JZ      end
+	MOVQ    mcu+16(FP), DI
+	IMULQ   8(BX), DI
+	ADDQ    (BX), DI
+	MOVQ    DI, 8(SP)
+	SHLQ    $0x07, DI
+	MOVQ    coefs+24(FP), R8
+	ADDQ    R8, DI
 	MOVQ    (AX), R8
 	BSWAPQ  R8
 	SHRXQ   DX, R8, R8
@@ -24,13 +41,12 @@ TEXT ·blockAVX2(SB), NOSPLIT, $0-104
 	SHRQ    $0x03, R8
 	ADDQ    R8, AX
 	ORQ     $0x38, DX
-	MOVQ    dc+16(FP), R8
+	MOVQ    32(BX), R8
 	MOVQ    CX, R9
 	SHRQ    $0x36, R9
 	MOVBQZX (R8)(R9*4), R10
-	MOVL    $0x00000001, R11
 	ANDQ    $0x1f, R10
-	JZ      refuse
+	JZ      end
 	SHLXQ   R10, CX, CX
 	SUBQ    R10, DX
 	MOVBQZX 1(R8)(R9*4), R8
@@ -46,145 +62,268 @@ TEXT ·blockAVX2(SB), NOSPLIT, $0-104
 	SUBQ    R10, R9
 	SHLXQ   R8, CX, CX
 	SUBQ    R8, DX
-	MOVL    R9, difference+88(FP)
+	MOVQ    R9, (SP)
+	MOVL    $0x00000001, R8
+	MOVQ    40(BX), R9
+	MOVB    skip+48(FP), R10
+	ORB     24(BX), R10
+	JNZ     skip
+	MOVQ    4496(R9), R9
 
-next:
-	MOVQ    CX, R8
-	SHRQ    $0x35, R8
-	MOVQ    (AX), R9
-	BSWAPQ  R9
-	SHRXQ   DX, R9, R9
-	ORQ     R9, CX
-	MOVQ    DX, R9
-	XORQ    $0x3f, R9
-	SHRQ    $0x03, R9
-	ADDQ    R9, AX
+pair:
+	MOVQ    CX, R10
+	SHRQ    $0x35, R10
+	MOVQ    (AX), R11
+	BSWAPQ  R11
+	SHRXQ   DX, R11, R11
+	ORQ     R11, CX
+	MOVQ    DX, R11
+	XORQ    $0x3f, R11
+	SHRQ    $0x03, R11
+	ADDQ    R11, AX
 	ORQ     $0x38, DX
-	MOVBQZX (SI)(R8*8), R9
-	MOVBQZX 2(SI)(R8*8), R10
-	ADDQ    R11, R10
-	CMPQ    R10, $0x3f
-	JCC     single
-	MOVBQZX 3(SI)(R8*8), R12
-	ADDQ    R11, R12
-	MOVBQZX 1(SI)(R8*8), R13
-	ADDQ    R13, R11
-	MOVQ    R9, R13
-	NEGQ    R13
-	SHRXQ   R13, CX, R13
-	SHLXQ   R9, CX, CX
-	SUBQ    R9, DX
-	MOVWQZX 4(SI)(R8*8), R9
-	MOVBQZX (DI)(R10*1), R10
-	MOVW    R9, (BX)(R10*2)
-	MOVWQZX 6(SI)(R8*8), R9
-	ADDQ    R13, R9
-	MOVBQZX (DI)(R12*1), R8
-	MOVW    R9, (BX)(R8*2)
-	CMPQ    R11, $0x40
-	JCC     done
-	MOVQ    CX, R8
-	SHRQ    $0x35, R8
-	MOVBQZX (SI)(R8*8), R9
-	MOVBQZX 2(SI)(R8*8), R10
-	ADDQ    R11, R10
-	CMPQ    R10, $0x3f
-	JCC     single
-	MOVBQZX 3(SI)(R8*8), R12
-	ADDQ    R11, R12
-	MOVBQZX 1(SI)(R8*8), R13
-	ADDQ    R13, R11
-	MOVQ    R9, R13
-	NEGQ    R13
-	SHRXQ   R13, CX, R13
-	SHLXQ   R9, CX, CX
-	SUBQ    R9, DX
-	MOVWQZX 4(SI)(R8*8), R9
-	MOVBQZX (DI)(R10*1), R10
-	MOVW    R9, (BX)(R10*2)
-	MOVWQZX 6(SI)(R8*8), R9
-	ADDQ    R13, R9
-	MOVBQZX (DI)(R12*1), R8
-	MOVW    R9, (BX)(R8*2)
-	CMPQ    R11, $0x40
-	JCS     next
+	MOVBQZX (R9)(R10*8), R11
+	MOVBQZX 2(R9)(R10*8), R12
+	ADDQ    R8, R12
+	CMPQ    R12, $0x3f
+	JCC     decodeOne
+	MOVWQZX 4(R9)(R10*8), R13
+	LEAQ    zigzagPlaces<>+0(SB), R14
+	MOVBQZX (R14)(R12*1), R14
+	MOVW    R13, (DI)(R14*2)
+	MOVQ    R11, R12
+	NEGQ    R12
+	SHRXQ   R12, CX, R12
+	SHLXQ   R11, CX, CX
+	SUBQ    R11, DX
+	ADDW    6(R9)(R10*8), R12
+	MOVBQZX 3(R9)(R10*8), R11
+	ADDQ    R8, R11
+	MOVBQZX 1(R9)(R10*8), R10
+	ADDQ    R10, R8
+	LEAQ    zigzagPlaces<>+0(SB), R10
+	MOVBQZX (R10)(R11*1), R10
+	MOVW    R12, (DI)(R10*2)
+	CMPQ    R8, $0x40
+	JCC     decoded
+	MOVQ    CX, R10
+	SHRQ    $0x35, R10
+	MOVBQZX (R9)(R10*8), R11
+	MOVBQZX 2(R9)(R10*8), R12
+	ADDQ    R8, R12
+	CMPQ    R12, $0x3f
+	JCC     decodeOne
+	MOVWQZX 4(R9)(R10*8), R13
+	LEAQ    zigzagPlaces<>+0(SB), R14
+	MOVBQZX (R14)(R12*1), R14
+	MOVW    R13, (DI)(R14*2)
+	MOVQ    R11, R12
+	NEGQ    R12
+	SHRXQ   R12, CX, R12
+	SHLXQ   R11, CX, CX
+	SUBQ    R11, DX
+	ADDW    6(R9)(R10*8), R12
+	MOVBQZX 3(R9)(R10*8), R11
+	ADDQ    R8, R11
+	MOVBQZX 1(R9)(R10*8), R10
+	ADDQ    R10, R8
+	LEAQ    zigzagPlaces<>+0(SB), R10
+	MOVBQZX (R10)(R11*1), R10
+	MOVW    R12, (DI)(R10*2)
+	CMPQ    R8, $0x40
+	JCS     pair
 
-done:
-	MOVQ in+32(FP), BX
-	SUBQ BX, AX
-	MOVQ AX, newPos+64(FP)
-	MOVQ CX, newAcc+72(FP)
-	MOVQ DX, newN+80(FP)
-	MOVQ R11, k+96(FP)
-	RET
+decoded:
+	MOVQ  only+32(FP), R9
+	MOVQ  8(SP), R10
+	CMPQ  R8, $0x51
+	SETEQ (R9)(R10*1)
 
-single:
-	MOVQ         (AX), R8
-	BSWAPQ       R8
-	SHRXQ        DX, R8, R8
-	ORQ          R8, CX
-	MOVQ         DX, R8
-	XORQ         $0x3f, R8
-	SHRQ         $0x03, R8
-	ADDQ         R8, AX
+finish:
+	MOVQ prior+40(FP), R8
+	MOVQ 16(BX), R9
+	MOVQ (SP), R10
+	ADDL (R8)(R9*4), R10
+	MOVL R10, (R8)(R9*4)
+	MOVW R10, (DI)
+	ADDQ $0x00000030, BX
+	DECQ SI
+	JMP  block
+
+skip:
+	MOVQ  4504(R9), R9
+	TESTQ R9, R9
+	JZ    end
+
+skips:
+	MOVQ    CX, R10
+	SHRQ    $0x35, R10
+	MOVQ    (AX), R11
+	BSWAPQ  R11
+	SHRXQ   DX, R11, R11
+	ORQ     R11, CX
+	MOVQ    DX, R11
+	XORQ    $0x3f, R11
+	SHRQ    $0x03, R11
+	ADDQ    R11, AX
+	ORQ     $0x38, DX
+	MOVBQZX (R9)(R10*4), R11
+	MOVBQZX 2(R9)(R10*4), R12
+	ADDQ    R8, R12
+	CMPQ    R12, $0x40
+	JCC     skipOne
+	SHLXQ   R11, CX, CX
+	SUBQ    R11, DX
+	MOVBQZX 1(R9)(R10*4), R10
+	ADDQ    R10, R8
+	CMPQ    R8, $0x40
+	JCC     skipped
+	MOVQ    CX, R10
+	SHRQ    $0x35, R10
+	MOVBQZX (R9)(R10*4), R11
+	MOVBQZX 2(R9)(R10*4), R12
+	ADDQ    R8, R12
+	CMPQ    R12, $0x40
+	JCC     skipOne
+	SHLXQ   R11, CX, CX
+	SUBQ    R11, DX
+	MOVBQZX 1(R9)(R10*4), R10
+	ADDQ    R10, R8
+	CMPQ    R8, $0x40
+	JCS     skips
+
+skipped:
+	JMP finish
+
+decodeOne:
+	MOVQ         (AX), R10
+	BSWAPQ       R10
+	SHRXQ        DX, R10, R10
+	ORQ          R10, CX
+	MOVQ         DX, R10
+	XORQ         $0x3f, R10
+	SHRQ         $0x03, R10
+	ADDQ         R10, AX
 	ORQ          $0x38, DX
-	MOVQ         long+24(FP), R8
-	MOVQ         CX, R9
-	SHRQ         $0x30, R9
-	VMOVD        R9, X0
+	MOVQ         40(BX), R10
+	MOVQ         CX, R11
+	SHRQ         $0x30, R11
+	VMOVD        R11, X0
 	VPBROADCASTD X0, Y0
-	VMOVDQU      4(R8), Y1
-	VMOVDQU      36(R8), Y2
+	VMOVDQU      4100(R10), Y1
+	VMOVDQU      4132(R10), Y2
 	VPCMPGTD     Y0, Y1, Y1
 	VPCMPGTD     Y0, Y2, Y2
 	VPACKSSDW    Y2, Y1, Y1
-	VPMOVMSKB    Y1, R10
+	VPMOVMSKB    Y1, R12
 	VZEROUPPER
-	POPCNTQ      R10, R10
-	JZ           refuse
-	SHRQ         $0x01, R10
-	MOVL         $0x00000011, R12
-	SUBQ         R10, R12
-	DECQ         R10
-	SHRXQ        R10, R9, R9
-	ADDL         72(R8)(R12*4), R9
-	MOVBQZX      R9, R9
-	MOVBQZX      140(R8)(R9*1), R8
-	SHLXQ        R12, CX, CX
-	SUBQ         R12, DX
-	MOVQ         R8, R9
-	ANDQ         $0x0f, R9
-	JNZ          coefficient
-	CMPQ         R8, $0x000000f0
-	JEQ          coefficient
-	ADDQ         $0x50, R11
-	JMP          done
+	POPCNTQ      R12, R12
+	JZ           end
+	SHRQ         $0x01, R12
+	MOVL         $0x00000011, R13
+	SUBQ         R12, R13
+	DECQ         R12
+	SHRXQ        R12, R11, R11
+	ADDL         4168(R10)(R13*4), R11
+	MOVBQZX      R11, R11
+	MOVBQZX      4236(R10)(R11*1), R10
+	SHLXQ        R13, CX, CX
+	SUBQ         R13, DX
+	MOVQ         R10, R11
+	ANDQ         $0x0f, R11
+	JNZ          decodeOneValue
+	CMPQ         R10, $0x000000f0
+	JEQ          decodeOneValue
+	ADDQ         $0x50, R8
+	JMP          decoded
 
-coefficient:
-	SHRQ    $0x04, R8
-	ADDQ    R8, R11
-	MOVQ    CX, R8
-	SHRQ    $0x01, R8
-	MOVQ    R9, R10
-	NOTQ    R10
-	SHRXQ   R10, R8, R8
+decodeOneValue:
+	SHRQ    $0x04, R10
+	ADDQ    R10, R8
 	MOVQ    CX, R10
-	NOTQ    R10
-	SARQ    $0x3f, R10
-	BZHIQ   R9, R10, R10
-	SUBQ    R10, R8
-	SHLXQ   R9, CX, CX
-	SUBQ    R9, DX
-	MOVBQZX (DI)(R11*1), R9
-	MOVW    R8, (BX)(R9*2)
-	INCQ    R11
-	CMPQ    R11, $0x40
-	JCS     next
-	JMP     done
+	SHRQ    $0x01, R10
+	MOVQ    R11, R12
+	NOTQ    R12
+	SHRXQ   R12, R10, R10
+	MOVQ    CX, R12
+	NOTQ    R12
+	SARQ    $0x3f, R12
+	BZHIQ   R11, R12, R12
+	SUBQ    R12, R10
+	SHLXQ   R11, CX, CX
+	SUBQ    R11, DX
+	LEAQ    zigzagPlaces<>+0(SB), R11
+	MOVBQZX (R11)(R8*1), R11
+	MOVW    R10, (DI)(R11*2)
+	INCQ    R8
+	CMPQ    R8, $0x40
+	JCS     pair
+	JMP     decoded
 
-refuse:
-	XORQ R11, R11
-	JMP  done
+skipOne:
+	MOVQ         (AX), R10
+	BSWAPQ       R10
+	SHRXQ        DX, R10, R10
+	ORQ          R10, CX
+	MOVQ         DX, R10
+	XORQ         $0x3f, R10
+	SHRQ         $0x03, R10
+	ADDQ         R10, AX
+	ORQ          $0x38, DX
+	MOVQ         40(BX), R10
+	MOVQ         CX, R11
+	SHRQ         $0x30, R11
+	VMOVD        R11, X0
+	VPBROADCASTD X0, Y0
+	VMOVDQU      4100(R10), Y1
+	VMOVDQU      4132(R10), Y2
+	VPCMPGTD     Y0, Y1, Y1
+	VPCMPGTD     Y0, Y2, Y2
+	VPACKSSDW    Y2, Y1, Y1
+	VPMOVMSKB    Y1, R12
+	VZEROUPPER
+	POPCNTQ      R12, R12
+	JZ           end
+	SHRQ         $0x01, R12
+	MOVL         $0x00000011, R13
+	SUBQ         R12, R13
+	DECQ         R12
+	SHRXQ        R12, R11, R11
+	ADDL         4168(R10)(R13*4), R11
+	MOVBQZX      R11, R11
+	MOVBQZX      4236(R10)(R11*1), R10
+	SHLXQ        R13, CX, CX
+	SUBQ         R13, DX
+	MOVQ         R10, R11
+	ANDQ         $0x0f, R11
+	JNZ          skipOneValue
+	CMPQ         R10, $0x000000f0
+	JEQ          skipOneValue
+	ADDQ         $0x50, R8
+	JMP          finish
+
+skipOneValue:
+	SHRQ  $0x04, R10
+	ADDQ  R10, R8
+	MOVQ  CX, R10
+	SHRQ  $0x01, R10
+	MOVQ  R11, R12
+	NOTQ  R12
+	SHRXQ R12, R10, R10
+	MOVQ  CX, R12
+	NOTQ  R12
+	SARQ  $0x3f, R12
+	BZHIQ R11, R12, R12
+	SUBQ  R12, R10
+	SHLXQ R11, CX, CX
+	SUBQ  R11, DX
+	INCQ  R8
+	CMPQ  R8, $0x40
+	JCS   skips
+	JMP   finish
+
+end:
+	RET
 
 DATA zigzagPlaces<>+0(SB)/1, $0x00
 DATA zigzagPlaces<>+1(SB)/1, $0x01
@@ -315,160 +454,6 @@ DATA zigzagPlaces<>+125(SB)/1, $0x3f
 DATA zigzagPlaces<>+126(SB)/1, $0x3f
 DATA zigzagPlaces<>+127(SB)/1, $0x3f
 GLOBL zigzagPlaces<>(SB), RODATA|NOPTR, $128
-
-// func skipAVX2(skips *uint32, dc *uint32, long *uint32, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, difference int32, k int)
-// Requires: AVX, AVX2, BMI2, POPCNT
-TEXT ·skipAVX2(SB), NOSPLIT, $0-96
-	MOVQ    in+24(FP), AX
-	MOVQ    acc+40(FP), CX
-	MOVQ    n+48(FP), DX
-	MOVQ    pos+32(FP), BX
-	ADDQ    BX, AX
-	MOVQ    skips+0(FP), BX
-	MOVQ    (AX), SI
-	BSWAPQ  SI
-	SHRXQ   DX, SI, SI
-	ORQ     SI, CX
-	MOVQ    DX, SI
-	XORQ    $0x3f, SI
-	SHRQ    $0x03, SI
-	ADDQ    SI, AX
-	ORQ     $0x38, DX
-	MOVQ    dc+8(FP), SI
-	MOVQ    CX, DI
-	SHRQ    $0x36, DI
-	MOVBQZX (SI)(DI*4), R8
-	MOVL    $0x00000001, R9
-	ANDQ    $0x1f, R8
-	JZ      refuse
-	SHLXQ   R8, CX, CX
-	SUBQ    R8, DX
-	MOVBQZX 1(SI)(DI*4), SI
-	MOVQ    CX, DI
-	SHRQ    $0x01, DI
-	MOVQ    SI, R8
-	NOTQ    R8
-	SHRXQ   R8, DI, DI
-	MOVQ    CX, R8
-	NOTQ    R8
-	SARQ    $0x3f, R8
-	BZHIQ   SI, R8, R8
-	SUBQ    R8, DI
-	SHLXQ   SI, CX, CX
-	SUBQ    SI, DX
-	MOVL    DI, difference+80(FP)
-
-next:
-	MOVQ    CX, SI
-	SHRQ    $0x35, SI
-	MOVQ    (AX), DI
-	BSWAPQ  DI
-	SHRXQ   DX, DI, DI
-	ORQ     DI, CX
-	MOVQ    DX, DI
-	XORQ    $0x3f, DI
-	SHRQ    $0x03, DI
-	ADDQ    DI, AX
-	ORQ     $0x38, DX
-	MOVBQZX (BX)(SI*4), DI
-	MOVBQZX 2(BX)(SI*4), R8
-	ADDQ    R9, R8
-	CMPQ    R8, $0x40
-	JCC     single
-	SHLXQ   DI, CX, CX
-	SUBQ    DI, DX
-	MOVBQZX 1(BX)(SI*4), SI
-	ADDQ    SI, R9
-	CMPQ    R9, $0x40
-	JCC     done
-	MOVQ    CX, SI
-	SHRQ    $0x35, SI
-	MOVBQZX (BX)(SI*4), DI
-	MOVBQZX 2(BX)(SI*4), R8
-	ADDQ    R9, R8
-	CMPQ    R8, $0x40
-	JCC     single
-	SHLXQ   DI, CX, CX
-	SUBQ    DI, DX
-	MOVBQZX 1(BX)(SI*4), SI
-	ADDQ    SI, R9
-	CMPQ    R9, $0x40
-	JCS     next
-
-done:
-	MOVQ in+24(FP), BX
-	SUBQ BX, AX
-	MOVQ AX, newPos+56(FP)
-	MOVQ CX, newAcc+64(FP)
-	MOVQ DX, newN+72(FP)
-	MOVQ R9, k+88(FP)
-	RET
-
-single:
-	MOVQ         (AX), SI
-	BSWAPQ       SI
-	SHRXQ        DX, SI, SI
-	ORQ          SI, CX
-	MOVQ         DX, SI
-	XORQ         $0x3f, SI
-	SHRQ         $0x03, SI
-	ADDQ         SI, AX
-	ORQ          $0x38, DX
-	MOVQ         long+16(FP), SI
-	MOVQ         CX, DI
-	SHRQ         $0x30, DI
-	VMOVD        DI, X0
-	VPBROADCASTD X0, Y0
-	VMOVDQU      4(SI), Y1
-	VMOVDQU      36(SI), Y2
-	VPCMPGTD     Y0, Y1, Y1
-	VPCMPGTD     Y0, Y2, Y2
-	VPACKSSDW    Y2, Y1, Y1
-	VPMOVMSKB    Y1, R8
-	VZEROUPPER
-	POPCNTQ      R8, R8
-	JZ           refuse
-	SHRQ         $0x01, R8
-	MOVL         $0x00000011, R10
-	SUBQ         R8, R10
-	DECQ         R8
-	SHRXQ        R8, DI, DI
-	ADDL         72(SI)(R10*4), DI
-	MOVBQZX      DI, DI
-	MOVBQZX      140(SI)(DI*1), SI
-	SHLXQ        R10, CX, CX
-	SUBQ         R10, DX
-	MOVQ         SI, DI
-	ANDQ         $0x0f, DI
-	JNZ          coefficient
-	CMPQ         SI, $0x000000f0
-	JEQ          coefficient
-	ADDQ         $0x50, R9
-	JMP          done
-
-coefficient:
-	SHRQ  $0x04, SI
-	ADDQ  SI, R9
-	MOVQ  CX, SI
-	SHRQ  $0x01, SI
-	MOVQ  DI, R8
-	NOTQ  R8
-	SHRXQ R8, SI, SI
-	MOVQ  CX, R8
-	NOTQ  R8
-	SARQ  $0x3f, R8
-	BZHIQ DI, R8, R8
-	SUBQ  R8, SI
-	SHLXQ DI, CX, CX
-	SUBQ  DI, DX
-	INCQ  R9
-	CMPQ  R9, $0x40
-	JCS   next
-	JMP   done
-
-refuse:
-	XORQ R9, R9
-	JMP  done
 
 // func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int)
 // Requires: AVX, AVX512BW, AVX512F, POPCNT

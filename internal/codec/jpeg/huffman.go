@@ -52,18 +52,20 @@ func (s *huffmanSpec) size() (n int) {
 // coefficients before the next value, and the upper half is that value. If the bits of the value do
 // not fit into the index, the flag later is set. The lowest byte then has only the length of the
 // code, and the next byte has its symbol. If even the code does not fit, that length is 0.
+//
+// blocksAVX2 depends on its layout up to skips.
 type huffman struct {
 	fast [1 << fastBits]uint32
 	longCodes
 	pairs   *pairs      // only for acTable
+	skips   *skips      // filled by the first call of blockDC
 	lenient bool        // reads invalid codes as libjpeg does
 	wrong   bool        // there was an invalid code
-	skips   *skips      // filled by the first call of blockDC
 	spec    huffmanSpec // from which the tables were built
 	means   meaning
 }
 
-// longCodes decodes codes of any length. blockAVX2 depends on its layout.
+// longCodes decodes codes of any length.
 type longCodes struct {
 	limit   [18]uint32 // for each length, the limit of the next 16 bits for such codes
 	delta   [17]int32  // for each length, index of a symbol minus its code

@@ -103,12 +103,35 @@ func (e *entropy) badCode() error {
 	return errCode
 }
 
-// blockPlace says where the coefficients of a block of an MCU are stored.
+// blockPlace says where the coefficients of a block of an MCU are stored. blocksAVX2 depends on its layout.
 type blockPlace struct {
 	at, step int  // index for the first MCU of a chunk, and the step to the next MCU
 	comp     int  // index of the component in the scan
 	mean     bool // only the DC coefficient is needed
 	dc, ac   *huffman
+}
+
+// blocks decodes the blocks of an MCU, which has the given index in its chunk. With skip, it stores only
+// DC coefficients. It returns false if the data has an invalid code.
+func (e *entropy) blocks(places []blockPlace, mcu int, coefs []int16, only []bool, skip bool) bool {
+	if s := e.source; vectors && s.pos+len(places)*blockAhead <= len(s.buf) {
+		var left int
+		s.pos, s.acc, s.n, left = blocksAVX2(&places[0].at, len(places), mcu, &coefs[0], &only[0], &e.prior, skip, &s.buf[0], s.pos, s.acc, s.n)
+		places = places[len(places)-left:] // the first may have been begun
+	}
+	for _, p := range places {
+		at := p.at + mcu*p.step
+		b, ok := (*[64]int16)(coefs[64*at:]), false
+		if skip || p.mean {
+			ok = e.blockDC(b, p.dc, p.ac, &e.prior[p.comp])
+		} else {
+			only[at], ok = e.block(b, p.dc, p.ac, &e.prior[p.comp])
+		}
+		if !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // sequential decodes a scan of all components, one row of MCUs at a time.
@@ -244,18 +267,8 @@ func (d *sequential) read(n int, skip bool) error {
 			}
 			continue
 		}
-		for j := range d.mcu {
-			p := &d.mcu[j]
-			at := p.at + i*p.step
-			b, ok := (*[64]int16)(d.coefs[64*at:]), false
-			if skip || p.mean {
-				ok = d.blockDC(b, p.dc, p.ac, &d.prior[p.comp])
-			} else {
-				d.only[at], ok = d.block(b, p.dc, p.ac, &d.prior[p.comp])
-			}
-			if !ok {
-				return d.badCode()
-			}
+		if !d.blocks(d.mcu, i, d.coefs, d.only, skip) {
+			return d.badCode()
 		}
 		if d.overrun() {
 			d.ranOut = true

@@ -47,15 +47,6 @@ func (e *entropy) blockDC(b *[64]int16, dc, ac *huffman, prior *int32) (ok bool)
 	if ac.skips == nil {
 		ac.skips = newSkips(ac)
 	}
-	if s := e.source; vectors && s.pos+blockAhead <= len(s.buf) {
-		pos, acc, n, difference, k := skipAVX2(&ac.skips[0], &dc.fast[0], &ac.limit[0], &s.buf[0], s.pos, s.acc, s.n)
-		if k > 0 {
-			s.pos, s.acc, s.n = pos, acc, n
-			*prior += difference
-			b[0] = int16(*prior)
-			return true
-		}
-	}
 	return e.firstDC(b, dc, prior, 0) && e.skipAC(ac)
 }
 

@@ -235,23 +235,9 @@ func (h *huffman) invalid() uint {
 // coefficient is stored as the difference to that of the previous block. only reports whether the
 // block has only a DC coefficient.
 //
-// The assembly leaves unusual blocks to blockGo, which begins them again.
-func (s *source) block(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bool) {
-	if vectors && s.pos+blockAhead <= len(s.buf) {
-		pos, acc, n, difference, k := blockAVX2(b, &ac.pairs[0], &dc.fast[0], &ac.limit[0], &s.buf[0], s.pos, s.acc, s.n)
-		if k > 0 {
-			s.pos, s.acc, s.n = pos, acc, n
-			*prior += difference
-			b[0] = int16(*prior)
-			return k == 1+endOfBlock, true
-		}
-	}
-	return s.blockGo(b, dc, ac, prior)
-}
-
-// blockGo is one long function because decoding spends most of its time here, and the bits stay in
+// It is one long function because decoding spends most of its time here, and the bits stay in
 // registers from one code to the next.
-func (s *source) blockGo(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bool) {
+func (s *source) block(b *[64]int16, dc, ac *huffman, prior *int32) (only, ok bool) {
 	acc, n, pos := s.acc, s.n, s.pos
 	buf := s.buf
 	if n < 32 && pos+8 <= len(buf) {

@@ -185,8 +185,9 @@ func cannyPeaksAVX512(dst *byte, above *float32, here *float32, below *float32, 
 }
 func hsvAVX2(dst *byte, src *byte, n int, uncached bool)                          { panic("not amd64") }
 func hsvAVX512(dst *byte, src *byte, n int, uncached bool)                        { panic("not amd64") }
-func grayAVX2(dst *byte, src *byte, n int)                                        { panic("not amd64") }
+func grayAVX2(dst *byte, src *byte, n int, uncached bool)                         { panic("not amd64") }
 func grayAVX512(dst *byte, src *byte, n int, uncached bool)                       { panic("not amd64") }
+func coloursAVX2(dst *byte, src *byte, n int, uncached bool, words *[256]uint32)  { panic("not amd64") }
 func coloursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte) { panic("not amd64") }
 func grayColoursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte) {
 	panic("not amd64")

@@ -75,6 +75,8 @@ func colours(colourMap []byte, bands int) pointwise {
 		switch n := len(src); {
 		case path >= isaAVX512 && n >= 64:
 			coloursAVX512(&dst[0], &src[0], n, uncached, &planes)
+		case path >= isaAVX2 && n >= 32:
+			coloursAVX2(&dst[0], &src[0], n, uncached, &words)
 		case path == isaNEON && n >= 32:
 			coloursNEON(&dst[0], &src[0], n, &planes)
 		default:

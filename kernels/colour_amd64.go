@@ -14,15 +14,21 @@ func hsvAVX2(dst *byte, src *byte, n int, uncached bool)
 //go:noescape
 func hsvAVX512(dst *byte, src *byte, n int, uncached bool)
 
-// grayAVX2 converts n ≥ 34 pixels of three bytes to grey, except for the last two.
+// grayAVX2 converts n ≥ 64 pixels of three bytes to grey.
 //
 //go:noescape
-func grayAVX2(dst *byte, src *byte, n int)
+func grayAVX2(dst *byte, src *byte, n int, uncached bool)
 
 // grayAVX512 converts n ≥ 64 pixels of three bytes to grey.
 //
 //go:noescape
 func grayAVX512(dst *byte, src *byte, n int, uncached bool)
+
+// coloursAVX2 writes n ≥ 32 pixels of three bytes.
+// Each byte of src selects a word, which has red in its lowest bits.
+//
+//go:noescape
+func coloursAVX2(dst *byte, src *byte, n int, uncached bool, words *[256]uint32)
 
 // coloursAVX512 writes n ≥ 64 pixels of three bytes.
 // The grey of each pixel of src selects an entry in the tables for red, green and blue.

@@ -4066,78 +4066,325 @@ DATA join2Third<>+62(SB)/1, $0x3e
 DATA join2Third<>+63(SB)/1, $0x7f
 GLOBL join2Third<>(SB), RODATA|NOPTR, $64
 
-// func grayAVX2(dst *byte, src *byte, n int)
-// Requires: AVX, AVX2
-TEXT ·grayAVX2(SB), NOSPLIT, $0-24
-	MOVQ    dst+0(FP), AX
-	MOVQ    src+8(FP), CX
-	MOVQ    n+16(FP), DX
-	SUBQ    $0x02, DX
-	VMOVDQU grayHighAVX2<>+0(SB), Y0
-	VMOVDQU grayLowAVX2<>+0(SB), Y1
-	VMOVDQU grayHalfAVX2<>+0(SB), Y2
-	VMOVDQU wordsAVX2<>+0(SB), Y3
-	VMOVDQU words256AVX2<>+0(SB), Y4
-	VMOVDQU grayQuadAVX2<>+0(SB), Y5
+// func grayAVX2(dst *byte, src *byte, n int, uncached bool)
+// Requires: AVX, AVX2, MMX+
+TEXT ·grayAVX2(SB), NOSPLIT, $0-25
+	MOVQ           dst+0(FP), AX
+	MOVQ           src+8(FP), CX
+	MOVQ           n+16(FP), DX
+	VMOVDQU        grayHighAVX2<>+0(SB), Y0
+	VMOVDQU        grayLowAVX2<>+0(SB), Y1
+	VMOVDQU        grayHalfAVX2<>+0(SB), Y2
+	VMOVDQU        wordsAVX2<>+0(SB), Y3
+	VMOVDQU        words256AVX2<>+0(SB), Y4
+	MOVB           uncached+24(FP), BL
+	TESTB          BL, BL
+	JZ             block
+	CMPQ           DX, $0x00000080
+	JLT            block
+	IMUL3Q         $0x0000003f, AX, BX
+	ANDQ           $0x1f, BX
+	JZ             uncached
+	VBROADCASTI128 (CX), Y5
+	VINSERTI128    $0x01, 48(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y6
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y6, Y6
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y6, Y6
+	VPADDD         Y5, Y6, Y6
+	VPSRLD         $0x0f, Y6, Y6
+	VBROADCASTI128 12(CX), Y5
+	VINSERTI128    $0x01, 60(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y7
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y7, Y7
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y7, Y7
+	VPADDD         Y5, Y7, Y7
+	VPSRLD         $0x0f, Y7, Y7
+	VBROADCASTI128 24(CX), Y5
+	VINSERTI128    $0x01, 72(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y8
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y8, Y8
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y8, Y8
+	VPADDD         Y5, Y8, Y8
+	VPSRLD         $0x0f, Y8, Y8
+	VBROADCASTI128 32(CX), Y5
+	VINSERTI128    $0x01, 80(CX), Y5, Y5
+	VPSHUFB        grayQuad4AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y9
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y9, Y9
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y9, Y9
+	VPADDD         Y5, Y9, Y9
+	VPSRLD         $0x0f, Y9, Y9
+	VPACKUSDW      Y7, Y6, Y6
+	VPACKUSDW      Y9, Y8, Y8
+	VPACKUSWB      Y8, Y6, Y6
+	VMOVDQU        Y6, (AX)
+	VBROADCASTI128 96(CX), Y5
+	VINSERTI128    $0x01, 144(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y6
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y6, Y6
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y6, Y6
+	VPADDD         Y5, Y6, Y6
+	VPSRLD         $0x0f, Y6, Y6
+	VBROADCASTI128 108(CX), Y5
+	VINSERTI128    $0x01, 156(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y7
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y7, Y7
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y7, Y7
+	VPADDD         Y5, Y7, Y7
+	VPSRLD         $0x0f, Y7, Y7
+	VBROADCASTI128 120(CX), Y5
+	VINSERTI128    $0x01, 168(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y8
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y8, Y8
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y8, Y8
+	VPADDD         Y5, Y8, Y8
+	VPSRLD         $0x0f, Y8, Y8
+	VBROADCASTI128 128(CX), Y5
+	VINSERTI128    $0x01, 176(CX), Y5, Y5
+	VPSHUFB        grayQuad4AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y9
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y9, Y9
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y9, Y9
+	VPADDD         Y5, Y9, Y9
+	VPSRLD         $0x0f, Y9, Y9
+	VPACKUSDW      Y7, Y6, Y6
+	VPACKUSDW      Y9, Y8, Y8
+	VPACKUSWB      Y8, Y6, Y6
+	VMOVDQU        Y6, 32(AX)
+	SUBQ           BX, DX
+	ADDQ           BX, AX
+	ADDQ           BX, CX
+	ADDQ           BX, CX
+	ADDQ           BX, CX
+
+uncached:
+	PREFETCHT0     2048(CX)
+	PREFETCHT0     2112(CX)
+	PREFETCHT0     2176(CX)
+	VBROADCASTI128 (CX), Y5
+	VINSERTI128    $0x01, 48(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y6
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y6, Y6
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y6, Y6
+	VPADDD         Y5, Y6, Y6
+	VPSRLD         $0x0f, Y6, Y6
+	VBROADCASTI128 12(CX), Y5
+	VINSERTI128    $0x01, 60(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y7
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y7, Y7
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y7, Y7
+	VPADDD         Y5, Y7, Y7
+	VPSRLD         $0x0f, Y7, Y7
+	VBROADCASTI128 24(CX), Y5
+	VINSERTI128    $0x01, 72(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y8
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y8, Y8
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y8, Y8
+	VPADDD         Y5, Y8, Y8
+	VPSRLD         $0x0f, Y8, Y8
+	VBROADCASTI128 32(CX), Y5
+	VINSERTI128    $0x01, 80(CX), Y5, Y5
+	VPSHUFB        grayQuad4AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y9
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y9, Y9
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y9, Y9
+	VPADDD         Y5, Y9, Y9
+	VPSRLD         $0x0f, Y9, Y9
+	VPACKUSDW      Y7, Y6, Y6
+	VPACKUSDW      Y9, Y8, Y8
+	VPACKUSWB      Y8, Y6, Y6
+	VMOVNTDQ       Y6, (AX)
+	VBROADCASTI128 96(CX), Y5
+	VINSERTI128    $0x01, 144(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y6
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y6, Y6
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y6, Y6
+	VPADDD         Y5, Y6, Y6
+	VPSRLD         $0x0f, Y6, Y6
+	VBROADCASTI128 108(CX), Y5
+	VINSERTI128    $0x01, 156(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y7
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y7, Y7
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y7, Y7
+	VPADDD         Y5, Y7, Y7
+	VPSRLD         $0x0f, Y7, Y7
+	VBROADCASTI128 120(CX), Y5
+	VINSERTI128    $0x01, 168(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y8
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y8, Y8
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y8, Y8
+	VPADDD         Y5, Y8, Y8
+	VPSRLD         $0x0f, Y8, Y8
+	VBROADCASTI128 128(CX), Y5
+	VINSERTI128    $0x01, 176(CX), Y5, Y5
+	VPSHUFB        grayQuad4AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y9
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y9, Y9
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y9, Y9
+	VPADDD         Y5, Y9, Y9
+	VPSRLD         $0x0f, Y9, Y9
+	VPACKUSDW      Y7, Y6, Y6
+	VPACKUSDW      Y9, Y8, Y8
+	VPACKUSWB      Y8, Y6, Y6
+	VMOVNTDQ       Y6, 32(AX)
+	ADDQ           $0x00000040, AX
+	ADDQ           $0x000000c0, CX
+	SUBQ           $0x00000040, DX
+	CMPQ           DX, $0x00000040
+	JGE            uncached
+	JMP            rest
 
 block:
-	VMOVDQU     (CX), X6
-	VINSERTI128 $0x01, 48(CX), Y6, Y6
-	VPSHUFB     Y5, Y6, Y6
-	VPMADDUBSW  Y0, Y6, Y7
-	VPMADDUBSW  Y1, Y6, Y8
-	VPMADDWD    Y4, Y7, Y7
-	VPMADDWD    Y3, Y8, Y8
-	VPADDD      Y2, Y7, Y7
-	VPADDD      Y8, Y7, Y7
-	VPSRLD      $0x0f, Y7, Y7
-	VMOVDQU     12(CX), X9
-	VINSERTI128 $0x01, 60(CX), Y9, Y9
-	VPSHUFB     Y5, Y9, Y9
-	VPMADDUBSW  Y0, Y9, Y8
-	VPMADDUBSW  Y1, Y9, Y12
-	VPMADDWD    Y4, Y8, Y8
-	VPMADDWD    Y3, Y12, Y12
-	VPADDD      Y2, Y8, Y8
-	VPADDD      Y12, Y8, Y8
-	VPSRLD      $0x0f, Y8, Y8
-	VMOVDQU     24(CX), X10
-	VINSERTI128 $0x01, 72(CX), Y10, Y10
-	VPSHUFB     Y5, Y10, Y10
-	VPMADDUBSW  Y0, Y10, Y12
-	VPMADDUBSW  Y1, Y10, Y13
-	VPMADDWD    Y4, Y12, Y12
-	VPMADDWD    Y3, Y13, Y13
-	VPADDD      Y2, Y12, Y12
-	VPADDD      Y13, Y12, Y12
-	VPSRLD      $0x0f, Y12, Y12
-	VMOVDQU     36(CX), X11
-	VINSERTI128 $0x01, 84(CX), Y11, Y11
-	VPSHUFB     Y5, Y11, Y11
-	VPMADDUBSW  Y0, Y11, Y13
-	VPMADDUBSW  Y1, Y11, Y14
-	VPMADDWD    Y4, Y13, Y13
-	VPMADDWD    Y3, Y14, Y14
-	VPADDD      Y2, Y13, Y13
-	VPADDD      Y14, Y13, Y13
-	VPSRLD      $0x0f, Y13, Y13
-	VPACKUSDW   Y8, Y7, Y7
-	VPACKUSDW   Y13, Y12, Y12
-	VPACKUSWB   Y12, Y7, Y7
-	VMOVDQU     Y7, (AX)
-	ADDQ        $0x00000020, AX
-	ADDQ        $0x00000060, CX
-	SUBQ        $0x00000020, DX
-	CMPQ        DX, $0x00000020
-	JGE         block
-	TESTQ       DX, DX
-	JZ          done
-	IMUL3Q      $0x00000001, DX, BX
-	LEAQ        -32(AX)(BX*1), AX
-	IMUL3Q      $0x00000003, DX, BX
-	LEAQ        -96(CX)(BX*1), CX
-	MOVQ        $0x00000020, DX
-	JMP         block
+	PREFETCHT0     2048(CX)
+	PREFETCHT0     2112(CX)
+	PREFETCHT0     2176(CX)
+	VBROADCASTI128 (CX), Y5
+	VINSERTI128    $0x01, 48(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y6
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y6, Y6
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y6, Y6
+	VPADDD         Y5, Y6, Y6
+	VPSRLD         $0x0f, Y6, Y6
+	VBROADCASTI128 12(CX), Y5
+	VINSERTI128    $0x01, 60(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y7
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y7, Y7
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y7, Y7
+	VPADDD         Y5, Y7, Y7
+	VPSRLD         $0x0f, Y7, Y7
+	VBROADCASTI128 24(CX), Y5
+	VINSERTI128    $0x01, 72(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y8
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y8, Y8
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y8, Y8
+	VPADDD         Y5, Y8, Y8
+	VPSRLD         $0x0f, Y8, Y8
+	VBROADCASTI128 32(CX), Y5
+	VINSERTI128    $0x01, 80(CX), Y5, Y5
+	VPSHUFB        grayQuad4AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y9
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y9, Y9
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y9, Y9
+	VPADDD         Y5, Y9, Y9
+	VPSRLD         $0x0f, Y9, Y9
+	VPACKUSDW      Y7, Y6, Y6
+	VPACKUSDW      Y9, Y8, Y8
+	VPACKUSWB      Y8, Y6, Y6
+	VMOVDQU        Y6, (AX)
+	VBROADCASTI128 96(CX), Y5
+	VINSERTI128    $0x01, 144(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y6
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y6, Y6
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y6, Y6
+	VPADDD         Y5, Y6, Y6
+	VPSRLD         $0x0f, Y6, Y6
+	VBROADCASTI128 108(CX), Y5
+	VINSERTI128    $0x01, 156(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y7
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y7, Y7
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y7, Y7
+	VPADDD         Y5, Y7, Y7
+	VPSRLD         $0x0f, Y7, Y7
+	VBROADCASTI128 120(CX), Y5
+	VINSERTI128    $0x01, 168(CX), Y5, Y5
+	VPSHUFB        grayQuad0AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y8
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y8, Y8
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y8, Y8
+	VPADDD         Y5, Y8, Y8
+	VPSRLD         $0x0f, Y8, Y8
+	VBROADCASTI128 128(CX), Y5
+	VINSERTI128    $0x01, 176(CX), Y5, Y5
+	VPSHUFB        grayQuad4AVX2<>+0(SB), Y5, Y5
+	VPMADDUBSW     Y0, Y5, Y9
+	VPMADDUBSW     Y1, Y5, Y5
+	VPMADDWD       Y4, Y9, Y9
+	VPMADDWD       Y3, Y5, Y5
+	VPADDD         Y2, Y9, Y9
+	VPADDD         Y5, Y9, Y9
+	VPSRLD         $0x0f, Y9, Y9
+	VPACKUSDW      Y7, Y6, Y6
+	VPACKUSDW      Y9, Y8, Y8
+	VPACKUSWB      Y8, Y6, Y6
+	VMOVDQU        Y6, 32(AX)
+	ADDQ           $0x00000040, AX
+	ADDQ           $0x000000c0, CX
+	SUBQ           $0x00000040, DX
+	CMPQ           DX, $0x00000040
+	JGE            block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(AX)(BX*1), AX
+	IMUL3Q $0x00000003, DX, BX
+	LEAQ   -192(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
 
 done:
 	VZEROUPPER
@@ -4313,39 +4560,73 @@ DATA words256AVX2<>+30(SB)/1, $0x00
 DATA words256AVX2<>+31(SB)/1, $0x01
 GLOBL words256AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA grayQuadAVX2<>+0(SB)/1, $0x00
-DATA grayQuadAVX2<>+1(SB)/1, $0x01
-DATA grayQuadAVX2<>+2(SB)/1, $0x02
-DATA grayQuadAVX2<>+3(SB)/1, $0x02
-DATA grayQuadAVX2<>+4(SB)/1, $0x03
-DATA grayQuadAVX2<>+5(SB)/1, $0x04
-DATA grayQuadAVX2<>+6(SB)/1, $0x05
-DATA grayQuadAVX2<>+7(SB)/1, $0x05
-DATA grayQuadAVX2<>+8(SB)/1, $0x06
-DATA grayQuadAVX2<>+9(SB)/1, $0x07
-DATA grayQuadAVX2<>+10(SB)/1, $0x08
-DATA grayQuadAVX2<>+11(SB)/1, $0x08
-DATA grayQuadAVX2<>+12(SB)/1, $0x09
-DATA grayQuadAVX2<>+13(SB)/1, $0x0a
-DATA grayQuadAVX2<>+14(SB)/1, $0x0b
-DATA grayQuadAVX2<>+15(SB)/1, $0x0b
-DATA grayQuadAVX2<>+16(SB)/1, $0x00
-DATA grayQuadAVX2<>+17(SB)/1, $0x01
-DATA grayQuadAVX2<>+18(SB)/1, $0x02
-DATA grayQuadAVX2<>+19(SB)/1, $0x02
-DATA grayQuadAVX2<>+20(SB)/1, $0x03
-DATA grayQuadAVX2<>+21(SB)/1, $0x04
-DATA grayQuadAVX2<>+22(SB)/1, $0x05
-DATA grayQuadAVX2<>+23(SB)/1, $0x05
-DATA grayQuadAVX2<>+24(SB)/1, $0x06
-DATA grayQuadAVX2<>+25(SB)/1, $0x07
-DATA grayQuadAVX2<>+26(SB)/1, $0x08
-DATA grayQuadAVX2<>+27(SB)/1, $0x08
-DATA grayQuadAVX2<>+28(SB)/1, $0x09
-DATA grayQuadAVX2<>+29(SB)/1, $0x0a
-DATA grayQuadAVX2<>+30(SB)/1, $0x0b
-DATA grayQuadAVX2<>+31(SB)/1, $0x0b
-GLOBL grayQuadAVX2<>(SB), RODATA|NOPTR, $32
+DATA grayQuad0AVX2<>+0(SB)/1, $0x00
+DATA grayQuad0AVX2<>+1(SB)/1, $0x01
+DATA grayQuad0AVX2<>+2(SB)/1, $0x02
+DATA grayQuad0AVX2<>+3(SB)/1, $0x02
+DATA grayQuad0AVX2<>+4(SB)/1, $0x03
+DATA grayQuad0AVX2<>+5(SB)/1, $0x04
+DATA grayQuad0AVX2<>+6(SB)/1, $0x05
+DATA grayQuad0AVX2<>+7(SB)/1, $0x05
+DATA grayQuad0AVX2<>+8(SB)/1, $0x06
+DATA grayQuad0AVX2<>+9(SB)/1, $0x07
+DATA grayQuad0AVX2<>+10(SB)/1, $0x08
+DATA grayQuad0AVX2<>+11(SB)/1, $0x08
+DATA grayQuad0AVX2<>+12(SB)/1, $0x09
+DATA grayQuad0AVX2<>+13(SB)/1, $0x0a
+DATA grayQuad0AVX2<>+14(SB)/1, $0x0b
+DATA grayQuad0AVX2<>+15(SB)/1, $0x0b
+DATA grayQuad0AVX2<>+16(SB)/1, $0x00
+DATA grayQuad0AVX2<>+17(SB)/1, $0x01
+DATA grayQuad0AVX2<>+18(SB)/1, $0x02
+DATA grayQuad0AVX2<>+19(SB)/1, $0x02
+DATA grayQuad0AVX2<>+20(SB)/1, $0x03
+DATA grayQuad0AVX2<>+21(SB)/1, $0x04
+DATA grayQuad0AVX2<>+22(SB)/1, $0x05
+DATA grayQuad0AVX2<>+23(SB)/1, $0x05
+DATA grayQuad0AVX2<>+24(SB)/1, $0x06
+DATA grayQuad0AVX2<>+25(SB)/1, $0x07
+DATA grayQuad0AVX2<>+26(SB)/1, $0x08
+DATA grayQuad0AVX2<>+27(SB)/1, $0x08
+DATA grayQuad0AVX2<>+28(SB)/1, $0x09
+DATA grayQuad0AVX2<>+29(SB)/1, $0x0a
+DATA grayQuad0AVX2<>+30(SB)/1, $0x0b
+DATA grayQuad0AVX2<>+31(SB)/1, $0x0b
+GLOBL grayQuad0AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA grayQuad4AVX2<>+0(SB)/1, $0x04
+DATA grayQuad4AVX2<>+1(SB)/1, $0x05
+DATA grayQuad4AVX2<>+2(SB)/1, $0x06
+DATA grayQuad4AVX2<>+3(SB)/1, $0x06
+DATA grayQuad4AVX2<>+4(SB)/1, $0x07
+DATA grayQuad4AVX2<>+5(SB)/1, $0x08
+DATA grayQuad4AVX2<>+6(SB)/1, $0x09
+DATA grayQuad4AVX2<>+7(SB)/1, $0x09
+DATA grayQuad4AVX2<>+8(SB)/1, $0x0a
+DATA grayQuad4AVX2<>+9(SB)/1, $0x0b
+DATA grayQuad4AVX2<>+10(SB)/1, $0x0c
+DATA grayQuad4AVX2<>+11(SB)/1, $0x0c
+DATA grayQuad4AVX2<>+12(SB)/1, $0x0d
+DATA grayQuad4AVX2<>+13(SB)/1, $0x0e
+DATA grayQuad4AVX2<>+14(SB)/1, $0x0f
+DATA grayQuad4AVX2<>+15(SB)/1, $0x0f
+DATA grayQuad4AVX2<>+16(SB)/1, $0x04
+DATA grayQuad4AVX2<>+17(SB)/1, $0x05
+DATA grayQuad4AVX2<>+18(SB)/1, $0x06
+DATA grayQuad4AVX2<>+19(SB)/1, $0x06
+DATA grayQuad4AVX2<>+20(SB)/1, $0x07
+DATA grayQuad4AVX2<>+21(SB)/1, $0x08
+DATA grayQuad4AVX2<>+22(SB)/1, $0x09
+DATA grayQuad4AVX2<>+23(SB)/1, $0x09
+DATA grayQuad4AVX2<>+24(SB)/1, $0x0a
+DATA grayQuad4AVX2<>+25(SB)/1, $0x0b
+DATA grayQuad4AVX2<>+26(SB)/1, $0x0c
+DATA grayQuad4AVX2<>+27(SB)/1, $0x0c
+DATA grayQuad4AVX2<>+28(SB)/1, $0x0d
+DATA grayQuad4AVX2<>+29(SB)/1, $0x0e
+DATA grayQuad4AVX2<>+30(SB)/1, $0x0f
+DATA grayQuad4AVX2<>+31(SB)/1, $0x0f
+GLOBL grayQuad4AVX2<>(SB), RODATA|NOPTR, $32
 
 // func grayAVX512(dst *byte, src *byte, n int, uncached bool)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
@@ -4975,6 +5256,583 @@ DATA grayOrder<>+61(SB)/1, $0x00
 DATA grayOrder<>+62(SB)/1, $0x00
 DATA grayOrder<>+63(SB)/1, $0x00
 GLOBL grayOrder<>(SB), RODATA|NOPTR, $64
+
+// func coloursAVX2(dst *byte, src *byte, n int, uncached bool, words *[256]uint32)
+// Requires: AVX, AVX2, MMX+
+TEXT ·coloursAVX2(SB), NOSPLIT, $0-40
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         words+32(FP), BX
+	MOVB         uncached+24(FP), SI
+	TESTB        SI, SI
+	JZ           block
+	CMPQ         DX, $0x00000040
+	JLT          block
+	IMUL3Q       $0x00000015, AX, SI
+	ANDQ         $0x1f, SI
+	JZ           uncached
+	MOVBQZX      (CX), DI
+	VPBROADCASTD (BX)(DI*4), Y0
+	MOVBQZX      1(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x02, Y1, Y0, Y0
+	MOVBQZX      2(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x04, Y1, Y0, Y0
+	MOVBQZX      3(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x08, Y1, Y0, Y0
+	MOVBQZX      16(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x10, Y1, Y0, Y0
+	MOVBQZX      17(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x20, Y1, Y0, Y0
+	MOVBQZX      18(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x40, Y1, Y0, Y0
+	MOVBQZX      19(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	VPBLENDD     $0x80, Y1, Y0, Y0
+	MOVBQZX      4(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y1
+	MOVBQZX      5(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x02, Y2, Y1, Y1
+	MOVBQZX      6(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x04, Y2, Y1, Y1
+	MOVBQZX      7(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x08, Y2, Y1, Y1
+	MOVBQZX      20(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x10, Y2, Y1, Y1
+	MOVBQZX      21(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x20, Y2, Y1, Y1
+	MOVBQZX      22(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x40, Y2, Y1, Y1
+	MOVBQZX      23(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	VPBLENDD     $0x80, Y2, Y1, Y1
+	MOVBQZX      8(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y2
+	MOVBQZX      9(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x02, Y3, Y2, Y2
+	MOVBQZX      10(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x04, Y3, Y2, Y2
+	MOVBQZX      11(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x08, Y3, Y2, Y2
+	MOVBQZX      24(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x10, Y3, Y2, Y2
+	MOVBQZX      25(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x20, Y3, Y2, Y2
+	MOVBQZX      26(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x40, Y3, Y2, Y2
+	MOVBQZX      27(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	VPBLENDD     $0x80, Y3, Y2, Y2
+	MOVBQZX      12(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y3
+	MOVBQZX      13(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x02, Y4, Y3, Y3
+	MOVBQZX      14(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x04, Y4, Y3, Y3
+	MOVBQZX      15(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x08, Y4, Y3, Y3
+	MOVBQZX      28(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x10, Y4, Y3, Y3
+	MOVBQZX      29(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x20, Y4, Y3, Y3
+	MOVBQZX      30(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x40, Y4, Y3, Y3
+	MOVBQZX      31(CX), DI
+	VPBROADCASTD (BX)(DI*4), Y4
+	VPBLENDD     $0x80, Y4, Y3, Y3
+	VPSHUFB      words0from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB      words0from1AVX2<>+0(SB), Y1, Y4
+	VPOR         Y4, Y0, Y4
+	VPSHUFB      words1from0AVX2<>+0(SB), Y1, Y0
+	VPSHUFB      words1from1AVX2<>+0(SB), Y2, Y1
+	VPOR         Y1, Y0, Y1
+	VPSHUFB      words2from0AVX2<>+0(SB), Y2, Y0
+	VPSHUFB      words2from1AVX2<>+0(SB), Y3, Y2
+	VPOR         Y2, Y0, Y2
+	VPERM2I128   $0x20, Y1, Y4, Y0
+	VMOVDQU      Y0, (AX)
+	VPERM2I128   $0x30, Y4, Y2, Y0
+	VMOVDQU      Y0, 32(AX)
+	VPERM2I128   $0x31, Y2, Y1, Y0
+	VMOVDQU      Y0, 64(AX)
+	SUBQ         SI, DX
+	ADDQ         SI, AX
+	ADDQ         SI, AX
+	ADDQ         SI, AX
+	ADDQ         SI, CX
+
+uncached:
+	PREFETCHT0   2048(CX)
+	MOVBQZX      (CX), SI
+	VPBROADCASTD (BX)(SI*4), Y0
+	MOVBQZX      1(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x02, Y1, Y0, Y0
+	MOVBQZX      2(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x04, Y1, Y0, Y0
+	MOVBQZX      3(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x08, Y1, Y0, Y0
+	MOVBQZX      16(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x10, Y1, Y0, Y0
+	MOVBQZX      17(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x20, Y1, Y0, Y0
+	MOVBQZX      18(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x40, Y1, Y0, Y0
+	MOVBQZX      19(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x80, Y1, Y0, Y0
+	MOVBQZX      4(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	MOVBQZX      5(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x02, Y2, Y1, Y1
+	MOVBQZX      6(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x04, Y2, Y1, Y1
+	MOVBQZX      7(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x08, Y2, Y1, Y1
+	MOVBQZX      20(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x10, Y2, Y1, Y1
+	MOVBQZX      21(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x20, Y2, Y1, Y1
+	MOVBQZX      22(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x40, Y2, Y1, Y1
+	MOVBQZX      23(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x80, Y2, Y1, Y1
+	MOVBQZX      8(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	MOVBQZX      9(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x02, Y3, Y2, Y2
+	MOVBQZX      10(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x04, Y3, Y2, Y2
+	MOVBQZX      11(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x08, Y3, Y2, Y2
+	MOVBQZX      24(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x10, Y3, Y2, Y2
+	MOVBQZX      25(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x20, Y3, Y2, Y2
+	MOVBQZX      26(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x40, Y3, Y2, Y2
+	MOVBQZX      27(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x80, Y3, Y2, Y2
+	MOVBQZX      12(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	MOVBQZX      13(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x02, Y4, Y3, Y3
+	MOVBQZX      14(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x04, Y4, Y3, Y3
+	MOVBQZX      15(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x08, Y4, Y3, Y3
+	MOVBQZX      28(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x10, Y4, Y3, Y3
+	MOVBQZX      29(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x20, Y4, Y3, Y3
+	MOVBQZX      30(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x40, Y4, Y3, Y3
+	MOVBQZX      31(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x80, Y4, Y3, Y3
+	VPSHUFB      words0from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB      words0from1AVX2<>+0(SB), Y1, Y4
+	VPOR         Y4, Y0, Y4
+	VPSHUFB      words1from0AVX2<>+0(SB), Y1, Y0
+	VPSHUFB      words1from1AVX2<>+0(SB), Y2, Y1
+	VPOR         Y1, Y0, Y1
+	VPSHUFB      words2from0AVX2<>+0(SB), Y2, Y0
+	VPSHUFB      words2from1AVX2<>+0(SB), Y3, Y2
+	VPOR         Y2, Y0, Y2
+	VPERM2I128   $0x20, Y1, Y4, Y0
+	VMOVNTDQ     Y0, (AX)
+	VPERM2I128   $0x30, Y4, Y2, Y0
+	VMOVNTDQ     Y0, 32(AX)
+	VPERM2I128   $0x31, Y2, Y1, Y0
+	VMOVNTDQ     Y0, 64(AX)
+	ADDQ         $0x00000060, AX
+	ADDQ         $0x00000020, CX
+	SUBQ         $0x00000020, DX
+	CMPQ         DX, $0x00000020
+	JGE          uncached
+	JMP          rest
+
+block:
+	PREFETCHT0   2048(CX)
+	MOVBQZX      (CX), SI
+	VPBROADCASTD (BX)(SI*4), Y0
+	MOVBQZX      1(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x02, Y1, Y0, Y0
+	MOVBQZX      2(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x04, Y1, Y0, Y0
+	MOVBQZX      3(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x08, Y1, Y0, Y0
+	MOVBQZX      16(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x10, Y1, Y0, Y0
+	MOVBQZX      17(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x20, Y1, Y0, Y0
+	MOVBQZX      18(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x40, Y1, Y0, Y0
+	MOVBQZX      19(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	VPBLENDD     $0x80, Y1, Y0, Y0
+	MOVBQZX      4(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y1
+	MOVBQZX      5(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x02, Y2, Y1, Y1
+	MOVBQZX      6(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x04, Y2, Y1, Y1
+	MOVBQZX      7(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x08, Y2, Y1, Y1
+	MOVBQZX      20(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x10, Y2, Y1, Y1
+	MOVBQZX      21(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x20, Y2, Y1, Y1
+	MOVBQZX      22(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x40, Y2, Y1, Y1
+	MOVBQZX      23(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	VPBLENDD     $0x80, Y2, Y1, Y1
+	MOVBQZX      8(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y2
+	MOVBQZX      9(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x02, Y3, Y2, Y2
+	MOVBQZX      10(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x04, Y3, Y2, Y2
+	MOVBQZX      11(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x08, Y3, Y2, Y2
+	MOVBQZX      24(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x10, Y3, Y2, Y2
+	MOVBQZX      25(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x20, Y3, Y2, Y2
+	MOVBQZX      26(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x40, Y3, Y2, Y2
+	MOVBQZX      27(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	VPBLENDD     $0x80, Y3, Y2, Y2
+	MOVBQZX      12(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y3
+	MOVBQZX      13(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x02, Y4, Y3, Y3
+	MOVBQZX      14(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x04, Y4, Y3, Y3
+	MOVBQZX      15(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x08, Y4, Y3, Y3
+	MOVBQZX      28(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x10, Y4, Y3, Y3
+	MOVBQZX      29(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x20, Y4, Y3, Y3
+	MOVBQZX      30(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x40, Y4, Y3, Y3
+	MOVBQZX      31(CX), SI
+	VPBROADCASTD (BX)(SI*4), Y4
+	VPBLENDD     $0x80, Y4, Y3, Y3
+	VPSHUFB      words0from0AVX2<>+0(SB), Y0, Y0
+	VPSHUFB      words0from1AVX2<>+0(SB), Y1, Y4
+	VPOR         Y4, Y0, Y4
+	VPSHUFB      words1from0AVX2<>+0(SB), Y1, Y0
+	VPSHUFB      words1from1AVX2<>+0(SB), Y2, Y1
+	VPOR         Y1, Y0, Y1
+	VPSHUFB      words2from0AVX2<>+0(SB), Y2, Y0
+	VPSHUFB      words2from1AVX2<>+0(SB), Y3, Y2
+	VPOR         Y2, Y0, Y2
+	VPERM2I128   $0x20, Y1, Y4, Y0
+	VMOVDQU      Y0, (AX)
+	VPERM2I128   $0x30, Y4, Y2, Y0
+	VMOVDQU      Y0, 32(AX)
+	VPERM2I128   $0x31, Y2, Y1, Y0
+	VMOVDQU      Y0, 64(AX)
+	ADDQ         $0x00000060, AX
+	ADDQ         $0x00000020, CX
+	SUBQ         $0x00000020, DX
+	CMPQ         DX, $0x00000020
+	JGE          block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000003, DX, SI
+	LEAQ   -96(AX)(SI*1), AX
+	IMUL3Q $0x00000001, DX, SI
+	LEAQ   -32(CX)(SI*1), CX
+	MOVQ   $0x00000020, DX
+	JMP    block
+
+done:
+	VZEROUPPER
+	RET
+
+DATA words0from0AVX2<>+0(SB)/1, $0x00
+DATA words0from0AVX2<>+1(SB)/1, $0x01
+DATA words0from0AVX2<>+2(SB)/1, $0x02
+DATA words0from0AVX2<>+3(SB)/1, $0x04
+DATA words0from0AVX2<>+4(SB)/1, $0x05
+DATA words0from0AVX2<>+5(SB)/1, $0x06
+DATA words0from0AVX2<>+6(SB)/1, $0x08
+DATA words0from0AVX2<>+7(SB)/1, $0x09
+DATA words0from0AVX2<>+8(SB)/1, $0x0a
+DATA words0from0AVX2<>+9(SB)/1, $0x0c
+DATA words0from0AVX2<>+10(SB)/1, $0x0d
+DATA words0from0AVX2<>+11(SB)/1, $0x0e
+DATA words0from0AVX2<>+12(SB)/1, $0x80
+DATA words0from0AVX2<>+13(SB)/1, $0x80
+DATA words0from0AVX2<>+14(SB)/1, $0x80
+DATA words0from0AVX2<>+15(SB)/1, $0x80
+DATA words0from0AVX2<>+16(SB)/1, $0x00
+DATA words0from0AVX2<>+17(SB)/1, $0x01
+DATA words0from0AVX2<>+18(SB)/1, $0x02
+DATA words0from0AVX2<>+19(SB)/1, $0x04
+DATA words0from0AVX2<>+20(SB)/1, $0x05
+DATA words0from0AVX2<>+21(SB)/1, $0x06
+DATA words0from0AVX2<>+22(SB)/1, $0x08
+DATA words0from0AVX2<>+23(SB)/1, $0x09
+DATA words0from0AVX2<>+24(SB)/1, $0x0a
+DATA words0from0AVX2<>+25(SB)/1, $0x0c
+DATA words0from0AVX2<>+26(SB)/1, $0x0d
+DATA words0from0AVX2<>+27(SB)/1, $0x0e
+DATA words0from0AVX2<>+28(SB)/1, $0x80
+DATA words0from0AVX2<>+29(SB)/1, $0x80
+DATA words0from0AVX2<>+30(SB)/1, $0x80
+DATA words0from0AVX2<>+31(SB)/1, $0x80
+GLOBL words0from0AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA words0from1AVX2<>+0(SB)/1, $0x80
+DATA words0from1AVX2<>+1(SB)/1, $0x80
+DATA words0from1AVX2<>+2(SB)/1, $0x80
+DATA words0from1AVX2<>+3(SB)/1, $0x80
+DATA words0from1AVX2<>+4(SB)/1, $0x80
+DATA words0from1AVX2<>+5(SB)/1, $0x80
+DATA words0from1AVX2<>+6(SB)/1, $0x80
+DATA words0from1AVX2<>+7(SB)/1, $0x80
+DATA words0from1AVX2<>+8(SB)/1, $0x80
+DATA words0from1AVX2<>+9(SB)/1, $0x80
+DATA words0from1AVX2<>+10(SB)/1, $0x80
+DATA words0from1AVX2<>+11(SB)/1, $0x80
+DATA words0from1AVX2<>+12(SB)/1, $0x00
+DATA words0from1AVX2<>+13(SB)/1, $0x01
+DATA words0from1AVX2<>+14(SB)/1, $0x02
+DATA words0from1AVX2<>+15(SB)/1, $0x04
+DATA words0from1AVX2<>+16(SB)/1, $0x80
+DATA words0from1AVX2<>+17(SB)/1, $0x80
+DATA words0from1AVX2<>+18(SB)/1, $0x80
+DATA words0from1AVX2<>+19(SB)/1, $0x80
+DATA words0from1AVX2<>+20(SB)/1, $0x80
+DATA words0from1AVX2<>+21(SB)/1, $0x80
+DATA words0from1AVX2<>+22(SB)/1, $0x80
+DATA words0from1AVX2<>+23(SB)/1, $0x80
+DATA words0from1AVX2<>+24(SB)/1, $0x80
+DATA words0from1AVX2<>+25(SB)/1, $0x80
+DATA words0from1AVX2<>+26(SB)/1, $0x80
+DATA words0from1AVX2<>+27(SB)/1, $0x80
+DATA words0from1AVX2<>+28(SB)/1, $0x00
+DATA words0from1AVX2<>+29(SB)/1, $0x01
+DATA words0from1AVX2<>+30(SB)/1, $0x02
+DATA words0from1AVX2<>+31(SB)/1, $0x04
+GLOBL words0from1AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA words1from0AVX2<>+0(SB)/1, $0x05
+DATA words1from0AVX2<>+1(SB)/1, $0x06
+DATA words1from0AVX2<>+2(SB)/1, $0x08
+DATA words1from0AVX2<>+3(SB)/1, $0x09
+DATA words1from0AVX2<>+4(SB)/1, $0x0a
+DATA words1from0AVX2<>+5(SB)/1, $0x0c
+DATA words1from0AVX2<>+6(SB)/1, $0x0d
+DATA words1from0AVX2<>+7(SB)/1, $0x0e
+DATA words1from0AVX2<>+8(SB)/1, $0x80
+DATA words1from0AVX2<>+9(SB)/1, $0x80
+DATA words1from0AVX2<>+10(SB)/1, $0x80
+DATA words1from0AVX2<>+11(SB)/1, $0x80
+DATA words1from0AVX2<>+12(SB)/1, $0x80
+DATA words1from0AVX2<>+13(SB)/1, $0x80
+DATA words1from0AVX2<>+14(SB)/1, $0x80
+DATA words1from0AVX2<>+15(SB)/1, $0x80
+DATA words1from0AVX2<>+16(SB)/1, $0x05
+DATA words1from0AVX2<>+17(SB)/1, $0x06
+DATA words1from0AVX2<>+18(SB)/1, $0x08
+DATA words1from0AVX2<>+19(SB)/1, $0x09
+DATA words1from0AVX2<>+20(SB)/1, $0x0a
+DATA words1from0AVX2<>+21(SB)/1, $0x0c
+DATA words1from0AVX2<>+22(SB)/1, $0x0d
+DATA words1from0AVX2<>+23(SB)/1, $0x0e
+DATA words1from0AVX2<>+24(SB)/1, $0x80
+DATA words1from0AVX2<>+25(SB)/1, $0x80
+DATA words1from0AVX2<>+26(SB)/1, $0x80
+DATA words1from0AVX2<>+27(SB)/1, $0x80
+DATA words1from0AVX2<>+28(SB)/1, $0x80
+DATA words1from0AVX2<>+29(SB)/1, $0x80
+DATA words1from0AVX2<>+30(SB)/1, $0x80
+DATA words1from0AVX2<>+31(SB)/1, $0x80
+GLOBL words1from0AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA words1from1AVX2<>+0(SB)/1, $0x80
+DATA words1from1AVX2<>+1(SB)/1, $0x80
+DATA words1from1AVX2<>+2(SB)/1, $0x80
+DATA words1from1AVX2<>+3(SB)/1, $0x80
+DATA words1from1AVX2<>+4(SB)/1, $0x80
+DATA words1from1AVX2<>+5(SB)/1, $0x80
+DATA words1from1AVX2<>+6(SB)/1, $0x80
+DATA words1from1AVX2<>+7(SB)/1, $0x80
+DATA words1from1AVX2<>+8(SB)/1, $0x00
+DATA words1from1AVX2<>+9(SB)/1, $0x01
+DATA words1from1AVX2<>+10(SB)/1, $0x02
+DATA words1from1AVX2<>+11(SB)/1, $0x04
+DATA words1from1AVX2<>+12(SB)/1, $0x05
+DATA words1from1AVX2<>+13(SB)/1, $0x06
+DATA words1from1AVX2<>+14(SB)/1, $0x08
+DATA words1from1AVX2<>+15(SB)/1, $0x09
+DATA words1from1AVX2<>+16(SB)/1, $0x80
+DATA words1from1AVX2<>+17(SB)/1, $0x80
+DATA words1from1AVX2<>+18(SB)/1, $0x80
+DATA words1from1AVX2<>+19(SB)/1, $0x80
+DATA words1from1AVX2<>+20(SB)/1, $0x80
+DATA words1from1AVX2<>+21(SB)/1, $0x80
+DATA words1from1AVX2<>+22(SB)/1, $0x80
+DATA words1from1AVX2<>+23(SB)/1, $0x80
+DATA words1from1AVX2<>+24(SB)/1, $0x00
+DATA words1from1AVX2<>+25(SB)/1, $0x01
+DATA words1from1AVX2<>+26(SB)/1, $0x02
+DATA words1from1AVX2<>+27(SB)/1, $0x04
+DATA words1from1AVX2<>+28(SB)/1, $0x05
+DATA words1from1AVX2<>+29(SB)/1, $0x06
+DATA words1from1AVX2<>+30(SB)/1, $0x08
+DATA words1from1AVX2<>+31(SB)/1, $0x09
+GLOBL words1from1AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA words2from0AVX2<>+0(SB)/1, $0x0a
+DATA words2from0AVX2<>+1(SB)/1, $0x0c
+DATA words2from0AVX2<>+2(SB)/1, $0x0d
+DATA words2from0AVX2<>+3(SB)/1, $0x0e
+DATA words2from0AVX2<>+4(SB)/1, $0x80
+DATA words2from0AVX2<>+5(SB)/1, $0x80
+DATA words2from0AVX2<>+6(SB)/1, $0x80
+DATA words2from0AVX2<>+7(SB)/1, $0x80
+DATA words2from0AVX2<>+8(SB)/1, $0x80
+DATA words2from0AVX2<>+9(SB)/1, $0x80
+DATA words2from0AVX2<>+10(SB)/1, $0x80
+DATA words2from0AVX2<>+11(SB)/1, $0x80
+DATA words2from0AVX2<>+12(SB)/1, $0x80
+DATA words2from0AVX2<>+13(SB)/1, $0x80
+DATA words2from0AVX2<>+14(SB)/1, $0x80
+DATA words2from0AVX2<>+15(SB)/1, $0x80
+DATA words2from0AVX2<>+16(SB)/1, $0x0a
+DATA words2from0AVX2<>+17(SB)/1, $0x0c
+DATA words2from0AVX2<>+18(SB)/1, $0x0d
+DATA words2from0AVX2<>+19(SB)/1, $0x0e
+DATA words2from0AVX2<>+20(SB)/1, $0x80
+DATA words2from0AVX2<>+21(SB)/1, $0x80
+DATA words2from0AVX2<>+22(SB)/1, $0x80
+DATA words2from0AVX2<>+23(SB)/1, $0x80
+DATA words2from0AVX2<>+24(SB)/1, $0x80
+DATA words2from0AVX2<>+25(SB)/1, $0x80
+DATA words2from0AVX2<>+26(SB)/1, $0x80
+DATA words2from0AVX2<>+27(SB)/1, $0x80
+DATA words2from0AVX2<>+28(SB)/1, $0x80
+DATA words2from0AVX2<>+29(SB)/1, $0x80
+DATA words2from0AVX2<>+30(SB)/1, $0x80
+DATA words2from0AVX2<>+31(SB)/1, $0x80
+GLOBL words2from0AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA words2from1AVX2<>+0(SB)/1, $0x80
+DATA words2from1AVX2<>+1(SB)/1, $0x80
+DATA words2from1AVX2<>+2(SB)/1, $0x80
+DATA words2from1AVX2<>+3(SB)/1, $0x80
+DATA words2from1AVX2<>+4(SB)/1, $0x00
+DATA words2from1AVX2<>+5(SB)/1, $0x01
+DATA words2from1AVX2<>+6(SB)/1, $0x02
+DATA words2from1AVX2<>+7(SB)/1, $0x04
+DATA words2from1AVX2<>+8(SB)/1, $0x05
+DATA words2from1AVX2<>+9(SB)/1, $0x06
+DATA words2from1AVX2<>+10(SB)/1, $0x08
+DATA words2from1AVX2<>+11(SB)/1, $0x09
+DATA words2from1AVX2<>+12(SB)/1, $0x0a
+DATA words2from1AVX2<>+13(SB)/1, $0x0c
+DATA words2from1AVX2<>+14(SB)/1, $0x0d
+DATA words2from1AVX2<>+15(SB)/1, $0x0e
+DATA words2from1AVX2<>+16(SB)/1, $0x80
+DATA words2from1AVX2<>+17(SB)/1, $0x80
+DATA words2from1AVX2<>+18(SB)/1, $0x80
+DATA words2from1AVX2<>+19(SB)/1, $0x80
+DATA words2from1AVX2<>+20(SB)/1, $0x00
+DATA words2from1AVX2<>+21(SB)/1, $0x01
+DATA words2from1AVX2<>+22(SB)/1, $0x02
+DATA words2from1AVX2<>+23(SB)/1, $0x04
+DATA words2from1AVX2<>+24(SB)/1, $0x05
+DATA words2from1AVX2<>+25(SB)/1, $0x06
+DATA words2from1AVX2<>+26(SB)/1, $0x08
+DATA words2from1AVX2<>+27(SB)/1, $0x09
+DATA words2from1AVX2<>+28(SB)/1, $0x0a
+DATA words2from1AVX2<>+29(SB)/1, $0x0c
+DATA words2from1AVX2<>+30(SB)/1, $0x0d
+DATA words2from1AVX2<>+31(SB)/1, $0x0e
+GLOBL words2from1AVX2<>(SB), RODATA|NOPTR, $32
 
 // func coloursAVX512(dst *byte, src *byte, n int, uncached bool, tables *[768]byte)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+

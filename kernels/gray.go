@@ -30,9 +30,8 @@ func grayRow(dst, src []byte, uncached bool) {
 	switch {
 	case path >= isaAVX512 && n >= 64:
 		grayAVX512(&dst[0], &src[0], n, uncached)
-	case path >= isaAVX2 && n >= 34:
-		grayAVX2(&dst[0], &src[0], n)
-		grayPixels(dst[n-2:], src[3*(n-2):])
+	case path >= isaAVX2 && n >= 64:
+		grayAVX2(&dst[0], &src[0], n, uncached)
 	default:
 		grayPixels(dst, src)
 	}

@@ -11,8 +11,9 @@ import (
 func colour() {
 	hsvAVX2()
 	hsvAVX512()
-	grayAVX2()
-	grayAVX512()
+	avx2.gray(greyLoaderAVX2)
+	avx512.gray(greyLoaderAVX512)
+	coloursAVX2()
 	coloursAVX512("colours", 1)
 	coloursAVX512("grayColours", 3)
 }
@@ -24,15 +25,19 @@ var (
 	grayLow  = []byte{70, 35, 256 - 105, 0}
 )
 
-// grayAVX512 converts 64 pixels at a time.
-func grayAVX512() {
-	l := avx512.rowRoutine("gray", 3, 1, "", "converts n ≥ 64 pixels of three bytes to grey.")
-	grey := greyLoader()
-	l.each(64, func(put store) { put(grey(l.src), l.dst.at(0)) })
+// gray converts 64 pixels at a time, which fill a cache line.
+func (w width) gray(loader func() func(Mem) VecVirtual) {
+	l := w.rowRoutine("gray", 3, 1, "", "converts n ≥ 64 pixels of three bytes to grey.")
+	grey := loader()
+	l.each(64, func(put store) {
+		for at := 0; at < 64; at += int(w) {
+			put(grey(l.src.at(3*at)), l.dst.at(at))
+		}
+	})
 }
 
-// greyLoader loads constants, and returns a function that loads 64 pixels of three bytes as grey.
-func greyLoader() func(src pointer) VecVirtual {
+// greyLoaderAVX512 loads constants, and returns a function that loads a register of pixels of three bytes as grey.
+func greyLoaderAVX512() func(src Mem) VecVirtual {
 	w := avx512
 	high, low := w.bytes("grayHigh", grayHigh...), w.bytes("grayLow", grayLow...)
 	half := w.number(1 << 14 >> 8)
@@ -44,8 +49,8 @@ func greyLoader() func(src pointer) VecVirtual {
 		})))
 	}
 	order := w.load(table("grayOrder", dwords(0, 4, 8, 12, 1, 5, 9, 13, 2, 6, 10, 14, 3, 7, 11, 15)))
-	return func(src pointer) VecVirtual {
-		a, b, c := w.load(src.at(0)), w.load(src.at(64)), w.load(src.at(128))
+	return func(src Mem) VecVirtual {
+		a, b, c := w.load(src), w.load(src.Offset(64)), w.load(src.Offset(128))
 		q := [4]VecVirtual{w.vec(), w.copy(quads[1]), w.copy(quads[2]), w.vec()}
 		VPERMB(a, quads[0], q[0])
 		VPERMI2B(b, a, q[1])
@@ -65,27 +70,22 @@ func greyLoader() func(src pointer) VecVirtual {
 	}
 }
 
-// grayAVX2 converts 32 pixels at a time, and reads 4 bytes after them. Writing past the cache
-// would make it slower.
-func grayAVX2() {
+func greyLoaderAVX2() func(src Mem) VecVirtual {
 	w := avx2
-	w.routine("gray", "(dst, src *byte, n int)", "converts n ≥ 34 pixels of three bytes to grey, except for the last two.")
-	dst, src := param("dst", 1), param("src", 3)
-	n := arg("n")
-	SUBQ(Imm(2), n)
 	high, low := w.bytes("grayHigh", grayHigh...), w.bytes("grayLow", grayLow...)
 	half := w.bytes("grayHalf", 0, 0x40, 0, 0) // 2^14
 	ones := w.bytes("words", 1, 0)
 	times256 := w.bytes("words256", 0, 1)
-	quad := w.bytes("grayQuad", 0, 1, 2, 2, 3, 4, 5, 5, 6, 7, 8, 8, 9, 10, 11, 11)
-	loop(n, 32, func() {
+	return func(src Mem) VecVirtual {
 		var q [4]VecVirtual
 		for i := range q {
-			// Pixels 4·i to 4·i+3, and in the upper half the pixels 16 positions later.
+			// Pixels 4·i to 4·i+3, and in the upper half the pixels 16 positions later. The last ones are
+			// loaded with the four bytes before them, so that nothing after them is read.
+			early := i / 3 * 4
 			q[i] = YMM()
-			VMOVDQU(src.at(12*i), q[i].AsX())
-			VINSERTI128(Imm(1), src.at(48+12*i), q[i], q[i])
-			VPSHUFB(quad, q[i], q[i])
+			VBROADCASTI128(src.Offset(12*i-early), q[i])
+			VINSERTI128(Imm(1), src.Offset(48+12*i-early), q[i], q[i])
+			VPSHUFB(w.constant(fmt.Sprint("grayQuad", early), places(16, func(at int) int { return early + at/4*3 + min(at%4, 2) })...), q[i], q[i])
 			a, b := YMM(), YMM()
 			VPMADDUBSW(high, q[i], a)
 			VPMADDUBSW(low, q[i], b)
@@ -97,8 +97,8 @@ func grayAVX2() {
 			q[i] = a
 		}
 		w.packDwords(q)
-		w.move(q[0], dst.at(0))
-	}, dst, src)
+		return q[0]
+	}
 }
 
 // planes splits three vectors of pixels into red, green and blue.
@@ -139,7 +139,11 @@ func (w width) pixels(channels [3]VecVirtual, dst pointer) {
 
 // putPixels is like pixels, but stores only whole registers.
 func (w width) putPixels(channels [3]VecVirtual, dst pointer, put store) {
-	v := [3]VecVirtual{w.joined(channels, 0), w.joined(channels, 1), w.joined(channels, 2)}
+	w.putThirds([3]VecVirtual{w.joined(channels, 0), w.joined(channels, 1), w.joined(channels, 2)}, dst, put)
+}
+
+// putThirds stores pixels that are arranged as in the results of joined.
+func (w width) putThirds(v [3]VecVirtual, dst pointer, put store) {
 	for i, whole := range v {
 		if w == avx2 { // halves 2·i and 2·i+1 of the pixels
 			whole = w.vec()
@@ -187,11 +191,38 @@ func coloursAVX512(name string, in int) {
 	for c := range t {
 		t[c] = w.loadTable(tables, 256*c)
 	}
-	grey := func(src pointer) VecVirtual { return w.load(src.at(0)) }
+	grey := w.load
 	if in == 3 {
-		grey = greyLoader()
+		grey = greyLoaderAVX512()
 	}
 	l.each(64, func(put store) {
-		w.putPixels([3]VecVirtual(lookUpIn(grey(l.src), t[:]...)), l.dst, put)
+		w.putPixels([3]VecVirtual(lookUpIn(grey(l.src.at(0)), t[:]...)), l.dst, put)
+	})
+}
+
+// coloursAVX2 loads the colours one by one, which is faster than gathering or shuffling them.
+func coloursAVX2() {
+	w := avx2
+	l := w.rowRoutine("colours", 1, 3, ", words *[256]uint32",
+		"writes n ≥ 32 pixels of three bytes.", "Each byte of src selects a word, which has red in its lowest bits.")
+	words := arg("words")
+	l.each(int(w), func(put store) {
+		q := w.vecs(4) // as in greyLoaderAVX2
+		for i, quads := range q {
+			for j := range 8 {
+				colour, v := Mem{Base: words, Index: byteAt(l.src.at(4*i + j/4*16 + j%4)), Scale: 4}, w.vec()
+				if j == 0 {
+					VPBROADCASTD(colour, quads)
+					continue
+				}
+				VPBROADCASTD(colour, v)
+				VPBLENDD(Imm(1<<j), v, quads, quads)
+			}
+		}
+		var thirds [3]VecVirtual
+		for i := range thirds {
+			thirds[i] = w.shuffles(fmt.Sprint("words", i), [3]Op{q[i], q[i+1]}, func(p int) int { return (16*i+p)/3*4 + (16*i+p)%3 - 16*i })
+		}
+		w.putThirds(thirds, l.dst, put)
 	})
 }

@@ -12,10 +12,11 @@
 // A message of up to Config.EagerLimit bytes is sent at once, if it fits into the window. The
 // window is the number of bytes that the receiver stores for early messages. The receiver returns
 // the credit when the message is received. Any other message is announced first, and sent when the
-// receiver has a buffer for it:
+// receiver has a buffer for it. As in Open MPI, the announcement carries the message's first bytes, its
+// lead, so that the link is busy until the answer arrives. A lead counts like a short message.
 //
 //	Send                                             Recv
-//	  ├── RTS (tag, id, size) ─────────────────────▶  │ matched by source and tag
+//	  ├── RTS (tag, id, size), lead ───────────────▶  │ matched by source and tag
 //	  │  ◀───────────────────────── CTS (id, room) ──┤ a buffer is available
 //	  ├── data, 512 KiB ───────────────────────────▶  │ read directly into the buffer
 //	  ├── data, 512 KiB ───────────────────────────▶  │

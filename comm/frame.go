@@ -8,8 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A link carries frames: a header of fixed size, followed by payload bytes in eager and data
-// frames. Numbers are little-endian.
+// A link carries frames: a header of fixed size, followed by payload bytes in eager, RTS and
+// data frames. Numbers are little-endian.
 //
 //	 0  magic   u32     16  tag     u32     32  size  u64
 //	 4  kind    u32     20  length  u32     40  sum   u64 (xxh3 of bytes 0–39)
@@ -31,8 +31,8 @@ type kind uint32
 
 const (
 	kindEager     kind = iota + 1 // a whole message: size == length
-	kindRTS                       // request to send: a message of size bytes is ready under id
-	kindCTS                       // clear to send: the receiver has a buffer for size bytes of message id
+	kindRTS                       // request to send: a message of size bytes is ready under id; the payload is its lead
+	kindCTS                       // clear to send: the receiver has a buffer for size bytes after the lead of message id
 	kindData                      // length bytes of message id, at offset size
 	kindCredit                    // size bytes of the eager window are free again
 	kindBye                       // the sender has closed its world; no more messages follow
@@ -49,6 +49,14 @@ type header struct {
 	length uint32 // of the payload that follows
 	id     uint64
 	size   uint64
+}
+
+// cost returns the bytes of the window that an eager or RTS frame occupies until its message is received.
+func (h header) cost() int {
+	if h.kind == kindRTS && h.length == 0 {
+		return 0
+	}
+	return headerSize + int(h.length)
 }
 
 var errFrame = errors.New("damaged frame")
@@ -95,7 +103,9 @@ func parseHeader(b []byte) (header, error) {
 		return header{}, fmt.Errorf("%w: length %d, size %d", errFrame, h.length, h.size)
 	case h.kind == kindEager && h.size != uint64(h.length):
 		return header{}, fmt.Errorf("%w: eager size %d, length %d", errFrame, h.size, h.length)
-	case h.kind != kindEager && h.kind != kindData && h.length != 0:
+	case h.kind == kindRTS && h.size < uint64(h.length):
+		return header{}, fmt.Errorf("%w: lead of %d bytes for size %d", errFrame, h.length, h.size)
+	case h.kind != kindEager && h.kind != kindRTS && h.kind != kindData && h.length != 0:
 		return header{}, fmt.Errorf("%w: payload of %d bytes on a control frame", errFrame, h.length)
 	}
 	return h, nil

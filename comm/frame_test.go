@@ -127,6 +127,8 @@ func TestBreaches(t *testing.T) {
 	eager := from(header{kind: kindEager, tag: 1, length: 500, size: 500})
 	for name, stream := range map[string][]header{
 		"window":          {eager, eager, eager},
+		"window of leads": {eager, eager, from(header{kind: kindRTS, tag: 1, length: 500, size: 900})},
+		"long lead":       {from(header{kind: kindRTS, tag: 7, length: 10, size: 9})},
 		"epoch":           {{kind: kindBye, source: 1, epoch: 1}},
 		"source":          {{kind: kindBye, source: 0}},
 		"credit":          {from(header{kind: kindCredit, size: 1})},

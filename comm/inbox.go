@@ -8,7 +8,7 @@ type inbox struct {
 	boxes     map[Tag]*box
 	spare     []*box              // empty boxes for reuse
 	posted    int                 // number of receives in the boxes
-	held      int                 // bytes of the window that early eager messages occupy
+	held      int                 // bytes of the window that early messages occupy
 	announced int                 // number of early messages that still wait at the sender
 	landing   *receive            // the receive whose eager payload is being read
 	transfers map[uint64]*receive // receives that have asked for their message, by message id
@@ -20,12 +20,10 @@ type box struct {
 	early  queue[early]
 }
 
-// early is a message that arrived before its receive was posted: an eager message with its payload,
-// or an announcement.
+// early is a message that arrived before its receive was posted: an eager or RTS frame.
 type early struct {
-	payload   []byte
-	id, size  uint64
-	announced bool
+	header
+	payload []byte
 }
 
 // queue is a first-in-first-out list.
@@ -110,7 +108,7 @@ func (in *inbox) takeEarly(tag Tag) (early, bool) {
 	}
 	m := b.early.pop()
 	in.tidy(tag, b)
-	if m.announced {
+	if m.kind == kindRTS {
 		in.announced--
 	}
 	return m, true

@@ -63,8 +63,7 @@ type link struct {
 
 // announced is a Send that waits until the receiver asks for its message.
 type announced struct {
-	id    uint64
-	clear chan error // receives nil when the receiver has a buffer for size bytes
+	clear chan error // receives nil when the receiver has a buffer for size bytes after the lead
 	size  uint64
 }
 
@@ -298,7 +297,8 @@ func (l *link) flushReplies() {
 }
 
 // consumed adds free bytes to those owed to the peer, and wakes the flusher if there are enough for
-// a frame. The credit of one longest message can wait for the answer to it. The caller must hold l.mu.
+// a frame. That takes more than one eager message of the default limit, whose credit can travel with the
+// answer to it. The caller must hold l.mu.
 func (l *link) consumed(bytes int) {
 	l.owed += bytes
 	if l.owed > l.world.cfg.Window/4+min(headerSize, l.world.cfg.Window/4) {
@@ -335,8 +335,6 @@ func (l *link) handle(h header) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch h.kind {
-	case kindRTS:
-		return l.takeRTS(h)
 	case kindCTS:
 		if s := l.sends[h.id]; s != nil {
 			delete(l.sends, h.id)

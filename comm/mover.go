@@ -112,7 +112,8 @@ func (m *Mover) serve(ctx context.Context, to int) error {
 				err = checkRows(rows, p.Rect)
 			}
 			if err == nil {
-				err = m.world.sendPiece(ctx, to, m.tag, rows, m.Ask, nil)
+				// Long pieces are usually ready before their receiver, which would have to copy a lead.
+				err = m.world.sendPiece(ctx, to, m.tag, rows, m.Ask || p.Rect.bytes() > int64(m.world.cfg.EagerLimit), nil)
 			}
 			if err != nil {
 				return fmt.Errorf("serve %v: %w", p.Rect, err)

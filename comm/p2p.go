@@ -23,8 +23,8 @@ func (w *World) SendAsked(ctx context.Context, to int, tag Tag, bufs ...[]byte) 
 }
 
 // Recv receives one message into bufs, which it fills in order, and returns the length of the
-// message. The message is read directly into bufs if Recv is called before it arrives, or if it is
-// longer than Config.EagerLimit. If the message is longer than bufs, the rest is dropped and the
+// message. The message is read directly into bufs, except for at most Config.EagerLimit bytes that
+// arrive before Recv is called. If the message is longer than bufs, the rest is dropped and the
 // cause of the error is a *TruncatedError.
 func (w *World) Recv(ctx context.Context, from int, tag Tag, bufs ...[]byte) (int, error) {
 	checkTag(tag)
@@ -165,41 +165,46 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 		defer l.mu.Unlock()
 		return l.noSend
 	}
-	cost := headerSize + int(size)
-	if !ask && int64(size) <= int64(l.world.cfg.EagerLimit) && cost <= l.credit {
-		l.credit -= cost
+	if h := (header{kind: kindEager, tag: tag, length: uint32(size), size: size}); !ask && int64(size) <= int64(l.world.cfg.EagerLimit) && h.cost() <= l.credit {
+		l.credit -= h.cost()
 		l.mu.Unlock()
-		return l.sendEager(transfer, tag, bufs, cost)
+		_, err := l.writeFirst(transfer, h, bufs)
+		return err
 	}
 	l.lastID++
-	s := &announced{id: l.lastID, clear: make(chan error, 1)}
-	l.sends[s.id] = s
+	s, rts := &announced{clear: make(chan error, 1)}, header{kind: kindRTS, tag: tag, id: l.lastID, size: size}
+	if !ask { // leads leave half of the window to short messages
+		rts.length = uint32(max(0, min(l.world.cfg.EagerLimit, l.credit-l.world.cfg.Window/2-headerSize)))
+	}
+	l.sends[rts.id] = s
+	l.credit -= rts.cost()
 	l.mu.Unlock()
 	for _, p := range posted {
 		if p.link != l { // this link is read until the answer comes, and resumed then
 			p.link.resumeReader()
 		}
 	}
-	return l.sendAnnounced(ctx, transfer, tag, bufs, size, s)
+	return l.sendAnnounced(ctx, transfer, rts, bufs, s)
 }
 
-func (l *link) sendEager(ctx context.Context, tag Tag, bufs [][]byte, cost int) error {
-	size := uint32(cost - headerSize)
-	started, err := l.write(ctx, header{kind: kindEager, tag: tag, length: size, size: uint64(size)}, bufs)
-	if !started {
+// writeFirst is write for an eager or RTS frame, whose cost has been taken from the credit.
+func (l *link) writeFirst(ctx context.Context, h header, payload [][]byte) (started bool, err error) {
+	if started, err = l.write(ctx, h, payload); !started {
 		l.mu.Lock()
-		l.credit += cost
+		l.credit += h.cost()
 		l.mu.Unlock()
 	}
-	return err
+	return started, err
 }
 
-func (l *link) sendAnnounced(ctx, transfer context.Context, tag Tag, bufs [][]byte, size uint64, s *announced) error {
-	started, err := l.write(transfer, header{kind: kindRTS, tag: tag, id: s.id, size: size}, nil)
+func (l *link) sendAnnounced(ctx, transfer context.Context, rts header, bufs [][]byte, s *announced) error {
+	rest, lead := span{bufs: bufs}, uint64(rts.length)
+	runs := rest.take(int(lead), nil)
+	started, err := l.writeFirst(transfer, rts, runs)
 	if err != nil {
 		if !started {
 			l.mu.Lock()
-			delete(l.sends, s.id)
+			delete(l.sends, rts.id)
 			l.mu.Unlock()
 		}
 		return err
@@ -213,26 +218,25 @@ func (l *link) sendAnnounced(ctx, transfer context.Context, tag Tag, bufs [][]by
 			break
 		}
 		l.mu.Lock()
-		if l.sends[s.id] == nil { // the answer came first
+		if l.sends[rts.id] == nil { // the answer came first
 			err = <-s.clear
 		}
-		delete(l.sends, s.id)
+		delete(l.sends, rts.id)
 		l.mu.Unlock()
 	}
 	if err != nil {
 		return err
 	}
-	if s.size > size {
-		err := fmt.Errorf("%w: peer asked for %d bytes of a message with %d bytes", errFrame, s.size, size)
+	end := lead + s.size
+	if end > rts.size {
+		err := fmt.Errorf("%w: peer asked for %d bytes of a message with %d bytes", errFrame, end, rts.size)
 		l.fail(err)
 		return err
 	}
-	rest := span{bufs: bufs}
-	var runs [][]byte
-	for off := uint64(0); off < s.size; {
-		n := min(s.size-off, dataFrame)
+	for off := lead; off < end; {
+		n := min(end-off, dataFrame)
 		runs = rest.take(int(n), runs[:0])
-		_, err := l.write(transfer, header{kind: kindData, tag: tag, id: s.id, length: uint32(n), size: off}, runs)
+		_, err := l.write(transfer, header{kind: kindData, tag: rts.tag, id: rts.id, length: uint32(n), size: off}, runs)
 		if err != nil {
 			l.fail(givenUpError(err))
 			return err

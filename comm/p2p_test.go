@@ -126,8 +126,39 @@ func TestSmallMessagesBetweenLargeOnes(t *testing.T) {
 	})
 }
 
+// awaitSent waits until a rank has sent some bytes.
+func awaitSent(ctx context.Context, w *comm.World, bytes int64) {
+	for w.Stats().Sent < bytes && ctx.Err() == nil {
+		time.Sleep(time.Millisecond) // no event reports a part of a message
+	}
+}
+
+// The leads of long messages that nobody receives yet leave room for a short one, and all arrive whole.
+func TestLeadsLeaveRoom(t *testing.T) {
+	const long, sends = 700 << 10, 6
+	commtest.Run(t, 2, commtest.Options{}, func(ctx context.Context, w *comm.World) (err error) {
+		if w.Rank() == 1 {
+			err = w.Barrier(ctx)
+			for tag := range comm.Tag(sends + 1) {
+				b, failed := w.RecvBytes(ctx, 0, tag, long)
+				if tag < sends && failed == nil {
+					failed = same("a long message", b, pattern(0, int(tag), long))
+				}
+				err = errors.Join(err, failed)
+			}
+			return err
+		}
+		var g errgroup.Group
+		for tag := range comm.Tag(sends) {
+			g.Go(func() error { return w.Send(ctx, 1, tag, pattern(0, int(tag), long)) })
+		}
+		awaitSent(ctx, w, 500<<10)
+		return errors.Join(w.Send(ctx, 1, sends, make([]byte, 256<<10)), w.Barrier(ctx), g.Wait())
+	})
+}
+
 func TestTruncation(t *testing.T) {
-	for _, eager := range []int{0, -1} {
+	for _, eager := range []int{0, -1, 1000} { // the last sends leads
 		for _, c := range []struct{ size, room int }{{1, 0}, {100, 99}, {5000, 1}, {200_000, 0}, {200_000, 100_001}} {
 			o := commtest.Options{Config: func(cfg *comm.Config) { cfg.EagerLimit = eager }}
 			commtest.Run(t, 2, o, func(ctx context.Context, w *comm.World) error {

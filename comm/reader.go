@@ -156,8 +156,8 @@ func (l *link) continueFrame() (served bool, err error) {
 		h, err := l.readHeader()
 		switch {
 		case err != nil:
-		case h.kind == kindEager:
-			err = l.beginEager(h)
+		case h.kind == kindEager, h.kind == kindRTS:
+			err = l.beginMessage(h)
 		case h.kind == kindData:
 			err = l.beginData(h)
 		default:
@@ -170,9 +170,9 @@ func (l *link) continueFrame() (served bool, err error) {
 	if err := f.readPayload(l); err != nil {
 		return false, err
 	}
-	served = l.endPayload(f)
+	served, err = l.endPayload(f)
 	*f = incoming{}
-	return served, nil
+	return served, err
 }
 
 func (l *link) readHeader() (header, error) {

@@ -3,6 +3,7 @@ package comm
 import (
 	"context"
 	"fmt"
+	"runtime"
 )
 
 // receive is a pending Recv.
@@ -67,8 +68,13 @@ func (r *receive) adopt(payload []byte) {
 		return
 	}
 	r.prepare(uint64(len(payload)))
-	for r.got < r.want {
-		r.got += uint64(copy(r.place.next(int(r.want-r.got)), payload[r.got:]))
+	r.fill(payload)
+}
+
+// fill copies the beginning of the message into its place.
+func (r *receive) fill(payload []byte) {
+	for end := min(r.want, uint64(len(payload))); r.got < end; {
+		r.got += uint64(copy(r.place.next(int(end-r.got)), payload[r.got:]))
 	}
 }
 
@@ -90,9 +96,9 @@ func (l *link) post(ctx context.Context, r *receive) error {
 // must hold l.mu.
 func (l *link) takeEarly(tag Tag) (early, bool) {
 	m, ok := l.inbox.takeEarly(tag)
-	if ok && !m.announced {
-		l.inbox.held -= headerSize + len(m.payload)
-		l.consumed(headerSize + len(m.payload))
+	if ok {
+		l.inbox.held -= m.cost()
+		l.consumed(m.cost())
 	}
 	return m, ok
 }
@@ -104,7 +110,7 @@ func (l *link) match(r *receive) error {
 	}
 	m, ok := l.takeEarly(r.tag)
 	switch {
-	case ok && !m.announced:
+	case ok && m.kind == kindEager:
 		l.mu.Unlock()
 		r.adopt(m.payload)
 		r.complete(nil)
@@ -114,7 +120,11 @@ func (l *link) match(r *receive) error {
 	case l.bye:
 		return ErrGoodbye
 	case ok:
-		l.ask(r, m.id, m.size)
+		if err := l.ask(r, m.header); err != nil {
+			return err
+		}
+		r.fill(m.payload)
+		l.settle(r, m.id)
 	default:
 		r.posted = true
 		l.inbox.posted++
@@ -171,58 +181,61 @@ func (l *link) withdraw(r *receive) {
 	}
 }
 
-// ask prepares r for an announced message and asks the peer for it. An error also completes r. The
-// caller must hold l.mu.
-func (l *link) ask(r *receive, id, size uint64) error {
-	if l.inbox.transfers[id] != nil {
-		err := fmt.Errorf("%w: message %d announced twice", errFrame, id)
-		r.complete(err)
-		return err
+// ask prepares r for an announced message, and asks the peer for the bytes after the lead. The caller
+// must hold l.mu.
+func (l *link) ask(r *receive, rts header) error {
+	if l.inbox.transfers[rts.id] != nil {
+		return fmt.Errorf("%w: message %d announced twice", errFrame, rts.id)
 	}
-	r.prepare(size)
-	l.reply(header{kind: kindCTS, tag: r.tag, id: id, size: r.want})
-	if r.want == 0 {
-		r.complete(nil)
-		return nil
-	}
-	l.inbox.transfers[id] = r
+	r.prepare(rts.size)
+	l.reply(header{kind: kindCTS, tag: r.tag, id: rts.id, size: r.want - min(r.want, uint64(rts.length))})
+	l.inbox.transfers[rts.id] = r
 	return nil
 }
 
-// takeRTS processes an announcement. The caller must hold l.mu.
-func (l *link) takeRTS(h header) error {
-	if r := l.inbox.takePosted(h.tag); r != nil {
-		return l.ask(r, h.id, h.size)
+// settle completes the receive of an announced message if it has all its bytes, and reports whether it
+// has. The caller must hold l.mu.
+func (l *link) settle(r *receive, id uint64) bool {
+	if r.got < r.want {
+		return false
 	}
-	if l.inbox.announced++; l.inbox.announced > maxAnnounced {
-		return fmt.Errorf("%w: more than %d messages announced", errFrame, maxAnnounced)
-	}
-	l.inbox.box(h.tag).early.push(early{id: h.id, size: h.size, announced: true})
-	l.dropRetired(h.tag)
-	return nil
+	delete(l.inbox.transfers, id)
+	r.complete(nil)
+	return true
 }
 
-// beginEager chooses the place for an eager message: the buffers of its receive, or new memory.
-func (l *link) beginEager(h header) error {
+// beginMessage chooses the place for the payload of an eager or RTS frame: the buffers of its receive,
+// or new memory.
+func (l *link) beginMessage(h header) (err error) {
 	l.mu.Lock()
 	r := l.inbox.takePosted(h.tag)
-	l.inbox.landing = r
-	if r == nil {
-		l.inbox.held += headerSize + int(h.length)
+	switch {
+	case r == nil:
+		if l.inbox.held += h.cost(); l.inbox.held > l.world.cfg.Window {
+			err = fmt.Errorf("%w: more data than the window of %d bytes; Config.Window must be the same on all ranks", errFrame, l.world.cfg.Window)
+		}
+	case h.kind == kindEager:
+		l.inbox.landing = r
+		r.prepare(h.size)
+	default:
+		if err = l.ask(r, h); err != nil {
+			r.complete(err)
+		}
 	}
-	over := l.inbox.held > l.world.cfg.Window
 	l.mu.Unlock()
 	switch {
-	case over:
-		return fmt.Errorf("%w: more data than the window of %d bytes; Config.Window must be the same on all ranks", errFrame, l.world.cfg.Window)
+	case err != nil:
 	case r == nil:
 		payload := make([]byte, h.length)
 		l.frame = incoming{header: h, early: payload, run: payload}
 	default:
-		r.prepare(h.size)
-		l.frame = incoming{header: h, to: r, keep: int(r.want), drop: int(h.size - r.want)}
+		keep := int(min(r.want, uint64(h.length)))
+		l.frame = incoming{header: h, to: r, keep: keep, drop: int(h.length) - keep}
+		if h.kind == kindRTS && keep > 0 {
+			runtime.Gosched() // the flusher sends the answer first, so that the peer goes on while the lead is read
+		}
 	}
-	return nil
+	return err
 }
 
 // beginData finds the receive for a part of a requested message.
@@ -239,28 +252,44 @@ func (l *link) beginData(h header) error {
 
 // endPayload completes the receive of a frame that has been read, or stores its early message. It
 // reports whether a receive is complete.
-func (l *link) endPayload(f *incoming) bool {
+func (l *link) endPayload(f *incoming) (served bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r, cost := f.to, headerSize+int(f.length)
 	switch {
-	case f.kind == kindData && r.got < r.want:
-		return false
 	case f.kind == kindData:
-		delete(l.inbox.transfers, f.id)
-	case r != nil:
-		l.inbox.landing = nil
-		l.consumed(cost)
-	default:
-		if r = l.inbox.takePosted(f.tag); r == nil { // unless posted in the meantime
-			l.inbox.box(f.tag).early.push(early{payload: f.early})
-			l.dropRetired(f.tag)
-			return false
-		}
-		l.inbox.held -= cost
-		l.consumed(cost)
-		r.adopt(f.early)
+		return l.settle(f.to, f.id), nil
+	case f.to == nil:
+		return l.keepEarly(early{f.header, f.early})
 	}
-	r.complete(nil)
-	return true
+	if l.consumed(f.cost()); f.kind == kindRTS {
+		return l.settle(f.to, f.id), nil
+	}
+	l.inbox.landing = nil
+	f.to.complete(nil)
+	return true, nil
+}
+
+// keepEarly stores a message, or gives it to a receive that was posted while it was read. It reports
+// whether that receive is complete. The caller must hold l.mu.
+func (l *link) keepEarly(m early) (served bool, err error) {
+	r := l.inbox.takePosted(m.tag)
+	if r == nil {
+		if m.kind == kindRTS {
+			if l.inbox.announced++; l.inbox.announced > maxAnnounced {
+				return false, fmt.Errorf("%w: more than %d messages announced", errFrame, maxAnnounced)
+			}
+		}
+		l.inbox.box(m.tag).early.push(m)
+		l.dropRetired(m.tag)
+		return false, nil
+	}
+	l.inbox.held -= m.cost()
+	if l.consumed(m.cost()); m.kind == kindEager {
+		r.adopt(m.payload)
+	} else if err = l.ask(r, m.header); err == nil {
+		r.fill(m.payload)
+		return l.settle(r, m.id), nil
+	}
+	r.complete(err)
+	return true, err
 }

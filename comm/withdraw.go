@@ -80,11 +80,11 @@ func (l *link) dropRetired(tag Tag) {
 // the next message. The caller must hold l.mu.
 func (l *link) takeWithdrawn(h header) error {
 	r := l.inbox.transfers[h.id]
-	if r == nil || r.got > 0 {
+	if r == nil {
 		return fmt.Errorf("%w: unexpected withdrawal", errFrame)
 	}
 	delete(l.inbox.transfers, h.id)
-	r.err = nil
+	r.err, r.got, r.place = nil, 0, span{bufs: r.place.bufs} // forgets the lead
 	if r.limit >= 0 {
 		r.bytes, r.place, r.room = nil, span{}, 0
 	}

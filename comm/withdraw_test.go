@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -46,7 +47,13 @@ func TestWithdraw(t *testing.T) {
 					})
 				}
 				recv := func(tag comm.Tag, i int) error {
-					b, err := w.RecvBytes(round, from, tag, 1<<20)
+					b, err := []byte(nil), error(nil)
+					if tag%4 < 2 {
+						b, err = w.RecvBytes(round, from, tag, 1<<20)
+					} else {
+						b = make([]byte, len(message(tag, i)))
+						_, err = w.Recv(round, from, tag, b[:len(b)/3], b[len(b)/3:])
+					}
 					if err == nil && !bytes.Equal(b, message(tag, i)) {
 						return errors.New("wrong message")
 					}
@@ -75,4 +82,26 @@ func TestWithdraw(t *testing.T) {
 			t.Errorf("seed %d: SendAsked succeeded %d times, its receive %d times", seed, asked.Load(), taken.Load())
 		}
 	}
+}
+
+// A receive that has got the lead of a withdrawn message takes the next message from its beginning.
+func TestWithdrawnLead(t *testing.T) {
+	commtest.Run(t, 2, commtest.Options{}, func(ctx context.Context, w *comm.World) error {
+		next := pattern(0, 1, 600<<10)
+		if w.Rank() == 1 {
+			b := make([]byte, len(next))
+			err := w.Barrier(ctx)
+			_, failed := w.Recv(ctx, 0, 1, b[:1000], b[1000:])
+			return errors.Join(err, failed, same("the next message", b, next))
+		}
+		first, cancel := context.WithCancelCause(ctx)
+		go func() {
+			awaitSent(ctx, w, 256<<10)
+			cancel(comm.ErrWithdrawn)
+		}()
+		if err := w.Send(first, 1, 1, pattern(0, 0, len(next))); !errors.Is(err, comm.ErrWithdrawn) {
+			return fmt.Errorf("the first send: %v", err)
+		}
+		return errors.Join(w.Barrier(ctx), w.Send(ctx, 1, 1, next))
+	})
 }

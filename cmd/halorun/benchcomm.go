@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -82,6 +83,8 @@ func benchComm(c *cli.Context) error {
 		return err
 	}
 	config.RankArgs = []string{member.TrafficName}
+	// One thread, as in Open MPI. With more, Go wakes a second thread for each message.
+	config.Env = []string{"GOMAXPROCS=" + cmp.Or(os.Getenv("GOMAXPROCS"), "1")}
 
 	ctx, _, stop := watchSignals(c.Context, 0, log, progress.NewConsole(os.Stderr))
 	defer stop()

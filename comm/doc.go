@@ -12,8 +12,9 @@
 // A message of up to Config.EagerLimit bytes is sent at once, if it fits into the window. The
 // window is the number of bytes that the receiver stores for early messages. The receiver returns
 // the credit when the message is received. Any other message is announced first, and sent when the
-// receiver has a buffer for it. As in Open MPI, the announcement carries the message's first bytes, its
-// lead, so that the link is busy until the answer arrives. A lead counts like a short message.
+// receiver has a buffer for it. As in Open MPI, the announcement carries the message's first bytes,
+// its lead, so that the link is busy until the answer arrives. A lead occupies the window like a
+// short message.
 //
 //	Send                                             Recv
 //	  ├── RTS (tag, id, size), lead ───────────────▶  │ matched by source and tag

@@ -31,8 +31,8 @@ type kind uint32
 
 const (
 	kindEager     kind = iota + 1 // a whole message: size == length
-	kindRTS                       // request to send: a message of size bytes is ready under id; the payload is its lead
-	kindCTS                       // clear to send: the receiver has a buffer for size bytes after the lead of message id
+	kindRTS                       // request to send: message id has size bytes; the payload is its lead
+	kindCTS                       // clear to send: the receiver has a buffer for size bytes of message id
 	kindData                      // length bytes of message id, at offset size
 	kindCredit                    // size bytes of the eager window are free again
 	kindBye                       // the sender has closed its world; no more messages follow
@@ -57,6 +57,15 @@ func (h header) cost() int {
 		return 0
 	}
 	return headerSize + int(h.length)
+}
+
+// leadFor returns how many bytes of an RTS frame's payload count for a receive that wants the given
+// bytes. A lead never completes a receive, because the sender may have withdrawn its message.
+func (h header) leadFor(want uint64) uint64 {
+	if want <= uint64(h.length) {
+		return 0
+	}
+	return uint64(h.length)
 }
 
 var errFrame = errors.New("damaged frame")

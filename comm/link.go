@@ -63,7 +63,7 @@ type link struct {
 
 // announced is a Send that waits until the receiver asks for its message.
 type announced struct {
-	clear chan error // receives nil when the receiver has a buffer for size bytes after the lead
+	clear chan error // receives nil when the receiver has a buffer for size bytes
 	size  uint64
 }
 
@@ -297,8 +297,8 @@ func (l *link) flushReplies() {
 }
 
 // consumed adds free bytes to those owed to the peer, and wakes the flusher if there are enough for
-// a frame. That takes more than one eager message of the default limit, whose credit can travel with the
-// answer to it. The caller must hold l.mu.
+// a frame. One eager message of the default limit is not enough: its credit is sent with the next
+// frame. The caller must hold l.mu.
 func (l *link) consumed(bytes int) {
 	l.owed += bytes
 	if l.owed > l.world.cfg.Window/4+min(headerSize, l.world.cfg.Window/4) {

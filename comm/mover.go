@@ -112,7 +112,7 @@ func (m *Mover) serve(ctx context.Context, to int) error {
 				err = checkRows(rows, p.Rect)
 			}
 			if err == nil {
-				// Long pieces are usually ready before their receiver, which would have to copy a lead.
+				// Long pieces get no lead: it would usually be early, and have to be copied.
 				err = m.world.sendPiece(ctx, to, m.tag, rows, m.Ask || p.Rect.bytes() > int64(m.world.cfg.EagerLimit), nil)
 			}
 			if err != nil {

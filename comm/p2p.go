@@ -165,10 +165,11 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 		defer l.mu.Unlock()
 		return l.noSend
 	}
-	if h := (header{kind: kindEager, tag: tag, length: uint32(size), size: size}); !ask && int64(size) <= int64(l.world.cfg.EagerLimit) && h.cost() <= l.credit {
-		l.credit -= h.cost()
+	eager := header{kind: kindEager, tag: tag, length: uint32(size), size: size}
+	if !ask && int64(size) <= int64(l.world.cfg.EagerLimit) && eager.cost() <= l.credit {
+		l.credit -= eager.cost()
 		l.mu.Unlock()
-		_, err := l.writeFirst(transfer, h, bufs)
+		_, err := l.writeFirst(transfer, eager, bufs)
 		return err
 	}
 	l.lastID++
@@ -198,8 +199,8 @@ func (l *link) writeFirst(ctx context.Context, h header, payload [][]byte) (star
 }
 
 func (l *link) sendAnnounced(ctx, transfer context.Context, rts header, bufs [][]byte, s *announced) error {
-	rest, lead := span{bufs: bufs}, uint64(rts.length)
-	runs := rest.take(int(lead), nil)
+	rest := span{bufs: bufs}
+	runs := rest.take(int(rts.length), nil)
 	started, err := l.writeFirst(transfer, rts, runs)
 	if err != nil {
 		if !started {
@@ -227,14 +228,17 @@ func (l *link) sendAnnounced(ctx, transfer context.Context, rts header, bufs [][
 	if err != nil {
 		return err
 	}
-	end := lead + s.size
-	if end > rts.size {
-		err := fmt.Errorf("%w: peer asked for %d bytes of a message with %d bytes", errFrame, end, rts.size)
+	if s.size > rts.size {
+		err := fmt.Errorf("%w: peer asked for %d bytes of a message with %d bytes", errFrame, s.size, rts.size)
 		l.fail(err)
 		return err
 	}
-	for off := lead; off < end; {
-		n := min(end-off, dataFrame)
+	off := rts.leadFor(s.size)
+	if off == 0 {
+		rest = span{bufs: bufs}
+	}
+	for off < s.size {
+		n := min(s.size-off, dataFrame)
 		runs = rest.take(int(n), runs[:0])
 		_, err := l.write(transfer, header{kind: kindData, tag: rts.tag, id: rts.id, length: uint32(n), size: off}, runs)
 		if err != nil {

@@ -18,6 +18,7 @@ type receive struct {
 	unwanted bool   // the caller waits only for a message that is on its way
 	want     uint64 // bytes to receive
 	got      uint64 // bytes received so far
+	lead     uint64 // of those, the bytes that come with the announcement
 	err      error
 	done     chan struct{} // receives one token when all fields above are final
 }
@@ -111,20 +112,13 @@ func (l *link) match(r *receive) error {
 	m, ok := l.takeEarly(r.tag)
 	switch {
 	case ok && m.kind == kindEager:
-		l.mu.Unlock()
-		r.adopt(m.payload)
-		r.complete(nil)
-		l.mu.Lock()
+		l.deliver(r, m)
 	case l.readErr != nil:
 		return l.readErr
 	case l.bye:
 		return ErrGoodbye
 	case ok:
-		if err := l.ask(r, m.header); err != nil {
-			return err
-		}
-		r.fill(m.payload)
-		l.settle(r, m.id)
+		l.deliver(r, m)
 	default:
 		r.posted = true
 		l.inbox.posted++
@@ -181,20 +175,37 @@ func (l *link) withdraw(r *receive) {
 	}
 }
 
-// ask prepares r for an announced message, and asks the peer for the bytes after the lead. The caller
-// must hold l.mu.
+// deliver gives r a message that arrived early. An error also completes r. The caller must hold l.mu.
+func (l *link) deliver(r *receive, m early) (complete bool, err error) {
+	if m.kind == kindEager {
+		r.adopt(m.payload)
+		r.complete(nil)
+		return true, nil
+	}
+	if err := l.ask(r, m.header); err != nil {
+		return true, err
+	}
+	r.fill(m.payload[:r.lead])
+	return l.settle(r, m.id), nil
+}
+
+// ask prepares r for an announced message and asks the peer for it. An error also completes r. The
+// caller must hold l.mu.
 func (l *link) ask(r *receive, rts header) error {
 	if l.inbox.transfers[rts.id] != nil {
-		return fmt.Errorf("%w: message %d announced twice", errFrame, rts.id)
+		err := fmt.Errorf("%w: message %d announced twice", errFrame, rts.id)
+		r.complete(err)
+		return err
 	}
 	r.prepare(rts.size)
-	l.reply(header{kind: kindCTS, tag: r.tag, id: rts.id, size: r.want - min(r.want, uint64(rts.length))})
+	r.lead = rts.leadFor(r.want)
+	l.reply(header{kind: kindCTS, tag: r.tag, id: rts.id, size: r.want})
 	l.inbox.transfers[rts.id] = r
 	return nil
 }
 
-// settle completes the receive of an announced message if it has all its bytes, and reports whether it
-// has. The caller must hold l.mu.
+// settle completes r if all bytes of its announced message have arrived, and reports whether r is
+// complete. The caller must hold l.mu.
 func (l *link) settle(r *receive, id uint64) bool {
 	if r.got < r.want {
 		return false
@@ -204,22 +215,25 @@ func (l *link) settle(r *receive, id uint64) bool {
 	return true
 }
 
-// beginMessage chooses the place for the payload of an eager or RTS frame: the buffers of its receive,
-// or new memory.
+// beginMessage chooses the place for the payload of an eager or RTS frame: the buffers of its
+// receive, or new memory.
 func (l *link) beginMessage(h header) (err error) {
+	var keep uint64
 	l.mu.Lock()
 	r := l.inbox.takePosted(h.tag)
 	switch {
 	case r == nil:
-		if l.inbox.held += h.cost(); l.inbox.held > l.world.cfg.Window {
+		l.inbox.held += h.cost()
+		if l.inbox.held > l.world.cfg.Window {
 			err = fmt.Errorf("%w: more data than the window of %d bytes; Config.Window must be the same on all ranks", errFrame, l.world.cfg.Window)
 		}
 	case h.kind == kindEager:
 		l.inbox.landing = r
 		r.prepare(h.size)
+		keep = r.want
 	default:
-		if err = l.ask(r, h); err != nil {
-			r.complete(err)
+		if err = l.ask(r, h); err == nil {
+			keep = r.lead
 		}
 	}
 	l.mu.Unlock()
@@ -229,10 +243,9 @@ func (l *link) beginMessage(h header) (err error) {
 		payload := make([]byte, h.length)
 		l.frame = incoming{header: h, early: payload, run: payload}
 	default:
-		keep := int(min(r.want, uint64(h.length)))
-		l.frame = incoming{header: h, to: r, keep: keep, drop: int(h.length) - keep}
+		l.frame = incoming{header: h, to: r, keep: int(keep), drop: int(h.length) - int(keep)}
 		if h.kind == kindRTS && keep > 0 {
-			runtime.Gosched() // the flusher sends the answer first, so that the peer goes on while the lead is read
+			runtime.Gosched() // lets the flusher answer before the lead is read
 		}
 	}
 	return err
@@ -261,7 +274,8 @@ func (l *link) endPayload(f *incoming) (served bool, err error) {
 	case f.to == nil:
 		return l.keepEarly(early{f.header, f.early})
 	}
-	if l.consumed(f.cost()); f.kind == kindRTS {
+	l.consumed(f.cost())
+	if f.kind == kindRTS {
 		return l.settle(f.to, f.id), nil
 	}
 	l.inbox.landing = nil
@@ -269,27 +283,20 @@ func (l *link) endPayload(f *incoming) (served bool, err error) {
 	return true, nil
 }
 
-// keepEarly stores a message, or gives it to a receive that was posted while it was read. It reports
-// whether that receive is complete. The caller must hold l.mu.
+// keepEarly stores a message, or gives it to a receive that was posted while it was read. It
+// reports whether that receive is complete. The caller must hold l.mu.
 func (l *link) keepEarly(m early) (served bool, err error) {
-	r := l.inbox.takePosted(m.tag)
-	if r == nil {
-		if m.kind == kindRTS {
-			if l.inbox.announced++; l.inbox.announced > maxAnnounced {
-				return false, fmt.Errorf("%w: more than %d messages announced", errFrame, maxAnnounced)
-			}
+	if r := l.inbox.takePosted(m.tag); r != nil {
+		l.inbox.held -= m.cost()
+		l.consumed(m.cost())
+		return l.deliver(r, m)
+	}
+	if m.kind == kindRTS {
+		if l.inbox.announced++; l.inbox.announced > maxAnnounced {
+			return false, fmt.Errorf("%w: more than %d messages announced", errFrame, maxAnnounced)
 		}
-		l.inbox.box(m.tag).early.push(m)
-		l.dropRetired(m.tag)
-		return false, nil
 	}
-	l.inbox.held -= m.cost()
-	if l.consumed(m.cost()); m.kind == kindEager {
-		r.adopt(m.payload)
-	} else if err = l.ask(r, m.header); err == nil {
-		r.fill(m.payload)
-		return l.settle(r, m.id), nil
-	}
-	r.complete(err)
-	return true, err
+	l.inbox.box(m.tag).early.push(m)
+	l.dropRetired(m.tag)
+	return false, nil
 }

@@ -10,6 +10,10 @@ import (
 // ErrWithdrawn, as the cause of a context (see context.Cause), ends calls without breaking their
 // links. A message that is being transferred is finished first, and its calls succeed. Other calls
 // return this cause. The peer's matching call goes on waiting. It wraps context.Canceled.
+//
+// The first bytes of a withdrawn Send may already be at the peer. They occupy its window until a
+// Recv or Discard, and may remain in the buffers of that Recv, beyond the message that it returns.
+// SendAsked sends no such bytes.
 var ErrWithdrawn = fmt.Errorf("the call was withdrawn: %w", context.Canceled)
 
 func withdrawn(ctx context.Context) bool {
@@ -80,7 +84,7 @@ func (l *link) dropRetired(tag Tag) {
 // the next message. The caller must hold l.mu.
 func (l *link) takeWithdrawn(h header) error {
 	r := l.inbox.transfers[h.id]
-	if r == nil {
+	if r == nil || r.got > r.lead {
 		return fmt.Errorf("%w: unexpected withdrawal", errFrame)
 	}
 	delete(l.inbox.transfers, h.id)

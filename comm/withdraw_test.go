@@ -84,24 +84,26 @@ func TestWithdraw(t *testing.T) {
 	}
 }
 
-// A receive that has got the lead of a withdrawn message takes the next message from its beginning.
+// A receive gets the message after a withdrawn one, whether the lead fills its buffers or not.
 func TestWithdrawnLead(t *testing.T) {
-	commtest.Run(t, 2, commtest.Options{}, func(ctx context.Context, w *comm.World) error {
-		next := pattern(0, 1, 600<<10)
-		if w.Rank() == 1 {
-			b := make([]byte, len(next))
-			err := w.Barrier(ctx)
-			_, failed := w.Recv(ctx, 0, 1, b[:1000], b[1000:])
-			return errors.Join(err, failed, same("the next message", b, next))
-		}
-		first, cancel := context.WithCancelCause(ctx)
-		go func() {
-			awaitSent(ctx, w, 256<<10)
-			cancel(comm.ErrWithdrawn)
-		}()
-		if err := w.Send(first, 1, 1, pattern(0, 0, len(next))); !errors.Is(err, comm.ErrWithdrawn) {
-			return fmt.Errorf("the first send: %v", err)
-		}
-		return errors.Join(w.Barrier(ctx), w.Send(ctx, 1, 1, next))
-	})
+	for _, size := range []int{100, 256 << 10, 600 << 10} {
+		commtest.Run(t, 2, commtest.Options{}, func(ctx context.Context, w *comm.World) error {
+			next := pattern(0, 1, size)
+			if w.Rank() == 1 {
+				b := make([]byte, size)
+				err := w.Barrier(ctx)
+				_, failed := w.Recv(ctx, 0, 1, b[:10], b[10:])
+				return errors.Join(err, failed, same("the next message", b, next))
+			}
+			first, cancel := context.WithCancelCause(ctx)
+			go func() {
+				awaitSent(ctx, w, 256<<10)
+				cancel(comm.ErrWithdrawn)
+			}()
+			if err := w.Send(first, 1, 1, pattern(0, 0, 600<<10)); !errors.Is(err, comm.ErrWithdrawn) {
+				return fmt.Errorf("the first send: %v", err)
+			}
+			return errors.Join(w.Barrier(ctx), w.Send(ctx, 1, 1, next))
+		})
+	}
 }

@@ -60,11 +60,11 @@ type Config struct {
 	JoinTimeout time.Duration
 
 	// EagerLimit is the size in bytes of the longest message that is sent before the receiver asks
-	// for it. Zero means 256 KiB; the limit is 1 MiB. If it is negative, every Send waits for its
-	// Recv.
+	// for it. As many bytes of a longer message may be sent ahead. Zero means 256 KiB; the limit is
+	// 1 MiB. If it is negative, every Send waits for its Recv.
 	EagerLimit int
-	// Window limits the bytes of such messages that a receiver stores for each peer. Zero means 1
-	// MiB or 4 × EagerLimit, whichever is greater.
+	// Window limits the early bytes that a receiver stores for each peer. Zero means 1 MiB
+	// or 4 × EagerLimit, whichever is greater.
 	Window int
 }
 

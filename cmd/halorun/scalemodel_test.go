@@ -27,7 +27,7 @@ func scaledRows(rows int) int {
 // HALORUN_BENCH_PLOT names an SVG file for the speed-up.
 func BenchmarkScaleModel(b *testing.B) {
 	l := newInstalledLab(b, 16)
-	size := bench.Size{Width: 4096, Height: scaledRows(32768)}
+	size := bench.Size{Width: 32768, Height: scaledRows(32768)}
 	if err := size.PaintTiled(b.Context(), l.Path("h1", "/tmp/in.tif")); err != nil {
 		b.Fatal(err)
 	}

@@ -222,8 +222,8 @@ sample-go sample-avx2: sample-%:
 	HALORUN_KERNELS=$* $(SAMPLE) -rapid.checks=$(CHECKS)
 sample-purego:
 	$(SAMPLE) -rapid.checks=$(CHECKS) -tags purego
-# With GLib before 2.76, a process that qemu forks can wait forever for a lock of GLib's slice allocator
-# (https://gitlab.com/qemu-project/qemu/-/issues/285). The tests fork to run cjpeg and djpeg.
+# With GLib before 2.76, a process that qemu forks can wait forever for a lock of GLib's slice
+# allocator (https://gitlab.com/qemu-project/qemu/-/issues/285). Tests fork to run cjpeg and djpeg.
 sample-nehalem sample-neon: export G_SLICE = always-malloc
 sample-nehalem:
 	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -skip '$(ALIKE)|FloatRow|LongRows|OrderBits|Tally' -exec 'qemu-x86_64 -cpu Nehalem'

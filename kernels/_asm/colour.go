@@ -81,11 +81,11 @@ func greyLoaderAVX2() func(src Mem) VecVirtual {
 		for i := range q {
 			// Pixels 4·i to 4·i+3, and in the upper half the pixels 16 positions later. The last ones are
 			// loaded with the four bytes before them, so that nothing after them is read.
-			early := i / 3 * 4
+			before := i / 3 * 4
 			q[i] = YMM()
-			VBROADCASTI128(src.Offset(12*i-early), q[i])
-			VINSERTI128(Imm(1), src.Offset(48+12*i-early), q[i], q[i])
-			VPSHUFB(w.constant(fmt.Sprint("grayQuad", early), places(16, func(at int) int { return early + at/4*3 + min(at%4, 2) })...), q[i], q[i])
+			VBROADCASTI128(src.Offset(12*i-before), q[i])
+			VINSERTI128(Imm(1), src.Offset(48+12*i-before), q[i], q[i])
+			VPSHUFB(w.constant(fmt.Sprint("grayQuad", before), places(16, func(at int) int { return before + at/4*3 + min(at%4, 2) })...), q[i], q[i])
 			a, b := YMM(), YMM()
 			VPMADDUBSW(high, q[i], a)
 			VPMADDUBSW(low, q[i], b)

@@ -176,8 +176,9 @@ func (b jpegBits) entries(next, done string, table Register, bits uint64, size u
 func jpegDecode() {
 	avx2.routine("blocks", "(places *int, count, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, "+
 		"in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)",
-		"is entropy.blocks for count > 0 places. It leaves the blocks from the first one with an invalid code, a long",
-		"DC code or a missing table of skips. The routine reads less than 300 bytes for each block.")
+		"is entropy.blocks for count > 0 places. It stops at the first block with an invalid code, a long",
+		"DC code or a missing table of skips; left is the number of blocks that are not decoded. The routine",
+		"reads less than 300 bytes for each block.")
 	b, place := jpegBits{arg("in"), arg("acc"), arg("n")}, Mem{Base: arg("places")}
 	ADDQ(arg("pos"), b.in)
 	locals, left := AllocLocal(16), arg("count")
@@ -315,11 +316,6 @@ func jpegEncode() {
 	jpegCodes()
 }
 
-// wordTable returns a register with 32 words.
-func wordTable(name string, f func(i int) int) VecVirtual {
-	return avx512.load(table(name, places(64, func(i int) int { return f(i/2) >> (i % 2 * 8) })))
-}
-
 func jpegNonzero() {
 	avx2.routine("nonzero", "(block *[64]int16) (mask uint64)", "returns a bit for each coefficient that is not zero, in the order of the file.")
 	Store(nonzeroBits(Mem{Base: arg("block")}), ReturnIndex(0))
@@ -398,7 +394,7 @@ func jpegDifference(block, prior, component Register, to Mem) {
 }
 
 // jpegListAVX2 copies coefficients in groups, so that blocks of similar detail take the same branches. It
-// computes all masks first, so that a wrong guess of a branch is noticed early.
+// computes all masks first, so that a mispredicted branch is noticed early.
 func jpegListAVX2() {
 	const group = 4
 	values, at, coefs, blocks, prior, n := avx2.jpegListRoutine()
@@ -448,6 +444,11 @@ func jpegListAVX2() {
 	})
 	Store(n, Return("n"))
 	end()
+}
+
+// wordTable returns a register with 32 words.
+func wordTable(name string, f func(i int) int) VecVirtual {
+	return avx512.load(table(name, places(64, func(i int) int { return f(i/2) >> (i % 2 * 8) })))
 }
 
 func jpegListAVX512() {

@@ -110,7 +110,7 @@ func (w *bitWriter) finish(dst []byte) []byte {
 // luma blocks outside the picture. They are all zeros, so they repeat the DC coefficient before them.
 type blockRef = uint32
 
-// batchBlocks is how many blocks plain has room for.
+// batchBlocks is how many blocks plain has room for. The stack of listAVX2 has room for as many.
 const batchBlocks = 64
 
 // codeList holds what the blocks of a batch need to write; see listAVX2.
@@ -145,18 +145,19 @@ func (w *bitWriter) listed(batch []blockRef, coefs []int16, prior *[4]int32, cod
 	if w.list == nil {
 		w.list = new(codeList)
 	}
-	l, list := w.list, listAVX2
+	l, n := w.list, 0
 	if wideVectors {
-		list = listAVX512
+		n = listAVX512(&l.values[0], &l.places[1], &coefs[0], &batch[0], len(batch), prior)
+	} else {
+		n = listAVX2(&l.values[0], &l.places[1], &coefs[0], &batch[0], len(batch), prior)
 	}
-	n := list(&l.values[0], &l.places[1], &coefs[0], &batch[0], len(batch), prior)
 	symbolsAVX2(&l.symbols[0], &l.values[0], &l.places[1], n)
 	l.symbols[n], l.values[n] = noSymbol, 0
 	w.at, w.acc, w.n = codesAVX2(&w.plain[0], w.at, w.acc, w.n, &l.symbols[0], &l.values[0], n, &codes[0][0])
 }
 
-// block writes the coefficients of a block. The DC coefficient is written as the difference to that of
-// the previous block. plain must have room for the block.
+// block writes the coefficients of a block. The DC coefficient is written as the difference to that
+// of the previous block. plain must have room for the block.
 func (w *bitWriter) block(b *[64]int16, prior *int32, dc, ac *[256]huffmanCode) {
 	difference := int32(b[0]) - *prior
 	*prior = int32(b[0])

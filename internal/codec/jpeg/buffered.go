@@ -378,8 +378,7 @@ func (b *buffered) readBlock(s *scan, i int, block *[64]int16) bool {
 		b.arithmetic.block(block, s, i)
 		return true
 	case !b.m.frame.progressive:
-		ok := b.blocks([]blockPlace{{comp: i, dc: &b.dc[i], ac: &b.ac[i]}}, 0, block[:], []bool{false}, false)
-		return ok
+		return b.blocks([]blockPlace{{comp: i, dc: &b.dc[i], ac: &b.ac[i]}}, 0, block[:], []bool{false}, false)
 	case s.first == 0 && s.high == 0:
 		return b.firstDC(block, &b.dc[i], &b.prior[i], s.low)
 	case s.first == 0:

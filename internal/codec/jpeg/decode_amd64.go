@@ -4,8 +4,9 @@
 
 package jpeg
 
-// blocksAVX2 is entropy.blocks for count > 0 places. It leaves the blocks from the first one with an invalid code, a long
-// DC code or a missing table of skips. The routine reads less than 300 bytes for each block.
+// blocksAVX2 is entropy.blocks for count > 0 places. It stops at the first block with an invalid code, a long
+// DC code or a missing table of skips; left is the number of blocks that are not decoded. The routine
+// reads less than 300 bytes for each block.
 //
 //go:noescape
 func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)

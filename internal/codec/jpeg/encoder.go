@@ -119,9 +119,9 @@ func (e *Encoder) Bound() int { return e.perSegment }
 // workspace holds the buffers for encoding a segment.
 type workspace struct {
 	stride int
-	planes [3][]byte // samples of one row of blocks, or two
-	full   [2][]byte // two rows of each chroma component, before they are reduced
-	coefs  []int16   // a block of zeros, and then the rows of blocks of each component
+	planes [3][]byte  // samples of one row of blocks, or two
+	full   [2][]byte  // two rows of each chroma component, before they are reduced
+	coefs  []int16    // a block of zeros, and then the rows of blocks of each component
 	first  [3]int     // the first block of each component
 	refs   []blockRef // in the order of the file
 	down   int        // the rows of luma blocks for which refs holds

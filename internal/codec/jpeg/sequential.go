@@ -103,7 +103,8 @@ func (e *entropy) badCode() error {
 	return errCode
 }
 
-// blockPlace says where the coefficients of a block of an MCU are stored. blocksAVX2 depends on its layout.
+// blockPlace says where the coefficients of a block of an MCU are stored. blocksAVX2 depends on
+// its layout.
 type blockPlace struct {
 	at, step int  // index for the first MCU of a chunk, and the step to the next MCU
 	comp     int  // index of the component in the scan
@@ -111,13 +112,13 @@ type blockPlace struct {
 	dc, ac   *huffman
 }
 
-// blocks decodes the blocks of an MCU, which has the given index in its chunk. With skip, it stores only
-// DC coefficients. It returns false if the data has an invalid code.
+// blocks decodes the blocks of an MCU, which has the given index in its chunk. With skip, it stores
+// only DC coefficients. It returns false if the data has an invalid code.
 func (e *entropy) blocks(places []blockPlace, mcu int, coefs []int16, only []bool, skip bool) bool {
 	if s := e.source; vectors && s.pos+len(places)*blockAhead <= len(s.buf) {
 		var left int
 		s.pos, s.acc, s.n, left = blocksAVX2(&places[0].at, len(places), mcu, &coefs[0], &only[0], &e.prior, skip, &s.buf[0], s.pos, s.acc, s.n)
-		places = places[len(places)-left:] // the first may have been begun
+		places = places[len(places)-left:] // Go decodes the first of these from its beginning again
 	}
 	for _, p := range places {
 		at := p.at + mcu*p.step

@@ -64,16 +64,15 @@ func (s settings) sessionOptions() (options []string) {
 // connects to many hosts.
 const quickKex = "curve25519-sha256"
 
-// kexOption returns the option that makes ssh prefer quickKex. It returns none if somebody has chosen the
-// key exchanges. Removing the old Diffie-Hellman ones, which end ssh's defaults, is not such a choice.
+// kexOption returns the option that makes ssh prefer quickKex. It returns none if the configuration
+// chooses key exchanges. Removing the old Diffie-Hellman ones from ssh's defaults is not a choice.
 func (s settings) kexOption(defaults settings) []string {
-	curves := func(s settings) string {
-		before, _, _ := strings.Cut(s["kexalgorithms"], ",diffie-hellman-")
-		return before
-	}
 	list := strings.Split(s["kexalgorithms"], ",")
+	usual := slices.DeleteFunc(strings.Split(defaults["kexalgorithms"], ","), func(name string) bool {
+		return strings.HasPrefix(name, "diffie-hellman-") && !slices.Contains(list, name)
+	})
 	i := slices.Index(list, quickKex)
-	if i < 0 || curves(s) != curves(defaults) {
+	if i < 0 || !slices.Equal(list, usual) {
 		return nil
 	}
 	return []string{"-o", fmt.Sprintf("KexAlgorithms=%s,%s", quickKex, strings.Join(slices.Delete(list, i, i+1), ","))}

@@ -45,7 +45,8 @@ type Cost struct {
 // ExitError is the failure of a program.
 type ExitError struct {
 	*exec.ExitError
-	Said string // last line of its output
+	Said   string // last line of its output
+	Output string // its last kilobytes
 }
 
 func (e *ExitError) Error() string {
@@ -123,7 +124,7 @@ func (c Command) Run(ctx context.Context) (cost Cost, err error) {
 		return cost, context.Cause(ctx)
 	}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return cost, &ExitError{exit, said.last()}
+		return cost, &ExitError{exit, said.last(), string(said.b)}
 	}
 	return cost, err
 }

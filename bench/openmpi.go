@@ -73,7 +73,7 @@ func (m OpenMPI) Traffic(ctx context.Context, plan traffic.Plan) (name string, m
 		args = append(args, c.Test, fmt.Sprint(c.Bytes))
 	}
 	if said, err = run(args...); err != nil {
-		return "", nil, err
+		return "", nil, m.explain(err)
 	}
 	for line := range strings.Lines(said) {
 		var median float64
@@ -85,6 +85,22 @@ func (m OpenMPI) Traffic(ctx context.Context, plan traffic.Plan) (name string, m
 		return "", nil, fmt.Errorf("mpirun printed %d of %d results", len(medians), len(plan.Cases))
 	}
 	return name, medians, nil
+}
+
+// explain rewrites a failure of mpirun, which prints the reason first, and then pages of advice.
+func (m OpenMPI) explain(err error) error {
+	exit, ok := errors.AsType[*ExitError](err)
+	if !ok {
+		return err
+	}
+	const rule = "-----"
+	reason, _, _ := strings.Cut(strings.TrimLeft(exit.Output, "-\n"), rule)
+	reason, _, _ = strings.Cut(reason, "\n\n")
+	err = fmt.Errorf("mpirun: %v: %s", exit.ExitError, brief(strings.Join(strings.Fields(reason), " ")))
+	if len(m.Hostfile) > 0 {
+		return fmt.Errorf("%w; check that every host has the same Open MPI", err)
+	}
+	return err
 }
 
 // openMPIProgram returns the path of a program, or "". Debian adds a suffix, to install MPICH beside it.

@@ -2,6 +2,7 @@ package hostfiles
 
 import (
 	"halorun/internal/option"
+	"halorun/internal/readable"
 )
 
 // MapBy is the order in which ranks are assigned to hosts.
@@ -30,11 +31,7 @@ func Place(hosts []Host, n int, by MapBy, oversubscribe bool) ([]int, error) {
 		n = slots
 	}
 	if n > slots && !oversubscribe {
-		plural := "s"
-		if len(hosts) == 1 {
-			plural = ""
-		}
-		return nil, option.Errorf("np", "=%d: only %d slots on %d host%s; add slots or use option oversubscribe", n, slots, len(hosts), plural)
+		return nil, option.Errorf("np", "=%d: only %s on %s; add slots or use option oversubscribe", n, readable.Count(slots, "slot"), readable.Count(len(hosts), "host"))
 	}
 	ranks, err := share(hosts, n, by)
 	if err != nil {

@@ -127,6 +127,7 @@ int main(int argc, char **argv) {
 		if (atoi(argv[i]) > most) most = atoi(argv[i]);
 	out = resize(NULL, most / 8 + ranks);
 	in = resize(NULL, most / 8 + ranks);
+	measure(BARRIER, 0.1); // ranks that start on the same core spin against each other until one is moved
 	for (int i = 2; i + 1 < argc; i += 2) {
 		enum test test = PING_PONG;
 		while (strcmp(names[test], argv[i]) != 0)

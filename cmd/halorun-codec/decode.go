@@ -53,7 +53,7 @@ func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*picture,
 }
 
 var (
-	errDamaged    = errors.New("its pixels cannot be decoded")
+	errDamaged    = errors.New("its pixels cannot be decoded; the file may be damaged or truncated")
 	errDraftLevel = errors.New("its AV1 is invalid, as libaom 3.6.0 writes it above 35 megapixels; " +
 		"encode it with a newer libaom, or make a PNG of it with 'avifdec -c aom' and libaom 3.6.0")
 )

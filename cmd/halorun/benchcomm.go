@@ -186,14 +186,17 @@ func printComm(to io.Writer, rows []commRow, result *launcher.Result) error {
 	for _, r := range rows {
 		size, rate := sizeZeros.Replace(readable.Bytes(float64(r.Bytes))), readable.Number(r.MBPerS)
 		if r.Bytes == 0 {
-			size, rate = "-", "-"
+			size = "-"
+		}
+		if r.Bytes == 0 || r.Ranks == 1 {
+			rate = "-"
 		}
 		fmt.Fprintf(w, "\n%s\t%s\t%s\t%s\t", r.Test, size, readable.Number(r.MedianUS), rate)
 		if r.Peer != "" {
 			fmt.Fprintf(w, "%s\t%.2f\t", readable.Number(*r.PeerMedianUS), r.MedianUS / *r.PeerMedianUS)
 		}
-		if r.Test == traffic.PingPong {
-			bandwidth = max(bandwidth, r.MBPerS)
+		if r.Test == traffic.PingPong { // the longest message comes last; shorter ones may fit into a burst of a limited link
+			bandwidth = r.MBPerS
 		}
 	}
 	fmt.Fprint(w, "\n\n")
@@ -207,8 +210,8 @@ func printComm(to io.Writer, rows []commRow, result *launcher.Result) error {
 		way = "Within " + from
 	}
 	fmt.Fprintf(w, "%s: latency %s µs, bandwidth %s MB/s (%s Gbit/s).\n", way, readable.Number(first.MedianUS), readable.Number(bandwidth), readable.Number(bandwidth/125))
-	if len(hosts) == 1 {
-		fmt.Fprintln(w, "To measure the network, name several hosts with --hostfile or --host.")
+	if from == until {
+		fmt.Fprintln(w, "To measure the network, put the first and the last rank on different hosts, as with --host A,B.")
 	} else if first.Peer != "" && first.Transport != "tcp" {
 		fmt.Fprintln(w, "Open MPI does not encrypt; --no-encrypt compares like with like.")
 	}

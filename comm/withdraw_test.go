@@ -93,7 +93,7 @@ func TestWithdrawnLead(t *testing.T) {
 				b := make([]byte, size)
 				err := w.Barrier(ctx)
 				_, failed := w.Recv(ctx, 0, 1, b[:10], b[10:])
-				return errors.Join(err, failed, same("the next message", b, next))
+				return errors.Join(err, failed, same("the next message", b, next), w.Barrier(ctx))
 			}
 			first, cancel := context.WithCancelCause(ctx)
 			go func() {
@@ -103,7 +103,8 @@ func TestWithdrawnLead(t *testing.T) {
 			if err := w.Send(first, 1, 1, pattern(0, 0, 600<<10)); !errors.Is(err, comm.ErrWithdrawn) {
 				return fmt.Errorf("the first send: %v", err)
 			}
-			return errors.Join(w.Barrier(ctx), w.Send(ctx, 1, 1, next))
+			// Only an open world can tell the receive that the first message was withdrawn.
+			return errors.Join(w.Barrier(ctx), w.Send(ctx, 1, 1, next), w.Barrier(ctx))
 		})
 	}
 }

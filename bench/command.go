@@ -45,15 +45,14 @@ type Cost struct {
 // ExitError is the failure of a program.
 type ExitError struct {
 	*exec.ExitError
-	Said   string // last line of its output
-	Output string // its last kilobytes
+	Output string // the last 4 KiB of its output
 }
 
 func (e *ExitError) Error() string {
-	if e.Said == "" {
-		return e.ExitError.Error()
+	if said := lastLine(e.Output); said != "" {
+		return e.ExitError.Error() + ": " + brief(said)
 	}
-	return e.ExitError.Error() + ": " + brief(e.Said)
+	return e.ExitError.Error()
 }
 
 // Run runs the command. When ctx ends, Run ends the command and all processes that it has started.
@@ -124,7 +123,7 @@ func (c Command) Run(ctx context.Context) (cost Cost, err error) {
 		return cost, context.Cause(ctx)
 	}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return cost, &ExitError{exit, said.last(), string(said.b)}
+		return cost, &ExitError{exit, string(said.b)}
 	}
 	return cost, err
 }
@@ -150,9 +149,9 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// last returns the last line that has more than blanks and rules.
-func (t *tail) last() string {
-	lines := strings.FieldsFunc(string(t.b), func(r rune) bool { return r == '\n' || r == '\r' })
+// lastLine returns the last line that has more than blanks and rules.
+func lastLine(text string) string {
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 	for i := len(lines) - 1; i >= 0; i-- {
 		if line := strings.TrimSpace(lines[i]); strings.Trim(line, "-=* ") != "" {
 			return strings.ToValidUTF8(line, "")

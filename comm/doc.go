@@ -13,7 +13,7 @@
 // window is the number of bytes that the receiver stores for early messages. The receiver returns
 // the credit when the message is received. Any other message is announced first, and sent when the
 // receiver has a buffer for it. As in Open MPI, the announcement carries the message's first bytes,
-// its lead, so that the link is busy until the answer arrives. A lead occupies the window like a
+// its lead, so that the link is not idle until the answer arrives. A lead occupies the window like a
 // short message.
 //
 //	Send                                             Recv

@@ -51,7 +51,8 @@ type header struct {
 	size   uint64
 }
 
-// cost returns the bytes of the window that an eager or RTS frame occupies until its message is received.
+// cost returns the bytes of the window that an eager or RTS frame occupies until its message is
+// received.
 func (h header) cost() int {
 	if h.kind == kindRTS && h.length == 0 {
 		return 0

@@ -63,7 +63,7 @@ func TestWithdraw(t *testing.T) {
 				repeat(&taken, func(i int) error { return recv(tag, i) })
 				repeat(new(atomic.Int64), func(i int) error { return w.Send(round, to, tag+1, message(tag+1, i)) })
 				repeat(new(atomic.Int64), func(i int) error { return recv(tag+1, i) })
-				time.Sleep(time.Duration(random.IntN(2000)) * time.Microsecond)
+				time.Sleep(time.Duration(random.IntN(2000)) * time.Microsecond) // because the moment must be random
 				cancel(comm.ErrWithdrawn)
 				w.Discard(tag, tag+1)
 				calls.Wait()

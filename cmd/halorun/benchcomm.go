@@ -195,7 +195,8 @@ func printComm(to io.Writer, rows []commRow, result *launcher.Result) error {
 		if r.Peer != "" {
 			fmt.Fprintf(w, "%s\t%.2f\t", readable.Number(*r.PeerMedianUS), r.MedianUS / *r.PeerMedianUS)
 		}
-		if r.Test == traffic.PingPong { // the longest message comes last; shorter ones may fit into a burst of a limited link
+		// The longest message comes last. A link with a rate limit may pass shorter ones at full speed.
+		if r.Test == traffic.PingPong {
 			bandwidth = r.MBPerS
 		}
 	}

@@ -26,7 +26,7 @@ func fencedSamples(t *testing.T, rng *rand.Rand, n, depth int) []uint16 {
 // onBothPaths runs f with vectors, and then without.
 func onBothPaths(t *testing.T, f func(path int)) {
 	if !vectors {
-		t.Skip("only the portable path is available")
+		t.Skip("the test compares AVX2 with plain Go, and AVX2 is not in use")
 	}
 	f(0)
 	vectors = false

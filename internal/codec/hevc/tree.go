@@ -7,7 +7,8 @@ type decoder struct {
 	cabac
 	refused bool
 
-	// The intra modes to the left and above: one for every 4 rows or columns of the coding tree block.
+	// The intra modes of the left neighbours, one for every 4 rows of the coding tree block, and of
+	// the upper neighbours, one for every 4 columns.
 	leftModes, topModes [16]uint8
 	// The coding unit, with the modes of its quarters.
 	lumaModes, chromaModes [4]int

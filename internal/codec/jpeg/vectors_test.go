@@ -118,7 +118,7 @@ func TestVectors(t *testing.T) {
 
 func TestFourBlocks(t *testing.T) {
 	if !wideVectors {
-		t.Skip("needs AVX-512")
+		t.Skip("the routines for four blocks need AVX-512, which is not in use")
 	}
 	const stride = 33
 	rng := rand.New(rand.NewPCG(3, 4))

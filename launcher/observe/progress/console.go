@@ -10,7 +10,8 @@ import (
 type Console struct {
 	out *os.File
 
-	mu     sync.Mutex
+	// Write holds mu until its lines are out. A view that appeared meanwhile would erase them.
+	mu     sync.RWMutex
 	screen *Screen // nil without a view
 }
 
@@ -21,13 +22,12 @@ var _ io.Writer = (*Console)(nil)
 
 // Write prints whole lines.
 func (c *Console) Write(b []byte) (int, error) {
-	c.mu.Lock()
-	screen := c.screen
-	c.mu.Unlock()
-	if screen == nil {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if c.screen == nil {
 		return c.out.Write(b)
 	}
-	if err := screen.Print(b); err != nil {
+	if err := c.screen.Print(b); err != nil {
 		return 0, err
 	}
 	return len(b), nil
@@ -43,9 +43,9 @@ func (c *Console) show(s *Screen) {
 // AroundStop removes the view so that the shell can use the terminal. Call AroundStop before the
 // process stops itself, and the returned function when the process continues.
 func (c *Console) AroundStop() (after func()) {
-	c.mu.Lock()
+	c.mu.RLock()
 	screen := c.screen
-	c.mu.Unlock()
+	c.mu.RUnlock()
 	if screen == nil {
 		return func() {}
 	}

@@ -34,6 +34,13 @@ const firstLook = time.Second
 
 // Run shows the jobs on out until ctx ends, the user presses q, or the watched job has ended.
 func (t *Top) Run(ctx context.Context, out *os.File) error {
+	if err := t.show(ctx, out); ctx.Err() == nil {
+		return err
+	}
+	return nil // the end of ctx may have interrupted a look
+}
+
+func (t *Top) show(ctx context.Context, out *os.File) error {
 	w := newWatcher(t.Source)
 	snap, err := w.Look(ctx, t.Name)
 	if err != nil {

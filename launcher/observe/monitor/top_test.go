@@ -218,6 +218,27 @@ func TestTopEnds(t *testing.T) {
 	shown.Wait()
 }
 
+// Ctrl-C during a look is no error, also without a terminal.
+func TestTopInterrupted(t *testing.T) {
+	status := board("aabbccdd").Snapshot()
+	for _, jobs := range [][]*observe.Status{nil, {&status}} {
+		ctx, cancel := context.WithCancel(context.Background())
+		source := &slowSource{make(chan struct{}), jobs, false}
+		go func() {
+			<-source.asked
+			cancel()
+		}()
+		out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := (&Top{Source: source, Stream: true}).Run(ctx, out); err != nil {
+			t.Errorf("after %d answers: %v", len(jobs), err)
+		}
+		out.Close()
+	}
+}
+
 // Look returns when ctx ends, even if the pipe is silent.
 func TestPipeEnds(t *testing.T) {
 	r, w, err := os.Pipe()

@@ -35,8 +35,8 @@ func (s *Setup) supply(ctx context.Context, a *attempt, machine, tool string, ca
 	if err != nil {
 		return &stagingError{err}
 	}
+	timer.Stop() // the host waits for its turn, and for this machine to compress the program
 	if a.transfer == nil {
-		timer.Stop()
 		if a.transfer, err = s.sources.begin(ctx, machine, canFetch); err != nil {
 			return err
 		}
@@ -48,7 +48,6 @@ func (s *Setup) supply(ctx context.Context, a *attempt, machine, tool string, ca
 		err = one.refer(a.Program.Stdin(), tool, a.transfer.from)
 	} else {
 		progress := func() { timer.Reset(s.Timeout) }
-		progress()
 		a.Sent, err = one.send(a.Program.Stdin(), tool, progress)
 		progress()
 	}

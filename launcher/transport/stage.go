@@ -210,7 +210,8 @@ func remoteScript(path string, args []string) string {
 		`"`+path+`"`, strings.Join(args, " "))
 }
 
-// send sends the program to a host that asked for it. It calls progress after each piece.
+// send sends the program to a host that asked for it. It calls progress when it begins to write,
+// and after each piece.
 func (b *binary) send(w io.Writer, tool string, progress func()) (int, error) {
 	pack, ok := b.packed[tool]
 	if !ok {
@@ -224,6 +225,7 @@ func (b *binary) send(w io.Writer, tool string, progress func()) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	progress()
 	if _, err := fmt.Fprintf(w, "%d %s %s\n", len(data), tool, sum); err != nil {
 		return 0, err
 	}

@@ -1,11 +1,14 @@
 package transport
 
 import (
+	"io"
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"halorun/internal/readable"
+	"halorun/launcher/process"
 )
 
 // Any login shell can pass the script on to sh, and sh can parse it.
@@ -30,6 +33,30 @@ func TestAgentScript(t *testing.T) {
 				t.Errorf("%s: %v: %s", shell, err, out)
 			}
 		}
+	}
+}
+
+// sink is a program that takes all input.
+type sink struct{ process.Program }
+
+func (sink) Stdin() io.WriteCloser { return nopCloser{io.Discard} }
+
+// The time in which the head compresses the program does not count as the host's silence.
+func TestPackingIsNotTimed(t *testing.T) {
+	s := Setup{Timeout: time.Hour}.Sending("/dev/null")
+	one, timer := s.binaries.list[0], time.NewTimer(s.Timeout)
+	one.packed["zstd"] = func() ([]byte, error) {
+		if timer.Stop() {
+			t.Error("the timer runs while the head compresses")
+		}
+		return []byte("program"), nil
+	}
+	a := &attempt{Agent: Agent{Program: sink{}}}
+	if err := s.supply(t.Context(), a, one.machine, "zstd", false, timer); err != nil || a.Sent != len("program") {
+		t.Errorf("%d bytes were sent: %v", a.Sent, err)
+	}
+	if !timer.Stop() {
+		t.Error("the timer does not run afterwards")
 	}
 }
 

@@ -213,7 +213,7 @@ func TestSchemaAgrees(t *testing.T) {
 
 func randomFile(t *rapid.T) *File {
 	word := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{"a.png", "-", "@list", "*.png", "a: b", "a #b", "3", "1.5", "true", "null", "~", "yes", "off", " a ", "'", "\"", "a\nb", "a\tb", "\u0085", "\u2028",
-		"[a]", "{", "|", ">", "%", "!", "&a", "2026-11-27", "0x10", "1e3", ".inf", "<<", "=", "---", "...", "? a", "C:\\x", "é", "😀", "\ufeff", "\x7f", "\x00"})).Filter(func(s string) bool { return s != "" })
+		"[a]", "{", "|", ">", "%", "!", "&a", "2026-11-27", "0x10", "1e3", ".inf", "<<", "=", "---", "...", "? a", "C:\\x", "é", "😀", "\ufeff", "a,\u200b", "\u200b;", "\x7f", "\x00"})).Filter(func(s string) bool { return s != "" })
 	f := &File{Input: word.Draw(t, "input"), Output: word.Draw(t, "output")}
 	f.Ops = rapid.SliceOfN(word, 1, 4).Draw(t, "ops")
 	for _, flag := range testFlags {

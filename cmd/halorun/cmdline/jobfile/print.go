@@ -1,6 +1,7 @@
 package jobfile
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -53,12 +54,16 @@ func (f *File) Write(w io.Writer) error {
 	if len(root.Content) == 0 {
 		return nil // an empty file means the same
 	}
-	e := yaml.NewEncoder(w)
+	var text strings.Builder
+	e := yaml.NewEncoder(&text)
 	e.SetIndent(2)
-	if err := e.Encode(root); err != nil {
+	if err := errors.Join(e.Encode(root), e.Close()); err != nil {
 		return err
 	}
-	return e.Close()
+	// Parse drops a zero-width space beside a comma or semicolon, unless it is escaped. Text that has
+	// one is in double quotes.
+	_, err := io.WriteString(w, strings.ReplaceAll(text.String(), "\u200b", `\u200B`))
+	return err
 }
 
 // scalar returns a scalar node. Text that could be read as another type is quoted.

@@ -23,6 +23,7 @@ func TestWatch(t *testing.T) {
 		here, there := io.Pipe()
 		defer there.Close()
 		in := NewInbox(NewConn(here, &nowhere{}))
+		in.overload = func() int { return 1 }
 		out := NewConn(io.NopCloser(strings.NewReader("")), there)
 		var limit atomic.Int64
 		limit.Store(int64(time.Second))

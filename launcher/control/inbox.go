@@ -15,12 +15,13 @@ type Inbox struct {
 	Messages chan Message // closed when the stream ends
 	Broken   error        // why the stream ended; valid once messages is closed
 
-	waiting atomic.Bool   // for the other end, not for a full channel
-	heard   atomic.Uint64 // number of messages
+	waiting  atomic.Bool   // for the other end, not for a full channel
+	heard    atomic.Uint64 // number of messages
+	overload func() int    // overloadNow, except in tests
 }
 
 func NewInbox(conn *Conn) *Inbox {
-	return &Inbox{conn: conn, Messages: make(chan Message, 64)}
+	return &Inbox{conn: conn, Messages: make(chan Message, 64), overload: overloadNow}
 }
 
 // Run receives until the stream ends.
@@ -64,15 +65,20 @@ func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 			continue
 		}
 		if silent > latest*2/5 { // a heartbeat is overdue
-			load, _ := os.ReadFile("/proc/loadavg")
-			cpus, _ := filepath.Glob("/sys/devices/system/cpu/cpu[0-9]*") // a container has only some of them
-			elapsed /= time.Duration(overload(string(load), max(len(cpus), runtime.NumCPU())))
+			elapsed /= time.Duration(b.overload())
 		}
 		if silent += elapsed; silent > time.Duration(limit.Load()) {
 			expire()
 			return
 		}
 	}
+}
+
+// overloadNow returns the overload of this machine.
+func overloadNow() int {
+	load, _ := os.ReadFile("/proc/loadavg")
+	cpus, _ := filepath.Glob("/sys/devices/system/cpu/cpu[0-9]*") // a container has only some of them
+	return overload(string(load), max(len(cpus), runtime.NumCPU()))
 }
 
 // watchPause returns how often to look for silence, so that idle ranks rarely wake up.

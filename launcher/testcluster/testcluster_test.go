@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -94,10 +95,11 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
+// mounts returns the mounts, except for the small disks of other tests that may run now.
 func mounts(t *testing.T) string {
 	b, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(b)
+	return regexp.MustCompile(`(?m)^halorun-test .*\n`).ReplaceAllString(string(b), "")
 }

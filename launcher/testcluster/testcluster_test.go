@@ -95,11 +95,11 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
-// mounts returns the mounts, except for the small disks of other tests that may run now.
+// mounts returns the mounts, except those in the temporary folders of other tests that run now.
 func mounts(t *testing.T) string {
 	b, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return regexp.MustCompile(`(?m)^halorun-test .*\n`).ReplaceAllString(string(b), "")
+	return regexp.MustCompile(`(?m)^\S+ \S*/Test.*\n`).ReplaceAllString(string(b), "")
 }

@@ -36,10 +36,18 @@ func TestAgentScript(t *testing.T) {
 	}
 }
 
-// sink is a program that takes all input.
-type sink struct{ process.Program }
+// sink is a program that calls a function for each write to its stdin.
+type sink struct {
+	process.Program
+	onWrite func()
+}
 
-func (sink) Stdin() io.WriteCloser { return nopCloser{io.Discard} }
+func (s sink) Stdin() io.WriteCloser { return nopCloser{s} }
+
+func (s sink) Write(b []byte) (int, error) {
+	s.onWrite()
+	return len(b), nil
+}
 
 // The time in which the head compresses the program does not count as the host's silence.
 func TestPackingIsNotTimed(t *testing.T) {
@@ -51,13 +59,16 @@ func TestPackingIsNotTimed(t *testing.T) {
 		}
 		return []byte("program"), nil
 	}
-	a := &attempt{Agent: Agent{Program: sink{}}}
+	mustRun := func() {
+		if !timer.Reset(s.Timeout) {
+			t.Error("the timer does not run while the head waits for the host")
+		}
+	}
+	a := &attempt{Agent: Agent{Program: sink{onWrite: mustRun}}}
 	if err := s.supply(t.Context(), a, one.machine, "zstd", false, timer); err != nil || a.Sent != len("program") {
 		t.Errorf("%d bytes were sent: %v", a.Sent, err)
 	}
-	if !timer.Stop() {
-		t.Error("the timer does not run afterwards")
-	}
+	mustRun()
 }
 
 func TestQuoted(t *testing.T) {

@@ -42,7 +42,13 @@ func eachOutput(t *testing.T, formats []string, do func(t *testing.T, p *pixels,
 }
 
 // someRows returns a function that draws how many rows to write next, up to a third of the picture.
-func someRows(p *pixels) func() int { return func() int { return 1 + rand.IntN(1+p.height/3) } }
+func someRows(p *pixels) func() int {
+	random := p.random()
+	return func() int { return 1 + random.IntN(1+p.height/3) }
+}
+
+// random returns numbers that depend only on the size of the picture, so that a failure repeats.
+func (p *pixels) random() *rand.Rand { return rand.New(rand.NewPCG(uint64(p.width), uint64(p.height))) }
 
 func TestAwkwardSizes(t *testing.T) {
 	t.Parallel()
@@ -125,7 +131,7 @@ func TestDirectByTwoFiles(t *testing.T) {
 			}
 			o := p.output(format)
 			writers := [2]Writer{NewWriter(t.Context(), local.Of(files[0]), o, false), NewWriter(t.Context(), local.Of(files[1]), o, false)}
-			for i, y := range rand.Perm(p.height) { // Begin comes after the rows
+			for i, y := range p.random().Perm(p.height) { // Begin comes after the rows
 				if err := writers[i%2].WriteRows(y, p.rows(y, y+1)); err != nil {
 					t.Fatal(err)
 				}

@@ -99,7 +99,7 @@ func write(t testing.TB, p *pixels, format string, stream bool, next func() int)
 		y += n
 	}
 	if w.Direct() {
-		rand.Shuffle(len(runs), func(i, j int) { runs[i], runs[j] = runs[j], runs[i] })
+		p.random().Shuffle(len(runs), func(i, j int) { runs[i], runs[j] = runs[j], runs[i] })
 	}
 	for i, r := range runs {
 		by := w

@@ -218,7 +218,7 @@ func TestTopEnds(t *testing.T) {
 	shown.Wait()
 }
 
-// Ctrl-C during a look is no error, also without a terminal.
+// Ctrl-C during a look is not an error, even without a terminal.
 func TestTopInterrupted(t *testing.T) {
 	status := board("aabbccdd").Snapshot()
 	for _, jobs := range [][]*observe.Status{nil, {&status}} {

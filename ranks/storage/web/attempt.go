@@ -73,7 +73,7 @@ func (c *Client) attempt(ctx context.Context, r *Request, address string, signed
 func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed http.Header, stall time.Duration) (Answer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	again := int32(0)
+	again := 0
 	if r.Size >= 1<<20 { // a store that takes other parts is busy, and a repetition would add to its load
 		again = 4
 	}

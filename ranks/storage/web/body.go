@@ -14,34 +14,59 @@ import (
 
 // watchdog ends a request that has waited too long for the network. It rests while Halorun itself is busy.
 type watchdog struct {
+	step   time.Duration
+	sent   *atomic.Int64 // by all requests of the process
+	cancel func()
+	fired  atomic.Bool
+
+	mu    sync.Mutex
 	timer *time.Timer
-	limit time.Duration
-	fired atomic.Bool
-	sent  *atomic.Int64 // by all requests of the process
-	seen  atomic.Int64  // of sent, when the wait began
+	left  int   // steps of the wait; 0 during a rest
+	again int   // how often the wait may still be repeated
+	seen  int64 // of sent, when the wait began
 }
 
+// A wait has several steps, so that a suspension of this process costs at most one.
+const watchSteps = 4
+
 // newWatchdog returns a watchdog that waits again, at most so often, if other requests have sent bytes meanwhile.
-func newWatchdog(limit time.Duration, again int32, sent *atomic.Int64, cancel func()) *watchdog {
-	w := &watchdog{limit: limit, sent: sent}
-	var waits atomic.Int32
-	w.timer = time.AfterFunc(math.MaxInt64, func() {
-		if sent.Load() != w.seen.Load() && waits.Add(1) <= again {
-			w.watch()
-			return
-		}
-		w.fired.Store(true)
-		cancel()
-	})
+func newWatchdog(limit time.Duration, again int, sent *atomic.Int64, cancel func()) *watchdog {
+	w := &watchdog{step: limit / watchSteps, sent: sent, cancel: cancel, again: again}
+	w.timer = time.AfterFunc(math.MaxInt64, w.endStep)
 	w.watch()
 	return w
 }
 
-func (w *watchdog) rest() { w.timer.Stop() }
+func (w *watchdog) rest() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.left = 0
+	w.timer.Stop()
+}
 
 func (w *watchdog) watch() {
-	w.seen.Store(w.sent.Load())
-	w.timer.Reset(w.limit)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.left, w.seen = watchSteps, w.sent.Load()
+	w.timer.Reset(w.step)
+}
+
+func (w *watchdog) endStep() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch sent := w.sent.Load(); {
+	case w.left == 0: // a rest began as the timer ended
+		return
+	case w.left > 1:
+		w.left--
+	case sent != w.seen && w.again > 0:
+		w.left, w.seen, w.again = watchSteps, sent, w.again-1
+	default:
+		w.fired.Store(true)
+		w.cancel()
+		return
+	}
+	w.timer.Reset(w.step)
 }
 
 // download is the body of an answer. Its errors, except the regular end, are of type *failure.

@@ -30,7 +30,7 @@ func startHead(t *testing.T, s *cloudtest.Store, args ...string) *storeHead {
 	t.Helper()
 	h := &storeHead{Cmd: halorun(t, args...), t: t}
 	h.Dir, h.Stdout, h.Stderr = t.TempDir(), &h.stdout, &h.said
-	h.Env = slices.Concat(os.Environ(), s.Env(), []string{"XDG_STATE_HOME=" + h.Dir, "HALORUN_CHECKPOINT_DIR=" + s.Address("jobs/"), "HALORUN_REPORT=report.json"})
+	h.Env = slices.Concat(os.Environ(), s.Env(), []string{unhurried, "XDG_STATE_HOME=" + h.Dir, "HALORUN_CHECKPOINT_DIR=" + s.Address("jobs/"), "HALORUN_REPORT=report.json"})
 	if err := h.Start(); err != nil {
 		t.Fatal(err)
 	}

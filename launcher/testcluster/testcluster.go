@@ -105,8 +105,11 @@ func (c *Cluster) keep() {
 	}
 }
 
+// startKept starts a process in a session of its own. A host's init adopts processes of this
+// process's group. If it were in the same session, the end of such a process could orphan the group,
+// and the kernel would send SIGHUP and SIGCONT to all tests while one of them stops a process.
 func (c *Cluster) startKept(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setsid: true}
 	err := make(chan error)
 	c.calls <- func() { err <- cmd.Start() }
 	return <-err

@@ -201,7 +201,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		status, _ := strconv.Atoi(string(fault))
 		complain(status, "SlowDown")
 	case RequestTimeout:
-		complain(http.StatusBadRequest, "RequestTimeout")
+		status := http.StatusBadRequest
+		if r.Method == http.MethodHead { // its answer has no body for the code
+			status = http.StatusRequestTimeout
+		}
+		complain(status, "RequestTimeout")
 	case ErrorIn200:
 		query := r.URL.Query()
 		control := query.Has("list-type") || query.Has("comp") || query.Has("uploadId") || query.Has("uploads")

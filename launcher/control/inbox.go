@@ -74,7 +74,7 @@ func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 	}
 }
 
-// overloadNow returns the overload of this machine.
+// overloadNow returns the factor by which timeouts grow under the present load.
 func overloadNow() int {
 	load, _ := os.ReadFile("/proc/loadavg")
 	cpus, _ := filepath.Glob("/sys/devices/system/cpu/cpu[0-9]*") // a container has only some of them

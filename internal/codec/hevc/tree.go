@@ -7,8 +7,8 @@ type decoder struct {
 	cabac
 	refused bool
 
-	// The intra modes of the left neighbours, one for every 4 rows of the coding tree block, and of
-	// the upper neighbours, one for every 4 columns.
+	// The intra modes of the neighbours. Each entry covers 4 rows (leftModes) or 4 columns
+	// (topModes) of the coding tree block.
 	leftModes, topModes [16]uint8
 	// The coding unit, with the modes of its quarters.
 	lumaModes, chromaModes [4]int

@@ -73,6 +73,7 @@ func (j *job) follow(ctx context.Context) error {
 		case r := <-j.reached:
 			inputs[0] = j.adopt(r)
 		case inputs = <-orders:
+		case inputs[0] = <-j.config.Blame:
 		case e := <-j.events:
 			inputs[0] = j.input(ctx, e)
 		}

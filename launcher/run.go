@@ -58,7 +58,9 @@ type Config struct {
 	Heartbeat       time.Duration // how long a running host or rank may be silent; 0 is 5 s
 	MaxRestarts     int           // how often a rank may be replaced; 0: any loss ends the job
 	RestartWindow   time.Duration // only restarts within this time count for MaxRestarts; 0: all
+	RestartsInRow   bool          // only restarts without progress between them count; see Measure
 	Shrink          bool          // continue without lost ranks instead of replacing them
+	KeepSlots       bool          // the same for lost ranks that find no free slot
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 
@@ -77,6 +79,11 @@ type Config struct {
 
 	// Progress gets the result that a rank would have if it ended now. It is called like Lines.
 	Progress func(rank int, member uint32, host string, result []byte)
+	// Measure gets the latest results of a lost member and of all members. It returns how much of the job is
+	// done, in any unit, and whether the lost member has finished any work.
+	Measure func(lost []byte, all [][]byte) (done float64, worked bool)
+	// Blame gets the failures that the caller has retried on another member.
+	Blame <-chan roster.Blame
 	// Excused reports whether the loss of a member does not count against MaxRestarts, because the
 	// work it did is to blame and will not be tried again. Several goroutines may call it,
 	// repeatedly.

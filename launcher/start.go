@@ -61,7 +61,10 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 
 	plan := roster.Config{
 		Head: slices.Index(here, true), Threads: c.Threads, MaxRestarts: c.MaxRestarts, RestartWindow: c.RestartWindow,
-		Shrink: c.Shrink, StartTimeout: c.StartTimeout, Excused: c.Excused,
+		Shrink: c.Shrink, KeepSlots: c.KeepSlots, StartTimeout: c.StartTimeout, Excused: c.Excused,
+	}
+	if c.RestartsInRow {
+		plan.Progress = c.Measure
 	}
 	ids := make([]int, len(c.Hosts))
 	for i, h := range c.Hosts {

@@ -66,7 +66,7 @@ func runCommand() *cli.Command {
 		}, metricsFlags(), onEndFlags(), logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 5 * time.Second, Usage: "give up a host or rank after `D` of silence, at least 300ms"}, 300*time.Millisecond),
-			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 3, Usage: "replace each rank at most `N` times; 0: stop at the first loss"}, "the number of restarts", 0, cmdline.NoLimit),
+			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 3, Usage: "replace each rank at most `N` times; 0: stop at the first loss; without this flag, only losses with no progress between them count"}, "the number of restarts", 0, cmdline.NoLimit),
 			cmdline.OneOf(&cli.StringFlag{Name: "on-failure", Value: "replace", Usage: "`replace` a lost rank, or shrink: the other ranks take over its rows"}, "replace", "shrink"),
 			&cli.StringFlag{Name: "spare", Usage: "use the hosts in `LIST` only to replace lost hosts and ranks"},
 			&cli.StringSliceFlag{Name: "inject", Hidden: true},
@@ -406,6 +406,7 @@ func (o *runOptions) checkLaunch(c *cli.Context) error {
 func (o *runOptions) checkFailure(c *cli.Context) error {
 	l := &o.Launch
 	l.Heartbeat, l.MaxRestarts = c.Duration("heartbeat-timeout"), c.Int("max-restarts")
+	l.RestartsInRow = !c.IsSet("max-restarts")
 	switch on := c.String("on-failure"); on {
 	case "shrink":
 		l.Shrink = true

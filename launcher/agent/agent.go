@@ -212,6 +212,10 @@ func (a *agent) handleMessages() error {
 			a.toRank(m.Member, m)
 		case *control.Credit:
 			a.toRank(m.Member, m)
+		case *control.Paired:
+			a.toRank(m.Member, m)
+		case *control.Piece:
+			a.toRank(m.Member, m)
 		case *control.Suspend:
 			a.suspend()
 		case *control.Resume:

@@ -49,7 +49,8 @@ type Rank struct {
 	watched sync.Once
 	expiry  atomic.Int64 // how long the agent may be silent, in ns
 
-	questions questions
+	questions     questions
+	first, second role
 
 	remove []string // as in control.Welcome
 	keep   string
@@ -110,6 +111,7 @@ func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, erro
 	r := &Rank{
 		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Local: w.Local, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
 		link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
+		first: role{next: make(chan *Pipe, 1)}, second: role{next: make(chan *Pipe, 1)},
 	}
 	context.AfterFunc(ctx, func() { r.link.Close(context.Cause(ctx)) })
 	go func() {
@@ -169,6 +171,10 @@ func (r *Rank) listen(cancel context.CancelCauseFunc) {
 			if to := r.questions.take(m.ID); to != nil {
 				to <- m.Body
 			}
+		case *control.Paired:
+			r.pair(m)
+		case *control.Piece:
+			r.deliver(m)
 		case *control.Release:
 			cancel(ErrReleased)
 		case *control.Stop:

@@ -181,6 +181,7 @@ type Finished struct {
 	Message     string `json:"message"`
 	Consequence bool   `json:"consequence"` // another rank's failure caused the error
 	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
+	CutOff      bool   `json:"cut_off"`     // only this host cannot reach a store
 	Result      []byte `json:"result"`
 	MaxRSSBytes int64  `json:"max_rss_bytes"`
 }
@@ -321,6 +322,12 @@ func MemberOf(m Message) *uint32 {
 		return &m.Member
 	case *Question:
 		return &m.Member
+	case *Called:
+		return &m.Member
+	case *Piece:
+		return &m.Member
+	case *Retried:
+		return &m.Member
 	}
 	return nil
 }
@@ -364,6 +371,10 @@ var made = [...]func() Message{
 	35: func() Message { return new(Save) },
 	36: func() Message { return new(Question) },
 	37: func() Message { return new(Answer) },
+	38: func() Message { return new(Called) },
+	39: func() Message { return new(Paired) },
+	40: func() Message { return new(Piece) },
+	41: func() Message { return new(Retried) },
 }
 
 func (*Hello) kind() byte        { return 1 }

@@ -14,8 +14,9 @@ type Outbox struct {
 }
 
 // outboxRoom is more than a live reader ever leaves unread: the first messages, the tables of
-// fences, the pings of some seconds, the last message, and the messages of a link.
-const outboxRoom = 16 + linkWindow + 2
+// fences, the pings of some seconds, the last message, the messages of a link, and a few answers
+// and pieces for each rank of a large host.
+const outboxRoom = 16 + linkWindow + 2 + 1024
 
 func NewOutbox(conn *Conn) *Outbox {
 	return &Outbox{conn: conn, queue: make(chan Message, outboxRoom)}

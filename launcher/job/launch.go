@@ -5,6 +5,7 @@ import (
 
 	"halorun/launcher"
 	"halorun/launcher/member"
+	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 )
 
@@ -26,6 +27,8 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		lines.line(rank, host, stream, line)
 	}
 	c.Events = r.event
+	c.Measure = measureRows
+	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if r.Store.Remote != nil {
 		c.Answer = r.answer
 	}
@@ -44,6 +47,22 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 		r.report.launched(result)
 	}
 	return result, err
+}
+
+// measureRows is launcher.Config.Measure for one picture.
+func measureRows(lost []byte, all [][]byte) (done float64, worked bool) {
+	var parts []observe.Part
+	for _, result := range all {
+		parts = append(parts, (&observe.Rank{Result: result}).Part())
+	}
+	_, done, _, _ = observe.RowsOf(parts)
+	return done, hasWorked(lost)
+}
+
+// hasWorked reports whether the result of a member shows any finished work.
+func hasWorked(result []byte) bool {
+	p := (&observe.Rank{Result: result}).Part()
+	return p.Tiles > 0 || p.Since > 0 || p.Pictures > 0
 }
 
 func (r *run) event(e roster.Event) {

@@ -23,6 +23,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/journal"
@@ -358,7 +359,8 @@ func (f *manyRun) folderJob() folder.Job {
 	j := folder.Job{
 		ID: f.report.Job, Store: f.Store, Output: f.into, Temp: f.temp, TileRows: f.TileRows, Recipe: f.recipe, Table: f.table != nil,
 		Threads: f.Threads, Fsync: f.Fsync, Large: f.Many.Split, Memory: f.pictureMemory(), Limit: f.Memory, Scratch: f.Scratch,
-		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Restarts: f.Launch.MaxRestarts, Checkpoint: f.record.checkpoint(f.attempt),
+		FailFast: f.Many.FailFast, Update: f.Many.Update, Patience: folder.DefaultPatience, Checkpoint: f.record.checkpoint(f.attempt),
+		Restarts: f.Launch.MaxRestarts, RestartsInRow: f.Launch.RestartsInRow,
 	}
 	if f.Memory == 0 {
 		j.Transit = folder.DefaultTransit * int64(f.Threads)
@@ -382,6 +384,18 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 			c.Remove = append(c.Remove, f.stacks.path)
 		}
 		c.Progress, c.Excused = f.progress, f.dispatcher.Excused
+		c.Measure = func(lost []byte, _ [][]byte) (float64, bool) {
+			done, _ := f.dispatcher.Pixels()
+			return done, hasWorked(lost)
+		}
+		blame := make(chan roster.Blame, 64)
+		c.Blame = blame
+		f.dispatcher.Blame = func(b folder.Blame) {
+			select {
+			case blame <- roster.Blame(b):
+			default: // so many are enough to set the host aside
+			}
+		}
 		c.Serve = func(member uint32, link *control.Link) { f.dispatcher.Serve(member, direct.ToRank(link)) }
 		if f.one == nil {
 			c.Commit = func() error { return f.commit(ctx) }

@@ -17,7 +17,7 @@ type Code struct {
 	Threads int                `json:"threads"` // that the code of a rank may use; 0 is the rank's share of its host
 }
 
-// openWorkers gives the job this process's Pool, and returns it. It is nil for a job without user code.
+// openWorkers returns this process's Pool. It is nil for a job without user code.
 func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	if s.Code == nil {
 		return nil
@@ -30,11 +30,7 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	}
 	place.LocalSize = max(place.LocalSize, place.LocalRank+1)
 	place.Threads = cmp.Or(s.Code.Threads, max(1, machine.CPUs()/place.LocalSize))
-	pool := worker.NewPool(s.Code.Config, place)
-	if s.Job.Caller.Workers = pool; s.Folder != nil {
-		s.Folder.Workers = pool
-	}
-	return pool
+	return worker.NewPool(s.Code.Config, place)
 }
 
 // checkArrival returns an error if this rank joins a running job, but cannot run its code. Until the rank has

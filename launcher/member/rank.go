@@ -16,6 +16,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/codec"
+	"halorun/ranks/storage"
 	"halorun/ranks/worker"
 )
 
@@ -43,6 +44,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 	if err := spec.checkArrival(self, workers); err != nil {
 		return tellFailure(self.Membership, "", err, nil)
 	}
+	spec.shareRetries(self, workers)
 	c := &spec.Job.Checkpoint
 	if spec.Folder != nil {
 		c = &spec.Folder.Checkpoint
@@ -121,6 +123,9 @@ func tellFailure(epoch *client.Membership, where string, err error, result []byt
 	}
 	if e, ok := errors.AsType[*worker.Error](err); ok {
 		return epoch.FailUserCode(control.StatusFailed, secret.Hide(e.Error()), result)
+	}
+	if errors.Is(err, storage.ErrCutOff) {
+		return epoch.FailCutOff(status(err), Cause(err).Error(), result)
 	}
 	return epoch.Fail(status(err), where+Cause(err).Error(), result, isConsequence(err))
 }

@@ -43,14 +43,25 @@ func (r *Roster) remove(named []*host, o Order) error {
 // depart begins the departure of a host, unless that is under way.
 func (r *Roster) depart(h *host, why string) {
 	if h.departure == nil {
-		h.departure, r.hosts.departing = new(departure), append(r.hosts.departing, h)
 		r.hostEvent(HostDraining, h, why, "it hands over its work")
+	}
+	r.beginDeparture(h)
+}
+
+// beginDeparture is depart without an event.
+func (r *Roster) beginDeparture(h *host) {
+	if h.departure == nil {
+		h.departure, r.hosts.departing = new(departure), append(r.hosts.departing, h)
 	}
 }
 
 // advanceDepartures takes the next step of each seat that must leave, and reports whether that needs a
 // new epoch. The seats of a host leave together.
 func (r *Roster) advanceDepartures() (changed bool) {
+	if r.seats.head.unfit && r.seats.anyStays() {
+		r.replaceHead()
+		changed = true
+	}
 	leaving := filter(r.seats.all, func(s *seat) bool { return s.member != nil && s.mustLeave() })
 	busy := make(map[*host]bool)
 	for _, s := range leaving {

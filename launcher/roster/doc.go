@@ -10,6 +10,8 @@
 //	arrival     Reach ─► planned epoch with new seats ─► all have joined: the host works
 //	departure   planned epoch in which its members get no work ─► they are drained
 //	            ─► planned epoch without them ─► all have joined: Dismiss
+//	failure     user code fails ─► a second member computes the block (retry.go) ─► it succeeds there,
+//	            repeatedly ─► departure of the first member's host, and arrival of a spare (aside.go)
 //
 // Ranks connect for a planned epoch while they still compute in the one before. A rank that has found
 // no free slot after a loss leaves like those of a departure, once another host has arrived.
@@ -19,6 +21,7 @@
 //   - Each epoch has a rank that stays, and its head on this machine. A member that has left never returns.
 //   - A planned epoch begins only after all members have joined the one before.
 //   - Commit comes once, after all members of one epoch have finished.
-//   - Each order gets one answer, and only running agents get messages.
+//   - With Config.KeepSlots, only this machine gets more ranks than it has slots.
+//   - Each order and each retry gets an answer, and only running agents get messages.
 //   - When the faults end, so does the job.
 package roster

@@ -83,7 +83,11 @@ func (r *Roster) begin() {
 		r.do(HeadLost{r.seats.headPID})
 		r.seats.headPID = 0
 	}
-	numberLocally(slices.Concat(staying, leaving))
+	numbered := slices.Concat(staying, leaving)
+	for _, h := range r.hosts.running {
+		numbered = append(numbered, h.setAside...)
+	}
+	numberLocally(numbered)
 	var labels []string
 	assigned := make(map[*host][]control.Assigned)
 	for number, m := range e.members {

@@ -37,6 +37,7 @@ const (
 	Silent      Cause = "silent"       // for longer than the heartbeat allows
 	Unconnected Cause = "disconnected" // the connection to its agent ended
 	Isolated    Cause = "isolated"     // it cannot exchange data with other ranks
+	CutOff      Cause = "store"        // its host cannot reach a store, although the head can
 	Nonsense    Cause = "protocol"     // its agent sent an invalid message
 	NotStarted  Cause = "start"        // it did not start, or its host was not reached
 	Failed      Cause = "failed"       // it reported an error

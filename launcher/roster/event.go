@@ -11,6 +11,8 @@ type Kind string
 const (
 	RankReplaced  Kind = "replaced"  // a new process does the work of a lost rank
 	RankDropped   Kind = "dropped"   // the remaining ranks do the work of a lost rank
+	Retried       Kind = "retried"   // work that has failed on a rank has succeeded on another one
+	SetAside      Kind = "aside"     // a host or a rank leaves, because that has happened repeatedly
 	AgentLost     Kind = "lost"      // a host without ranks is lost
 	HostUnreached Kind = "unreached" // a host that was to take over ranks; another attempt follows
 	HostArriving  Kind = "arriving"

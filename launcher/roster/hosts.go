@@ -31,6 +31,8 @@ type host struct {
 	unstarted int    // members that failed to start there in a row
 	unreached string // why its latest arrival got no agent
 
+	setAside []*member // without their host; their slots stay empty
+
 	arrival   *arrival
 	departure *departure
 	drained   []int // as in HostStatus
@@ -38,6 +40,14 @@ type host struct {
 
 // isUnfit reports whether members do not start or stay on the host.
 func (h *host) isUnfit() bool { return h.barred || h.departure != nil || h.unstarted > 1 }
+
+// withheld returns how many slots have no rank, but are not free.
+func (h *host) withheld() int {
+	if a := h.arrival; a != nil {
+		return len(h.setAside) + a.ranks - len(a.seats)
+	}
+	return len(h.setAside)
+}
 
 // hosts are all hosts that a job knows.
 type hosts struct {
@@ -114,7 +124,7 @@ func (hs *hosts) place(before *host, load map[*host]int) (best *host, crowded bo
 			return unfit
 		case h.reserve:
 			return reserve
-		case load[h] >= slots(h):
+		case load[h]+h.withheld() >= slots(h):
 			return full
 		case h.spare:
 			return freeSpare

@@ -44,15 +44,22 @@ func (r *Roster) makeWay() {
 // takeOver lets a spare host take the place of one that leaves. Without one, this machine does if no
 // other rank stays.
 func (r *Roster) takeOver() {
-	added := func(h *host) bool { return r.add(h, Order{Host: h.Host}) == nil }
-	if slices.ContainsFunc(r.hosts.running, func(h *host) bool { return h.spare && added(h) }) {
-		return
-	}
+	spare := r.callSpare()
 	// A spare that has not answered yet may never do so.
-	_ = slices.ContainsFunc(r.hosts.all, func(h *host) bool { return h.spare && !h.running && !h.barred && added(h) })
-	if !r.seats.anyStays() {
-		added(r.hosts.head)
+	if (spare == nil || !spare.running) && !r.seats.anyStays() {
+		_ = r.add(r.hosts.head, Order{Host: r.hosts.head.Host}) // an error means that it is already changing
 	}
+}
+
+// callSpare begins the arrival of a spare host, and returns it or nil. It prefers those that are connected.
+func (r *Roster) callSpare() *host {
+	unreached := filter(r.hosts.all, func(h *host) bool { return !h.running })
+	for _, h := range slices.Concat(r.hosts.running, unreached) {
+		if h.spare && !h.barred && r.add(h, Order{Host: h.Host}) == nil {
+			return h
+		}
+	}
+	return nil
 }
 
 // retryTakeOver helps departures that wait for a rank which was lost before it had joined.

@@ -41,6 +41,7 @@ type fakeAgent struct {
 	epoch   uint32
 	working []uint32 // members that may finish
 	gone    uint32   // the epoch of the latest Gone
+	failing []uint32 // members that wait for a retry
 }
 
 func entry(i, slots int) hostfiles.Host {
@@ -118,6 +119,9 @@ func (w *world) sent(to *fakeAgent, s Send) {
 			must(m.Size > m.Leaving, "a rank stays")
 			w.start, w.members = m, map[uint32]int{}
 		}
+		if h := w.hosts.all[s.Host]; w.config.KeepSlots && h != w.hosts.head {
+			must(len(m.Ranks) <= h.Slots, "user code keeps to the slots")
+		}
 		for _, r := range m.Ranks {
 			must(!w.vacated[r.Member], "a member never returns")
 			must(r.Rank != m.Head || s.Host == w.config.Head, "the head is on this machine")
@@ -149,6 +153,10 @@ func (a *fakeAgent) obey(m control.Message) {
 		}
 		wanted := slices.Clone(a.working)
 		a.kill(func(id uint32) bool { return !m.Planned && !slices.Contains(wanted, id) })
+	case *control.Paired:
+		if i := slices.Index(a.failing, m.Member); i >= 0 && !m.Second {
+			a.failing, a.out = slices.Delete(a.failing, i, i+1), append(a.out, &control.Retried{Member: m.Member, Succeeded: m.Retry%4 != 0})
+		}
 	case *control.Gone:
 		a.working = nil
 	case *control.Retire:
@@ -174,7 +182,7 @@ func (w *world) move(finish bool) bool {
 			a.in = a.in[1:]
 		case len(a.out) > 0:
 			w.receive(h, a)
-		case finish && len(a.working) > 0:
+		case finish && len(a.working) > 0 && !slices.Contains(a.failing, a.working[0]):
 			a.working, a.out = a.working[1:], append(a.out, &control.Finished{Member: a.working[0], Epoch: a.epoch})
 		default:
 			continue
@@ -223,14 +231,16 @@ func (w *world) order(o Order) {
 // disturb causes a loss, an order or a notice, or lets time pass.
 func (w *world) disturb() {
 	h := w.rand.IntN(len(w.hosts.all))
-	switch a, kind := w.agents[h], w.rand.IntN(10); {
+	switch a, kind := w.agents[h], w.rand.IntN(15); {
+	case kind >= 10 && a != nil && len(a.working) > 0:
+		w.fail(a, a.working[w.rand.IntN(len(a.working))], kind == 10)
 	case kind < 4 && !w.Recovering():
 		h = w.rand.IntN(7)
 		w.order(Order{Host: entry(h, 1+w.rand.IntN(3)), Here: h == 0 && kind != 3, Remove: kind < 2, Offered: kind == 3})
 	case kind < 5 && len(w.asked) > 0:
 		h, w.asked = w.asked[0].Host, w.asked[1:]
 		w.step(Reached{Host: h, Err: errors.New("down")})
-	case kind < 6 || a == nil:
+	case kind < 6 || kind >= 10 || a == nil:
 		w.now = w.now.Add(time.Duration(w.rand.IntN(3000)) * time.Millisecond)
 		w.step(Hold(w.rand.IntN(4) == 0))
 	case kind == 6:
@@ -245,8 +255,18 @@ func (w *world) disturb() {
 	}
 }
 
+// fail lets a member's user code fail, or its host lose the store.
+func (w *world) fail(a *fakeAgent, member uint32, cutOff bool) {
+	switch m := w.seats.members[member]; {
+	case cutOff && m.host != w.hosts.head:
+		a.out = append(a.out, &control.Finished{Member: member, Epoch: a.epoch, Status: 1, CutOff: true})
+	case m.Rank != HeadRank && !slices.Contains(a.failing, member):
+		a.failing, a.out = append(a.failing, member), append(a.out, &control.Called{Member: member, Failed: true})
+	}
+}
+
 func randomConfig(rng *rand.Rand) Config {
-	c := Config{MaxRestarts: []int{0, 1, 99, 99, 99, 99}[rng.IntN(6)], Shrink: rng.IntN(4) == 0, StartTimeout: time.Minute}
+	c := Config{MaxRestarts: []int{0, 1, 99, 99, 99, 99}[rng.IntN(6)], Shrink: rng.IntN(4) == 0, KeepSlots: rng.IntN(2) == 0, StartTimeout: time.Minute}
 	for i := range 2 + rng.IntN(4) {
 		h := Host{Host: entry(i, 1+rng.IntN(2)), Machine: fmt.Sprint(i)}
 		switch kind := rng.IntN(6); {
@@ -293,6 +313,7 @@ func TestLaws(t *testing.T) {
 			w.step(Hold(false))
 		}
 		if w.settle(false); w.end == nil && seed%2 == 1 {
+			must(len(w.retries.open) == 0, "each retry ends")
 			must(w.Connected() && len(w.hosts.arriving) == 0, "arrivals end before the job does")
 			must(len(w.hosts.departing) == 0 || w.config.MaxRestarts < 99, "with enough restarts, departures end before the job does")
 		}

@@ -1,6 +1,11 @@
 package roster
 
-import "halorun/launcher/control"
+import (
+	"slices"
+	"time"
+
+	"halorun/launcher/control"
+)
 
 func (d Disconnected) apply(r *Roster) {
 	h := r.hosts.all[d.Host]
@@ -37,14 +42,17 @@ func (d Disconnected) apply(r *Roster) {
 // lose handles the loss of a member, which ends the epoch.
 func (r *Roster) lose(m *member, err error) {
 	s, most := m.seat, r.config.MaxRestarts
+	if r.isDecided() || s.member != m {
+		return
+	}
 	this := loss{Who: m.Who, at: r.now, err: err}
+	this.done = r.forgiveLosses(m)
 	switch {
-	case r.isDecided() || s.member != m:
 	case m.first > r.epoch.number:
 		s.member = nil // its process has not been started
 	case s.arriving:
 		r.refuse(s.host, err)
-	case m.leaving || s.mustLeave() && r.seats.anyStays():
+	case s != r.seats.head && (m.leaving || s.mustLeave() && r.seats.anyStays()):
 		r.drop(s, err)
 		if s.host.drained = append(s.host.drained, s.Rank); !m.drained {
 			s.lost = &this
@@ -60,6 +68,27 @@ func (r *Roster) lose(m *member, err error) {
 		s.Restarts, s.losses, s.lost = s.Restarts+1, append(s.losses, this), &this
 		r.breakEpoch(m, err)
 	}
+}
+
+// settleTime is how long a member without finished work must have run, so that its loss is not part of a crash loop.
+const settleTime = 2 * time.Second
+
+// forgiveLosses forgets the earlier losses of a lost member's seat if the job has made progress since. It returns
+// how much of the job is done.
+func (r *Roster) forgiveLosses(m *member) float64 {
+	if r.config.Progress == nil {
+		return 0
+	}
+	var results [][]byte
+	for _, other := range r.epoch.members {
+		results = append(results, other.result)
+	}
+	done, worked := r.config.Progress(m.result, results)
+	settled := worked || m.attached && r.now.Sub(m.attachedAt) >= settleTime
+	if settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
+		m.seat.losses = nil
+	}
+	return done
 }
 
 // restarts returns how many losses of a seat count against MaxRestarts.
@@ -82,6 +111,9 @@ func (r *Roster) drop(s *seat, err error) {
 // vacate removes the member, which is lost because of err, from its seat.
 func (r *Roster) vacate(s *seat, err error) {
 	m := s.member
+	if causeOf(err) == CutOff {
+		err = control.ErrStopped // its work is not to blame
+	}
 	r.do(Vacated{m.Who, err})
 	s.member, s.Result, s.Lost = nil, nil, append(s.Lost, Lost{m.Member, m.first, m.numbers, m.result})
 }

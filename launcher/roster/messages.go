@@ -57,7 +57,8 @@ func (r *Roster) hear(m *member, message control.Message) {
 		}
 	case *control.Attached:
 		if !m.attached {
-			m.attached, m.host.unstarted, m.host.reaches = true, 0, 0
+			m.attached, m.attachedAt = true, r.now
+			m.host.unstarted, m.host.reaches = 0, 0
 			r.do(Attached{m.Who})
 		}
 	case *control.Fence:
@@ -77,6 +78,12 @@ func (r *Roster) hear(m *member, message control.Message) {
 		if current(message.Epoch) {
 			e.complain(m, message, r.now)
 		}
+	case *control.Called:
+		r.called(m, message)
+	case *control.Piece:
+		r.passPiece(m, message)
+	case *control.Retried:
+		r.retried(m, message)
 	case *control.Line:
 		r.do(Printed{m.Who, message.Stream, string(message.Text)})
 	case *control.Progress:
@@ -97,6 +104,11 @@ func (r *Roster) progressed(m *member, result []byte) {
 }
 
 func (r *Roster) hasFinished(m *member, f *control.Finished) {
+	if f.CutOff && m.host != r.hosts.head && !r.isDecided() {
+		r.progressed(m, f.Result)
+		r.cutOff(m.host, f.Message)
+		return
+	}
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {
 		return
 	}

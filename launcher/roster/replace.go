@@ -21,9 +21,12 @@ func (r *Roster) replaceRanks() {
 			r.vacate(s, errExited)
 		}
 	}
-	for _, s := range r.seats.all {
-		if s.member == nil && !s.dropped {
-			r.replace(s)
+	// Ranks that return to their hosts come first, so that no other rank takes their slots.
+	for _, moves := range []bool{false, true} {
+		for _, s := range r.seats.all {
+			if s.member == nil && !s.dropped && s.host.isUnfit() == moves {
+				r.replace(s)
+			}
 		}
 	}
 	if slices.ContainsFunc(r.hosts.all, func(h *host) bool { return h.reaching }) {
@@ -50,9 +53,13 @@ func (r *Roster) replace(s *seat) {
 	if s != r.seats.head && h.running { // the head is never barred, so there is a place
 		h, crowded = r.hosts.place(s.host, r.seats.load())
 	}
+	if crowded && r.config.KeepSlots {
+		h = r.hosts.head // unless other ranks stay
+	}
 	// A host that has joined before the loss relieves the head like one that joins after it.
 	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
-	if relieved || s != r.seats.head && r.config.Shrink && r.seats.anyStays() {
+	shrinks := r.config.Shrink || crowded && r.config.KeepSlots
+	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over its rows")
 		return

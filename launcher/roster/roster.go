@@ -17,7 +17,9 @@ type Config struct {
 	Threads       int
 	MaxRestarts   int
 	RestartWindow time.Duration
+	Progress      func(lost []byte, all [][]byte) (done float64, worked bool)
 	Shrink        bool
+	KeepSlots     bool
 	StartTimeout  time.Duration
 	Excused       func(member uint32) bool
 }
@@ -39,10 +41,11 @@ const (
 
 // Roster is the state of a job. It is not safe for concurrent use.
 type Roster struct {
-	config Config
-	hosts  hosts
-	seats  seats
-	epoch  epoch
+	config  Config
+	hosts   hosts
+	seats   seats
+	epoch   epoch
+	retries retries
 
 	held     bool  // see Hold
 	released bool  // all ranks have finished and may exit
@@ -62,9 +65,7 @@ func New(c Config) *Roster {
 		}
 	}
 	if r.seats.head == nil && r.hosts.head.running {
-		r.seats.head = &seat{RankResult: RankResult{Rank: HeadRank}}
-		r.seats.all = append(r.seats.all, r.seats.head)
-		r.seats.fill(r.seats.head, r.hosts.head, firstEpoch)
+		r.seats.addHead(r.hosts.head, firstEpoch)
 	}
 	return r
 }
@@ -86,7 +87,7 @@ func (r *Roster) Step(now time.Time, inputs ...Input) []Action {
 // Deadline returns when Step must be called even if nothing happens, or the zero time.
 func (r *Roster) Deadline() (first time.Time) {
 	e := &r.epoch
-	for _, t := range []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, r.hosts.gatherBy} {
+	for _, t := range []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, r.hosts.gatherBy, r.retries.proofBy} {
 		if first.IsZero() || !t.IsZero() && t.Before(first) {
 			first = t
 		}
@@ -138,6 +139,10 @@ func (r *Roster) advance() {
 	}
 	if r.failure == nil && e.broken {
 		r.replaceRanks()
+	}
+	r.passed(&r.retries.proofBy)
+	if !r.isDecided() {
+		r.pairRetries()
 	}
 	if r.failure == nil && e.consequence == nil && r.Connected() && !r.held {
 		r.change()

@@ -41,6 +41,7 @@ type seat struct {
 	arriving bool // its first member has not joined the running job yet
 	crowded  bool // it stands in for a lost host, without a slot of its own
 	relieved bool // it was crowded, and a rank of a new host takes its place
+	unfit    bool // its failures succeed elsewhere
 	dropped  bool // permanently: other ranks do its work
 
 	lost   *loss  // from which the job has not recovered yet
@@ -51,12 +52,13 @@ type seat struct {
 type loss struct {
 	Who
 	at   time.Time
+	done float64 // of the job, as in Config.Progress
 	err  error
 	told bool // an event has been sent
 }
 
 // mustLeave reports whether the seat is to hand over its work, as soon as another one stays.
-func (s *seat) mustLeave() bool { return s.relieved || s.host.departure != nil }
+func (s *seat) mustLeave() bool { return s.relieved || s.unfit || s.host.departure != nil }
 
 // stays reports whether the seat has a rank on which the job can count.
 func (s *seat) stays() bool {
@@ -81,10 +83,18 @@ type member struct {
 	numbers []int  // its rank number in each epoch, starting with first
 	result  []byte // the latest that it reported
 
+	health health
+	// failures has a bit for each of its last 8 blocks or pictures, up to the latest that has succeeded only elsewhere.
+	failures uint8
+
 	attached         bool
+	attachedAt       time.Time
 	has              [stages]bool // in its latest epoch
 	leaving, drained bool         // it must hand over its work; it has done so
 }
+
+// isAlive reports whether the member has its seat, and has not exited.
+func (m *member) isAlive() bool { return m.seat.member == m && !m.has[exited] }
 
 // number returns the member's rank number in its latest epoch.
 func (m *member) number() int { return m.numbers[len(m.numbers)-1] }
@@ -107,10 +117,18 @@ func (ss *seats) add(h *host, threads int, epoch uint32) *seat {
 	return s
 }
 
+// addHead adds the seat of a head that does not compute.
+func (ss *seats) addHead(h *host, epoch uint32) {
+	ss.head = &seat{RankResult: RankResult{Rank: HeadRank}}
+	ss.all = append(ss.all, ss.head)
+	ss.fill(ss.head, h, epoch)
+}
+
 // fill gives a seat a new member, which starts with an epoch.
 func (ss *seats) fill(s *seat, h *host, epoch uint32) {
 	m := &member{Who: Who{uint32(len(ss.members)), s.Rank, h.label}, seat: s, host: h, first: epoch}
 	ss.members = append(ss.members, m)
+	s.unfit = s.unfit && h == s.host
 	s.member, s.Member, s.host, s.Host = m, m.Member, h, h.label
 	s.PID, s.CPUs, s.Status, s.Signal = 0, nil, 0, 0
 }

@@ -37,6 +37,12 @@ type (
 		Offered bool // its agent has connected to this machine, and cannot be reached again
 		Remove  bool
 	}
+	// Blame says that a block or a picture has failed on a member, and then succeeded on a second one.
+	Blame struct {
+		Member, Second uint32
+		Failure        string // as in control.Retried, like Successes
+		Successes      int
+	}
 	// Hold says whether planned epochs must wait, because the job is being suspended.
 	Hold bool
 	// Stop says that the job ends. Later messages only complete the results.

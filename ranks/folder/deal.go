@@ -19,7 +19,7 @@ func (d *Dispatcher) deal() {
 		return
 	}
 	d.drain()
-	for len(d.requests) > 0 && (d.dealAlone() || d.dealNext()) {
+	for len(d.requests) > 0 && (d.dealAlone() || d.dealRetry() || d.dealNext()) {
 	}
 	d.dealLarge()
 	if d.failure == nil && d.complete && d.settled() && len(d.large) == 0 && d.together == nil {
@@ -33,7 +33,7 @@ func (d *Dispatcher) deal() {
 
 // settled reports whether all small pictures are finished. d.mu must be held.
 func (d *Dispatcher) settled() bool {
-	return d.queue.count == 0 && len(d.suspects) == 0 && d.dealt == 0
+	return d.queue.count == 0 && len(d.suspects) == 0 && len(d.retries) == 0 && d.dealt == 0
 }
 
 // dealAlone gives a suspect to a rank that has no picture, and reports whether it did.

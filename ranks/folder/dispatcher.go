@@ -17,6 +17,9 @@ import (
 type Dispatcher struct {
 	// Keeper may be set before the first call of Serve. Without it, no unfinished output outlasts Close.
 	Keeper Keeper
+	// Blame may be set then, too. It is called for each picture that has succeeded only on a second host, and must
+	// not block.
+	Blame func(Blame)
 
 	job    *Job
 	key    []byte // for storage.Identify
@@ -32,6 +35,7 @@ type Dispatcher struct {
 	queue    queue
 	volume   volume
 	suspects []*ticket // each waits for a rank without other pictures
+	retries  []*ticket // each has failed once, and waits for another member
 	large    []*ticket // large pictures that wait
 	dealt    int       // number of pictures that lanes have
 	turns    int       // number of pictures that lanes have got so far
@@ -57,6 +61,7 @@ type ticket struct {
 	*Entry
 	window    int           // see queue
 	suspicion               // zero if no rank was lost with it
+	first     *attempt      // nil unless it has failed once
 	job       *largeJob     // nil unless the picture is large
 	done      func(*Record) // may be nil; gets nil if Stop was called before a member began
 	cancelled bool
@@ -156,8 +161,8 @@ func (d *Dispatcher) Stop(why error) {
 		return
 	}
 	d.stopped, d.complete = why, true
-	waiting := slices.Concat(d.suspects, d.large)
-	d.suspects, d.large = nil, nil
+	waiting := slices.Concat(d.suspects, d.retries, d.large)
+	d.suspects, d.retries, d.large = nil, nil, nil
 	for t := d.queue.take(); t != nil; t = d.queue.take() {
 		waiting = append(waiting, t)
 	}
@@ -199,6 +204,8 @@ func (d *Dispatcher) cancel(t *ticket) {
 		d.large = without(d.large, t)
 	case t.deaths > 0:
 		d.suspects = without(d.suspects, t)
+	case t.first != nil:
+		d.retries = without(d.retries, t)
 	default:
 		d.queue.count--
 	}
@@ -262,6 +269,8 @@ func (d *Dispatcher) again(t *ticket) {
 		d.large = append(d.large, t)
 	case t.deaths > 0:
 		d.suspects = append(d.suspects, t)
+	case t.first != nil:
+		d.retries = append(d.retries, t)
 	default:
 		d.queue.add(t)
 	}

@@ -45,11 +45,23 @@ func stopsAllOutputs(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
 }
 
-// fatal returns the error that ends the job because an output cannot be written or the user's code
-// cannot start, or nil if err does not end it.
-func (j *Job) fatal(err error) error {
+// hostFault returns an error if err says that this host can compute no picture: the user's code cannot start, or
+// the store cannot be reached. The launcher decides what follows.
+func hostFault(err error) error {
 	if start, ok := errors.AsType[*worker.StartError](err); ok {
 		return start
+	}
+	if errors.Is(err, storage.ErrCutOff) {
+		return err
+	}
+	return nil
+}
+
+// fatal returns the error that ends a member's work because of a hostFault or because no output can be written,
+// or nil if err does not end it.
+func (j *Job) fatal(err error) error {
+	if fault := hostFault(err); fault != nil {
+		return fault
 	}
 	var out *ranks.OutputError
 	if errors.As(err, &out) && stopsAllOutputs(err) && !j.Serves {

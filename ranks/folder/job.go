@@ -18,7 +18,6 @@ import (
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/worker"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
@@ -32,7 +31,7 @@ type Job struct {
 	Fsync    bool   `json:"fsync"`
 
 	Store   anywhere.Store `json:"-"` // this process's way to inputs and outputs
-	Workers *worker.Pool   `json:"-"` // of this process; nil without python and exec
+	Workers ranks.Workers  `json:"-"` // of this process; nil without python and exec
 	code    kernels.Chain  // of Recipe, if it has python or exec; otherwise nil
 
 	ranks.Recipe // of each picture without its own; without a Format, the name of the output decides
@@ -56,6 +55,8 @@ type Job struct {
 	Patience int `json:"patience"`
 	// Restarts is how often a rank may be replaced. A large picture may meet as many losses on a host.
 	Restarts int `json:"restarts"`
+	// RestartsInRow means that only losses without progress between them count.
+	RestartsInRow bool `json:"restarts_in_row,omitempty"`
 
 	// Update says that later jobs with other operations may replace the outputs. So records then have a
 	// checksum of each output.

@@ -10,7 +10,6 @@ import (
 	"halorun/comm"
 	"halorun/internal/backlog"
 	"halorun/ranks"
-	"halorun/ranks/worker"
 )
 
 // newLargeJob returns the job in which all members compute a large picture.
@@ -104,15 +103,16 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 		}
 	}
 	conclude := func(table *Rows, err error) {
-		if start, ok := errors.AsType[*worker.StartError](err); ok { // it ends the job, not the picture
-			s.group.Go(func() error { return start })
+		if fault := hostFault(err); fault != nil {
+			s.group.Go(func() error { return fault })
 			return
 		}
 		v := verdict{Done: err == nil, Table: table}
 		if err != nil && p.ctx.Err() == nil && !e.Recovers(err) {
 			v = s.job.verdict(l.Entry, err)
 		}
-		v.N, v.Epoch, v.Damage = l.Entry.N, l.Epoch, p.Result().Damage
+		result := p.Result()
+		v.N, v.Epoch, v.Damage, v.Left = l.Entry.N, l.Epoch, result.Damage, result.Left
 		tell(report{Kind: tellVerdict, Verdict: &v})
 	}
 	joining, joined := either(e.Latest, s.ctx)

@@ -40,6 +40,7 @@ type service struct {
 
 	asked     bool // for a picture
 	succeeded int  // the number of its pictures that are done
+	inRow     int  // of those, since its latest failure that was retried
 
 	outbox  *backlog.Backlog[order]
 	sending sync.WaitGroup
@@ -181,10 +182,10 @@ func (s *service) finish(ends ...*Record) {
 	defer s.mu.Unlock()
 	for _, r := range ends {
 		if t := s.has[r.N]; t != nil {
-			if s.release(t); r.State == Done {
-				s.succeeded++
+			s.release(t)
+			if !s.retryElsewhere(t, r) {
+				s.conclude(t, r)
 			}
-			s.conclude(t, r)
 		}
 	}
 	s.deal()

@@ -21,6 +21,7 @@ type together struct {
 	busy       bool                 // the output is being opened or committed
 	failure    *Record              // the first one
 	table      *Rows
+	left       int64 // the fewest rows that were left at the start of an epoch, or 0
 
 	// For the latest epoch whose members were told of the picture:
 	epoch   uint32
@@ -118,6 +119,12 @@ func (g *together) hear(s *service, v *verdict) {
 	}
 	if g.damage = max(g.damage, v.Damage); v.Failed != nil {
 		g.fail(*v)
+	}
+	if v.Left > 0 && (g.left == 0 || v.Left < g.left) {
+		g.left = v.Left
+		if g.dispatcher.job.RestartsInRow {
+			clear(g.strikes)
+		}
 	}
 	if v.Epoch == g.epoch {
 		if delete(g.waits, s); v.Done {

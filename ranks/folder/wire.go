@@ -136,6 +136,7 @@ type verdict struct {
 	Failed *Record `json:"failed,omitempty"`
 	Fatal  bool    `json:"fatal,omitempty"` // the failure ends the job
 
+	Left   int64         `json:"left,omitempty"`   // as in ranks.Result; 0 if the member has had no plan
 	Damage raster.Damage `json:"damage,omitempty"` // the worst in what the member has read
 	Table  *Rows         `json:"table,omitempty"`  // from the head, if it is done
 }

@@ -97,6 +97,7 @@ type Block struct {
 	Height, Width, Bands int
 	Type                 dtype.Type
 	Samples              []byte // row after row; Call does not change them
+	Once                 bool   // it has failed on another rank, so a crash is not followed by further attempts
 	Info
 }
 
@@ -148,8 +149,11 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 				c.text = fmt.Sprintf("the command is missing or not executable (exit status %d); install it on every host, or give its full path", c.status)
 				return &StartError{p.describe(a.code, "", c)}
 			}
-			if failures++; failures == attempts {
+			failures++
+			if failures == attempts {
 				c.text = fmt.Sprintf("failed %d times: %s", attempts, c.text)
+			}
+			if failures == attempts || a.block.Once {
 				return &Error{Text: p.describe(a.code, where(), c)}
 			}
 			fmt.Fprintln(os.Stderr, "halorun:", p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))

@@ -1,0 +1,87 @@
+package folder
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A picture that fails because of a disk or a network is tried once on another host, or else on another rank. If it
+// succeeds there, the first host is to blame. Failures of the user's code have already been retried, block by block.
+
+// Blame says that a picture has failed on a member, and then succeeded on a second one.
+type Blame struct {
+	Member, Second uint32
+	Failure        string // one line
+	Successes      int    // of Member, between its previous failure and this one
+}
+
+// attempt is the first failure of a picture.
+type attempt struct {
+	by *service
+	Blame
+}
+
+// retryElsewhere counts the end of a member's picture, and reports whether the picture waits for another member.
+// s.mu must be held.
+func (s *service) retryElsewhere(t *ticket, r *Record) bool {
+	if r.State == Done {
+		s.succeeded++
+		s.inRow++
+		// The ranks of one host share its disks, so none of them is worse than another.
+		if first := t.first; first != nil && first.by.place.Host != s.place.Host && s.Blame != nil {
+			first.Second = s.member
+			s.Blame(first.Blame)
+		}
+		return false
+	}
+	ofHost := r.Kind == DiskFull || r.Kind == IOError && r.Outage <= 1
+	if !ofHost || t.first != nil || t.cancelled || s.stopped != nil || s.retriers(s)[0] == s {
+		return false
+	}
+	failure := fmt.Sprintf("%s failed on %s: %s", r.In, s.place.Host, r.Reason)
+	t.first = &attempt{s, Blame{Member: s.member, Failure: failure, Successes: s.inRow}}
+	s.inRow = 0
+	s.again(t)
+	return true
+}
+
+// retriers returns the members that should retry a picture: those on other hosts, and of them those whose latest
+// picture is done. If no other member has lanes, it returns the first one. d.mu must be held.
+func (d *Dispatcher) retriers(first *service) []*service {
+	best, most := []*service{first}, 0
+	for _, s := range d.services {
+		if s == first || s.lanes == 0 {
+			continue
+		}
+		merit := 1 + min(s.inRow, 1)
+		if s.place.Host != first.place.Host {
+			merit += 2
+		}
+		if merit > most {
+			best, most = nil, merit
+		}
+		if merit == most {
+			best = append(best, s)
+		}
+	}
+	return best
+}
+
+// dealRetry gives a picture that has failed once to another member, and reports whether it did.
+func (d *Dispatcher) dealRetry() bool {
+	seen := make(map[*service]bool)
+	for _, t := range d.retries {
+		if seen[t.first.by] {
+			continue
+		}
+		seen[t.first.by] = true
+		members := d.retriers(t.first.by)
+		i := slices.IndexFunc(d.requests, func(r *request) bool { return !d.isKept(r) && slices.Contains(members, r.by) })
+		if i >= 0 {
+			d.retries = without(d.retries, t)
+			d.give(i, t)
+			return true
+		}
+	}
+	return false
+}

@@ -249,10 +249,11 @@ test-long: tools
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./kernels -rapid.checks=2000
 	$(MAKE) test-kernels TIMEOUT=0 SHORT= CHECKS=2000 FEW=10
 
-# Random faults on a cluster of namespaces; SEED repeats their order.
+# Random faults on a cluster of namespaces, and outages of MinIO and Azurite; SEED repeats the order of the faults.
 SECONDS ?= 600
-soak: tools
-	HALORUN_SOAK_SECONDS=$(SECONDS) HALORUN_TEST_SEED=$(SEED) $(GO) test -count=1 -v -timeout 0 -run TestSoak ./cmd/halorun
+soak: tools store-tools
+	PATH="$(STORE_PATH):$$PATH" HALORUN_SOAK_SECONDS=$(SECONDS) HALORUN_TEST_SEED=$(SEED) \
+		$(GO) test -count=1 -v -timeout 0 -parallel 4 -tags=$(TAGS),services -run TestSoak ./cmd/halorun
 
 # Measures docs/benchmarks.md again: all sections, or those in SECTIONS. BENCHMARKS has the flags of the
 # script. The PEER_ variables name the folders of the peers; delete one to get its current version.

@@ -47,7 +47,7 @@ var mayImport = map[string][]string{
 		"halorun/launcher/control", "halorun/launcher/roster", "halorun/launcher/stack",
 	},
 	"halorun/launcher/stack":               {"halorun/kernels", "halorun/ranks", "halorun/ranks/raster", "halorun/ranks/storage"},
-	"halorun/launcher/member":              {"halorun/bench/traffic", "halorun/ranks/raster/codec", "halorun/kernels", "halorun/ranks/worker", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/comm", "halorun/launcher", "halorun/launcher/direct", "halorun/launcher/jobs", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/launcher/agent", "halorun/launcher/client", "halorun/launcher/control"},
+	"halorun/launcher/member":              {"halorun/bench/traffic", "halorun/ranks/raster/codec", "halorun/kernels", "halorun/ranks/worker", "halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/comm", "halorun/launcher", "halorun/launcher/direct", "halorun/launcher/jobs", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/launcher/agent", "halorun/launcher/client", "halorun/launcher/control"},
 	"halorun/launcher/serve":               {"halorun/kernels", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/launcher/serve/tiles", "halorun/launcher/stack", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
 	"halorun/launcher/serve/page":          {"halorun/ranks/raster"},
 	"halorun/launcher/serve/examples":      {"halorun/kernels"},

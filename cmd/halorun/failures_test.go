@@ -144,7 +144,7 @@ func TestFailures(t *testing.T) {
 func TestTooManyRestarts(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
-	flags := []string{"-n", "3", "--tile-rows", "16", "--checkpoint", "all"}
+	flags := []string{"-n", "3", "--tile-rows", "16", "--checkpoint", "all", "--max-restarts", "3"}
 	for i, at := range []string{"compute", "join", "join", "compute"} {
 		flags = append(flags, "--inject", fmt.Sprintf("kill:rank=1,at=%s,epoch=%d", at, i+1))
 	}

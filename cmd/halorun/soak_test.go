@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ type soak struct {
 	rng      *rand.Rand
 	cut, off map[string]bool
 	dropped  map[string]bool // hosts that drop packets
+	outage   atomic.Bool     // of the server that has INPUT
 	counts   map[string]int
 	total    int       // sum of counts
 	most     int       // number of faults, or 0 for no limit
@@ -36,7 +39,8 @@ func (s *soak) over() bool {
 }
 
 // TestSoak runs jobs while random ranks, agents, hosts and launchers are killed, stopped, cut off
-// and powered off. Each job must end with the right bytes, at the latest after it is resumed. The
+// and powered off. In some jobs, INPUT is on a server that is down now and then, or a host fails every block.
+// Each job must end with the right bytes, at the latest after it is resumed. The
 // test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
 // order of faults, but not their exact times.
 func TestSoak(t *testing.T) {
@@ -57,6 +61,8 @@ func TestSoak(t *testing.T) {
 	s.write(s.shared("in.ppm"), picture(side, side, 3), 0o644)
 	s.write(s.Path("h1", "/tmp/in.ppm"), s.read("h1", s.shared("in.ppm")), 0o644)
 	s.tile(s.shared("in.ppm"), "/tmp/in.tif")
+	address := s.serve(s.shared("in.ppm"))
+	s.write(s.Path("h2", "/tmp/broken-gpu"), nil, 0o644)
 	chains := [][]string{
 		{"blur:size=1023", "edges:low=20,high=60", "blur:size=1023"},
 		{"blur:size=501", "blur:size=1023", "sharpen"},
@@ -69,18 +75,23 @@ func TestSoak(t *testing.T) {
 			wants[fmt.Sprint(i, ext)] = s.read("h1", out)
 		}
 	}
-	jobs, resumed, refused := 0, 0, 0
+	jobs, resumed, refused, broken := 0, 0, 0, 0
 	for ; !s.over() && !t.Failed(); jobs++ {
 		chain, ext := s.rng.IntN(len(chains)), []string{"ppm", "png", "tif"}[s.rng.IntN(3)]
-		in := []string{s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif"}[s.rng.IntN(3)]
+		in := []string{s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address}[s.rng.IntN(4)]
 		out := []string{s.shared("out." + ext), "/tmp/out." + ext}[s.rng.IntN(2)]
 		if jobs == 0 { // every soak has compressed files that only the head can open
 			in, out, ext = "/tmp/in.tif", "/tmp/out.png", "png"
 		}
+		ops, hosts := chains[chain], places[s.rng.IntN(len(places))]
+		if jobs%4 == 1 && strings.Contains(hosts, "h1") { // no fault takes away this healthy host
+			ops = append(slices.Clip(ops), "exec:command=test ! -e /tmp/broken-gpu && exec cat,block=128")
+			broken++
+		}
 		mode := []string{"auto", "off", "1", "all"}[s.rng.IntN(4)]
 		flags := []string{
 			"-x", "HALORUN_KERNELS=go", "--heartbeat-timeout", "700ms", "--max-restarts", "1000", "--launch-timeout", "2s", "--checkpoint", mode,
-			"--tile-rows", strconv.Itoa(8 + s.rng.IntN(40)), "--host", places[s.rng.IntN(len(places))],
+			"--tile-rows", strconv.Itoa(8 + s.rng.IntN(40)), "--host", hosts,
 		}
 		if s.rng.IntN(3) == 0 {
 			flags = append(flags, "--spare", "h5")
@@ -88,7 +99,7 @@ func TestSoak(t *testing.T) {
 		if s.rng.IntN(4) == 0 {
 			flags = append(flags, "--on-failure", "shrink")
 		}
-		args := append(append([]string{"run"}, flags...), append([]string{in, out}, chains[chain]...)...)
+		args := append(append([]string{"run"}, flags...), append([]string{in, out}, ops...)...)
 		for attempt := 0; ; attempt++ {
 			faults := 20 * time.Second
 			if attempt >= 10 { // on a busy machine, hosts may be unreachable for most of the time between faults
@@ -108,7 +119,7 @@ func TestSoak(t *testing.T) {
 			}
 			if mode != "off" {
 				resumed++
-				args = append(append([]string{"run", "--resume"}, flags...), append([]string{in, out}, chains[chain]...)...)
+				args = append(append([]string{"run", "--resume"}, flags...), append([]string{in, out}, ops...)...)
 			}
 			if attempt == 20 {
 				t.Fatalf("%v: %+v: not even the %dth time", args, e, attempt)
@@ -125,10 +136,26 @@ func TestSoak(t *testing.T) {
 	for what, n := range s.counts {
 		list = append(list, fmt.Sprintf("%d × %s", n, what))
 	}
-	t.Logf("%d jobs, %d of them resumed, %d not started at once, under %d faults: %s", jobs, resumed, refused, s.total, strings.Join(list, ", "))
+	t.Logf("%d jobs, %d of them resumed, %d not started at once, %d with a broken host, under %d faults: %s",
+		jobs, resumed, refused, broken, s.total, strings.Join(list, ", "))
 	if s.total == 0 {
 		t.Error("nothing happened")
 	}
+}
+
+// serve serves a file from the head, except during an outage, and returns its URL.
+func (s *soak) serve(path string) string {
+	listener := s.Listen("h1", s.Address("h1")+":0")
+	go func() {
+		_ = http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // until the test ends
+			if s.outage.Load() {
+				panic(http.ErrAbortHandler)
+			}
+			w.Header().Set("ETag", `"1"`)
+			http.ServeFile(w, r, path)
+		}))
+	}()
+	return "http://" + listener.Addr().String() + "/in.ppm"
 }
 
 // tile writes a PPM of the head again as a TIFF with compressed tiles.
@@ -164,9 +191,14 @@ func (s *soak) disturbed(args []string, faults time.Duration) (e ended, killed b
 // fault causes or repairs a fault, and reports whether it killed the launcher.
 func (s *soak) fault() (launcher bool) {
 	host := []string{"h2", "h3", "h4", "h5"}[s.rng.IntN(4)]
-	kind, pick := s.rng.IntN(20), s.rng.Uint64()
+	kind, pick := s.rng.IntN(22), s.rng.Uint64()
 	what := ""
 	switch {
+	case kind >= 20:
+		if len(s.processes("h1")["halorun rank 0"]) > 0 || s.outage.Load() { // only a job that has begun waits
+			s.outage.Store(!s.outage.Load())
+			what = map[bool]string{true: "store down", false: "store up"}[s.outage.Load()]
+		}
 	case kind < 7:
 		what = s.signal([]string{"h1", host}[pick%2], "halorun rank", syscall.SIGKILL)
 	case kind < 10:
@@ -231,6 +263,7 @@ func (s *soak) signal(host, kind string, sig syscall.Signal) string {
 
 // calm repairs all faults.
 func (s *soak) calm() {
+	s.outage.Store(false)
 	for _, h := range []string{"h2", "h3", "h4", "h5"} {
 		if s.off[h] {
 			s.PowerOn(h)

@@ -77,7 +77,7 @@
 //
 // Every picture ends once, as done or failed, whichever members are lost. A bad picture fails with
 // its reason and does not stop the others. Errors of the disk or the network are retried three
-// times; errors in the picture itself are not.
+// times, and then on another member (elsewhere.go); errors in the picture itself are not.
 //
 // A picture does not fail because of a lost rank that was also computing other pictures. Such a
 // picture is a suspect: a rank computes it with no other picture at the same time. If that rank is

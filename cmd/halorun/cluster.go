@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/hostfiles"
+	"halorun/launcher"
 	"halorun/launcher/engine"
 	"halorun/launcher/tasks"
 	"halorun/launcher/transport"
@@ -92,13 +94,20 @@ func namesHosts(c *cli.Context) bool {
 
 // readNodes finds the hosts of an allocation.
 func (k *cluster) readNodes(c *cli.Context) (err error) {
-	if k.threads = threadsOf(c, k.Threads); k.NodeFile != "" {
+	if k.NodeFile != "" {
 		if k.hosts, err = hostfiles.Read(k.NodeFile); err != nil {
 			return usage("PBS_NODEFILE: %w", err)
 		}
-		for i, h := range k.hosts {
-			k.hosts[i].Slots = k.Slots(engine.Node{Tasks: h.Slots, CPUs: h.Slots * max(1, k.Threads)}, k.threads)
+		k.AskThreads(c.Context, k.hosts)
+	} else if engine.MayHaveGPUs(os.Environ()) {
+		if err := k.AskGPUs(c.Context, max(launcher.DefaultLaunchTimeout, c.Duration("launch-timeout"))); err != nil {
+			newCommandLog(c.Bool("quiet"), false).Warn(oneLine(fmt.Sprintf(
+				"cannot ask Slurm for the GPUs of each node (%v), so ranks may not get all; request them with --gpus-per-node, or start halorun with srun", err)))
 		}
+	}
+	k.threads = threadsOf(c, k.Threads)
+	for i, h := range k.hosts {
+		k.hosts[i].Slots = k.Slots(engine.Node{Tasks: h.Slots, CPUs: h.Slots * max(1, k.Threads)}, k.threads)
 	}
 	for _, n := range k.Nodes {
 		k.hosts = append(k.hosts, hostfiles.Host{Name: n.Name, Slots: k.Slots(n, k.threads), Origin: "SLURM_JOB_NODELIST"})
@@ -158,7 +167,7 @@ func (k *cluster) via(h hostfiles.Host) transport.Transport {
 		return k.conductor.Via(h)
 	}
 	if i := slices.IndexFunc(k.Nodes, func(n engine.Node) bool { return n.Name == h.Name }); i >= 0 {
-		return transport.Srun{CPUs: k.Nodes[i].CPUs}
+		return transport.Srun{CPUs: k.Nodes[i].CPUs, GPUs: k.GPUs[h.Name]}
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
 // Package engine says what the variables of Slurm, PBS, mpirun and Kubernetes mean for a process.
-// Detect is a pure function; only process.go asks the kernel or Slurm.
+// Detect is a pure function; only process.go asks the kernel, Slurm or PBS.
 //
 // An engine gives a job its machines in one of two ways:
 //
@@ -33,6 +33,9 @@ type Cluster struct {
 
 	Here    string // the engine's name for this machine, or ""
 	Threads int    // CPUs for each task; 0 if unknown
+
+	GPUs          map[string]int // that a step must ask for, by node; see AskGPUs
+	tasksHaveGPUs bool           // each task of Nodes has its share of a GPU, even where it has no CPU
 
 	// Job stays the same when the engine starts the job again, and Restarts then rises. It is "" for
 	// engines that do not count their restarts.
@@ -118,19 +121,6 @@ func (v *variables) task(index, count string) *Task {
 		v.fail(count, fmt.Sprintf("a number above %s=%d", index, t.Index))
 	}
 	return t
-}
-
-// readPBS reads the variables of PBS Professional, OpenPBS and Torque.
-func readPBS(v *variables) *Cluster {
-	if !v.has("PBS_NODEFILE") {
-		return nil
-	}
-	c := &Cluster{Engine: PBS, NodeFile: v.Getenv("PBS_NODEFILE")}
-	if v.has("NCPUS") { // only PBS Professional and OpenPBS set both
-		c.Threads, _ = strconv.Atoi(v.Getenv("OMP_NUM_THREADS")) // users may have set it to a list
-		c.Threads = max(0, min(c.Threads, v.number("NCPUS")))
-	}
-	return c
 }
 
 // readKubernetes reads the variables of a pod in an Indexed Job.

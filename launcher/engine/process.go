@@ -1,14 +1,18 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"halorun/hostfiles"
+	"halorun/internal/machine"
 	"halorun/internal/secret"
 )
 
@@ -41,16 +45,47 @@ func This() Process {
 	return p
 }
 
-// askTime is how long Slurm's controller may take to answer.
+// askTime is how long an engine's server may take for an answer that the job can do without.
 const askTime = 2 * time.Second
+
+// ask returns the output of an engine's command.
+func ask(ctx context.Context, limit time.Duration, program string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env, cmd.WaitDelay = secret.Environ(), time.Second // sites wrap these commands in scripts
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", program, cmp.Or(ctx.Err(), err))
+	}
+	return string(out), nil
+}
 
 // AskMemory returns the bytes that Slurm has granted on each node or for each CPU, or 0. srun sets no
 // variable for them if it has made the allocation itself.
 func AskMemory(ctx context.Context) (perNode, perCPU int64) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "scontrol", "show", "job", os.Getenv("SLURM_JOB_ID"))
-	cmd.Env = secret.Environ()
-	job, _ := cmd.Output() // control groups may still tell
-	return memoryOf(string(job), "MinMemoryNode"), memoryOf(string(job), "MinMemoryCPU")
+	job, _ := ask(ctx, askTime, "scontrol", "show", "job", os.Getenv("SLURM_JOB_ID")) // control groups may still tell
+	return memoryOf(job, "MinMemoryNode"), memoryOf(job, "MinMemoryCPU")
+}
+
+// AskGPUs sets c.GPUs for a Slurm allocation. No variable says how many GPUs the other nodes have.
+func (c *Cluster) AskGPUs(ctx context.Context, limit time.Duration) error {
+	job, err := ask(ctx, limit, "scontrol", "--details", "show", "job", os.Getenv("SLURM_JOB_ID"))
+	if err != nil {
+		return err
+	}
+	c.readGPUs(job)
+	tasksPerGPU, _ := strconv.Atoi(os.Getenv("SLURM_NTASKS_PER_GPU")) // 0 without that option
+	c.followGPUs(tasksPerGPU)
+	return nil
+}
+
+// AskThreads corrects c.Threads for the hosts of a PBS allocation.
+func (c *Cluster) AskThreads(ctx context.Context, hosts []hostfiles.Host) {
+	if c.Threads <= 1 || !slices.ContainsFunc(hosts, func(h hostfiles.Host) bool { return h.Slots > 1 }) {
+		return
+	}
+	job, _ := ask(ctx, askTime, "qstat", "-f", os.Getenv("PBS_JOBID")) // nodes may lack it
+	chunkCPUs, _ := strconv.Atoi(os.Getenv("NCPUS"))                   // Detect has checked it
+	c.fitThreads(hosts, job, chunkCPUs, machine.CPUs())
 }

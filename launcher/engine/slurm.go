@@ -22,6 +22,9 @@ type Node struct {
 // Slots returns how many ranks with the given threads run on a node. As for mpirun, there is one for each
 // task. If ranks have other threads than tasks have CPUs, the CPUs of the tasks are divided again.
 func (c *Cluster) Slots(n Node, threads int) int {
+	if c.tasksHaveGPUs {
+		n.CPUs = max(n.CPUs, n.Tasks*max(1, c.Threads))
+	}
 	wanted := max(n.Tasks, n.Tasks*c.Threads/threads)
 	return max(1, min(wanted, n.CPUs/threads))
 }

@@ -39,7 +39,8 @@ SlurmdParameters=config_overrides
 SlurmdTimeout=0
 KillWait=30
 AuthInfo=cred_expire=5
-NodeName=%[2]s CPUs=2 RealMemory=4096
+GresTypes=gpu
+NodeName=%[2]s CPUs=2 RealMemory=4096 Gres=gpu:2
 PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP
 `
 
@@ -51,7 +52,7 @@ munged --force --key-file "$1/munge.key" --log-file /run/munge/log --seed-file /
 exec "$2"`
 
 // Slurm is a real Slurm on the hosts of a cluster. h1 is its controller and login host. The other
-// hosts are its nodes, with 2 processors and 4 GiB each. It does not use control groups.
+// hosts are its nodes, with 2 processors, 2 stand-ins for GPUs and 4 GiB each. It does not use control groups.
 type Slurm struct {
 	Nodes []string
 
@@ -75,6 +76,7 @@ func (c *Cluster) StartSlurm() *Slurm {
 	c.must(os.Mkdir(s.dir+"/state", 0o755))
 	c.must(os.WriteFile(s.dir+"/munge.key", []byte(rand.Text()+rand.Text()), 0o600))
 	c.must(os.WriteFile(s.dir+"/etc/slurm.conf", fmt.Appendf(nil, slurmConfig, s.dir, strings.Join(s.Nodes, ",")), 0o644))
+	c.must(os.WriteFile(s.dir+"/etc/gres.conf", []byte("Name=gpu File=/dev/zero\nName=gpu File=/dev/full\n"), 0o644))
 	c.t.Cleanup(s.logIfFailed)
 
 	boot := func(host, daemon string) error {

@@ -19,6 +19,7 @@ import (
 // Srun is the Transport to one node of the Slurm job in which this process runs. Its agent is a step.
 type Srun struct {
 	CPUs int // that the job has there
+	GPUs int // that the step must ask for; with 0 it repeats the job's request
 }
 
 // IsHere is false also for this node: only a step gets the node's share of the job, and its signals.
@@ -28,6 +29,7 @@ func (Srun) IsHere(context.Context, hostfiles.Host) bool { return false }
 var stepVariables = []string{
 	"SLURM_NTASKS", "SLURM_NPROCS", "SLURM_CPUS_PER_TASK", "SLURM_TRES_PER_TASK", "SLURM_CPU_BIND", "SLURM_DISTRIBUTION",
 	"SLURM_LABELIO", "SLURM_STD", "SRUN_INPUT", "SRUN_OUTPUT", "SRUN_ERROR", "SLURM_EXCLUSIVE", "SLURM_DEBUG",
+	"SLURM_GPUS", "SLURM_GPU_BIND", "SLURM_TRES_BIND", "SLURM_CPUS_PER_GPU", "SLURM_MEM_PER_GPU",
 }
 
 // Reach falls back to this program's own path on a node without a cache folder. Home folders are often
@@ -51,11 +53,15 @@ func (t Srun) reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, er
 	env := slices.DeleteFunc(secret.Environ(), func(v string) bool {
 		return slices.ContainsFunc(stepVariables, func(name string) bool { return strings.HasPrefix(v, name) })
 	})
+	srun := []string{
+		"srun", "--nodelist=" + h.Name, "--nodes=1", "--ntasks=1", fmt.Sprint("--cpus-per-task=", t.CPUs), "--overlap",
+		"--unbuffered", "--quiet", "--mpi=none", "--export=ALL", "--job-name=halorun",
+	}
+	if t.GPUs > 0 { // Slurm refuses --gres=gpu:N if another node of the job has fewer
+		srun = append(srun, fmt.Sprint("--gpus=", t.GPUs))
+	}
 	a, err := s.RunScript(ctx, h.Name, func(script string) (process.Program, error) {
-		p, err := s.Start([]string{
-			"srun", "--nodelist=" + h.Name, "--nodes=1", "--ntasks=1", fmt.Sprint("--cpus-per-task=", t.CPUs), "--overlap",
-			"--unbuffered", "--quiet", "--mpi=none", "--export=ALL", "--job-name=halorun", "/bin/sh", "-c", script,
-		}, append(env, control.StepVariable+"=1"))
+		p, err := s.Start(append(srun, "/bin/sh", "-c", script), append(env, control.StepVariable+"=1"))
 		if err != nil {
 			return nil, &NotRun{[]string{err.Error()}}
 		}

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"math/bits"
@@ -196,13 +195,20 @@ func (at Place) environ() []string {
 	env := slices.DeleteFunc(secret.CommandEnviron(), func(v string) bool {
 		return strings.HasPrefix(v, "HALORUN_LOG_DB=") // it may contain a password
 	})
-	// Most libraries fall back on OMP_NUM_THREADS, so our limits must not override the user's.
-	threads := strconv.Itoa(max(1, at.Threads))
-	if n, err := strconv.Atoi(os.Getenv("OMP_NUM_THREADS")); err == nil && n > 0 {
-		threads = strconv.Itoa(n)
+	threads := max(1, at.Threads)
+	granted, err := strconv.Atoi(os.Getenv("OMP_NUM_THREADS"))
+	byPBS := os.Getenv("PBS_JOBID")+os.Getenv("PBS_NODEFILE") != "" && os.Getenv("OMP_NUM_THREADS") == os.Getenv("NCPUS")
+	switch {
+	case err != nil || granted < 1:
+	case byPBS: // it sets both variables in every job, by default to the CPUs that all ranks of a chunk share
+		threads = min(threads, granted)
+	default: // most libraries fall back on OMP_NUM_THREADS, so our limits must not override the user's
+		threads = granted
 	}
 	for _, name := range threadVariables {
-		env = append(env, name+"="+cmp.Or(os.Getenv(name), threads))
+		if os.Getenv(name) == "" || byPBS && name == "OMP_NUM_THREADS" {
+			env = append(env, fmt.Sprint(name, "=", threads))
+		}
 	}
 	return append(env, fmt.Sprint("HALORUN_RANK=", at.Rank),
 		fmt.Sprint("HALORUN_LOCAL_RANK=", at.LocalRank), fmt.Sprint("HALORUN_LOCAL_SIZE=", max(1, at.LocalSize)))

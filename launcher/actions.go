@@ -92,6 +92,9 @@ func (j *job) send(a *agentProcess, m control.Message) {
 			rand.Read(j.key) // never fails
 			j.setup.EndSharing()
 		}
+		if stop := j.checks[a.id]; stop != nil && slices.ContainsFunc(s.Ranks, func(r control.Assigned) bool { return r.Rank < s.Size }) {
+			stop() // the ranks need its memory and its GPU
+		}
 		c := j.config
 		s.Key, s.Job, s.Threads, s.Spec, s.Args = j.key, c.Job, c.Threads, c.Spec, c.RankArgs
 		s.Env, s.Dir, s.Bind, s.NoticeURL = c.Env, c.Dir, c.Bind, c.NoticeURL

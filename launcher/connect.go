@@ -164,7 +164,7 @@ func (l *launch) reachThrough(ctx context.Context, h hostfiles.Host, via transpo
 			return nil, context.Cause(ctx)
 		}
 		if from := parent.agent; from != nil {
-			a, err := login.ReachFrom(ctx, l.setup, h, func(args []string) (process.Program, error) { return from.relayed.start(from.Conn, args) })
+			a, err := login.ReachFrom(ctx, l.setup, h, func(args []string) (process.Program, error) { return from.relayed.start(from.Conn, args, true) })
 			if !errors.As(err, new(*ssh.Error)) {
 				return a, err
 			}

@@ -23,6 +23,8 @@ type job struct {
 	reached  chan reached
 	reaching int // how many values reached will still get
 
+	checks map[int]context.CancelFunc // end the SpareCheck, by the roster's index of its host
+
 	epoch     uint32 // of key
 	key       []byte
 	committed bool
@@ -44,6 +46,7 @@ func (j *job) follow(ctx context.Context) error {
 	defer cancel()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	unfit := j.checkSpares(ctx)
 	for inputs := []roster.Input{roster.Begin{}}; ; {
 		if end := j.step(ctx, inputs...); end != nil {
 			return end.Err
@@ -72,6 +75,7 @@ func (j *job) follow(ctx context.Context) error {
 			inputs[0] = roster.Hold(false)
 		case r := <-j.reached:
 			inputs[0] = j.adopt(r)
+		case inputs[0] = <-unfit:
 		case inputs = <-orders:
 		case inputs[0] = <-j.config.Blame:
 		case e := <-j.events:

@@ -13,6 +13,7 @@ import (
 // relayedProgram is a program that the agent on another host runs for this launcher.
 type relayedProgram struct {
 	id       uint32
+	login    bool          // it connects to another host
 	via      *control.Conn // the connection to that agent
 	out, err *io.PipeReader
 	toOut    *io.PipeWriter
@@ -29,8 +30,8 @@ type relayed struct {
 }
 
 // start starts a program through the agent at the other end of via.
-func (r *relayed) start(via *control.Conn, args []string) (process.Program, error) {
-	p := &relayedProgram{via: via, ended: make(chan process.Exit, 1)}
+func (r *relayed) start(via *control.Conn, args []string, login bool) (process.Program, error) {
+	p := &relayedProgram{login: login, via: via, ended: make(chan process.Exit, 1)}
 	p.out, p.toOut = io.Pipe()
 	p.err, p.toErr = io.Pipe()
 	r.mu.Lock()
@@ -82,7 +83,12 @@ func (r *relayed) handle(m control.Message) {
 func (r *relayed) inUse() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.programs) > 0
+	for _, p := range r.programs {
+		if p.login {
+			return true
+		}
+	}
+	return false
 }
 
 // agentLost ends all programs, because their agent is gone.

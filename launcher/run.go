@@ -64,6 +64,8 @@ type Config struct {
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 
+	SpareCheck *SpareCheck // may be nil
+
 	// NoticeURL is where all hosts ask for interruption notices, or "". A notice drains its host. For this
 	// machine, HeadInterrupted is called instead; it must not block.
 	NoticeURL       string

@@ -40,6 +40,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	defer stop(nil)
 	c.HeadInterrupted = func(why string) { stop(interrupted{why}) }
 	configure(&c)
+	r.checkCode(&c)
 	r.ranksBegin()
 	result, err = launcher.Run(ctx, c)
 	r.ranksBegin = r.suspendable()

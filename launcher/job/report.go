@@ -47,6 +47,8 @@ type Report struct {
 	Events      []roster.Event  `json:"events"`
 	Verdict
 
+	Environments []EnvironmentReport `json:"environments,omitempty"` // of the operation python
+
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.
 	Resumable bool `json:"-"`
 	began     time.Time
@@ -55,6 +57,8 @@ type Report struct {
 	processes []process
 	opening   float64 // seconds that the launcher waited for INPUT, which may be a pipe
 	figures   figures
+
+	environments *environments
 }
 
 type PictureReport struct {
@@ -109,7 +113,7 @@ type LauncherReport struct {
 func (o *Options) NewReport() *Report {
 	r := &Report{
 		Version: version.Build(), Job: o.ID, Size: len(o.Launch.Placement), BindTo: "none", Ops: []string{}, Ranks: []RankReport{}, Hosts: []HostReport{},
-		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts,
+		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts, environments: newEnvironments(),
 	}
 	r.Input.Path, r.Output.Path = o.Input, o.Output
 	if o.Launch.Bind {
@@ -139,6 +143,7 @@ func (r *Report) Serial() bool { return r.figures.serial }
 func (r *Report) launched(l *launcher.Result) {
 	r.Epochs, r.Restarts = l.Epochs, l.Restarts
 	r.Events = append(r.Events, l.Events...)
+	r.Environments = r.environments.report()
 	r.processes = append(r.processes, processesOf(l)...)
 	known := saved(l)
 	for _, rank := range l.Ranks {

@@ -1,7 +1,10 @@
 package member
 
 import (
+	"bytes"
 	"cmp"
+	"context"
+	"encoding/json"
 	"time"
 
 	"halorun/internal/machine"
@@ -17,6 +20,25 @@ type Code struct {
 	Threads int                `json:"threads"` // that the code of a rank may use; 0 is the rank's share of its host
 }
 
+// Imported is a rank's news of its Python environment. The rank sends it as a question, so that the
+// launcher has it before any result that depends on it.
+type Imported struct {
+	Member uint32 `json:"member"`
+	Rank   int    `json:"rank"`
+	Host   string `json:"host"`
+	worker.Environment
+}
+
+// importedMark distinguishes Imported from questions about stores.
+const importedMark = "imported "
+
+// ParseImported reports whether a question is Imported, and returns that.
+func ParseImported(question []byte) (news Imported, ok bool) {
+	body, ok := bytes.CutPrefix(question, []byte(importedMark))
+	ok = ok && json.Unmarshal(body, &news) == nil
+	return news, ok
+}
+
 // openWorkers returns this process's Pool. It is nil for a job without user code.
 func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	if s.Code == nil {
@@ -30,7 +52,12 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	}
 	place.LocalSize = max(place.LocalSize, place.LocalRank+1)
 	place.Threads = cmp.Or(s.Code.Threads, max(1, machine.CPUs()/place.LocalSize))
-	return worker.NewPool(s.Code.Config, place)
+	pool := worker.NewPool(s.Code.Config, place)
+	pool.Imported = func(ctx context.Context, e worker.Environment) {
+		news, _ := json.Marshal(Imported{Member: self.Member, Rank: place.Rank, Host: place.Host, Environment: e})
+		_, _ = self.Ask(ctx, append([]byte(importedMark), news...)) // an error means that the call or the job has ended
+	}
+	return pool
 }
 
 // checkArrival returns an error if this rank joins a running job, but cannot run its code. Until the rank has

@@ -1,5 +1,5 @@
 // Package member contains the processes that the launcher starts for a job: agents, ranks, the
-// probes of 'halorun hosts check', and the ranks of 'halorun bench comm'.
+// probes of 'halorun hosts check', the checks of spares, and the ranks of 'halorun bench comm'.
 package member
 
 import (
@@ -15,6 +15,7 @@ const (
 	AgentName   = "agent"
 	RankName    = "rank"
 	ProbeName   = "probe"
+	SpareName   = "spare"
 	TrafficName = "traffic"
 )
 
@@ -30,6 +31,8 @@ func Main(args []string) func(context.Context) error {
 		return func(ctx context.Context) error { return rankMain(ctx, time.Now()) }
 	case ProbeName:
 		return probeMain
+	case SpareName:
+		return spareMain
 	case TrafficName:
 		return trafficMain
 	}

@@ -37,6 +37,8 @@ type slot struct {
 	info    *os.File      // for a program: the file that HALORUN_INFO names
 	scratch []byte
 	hinted  bool
+
+	environment Environment // of the interpreter
 }
 
 // function identifies a Python function.
@@ -90,6 +92,7 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 		if _, err := exec.LookPath(python); err != nil {
 			return fmt.Errorf("cannot run %s: %w; install Python with NumPy there, or name an interpreter with --python", python, errors.Unwrap(err))
 		}
+		s.environment = Environment{Start: s.environment.Start + 1}
 		// The script comes over stdin, which keeps the output of ps short.
 		boot := fmt.Sprintf("import sys; exec(compile(sys.stdin.buffer.read(%d), '<halorun>', 'exec'))", len(script))
 		s.process, err = s.pool.startProcess([]string{python, "-u", "-B", "-c", boot}, env, os.Stdout)
@@ -209,6 +212,9 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samp
 	go func() { sent <- p.send(header, samples) }()
 	go func() {
 		err := read(p.out)
+		for python && s.noteEnvironment(ctx, err) {
+			err = read(p.out)
+		}
 		// Only our own script is trusted to send as many bytes as it announces.
 		if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
 			n, _ := io.CopyN(io.Discard, p.out, r.rest)

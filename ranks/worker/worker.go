@@ -32,6 +32,10 @@ type Place struct {
 
 // Pool has the processes of one rank. It is safe for concurrent use; a process gets one block at a time.
 type Pool struct {
+	// Imported gets the interpreter's Environment whenever that has grown, before the call that caused it
+	// returns. It may be set before the first call.
+	Imported func(context.Context, Environment)
+
 	config Config
 	place  Place
 	closed context.Context
@@ -145,9 +149,8 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			case a.code.Op == "python":
 			case c.answered && c.status == 0: // a program may end after any answer
 				continue
-			case !c.answered && (c.status == statusNotFound || c.status == statusNotExecutable):
-				c.text = fmt.Sprintf("the command is missing or not executable (exit status %d); install it on every host, or give its full path", c.status)
-				return &StartError{p.describe(a.code, "", c)}
+			case !c.answered && cannotRun(c.status):
+				return p.missingCommand(a.code, c)
 			}
 			failures++
 			if failures == attempts {
@@ -159,6 +162,13 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			fmt.Fprintln(os.Stderr, "halorun:", p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
 		}
 	})
+}
+
+func cannotRun(status int) bool { return status == statusNotFound || status == statusNotExecutable }
+
+func (p *Pool) missingCommand(code kernels.UserCode, c *crash) error {
+	c.text = fmt.Sprintf("the command is missing or not executable (exit status %d); install it on every host, or give its full path", c.status)
+	return &StartError{p.describe(code, "", c)}
 }
 
 // describe returns the text of an Error or a StartError.

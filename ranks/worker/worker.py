@@ -2,6 +2,7 @@
 
 Each request is a line of JSON. One without "info" loads a function, and its answer is a string that is
 empty after success. Any other is followed by a .npy array, and its answer is an array or a string.
+Strings with JSON for an Environment (environment.go) may precede any answer.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ sys.path[:] = [folder for folder in sys.path if folder]
 import ast
 import base64
 import functools
+import hashlib
 import importlib.machinery
 import importlib.util
 import inspect
@@ -22,12 +24,14 @@ import linecache
 import os
 import signal
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import ModuleType
 from typing import Any
 
 MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
+MAX_VERSION = 100
+MODULES_IN_A_STRING = 500
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
 
 
@@ -117,6 +121,127 @@ class Streams:
             self.write(array.reshape(-1).view("u1")[done:])
 
 
+@functools.lru_cache(maxsize=None)
+def installed_in(folder: str) -> dict[str, str]:
+    """Returns the versions of the distributions in a folder, by their names."""
+    try:
+        entries = [os.path.splitext(entry) for entry in sorted(os.listdir(folder))]
+    except OSError:  # such as a zip file
+        return {}
+    words = [stem.split("-") for stem, kind in entries if kind in (".dist-info", ".egg-info")]
+    return {parts[0].lower(): parts[1] for parts in words if len(parts) > 1}
+
+
+def attributes_of(name: str) -> dict[str, Any]:
+    """Returns the attributes of an imported module without running its code, as getattr may."""
+    try:
+        return object.__getattribute__(sys.modules[name], "__dict__")
+    except (KeyError, AttributeError):
+        return {}
+
+
+def version_of(name: str) -> str:
+    attributes = attributes_of(name)
+    version = attributes.get("__version__")
+    borrowed = name != "numpy" and version is attributes_of("numpy").get("__version__")  # by "from numpy import *"
+    if isinstance(version, (str, int, float, tuple)) and version != "" and not borrowed:
+        return str(version)[:MAX_VERSION]
+    folder = attributes.get("__file__") or ""
+    for _ in range(name.count(".") + 1 + ("__path__" in attributes)):
+        folder = os.path.dirname(folder)
+    return installed_in(folder).get(name.lower().replace(".", "_"), "") if folder else ""
+
+
+def required_imports(node: ast.AST) -> Iterator[str]:
+    """Yields the packages that the code imports outside of try statements with handlers."""
+    pending = [node]
+    while pending:
+        node = pending.pop()
+        if isinstance(node, ast.Import):
+            yield from (alias.name.partition(".")[0] for alias in node.names)
+        elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
+            yield node.module.partition(".")[0]
+        elif not getattr(node, "handlers", None):
+            pending.extend(ast.iter_child_nodes(node))
+
+
+class Environment:
+    """Follows what the interpreter imports. As the last finder, it also learns what is missing."""
+
+    def __init__(self) -> None:
+        self.library = os.path.dirname(os.__file__) + os.sep
+        # The hooks of installers and sites have paths in them, and do not compute.
+        self.seen = {name for name in sys.modules if name.startswith("_")} | {"sitecustomize", "usercustomize"}
+        self.count = 0  # of sys.modules when all had been seen
+        self.missing: set[str] = set()
+        self.unfound: set[str] = set()
+        self.files: set[str] = set()  # that have come with the job
+        sys.meta_path.append(self)
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        if path is None and name not in self.seen:
+            self.missing.add(name)
+
+    def add_file(self, path: str, source: bytes) -> None:
+        self.files.add(path)
+        missing = set(self.missing)
+        names = set(required_imports(ast.parse(source))) - set(sys.modules)
+        self.unfound |= {name for name in names if not importlib.util.find_spec(name)}
+        self.missing = missing
+
+    def describe(self, name: str) -> dict[str, str]:
+        """Returns the version of a module or of a package that contains it, or else its checksum."""
+        attributes = attributes_of(name)
+        file = attributes.get("__file__")
+        if not file or file in self.files or "/lib-dynload/" in file:
+            return {}
+        if file.startswith(self.library) and "-packages/" not in file[len(self.library) :]:
+            return {}
+        parts = name.split(".")
+        for package in (".".join(parts[: depth + 1]) for depth in range(len(parts))):
+            if version := version_of(package):
+                return {package: version}
+        return {name: "sha256:" + hashlib.sha256(attributes["__loader__"].get_data(file)).hexdigest()[:12]}
+
+    def news(self) -> Iterator[str]:
+        """Yields what has changed since the last call."""
+        if self.count == len(sys.modules) and not self.missing:
+            return
+        imported = set(sys.modules.copy())
+        modules = dict.fromkeys(self.missing - imported, "missing")
+        self.count, self.missing = len(imported), set()
+        for name in imported - self.seen:
+            try:
+                package = attributes_of(name.partition(".")[0])
+                if any(getattr(of.get("__spec__"), "_initializing", False) for of in (package, attributes_of(name))):
+                    self.count = 0  # another thread has not set its version yet
+                    continue
+                self.seen.add(name)
+                modules.update(self.describe(name))
+            except Exception:  # noqa: BLE001, S112 (sys.modules may hold anything)
+                continue
+        python = "{}.{}.{}".format(*sys.version_info)
+        if sys.implementation.name != "cpython":
+            python += f" ({sys.implementation.name})"
+        entries = list(modules.items())
+        for start in range(0, len(entries), MODULES_IN_A_STRING):
+            some = dict(entries[start : start + MODULES_IN_A_STRING])
+            yield json.dumps({"python": python, "modules": some, "unfound": sorted(self.unfound)})
+
+
+def offer_to_children(name: str, path: str, source: bytes) -> None:
+    """Lets the processes of multiprocessing import a module that has no file of its name."""
+    try:
+        import zipfile
+
+        descriptor = os.memfd_create(name[:100])  # a file in memory leaves nothing behind
+        with open(descriptor, "wb", closefd=False) as file, zipfile.ZipFile(file, "w") as archive:
+            archive.writestr(zipfile.ZipInfo(f"{name}.py"), f"__file__ = {path!r}\nexec(compile({source!r}, __file__, 'exec'))")
+        sys.path.append(f"/proc/{os.readlink('/proc/self')}/fd/{descriptor}")
+    except (ImportError, OSError, AttributeError, ValueError):  # the start method fork still works
+        pass
+
+
 def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     folder, name = os.path.split(os.path.splitext(path)[0])
     if name in sys.modules or "." in name:
@@ -128,6 +253,8 @@ def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     spec = importlib.util.spec_from_file_location(name, path, loader=importlib.machinery.SourceFileLoader(name, path))
     assert spec
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
+    if not os.path.isfile(path) or os.path.basename(path) != f"{name}.py":
+        offer_to_children(name, path, source)
     if os.path.isdir(folder):
         sys.path.insert(0, folder)
     sys.argv = [path]
@@ -198,6 +325,7 @@ def explain(error: BaseException) -> str:
 def serve(streams: Streams) -> None:
     modules: dict[tuple[str, str], ModuleType] = {}
     functions: dict[tuple[str, str, str], Callable[[Any, Info], Any]] = {}
+    environment = Environment()
     line, pid = streams.line, os.getpid()
     while line.endswith(b"\n"):
         streams.sent = block = result = None
@@ -215,12 +343,17 @@ def serve(streams: Streams) -> None:
             else:
                 __import__("numpy")  # before the file's folder can hide it
                 if (path, digest) not in modules:
-                    modules[path, digest] = load_module(path, digest, base64.b64decode(request.get("source", "")))
+                    source = base64.b64decode(request.get("source", ""))
+                    modules[path, digest] = load_module(path, digest, source)
+                    environment.add_file(path, source)
                 functions[path, digest, name] = find_function(modules[path, digest], name)
         except BaseException as error:  # noqa: BLE001 (also sys.exit)
             text = explain(error)
         if os.getpid() != pid:  # a child of os.fork must not answer, too
             os._exit(0)
+        if not text:
+            for news in environment.news():
+                streams.write_text(news)
         if result is None:
             streams.write_text(text)
         else:

@@ -1,0 +1,63 @@
+package job
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"halorun/launcher"
+	"halorun/launcher/member"
+	"halorun/launcher/observe/messages"
+)
+
+// checkCode makes the launcher compare the Python environments of all ranks, and try the code on spare hosts.
+func (r *run) checkCode(c *launcher.Config) {
+	if r.code == nil {
+		return
+	}
+	others := c.Answer
+	c.Answer = func(ctx context.Context, question []byte) []byte {
+		if news, ok := member.ParseImported(question); ok {
+			r.compare(&interpreter{
+				id: fmt.Sprint(news.Member, ".", news.Start), host: news.Host, role: fmt.Sprint("rank ", news.Rank), Environment: news.Environment,
+			})
+		} else if others != nil {
+			return others(ctx, question)
+		}
+		return nil
+	}
+	c.SpareCheck = &launcher.SpareCheck{Args: []string{member.SpareName}, Judge: r.judgeSpare, Input: func(host string) []byte {
+		order, _ := json.Marshal(member.SpareOrder{Host: host, Rank: len(c.Placement), Code: r.code, Env: c.Env, Dir: c.Dir}) // as for the ranks
+		return order
+	}}
+}
+
+func (r *run) compare(p *interpreter) {
+	if warning := r.report.environments.add(p); warning != "" {
+		r.Log.Warn(messages.OneLine(r.Words(warning)))
+	}
+}
+
+// judgeSpare is launcher.SpareCheck.Judge.
+func (r *run) judgeSpare(ctx context.Context, host string, output []byte) error {
+	var spare member.SpareReport
+	_ = json.Unmarshal(output, &spare) // without a report, nothing speaks against the host
+	if spare.Error != "" {
+		return fmt.Errorf("spare host %s cannot run your code: %s", host, spare.Error)
+	}
+	known := r.report.environments
+	if spare.Environment.Python == "" || !known.awaitRank(ctx, func(*interpreter) bool { return true }) {
+		return nil
+	}
+	r.compare(&interpreter{id: "spare " + host, host: host, role: "spare", spare: true, Environment: spare.Environment})
+	// A spare gets no block, so only the ranks show which imports a call needs.
+	lacking := ""
+	needsUnfound := func(p *interpreter) bool {
+		lacking = p.importedOf(spare.Environment.Unfound)
+		return lacking != ""
+	}
+	if len(spare.Environment.Unfound) > 0 && known.awaitRank(ctx, needsUnfound) {
+		return fmt.Errorf("spare host %s lacks the module %s, which your code imports when it is called; install it there", host, lacking)
+	}
+	return nil
+}

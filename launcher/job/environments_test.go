@@ -1,0 +1,65 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"halorun/internal/testfacts"
+	"halorun/ranks/worker"
+)
+
+// onHost returns an interpreter with names and versions of modules, in turn.
+func onHost(host, python string, modules ...string) *interpreter {
+	p := &interpreter{id: host, host: host, Environment: worker.Environment{Python: python, Modules: make(map[string]string)}}
+	for i := 0; i < len(modules); i += 2 {
+		p.Modules[modules[i]] = modules[i+1]
+	}
+	return p
+}
+
+func mustWarn(t *testing.T, e *environments, p *interpreter, facts ...string) {
+	t.Helper()
+	warning := e.add(p)
+	if len(facts) == 0 && warning != "" || len(facts) > 0 && !testfacts.States(errors.New(warning), facts...) {
+		t.Errorf("%+v: %q, want %q", p, warning, facts)
+	}
+}
+
+func TestEnvironmentsDiffer(t *testing.T) {
+	e := newEnvironments()
+	mustWarn(t, e, onHost("h1", "3.11.2", "numpy", "1.24", "winreg", worker.Missing))
+	mustWarn(t, e, onHost("h2", "3.11.2", "numpy", "1.24", "late", "7.0"))
+	spare := onHost("h9", "3.11.2", "numpy", "2.1")
+	spare.spare = true
+	mustWarn(t, e, spare, "h1", "1.24", "h9", "2.1")
+	mustWarn(t, e, onHost("h3", "3.11.2", "numpy", "2.1"), "h1", "1.24", "h3", "2.1")
+	mustWarn(t, e, onHost("h4", "3.11.2", "numpy", "2.1"))
+	mustWarn(t, e, onHost("h5", "3.12.0", "numpy", "1.24"), "h1", "3.11.2", "h5", "3.12.0")
+	mustWarn(t, e, onHost("h1", "3.11.2", "numpy", "1.24", "late", "8.0"), "late", "h2", "7.0", "h1", "8.0")
+	const want = "[{[h1] 3.11.2 map[late:8.0 numpy:1.24]} {[h2] 3.11.2 map[late:7.0 numpy:1.24]} " +
+		"{[h3 h4 h9] 3.11.2 map[numpy:2.1]} {[h5] 3.12.0 map[numpy:1.24]}]"
+	if got := fmt.Sprint(e.report()); got != want {
+		t.Errorf("the report has %s", got)
+	}
+	lines := 0
+	for n := range 100 {
+		if e.add(onHost(fmt.Sprint("n", n), fmt.Sprint("4.", n))) != "" {
+			lines++
+		}
+	}
+	if lines > maxMixedWarnings {
+		t.Errorf("%d lines", lines)
+	}
+}
+
+func TestEnvironmentsAfterResume(t *testing.T) {
+	before, spare := newEnvironments(), onHost("h9", "3.11.2", "numpy", "2.1")
+	spare.spare = true
+	before.add(onHost("h1", "3.11.2", "numpy", "1.24"))
+	before.add(spare)
+	e := newEnvironments()
+	e.restore(before.marshal())
+	mustWarn(t, e, onHost("h2", "3.11.2", "numpy", "1.24"))
+	mustWarn(t, e, onHost("h1", "3.11.2", "numpy", "2.1"), "1.24", "2.1")
+}

@@ -38,6 +38,8 @@ type jobRecord struct {
 	left     bool                      // see leavesDrafts
 	aborted  bool                      // end has aborted the uploads
 
+	environments *environments // nil without python and exec
+
 	start    sync.Once
 	steps    chan func() (more bool)
 	advanced chan struct{} // asks for a save before the next tick
@@ -188,6 +190,7 @@ func (k *jobRecord) save() {
 		k.job.Computed = max(k.job.Computed, computed/all)
 	}
 	k.mu.Unlock()
+	k.job.Environments = k.environments.marshal()
 	k.job.Done = max(k.job.Done, min(done, k.job.Rows))
 	if err := k.disk.save(k.job, k.Checkpoint.Root); err != nil {
 		k.stopSaving(err)

@@ -80,6 +80,8 @@ func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 	k.job.Query = r.InputQuery
 	if kernels.RunsCode(k.job.Ops) {
 		k.job.Dir, _ = os.Getwd() // without one, the job resumes in any directory
+		k.environments = r.report.environments
+		k.environments.restore(k.job.Environments)
 	}
 	go k.prune(ctx, k.job.ID)
 	return nil

@@ -75,6 +75,8 @@ type Job struct {
 	Takeovers int `json:"takeovers,omitempty"`
 	// Dir is the working directory of a job with python or exec, whose code may name files in it.
 	Dir string `json:"dir,omitempty"`
+	// Environments are the Python environments that have worked for the job.
+	Environments json.RawMessage `json:"environments,omitempty"`
 	// Foreign says that another user may have written this description.
 	Foreign bool `json:"-"`
 	// Over says that a job in a store cannot be resumed any more, and only waits for its removal.

@@ -118,6 +118,9 @@ func describeMix(a, b *interpreter) string {
 	const most = 3
 	ofA, ofB := a.versions(), b.versions()
 	names := differing(ofA, ofB)
+	// Versions say more than checksums.
+	checksums := func(name string) int { return strings.Count(ofA[name]+ofB[name], "sha256:") }
+	slices.SortStableFunc(names, func(x, y string) int { return checksums(x) - checksums(y) })
 	has := func(p *interpreter, versions map[string]string) string {
 		var shown []string
 		for _, name := range names[:min(most, len(names))] {

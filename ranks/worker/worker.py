@@ -121,7 +121,7 @@ class Streams:
             self.write(array.reshape(-1).view("u1")[done:])
 
 
-@functools.lru_cache(maxsize=None)
+@functools.lru_cache(maxsize=256)
 def installed_in(folder: str) -> dict[str, str]:
     """Returns the versions of the distributions in a folder, by their names."""
     try:
@@ -171,7 +171,7 @@ class Environment:
     def __init__(self) -> None:
         self.library = os.path.dirname(os.__file__) + os.sep
         # The hooks of installers and sites have paths in them, and do not compute.
-        self.seen = {name for name in sys.modules if name.startswith("_")} | {"sitecustomize", "usercustomize"}
+        self.seen = {name for name in list(sys.modules) if "." in name or not attributes_of(name).get("__version__")}
         self.count = 0  # of sys.modules when all had been seen
         self.missing: set[str] = set()
         self.unfound: set[str] = set()
@@ -197,6 +197,7 @@ class Environment:
             return {}
         if file.startswith(self.library) and "-packages/" not in file[len(self.library) :]:
             return {}
+        name = getattr(attributes.get("__spec__"), "name", name)  # Cython lists modules again without their package
         parts = name.split(".")
         for package in (".".join(parts[: depth + 1]) for depth in range(len(parts))):
             if version := version_of(package):

@@ -92,7 +92,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/cloud/azure":         {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
 	"halorun/launcher/cloud/cloudtest":     {"halorun/ranks/storage/web/webtest"},
 	"halorun/launcher/cloud/s3":            {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
-	"halorun/ranks/storage/mirror":         {"halorun/ranks/storage", "halorun/ranks/storage/remote"},
+	"halorun/ranks/storage/mirror":         {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
 	"halorun/ranks/storage/local":          {"halorun/ranks/storage"},
 	"halorun/ranks/storage/storagetest":    {"halorun/ranks/storage"},
 	"halorun/ranks/links":                  {"halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/local"},
@@ -151,7 +151,7 @@ var mayImport = map[string][]string{
 	"halorun/internal/testscene":                     {},
 	"halorun/internal/testsample":                    {},
 
-	"halorun/ranks/storage/remote/remotetest": {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web/webtest"},
+	"halorun/ranks/storage/remote/remotetest": {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/ranks/storage/web/webtest"},
 }
 
 // forTests lists what only the tests of a package may import.
@@ -189,7 +189,7 @@ var forTests = map[string][]string{
 	"halorun/ranks/storage/mirror":   {"halorun/ranks/storage/remote/remotetest"},
 	"halorun/ranks/storage/anywhere": {"halorun/ranks/storage/remote/remotetest"},
 	"halorun/ranks/storage/web":      {"halorun/ranks/storage/web/webtest"},
-	"halorun/ranks/storage/remote":   {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
+	"halorun/ranks/storage/remote":   {"halorun/ranks/storage/mirror", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
 
 	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
 

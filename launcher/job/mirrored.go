@@ -23,6 +23,7 @@ type mirrored struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	warn    func(error)
+	waits   func() bool  // reports whether the job waits for stores
 	release func() error // of a lease that serves only the journal; may be nil
 }
 
@@ -47,7 +48,7 @@ func (f *manyRun) mirrorJournal(ctx context.Context, lease *mirror.Lease, compac
 	if f.journal, err = newJournalFile(); err != nil {
 		return err
 	}
-	m := new(mirrored)
+	m := &mirrored{waits: f.Store.Remote.Client().Waits}
 	if m.Journal, err = lease.OpenJournal(ctx, f.journal, compact); err != nil {
 		return err
 	}
@@ -98,12 +99,14 @@ func (m *mirrored) close() {
 	if m == nil {
 		return
 	}
-	limit := time.AfterFunc(lastUpload, func() {
-		m.warn(errors.New("the store of the journal does not answer"))
-		m.cancel()
-	})
+	if !m.waits() { // otherwise the upload ends with the job's patience
+		limit := time.AfterFunc(lastUpload, func() {
+			m.warn(errors.New("the store of the journal does not answer"))
+			m.cancel()
+		})
+		defer limit.Stop()
+	}
 	m.push()
-	limit.Stop()
 	if m.cancel(); m.release != nil {
 		_ = m.release() // the next job then waits a few seconds
 	}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -141,15 +142,33 @@ func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
 	r.Store.Remote.AllowWrites(address)
 	k.lease, k.free, k.recorded = lease, func() {}, k.job.Remove
 	k.phase.Store(upToDate)
-	k.disk.save = func(j *jobs.Job, _ string) error {
-		b, _ := json.Marshal(j)
-		return lease.Set(b)
-	}
+	k.disk.save = saveIn(lease)
 	if lease.Contested {
 		k.job.Takeovers++
 		k.leaveLocalDrafts()
 	}
 	return nil
+}
+
+// saveIn returns the disk.save of a job in a store. Mere progress waits for the next renewal, since stores limit the
+// writes of one object. So does a description that the store fails to take.
+func saveIn(lease *mirror.Lease) func(*jobs.Job, string) error {
+	var saved []byte // without the progress
+	return func(j *jobs.Job, _ string) error {
+		rest := *j
+		rest.Rows, rest.Done, rest.Computed = 0, 0, 0
+		whole, _ := json.Marshal(j) // a description can be marshalled
+		essence, _ := json.Marshal(&rest)
+		if bytes.Equal(essence, saved) {
+			lease.Note(whole)
+			return nil
+		}
+		saved = essence
+		if err := lease.Set(whole); errors.Is(err, mirror.ErrLost) || errors.Is(err, mirror.ErrGivenUp) {
+			return err
+		}
+		return nil
+	}
 }
 
 func (k *jobRecord) storeError(err error) error { return fmt.Errorf("option checkpoint-dir: %w", err) }

@@ -21,7 +21,7 @@ func outageWeight(address string, err error, writes bool) int {
 	failed, unanswered := errors.AsType[*web.Error](err)
 	refused := errors.Is(err, fs.ErrPermission)
 	switch {
-	case storage.IsWeb(address):
+	case storage.IsWeb(address), errors.Is(err, storage.ErrCutOff):
 	case unanswered && failed.Status == 0, refused && writes:
 		return fullOutage
 	case unanswered:
@@ -35,7 +35,7 @@ func outageWeight(address string, err error, writes bool) int {
 // refusesAll reports whether an error without a weight is not about the object at an address, but about its
 // bucket or the credentials. The store then does not even say that an object beside it is missing.
 func refusesAll(ctx context.Context, s anywhere.Store, address string, err error) bool {
-	if err == nil || !s.IsRemote(address) || storage.IsWeb(address) || errors.Is(err, fs.ErrNotExist) {
+	if err == nil || !s.IsRemote(address) || storage.IsWeb(address) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, storage.ErrCutOff) {
 		return false
 	}
 	_, err = s.Describe(ctx, storage.Origin(address)+"/"+tempPrefix+"missing")

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/xml"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -19,6 +18,7 @@ import (
 	azservice "github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/web"
 )
 
 const (
@@ -55,7 +55,9 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 		add(query)
 		g.Life = grantLife
 	}
-	if n.Write && n.Upload == "" {
+	if n.Write && n.Probe {
+		add("comp=block&blockid=-") // which is not Base64
+	} else if n.Write && n.Upload == "" {
 		g.Header.Set("X-Ms-Blob-Type", "BlockBlob")
 	} else if n.Write {
 		if err := checkParts(n.Name, n.Upload, n.Part); err != nil {
@@ -90,9 +92,9 @@ func (s *service) signature(ctx context.Context, p place, right string) (string,
 		q, err := v.SignWithSharedKey(s.login.key)
 		return q.Encode(), err
 	}
-	d, err := p.delegate(ctx, now, v.ExpiryTime)
+	d, err := s.delegate(ctx, p, now, v.ExpiryTime)
 	if err != nil {
-		return "", s.failure(p, "sign", err)
+		return "", err
 	}
 	return d.sign(p.name, v), nil
 }
@@ -107,18 +109,26 @@ type delegation struct {
 }
 
 // delegate returns a key that is valid until the given time. It asks for a new one twice a day.
-func (a *account) delegate(ctx context.Context, now, until time.Time) (delegation, error) {
+func (s *service) delegate(ctx context.Context, p place, now, until time.Time) (delegation, error) {
+	a, insist := p.account, s.insist
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.delegation.SignedExpiry.After(until) {
 		return a.delegation, nil
 	}
 	if a.name == "" {
-		return delegation{}, errors.New("the name of the storage account is unknown; set AZURE_STORAGE_ACCOUNT")
+		return delegation{}, fmt.Errorf("%s: the name of the storage account is unknown; set AZURE_STORAGE_ACCOUNT", p.address)
 	}
 	var answer *http.Response
 	period := azservice.KeyInfo{Start: new(stamp(now.Add(-skew))), Expiry: new(stamp(now.Add(keyLife)))}
-	if _, err := a.client.GetUserDelegationCredential(policy.WithCaptureResponse(ctx, &answer), period, nil); err != nil {
+	if a.delegation.secret == nil {
+		insist = once
+	}
+	err := insist(ctx, func(ctx context.Context) error {
+		_, err := a.client.GetUserDelegationCredential(policy.WithCaptureResponse(web.Impatient(ctx), &answer), period, nil)
+		return s.failure(p, "sign", err)
+	})
+	if err != nil {
 		return delegation{}, err
 	}
 	var d delegation
@@ -130,7 +140,7 @@ func (a *account) delegate(ctx context.Context, now, until time.Time) (delegatio
 		d.secret, err = base64.StdEncoding.DecodeString(d.Value)
 	}
 	if err != nil || len(d.secret) == 0 {
-		return delegation{}, errors.New("the answer has no valid user delegation key; check the endpoint")
+		return delegation{}, fmt.Errorf("%s: the answer has no valid user delegation key; check the endpoint", p.address)
 	}
 	a.delegation = d
 	return d, nil

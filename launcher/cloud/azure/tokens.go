@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
@@ -83,17 +84,34 @@ func (t fixedToken) GetToken(context.Context, policy.TokenRequestOptions) (azcor
 type tokens struct {
 	source               azcore.TokenCredential
 	name, advice, secret string
+	insist               insister
+	worked               atomic.Bool
 }
 
 func explained(name, advice, secret string, c azcore.TokenCredential, err error) (string, azcore.TokenCredential, error) {
-	t := tokens{c, name, advice, secret}
+	t := &tokens{source: c, name: name, advice: advice, secret: secret, insist: once}
 	if err != nil {
 		return name, nil, t.failure(err)
 	}
 	return name, t, nil
 }
 
-func (t tokens) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
+func (t *tokens) GetToken(ctx context.Context, o policy.TokenRequestOptions) (token azcore.AccessToken, err error) {
+	insist := once
+	if t.worked.Load() {
+		insist = t.insist
+	}
+	err = insist(ctx, func(ctx context.Context) (err error) {
+		token, err = t.fetch(ctx, o)
+		return err
+	})
+	if err == nil {
+		t.worked.Store(true)
+	}
+	return token, err
+}
+
+func (t *tokens) fetch(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	// Outside Azure, the address of managed identities often does not answer at all.
 	limited, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -109,7 +127,7 @@ var reasonInText = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(AADSTS\d+: [^."\\\n]*)|"error_description": *"([^"\\\n]*)`)
 })
 
-func (t tokens) failure(err error) error {
+func (t *tokens) failure(err error) error {
 	text := err.Error()
 	if t.secret != "" {
 		text = strings.ReplaceAll(text, t.secret, "…")

@@ -40,6 +40,8 @@ type keys struct {
 type keyring struct {
 	source string // for messages
 	fetch  func(context.Context) (keys, error)
+	fixed  bool                                                     // fetch always returns the same keys
+	insist func(context.Context, func(context.Context) error) error // web.Client.Insist; nil for fixed keys
 
 	mutex   sync.Mutex
 	current keys
@@ -56,6 +58,17 @@ func (r *keyring) get(ctx context.Context) (keys, error) {
 	if r.current.AccessKeyID != "" && (r.current.Expiration.IsZero() || time.Now().Before(r.renewAt)) {
 		return r.current, nil
 	}
+	var err error
+	if r.current.AccessKeyID == "" || r.insist == nil {
+		err = r.renew(web.Impatient(ctx))
+	} else {
+		err = r.insist(ctx, r.renew)
+	}
+	return r.current, err
+}
+
+// renew fails only if no valid keys are left.
+func (r *keyring) renew(ctx context.Context) error {
 	k, err := r.fetch(ctx)
 	switch {
 	case err == nil && (k.AccessKeyID == "" || k.SecretAccessKey == ""):
@@ -68,14 +81,14 @@ func (r *keyring) get(ctx context.Context) (keys, error) {
 	// If a renewal fails, the old keys serve until they expire.
 	left := time.Until(r.current.Expiration)
 	if err != nil && left <= 0 {
-		return keys{}, err
+		return err
 	}
 	r.renewAt = time.Now().Add(left / 2)
-	return r.current, nil
+	return nil
 }
 
 func fixedKeys(source string, k keys) (*keyring, error) {
-	r := &keyring{source: source, fetch: func(context.Context) (keys, error) { return k, nil }}
+	r := &keyring{source: source, fixed: true, fetch: func(context.Context) (keys, error) { return k, nil }}
 	_, err := r.get(context.Background())
 	return r, err
 }

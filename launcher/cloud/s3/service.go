@@ -5,7 +5,6 @@
 package s3
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -13,7 +12,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"net/http"
@@ -33,14 +31,13 @@ import (
 
 const (
 	grantLife  = time.Hour
-	maxKey     = 1024     // bytes
-	maxAnswer  = 16 << 20 // bytes; a page of 1,000 escaped keys has about 4 MB at most
-	pageLength = 1000     // of listings and removals
+	maxKey     = 1024 // bytes
+	pageLength = 1000 // of listings and removals
 )
 
 type service struct {
 	settings
-	client http.RoundTripper
+	client *web.Client
 	keys   *keyring // nil for anonymous requests
 	warn   func(format string, a ...any)
 
@@ -50,25 +47,21 @@ type service struct {
 
 // New returns the service, and sends no request. login is as for cloud.New.
 func New(client *web.Client, login string, getenv func(string) string) (remote.Service, error) {
-	s, err := newService(client, login, getenv)
-	if err != nil {
-		return nil, err
-	}
-	s.warn = client.Warn
-	return s, nil
-}
-
-func newService(client http.RoundTripper, login string, getenv environment) (*service, error) {
 	p, err := loadProfile(getenv)
 	if err != nil {
 		return nil, err
 	}
-	s := &service{client: client, warn: func(string, ...any) {}, buckets: map[string]bucketFacts{}}
+	s := &service{client: client, warn: client.Warn, buckets: map[string]bucketFacts{}}
 	if s.settings, err = readSettings(getenv, p); err != nil {
 		return nil, err
 	}
-	s.keys, err = findKeys(client, login, getenv, p)
-	return s, err
+	if s.keys, err = findKeys(client, login, getenv, p); err != nil {
+		return nil, err
+	}
+	if s.keys != nil && !s.keys.fixed {
+		s.keys.insist = client.Insist
+	}
+	return s, nil
 }
 
 // checkName refuses names that a request would change, or take for the bucket itself.
@@ -115,6 +108,9 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	if n.Write {
 		method = http.MethodPut
 	}
+	if n.Write && n.Probe {
+		n.Upload, n.Part.Number = "none", 1
+	}
 	if n.Upload != "" {
 		query = uploadQuery(n.Upload)
 		query.Set("partNumber", strconv.Itoa(n.Part.Number))
@@ -156,45 +152,52 @@ func (s *service) send(ctx context.Context, c call, result any) (http.Header, er
 	} else if err := checkName(c.name, true); err != nil {
 		return nil, err
 	}
-	r, region, k, err := s.prepare(ctx, c.method, target, c.query)
+	answer, err := s.client.Do(ctx, s.request(c, target))
 	if err != nil {
 		return nil, err
-	}
-	maps.Copy(r.Header, c.header)
-	if s.requesterPays {
-		r.Header.Set("X-Amz-Request-Payer", "requester")
-	}
-	if len(c.body) > 0 {
-		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(c.body)), nil }
-		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(c.body)), int64(len(c.body))
-	}
-	sum := sha256.Sum256(c.body)
-	r.Header.Set("X-Amz-Content-Sha256", hex.EncodeToString(sum[:]))
-	answer, err := s.client.RoundTrip(signer.SignV4(*r, k.AccessKeyID, k.SecretAccessKey, k.SessionToken, region))
-	if err != nil {
-		return nil, about(c.name, err)
-	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
-	if err != nil {
-		return nil, about(c.name, err)
 	}
 	var failure struct {
 		XMLName      xml.Name `xml:"Error"`
 		Code, Region string
 	}
 	// An answer with status 200 can be an error, too.
-	if xml.Unmarshal(body, &failure) == nil || answer.StatusCode/100 != 2 {
+	if xml.Unmarshal(answer.Body, &failure) == nil || !answer.OK() {
 		return nil, s.explain(ctx, refusal{
-			name: c.name, action: c.action, status: answer.StatusCode, code: failure.Code,
+			name: c.name, action: c.action, status: answer.Status, code: failure.Code,
 			region: cmp.Or(answer.Header.Get(regionHeader), failure.Region),
 		})
 	}
-	if result != nil && xml.Unmarshal(body, result) != nil {
+	if result != nil && xml.Unmarshal(answer.Body, result) != nil {
 		return nil, s.errGarbled(c.name)
 	}
 	return answer.Header, nil
 }
+
+// request signs each attempt of a call, since a signature lasts only 15 minutes, and its keys may expire earlier.
+func (s *service) request(c call, target string) *web.Request {
+	sum := sha256.Sum256(c.body)
+	sign := func(ctx context.Context, _ bool) (string, http.Header, error) {
+		if c.deletes() {
+			if err := web.AllowDelete(ctx); err != nil {
+				return "", nil, err
+			}
+		}
+		r, region, k, err := s.prepare(ctx, c.method, target, c.query)
+		if err != nil {
+			return "", nil, err
+		}
+		maps.Copy(r.Header, c.header)
+		if s.requesterPays {
+			r.Header.Set("X-Amz-Request-Payer", "requester")
+		}
+		r.Header.Set("X-Amz-Content-Sha256", hex.EncodeToString(sum[:]))
+		r = signer.SignV4(*r, k.AccessKeyID, k.SecretAccessKey, k.SessionToken, region)
+		return r.URL.String(), r.Header, nil
+	}
+	return &web.Request{Method: c.method, Name: c.name, Sign: sign, SignsOnce: true, Size: int64(len(c.body)), Content: storage.Bytes(c.body)}
+}
+
+func (c call) deletes() bool { return c.method == http.MethodDelete || c.query.Has("delete") }
 
 // about lets an error of the client name the object by its address instead of its URL.
 func about(name string, err error) error {

@@ -15,6 +15,7 @@ import (
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/web"
 )
 
 // Period is the interval at which a lease is renewed. Only tests change it.
@@ -26,7 +27,8 @@ const (
 	silence = 5
 	// fresh is the number of periods after the start of a write in which nobody can have taken over.
 	fresh = silence - 2
-	// outage is the number of periods for which writes may fail before the holder gives up.
+	// outage is the number of periods for which writes may fail before the holder gives up, unless its job waits
+	// for a store that does not answer.
 	outage = 30
 	// patience limits a write. After a failure, the shorter limit keeps a broken store from delaying the job.
 	patience, shortPatience = 15 * time.Second, 3 * time.Second
@@ -63,8 +65,9 @@ type Lease struct {
 	stopped   <-chan struct{}
 
 	writing sync.Mutex
-	state   State     // as written last; guarded by writing
-	failing time.Time // when the first write failed since one succeeded; guarded by writing
+	state   State           // as written last; guarded by writing
+	content json.RawMessage // for the next write, or nil; guarded by writing
+	failing time.Time       // when the first write failed since one succeeded; guarded by writing
 
 	mu      sync.Mutex
 	written time.Time     // when the latest successful write began
@@ -146,6 +149,11 @@ func (l *Lease) latest() (time.Duration, error) {
 // isFinal reports whether all later writes fail in the same way.
 func isFinal(err error) bool { return err == ErrLost || err == ErrGivenUp }
 
+// isUnanswered reports whether an error may be that of an outage, of the store or of the source of credentials.
+func isUnanswered(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*web.Error)) || errors.As(err, new(remote.SignError))
+}
+
 // write changes the state if this process still holds the lease. strict says that the caller acts on that.
 func (l *Lease) write(strict bool, change func(*State)) error {
 	l.writing.Lock()
@@ -162,23 +170,36 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 		limits = limits[1:]
 	}
 	next, began := l.state, time.Now()
+	if l.content != nil {
+		next.Content = l.content
+	}
 	change(&next)
+	troubled := err != nil
 	for _, limit := range limits {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		ctx, cancel := context.WithTimeout(web.Impatient(context.Background()), limit)
 		err = l.put(ctx, next, strict)
 		if cancel(); err == nil || err == ErrLost {
 			break
 		}
+		troubled = true
 	}
+	client, unanswered := l.store.Client(), isUnanswered(err)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%s: the store does not answer", l.address+Suffix)
 	}
 	if err == nil {
-		l.failing = time.Time{}
+		l.failing, l.content = time.Time{}, nil
 	} else if l.failing.IsZero() {
 		l.failing = time.Now()
 	}
-	if err == ErrLost || err != nil && time.Since(l.failing) > outage*Period {
+	limit := outage * Period
+	if unanswered && client.Waits() {
+		limit = max(limit, client.Patience.Outage)
+		client.Announce(web.Trouble{Name: l.address + Suffix, Cause: "the job's record cannot be renewed", Lasted: time.Since(l.failing)})
+	} else if err == nil && troubled {
+		client.Recover()
+	}
+	if err == ErrLost || err != nil && time.Since(l.failing) > limit {
 		defer l.stop() // after Check can see the error
 		if l.onLost != nil {
 			l.onLost(err)
@@ -270,9 +291,17 @@ func (l *Lease) Content() json.RawMessage {
 	return l.state.Content
 }
 
-// Set replaces the content.
+// Note replaces the content with the next renewal.
+func (l *Lease) Note(content json.RawMessage) {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	l.content = content
+}
+
+// Set replaces the content at once. After an error, it is as Note.
 func (l *Lease) Set(content json.RawMessage) error {
-	return l.write(false, func(st *State) { st.Content = content })
+	l.Note(content)
+	return l.write(false, func(*State) {})
 }
 
 // Confirm proves that no other process holds the lease: by a conditional write, or because this one has ended it.
@@ -345,7 +374,13 @@ func (l *Lease) Release() error {
 // names, however long that takes.
 func (l *Lease) End(content json.RawMessage) error {
 	l.stop()
-	return l.write(true, func(st *State) { st.Over, st.Content = true, content })
+	for {
+		err := l.write(true, func(st *State) { st.Over, st.Content = true, content })
+		if err == nil || isFinal(err) || !l.store.Client().Waits() {
+			return err
+		}
+		time.Sleep(Period) // as in Insist
+	}
 }
 
 // Sweep removes a folder whose lease is over or gone, and then the lease. Objects of others stay.

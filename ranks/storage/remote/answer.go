@@ -45,6 +45,13 @@ func count[K comparable](s *Store, rights map[K]int, key K, by int) {
 func (s *Store) permit(q question) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if q.Need.Probe && (q.Verb == askSign || q.Verb == askProbe) {
+		for u := range s.uploads {
+			if u.Name == q.Need.Name {
+				return nil
+			}
+		}
+	}
 	names := q.Names
 	if n := q.Need; q.Verb == askSign && n.Upload != "" {
 		if s.uploads[Upload{Name: n.Name, ID: n.Upload}] == 0 {
@@ -74,7 +81,19 @@ func (s *Store) serve(ctx context.Context, q question) (a answer, err error) {
 		}
 		return a, noDraft(q.Draft)
 	}
+	if q.Confined {
+		ctx = storage.WithinOrigin(ctx)
+	}
 	switch q.Verb {
+	case askWait:
+		return answer{Yes: s.waits(ctx, q.Trouble)}, nil
+	case askResume:
+		s.client.Recover()
+		return a, nil
+	case askProbe:
+		q.Need.Probe = true
+		a.Reach, err = s.probe(ctx, q.Need)
+		return a, err
 	case askList:
 		return s.nextPage(ctx, q.Page)
 	case askEndList:

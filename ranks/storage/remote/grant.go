@@ -49,7 +49,8 @@ func (g *grants) sign(ctx context.Context, refused bool) (string, http.Header, e
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if refused || g.grant.URL == "" || g.grant.Life > 0 && time.Since(g.since) > g.grant.Life/2 {
+	// A launcher signs nothing while another may have taken its job, as can happen during an outage.
+	if refused || web.HasWaited(ctx) || g.grant.URL == "" || g.grant.Life > 0 && time.Since(g.since) > g.grant.Life/2 {
 		if g.ordered == nil {
 			g.since, g.ordered = time.Now(), g.store.order(g.need, false)
 		}
@@ -63,6 +64,9 @@ func (g *grants) sign(ctx context.Context, refused bool) (string, http.Header, e
 
 // explain is Service.Explain, and never returns nil.
 func (s *Store) explain(ctx context.Context, n Need, status int, code string) error {
+	if status == http.StatusForbidden && s.isCutOff(ctx, n.Name, n.Write) { // a firewall of the store
+		return cutOff(n.Name, fmt.Sprintf("status %d %s", status, code))
+	}
 	if _, err := s.call(ctx, question{Verb: askExplain, Need: n, Status: status, Code: code}); err != nil {
 		return err
 	}

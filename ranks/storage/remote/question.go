@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/web"
 )
 
 // verb says what a question asks for.
@@ -23,6 +24,9 @@ const (
 	askRemove     verb = "remove"
 	askList       verb = "list"
 	askEndList    verb = "end list"
+	askWait       verb = "wait"
+	askResume     verb = "resume"
+	askProbe      verb = "probe"
 
 	// These go to the owner of a draft.
 	askOpen   verb = "open"
@@ -37,12 +41,14 @@ const (
 
 // question is a call of the launcher, or of the owner of a draft. Each verb uses a few of the fields.
 type question struct {
-	Verb   verb
-	Need   Need     `json:",omitzero"`
-	Status int      `json:",omitempty"`
-	Code   string   `json:",omitempty"`
-	Names  []string `json:",omitempty"`
-	Page   page     `json:",omitzero"`
+	Verb     verb
+	Need     Need        `json:",omitzero"`
+	Status   int         `json:",omitempty"`
+	Code     string      `json:",omitempty"`
+	Names    []string    `json:",omitempty"`
+	Page     page        `json:",omitzero"`
+	Trouble  web.Trouble `json:",omitzero"`
+	Confined bool        `json:",omitempty"` // storage.WithinOrigin applies
 	// Names are removed only while Owner has the claim of this draft, if there is one.
 	Folder, Owner string `json:",omitempty"`
 
@@ -58,6 +64,8 @@ type question struct {
 
 type answer struct {
 	Error  *failure       `json:",omitempty"`
+	Yes    bool           `json:",omitempty"`
+	Reach  reach          `json:",omitempty"`
 	Grant  Grant          `json:",omitzero"`
 	Infos  []storage.Info `json:",omitempty"`
 	Cursor uint64         `json:",omitempty"` // 0 after the last page
@@ -151,7 +159,7 @@ const (
 	// a message through ssh costs the head about 100 µs.
 	linger = 50 * time.Millisecond
 	// joinedTime limits the wait for joined questions, which have no common context. The launcher gives up earlier.
-	joinedTime = 10 * time.Minute
+	joinedTime = time.Hour
 )
 
 // line is a rank's way to the launcher.

@@ -51,6 +51,8 @@ type Need struct {
 	// Upload is the ID of the upload to which Part belongs, or "" for the whole object.
 	Upload string       `json:",omitempty"`
 	Part   storage.Part `json:",omitzero"`
+	// Probe turns a PUT into one that the store rejects after it has checked the right to write.
+	Probe bool `json:",omitempty"`
 }
 
 // Grant is a signed request. Its user adds Range, Content-Type, If-Match and If-None-Match.

@@ -15,9 +15,11 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/web"
@@ -36,6 +38,9 @@ type Store struct {
 	scratch  string
 	services Services // nil in a rank
 	launcher *line    // nil in the launcher
+
+	many    atomic.Bool // as given to Wait
+	probing singleflight.Group
 
 	spools    spools
 	headers   headers
@@ -80,6 +85,7 @@ func (s *Store) LimitUnsent(bytes int64) {
 func Connect(ask func(ctx context.Context, question []byte) ([]byte, error), scratch string) *Store {
 	s := New(web.New(), nil)
 	s.launcher, s.scratch = &line{ask: ask}, scratch
+	s.Wait(context.Background(), nil, false) // the launcher decides
 	return s
 }
 

@@ -39,6 +39,7 @@ func (c *Client) attempt(ctx context.Context, r *Request, address string, signed
 	}
 	for redirects := 0; ; redirects++ {
 		answer, err := c.exchange(ctx, r, u, signed, stall)
+		answer.server = u.Host
 		location := answer.Header.Get("Location")
 		if err != nil || !r.Follow || answer.Status/100 != 3 || location == "" {
 			return answer, err
@@ -124,7 +125,10 @@ func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed ht
 		return Answer{}, broken(err)
 	}
 	defer response.Body.Close()
-	c.answered.LoadOrStore(u.Host, true)
+	c.servers.LoadOrStore(u.Host, answering)
+	if !isTransient(response.StatusCode, "") && !c.Knows(u.Host) {
+		c.servers.Store(u.Host, working)
+	}
 	response.Body = &download{ReadCloser: response.Body, watch: watch, count: &c.bytesRead, broken: broken}
 	return receive(r, response)
 }

@@ -39,8 +39,8 @@ func (e *Error) Error() string {
 // failure is the reason why one attempt has failed.
 type failure struct {
 	cause, advice string
-	host          string
 	final         bool // another attempt would fail, too
+	flaw          bool // the server works, but its answer is wrong
 	unsent        bool // the server has not seen the request
 	stalled       bool
 }
@@ -49,12 +49,12 @@ func (f *failure) Error() string { return f.cause }
 
 // Fault returns the error with which Request.Receive rejects an answer, and asks for another attempt.
 func Fault(cause string) error {
-	return &failure{cause: cause, advice: "check the server, and any proxy before it"}
+	return &failure{cause: cause, advice: "check the server, and any proxy before it", flaw: true}
 }
 
 // diagnose describes an error of net/http. unsent says that there was no connection.
 func diagnose(err error, host string, unsent bool) *failure {
-	f := &failure{cause: Redact(err.Error()), advice: "check the network, and try again", host: host, unsent: unsent}
+	f := &failure{cause: Redact(err.Error()), advice: "check the network, and try again", unsent: unsent}
 	if unsent {
 		f.advice = "check the address or endpoint, and the network"
 	}

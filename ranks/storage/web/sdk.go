@@ -15,11 +15,11 @@ import (
 // the error, so pass each error of an SDK through Clean.
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	request := &Request{
-		Method: cmp.Or(r.Method, http.MethodGet), Name: storage.Public(r.URL.String()), Header: r.Header, host: r.Host, signsOnce: true,
+		Method: cmp.Or(r.Method, http.MethodGet), Name: storage.Public(r.URL.String()), Header: r.Header, host: r.Host, SignsOnce: true,
 		Sign: func(ctx context.Context, _ bool) (_ string, _ http.Header, err error) {
 			// The guard may need credentials, so it must not run inside a request for them.
-			if guard, ok := ctx.Value(guardKey{}).(func() error); ok && (r.Method == http.MethodDelete || r.URL.Query().Has("delete")) {
-				err = guard()
+			if r.Method == http.MethodDelete {
+				err = AllowDelete(ctx)
 			}
 			return r.URL.String(), nil, err
 		},
@@ -36,6 +36,9 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if answer.waited {
+		answer.Header.Set(waitedHeader, "yes")
+	}
 	length := int64(len(answer.Body))
 	if r.Method == http.MethodHead {
 		fmt.Sscan(answer.Header.Get("Content-Length"), &length)
@@ -47,9 +50,25 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
+const waitedHeader = "Halorun-Waited"
+
+// IsStale reports whether RoundTrip was refused after it had waited for the store. The signature of the SDK may
+// have expired meanwhile. r may be nil.
+func IsStale(r *http.Response, _ error) bool {
+	return r != nil && r.Header.Get(waitedHeader) != "" && (r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden)
+}
+
 type guardKey struct{}
 
-// GuardDeletes returns a context in which RoundTrip calls guard before each attempt to delete objects. An error of
+// AllowDelete calls the guard of GuardDeletes, if there is one.
+func AllowDelete(ctx context.Context) error {
+	if guard, ok := ctx.Value(guardKey{}).(func() error); ok {
+		return guard()
+	}
+	return nil
+}
+
+// GuardDeletes returns a context in which services call guard before each attempt to delete objects. An error of
 // guard ends the request.
 func GuardDeletes(ctx context.Context, guard func() error) context.Context {
 	return context.WithValue(ctx, guardKey{}, guard)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -26,9 +27,11 @@ type Client struct {
 	// Notify shows a warning to the user. It is nil in ranks.
 	Notify func(text string)
 
-	network  func() *network
-	answered sync.Map // the hosts that have ever answered
-	warned   sync.Map // the formats that Warn has used
+	network func() *network
+	servers sync.Map // their standing, by host
+	warned  sync.Map // the formats that Warn has used
+	waiter  atomic.Pointer[Waiter]
+	outage  outage
 
 	requests, retries, bytesRead, bytesWritten atomic.Int64
 }
@@ -42,6 +45,7 @@ type Patience struct {
 	RetryAfter time.Duration // the longest pause that a server can ask for
 	Stall      time.Duration // for which no byte may move; doubles after each stall
 	Total      time.Duration // of all pauses and stalls
+	Outage     time.Duration // replaces both limits while a Waiter lets a request wait
 }
 
 // A host that has never answered is more likely misspelled than restarting, so it gets less patience.
@@ -58,7 +62,7 @@ func New() *Client {
 	return &Client{
 		Patience: Patience{
 			Attempts: 12, FirstPause: 50 * time.Millisecond, LastPause: 10 * time.Second,
-			RetryAfter: time.Minute, Stall: 10 * time.Second, Total: 2 * time.Minute,
+			RetryAfter: time.Minute, Stall: 10 * time.Second, Total: 2 * time.Minute, Outage: 15 * time.Minute,
 		},
 		network: sync.OnceValue(newNetwork),
 	}
@@ -66,8 +70,14 @@ func New() *Client {
 
 // Warn passes a warning to Notify, once for each format.
 func (c *Client) Warn(format string, a ...any) {
-	if _, again := c.warned.LoadOrStore(format, true); !again && c.Notify != nil {
-		c.Notify(fmt.Sprintf(format, a...))
+	if _, again := c.warned.LoadOrStore(format, true); !again {
+		c.notify(fmt.Sprintf(format, a...))
+	}
+}
+
+func (c *Client) notify(text string) {
+	if c.Notify != nil {
+		c.Notify(text)
 	}
 }
 
@@ -92,9 +102,13 @@ type Request struct {
 	// continue where the body broke; this counts as progress.
 	Receive func(*http.Response) error
 
-	host      string // replaces that of the URL in the header Host
-	signsOnce bool   // Sign has no other signature
+	// SignsOnce says that status 403 is final, because Sign has no better signature.
+	SignsOnce bool
+
+	host string // replaces that of the URL in the header Host
 }
+
+func (r *Request) writes() bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
 
 // Answer is the last answer to a Request.
 type Answer struct {
@@ -105,22 +119,58 @@ type Answer struct {
 	// Repeated reports whether an earlier attempt may have reached the server. A failed condition or a missing
 	// upload can then be the work of that attempt.
 	Repeated bool
+
+	server string // the host of the last URL
+	waited bool
 }
 
 // OK reports whether the status is 2xx.
 func (a Answer) OK() bool { return a.Status/100 == 2 }
 
 // Do sends a request until it has a whole answer that a repetition would not change, whatever its status. The error
-// is an *Error, or that of the context, Sign, Content or Receive.
+// is an *Error, or that of the context, the Waiter, Sign, Content or Receive.
 func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
+	if c.isHurried() {
+		return c.hurry(ctx, r)
+	}
+	return c.do(ctx, r, c.Patience)
+}
+
+// hurry is Do with little patience, and with none for a server that has used that up.
+func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
+	address, _, err := r.Sign(ctx, false)
+	if err != nil {
+		return Answer{}, err
+	}
+	if u, err := url.Parse(address); err == nil {
+		if earlier, ok := c.outage.silent.Load(u.Host); ok {
+			e := earlier.(Error)
+			e.Name, e.Method = r.Name, r.Method
+			return Answer{}, &e
+		}
+	}
+	answer, err := c.do(ctx, r, c.Patience.hurried())
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == 0 {
+		c.outage.silent.Store(answer.server, *e)
+	}
+	return answer, err
+}
+
+func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error) {
 	var (
-		p                 = c.Patience
+		w                 = c.newWait()
 		spent             time.Duration
 		failures, stalls  int
+		excused           int           // of failures, since they were those of an outage
+		excusedTime       time.Duration // of spent
 		repeated          bool
 		refused, resigned bool
 	)
+	defer func() { w.release() }()
 	for attempts := 1; ; attempts++ {
+		if err := w.allow(ctx, r); err != nil {
+			return Answer{Repeated: repeated}, err
+		}
 		url, header, err := r.Sign(ctx, refused)
 		if err != nil {
 			return Answer{Repeated: repeated}, err
@@ -130,9 +180,9 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 		}
 		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(stalls, 8), max(p.Stall, p.Total/2))
 		answer, err := c.attempt(ctx, r, url, header, stall)
-		answer.Repeated = repeated
+		answer.Repeated, answer.waited = repeated, w.waiting
 		expired := answer.Status == http.StatusForbidden || answer.Code == "ExpiredToken"
-		if refused = err == nil && expired && !resigned && !r.signsOnce; refused {
+		if refused = err == nil && expired && !resigned && !r.SignsOnce; refused {
 			resigned = true
 			continue
 		}
@@ -141,22 +191,41 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 		case err != nil && ctx.Err() != nil:
 			return answer, context.Cause(ctx)
 		case !errors.As(err, &f):
+			if w.waiting {
+				w.waiter.Resume(ctx)
+			}
 			return answer, err
 		}
 		repeated = repeated || !f.unsent
 		if r.Header.Get("Range") != wanted {
 			spent, failures, stalls, resigned = 0, 0, 0, false
+			excused, excusedTime = 0, 0
+		}
+		t := Trouble{
+			Name: r.Name, Cause: f.cause, Server: answer.server, Write: r.writes(),
+			Declined: r.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
 		}
 		if failures++; f.stalled {
-			spent, stalls = spent+stall, stalls+1
+			spent, stalls, t.Stalled = spent+stall, stalls+1, stall
 		}
-		_, known := c.answered.Load(f.host)
-		stranger := f.unsent && !known && (failures >= strangerAttempts || stalls >= strangerStalls)
+		unknown := f.unsent && c.standing(answer.server) == stranger && (failures >= strangerAttempts || stalls >= strangerStalls)
 		pause := p.pause(failures, answer.Header.Get("Retry-After"))
-		if spent += pause; f.final || stranger || failures >= p.Attempts || spent > p.Total {
+		spent += pause
+		over := f.final || unknown || failures-excused >= p.Attempts || spent-excusedTime > p.Total || spent > p.Outage
+		if w.waiter != nil && (over || spent > quietTime) {
+			ctx, t.Lasted = w.join(ctx), spent
+			waits, err := w.judge(ctx, t)
+			if err != nil {
+				return answer, err
+			}
+			if waits {
+				over, excused, excusedTime = false, failures, spent
+			}
+		}
+		if over {
 			return answer, &Error{Name: r.Name, Host: c.Host, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
 		}
-		if spent > quietTime {
+		if spent > quietTime && w.waiter == nil {
 			c.Warn("%s: %s; trying again", r.Name, f.cause)
 		}
 		select {

@@ -329,15 +329,13 @@ func TestStalledConnectionsAreGivenUp(t *testing.T) {
 }
 
 func TestGuardEndsRepeatedDeletes(t *testing.T) {
-	for method, url := range map[string]string{"DELETE": "http://store.test/a", "POST": "http://store.test/?delete="} {
-		synctest.Test(t, func(t *testing.T) {
-			sent, lost := 0, errors.New("the claim is lost")
-			client := clientOf(func(*http.Request) (*http.Response, error) { sent++; return answer(503, "") })
-			ctx := web.GuardDeletes(t.Context(), func() error { return map[int]error{2: lost}[sent] })
-			r, _ := http.NewRequestWithContext(ctx, method, url, nil)
-			if _, err := client.RoundTrip(r); err != lost || sent != 2 {
-				t.Errorf("%s: %d attempts, %v", method, sent, err)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		sent, lost := 0, errors.New("the claim is lost")
+		client := clientOf(func(*http.Request) (*http.Response, error) { sent++; return answer(503, "") })
+		ctx := web.GuardDeletes(t.Context(), func() error { return map[int]error{2: lost}[sent] })
+		r, _ := http.NewRequestWithContext(ctx, "DELETE", "http://store.test/a", nil)
+		if _, err := client.RoundTrip(r); err != lost || sent != 2 {
+			t.Errorf("%d attempts, %v", sent, err)
+		}
+	})
 }

@@ -16,7 +16,7 @@ import (
 // serve answers a signed request.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
-	if err != nil {
+	if err != nil || r.URL.Path == callPath {
 		return
 	}
 	s.mu.Lock()
@@ -76,6 +76,9 @@ func (s *Server) handle(r *http.Request, body []byte) (o *object, status int, co
 	}
 	if status, code = s.admit(name, write); status != 0 {
 		return nil, status, code
+	}
+	if q.Has("probe") {
+		return nil, http.StatusBadRequest, "InvalidArgument"
 	}
 	if q.Has("upload") {
 		status, code = s.addPart(s.upload(name, q.Get("upload")), storage.Part{Number: int(number("part")), Size: number("size")}, body)

@@ -58,6 +58,7 @@ type Server struct {
 	made    int64              // objects and uploads
 	epoch   int                // of valid grants
 	counts  Counts
+	faults  map[string]webtest.Fault // by the address of the client; "" stands for all
 }
 
 type object struct {
@@ -82,14 +83,12 @@ type Counts struct {
 func New(t testing.TB, f Flavour) *Server {
 	s := &Server{
 		Flavour: f, Limits: storage.Limits{Count: 10_000, Least: 1 << 10, Most: 5 << 30}, Life: time.Hour, PageSize: 1000,
-		objects: make(map[string]*object), uploads: make(map[string]*upload),
+		objects: make(map[string]*object), uploads: make(map[string]*upload), faults: make(map[string]webtest.Fault),
 	}
 	if s.handler = http.HandlerFunc(s.serve); f == Blob {
 		s.Limits.Count, s.Limits.Most = 50_000, 4000<<20
 	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		locked(s, func() http.Handler { return s.handler }).ServeHTTP(w, r)
-	}))
+	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	s.URL, s.transport = server.URL, &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}
 	t.Cleanup(s.transport.CloseIdleConnections)
@@ -111,7 +110,8 @@ func (s *Server) Wrap(wrap func(http.Handler) http.Handler) {
 
 // Launcher returns the Store of a new launcher, which repeats requests quickly. All addresses lead to s.
 func (s *Server) Launcher() *remote.Store {
-	store := remote.New(webtest.Client(), func(context.Context, string) (remote.Service, error) { return s.Service(), nil })
+	client := webtest.Client()
+	store := remote.New(client, func(context.Context, string) (remote.Service, error) { return service{s, client}, nil })
 	store.Grace, store.Client().Transport = 0, s.transport
 	return store
 }

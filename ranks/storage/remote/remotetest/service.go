@@ -16,15 +16,22 @@ import (
 
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/remote"
+	"halorun/ranks/storage/web"
 )
 
 // Service returns what a process with credentials can do.
-func (s *Server) Service() remote.Service { return service{s} }
+func (s *Server) Service() remote.Service { return service{s: s} }
 
-type service struct{ s *Server }
+type service struct {
+	s      *Server
+	client *web.Client // nil if the calls work during an outage
+}
 
 // do calls f with the Server locked, unless the real service would refuse the call.
 func (v service) do(ctx context.Context, name string, write bool, f func(s *Server) error) error {
+	if err := v.reach(ctx, name, write); err != nil {
+		return err
+	}
 	return locked(v.s, func() error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -65,6 +72,9 @@ func (v service) Sign(ctx context.Context, n remote.Need) (g remote.Grant, err e
 	q := url.Values{"scheme": {storage.Scheme(n.Name)}, "expires": {fmt.Sprint(time.Now().Add(s.Life).UnixNano())}}
 	if n.Upload != "" {
 		q["upload"], q["part"], q["size"] = []string{n.Upload}, []string{fmt.Sprint(n.Part.Number)}, []string{fmt.Sprint(n.Part.Size)}
+	}
+	if n.Write && n.Probe {
+		q.Set("probe", "")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

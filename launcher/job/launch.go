@@ -44,6 +44,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	r.ranksBegin()
 	result, err = launcher.Run(ctx, c)
 	r.ranksBegin = r.suspendable()
+	if err != nil {
+		r.abandonStores()
+	}
 	if result != nil {
 		r.report.launched(result)
 	}

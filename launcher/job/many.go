@@ -117,6 +117,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	if err := f.open(ctx); err != nil {
 		return err
 	}
+	r.awaitStores(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	needsRanks, err := f.list(ctx, cancel)

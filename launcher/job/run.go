@@ -59,6 +59,8 @@ type run struct {
 
 	stop   context.CancelCauseFunc
 	leases []*mirror.Lease // all are taken before ranks start
+
+	endWaiting context.CancelFunc // nil before awaitStores
 }
 
 // picture does a job with one picture.
@@ -105,6 +107,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	p.job.Output, p.job.Table = out.File, table.File
 	drafts := append(out.temporary(), table.temporary()...)
 	record.begin(drafts)
+	r.awaitStores(ctx)
 	commit := func() error {
 		r.Board.Commit()
 		if ctx.Err() != nil {

@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -55,7 +56,7 @@ func (b *checkpoints) push() {
 }
 
 func (b *checkpoints) checkMirror(err error) {
-	if err != nil && b.life.Err() == nil {
+	if err != nil && b.life.Err() == nil && !errors.Is(err, context.Canceled) { // the launcher may have stopped the job
 		b.stop(err)
 	}
 }

@@ -191,7 +191,7 @@ func (r *Rank) uploadFiles(ctx context.Context, b cascade.Band) error {
 // pieces yields a run of this member's pieces. Only the head has a frame.
 func (r *Rank) pieces(run upload.Run, f *raster.Frame) storage.Content {
 	u := r.uploader
-	return func(yield func([]byte, error) bool) {
+	whole := func(yield func([]byte, error) bool) {
 		var b []byte
 		for i, more := run.From, true; i < run.To && more; i++ {
 			switch {
@@ -215,4 +215,8 @@ func (r *Rank) pieces(run upload.Run, f *raster.Frame) storage.Content {
 			}
 		}
 	}
+	if u.layout.Equal {
+		return run.Cut(whole)
+	}
+	return whole
 }

@@ -31,6 +31,7 @@ func anyBucket(t *testing.T, rng *rand.Rand, format string) *bucket {
 	}
 	b := &bucket{Server: remotetest.New(t, remotetest.Flavours[rng.IntN(2)]), format: format}
 	b.Limits.Least, b.Limits.Count = 200<<rng.IntN(4), 8<<rng.IntN(4)
+	b.Limits.Equal = rng.IntN(3) == 0
 	b.launch(t)
 	return b
 }

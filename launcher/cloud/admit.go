@@ -81,6 +81,8 @@ func checkObject(name string) error {
 	switch {
 	case secret.IsSigned("?"+query) || !valid && secret.Hide(name) != name:
 		return fmt.Errorf("credentials do not belong in this address; set %s", variables)
+	case !valid && storage.Scheme(name) == "az" && strings.Contains(bucket, ".blob."):
+		return fmt.Errorf("invalid account or container; write %s, and for a cloud other than the public one set AZURE_STORAGE_SERVICE_ENDPOINT=https://HOST", form)
 	case !valid && storage.Scheme(name) == "az":
 		return fmt.Errorf("invalid container; write %s, with 3 to 63 lower-case letters, digits and hyphens, and name the account in AZURE_STORAGE_ACCOUNT", form)
 	case !valid:

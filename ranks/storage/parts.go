@@ -46,6 +46,7 @@ type Part struct {
 type Limits struct {
 	Count       int   // the highest number
 	Least, Most int64 // bytes of a part; the last one may be smaller
+	Equal       bool  // all parts but the last must have the same size, which that one must not exceed
 }
 
 // PartWriter is the Writer of a draft that consists of numbered parts. All attempts write a draft in the same one

@@ -8,6 +8,8 @@
 //	Early            └─3─┘ └─6─┘ └─9─┘           └16─┘ └19─┘               while they compute
 //	Plan     └──1──┘                   └─12──┘               └─22──┘       when all sizes are known
 //
+// A store with Limits.Equal gets no early parts. Plan then cuts the whole file into parts of one size.
+//
 // # Laws
 //
 // Two parts with the same number and size have the same bytes. So any member or attempt can use a stored part.

@@ -40,6 +40,9 @@ func (e *Early) Add(piece int, size int64) {
 
 // Next returns a part to send, unless the member has too few pieces in a row.
 func (e *Early) Next() (p storage.Part, r Run, ok bool) {
+	if e.Equal {
+		return p, r, false
+	}
 	unsure := e.state[0].stored // the size of a stored part that may end in the next cells
 	for from := 1; from < len(e.state); from++ {
 		c := e.state[from]

@@ -14,12 +14,12 @@ type Layout struct {
 }
 
 // step returns the number of pieces in a cell.
-func (l Layout) step() int { return (l.Pieces-1)/l.Count + 1 }
+func (l *Layout) step() int { return (l.Pieces-1)/l.Count + 1 }
 
-func (l Layout) cells() int { return (l.Pieces-1)/l.step() + 1 }
+func (l *Layout) cells() int { return (l.Pieces-1)/l.step() + 1 }
 
 // first returns the first piece of a cell, or Pieces after the last cell.
-func (l Layout) first(cell int) int { return min(cell*l.step(), l.Pieces) }
+func (l *Layout) first(cell int) int { return min(cell*l.step(), l.Pieces) }
 
 // Piece is the size of a piece, and a member that has it.
 type Piece struct {
@@ -27,10 +27,11 @@ type Piece struct {
 	Member int
 }
 
-// Run is the pieces From to To-1.
+// Run is the pieces From to To-1. In equal parts, it may lack the start of the first and the end of the last.
 type Run struct {
 	From, To int
-	Piece    // their sum
+	Skip     int64 // bytes of the first piece
+	Piece          // the sum
 }
 
 // Part is a part that the store lacks.
@@ -42,6 +43,9 @@ type Part struct {
 
 // Plan returns all parts of the file, and those of them that are not among stored.
 func (l Layout) Plan(pieces []Piece, stored []storage.Part) (all []storage.Part, missing []Part, err error) {
+	if l.Equal {
+		return l.planEqual(pieces, stored)
+	}
 	p := planner{Layout: l, pieces: pieces, at: make([]int64, l.cells()+1)}
 	for cell := range l.cells() {
 		p.at[cell+1] = p.at[cell]
@@ -100,20 +104,30 @@ func (p *planner) endsSoon(piece int) bool {
 
 func (p *planner) add(from, to int) {
 	part := Part{Part: storage.Part{Number: from + 1, Size: p.at[to] - p.at[from]}}
-	has := make(map[int]int64)
 	for i := p.first(from); i < p.first(to); i++ {
-		piece, n := p.pieces[i], len(part.Runs)
-		if piece.Size == 0 {
-			continue
-		}
-		if n > 0 && part.Runs[n-1].Member == piece.Member && part.Runs[n-1].To == i {
-			part.Runs[n-1].To, part.Runs[n-1].Size = i+1, part.Runs[n-1].Size+piece.Size
-		} else {
-			part.Runs = append(part.Runs, Run{i, i + 1, piece})
-		}
-		if has[piece.Member] += piece.Size; has[piece.Member] > has[part.Sender] {
-			part.Sender = piece.Member
+		part.add(Run{From: i, To: i + 1, Piece: p.pieces[i]})
+	}
+	part.chooseSender()
+	p.all, p.missing = append(p.all, part.Part), append(p.missing, part)
+}
+
+// add appends a run of one piece.
+func (p *Part) add(r Run) {
+	switch n := len(p.Runs); {
+	case r.Size == 0:
+	case n > 0 && p.Runs[n-1].Member == r.Member && p.Runs[n-1].To == r.From:
+		p.Runs[n-1].To = r.To
+		p.Runs[n-1].Size += r.Size
+	default:
+		p.Runs = append(p.Runs, r)
+	}
+}
+
+func (p *Part) chooseSender() {
+	has := make(map[int]int64)
+	for _, r := range p.Runs {
+		if has[r.Member] += r.Size; has[r.Member] > has[p.Sender] {
+			p.Sender = r.Member
 		}
 	}
-	p.all, p.missing = append(p.all, part.Part), append(p.missing, part)
 }

@@ -20,48 +20,13 @@ const (
 	examineTimeout = 5 * time.Second  // if the answer only improves a message
 )
 
-// bucketFacts is what a server tells anyone, also when it denies access.
-type bucketFacts struct {
-	region string        // "" if it is unknown
-	skew   time.Duration // by which our clock is ahead
-}
-
-// examine sends one request for each bucket, however often it is called.
-func (s *service) examine(ctx context.Context, bucket string) (bucketFacts, error) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	facts, ok := s.buckets[bucket]
-	if ok {
-		return facts, nil
-	}
-	u := s.locate(cmp.Or(s.region, defaultRegion), bucket, "")
-	r, err := http.NewRequestWithContext(ctx, http.MethodHead, u.String(), nil)
-	if err != nil {
-		return facts, err
-	}
-	answer, err := s.client.RoundTrip(r)
-	if err != nil {
-		return facts, err
-	}
-	answer.Body.Close()
-	if region := answer.Header.Get(regionHeader); isWord(region) {
-		facts.region = region
-	}
-	if date, err := http.ParseTime(answer.Header.Get("Date")); err == nil {
-		facts.skew = time.Since(date)
-	}
-	if answer.StatusCode < 500 && answer.StatusCode != http.StatusTooManyRequests {
-		s.buckets[bucket] = facts
-	}
-	return facts, nil
-}
-
 // refusal is an error that the server has answered. Its own message is dropped, since that may quote the request.
 type refusal struct {
 	name, action string
 	status       int
 	code         string
 	region       string // of the bucket, if the answer has it
+	kms          string // the right of KMS that is missing
 
 	text string
 	kind []error
@@ -70,28 +35,39 @@ type refusal struct {
 func (r *refusal) Error() string        { return r.name + ": " + r.text }
 func (r *refusal) Is(target error) bool { return slices.Contains(r.kind, target) }
 
+func (r *refusal) is(codes ...string) bool { return slices.Contains(codes, r.code) }
+
+func (r *refusal) isMisdirected() bool {
+	return r.status/100 == 3 || r.status == http.StatusBadRequest && r.code == "" && r.region != "" || // a HEAD gets no code
+		r.is("AuthorizationHeaderMalformed", "AuthorizationQueryParametersError", "IllegalLocationConstraintException", "InvalidRegion")
+}
+
+func (r *refusal) isDenied() bool {
+	return r.is("AccessDenied", "AllAccessDisabled") || r.code == "" && r.status == http.StatusForbidden
+}
+
 // Explain implements remote.Service.
 func (s *service) Explain(n remote.Need, status int, code string) error {
 	r := refusal{name: n.Name, action: "GetObject", status: status, code: code}
 	if n.Write {
 		r.action = "PutObject"
 	}
+	if strings.HasPrefix(code, "kms:") {
+		r.code, r.kms = "AccessDenied", code
+	}
 	return s.explain(context.Background(), r)
 }
 
 func (s *service) explain(ctx context.Context, r refusal) error {
-	if !isWord(r.code) {
+	if !isWord(strings.TrimPrefix(r.code, "KMS.")) {
 		r.code = ""
 	}
-	is := func(codes ...string) bool { return slices.Contains(codes, r.code) }
+	is, misdirected, denied := r.is, r.isMisdirected(), r.isDenied()
 	say := func(format string, a ...any) error {
 		r.text = fmt.Sprintf(format+" (%s)", append(a, strings.TrimSpace(fmt.Sprint("status ", r.status, " ", r.code)))...)
 		return &r
 	}
 	bucket, _ := storage.Split(r.name)
-	misdirected := r.status/100 == 3 ||
-		is("AuthorizationHeaderMalformed", "AuthorizationQueryParametersError", "IllegalLocationConstraintException", "InvalidRegion")
-	denied := is("AccessDenied", "AllAccessDisabled") || r.code == "" && r.status == http.StatusForbidden
 
 	// The code for a signed address is the same for several causes.
 	var facts bucketFacts
@@ -116,11 +92,16 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 	case is("NoSuchKey") || r.code == "" && r.status == http.StatusNotFound && r.action == "GetObject":
 		return &fs.PathError{Op: "open", Path: r.name, Err: fs.ErrNotExist}
 	case misdirected && isWord(region) && region != s.region:
-		return say("the bucket is in the region %s; set AWS_REGION=%[1]s", region)
+		return say("the bucket is in the region %s, which %s does not serve; check the endpoint", region, s.host())
 	case misdirected:
 		return say("%s does not serve the bucket for the region %s; check AWS_REGION, the endpoint and the key's ID", s.host(), cmp.Or(s.region, defaultRegion))
 	case is("RequestTimeTooSkewed") || denied && facts.skew.Abs() > maxSkew:
 		return say("this machine's clock differs from that of %s by more than %.0f minutes; set the clock", s.host(), maxSkew.Minutes())
+	case r.kms != "":
+		r.kind = []error{fs.ErrPermission}
+		return say("the credentials lack the right %s on the KMS key of the object or bucket; grant it, or use others", r.kms)
+	case strings.HasPrefix(r.code, "KMS."):
+		return say("the KMS key of the object or bucket is unusable; check the key, and %s", keyVariable)
 	case s.keys == nil && denied:
 		r.kind = []error{fs.ErrPermission}
 		if r.action == "GetObject" {
@@ -136,6 +117,12 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 	case denied && r.action == "GetObject":
 		r.kind = []error{fs.ErrPermission}
 		return say("the credentials lack the right s3:GetObject, or the object is missing and they lack s3:ListBucket; check the name and the rights")
+	case denied && r.action == "PutObject":
+		r.kind = []error{fs.ErrPermission}
+		return say("the credentials lack the right s3:PutObject or, with SSE-KMS, kms:GenerateDataKey and kms:Decrypt; grant them, or if the bucket demands a certain key, set %s", keyVariable)
+	case denied && r.action == "ListMultipartUploadParts":
+		r.kind = []error{fs.ErrPermission}
+		return say("the credentials lack the right s3:%s or, with SSE-KMS, kms:Decrypt; grant them, or use others", r.action)
 	case denied:
 		r.kind = []error{fs.ErrPermission}
 		return say("the credentials lack the right s3:%s; grant it, or use others", r.action)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -112,25 +113,36 @@ func findKeys(client http.RoundTripper, login string, getenv environment, p prof
 	source := fmt.Sprintf("the AWS profile %q", p.name)
 	for _, key := range []string{"role_arn", "sso_session", "sso_start_url", "login_session"} {
 		if p.values[key] != "" {
-			return nil, fmt.Errorf(`%s has %s, which is not supported; first run: eval "$(aws configure export-credentials --format env)"`, source, key)
+			return exportedKeys(getenv, source, p.name)
 		}
 	}
 	if id := p.values["aws_access_key_id"]; id != "" {
 		return fixedKeys(source, keys{AccessKeyID: id, SecretAccessKey: p.values["aws_secret_access_key"], SessionToken: p.values["aws_session_token"]})
 	}
 	if command := p.values["credential_process"]; command != "" {
-		return credentialProcess("credential_process of "+source, command), nil
+		return credentialProcess("credential_process of "+source, "/bin/sh", "-c", command), nil
 	}
 	return nil, errors.New("no credentials for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, " +
 		"or use --login instance-role, or --login anonymous for public data")
 }
 
+// exportedKeys lets aws log in, since that takes its cache and its rules for roles.
+func exportedKeys(getenv environment, source, name string) (*keyring, error) {
+	const command = "aws configure export-credentials"
+	for _, folder := range filepath.SplitList(getenv("PATH")) {
+		if aws, err := exec.LookPath(folder + "/aws"); err == nil && filepath.IsAbs(aws) {
+			return credentialProcess(fmt.Sprintf("'%s' for %s", command, source), aws, "configure", "export-credentials", "--profile", name, "--format", "process"), nil
+		}
+	}
+	return nil, fmt.Errorf("%s gets its keys from '%s', but aws is not in PATH; install the AWS CLI, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", source, command)
+}
+
 // credentialProcess never shows the command or its output, since both may have secrets.
-func credentialProcess(source, command string) *keyring {
+func credentialProcess(source, program string, args ...string) *keyring {
 	return &keyring{source: source, fetch: func(ctx context.Context) (k keys, err error) {
 		ctx, cancel := context.WithTimeout(ctx, processTimeout)
 		defer cancel()
-		process := exec.CommandContext(ctx, "/bin/sh", "-c", command)
+		process := exec.CommandContext(ctx, program, args...)
 		reader, writer := io.Pipe()
 		process.Stdout, process.WaitDelay = writer, time.Second
 		ended := make(chan error, 1)

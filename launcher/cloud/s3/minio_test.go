@@ -131,6 +131,19 @@ func TestServiceUploads(t *testing.T) {
 	}
 }
 
+func TestServiceOtherRegion(t *testing.T) {
+	folder := cloudtest.S3(t)
+	for _, first := range []func(*remote.Store) error{
+		func(s *remote.Store) error { return s.CheckWrite(t.Context(), folder.Address("a"), nil) },
+		func(s *remote.Store) error { return put(t, s, folder.Address("a")) },
+	} {
+		s := connect(t, folder, "AWS_REGION=eu-west-1")
+		if err := first(remote.New(webtest.Client(), func(context.Context, string) (remote.Service, error) { return s, nil })); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestServiceRefusals(t *testing.T) {
 	folder := cloudtest.S3(t)
 	there := folder.Put("a", nil)
@@ -138,7 +151,6 @@ func TestServiceRefusals(t *testing.T) {
 		{"AWS_ACCESS_KEY_ID=other", there, "AWS_ACCESS_KEY_ID"},
 		{"AWS_SECRET_ACCESS_KEY=other", there, "AWS_SECRET_ACCESS_KEY"},
 		{"AWS_SESSION_TOKEN=other", there, "token"},
-		{"AWS_REGION=eu-west-1", there, "AWS_REGION=" + cloudtest.Region},
 		{"AWS_NO_SIGN_REQUEST=YES", there, "credentials"},
 		{"", "s3://missing/a", `"missing"`},
 	} {

@@ -98,7 +98,7 @@ func (s *service) List(ctx context.Context, prefix string, shallow bool) iter.Se
 // Remove implements remote.Service.
 func (s *service) Remove(ctx context.Context, names ...string) error {
 	var single []string
-	together := map[string][]string{}
+	together := map[string][]object{}
 	for _, name := range names {
 		if err := checkName(name, true); err != nil {
 			return err
@@ -107,16 +107,19 @@ func (s *service) Remove(ctx context.Context, names ...string) error {
 		if len(names) == 1 || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsGraphic(r) }) {
 			single = append(single, name)
 		} else {
-			together[storage.Origin(name)] = append(together[storage.Origin(name)], name)
+			_, key := storage.Split(name)
+			together[storage.Origin(name)] = append(together[storage.Origin(name)], object{Key: key})
 		}
 	}
-	for _, names := range together {
-		for batch := range slices.Chunk(names, pageLength) {
-			left, err := s.removeBatch(ctx, batch)
+	for origin, objects := range together {
+		for batch := range slices.Chunk(objects, pageLength) {
+			left, err := s.removeBatch(ctx, origin+"/"+batch[0].Key, batch)
 			if err != nil {
 				return err
 			}
-			single = append(single, left...)
+			for _, o := range left {
+				single = append(single, origin+"/"+o.Key)
+			}
 		}
 	}
 	for _, name := range single {
@@ -128,18 +131,19 @@ func (s *service) Remove(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// removeBatch removes objects of one bucket with one request, and returns those that are left.
-func (s *service) removeBatch(ctx context.Context, names []string) ([]string, error) {
-	type object struct{ Key string }
+// object names an object in a bucket, or one of its versions.
+type object struct {
+	Key       string
+	VersionID string `xml:"VersionId,omitempty"`
+}
+
+// removeBatch removes objects from the bucket of a name with one request, and returns those that are left.
+func (s *service) removeBatch(ctx context.Context, name string, objects []object) ([]object, error) {
 	request := struct {
 		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ Delete"`
 		Quiet   bool
 		Object  []object
-	}{Quiet: true}
-	for _, name := range names {
-		_, key := storage.Split(name)
-		request.Object = append(request.Object, object{key})
-	}
+	}{Quiet: true, Object: objects}
 	body, err := xml.Marshal(request)
 	if err != nil {
 		return nil, err
@@ -150,16 +154,15 @@ func (s *service) removeBatch(ctx context.Context, names []string) ([]string, er
 	}
 	sum := md5.Sum(body)
 	_, err = s.send(ctx, call{
-		action: "DeleteObject", method: http.MethodPost, name: names[0], bucket: true, query: url.Values{"delete": {""}},
+		action: "DeleteObject", method: http.MethodPost, name: name, bucket: true, query: url.Values{"delete": {""}},
 		header: http.Header{"Content-Md5": {base64.StdEncoding.EncodeToString(sum[:])}}, body: body,
 	}, &result)
 	if _, refused := errors.AsType[*refusal](err); refused {
-		return names, nil // not all servers have this request
+		return objects, nil // not all servers have this request
 	} else if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		_, key := storage.Split(name)
-		return !slices.Contains(result.Error, object{key})
+	return slices.DeleteFunc(slices.Clone(objects), func(o object) bool {
+		return !slices.ContainsFunc(result.Error, func(failed object) bool { return failed.Key == o.Key })
 	}), nil
 }

@@ -43,6 +43,9 @@ type service struct {
 
 	mutex   sync.Mutex
 	buckets map[string]bucketFacts
+
+	moved    sync.Map // by bucket: the region, if it has refused another
+	demanded sync.Map // by origin: the encryption, once a write was denied
 }
 
 // New returns the service, and sends no request. login is as for cloud.New.
@@ -58,8 +61,13 @@ func New(client *web.Client, login string, getenv func(string) string) (remote.S
 	if s.keys, err = findKeys(client, login, getenv, p); err != nil {
 		return nil, err
 	}
-	if s.keys != nil && !s.keys.fixed {
+	switch {
+	case s.keys == nil:
+	case !s.keys.fixed:
 		s.keys.insist = client.Insist
+	case !s.keys.current.Expiration.IsZero():
+		s.warn("the exported keys for S3 expire in %v, and the job with them; for a longer job, unset them and set AWS_PROFILE, whose keys are renewed",
+			time.Until(s.keys.current.Expiration).Round(time.Minute))
 	}
 	return s, nil
 }
@@ -86,12 +94,8 @@ func (s *service) prepare(ctx context.Context, method, name string, query url.Va
 	if k, err = s.keys.get(ctx); err != nil {
 		return nil, "", k, err
 	}
-	if region = s.region; region == "" {
-		facts, err := s.examine(ctx, bucket)
-		if err != nil {
-			return nil, "", k, about(name, err)
-		}
-		region = cmp.Or(facts.region, defaultRegion)
+	if region, err = s.regionOf(ctx, bucket); err != nil {
+		return nil, "", k, about(name, err)
 	}
 	u := s.locate(region, bucket, key)
 	u.RawQuery = s3utils.QueryEncode(query)
@@ -99,7 +103,7 @@ func (s *service) prepare(ctx context.Context, method, name string, query url.Va
 	return r, region, k, err
 }
 
-// Sign implements remote.Service. A signature covers one method on one object or part.
+// Sign implements remote.Service. A signature covers one method on one object or part, and its conditions.
 func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error) {
 	if err := checkName(n.Name, n.Write); err != nil {
 		return remote.Grant{}, err
@@ -122,15 +126,21 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	if err != nil {
 		return remote.Grant{}, err
 	}
-	if s.keys == nil {
-		return remote.Grant{URL: r.URL.String()}, nil
+	demanded := make(http.Header)
+	if n.Write && n.Upload == "" {
+		s.encryptionOf(n.Name).addTo(demanded)
 	}
+	if s.keys == nil {
+		return remote.Grant{URL: r.URL.String(), Header: demanded}, nil
+	}
+	r.Header = n.Header()
+	maps.Copy(r.Header, demanded)
 	life := grantLife
 	if !k.Expiration.IsZero() {
 		life = max(time.Second, min(life, time.Until(k.Expiration).Truncate(time.Second)))
 	}
 	r = signer.PreSignV4(*r, k.AccessKeyID, k.SecretAccessKey, k.SessionToken, region, int64(life/time.Second))
-	return remote.Grant{URL: r.URL.String(), Life: life}, nil
+	return remote.Grant{URL: r.URL.String(), Header: demanded, Life: life}, nil
 }
 
 // call is a request that the launcher sends itself.
@@ -142,6 +152,8 @@ type call struct {
 	query  url.Values
 	header http.Header
 	body   []byte
+
+	followed bool // it has been refused for its region
 }
 
 // send returns the header of a successful answer, and decodes its XML into result unless that is nil.
@@ -162,10 +174,15 @@ func (s *service) send(ctx context.Context, c call, result any) (http.Header, er
 	}
 	// An answer with status 200 can be an error, too.
 	if xml.Unmarshal(answer.Body, &failure) == nil || !answer.OK() {
-		return nil, s.explain(ctx, refusal{
+		r := refusal{
 			name: c.name, action: c.action, status: answer.Status, code: failure.Code,
-			region: cmp.Or(answer.Header.Get(regionHeader), failure.Region),
-		})
+			region: cmp.Or(answer.Header.Get(regionHeader), failure.Region), kms: answer.MissingKMSRight(),
+		}
+		if !c.followed && s.follow(ctx, r) {
+			c.followed = true
+			return s.send(ctx, c, result)
+		}
+		return nil, s.explain(ctx, r)
 	}
 	if result != nil && xml.Unmarshal(answer.Body, result) != nil {
 		return nil, s.errGarbled(c.name)

@@ -61,7 +61,7 @@ func TestRegions(t *testing.T) {
 	}
 	s = amazon(t, "", moved)
 	for _, err := range []error{s.CheckWrite(t.Context(), need.Name), s.Explain(need, 301, ""), s.Explain(need, 400, "AuthorizationQueryParametersError")} {
-		if !testfacts.States(err, need.Name, "AWS_REGION=ap-east-1") {
+		if !testfacts.States(err, need.Name, "ap-east-1") {
 			t.Error(err)
 		}
 	}

@@ -14,6 +14,14 @@ import (
 
 const defaultRegion = "us-east-1"
 
+// These variables have the names that Apache Arrow's object_store reads.
+const (
+	encryptionVariable = "AWS_SERVER_SIDE_ENCRYPTION"
+	keyVariable        = "AWS_SSE_KMS_KEY_ID"
+)
+
+var encryptions = []string{"AES256", "aws:kms", "aws:kms:dsse"}
+
 type environment func(string) string
 
 // first returns the first of the variables that is set, and its value.
@@ -42,12 +50,23 @@ type settings struct {
 	region        string   // "" if each bucket is asked for its own
 	virtualHosts  bool     // the bucket is part of the host's name, if it can be
 	requesterPays bool
+	fips          bool // Amazon's endpoints are those for FIPS 140
+	encryption    encryption
 }
 
 func readSettings(getenv environment, p profile) (settings, error) {
 	s := settings{
 		region:        cmp.Or(getenv.value("AWS_REGION", "AWS_DEFAULT_REGION"), p.values["region"]),
 		requesterPays: strings.EqualFold(getenv("AWS_REQUEST_PAYER"), "requester") || isOn(getenv("FSSPEC_S3_REQUESTER_PAYS")),
+		fips:          isOn(cmp.Or(getenv("AWS_USE_FIPS_ENDPOINT"), p.values["use_fips_endpoint"])),
+		encryption:    encryption{getenv(encryptionVariable), getenv(keyVariable)},
+	}
+	e := &s.encryption
+	if e.kind == "" && e.key != "" {
+		e.kind = "aws:kms"
+	}
+	if e.kind != "" && !slices.Contains(encryptions, e.kind) || e.kind == "AES256" && e.key != "" {
+		return s, fmt.Errorf("%s must be aws:kms, aws:kms:dsse, or AES256 without %s", encryptionVariable, keyVariable)
 	}
 	if s.region != "" && !isWord(s.region) {
 		return s, fmt.Errorf("%q is not a region of S3; set AWS_REGION to one such as eu-west-1", s.region)
@@ -55,6 +74,9 @@ func readSettings(getenv environment, p profile) (settings, error) {
 	source, endpoint := getenv.first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_S3_ENDPOINT", "FSSPEC_S3_ENDPOINT_URL")
 	if source == "" {
 		source, endpoint = "endpoint_url of the AWS profile "+p.name, cmp.Or(p.values["s3.endpoint_url"], p.values["endpoint_url"])
+	}
+	if isOn(cmp.Or(getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"), p.values["ignore_configured_endpoint_urls"])) {
+		source, endpoint = getenv.first("AWS_S3_ENDPOINT", "FSSPEC_S3_ENDPOINT_URL") // the setting is that of aws alone
 	}
 	if source == "AWS_S3_ENDPOINT" && !strings.Contains(endpoint, "://") {
 		if isOn(cmp.Or(getenv("AWS_HTTPS"), "yes")) {
@@ -90,15 +112,19 @@ func isWord(text string) bool {
 
 // root returns the endpoint for a region.
 func (s settings) root(region string) url.URL {
+	host := "s3." + region
+	if s.fips {
+		host = "s3-fips." + region
+	}
 	switch {
 	case s.endpoint != nil:
 		return *s.endpoint
 	case strings.HasPrefix(region, "cn-"):
-		return url.URL{Scheme: "https", Host: "s3." + region + ".amazonaws.com.cn"}
+		return url.URL{Scheme: "https", Host: host + ".amazonaws.com.cn"}
 	case strings.HasPrefix(region, "eusc-"):
-		return url.URL{Scheme: "https", Host: "s3." + region + ".amazonaws.eu"}
+		return url.URL{Scheme: "https", Host: host + ".amazonaws.eu"}
 	}
-	return url.URL{Scheme: "https", Host: "s3." + region + ".amazonaws.com"}
+	return url.URL{Scheme: "https", Host: host + ".amazonaws.com"}
 }
 
 // host names the server in messages.

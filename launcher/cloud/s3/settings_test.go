@@ -101,6 +101,8 @@ func TestSettings(t *testing.T) {
 		{"", west + "AWS_S3_ENDPOINT=127.0.0.1 AWS_VIRTUAL_HOSTING=TRUE", "abc", "https://127.0.0.1/abc/k", "id"},
 		{"", west + "AWS_S3_ENDPOINT=s3.amazonaws.com", "abc", "https://abc.s3.eu-west-1.amazonaws.com/k", "id"},
 		{"", "AWS_REGION=r FSSPEC_S3_KEY=f FSSPEC_S3_SECRET=hush FSSPEC_S3_ENDPOINT_URL=http://f.test", "abc", "http://f.test/abc/k", "f"},
+		{"", west + "AWS_USE_FIPS_ENDPOINT=true", "abc", "https://abc.s3-fips.eu-west-1.amazonaws.com/k", "id"},
+		{"", west + "AWS_ENDPOINT_URL=http://all.test AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=true", "abc", "https://abc.s3.eu-west-1.amazonaws.com/k", "id"},
 		{"anonymous", west, "abc", "https://abc.s3.eu-west-1.amazonaws.com/k", ""},
 		{"", west + "AWS_NO_SIGN_REQUEST=YES", "abc", "https://abc.s3.eu-west-1.amazonaws.com/k", ""},
 		{"", west + "AWS_NO_SIGN_REQUEST=NO", "abc", "https://abc.s3.eu-west-1.amazonaws.com/k", "id"},

@@ -55,9 +55,10 @@ func (s *service) Begin(ctx context.Context, name, mediaType string) (string, er
 	return id, nil
 }
 
-func (s *service) begin(ctx context.Context, name, mediaType string) (string, error) {
+func (s *service) beginWith(ctx context.Context, name, mediaType string, e encryption) (string, error) {
 	mark := rand.Text()
 	header := http.Header{markHeader: {mark}}
+	e.addTo(header)
 	if mediaType != "" {
 		header.Set("Content-Type", mediaType)
 	}
@@ -194,7 +195,21 @@ func (s *service) complete(ctx context.Context, u remote.Upload, parts []storage
 		action: "PutObject", method: http.MethodPost, name: u.Name, query: uploadQuery(u.ID),
 		header: http.Header{"Content-Type": {"application/xml"}}, body: body,
 	}, &result)
+	if r, ok := errors.AsType[*refusal](err); ok && r.is("InvalidPart") && s.endpoint != nil && !areEqual(parts) {
+		_ = s.Abort(ctx, u) // a resumed job then begins an upload with equal parts
+		return fmt.Errorf("%s: %s takes only parts of equal size; resume the job, which then sends such parts", u.Name, s.host())
+	}
 	return err
+}
+
+// areEqual reports whether parts suit storage.Limits.Equal.
+func areEqual(parts []storage.Part) bool {
+	for i, p := range parts {
+		if p.Size > parts[0].Size || p.Size < parts[0].Size && i+1 < len(parts) {
+			return false
+		}
+	}
+	return true
 }
 
 // Abort implements remote.Service.

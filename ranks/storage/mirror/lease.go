@@ -33,6 +33,10 @@ const (
 	// patience limits a write. After a failure, the shorter limit keeps a broken store from delaying the job.
 	patience, shortPatience = 15 * time.Second, 3 * time.Second
 
+	// purgeEvery is the number of periods after which old versions of the lease are removed.
+	purgeEvery = 60
+	purgeTime  = 2 * time.Minute
+
 	witnessPrefix = "owner-"
 )
 
@@ -67,6 +71,7 @@ type Lease struct {
 	writing sync.Mutex
 	state   State           // as written last; guarded by writing
 	content json.RawMessage // for the next write, or nil; guarded by writing
+	sent    time.Time       // when the latest write ended; guarded by writing
 	failing time.Time       // when the first write failed since one succeeded; guarded by writing
 
 	mu      sync.Mutex
@@ -97,8 +102,7 @@ func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lea
 	if _, err := s.Put(ctx, l.witness(), int64(len(l.state.Holder)), storage.Bytes([]byte(l.state.Holder)), remote.Condition{}); err != nil {
 		return nil, err
 	}
-	l.written = time.Now()
-	if err := l.put(ctx, l.state, false); err != nil {
+	if err := l.acquire(ctx); err != nil {
 		l.removeWitness(l.state.Holder)
 		if err == ErrLost {
 			err = ErrHeld
@@ -112,7 +116,31 @@ func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lea
 	ctx, l.stop = context.WithCancel(context.Background())
 	l.stopped = ctx.Done()
 	go l.renew(ctx, Period)
+	go l.purge(ctx, purgeEvery*Period)
 	return l, nil
+}
+
+// acquire is the first write. In a store that ignores conditions, each write follows a look at the lease instead. Two
+// processes may then both write at first, so the lease belongs to the one that finds its own write a period later.
+func (l *Lease) acquire(ctx context.Context) error {
+	obeys, err := l.store.Obeys(ctx, l.witness(), []byte(l.state.Holder))
+	if err != nil {
+		return err
+	}
+	l.written = time.Now()
+	if err := l.put(ctx, l.state, false); err != nil || obeys {
+		return err
+	}
+	select {
+	case <-time.After(Period):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	l.written = time.Now()
+	if err = l.put(ctx, l.state, false); err == nil {
+		l.store.Client().Warn("%s ignores conditional writes, so Halorun may miss a second job that does the same work; avoid starting one", storage.Origin(l.address))
+	}
+	return err
 }
 
 func (l *Lease) witness() string { return l.object(witnessPrefix + l.state.Holder) }
@@ -123,17 +151,31 @@ func (l *Lease) removeWitness(holder string) {
 	_ = l.store.Remove(ctx, l.object(witnessPrefix+holder)) // it holds no lease by itself, and Sweep removes it
 }
 
+// renew writes the lease a period after the start of the last write.
 func (l *Lease) renew(ctx context.Context, period time.Duration) {
-	tick := time.NewTicker(period)
-	defer tick.Stop()
+	for pause := period; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		if age, _ := l.latest(); age >= period {
+			_ = l.write(false, func(*State) {}) // Check and the next write report errors
+		}
+		age, err := l.latest()
+		if pause = period - age; err != nil {
+			pause = period
+		}
+	}
+}
+
+func (l *Lease) purge(ctx context.Context, every time.Duration) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-		}
-		if age, _ := l.latest(); age > period/2 {
-			_ = l.write(false, func(*State) {}) // Check and the next write report errors
+		case <-time.After(every):
+			purge(l.store, l.address, Suffix)
 		}
 	}
 }
@@ -193,7 +235,9 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 		l.failing = time.Now()
 	}
 	limit := outage * Period
-	if unanswered && client.Waits() {
+	if unanswered && client.IsHurried() { // the job has ended for another reason, and must not wait for the lease
+		limit, l.onLost = -1, nil
+	} else if unanswered && client.Waits() {
 		limit = max(limit, client.Patience.Outage)
 		client.Announce(web.Trouble{Name: l.address + Suffix, Cause: "the job's record cannot be renewed", Lasted: time.Since(l.failing)})
 	} else if err == nil && troubled {
@@ -254,6 +298,9 @@ func (l *Lease) findWitness(ctx context.Context) error {
 // replace writes the next state over the one that this process knows.
 func (l *Lease) replace(ctx context.Context, next State) error {
 	for attempt := 0; ; attempt++ {
+		if l.store.Throttles(l.address) { // some stores take one write a second for an object
+			time.Sleep(Period - time.Since(l.sent))
+		}
 		l.state.Beat++
 		next.Beat = l.state.Beat
 		b, err := json.Marshal(next)
@@ -261,6 +308,7 @@ func (l *Lease) replace(ctx context.Context, next State) error {
 			return err
 		}
 		next.tag, err = l.store.Put(ctx, l.address+Suffix, int64(len(b)), storage.Bytes(b), remote.Condition{Absent: l.state.tag == "", Tag: l.state.tag})
+		l.sent = time.Now()
 		if err == nil {
 			l.state = next
 			return nil
@@ -366,6 +414,7 @@ func (l *Lease) Release() error {
 	err := l.write(true, func(st *State) { st.Released = true })
 	if err == nil {
 		l.removeWitness(l.state.Holder)
+		purge(l.store, l.address, "")
 	}
 	return err
 }
@@ -392,9 +441,7 @@ func Sweep(ctx context.Context, s *remote.Store, address string) error {
 			if err != nil {
 				return err
 			}
-			name := strings.TrimPrefix(info.Name, address+"/")
-			holder, isWitness := strings.CutPrefix(name, witnessPrefix)
-			if _, _, isChunk := parseChunk(name); isChunk || isWitness && isHolder(holder) {
+			if isInFolder(address, info.Name) {
 				names = append(names, info.Name)
 			}
 		}
@@ -405,5 +452,24 @@ func Sweep(ctx context.Context, s *remote.Store, address string) error {
 			return err
 		}
 	}
-	return s.Remove(ctx, address+Suffix)
+	err := s.Remove(ctx, address+Suffix)
+	if err == nil {
+		purge(s, address, "")
+	}
+	return err
+}
+
+// isInFolder reports whether an object is a chunk or a witness in the folder at an address.
+func isInFolder(address, object string) bool {
+	name, inside := strings.CutPrefix(object, address+"/")
+	holder, isWitness := strings.CutPrefix(name, witnessPrefix)
+	_, _, isChunk := parseChunk(name)
+	return inside && (isChunk || isWitness && isHolder(holder))
+}
+
+// purge removes the old versions of a lease and its folder, as far as their names continue the address with start.
+func purge(s *remote.Store, address, start string) {
+	ctx, cancel := context.WithTimeout(web.Impatient(context.Background()), purgeTime)
+	defer cancel()
+	s.Purge(ctx, address+start, func(name string) bool { return name == address+Suffix || isInFolder(address, name) })
 }

@@ -58,7 +58,7 @@ func (s *Store) permit(q question) error {
 			return fmt.Errorf("%s: the upload is not one of this job: %w", n.Name, fs.ErrPermission)
 		}
 		s.granted = time.Now()
-	} else if n.Write && q.Verb != askExplain {
+	} else if n.Write && q.Verb != askExplain && (q.Verb != askAdapt || n.Upload == "") {
 		names = append(names, n.Name)
 	}
 	for _, name := range names {
@@ -120,6 +120,9 @@ func (s *Store) serve(ctx context.Context, q question) (a answer, err error) {
 		a.Grant, err = service.Sign(ctx, q.Need)
 	case askExplain:
 		err = service.Explain(q.Need, q.Status, q.Code)
+	case askAdapt:
+		adapter, ok := service.(Adapter)
+		a.Yes = ok && adapter.Adapt(ctx, q.Need, q.Status, q.Code)
 	case askCheckWrite:
 		err = service.CheckWrite(ctx, q.Need.Name)
 	default:

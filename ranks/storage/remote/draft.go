@@ -38,6 +38,7 @@ type draft struct {
 	name, id string
 
 	grid, size int64 // of an upload; size is 0 if it is unknown
+	equal      bool  // as in storage.Limits
 
 	files string // these two are those of storage.Folder
 	roots []string
@@ -51,6 +52,9 @@ func (d draft) String() string {
 	} else if d.files != "" {
 		v.Set("files", d.files)
 	}
+	if d.equal {
+		v.Set("equal", "1")
+	}
 	return d.name + draftMark + v.Encode()
 }
 
@@ -60,7 +64,7 @@ func parseDraft(name string) (d draft, ok bool) {
 		return d, false
 	}
 	v, _ := url.ParseQuery(name[at+len(draftMark):]) // the comparison below finds all mistakes
-	d = draft{kind: draftKind(v.Get("kind")), name: name[:at], id: v.Get("id"), files: v.Get("files"), roots: v["root"]}
+	d = draft{kind: draftKind(v.Get("kind")), name: name[:at], id: v.Get("id"), files: v.Get("files"), roots: v["root"], equal: v.Has("equal")}
 	d.grid, _ = strconv.ParseInt(v.Get("grid"), 10, 48)
 	d.size, _ = strconv.ParseInt(v.Get("size"), 10, 56)
 	switch d.kind {

@@ -202,11 +202,8 @@ func (f *folder) begin(ctx context.Context) error {
 	claimedAt := time.Now()
 	if err = f.writeClaim(ctx, f.claim, former.tag); errors.Is(err, ErrCondition) {
 		return err
-	} else if err == nil && foreign {
-		select { // the other job's writers may still be alive
-		case <-time.After(f.store.Grace):
-		case <-ctx.Done():
-		}
+	} else if err == nil {
+		err = f.settle(ctx, foreign)
 	}
 	if err == nil {
 		old, err = f.survey(ctx) // a whole job may have run since the first look
@@ -231,6 +228,23 @@ func (f *folder) begin(ctx context.Context) error {
 		return err
 	}
 	return f.compareWith(old)
+}
+
+// settle waits after a new claim if another job's writers may still be alive. If the store ignores conditions, it
+// also waits for the claim of a job that has begun at the same time, and the last claim wins.
+func (f *folder) settle(ctx context.Context, foreign bool) error {
+	obeys, err := f.store.Obeys(ctx, f.mark(), f.claim.bytes())
+	if err != nil || obeys && !foreign {
+		return err
+	}
+	select {
+	case <-time.After(f.store.Grace):
+	case <-ctx.Done():
+	}
+	if obeys {
+		return nil
+	}
+	return f.check(ctx, f.claim.Owner)
 }
 
 // compareWith makes the draft one that only checks the old files, if an earlier attempt may have written them.

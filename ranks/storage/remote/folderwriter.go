@@ -92,7 +92,7 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	}
 	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
 	if w.draft.kind == folderDraft {
-		object.sign = s.earlySigner(Need{Name: key, Write: true})
+		object.early = s.orderEarly(Condition{Absent: true}.need(key, false))
 	}
 	go func() {
 		err := w.send(w.sending.life, object)
@@ -103,8 +103,8 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 }
 
 func (w *folderWriter) send(ctx context.Context, object whole) error {
-	if object.sign != nil {
-		if _, _, err := object.sign(ctx, false); err != nil { // waits for the grant without taking a slot
+	if object.early != nil {
+		if _, _, err := object.early.sign(ctx, false); err != nil { // waits for the grant without taking a slot
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -22,9 +23,9 @@ func (s *Store) order(n Need, patient bool) func(context.Context) (answer, error
 // signer returns a Signer that keeps its Grant for half of the Grant's life, or until the store refuses it.
 func (s *Store) signer(n Need) web.Signer { return (&grants{store: s, need: n}).sign }
 
-// earlySigner is signer for a request that is not urgent. Its Grant is ordered at once, but may wait for others.
-func (s *Store) earlySigner(n Need) web.Signer {
-	return (&grants{store: s, need: n, since: time.Now(), ordered: s.order(n, true)}).sign
+// orderEarly is for a request that is not urgent. Its Grant is ordered at once, but may wait for others.
+func (s *Store) orderEarly(n Need) *grants {
+	return &grants{store: s, need: n, since: time.Now(), ordered: s.order(n, true)}
 }
 
 // SignError means that a request was not sent, because it could not be signed. Often the credentials have expired.
@@ -63,7 +64,8 @@ func (g *grants) sign(ctx context.Context, refused bool) (string, http.Header, e
 }
 
 // explain is Service.Explain, and never returns nil.
-func (s *Store) explain(ctx context.Context, n Need, status int, code string) error {
+func (s *Store) explain(ctx context.Context, n Need, a web.Answer) error {
+	status, code := a.Status, cmp.Or(a.MissingKMSRight(), a.Code)
 	if status == http.StatusForbidden && s.isCutOff(ctx, n.Name, n.Write) { // a firewall of the store
 		return cutOff(n.Name, fmt.Sprintf("status %d %s", status, code))
 	}

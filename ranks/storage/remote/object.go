@@ -18,10 +18,11 @@ const firstBytes = 64 << 10
 
 // object is one version of an object. Each ReadAt is one request, unless the bytes are already here.
 type object struct {
-	store *Store
-	sign  web.Signer
-	info  storage.Info
-	first []byte // what Open has fetched
+	store  *Store
+	sign   web.Signer
+	pinned func() web.Signer // for requests with If-Match
+	info   storage.Info
+	first  []byte // what Open has fetched
 	// encoding is the Content-Encoding of the first answer.
 	encoding string
 	// confined keeps the storage.WithinOrigin of Open, since reading ahead has a context of its own.
@@ -33,7 +34,9 @@ type object struct {
 }
 
 func (s *Store) newObject(info storage.Info) *object {
-	return &object{store: s, sign: s.signer(Need{Name: info.Name}), info: info}
+	o := &object{store: s, sign: s.signer(Need{Name: info.Name}), info: info}
+	o.pinned = sync.OnceValue(func() web.Signer { return s.signer(Need{Name: o.info.Name, IfMatch: `"` + o.info.Tag + `"`}) })
+	return o
 }
 
 // Open implements storage.Store. Its one request also fetches the first bytes. All reads are pinned to the version

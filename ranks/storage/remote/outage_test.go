@@ -124,7 +124,7 @@ func TestOutageIsOutlasted(t *testing.T) {
 		}
 		j.breakFor(10*time.Minute, everything)
 		err = errors.Join(j.use(t.Context(), j.head, j.rank)...)
-		if err = errors.Join(err, lease.Insist(t.Context()), lease.Release()); err != nil || j.notices.Load() != 2 {
+		if err = errors.Join(err, lease.Check(t.Context()), lease.Release()); err != nil || j.notices.Load() != 2 {
 			t.Errorf("%v, %d notices", err, j.notices.Load())
 		}
 	})
@@ -221,6 +221,36 @@ func TestWaitingWriteNeedsTheLease(t *testing.T) {
 		err = j.use(t.Context(), j.head)[1]
 		if _, _, written := j.Object(j.Address("out")); written || !errors.Is(err, mirror.ErrLost) {
 			t.Error(written, err)
+		}
+	})
+}
+
+// A store that takes one write a second for an object refuses only the first of a lease, which finds that out.
+func TestLeaseKeepsItsPace(t *testing.T) {
+	withFault(t, always(http.StatusTooManyRequests), func(t *testing.T, j *begunJob) {
+		last := time.Now()
+		var refused, taken atomic.Int32
+		j.breakFor(time.Hour, func(_ bool, r *http.Request) bool {
+			if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, mirror.Suffix) {
+				return false
+			}
+			if time.Since(last) < time.Second {
+				refused.Add(1)
+				return true
+			}
+			last = time.Now()
+			taken.Add(1)
+			return false
+		})
+		lease, err := mirror.Take(t.Context(), j.head, j.Address("job"), mirror.Options{Initial: []byte("{}")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		first := refused.Load()
+		lease.Note([]byte("1"))
+		time.Sleep(30*time.Second + 100*time.Millisecond) // on the clock of synctest
+		if err = lease.Release(); err != nil || refused.Load() != first || taken.Load() < 30 || string(lease.Content()) != "1" {
+			t.Errorf("%v, %d writes were refused and %d taken", err, refused.Load(), taken.Load())
 		}
 	})
 }

@@ -88,9 +88,14 @@ func (p *place) readClaim(ctx context.Context) (c claim, err error) {
 
 // writeClaim replaces the claim with the given tag, or none. Its error is ErrCondition if another process was quicker.
 func (p *place) writeClaim(ctx context.Context, c claim, tag string) error {
-	b, _ := json.Marshal(c) // never fails
-	_, err := p.store.put(ctx, wholeOf(p.mark(), append(b, '\n')), Condition{Absent: tag == "", Tag: tag})
+	b := c.bytes()
+	_, err := p.store.Put(ctx, p.mark(), int64(len(b)), storage.Bytes(b), Condition{Absent: tag == "", Tag: tag})
 	return err
+}
+
+func (c claim) bytes() []byte {
+	b, _ := json.Marshal(c) // never fails
+	return append(b, '\n')
 }
 
 // claimed is the error for a folder with another job's claim.

@@ -21,41 +21,78 @@ const (
 	removedAtOnce = 1000
 )
 
-// Put writes a whole object with one request, and returns its Tag. The media type follows from the name.
+// Put writes a whole object with one request, and returns its Tag. The media type follows from the name. Unless the
+// store is known to obey conditions, another request checks the condition first.
 func (s *Store) Put(ctx context.Context, name string, size int64, content storage.Content, c Condition) (tag string, err error) {
+	if c != (Condition{}) && isS3(name) && !s.traitsOf(name).obeys.Load() {
+		now, err := s.Describe(ctx, name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			return "", err
+		}
+		if now.Tag != c.Tag && !errors.Is(err, fs.ErrPermission) {
+			return "", fmt.Errorf("%s: %w", name, ErrCondition)
+		}
+	}
 	return s.put(ctx, whole{name: name, size: size, content: content}, c)
 }
 
-// whole is an object for one PUT.
+// whole is the body of one PUT.
 type whole struct {
 	name      string
 	size      int64
 	content   storage.Content
-	mediaType string     // "" follows from the name
-	sign      web.Signer // may be nil
+	mediaType string  // for an object, "" follows from the name
+	early     *grants // may be nil
 }
 
 func wholeOf(name string, content []byte) whole {
-	return whole{name: name, size: int64(len(content)), content: storage.Bytes(content)}
+	return whole{name: name, size: int64(len(content)), content: storage.Bytes(content), mediaType: mediaTypeOf(name)}
+}
+
+// need describes a PUT with the condition. bare leaves out the quotes of the Tag.
+func (c Condition) need(name string, bare bool) Need {
+	n := Need{Name: name, Write: true, IfMatch: c.Tag}
+	if c.Tag != "" && !bare {
+		n.IfMatch = `"` + c.Tag + `"`
+	}
+	if c.Absent {
+		n.IfNoneMatch = "*"
+	}
+	return n
+}
+
+// putIf sends a PUT with the condition in a form that the store takes.
+func (s *Store) putIf(ctx context.Context, w whole, c Condition) (web.Answer, error) {
+	t := s.traitsOf(w.name)
+	if t.rejects.Load() {
+		c = Condition{}
+	}
+	bare := t.bareTags.Load()
+	a, err := s.sendPut(ctx, c.need(w.name, bare), w)
+	switch {
+	case err != nil || c == Condition{}:
+		return a, err
+	case t.noteRejection(a):
+		return s.putIf(ctx, w, c)
+	case a.Status != http.StatusPreconditionFailed || c.Tag == "" || bare || !isS3(w.name):
+		return a, nil
+	}
+	// Older releases of Ceph compare the quotes, too.
+	if now, err := s.Describe(ctx, w.name); err != nil || now.Tag != c.Tag {
+		return a, nil
+	}
+	if a, err = s.sendPut(ctx, c.need(w.name, true), w); err == nil && a.OK() {
+		t.bareTags.Store(true)
+	}
+	return a, err
 }
 
 func (s *Store) put(ctx context.Context, w whole, c Condition) (tag string, err error) {
 	if w.size > mostInOnePut {
 		return "", tooLargeForPut(w.name)
 	}
-	need := Need{Name: w.name, Write: true}
-	r := &web.Request{Method: http.MethodPut, Name: w.name, Sign: w.sign, Size: w.size, Content: w.content}
-	if r.Sign == nil {
-		r.Sign = s.signer(need)
-	}
-	r.Header = http.Header{"Content-Type": {cmp.Or(w.mediaType, mediaTypeOf(w.name))}}
-	if c.Absent {
-		r.Header.Set("If-None-Match", "*")
-	}
-	if c.Tag != "" {
-		r.Header.Set("If-Match", `"`+c.Tag+`"`)
-	}
-	a, err := s.client.Do(ctx, r)
+	w.mediaType = cmp.Or(w.mediaType, mediaTypeOf(w.name))
+	a, err := s.putIf(ctx, w, c)
 	switch {
 	case err != nil:
 		return "", err
@@ -66,7 +103,7 @@ func (s *Store) put(ctx context.Context, w whole, c Condition) (tag string, err 
 		info, err := s.Describe(ctx, w.name)
 		return info.Tag, err
 	case !c.failed(a):
-		return "", s.explain(ctx, need, a.Status, a.Code)
+		return "", s.explain(ctx, Need{Name: w.name, Write: true}, a)
 	case a.Repeated: // what is in the way may be the work of an attempt whose answer was lost
 		if tag, same, err := s.compare(ctx, w); same || err != nil {
 			return tag, err
@@ -114,11 +151,11 @@ func (s *Store) compare(ctx context.Context, w whole) (tag string, same bool, er
 // putPart sends a part of an upload.
 func (s *Store) putPart(ctx context.Context, d draft, p storage.Part, content storage.Content) error {
 	need := Need{Name: d.name, Write: true, Upload: d.id, Part: p}
-	a, err := s.client.Do(ctx, &web.Request{Method: http.MethodPut, Name: d.name, Sign: s.signer(need), Size: p.Size, Content: content})
+	a, err := s.sendPut(ctx, need, whole{size: p.Size, content: content})
 	if err != nil || a.OK() {
 		return err
 	}
-	return d.lost(s.explain(ctx, need, a.Status, a.Code))
+	return d.lost(s.explain(ctx, need, a))
 }
 
 // Remove removes objects. Missing ones are no error.

@@ -20,6 +20,7 @@ type verb string
 const (
 	askSign       verb = "sign"
 	askExplain    verb = "explain"
+	askAdapt      verb = "adapt"
 	askCheckWrite verb = "check"
 	askRemove     verb = "remove"
 	askList       verb = "list"

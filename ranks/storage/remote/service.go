@@ -19,6 +19,7 @@ type Service interface {
 	// Sign returns an address for one kind of request on one object.
 	Sign(ctx context.Context, n Need) (Grant, error)
 	// Explain returns the error for an answer to a signed request, with the status and the service's code in it.
+	// For a denial by AWS KMS, the code is the missing right.
 	Explain(n Need, status int, code string) error
 	// List yields the objects whose names begin with prefix, in the order of their bytes, page by page. If shallow is
 	// set, all those with a further slash are one Info without a Tag, whose Name ends with that slash.
@@ -41,6 +42,20 @@ type Service interface {
 	Abort(ctx context.Context, u Upload) error
 }
 
+// Adapter is a Service whose buckets differ in what they take.
+type Adapter interface {
+	// Adapt reports whether a new Grant may succeed where a signed request got this answer.
+	Adapt(ctx context.Context, n Need, status int, code string) bool
+	// TakesUnequalParts reports whether an upload can do without storage.Limits.Equal.
+	TakesUnequalParts(ctx context.Context, name string) bool
+}
+
+// Purger is a Service whose buckets may keep versions.
+type Purger interface {
+	// Purge removes all that is kept of replaced and removed objects whose names begin with prefix and are ours.
+	Purge(ctx context.Context, prefix string, ours func(name string) bool) error
+}
+
 // Upload is an unfinished object.
 type Upload struct{ Name, ID, MediaType string }
 
@@ -53,9 +68,22 @@ type Need struct {
 	Part   storage.Part `json:",omitzero"`
 	// Probe turns a PUT into one that the store rejects after it has checked the right to write.
 	Probe bool `json:",omitempty"`
+
+	IfMatch, IfNoneMatch, MD5 string `json:",omitempty"` // values of headers
 }
 
-// Grant is a signed request. Its user adds Range, Content-Type, If-Match and If-None-Match.
+// Header returns the headers that the request has, and that a signature may cover.
+func (n Need) Header() http.Header {
+	h := make(http.Header)
+	for key, value := range map[string]string{"If-Match": n.IfMatch, "If-None-Match": n.IfNoneMatch, "Content-Md5": n.MD5} {
+		if value != "" {
+			h.Set(key, value)
+		}
+	}
+	return h
+}
+
+// Grant is a signed request. Its user adds Range, Content-Type and the Header of the Need.
 type Grant struct {
 	URL    string        // a secret
 	Header http.Header   `json:",omitempty"` // that the service demands; never credentials

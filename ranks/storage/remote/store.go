@@ -41,6 +41,7 @@ type Store struct {
 
 	many    atomic.Bool // as given to Wait
 	probing singleflight.Group
+	traits  sync.Map // by origin
 
 	spools    spools
 	headers   headers

@@ -85,6 +85,7 @@ func (t *transfer) fill(r io.Reader, end int64) error {
 // run sends the requests.
 func (t *transfer) run(ctx context.Context) error {
 	r := t.request()
+	r.Sign = t.signRange
 	t.aim(r.Header)
 	done := false
 	r.Receive = func(response *http.Response) (err error) {
@@ -93,7 +94,7 @@ func (t *transfer) run(ctx context.Context) error {
 		return err
 	}
 	for !done { // a server may send less than the range
-		answer, err := t.store.client.Do(ctx, r)
+		answer, err := t.store.send(ctx, Need{Name: t.info.Name}, r)
 		empty := err == nil && answer.Status == http.StatusRequestedRangeNotSatisfiable && t.info.Tag == ""
 		switch {
 		case t.whole != nil && (empty || err == errNoRanges):
@@ -112,6 +113,14 @@ func (o *object) request() *web.Request {
 		Method: http.MethodGet, Name: o.info.Name, Sign: o.sign, Follow: storage.IsWeb(o.info.Name),
 		Header: http.Header{"Accept-Encoding": {"identity"}},
 	}
+}
+
+// signRange signs the condition that aim sets, since S3 need not obey an unsigned one.
+func (o *object) signRange(ctx context.Context, refused bool) (string, http.Header, error) {
+	if o.info.Tag == "" || !isS3(o.info.Name) {
+		return o.sign(ctx, refused)
+	}
+	return o.pinned()(ctx, refused)
 }
 
 // aim asks for the missing bytes of the object's version.
@@ -174,7 +183,7 @@ func (o *object) getWhole(ctx context.Context, whole func(io.Reader, storage.Inf
 		}
 		return whole(response.Body, seen)
 	}
-	answer, err := o.store.client.Do(ctx, r)
+	answer, err := o.store.send(ctx, Need{Name: o.info.Name}, r)
 	if err == nil && !answer.OK() {
 		return o.refusal(ctx, answer)
 	}
@@ -188,7 +197,7 @@ func (o *object) refusal(ctx context.Context, a web.Answer) error {
 			return o.changed()
 		}
 	}
-	return o.store.explain(ctx, Need{Name: o.info.Name}, a.Status, a.Code)
+	return o.store.explain(ctx, Need{Name: o.info.Name}, a)
 }
 
 func (o *object) changed() error { return fmt.Errorf("%s: %w", o.info.Name, storage.ErrChanged) }

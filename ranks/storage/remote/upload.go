@@ -43,19 +43,25 @@ func (s *Store) createUpload(ctx context.Context, name string, o storage.Options
 	mediaType := cmp.Or(o.Type, mediaTypeOf(name))
 	if o.Resume == "" {
 		d = draft{kind: uploadDraft, name: name, grid: grid, size: o.Size}
+		if adapter, ok := service.(Adapter); ok && o.Size == 0 { // otherwise all parts lie on the grid
+			d.equal = s.traitsOf(name).lostUpload.Load() || !adapter.TakesUnequalParts(ctx, name)
+		}
 		if d.id, err = service.Begin(ctx, name, mediaType); err != nil {
 			return nil, err
 		}
 	} else if !ok || d.kind != uploadDraft || d.name != name || d.size != o.Size || d.grid != grid {
 		return nil, noDraft(name)
 	}
+	limits := service.Limits()
+	limits.Equal = limits.Equal || d.equal
 	u := &upload{
-		assembly: s.newAssembly(context.WithoutCancel(ctx), d, service.Limits()),
+		assembly: s.newAssembly(context.WithoutCancel(ctx), d, limits),
 		name:     d.String(), service: service, upload: Upload{name, d.id, mediaType},
 	}
 	if o.Resume != "" {
 		parts, err := u.listParts(ctx)
 		if errors.Is(err, fs.ErrNotExist) {
+			s.traitsOf(name).lostUpload.Store(true)
 			return nil, noDraft(name)
 		} else if err != nil {
 			return nil, err

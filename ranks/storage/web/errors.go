@@ -114,6 +114,11 @@ func plainCode(code string) string {
 	return code
 }
 
+var kmsAction = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bkms:[A-Z][A-Za-z]{3,40}\b`) })
+
+// MissingKMSRight returns the right of AWS KMS that a denial of S3 names, such as kms:Decrypt, or "".
+func (a Answer) MissingKMSRight() string { return string(kmsAction().Find(a.Body)) }
+
 // ExpiredOn returns the end of a SAS for a message, or "" unless that has passed.
 func ExpiredOn(query string) string {
 	v, _ := url.ParseQuery(query)

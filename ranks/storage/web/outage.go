@@ -188,8 +188,8 @@ func (c *Client) Recover() {
 	o.count++
 }
 
-// isHurried reports whether the job has ended while it waited. Its last requests must not keep the user waiting.
-func (c *Client) isHurried() bool {
+// IsHurried reports whether the job has ended while it waited. Its last requests must not keep the user waiting.
+func (c *Client) IsHurried() bool {
 	if c.Waits() {
 		return false
 	}

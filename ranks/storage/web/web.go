@@ -119,6 +119,8 @@ type Answer struct {
 	// Repeated reports whether an earlier attempt may have reached the server. A failed condition or a missing
 	// upload can then be the work of that attempt.
 	Repeated bool
+	// Throttled reports whether an earlier attempt got status 429.
+	Throttled bool
 
 	server string // the host of the last URL
 	waited bool
@@ -130,7 +132,7 @@ func (a Answer) OK() bool { return a.Status/100 == 2 }
 // Do sends a request until it has a whole answer that a repetition would not change, whatever its status. The error
 // is an *Error, or that of the context, the Waiter, Sign, Content or Receive.
 func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
-	if c.isHurried() {
+	if c.IsHurried() {
 		return c.hurry(ctx, r)
 	}
 	return c.do(ctx, r, c.Patience)
@@ -158,13 +160,13 @@ func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
 
 func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error) {
 	var (
-		w                 = c.newWait()
-		spent             time.Duration
-		failures, stalls  int
-		excused           int           // of failures, since they were those of an outage
-		excusedTime       time.Duration // of spent
-		repeated          bool
-		refused, resigned bool
+		w                   = c.newWait()
+		spent               time.Duration
+		failures, stalls    int
+		excused             int           // of failures, since they were those of an outage
+		excusedTime         time.Duration // of spent
+		repeated, throttled bool
+		refused, resigned   bool
 	)
 	defer func() { w.release() }()
 	for attempts := 1; ; attempts++ {
@@ -180,7 +182,8 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		}
 		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(stalls, 8), max(p.Stall, p.Total/2))
 		answer, err := c.attempt(ctx, r, url, header, stall)
-		answer.Repeated, answer.waited = repeated, w.waiting
+		answer.Repeated, answer.Throttled, answer.waited = repeated, throttled, w.waiting
+		throttled = throttled || answer.Status == http.StatusTooManyRequests
 		expired := answer.Status == http.StatusForbidden || answer.Code == "ExpiredToken"
 		if refused = err == nil && expired && !resigned && !r.SignsOnce; refused {
 			resigned = true
@@ -213,7 +216,7 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		spent += pause
 		over := f.final || unknown || failures-excused >= p.Attempts || spent-excusedTime > p.Total || spent > p.Outage
 		if w.waiter != nil && (over || spent > quietTime) {
-			ctx, t.Lasted = w.join(ctx), spent
+			ctx, t.Lasted = w.join(ctx), spent-pause
 			waits, err := w.judge(ctx, t)
 			if err != nil {
 				return answer, err

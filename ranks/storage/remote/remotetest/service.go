@@ -210,6 +210,9 @@ func (v service) Complete(ctx context.Context, id remote.Upload, parts []storage
 			if i+1 < len(parts) && (p.Size < s.Limits.Least || p.Number >= parts[i+1].Number) {
 				return fmt.Errorf("%s: part %d of %d bytes is too small or out of order", id.Name, p.Number, p.Size)
 			}
+			if s.Limits.Equal && (p.Size > parts[0].Size || i+1 < len(parts) && p.Size != parts[0].Size) {
+				return fmt.Errorf("%s: part %d has another size than the first", id.Name, p.Number)
+			}
 			content = append(content, u.parts[p]...)
 		}
 		delete(s.uploads, id.ID)

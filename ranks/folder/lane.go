@@ -3,6 +3,7 @@ package folder
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -289,6 +290,9 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 	}
 	if err := l.job.fatal(w.err); err != nil {
 		return nil, err
+	}
+	if errors.Is(w.err, context.Canceled) && ctx.Err() != nil { // the job was stopped while the output waited for its store
+		return nil, context.Cause(ctx)
 	}
 	if w.err == nil {
 		l.at("finish")

@@ -113,9 +113,6 @@ func (d badDay) refusals() {
 		{env: d.Env(), folder: d.Scheme + "://missing", fact: "create"},
 		{env: readOnly, folder: d.Folder, fact: "403", readable: true},
 	}
-	if d.Scheme == "s3" {
-		mistakes = append(mistakes, mistake{env: append(d.Env(), "AWS_REGION=eu-west-1"), folder: d.Folder, fact: "region"})
-	}
 	for _, m := range mistakes {
 		jobs := [][]string{{input, m.folder + "/b.tif"}, {input, m.folder + "/b.zarr"}, {folder, m.folder + "/out/"}}
 		if !m.readable {

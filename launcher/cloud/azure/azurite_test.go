@@ -244,3 +244,21 @@ func TestServiceLeftoversOfOtherPrograms(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestServiceProbeChangesNothing(t *testing.T) {
+	store := cloudtest.Azure(t)
+	s, err := New(webtest.Client(), "", store.Getenv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, err := s.Sign(t.Context(), remote.Need{Name: store.Put("a", []byte("old")), Write: true, Probe: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, _ := http.NewRequest(http.MethodPut, g.URL, nil)
+	r.Header = g.Header
+	answer, err := webtest.Client().RoundTrip(r)
+	if err != nil || answer.StatusCode != http.StatusBadRequest || string(store.Get("a")) != "old" {
+		t.Error(answer, err)
+	}
+}

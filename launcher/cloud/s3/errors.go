@@ -39,6 +39,7 @@ func (r *refusal) is(codes ...string) bool { return slices.Contains(codes, r.cod
 
 func (r *refusal) isMisdirected() bool {
 	return r.status/100 == 3 || r.status == http.StatusBadRequest && r.code == "" && r.region != "" || // a HEAD gets no code
+		r.is("MissingFields") || // of MinIO, for a signed PUT
 		r.is("AuthorizationHeaderMalformed", "AuthorizationQueryParametersError", "IllegalLocationConstraintException", "InvalidRegion")
 }
 

@@ -60,10 +60,11 @@ type checkpoints struct {
 	probe  Probe
 	meter  *meter
 
-	open   func() (*ledger.Writer, error) // opens the ledger before the first record
-	writer atomic.Pointer[ledger.Writer]  // nil until the ledger is open
-	failed atomic.Pointer[string]         // why recording has stopped
-	lost   atomic.Pointer[error]          // why OUTPUT could not be synced
+	open    func() (*ledger.Writer, error) // opens the ledger before the first record
+	writer  atomic.Pointer[ledger.Writer]  // nil until the ledger is open
+	failed  atomic.Pointer[string]         // why recording has stopped
+	stopped func(error)                    // gets the error in failed; may be nil
+	lost    atomic.Pointer[error]          // why OUTPUT could not be synced
 
 	spent, bytes atomic.Int64 // time (ns) and bytes of storing tiles
 
@@ -89,6 +90,8 @@ func (r *Rank) openCheckpoints() {
 		Checkpoint: c, name: fmt.Sprintf("%s-m%d", c.Name, r.world.Member()), began: r.began, lanes: r.job.lanes(), probe: r.probe,
 		meter: r.meter, pacer: NewPacer(c.Mode, c.Every),
 	}
+	tell := r.job.CutOff
+	b.stopped = func(err error) { r.cutOff.note(err, tell) }
 	b.open = sync.OnceValues(func() (*ledger.Writer, error) {
 		w, err := ledger.Create(c.Dir, b.name, b.ID, ledger.Options{
 			WriteFault: func() error { return b.probe.fault("checkpoint") },
@@ -141,7 +144,9 @@ func (b *checkpoints) inactive() bool {
 // stop ends recording. The job continues.
 func (b *checkpoints) stop(err error) {
 	text := fmt.Sprintf("checkpoint: %v", err)
-	b.failed.CompareAndSwap(nil, &text)
+	if b.failed.CompareAndSwap(nil, &text) && b.stopped != nil {
+		b.stopped(err)
+	}
 }
 
 // record calls write with the open ledger, and stops recording after an error.

@@ -38,6 +38,8 @@ type Job struct {
 	Leaving int    `json:"-"`
 	Drained func() `json:"-"`
 	Gate    *Gate  `json:"-"` // of this member; may be nil
+	// CutOff, unless nil, is called once if this member goes on without a store that the head can reach.
+	CutOff func(error) `json:"-"`
 
 	Input   File     `json:"input"`
 	InputID *InputID `json:"input_id"` // INPUT when the job began; nil to skip the check

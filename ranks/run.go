@@ -32,6 +32,7 @@ type Rank struct {
 	grids       []*grid.Grid             // by stage; nil where it runs no code
 	tried       []Kind                   // as in Result
 	measured    bool                     // on the head: it has written the table
+	cutOff      cutOff
 	results
 
 	// For the present epoch:

@@ -162,12 +162,13 @@ func (r *Rank) markRow(done rowSet) (row int, ok bool) {
 func (r *Rank) joinSink(o outputOffer, key []byte) bool {
 	// Tiles of a stream are dealt in turn, so no rank would have a whole part for a store.
 	inStore := r.job.Output.inStore()
-	if o.File == nil || inStore && !r.picture.Direct {
+	if o.File == nil || inStore && !r.picture.Direct || r.sink == nil && r.cutOff.bars(r.job.Output) {
 		return false
 	}
 	if r.sink == nil {
 		s, err := r.openSink()
 		if err != nil {
+			r.cutOff.note(err, r.job.CutOff)
 			return false // the rank sends its rows to the sink
 		}
 		r.sink = s

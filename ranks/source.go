@@ -112,7 +112,7 @@ func (r *Rank) storedBytes() int64 {
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
 func (r *Rank) joinSource(o inputOffer, key []byte) bool {
-	if !o.Direct {
+	if !o.Direct || r.source == nil && r.cutOff.bars(r.job.Input) {
 		return false
 	}
 	same := func(f storage.File) bool {
@@ -124,6 +124,7 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	}
 	f, err := r.job.Input.open(r.life)
 	if err != nil {
+		r.cutOff.note(err, r.job.CutOff)
 		return false // the source sends its rows
 	}
 	if !same(f) {
@@ -132,6 +133,7 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	}
 	s, err := r.job.readFrom(f)
 	if err != nil {
+		r.cutOff.note(err, r.job.CutOff)
 		return false
 	}
 	r.setSource(s)

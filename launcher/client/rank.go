@@ -235,6 +235,9 @@ func (r *Rank) Drained(result []byte) error {
 	return r.conn.Send(&control.Drained{Result: result, MaxRSSBytes: machine.MaxRSS()})
 }
 
+// CutOff tells the launcher that this rank goes on without a store that its host cannot reach.
+func (r *Rank) CutOff(why string) error { return r.conn.Send(&control.CutOff{Why: why}) }
+
 // OnPause sets a function that is called with true before this process is stopped, and with false
 // after it continues. The function must return quickly.
 func (r *Rank) OnPause(pause func(on bool)) {

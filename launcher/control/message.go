@@ -113,6 +113,12 @@ type Stuck struct {
 	Message string `json:"message"`
 }
 
+// CutOff says that a member goes on without a store that only its host cannot reach.
+type CutOff struct {
+	Member uint32 `json:"member"`
+	Why    string `json:"why"`
+}
+
 // Progress is the result that a member would have if it ended now.
 type Progress struct {
 	Member uint32 `json:"member"`
@@ -322,6 +328,8 @@ func MemberOf(m Message) *uint32 {
 		return &m.Member
 	case *Question:
 		return &m.Member
+	case *CutOff:
+		return &m.Member
 	case *Called:
 		return &m.Member
 	case *Piece:
@@ -375,6 +383,7 @@ var made = [...]func() Message{
 	39: func() Message { return new(Paired) },
 	40: func() Message { return new(Piece) },
 	41: func() Message { return new(Retried) },
+	42: func() Message { return new(CutOff) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -414,6 +423,11 @@ func (*Sharing) kind() byte      { return 34 }
 func (*Save) kind() byte         { return 35 }
 func (*Question) kind() byte     { return 36 }
 func (*Answer) kind() byte       { return 37 }
+func (*Called) kind() byte       { return 38 }
+func (*Paired) kind() byte       { return 39 }
+func (*Piece) kind() byte        { return 40 }
+func (*Retried) kind() byte      { return 41 }
+func (*CutOff) kind() byte       { return 42 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

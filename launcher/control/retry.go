@@ -37,8 +37,3 @@ type Retried struct {
 	Failure   string `json:"failure"`   // one line about the first attempt
 	Successes int    `json:"successes"` // of the member, between its previous failure and this one
 }
-
-func (*Called) kind() byte  { return 38 }
-func (*Paired) kind() byte  { return 39 }
-func (*Piece) kind() byte   { return 40 }
-func (*Retried) kind() byte { return 41 }

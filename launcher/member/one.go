@@ -23,6 +23,7 @@ func runOne(self *client.Rank, inject *injector, r *program) error {
 	if self.Files == 0 {
 		job = job.Elsewhere()
 	}
+	job.CutOff = func(err error) { _ = self.CutOff(err.Error()) } // an error means that the agent is gone
 	for next := self.Membership; ; {
 		epoch, e := next, r.epoch(self, next, fail)
 		if !epoch.Planned {

@@ -24,7 +24,7 @@ func (b Blame) apply(r *Roster) {
 	if second.Label == m.Label {
 		r.setRankAside(m)
 	} else {
-		r.setHostAside(m)
+		r.setHostAside(m, Failed, ", because its failures succeed on other hosts")
 	}
 }
 
@@ -38,7 +38,7 @@ func (r *Roster) setRankAside(m *member) {
 }
 
 // setHostAside makes all ranks on a member's machine leave. They hand over what they have finished.
-func (r *Roster) setHostAside(m *member) {
+func (r *Roster) setHostAside(m *member, cause Cause, why string) {
 	for _, h := range filter(r.hosts.running, func(h *host) bool { return h.label == m.Label }) {
 		if h.arrival != nil && h.arrival.seats == nil {
 			r.refuse(h, errors.New("it is set aside"))
@@ -60,9 +60,26 @@ func (r *Roster) setHostAside(m *member) {
 		action = "spare host " + spare.Name + " takes over"
 	}
 	r.actions = slices.Insert(r.actions, told, Action(Event{
-		Time: r.now, Kind: SetAside, Cause: Failed, Member: m.Member, Rank: AgentRank, Host: m.Label,
-		What: "host " + m.Label + " is set aside, because its failures succeed on other hosts", Action: action,
+		Time: r.now, Kind: SetAside, Cause: cause, Member: m.Member, Rank: AgentRank, Host: m.Label,
+		What: "host " + m.Label + " is set aside" + why, Action: action,
 	}))
+}
+
+// detoured handles a host that cannot reach the store, but can still work. It stays unless a spare can replace it,
+// because on some clusters only the head can reach the store.
+func (r *Roster) detoured(m *member, why string) {
+	if r.isDecided() || m.seat.mustLeave() || slices.ContainsFunc(r.hosts.running, func(h *host) bool { return h.label == m.Label && h.detours }) {
+		return
+	}
+	m.host.detours = true
+	if slices.ContainsFunc(r.hosts.all, r.isWaiting) {
+		r.setHostAside(m, CutOff, ": "+why)
+		return
+	}
+	r.do(Event{
+		Time: r.now, Kind: Detoured, Cause: CutOff, Member: m.Member, Rank: AgentRank, Host: m.Label,
+		What: "host " + m.Label + ": " + why, Action: "it works without the store, which puts more load on the head",
+	})
 }
 
 // cutOff gives up a host that cannot reach the store. Its ranks cannot hand over their work, so they count as lost.

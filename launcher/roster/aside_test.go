@@ -99,6 +99,18 @@ func TestCutOffHostIsReplaced(t *testing.T) {
 	}
 }
 
+// A host that can work without the store stays, unless a spare can replace it.
+func TestDetouredHost(t *testing.T) {
+	for _, c := range [][2][]int{{{1, 2}, {1, 2}}, {{1, 2, -1}, {1, 0, 1}}} {
+		w := newCluster(Config{}, c[0]...)
+		w.step(Received{1, &control.CutOff{Member: 1}})
+		w.step(Received{1, &control.CutOff{Member: 2}})
+		if got := w.loads(); !slices.Equal(got, c[1]) {
+			t.Errorf("slots %v: ranks %v, want %v", c[0], got, c[1])
+		}
+	}
+}
+
 // Losses add up unless the job has advanced between them, and the rank has worked or run for a while.
 func TestRestartsInRow(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -58,6 +58,11 @@ func (r *Roster) beginDeparture(h *host) {
 // advanceDepartures takes the next step of each seat that must leave, and reports whether that needs a
 // new epoch. The seats of a host leave together.
 func (r *Roster) advanceDepartures() (changed bool) {
+	if !r.seats.anyStays() && len(r.hosts.arriving) == 0 {
+		for _, s := range r.seats.ranks() {
+			s.unfit = s.unfit && s.member.leaving // the ranks that were to do its work have gone
+		}
+	}
 	if r.seats.head.unfit && r.seats.anyStays() {
 		r.replaceHead()
 		changed = true

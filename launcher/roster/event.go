@@ -13,6 +13,7 @@ const (
 	RankDropped   Kind = "dropped"   // the remaining ranks do the work of a lost rank
 	Retried       Kind = "retried"   // work that has failed on a rank has succeeded on another one
 	SetAside      Kind = "aside"     // a host or a rank leaves, because that has happened repeatedly
+	Detoured      Kind = "detoured"  // a host works without a store that it cannot reach
 	AgentLost     Kind = "lost"      // a host without ranks is lost
 	HostUnreached Kind = "unreached" // a host that was to take over ranks; another attempt follows
 	HostArriving  Kind = "arriving"

@@ -23,6 +23,7 @@ type host struct {
 	reaching bool // it is to get one, for lost ranks
 	barred   bool // it gets no lost ranks
 	joined   bool // it has arrived while the job ran
+	detours  bool // its ranks work without a store that they cannot reach
 	wasLost  bool
 	left     bool
 

@@ -258,6 +258,8 @@ func (w *world) disturb() {
 // fail lets a member's user code fail, or its host lose the store.
 func (w *world) fail(a *fakeAgent, member uint32, cutOff bool) {
 	switch m := w.seats.members[member]; {
+	case cutOff && m.host != w.hosts.head && member%2 == 0:
+		a.out = append(a.out, &control.CutOff{Member: member})
 	case cutOff && m.host != w.hosts.head:
 		a.out = append(a.out, &control.Finished{Member: member, Epoch: a.epoch, Status: 1, CutOff: true})
 	case m.Rank != HeadRank && !slices.Contains(a.failing, member):

@@ -78,6 +78,8 @@ func (r *Roster) hear(m *member, message control.Message) {
 		if current(message.Epoch) {
 			e.complain(m, message, r.now)
 		}
+	case *control.CutOff:
+		r.detoured(m, message.Why)
 	case *control.Called:
 		r.called(m, message)
 	case *control.Piece:

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -14,14 +15,51 @@ var _ = register(Definition{
 	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101,
 	Doc: "Gaussian blur, size × size (GaussianBlur)",
 	Params: []Param{
-		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel"},
+		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Min: 0, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0 derives it from sigma"},
 		{Name: "sigma", Label: "Strength", Kind: KindFloat, Default: 0, Min: 0, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},
 	},
+	Check:  checkGaussian,
+	notice: func(a Args, _ operand) notice { return narrowWindow("blur", a) },
 	Build: func(a Args, _ int) ([]Op, error) {
-		op, err := gaussianFor(a.Type(), a.Int("size"), a.Float("sigma"))
+		op, err := gaussianFor(a.Type(), gaussianSize(a), a.Float("sigma"))
 		return []Op{op}, err
 	},
 })
+
+// maxGaussian is the largest size of a Gaussian kernel.
+const maxGaussian = 1023
+
+func checkGaussian(a Args) error {
+	if a.Int("size") == 0 && a.Float("sigma") == 0 {
+		return fmt.Errorf("size=0 needs a sigma above 0; add one, as in sigma=5, or use a size from 1 to %d", maxGaussian)
+	}
+	return nil
+}
+
+// gaussianSize returns the size of the kernel. For size=0, it reaches as far as in OpenCV: 3 σ for 8 bits, else 4 σ.
+func gaussianSize(a Args) int {
+	if size := a.Int("size"); size > 0 {
+		return size
+	}
+	sigmas := 8.0
+	if a.Type() == dtype.Uint8 {
+		sigmas = 6
+	}
+	return min(int(math.RoundToEven(float64(a.Float("sigma")*sigmas)+1))|1, maxGaussian)
+}
+
+// narrowWindow returns a notice if the kernel ends before ±2 σ.
+func narrowWindow(op string, a Args) notice {
+	size, sigma := gaussianSize(a), a.Float("sigma")
+	if float64(size) >= 4*sigma {
+		return notice{}
+	}
+	cure := "size=0 fits the window to sigma"
+	if 4*sigma > maxGaussian {
+		cure = fmt.Sprintf("even size=0 gives at most %d pixels, so make the picture smaller first", maxGaussian)
+	}
+	return notice{text: fmt.Sprintf("%s: the window of size=%d cuts off sigma=%s, so the blur is weaker; %s", op, size, readableNumber(sigma), cure)}
+}
 
 // gaussianFor returns OpenCV's GaussianBlur for a type of samples.
 func gaussianFor(t dtype.Type, size int, sigma float64) (Op, error) {

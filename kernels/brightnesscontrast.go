@@ -1,6 +1,10 @@
 package kernels
 
-import "halorun/kernels/dtype"
+import (
+	"math"
+
+	"halorun/kernels/dtype"
+)
 
 var _ = register(Definition{
 	Name: "brightness-contrast", Order: 7, Label: "Brightness and contrast", Group: groupFilters, Aliases: []string{"bc"}, Border: BorderNone,
@@ -8,11 +12,39 @@ var _ = register(Definition{
 	Params: []Param{
 		{Name: "alpha", Label: "Contrast", Kind: KindFloat, Default: 1.5, Min: -1e6, Max: 1e6, Usual: Range{0, 3}, Step: 0.05, Doc: "factor (contrast)"},
 		{Name: "beta", Label: "Brightness", Kind: KindFloat, level: spanLevel, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness)"},
+		{Name: "negative", Label: "Below black", Kind: KindChoice, Text: "abs", Choices: []string{"abs", "clip"}, optional: true, surprises: true,
+			Doc: "a negative result becomes its absolute value, or 0"},
 	},
+	notice: mirroredResults,
 	Build: func(a Args, _ int) ([]Op, error) {
+		if a.Text("negative") == "clip" {
+			return []Op{line{gain: float32(a.Float("alpha")), offset: float32(a.Float("beta")), most: infinity32}.on(a.Type())}, nil
+		}
 		return []Op{brightnessContrast(a.Type(), a.Float("alpha"), a.Float("beta"))}, nil
 	},
 })
+
+// mirroredResults returns the notice for samples to which negative=clip would give another result.
+func mirroredResults(a Args, _ operand) notice {
+	if !a["negative"].omitted {
+		return notice{}
+	}
+	gain, offset := float64(float32(a.Float("alpha"))), float64(float32(a.Float("beta")))
+	if !a.Type().IsFloat() {
+		offset += 0.5 // results from -0.5 on are rounded to 0
+	}
+	harmless := limits{least: math.Inf(-1), most: math.Inf(1)}
+	switch {
+	case gain > 0:
+		harmless.least = -offset / gain
+	case gain < 0:
+		harmless.most = -offset / gain
+	case offset < 0:
+		harmless.least = math.Inf(1)
+	}
+	return notice{samples: &harmless,
+		text: "brightness-contrast: results below 0 became positive, so the darkest parts turned brighter; negative=clip makes them black"}
+}
 
 func brightnessContrast(t dtype.Type, alpha, beta float64) pointwise {
 	l := line{gain: float32(alpha), offset: float32(beta), absolute: true, most: infinity32}

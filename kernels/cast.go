@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"errors"
+	"fmt"
 	"math"
 
 	"halorun/kernels/dtype"
@@ -23,6 +24,7 @@ var _ = register(Definition{
 		}
 		return nil
 	},
+	notice: saturatedLabels,
 	Build: func(a Args, _ int) ([]Op, error) {
 		kind, _ := dtype.Parse(a.Text("type"))
 		from, to := a.Float("from"), a.Float("to")
@@ -36,3 +38,19 @@ var _ = register(Definition{
 		}
 	},
 })
+
+// saturatedLabels returns the notice for labels that the new type cannot hold. Integers of more than 16 bits count
+// as labels, since components and other programs write them so.
+func saturatedLabels(a Args, in operand) notice {
+	kind, _ := dtype.Parse(a.Text("type"))
+	if in.Type.IsFloat() || kind.IsFloat() || a.Float("from") != 0 || a.Float("to") != 0 {
+		return notice{}
+	}
+	least, most := kind.Range()
+	cure := "leave cast out"
+	if kind != dtype.Uint16 {
+		cure = "use type=uint16, or leave cast out"
+	}
+	return notice{samples: &limits{least: least, most: most, onLabels: in.Type.Bytes() <= 2},
+		text: fmt.Sprintf("cast: values beyond %.0f to %.0f saturated in %v, so different labels became the same; %s", least, most, kind, cure)}
+}

@@ -3,6 +3,7 @@ package kernels
 import (
 	_ "embed"
 	"encoding/hex"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ var _ = register(Definition{
 	Params: []Param{
 		{Name: "name", Label: "Map", Kind: KindChoice, Text: "jet", Choices: colourMapNames(), Doc: "the map"},
 	},
+	notice: missedRange,
 	Build: func(a Args, channels int) ([]Op, error) {
 		return inColourMap(a, channels, a.Text("name")), nil
 	},
@@ -45,6 +47,14 @@ func inColourMap(a Args, channels int, name string) []Op {
 		return inGray(a, channels, colours(colourMap(name), 1))
 	}
 	return []Op{colours(colourMap(name), channels)}
+}
+
+// missedRange returns the notice for a picture that gets only the colours at the ends of a map.
+func missedRange(a Args, _ operand) notice {
+	white := a.Type().White()
+	return notice{samples: &limits{most: white, all: true},
+		text: fmt.Sprintf("no sample lies within the colour map's range of 0 to %g, so the result has only the colours of its ends; "+
+			"put autocontrast before the map, or cast:from=MIN,to=MAX", white)}
 }
 
 // eightBits returns the op that converts samples to uint8, so that white stays white.

@@ -58,6 +58,8 @@ type Definition struct {
 	reduce func(a Args, r reduction) bool
 	// fills reports whether the operation adds pixels of the colour in valueParam. It may be nil.
 	fills func(a Args) bool
+	// notice says why the result may surprise, for arguments that Build accepts. It may be nil.
+	notice func(a Args, in operand) notice
 }
 
 // The groups of operations.
@@ -136,11 +138,12 @@ type Param struct {
 	// says what is wrong with the text.
 	Normalise func(text string) (string, error) `json:"-"`
 	// forBytes is set if the meaning of a KindText depends on the samples. It returns its form for 8 bits.
-	forBytes func(text string) string
-	level    level      // if set, Default, Min and Max are those for 8 bits
-	unit     string     // may follow a number, such as px
-	optional bool       // the normalised form leaves it out if it has its default
-	file     *paramFile // allows @FILE instead of the text of a KindText; may be nil
+	forBytes  func(text string) string
+	level     level      // if set, Default, Min and Max are those for 8 bits
+	unit      string     // may follow a number, such as px
+	optional  bool       // the normalised form leaves it out if it has its default
+	surprises bool       // the default of this KindChoice gets a notice if it is omitted; see Chain.Meant
+	file      *paramFile // allows @FILE instead of the text of a KindText; may be nil
 }
 
 // Range is the closed interval from Min to Max.

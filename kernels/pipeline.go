@@ -48,7 +48,7 @@ func newPipeline(s Stage, last puller) *Pipeline {
 			continue
 		}
 		in := &window{puller: last, stride: stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
-		final = &node{before: final, in: in, op: step.Op, apply: step.Op.Bind(step.In), most: s.mostRows(i)}
+		final = &node{before: final, in: in, op: step.Op, apply: step.Op.Bind(step.In), most: s.mostRows(i), pixelBytes: step.In.Channels}
 		last = puller{height: step.Out.Height, fill: final.fill}
 	}
 	return &Pipeline{last: last, final: final, block: blockOf(s)}
@@ -206,6 +206,9 @@ type node struct {
 	apply  Applier
 	most   int // rows of a call of apply
 	src    [][]byte
+
+	pixelBytes int                // of the input
+	look       func(src [][]byte) // of a Watcher, or nil
 }
 
 func (n *node) fill(out Rows, dst [][]byte) error {
@@ -222,6 +225,9 @@ func (n *node) compute(out Rows, dst [][]byte) error {
 	need := n.op.InRows(out)
 	if err := n.in.hold(need.Clamp(n.in.height)); err != nil {
 		return err
+	}
+	if n.look != nil { // the op is pointwise, so it reads no border
+		n.look(n.in.rows[:need.Len()])
 	}
 	if need.Len() > 0 && need == need.Clamp(n.in.height) {
 		n.src = append(n.src[:0], n.in.rows[:need.Len()]...)

@@ -16,6 +16,7 @@ type pointwise struct {
 	row      func(dst, src []byte)   // the fast path, on whole rows
 	uncached func(dst, src []byte)   // row for results that are not read soon: it writes past the cache; nil if that is not faster
 	pixel    func(out, in []float64) // the reference, on a pixel's channels
+	watch    *watch                  // for the input; may be nil
 }
 
 // writing returns p with a fast path that can write through the cache or past it.

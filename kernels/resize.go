@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"errors"
+	"slices"
 
 	"halorun/kernels/dtype"
 )
@@ -9,7 +10,7 @@ import (
 // The filters of resize. Only these average all samples that a pixel of a smaller result covers.
 var (
 	filters     = []string{"linear", "area", "cubic", "lanczos4", "lanczos3", "nearest", "nearest-exact"}
-	filterParam = Param{Name: "filter", Label: "Method", Kind: KindChoice, Text: "linear", Choices: filters, Doc: filterDoc}
+	filterParam = Param{Name: "filter", Label: "Method", Kind: KindChoice, Text: "linear", Choices: filters, Doc: filterDoc, surprises: true}
 	lightParam  = Param{Name: "light", Label: "Average", Kind: KindChoice, Text: "codes", Choices: []string{"codes", "linear"}, Doc: "average the samples, or the light that they stand for (sRGB)"}
 	filterDoc   = "area and lanczos3 suit smaller results; linear, cubic and lanczos4 alias there, since they skip pixels; nearest and nearest-exact keep the values of masks"
 )
@@ -32,6 +33,10 @@ var _ = register(Definition{
 			return errors.New("use either fit, or width and height")
 		}
 		return checkFilter(a)
+	},
+	notice: func(a Args, in operand) notice {
+		width, height := resizedSides(a, in.Shape)
+		return filterNotice(a, in.Shape, width, height)
 	},
 	reduce: reduceSides("width", "height", "fit"),
 	Build: func(a Args, _ int) ([]Op, error) {
@@ -67,6 +72,20 @@ func checkFilter(a Args) error {
 		return errors.New("light=linear needs a filter that averages; nearest and nearest-exact do not")
 	}
 	return nil
+}
+
+// filterNotice returns the notice about the filter for a result of the given size.
+func filterNotice(a Args, in Shape, width, height int) notice {
+	belowHalf := func(in, out int) bool { return 2*out+1 < in } // half of an odd side may be rounded down
+	shifted := func(in, out int) bool { return !slices.Equal(leftSamples(in, out), middleSamples(in, out)) }
+	switch filter := a.Text("filter"); {
+	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
+	case filter == "linear" && a["filter"].omitted && (belowHalf(in.Width, width) || belowHalf(in.Height, height)):
+		return notice{text: "resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3"}
+	case filter == "nearest" && (shifted(in.Width, width) || shifted(in.Height, height)):
+		return notice{onMaps: true, text: "filter=nearest shifts a map by up to half a pixel of the result; filter=nearest-exact keeps its position"}
+	}
+	return notice{}
 }
 
 // resizeTo returns the op for a call with the parameters filter and light. size returns the size of

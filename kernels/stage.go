@@ -20,6 +20,7 @@ type Stage struct {
 	InPixel, OutPixel Pixel // beside In and Out
 
 	floated dtype.Type // see Floated
+	notices []notice   // see Notices
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
@@ -74,6 +75,7 @@ var errBands = errors.New("needs a grey or an RGB picture")
 
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
 func (l *stageList) addCall(call Call) error {
+	in := operand{l.out(), l.pixel()}
 	if p := l.pixel(); !p.Type.Computes() && !call.picks() && !call.Def.AnyType {
 		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
 			return err
@@ -97,7 +99,12 @@ func (l *stageList) addCall(call Call) error {
 	if err != nil {
 		return err
 	}
-	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, ops...)
+	var n notice
+	if call.Def.notice != nil {
+		n = call.Def.notice(a, in)
+	}
+	l.addNotice(n)
+	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
 }
 
 // stageList is a chain of stages that grows op by op.

@@ -24,6 +24,10 @@ var _ = register(Definition{
 		}
 		return checkFilter(a)
 	},
+	notice: func(a Args, in operand) notice {
+		width, height := thumbnailSize(a, in.Shape)
+		return filterNotice(a, in.Shape, width, height)
+	},
 	reduce: reduceSides("fit", "fill"),
 	Build: func(a Args, _ int) ([]Op, error) {
 		ops := []Op{resizeTo(a, func(in Shape) (int, int) { return thumbnailSize(a, in) })}

@@ -10,16 +10,18 @@ var _ = register(Definition{
 	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101,
 	Doc: "unsharp mask: v + amount·(v − blurred) for every sample v (GaussianBlur, addWeighted)",
 	Params: []Param{
-		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel"},
+		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 0, Max: maxGaussian, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel; 0 derives it from sigma"},
 		{Name: "sigma", Label: "Radius", Kind: KindFloat, Default: 0, Min: 0, Max: 1e4, Usual: Range{0, 20}, Step: 0.5, Length: true, Doc: "standard deviation of the blur in pixels; 0 derives it from the size"},
 		{Name: "amount", Label: "Strength", Kind: KindFloat, Default: 1, Min: 0, Max: 100, Usual: Range{0, 5}, Step: 0.1, Doc: "factor for the difference"},
 		{Name: "threshold", Label: "Ignored differences", Kind: KindInt, level: spanLevel, Default: 0, Min: 0, Max: 255, Usual: Range{0, 50}, Step: 1, Doc: "differences up to this value are ignored"},
 	},
+	Check:  checkGaussian,
+	notice: func(a Args, _ operand) notice { return narrowWindow("unsharp", a) },
 	Build: func(a Args, _ int) ([]Op, error) {
 		if t := a.Type(); t != dtype.Uint8 {
-			return []Op{deepUnsharp{deepGaussian(t, a.Int("size"), a.Float("sigma")), a.Float("amount"), a.Float("threshold")}}, nil
+			return []Op{deepUnsharp{deepGaussian(t, gaussianSize(a), a.Float("sigma")), a.Float("amount"), a.Float("threshold")}}, nil
 		}
-		blur, err := gaussian(a.Int("size"), a.Float("sigma"))
+		blur, err := gaussian(gaussianSize(a), a.Float("sigma"))
 		return []Op{newUnsharp(blur, a.Float("amount"), a.Int("threshold"))}, err
 	},
 })

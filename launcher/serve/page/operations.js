@@ -17,6 +17,7 @@ export const operation = (name) => operations.find((d) => d.name === name);
 export function newStep(name) {
   const text = operation(name).example ?? name;
   const args = name === "components" ? { show: "colours" } : {}; // few formats hold labels
+  if (name === "brightness-contrast") args.negative = "clip"; // so that darkening keeps black
   for (const part of text.slice(text.indexOf(":") + 1).split(/,(?=[a-z-]+=)/)) {
     const [key, value] = part.split(/=(.*)/);
     const p = parameter(name, key);
@@ -30,7 +31,10 @@ export const parameter = (name, key) => operation(name).params.find((p) => p.nam
 // samples says whether the picture in view has more than 8 bits.
 export const samples = { deep: false };
 
-export const argument = (step, p) => step.args[p.name] ?? String(p.default);
+// The size of a blur follows its sigma until the user chooses one.
+const followsSigma = (step, p) => p.name === "size" && ["blur", "unsharp"].includes(step.name) && Number(step.args.sigma) > 0;
+
+export const argument = (step, p) => step.args[p.name] ?? (followsSigma(step, p) ? "0" : String(p.default));
 
 // textOf returns a step as text. The content of files is replaced by what contentOf returns for their names.
 export function textOf(step, contentOf) {

@@ -1,7 +1,7 @@
 // The list of steps: their order and their controls.
 import { control } from "./controls.js";
 import { byId, element } from "./dom.js";
-import { newStep, operation } from "./operations.js";
+import { argument, newStep, operation } from "./operations.js";
 
 export const steps = [];
 
@@ -50,6 +50,24 @@ function remove(i) {
   changed();
 }
 
+// controlsOf returns the controls of a step. One whose value follows another one is replaced when it changes.
+function controlsOf(step, params) {
+  const make = (p) => control(step, p, (value, file) => {
+    const before = params.map((other) => argument(step, other));
+    step.args[p.name] = value;
+    if (file) step.files = { ...step.files, [p.name]: file };
+    params.forEach((other, i) => {
+      if (other === p || argument(step, other) === before[i]) return;
+      const old = controls[i];
+      controls[i] = make(other);
+      old.replaceWith(controls[i]);
+    });
+    changed();
+  });
+  const controls = params.map(make);
+  return controls;
+}
+
 export function show() {
   if (steps.length === 0) {
     byId("steps").replaceChildren(element("li", { class: "none" }, "No steps yet. Choose one below, or only change the format or the size."));
@@ -66,11 +84,7 @@ export function show() {
         button("down", "Move down", i === steps.length - 1, () => move(i, 1)),
         button("remove", "Remove", false, () => remove(i))),
       d.global && element("p", { class: "hint" }, "Depends on the whole picture, so the preview of a large one is approximate."),
-      ...d.params.map((p) => control(step, p, (value, file) => {
-        step.args[p.name] = value;
-        if (file) step.files = { ...step.files, [p.name]: file };
-        changed();
-      })),
+      ...controlsOf(step, d.params),
       extras[step.name]?.(step, steps.slice(0, i)));
   }));
 }

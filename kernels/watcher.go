@@ -1,0 +1,154 @@
+package kernels
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"halorun/kernels/dtype"
+)
+
+// limits says which samples cause a notice: those below least or above most. Missing samples and
+// transparent pixels do not count.
+type limits struct {
+	least, most float64
+	all         bool // a sample between the limits refutes the notice
+	onLabels    bool // the notice holds only if the input's file says that it has labels
+}
+
+// watch is a notice with limits, for samples of a pixel.
+type watch struct {
+	limits
+	text  string
+	pixel Pixel
+}
+
+// watched returns the ops of a call with its notice, if that depends on samples that can occur.
+func watched(ops []Op, n notice, p Pixel) []Op {
+	least, most := p.Type.Range()
+	if n.samples == nil || n.samples.least <= least && most <= n.samples.most {
+		return ops
+	}
+	first := ops[0].(pointwise)
+	first.watch = &watch{*n.samples, n.text, p}
+	return append([]Op{first}, ops[1:]...)
+}
+
+// watchOf returns the watch for the input of an op, or nil.
+func watchOf(op Op) *watch {
+	switch op := op.(type) {
+	case pointwise:
+		return op.watch
+	case *layered:
+		if len(op.plain.Steps) > 0 {
+			return watchOf(op.plain.Steps[0].Op)
+		}
+	}
+	return nil
+}
+
+// Evidence is what samples have shown about a notice, as a set of bits.
+type Evidence uint8
+
+const (
+	supported Evidence = 1 << iota
+	refuted
+)
+
+// Findings has the evidence for notices, by their text. It is never modified.
+type Findings map[string]Evidence
+
+// With returns the findings of both, such as those of two ranks.
+func (f Findings) With(other Findings) Findings {
+	all := make(Findings)
+	maps.Copy(all, f)
+	for text, e := range other {
+		all[text] |= e
+	}
+	return all
+}
+
+// Notices returns the notices that hold if these are the findings for the whole picture.
+func (f Findings) Notices() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(text string) bool { return f[text] != supported })
+}
+
+// Watcher collects the findings of the pipelines for a picture. It is safe for concurrent use, and its
+// zero value is ready.
+type Watcher struct {
+	mu    sync.Mutex
+	found Findings
+}
+
+// Findings returns the findings so far.
+func (w *Watcher) Findings() Findings {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.found
+}
+
+// Watch makes p report to w. labels says whether the input's file declares its samples to be labels.
+func (w *Watcher) Watch(p *Pipeline, labels bool) {
+	for n := p.final; n != nil; n = n.before {
+		if c := watchOf(n.op); c != nil && (labels || !c.onLabels) {
+			n.look = w.looker(c, n.pixelBytes)
+		}
+	}
+}
+
+// looker returns the function that examines rows with pixels of the given size, until the notice is decided.
+func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
+	var known Evidence
+	decisive := supported
+	if c.all {
+		decisive = refuted
+	}
+	extremes := newTally(c.pixel, true)
+	examine := byType(c.pixel.Type, evidenceIn[uint8], evidenceIn[uint16], evidenceIn[int16], evidenceIn[float32])
+	return func(rows [][]byte) {
+		for _, row := range rows {
+			if known&decisive != 0 {
+				return
+			}
+			if !c.all && c.encloses(extremes, row) {
+				continue
+			}
+			if e := examine(c, row, pixelBytes); e&^known != 0 {
+				known |= e
+				w.mu.Lock()
+				w.found = w.found.With(Findings{c.text: e})
+				w.mu.Unlock()
+			}
+		}
+	}
+}
+
+// encloses reports whether vector instructions show that no sample of the row is beyond the limits.
+func (l limits) encloses(t *tally, row []byte) bool {
+	lowest, highest, ok := t.extremesOf(t.halves(row))
+	return ok && l.least <= float64(lowest) && float64(highest) <= l.most
+}
+
+// evidenceIn returns what the samples of a row show.
+func evidenceIn[T sample](c *watch, row []byte, pixelBytes int) (e Evidence) {
+	gap, holes := dtype.GapOf[T](c.pixel.Nodata)
+	for pixel := range slices.Chunk(typed[T](row), pixelBytes/sizeOf[T]()) {
+		if c.pixel.Alpha {
+			last := len(pixel) - 1
+			if pixel[last] == 0 {
+				continue
+			}
+			pixel = pixel[:last]
+		}
+		for _, s := range pixel {
+			switch v := float64(s); {
+			case holes && gap.Is(s):
+			case v < c.least || v > c.most:
+				e |= supported
+			case c.all && c.least < v && v < c.most:
+				e |= refuted
+			}
+		}
+	}
+	return e
+}

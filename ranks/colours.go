@@ -19,8 +19,9 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 			c.Background = r.Read.Background
 		}
 	}
-	if !r.Read.Strip {
+	if !r.Read.Strip || r.Read.KeepProfile {
 		c.Out = in.Space.Within(f.Writes.Meta)
+		c.Out.AdobeRGB = c.Out.AdobeRGB && !r.Read.Strip // EXIF names it
 	}
 	return c
 }

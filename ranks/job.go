@@ -179,6 +179,8 @@ type Picture struct {
 	// be wrong, and the picture cannot be computed.
 	Untried bool
 	Caller  Caller
+	// Watcher gets the findings of Alone. It may be nil.
+	Watcher *kernels.Watcher
 	assumed []string    // the operations of stages, if Untried
 	header  raster.Info // as Describe got it
 	stages  []kernels.Stage
@@ -195,6 +197,7 @@ type Picture struct {
 	table        *labelPlace // nil unless the job has a table
 	findsObjects bool        // the chain has components
 	givesLabels  bool        // see kernels.Chain.GivesLabels
+	mapNotices   []string    // of the operations, if the input is a map
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -202,6 +205,7 @@ type Picture struct {
 }
 
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
+// It adds the notices of operations that depend on metadata.
 func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
 	info.Meta.Picture.Copied = p.picks
@@ -209,7 +213,11 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
 		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Labels = nil, nil, false, false, p.givesLabels
 	}
-	return p.Output.Carry(info, p.place, !p.moves)
+	notices = p.Output.Carry(info, p.place, !p.moves)
+	if p.mapNotices != nil && isMap(info) {
+		notices = append(notices, p.mapNotices...)
+	}
+	return notices
 }
 
 // placement says how the result of the stages lies on the input.
@@ -269,6 +277,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 	canvas := j.canvas(info)
 	var adapted kernels.Adaptation
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
+		chain = chain.Meaning(j.Meant)
 		if info.Narrowed {
 			chain = chain.OnNeeded()
 		}
@@ -351,7 +360,10 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*Picture, error
 		stages[0], p.columns = stages[0].Narrowed()
 		p.narrowed = p.columns.Len() < in.Width
 	}
+	var ofOps []string
+	ofOps, p.mapNotices = kernels.Notices(stages)
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
+	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, j.strippedColours(p), j.idleOptions(p.Output))
 	if p.Output.Format == "dzi" { // it holds only 8 bits
 		for i, text := range p.Input.Notices {
 			p.Input.Notices[i] = strings.TrimSuffix(text, samples.KeepAdvice)

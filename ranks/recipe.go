@@ -26,11 +26,15 @@ type Recipe struct {
 	Read        raster.Options `json:"read"`
 	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
 	Quality     int            `json:"quality"`
+	Subsampling string         `json:"subsampling,omitempty"` // as in raster.Output
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
 	raster.Tiling
 	NoLevels bool `json:"-"` // the user has said pyramid=false; only Check uses it
 	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
 	Stats bool `json:"stats,omitempty"`
+	// Meant lists what the user has spelled out, where only notices depend on that: the calls of
+	// kernels.Chain.Meant, and the settings of Mean. It is in no key.
+	Meant []string `json:"meant,omitempty"`
 }
 
 // Setting is a part of a Recipe that can change the bytes of the result. Its name is that of a flag, a
@@ -57,6 +61,11 @@ var Settings = []Setting{
 			}
 			return raster.FormatQuality(r.Quality)
 		},
+	},
+	{
+		"subsampling",
+		func(r *Recipe, s string) (err error) { r.Subsampling, err = raster.ParseSubsampling(s); return err },
+		subsamplingText,
 	},
 	{
 		"compression",
@@ -88,7 +97,7 @@ var Settings = []Setting{
 	field("nodata", func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),
 	field("background", func(r *Recipe) **colour.RGB { return &r.Read.Background }, raster.ParseBackground, (*colour.RGB).String),
 	{"strip", parseStrip, func(r *Recipe) string { return r.Read.StripText() }},
-	field("profile", func(r *Recipe) *bool { return &r.Read.SRGB }, parseProfile, func(bool) string { return raster.ProfileSRGB }),
+	{"profile", parseProfile, profileText},
 	toggle("strict", func(r *Recipe) *bool { return &r.Read.Strict }, true),
 	{"keep-alpha", toggle("keep-alpha", func(r *Recipe) *string { return &r.Read.Alpha }, raster.AlphaKeep).Parse, func(r *Recipe) string {
 		return map[string]string{raster.AlphaKeep: "true", raster.AlphaDrop: "false"}[r.Read.Alpha]
@@ -149,11 +158,39 @@ func parseStrip(r *Recipe, s string) error {
 	return nil
 }
 
-func parseProfile(s string) (srgb bool, err error) {
-	if s != raster.ProfileSRGB && s != "keep" {
-		err = option.Errorf("profile", " %.20q: use srgb or keep", s)
+func parseProfile(r *Recipe, s string) error {
+	if s != raster.ProfileSRGB && s != raster.ProfileKeep {
+		return option.Errorf("profile", " %.20q: use srgb or keep", s)
 	}
-	return s == raster.ProfileSRGB, err
+	r.Read.SRGB, r.Read.KeepProfile = s == raster.ProfileSRGB, s == raster.ProfileKeep
+	return nil
+}
+
+func profileText(r *Recipe) string {
+	switch {
+	case r.Read.SRGB:
+		return raster.ProfileSRGB
+	case r.Read.KeepProfile && r.Read.Strip:
+		return raster.ProfileKeep
+	}
+	return ""
+}
+
+// subsamplingText leaves out 420, unless the quality may choose 444: by keep, or from 90 on in a Deep Zoom.
+func subsamplingText(r *Recipe) string {
+	format, _ := parseFormat(r.Format)
+	mayBe444 := r.Quality == raster.KeepQuality || r.Quality >= 90 && (format == "" || format == "dzi")
+	if r.Subsampling == raster.Subsampling420 && !mayBe444 {
+		return ""
+	}
+	return r.Subsampling
+}
+
+// Mean notes that the user has given a setting for this job, so that it gets a notice if it has no effect.
+func (r *Recipe) Mean(setting string) {
+	if setting == "quality" || setting == "subsampling" {
+		r.Meant = append(r.Meant, setting)
+	}
 }
 
 // SettingNamed returns the setting with the given name, or nil.
@@ -302,6 +339,7 @@ func (r Recipe) Shown() []string {
 // output returns how results are written, without their shape.
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
+	o.Subsampling = r.Subsampling
 	if r.Compression != "" {
 		err = o.SetCompression(r.Compression)
 	}

@@ -22,6 +22,8 @@ func writeFlags() []cli.Flag {
 		cmdline.AnyOf(&cli.StringFlag{Name: "format", DefaultText: "from its name", Usage: "`FORMAT` of OUTPUT: " + strings.Join(keywords, ", ")}, keywords...),
 		cmdline.AnyOf(&cli.StringFlag{Name: "quality", Value: strconv.Itoa(raster.DefaultQuality), Usage: "quality `Q` of a " + lossy + ", 1 to 100, by default 75 for Deep Zoom; keep: that of INPUT if it is a JPEG"}, "keep").
 			Matching("a quality from 1 to 100, or keep", `^(keep|0*([1-9][0-9]?|100))$`).UpTo(100),
+		cmdline.OneOf(&cli.StringFlag{Name: "subsampling", DefaultText: "420; as INPUT with --quality keep; 444 in a Deep Zoom from quality 90 on",
+			Usage: "resolution of the colours in a JPEG or in JPEG tiles: `444` is full, 420 is half"}, raster.Subsampling444, raster.Subsampling420),
 		cmdline.AnyOf(&cli.StringFlag{Name: "compression", DefaultText: usual, Usage: "compression `C` of OUTPUT; " + syntax + "; in a TIFF, :predictor=1, 2 or 3 may follow"}, values...),
 		cmdline.Within(&cli.IntFlag{Name: "block", DefaultText: fmt.Sprintf("%d; Deep Zoom: 254; a TIFF without --pyramid has strips", raster.DefaultBlock),
 			Usage: "write OUTPUT in square blocks of `N` pixels a side"}, "the side of a block", raster.MinBlock, raster.MaxBlock),

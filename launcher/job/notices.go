@@ -6,9 +6,20 @@ import (
 	"slices"
 	"strconv"
 
+	"halorun/kernels"
+	"halorun/launcher"
 	"halorun/launcher/observe/messages"
+	"halorun/ranks"
 	"halorun/ranks/folder"
 )
+
+// findingsIn returns the findings of all processes that have computed a picture.
+func findingsIn(l *launcher.Result) (all kernels.Findings) {
+	for _, p := range processesOf(l) {
+		all = all.With(p.Findings)
+	}
+	return all
+}
 
 // notices collects the notices about pictures. Each text is shown once, with the number of
 // pictures.
@@ -17,6 +28,7 @@ type notices struct {
 	known map[string]*notice
 	only  string // INPUT, if all pictures are its pages and make one stack
 	more  int    // pictures whose notices did not fit into all
+	done  int    // pictures
 }
 
 type notice struct {
@@ -30,6 +42,9 @@ const maxNotices = 50
 
 // add adds the notices of a picture.
 func (n *notices) add(r *folder.Record) {
+	if r.State == folder.Done {
+		n.done++
+	}
 	for _, text := range r.Notices {
 		one := n.known[text]
 		if one == nil && len(n.all) == maxNotices {
@@ -52,6 +67,9 @@ func (n *notices) add(r *folder.Record) {
 func (n *notices) lines() (lines []string) {
 	slices.SortFunc(n.all, func(a, b *notice) int { return cmp.Or(b.count-a.count, cmp.Compare(a.text, b.text)) })
 	for _, one := range n.all {
+		if one.count < n.done && ranks.IsAboutIdleOption(one.text) {
+			continue // it has served the other pictures
+		}
 		if one.count == 1 || n.only != "" {
 			lines = append(lines, messages.OneLine(fmt.Sprintf("%s: %s", cmp.Or(n.only, one.first), one.text)))
 			continue

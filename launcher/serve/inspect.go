@@ -126,6 +126,8 @@ func light(chain kernels.Chain) []string {
 func (o *order) etag(sum []byte, format string, revisions ranks.Revisions) (string, error) {
 	same := *o
 	same.Format, same.Read.MaxPixels = format, 0 // a limit does not change the bytes
+	same.Meant, same.Subsampling = nil, same.Settings()["subsampling"]
+	same.Read.KeepProfile = same.Read.KeepProfile && same.Read.Strip
 	if chain, _ := o.chain(); slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.Def.Decodes }) {
 		revisions = maps.Collect(maps.All(revisions))
 		revisions["colours of overlays"] = 1 // light leaves them out, so their corrections are unknown

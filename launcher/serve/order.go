@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"halorun/kernels"
@@ -34,6 +35,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			o.AllPages = true
 		case s != nil:
 			err = s.Parse(&o.Recipe, values[0])
+			o.Mean(name)
 		default:
 			err = unknownParameter(name)
 		}
@@ -41,6 +43,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			return o, mistake(err)
 		}
 	}
+	slices.Sort(o.Meant)
 	if f := raster.Named(o.Format); f.Folder {
 		return o, problemf(http.StatusBadRequest, "parameter format: %s consists of many files, and a result of the server is one file; use format=ome-tiff or format=cog, or 'halorun run'", f.Title)
 	}
@@ -67,7 +70,7 @@ func (o *order) parseOps(ops []string, limits Limits) error {
 	if err != nil {
 		return err
 	}
-	o.Ops = chain.Open()
+	o.Ops, o.Meant = chain.Open(), append(o.Meant, chain.Meant()...)
 	return nil
 }
 

@@ -11,7 +11,13 @@ import (
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
 func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, o Options) {
-	if in.Meta = (metadata.Metadata{}); o.Strip {
+	in.Meta = metadata.Metadata{}
+	if o.Strip && o.KeepProfile {
+		var beyond []string
+		in.Meta, beyond = metadata.Metadata{ICC: m.ICC, Colours: m.Colours}.Limited()
+		in.Notices = slices.Concat(in.Notices, beyond)
+	}
+	if o.Strip {
 		return
 	}
 	m.Picture = in.picture(m.Picture, s)

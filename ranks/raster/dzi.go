@@ -20,11 +20,9 @@ var _ = register(Format{
 func deepZoomContainer(o Output) (pyramid.Container, error) {
 	d := deepzoom.Output{
 		Size: pyramid.Size{Width: o.Width, Height: o.Height}, Channels: o.Channels, Alpha: o.Alpha, Block: o.Block,
-		PNG: o.Compression == "png", Level: o.Level, Quality: o.Quality,
+		PNG: o.Compression == "png", Level: o.Level,
 	}
-	if o.Quality == KeepQuality {
-		d.Quality, d.Fineness = UsualQuality(o.Format), o.Fineness
-	}
+	d.Quality, d.Fineness = o.JPEG()
 	if o.Alpha && !d.PNG {
 		return nil, errors.New("JPEG tiles cannot hold alpha; use option compression=png")
 	}

@@ -17,7 +17,7 @@ var _ = register(Format{
 		Opaque: true, recognise: beginsWith("\xff\xd8"), parse: parseJPEG, describe: describeJPEG, explains: true,
 	},
 	Writes: Encoding{
-		Code:    Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, or as INPUT with --quality keep, or grey"},
+		Code:    Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, 4:4:4 with --subsampling, as INPUT with --quality keep, or grey"},
 		Purpose: "for photographs", Quality: true, MaxSide: math.MaxUint16,
 		// A segment has 65533 bytes, with a header. An ICC profile may use 255 segments, the others one.
 		Meta: metadata.Capacity{
@@ -81,9 +81,7 @@ func describeJPEG(src *io.SectionReader, d *Description) error {
 }
 
 func jpegEncoder(o Output) Encoder {
-	options := jpeg.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Quality: o.Quality, Meta: o.Meta}
-	if o.Quality == KeepQuality {
-		options.Quality, options.Fineness = DefaultQuality, o.Fineness
-	}
+	options := jpeg.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Meta: o.Meta}
+	options.Quality, options.Fineness = o.JPEG()
 	return checked(jpeg.NewEncoder(options))
 }

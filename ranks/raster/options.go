@@ -47,6 +47,8 @@ type Options struct {
 	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
 	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
 	SRGB     bool      `json:"srgb,omitempty"`     // converts the colours to sRGB
+	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
+	KeepProfile bool `json:"keep_profile,omitempty"`
 
 	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
 	MeasuredPages int `json:"measured_pages,omitempty"`
@@ -99,6 +101,7 @@ type Options struct {
 const (
 	StripPlace  = "gps"
 	ProfileSRGB = "srgb"
+	ProfileKeep = "keep"
 	NodataFile  = samples.File
 
 	DepthKeep, Depth8, Depth16, DepthFloat = samples.Keep, samples.Eight, samples.Sixteen, samples.Float

@@ -24,6 +24,7 @@ type Output struct {
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Format        string           // the name of a Format
 	Quality       int              // 1 to 100, or KeepQuality
+	Subsampling   string           `json:",omitempty"` // of JPEG: Subsampling444, Subsampling420, or "" for the default
 	Fineness      *jpeg.Fineness   // for KeepQuality; Carry sets it
 	Compression   string           // the name of a Compression; "" for the default
 	Level         int              // of the compression, if it has levels

@@ -3,7 +3,9 @@ package raster
 import (
 	"strconv"
 
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/option"
+	"halorun/ranks/raster/codec"
 )
 
 const (
@@ -42,4 +44,45 @@ func FormatQuality(q int) string {
 		return keepQuality
 	}
 	return strconv.Itoa(q)
+}
+
+// The values of Output.Subsampling.
+const Subsampling444, Subsampling420 = "444", "420"
+
+// ParseSubsampling checks a value of Output.Subsampling.
+func ParseSubsampling(s string) (string, error) {
+	if s != Subsampling444 && s != Subsampling420 {
+		return "", option.Errorf("subsampling", " %.20q: use 444 or 420", s)
+	}
+	return s, nil
+}
+
+// UsesJPEG reports whether the file or its tiles are JPEGs.
+func (o Output) UsesJPEG() bool {
+	return o.Format == "jpeg" || o.Compression == "jpeg" || o.Format == "dzi" && o.Compression == ""
+}
+
+// HasQuality reports whether Quality has an effect.
+func (o Output) HasQuality() bool {
+	return o.UsesJPEG() || o.Format == "webp" && o.Compression != codec.Lossless
+}
+
+// JPEG returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
+func (o Output) JPEG() (quality int, fineness *jpeg.Fineness) {
+	quality = o.Quality
+	if quality == KeepQuality {
+		quality, fineness = UsualQuality(o.Format), o.Fineness
+	}
+	if o.Subsampling == "" {
+		return quality, fineness
+	}
+	chosen := jpeg.FinenessOf(quality)
+	if fineness != nil {
+		chosen = *fineness
+	}
+	chosen.Sampling = jpeg.Sampling420
+	if o.Subsampling == Subsampling444 {
+		chosen.Sampling = jpeg.Sampling444
+	}
+	return quality, &chosen
 }

@@ -37,6 +37,12 @@ func (m *Image) Fineness() *Fineness {
 	return f
 }
 
+// FinenessOf returns the Fineness of a quality from 1 to 100, with Sampling420.
+func FinenessOf(quality int) Fineness {
+	luma, chroma := quantOf(quality)
+	return Fineness{Luma: narrow(&luma), Chroma: narrow(&chroma)}
+}
+
 // narrow limits the steps of a table to 1 to 255.
 func narrow(table *[64]uint16) (to [64]uint8) {
 	for i, step := range table {

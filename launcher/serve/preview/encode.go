@@ -50,7 +50,7 @@ func (p *Part) encoded() (file []byte, mediaType string, err error) {
 		}
 		return b.Bytes(), "image/png", err
 	}
-	e, err := jpeg.NewEncoder(jpeg.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Quality: cmp.Or(p.quality, quality), Meta: inJPEG})
+	e, err := jpeg.NewEncoder(jpeg.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Quality: cmp.Or(p.quality, quality), Fineness: p.fineness, Meta: inJPEG})
 	if err == nil {
 		err = p.encode(e, e.NewWriter(&b))
 	}

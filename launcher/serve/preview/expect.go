@@ -20,7 +20,7 @@ func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown
 	if size, known := o.Size(); known {
 		return size, nil
 	}
-	key := fmt.Sprintln(o.Format, o.Quality, o.Compression, o.Level, o.Meta.Sum())
+	key := fmt.Sprintln(o.Format, o.Quality, o.Subsampling, o.Compression, o.Level, o.Meta.Sum())
 	if size, known := plan.sizes.Load(key); known {
 		return size.(int64), nil
 	}

@@ -79,7 +79,7 @@ func (p *Part) finish(ctx context.Context, o raster.Output, shown kernels.Area, 
 	switch {
 	case !lossy(o):
 	case jpeg && !p.Exact:
-		p.quality = max(0, o.Quality)
+		p.quality, p.fineness = o.JPEG()
 	case !jpeg && pixels(computed) > slowPixels:
 		p.Exact = false
 	default:

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -37,8 +38,9 @@ type Part struct {
 	Expected     int64    // bytes of the whole result
 	Stretch      *Stretch // nil unless the result's samples were converted for the screen
 
-	meta    metadata.Metadata // of the result
-	quality int               // of the result, if File must be a JPEG that shows it
+	meta     metadata.Metadata // of the result
+	quality  int               // of the result, if File must be a JPEG that shows it
+	fineness *jpeg.Fineness    // replaces quality, unless it is nil
 }
 
 // ChainError says why a chain has no such result.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strconv"
 
 	"halorun/cmd/halorun/cmdline"
 )
@@ -12,7 +13,7 @@ import (
 type schema struct {
 	Description string    `json:"description,omitempty"`
 	Type        any       `json:"type,omitempty"` // a name, or several
-	Enum        []string  `json:"enum,omitempty"`
+	Enum        []any     `json:"enum,omitempty"`
 	Examples    []string  `json:"examples,omitempty"`
 	Pattern     string    `json:"pattern,omitempty"`
 	Minimum     *int64    `json:"minimum,omitempty"`
@@ -73,7 +74,7 @@ func valueSchema(f cmdline.Flag) *schema {
 	switch f.Kind {
 	case cmdline.Switch:
 		if s.Type = "boolean"; len(f.Words) > 0 {
-			s.Type, s.AnyOf = nil, []*schema{{Type: "boolean"}, {Type: "string", Enum: f.Words}}
+			s.Type, s.AnyOf = nil, []*schema{{Type: "boolean"}, oneOf(f.Words)}
 		}
 	case cmdline.Whole:
 		s.Type = "integer"
@@ -95,7 +96,8 @@ func valueSchema(f cmdline.Flag) *schema {
 	default:
 		switch {
 		case len(f.Words) > 0 && !f.Open:
-			s.Type, s.Enum = "string", f.Words
+			words := oneOf(f.Words)
+			s.Type, s.Enum = words.Type, words.Enum
 		case f.List():
 			s.oneOrMore()
 		default:
@@ -155,4 +157,16 @@ func (s *schema) form(f cmdline.Flag) {
 			break
 		}
 	}
+}
+
+// oneOf returns the schema of some words. Those that are integers need no quotes.
+func oneOf(words []string) *schema {
+	s := &schema{Type: "string"}
+	for _, word := range words {
+		s.Enum = append(s.Enum, word)
+		if n, err := strconv.Atoi(word); err == nil {
+			s.Type, s.Enum = []string{"string", "integer"}, append(s.Enum, n)
+		}
+	}
+	return s
 }

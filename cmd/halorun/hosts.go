@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"log/slog"
 	"os"
 	"slices"
@@ -57,19 +58,36 @@ type hostOptions struct {
 	mapBy         hostfiles.MapBy
 	oversubscribe bool
 	notice        string          // for the user, or ""
+	iface         string          // of --iface, unless a variable sets it for all jobs
 	cluster       *cluster        // of --cluster, or nil
 	unused        *engine.Cluster // an engine that --cluster could use, or nil
 }
 
-// printNotice prints the notice about the hosts, if there is one.
+// printNotice prints the notices about the hosts.
 func (o *hostOptions) printNotice(log *slog.Logger) {
 	if o.notice != "" {
 		log.Warn(oneLine(o.notice))
 	}
+	// On several hosts, an unknown interface is an error of the host that lacks it.
+	if o.iface == "" || slices.ContainsFunc(o.hosts, mayBeRemote) {
+		return
+	}
+	if _, err := (comm.TCP{Interface: o.iface}).Candidates(); err != nil {
+		log.Warn(oneLine(nameFlags(fmt.Sprintf("--iface is ignored on a single host, but %v", err))))
+	}
+}
+
+// mayBeRemote reports whether the name of a host leaves open that it is another machine.
+func mayBeRemote(h hostfiles.Host) bool {
+	here, _ := os.Hostname()
+	return !slices.Contains([]string{here, "localhost", "127.0.0.1", "::1"}, h.Name)
 }
 
 func parseHosts(c *cli.Context) (hostOptions, error) {
 	o := hostOptions{np: c.Int("np"), oversubscribe: c.Bool("oversubscribe")}
+	if !fromVariable(c, "iface") {
+		o.iface = c.String("iface")
+	}
 	var err error
 	if by := c.String("map-by"); by != "" || c.IsSet("map-by") {
 		if o.mapBy, err = hostfiles.ParseMapBy(by); err != nil {

@@ -42,7 +42,7 @@ func main() {
 		machine.DelayCollection()
 	}
 	cli.HelpPrinter = cmdline.Help(map[string][]string{"run": usualFlags})
-	app, out := newApp(os.Args[1:]...), new(stdout)
+	app, out := newApp(os.Args[1:]...), newStdout(os.Args)
 	app.Writer = out
 	args := flagsFirst(app, os.Args)
 	err := checkTyped(app, args)

@@ -25,7 +25,16 @@ var logPathFlags = []string{"report", "log-file", "pictures-log"}
 
 // checkLogPaths returns an error if the path of a report or log is wrong.
 func (o *runOptions) checkLogPaths(c *cli.Context) error {
+	if o.report == "-" && isStdout(o.Output) {
+		return usage("--report - and OUTPUT %s both write to stdout; name a file for one of them", o.Output)
+	}
 	return o.checkWritten(c, logPathFlags, nil)
+}
+
+// isStdout reports whether an OUTPUT is stdout, also by a name such as /dev/stdout.
+func isStdout(output string) bool {
+	info, err := os.Stdout.Stat()
+	return output == "-" || err == nil && output != os.DevNull && locate(output, nil).same(location{info: info})
 }
 
 // checkMetricsPath returns an error if the path of --metrics-file is wrong. It is checked alone, so
@@ -74,6 +83,10 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 	for _, flag := range flags {
 		name := c.String(flag)
 		if name == "" {
+			continue
+		}
+		if flag == "report" && name == "-" {
+			taken = append(taken, file{"--report", locate(name, os.Stdout)})
 			continue
 		}
 		if err := cmp.Or(localFlag(c, flag), checkFolder("--"+flag, name)); err != nil {

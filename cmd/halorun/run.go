@@ -58,7 +58,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file when converting without an OP"},
 			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to the CSV `FILE`"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
-			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails"},
+			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails; -: to stdout"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),
 			&cli.BoolFlag{Name: "dry-run", Usage: "only print which rank would compute which rows on which host"},
 			&cli.BoolFlag{Name: "json", Usage: "print the result of --dry-run as JSON"},
@@ -244,8 +244,9 @@ func (o *runOptions) checkOps() error {
 	if len(o.Ops) == 0 {
 		return nil
 	}
-	_, err := kernels.Parse(o.Ops)
+	chain, err := kernels.Parse(o.Ops)
 	if err == nil {
+		o.Meant = chain.Meant()
 		return nil
 	}
 	for _, op := range o.Ops {
@@ -535,6 +536,9 @@ func (o *runOptions) resumption(r *job.Report) string {
 func (o *runOptions) writeReport(ctx context.Context, report *job.Report, err error) error {
 	if o.report == "" || errors.As(err, new(reportError)) {
 		return nil
+	}
+	if o.report == "-" {
+		return printJSON(o.answer, report)
 	}
 	if err := report.Write(ctx, o.report); err != nil {
 		return &ranks.OutputError{Name: o.report, Err: err}

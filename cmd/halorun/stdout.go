@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -12,7 +13,17 @@ import (
 
 // stdout writes results, such as tables, JSON and help, to os.Stdout. It keeps the first error,
 // because not all callers check for it.
-type stdout struct{ err error }
+type stdout struct {
+	err error
+	// needed makes a closed stdout an error. It cannot be told from the /dev/null of Python's DEVNULL, so only
+	// commands that are useless without their output set it.
+	needed bool
+}
+
+// newStdout returns the stdout for the arguments of the program.
+func newStdout(args []string) *stdout {
+	return &stdout{needed: len(args) > 1 && slices.Contains([]string{"schema", "man", "completion"}, args[1])}
+}
 
 func (s *stdout) Write(b []byte) (int, error) {
 	if s.err != nil {
@@ -20,7 +31,7 @@ func (s *stdout) Write(b []byte) (int, error) {
 	}
 	var n int
 	err := errClosed
-	if !isClosed() {
+	if !s.needed || !isClosed() {
 		// If the reader has closed stdout, SIGPIPE ends this program here, unless a job runs.
 		n, err = os.Stdout.Write(b)
 	}

@@ -62,7 +62,7 @@ func (p *Picture) AloneWithTable(ctx context.Context, in *raster.Reader, put fun
 				progress(float64(done+blocks.Ahead()) / float64(all))
 			}
 		}
-		pipeline := newPipeline(ctx, stage, read, blocks, advanced)
+		pipeline := p.newPipeline(ctx, p.Watcher, stage, read, blocks, advanced)
 		height, most := min(autoRows(stage), stage.Out.Height), stepRows(stage)
 		rows := newRows(height, stage.Out.RowBytes())
 		for y := 0; y < stage.Out.Height; y += height {

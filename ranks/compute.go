@@ -27,7 +27,7 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 // runLane computes a lane's runs of the stage's result from top to bottom, and passes every tile to take.
 func (r *Rank) runLane(ctx context.Context, stage, lane int, reader *laneReader, take consumer) error {
 	st, plan, number := r.picture.stages[stage], r.plan.Stages[stage], r.world.Rank()*r.plan.Lanes+lane
-	pipeline, rows := newPipeline(ctx, st, reader.rows, r.grids[stage], func() {}), newRows(plan.maxHeight(plan.Runs[number]), st.Out.RowBytes())
+	pipeline, rows := r.picture.newPipeline(ctx, &r.meter.watcher, st, reader.rows, r.grids[stage], func() {}), newRows(plan.maxHeight(plan.Runs[number]), st.Out.RowBytes())
 	inside, unfinished := false, 0 // the gate; rows of a band that would be lost
 	leave := func() {
 		if inside {

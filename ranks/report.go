@@ -85,11 +85,13 @@ type Result struct {
 	Tried []Kind `json:"tried,omitempty"`
 	// Damage is the worst damage in the parts of INPUT that this rank has read.
 	Damage raster.Damage `json:"damage,omitempty"`
+	// Findings are those of the rows that this rank has computed.
+	Findings kernels.Findings `json:"findings,omitempty"`
 }
 
 // Result returns the results so far. It may be called at any time.
 func (r *Rank) Result() *Result {
-	res := &Result{Report: *r.Report(), Usage: OwnUsage()}
+	res := &Result{Report: *r.Report(), Usage: OwnUsage(), Findings: r.meter.watcher.Findings()}
 	r.mu.Lock()
 	checkpoints := r.checkpoints
 	res.Tried = r.tried
@@ -140,6 +142,8 @@ type meter struct {
 	objects                 atomic.Int64 // in the table
 	computed                atomic.Int64 // rows of all stages
 	passed                  atomic.Int64 // rows of all stages, including those that only copy
+
+	watcher kernels.Watcher
 
 	mu      sync.Mutex
 	traffic Traffic

@@ -49,13 +49,13 @@ func (c Caller) newGrid(life context.Context, s kernels.Stage) *grid.Grid {
 }
 
 // newPipeline is kernels.NewPipeline for a stage that may have blocks. It calls advanced after each of them.
-func newPipeline(ctx context.Context, s kernels.Stage, read kernels.Reader, blocks *grid.Grid, advanced func()) *kernels.Pipeline {
+func (p *Picture) newPipeline(ctx context.Context, w *kernels.Watcher, s kernels.Stage, read kernels.Reader, blocks *grid.Grid, advanced func()) *kernels.Pipeline {
 	if blocks == nil {
-		return kernels.NewPipeline(s, read)
+		return p.watched(w, s, read)
 	}
 	before, after := s.Cut()
-	first := kernels.NewPipeline(before, read)
-	return kernels.NewPipeline(after, blocks.Reader(ctx, func(y int, dst [][]byte) error {
+	first := p.watched(w, before, read)
+	return p.watched(w, after, blocks.Reader(ctx, func(y int, dst [][]byte) error {
 		return first.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst)
 	}, advanced))
 }

@@ -112,7 +112,8 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 			v = s.job.verdict(l.Entry, err)
 		}
 		result := p.Result()
-		v.N, v.Epoch, v.Damage, v.Left = l.Entry.N, l.Epoch, result.Damage, result.Left
+		v.N, v.Epoch = l.Entry.N, l.Epoch
+		v.Left, v.Damage, v.Findings = result.Left, result.Damage, result.Findings
 		tell(report{Kind: tellVerdict, Verdict: &v})
 	}
 	joining, joined := either(e.Latest, s.ctx)

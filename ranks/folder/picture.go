@@ -33,13 +33,14 @@ type work struct {
 	modTime int64
 	sample  []byte
 	damage  raster.Damage // of the input, as far as it was read
-	err     error         // the reason why the picture fails
-	need    int64         // estimated bytes of memory
-	spare   bool          // its codecs take the memory from Job.spare
-	remote  bool          // the input was copied into memory
-	tried   bool          // its address has been opened before
-	fetched *fetched      // until it is opened
-	large   *largeJob     // nil unless the picture is large
+	watcher kernels.Watcher
+	err     error     // the reason why the picture fails
+	need    int64     // estimated bytes of memory
+	spare   bool      // its codecs take the memory from Job.spare
+	remote  bool      // the input was copied into memory
+	tried   bool      // its address has been opened before
+	fetched *fetched  // until it is opened
+	large   *largeJob // nil unless the picture is large
 	out     *pending
 	table   *Rows // nil until all rows are sent
 
@@ -89,7 +90,7 @@ func (w *work) record(state string) *Record {
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
-		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage))
+		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage), w.watcher.Findings().Notices())
 		r.Trial, r.Borrowed = w.trial, w.borrowed
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
 		if w.Store.IsRemote(w.In) {
@@ -257,6 +258,7 @@ type shape struct {
 	reading                        raster.Reading
 
 	ops       string // apart from the key, since they may hold megabytes of an overlay
+	meant     string
 	settings  [32]byte
 	maxPixels int64
 }
@@ -278,7 +280,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	info := in.Info()
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
-		ops: strings.Join(ops, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
+		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 	}
 	p.mu.Lock()
@@ -339,6 +341,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	}
 	defer release()
 	w.picture = w.picture.InOrder()
+	w.picture.Watcher = &w.watcher
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
 		return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}

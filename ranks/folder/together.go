@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 )
@@ -18,8 +19,9 @@ type together struct {
 	out        *pending
 	parts      map[*service]float64 // what each member has done of the picture
 	damage     raster.Damage        // of the input
-	busy       bool                 // the output is being opened or committed
-	failure    *Record              // the first one
+	findings   kernels.Findings
+	busy       bool    // the output is being opened or committed
+	failure    *Record // the first one
 	table      *Rows
 	left       int64 // the fewest rows that were left at the start of an epoch, or 0
 
@@ -117,6 +119,7 @@ func (g *together) hear(s *service, v *verdict) {
 	if !g.waits[s] || v.N != g.N {
 		return
 	}
+	g.findings = g.findings.With(v.Findings)
 	if g.damage = max(g.damage, v.Damage); v.Failed != nil {
 		g.fail(*v)
 	}
@@ -176,7 +179,7 @@ func (g *together) commit() {
 	if g.busy = false; err != nil {
 		g.fail(d.job.verdict(g.Entry, err))
 	} else {
-		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage)), g.table
+		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage), g.findings.Notices()), g.table
 		g.conclude(&r)
 		d.forgetLarge(true)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/raster"
 	"halorun/ranks/storage"
@@ -136,9 +137,10 @@ type verdict struct {
 	Failed *Record `json:"failed,omitempty"`
 	Fatal  bool    `json:"fatal,omitempty"` // the failure ends the job
 
-	Left   int64         `json:"left,omitempty"`   // as in ranks.Result; 0 if the member has had no plan
-	Damage raster.Damage `json:"damage,omitempty"` // the worst in what the member has read
-	Table  *Rows         `json:"table,omitempty"`  // from the head, if it is done
+	Left     int64            `json:"left,omitempty"`   // as in ranks.Result; 0 if the member has had no plan
+	Damage   raster.Damage    `json:"damage,omitempty"` // the worst in what the member has read
+	Findings kernels.Findings `json:"findings,omitempty"`
+	Table    *Rows            `json:"table,omitempty"` // from the head, if it is done
 }
 
 // pieceBytes is the size of the messages that carry a file.

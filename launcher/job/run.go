@@ -165,6 +165,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
 	}
+	r.tellNotices(findingsIn(result).Notices())
 	if notice := staleSidecars(r.Output); notice != "" {
 		r.Log.Warn(notice)
 	}

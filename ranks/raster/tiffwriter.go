@@ -65,10 +65,8 @@ func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 	if o.lossyTiles() && o.Nodata != "" && !o.Masked && f != tiff.OME { // JPEG changes the value at its borders
 		o.Masked, o.Tagged = true, true
 	}
-	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: cmp.Or(o.Block, DefaultBlock), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask(), Quality: o.Quality}
-	if o.Quality == KeepQuality {
-		t.Quality, t.Fineness = DefaultQuality, o.Fineness
-	}
+	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: cmp.Or(o.Block, DefaultBlock), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask()}
+	t.Quality, t.Fineness = o.JPEG()
 	return tiff.NewTiles(t)
 }
 

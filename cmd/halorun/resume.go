@@ -133,7 +133,7 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}
-		if slices.Contains([]string{"hostfile", "table", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file"}, name) && flags[name][0] != "" {
+		if slices.Contains([]string{"hostfile", "table", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file"}, name) && flags[name][0] != "" && (name != "report" || flags[name][0] != "-") {
 			if abs, err := storage.Abs(flags[name][0]); err == nil {
 				flags[name] = []string{storage.Public(abs)}
 			}

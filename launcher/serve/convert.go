@@ -54,7 +54,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	path, remarks := s.Store.Made(client, e.etag)
+	path, remarks := s.made(client, e)
 	if f, err := os.Open(path); err == nil {
 		defer f.Close()
 		setRemarks(w.Header(), remarks)

@@ -24,6 +24,7 @@ type estimate struct {
 	from   string // format of the input
 	format string // of the result
 	etag   string // with quotes
+	meant  uint32 // as in store.Remarks
 
 	// Work as in ranks.Picture, and the bytes of memory that one rank needs. Both are too low for
 	// operations such as trim, whose result only a rank can foresee.
@@ -91,6 +92,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
 		e.least = size
 	}
+	e.meant = meantSum(chain.Meaning(o.Meant), p)
 	same := *o
 	same.Ops = chain.StringsFor(p.Input.Type, p.Input.Nodata)
 	e.etag, err = same.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))

@@ -14,7 +14,6 @@ func TestNoticesOfOperations(t *testing.T) {
 	s, in := start(t, t.TempDir(), nil), drawn(t, 20, 20, 3, metadata.Metadata{})
 	for _, c := range []struct{ noticed, silent, fact string }{
 		{"op=resize:width=5", "op=resize:width=5,filter=linear", "filter=area"},
-		{"op=bc:alpha=1,beta=-255", "op=bc:alpha=1,beta=-255,negative=abs", "negative=clip"},
 		{"format=png&subsampling=420", "format=png&profile=keep", "parameter subsampling"},
 	} {
 		etags := make(map[string]bool)

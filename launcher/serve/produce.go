@@ -32,7 +32,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	if err != nil {
 		return end, err
 	}
-	made, remarks := s.Store.Made(j.Client, e.etag)
+	made, remarks := s.made(j.Client, e)
 	if made == "" || os.Link(made, output) != nil {
 		p := o.picture(e)
 		p.Client, p.Job, p.Number, p.Name, p.Input, p.Output = j.Client, j.ID, picture, in.Name, input, output

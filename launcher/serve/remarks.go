@@ -2,12 +2,15 @@ package serve
 
 import (
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"strings"
 	"unicode/utf16"
 
+	"halorun/kernels"
 	"halorun/launcher/serve/store"
+	"halorun/ranks"
 )
 
 // maxNotice limits one notice, in characters.
@@ -15,7 +18,7 @@ const maxNotice = 300
 
 // remarks returns what the client should know about the result, given the notices of ranks.
 func (e *estimate) remarks(notices []string) *store.Remarks {
-	r := &store.Remarks{Position: e.picture.Output.Meta.HasPosition()}
+	r := &store.Remarks{Position: e.picture.Output.Meta.HasPosition(), Meant: e.meant}
 	room := store.MaxNotices - len(`["and 1000000 more notices"]`)
 	for i, text := range notices {
 		text = forClient(text)
@@ -32,6 +35,21 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 		r.Notices = append(r.Notices, text)
 	}
 	return r
+}
+
+// meantSum returns store.Remarks.Meant. It is 0 unless the request causes or silences a notice without changing the bytes.
+func meantSum(chain kernels.Chain, p *ranks.Picture) uint32 {
+	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n string) bool { return !ranks.IsAboutIdleOption(n) })
+	return crc32.ChecksumIEEE([]byte(strings.Join(append(idle, chain.Meant()...), "\n")))
+}
+
+// made returns the path of a stored result that has the bytes and the notices of e, or "".
+func (s *Server) made(client string, e estimate) (string, *store.Remarks) {
+	path, remarks := s.Store.Made(client, e.etag)
+	if remarks != nil && remarks.Meant != e.meant {
+		return "", nil
+	}
+	return path, remarks
 }
 
 // setRemarks puts remarks, which may be nil, into the header of an answer.

@@ -88,6 +88,8 @@ type End struct {
 type Remarks struct {
 	Notices  []string `json:"notices,omitempty"`  // what was changed or dropped
 	Position bool     `json:"position,omitempty"` // the metadata hold coordinates
+	// Meant is a checksum of what else in the request the notices depend on, beside the ETag.
+	Meant uint32 `json:"meant,omitempty"`
 }
 
 // Finished reports whether all pictures have ended, and when the last one did.

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"bytes"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// TestServeTellsOfSamples checks that what the ranks find in the samples reaches the client.
+func TestServeTellsOfSamples(t *testing.T) {
+	t.Parallel()
+	s := serves(t, t.TempDir(), "-n", "1")
+	for op, noticed := range map[string]bool{"bc:beta=-200": true, "bc:beta=-200,negative=abs": false} {
+		answer, err := http.Post(strings.TrimSuffix(s.url, "/")+"/v1/convert?op="+op, "image/x-portable-pixmap", bytes.NewReader(ppm(8, 8, 1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer.Body.Close()
+		if notices := answer.Header.Get("Halorun-Notices"); answer.StatusCode != http.StatusOK || strings.Contains(notices, "negative=clip") != noticed {
+			t.Errorf("%s: %s, notices %s", op, answer.Status, notices)
+		}
+	}
+}

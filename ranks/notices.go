@@ -36,7 +36,7 @@ func (r Recipe) idleOptions(out raster.Output) (notices []string) {
 // strippedColours returns a notice if option strip changes how the colours of the result look.
 func (j Job) strippedColours(p *Picture) []string {
 	space := p.Input.Space.Within(raster.Named(p.Output.Format).Writes.Meta) // the rest is lost anyway
-	greyed := p.Input.Channels >= 3 && p.Output.Channels < 3 // the profile would not apply anyway
+	greyed := p.Input.Channels >= 3 && p.Output.Channels < 3                 // the profile would not apply anyway
 	if !j.Read.Strip || j.Stats || j.isFeatureJob() || p.findsObjects || greyed {
 		return nil
 	}

@@ -164,6 +164,9 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	if l.planar && m.blocks.volume.layers > 1 {
 		m.Corrections = append(m.Corrections, "planes of volumes")
 	}
+	if l.compression == compressLERC && l.format == sampleFloat && inBlock == 2 { // more bands were refused
+		m.Corrections = append(m.Corrections, "second band of LERC")
+	}
 	expansion := schemes[l.compression].expansion
 	m.blocks.packed = l.compression != compressNone || l.chroma.some()
 	if l.chroma.some() {

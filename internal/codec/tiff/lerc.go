@@ -8,15 +8,14 @@ import (
 	"io"
 	"math"
 	"slices"
-
-	"github.com/klauspost/compress/zlib"
 )
 
-// lerc decodes a strip or tile of LERC (Esri, LERC Byte Stream Specification). The samples of a
-// pixel are its values in depth. Versions 3 to 6 of the codec are read; TIFFs have version 4.
+// lerc decodes a blob of LERC (Esri, LERC Byte Stream Specification). The samples of a pixel are its
+// values in depth. Versions 3 to 6 of the codec are read; TIFFs have version 4.
 type lerc struct {
 	b             []byte // what is left
 	version       int
+	size          int // of the blob, in bytes
 	width, height int
 	depth         int
 	valid         int // number of pixels
@@ -24,7 +23,7 @@ type lerc struct {
 	kind          int // of the samples
 	tolerance     float64
 	least, most   float64
-	mask          []byte // one bit a pixel, nil: all are valid
+	mask          []byte // one bit a pixel, nil: all are valid, or none
 	tops          []float64
 	values        []float64 // depth·width·height, the samples of a pixel together
 	codes         []lercCode
@@ -82,8 +81,9 @@ func (l *lerc) number(kind int) (float64, error) {
 	return math.Float64frombits(le.Uint64(b)), nil
 }
 
-// decodeLERC decodes a block of width×height pixels.
-func decodeLERC(b []byte, width, height int) (*lerc, error) {
+// decodeLERC decodes the first blob in b, which has width×height pixels. before is the mask of the
+// blob that precedes it, or nil.
+func decodeLERC(b []byte, width, height int, before []byte) (*lerc, error) {
 	l := &lerc{b: b}
 	if err := l.readHeader(); err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func decodeLERC(b []byte, width, height int) (*lerc, error) {
 		return nil, fmt.Errorf("its LERC data has %d×%d pixels, not %d×%d", l.width, l.height, width, height)
 	}
 	l.values = make([]float64, l.width*l.height*l.depth)
-	if err := l.readMask(); err != nil || l.valid == 0 {
+	if err := l.readMask(before); err != nil || l.valid == 0 {
 		return l, err
 	}
 	return l, l.readValues()
@@ -110,7 +110,7 @@ func (l *lerc) readHeader() error {
 	if l.version = int(le.Uint32(b[6:])); l.version < 3 || l.version > 6 {
 		return fmt.Errorf("unsupported version %d of LERC; supported: 3 to 6; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.version)
 	}
-	names := []*int{nil, &l.height, &l.width, &l.depth, &l.valid, &l.side, nil, &l.kind} // nil: checksum, size
+	names := []*int{nil, &l.height, &l.width, &l.depth, &l.valid, &l.side, &l.size, &l.kind} // nil: checksum
 	l.depth = 1
 	at := 10
 	for i, to := range names {
@@ -152,17 +152,22 @@ func (l *lerc) readHeader() error {
 // maxLERC is the most samples in a strip or tile. Each takes 8 bytes of memory while it is decoded.
 const maxLERC = 16 << 20
 
-// readMask reads which pixels are valid. Runs of equal bytes are stored as repetitions.
-func (l *lerc) readMask() error {
+// readMask reads which pixels are valid. Runs of equal bytes are stored as repetitions. A mask that
+// equals the one before it is not stored.
+func (l *lerc) readMask(before []byte) error {
 	size, err := l.number(lercInt)
 	if err != nil || l.valid == 0 || l.valid == l.width*l.height {
 		return err
+	}
+	n := (l.width*l.height + 7) / 8
+	if size == 0 && len(before) == n {
+		l.mask = before
+		return nil
 	}
 	b, err := l.take(int(size))
 	if err != nil {
 		return err
 	}
-	n := (l.width*l.height + 7) / 8
 	for len(l.mask) < n {
 		if len(b) < 3 {
 			return errLERC
@@ -186,7 +191,9 @@ func (l *lerc) readMask() error {
 }
 
 // has reports whether a pixel is valid.
-func (l *lerc) has(i int) bool { return l.mask == nil || l.mask[i>>3]<<(i&7)&0x80 != 0 }
+func (l *lerc) has(i int) bool {
+	return l.valid > 0 && (l.mask == nil || l.mask[i>>3]<<(i&7)&0x80 != 0)
+}
 
 func (l *lerc) readValues() error {
 	constant := make([]float64, l.depth)
@@ -270,70 +277,6 @@ func (l *lerc) each(x0, y0, x1, y1 int, do func(i int) error) error {
 					return err
 				}
 			}
-		}
-	}
-	return nil
-}
-
-// unpackLERC decodes the first rows of a strip or tile of full bytes, until dst is full.
-func (u *unpacker) unpackLERC(dst, packed []byte, full int) error {
-	switch u.around {
-	case compressDeflate:
-		z, err := zlib.NewReader(bytes.NewReader(packed))
-		if err != nil {
-			return err
-		}
-		if packed, err = io.ReadAll(io.LimitReader(z, int64(2*full+64<<10))); err != nil {
-			return err
-		}
-	case compressZstd:
-		var err error
-		if packed, err = u.zstd.DecodeAll(packed, make([]byte, 0, 2*full+64<<10)); err != nil {
-			return err
-		}
-	}
-	size := u.bits / 8
-	l, err := decodeLERC(packed, u.blockW, len(dst)/(u.blockW*u.inBlock*size))
-	if err != nil {
-		return err
-	}
-	return l.store(dst, u)
-}
-
-// store writes the samples as the file would hold them without compression. libtiff stores alpha
-// that is only 0 or 255 as the mask, and NaN as missing pixels. It compresses the bytes of the file as
-// if they were little-endian numbers, also if the file is big-endian.
-func (l *lerc) store(dst []byte, u *unpacker) error {
-	masked := l.depth == u.inBlock-1
-	if l.depth != u.inBlock && !masked || lercSizes[l.kind] != u.bits/8 || (l.kind >= lercFloat) != (u.format == sampleFloat) {
-		return fmt.Errorf("its LERC data has %d samples of type %d, not %d of %d bits", l.depth, l.kind, u.inBlock, u.bits)
-	}
-	size := u.bits / 8
-	for i := 0; len(dst) > 0; i++ {
-		for s := range u.inBlock {
-			v, valid := 0., l.has(i) && l.valid > 0
-			switch {
-			case s == l.depth && valid:
-				v = 255
-			case s == l.depth:
-			case valid:
-				v = l.values[i*l.depth+s]
-			case u.format == sampleFloat:
-				v = math.NaN()
-			}
-			switch {
-			case size == 1:
-				dst[0] = byte(int(v))
-			case size == 2:
-				binary.LittleEndian.PutUint16(dst, uint16(int(v)))
-			case l.kind == lercFloat:
-				binary.LittleEndian.PutUint32(dst, math.Float32bits(float32(v)))
-			case size == 4:
-				binary.LittleEndian.PutUint32(dst, uint32(int64(v)))
-			default:
-				binary.LittleEndian.PutUint64(dst, math.Float64bits(v))
-			}
-			dst = dst[size:]
 		}
 	}
 	return nil

@@ -2,11 +2,9 @@ package raster
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"image/color"
 	"io"
-	"io/fs"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -79,94 +77,6 @@ func unlikeGDAL(d *vrt.Dataset) (notices []string) {
 			"GDAL gives smoother samples; gdaladdo makes both agree", shrunk.File.Name))
 	}
 	return notices
-}
-
-// vrtScope lists the sources, and those of the VRTs among them.
-func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
-	scope := &Scope{Confined: map[string]bool{}}
-	return scope, scope.addVRT(o, src, "", 0, map[string]bool{})
-}
-
-// addVRT adds the files of a VRT that the outermost one knows by the given name. listed has those that are done.
-func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int, listed map[string]bool) error {
-	const mostNames = 4 << 20
-	if depth >= maxNesting {
-		return errNesting
-	}
-	d, err := vrt.Parse(src, src.Size())
-	if err != nil {
-		return err
-	}
-	outermost := o.name()
-	onWeb := storage.IsWeb(outermost) || storage.IsWeb(name)
-	if onWeb {
-		o.file.Context = storage.WithinOrigin(o.file.Context)
-	}
-	var inner []*vrt.File
-	whole := map[*vrt.File]string{}
-	for _, l := range d.Layers {
-		linked, err := o.sourceName(l.File)
-		if err == nil {
-			linked, err = storage.Resolve(name, linked)
-		}
-		if err == nil {
-			_, err = storage.Resolve(outermost, linked)
-		}
-		if err != nil {
-			return blame(l.File, err)
-		}
-		if storage.IsWeb(l.File.Name) {
-			s.URLs = append(s.URLs, linked)
-		}
-		first := len(s.Names)
-		if s.Names = append(s.Names, plainName(l.File, linked)); d.Reduction(l) > 0 && l.File.Secret == "" {
-			s.Names = append(s.Names, linked+levelsEnding)
-		}
-		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) && l.File.Secret == "" {
-			s.Names = append(s.Names, linked+maskEnding)
-		}
-		for i := first; onWeb && i < len(s.Names); i++ {
-			s.Confined[s.Names[i]] = true
-		}
-		if len(s.Names) > mostNames {
-			return fmt.Errorf("the VRT refers to more than %d files", mostNames)
-		} else if ByExtension(l.File.Name).Name == "vrt" && whole[l.File] == "" {
-			inner, whole[l.File] = append(inner, l.File), linked
-		}
-	}
-	const ahead = 64
-	expected := 0
-	for i, file := range inner {
-		for ; expected < min(i+ahead, len(inner)); expected++ {
-			o.expect(storage.Expected{Name: whole[inner[expected]]}, nil)
-		}
-		linked := whole[file]
-		if listed[linked] {
-			continue
-		}
-		f, err := o.link(linked)
-		if storage.IsAddress(linked) && err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return blame(file, err) // all processes must find the same scope
-		} else if err != nil {
-			continue // reading reports it, if the job needs the source
-		}
-		if known, unknown := recognise(f, Options{}); unknown == nil && known.Name == "vrt" {
-			err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
-		}
-		if f.Close(); err != nil {
-			return blame(file, err)
-		}
-		listed[linked] = true
-	}
-	return nil
-}
-
-// plainName returns the name under which a source is linked, without secrets.
-func plainName(f *vrt.File, linked string) string {
-	if f.Secret != "" {
-		return f.Name
-	}
-	return linked
 }
 
 // describeVRT sets the layout and the metadata, which are those of the TIFF that GDAL would make.

@@ -77,6 +77,8 @@ func blame(s *vrt.File, err error) error {
 	switch path := new(fs.PathError); {
 	case errors.Is(err, errNesting):
 		return errNesting
+	case errors.Is(err, errMultiplies):
+		return errMultiplies
 	case errors.Is(err, fs.ErrNotExist) && !s.BesideVRT && !filepath.IsAbs(s.Name):
 		return fmt.Errorf("source %s: the file does not exist; its name is relative to the folder in which gdalbuildvrt ran, so work there", s.Name)
 	case errors.Is(err, fs.ErrNotExist), errors.As(err, &path): // InputError would take these for errors of the VRT

@@ -18,6 +18,7 @@ func (o Options) samples() samples.Options {
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 		KeepsMask: o.Alpha == "" && o.Background == nil, Picks: o.Picks && o.Project == "",
 	}
+	s.Copies = s.Picks && !o.Classes && !o.Measures && o.Background == nil
 	if o.Scale != nil {
 		s.Scale = &samples.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}
@@ -41,6 +42,7 @@ func (h *header) convert(o Options) error {
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
 	h.AlphaFromMask = s.AlphaFromMask
+	h.Corrections = append(h.Corrections, s.Corrections...)
 	h.NotRGB = o.KeepsAll && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {

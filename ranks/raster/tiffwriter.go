@@ -2,10 +2,13 @@ package raster
 
 import (
 	"cmp"
+	"math"
+	"strconv"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
+	"halorun/kernels/dtype"
 )
 
 var tiffCompressions = []Compression{
@@ -29,12 +32,23 @@ func (o Output) tiff() tiff.Output {
 		t.Masked = o.Nodata
 	}
 	if !o.Masked || o.Tagged {
-		t.Meta = t.Meta.WithNoData(o.Nodata)
+		t.Meta = t.Meta.WithNoData(o.storedNodata())
 	}
 	if o.Compression != "" {
 		t.Compression, t.Level = tiff.Compression(o.Compression), o.Level
 	}
 	return t
+}
+
+// storedNodata returns Nodata as the samples have it. The float64 for the greatest integer of 64 bits is too large by 1.
+func (o Output) storedNodata() dtype.Nodata {
+	switch v, _ := o.Nodata.Value(); {
+	case o.Type == dtype.Int64 && v == math.MaxInt64:
+		return dtype.Nodata(strconv.FormatInt(math.MaxInt64, 10))
+	case o.Type == dtype.Uint64 && v == math.MaxUint64:
+		return dtype.Nodata(strconv.FormatUint(math.MaxUint64, 10))
+	}
+	return o.Nodata
 }
 
 func tiffHeader(o Output) ([]byte, bool) {

@@ -67,7 +67,7 @@ func newMosaic(d *vrt.Dataset, stored samples.Layout, step *samples.Step, o Opti
 		if len(l.picks) == 0 || l.Area.Empty() {
 			continue
 		}
-		l.hides = l.File.Width > 0 && len(l.picks) == len(read) && !slices.ContainsFunc(l.picks, func(p vrt.Pick) bool { return !p.Opaque() })
+		l.hides = l.Hides(l.picks, len(read))
 		id := identity{l.File, d.Reduction(whole)}
 		if sources[id] == nil {
 			sources[id] = &source{File: l.File, mosaic: m, reduction: id.reduction, key: m.options.nest.key + "/" + strconv.Itoa(i)}
@@ -97,8 +97,19 @@ func (m *mosaic) makePlanes() map[int]bool {
 			m.planes[i] = plane{c.Type, make([]byte, c.Of*c.Type.Bytes())}
 		}
 		c.Type.Set(m.planes[i].fill, c.At, vrt.Rounded(m.Band(b).Fill, m.Band(b).Type)*m.gain(b))
+		setLongInteger(m.planes[i].fill, c, string(m.Band(b).Nodata))
 	}
 	return read
+}
+
+// setLongInteger sets a sample to the number in a text if both are integers of 64 bits, which a float64 would round.
+func setLongInteger(pixel []byte, c vrt.Channel, text string) {
+	if v, err := strconv.ParseInt(text, 10, 64); err == nil && c.Type == dtype.Int64 {
+		dtype.View[int64](pixel)[c.At] = v
+	}
+	if v, err := strconv.ParseUint(text, 10, 64); err == nil && c.Type == dtype.Uint64 {
+		dtype.View[uint64](pixel)[c.At] = v
+	}
 }
 
 // channel returns where a band or the mask lies.

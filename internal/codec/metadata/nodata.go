@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"halorun/kernels/dtype"
 )
@@ -21,12 +22,38 @@ func (m Metadata) LosesNoData() bool {
 	return m.Picture.StoredBands == 1 && !m.Picture.sameUnits() && m.geoTag(tagGDALNoData).Data != nil
 }
 
+// NoDataOf returns the value for missing samples that a file gives as a text, whose nearest float64 is v. Integers
+// keep all digits.
+func NoDataOf(text string, v float64) dtype.Nodata {
+	if isLongInteger(text, v) {
+		return dtype.Nodata(text)
+	}
+	return dtype.NodataOf(v)
+}
+
+// isLongInteger reports whether a text is an integer whose nearest float64, v, may be another one.
+func isLongInteger(text string, v float64) bool {
+	return math.Abs(v) >= 1<<53 && strings.Trim(text, "-0123456789") == ""
+}
+
+// longNoData returns the value for missing samples if it is an integer of 64 bits, as the samples are, or else "".
+func (m Metadata) longNoData() string {
+	text := strings.Trim(string(m.geoTag(tagGDALNoData).Data), "\x00 ")
+	if v, err := strconv.ParseInt(text, 10, 64); err == nil && m.Picture.Type == dtype.Int64 {
+		return strconv.FormatInt(v, 10)
+	}
+	if v, err := strconv.ParseUint(text, 10, 64); err == nil && m.Picture.Type == dtype.Uint64 {
+		return strconv.FormatUint(v, 10)
+	}
+	return ""
+}
+
 // WithNoData returns the metadata with GDAL's tag for that value, unless it is "".
 func (m Metadata) WithNoData(n dtype.Nodata) Metadata {
 	if n == "" {
 		return m
 	}
-	if v, _ := n.Value(); v == math.Trunc(v) && math.Abs(v) <= 1<<64 { // tifffile and GDAL's 64 bits need all digits
+	if v, _ := n.Value(); v == math.Trunc(v) && math.Abs(v) <= 1<<64 && !isLongInteger(string(n), v) { // tifffile and GDAL's 64 bits need all digits
 		n = dtype.Nodata(strconv.FormatFloat(v, 'f', 0, 64))
 	}
 	tag := Tag{Number: tagGDALNoData, Type: 2, Count: uint64(len(n) + 1), Data: append([]byte(n), 0)}

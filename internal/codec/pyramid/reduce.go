@@ -45,6 +45,9 @@ func NewReducer(s Samples, f Filter, r Rounding, from Size) *Reducer {
 	default:
 		red.row = boxFilters[s.Type](s, f, red.across)
 	}
+	if v, ok := s.Nodata.In(s.Type); ok && s.Type == dtype.Float32 && f != Nearest && isRoundedLimit(v) {
+		red.row = withLimitMissing(red.row, float32(v))
+	}
 	return red
 }
 

@@ -17,6 +17,14 @@ const MaskApplied = "masked pixels became "
 // NoneMissing is the notice for a file in which Options.Nodata finds nothing.
 const NoneMissing = "no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"
 
+const tooManyDigits = "nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid"
+
+// copiedNodata is the correction for a copy whose value for missing samples earlier versions rounded.
+const copiedNodata = "nodata of copies"
+
+// NearLimit is the size from which a value for missing samples is the last float32 with too few digits.
+const NearLimit = 3.4028e38
+
 // missing follows the value of missing samples through the stages.
 type missing struct {
 	value    float64 // among the samples of the last stage
@@ -62,9 +70,19 @@ func (p *plan) chooseNodata() error {
 		}
 		return nil
 	}
-	if p.o.Heeds && p.o.Picks && p.o.Nodata == "" && !p.Converted && !l.Type.IsFloat() && l.Bits == 64 && !exact(text, v) {
-		p.notice("nodata %s has too many digits to compute with: a TIFF keeps it, but levels count such samples as valid", text)
-		return nil
+	copies := p.o.Copies && m.masks && !p.Converted
+	if !l.Type.IsFloat() && l.Bits == 64 && !exact(text, v) {
+		if p.o.Heeds && p.o.Picks && p.o.Nodata == "" && !p.Converted {
+			p.notice(tooManyDigits, text)
+			return nil
+		}
+		if copies && !l.Masked {
+			p.Corrections = append(p.Corrections, copiedNodata)
+			if p.o.Heeds {
+				p.notice(tooManyDigits, text)
+			}
+			return nil
+		}
 	}
 	from := l.Type
 	if p.expands && l.Palette == nil {
@@ -72,11 +90,17 @@ func (p *plan) chooseNodata() error {
 	}
 	if from.IsFloat() && l.Bits == 16 {
 		_, v = NearestHalf(v)
-	} else if size := math.Abs(v); from == dtype.Float32 && size >= 3.4028e38 && size <= 3.403e38 {
-		if size < math.MaxFloat32 && float32(size) != math.MaxFloat32 {
+	} else if size := math.Abs(v); from == dtype.Float32 && size >= NearLimit && size <= 3.403e38 {
+		isRounded := size < math.MaxFloat32 && float32(size) != math.MaxFloat32
+		switch {
+		case isRounded && copies:
+			p.Corrections = append(p.Corrections, copiedNodata)
+		case isRounded:
 			m.rounded = float32(v)
+			fallthrough
+		default:
+			v = math.Copysign(math.MaxFloat32, v)
 		}
-		v = math.Copysign(math.MaxFloat32, v)
 	}
 	if m.value, m.stored = held(from, v); l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()) {
 		m.stored = false

@@ -20,6 +20,7 @@ type Step struct {
 	FromMask      bool     // pixels that the file's mask hides are Nodata
 	Unheeded      bool     // the file's value and mask do not count, but would with Options.Nodata File
 	Notices       []string // for the user: what was changed or dropped
+	Corrections   []string // name the reasons why earlier versions delivered other samples
 
 	Picked    []int // the stored bands, from 1, that are read apart from alpha
 	Chosen    bool  // by Options.Bands

@@ -95,7 +95,7 @@ func (d *Dataset) addBand(n *node, p *numbers) {
 	p.err = cmp.Or(p.err, err)
 	b := Band{Type: t, Fill: p.number(n, "NoDataValue", 0), Colour: strings.ToLower(n.get("ColorInterp"))}
 	if n.get("NoDataValue") != "" && !n.flag("HideNoDataValue") {
-		b.Nodata = dtype.NodataOf(b.Fill)
+		b.Nodata = metadata.NoDataOf(n.get("NoDataValue"), b.Fill)
 	}
 	for i, e := range n.child("ColorTable").all("Entry") {
 		part := func(name string, usual float64) uint16 { return 257 * uint16(p.within(e, name, usual, 0, 255)) }

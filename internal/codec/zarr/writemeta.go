@@ -57,6 +57,8 @@ func (w *Writer) describe(channels []metadata.Channel) (files []pyramid.Entry) {
 	attributes := jsonObject{}
 	if _, ok := w.Nodata.In(w.Type); ok { // every array has a fill value, so that alone does not mark samples as missing
 		attributes["nodata"] = w.fillValue()
+	} else if w.Axes.NoData != "" {
+		attributes["nodata"] = json.Number(w.Axes.NoData)
 	}
 	if w.Zarr2 {
 		attributes["multiscales"], attributes["omero"] = []any{levels}, shown

@@ -25,7 +25,7 @@ type Stack struct {
 // and axes: operations such as trim decide these late. read returns a file of a page, from 0.
 func NewStack(o Output, planes metadata.Planes, read func(page int) pyramid.ReadFile) (*Stack, error) {
 	s := &Stack{planes: planes}
-	axes := metadata.Axes{Z: planes.Z, T: planes.T, Channels: make([]metadata.Channel, planes.Channels()*o.Channels)}
+	axes := metadata.Axes{Z: planes.Z, T: planes.T, Channels: make([]metadata.Channel, planes.Channels()*o.Channels), NoData: o.Axes.NoData}
 	for i, at := range planes.Places {
 		one, err := o.readBack(read(i))
 		if err != nil {

@@ -70,6 +70,9 @@ func Describe(in storage.File, name string) (*Description, error) {
 	}
 	d.meta.Resolution = d.meta.ExactResolution()
 	d.Level, d.PixelSize, d.Georeferencing = d.Levels[0], d.meta.PixelSize(), d.meta.Georeferencing()
+	if d.meta.HasVipsResolution() {
+		d.PixelSize = nil
+	}
 	if p := d.PixelSize; p != nil && transposes(d.Orientation) {
 		p.X, p.Y = p.Y, p.X
 	}

@@ -14,6 +14,8 @@ import (
 type Axes struct {
 	X, Y, Z, T Axis
 	Channels   []Channel // one for each band of each plane that differs only by channel
+	// NoData is a value for missing samples that a float64 cannot hold, with all its digits. Usually it is "".
+	NoData string `json:",omitempty"`
 }
 
 // Axis is a direction in space, or time.
@@ -47,6 +49,9 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 			notices = append(notices, "description dropped: "+format+" holds only its axes, pixel size, position and channels")
 		}
 	}
+	if a.NoData = m.longNoData(); a.NoData != "" {
+		m = m.WithoutNoData()
+	}
 	m.Axes, m.Resolution = &a, nil
 	return m, notices
 }
@@ -62,10 +67,24 @@ func (a Axis) placed(factor, offset float64) Axis {
 
 func northUp(t []float64) bool { return t != nil && t[2] == 0 && t[4] == 0 && t[1] > 0 && t[5] < 0 }
 
-// pixelAxes returns the size of a pixel. Programs write 72 or 96 pixels per inch if they know no better.
+// dpi returns the whole pixels per inch, or 0 if the size does not come from a resolution for printing.
+func (s *PixelSize) dpi() float64 {
+	if s == nil || s.Source != "resolution" {
+		return 0
+	}
+	return math.Round(25400 / s.X)
+}
+
+// vipsDPI is a pixel per millimetre, 25.4 per inch, as whole pixels per inch.
+const vipsDPI = 25
+
+// HasVipsResolution reports whether the only scale is the one that libvips writes if it knows none.
+func (m Metadata) HasVipsResolution() bool { return m.PixelSize().dpi() == vipsDPI }
+
+// pixelAxes returns the size of a pixel. Programs write 25.4, 72 or 96 pixels per inch if they know no better.
 func (m Metadata) pixelAxes() (x, y Axis) {
 	s := m.PixelSize()
-	if s == nil || s.Source == "resolution" && slices.Contains([]float64{72, 96}, math.Round(25400/s.X)) {
+	if s == nil || slices.Contains([]float64{vipsDPI, 72, 96}, s.dpi()) {
 		return x, y
 	}
 	return Axis{Step: s.X, Unit: s.Unit}, Axis{Step: s.Y, Unit: s.Unit}

@@ -97,6 +97,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 		notices = append(notices, lost...)
 	}
+	if (o.writes().Meta.Axes || o.Format == "ome-tiff") && in.Meta.HasVipsResolution() {
+		o.Corrections = append(o.Corrections, "pixel size of 25.4 dpi")
+	}
 	bands := o.Channels
 	if o.alphaAsMask() {
 		bands--

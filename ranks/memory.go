@@ -5,6 +5,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/kernels"
+	"halorun/ranks/raster"
 	"halorun/ranks/storage"
 )
 
@@ -141,13 +142,25 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 	return n + 1<<10 // compensates for rounding
 }
 
-// FitMemory sets Decoder and Bands, and returns an error if Memory is too small for a world of the given
-// size.
+// ownMemory is MinMemory without halorun-codec, which is another process, and without rounding the decoder's memory up
+// to its usual share.
+func (j Job) ownMemory(p *Picture, size int) int64 {
+	bare := *p
+	bare.Least = 0
+	n := j.MinMemory(&bare, size) - p.Output.Beside()
+	if !raster.Named(p.Input.Format).Reads.NeedsProgram() {
+		n += p.Least
+	}
+	return n
+}
+
+// FitMemory sets Decoder and Bands, and returns an error if Memory or 'ulimit -v' is too small for a world of the
+// given size.
 func (j *Job) FitMemory(p *Picture, size int) error {
 	j.Decoder = p.Least
 	least := j.MinMemory(p, size)
-	if j.Memory == 0 {
-		return nil
+	if err := machine.CheckAddresses(j.ownMemory(p, size)); err != nil || j.Memory == 0 {
+		return err
 	}
 	if j.Memory >= least {
 		// Rows of blocks that fit into two thirds of the spare memory need not go through the scratch file.

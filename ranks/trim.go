@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"halorun/internal/machine"
 	"halorun/kernels"
 	"halorun/ranks/raster"
 )
@@ -21,6 +22,9 @@ func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, not
 		before, err := describePart(trimmed[:i], in)
 		if err == nil {
 			err = remains.SetPixel(before.stages[len(before.stages)-1].OutPixel)
+		}
+		if err == nil {
+			err = machine.CheckAddresses(before.AloneMemory())
 		}
 		if err != nil {
 			return nil, nil, err

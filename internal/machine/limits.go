@@ -33,6 +33,12 @@ func quota(groups []string) int {
 
 // Memory returns the memory that this process may use, in bytes, and how much of it is available.
 func Memory() (all, available int64) {
+	all, available = SharedMemory()
+	return min(all, AddressRoom()), min(available, AddressRoom())
+}
+
+// SharedMemory is Memory for all processes of this machine or container together.
+func SharedMemory() (all, available int64) {
 	all = 1 << 30 // if the kernel does not report it
 	var s unix.Sysinfo_t
 	if unix.Sysinfo(&s) == nil {

@@ -95,7 +95,7 @@ func Status(err error) int {
 	switch {
 	case isA[*roster.RankDied](err):
 		return StatusRanks
-	case isA[*roster.StartError](err), isA[*roster.HostError](err), isA[*machine.FewThreads](err):
+	case isA[*roster.StartError](err), isA[*roster.HostError](err), isA[*machine.FewThreads](err), isA[*machine.FewAddresses](err):
 		return StatusStart
 	case isA[*raster.InputError](err):
 		return StatusInput

@@ -1,10 +1,12 @@
 package member
 
 import (
+	"math"
 	"os"
 	"runtime/debug"
 	"time"
 
+	"halorun/internal/machine"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -31,6 +33,7 @@ func newProgram(began time.Time, spec Spec, probe ranks.Probe) *program {
 		p.one = ranks.New(began, probe)
 		return p
 	}
+	spec.Folder.Memory = min(spec.Folder.Memory, machine.AddressRoom()/3) // codecs may take another half
 	// With many pictures, memory must be collected before the process exceeds its share.
 	limitMemory(spec.Folder.Memory + ranks.ProgramBytes)
 	// Little data lives long and the limit leaves room, so the collector can run less often.
@@ -71,8 +74,11 @@ func (p *program) Close() {
 	}
 }
 
-// limitMemory sets the garbage collector's memory limit for this process; 0 means no limit.
+// limitMemory sets the garbage collector's memory limit for this process; 0 means none but 'ulimit -v'.
 func limitMemory(bytes int64) {
+	if room := machine.AddressRoom(); bytes == 0 && room < math.MaxInt64 {
+		bytes = room / 2
+	}
 	if bytes > 0 {
 		// The collector does not count the program's code, which is about half of ProgramBytes.
 		debug.SetMemoryLimit(max(bytes-ranks.ProgramBytes/2, ranks.ProgramBytes/2))

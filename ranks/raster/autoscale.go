@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/machine"
 	"halorun/internal/option"
 	"halorun/kernels/stats"
 	"halorun/ranks/raster/bands"
@@ -119,6 +120,9 @@ func scaleOf(b stats.Band) (s Scale, why string) {
 func (r *Reader) EachRow(do func(row []byte)) error {
 	const chunkBytes = 256 << 10
 	in, read := r.info, r.ReadRows
+	if err := machine.CheckAddresses(2 * int64(in.Width) * int64(in.PixelBytes())); err != nil {
+		return err
+	}
 	if r.Reading().Blocks.Any() {
 		all := []bands.Span{{Hi: in.Height}}
 		cache := r.Cache(all, bands.Span{Hi: in.Width}, 0)

@@ -1,0 +1,25 @@
+package job
+
+import (
+	"cmp"
+
+	"halorun/internal/machine"
+)
+
+// lacksAddresses reports whether 'ulimit -v' may end ranks before this machine's memory does. The job must then plan
+// with a limit. Half of the room stays free if possible, because the heap does not reuse all addresses.
+func (r *run) lacksAddresses() bool {
+	all, _ := machine.SharedMemory()
+	return r.here() && machine.AddressRoom() < 2*all && (r.Memory == 0 || r.Memory > machine.AddressRoom()/2)
+}
+
+// memoryWithinAddresses returns the memory of each of n ranks if lacksAddresses.
+func (r *run) memoryWithinAddresses(p *picture, n int) int64 {
+	_, available := machine.SharedMemory()
+	usual := cmp.Or(r.Memory, available/2/int64(n))
+	least := p.job.MinMemory(p.Picture, n)
+	if r.Memory > 0 {
+		least = min(least, r.Memory) // FitMemory refuses the job if that is too little
+	}
+	return max(least, min(usual, machine.AddressRoom()/2))
+}

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -36,7 +37,7 @@ func main() {
 		os.Exit(status(history.Deliver(os.Args[2:])))
 	}
 	if len(os.Args) > 1 && slices.Contains(workingCommands, os.Args[1]) {
-		if err := machine.CheckThreads(machine.RuntimeThreads); err != nil {
+		if err := cmp.Or(machine.CheckAddresses(0), machine.CheckThreads(machine.RuntimeThreads)); err != nil {
 			os.Exit(status(err))
 		}
 		machine.DelayCollection()

@@ -30,6 +30,7 @@ type child struct {
 	hung            atomic.Int64    // how long it was silent when it was killed for that, in ns
 	told            sync.Once       // makes sure that its end is reported once
 	ooms            int             // machine.OOMKills when the process started
+	outOfAddresses  bool            // Go's runtime has said so; the reader of stderr sets it
 }
 
 // startRank starts a rank process, and goroutines that serve it until it ends.
@@ -72,6 +73,10 @@ func (a *agent) startRank(s *control.Start, r control.Assigned, cpus []int) erro
 // forward sends the launcher each line that a rank prints.
 func (a *agent) forward(c *child, from *net.UnixConn, stream string) {
 	lines := &process.LineWriter{Emit: func(line []byte) {
+		if stream == "stderr" && (c.outOfAddresses || isOutOfAddresses(line)) {
+			c.outOfAddresses = true
+			return
+		}
 		a.send(&control.Line{Member: c.member, Stream: stream, Text: line})
 	}}
 	_, _ = io.Copy(lines, from) // an error ends the stream, too
@@ -182,7 +187,7 @@ func (a *agent) awaitChild(c *child) {
 	e := process.ExitOf(c.cmd)
 	a.reportExit(c, &control.Exited{
 		Member: c.member, Status: e.Status, Signal: int(e.Signal), MaxRSSBytes: e.MaxRSSBytes, Hung: c.hung.Load(),
-		Memory: e.Signal == syscall.SIGKILL && c.hung.Load() == 0 && a.ranOutOfMemory(c),
+		Memory: c.outOfAddresses && e.Status != 0 || e.Signal == syscall.SIGKILL && c.hung.Load() == 0 && a.ranOutOfMemory(c),
 	})
 }
 

@@ -132,6 +132,8 @@ func (r *Roster) hasExited(m *member, x *control.Exited) {
 	s.Status, s.Signal, s.MaxRSSBytes = x.Status, syscall.Signal(x.Signal), cmp.Or(s.MaxRSSBytes, x.MaxRSSBytes)
 	cause, how := Exited, control.HowEnded(s.Status, s.Signal)
 	switch {
+	case x.Memory && s.Signal == 0:
+		cause, how = OutOfMemory, "ran out of address space (ulimit -v)"
 	case x.Memory:
 		cause, how = OutOfMemory, "was killed by the kernel because memory ran out"
 	case x.Hung != 0:

@@ -34,6 +34,8 @@ type Options struct {
 	// such a picture then starts at its top, which costs less than receiving rows from another
 	// process. At most four goroutines of a process may read, each from top to bottom.
 	Apart bool `json:"apart,omitempty"`
+	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
+	Chunks Chunks `json:"chunks,omitempty"`
 
 	Geometry *Geometry `json:"geometry,omitempty"` // of a raw picture; nil for all other formats
 	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/codec/zarr"
 	"halorun/ranks/raster"
 	"halorun/ranks/raster/bands"
 	"halorun/ranks/storage"
@@ -138,7 +139,7 @@ func readPicture(f storage.File, err error) error {
 	if err != nil {
 		return err
 	}
-	r, err := raster.Open(f, "", raster.Options{MaxPixels: math.MaxInt64})
+	r, err := raster.Open(f, "", raster.Options{MaxPixels: math.MaxInt64, Chunks: zarr.Chunk})
 	if err != nil {
 		f.Close()
 		return err

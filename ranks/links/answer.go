@@ -39,6 +39,7 @@ type wanted struct {
 // bytes of each reply.
 type reply struct {
 	Missing bool   `json:",omitempty"`
+	Broken  string `json:",omitempty"` // as in storage.BrokenLink
 	Error   string `json:",omitempty"`
 	Same    bool   `json:",omitempty"` // the copy is as good
 	Size    int64  `json:",omitempty"`
@@ -87,7 +88,8 @@ func (s *Set) key() []byte { return []byte(s.Exact) }
 func (c confined) reply(ctx context.Context, name []byte, fill func(storage.File, *reply) error) (r reply) {
 	o, err := c.Open(ctx, string(name))
 	if err != nil {
-		return reply{Missing: errors.Is(err, fs.ErrNotExist), Error: err.Error()}
+		broken, _ := errors.AsType[storage.BrokenLink](err)
+		return reply{Missing: errors.Is(err, fs.ErrNotExist), Broken: broken.Name, Error: err.Error()}
 	}
 	defer o.Close()
 	info, err := o.Stat(ctx)

@@ -73,6 +73,8 @@ func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error)
 	switch {
 	case err != nil:
 		return nil, err
+	case r.Broken != "":
+		return nil, storage.BrokenLink{Name: r.Broken}
 	case r.Missing:
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	case r.Error != "":

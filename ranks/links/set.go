@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -190,6 +191,14 @@ func (c confined) Load(ctx context.Context, name string, most int64) (storage.Ob
 		return nil, err
 	}
 	return c.pinned.Load(ctx, name, most)
+}
+
+// Find implements storage.Walker.
+func (c confined) Find(ctx context.Context, folder string, takes func(string, bool) bool) iter.Seq2[storage.Info, error] {
+	if w, ok := c.store.(storage.Walker); ok {
+		return w.Find(ctx, folder, takes)
+	}
+	return func(yield func(storage.Info, error) bool) { yield(storage.Info{}, errors.ErrUnsupported) }
 }
 
 func (c confined) allow(ctx context.Context, name string) error {

@@ -17,6 +17,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/machine"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
 	"halorun/ranks/raster/bands"
@@ -28,6 +29,7 @@ import (
 type Info struct {
 	Width, Height int
 	Full          [2]int           // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
+	Downsample    [2]float64       `json:",omitzero"` // the size of a pixel of Options.Level, in those of level 0; zero for level 0 and AutoLevel
 	Channels      int              // bands, as ReadRows delivers them, with alpha
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
@@ -55,6 +57,7 @@ type Info struct {
 	Projected int  `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
 	Measured *Scale `json:",omitempty"`
+	Chunks   Chunks `json:",omitempty"` // of a Zarr; for Options.Chunks
 
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
 
@@ -169,6 +172,10 @@ func open(f storage.File, o Options) (*Reader, error) {
 	if known.Reads.NeedsProgram() {
 		if _, err := codec.Find(); err != nil {
 			return nil, fmt.Errorf("%s: %w", known.Title, err)
+		}
+		if machine.AddressRoom() < math.MaxInt64 { // the program has an address space of its own, and reports if that is full
+			_, available := machine.SharedMemory()
+			o.Spare = max(o.Spare, available/2)
 		}
 	}
 	o.explainAlpha(h.Notices)

@@ -1,9 +1,11 @@
 package raster
 
 import (
+	"errors"
 	"fmt"
 	"image"
 	"io"
+	"iter"
 	"math"
 	"regexp"
 	"slices"
@@ -49,6 +51,9 @@ func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 	o := linksOf(src)
 	open := func(name string) (zarr.File, error) {
 		f, err := o.link(name)
+		if broken, ok := errors.AsType[storage.BrokenLink](err); ok { // it is not missing, so it must not get the fill value
+			err = errors.New(broken.Error())
+		}
 		if err != nil {
 			return zarr.File{}, err
 		}
@@ -90,6 +95,9 @@ func adviseZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Advic
 	}
 }
 
+// Chunks says whether a Zarr has any chunk, and under which kind of name.
+type Chunks = zarr.Found
+
 // zarrCacheBytes is the most memory for chunks that have several pages.
 const zarrCacheBytes = 256 << 20
 
@@ -114,9 +122,19 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	if err != nil {
 		return nil, err
 	}
+	found := m.Search(level, o.listZarr, o.Chunks)
 	page := max(1, o.Page) - 1
 	p := m.Plane(level, page)
-	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.Metadata(max(0, o.Level), page), Labels: m.Labels, Notices: slices.Clone(m.Notices)}
+	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.Metadata(max(0, o.Level), page), Labels: m.Labels, Chunks: found, Notices: slices.Clone(m.Notices)}
+	switch {
+	case found == zarr.NoChunk:
+		h.Notices = append(h.Notices, "no chunk was found, so all samples are the fill value; unless the picture is empty, check that the Zarr is complete")
+	case found == zarr.NoneInSample:
+		h.Notices = append(h.Notices, "no chunk was found in a sample from all parts, and missing chunks have the fill value; "+
+			"unless the picture is almost empty, check that the Zarr is complete")
+	case found == zarr.NestedChunk && m.Plain:
+		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
+	}
 	if h.stored, h.downsample = zarrLayout(m, p), p.Downsample; o.Level == AutoLevel {
 		h.Full = h.levels[0]
 	}
@@ -177,13 +195,20 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 
 // zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
 func zarrScope(*io.SectionReader, Options) (*Scope, error) {
-	return &Scope{Takes: func(name string, folder bool) bool {
-		switch {
-		case folder:
-			return !strings.HasPrefix(name, ".")
-		case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
-			return true
-		}
-		return strings.Trim(name, "c.0123456789") == ""
-	}}, nil
+	return &Scope{Takes: belongsToZarr}, nil
+}
+
+func belongsToZarr(name string, folder bool) bool {
+	switch {
+	case folder:
+		return !strings.HasPrefix(name, ".")
+	case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
+		return true
+	}
+	return strings.Trim(name, "c.0123456789") == ""
+}
+
+// listZarr is a zarr.Lister.
+func (o Options) listZarr(folder string) iter.Seq2[string, error] {
+	return storage.LinksIn(o.file.Context, o.file.Object, folder, belongsToZarr)
 }

@@ -1,7 +1,10 @@
 package storage
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"iter"
 	"os"
 	"path"
@@ -26,10 +29,24 @@ type Opener interface {
 // Finder is a Store that describes objects without opening them.
 type Finder interface {
 	Describe(ctx context.Context, name string) (Info, error)
+	Walker
+}
+
+// Walker is the part of a Finder that lists.
+type Walker interface {
 	// Find yields the objects at any depth below a folder, sorted. The folder's name is empty or ends with a slash.
 	// takes chooses objects and folders by their last names. An error is the last value.
 	Find(ctx context.Context, folder string, takes func(name string, folder bool) bool) iter.Seq2[Info, error]
 }
+
+// BrokenLink is the error for a symbolic link whose target is missing. It counts as fs.ErrNotExist.
+type BrokenLink struct{ Name string }
+
+func (e BrokenLink) Error() string {
+	return e.Name + " is a symbolic link whose target is missing; fetch the target, as with 'git annex get' or 'datalad get'"
+}
+
+func (e BrokenLink) Unwrap() error { return fs.ErrNotExist }
 
 // Beside returns the whole name of what an object links to.
 func Beside(object, link string) string {
@@ -112,6 +129,35 @@ func (l linked) Expect(ctx context.Context, e Expected, v *Advice) {
 	if e.Name, err = l.resolve(e.Name); err == nil && IsAddress(e.Name) { // Link reports the error
 		l.cache.expect(ctx, e, v)
 	}
+}
+
+// LinksIn is Walker.Find for a folder that is named as for o's Link, but without a slash at its end. It yields paths
+// within that folder. The error is errors.ErrUnsupported if o's files cannot be listed.
+func LinksIn(ctx context.Context, o Object, folder string, takes func(name string, folder bool) bool) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		l, ok := o.(interface{ walker() (Walker, string) })
+		if !ok {
+			yield("", errors.ErrUnsupported)
+			return
+		}
+		store, name := l.walker()
+		whole, err := Resolve(name, strings.TrimPrefix(folder+"/", "/"))
+		if err != nil || store == nil || IsWeb(whole) {
+			yield("", cmp.Or(err, errors.ErrUnsupported))
+			return
+		}
+		for info, err := range store.Find(ctx, whole, takes) {
+			if !yield(strings.TrimPrefix(info.Name, whole), err) {
+				return
+			}
+		}
+	}
+}
+
+// walker returns the object's store if that can list, and its name.
+func (l linked) walker() (Walker, string) {
+	w, _ := l.cache.store.(Walker)
+	return w, l.name
 }
 
 func (l linked) Close() error {

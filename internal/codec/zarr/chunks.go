@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"math"
 	"slices"
+	"sync"
 )
 
 // chunkFiles finds the chunks of an array. It is safe for concurrent use.
@@ -18,6 +19,20 @@ type chunkFiles struct {
 	// otherSeparator is tried for missing files, if it is not "".
 	otherSeparator string
 	indexes        cache[string]
+
+	searched sync.Once
+	found    Found
+}
+
+// chunkFiles returns the chunks of the array of n. Before Zarr 2 could name its separator, OME-Zarr 0.2 and others
+// put chunks into nested folders.
+func (n *node) chunkFiles(open Opener) (*chunkFiles, error) {
+	a, err := n.array()
+	files := &chunkFiles{array: a, open: open}
+	if n.Format == 2 && n.Separator == "" {
+		files.otherSeparator = "/"
+	}
+	return files, err
 }
 
 // indexCacheBytes is the most memory for the indexes of shards, unless one is larger.

@@ -24,6 +24,7 @@ type Image struct {
 	Axes    []Axis // along which the pages lie, the slowest first
 	Alpha   bool   // the last band
 	Labels  bool   // the samples number objects
+	Plain   bool   // an array without OME's multiscales
 	Nodata  dtype.Nodata
 	Notices []string // for the user
 
@@ -38,7 +39,7 @@ type Image struct {
 // Distant is for a Zarr whose files each take a request.
 type Distant struct {
 	Version any               // as in File, for all files
-	Expect  func(name string) // says that a file of metadata will be opened
+	Expect  func(name string) // says that a file will be opened
 }
 
 // Level is an array of an Image.
@@ -175,12 +176,12 @@ func (n *node) arrayAt(name string, open Opener, attributes bool) (*node, error)
 }
 
 func (m *Image) readPlain(n *node, open Opener) error {
-	a, err := n.array()
+	files, err := n.chunkFiles(open)
 	if err != nil {
 		return err
 	}
-	m.Kind = fmt.Sprint("plain array of Zarr ", n.Format)
-	return m.setFirst(&chunkFiles{array: a, open: open}, n.axisNames(), transform{})
+	m.Kind, m.Plain = fmt.Sprint("plain array of Zarr ", n.Format), true
+	return m.setFirst(files, n.axisNames(), transform{})
 }
 
 func (n *node) axisNames() (axes []axisName) {
@@ -225,8 +226,9 @@ func (m *Image) add(files *chunkFiles, t transform) {
 // does not say it, because every array has one.
 func (n *node) nodata() dtype.Nodata {
 	for _, key := range []string{"nodata", "_FillValue"} {
-		if v, err := strconv.ParseFloat(strings.Trim(string(n.Attributes[key]), `"`), 64); err == nil {
-			return dtype.NodataOf(v)
+		text := strings.Trim(string(n.Attributes[key]), `"`)
+		if v, err := strconv.ParseFloat(text, 64); err == nil {
+			return metadata.NoDataOf(text, v)
 		}
 	}
 	return ""

@@ -58,10 +58,7 @@ func (p *Plane) Locate(area image.Rectangle) (needed []Needed) {
 				if key, ok := p.pinnedKey(chunk); ok && sharedChunks.has(key) {
 					continue
 				}
-				for _, separator := range []string{c.separator, c.otherSeparator} {
-					if separator == "" {
-						break
-					}
+				for _, separator := range c.separators() {
 					name, _ := c.locate(chunk, separator)
 					if parts[name] == nil {
 						needed = append(needed, Needed{Name: name})

@@ -2,12 +2,15 @@ package zarr
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -169,6 +172,32 @@ type node struct {
 	Filters    []struct{ ID string }
 
 	folder, file string
+	fields       object // all of them
+}
+
+func (n *node) UnmarshalJSON(text []byte) error {
+	type plain node
+	return cmp.Or(json.Unmarshal(text, (*plain)(n)), json.Unmarshal(text, &n.fields))
+}
+
+// knownFields are those of a zarr.json.
+var knownFields = []string{
+	"zarr_format", "node_type", "attributes", "consolidated_metadata", "shape", "data_type", "fill_value",
+	"chunk_grid", "chunk_key_encoding", "codecs", "storage_transformers", "dimension_names",
+}
+
+// checkFields refuses a zarr.json with an unknown field, which may change what the chunks mean. Zarr 3 allows
+// ignoring only objects that say so. An empty field says nothing.
+func (n *node) checkFields() error {
+	for _, name := range slices.Sorted(maps.Keys(n.fields)) {
+		var field object
+		n.fields.get(name, &field)
+		isEmpty := slices.Contains([]string{"null", "[]"}, string(n.fields[name]))
+		if !slices.Contains(knownFields, name) && !isEmpty && string(field["must_understand"]) != "false" {
+			return unsupportedf("field %.40q, which may change what the data means; if it is only a note, move it to \"attributes\"", name)
+		}
+	}
+	return nil
 }
 
 // listing is consolidated metadata.
@@ -201,6 +230,9 @@ func (open Opener) node(folder string, format int, attributes bool) (*node, erro
 	found, err := open.load(n.file, n)
 	if found && n.Format != format {
 		return nil, inFile(n.file, unsupportedf("Zarr version %d; supported: 2 and 3", n.Format))
+	}
+	if found && format == 3 {
+		err = inFile(n.file, n.checkFields())
 	}
 	if n.Format = format; format == 2 && found {
 		n.Kind = "array"

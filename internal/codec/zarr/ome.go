@@ -78,20 +78,17 @@ func (m *Image) readOME(n *node, open Opener) error {
 	}
 	for i, d := range levels {
 		level, err := n.arrayAt(d.Path, open, false)
-		var a *array
+		var files *chunkFiles
 		if err == nil {
-			a, err = level.array()
+			files, err = level.chunkFiles(open)
 		}
 		if err != nil {
 			return err
 		}
-		files, t := &chunkFiles{array: a, open: open}, slices.Concat(d.CoordinateTransformations, s.CoordinateTransformations).of(len(a.shape))
-		if level.Format == 2 && level.Separator == "" { // versions 0.2 and 0.3 have nested folders without saying so
-			files.otherSeparator = "/"
-		}
+		t := slices.Concat(d.CoordinateTransformations, s.CoordinateTransformations).of(len(files.shape))
 		if i == 0 {
 			err = m.setFirstOME(files, s.Axes, level, t)
-		} else if m.reducedBy(a) {
+		} else if m.reducedBy(files.array) {
 			m.add(files, t)
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
+	"strings"
 
 	"halorun/internal/files"
 	"halorun/ranks/storage"
@@ -28,10 +29,28 @@ func Open(ctx context.Context, path string) (storage.File, error) {
 // Open implements storage.Store.
 func (Store) Open(ctx context.Context, path string) (storage.Object, error) {
 	f, err := open(ctx, path, os.O_RDONLY)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = cmp.Or(brokenLink(path), err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return Of(f), nil
+}
+
+// brokenLink returns a storage.BrokenLink if a path, or a folder in it, is a symbolic link to nothing.
+func brokenLink(path string) error {
+	st, err := os.Lstat(path)
+	if folder := strings.LastIndexByte(path, '/'); err != nil && folder > 0 {
+		return brokenLink(path[:folder])
+	}
+	if err != nil || st.Mode()&fs.ModeSymlink == 0 {
+		return nil
+	}
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return storage.BrokenLink{Name: path}
+	}
+	return nil
 }
 
 // Write implements storage.Store. The file is open for writing only. If it were also readable, a network

@@ -61,7 +61,7 @@ func (p *Picture) tableLayout() *objects.Layout {
 	if p.table.unmoved {
 		l.Bands = p.Input.Channels
 	}
-	l.Locate(p.Input.Meta, p.table.place)
+	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
 	return l
 }
 

@@ -11,6 +11,7 @@
 package objects
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -39,23 +40,24 @@ type world struct {
 }
 
 // Locate adds the columns for map coordinates or physical units, if the metadata of INPUT have them. place says
-// how the labelled picture lies on INPUT.
-func (l *Layout) Locate(m metadata.Metadata, place metadata.Placement) {
+// how the labelled picture lies on INPUT. If INPUT is a reduced copy, downsample is the size of its pixels in those
+// of the full picture, from whose first pixel physical positions count. Otherwise it is zero.
+func (l *Layout) Locate(m metadata.Metadata, place metadata.Placement, downsample [2]float64) {
 	if g := m.Georeferencing(); g != nil && g.Transform != nil {
 		t := g.Transform
-		l.world = newWorld([3]string{"map_x", "map_y", "map_area"}, place, 0, [3]float64{t[1], t[2], t[0]}, [3]float64{t[4], t[5], t[3]})
-	} else if s := m.PixelSize(); s != nil && s.Source != "resolution" { // which is for printing
+		l.world = newWorld([3]string{"map_x", "map_y", "map_area"}, place, [2]float64{}, [3]float64{t[1], t[2], t[0]}, [3]float64{t[4], t[5], t[3]})
+	} else if s := m.PhysicalSize(); s != nil {
 		if unit := unitName(s.Unit); unit != "" {
 			names := [3]string{"centroid_x_" + unit, "centroid_y_" + unit, "area_" + unit + "2"}
-			l.world = newWorld(names, place, 0.5, [3]float64{s.X, 0, 0}, [3]float64{0, s.Y, 0})
+			centre := [2]float64{0.5 / cmp.Or(downsample[0], 1), 0.5 / cmp.Or(downsample[1], 1)}
+			l.world = newWorld(names, place, centre, [3]float64{s.X, 0, 0}, [3]float64{0, s.Y, 0})
 		}
 	}
 }
 
-// newWorld combines a placement with the factors x and y. These apply to points of INPUT, measured from the
-// point (origin, origin).
-func newWorld(columns [3]string, p metadata.Placement, origin float64, x, y [3]float64) *world {
-	left, top := dot([3]float64(p[:3]), 0.5, 0.5)-origin, dot([3]float64(p[3:]), 0.5, 0.5)-origin
+// newWorld combines a placement with the factors x and y. These apply to points of INPUT, measured from origin.
+func newWorld(columns [3]string, p metadata.Placement, origin [2]float64, x, y [3]float64) *world {
+	left, top := dot([3]float64(p[:3]), 0.5, 0.5)-origin[0], dot([3]float64(p[3:]), 0.5, 0.5)-origin[1]
 	placed := func(f [3]float64) [3]float64 {
 		linear := [3]float64{f[0], f[1], 0}
 		return [3]float64{dot(linear, p[0], p[3]), dot(linear, p[1], p[4]), dot(f, left, top)}

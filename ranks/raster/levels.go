@@ -84,6 +84,10 @@ func (in *Info) followLevel(h *header, o Options) {
 		}
 	default:
 		by := upright(h.downsample, h.orientation)
+		in.Downsample = by
+		if o.Objects && in.Meta.PhysicalSize() != nil {
+			in.Corrections = append(in.Corrections, "positions of objects in levels")
+		}
 		var lost []string
 		in.Meta.Picture.Resampled = true
 		in.Meta, lost = in.Meta.Placed(metadata.Placement{by[0], 0, 0, 0, by[1], 0}, in.Width, in.Height)

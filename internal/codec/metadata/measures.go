@@ -40,6 +40,15 @@ func (m Metadata) PixelSize() *PixelSize {
 	return pixel{microns[0], microns[1], "µm", "µm"}.size(source)
 }
 
+// PhysicalSize is PixelSize, but nil for a map and for a resolution that is meant for printing.
+func (m Metadata) PhysicalSize() *PixelSize {
+	s := m.PixelSize()
+	if s == nil || s.Source == "resolution" || s.Source == "geotiff" {
+		return nil
+	}
+	return s
+}
+
 // IsOME reports whether the description is OME-XML.
 func (m Metadata) IsOME() bool { return isOME(m.description()) }
 

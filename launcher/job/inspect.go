@@ -74,6 +74,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 			return p, &raster.InputError{Name: r.Input, Err: err}
 		}
 	}
+	limited := r.lacksAddresses()
+	if limited {
+		p.job.Memory = machine.AddressRoom()
+	}
 	p.Picture, err = p.job.Inspect(ctx, in)
 	switch {
 	case ctx.Err() != nil:
@@ -82,6 +86,9 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, r.withPageAdvice(err, recipe.Format)
 	case err != nil:
 		return p, &OptionError{Err: err}
+	}
+	if limited {
+		p.job.Memory = r.memoryWithinAddresses(p, n)
 	}
 	if err := p.job.FitMemory(p.Picture, n); err != nil {
 		return p, &OptionError{Err: err}
@@ -98,9 +105,11 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		p.job.Caller = ranks.Caller{Name: path.Base(storage.Public(r.Input)), Page: r.Read.Page}
 	}
 	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)
+	p.job.Read.Chunks = p.Input.Chunks
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
+	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
 	r.tellNotices(p.Input.Notices)
 	if r.Input != "-" && p.remote == nil {
@@ -111,7 +120,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
-	if p.alone = r.Alone && small && r.code == nil && r.FolderFormat() == ""; p.alone {
+	if p.alone = r.Alone && small && !limited && r.code == nil && r.FolderFormat() == ""; p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()

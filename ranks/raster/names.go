@@ -94,6 +94,26 @@ func (t Tiling) FormatFor(chosen, name string) (format string, err error) {
 	return format, err
 }
 
+// netpbmFormats lists formats whose readers go by the content, whichever of these extensions a file has.
+var netpbmFormats = []string{"pnm", "pgm", "ppm", "pam"}
+
+// NameNotices tells the user if the name of the output promises another kind of file.
+func (o Output) NameNotices(name string) []string {
+	base, own := filepath.Base(name), Named(o.Format)
+	stem := strings.TrimSuffix(base, filepath.Ext(base))
+	switch named, kind := ByExtension(base), strings.ToLower(filepath.Ext(stem)); {
+	case named.Name == "", slices.Contains(netpbmFormats, named.Name) && slices.Contains(netpbmFormats, own.Name):
+	case named != ByExtension("x."+own.Extension()) && !own.Fits(extension(base)):
+		return []string{fmt.Sprintf("%s is written as %s, although its name says %s; end the name with .%s, or change option format", base, own.Title, named.Title, own.Extension())}
+	case named.Name != "tiff":
+	case kind == ".ome" && o.Format != "ome-tiff" && !o.Meta.IsOME():
+		return []string{"the result has no OME-XML, although its name ends in .ome" + filepath.Ext(base) + "; option format=ome-tiff writes it"}
+	case kind == ".cog" && o.Format != "cog":
+		return []string{"the result is not a COG, although its name ends in .cog" + filepath.Ext(base) + "; option format=cog writes one"}
+	}
+	return nil
+}
+
 // DefaultFormat returns the output format for an input if the user chose none. in is the input's format
 // or the extension of its name.
 func DefaultFormat(in string) string { return Tiling{}.DefaultFormat(in) }

@@ -308,6 +308,7 @@ func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster
 	own.Input = info
 	own.Input.Width, own.Input.Height = info.FullSize()
 	own.Input.Notices = slices.Concat(info.Notices, one.notices, own.Carry(info))
+	own.Input.Notices = append(own.Input.Notices, own.Output.NameNotices(out)...)
 	return &description{&own, nil, one.memory}, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -241,13 +240,11 @@ func (o *runOptions) checkFolders() error {
 		if storage.Join(o.Input, "") == storage.Join(o.Output, "") {
 			return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
 		}
-		o.noteFolderName()
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) {
 			return usage("OUTPUT %s: its folder is missing", o.Output)
 		}
-		o.noteFolderName()
 		return nil
 	case err != nil:
 		return &ranks.OutputError{Name: o.Output, Err: err}
@@ -258,13 +255,6 @@ func (o *runOptions) checkFolders() error {
 		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
 	}
 	return nil
-}
-
-// noteFolderName tells the user if the folder for many pictures has the name of one picture.
-func (o *runOptions) noteFolderName() {
-	if f := raster.ByExtension(o.Output); f.Name != "" && !strings.HasSuffix(o.Output, "/") {
-		o.Log.Info(fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", o.Output, f.Title))
-	}
 }
 
 // checkNoStreams returns an error if INPUT or OUTPUT is a stream where only files or folders work.

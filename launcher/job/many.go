@@ -125,6 +125,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	f.noteFolderName()
 	if !f.Store.IsRemote(f.into) {
 		if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 			return &ranks.OutputError{Name: r.Output, Err: err}

@@ -60,7 +60,8 @@ func (m Metadata) Sum() (sum [32]byte) {
 		fmt.Fprintf(h, "%q %q", m.Texts, m.Colours)
 	}
 	if m.Axes != nil {
-		fmt.Fprintf(h, "%+v", *m.Axes)
+		a := m.Axes // checkpoints have the sum of this text
+		fmt.Fprintf(h, "{X:%+v Y:%+v Z:%+v T:%+v Channels:%+v}%s", a.X, a.Y, a.Z, a.T, a.Channels, a.NoData)
 	}
 	h.Sum(sum[:0])
 	return sum

@@ -255,10 +255,10 @@ func (r *Rank) waitingBytes() int64 {
 }
 
 // memory returns the number of bytes that this process may use: Job.Memory, or an equal share of
-// half of the host's available memory.
+// half of the host's available memory. It is at most half of what 'ulimit -v' leaves.
 func (r *Rank) memory() int64 {
 	if r.job.Memory > 0 {
-		return r.job.Memory
+		return min(r.job.Memory, machine.AddressRoom()/2)
 	}
 	here, host := int64(0), r.world.Host(r.world.Rank())
 	for m := range r.world.Size() {

@@ -12,6 +12,7 @@ import (
 
 	"halorun/ranks/journal"
 	"halorun/ranks/storage"
+	"halorun/ranks/storage/local"
 )
 
 // Earlier holds the latest record of each picture from earlier attempts at a job.
@@ -116,7 +117,7 @@ func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 func (r *Record) isAt(ctx context.Context, path string, f *storage.Folder) bool {
 	if f != nil {
 		size, written, err := measureFolder(ctx, path, f, false, r.Written != nil)
-		return err == nil && size == r.Bytes && bytes.Equal(written, r.Written) && !r.unproven
+		return err == nil && size == r.Bytes && bytes.Equal(written, r.Written) && (!r.unproven || allOnDisk(path, f))
 	}
 	st, err := os.Stat(path)
 	if err != nil || !st.Mode().IsRegular() || st.Size() != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
@@ -148,6 +149,12 @@ func onDisk(path string, size int64) bool {
 	}
 	hole, err := unix.Seek(int(f.Fd()), 0, unix.SEEK_HOLE)
 	return err == nil && hole >= size
+}
+
+// allOnDisk is onDisk for each file of an output.
+func allOnDisk(path string, f *storage.Folder) bool {
+	all, err := local.Files(path, f, false)
+	return err == nil && !slices.ContainsFunc(all, func(file storage.Info) bool { return !onDisk(file.Name, file.Size) })
 }
 
 // Begin appends the start of an attempt to a journal.

@@ -39,6 +39,12 @@ func TestReleasedJournal(t *testing.T) {
 
 // After a reboot, an output counts only if the disk has all its bytes.
 func TestOutputsAfterABoot(t *testing.T) {
+	checkOutputAfterABoot(t, "x.pgm", "", "")
+	checkOutputAfterABoot(t, "x.ome.zarr", "ome-zarr", "zarr.json")
+}
+
+// checkOutputAfterABoot tests an output of one file, or one of the given format that has many.
+func checkOutputAfterABoot(t *testing.T, name, format, file string) {
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.pgm"), filepath.Join(dir, "out")
 	log, err := os.Create(filepath.Join(dir, "journal"))
@@ -60,12 +66,13 @@ func TestOutputsAfterABoot(t *testing.T) {
 	sample, err := folder.Sample(local.Read(t.Context(), opened))
 	must(err)
 	const size = 1 << 20
-	e := &folder.Entry{In: in, Out: "x.pgm", Size: 12, ModTime: 5}
+	e := &folder.Entry{In: in, Out: name, Size: 12, ModTime: 5}
 	l, err := journal.Open(log, journal.ID{1})
 	must(err)
 	must(folder.Begin(l, "a", "one boot", "1"))
-	must(l.Append(marshal(t, folder.Record{In: in, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Sample: sample, State: folder.Done, Bytes: size})))
-	path := filepath.Join(out, e.Out)
+	must(l.Append(marshal(t, folder.Record{In: in, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Sample: sample, State: folder.Done, Bytes: size, Folder: format})))
+	path := filepath.Join(out, e.Out, file)
+	must(os.MkdirAll(filepath.Dir(path), 0o777))
 	for _, c := range []struct {
 		boot string
 		// Whether the output counts if it is complete, and if it has the right size but its end is

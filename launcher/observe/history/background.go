@@ -30,7 +30,7 @@ const (
 	noteTime = 7 * 24 * time.Hour
 )
 
-// note is the path of a file that marks a server as slow. The file holds the error of the last courier
+// note is the path of a file that marks a database as slow. The file holds the error of the last courier
 // process, if any, and is locked while such a process runs.
 type note string
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"halorun/internal/files"
@@ -38,6 +39,20 @@ func eventually(t *testing.T, what string, holds func() bool) {
 			t.Fatal("timed out waiting for ", what)
 		}
 	}
+}
+
+func awaitCourier(t *testing.T, target Target) {
+	t.Helper()
+	dir, _ := target.spoolFolder()
+	lock, err := noteOf(dir, false).open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	eventually(t, "the courier", func() bool {
+		left, _ := spools(dir)
+		return len(left) == 0 && !files.IsLocked(lock)
+	})
 }
 
 // distant returns the address of a proxy that delays each request, and passes none until open is closed.
@@ -82,18 +97,54 @@ func testDistant(t *testing.T, near, far Target, open chan struct{}) {
 		shortJob(far, fmt.Sprint("r", i), func(string) { warnings.Add(1) })
 	}
 	close(open)
-	dir, _ := far.spoolFolder()
-	lock, err := noteOf(dir, false).open()
+	awaitCourier(t, far)
+	got, err := opened(t, near).Attempts(t.Context(), Query{Latest: true, States: []string{observe.Done}, Text: "hello"})
+	if err != nil || len(got) != jobs || warnings.Load() > 0 {
+		t.Errorf("%d jobs, %d warnings, %v", len(got), warnings.Load(), err)
+	}
+}
+
+// lockedByOther makes a database wait until the returned function is called.
+func lockedByOther(t *testing.T, target Target) (unlock func()) {
+	tx, err := opened(t, target).(*sqlStore).db.Begin()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer lock.Close()
-	eventually(t, "the courier", func() bool {
-		left, _ := spools(dir)
-		return len(left) == 0 && !files.IsLocked(lock)
-	})
-	got, err := opened(t, near).Attempts(t.Context(), Query{Latest: true, States: []string{observe.Done}, Text: "hello"})
-	if err != nil || len(got) != jobs || warnings.Load() > 1 {
-		t.Errorf("%d jobs, %d warnings, %v", len(got), warnings.Load(), err)
+	return func() { _ = tx.Rollback() }
+}
+
+// A file that answers only after the job has ended gets the record, and the job says nothing.
+func TestLateFile(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	target := fileIn(t, "h.db")
+	target.own = false
+	unlock := lockedByOther(t, target)
+	shortJob(target, "r1", func(text string) { t.Error(text) })
+	unlock()
+	awaitCourier(t, target)
+	if got, err := opened(t, target).Attempts(t.Context(), Query{States: []string{observe.Done}}); err != nil || len(got) != 1 {
+		t.Errorf("%s, %v", texted(got), err)
+	}
+}
+
+// A job warns about the default database only if it stays locked, or if earlier records have stayed undelivered.
+func TestLateDefault(t *testing.T) {
+	for _, c := range []struct {
+		spools   int
+		locked   *error
+		warnings int
+	}{{1, nil, 0}, {manySpools, nil, 0}, {2 * manySpools, nil, 1}, {1, new(io.EOF), 1}} {
+		var runs []string
+		for i := range c.spools {
+			runs = append(runs, fmt.Sprint(i))
+		}
+		dir, warnings := leftSpools(t, runs...), 0
+		synctest.Test(t, func(t *testing.T) {
+			r := &Recorder{target: Target{kind: "sqlite", own: true}, dir: dir, tell: func(string) { warnings++ }}
+			r.locked.Store(c.locked)
+			if r.await() || warnings != c.warnings {
+				t.Errorf("%+v: %d warnings, or a courier", c, warnings)
+			}
+		})
 	}
 }

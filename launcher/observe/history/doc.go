@@ -8,7 +8,7 @@
 // itself, if the job takes longer than a second or the user named a database, and in every command
 // that reads the history. So a short job does not even open the database, and lines that could not
 // be delivered, because the database was locked, down or damaged, wait for the next courier.
-// A job that ends before a server has answered leaves its spool to a courier process.
+// A job that ends before a named database has answered leaves its spool to a courier process.
 // Entries are numbered by their line in the spool, so delivering them twice is harmless.
 //
 // The launcher locks its spool as long as it lives. A spool without a lock and without an end

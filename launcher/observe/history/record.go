@@ -11,6 +11,7 @@ import (
 	"os/user"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"halorun/launcher/observe"
@@ -28,6 +29,8 @@ const (
 	deliverEvery = time.Second
 	// retryAfter is the wait after a failed delivery.
 	retryAfter = 5 * time.Second
+	// spoolTime limits the wait for the spool's disk at the end of a job.
+	spoolTime = 10 * time.Second
 	// endTime limits the wait for a delivery at the end of a job.
 	endTime = 400 * time.Millisecond
 	// slowTime is the wait at the end of a job beyond which a server counts as slow.
@@ -45,6 +48,7 @@ type Recorder struct {
 	tell   func(string)
 	warned sync.Once
 	cancel context.CancelFunc
+	locked atomic.Pointer[error] // why the latest delivery failed, if another process had the database
 
 	dir       string // folder for spools
 	temporary string // replaces an unusable dir, or ""; set before written is closed
@@ -85,16 +89,14 @@ func (r *Recorder) Close() {
 	}
 	r.sub.Close()
 	defer r.cancel()
-	timer := time.NewTimer(endTime)
-	defer timer.Stop()
 	select {
 	case <-r.written:
-	case <-timer.C:
+	case <-time.After(spoolTime):
 		dir, _ := r.target.spoolFolder()
 		r.warn("the end of the job is not recorded: writing to %s takes too long", dir)
 		return
 	}
-	if !r.await(timer) && r.temporary != "" {
+	if !r.await() && r.temporary != "" {
 		_ = os.RemoveAll(r.temporary)
 	}
 	if r.dropped > 0 {
@@ -102,34 +104,45 @@ func (r *Recorder) Close() {
 	}
 }
 
-// await waits for the delivery, at most until the timer fires. It reports whether a courier process
-// has taken over.
-func (r *Recorder) await(timer *time.Timer) bool {
-	note, ended := noteOf(r.dir, r.temporary != ""), time.Now()
+// await waits a short time for the delivery. It reports whether a courier process has taken over.
+// A record that is only late gets no warning.
+func (r *Recorder) await() bool {
+	note, ended, wait := noteOf(r.dir, r.temporary != ""), time.Now(), endTime
 	failure, slow := note.read()
-	mayHandOver := !r.target.IsFile() && os.Getpid() != 1 // a container ends with its first process
-	if slow && mayHandOver {
+	mayHandOver := !r.target.own && os.Getpid() != 1 // a container ends with its first process
+	distant := mayHandOver && !r.target.IsFile()
+	if slow && distant {
 		// A batch system may kill the courier, so long jobs still deliver their own end.
-		timer.Reset(min(endTime, max(promptTime, ended.Sub(r.began)/10)))
+		wait = min(endTime, max(promptTime, ended.Sub(r.began)/10))
 	}
 	select {
 	case <-r.done:
-		if mayHandOver && (failure != "" || time.Since(ended) > slowTime) {
+		if failure != "" || distant && time.Since(ended) > slowTime {
 			note.write(nil)
 		}
 		return false
-	case <-timer.C:
+	case <-time.After(wait):
 	}
-	switch {
-	case !mayHandOver || r.startCourier(note) != nil:
+	handedOver := mayHandOver && r.startCourier(note) == nil
+	switch locked := r.locked.Load(); {
+	case locked != nil:
+		r.warnFailed(*locked)
+	case r.target.own: // each command that reads it delivers the spools first
+		if runs, _ := spools(r.dir); len(runs) >= 2*manySpools {
+			r.warn("%s has not answered yet; the records of %d jobs wait in %s; 'halorun jobs' delivers them", r.target, len(runs), r.dir)
+		}
+	case !handedOver:
 		r.warn("%s has not answered yet; %s", r.target, r.waiting("the record of the job waits for the next job"))
-		return false
 	case failure != "":
 		r.warn("the previous delivery failed: %s; records wait in %s", failure, r.dir)
-	case !slow:
+	case r.temporary != "": // no later job could report a failure
 		r.warn("%s has not answered yet; the delivery from %s continues in the background", r.target, r.dir)
 	}
-	return true
+	return handedOver
+}
+
+func (r *Recorder) warnFailed(err error) {
+	r.warn("%v; the job continues, and %s", err, r.waiting("its history waits"))
 }
 
 // waiting explains what happens to lines that are not in the store. The given text is for lines
@@ -269,9 +282,15 @@ func (r *Recorder) deliver(ctx context.Context) {
 		}
 		err := r.deliverOnce(ctx, c, &s, ended)
 		wait := deliverEvery
+		if isBusy(err) && !ended { // the other process may let go before the job ends
+			r.locked.Store(new(err))
+			err = nil
+		} else {
+			r.locked.Store(nil)
+		}
 		if err != nil {
 			if ctx.Err() == nil {
-				r.warn("%v; the job continues, and %s", err, r.waiting("its history waits"))
+				r.warnFailed(err)
 			}
 			if s != nil {
 				s.Close()

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,7 +83,6 @@ func listJobs(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	pruneResumable(c.Context, place)
 	var rows []history.Row
 	w.Resumable = c.IsSet("checkpoint-dir") && !fromVariable(c, "checkpoint-dir")
 	list := func(h *history.History) (err error) {
@@ -183,17 +181,6 @@ func checkAge(d time.Duration) error {
 		return errors.New("negative duration")
 	}
 	return nil
-}
-
-// pruneTime limits how long a list waits for the stores of old jobs.
-const pruneTime = 10 * time.Second
-
-func pruneResumable(ctx context.Context, place jobs.Place) {
-	ctx, cancel := context.WithTimeout(ctx, pruneTime)
-	defer cancel()
-	for _, line := range place.Prune(ctx, "", time.Now()) {
-		fmt.Fprintln(os.Stderr, "halorun:", oneLine(line))
-	}
 }
 
 func removeJobs(ctx context.Context, place jobs.Place, ids []string) error {

@@ -95,7 +95,7 @@ func (o *Options) newRecord() *jobRecord {
 	}
 }
 
-func (k *jobRecord) place() jobs.Place { return jobs.Place{Root: k.Checkpoint.Root, Store: k.Store} }
+func (o *Options) place() jobs.Place { return jobs.Place{Root: o.Checkpoint.Root, Store: o.Store} }
 
 // do runs a step, and reports whether it ended in time.
 func (k *jobRecord) do(step func() (more bool)) bool {

@@ -83,20 +83,8 @@ func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 		k.environments = r.report.environments
 		k.environments.restore(k.job.Environments)
 	}
-	go k.prune(ctx, k.job.ID)
+	r.startPruning(ctx)
 	return nil
-}
-
-// prune removes old jobs other than this one.
-func (k *jobRecord) prune(ctx context.Context, id string) {
-	if k.place().InStore() {
-		jobs.Prune(jobs.HostRoot(), id, time.Now())
-	}
-	for _, line := range k.place().Prune(ctx, id, time.Now()) {
-		if ctx.Err() == nil {
-			k.warnf("%s", line)
-		}
-	}
 }
 
 // describe returns the description of a new job.

@@ -35,6 +35,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	r.ranksBegin = r.suspendable()
 	usage := watchUsage(ctx)
 	err := do(ctx)
+	r.awaitPruning(ctx)
 	r.ranksBegin()
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause
@@ -61,6 +62,7 @@ type run struct {
 	leases []*mirror.Lease // all are taken before ranks start
 
 	endWaiting context.CancelFunc // nil before awaitStores
+	pruned     chan struct{}      // closed when old jobs are removed; nil if this job removes none
 }
 
 // picture does a job with one picture.
@@ -74,10 +76,10 @@ func (r *run) picture(ctx context.Context) error {
 		return err
 	}
 	var record *jobRecord
-	if !p.alone { // such a small job needs no checkpoints
-		if record, err = r.openRecord(ctx, p); err != nil {
-			return err
-		}
+	if p.alone { // such a small job needs no checkpoints
+		r.startPruning(ctx)
+	} else if record, err = r.openRecord(ctx, p); err != nil {
+		return err
 	}
 	if record != nil {
 		record.runsCode = r.code != nil

@@ -6,8 +6,8 @@
 //
 // If ROOT is an address, the store has the description and a copy of all ledgers; see Place.
 //
-// Folders that have not changed for a long time are removed. If all folders together are too large,
-// the oldest ones are removed as well.
+// Folders that have not changed for a long time are removed. If the disk is nearly full, the oldest
+// ones are removed as well.
 package jobs
 
 import (
@@ -278,7 +278,7 @@ func List(root string) ([]*Job, error) {
 func latestFirst(a, b *Job) int { return b.Begun.Compare(a.Begun) }
 
 // Remove removes a job: its description, its temporary files and its ledger on this host.
-func Remove(root, id string) error { return Place{Root: root}.removeLocked(context.Background(), id) }
+func Remove(root, id string) error { return Place{Root: root}.removeLocked(context.Background(), id, nil) }
 
 // RemoveTemporary removes the draft of OUTPUT, or a folder with temporary files. The path
 // may come from a damaged or forged description, so only names that match our own pattern are
@@ -343,63 +343,6 @@ func Sweep(dir string) error {
 // isOurs reports whether this package or the ledger has written an entry of a job's folder.
 func isOurs(e fs.DirEntry) bool {
 	return !e.IsDir() && (e.Name() == lockFile || strings.HasPrefix(strings.TrimPrefix(e.Name(), "."), file) || strings.HasSuffix(e.Name(), ".seg"))
-}
-
-// Limits for Prune.
-const (
-	MaxAge   = 14 * 24 * time.Hour
-	MaxBytes = 20 << 30
-	// fresh is how long an unused folder is kept, however large it is. On hosts where a job was not
-	// started, no process holds its lock.
-	fresh = time.Hour
-)
-
-// Prune removes jobs that have not changed for MaxAge. If the rest exceeds MaxBytes, it also
-// removes the oldest jobs that have not changed for an hour. It never removes the job keep, nor
-// one with an upload.
-func Prune(root, keep string, now time.Time) {
-	Place{Root: root}.Prune(context.Background(), keep, now)
-}
-
-func prune(root, keep string, now time.Time, remove func(id string) bool) {
-	type folder struct {
-		id      string
-		touched time.Time
-		bytes   int64
-	}
-	var all []folder
-	var total int64
-	entries, _ := os.ReadDir(root)
-	for _, e := range entries {
-		if !e.IsDir() || !isID(e.Name()) {
-			continue // not a job
-		}
-		f := folder{id: e.Name()}
-		files, err := os.ReadDir(filepath.Join(root, f.id))
-		if err != nil || slices.ContainsFunc(files, func(e fs.DirEntry) bool { return !isOurs(e) }) {
-			continue // it contains files that are not ours
-		}
-		for _, file := range files {
-			if info, err := file.Info(); err == nil {
-				f.bytes += info.Size()
-				if info.ModTime().After(f.touched) {
-					f.touched = info.ModTime()
-				}
-			}
-		}
-		if info, err := e.Info(); err == nil && info.ModTime().After(f.touched) {
-			f.touched = info.ModTime()
-		}
-		if total += f.bytes; f.id != keep {
-			all = append(all, f)
-		}
-	}
-	slices.SortFunc(all, func(a, b folder) int { return a.touched.Compare(b.touched) })
-	for _, f := range all {
-		if age := now.Sub(f.touched); (age > MaxAge || age > fresh && total > MaxBytes) && remove(f.id) {
-			total -= f.bytes
-		}
-	}
 }
 
 // isID reports whether name is a job's ID: eight hexadecimal digits.

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/testfacts"
 	"halorun/internal/testsample"
 	"halorun/launcher/jobs"
 )
@@ -145,8 +146,7 @@ func TestLock(t *testing.T) {
 	unlock()
 }
 
-// Prune removes old jobs, and the oldest ones if all are too large. It never removes running jobs
-// or other folders.
+// Prune removes and names old jobs. It never removes running jobs or other folders.
 func TestPrune(t *testing.T) {
 	root := t.TempDir()
 	now := time.Now()
@@ -170,17 +170,6 @@ func TestPrune(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(date, 0o700), os.WriteFile(filepath.Join(date, "photo.raw"), nil, 0o600), os.Chtimes(date, time.Unix(1, 0), time.Unix(1, 0))); err != nil {
 		t.Fatal(err)
 	}
-	large := func(j *jobs.Job, bytes int64) {
-		f, err := os.Create(filepath.Join(root, j.ID, "x.seg"))
-		if err == nil {
-			err = errors.Join(f.Truncate(bytes), f.Close(), os.Chtimes(f.Name(), time.Unix(1, 0), time.Unix(1, 0)))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	large(all[2], jobs.MaxBytes/2)
-	large(all[3], jobs.MaxBytes/2+1)
 	unlock, err := jobs.Lock(root, all[1].ID)
 	if err != nil {
 		t.Fatal(err)
@@ -192,8 +181,12 @@ func TestPrune(t *testing.T) {
 	for i, age := range []time.Duration{jobs.MaxAge + time.Hour, jobs.MaxAge + time.Hour, 2 * time.Hour, time.Hour, jobs.MaxAge + time.Hour, 0} {
 		at(all[i], age)
 	}
-	jobs.Prune(root, all[4].ID, now)
-	for i, stays := range []bool{false, true, false, true, true, true} {
+	var told []string
+	jobs.Place{Root: root}.Prune(t.Context(), all[4].ID, now, func(line string) { told = append(told, line) })
+	if !testfacts.StateEach(told, all[0].ID) {
+		t.Errorf("the lines are %q", told)
+	}
+	for i, stays := range []bool{false, true, true, true, true, true} {
 		if exists(filepath.Join(root, all[i].ID)) != stays || exists(all[i].Remove[0]) != stays {
 			t.Errorf("job %d stays: %t", i, !stays)
 		}

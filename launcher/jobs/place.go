@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -121,29 +121,33 @@ func (p Place) Running(ctx context.Context, all []*Job) map[string]bool {
 }
 
 // Remove removes a job with its drafts, unless it runs. If an upload cannot be aborted, the job stays.
-func (p Place) Remove(ctx context.Context, id string) error { return p.remove(ctx, id, false) }
+func (p Place) Remove(ctx context.Context, id string) error { return p.remove(ctx, id, nil) }
 
-// remove is Remove. stale says that the job has not changed for a long time.
-func (p Place) remove(ctx context.Context, id string, stale bool) error {
+// remove is Remove. announce is set for a job that has not changed for a long time. It is called before the job is
+// gone, because the process may end at any time.
+func (p Place) remove(ctx context.Context, id string, announce func(*Job)) error {
 	if !p.InStore() {
 		unlock, err := Lock(p.Root, id)
 		if err != nil {
 			return err
 		}
 		defer unlock()
-		return p.removeLocked(ctx, id)
+		return p.removeLocked(ctx, id, announce)
 	}
-	if _, err := p.Load(ctx, id); err != nil { // objects of other programs stay
+	j, err := p.Load(ctx, id)
+	if err != nil { // objects of other programs stay
 		return err
 	}
-	lease, err := mirror.Take(ctx, p.Store.Remote, p.Folder(id), mirror.Options{AtOnce: stale})
+	lease, err := mirror.Take(ctx, p.Store.Remote, p.Folder(id), mirror.Options{AtOnce: announce != nil})
 	if err == nil {
 		err = lease.End(lease.Content())
 	}
 	if err != nil && !errors.Is(err, mirror.ErrOver) {
 		return err
+	} else if err == nil && announce != nil {
+		announce(j)
 	}
-	j, err := p.Load(ctx, id)
+	j, err = p.Load(ctx, id)
 	if err == nil {
 		err = p.RemoveDrafts(ctx, j.Remove)
 	}
@@ -153,15 +157,23 @@ func (p Place) remove(ctx context.Context, id string, stale bool) error {
 	return p.Sweep(ctx, id)
 }
 
-func (p Place) removeLocked(ctx context.Context, id string) error {
+func (p Place) removeLocked(ctx context.Context, id string, announce func(*Job)) error {
 	j, err := Load(p.Root, id)
 	if errors.Is(err, errNoID) {
 		return err
 	}
+	var drafts []string
 	if err == nil {
-		if err := p.RemoveDrafts(ctx, j.Remove); err != nil {
-			return err
-		}
+		drafts = j.Remove
+	}
+	if err := p.AbortUploads(ctx, drafts); err != nil {
+		return err
+	}
+	if entries, _ := os.ReadDir(p.Folder(id)); announce != nil && len(entries) > 1 { // more than the lock
+		announce(j)
+	}
+	for _, draft := range drafts {
+		RemoveTemporary(draft)
 	}
 	return Sweep(p.Folder(id))
 }
@@ -201,29 +213,6 @@ func (p Place) AbortUploads(ctx context.Context, drafts []string) error {
 
 // ErrUploadStays means that a job is kept, because nothing else knows its upload.
 var ErrUploadStays = errors.New("is kept, because its upload cannot be aborted")
-
-// Prune removes old jobs as the function Prune does. In a store, only their age counts. It returns a line for each
-// job that stays because of its upload.
-func (p Place) Prune(ctx context.Context, keep string, now time.Time) (kept []string) {
-	remove := func(id string) bool {
-		err := p.remove(ctx, id, true)
-		if errors.Is(err, ErrUploadStays) {
-			kept = append(kept, fmt.Sprintf("old job %s %v", id, err))
-		}
-		return err == nil
-	}
-	if !p.InStore() {
-		prune(p.Root, keep, now, remove)
-		return kept
-	}
-	all, _ := p.stored(ctx) // the next call tries again
-	for id, info := range all {
-		if id != keep && info.ModTime != 0 && now.Sub(time.Unix(0, info.ModTime)) > MaxAge {
-			remove(id)
-		}
-	}
-	return kept
-}
 
 // Parse returns the description of the job id, which was read from a place with the given name.
 func Parse(b []byte, name, id string) (*Job, error) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/testfacts"
 	"halorun/launcher/jobs"
 	"halorun/ranks/storage"
 	"halorun/ranks/storage/anywhere"
@@ -35,13 +36,17 @@ func TestUploadsGoWithTheirJob(t *testing.T) {
 			if lease, err = mirror.Take(ctx, store.Remote, place.Folder(j.ID), mirror.Options{Initial: b}); err == nil {
 				err = lease.Release()
 			}
-		} else if err = j.Save(root); !errors.Is(jobs.Remove(root, j.ID), jobs.ErrUploadStays) || len(jobs.Place{Root: root}.Prune(ctx, "", later)) != 1 {
+		} else if err = j.Save(root); !errors.Is(jobs.Remove(root, j.ID), jobs.ErrUploadStays) || len(jobs.Place{Root: root}.Prune(ctx, "", later, func(line string) { t.Error(line) })) != 1 {
 			t.Error("a process without credentials does not keep the job")
 		}
 		if all, failed := place.List(ctx); err != nil || failed != nil || len(all) != 1 || s.Uploads() != 1 {
 			t.Fatalf("%s has %v, and the store %d uploads: %v, %v", root, all, s.Uploads(), err, failed)
 		}
-		kept := place.Prune(ctx, "", later)
+		var told []string
+		kept := place.Prune(ctx, "", later, func(line string) { told = append(told, line) })
+		if !testfacts.StateEach(told, j.ID) {
+			t.Errorf("%s: the lines are %q", root, told)
+		}
 		if all, _ := place.List(ctx); len(kept)+len(all)+s.Uploads() > 0 || !slices.Equal(s.Names(), foreign) {
 			t.Errorf("%s: %q; left are %v, %q and %d uploads", root, kept, all, s.Names(), s.Uploads())
 		}

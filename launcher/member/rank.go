@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -51,7 +53,9 @@ func rankMain(ctx context.Context, began time.Time) error {
 	}
 	if *c = localCheckpoint(*c); c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
 		// On other hosts the launcher does not remove old jobs, so one rank does.
-		go jobs.Prune(filepath.Dir(c.Dir), filepath.Base(c.Dir), began)
+		go jobs.Place{Root: filepath.Dir(c.Dir)}.Prune(ctx, filepath.Base(c.Dir), began, func(line string) {
+			fmt.Fprintf(os.Stderr, "halorun: %s: %s\n", self.Host, line)
+		})
 	}
 	inject := newInjector(spec.Inject, self)
 	r := newProgram(began, spec, inject.probe())

@@ -1,0 +1,45 @@
+package job
+
+import (
+	"context"
+	"time"
+
+	"halorun/launcher/jobs"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks"
+)
+
+// startPruning removes old jobs other than this one in the background.
+func (r *run) startPruning(ctx context.Context) {
+	if r.Checkpoint.Root == "" || r.Checkpoint.Mode == ranks.CheckpointOff {
+		return
+	}
+	id, places := r.report.Job, []jobs.Place{r.place()}
+	if r.place().InStore() {
+		places = append(places, jobs.Place{Root: jobs.HostRoot(), Store: r.Store})
+	}
+	tell := func(line string) { r.Log.Warn(messages.OneLine(line)) }
+	r.pruned = make(chan struct{})
+	go func() {
+		defer close(r.pruned)
+		for _, place := range places {
+			for _, line := range place.Prune(ctx, id, time.Now(), tell) {
+				if ctx.Err() == nil {
+					tell(line)
+				}
+			}
+		}
+	}()
+}
+
+// awaitPruning lets a short job remove old ones, too. The next job removes what is left.
+func (r *run) awaitPruning(ctx context.Context) {
+	if r.pruned == nil {
+		return
+	}
+	select {
+	case <-r.pruned:
+	case <-ctx.Done():
+	case <-time.After(patience):
+	}
+}

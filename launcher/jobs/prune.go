@@ -1,0 +1,133 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/readable"
+)
+
+const (
+	// MaxAge is how long a job is kept after its last change.
+	MaxAge = 14 * 24 * time.Hour
+	// fresh is how long a job is kept even on a full disk. On hosts where a job was not started, no
+	// process holds its lock.
+	fresh = time.Hour
+	// A disk is nearly full if less than a twentieth of it is free, and less than mostReserve bytes.
+	reserveParts, mostReserve = 20, 10 << 30
+	// worthParts spares jobs whose removal would free less than this part of the reserve.
+	worthParts = 100
+)
+
+// Prune removes the jobs that have not changed for MaxAge, and on a disk that is nearly full also the oldest
+// other ones. It never removes the job keep. Before it removes a job, it calls tell with a line that names it.
+// It returns a line for each job that stays because of its upload.
+func (p Place) Prune(ctx context.Context, keep string, now time.Time, tell func(line string)) (kept []string) {
+	remove := func(id, why string) bool {
+		err := p.remove(ctx, id, func(j *Job) { tell(fmt.Sprintf("removing %s from %s: %s", j.title(id), p.Root, why)) })
+		if errors.Is(err, ErrUploadStays) {
+			kept = append(kept, fmt.Sprintf("old job %s %v", id, err))
+		}
+		return err == nil
+	}
+	if !p.InStore() {
+		free, size := room(p.Root)
+		pruneFolders(p.Root, keep, now, free, size, remove)
+		return kept
+	}
+	all, _ := p.stored(ctx) // the next call tries again
+	for id, info := range all {
+		if id != keep && isOld(info.ModTime, now) {
+			remove(id, tooOld)
+		}
+	}
+	return kept
+}
+
+var tooOld = fmt.Sprintf("unchanged for more than %d days", MaxAge/(24*time.Hour))
+
+// isOld reports whether MaxAge has passed since a time in nanoseconds; 0 is an unknown time.
+func isOld(changed int64, now time.Time) bool {
+	return changed != 0 && now.Sub(time.Unix(0, changed)) > MaxAge
+}
+
+// title names a job in a message. j is nil on hosts that have only a ledger.
+func (j *Job) title(id string) string {
+	if j == nil {
+		return "the checkpoints of job " + id
+	}
+	return fmt.Sprintf("the unfinished job %s (OUTPUT %s)", id, readable.Shell(j.Output))
+}
+
+// room returns the free and the total bytes of the disk of a folder. Both are 0 if they are unknown.
+func room(dir string) (free, size int64) {
+	var disk unix.Statfs_t
+	if unix.Statfs(dir, &disk) != nil {
+		return 0, 0
+	}
+	bytes := func(blocks uint64) int64 { return int64(min(blocks, 1<<36)) * disk.Frsize }
+	return bytes(disk.Bavail), bytes(disk.Blocks)
+}
+
+// pruneFolders is Prune for a local root on a disk with the given free and total bytes.
+func pruneFolders(root, keep string, now time.Time, free, size int64, remove func(id, why string) bool) {
+	reserve := min(size/reserveParts, mostReserve)
+	for _, f := range oldestFirst(root) {
+		var why string
+		switch age := now.Sub(f.touched); {
+		case f.id == keep:
+		case age > MaxAge:
+			why = tooOld
+		case age > fresh && free < reserve && f.bytes >= reserve/worthParts:
+			why = fmt.Sprintf("the disk is nearly full (%s free)", readable.Bytes(float64(free)))
+		}
+		if why != "" && remove(f.id, why) {
+			free += f.bytes
+		}
+	}
+}
+
+// jobFolder is the local folder of a job.
+type jobFolder struct {
+	id      string
+	touched time.Time
+	bytes   int64
+}
+
+// oldestFirst returns the folders in root that have only the files of a job.
+func oldestFirst(root string) (all []jobFolder) {
+	entries, _ := os.ReadDir(root)
+	for _, e := range entries {
+		if !e.IsDir() || !isID(e.Name()) {
+			continue
+		}
+		f := jobFolder{id: e.Name()}
+		files, err := os.ReadDir(filepath.Join(root, f.id))
+		if err != nil || slices.ContainsFunc(files, func(e fs.DirEntry) bool { return !isOurs(e) }) {
+			continue
+		}
+		for _, file := range append(files, e) {
+			info, err := file.Info()
+			if err != nil {
+				continue
+			}
+			if info.ModTime().After(f.touched) {
+				f.touched = info.ModTime()
+			}
+			if !info.IsDir() {
+				f.bytes += info.Size()
+			}
+		}
+		all = append(all, f)
+	}
+	slices.SortFunc(all, func(a, b jobFolder) int { return a.touched.Compare(b.touched) })
+	return all
+}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,7 +72,7 @@ func (r *Recorder) startCourier(n note) error {
 		return nil
 	}
 	cmd := exec.Command("/proc/self/exe", CourierName, r.dir)
-	cmd.Args[0], cmd.Env = os.Args[0], append(secret.CommandEnviron(), uriVariable+"="+r.target.uri)
+	cmd.Args[0], cmd.Env = os.Args[0], append(secret.CommandEnviron(), uriVariable+"="+cmp.Or(r.target.uri, r.target.path))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return err

@@ -32,7 +32,7 @@ var mayImport = map[string][]string{
 	"halorun/launcher/join":             {},
 	"halorun/launcher/control":          {},
 	"halorun/launcher/grow":             {"halorun/hostfiles", "halorun/launcher/roster"},
-	"halorun/launcher/jobs":             {"halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/mirror"},
+	"halorun/launcher/jobs":             {"halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/mirror", "halorun/ranks/storage/remote"},
 	"halorun/launcher/observe/messages": {"halorun/launcher/observe"},
 	"halorun/launcher/observe/monitor":  {"halorun/launcher/sockets", "halorun/launcher/observe/progress", "halorun/launcher/observe", "halorun/launcher/roster"},
 	"halorun/launcher/observe/progress": {"halorun/launcher/observe", "halorun/launcher/roster"},

@@ -23,7 +23,7 @@ func checkpointFlags() []cli.Flag {
 	return []cli.Flag{
 		cmdline.AnyOf(&cli.StringFlag{Name: "checkpoint", Value: "auto", Usage: "save finished work; `MODE` auto: only cheap checkpoints; off: none; all: every tile at once; SECONDS: at that interval"}, "auto", "off", "all"),
 		&cli.StringFlag{Name: "checkpoint-dir", DefaultText: "~/.local/state/halorun/jobs on each host", Usage: "keep checkpoints in `DIR`, which hosts may share; with az:// or s3://, any machine can resume the job"},
-		&cli.BoolFlag{Name: "resume", Usage: "continue an earlier, unfinished run of the same job"},
+		&cli.BoolFlag{Name: "resume", Usage: "continue an earlier run of the same job; do nothing if it has finished"},
 		cmdline.OneOf(&cli.StringFlag{Name: "verify-input", Value: "sample", Usage: "check a `sample` of INPUT for changes before resuming, or full: all of it"}, "sample", "full"),
 	}
 }

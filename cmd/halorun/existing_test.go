@@ -2,8 +2,10 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
+	"halorun/launcher/jobs"
 	"halorun/ranks/storage/remote/remotetest"
 )
 
@@ -19,5 +21,23 @@ func TestExistingAddress(t *testing.T) {
 		if err := o.checkExisting(t.Context()); (err == nil) != passes {
 			t.Errorf("status %d: %v", status, err)
 		}
+	}
+}
+
+func TestOrdersOfShells(t *testing.T) {
+	for pair, may := range map[[2]string]bool{
+		{"a.jpg", "b.jpg"}: true, {"B.jpg", "a.jpg"}: true, {"a.jpg", "B.jpg"}: true, {"9.jpg", "10.jpg"}: true, {"ä.jpg", "b.jpg"}: true,
+		{"b.jpg", "a.jpg"}: false, {"b.jpg", "A.jpg"}: false, {"IMG_2.jpg", "IMG_1.jpg"}: false,
+	} {
+		if mayPrecede(pair[0], pair[1]) != may {
+			t.Errorf("%q may be in order: %t", pair, may)
+		}
+	}
+}
+
+func TestResumeRemovesTimeout(t *testing.T) {
+	j := &jobs.Job{Flags: map[string][]string{"timeout": {"1h0m0s"}}}
+	if args := resumed(j, map[string][]string{"timeout": {"0s"}}, false); strings.Contains(strings.Join(args, " "), "timeout") {
+		t.Error(args)
 	}
 }

@@ -72,7 +72,8 @@ func awaitLedger(t *testing.T, s *cloudtest.Store) {
 
 func mustBeClean(t *testing.T, s *cloudtest.Store) {
 	t.Helper()
-	if left := s.List("jobs/"); len(left) > 0 || s.Scheme == "s3" && len(s.Unfinished()) > 0 {
+	left := slices.DeleteFunc(s.List("jobs/"), func(name string) bool { return strings.HasSuffix(name, ".halorun-done") })
+	if len(left) > 0 || s.Scheme == "s3" && len(s.Unfinished()) > 0 {
 		t.Errorf("left are %q and the uploads %q", left, s.Unfinished())
 	}
 }

@@ -49,6 +49,7 @@ func manPage(app *cli.App) *cmdline.Page {
 		Exit: exitStatuses(),
 		Files: []cmdline.Row{
 			{What: "~/.local/state/halorun/jobs", Meaning: "resumable jobs"},
+			{What: "~/.local/state/halorun/finished", Meaning: "receipts of finished jobs, for run --resume"},
 			{What: "~/.local/state/halorun/history.db", Meaning: "the history of all jobs"},
 			{What: "~/.local/state/halorun/spool", Meaning: "entries that are not in the history yet"},
 			{What: "~/.local/state/halorun/run", Meaning: "sockets of running jobs and servers, for halorun top, jobs and hosts"},

@@ -20,11 +20,13 @@ import (
 
 // resumeCommand has the flags of run. Flags that are not given keep the job's values.
 func resumeCommand() *cli.Command {
-	run := runCommand()
+	flags := runCommand().Flags[len(jobFileFlags()):]
+	timeout := slices.IndexFunc(flags, func(f cli.Flag) bool { return f.Names()[0] == "timeout" })
+	flags[timeout] = &cli.DurationFlag{Name: "timeout", DefaultText: "that of the job", Usage: "stop the job after `D`, such as 90s or 10m; 0 removes the job's timeout"}
 	return &cli.Command{
 		Name: "resume", Usage: "continue an unfinished job", ArgsUsage: "JOB",
 		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or for an index those of 'halorun index'; those that are not given keep the job's values.",
-		Flags:       run.Flags[len(jobFileFlags()):], OnUsageError: onUsageError,
+		Flags:       flags, OnUsageError: onUsageError,
 		Action: onCluster(func(c *cli.Context) error {
 			if c.NArg() != 1 {
 				return usage("name one JOB: halorun resume [flags] JOB; 'halorun jobs' lists all jobs")
@@ -98,6 +100,9 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 		flags["skip-unreachable"] = []string{"true"} // hosts may have been taken away
 	}
 	maps.Copy(flags, given)
+	if slices.Equal(flags["timeout"], []string{"0s"}) {
+		delete(flags, "timeout")
+	}
 	command := "run"
 	if j.Index {
 		command = "index"

@@ -4,7 +4,7 @@
 //	   │
 //	   ▼
 //	read INPUT's header      inspect.go
-//	find an earlier attempt  resume.go, record.go
+//	find an earlier attempt  receipt.go, resume.go, record.go
 //	prepare OUTPUT           output.go
 //	run the ranks            launch.go; a small picture needs none: alone.go
 //	move OUTPUT into place   output.go

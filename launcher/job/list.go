@@ -75,6 +75,7 @@ func (l *listing) add(path, name string) error {
 		return nil
 	}
 	for _, e := range entries {
+		l.receipt.addEntry(l.ctx, e)
 		if err := l.table.list(e, name, l.into); err != nil {
 			return err
 		}

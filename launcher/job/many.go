@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"halorun/internal/machine"
@@ -141,7 +140,11 @@ func (r *run) pictures(ctx context.Context) (err error) {
 			f.record.warnUnsynced(err)
 		}
 	}
-	return f.finish(ctx, err)
+	if err = f.finish(ctx, err); err == nil {
+		f.killAt("renamed")
+		f.saveReceipt(ctx)
+	}
+	return err
 }
 
 // newMany checks the Options, without opening any picture.
@@ -236,6 +239,10 @@ func (f *manyRun) openManyRecord(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := f.checkFinished(ctx, k.job); err != nil {
+		return err
+	}
+	f.receipt = f.newManyReceipt(k.job)
 	if err := f.initRecord(ctx, k); err != nil {
 		return err
 	}
@@ -409,9 +416,10 @@ func (f *manyRun) runRanks(ctx context.Context) error {
 // commit is the last moment at which the job can be stopped.
 func (f *manyRun) commit(ctx context.Context) error {
 	f.Board.Commit()
-	if f.injected("rename") {
-		_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
+	if f.one != nil {
+		f.receipt.beforeCommit(ctx, "")
 	}
+	f.killAt("rename")
 	return cmp.Or(f.confirm(ctx), context.Cause(ctx))
 }
 

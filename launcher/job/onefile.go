@@ -119,7 +119,7 @@ func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Conditio
 	if err := f.commit(ctx); err != nil {
 		return err
 	}
-	if err := pending.Commit(); err != nil {
+	if err := f.replaceOutput(pending.Commit); err != nil {
 		return err
 	}
 	if f.over = true; !durable {

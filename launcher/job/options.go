@@ -38,6 +38,10 @@ type Options struct {
 	ranks.Recipe      // without a Format, the name of OUTPUT decides
 	Fsync        bool // wait until OUTPUT is on the disk
 	Overwrite    bool // replace outputs that are folders
+	// Backup, if set, keeps an existing OUTPUT that is a local file under another name, and gets that name.
+	Backup func(name string)
+	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
+	Existing error
 
 	// Launch says where ranks run, how hosts are reached, and what happens if one is lost. This
 	// package sets the other fields.

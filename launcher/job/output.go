@@ -67,7 +67,7 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 func (r *run) outputFolder(format string, set *links.Set, record *jobRecord) *storage.Folder {
 	f := raster.FolderOf(format)
 	if f != nil {
-		f.Replace, f.Again, f.Inputs = r.Overwrite, record != nil && record.found, folder.Inputs(r.Store, r.Input, set)
+		f.Replace, f.Again, f.Inputs = r.Overwrite, r.again || record != nil && record.found, folder.Inputs(r.Store, r.Input, set)
 	}
 	return f
 }
@@ -117,13 +117,14 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 	if err != nil {
 		return nil, err
 	}
-	return &ownTarget{Target: target, run: r}, nil
+	return &ownTarget{Target: target, run: r, path: path}, nil
 }
 
 // ownTarget is a Target that only the owner of the job commits or aborts.
 type ownTarget struct {
 	storage.Target
 	run       *run
+	path      string
 	committed bool
 	onCommit  func() // may be nil
 }
@@ -132,7 +133,13 @@ func (t *ownTarget) Commit(ctx context.Context, durable bool) error {
 	if err := t.run.confirm(ctx); err != nil {
 		return err
 	}
-	err := t.Target.Commit(ctx, durable)
+	commit := func() error { return t.Target.Commit(ctx, durable) }
+	var err error
+	if t.path == t.run.Output {
+		err = t.run.replaceOutput(commit)
+	} else {
+		err = commit()
+	}
 	if t.committed = err == nil; t.committed && t.onCommit != nil {
 		t.onCommit()
 	}

@@ -29,6 +29,11 @@ func (r *run) startPruning(ctx context.Context) {
 				}
 			}
 		}
+		if r.receipt != nil {
+			for _, place := range r.receipt.places() {
+				place.PruneReceipts(ctx, time.Now())
+			}
+		}
 	}()
 }
 

@@ -24,7 +24,7 @@ func (f *manyRun) checkEntry(ctx context.Context, e *folder.Entry) error {
 	if !f.outputs.MayHave(path, how) {
 		return nil
 	}
-	how.Again = f.record != nil && f.record.found
+	how.Again = f.again || f.record != nil && f.record.found
 	place := how.Place(path)
 	if !f.Store.IsRemote(place) {
 		place, _ = filepath.EvalSymlinks(place) // a missing folder holds no input

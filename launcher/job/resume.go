@@ -54,6 +54,14 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	} else {
 		k.inputTag = p.job.InputID.Tag
 	}
+	r.receipt = r.newReceipt(k.job)
+	r.receipt.addInput(p.job.Input.Links, k.job.Full)
+	if p.remote == nil { // at an address, the ledger's identity has the ETag
+		r.receipt.addInput(nil, k.job.ModTime.UnixNano())
+	}
+	if err := r.checkReceipts(ctx, r.receipt, r.receipt.earlier(ctx)); err != nil {
+		return nil, err
+	}
 	if err := r.initRecord(ctx, k); err != nil {
 		return nil, err
 	}

@@ -33,8 +33,14 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		do = r.pictures
 	}
 	r.ranksBegin = r.suspendable()
+	if o.Checkpoint.repeated() && (o.Many == nil || o.Many.Stack) {
+		o.Fsync = true // the receipt must not outlast OUTPUT in a power cut
+	}
 	usage := watchUsage(ctx)
 	err := do(ctx)
+	if err == errFinished {
+		err = nil
+	}
 	r.awaitPruning(ctx)
 	r.ranksBegin()
 	if cause := context.Cause(ctx); cause != nil && err != nil {
@@ -55,6 +61,9 @@ type run struct {
 	report *Report
 	code   *member.Code                  // nil without python and exec
 	tried  atomic.Pointer[ranks.Picture] // after the trial calls, if the picture needed any
+	// receipt is nil if the job leaves none. again says that an earlier job may have written the same OUTPUT.
+	receipt *receipt
+	again   bool
 	// ranksBegin stops answering Suspend, before the launcher does so.
 	ranksBegin func()
 
@@ -125,14 +134,18 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		if err := table.commit(ctx, r.Fsync); err != nil {
 			return err
 		}
-		if r.injected("rename") {
-			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
-		}
+		r.receipt.beforeCommit(ctx, out.Path)
+		r.killAt("rename")
 		record.freeze() // ranks will now remove the ledger
 		if err := r.confirm(ctx); err != nil {
 			return err
 		}
-		return out.commit(ctx, r.Fsync)
+		if err := out.commit(ctx, r.Fsync); err != nil {
+			return err
+		}
+		r.killAt("renamed")
+		r.receipt.afterCommit(ctx)
+		return nil
 	}
 	var result *launcher.Result
 	if p.alone {
@@ -163,6 +176,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	}
 	if r.Table != "" {
 		r.report.countObjects()
+		r.receipt.addObjects(ctx)
 	}
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
@@ -175,14 +189,13 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	return nil
 }
 
-// injected reports whether a test injects a failure of this process at a step.
-func (r *run) injected(step string) bool {
+// killAt kills this process if a test has asked for that at a step.
+func (r *run) killAt(step string) {
 	for _, in := range r.Inject {
 		if in.At == step {
-			return true
+			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 		}
 	}
-	return false
 }
 
 // NewID returns a new ID for a job or an attempt.

@@ -278,7 +278,9 @@ func List(root string) ([]*Job, error) {
 func latestFirst(a, b *Job) int { return b.Begun.Compare(a.Begun) }
 
 // Remove removes a job: its description, its temporary files and its ledger on this host.
-func Remove(root, id string) error { return Place{Root: root}.removeLocked(context.Background(), id, nil) }
+func Remove(root, id string) error {
+	return Place{Root: root}.removeLocked(context.Background(), id, nil)
+}
 
 // RemoveTemporary removes the draft of OUTPUT, or a folder with temporary files. The path
 // may come from a damaged or forged description, so only names that match our own pattern are

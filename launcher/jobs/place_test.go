@@ -52,3 +52,19 @@ func TestUploadsGoWithTheirJob(t *testing.T) {
 		}
 	}
 }
+
+func TestReceiptsGoByAge(t *testing.T) {
+	s, ctx := remotetest.New(t, remotetest.S3), t.Context()
+	for _, root := range []string{t.TempDir(), s.Address("jobs")} {
+		place := jobs.Place{Root: root, Store: anywhere.Store{Remote: s.Launcher()}}
+		if err := place.SaveReceipt(ctx, "a", jobs.Receipt{Job: "0123abcd"}); err != nil {
+			t.Fatal(err)
+		}
+		for _, age := range []time.Duration{jobs.MaxAge / 2, 2 * jobs.MaxAge} {
+			place.PruneReceipts(ctx, time.Now().Add(age))
+			if r := place.Receipt(ctx, "a"); (r != nil) != (age < jobs.MaxAge) {
+				t.Errorf("%s after %v: %+v", root, age, r)
+			}
+		}
+	}
+}

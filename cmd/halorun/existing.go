@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+	"unicode"
+
+	"halorun/launcher/observe/history"
+	"halorun/launcher/observe/progress"
+	"halorun/ranks"
+)
+
+// unlessFinished leaves an error of checkExisting to a job with --resume, which may find that OUTPUT is its own result.
+func (o *runOptions) unlessFinished(err error) error {
+	_, missing := os.Stat(o.Output)
+	if !isA[usageError](err) || !o.Checkpoint.Resume || o.Checkpoint.Mode == ranks.CheckpointOff || o.dryRun || missing != nil && !o.Store.IsRemote(o.Output) {
+		return err
+	}
+	o.Existing = err
+	return nil
+}
+
+// guardOutput protects a picture that may be OUTPUT only because a shell has expanded a pattern. It returns a notice for
+// a job that succeeds, or "".
+func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
+	st, err := os.Stat(o.Output)
+	if err != nil || !st.Mode().IsRegular() || len(o.Ops) == 0 || o.Overwrite || o.Input == "-" || o.Output == "-" || filepath.Dir(o.Input) != filepath.Dir(o.Output) {
+		return ""
+	}
+	expanded := isExpansion(o.Input, o.Output)
+	if !expanded && !(progress.IsTerminal(os.Stderr) && isPicture(o.Output)) || o.isKnownResult(ctx) {
+		return ""
+	}
+	cure := fmt.Sprintf("if the shell has expanded a pattern such as %s, quote the pattern: '%[1]s'", o.likelyPattern())
+	if !expanded {
+		return fmt.Sprintf("OUTPUT %s existed and was replaced; %s", o.Output, cure)
+	}
+	o.Backup = func(name string) {
+		o.Log.Warn(oneLine(fmt.Sprintf("OUTPUT %s existed, and is kept as %s; %s; otherwise add --overwrite", o.Output, name, cure)))
+	}
+	return ""
+}
+
+// isExpansion reports whether two files in one folder are what a shell makes of *.EXT.
+func isExpansion(first, second string) bool {
+	dir, ext := filepath.Dir(first), filepath.Ext(first)
+	first, second = filepath.Base(first), filepath.Base(second)
+	matches := func(name string) bool { return ext != "" && strings.HasSuffix(name, ext) && name[0] != '.' }
+	if !matches(first) || !matches(second) || !mayPrecede(first, second) {
+		return false
+	}
+	f, err := os.Open(dir)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	for {
+		names, err := f.Readdirnames(256) // a large folder soon shows a third picture
+		for _, name := range names {
+			if matches(name) && name != first && name != second {
+				return false
+			}
+		}
+		if err != nil {
+			return true
+		}
+	}
+}
+
+// mayPrecede reports whether any shell in any locale may sort a before b. They differ about case, punctuation, letters
+// beyond ASCII, and numbers of different lengths.
+func mayPrecede(a, b string) bool {
+	if a < b {
+		return true
+	}
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	digits := func(s string) int { return len(s) - len(strings.TrimLeftFunc(s, unicode.IsDigit)) }
+	plain := func(s string) bool { return digits(s) > 0 || s != "" && s[0] >= 'a' && s[0] <= 'z' }
+	return a < b || !plain(a) || !plain(b) || 0 < digits(a) && digits(a) < digits(b)
+}
+
+// historyTime limits how long a job waits to learn whether OUTPUT is a result.
+const historyTime = 10 * time.Second
+
+// isKnownResult reports whether the history says that a job has written OUTPUT.
+func (o *runOptions) isKnownResult(ctx context.Context) (known bool) {
+	if o.history.off || o.history.err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, historyTime)
+	defer cancel()
+	// After an error, OUTPUT gets a backup.
+	_ = history.Use(ctx, o.history.target, func(text string) { o.Log.Warn(oneLine(text)) }, func(h *history.History) (err error) {
+		known, err = h.HasResult(ctx, o.Output)
+		return err
+	})
+	return known
+}

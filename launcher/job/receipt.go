@@ -1,0 +1,233 @@
+package job
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"halorun/internal/machine"
+	"halorun/launcher/jobs"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks/links"
+	"halorun/ranks/raster"
+	"halorun/ranks/storage"
+)
+
+// An engine may start a command again although its job has finished. So a job leaves a jobs.Receipt: first before it
+// commits OUTPUT, and again afterwards if only then the files are known. The next job with Checkpoint.Resume has
+// nothing to do if INPUT, options and files agree with the receipt. If INPUT and options agree but the rest cannot be
+// checked, that job computes OUTPUT again, and accepts a folder that has the same content.
+
+// errFinished ends a job that an earlier one has done.
+var errFinished = errors.New("the job has already finished")
+
+// receipt makes and checks the jobs.Receipt of a job. A nil receipt does nothing.
+type receipt struct {
+	*run
+	name    string
+	output  string          // absolute
+	key     hash.Hash       // of INPUT and the options
+	partial bool            // key leaves out files of INPUT
+	outputs map[string]bool // the names in OUTPUT, if that is a folder of many pictures
+	saved   string          // the latest jobs.Receipt.Result
+}
+
+// repeated reports whether an engine may start this very command again.
+func (c *Checkpoint) repeated() bool { return c.Resume && c.ID == "" }
+
+// newReceipt returns nil for a job that can simply be done again. j describes the job.
+func (r *run) newReceipt(j *jobs.Job) *receipt {
+	if r.FolderFormat() == "" && (!r.Checkpoint.Resume || r.code != nil) { // code may read anything
+		return nil
+	}
+	output := strings.TrimRight(j.Output, "/")
+	c := &receipt{run: r, name: hashedName(j.Input + "\x00" + output), output: output, key: xxh3.New128()}
+	table := r.Table
+	if table != "" {
+		table, _ = storage.Abs(table) // creating the table reports the error
+	}
+	fmt.Fprintf(c.key, "%x %q %t\n", j.Ledger, table, r.Overwrite)
+	if r.code != nil {
+		fmt.Fprintf(c.key, "%q %q %q\n", r.Python, r.Launch.Env, r.Launch.Dir)
+	}
+	return c
+}
+
+// addInput adds facts about an input to the key. set is nil unless the input has many files.
+func (c *receipt) addInput(set *links.Set, facts ...any) {
+	if c == nil {
+		return
+	}
+	if set != nil {
+		c.partial = c.partial || set.Partial
+		facts = append(facts, set.Sum)
+	}
+	fmt.Fprintln(c.key, facts...)
+}
+
+func sumOf(h hash.Hash) string { return hex.EncodeToString(h.Sum(nil)) }
+
+// places returns where the receipt may be. This job writes it to the first place.
+func (c *receipt) places() (all []jobs.Place) {
+	if c.Checkpoint.Shared && c.Checkpoint.repeated() { // other commands leave nothing there
+		all = append(all, c.place())
+	}
+	if own := jobs.OwnReceipts(); own.Root != "" {
+		all = append(all, own)
+	}
+	return all
+}
+
+// earlier returns the receipts that earlier jobs with this INPUT and OUTPUT have left for this one.
+func (c *receipt) earlier(ctx context.Context) (all []*jobs.Receipt) {
+	if c == nil || !c.Checkpoint.Resume {
+		return nil
+	}
+	for _, place := range c.places() {
+		if old := place.Receipt(ctx, c.name); old != nil && (c.Checkpoint.ID == "" || c.Checkpoint.ID == old.Job) {
+			all = append(all, old)
+		}
+	}
+	return all
+}
+
+// checkReceipts returns errFinished if one of the earlier receipts agrees with c. Otherwise it returns the error
+// about an OUTPUT that exists, unless that may be the result of this job.
+func (r *run) checkReceipts(ctx context.Context, c *receipt, earlier []*jobs.Receipt) error {
+	for _, old := range earlier {
+		switch {
+		case old.Key != sumOf(c.key):
+		case old.Result == "":
+			r.again = true
+		case old.Result != c.result(ctx, ""):
+		case c.partial || old.Boot != "" && old.Boot != machine.Boot():
+			r.again = true
+		default:
+			// The launcher may have been killed before it removed the job.
+			if j, err := r.place().Load(ctx, old.Job); err == nil && strings.TrimRight(j.Output, "/") == c.output {
+				_ = r.place().Remove(ctx, old.Job) // it may still be ending; otherwise it goes by age
+			}
+			r.report.Objects = old.Objects
+			r.Log.Info(messages.OneLine(fmt.Sprintf("nothing to do: job %s has already finished %s, and INPUT, options and OUTPUT are unchanged", old.Job, r.Output)))
+			return errFinished
+		}
+	}
+	if r.again {
+		return nil
+	}
+	return r.Existing
+}
+
+// beforeCommit says that OUTPUT is about to get its name. draft is the finished draft of OUTPUT, or "".
+func (c *receipt) beforeCommit(ctx context.Context, draft string) {
+	if c == nil {
+		return
+	}
+	result := ""
+	if draft != "" && !c.Store.IsRemote(draft) { // a rename keeps sizes and times
+		result = c.result(ctx, draft)
+	}
+	c.save(ctx, result)
+}
+
+// afterCommit records the finished files.
+func (c *receipt) afterCommit(ctx context.Context) {
+	// The files in a local folder are those of its draft. A single file may have been copied.
+	if c != nil && (c.Many != nil || c.FolderFormat() == "" || c.Store.IsRemote(c.output)) {
+		c.save(ctx, c.result(ctx, ""))
+	}
+}
+
+// addObjects records the number of rows of the table, which ranks report after the commit.
+func (c *receipt) addObjects(ctx context.Context) {
+	if c != nil {
+		c.save(ctx, c.saved)
+	}
+}
+
+func (c *receipt) save(ctx context.Context, result string) {
+	c.saved = result
+	places := c.places()
+	if len(places) == 0 {
+		return
+	}
+	r := jobs.Receipt{Job: c.report.Job, Key: sumOf(c.key), Result: result, Objects: c.report.Objects}
+	if !c.Fsync && !c.Checkpoint.repeated() && (!c.Store.IsRemote(c.output) || c.Table != "") {
+		r.Boot = machine.Boot()
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	if err := places[0].SaveReceipt(ctx, c.name, r); err != nil {
+		c.Log.Debug("the end of the job is not recorded for --resume", "error", err)
+	}
+}
+
+// result returns jobs.Receipt.Result, or "" after an error. If draft is not "", it stands for OUTPUT.
+func (c *receipt) result(ctx context.Context, draft string) string {
+	h := xxh3.New128()
+	err := c.addOutput(ctx, h, draft)
+	if err == nil && c.Table != "" {
+		err = c.addFile(ctx, h, c.Table)
+	}
+	if err != nil {
+		return ""
+	}
+	return sumOf(h)
+}
+
+func (c *receipt) addOutput(ctx context.Context, to io.Writer, draft string) error {
+	how := raster.FolderOf(c.FolderFormat())
+	switch {
+	case c.outputs != nil:
+		return c.addFolder(ctx, to, c.output, c.isOutput)
+	case how == nil && draft != "":
+		return c.addFile(ctx, to, draft)
+	case how == nil:
+		return c.addFile(ctx, to, c.output)
+	}
+	front, place := c.output, how.Place(c.output)
+	if draft != "" {
+		front, place = filepath.Join(draft, how.Roots[0]), filepath.Join(draft, how.Files)
+	}
+	if how.Files != "" {
+		if err := c.addFile(ctx, to, front); err != nil {
+			return err
+		}
+	}
+	return c.addFolder(ctx, to, place, func(name string) bool { return draft == "" || name != storage.MarkFile })
+}
+
+func (c *receipt) addFile(ctx context.Context, to io.Writer, path string) error {
+	info, err := c.Store.Describe(ctx, path)
+	addVersion(to, "", info)
+	return err
+}
+
+// addFolder adds those files in and below a folder whose relative names count.
+func (c *receipt) addFolder(ctx context.Context, to io.Writer, folder string, counts func(name string) bool) error {
+	folder += "/"
+	for info, err := range c.Store.Find(ctx, folder, func(string, bool) bool { return true }) {
+		if err != nil {
+			return err
+		}
+		if name := strings.TrimPrefix(info.Name, folder); counts(name) {
+			addVersion(to, name, info)
+		}
+	}
+	return nil
+}
+
+// addVersion writes what identifies the content of a file on all hosts.
+func addVersion(to io.Writer, name string, info storage.Info) {
+	if info.Tag != "" {
+		info.ModTime = 0
+	}
+	fmt.Fprintf(to, "%q %d %d %q\n", name, info.Size, info.ModTime, info.Tag)
+}

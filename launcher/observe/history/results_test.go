@@ -1,0 +1,38 @@
+package history
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"halorun/launcher/observe"
+)
+
+// A file is a result only if it got its name while a successful job with this OUTPUT ran.
+func TestHasResult(t *testing.T) {
+	dir := t.TempDir()
+	h := &History{Store: opened(t, fileIn(t, "h.db"))}
+	for _, c := range []struct {
+		name, state string
+		begun       time.Duration // after the file was written; the job takes two hours
+		known       bool
+	}{
+		{"result", observe.Done, -time.Hour, true}, {"failed", observe.Failed, -time.Hour, false},
+		{"newer", observe.Done, -3 * time.Hour, false}, {"older", observe.Done, time.Hour, false},
+	} {
+		a := attempt(c.name, c.name, 0, c.state)
+		a.Dir, a.Output, a.Begun = dir, c.name, time.Now().Add(c.begun)
+		a.Ended = a.Begun.Add(2 * time.Hour)
+		path := filepath.Join(dir, c.name)
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := h.Add(t.Context(), Update{a, nil}); err != nil {
+			t.Fatal(err)
+		}
+		if known, err := h.HasResult(t.Context(), path); known != c.known || err != nil {
+			t.Errorf("%s: %t, %v", c.name, known, err)
+		}
+	}
+}

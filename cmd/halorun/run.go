@@ -55,7 +55,7 @@ func runCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads in each rank"}, "the number of threads per rank", 1, maxRanks),
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
-			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file when converting without an OP"},
+			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file that may be a second input, without a backup"},
 			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to the CSV `FILE`"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
 			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails; -: to stdout"},
@@ -225,7 +225,7 @@ func (o *runOptions) check(c *cli.Context) error {
 // checkOutput returns an error if OUTPUT is wrong.
 func (o *runOptions) checkOutput(ctx context.Context) error {
 	if len(o.Ops) == 0 && !o.Overwrite && !(o.Checkpoint.Resume && o.FolderFormat() != "") {
-		if err := o.checkExisting(ctx); err != nil {
+		if err := o.unlessFinished(o.checkExisting(ctx)); err != nil {
 			return err
 		}
 	}
@@ -267,12 +267,6 @@ func (o *runOptions) likelyPattern() string {
 		return "*" + ext
 	}
 	return "*.jpg"
-}
-
-// replacedPicture reports whether OUTPUT is an existing picture beside INPUT. A shell may then have
-// expanded a pattern that matches two pictures.
-func (o *runOptions) replacedPicture() bool {
-	return o.Many == nil && len(o.Ops) > 0 && o.Input != "-" && o.Output != "-" && filepath.Dir(o.Input) == filepath.Dir(o.Output) && isPicture(o.Output)
 }
 
 // kindOfPath returns what an unknown operation is if it looks like a path, and otherwise "".
@@ -453,14 +447,14 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		err = o.printPlan(ctx)
 	} else if err == nil {
 		defer o.claimOutput(o.Log)()
-		replaced := progress.IsTerminal(os.Stderr) && o.replacedPicture()
+		replaced := o.guardOutput(ctx)
 		var stop func()
 		if stop, err = o.serve(); err == nil {
 			signals.runSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, report) })
 			err = asUsageError(err)
 			stop()
-			if replaced && err == nil {
-				o.Log.Info(fmt.Sprintf("OUTPUT %s existed and was replaced; if the shell has expanded a pattern such as %[2]s, quote the pattern: '%[2]s'", o.Output, o.likelyPattern()))
+			if replaced != "" && err == nil {
+				o.Log.Info(replaced)
 			}
 		}
 	}

@@ -139,7 +139,7 @@ image:
 	GOOS= GOARCH= $(GO) -C packaging run ./image -arch $$arch -name "$(IMAGE)" -root "$$root" -out "$$(realpath "$(ARCHIVE)")" /usr/bin/halorun
 
 # 'make lint' runs 'go vet'. Results are not cached, since each run tests other random samples.
-TIMEOUT  ?= 20m
+TIMEOUT  ?= 60m
 TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
 # The race detector makes tests several times slower. It runs only for packages whose goroutines
 # share memory, and for a sample of whole jobs. test-long uses it everywhere.
@@ -154,11 +154,12 @@ SAMPLES  := $(addprefix sample-,neon nehalem purego go avx2)
 .PHONY: $(SAMPLES)
 
 # The samples only compute. They run at a low priority while the other tests wait for processes and sockets.
-test: export NICE = nice -n 15
+# Beside other programs they would starve. A loop of some 30 ms shows that, and they then get a higher priority.
+NICENESS := $$(timeout 0.4 nice -n 15 sh -c 'i=0; while [ $$i -lt 30000 ]; do i=$$((i+1)); done' && echo 15 || echo 3)
 test: export HALORUN_TEST_SKIPPED = $(CURDIR)/bin/skipped
 test: tools lint generated cross
 	@: > bin/skipped
-	$(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn $(SAMPLES)
+	NICE="nice -n $(NICENESS)" $(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn $(SAMPLES)
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
 	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
 

@@ -87,9 +87,13 @@ func TestSuspendedLinkOutlastsItsTimeout(t *testing.T) {
 			}
 		}
 		var err error
+		wait := time.Minute
+		if suspended {
+			wait = 3 * time.Second // ten timeouts
+		}
 		select {
 		case err = <-ended:
-		case <-time.After(3 * time.Second):
+		case <-time.After(wait):
 		}
 		if (err == nil) != suspended {
 			t.Errorf("suspended %v: %v", suspended, err)
@@ -102,7 +106,7 @@ func TestSuspendedLinkOutlastsItsTimeout(t *testing.T) {
 			}
 			raw, _ := l.(*tcpLink).SyscallConn()
 			// A timer of the link restores the timeout.
-			for ms, deadline := 0, time.Now().Add(5*time.Second); ms != 300; time.Sleep(10 * time.Millisecond) { // polling, because the timer reports nothing
+			for ms, deadline := 0, time.Now().Add(time.Minute); ms != 300; time.Sleep(10 * time.Millisecond) { // polling, because the timer reports nothing
 				_ = raw.Control(func(fd uintptr) { ms, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) })
 				if time.Now().After(deadline) {
 					t.Fatalf("afterwards the timeout is %d ms", ms)

@@ -17,12 +17,19 @@ func TestLose(t *testing.T) {
 	t.Parallel()
 	for _, memory := range []bool{true, false} {
 		why := errors.New("its host is gone")
-		errs := commtest.Each(4, commtest.Options{Memory: memory, Timeout: 1 * time.Second}, func(ctx context.Context, w *comm.World) error {
+		ended := make(chan struct{}, 3)
+		errs := commtest.Each(4, commtest.Options{Memory: memory}, func(ctx context.Context, w *comm.World) error {
 			if w.Rank() == 3 { // does nothing, like a rank that hangs
-				<-ctx.Done()
+				for range cap(ended) {
+					select {
+					case <-ended:
+					case <-ctx.Done():
+					}
+				}
 				w.Abandon()
 				return nil
 			}
+			defer func() { ended <- struct{}{} }()
 			others := []int{(w.Rank() + 1) % 3, 3}
 			results := make(chan error, 4*len(others))
 			calls := func() {

@@ -87,9 +87,13 @@ var known = bytes.Repeat([]byte("what nobody else may read "), 10000)
 
 // exchange lets two ranks send known to each other, and returns their errors.
 func exchange(hosts []string, noEncrypt bool, tap *tapped) []error {
-	o := commtest.Options{Timeout: time.Second, Config: func(c *comm.Config) {
+	var timeout, handshake time.Duration
+	if tap.change != nil { // a rank may wait for bytes that never come
+		timeout, handshake = time.Second, 300*time.Millisecond
+	}
+	o := commtest.Options{Timeout: timeout, Config: func(c *comm.Config) {
 		c.Hosts, c.Host, c.NoEncrypt = hosts, hosts[c.Rank], noEncrypt
-		c.Transport, c.HandshakeTimeout = comm.TCP{Interface: "127.0.0.1"}, 300*time.Millisecond
+		c.Transport, c.HandshakeTimeout = comm.TCP{Interface: "127.0.0.1"}, handshake
 		if c.Rank == 1 {
 			c.Transport = tap
 		}
@@ -240,7 +244,7 @@ func (m misled) Get(ctx context.Context, key string) ([]byte, error) {
 func TestAddressOfAnotherRank(t *testing.T) {
 	t.Parallel()
 	for _, clear := range []bool{false, true} {
-		commtest.Run(t, 3, commtest.Options{Timeout: 5 * time.Second, Config: func(c *comm.Config) {
+		commtest.Run(t, 3, commtest.Options{Config: func(c *comm.Config) {
 			c.NoEncrypt = clear
 			if c.Rank == 2 {
 				c.Bootstrap = misled{c.Bootstrap}

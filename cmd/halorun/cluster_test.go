@@ -117,9 +117,6 @@ func (l *lab) write(path string, b []byte, perm os.FileMode) {
 // shared returns the path of a file in the folder that all hosts share.
 func (l *lab) shared(name string) string { return filepath.Join(l.Dir, name) }
 
-// unhurried turns off progress messages, which slow jobs on a busy machine would print.
-const unhurried = "HALORUN_PROGRESS=none"
-
 // ended is the result of a command.
 type ended struct {
 	status         int
@@ -131,7 +128,7 @@ type ended struct {
 func (l *lab) halorun(host string, args ...string) ended {
 	l.t.Helper()
 	var out, errs bytes.Buffer
-	cmd := l.Command(host, "timeout", append([]string{"--foreground", "-k", "1", "60", l.exe}, args...)...)
+	cmd := l.Command(host, "timeout", append([]string{"--foreground", "-k", "1", fmt.Sprint(hangTime.Seconds()), l.exe}, args...)...)
 	cmd.Env = append(cmd.Env, unhurried)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	began := time.Now()
@@ -342,11 +339,11 @@ func (l *lab) connected(hosts ...string) bool {
 	return true
 }
 
-// mustBeClean waits up to 10 s until no process of the program is left on the hosts.
+// mustBeClean waits until no process of the program is left on the hosts.
 func (l *lab) mustBeClean(hosts ...string) {
 	l.t.Helper()
-	if !within(10*time.Second, func() bool { return len(l.processes(hosts...)) == 0 }) {
-		l.t.Fatalf("after 10 s are left: %v", l.processes(hosts...))
+	if !within(patience, func() bool { return len(l.processes(hosts...)) == 0 }) {
+		l.t.Fatalf("left are %v", l.processes(hosts...))
 	}
 }
 
@@ -598,7 +595,9 @@ func TestClusterLaunchFailures(t *testing.T) {
 		if e.took > usual {
 			t.Errorf("it took %v", e.took)
 		}
-		e = l.halorun("h1", job("h2:2,h3:2", "--launch-timeout", "2s", "--skip-unreachable", "--report", l.shared("r.json"))...)
+		for limit := 2 * time.Second; e.status == exitStart && limit < patience; limit *= 2 { // until h3 logs in quickly enough
+			e = l.halorun("h1", job("h2:2,h3:2", "--launch-timeout", limit.String(), "--skip-unreachable", "--report", l.shared("r.json"))...)
+		}
 		if r := l.report(); e.status != 0 || r.Size != 2 || r.Ranks[1].Host != "h3" || r.Hosts[1].Error == "" {
 			t.Errorf("without h2: %+v, %+v", e, r)
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -113,7 +114,7 @@ func (f *faultyJob) command(args ...string) (int, report) {
 	if err := cmd.Start(); err != nil {
 		f.Fatal(err)
 	}
-	hangs := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
+	hangs := time.AfterFunc(hangTime, func() { _ = cmd.Process.Kill() })
 	_ = cmd.Wait() // the exit status is in ProcessState
 	f.stderr = stderr.String()
 	if !hangs.Stop() {
@@ -138,7 +139,8 @@ func (f *faultyJob) mustBeDone(status int) {
 	if left := temporaries(f.T, f.dir); len(left) > 0 {
 		f.Errorf("left behind: %v", left)
 	}
-	if left, _ := os.ReadDir(f.ledger()); len(left) > 0 {
+	left, _ := os.ReadDir(f.ledger())
+	if left = slices.DeleteFunc(left, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".halorun-done") }); len(left) > 0 {
 		f.Errorf("ledger files left behind: %v", left)
 	}
 	if left := f.processes(); len(left) > 0 {

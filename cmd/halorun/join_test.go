@@ -29,7 +29,7 @@ func followCommand(t *testing.T, cmd *exec.Cmd) *followed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hangs := time.AfterFunc(time.Minute, func() { _, _ = cmd.Process.Kill(), stderr.Close() })
+	hangs := time.AfterFunc(hangTime, func() { _, _ = cmd.Process.Kill(), stderr.Close() })
 	t.Cleanup(func() { _, _, _ = hangs.Stop(), cmd.Process.Kill(), cmd.Wait() })
 	return &followed{Cmd: cmd, t: t, lines: bufio.NewScanner(stderr)}
 }

@@ -77,7 +77,7 @@ func heldHere(t *testing.T, state string, flags ...string) (*exec.Cmd, *pseudoTe
 	t.Cleanup(func() { read.Close() })
 	job := halorun(t, append([]string{"run", "-n", "2", "--format", "pgm", in, "-", "invert"}, flags...)...)
 	job.Stdout, job.Stdin, job.Stderr = write, terminal.File, terminal.File
-	job.Env = append(os.Environ(), "TERM=xterm", "XDG_STATE_HOME="+state)
+	job.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state)
 	job.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := job.Start(); err != nil {
 		t.Fatal(err)
@@ -184,7 +184,7 @@ func TestTopAndMetrics(t *testing.T) {
 	before, _ := unix.IoctlGetTermios(int(other.Fd()), unix.TCGETS)
 	live := halorun(t, "top", "--interval", "100ms")
 	live.Stdin, live.Stdout, live.Stderr = other.File, other.File, other.File
-	live.Env = append(os.Environ(), "TERM=xterm", "XDG_STATE_HOME="+state)
+	live.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state)
 	live.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := live.Start(); err != nil {
 		t.Fatal(err)

@@ -49,8 +49,13 @@ func (a apart) Run() int {
 		panic(err)
 	}
 	os.Setenv("XDG_STATE_HOME", filepath.Join(dir, "state"))
+	name, value, _ := strings.Cut(unhurried, "=")
+	os.Setenv(name, value)
 	return a.M.Run()
 }
+
+// unhurried turns off progress messages, which slow jobs on a busy machine would print.
+const unhurried = "HALORUN_PROGRESS=none"
 
 // builtProgram returns the path of the program, built as users build it.
 var builtProgram = sync.OnceValues(func() (string, error) {

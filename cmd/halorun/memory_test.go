@@ -144,7 +144,6 @@ func TestFolderMemory(t *testing.T) {
 	}
 	run := func(args ...string) string {
 		cmd := exec.Command(exe, append([]string{"run", "-n", "1", "--checkpoint", "off"}, args...)...)
-		cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+dir) // other tests keep the shared history busy
 		b, _ := cmd.CombinedOutput()
 		return string(b)
 	}

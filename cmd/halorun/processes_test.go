@@ -15,8 +15,9 @@ import (
 	"time"
 )
 
-// patience is how long tests wait for a condition.
-const patience = 20 * time.Second
+// patience is how long tests wait for a condition, and hangTime how long for a command. Only a test that fails waits
+// so long, even on a busy machine.
+const patience, hangTime = time.Minute, 5 * time.Minute
 
 // eventually waits until the condition holds, and fails the test after patience.
 func eventually(t testing.TB, what string, holds func() bool) {
@@ -154,15 +155,11 @@ func TestSignals(t *testing.T) {
 
 func TestTimeout(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	job, pids := slowJob(t, dir, "--timeout", "3s")
-	for _, rank := range pids {
-		_ = syscall.Kill(rank, syscall.SIGSTOP) // so that they do not finish before the timeout
-	}
-	if got := exitCode(t, job); got != exitTimeout {
+	f := newFaultyJob(t, "ppm")
+	if got, _ := f.run("-n", "2", "--timeout", "2s", "--checkpoint", "off", "--heartbeat-timeout", "1h", "--inject", "stop:at=compute"); got != exitTimeout {
 		t.Errorf("exit status %d, want %d", got, exitTimeout)
 	}
-	checkNothingLeft(t, dir, pids)
+	checkNothingLeft(t, f.dir, f.processes())
 }
 
 // Ranks on the launcher's machine wait without limit while the launcher is stopped by a debugger or

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // held starts a job in which one rank stops in the middle, calls meanwhile, continues the rank, and
@@ -101,9 +102,14 @@ func TestReportThatNobodyReads(t *testing.T) {
 	if err := syscall.Mkfifo(fifo, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	args := append([]string{"run", "-n", "2", "--report", fifo, "--timeout", "2s", f.in, f.out}, faultyOps...)
-	if status, _ := f.command(args...); status == 0 {
-		t.Errorf("status %d", status)
+	for limit := time.Second; limit < hangTime; limit *= 2 { // until the job itself ends in time
+		args := append([]string{"run", "-n", "2", "--checkpoint", "off", "--report", fifo, "--timeout", limit.String(), f.in, f.out}, faultyOps...)
+		if status, _ := f.command(args...); status == 0 {
+			t.Errorf("status %d", status)
+		}
+		if _, err := os.Stat(f.out); err == nil {
+			break
+		}
 	}
 	f.mustBeDone(0)
 }

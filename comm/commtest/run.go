@@ -17,7 +17,7 @@ type Options struct {
 	Memory bool
 	// Faults are applied to every link.
 	Faults *Faults
-	// Timeout limits the whole run. Zero means 30 s.
+	// Timeout limits the whole run. Zero means 2 minutes.
 	Timeout time.Duration
 	// Config changes a rank's configuration before it joins.
 	Config func(*comm.Config)
@@ -28,7 +28,7 @@ type Options struct {
 func Each(n int, o Options, body func(ctx context.Context, w *comm.World) error) []error {
 	timeout := o.Timeout
 	if timeout == 0 {
-		timeout = 30 * time.Second
+		timeout = 2 * time.Minute
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -29,6 +29,7 @@ type jobRecord struct {
 	*Options
 	disk     disk
 	patience time.Duration
+	hung     atomic.Bool               // the latest step did not end in time
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
 	runsCode bool                      // of python or exec, whose work is always worth keeping
@@ -82,7 +83,10 @@ var theDisk = disk{jobs.Lock, (*jobs.Job).Save, jobs.Sweep}
 const (
 	// saveEvery is how often the job's progress is saved. A quick job saves it after each of saveSteps parts.
 	saveEvery, saveSteps = time.Second, 10
-	// patience is how long a job waits for the disk.
+	// stepTime is how long a job waits for a step of its record, which a busy disk may delay for seconds. Once a
+	// step has taken longer, the job waits only for hungTime.
+	stepTime, hungTime = 8 * time.Second, 500 * time.Millisecond
+	// patience is how long a job waits for other work on a disk.
 	patience = 2 * time.Second
 	// maxSteps is more steps than any job has.
 	maxSteps = 16
@@ -90,15 +94,15 @@ const (
 
 func (o *Options) newRecord() *jobRecord {
 	return &jobRecord{
-		Options: o, disk: theDisk, patience: patience, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
+		Options: o, disk: theDisk, patience: stepTime, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
 		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
 	}
 }
 
 func (o *Options) place() jobs.Place { return jobs.Place{Root: o.Checkpoint.Root, Store: o.Store} }
 
-// do runs a step, and reports whether it ended in time.
-func (k *jobRecord) do(step func() (more bool)) bool {
+// do runs a step, and waits a limited time for its end.
+func (k *jobRecord) do(step func() (more bool)) {
 	k.start.Do(func() {
 		k.tick = time.NewTicker(saveEvery)
 		go k.run()
@@ -108,11 +112,15 @@ func (k *jobRecord) do(step func() (more bool)) bool {
 		defer close(done)
 		return step()
 	}
+	limit := k.patience
+	if k.hung.Load() {
+		limit = min(limit, hungTime)
+	}
 	select {
 	case <-done:
-		return true
-	case <-time.After(k.patience):
-		return false
+		k.hung.Store(false)
+	case <-time.After(limit):
+		k.hung.Store(true)
 	}
 }
 

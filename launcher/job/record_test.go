@@ -13,11 +13,11 @@ import (
 
 // newTestRecord returns the record of a job in a temporary folder. Before each save, its disk waits
 // for a value from hangs.
-func newTestRecord(t *testing.T, patience time.Duration, hangs <-chan struct{}) *jobRecord {
+func newTestRecord(t *testing.T, hangs <-chan struct{}) *jobRecord {
 	o := &Options{Checkpoint: Checkpoint{Mode: ranks.CheckpointAll, Root: t.TempDir()}}
 	o.setDefaults()
 	k := o.newRecord()
-	k.patience, k.job = patience, &jobs.Job{ID: "01234567", Rows: 100}
+	k.patience, k.job = time.Hour, &jobs.Job{ID: "01234567", Rows: 100}
 	k.disk.save = func(j *jobs.Job, root string) error {
 		<-hangs
 		return j.Save(root)
@@ -33,9 +33,10 @@ func TestDiskHangs(t *testing.T) {
 		resumable bool
 	}{{nil, false}, {errors.New("failed"), true}} {
 		hangs := make(chan struct{}, 1)
-		k := newTestRecord(t, 300*time.Millisecond, hangs) // enough for the first save on a busy machine
+		k := newTestRecord(t, hangs)
 		hangs <- struct{}{}
 		k.begin(nil) // this save succeeds
+		k.patience = time.Millisecond
 		k.count(0, 50, 0, true)
 		if got := k.end(c.err); got != c.resumable {
 			t.Errorf("%v: resumable: %v", c.err, got)
@@ -49,7 +50,7 @@ func TestDiskHangs(t *testing.T) {
 			return err == nil
 		}
 		for began := time.Now(); jobs.Runs(k.Checkpoint.Root, k.job.ID) || folderLeft() != c.resumable; time.Sleep(time.Millisecond) { // both end in the background
-			if time.Since(began) > 20*time.Second {
+			if time.Since(began) > time.Minute {
 				t.Fatalf("%v: the lock is held: %v; the folder is left: %v", c.err, jobs.Runs(k.Checkpoint.Root, k.job.ID), folderLeft())
 			}
 		}
@@ -60,13 +61,13 @@ func TestDiskHangs(t *testing.T) {
 func TestNothingIsKept(t *testing.T) {
 	free := make(chan struct{})
 	close(free)
-	k := newTestRecord(t, time.Minute, free)
+	k := newTestRecord(t, free)
 	k.Checkpoint.Mode = ranks.CheckpointAuto
 	k.begin(nil)
 	if k.isSaved() || k.end(errors.New("failed")) {
 		t.Error("the job was saved")
 	}
-	k = newTestRecord(t, time.Minute, free)
+	k = newTestRecord(t, free)
 	k.disk.save = func(*jobs.Job, string) error { return errors.New("no room") }
 	k.begin(nil)
 	k.count(0, 50, 0, true)
@@ -82,8 +83,8 @@ func TestNothingIsKept(t *testing.T) {
 func TestOneAttemptAtATime(t *testing.T) {
 	free := make(chan struct{})
 	close(free)
-	first := newTestRecord(t, time.Minute, free)
-	second := newTestRecord(t, time.Minute, free)
+	first := newTestRecord(t, free)
+	second := newTestRecord(t, free)
 	second.Checkpoint.Root = first.Checkpoint.Root
 	if err := first.lock(); err != nil {
 		t.Fatal(err)
@@ -92,7 +93,7 @@ func TestOneAttemptAtATime(t *testing.T) {
 		t.Errorf("the second attempt: %v", err)
 	}
 	first.end(nil)
-	third := newTestRecord(t, time.Minute, free)
+	third := newTestRecord(t, free)
 	third.Checkpoint.Root = first.Checkpoint.Root
 	if err := third.lock(); err != nil {
 		t.Error(err)

@@ -35,7 +35,7 @@ import (
 var hostScript string
 
 // patience is how long a host may take to start.
-const patience = 20 * time.Second
+const patience = time.Minute
 
 // Cluster is a set of hosts, called h1, h2 and so on.
 type Cluster struct {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"halorun/internal/testsample"
 )
 
 // stripsOf returns a TIFF of n strips with one grey pixel each. All strips share the same bytes.
@@ -62,9 +62,9 @@ func TestCostOfHostileFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			began := processorTime(t)
+			began := testsample.ProcessorTime(t)
 			readBytes(t, content, roomy)
-			took := processorTime(t) - began
+			took := testsample.ProcessorTime(t) - began
 			runtime.ReadMemStats(&after)
 			if spent := after.TotalAlloc - before.TotalAlloc; spent > 64<<20 {
 				t.Errorf("%d bytes of file took %d MiB of memory", len(content), spent>>20)
@@ -74,16 +74,6 @@ func TestCostOfHostileFiles(t *testing.T) {
 			}
 		})
 	}
-}
-
-// processorTime returns the processor time of this process, which other programs on the machine do
-// not affect. No other test runs meanwhile, because parallel tests wait for the sequential ones.
-func processorTime(t *testing.T) time.Duration {
-	var u unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(unix.TimevalToNsec(u.Utime) + unix.TimevalToNsec(u.Stime))
 }
 
 // countingAt counts its ReadAt calls.

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // sampleFile returns a small file of cjpeg.
@@ -158,11 +159,11 @@ func TestCost(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		start := time.Now()
+		start := testsample.ProcessorTime(t)
 		if p, err := decoded(file, 1); err == nil && name != "progressive" && name != "restart markers" {
 			t.Errorf("%s: accepted as a picture of %d×%d", name, p.width, p.height)
 		}
-		took := time.Since(start)
+		took := testsample.ProcessorTime(t) - start
 		runtime.ReadMemStats(&after)
 		if spent := after.TotalAlloc - before.TotalAlloc; spent > 256<<20 {
 			t.Errorf("%s: %d bytes of file took %d MiB of memory", name, len(file), spent>>20)

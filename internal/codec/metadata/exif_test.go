@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"testing"
 	"time"
+
+	"halorun/internal/testsample"
 )
 
 // entry is an entry of a directory for tests.
@@ -161,11 +163,11 @@ func TestSanitiseHostile(t *testing.T) {
 	}
 	huge = directoryOf(le, huge, 8, entries...)
 	for name, b := range map[string][]byte{"loop": loop, "huge": huge} {
-		start := time.Now()
+		start := testsample.ProcessorTime(t)
 		if out, err := Sanitise(b); err != nil || len(out) > len(b) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if took := time.Since(start); took > 5*time.Second {
+		if took := testsample.ProcessorTime(t) - start; took > 5*time.Second {
 			t.Errorf("%s: it took %v", name, took)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // small returns a picture of 4×4 grey pixels in one strip, which the tests below damage.
@@ -356,7 +357,7 @@ func TestCostOfHostileFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			start := time.Now()
+			start := testsample.ProcessorTime(t)
 			err := func() error {
 				m, err := parse(content, Options{})
 				if err != nil {
@@ -372,7 +373,7 @@ func TestCostOfHostileFiles(t *testing.T) {
 				}
 				return nil
 			}()
-			took := time.Since(start)
+			took := testsample.ProcessorTime(t) - start
 			runtime.ReadMemStats(&after)
 			if spent := after.TotalAlloc - before.TotalAlloc; spent > 64<<20 {
 				t.Errorf("%d bytes of file took %d MiB of memory: %v", len(content), spent>>20, err)

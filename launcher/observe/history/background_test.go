@@ -133,7 +133,7 @@ func TestLateDefault(t *testing.T) {
 		spools   int
 		locked   *error
 		warnings int
-	}{{1, nil, 0}, {manySpools, nil, 0}, {2 * manySpools, nil, 1}, {1, new(io.EOF), 1}} {
+	}{{1, nil, 0}, {manySpools, nil, 0}, {maxWaiting / 2, nil, 1}, {1, new(io.EOF), 1}} {
 		var runs []string
 		for i := range c.spools {
 			runs = append(runs, fmt.Sprint(i))

@@ -128,7 +128,7 @@ func (r *Recorder) await() bool {
 	case locked != nil:
 		r.warnFailed(*locked)
 	case r.target.own: // each command that reads it delivers the spools first
-		if runs, _ := spools(r.dir); len(runs) >= 2*manySpools {
+		if runs, _ := spools(r.dir); len(runs) >= maxWaiting/2 {
 			r.warn("%s has not answered yet; the records of %d jobs wait in %s; 'halorun jobs' delivers them", r.target, len(runs), r.dir)
 		}
 	case !handedOver:

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"halorun/internal/version"
 	"halorun/launcher/roster"
 	"halorun/launcher/testcluster"
@@ -124,12 +126,20 @@ type ended struct {
 	took           time.Duration
 }
 
+// lenient keeps a job from giving up hosts that are only slow. Flags override it.
+var lenient = []string{"HALORUN_LAUNCH_TIMEOUT=1m", "HALORUN_HEARTBEAT_TIMEOUT=1m"}
+
 // halorun runs the program on a host.
 func (l *lab) halorun(host string, args ...string) ended {
 	l.t.Helper()
+	return l.halorunWith(nil, host, args...)
+}
+
+func (l *lab) halorunWith(env []string, host string, args ...string) ended {
+	l.t.Helper()
 	var out, errs bytes.Buffer
 	cmd := l.Command(host, "timeout", append([]string{"--foreground", "-k", "1", fmt.Sprint(hangTime.Seconds()), l.exe}, args...)...)
-	cmd.Env = append(cmd.Env, unhurried)
+	cmd.Env = slices.Concat(cmd.Env, []string{unhurried}, env)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	began := time.Now()
 	err := cmd.Run()
@@ -142,7 +152,7 @@ func (l *lab) halorun(host string, args ...string) ended {
 // must runs the program and requires success without messages.
 func (l *lab) must(host string, args ...string) {
 	l.t.Helper()
-	if e := l.halorun(host, args...); e.status != 0 || e.stderr != "" {
+	if e := l.halorunWith(lenient, host, args...); e.status != 0 || e.stderr != "" {
 		l.t.Fatalf("%v: %+v", args, e)
 	}
 }
@@ -295,7 +305,7 @@ func (l *lab) held(hosts string, n int, flags ...string) *heldJob {
 	}
 	args := append([]string{"run", "--max-restarts", "0", "--host", hosts, "--format", "pgm", l.shared("big.pgm"), "-", "invert"}, flags...)
 	j := &heldJob{Cmd: l.Command("h1", l.exe, args...)}
-	j.Env = append(j.Env, unhurried)
+	j.Env = slices.Concat(j.Env, []string{unhurried}, lenient)
 	j.Stderr = &j.stderr
 	read, write, err := os.Pipe()
 	if err != nil {
@@ -308,12 +318,22 @@ func (l *lab) held(hosts string, n int, flags ...string) *heldJob {
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	l.t.Cleanup(func() {
+		if l.t.Failed() && j.ProcessState == nil { // later tests use the same hosts
+			read.Close()
+			l.t.Logf("status %d: %s", j.end(), &j.stderr)
+		}
+	})
 	var names []string
 	for _, host := range strings.Split(hosts, ",") {
 		name, _, _ := strings.Cut(host, ":") // without its slots
 		names = append(names, name)
 	}
-	eventually(l.t, "the ranks work", func() bool { return len(l.ranks(names...)) == n && l.connected(names...) })
+	eventually(l.t, "the ranks work", func() bool {
+		// Before the first byte of OUTPUT, a rank may not have begun to listen.
+		written, _ := unix.Poll([]unix.PollFd{{Fd: int32(read.Fd()), Events: unix.POLLIN}}, 0)
+		return written > 0 && len(l.ranks(names...)) == n && l.connected(names...)
+	})
 	return j
 }
 

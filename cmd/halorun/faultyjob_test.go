@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"halorun/launcher/jobs"
 )
 
 // faultyOps are the operations of faulty jobs. They form two stages, and the first ends with a
@@ -140,7 +142,7 @@ func (f *faultyJob) mustBeDone(status int) {
 		f.Errorf("left behind: %v", left)
 	}
 	left, _ := os.ReadDir(f.ledger())
-	if left = slices.DeleteFunc(left, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".halorun-done") }); len(left) > 0 {
+	if left = slices.DeleteFunc(left, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), jobs.ReceiptPrefix) }); len(left) > 0 {
 		f.Errorf("ledger files left behind: %v", left)
 	}
 	if left := f.processes(); len(left) > 0 {

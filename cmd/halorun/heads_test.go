@@ -16,6 +16,7 @@ import (
 
 	"halorun/launcher/cloud/cloudtest"
 	"halorun/launcher/job"
+	"halorun/launcher/jobs"
 )
 
 // storeHead is a command on a machine of its own, whose home is empty.
@@ -72,7 +73,7 @@ func awaitLedger(t *testing.T, s *cloudtest.Store) {
 
 func mustBeClean(t *testing.T, s *cloudtest.Store) {
 	t.Helper()
-	left := slices.DeleteFunc(s.List("jobs/"), func(name string) bool { return strings.HasSuffix(name, ".halorun-done") })
+	left := slices.DeleteFunc(s.List("jobs/"), func(name string) bool { return strings.Contains(name, jobs.ReceiptPrefix) })
 	if len(left) > 0 || s.Scheme == "s3" && len(s.Unfinished()) > 0 {
 		t.Errorf("left are %q and the uploads %q", left, s.Unfinished())
 	}

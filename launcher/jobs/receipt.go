@@ -24,7 +24,8 @@ type Receipt struct {
 	Objects *int64 `json:"objects,omitempty"` // rows of the table
 }
 
-const receiptSuffix = ".halorun-done"
+// ReceiptPrefix begins the name of the file of a Receipt.
+const ReceiptPrefix = ".halorun.done."
 
 // OwnReceipts returns this user's place for receipts on this host. Its Root is "" if there is none.
 func OwnReceipts() Place {
@@ -37,7 +38,7 @@ func OwnReceipts() Place {
 
 // Receipt returns the receipt with a name, or nil if it is missing or unreadable.
 func (p Place) Receipt(ctx context.Context, name string) *Receipt {
-	f, err := storage.Open(ctx, p.Store, p.Folder(name+receiptSuffix))
+	f, err := storage.Open(ctx, p.Store, p.Folder(ReceiptPrefix+name))
 	if err != nil {
 		return nil
 	}
@@ -54,7 +55,7 @@ func (p Place) Receipt(ctx context.Context, name string) *Receipt {
 // SaveReceipt replaces the receipt with a name. It waits for the disk only if the job's files are on the disk.
 func (p Place) SaveReceipt(ctx context.Context, name string, r Receipt) error {
 	b, _ := json.Marshal(r) // a receipt can be marshalled
-	path := p.Folder(name + receiptSuffix)
+	path := p.Folder(ReceiptPrefix + name)
 	if p.InStore() {
 		_, err := p.Store.Remote.Put(ctx, path, int64(len(b)), storage.Bytes(b), remote.Condition{})
 		return err
@@ -70,7 +71,9 @@ func (p Place) SaveReceipt(ctx context.Context, name string, r Receipt) error {
 
 // PruneReceipts removes the receipts that are older than MaxAge. The next call tries again after an error.
 func (p Place) PruneReceipts(ctx context.Context, now time.Time) {
-	isReceipt := func(name string, folder bool) bool { return !folder && strings.HasSuffix(name, receiptSuffix) }
+	isReceipt := func(name string, folder bool) bool {
+		return !folder && strings.HasPrefix(filepath.Base(name), ReceiptPrefix)
+	}
 	all := p.Store.Find(ctx, p.Root+"/", isReceipt)
 	if p.InStore() {
 		all = p.Store.Scan(ctx, p.Folder(""), true) // Find would list all checkpoints

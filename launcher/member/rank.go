@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -53,9 +51,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 	}
 	if *c = localCheckpoint(*c); c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
 		// On other hosts the launcher does not remove old jobs, so one rank does.
-		go jobs.Place{Root: filepath.Dir(c.Dir)}.Prune(ctx, filepath.Base(c.Dir), began, func(line string) {
-			fmt.Fprintf(os.Stderr, "halorun: %s: %s\n", self.Host, line)
-		})
+		pruneBeside(ctx, c.Dir, self.Host)
 	}
 	inject := newInjector(spec.Inject, self)
 	r := newProgram(began, spec, inject.probe())

@@ -71,10 +71,16 @@ var samples = map[string][]string{
 	"log-db": {"jobs.db", "postgres://h/d"}, "metrics-file": {"a.prom"}, "on-end": {`jq .state > "$HOME/a: b"`}, "on-end-timeout": {"5s"},
 }
 
-// A file printed by --print-job runs the same job as the command line.
-func TestPrintJob(t *testing.T) {
+// inOwnFolders gives a test its own working folder and state, and no variable that sets a flag.
+func inOwnFolders(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	t.Setenv("HALORUN_PROGRESS", "")
+}
+
+// A file printed by --print-job runs the same job as the command line.
+func TestPrintJob(t *testing.T) {
+	inOwnFolders(t)
 	flags := keys(runCommand())
 	rapid.Check(t, func(t *rapid.T) {
 		var args []string
@@ -138,8 +144,7 @@ func TestPrintJob(t *testing.T) {
 // --print-job rejects mistakes that do not depend on files of this machine. The job may be
 // incomplete.
 func TestPrintChecks(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	inOwnFolders(t)
 	if err := os.WriteFile("here.png", nil, 0o666); err != nil {
 		t.Fatal(err)
 	}
@@ -188,8 +193,7 @@ func printed(t *testing.T, args ...string) (string, error) {
 
 // --print-job omits a password, whether it was typed or comes from the environment.
 func TestPrintNoPassword(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	inOwnFolders(t)
 	t.Setenv("HALORUN_LOG_DB", "postgres://me:sesame@h/d")
 	for _, args := range [][]string{{"in.png", "out.png", "gray"}, {"--log-db", "mongodb://me:sesame@h", "in.png", "out.png", "gray"}} {
 		if o, printed := parsed(t, append(args, "--print-job")...); o.mistake != nil || strings.Contains(printed, "sesame") || !strings.Contains(printed, "in.png") {
@@ -218,8 +222,7 @@ func isMany(flag string) bool {
 // Typed flags override the environment, which overrides the job file. A list of hosts replaces any
 // other list of hosts.
 func TestPrecedence(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	inOwnFolders(t)
 	job := "input: in.png\noutput: out.png\nops: [gray]\nnp: 2\nquality: 11\ntile-rows: 5\nhost: [a:4, b:4]\nx: [A=1]\nverbose: true\nfsync: true\n"
 	if err := os.WriteFile("job.yaml", []byte(job), 0o666); err != nil {
 		t.Fatal(err)
@@ -256,8 +259,7 @@ func TestPrecedence(t *testing.T) {
 
 // A value beyond a flag's limits is rejected from any source. The limits themselves are allowed.
 func TestLimits(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	inOwnFolders(t)
 	texts := map[string][2][]string{ // valid values, invalid values
 		"timeout": {{"1ns"}, {"0s", "-1s"}}, "heartbeat-timeout": {{"300ms"}, {"299ms", "0s"}}, "launch-timeout": {{"100ms"}, {"99ms"}},
 		"wdir": {{"/"}, {"rel"}}, "scratch-dir": {{"/a b"}, {"./a"}}, "remote-path": {{"/opt/h"}, {"h", "/a`b", "/a\nb", "/a$b", "/a\\b"}}, "input-level": {{"0", "2", "auto"}, {"-1", "x"}}, "page": {{"1", "all"}, {"0", "ALL", "1.5"}},
@@ -311,8 +313,7 @@ func TestLimits(t *testing.T) {
 
 // Values of flags that can be repeated keep their spaces and commas, whatever their source.
 func TestRepeatedValues(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	inOwnFolders(t)
 	const want = `["A=trail " "B= both\t" "C=1,2" "D=x , y "]`
 	arguments := []string{"in.png", "out.png", "gray"}
 	if err := os.WriteFile("in.png", nil, 0o666); err != nil { // only its existence is checked
@@ -343,8 +344,7 @@ func TestRepeatedValues(t *testing.T) {
 // Each flag of each command has an environment variable. An error names the variable, or the line
 // of the job file, with the wrong value.
 func TestWrongVariables(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	inOwnFolders(t)
 	wrong := map[string]string{
 		"np": "0", "hostfile": "nowhere.txt", "host": ",", "map-by": "x", "oversubscribe": "maybe", "threads": "0", "tile-rows": "-1", "quality": "0", "subsampling": "422", "timeout": "0s",
 		"geometry": "x", "page": "0", "input-level": "x", "bands": "x", "scale": "x", "project": "x", "depth": "x", "nodata": "x", "background": "x", "max-pixels": "0", "memory": "x", "scratch-dir": "x", "checkpoint": "x", "verify-input": "x",

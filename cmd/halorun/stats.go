@@ -43,7 +43,7 @@ type surveyor struct {
 func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	if !c.Bool("stats") {
 		for _, f := range statsFlags() {
-			if name := f.Names()[0]; cmdline.Typed(c)(name) {
+			if name := f.Names()[0]; cmdline.Typed(c)(name) && !fromVariable(c, name) {
 				return nil, nil, usage("--%s works only with --stats", name)
 			}
 		}

@@ -45,6 +45,6 @@ func (r *run) awaitPruning(ctx context.Context) {
 	select {
 	case <-r.pruned:
 	case <-ctx.Done():
-	case <-time.After(patience):
+	case <-time.After(stepTime):
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // pruneTime is how long a rank waits for pruneBeside, which then continues in the background.
-const pruneTime = 2 * time.Second
+const pruneTime = 5 * time.Second
 
 // pruneBeside removes old jobs beside the folder of this one. The launcher passes on the lines that name them.
 func pruneBeside(ctx context.Context, dir, host string) {

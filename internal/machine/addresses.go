@@ -19,6 +19,9 @@ var AddressRoom = sync.OnceValue(func() int64 {
 	return max(0, int64(limit.Cur)-field(read("/proc/self/status"), "VmSize:")<<10)
 })
 
+// HasAddressLimit reports whether 'ulimit -v' limits this process.
+func HasAddressLimit() bool { return AddressRoom() < math.MaxInt64 }
+
 // leastAddressRoom lets the heap grow once, which takes 64 MiB of addresses at a time.
 const leastAddressRoom = 66 << 20
 

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"halorun/internal/machine"
@@ -17,6 +16,6 @@ var outOfMemory = []string{
 // isOutOfAddresses reports whether a line of a rank's stderr says that it has reached the limit of 'ulimit -v'. The
 // stacks of all goroutines follow, which help no user.
 func isOutOfAddresses(line []byte) bool {
-	return machine.AddressRoom() < math.MaxInt64 &&
+	return machine.HasAddressLimit() &&
 		slices.ContainsFunc(outOfMemory, func(begin string) bool { return bytes.HasPrefix(line, []byte(begin)) })
 }

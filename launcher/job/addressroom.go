@@ -9,8 +9,11 @@ import (
 // lacksAddresses reports whether 'ulimit -v' may end ranks before this machine's memory does. The job must then plan
 // with a limit. Half of the room stays free if possible, because the heap does not reuse all addresses.
 func (r *run) lacksAddresses() bool {
+	if !machine.HasAddressLimit() || !r.here() {
+		return false
+	}
 	all, _ := machine.SharedMemory()
-	return r.here() && machine.AddressRoom() < 2*all && (r.Memory == 0 || r.Memory > machine.AddressRoom()/2)
+	return machine.AddressRoom() < 2*all && (r.Memory == 0 || r.Memory > machine.AddressRoom()/2)
 }
 
 // memoryWithinAddresses returns the memory of each of n ranks if lacksAddresses.

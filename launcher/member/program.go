@@ -1,7 +1,6 @@
 package member
 
 import (
-	"math"
 	"os"
 	"runtime/debug"
 	"time"
@@ -76,8 +75,8 @@ func (p *program) Close() {
 
 // limitMemory sets the garbage collector's memory limit for this process; 0 means none but 'ulimit -v'.
 func limitMemory(bytes int64) {
-	if room := machine.AddressRoom(); bytes == 0 && room < math.MaxInt64 {
-		bytes = room / 2
+	if bytes == 0 && machine.HasAddressLimit() {
+		bytes = machine.AddressRoom() / 2
 	}
 	if bytes > 0 {
 		// The collector does not count the program's code, which is about half of ProgramBytes.

@@ -173,7 +173,7 @@ func open(f storage.File, o Options) (*Reader, error) {
 		if _, err := codec.Find(); err != nil {
 			return nil, fmt.Errorf("%s: %w", known.Title, err)
 		}
-		if machine.AddressRoom() < math.MaxInt64 { // the program has an address space of its own, and reports if that is full
+		if machine.HasAddressLimit() { // the program has an address space of its own, and reports if that is full
 			_, available := machine.SharedMemory()
 			o.Spare = max(o.Spare, available/2)
 		}

@@ -11,13 +11,13 @@ import (
 	"halorun/ranks/raster"
 )
 
-// noEffect is in each notice about an option that changes nothing.
+// noEffect is in each notice of idleOptions, and must be in no other notice.
 const noEffect = " has no effect: "
 
 // IsAboutIdleOption reports whether a notice says that an option changes nothing for a picture.
 func IsAboutIdleOption(notice string) bool { return strings.Contains(notice, noEffect) }
 
-// idleOptions returns notices about the options of the encoder that the user has given in vain.
+// idleOptions returns notices about the options of the encoder that the user has given, but that change nothing.
 func (r Recipe) idleOptions(out raster.Output) (notices []string) {
 	add := func(option, why string) { notices = append(notices, "option "+option+noEffect+why) }
 	switch {

@@ -120,7 +120,7 @@ func (f file) parseProjected(in storage.File, o Options) (*header, error) {
 	}
 	switch h.Projected = len(stack); {
 	case len(stack) == 1:
-		h.Notices = append(h.Notices, "option project has no effect: there is only one plane along z")
+		h.Notices = append(h.Notices, "option project changes nothing: there is only one plane along z")
 		return h, nil
 	case axes:
 		h.Notices = append(h.Notices, fmt.Sprintf("%s of %d planes along z", o.Project, len(stack)))

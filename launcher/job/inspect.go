@@ -120,7 +120,8 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
-	if p.alone = r.Alone && small && !limited && r.code == nil && r.FolderFormat() == ""; p.alone {
+	p.alone = r.Alone && small && !limited && r.code == nil && r.FolderFormat() == ""
+	if p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()

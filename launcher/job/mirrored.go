@@ -107,7 +107,8 @@ func (m *mirrored) close() {
 		defer limit.Stop()
 	}
 	m.push()
-	if m.cancel(); m.release != nil {
+	m.cancel()
+	if m.release != nil {
 		_ = m.release() // the next job then waits a few seconds
 	}
 }

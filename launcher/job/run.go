@@ -87,8 +87,11 @@ func (r *run) picture(ctx context.Context) error {
 	var record *jobRecord
 	if p.alone { // such a small job needs no checkpoints
 		r.startPruning(ctx)
-	} else if record, err = r.openRecord(ctx, p); err != nil {
-		return err
+	} else {
+		record, err = r.openRecord(ctx, p)
+		if err != nil {
+			return err
+		}
 	}
 	if record != nil {
 		record.runsCode = r.code != nil

@@ -120,7 +120,8 @@ func (g *together) hear(s *service, v *verdict) {
 		return
 	}
 	g.findings = g.findings.With(v.Findings)
-	if g.damage = max(g.damage, v.Damage); v.Failed != nil {
+	g.damage = max(g.damage, v.Damage)
+	if v.Failed != nil {
 		g.fail(*v)
 	}
 	if v.Left > 0 && (g.left == 0 || v.Left < g.left) {

@@ -68,7 +68,8 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 			s.URLs = append(s.URLs, linked)
 		}
 		first := len(s.Names)
-		if s.Names = append(s.Names, plainName(l.File, linked)); d.Reduction(l) > 0 && l.File.Secret == "" {
+		s.Names = append(s.Names, plainName(l.File, linked))
+		if d.Reduction(l) > 0 && l.File.Secret == "" {
 			s.Names = append(s.Names, linked+levelsEnding)
 		}
 		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) && l.File.Secret == "" {
@@ -111,7 +112,8 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 			own, err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
 			tree.Inner[file] = cmp.Or(done.Tree, own)
 		}
-		if f.Close(); err != nil {
+		f.Close()
+		if err != nil {
 			return nil, blame(file, err)
 		}
 		listed[path.Clean(linked)] = nestedVRT{tree.Inner[file], append(done.names, linked)}

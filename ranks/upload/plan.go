@@ -126,7 +126,8 @@ func (p *Part) add(r Run) {
 func (p *Part) chooseSender() {
 	has := make(map[int]int64)
 	for _, r := range p.Runs {
-		if has[r.Member] += r.Size; has[r.Member] > has[p.Sender] {
+		has[r.Member] += r.Size
+		if has[r.Member] > has[p.Sender] {
 			p.Sender = r.Member
 		}
 	}

@@ -49,7 +49,8 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 			notices = append(notices, "description dropped: "+format+" holds only its axes, pixel size, position and channels")
 		}
 	}
-	if a.NoData = m.longNoData(); a.NoData != "" {
+	a.NoData = m.longNoData()
+	if a.NoData != "" {
 		m = m.WithoutNoData()
 	}
 	m.Axes, m.Resolution = &a, nil

@@ -147,7 +147,8 @@ func (s *service) begin(ctx context.Context, name, mediaType string) (string, er
 		r, refused := errors.AsType[*refusal](err)
 		switch {
 		case err == nil:
-			if s.demanded.Store(origin, e); e != usual {
+			s.demanded.Store(origin, e)
+			if e != usual {
 				s.warn("%s demands encryption, so the job asks for %s; choose with %s and %s", origin, e.kind, encryptionVariable, keyVariable)
 			}
 			return id, nil

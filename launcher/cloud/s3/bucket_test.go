@@ -154,7 +154,8 @@ func TestEqualPartsUnlessKnown(t *testing.T) {
 		aborted := false
 		store, s, _ := storeOf(t, "AWS_ENDPOINT_URL=http://store.test", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Server", server)
-			switch aborted = aborted || r.Method == http.MethodDelete; {
+			aborted = aborted || r.Method == http.MethodDelete
+			switch {
 			case aborted && r.Method == http.MethodGet:
 				aborted = false
 				refuse(w, http.StatusNotFound, "NoSuchUpload")

@@ -163,7 +163,8 @@ func (l *Lease) renew(ctx context.Context, period time.Duration) {
 			_ = l.write(false, func(*State) {}) // Check and the next write report errors
 		}
 		age, err := l.latest()
-		if pause = period - age; err != nil {
+		pause = period - age
+		if err != nil {
 			pause = period
 		}
 	}
@@ -220,7 +221,8 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 	for _, limit := range limits {
 		ctx, cancel := context.WithTimeout(web.Impatient(context.Background()), limit)
 		err = l.put(ctx, next, strict)
-		if cancel(); err == nil || err == ErrLost {
+		cancel()
+		if err == nil || err == ErrLost {
 			break
 		}
 		troubled = true

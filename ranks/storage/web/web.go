@@ -185,7 +185,8 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		answer.Repeated, answer.Throttled, answer.waited = repeated, throttled, w.waiting
 		throttled = throttled || answer.Status == http.StatusTooManyRequests
 		expired := answer.Status == http.StatusForbidden || answer.Code == "ExpiredToken"
-		if refused = err == nil && expired && !resigned && !r.SignsOnce; refused {
+		refused = err == nil && expired && !resigned && !r.SignsOnce
+		if refused {
 			resigned = true
 			continue
 		}
@@ -208,7 +209,8 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 			Name: r.Name, Cause: f.cause, Server: answer.server, Write: r.writes(),
 			Declined: r.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
 		}
-		if failures++; f.stalled {
+		failures++
+		if f.stalled {
 			spent, stalls, t.Stalled = spent+stall, stalls+1, stall
 		}
 		unknown := f.unsent && c.standing(answer.server) == stranger && (failures >= strangerAttempts || stalls >= strangerStalls)

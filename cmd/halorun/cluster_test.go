@@ -363,7 +363,7 @@ func (l *lab) connected(hosts ...string) bool {
 func (l *lab) mustBeClean(hosts ...string) {
 	l.t.Helper()
 	if !within(patience, func() bool { return len(l.processes(hosts...)) == 0 }) {
-		l.t.Fatalf("left are %v", l.processes(hosts...))
+		l.t.Fatalf("processes are left: %v", l.processes(hosts...))
 	}
 }
 

@@ -16,9 +16,12 @@ import (
 
 // unlessFinished leaves an error of checkExisting to a job with --resume, which may find that OUTPUT is its own result.
 func (o *runOptions) unlessFinished(err error) error {
-	_, missing := os.Stat(o.Output)
-	if !isA[usageError](err) || !o.Checkpoint.Resume || o.Checkpoint.Mode == ranks.CheckpointOff || o.dryRun || missing != nil && !o.Store.IsRemote(o.Output) {
+	readsReceipts := o.Checkpoint.Resume && o.Checkpoint.Mode != ranks.CheckpointOff && !o.dryRun
+	if !readsReceipts || !isA[usageError](err) {
 		return err
+	}
+	if _, missing := os.Stat(o.Output); missing != nil && !o.Store.IsRemote(o.Output) {
+		return err // OUTPUT is the name of an operation
 	}
 	o.Existing = err
 	return nil

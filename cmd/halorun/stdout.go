@@ -15,7 +15,7 @@ import (
 // because not all callers check for it.
 type stdout struct {
 	err error
-	// needed makes a closed stdout an error. It cannot be told from the /dev/null of Python's DEVNULL, so only
+	// needed makes a closed stdout an error. It looks like the /dev/null of Python's DEVNULL, so only
 	// commands that are useless without their output set it.
 	needed bool
 }

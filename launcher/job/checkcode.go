@@ -41,7 +41,7 @@ func (r *run) compare(p *interpreter) {
 // judgeSpare is launcher.SpareCheck.Judge.
 func (r *run) judgeSpare(ctx context.Context, host string, output []byte) error {
 	var spare member.SpareReport
-	_ = json.Unmarshal(output, &spare) // without a report, nothing speaks against the host
+	_ = json.Unmarshal(output, &spare) // without a report, the host counts as fit
 	if spare.Error != "" {
 		return fmt.Errorf("spare host %s cannot run your code: %s", host, spare.Error)
 	}

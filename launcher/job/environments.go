@@ -59,7 +59,7 @@ const maxMixedWarnings = 5
 type environments struct {
 	mu     sync.Mutex
 	all    []*interpreter          // the latest state of each, by the time of its first
-	first  map[string]*interpreter // that has told of a name
+	first  map[string]*interpreter // by name: the first interpreter that has reported it
 	known  map[[2]string]bool      // names and versions that need no more warning
 	warned map[[2]string]bool      // pairs of hosts
 	news   chan struct{}           // closed by the next call of add

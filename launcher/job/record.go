@@ -28,7 +28,7 @@ import (
 type jobRecord struct {
 	*Options
 	disk     disk
-	patience time.Duration
+	stepTime time.Duration
 	hung     atomic.Bool               // the latest step did not end in time
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
@@ -94,7 +94,7 @@ const (
 
 func (o *Options) newRecord() *jobRecord {
 	return &jobRecord{
-		Options: o, disk: theDisk, patience: stepTime, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
+		Options: o, disk: theDisk, stepTime: stepTime, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
 		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
 	}
 }
@@ -112,7 +112,7 @@ func (k *jobRecord) do(step func() (more bool)) {
 		defer close(done)
 		return step()
 	}
-	limit := k.patience
+	limit := k.stepTime
 	if k.hung.Load() {
 		limit = min(limit, hungTime)
 	}

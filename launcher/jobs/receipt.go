@@ -44,7 +44,7 @@ func (p Place) Receipt(ctx context.Context, name string) *Receipt {
 	}
 	defer f.Close()
 	b := make([]byte, 1024)
-	n, _ := f.ReadAt(b, 0) // a part is not valid JSON
+	n, _ := f.ReadAt(b, 0) // after an error, the bytes are not valid JSON
 	var r *Receipt
 	if json.Unmarshal(b[:n], &r) != nil {
 		return nil

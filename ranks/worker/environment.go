@@ -10,7 +10,7 @@ import (
 	"halorun/kernels"
 )
 
-// Missing stands for the version of a module that the code has tried to import in vain.
+// Missing stands for the version of a module that the code has failed to import.
 const Missing = "missing"
 
 // Environment is an interpreter, and what it has imported so far apart from the standard library.

@@ -282,7 +282,7 @@ func (r *Recorder) deliver(ctx context.Context) {
 		}
 		err := r.deliverOnce(ctx, c, &s, ended)
 		wait := deliverEvery
-		if isBusy(err) && !ended { // the other process may let go before the job ends
+		if isBusy(err) && !ended { // the other process may unlock the database before the job ends
 			r.locked.Store(new(err))
 			err = nil
 		} else {

@@ -60,7 +60,7 @@ const (
 	stranger  standing = iota
 	answering          // but only with errors
 	working
-	abandoned // a request has waited for it in vain
+	abandoned // a request has waited for all of Patience.Outage
 )
 
 func (c *Client) standing(server string) standing {

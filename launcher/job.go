@@ -46,7 +46,7 @@ func (j *job) follow(ctx context.Context) error {
 	defer cancel()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	unfit := j.checkSpares(ctx)
+	badSpares := j.checkSpares(ctx)
 	for inputs := []roster.Input{roster.Begin{}}; ; {
 		if end := j.step(ctx, inputs...); end != nil {
 			return end.Err
@@ -75,7 +75,7 @@ func (j *job) follow(ctx context.Context) error {
 			inputs[0] = roster.Hold(false)
 		case r := <-j.reached:
 			inputs[0] = j.adopt(r)
-		case inputs[0] = <-unfit:
+		case inputs[0] = <-badSpares:
 		case inputs = <-orders:
 		case inputs[0] = <-j.config.Blame:
 		case e := <-j.events:

@@ -23,13 +23,13 @@ type SpareCheck struct {
 const maxCheckOutput = 16 << 20
 
 // checkSpares starts Config.SpareCheck on the spare hosts. The channel gets those that fail.
-func (j *job) checkSpares(ctx context.Context) <-chan roster.Unfit {
+func (j *job) checkSpares(ctx context.Context) <-chan roster.BadSpare {
 	check := j.config.SpareCheck
 	if check == nil {
 		return nil
 	}
 	spares := j.roster.Spares()
-	unfit := make(chan roster.Unfit, len(spares))
+	bad := make(chan roster.BadSpare, len(spares))
 	j.checks = make(map[int]context.CancelFunc)
 	for id, h := range spares {
 		checking, stop := context.WithCancel(ctx)
@@ -41,11 +41,11 @@ func (j *job) checkSpares(ctx context.Context) <-chan roster.Unfit {
 				return // that says nothing about the work; a host that does not answer is reported elsewhere
 			}
 			if err := check.Judge(checking, h.Name, output); err != nil {
-				unfit <- roster.Unfit{Host: id, Err: err}
+				bad <- roster.BadSpare{Host: id, Err: err}
 			}
 		})
 	}
-	return unfit
+	return bad
 }
 
 // runCheck runs Config.SpareCheck on a host. a is nil if the host was too slow for the job's start. It then

@@ -64,7 +64,7 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 		Shrink: c.Shrink, KeepSlots: c.KeepSlots, StartTimeout: c.StartTimeout, Excused: c.Excused,
 	}
 	if c.RestartsInRow {
-		plan.Progress = c.Measure
+		plan.Measure = c.Measure
 	}
 	ids := make([]int, len(c.Hosts))
 	for i, h := range c.Hosts {

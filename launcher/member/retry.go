@@ -24,8 +24,8 @@ type retrying struct {
 	ranks.Workers
 	self *client.Rank
 	turn *semaphore.Weighted // held during a retry
-	// unfit says that the previous failure did not recur on the other rank. turn guards it.
-	unfit bool
+	// blamed says that a failure since the last success here did not recur on the other rank. turn guards it.
+	blamed bool
 
 	mu        sync.Mutex
 	successes int // since the previous failure
@@ -129,7 +129,12 @@ func (r *retrying) retry(ctx context.Context, c call, result []byte, failure err
 		return ranks.Kind{}, context.Cause(ctx)
 	}
 	defer r.turn.Release(1)
+	select {
+	case <-r.self.Retriers(): // for a retry that was cancelled
+	default:
+	}
 	successes := r.countFailure()
+	r.blamed = r.blamed && successes == 0
 	o := r.elsewhere(ctx, c, result)
 	line, _, _ := strings.Cut(failure.Error(), "\n")
 	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(line), Successes: successes}) // as above
@@ -137,9 +142,9 @@ func (r *retrying) retry(ctx context.Context, c call, result []byte, failure err
 	case ctx.Err() != nil:
 		return o.Kind, context.Cause(ctx)
 	case !o.Failed:
-		r.unfit = true
+		r.blamed = true
 		return o.Kind, nil
-	case o.Error != nil && (o.Error.Differs || r.unfit && successes == 0):
+	case o.Error != nil && (o.Error.Differs || r.blamed):
 		return o.Kind, o.Error // this host's error would hide the real one
 	}
 	return o.Kind, failure

@@ -30,7 +30,7 @@ func (b Blame) apply(r *Roster) {
 
 // setRankAside makes a member leave whose host is the only one.
 func (r *Roster) setRankAside(m *member) {
-	m.seat.unfit, m.host.setAside = true, append(m.host.setAside, m)
+	m.seat.aside, m.host.setAside = true, append(m.host.setAside, m)
 	r.do(Event{
 		Time: r.now, Kind: SetAside, Cause: Failed, Member: m.Member, Rank: m.Rank, Host: m.Label,
 		What: process(m.Rank, m.Label) + " is set aside, because its failures succeed on other ranks", Action: "the other ranks take over its work",
@@ -51,7 +51,7 @@ func (r *Roster) setHostAside(m *member, cause Cause, why string) {
 		}
 		h.reserve = true
 		for _, s := range r.seats.ranks() {
-			s.unfit = s.unfit || s.host == h
+			s.aside = s.aside || s.host == h
 		}
 	}
 	told := len(r.actions)

@@ -134,7 +134,7 @@ func TestRestartsInRow(t *testing.T) {
 		}
 		script = append(script, step{0, &control.Attached{Member: 6}}, step{0, &control.Finished{Member: 6, Epoch: 7}}, step{0, &control.Exited{Member: 6}})
 		progress := func(_ []byte, all [][]byte) (float64, bool) { return float64(all[0][0]), c.worked }
-		if err := play(Config{MaxRestarts: 2, Progress: progress}, 1, script).end.Err; (err != nil) != c.fails {
+		if err := play(Config{MaxRestarts: 2, Measure: progress}, 1, script).end.Err; (err != nil) != c.fails {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

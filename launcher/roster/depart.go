@@ -60,10 +60,10 @@ func (r *Roster) beginDeparture(h *host) {
 func (r *Roster) advanceDepartures() (changed bool) {
 	if !r.seats.anyStays() && len(r.hosts.arriving) == 0 {
 		for _, s := range r.seats.ranks() {
-			s.unfit = s.unfit && s.member.leaving // the ranks that were to do its work have gone
+			s.aside = s.aside && s.member.leaving // the ranks that were to do its work have gone
 		}
 	}
-	if r.seats.head.unfit && r.seats.anyStays() {
+	if r.seats.head.aside && r.seats.anyStays() {
 		r.replaceHead()
 		changed = true
 	}

@@ -76,14 +76,14 @@ const settleTime = 2 * time.Second
 // forgiveLosses forgets the earlier losses of a lost member's seat if the job has made progress since. It returns
 // how much of the job is done.
 func (r *Roster) forgiveLosses(m *member) float64 {
-	if r.config.Progress == nil {
+	if r.config.Measure == nil {
 		return 0
 	}
 	var results [][]byte
 	for _, other := range r.epoch.members {
 		results = append(results, other.result)
 	}
-	done, worked := r.config.Progress(m.result, results)
+	done, worked := r.config.Measure(m.result, results)
 	settled := worked || m.attached && r.now.Sub(m.attachedAt) >= settleTime
 	if settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
 		m.seat.losses = nil

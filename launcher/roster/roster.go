@@ -17,7 +17,7 @@ type Config struct {
 	Threads       int
 	MaxRestarts   int
 	RestartWindow time.Duration
-	Progress      func(lost []byte, all [][]byte) (done float64, worked bool)
+	Measure       func(lost []byte, all [][]byte) (done float64, worked bool)
 	Shrink        bool
 	KeepSlots     bool
 	StartTimeout  time.Duration

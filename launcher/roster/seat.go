@@ -41,7 +41,7 @@ type seat struct {
 	arriving bool // its first member has not joined the running job yet
 	crowded  bool // it stands in for a lost host, without a slot of its own
 	relieved bool // it was crowded, and a rank of a new host takes its place
-	unfit    bool // its failures succeed elsewhere
+	aside    bool // its failures succeed elsewhere
 	dropped  bool // permanently: other ranks do its work
 
 	lost   *loss  // from which the job has not recovered yet
@@ -52,13 +52,13 @@ type seat struct {
 type loss struct {
 	Who
 	at   time.Time
-	done float64 // of the job, as in Config.Progress
+	done float64 // of the job, as in Config.Measure
 	err  error
 	told bool // an event has been sent
 }
 
 // mustLeave reports whether the seat is to hand over its work, as soon as another one stays.
-func (s *seat) mustLeave() bool { return s.relieved || s.unfit || s.host.departure != nil }
+func (s *seat) mustLeave() bool { return s.relieved || s.aside || s.host.departure != nil }
 
 // stays reports whether the seat has a rank on which the job can count.
 func (s *seat) stays() bool {
@@ -128,7 +128,7 @@ func (ss *seats) addHead(h *host, epoch uint32) {
 func (ss *seats) fill(s *seat, h *host, epoch uint32) {
 	m := &member{Who: Who{uint32(len(ss.members)), s.Rank, h.label}, seat: s, host: h, first: epoch}
 	ss.members = append(ss.members, m)
-	s.unfit = s.unfit && h == s.host
+	s.aside = s.aside && h == s.host
 	s.member, s.Member, s.host, s.Host = m, m.Member, h, h.label
 	s.PID, s.CPUs, s.Status, s.Signal = 0, nil, 0, 0
 }

@@ -2,8 +2,8 @@ package roster
 
 import "halorun/hostfiles"
 
-// Unfit says that a spare host cannot do the job's work.
-type Unfit struct {
+// BadSpare says that a spare host cannot do the job's work.
+type BadSpare struct {
 	Host int
 	Err  error
 }
@@ -21,7 +21,7 @@ func (r *Roster) isWaiting(h *host) bool {
 	return h.spare && !h.barred && !h.reaching && h.arrival == nil && h.departure == nil && r.seats.load()[h] == 0
 }
 
-func (in Unfit) apply(r *Roster) {
+func (in BadSpare) apply(r *Roster) {
 	h := r.hosts.all[in.Host]
 	if r.isDecided() || !r.isWaiting(h) {
 		return // its ranks report their own errors

@@ -51,6 +51,6 @@ func saturatedLabels(a Args, in operand) notice {
 	if kind != dtype.Uint16 {
 		cure = "use type=uint16, or leave cast out"
 	}
-	return notice{samples: &limits{least: least, most: most, onLabels: in.Type.Bytes() <= 2},
+	return notice{samples: &limits{least: least, most: most, onLabels: in.Type.Bytes() <= 2 && !in.labels},
 		text: fmt.Sprintf("cast: values beyond %.0f to %.0f saturated in %v, so different labels became the same; %s", least, most, kind, cure)}
 }

@@ -19,7 +19,8 @@ type notice struct {
 // operand describes the picture that an operation gets.
 type operand struct {
 	Shape
-	Pixel // before its samples become float32
+	Pixel       // before its samples become float32
+	labels bool // they come from components
 }
 
 // Notices returns what the operations of the stages say about any picture of their shape, and about

@@ -49,6 +49,7 @@ func TestNotices(t *testing.T) {
 		{"resize:width=101,height=10", "filter=area", ""},
 		{"resize:width=60 resize:width=30", "", ""},
 		{"resize:width=10,filter=linear", "", ""},
+		{"components resize:width=60", "nearest-exact", ""},
 		{"thumbnail:fit=10x10", "", ""},
 		{"resize:width=10,filter=nearest", "", "nearest-exact"},
 		{"thumbnail:fit=10x10,filter=nearest", "", "nearest-exact"},

@@ -18,7 +18,7 @@ var (
 var _ = register(Definition{
 	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"}, Border: BorderReplicate,
 	Doc:     "changes the size (resize)",
-	Example: "resize:width=800",
+	Example: "resize:width=800,filter=lanczos3",
 	Params: []Param{
 		{Name: "width", Label: "Width", Kind: KindText, Normalise: normaliseLength, Doc: "pixels or a percentage; without it, the proportions stay"},
 		{Name: "height", Label: "Height", Kind: KindText, Normalise: normaliseLength, Doc: "the same for the height"},
@@ -36,7 +36,7 @@ var _ = register(Definition{
 	},
 	notice: func(a Args, in operand) notice {
 		width, height := resizedSides(a, in.Shape)
-		return filterNotice(a, in.Shape, width, height)
+		return filterNotice(a, in, width, height)
 	},
 	reduce: reduceSides("width", "height", "fit"),
 	Build: func(a Args, _ int) ([]Op, error) {
@@ -75,11 +75,13 @@ func checkFilter(a Args) error {
 }
 
 // filterNotice returns the notice about the filter for a result of the given size.
-func filterNotice(a Args, in Shape, width, height int) notice {
+func filterNotice(a Args, in operand, width, height int) notice {
 	belowHalf := func(in, out int) bool { return 2*out+1 < in } // half of an odd side may be rounded down
 	shifted := func(in, out int) bool { return !slices.Equal(leftSamples(in, out), middleSamples(in, out)) }
 	switch filter := a.Text("filter"); {
 	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
+	case filter == "linear" && a["filter"].omitted && in.labels && (width != in.Width || height != in.Height):
+		return notice{text: "resize: the default filter blends the numbers of labels; add filter=nearest-exact"}
 	case filter == "linear" && a["filter"].omitted && (belowHalf(in.Width, width) || belowHalf(in.Height, height)):
 		return notice{text: "resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3"}
 	case filter == "nearest" && (shifted(in.Width, width) || shifted(in.Height, height)):

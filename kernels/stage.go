@@ -62,8 +62,8 @@ func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}
 // steps copies its input.
 func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 	stages := stageList{{In: in, Out: in, InPixel: p, OutPixel: p}}
-	for _, call := range c {
-		if err := stages.addCall(call); err != nil {
+	for i, call := range c {
+		if err := stages.addCall(call, c[:i].GivesLabels()); err != nil {
 			return nil, fmt.Errorf("%s: %w", Short(call.text(stages.pixel().Type != dtype.Uint8)), err)
 		}
 	}
@@ -74,8 +74,9 @@ func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 var errBands = errors.New("needs a grey or an RGB picture")
 
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
-func (l *stageList) addCall(call Call) error {
-	in := operand{l.out(), l.pixel()}
+// labels is as in operand.
+func (l *stageList) addCall(call Call, labels bool) error {
+	in := operand{l.out(), l.pixel(), labels}
 	if p := l.pixel(); !p.Type.Computes() && !call.picks() && !call.Def.AnyType {
 		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
 			return err

@@ -26,7 +26,7 @@ var _ = register(Definition{
 	},
 	notice: func(a Args, in operand) notice {
 		width, height := thumbnailSize(a, in.Shape)
-		return filterNotice(a, in.Shape, width, height)
+		return filterNotice(a, in, width, height)
 	},
 	reduce: reduceSides("fit", "fill"),
 	Build: func(a Args, _ int) ([]Op, error) {

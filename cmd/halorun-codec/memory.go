@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+
 	"github.com/tetratelabs/wazero/experimental"
 	"golang.org/x/sys/unix"
 )
@@ -9,13 +11,15 @@ import (
 // copies nothing, and outside Go's heap, so that an idle process has given it back.
 type linearMemory []byte
 
+var errNoAddresses = errors.New("the codec cannot reserve its memory; raise ulimit -v, or remove that limit")
+
 // newMemory reserves addresses for at most so many bytes.
 func newMemory(limit int64) (linearMemory, error) {
 	const pageBytes = 64 << 10
 	b, err := unix.Mmap(-1, 0, int(min(1<<32, limit/pageBytes*pageBytes)), unix.PROT_READ|unix.PROT_WRITE,
 		unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_NORESERVE)
 	if err != nil {
-		return nil, errMemory
+		return nil, errNoAddresses
 	}
 	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // only advice; it saves most page faults
 	return b, nil

@@ -38,7 +38,7 @@ func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 	if !expanded && !(progress.IsTerminal(os.Stderr) && isPicture(o.Output)) || o.isKnownResult(ctx) {
 		return ""
 	}
-	cure := fmt.Sprintf("if the shell has expanded a pattern such as %s, quote the pattern: '%[1]s'", o.likelyPattern())
+	cure := fmt.Sprintf("if the shell has expanded a pattern such as %s, quote it and name a folder: '%[1]s' out/", o.likelyPattern())
 	if !expanded {
 		return fmt.Sprintf("OUTPUT %s existed and was replaced; %s", o.Output, cure)
 	}

@@ -66,7 +66,7 @@ func NameNotices(name string, description []byte) []string {
 	if isOME(description) || !strings.HasSuffix(strings.ToLower(strings.TrimSuffix(name, filepath.Ext(name))), ".ome") {
 		return nil
 	}
-	return []string{filepath.Base(name) + " has no OME-XML despite its name: only that of INPUT can be carried over; leave out .ome"}
+	return []string{filepath.Base(name) + " has no OME-XML despite its name: add option format=ome-tiff, or leave out .ome"}
 }
 
 // IsPlane reports whether the description is that of a plane, by OME or ImageJ.

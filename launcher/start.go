@@ -62,9 +62,7 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 	plan := roster.Config{
 		Head: slices.Index(here, true), Threads: c.Threads, MaxRestarts: c.MaxRestarts, RestartWindow: c.RestartWindow,
 		Shrink: c.Shrink, KeepSlots: c.KeepSlots, StartTimeout: c.StartTimeout, Excused: c.Excused,
-	}
-	if c.RestartsInRow {
-		plan.Measure = c.Measure
+		RestartsInRow: c.RestartsInRow, Measure: c.Measure,
 	}
 	ids := make([]int, len(c.Hosts))
 	for i, h := range c.Hosts {

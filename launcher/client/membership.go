@@ -207,10 +207,8 @@ func (m *Membership) FailUserCode(status int, message string, result []byte) err
 	return m.finish(&control.Finished{Status: status, Message: message, UserCode: true, Result: result})
 }
 
-// FailCutOff is Fail for a rank whose host cannot reach a store that the head can reach.
-func (m *Membership) FailCutOff(status int, message string, result []byte) error {
-	return m.finish(&control.Finished{Status: status, Message: message, CutOff: true, Result: result})
-}
+// FailWith is Fail with all fields of control.Finished.
+func (m *Membership) FailWith(f control.Finished) error { return m.finish(&f) }
 
 func (m *Membership) finish(f *control.Finished) error {
 	f.Epoch = m.Epoch

@@ -15,6 +15,8 @@ var errUnpaired = errors.New("the other rank of the retry has gone")
 
 // Pipe carries messages between the two members of a retry, which take turns. One goroutine may use it.
 type Pipe struct {
+	Host string // as in control.Paired
+
 	retry  uint32
 	conn   *control.Conn
 	in     chan *control.Piece // has room for a confirmation and the first piece of the reply
@@ -37,7 +39,7 @@ func (r *Rank) pair(p *control.Paired) {
 		role.present = nil
 	}
 	if p.Retry != 0 {
-		role.present = &Pipe{retry: p.Retry, conn: r.conn, in: make(chan *control.Piece, 2), closed: make(chan struct{})}
+		role.present = &Pipe{Host: p.Host, retry: p.Retry, conn: r.conn, in: make(chan *control.Piece, 2), closed: make(chan struct{})}
 	}
 	select {
 	case <-role.next:

@@ -188,6 +188,7 @@ type Finished struct {
 	Consequence bool   `json:"consequence"` // another rank's failure caused the error
 	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
 	CutOff      bool   `json:"cut_off"`     // only this host cannot reach a store
+	Scratch     bool   `json:"scratch"`     // this host's scratch folder has failed
 	Result      []byte `json:"result"`
 	MaxRSSBytes int64  `json:"max_rss_bytes"`
 }

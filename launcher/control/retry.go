@@ -20,6 +20,7 @@ type Paired struct {
 	Member uint32 `json:"member"`
 	Retry  uint32 `json:"retry"`  // its ID; 0 if there is none
 	Second bool   `json:"second"` // the member computes the block of another one
+	Host   string `json:"host"`   // of the second member, for the first one
 }
 
 // Piece is for the other member of a retry, which confirms it with an empty Piece.

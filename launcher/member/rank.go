@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/scratch"
 	"halorun/internal/secret"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
@@ -124,10 +125,10 @@ func tellFailure(epoch *client.Membership, where string, err error, result []byt
 	if e, ok := errors.AsType[*worker.Error](err); ok {
 		return epoch.FailUserCode(control.StatusFailed, secret.Hide(e.Error()), result)
 	}
-	if errors.Is(err, storage.ErrCutOff) {
-		return epoch.FailCutOff(status(err), Cause(err).Error(), result)
-	}
-	return epoch.Fail(status(err), where+Cause(err).Error(), result, isConsequence(err))
+	return epoch.FailWith(control.Finished{
+		Status: status(err), Message: where + Cause(err).Error(), Result: result, Consequence: isConsequence(err),
+		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: errors.As(err, new(*scratch.Error)),
+	})
 }
 
 // joinFailed is the error of a rank that could not connect to the other ranks.

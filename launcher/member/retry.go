@@ -23,6 +23,7 @@ import (
 type retrying struct {
 	ranks.Workers
 	self *client.Rank
+	many bool                // the job has many pictures
 	turn *semaphore.Weighted // held during a retry
 	// blamed says that a failure since the last success here did not recur on the other rank. turn guards it.
 	blamed bool
@@ -43,6 +44,7 @@ type outcome struct {
 	Kind   ranks.Kind    // after a trial
 	Failed bool          // with or without an Error
 	Error  *worker.Error // nil if the code could not be started
+	host   string        // "" if no rank was there to try it
 }
 
 // shareRetries makes other ranks retry the blocks that fail in the pool, and this rank theirs. pool may be nil.
@@ -50,7 +52,7 @@ func (s *Spec) shareRetries(self *client.Rank, pool *worker.Pool) {
 	if pool == nil {
 		return
 	}
-	r := &retrying{Workers: pool, self: self, turn: semaphore.NewWeighted(1)}
+	r := &retrying{Workers: pool, self: self, many: s.Folder != nil, turn: semaphore.NewWeighted(1)}
 	s.Job.Caller.Workers = r
 	if s.Folder != nil {
 		s.Folder.Workers = r
@@ -137,7 +139,11 @@ func (r *retrying) retry(ctx context.Context, c call, result []byte, failure err
 	r.blamed = r.blamed && successes == 0
 	o := r.elsewhere(ctx, c, result)
 	line, _, _ := strings.Cut(failure.Error(), "\n")
-	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(line), Successes: successes}) // as above
+	told := line
+	if r.many {
+		told = c.Block.Name + ": " + line
+	}
+	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(told), Successes: successes}) // as above
 	switch {
 	case ctx.Err() != nil:
 		return o.Kind, context.Cause(ctx)
@@ -146,6 +152,9 @@ func (r *retrying) retry(ctx context.Context, c call, result []byte, failure err
 		return o.Kind, nil
 	case o.Error != nil && (o.Error.Differs || r.blamed):
 		return o.Kind, o.Error // this host's error would hide the real one
+	}
+	if e, ok := errors.AsType[*worker.Error](failure); ok && o.host != "" && o.host != r.self.Host {
+		e.Text = line + " (it also fails on " + o.host + ")" + e.Text[len(line):]
 	}
 	return o.Kind, failure
 }
@@ -163,6 +172,7 @@ func (r *retrying) elsewhere(ctx context.Context, c call, result []byte) outcome
 			return outcome{Failed: true}
 		}
 		if o, err := send(ctx, pipe, c, result); err == nil {
+			o.host = pipe.Host
 			return o
 		}
 	}

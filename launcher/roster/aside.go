@@ -4,11 +4,14 @@ import (
 	"errors"
 	"math/bits"
 	"slices"
+	"strings"
+
+	"halorun/launcher/control"
 )
 
 func (b Blame) apply(r *Roster) {
 	m, second := r.seats.members[b.Member], r.seats.members[b.Second]
-	if r.isDecided() || !m.isAlive() || m.seat.mustLeave() {
+	if r.isDecided() || !m.host.running || m.host.departure != nil || m.seat.aside {
 		return
 	}
 	where := "host " + second.Label
@@ -17,18 +20,33 @@ func (b Blame) apply(r *Roster) {
 	}
 	r.do(Event{Time: r.now, Kind: Retried, Cause: Failed, Member: m.Member, Rank: m.Rank, Host: m.Label, What: b.Failure, Action: "it succeeded on " + where})
 	// A single failure may be bad luck, and must not cost a long job one host after the other.
-	m.failures = m.failures<<(max(0, b.Successes)+1) | 1
-	if m.failures&0b11 != 0b11 && bits.OnesCount8(m.failures) < 3 {
-		return
-	}
-	if second.Label == m.Label {
-		r.setRankAside(m)
+	var repeated bool
+	if m.isAlive() {
+		m.failures = m.failures<<(max(0, b.Successes)+1) | 1
+		repeated = m.failures&0b11 == 0b11 || bits.OnesCount8(m.failures) >= 3
 	} else {
+		m.host.fatalFailures++
+		repeated = m.host.fatalFailures >= 2
+	}
+	// Without a spare, a host with one broken GPU keeps its other ranks.
+	partly := slices.ContainsFunc(r.seats.ranks(), func(s *seat) bool { return s.Host == m.Label && s.stays() && s.member.health == healthy })
+	switch {
+	case !repeated:
+	case second.Label != m.Label && (r.hasSpare() || r.hasOtherHost(m) && !partly):
 		r.setHostAside(m, Failed, ", because its failures succeed on other hosts")
+	case m.isAlive() && slices.ContainsFunc(r.seats.all, func(s *seat) bool { return s != m.seat && s.stays() }):
+		r.setRankAside(m)
 	}
 }
 
-// setRankAside makes a member leave whose host is the only one.
+func (r *Roster) hasSpare() bool { return slices.ContainsFunc(r.hosts.all, r.isWaiting) }
+
+// hasOtherHost reports whether a rank on another machine than that of m stays or arrives.
+func (r *Roster) hasOtherHost(m *member) bool {
+	return slices.ContainsFunc(r.seats.ranks(), func(s *seat) bool { return s.Host != m.Label && !s.mustLeave() })
+}
+
+// setRankAside makes a member leave, but not its host.
 func (r *Roster) setRankAside(m *member) {
 	m.seat.aside, m.host.setAside = true, append(m.host.setAside, m)
 	r.do(Event{
@@ -49,7 +67,7 @@ func (r *Roster) setHostAside(m *member, cause Cause, why string) {
 			}
 			continue
 		}
-		h.reserve = true
+		h.reserve, h.spare = true, false
 		for _, s := range r.seats.ranks() {
 			s.aside = s.aside || s.host == h
 		}
@@ -65,6 +83,26 @@ func (r *Roster) setHostAside(m *member, cause Cause, why string) {
 	}))
 }
 
+// mostCrashes leaves room for a first loss that came after some work, within the default of three restarts.
+const mostCrashes = 3
+
+// checkCrashLoop sets a host aside on which a rank has died mostCrashes times in a row before it had finished any
+// work. The work itself may be to blame, and would then follow to the next host, so only a few hosts go in this way.
+// With Config.Excused, the caller knows better, and sends a Blame.
+func (r *Roster) checkCrashLoop(m *member, err error, worked bool) {
+	s := m.seat
+	died, ok := errors.AsType[*RankDied](err)
+	if !ok || died.Rank != m.Rank || died.Cause == Isolated || worked || r.config.Excused != nil || !s.stays() {
+		s.crashes = 0
+		return
+	}
+	s.crashes++
+	if s.crashes >= mostCrashes && r.hasOtherHost(m) && r.crashLoops < max(2, len(r.hosts.running)/4) {
+		r.crashLoops++
+		r.setHostAside(m, died.Cause, ", because "+rankLabel(m.Rank)+" keeps dying there")
+	}
+}
+
 // detoured handles a host that cannot reach the store, but can still work. It stays unless a spare can replace it,
 // because on some clusters only the head can reach the store.
 func (r *Roster) detoured(m *member, why string) {
@@ -72,7 +110,7 @@ func (r *Roster) detoured(m *member, why string) {
 		return
 	}
 	m.host.detours = true
-	if slices.ContainsFunc(r.hosts.all, r.isWaiting) {
+	if r.hasSpare() {
 		r.setHostAside(m, CutOff, ": "+why)
 		return
 	}
@@ -82,10 +120,22 @@ func (r *Roster) detoured(m *member, why string) {
 	})
 }
 
-// cutOff gives up a host that cannot reach the store. Its ranks cannot hand over their work, so they count as lost.
-func (r *Roster) cutOff(h *host, why string) {
-	h.barred = true
-	Disconnected{Host: h.id, Cause: CutOff, How: "is set aside: " + why}.apply(r)
+// giveUp reports whether a member has failed only because of its host, which is then given up. Its ranks cannot hand over
+// their work, so they count as lost. A scratch disk that is too small may be so on all hosts, so only a spare is tried.
+func (r *Roster) giveUp(m *member, f *control.Finished) bool {
+	cause := CutOff
+	if f.Scratch && r.hasSpare() {
+		cause = Failed
+	} else if !f.CutOff {
+		return false
+	}
+	if m.host == r.hosts.head || r.isDecided() || r.config.MaxRestarts == 0 {
+		return false
+	}
+	r.progressed(m, f.Result)
+	m.host.barred = true
+	Disconnected{Host: m.host.id, Cause: cause, How: "is set aside: " + strings.TrimPrefix(f.Message, "host "+m.Label+": ")}.apply(r)
+	return true
 }
 
 // replaceHead gives INPUT and OUTPUT to a new process that does not compute, because the rank that has them must leave.

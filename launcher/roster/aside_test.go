@@ -56,6 +56,40 @@ func TestSetAside(t *testing.T) {
 	}
 }
 
+// Without a spare, hosts keep the ranks whose calls succeed.
+func TestBrokenGPUs(t *testing.T) {
+	w := newCluster(Config{}, 2, 2)
+	w.step(Received{0, &control.Called{Member: 0}})
+	w.step(Received{1, &control.Called{Member: 2}})
+	for range 2 {
+		w.step(Blame{Member: 1, Second: 2})
+		w.step(Blame{Member: 3, Second: 0})
+	}
+	if got := w.loads(); !slices.Equal(got, []int{1, 1}) {
+		t.Errorf("ranks %v", got)
+	}
+}
+
+// A host on which a rank keeps dying makes way for a spare. Work that ends its rank anywhere still ends the job.
+func TestCrashLoop(t *testing.T) {
+	w := newCluster(Config{MaxRestarts: 3, RestartsInRow: true, Measure: func([]byte, [][]byte) (float64, bool) { return 0, false }}, 1, 1, 1, 1, -1)
+	kill := func(host, times int) {
+		for ; times > 0 && w.end == nil; times-- {
+			w.agents[host].kill(func(uint32) bool { return true })
+			w.settle(false)
+		}
+	}
+	kill(1, mostCrashes)
+	if got := w.loads(); !slices.Equal(got, []int{1, 0, 1, 1, 1}) {
+		t.Errorf("ranks %v", got)
+	}
+	kill(2, mostCrashes)
+	kill(3, mostCrashes+1)
+	if w.end == nil {
+		t.Error("the job goes on")
+	}
+}
+
 // A replacement does not get the GPU of a rank that was set aside.
 func TestSlotStaysEmpty(t *testing.T) {
 	w := newCluster(Config{MaxRestarts: 1}, 3)
@@ -134,7 +168,7 @@ func TestRestartsInRow(t *testing.T) {
 		}
 		script = append(script, step{0, &control.Attached{Member: 6}}, step{0, &control.Finished{Member: 6, Epoch: 7}}, step{0, &control.Exited{Member: 6}})
 		progress := func(_ []byte, all [][]byte) (float64, bool) { return float64(all[0][0]), c.worked }
-		if err := play(Config{MaxRestarts: 2, Measure: progress}, 1, script).end.Err; (err != nil) != c.fails {
+		if err := play(Config{MaxRestarts: 2, RestartsInRow: true, Measure: progress}, 1, script).end.Err; (err != nil) != c.fails {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -46,7 +46,7 @@ func (r *Roster) lose(m *member, err error) {
 		return
 	}
 	this := loss{Who: m.Who, at: r.now, err: err}
-	this.done = r.forgiveLosses(m)
+	this.done = r.weighLoss(m, err)
 	switch {
 	case m.first > r.epoch.number:
 		s.member = nil // its process has not been started
@@ -73,9 +73,9 @@ func (r *Roster) lose(m *member, err error) {
 // settleTime is how long a member without finished work must have run, so that its loss is not part of a crash loop.
 const settleTime = 2 * time.Second
 
-// forgiveLosses forgets the earlier losses of a lost member's seat if the job has made progress since. It returns
-// how much of the job is done.
-func (r *Roster) forgiveLosses(m *member) float64 {
+// weighLoss forgets the earlier losses of a lost member's seat if the job has made progress since, and looks for a crash
+// loop. It returns how much of the job is done.
+func (r *Roster) weighLoss(m *member, err error) float64 {
 	if r.config.Measure == nil {
 		return 0
 	}
@@ -84,8 +84,9 @@ func (r *Roster) forgiveLosses(m *member) float64 {
 		results = append(results, other.result)
 	}
 	done, worked := r.config.Measure(m.result, results)
+	r.checkCrashLoop(m, err, worked)
 	settled := worked || m.attached && r.now.Sub(m.attachedAt) >= settleTime
-	if settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
+	if r.config.RestartsInRow && settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
 		m.seat.losses = nil
 	}
 	return done

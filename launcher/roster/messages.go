@@ -106,9 +106,7 @@ func (r *Roster) progressed(m *member, result []byte) {
 }
 
 func (r *Roster) hasFinished(m *member, f *control.Finished) {
-	if f.CutOff && m.host != r.hosts.head && !r.isDecided() {
-		r.progressed(m, f.Result)
-		r.cutOff(m.host, f.Message)
+	if r.giveUp(m, f) {
 		return
 	}
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {

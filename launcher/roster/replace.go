@@ -61,7 +61,7 @@ func (r *Roster) replace(s *seat) {
 	shrinks := r.config.Shrink || crowded && r.config.KeepSlots
 	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
-		r.reportLoss(s, RankDropped, "the other ranks take over its rows")
+		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+rankLabel(s.Rank))
 		return
 	}
 	if h.running {

@@ -90,7 +90,7 @@ func (r *Roster) pair(t *retry) {
 			r.retries.lastID++
 			t.id, t.second = r.retries.lastID, m
 			r.do(Send{m.host.id, &control.Paired{Member: m.Member, Retry: t.id, Second: true}})
-			r.do(Send{t.first.host.id, &control.Paired{Member: t.first.Member, Retry: t.id}})
+			r.do(Send{t.first.host.id, &control.Paired{Member: t.first.Member, Retry: t.id, Host: m.Label}})
 			return
 		}
 	}

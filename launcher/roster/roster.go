@@ -17,6 +17,7 @@ type Config struct {
 	Threads       int
 	MaxRestarts   int
 	RestartWindow time.Duration
+	RestartsInRow bool
 	Measure       func(lost []byte, all [][]byte) (done float64, worked bool)
 	Shrink        bool
 	KeepSlots     bool
@@ -46,6 +47,8 @@ type Roster struct {
 	seats   seats
 	epoch   epoch
 	retries retries
+
+	crashLoops int // hosts that checkCrashLoop has set aside
 
 	held     bool  // see Hold
 	released bool  // all ranks have finished and may exit

@@ -44,8 +44,9 @@ type seat struct {
 	aside    bool // its failures succeed elsewhere
 	dropped  bool // permanently: other ranks do its work
 
-	lost   *loss  // from which the job has not recovered yet
-	losses []loss // that may count against MaxRestarts
+	lost    *loss  // from which the job has not recovered yet
+	losses  []loss // that may count against MaxRestarts
+	crashes int    // members in a row that have died on its host without any finished work
 }
 
 // loss describes how a seat lost its member.
@@ -128,7 +129,9 @@ func (ss *seats) addHead(h *host, epoch uint32) {
 func (ss *seats) fill(s *seat, h *host, epoch uint32) {
 	m := &member{Who: Who{uint32(len(ss.members)), s.Rank, h.label}, seat: s, host: h, first: epoch}
 	ss.members = append(ss.members, m)
-	s.aside = s.aside && h == s.host
+	if h != s.host {
+		s.aside, s.crashes = false, 0
+	}
 	s.member, s.Member, s.host, s.Host = m, m.Member, h, h.label
 	s.PID, s.CPUs, s.Status, s.Signal = 0, nil, 0, 0
 }

@@ -9,7 +9,7 @@ import (
 // A rank may be lost because of its picture: the picture needs more memory than the machine has, or
 // crashes its decoder. If the rank had several pictures, the cause is unknown. All of them become
 // suspects, and each is computed by a rank that has no other picture. If that rank is lost too, the
-// suspect fails.
+// suspect fails, unless both ranks were on one host and another host can try it (elsewhere.go).
 //
 // A large picture has all ranks for a long time, so it also meets losses that it has not caused. It fails
 // only if the same host loses ranks again and again.
@@ -18,6 +18,8 @@ import (
 type suspicion struct {
 	deaths int      // number of times that a rank was lost while it had the picture
 	lost   []uint32 // the members lost
+	last   *service // the last of them
+	spread bool     // they were on several hosts
 	// strikes counts for a large picture, by host, the epochs in which the host lost a rank. It begins
 	// again when an epoch ends without a loss.
 	strikes map[string]int
@@ -35,9 +37,11 @@ type blame struct {
 const maxInRow = 16
 
 // suspect adds the loss of a member to the evidence against a picture that it had. d.mu must be held.
-func (d *Dispatcher) suspect(t *ticket, member uint32, how error) {
+func (d *Dispatcher) suspect(t *ticket, s *service, how error) {
+	t.spread = t.spread || t.last != nil && t.last.place.Host != s.place.Host
+	t.last = s
 	t.deaths++
-	t.lost, t.how = append(t.lost, member), strings.TrimSpace(how.Error())
+	t.lost, t.how = append(t.lost, s.member), strings.TrimSpace(how.Error())
 	if t.deaths == 2 {
 		d.blame.inRow++
 	}

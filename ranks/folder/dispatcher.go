@@ -202,10 +202,8 @@ func (d *Dispatcher) cancel(t *ticket) {
 		d.forgetLarge(false)
 	case t.job != nil:
 		d.large = without(d.large, t)
-	case t.deaths > 0:
-		d.suspects = without(d.suspects, t)
-	case t.first != nil:
-		d.retries = without(d.retries, t)
+	case t.deaths > 0 || t.first != nil:
+		d.suspects, d.retries = without(d.suspects, t), without(d.retries, t)
 	default:
 		d.queue.count--
 	}
@@ -247,7 +245,7 @@ func (d *Dispatcher) lose(s *service, err error) {
 	for _, t := range s.tickets() {
 		d.release(t)
 		if died {
-			d.suspect(t, s.member, err)
+			d.suspect(t, s, err)
 		}
 		d.again(t)
 	}
@@ -261,6 +259,8 @@ func (d *Dispatcher) lose(s *service, err error) {
 func (d *Dispatcher) again(t *ticket) {
 	switch {
 	case t.cancelled:
+	case d.deservesOtherHost(t):
+		d.retries = append(d.retries, t)
 	case t.guilty(d.job):
 		d.conclude(t, t.record(t.Entry))
 	case d.stopped != nil:

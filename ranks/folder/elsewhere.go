@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A picture that fails because of a disk or a network is tried once on another host, or else on another rank. If it
+// A picture that fails because of a disk or a network, or that ends its ranks, is tried once on another host. If it
 // succeeds there, the first host is to blame. Failures of the user's code have already been retried, block by block.
 
 // Blame says that a picture has failed on a member, and then succeeded on a second one.
@@ -42,6 +42,17 @@ func (s *service) retryElsewhere(t *ticket, r *Record) bool {
 	t.first = &attempt{s, Blame{Member: s.member, Failure: failure, Successes: s.inRow}}
 	s.inRow = 0
 	s.again(t)
+	return true
+}
+
+// deservesOtherHost reports whether a picture has ended enough ranks to fail, but only on one host, and another host can
+// try it. It then notes that attempt. d.mu must be held.
+func (d *Dispatcher) deservesOtherHost(t *ticket) bool {
+	if t.job != nil || t.first != nil || t.spread || d.stopped != nil || !t.guilty(d.job) || d.retriers(t.last)[0].place.Host == t.last.place.Host {
+		return false
+	}
+	failure := fmt.Sprintf("%s has ended %d ranks on %s", t.In, t.deaths, t.last.place.Host)
+	t.first = &attempt{t.last, Blame{Member: t.last.member, Failure: failure}}
 	return true
 }
 

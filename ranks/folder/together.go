@@ -141,7 +141,7 @@ func (g *together) hear(s *service, v *verdict) {
 func (g *together) lose(s *service, died bool, how error) {
 	if g.waits[s] && died {
 		g.struck[s.place.Host] = true
-		g.dispatcher.suspect(g.ticket, s.member, how)
+		g.dispatcher.suspect(g.ticket, s, how)
 	}
 	delete(g.waits, s)
 }

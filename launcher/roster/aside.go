@@ -88,15 +88,18 @@ const mostCrashes = 3
 
 // checkCrashLoop sets a host aside on which a rank has died mostCrashes times in a row before it had finished any
 // work. The work itself may be to blame, and would then follow to the next host, so only a few hosts go in this way.
-// With Config.Excused, the caller knows better, and sends a Blame.
+// With Config.Excused, the caller knows more and sends a Blame, so this is the last resort before the job would end.
 func (r *Roster) checkCrashLoop(m *member, err error, worked bool) {
 	s := m.seat
 	died, ok := errors.AsType[*RankDied](err)
-	if !ok || died.Rank != m.Rank || died.Cause == Isolated || worked || r.config.Excused != nil || !s.stays() {
+	if !ok || died.Rank != m.Rank || died.Cause == Isolated || worked || !s.stays() {
 		s.crashes = 0
 		return
 	}
 	s.crashes++
+	if r.config.Excused != nil && r.restarts(s) < r.config.MaxRestarts {
+		return
+	}
 	if s.crashes >= mostCrashes && r.hasOtherHost(m) && r.crashLoops < max(2, len(r.hosts.running)/4) {
 		r.crashLoops++
 		r.setHostAside(m, died.Cause, ", because "+rankLabel(m.Rank)+" keeps dying there")

@@ -270,6 +270,7 @@ func (w *world) fail(a *fakeAgent, member uint32, cutOff bool) {
 func randomConfig(rng *rand.Rand) Config {
 	c := Config{MaxRestarts: []int{0, 1, 99, 99, 99, 99}[rng.IntN(6)], Shrink: rng.IntN(4) == 0, KeepSlots: rng.IntN(2) == 0, StartTimeout: time.Minute}
 	if rng.IntN(2) == 0 {
+		c.RestartsInRow = true
 		c.Measure = func([]byte, [][]byte) (float64, bool) { return 0, false }
 	}
 	for i := range 2 + rng.IntN(4) {

@@ -52,6 +52,10 @@ func (r *Roster) lose(m *member, err error) {
 		s.member = nil // its process has not been started
 	case s.arriving:
 		r.refuse(s.host, err)
+	case s == r.seats.head && s.aside && s.host.running && r.seats.anyStays():
+		r.replaceHead()
+		s.lost = &this
+		r.reportLoss(s, RankDropped, "the other ranks take over its rows")
 	case s != r.seats.head && (m.leaving || s.mustLeave() && r.seats.anyStays()):
 		r.drop(s, err)
 		if s.host.drained = append(s.host.drained, s.Rank); !m.drained {
@@ -76,7 +80,7 @@ const settleTime = 2 * time.Second
 // weighLoss forgets the earlier losses of a lost member's seat if the job has made progress since, and looks for a crash
 // loop. It returns how much of the job is done.
 func (r *Roster) weighLoss(m *member, err error) float64 {
-	if r.config.Measure == nil {
+	if !r.config.RestartsInRow || r.config.Measure == nil {
 		return 0
 	}
 	var results [][]byte
@@ -84,11 +88,11 @@ func (r *Roster) weighLoss(m *member, err error) float64 {
 		results = append(results, other.result)
 	}
 	done, worked := r.config.Measure(m.result, results)
-	r.checkCrashLoop(m, err, worked)
 	settled := worked || m.attached && r.now.Sub(m.attachedAt) >= settleTime
-	if r.config.RestartsInRow && settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
+	if settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
 		m.seat.losses = nil
 	}
+	r.checkCrashLoop(m, err, worked)
 	return done
 }
 

@@ -69,6 +69,7 @@ func (r *Roster) add(h *host, o Order) error {
 	}
 	if a.fresh {
 		h.offered, h.barred = o.Offered, true // other hosts may not reach it
+		h.detours, h.fatalFailures = false, 0 // it may have been repaired
 		r.do(Reach{Host: h.id, Entry: h.Host, Arrives: true, Ticket: o.Ticket})
 	}
 	return nil

@@ -26,7 +26,7 @@ func TestSoakOutage(t *testing.T) {
 	}
 	outage := min(time.Duration(seconds)*time.Second, 10*time.Minute)
 	in := picture(1600, 1600, 3)
-	want := runs(t, in, "tif", "blur")
+	want := runs(t, in, "png", "blur")
 	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
 		var mu sync.Mutex
 		var end time.Time
@@ -42,11 +42,11 @@ func TestSoakOutage(t *testing.T) {
 			return []webtest.Fault{webtest.Reset, webtest.Busy, webtest.Reset, webtest.Stall}[n%4]
 		}}
 		h := startHead(t, s.Behind(proxy), "run", "-n", "2", "--checkpoint", "all", "--tile-rows", "16", "--inject", "slow:at=compute",
-			s.Put("in.ppm", in), s.Address("out.tif"), "blur")
+			s.Put("in.ppm", in), s.Address("out.png"), "blur")
 		h.ends(0)
 		mu.Lock()
 		defer mu.Unlock()
-		if end.IsZero() || !bytes.Equal(s.Get("out.tif"), want) {
+		if end.IsZero() || !bytes.Equal(s.Get("out.png"), want) {
 			t.Errorf("no outage, or other bytes: %s", &h.said)
 		}
 		t.Logf("after %v without the store: %s", outage, &h.said)

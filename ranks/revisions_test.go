@@ -41,8 +41,11 @@ func TestRevisions(t *testing.T) {
 	}
 	for _, d := range kernels.Definitions() {
 		op := d.Call()
-		if op == "conv" {
+		switch d.Name {
+		case "conv":
 			op = "conv:kernel=emboss"
+		case "resize":
+			op = "resize:width=800" // with the default filter
 		}
 		format := "pnm"
 		if d.KeepsDepth {

@@ -185,7 +185,9 @@ func (l *link) acquire(ctx context.Context) error {
 	case l.writing <- struct{}{}:
 		return nil
 	case <-l.alive.Done():
-		return l.err
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.noSend // the peer may have said goodbye before its connection ended
 	case <-ctx.Done():
 		return ctx.Err()
 	}

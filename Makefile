@@ -154,12 +154,12 @@ SAMPLES  := $(addprefix sample-,neon nehalem purego go avx2)
 .PHONY: $(SAMPLES)
 
 # The samples only compute. They run at a low priority while the other tests wait for processes and sockets.
-# Beside other programs they would starve. A loop of some 30 ms shows that, and they then get a higher priority.
-NICENESS := $$(timeout 0.4 nice -n 15 sh -c 'i=0; while [ $$i -lt 30000 ]; do i=$$((i+1)); done' && echo 15 || echo 3)
+# At an even lower one, they would starve beside other programs.
+test: export NICE = nice -n 5
 test: export HALORUN_TEST_SKIPPED = $(CURDIR)/bin/skipped
 test: tools lint generated cross
 	@: > bin/skipped
-	NICE="nice -n $(NICENESS)" $(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn $(SAMPLES)
+	$(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn $(SAMPLES)
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
 	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
 

@@ -145,7 +145,7 @@ TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
 # share memory, and for a sample of whole jobs. test-long uses it everywhere.
 RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster launcher/jobs \
 	launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
-	launcher/observe/progress ranks ranks/folder ranks/journal ranks/ledger)
+	launcher/observe/progress ranks ranks/folder ranks/checkpoint/journal ranks/checkpoint/ledger)
 VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
 # Slow packages come first, so that no processor waits for them at the end.
@@ -171,7 +171,7 @@ test-in-turn:
 # and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
 # start their own, so the target stops and disables those that were not installed before.
 SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
-SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./launcher/cloud/... ./cmd/halorun
+SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./internal/storage/cloud/... ./cmd/halorun
 DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
 ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
 test-services: store-tools

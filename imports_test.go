@@ -2,237 +2,114 @@
 package halorun_test
 
 import (
-	"encoding/json"
-	"errors"
-	"io"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// mayImport lists the packages of this module that each package may import. dtype and internal may
-// be imported everywhere. Add a new package with as few imports as it needs.
-var mayImport = map[string][]string{
-	"halorun/cmd/halorun":               {"*"},
-	"halorun/cmd/halorun-codec":         {"halorun/kernels/orient", "halorun/ranks/raster/codec"},
-	"halorun/cmd/halorun-rank":          {"halorun/launcher/member"},
-	"halorun/hostfiles":                 {},
-	"halorun/launcher":                  {"halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/agent", "halorun/launcher/process", "halorun/launcher/roster", "halorun/launcher/transport", "halorun/launcher/transport/ssh"},
-	"halorun/launcher/agent":            {"halorun/comm", "halorun/launcher/control", "halorun/launcher/notice", "halorun/launcher/process"},
-	"halorun/launcher/client":           {"halorun/launcher/control", "halorun/launcher/jobs", "halorun/launcher/process", "halorun/ranks/storage"},
-	"halorun/launcher/process":          {},
-	"halorun/launcher/roster":           {"halorun/hostfiles", "halorun/launcher/control"},
-	"halorun/launcher/transport":        {"halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/process"},
-	"halorun/launcher/transport/ssh":    {"halorun/hostfiles", "halorun/launcher/process", "halorun/launcher/transport"},
-	"halorun/launcher/notice":           {},
-	"halorun/launcher/direct":           {"halorun/comm"},
-	"halorun/launcher/engine":           {"halorun/hostfiles"},
-	"halorun/launcher/tasks":            {"halorun/comm", "halorun/hostfiles", "halorun/launcher/control", "halorun/launcher/join", "halorun/launcher/transport"},
-	"halorun/launcher/join":             {},
-	"halorun/launcher/control":          {},
-	"halorun/launcher/grow":             {"halorun/hostfiles", "halorun/launcher/roster"},
-	"halorun/launcher/jobs":             {"halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/mirror", "halorun/ranks/storage/remote"},
-	"halorun/launcher/observe/messages": {"halorun/launcher/observe"},
-	"halorun/launcher/observe/monitor":  {"halorun/launcher/sockets", "halorun/launcher/observe/progress", "halorun/launcher/observe", "halorun/launcher/roster"},
-	"halorun/launcher/observe/progress": {"halorun/launcher/observe", "halorun/launcher/roster"},
-	"halorun/launcher/observe":          {"halorun/launcher/roster"},
-	"halorun/launcher/observe/history":  {"halorun/launcher/jobs", "halorun/launcher/observe/messages", "halorun/launcher/observe"},
-	"halorun/launcher/job": {
-		"halorun/ranks/storage/mirror", "halorun/ranks/worker",
-		"halorun/ranks/storage/web", "halorun/ranks/storage/remote",
-		"halorun/ranks/storage/anywhere", "halorun/comm", "halorun/hostfiles", "halorun/kernels", "halorun/launcher", "halorun/launcher/direct", "halorun/launcher/jobs", "halorun/launcher/member", "halorun/launcher/observe",
-		"halorun/launcher/observe/messages", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/objects", "halorun/ranks/links", "halorun/ranks/raster",
-		"halorun/kernels/features", "halorun/kernels/stats", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/storage", "halorun/ranks/storage/local",
-		"halorun/launcher/control", "halorun/launcher/roster", "halorun/launcher/stack",
-	},
-	"halorun/launcher/stack":               {"halorun/kernels", "halorun/ranks", "halorun/ranks/raster", "halorun/ranks/storage"},
-	"halorun/launcher/member":              {"halorun/bench/traffic", "halorun/ranks/raster/codec", "halorun/kernels", "halorun/ranks/worker", "halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/comm", "halorun/launcher", "halorun/launcher/direct", "halorun/launcher/jobs", "halorun/ranks", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/launcher/agent", "halorun/launcher/client", "halorun/launcher/control"},
-	"halorun/launcher/serve":               {"halorun/kernels", "halorun/launcher/serve/examples", "halorun/launcher/serve/page", "halorun/launcher/serve/preview", "halorun/launcher/serve/store", "halorun/launcher/serve/tiles", "halorun/launcher/stack", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
-	"halorun/launcher/serve/page":          {"halorun/ranks/raster"},
-	"halorun/launcher/serve/examples":      {"halorun/kernels"},
-	"halorun/launcher/serve/preview":       {"halorun/kernels", "halorun/kernels/label", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage/local"},
-	"halorun/launcher/serve/tiles":         {"halorun/kernels", "halorun/launcher/serve/preview", "halorun/ranks/raster", "halorun/ranks/storage"},
-	"halorun/launcher/serve/pool":          {"halorun/launcher", "halorun/launcher/direct", "halorun/launcher/member", "halorun/launcher/serve", "halorun/ranks/folder", "halorun/launcher/control", "halorun/launcher/roster"},
-	"halorun/launcher/serve/store":         {"halorun/ranks/journal"},
-	"halorun/launcher/sockets":             {"halorun/launcher/jobs"},
-	"halorun/launcher/hostwatch":           {"halorun/hostfiles", "halorun/launcher/roster"},
-	"halorun/launcher/orders":              {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/observe", "halorun/launcher/sockets", "halorun/launcher/roster"},
-	"halorun/launcher/testcluster":         {},
-	"halorun/cmd/halorun/cmdline":          {},
-	"halorun/cmd/halorun/cmdline/jobfile":  {"halorun/cmd/halorun/cmdline", "halorun/kernels"},
-	"halorun/comm":                         {},
-	"halorun/comm/commtest":                {"halorun/comm"},
-	"halorun/kernels":                      {"halorun/kernels/features", "halorun/kernels/formula", "halorun/kernels/label", "halorun/kernels/orient", "halorun/kernels/simd", "halorun/kernels/stats"},
-	"halorun/kernels/label":                {},
-	"halorun/kernels/stats":                {},
-	"halorun/kernels/formula":              {"halorun/kernels/simd"},
-	"halorun/kernels/simd/simdtest":        {},
-	"halorun/kernels/orient":               {"halorun/kernels/simd"},
-	"halorun/kernels/dtype":                {"halorun/kernels/simd"},
-	"halorun/internal/portable":            {},
-	"halorun/kernels/simd":                 {},
-	"halorun/bench/traffic":                {"halorun/comm"},
-	"halorun/bench":                        {"halorun/bench/traffic", "halorun/kernels", "halorun/ranks/raster", "halorun/ranks/storage/local"},
-	"halorun/bench/plots":                  {},
-	"halorun/bench/prices":                 {},
-	"halorun/bench/scaling":                {"halorun/hostfiles", "halorun/launcher", "halorun/launcher/job", "halorun/launcher/jobs", "halorun/bench", "halorun/bench/plots", "halorun/bench/prices", "halorun/comm", "halorun/ranks", "halorun/ranks/raster", "halorun/launcher/roster"},
-	"halorun/ranks":                        {"halorun/ranks/raster/codec", "halorun/ranks/objects", "halorun/ranks/grid", "halorun/ranks/worker", "halorun/ranks/storage/mirror", "halorun/ranks/upload", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/kernels/features", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/bands", "halorun/ranks/raster/cascade", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/web"},
-	"halorun/ranks/folder":                 {"halorun/ranks/worker", "halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/ranks/storage/anywhere", "halorun/comm", "halorun/kernels", "halorun/ranks", "halorun/ranks/journal", "halorun/ranks/ledger", "halorun/ranks/links", "halorun/ranks/raster", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/ranks/storage/local"},
-	"halorun/kernels/features":             {"halorun/kernels/simd"},
-	"halorun/ranks/find":                   {"halorun/kernels/features"},
-	"halorun/ranks/find/index":             {"halorun/kernels/features", "halorun/ranks", "halorun/ranks/find", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/anywhere"},
-	"halorun/ranks/find/index/indextest":   {"halorun/ranks", "halorun/kernels/features", "halorun/ranks/find/index", "halorun/ranks/folder", "halorun/ranks/raster", "halorun/ranks/storage/local"},
-	"halorun/ranks/storage":                {},
-	"halorun/ranks/storage/web":            {"halorun/ranks/storage"},
-	"halorun/ranks/storage/web/webtest":    {"halorun/ranks/storage/web"},
-	"halorun/ranks/storage/remote":         {"halorun/ranks/storage", "halorun/ranks/storage/web"},
-	"halorun/ranks/storage/anywhere":       {"halorun/ranks/raster", "halorun/ranks/storage/web", "halorun/ranks/storage", "halorun/ranks/storage/local", "halorun/ranks/storage/remote"},
-	"halorun/launcher/cloud":               {"halorun/launcher/cloud/azure", "halorun/launcher/cloud/s3", "halorun/ranks/storage", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
-	"halorun/launcher/cloud/azure":         {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
-	"halorun/launcher/cloud/cloudtest":     {"halorun/ranks/storage/web/webtest"},
-	"halorun/launcher/cloud/s3":            {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
-	"halorun/ranks/storage/mirror":         {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web"},
-	"halorun/ranks/storage/local":          {"halorun/ranks/storage"},
-	"halorun/ranks/storage/storagetest":    {"halorun/ranks/storage"},
-	"halorun/ranks/links":                  {"halorun/ranks/raster", "halorun/ranks/storage", "halorun/ranks/storage/local"},
-	"halorun/ranks/worker":                 {"halorun/kernels"},
-	"halorun/ranks/grid":                   {"halorun/kernels", "halorun/ranks/worker"},
-	"halorun/ranks/objects":                {"halorun/kernels"},
-	"halorun/ranks/upload":                 {"halorun/ranks/storage"},
-	"halorun/ranks/journal":                {},
-	"halorun/ranks/find/labels":            {"halorun/ranks/storage"},
-	"halorun/ranks/find/sheet":             {"halorun/ranks"},
-	"halorun/ranks/ledger":                 {},
-	"halorun/ranks/raster":                 {"halorun/ranks/raster/bands", "halorun/ranks/raster/cascade", "halorun/ranks/raster/codec", "halorun/ranks/storage", "halorun/kernels/orient", "halorun/kernels/stats"},
-	"halorun/ranks/raster/cascade":         {},
-	"halorun/internal/codec/pyramid":       {"halorun/kernels/simd"},
-	"halorun/ranks/raster/bands":           {"halorun/ranks/storage"},
-	"halorun/internal/codec/alpha":         {},
-	"halorun/ranks/raster/codec":           {},
-	"halorun/internal/codec/blosc":         {"halorun/kernels/simd"},
-	"halorun/internal/codec/zstdblock":     {},
-	"halorun/internal/codec/hevc":          {"halorun/kernels/simd"},
-	"halorun/internal/codec/heif":          {},
-	"halorun/internal/codec/libwebp":       {},
-	"halorun/internal/wasm":                {},
-	"halorun/internal/codec/gif":           {},
-	"halorun/internal/codec/deepzoom":      {},
-	"halorun/internal/codec/icc":           {},
-	"halorun/internal/codec/inflate":       {"halorun/kernels/simd"},
-	"halorun/internal/codec/jpeg":          {"halorun/kernels/simd"},
-	"halorun/internal/codec/metadata":      {},
-	"halorun/internal/codec/png":           {"halorun/kernels/simd"},
-	"halorun/internal/codec/samples":       {},
-	"halorun/internal/codec/tiff":          {"halorun/kernels/simd"},
-	"halorun/internal/codec/npy":           {},
-	"halorun/internal/codec/vrt":           {},
-	"halorun/internal/codec/webp":          {},
-	"halorun/internal/codec/zarr":          {},
-	"halorun/internal/scratch":             {},
-	"halorun/internal/scratch/scratchtest": {},
-	"halorun":                              {},
-
-	"halorun/launcher/observe/progress/terminaltest": {},
-	"halorun/internal/accept":                        {},
-	"halorun/internal/backlog":                       {},
-	"halorun/internal/files":                         {},
-	"halorun/internal/keytls":                        {},
-	"halorun/internal/machine":                       {},
-	"halorun/internal/option":                        {},
-	"halorun/internal/plaintext":                     {},
-	"halorun/internal/readable":                      {},
-	"halorun/internal/colour":                        {},
-	"halorun/internal/secret":                        {},
-	"halorun/internal/spelling":                      {},
-	"halorun/internal/version":                       {},
-	"halorun/internal/testaz":                        {},
-	"halorun/internal/testfacts":                     {},
-	"halorun/internal/testscene":                     {},
-	"halorun/internal/testsample":                    {},
-
-	"halorun/ranks/storage/remote/remotetest": {"halorun/ranks/storage", "halorun/ranks/storage/remote", "halorun/ranks/storage/web", "halorun/ranks/storage/web/webtest"},
+// rooms lists the rooms of docs/design.md from top to bottom. A package belongs to the longest
+// folder here that contains it.
+var rooms = []string{
+	"cmd", "cmd/internal/server", "bench",
+	"launcher/job", "launcher/member", "launcher/observe", "launcher",
+	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/plan",
+	"internal/recipe", "internal/raster", "internal/worker", "internal/storage",
+	"kernels", "internal/codec", "kernels/dtype", "kernels/simd",
+	"comm", "hostfiles",
 }
 
-// forTests lists what only the tests of a package may import.
-var forTests = map[string][]string{
-	"halorun/ranks/links":              {"halorun/ranks/raster/bands", "halorun/ranks/storage/anywhere", "halorun/ranks/storage/remote", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/web/webtest"},
-	"halorun/internal/codec/tiff":      {"halorun/kernels/simd/simdtest"},
-	"halorun/ranks/storage":            {"halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
-	"halorun/internal/codec/metadata":  {"halorun/ranks/raster"},
-	"halorun/cmd/halorun-codec":        {"halorun/ranks/raster", "halorun/ranks/storage/local"},
-	"halorun/kernels":                  {"halorun/kernels/simd/simdtest"},
-	"halorun/kernels/formula":          {"halorun/kernels/simd/simdtest"},
-	"halorun/kernels/dtype":            {"halorun/kernels/simd/simdtest"},
-	"halorun/ranks/raster":             {"halorun/comm", "halorun/comm/commtest", "halorun/ranks", "halorun/ranks/storage/local", "halorun/ranks/storage/storagetest"},
-	"halorun/internal/codec/inflate":   {"halorun/kernels/simd/simdtest"},
-	"halorun/internal/codec/blosc":     {"halorun/kernels/simd/simdtest"},
-	"halorun/internal/codec/hevc":      {"halorun/kernels/simd/simdtest"},
-	"halorun/internal/codec/jpeg":      {"halorun/kernels/simd/simdtest"},
-	"halorun/internal/codec/png":       {"halorun/kernels/simd/simdtest"},
-	"halorun/internal/codec/pyramid":   {"halorun/kernels/simd/simdtest"},
-	"halorun/comm":                     {"halorun/comm/commtest"},
-	"halorun/ranks":                    {"halorun/ranks/storage/remote", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/mirror", "halorun/comm/commtest"},
-	"halorun/launcher":                 {"halorun/launcher/client"},
-	"halorun/launcher/observe/history": {"halorun/launcher/roster"},
+// helpers is the room of the small packages in internal, which every room may import.
+const helpers = "internal"
 
-	"halorun/launcher/cloud/azure": {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
-	"halorun/launcher/cloud/s3":    {"halorun/launcher/cloud/cloudtest", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
-	"halorun/launcher/serve":       {"halorun/comm", "halorun/ranks/find/index/indextest"},
+// pixels lists the rooms that know samples or formats.
+var pixels = []string{"ranks", "internal/recipe", "internal/raster", "internal/worker", "internal/codec", "kernels"}
 
-	"halorun/launcher/job": {"halorun/ranks/storage/remote/remotetest"},
-	"halorun/ranks/folder": {"halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/comm/commtest"},
-
-	"halorun/launcher/serve/tiles": {"halorun/ranks/storage/local"},
-
-	"halorun/launcher/jobs":          {"halorun/ranks/storage/remote/remotetest"},
-	"halorun/ranks/storage/mirror":   {"halorun/ranks/storage/remote/remotetest"},
-	"halorun/ranks/storage/anywhere": {"halorun/ranks/storage/remote/remotetest"},
-	"halorun/ranks/storage/web":      {"halorun/ranks/storage/web/webtest"},
-	"halorun/ranks/storage/remote":   {"halorun/ranks/storage/mirror", "halorun/ranks/storage/remote/remotetest", "halorun/ranks/storage/storagetest", "halorun/ranks/storage/web/webtest"},
-
-	"halorun/ranks/find/index": {"halorun/ranks/find/index/indextest"},
-
-	"halorun/launcher/observe": {"halorun/ranks", "halorun/ranks/folder"},
-
-	"halorun/launcher/observe/monitor":  {"halorun/launcher/observe/progress/terminaltest", "halorun/hostfiles"},
-	"halorun/launcher/observe/progress": {"halorun/launcher/observe/progress/terminaltest"},
+// rules says what the packages of some rooms must not import, although it lies below them.
+var rules = []struct {
+	rule   string
+	rooms  []string
+	barred []string // packages with their subfolders
+	except []string
+}{
+	{"only commands measure", []string{"cmd/internal/server"}, []string{"bench"}, nil},
+	{"a job serves no HTTP", []string{"launcher/job"}, []string{"net/http"}, nil},
+	{"processes know no pixels", []string{"launcher/observe", "launcher"}, pixels, []string{"ranks/checkpoint/mirror"}},
+	{"only commands have credentials", rooms[3:], []string{"internal/storage/cloud"}, nil},
+	{"plans are pure", []string{"ranks/plan"}, []string{"comm", "context", "golang.org/x/sync", "internal/storage", "io", "net", "os", "sync"}, nil},
+	{"a picture is described without ranks", []string{"internal/recipe", "internal/raster", "internal/worker"}, []string{"comm", "hostfiles"}, nil},
+	{"stores know neither pixels nor ranks", []string{"internal/storage"}, append(pixels, "comm", "hostfiles"), nil},
+	{"operations and codecs know no network", []string{"kernels", "internal/codec"}, []string{"comm", "hostfiles", "net"}, []string{"net/url"}},
+	{"overlay is the only use of codecs in operations", []string{"kernels"}, []string{"internal/codec"},
+		[]string{"internal/codec/alpha", "internal/codec/icc", "internal/codec/jpeg", "internal/codec/png"}},
+	{"messages know no hostfiles", []string{"comm"}, []string{"hostfiles"}, nil},
 }
 
-func TestImports(t *testing.T) {
-	out, err := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", "./...").Output()
+// inside reports whether a package is one of the folders, or lies in one.
+func inside(path string, folders ...string) bool {
+	return slices.ContainsFunc(folders, func(f string) bool { return path == f || strings.HasPrefix(path, f+"/") })
+}
+
+func roomOf(path string) (room string) {
+	for _, r := range append(rooms, helpers) {
+		if inside(path, r) && len(r) > len(room) {
+			room = r
+		}
+	}
+	return room
+}
+
+// imports returns the imports of each package without those of its tests, and without the module's name.
+func imports(t *testing.T) map[string][]string {
+	t.Helper()
+	out, err := exec.Command("go", "list", "-f", `{{if .GoFiles}}{{.ImportPath}} {{join .Imports " "}}{{end}}`, "./...").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	seen := 0
-	for d := json.NewDecoder(strings.NewReader(string(out))); ; seen++ {
-		var p struct {
-			ImportPath                         string
-			Imports, TestImports, XTestImports []string
+	all := make(map[string][]string)
+	for line := range strings.Lines(string(out)) {
+		paths := strings.Fields(line)
+		for i := range paths {
+			paths[i] = strings.TrimPrefix(paths[i], "halorun/")
 		}
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
+		all[paths[0]] = paths[1:]
+	}
+	return all
+}
+
+func TestRooms(t *testing.T) {
+	all := imports(t)
+	for path, imported := range all {
+		room := roomOf(path)
+		if room == "" {
+			t.Errorf("%s is in no room; the top level is fixed", path)
 		}
-		allowed, ok := mayImport[p.ImportPath]
-		if !ok {
-			t.Errorf("%s is not in the table of imports", p.ImportPath)
-		}
-		check := func(imports, allowed []string) {
-			for _, i := range imports {
-				ours := i == "halorun" || strings.HasPrefix(i, "halorun/") && !strings.HasPrefix(i, "halorun/internal/") && i != "halorun/kernels/dtype"
-				if ours && i != p.ImportPath && !slices.Contains(allowed, i) && !slices.Contains(allowed, "*") {
-					t.Errorf("%s may not import %s", p.ImportPath, i)
+		for _, other := range imported {
+			if path == "internal/storage/anywhere" && other == "internal/raster" {
+				continue // for the extensions and folders of formats
+			}
+			_, ours := all[other]
+			if ours && !mayImport(room, roomOf(other)) {
+				t.Errorf("%s imports %s: a room imports only rooms below it", path, other)
+			}
+			if roomOf(other) == room {
+				continue
+			}
+			for _, r := range rules {
+				if slices.Contains(r.rooms, room) && inside(other, r.barred...) && !inside(other, r.except...) {
+					t.Errorf("%s imports %s: %s", path, other, r.rule)
 				}
 			}
 		}
-		check(p.Imports, allowed)
-		check(append(p.TestImports, p.XTestImports...), slices.Concat(allowed, forTests[p.ImportPath]))
 	}
-	if seen != len(mayImport) {
-		t.Errorf("go list found %d packages, the table has %d", seen, len(mayImport))
+}
+
+// mayImport reports whether a room lies above another one. Helpers may use the three API packages.
+func mayImport(room, other string) bool {
+	if room == helpers && inside(other, "comm", "kernels", "hostfiles") {
+		return true
 	}
+	return other == helpers || room != helpers && slices.Index(rooms, room) <= slices.Index(rooms, other)
 }
 
 // inRanks lists the third-party packages that the ranks' program may link. Each package lengthens the

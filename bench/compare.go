@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 )
 
 // Difference describes how the pixels of two pictures differ.

@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 // FiguresSchema is the value of "schema" in a file of figures.

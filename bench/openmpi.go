@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"halorun/bench/traffic"
+	"halorun/internal/traffic"
 )
 
 //go:embed peers/traffic.c

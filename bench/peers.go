@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // Settings for all programs where a format has several; Halorun's defaults.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // fakes creates a folder with programs, written as shell scripts, and sets PATH to it.

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 )
 
 // A tiled picture is the plain one, except for the noise that JPEG removes.

@@ -6,9 +6,9 @@ import (
 	"io"
 	"io/fs"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/bands"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/bands"
 )
 
 // Alone computes the picture's result in the calling goroutine, without other ranks. in is

@@ -3,9 +3,9 @@ package ranks
 import (
 	"slices"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/ranks/raster"
 )
 
 // assume is Describe for a chain that has not been tried, since only ranks run code. It assumes results like INPUT,

@@ -1,9 +1,9 @@
 package ranks
 
 import (
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // blockBytes is the largest unit in which network file systems cache and write. If two hosts write

@@ -13,10 +13,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // layout describes the hosts of a world's members and the files that they can open.

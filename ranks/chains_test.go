@@ -10,10 +10,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // reshaping are operations that change a picture's shape, with parameters that suit any picture.

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/storage/anywhere"
 	"halorun/kernels"
-	"halorun/ranks/ledger"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // Checkpoint describes what a job records in the ledger, so that it need not be computed again.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"halorun/kernels"
-	"halorun/ranks/ledger"
+	"halorun/ranks/checkpoint/ledger"
 )
 
 // Save ends the thrift of mode CheckpointAuto, and syncs OUTPUT at once.

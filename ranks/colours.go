@@ -3,9 +3,9 @@ package ranks
 import (
 	"fmt"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/ranks/raster"
 )
 
 // canvas describes a picture for the operations that add colours to it.

@@ -15,10 +15,10 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // rowFile returns a file with one row of pixels.

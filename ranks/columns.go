@@ -3,8 +3,8 @@ package ranks
 import (
 	"slices"
 
+	"halorun/internal/raster/bands"
 	"halorun/kernels"
-	"halorun/ranks/raster/bands"
 )
 
 // If a chain begins with a quarter turn of a tiled INPUT, a column of blocks holds whole rows of the turned

@@ -10,9 +10,9 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // The labels of all kinds of masks are those of SciPy and scikit-image, on any ranks.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 // cutOff remembers that this rank's host cannot reach a store. The head then reads and writes for the rank, which

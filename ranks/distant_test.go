@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/ranks"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // distantStore opens local files as a store at an address does, and counts their bytes.

@@ -12,8 +12,8 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/raster"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // heads are the possible heads of a world of three members: rank 0, another rank, or a member that

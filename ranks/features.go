@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"halorun/internal/colour"
+	"halorun/internal/raster"
 	"halorun/kernels/features"
-	"halorun/ranks/raster"
 )
 
 // FeatureJob returns the job whose result is a Reduced. Indexed pictures and queries must be reduced

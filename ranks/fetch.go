@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
 )
 
 // fetchBytes is the memory of each lane for bytes of INPUT that were fetched without advice.

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/raster"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // inputs writes one picture of 41×66 pixels in several formats. Some are converted row by row;

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // owned is a run of rows, such as a tile, and the rank that has or computes it.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"halorun/comm"
-	"halorun/ranks/ledger"
+	"halorun/ranks/checkpoint/ledger"
 )
 
 // handOverLedger copies the leaving ranks' records of OUTPUT's tiles to the head's ledger, since a

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // gatherInOrder is gather for an OUTPUT that is written from top to bottom. The lanes encode their tiles,

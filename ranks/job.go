@@ -13,14 +13,14 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/local"
 )
 
 // Job describes a job on one picture. All members on the head's host get the same Job; members on

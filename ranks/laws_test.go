@@ -19,10 +19,10 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/internal/testsample"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // picture writes a PPM or PGM of random blobs and noise, with smooth parts and with straight and

@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/links"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // chunkHost counts the chunks that it opens. If it is bare, it has only the root file of a Zarr.

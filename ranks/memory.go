@@ -3,10 +3,10 @@ package ranks
 import (
 	"halorun/internal/machine"
 	"halorun/internal/option"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // A process's memory, limited by Job.Memory, is shared out like this:

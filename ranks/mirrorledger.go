@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"halorun/ranks/raster/cascade"
-	"halorun/ranks/storage/mirror"
+	"halorun/internal/raster/cascade"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // With Checkpoint.Mirror, ranks write the same local files, and a sync uploads what is new instead of waiting for

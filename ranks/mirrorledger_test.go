@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // Other hosts with empty disks finish a job from the ledger in a store, with the same bytes. A store that refuses

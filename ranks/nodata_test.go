@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // noEffect is in each notice of idleOptions, and must be in no other notice.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 func inspect(t *testing.T, job ranks.Job) *ranks.Picture {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // On several hosts a compressed OUTPUT is written in parts, so that no rank waits for the rows above its

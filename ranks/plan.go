@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/raster/bands"
+	"halorun/internal/raster/cascade"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/bands"
-	"halorun/ranks/raster/cascade"
 )
 
 // Plan defines the work of all members in an epoch. The head decides it, and all members follow it.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 // inputOffer is what the head tells the other members about INPUT.

@@ -3,7 +3,7 @@ package ranks
 import (
 	"time"
 
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 // Probe lets tests observe a rank and inject faults. The zero value does nothing.

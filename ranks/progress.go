@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/raster/cascade"
+	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks/raster/cascade"
-	"halorun/ranks/storage"
 )
 
 // firstEpoch is the number of a job's first epoch.

@@ -7,10 +7,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
 	"halorun/internal/scratch"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/cascade"
 )
 
 // An OUTPUT in blocks is made in three steps. Until the last one, every member keeps what it has encoded.

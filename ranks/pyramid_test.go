@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // written returns the files of a job whose rows one process has given to a raster.Writer.

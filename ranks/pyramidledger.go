@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"halorun/ranks/ledger"
-	"halorun/ranks/raster/cascade"
+	"halorun/internal/raster/cascade"
+	"halorun/ranks/checkpoint/ledger"
 )
 
 // Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further

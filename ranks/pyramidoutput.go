@@ -9,8 +9,8 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/codec/pyramid"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/cascade"
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
 )
 
 // encodedBand is a band whose blocks a member has.

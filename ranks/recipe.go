@@ -12,9 +12,9 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/colour"
 	"halorun/internal/option"
+	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/ranks/raster"
 )
 
 // Recipe says what to do with a picture: how to read it, the chain, and how to write the result. The

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/storage/web"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/web"
 )
 
 // activity is a category of a rank's time.

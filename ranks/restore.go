@@ -13,12 +13,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/raster/links"
 	"halorun/kernels"
-	"halorun/ranks/ledger"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/cascade"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // ledgerView lists the segments of the ledger that a member can see.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"halorun/kernels"
-	"halorun/ranks/ledger"
+	"halorun/ranks/checkpoint/ledger"
 )
 
 // A rank offers tiles from the ledger only if they are intact and no member has them. It restores

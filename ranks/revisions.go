@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // Revisions holds the revision numbers of all code that determines an output's bytes: the decoder

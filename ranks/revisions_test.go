@@ -12,10 +12,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 const revisionsFile = "testdata/revisions.tsv"

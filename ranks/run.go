@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
-	"halorun/ranks/grid"
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
+	"halorun/internal/worker/grid"
 )
 
 // Rank is one process's part of a job, in all epochs of the process. It keeps its results from one

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/raster/bands"
 	"halorun/kernels"
-	"halorun/ranks/raster/bands"
 )
 
 // scatter returns the supply for the first stage. Ranks that can read INPUT do so, and the source sends

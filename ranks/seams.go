@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
-	"halorun/ranks/raster/cascade"
+	"halorun/internal/raster/cascade"
 )
 
 // A seam is a band of a reduced level whose fragments lie on several members. Seams are closed in rounds: all

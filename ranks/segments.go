@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"iter"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // segmentRows returns the rows per segment, or 0 without an encoder.

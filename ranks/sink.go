@@ -7,10 +7,10 @@ import (
 	"os"
 	"strings"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // sink writes rows of OUTPUT.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"runtime"
 
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 // source reads rows of INPUT.

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/internal/recipe/objects"
 	"halorun/internal/scratch"
 	"halorun/kernels"
-	"halorun/ranks/objects"
-	"halorun/ranks/raster"
 )
 
 // Right after the last labels are resolved, each rank measures the objects in its rows, for which it reads INPUT

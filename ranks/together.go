@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 // This file lets all members write what they have encoded, once its places in OUTPUT are known.

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/worker"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/ranks/grid"
-	"halorun/ranks/raster"
-	"halorun/ranks/worker"
 )
 
 // A trial call finds the type and the bands of the result of python or exec. WithResults writes them into the

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks/raster"
 )
 
 // Trimmed returns the operations with a crop instead of each trim. The size of a result must be known

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/raster"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // TestTrim checks what remains of a picture with an even border, also after other operations.

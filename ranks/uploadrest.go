@@ -9,10 +9,10 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/upload"
+	"halorun/internal/storage"
+	"halorun/ranks/sink/upload"
 )
 
 // finishUploads completes an OUTPUT in an object store, except for the launcher's commit. After a loss it begins

@@ -5,11 +5,11 @@ import (
 	"context"
 	"sync"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/cascade"
-	"halorun/ranks/storage"
-	"halorun/ranks/upload"
+	"halorun/ranks/sink/upload"
 )
 
 // A compressed OUTPUT in an object store has no sink. Each member sends what it encodes, in the background and through

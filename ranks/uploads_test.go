@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/remote"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // bucket has the OUTPUT of a job in an object store. A nil bucket leaves it on the disk.

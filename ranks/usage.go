@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/ranks/raster/codec"
+	"halorun/internal/raster/codec"
 )
 
 // Usage is a process's use of its host's resources. Seconds are totals so far.

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster/cascade"
 	"halorun/internal/readable"
+	"halorun/internal/worker"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/ranks/grid"
-	"halorun/ranks/raster/cascade"
-	"halorun/ranks/worker"
 )
 
 // A stage with python or exec has a kernels.Grid. Its unit of work is a row of blocks, which one rank computes

@@ -16,10 +16,10 @@ import (
 
 	"halorun/comm/commtest"
 	"halorun/internal/testsample"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
-	"halorun/ranks/worker"
 )
 
 // mirror stands in for user code. Its result has one band, which depends on the block's place, its size and all of its

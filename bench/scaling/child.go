@@ -6,12 +6,12 @@ import (
 	"os"
 	"slices"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/launcher/roster"
-	"halorun/ranks/raster"
 )
 
 // JobError is the error of a job that failed.

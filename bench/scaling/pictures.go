@@ -11,10 +11,10 @@ import (
 
 	"halorun/bench"
 	"halorun/internal/files"
+	"halorun/internal/raster"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // mostSide limits the sides of pictures, so that products of sizes do not overflow.

@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/internal/raster/codec"
+	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/codec"
-	"halorun/ranks/storage/local"
 )
 
 // TestMain lets this program be halorun-codec, which package codec looks for beside it.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"halorun/internal/codec/libwebp"
-	"halorun/ranks/raster/codec"
+	"halorun/internal/raster/codec"
 )
 
 // encode encodes the rows of a picture as a WebP. args are its width, height, channels and quality.

@@ -14,9 +14,9 @@ import (
 	"github.com/gen2brain/webp"
 
 	"halorun/internal/codec/libwebp"
+	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/testsample"
-	"halorun/ranks/raster/codec"
 )
 
 func encoded(t *testing.T, samples []byte, width, height, channels, quality int) ([]byte, error) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 func TestAlphaOfFilms(t *testing.T) {

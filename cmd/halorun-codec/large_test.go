@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/testfacts"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/codec"
 )
 
 func TestMemoryOfDeepAVIF(t *testing.T) {

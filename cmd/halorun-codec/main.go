@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/ranks/raster/codec"
+	"halorun/internal/raster/codec"
 )
 
 func main() {

@@ -14,13 +14,13 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"halorun/launcher/cloud"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/cloud"
+	"halorun/internal/storage/local"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/find/index"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // askedIndex is the INDEX of halorun find and halorun label.

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/web/webtest"
 	"halorun/internal/testfacts"
-	"halorun/launcher/cloud/cloudtest"
-	"halorun/ranks/storage/web/webtest"
 )
 
 // badDay runs jobs on one store.

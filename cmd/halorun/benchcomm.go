@@ -18,9 +18,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	measure "halorun/bench"
-	"halorun/bench/traffic"
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/readable"
+	"halorun/internal/traffic"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"

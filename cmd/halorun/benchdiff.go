@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	measure "halorun/bench"
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 func benchDiffCommand() *cli.Command {

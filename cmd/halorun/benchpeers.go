@@ -10,9 +10,9 @@ import (
 
 	measure "halorun/bench"
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
 	"halorun/internal/version"
 	"halorun/launcher/observe/progress"
-	"halorun/ranks/raster"
 )
 
 func benchPeersCommand() *cli.Command {

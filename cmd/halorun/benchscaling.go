@@ -21,13 +21,13 @@ import (
 	"halorun/bench/prices"
 	"halorun/bench/scaling"
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 const maxRepeat = 10000

@@ -11,10 +11,10 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/hostfiles"
+	"halorun/internal/storage"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
-	"halorun/ranks/storage"
 )
 
 // checkpointFlags returns the flags that say which checkpoints a job stores and whether it resumes

@@ -24,7 +24,7 @@ func TestCodec(t *testing.T) {
 	writeProgram(t, ssh, []byte(script))
 	files := map[string]string{
 		"in/a.heic": "../halorun-codec/testdata/turned.heic", "in/b.avif": "../halorun-codec/testdata/alpha.avif",
-		"in/c.webp": "../../ranks/raster/testdata/pictures/lossy.webp", "plain/a.png": "../halorun-codec/testdata/picture.png",
+		"in/c.webp": "../../internal/raster/testdata/pictures/lossy.webp", "plain/a.png": "../halorun-codec/testdata/picture.png",
 	}
 	for name, source := range files {
 		b, err := os.ReadFile(filepath.Join(sourceDir, source))

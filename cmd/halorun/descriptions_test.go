@@ -11,8 +11,8 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
 )
 
 // stackOf returns a TIFF with two grey pages of 2×2 pixels, and 2 pixels a unit. Only the first page has

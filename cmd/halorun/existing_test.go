@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher/jobs"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // An OUTPUT counts as missing only if the store says so, or will not say.

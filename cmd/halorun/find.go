@@ -8,11 +8,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
-	"halorun/ranks/raster"
 )
 
 // queryReadFlags are the readFlags that matter for a QUERY.

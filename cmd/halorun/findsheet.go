@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/raster"
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/find/sheet"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
 )
 
 // printMatchSheet prints the page of find --html.

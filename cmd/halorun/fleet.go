@@ -7,10 +7,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/cmd/internal/orders"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
-	"halorun/launcher/orders"
 )
 
 // fleetParts are the ways in which hosts join and leave a job or a server.

@@ -15,14 +15,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/internal/storage/web"
 	"halorun/launcher/job"
-	"halorun/launcher/stack"
+	"halorun/launcher/job/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
-	"halorun/ranks/storage/web"
 )
 
 // folderFlags returns the flags for a folder or list of pictures.

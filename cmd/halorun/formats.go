@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
 )
 
 // writeFlags returns the flags that say how OUTPUT is written.

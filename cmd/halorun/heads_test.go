@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"halorun/launcher/cloud/cloudtest"
+	"halorun/internal/storage/cloud/cloudtest"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 )

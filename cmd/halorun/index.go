@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/storage"
 	"halorun/ranks"
-	"halorun/ranks/storage"
 
 	"github.com/urfave/cli/v2"
 )

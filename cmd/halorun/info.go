@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
 	"halorun/internal/readable"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 func infoCommand() *cli.Command {

@@ -12,9 +12,9 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/halorun/cmdline/jobfile"
+	"halorun/internal/raster"
 	"halorun/internal/secret"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // jobFileFlags returns the flags for files that describe a job.

@@ -15,11 +15,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/internal/orders"
 	"halorun/internal/readable"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/history"
-	"halorun/launcher/orders"
 )
 
 // defaultRoot is the default folder of resumable jobs, as help texts show it.

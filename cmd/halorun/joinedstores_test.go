@@ -13,12 +13,12 @@ import (
 	"sync"
 	"testing"
 
+	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/local"
+	"halorun/internal/storage/storagetest"
+	"halorun/internal/storage/web/webtest"
 	"halorun/internal/testsample"
-	"halorun/launcher/cloud/cloudtest"
 	"halorun/launcher/job"
-	"halorun/ranks/storage/local"
-	"halorun/ranks/storage/storagetest"
-	"halorun/ranks/storage/web/webtest"
 )
 
 // storeLab is an indexLab whose commands reach a store through a proxy, and have a scratch folder of their own.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/storage"
 	"halorun/ranks/find"
 	"halorun/ranks/find/labels"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 func labelCommand() *cli.Command {

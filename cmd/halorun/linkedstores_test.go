@@ -12,9 +12,9 @@ import (
 	"sync"
 	"testing"
 
+	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/web/webtest"
 	"halorun/internal/testfacts"
-	"halorun/launcher/cloud/cloudtest"
-	"halorun/ranks/storage/web/webtest"
 )
 
 // TestServiceManyFiles reads pictures of many files through faults, and changes one while it is read.

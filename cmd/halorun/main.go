@@ -12,12 +12,12 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/machine"
+	"halorun/internal/raster/codec"
 	"halorun/internal/version"
 	"halorun/launcher/grow"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/history"
-	"halorun/ranks/raster/codec"
 )
 
 // workingCommands start threads, and so must first check that they may.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/launcher/cloud/cloudtest"
+	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/web/webtest"
 	"halorun/launcher/job"
-	"halorun/ranks/storage/web/webtest"
 )
 
 // TestServiceUpdate converts a prefix through a proxy with faults, and then only what has changed.

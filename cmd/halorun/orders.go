@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/internal/orders"
 	"halorun/hostfiles"
-	"halorun/launcher/orders"
 )
 
 // ordersPart takes the orders of 'halorun hosts add' and 'halorun hosts remove'.

@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // logPathFlags lists the flags that name a report or log.

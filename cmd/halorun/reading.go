@@ -4,9 +4,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
 	"halorun/launcher/job"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // readFlags returns the flags that say how INPUT is read and which metadata is copied.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"halorun/launcher/roster"
-	"halorun/ranks/ledger"
+	"halorun/ranks/checkpoint/ledger"
 )
 
 // recoveryOps form two stages, and the first ends with a global decision.

@@ -12,10 +12,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/engine"
 	"halorun/launcher/jobs"
-	"halorun/ranks/storage"
 )
 
 // resumeCommand has the flags of run. Flags that are not given keep the job's values.

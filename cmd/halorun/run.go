@@ -21,15 +21,15 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/hostfiles"
 	"halorun/internal/machine"
+	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 const maxRanks = roster.MaxRanks

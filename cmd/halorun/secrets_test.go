@@ -17,9 +17,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"halorun/launcher/cloud/cloudtest"
+	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/web/webtest"
 	"halorun/launcher/job"
-	"halorun/ranks/storage/web/webtest"
 )
 
 // evidence is all that jobs have shown to others, by where it was found.

@@ -18,14 +18,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/internal/orders"
 	"halorun/launcher/job"
-	"halorun/launcher/orders"
 
+	"halorun/cmd/internal/server"
+	"halorun/cmd/internal/server/pool"
+	"halorun/cmd/internal/server/store"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/monitor"
-	"halorun/launcher/serve"
-	"halorun/launcher/serve/pool"
-	"halorun/launcher/serve/store"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -70,7 +70,7 @@ func serveCommand() *cli.Command {
 				if err := onlyLocal("--index", name); err != nil {
 					return err
 				}
-				if s.config.Index, err = serve.OpenIndex(name, s.log); err != nil {
+				if s.config.Index, err = server.OpenIndex(name, s.log); err != nil {
 					return startError{fmt.Errorf("--index: %v", err)}
 				}
 				defer s.config.Index.Close()
@@ -91,7 +91,7 @@ func clientFlags() []cli.Flag {
 
 // serveLimitFlags returns the flags for the limits that users are most likely to change.
 func serveLimitFlags() []cli.Flag {
-	l := serve.DefaultLimits()
+	l := server.DefaultLimits()
 	size := func(name, value, usage string) cli.Flag {
 		return cmdline.Matching(&cli.StringFlag{Name: name, Value: value, Usage: usage}, sizeForm, sizePattern)
 	}
@@ -108,20 +108,20 @@ func serveLimitFlags() []cli.Flag {
 	}
 }
 
-// server holds the parsed command line of halorun serve.
-type server struct {
+// serveOptions holds the parsed command line of halorun serve.
+type serveOptions struct {
 	address       string
 	dir           string
 	standby       bool
-	config        serve.Config
+	config        server.Config
 	pool          pool.Config
 	hosts         hostOptions
 	fleetStarters []fleetStarter
 	log           *slog.Logger
 }
 
-func parseServer(c *cli.Context) (*server, error) {
-	s := &server{dir: c.String("data-dir"), standby: c.Bool("standby")}
+func parseServer(c *cli.Context) (*serveOptions, error) {
+	s := &serveOptions{dir: c.String("data-dir"), standby: c.Bool("standby")}
 	var err error
 	if s.address, err = monitor.Address(c.String("listen")); err != nil {
 		return nil, usage("--listen %v", err)
@@ -136,7 +136,7 @@ func parseServer(c *cli.Context) (*server, error) {
 	if s.dir, err = filepath.Abs(s.dir); err != nil {
 		return nil, err
 	}
-	if s.config.BasePath, err = serve.ParseBasePath(c.String("base-path")); err != nil {
+	if s.config.BasePath, err = server.ParseBasePath(c.String("base-path")); err != nil {
 		return nil, usage("--base-path %q: %w", c.String("base-path"), err)
 	}
 	if err := s.parseClients(c); err != nil {
@@ -176,21 +176,21 @@ func serverLog(c *cli.Context) (*slog.Logger, error) {
 }
 
 // parseClients parses the flags that say who may use the server.
-func (s *server) parseClients(c *cli.Context) error {
+func (s *serveOptions) parseClients(c *cli.Context) error {
 	s.config.Names = c.StringSlice("public-name")
 	if name := c.String("token-file"); name != "" {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			return usage("--token-file: %w", err)
 		}
-		if s.config.Tokens, err = serve.ParseTokens(b); err != nil {
+		if s.config.Tokens, err = server.ParseTokens(b); err != nil {
 			return usage("--token-file %s: %w", name, err)
 		}
 		if c.Bool("allow-anyone") {
 			return usage("--token-file and --allow-anyone: use only one of them")
 		}
 	}
-	if err := serve.CheckAddress(s.address, s.config.Tokens); err != nil && !c.Bool("allow-anyone") {
+	if err := server.CheckAddress(s.address, s.config.Tokens); err != nil && !c.Bool("allow-anyone") {
 		return usage("--listen: %w (--token-file, --allow-anyone)", err)
 	}
 	return nil
@@ -207,11 +207,11 @@ func parseTLS(cert, key string) (*tls.Config, error) {
 	if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
 		return nil, usage("--tls-cert %s: %w", cert, err)
 	}
-	return serve.TLS(cert, key), nil
+	return server.TLS(cert, key), nil
 }
 
-func (s *server) parseLimits(c *cli.Context) error {
-	l := serve.DefaultLimits()
+func (s *serveOptions) parseLimits(c *cli.Context) error {
+	l := server.DefaultLimits()
 	for name, value := range map[string]*int64{"max-bytes": &l.Bytes, "max-stored": &l.ClientBytes, "min-free": &l.Free} {
 		var err error
 		if *value, err = parseSize(name, c.String(name)); err != nil {
@@ -225,7 +225,7 @@ func (s *server) parseLimits(c *cli.Context) error {
 }
 
 // parseRanks parses the flags that say where and how ranks run.
-func (s *server) parseRanks(c *cli.Context) error {
+func (s *serveOptions) parseRanks(c *cli.Context) error {
 	o := new(runOptions)
 	if err := o.checkLaunch(c); err != nil {
 		return err
@@ -250,7 +250,7 @@ func (s *server) parseRanks(c *cli.Context) error {
 }
 
 // run answers requests until a signal ends the server.
-func (s *server) run(ctx context.Context) error {
+func (s *serveOptions) run(ctx context.Context) error {
 	ignoreClosedPipes()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -286,10 +286,10 @@ func (s *server) run(ctx context.Context) error {
 		fleet: s.pool.Launch.Fleet,
 		log:   s.log,
 	}
-	var started atomic.Pointer[serve.Server]
+	var started atomic.Pointer[server.Server]
 	owner.pixels = func() (done, waiting float64) {
-		if server := started.Load(); server != nil {
-			return server.Pixels()
+		if running := started.Load(); running != nil {
+			return running.Pixels()
 		}
 		return 0, 0
 	}
@@ -310,21 +310,21 @@ func (s *server) run(ctx context.Context) error {
 		return startError{err}
 	}
 	s.config.Ranks = ranks
-	server, err := serve.New(s.config)
+	srv, err := server.New(s.config)
 	if err != nil {
 		return err
 	}
 	s.log.Info(s.welcome(listener.Addr().String()) + "; its job ID is " + about.ID)
-	started.Store(server)
+	started.Store(srv)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		<-ctx.Done()
 		stop() // a second signal ends this process at once
-		server.Close(context.Background())
+		srv.Close(context.Background())
 		ranks.Close(context.Background())
 	}()
-	err = server.Serve(listener)
+	err = srv.Serve(listener)
 	if ctx.Err() == nil { // it was replaced
 		now, cancel := context.WithCancel(context.Background())
 		cancel()
@@ -336,7 +336,7 @@ func (s *server) run(ctx context.Context) error {
 }
 
 // open takes over the data folder.
-func (s *server) open(ctx context.Context) (err error) {
+func (s *serveOptions) open(ctx context.Context) (err error) {
 	if !s.standby {
 		s.config.Store, err = store.Open(s.dir)
 		if errors.Is(err, store.ErrServed) {
@@ -353,7 +353,7 @@ func (s *server) open(ctx context.Context) (err error) {
 }
 
 // listen opens the server's address. A standby waits until the former server has closed it.
-func (s *server) listen(ctx context.Context) (net.Listener, error) {
+func (s *serveOptions) listen(ctx context.Context) (net.Listener, error) {
 	for {
 		l, err := net.Listen("tcp", s.address)
 		if err == nil {
@@ -374,13 +374,13 @@ func (s *server) listen(ctx context.Context) (net.Listener, error) {
 }
 
 // welcome says where the server is and who has access. Scripts read the address from this line.
-func (s *server) welcome(address string) string {
+func (s *serveOptions) welcome(address string) string {
 	url, access := s.reach(address)
 	return fmt.Sprintf("serving %s with data in %s; open %s in a browser%s", url, s.dir, url, access)
 }
 
 // reach returns the URL of a listener, and the end of a sentence that says who has access.
-func (s *server) reach(address string) (url, access string) {
+func (s *serveOptions) reach(address string) (url, access string) {
 	scheme := "http"
 	if s.config.TLS != nil {
 		scheme = "https"
@@ -394,7 +394,7 @@ func (s *server) reach(address string) (url, access string) {
 	access = "; everybody who reaches this address has access"
 	if len(s.config.Tokens) > 0 {
 		access = " and log in with a token"
-	} else if serve.CheckAddress(s.address, nil) == nil {
+	} else if server.CheckAddress(s.address, nil) == nil {
 		access = "; every user of this machine has access (--token-file lets in only some)"
 	}
 	return scheme + "://" + address + s.config.BasePath, access

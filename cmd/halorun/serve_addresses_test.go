@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"testing"
 
-	"halorun/ranks/storage/web/webtest"
+	"halorun/internal/storage/web/webtest"
 )
 
 // TestServeOpensNoAddress names a server of the test wherever a request can name something.

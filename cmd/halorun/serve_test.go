@@ -21,8 +21,8 @@ import (
 	"testing"
 	"time"
 
+	"halorun/cmd/internal/server"
 	"halorun/internal/testsample"
-	"halorun/launcher/serve"
 )
 
 // served is a running server.
@@ -474,19 +474,19 @@ func TestServeClients(t *testing.T) {
 // TestServeWelcome checks that the first line begins with the address, and says who has access.
 func TestServeWelcome(t *testing.T) {
 	t.Parallel()
-	tokens, err := serve.ParseTokens([]byte("ada a-secret-of-ada-0123"))
+	tokens, err := server.ParseTokens([]byte("ada a-secret-of-ada-0123"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		listen, bound string
-		config        serve.Config
+		config        server.Config
 		url, access   string
 	}{
-		{"127.0.0.1:0", "127.0.0.1:8080", serve.Config{}, "http://127.0.0.1:8080", "every user of this machine has access"},
-		{"127.0.0.1:0", "127.0.0.1:8080", serve.Config{Tokens: tokens, BasePath: "/pictures"}, "http://127.0.0.1:8080/pictures", "log in with a token"},
-		{"0.0.0.0:80", "[::]:80", serve.Config{TLS: new(tls.Config)}, "https://localhost:80", "everybody who reaches this address has access"},
-		{"0.0.0.0:80", "[::]:80", serve.Config{Names: []string{"pictures.example"}, Tokens: tokens}, "http://pictures.example:80", "log in with a token"},
+		{"127.0.0.1:0", "127.0.0.1:8080", server.Config{}, "http://127.0.0.1:8080", "every user of this machine has access"},
+		{"127.0.0.1:0", "127.0.0.1:8080", server.Config{Tokens: tokens, BasePath: "/pictures"}, "http://127.0.0.1:8080/pictures", "log in with a token"},
+		{"0.0.0.0:80", "[::]:80", server.Config{TLS: new(tls.Config)}, "https://localhost:80", "everybody who reaches this address has access"},
+		{"0.0.0.0:80", "[::]:80", server.Config{Names: []string{"pictures.example"}, Tokens: tokens}, "http://pictures.example:80", "log in with a token"},
 	} {
 		s := server{address: c.listen, dir: "/data", config: c.config}
 		got := s.welcome(c.bound)

@@ -12,7 +12,7 @@ import (
 // Each setting is a flag and a documented parameter of the server. No flag for reading or writing is
 // without a setting, which would ignore it.
 func TestSettingsHaveFlags(t *testing.T) {
-	api, err := os.ReadFile(sourceDir + "/../../launcher/serve/openapi.json")
+	api, err := os.ReadFile(sourceDir + "/../internal/server/openapi.json")
 	if err != nil {
 		t.Fatal(err)
 	}

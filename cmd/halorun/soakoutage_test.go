@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"halorun/launcher/cloud/cloudtest"
-	"halorun/ranks/storage/web/webtest"
+	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/web/webtest"
 )
 
 // TestSoakOutage takes a store away from a job that has INPUT, OUTPUT and its checkpoints there. The outage begins with the

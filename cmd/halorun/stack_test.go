@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"halorun/internal/codec/tiff"
+	"halorun/internal/storage/local"
+	"halorun/internal/storage/storagetest"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
-	"halorun/ranks/storage/local"
-	"halorun/ranks/storage/storagetest"
 )
 
 // A stack has the same bytes for any ranks and after a kill, which costs no finished page.

@@ -15,11 +15,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
+	"halorun/internal/storage/cloud"
+	"halorun/internal/storage/local"
 	"halorun/kernels/stats"
-	"halorun/launcher/cloud"
 	"halorun/launcher/job"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // statsFlags returns the flags of run that info has for --stats.

@@ -10,9 +10,9 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/secret"
-	"halorun/launcher/cloud"
+	"halorun/internal/storage"
+	"halorun/internal/storage/cloud"
 	"halorun/launcher/job"
-	"halorun/ranks/storage"
 )
 
 func loginFlag() cli.Flag {

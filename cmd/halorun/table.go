@@ -10,9 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/storage"
 )
 
 // checkTable returns an error if --table is wrong.

@@ -15,8 +15,8 @@ import (
 
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
 )
 
 // earlier is a folder, with its state, as an earlier version of Halorun left it.

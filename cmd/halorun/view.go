@@ -12,13 +12,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/internal/server"
+	"halorun/cmd/internal/server/tiles"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/launcher/observe/monitor"
-	"halorun/launcher/serve"
-	"halorun/launcher/serve/tiles"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
 )
 
 func viewCommand() *cli.Command {
@@ -50,12 +50,12 @@ func viewCommand() *cli.Command {
 const leastViewMemory = 64 << 20
 
 // parseView parses the flags of halorun view. The Config lacks its file.
-func parseView(c *cli.Context) (s *server, shown tiles.Config, err error) {
+func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) {
 	if c.NArg() != 1 || c.Args().First() == "" {
 		return nil, shown, usage("view takes one picture: halorun view FILE")
 	}
-	s = &server{log: newCommandLog(c.Bool("quiet"), false)}
-	s.config.Limits, s.config.Log = serve.DefaultLimits(), s.log
+	s = &serveOptions{log: newCommandLog(c.Bool("quiet"), false)}
+	s.config.Limits, s.config.Log = server.DefaultLimits(), s.log
 	if s.address, err = monitor.Address(c.String("listen")); err != nil {
 		return nil, shown, usage("--listen %v", err)
 	}
@@ -120,5 +120,5 @@ func viewFile(c *cli.Context) error {
 		return err
 	}
 	s.log.Info(oneLine(fmt.Sprintf("showing %s until ^C; open %s in a browser%s", shown.Name, url, access)))
-	return serve.NewViewer(s.config, picture).Serve(ctx, listener)
+	return server.NewViewer(s.config, picture).Serve(ctx, listener)
 }

@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/machine"
+	"halorun/internal/storage"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/launcher/process"
-	"halorun/ranks/storage"
 )
 
 const (

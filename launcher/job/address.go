@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io/fs"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
 )
 
 // pinned is a store in which one object is already open. So all steps in this process read the same version of

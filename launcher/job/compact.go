@@ -7,8 +7,8 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/version"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
 )
 
 // compactJournal leaves only the latest record and rows of each picture in the journal. If this process is

@@ -12,9 +12,9 @@ import (
 	"sync"
 
 	"halorun/internal/files"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
 	"halorun/launcher/jobs"
-	"halorun/ranks/links"
-	"halorun/ranks/storage"
 )
 
 // drafts is the folder.Keeper of a job that can be resumed. Like the unfinished OUTPUT of a single

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"halorun/internal/readable"
-	"halorun/ranks/worker"
+	"halorun/internal/worker"
 )
 
 // EnvironmentReport is a Python environment, and the hosts that have it.

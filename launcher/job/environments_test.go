@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
-	"halorun/ranks/worker"
+	"halorun/internal/worker"
 )
 
 // onHost returns an interpreter with names and versions of modules, in turn.

@@ -8,11 +8,11 @@ import (
 	"unicode"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster"
 	"halorun/internal/secret"
 	"halorun/launcher/control"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
-	"halorun/ranks/raster"
 )
 
 // The exit statuses of a job. An error with a method ExitStatus() int has its own.

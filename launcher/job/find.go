@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // find calls found for each picture of INPUT, and unreadable for each subfolder that cannot be read.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 // noteFolderName tells the user if a new folder for many results has the name of one picture.

@@ -11,12 +11,12 @@ import (
 	"sync"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/launcher/job/stack"
 	"halorun/launcher/jobs"
-	"halorun/launcher/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // folderStacks are those pictures of a folder job that have several planes, and whose outputs keep all. Ranks get

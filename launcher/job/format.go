@@ -3,8 +3,8 @@ package job
 import (
 	"cmp"
 
+	"halorun/internal/raster"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // CheckOutput checks the options for the format and the names of outputs.

@@ -13,7 +13,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/kernels/features"
@@ -21,9 +24,6 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/remote"
 )
 
 // indexing is a job with Many.Index. Ranks write the features of each picture to a work folder, and the

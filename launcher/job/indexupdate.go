@@ -10,12 +10,12 @@ import (
 	"os"
 	"slices"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // indexUpdate decides what a new index takes over from the old one.

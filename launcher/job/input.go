@@ -12,12 +12,12 @@ import (
 	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/local"
 )
 
 // firstFD is the descriptor of the first inherited file in a rank; see launcher.Config.Files.

@@ -8,11 +8,11 @@ import (
 	"path"
 
 	"halorun/internal/machine"
-	"halorun/launcher/stack"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/launcher/job/stack"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // picture is INPUT with its header, and the job for it.

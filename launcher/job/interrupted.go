@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"halorun/internal/storage"
 	"halorun/launcher/observe"
-	"halorun/ranks/storage"
 )
 
 // interrupted ends a job whose head will soon be taken away.

@@ -13,11 +13,11 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // survey describes the files of INPUT, which has the given root file. The Set is nil for a picture of one file.

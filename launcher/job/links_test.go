@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
-	"halorun/ranks/links"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // A full checksum covers the sources of a VRT, and another working directory is not taken for a change.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/storage"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // list queues the pictures to be done, and reports whether ranks are needed. A list on stdin, and one with

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher"
@@ -24,9 +25,8 @@ import (
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
-	"halorun/ranks/storage"
 )
 
 // manyRun is a running job with many pictures.

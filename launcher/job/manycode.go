@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/secret"
-	"halorun/launcher/stack"
+	"halorun/internal/storage"
+	"halorun/launcher/job/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // useTrials describes the stack again with the results of python and exec, which prepare could only assume.

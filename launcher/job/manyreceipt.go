@@ -7,11 +7,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/launcher/jobs"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // newManyReceipt is newReceipt for a stack, or for many pictures that can be listed again. Their listing completes it.

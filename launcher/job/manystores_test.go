@@ -16,15 +16,15 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote"
+	"halorun/internal/storage/remote/remotetest"
+	"halorun/internal/storage/web"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/ranks"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote"
-	"halorun/ranks/storage/remote/remotetest"
-	"halorun/ranks/storage/web"
 )
 
 // album has the same pictures in a folder and below a prefix.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/storage"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage"
 )
 
 // manyTable is the table of objects of a job with many pictures. Their rows are in the journal, and each

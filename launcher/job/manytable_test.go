@@ -13,10 +13,10 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // speckle puts a picture with many objects into an album.

@@ -10,8 +10,8 @@ import (
 
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
-	"halorun/ranks/journal"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/journal"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // journalEvery is the longest interval at which a journal is uploaded, and shortestEvery the shortest.

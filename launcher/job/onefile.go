@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/storage/remote"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage/remote"
 )
 
 // oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder. That lies beside

@@ -8,13 +8,13 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/machine"
+	"halorun/internal/storage/anywhere"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage/anywhere"
 )
 
 // Options describe a job, and who gets its output and messages. Input and Output are required.

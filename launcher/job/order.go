@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/storage"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage"
 )
 
 // foundPicture has the arguments of a folder.Find.

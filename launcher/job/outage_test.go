@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher/job"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // The commit fails far more often than a request is repeated before a job has begun.

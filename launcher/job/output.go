@@ -11,14 +11,14 @@ import (
 	"syscall"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
-	"halorun/ranks/storage/mirror"
 )
 
 // output is OUTPUT or the table while the job runs.

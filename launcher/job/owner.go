@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
 	"halorun/launcher/jobs"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // A head whose checkpoints are in a store owns its job by a lease instead of a lock. It may be stopped, replaced and

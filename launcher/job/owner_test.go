@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/mirror"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 func init() { mirror.Period = 8 * time.Millisecond }

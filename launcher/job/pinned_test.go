@@ -12,12 +12,12 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/launcher/job"
-	"halorun/launcher/stack"
+	"halorun/launcher/job/stack"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 const pinnedFile = "testdata/outputs.tsv"

@@ -13,11 +13,11 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // An engine may start a command again although its job has finished. So a job leaves a jobs.Receipt: first before it

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher/job"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // With checkpoints in a store, a finished job starts no ranks until its OUTPUT or INPUT changes.

@@ -13,13 +13,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/storage"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
-	"halorun/ranks/ledger"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // jobRecord is what a running job stores so that it can be resumed: its description, in a folder

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage"
 )
 
 // checkEntry decides whether a picture may replace an output that is a folder. It returns an error if one is

@@ -9,6 +9,8 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
+	"halorun/internal/raster"
+	"halorun/internal/storage/web"
 	"halorun/internal/version"
 	"halorun/kernels/dtype"
 	"halorun/launcher"
@@ -17,8 +19,6 @@ import (
 	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/web"
 )
 
 // Report describes a job and how it ended. Scripts rely on its JSON names.

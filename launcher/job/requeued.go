@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
 	"halorun/launcher/jobs"
-	"halorun/ranks/storage"
 )
 
 // Requeued names a job of an engine that may be started again, on a head that cannot see the earlier

@@ -17,16 +17,16 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
-	"halorun/ranks/ledger"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the

@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/mirror"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // Run does a job and returns its report, however the job ends. Status returns the exit status for

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/raster"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // picture writes a PPM and returns its path.

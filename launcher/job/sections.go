@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode"
 
+	"halorun/internal/recipe/objects"
 	"halorun/ranks/folder"
-	"halorun/ranks/objects"
 )
 
 // section is the part of a table that belongs to one picture.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 )
 
 // sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job reads

@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	"halorun/launcher/stack"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
+	"halorun/launcher/job/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/remote"
 )
 
 // stacking is a job with Many.Stack. Ranks write each page as a picture of its own, and the launcher joins them.

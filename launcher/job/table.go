@@ -6,9 +6,9 @@ import (
 	"errors"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // openTable prepares the table of objects of one picture, or returns an output that does nothing. Each attempt

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // A table in a store has the bytes of a local one, also if the head is lost. A failure leaves no upload.

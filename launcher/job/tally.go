@@ -15,13 +15,13 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote"
 )
 
 // tally counts how the pictures of a job end. It follows the records of the dispatcher.

@@ -15,11 +15,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/remote"
 )
 
 // An index or a stack is joined on the head. If it belongs in a store, the head then uploads it.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote/remotetest"
+	"halorun/internal/raster"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
 )
 
 func TestRoomForAStack(t *testing.T) {

@@ -9,13 +9,13 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
+	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/mirror"
 )
 
 // updatesName begins the name of the journal of all jobs with Many.Update that have the same INPUT,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 // askTime limits what a failed job asks of stores in order to decide whether it can be resumed.

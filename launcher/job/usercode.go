@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"os"
 
+	"halorun/internal/storage"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/member"
 	"halorun/ranks"
-	"halorun/ranks/storage"
-	"halorun/ranks/worker"
 )
 
 // loadCode sets r.code if the operations have python or exec.

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher/job"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // An upload that begins before the trial call takes a result that is much larger than assumed.

@@ -29,8 +29,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/mirror"
+	"halorun/internal/storage"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // Job describes a job that can be resumed.

@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/mirror"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // Place is where jobs are kept: a local folder, or one in a store. There, a job's description is the content of

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/testfacts"
 	"halorun/launcher/jobs"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/mirror"
-	"halorun/ranks/storage/remote/remotetest"
+	"halorun/ranks/checkpoint/mirror"
 )
 
 // An old job is removed only together with its upload, wherever it is kept. Objects of other programs stay.

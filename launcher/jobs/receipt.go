@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"halorun/internal/files"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/remote"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
 )
 
 // Receipt is what stays of a finished job, so that the same command can find its work done.

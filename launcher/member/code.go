@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/client"
-	"halorun/ranks/worker"
 )
 
 // Code says how ranks run the operations python and exec.

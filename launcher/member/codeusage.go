@@ -8,8 +8,8 @@ import (
 	"sync"
 	"syscall"
 
+	"halorun/internal/raster/codec"
 	"halorun/ranks"
-	"halorun/ranks/raster/codec"
 )
 
 // codeUsage measures the running processes of python and exec, which are in the rank's process group. The kernel

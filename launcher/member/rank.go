@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/secret"
+	"halorun/internal/storage"
+	"halorun/internal/worker"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/codec"
-	"halorun/ranks/storage"
-	"halorun/ranks/worker"
 )
 
 // attach connects this process to its agent, and returns the job's description.

@@ -10,12 +10,12 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/secret"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/ranks"
-	"halorun/ranks/worker"
 )
 
 // retrying is a rank's processes for user code. A block that fails there is sent to another rank, which the launcher

@@ -10,7 +10,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/secret"
-	"halorun/ranks/worker"
+	"halorun/internal/worker"
 )
 
 // SpareOrder is the stdin of the process that loads a job's code on a spare host.

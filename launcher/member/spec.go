@@ -4,16 +4,16 @@ import (
 	"encoding/json"
 	"time"
 
-	"halorun/bench/traffic"
 	"halorun/comm"
 	"halorun/internal/machine"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote"
+	"halorun/internal/traffic"
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/client"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"os"
 
-	"halorun/bench/traffic"
 	"halorun/comm"
 	"halorun/internal/machine"
+	"halorun/internal/traffic"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 )

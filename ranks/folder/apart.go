@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 // source is a picture that needs a name for its output.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/web"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/web"
 )
 
 // Catalog finds and describes pictures, whether they have paths or addresses. It remembers what listings say

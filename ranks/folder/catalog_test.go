@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // No line of a list turns a secret into the name of a missing file.

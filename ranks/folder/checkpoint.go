@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
 	"halorun/ranks"
-	"halorun/ranks/ledger"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
+	"halorun/ranks/checkpoint/ledger"
 )
 
 // Keeper keeps the unfinished outputs of large pictures for later attempts at a job.

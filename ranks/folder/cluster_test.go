@@ -16,10 +16,10 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/machine"
+	"halorun/internal/raster"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
-	"halorun/ranks/raster"
 )
 
 // end is one end of a link in memory.

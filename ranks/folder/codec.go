@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/codec"
-	"halorun/ranks/storage"
+	"halorun/internal/raster"
+	"halorun/internal/raster/codec"
+	"halorun/internal/storage"
 )
 
 // fetchCodec makes sure that this host has the program which some formats need. If it is missing, the

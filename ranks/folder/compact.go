@@ -3,7 +3,7 @@ package folder
 import (
 	"encoding/json"
 
-	"halorun/ranks/journal"
+	"halorun/ranks/checkpoint/journal"
 )
 
 // AppendTo writes the records and their rows to an empty journal, which replaces the one from which they were read.

@@ -9,7 +9,7 @@ import (
 
 	"halorun/internal/backlog"
 	"halorun/ranks"
-	"halorun/ranks/journal"
+	"halorun/ranks/checkpoint/journal"
 )
 
 // Dispatcher deals out pictures to members and records how they end. Its methods are safe for

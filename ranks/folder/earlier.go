@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/ranks/journal"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/ranks/checkpoint/journal"
 )
 
 // Earlier holds the latest record of each picture from earlier attempts at a job.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"halorun/internal/machine"
+	"halorun/internal/storage/local"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
-	"halorun/ranks/storage/local"
 )
 
 // Pictures that a released version recorded as done still count, even after a reboot. Failures do

@@ -10,13 +10,13 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/codec"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/web"
+	"halorun/internal/worker"
 	"halorun/ranks"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/raster/codec"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/web"
-	"halorun/ranks/worker"
 )
 
 // transient lists the errors that may disappear on a retry.

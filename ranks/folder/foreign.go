@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
-	"halorun/ranks/raster"
 )
 
 // foreign lists the extensions of pictures in formats of other programs.

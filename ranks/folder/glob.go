@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 )
 
 // IsGlob reports whether a name is a glob pattern.

@@ -11,13 +11,13 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // lane is one thread of a rank. It has three goroutines: while one computes a picture, the others

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/ranks/links"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 )
 
 // follows reports whether the name of one of many pictures allows references to other files: it is that of a

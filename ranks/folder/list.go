@@ -15,9 +15,9 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/plaintext"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 )
 
 // Find is called with each picture's path and its name, which is relative to a base folder and uses

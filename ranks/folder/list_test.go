@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote"
 	"halorun/internal/testfacts"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote"
 )
 
 func TestPattern(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
+	"halorun/internal/storage/storagetest"
 	"halorun/internal/testsample"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
-	"halorun/ranks/storage/storagetest"
 )
 
 // Pyramids have the same files whether a lane or all ranks make them, wherever these can write, and whichever

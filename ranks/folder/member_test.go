@@ -15,10 +15,10 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/raster"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
-	"halorun/ranks/journal"
-	"halorun/ranks/raster"
 )
 
 // picture writes a PPM or PGM with blobs and noise.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 // Pattern makes the names of outputs:

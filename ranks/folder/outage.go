@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io/fs"
 
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote"
-	"halorun/ranks/storage/web"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote"
+	"halorun/internal/storage/web"
 )
 
 // An error of a store may concern one object, or every picture that follows. So each has a weight. The job ends

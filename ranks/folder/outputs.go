@@ -9,9 +9,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 )
 
 // Outputs says what the output folder has. At an address it reads one listing, only as far as it is asked. It is

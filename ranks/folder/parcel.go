@@ -9,10 +9,10 @@ import (
 	"io/fs"
 	"sync"
 
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 )
 
 // parcel is a file in memory that carries an output of many files from a lane to the Dispatcher. Each file

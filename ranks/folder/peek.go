@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"sync"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 )
 
 // peek reports whether a picture that only the Dispatcher can open is large. It reads only the header, so

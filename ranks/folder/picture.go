@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 func kernelPath() string { return kernels.Path() }

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 )
 
 // Prefix is Walk and Glob for an address: a prefix, or a pattern if no key has that prefix. Pictures come in the

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/ranks/folder"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/remote/remotetest"
 )
 
 // A prefix and a pattern have the pictures that they would have on a disk, under the same names.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/ranks"
-	"halorun/ranks/journal"
+	"halorun/ranks/checkpoint/journal"
 )
 
 // recorder writes the journal. If that fails, the job continues without a journal.

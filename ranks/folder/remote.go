@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 )
 
 // openInput opens a picture's file, or a copy of it from the Dispatcher.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/raster"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // Build returns the Record.Build of this program.

@@ -11,9 +11,9 @@ import (
 	"math/rand/v2"
 
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
 	"halorun/ranks"
-	"halorun/ranks/journal"
-	"halorun/ranks/storage"
+	"halorun/ranks/checkpoint/journal"
 )
 
 // A picture's table of objects is CSV text with a header. A member sends the text in pieces while it

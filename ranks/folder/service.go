@@ -13,10 +13,10 @@ import (
 
 	"halorun/internal/backlog"
 	"halorun/internal/files"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/local"
 )
 
 // service is the Dispatcher's work for one member.

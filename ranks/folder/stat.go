@@ -4,7 +4,7 @@ import (
 	"crypto/rand"
 	"io/fs"
 
-	"halorun/ranks/storage/local"
+	"halorun/internal/storage/local"
 )
 
 func deviceOf(st fs.FileInfo) uint64 { return local.VersionOf(st).Device }

@@ -13,9 +13,9 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/remote"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
 )
 
 // store holds the outputs of a process until they are complete. They are in the output folder or, if

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/raster"
 )
 
 // together is the large picture that all members compute. Dispatcher.mu guards it.

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
-	"halorun/ranks/storage/web"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/web"
 )
 
 // A request to a store takes as long as computing several small pictures. So a lane has many under way: for its

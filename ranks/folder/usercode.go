@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/storage"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/storage"
-	"halorun/ranks/worker"
 )
 
 // findCode sets j.code.

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // Link carries messages between the Dispatcher and a member, in order and without loss while the

@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // writer writes the rows of a result to its output.

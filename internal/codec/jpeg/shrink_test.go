@@ -10,7 +10,7 @@ import (
 // The components of CMYK pictures are shrunk as djpeg does, which converts them to RGB differently.
 func TestShrinksCMYK(t *testing.T) {
 	for _, name := range []string{"cmyk.jpg", "cmyk-plain.jpg", "ycck.jpg"} {
-		file, err := os.ReadFile("../../../ranks/raster/testdata/pictures/" + name)
+		file, err := os.ReadFile("../../raster/testdata/pictures/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

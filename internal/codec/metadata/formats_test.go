@@ -2,7 +2,7 @@ package metadata_test
 
 import (
 	"halorun/internal/codec/metadata"
-	"halorun/ranks/raster"
+	"halorun/internal/raster"
 )
 
 func init() {

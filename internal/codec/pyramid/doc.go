@@ -7,5 +7,5 @@
 //	         └──┴─┘
 //
 // A Container says how sizes round, how a block is encoded, and where it goes. It sees one block at a time,
-// and knows neither ranks nor stores. Package ranks/raster/cascade feeds it.
+// and knows neither ranks nor stores. Package internal/raster/cascade feeds it.
 package pyramid

@@ -419,7 +419,7 @@ func TestCutAnywhere(t *testing.T) {
 // must be turned are tested there.
 func TestFixtures(t *testing.T) {
 	var all []struct{ Picture, Expected string }
-	if err := json.Unmarshal(readFile(t, "../../../ranks/raster/testdata/manifest.json"), &all); err != nil {
+	if err := json.Unmarshal(readFile(t, "../../raster/testdata/manifest.json"), &all); err != nil {
 		t.Fatal(err)
 	}
 	seen := 0
@@ -427,12 +427,12 @@ func TestFixtures(t *testing.T) {
 		if !strings.HasSuffix(f.Picture, ".tif") {
 			continue
 		}
-		m, got := readPath(t, filepath.Join("../../../ranks/raster/testdata/pictures", f.Picture), Options{})
+		m, got := readPath(t, filepath.Join("../../raster/testdata/pictures", f.Picture), Options{})
 		if m.Orientation > 1 {
 			continue
 		}
 		seen++
-		r, err := os.Open(filepath.Join("../../../ranks/raster/testdata/expected", f.Expected))
+		r, err := os.Open(filepath.Join("../../raster/testdata/expected", f.Expected))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,7 @@ import (
 )
 
 func FuzzRead(f *testing.F) {
-	seeds, err := filepath.Glob("../../../ranks/raster/testdata/pictures/*.webp")
+	seeds, err := filepath.Glob("../../raster/testdata/pictures/*.webp")
 	if err != nil || len(seeds) == 0 {
 		f.Fatal(seeds, err)
 	}

@@ -10,12 +10,12 @@ import (
 	"os"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/kernels/features"
 	"halorun/ranks/find"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
 )
 
 // The reasons why a file is refused. They come within a *raster.InputError.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"halorun/internal/files"
-	"halorun/ranks/storage"
-	"halorun/ranks/storage/anywhere"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 )
 
 // probes is how many pictures are looked for to decide where their folder is.

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"math"
 
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
 	"halorun/ranks"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // Reduce reads the picture in f exactly as ranks do for an index, with their default limit on memory.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"math"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/ranks"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage"
 )
 
 // Samples are the options with which all pictures of an index were read.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/text/unicode/norm"
 
-	"halorun/ranks/storage"
+	"halorun/internal/storage"
 )
 
 // Pictures are the pictures of an index.

@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
 	"halorun/kernels/features"
 	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
-	"halorun/ranks/raster"
-	"halorun/ranks/storage/local"
 )
 
 // Describe returns the features that the picture at path has as a query.

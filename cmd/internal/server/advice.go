@@ -1,0 +1,65 @@
+package server
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+
+	"halorun/ranks"
+)
+
+// clientAdvice replaces advice that needs the command line.
+var clientAdvice = strings.NewReplacer(
+	"'halorun ops'", "/v1/ops",
+	"@FILE.csv, ", "",
+	", or on the command line @FILE with its name", "",
+	"start a new job with option page=all", "choose one with option page=N",
+)
+
+var (
+	optionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\boption ([a-z]+(?:-[a-z]+)*)`) })
+	// operatorAdvice matches what only the operator can do, apart from options.
+	operatorAdvice = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`'halorun |'make |(^|[ (])--[a-z]`) })
+)
+
+// forClient returns a notice or an error in the words of the API. Options become parameters, and
+// advice that no request can follow is left out. Advice is what follows a semicolon.
+func forClient(text string) string {
+	clauses := strings.Split(clientAdvice.Replace(text), "; ")
+	text = clauses[0]
+	for _, clause := range clauses[1:] {
+		joint := "; "
+		for choice := range strings.SplitSeq(clause, ", or ") {
+			if clientCan(choice) {
+				text, joint = text+joint+choice, ", or "
+			}
+		}
+	}
+	return optionName().ReplaceAllStringFunc(text, func(option string) string {
+		name := strings.TrimPrefix(option, "option ")
+		if serverOptions[name] {
+			return "the server's " + name
+		}
+		return "parameter " + name
+	})
+}
+
+// serverOptions are the options of ranks that the operator chooses.
+var serverOptions = map[string]bool{"memory": true, "max-pixels": true, "scratch": true}
+
+func clientCan(advice string) bool {
+	for _, m := range optionName().FindAllStringSubmatch(advice, -1) {
+		if ranks.SettingNamed(m[1]) == nil {
+			return false
+		}
+	}
+	return !operatorAdvice().MatchString(advice)
+}
+
+// folders matches the folders of an absolute path.
+var folders = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^|[ ("'])/([^\s/:;]+/)+`) })
+
+// withoutPaths returns a text of the ranks about the picture without the paths of the server.
+func (p *Picture) withoutPaths(text string) string {
+	return folders().ReplaceAllString(strings.NewReplacer(p.Input, "the picture", p.Output, "the result").Replace(text), "$1")
+}

@@ -1,0 +1,144 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
+	"halorun/kernels"
+	"halorun/ranks"
+)
+
+// estimate is what the header of an input tells about the work on it.
+type estimate struct {
+	from   string // format of the input
+	format string // of the result
+	etag   string // with quotes
+	meant  uint32 // as in store.Remarks
+
+	// Work as in ranks.Picture, and the bytes of memory that one rank needs. Both are too low for
+	// operations such as trim, whose result only a rank can foresee.
+	work, memory int64
+	// Bytes of the result without compression, and the bytes that its file has at least.
+	samples, least int64
+	pixels         int64     // that are read
+	stack          *stacking // nil unless the result is a stack
+
+	picture       *ranks.Picture
+	input, result size // result is that before trim
+}
+
+// size is that of a picture in pixels.
+type size struct {
+	Width  int `json:"width"`
+	Height int `json:"height"`
+}
+
+// inspect reads the header of the file at path. name is for messages, and sum is the SHA-256 of the
+// whole file. The error is a problem if the client is to blame.
+func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (estimate, error) {
+	return o.inspectOps(ctx, path, name, sum, light)
+}
+
+// inspectOps is like inspect for the operations that ops makes of the chain.
+func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, ops func(kernels.Chain) []string) (e estimate, err error) {
+	f, err := local.Open(ctx, path)
+	if err != nil {
+		return e, err
+	}
+	defer f.Close()
+	in := raster.FormatIn(f, o.Read)
+	e.from, e.format = in, o.Format
+	if e.format == "" {
+		e.format = o.DefaultFormat(in)
+	}
+	if err := o.CheckFor(e.format); err != nil {
+		return e, mistake(err)
+	}
+	chain, err := o.chain()
+	if err != nil {
+		return e, err
+	}
+	job := ranks.Job{
+		Input: ranks.File{Name: name}, Output: ranks.File{Name: "a " + e.format}, Recipe: o.Recipe,
+		Memory: math.MaxInt64, // only a rank knows how much it has
+	}
+	job.Ops, job.Format, job.Read = ops(chain), e.format, o.Read.Unmeasured()
+	p, err := job.Inspect(ctx, f)
+	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
+		return e, tooManyPixels(name, o.Read.MaxPixels)
+	}
+	if err != nil {
+		if wrong := new(raster.InputError); errors.As(err, &wrong) {
+			reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")
+			return e, problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
+		}
+		return e, mistake(err)
+	}
+	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
+	e.pixels = int64(p.Input.Width) * int64(p.Input.Height) * int64(max(1, p.Input.Projected))
+	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
+	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.PixelBytes())
+	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
+		e.least = size
+	}
+	e.meant = meantSum(chain.Meaning(o.Meant), p)
+	same := *o
+	same.Ops = chain.StringsFor(p.Input.Type, p.Input.Nodata)
+	e.etag, err = same.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
+	return e, err
+}
+
+func tooManyPixels(name string, limit int64) error {
+	return exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, limit)
+}
+
+// picture returns the order for the ranks.
+func (o *order) picture(e estimate) Picture {
+	p := Picture{Recipe: o.Recipe, pixels: e.pixels, stack: e.stack}
+	p.Format = e.format
+	return p
+}
+
+func (o *order) chain() (kernels.Chain, error) {
+	if len(o.Ops) == 0 {
+		return nil, nil
+	}
+	chain, err := kernels.ParseWithoutFiles(o.Ops) // a stored order may have been edited
+	return chain, mistake(err)
+}
+
+// light returns the operations that can be inspected without decoding a picture. The others need
+// little work and never enlarge the result.
+func light(chain kernels.Chain) []string {
+	return slices.DeleteFunc(slices.Clone(chain), func(c kernels.Call) bool { return c.Def.Content || c.Def.Decodes }).Open()
+}
+
+// etag identifies the bytes of the result. They depend on nothing else.
+func (o *order) etag(sum []byte, format string, revisions ranks.Revisions) (string, error) {
+	same := *o
+	same.Format, same.Read.MaxPixels = format, 0 // a limit does not change the bytes
+	same.Meant, same.Subsampling = nil, same.Settings()["subsampling"]
+	same.Read.KeepProfile = same.Read.KeepProfile && same.Read.Strip
+	if chain, _ := o.chain(); slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.Def.Decodes }) {
+		revisions = maps.Collect(maps.All(revisions))
+		revisions["colours of overlays"] = 1 // light leaves them out, so their corrections are unknown
+	}
+	b, err := json.Marshal(struct {
+		Input     []byte
+		Order     order
+		Revisions ranks.Revisions
+	}{sum, same, revisions})
+	digest := sha256.Sum256(b)
+	return `"` + hex.EncodeToString(digest[:]) + `"`, err
+}

@@ -1,0 +1,152 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"halorun/cmd/internal/server/store"
+)
+
+// postJob accepts the pictures in the request and uploads. It answers when they are on the disk.
+func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
+	j := &store.Job{ID: newID(), Client: clientOf(r.Context()), Created: time.Now().UTC(), Key: r.Header.Get("Idempotency-Key")}
+	if len(j.Key) > store.MaxName {
+		return problemf(http.StatusBadRequest, "the Idempotency-Key is longer than %d bytes", store.MaxName)
+	}
+	if !utf8.ValidString(j.Key) { // the journal would change it, and not know it again
+		j.Key = strconv.Quote(j.Key)
+	}
+	release, err := s.admitBody(r)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := s.keep(j, 1, expected(r)); err != nil {
+		return err
+	}
+	inputs, accepted := 0, false
+	defer func() {
+		for i := range inputs {
+			if !accepted || j.Pictures[i].State == store.Failed {
+				_ = os.Remove(s.Store.Input(j.ID, i))
+			}
+		}
+	}()
+	v, pictures, err := s.receive(w, r, func(i int) string {
+		inputs = i + 1
+		return s.Store.Input(j.ID, i)
+	})
+	if err != nil {
+		return err
+	}
+	for _, id := range v[uploadParam] {
+		inputs = len(pictures) + 1
+		one, err := s.takeUpload(r.Context(), id, s.Store.Input(j.ID, len(pictures)))
+		if err != nil {
+			return err
+		}
+		pictures = append(pictures, one)
+	}
+	delete(v, uploadParam)
+	o, err := parseOrder(v, s.Limits)
+	if err != nil {
+		return err
+	}
+	if len(pictures) == 0 {
+		return problemf(http.StatusBadRequest, "send at least one picture, or the ID of an upload in parameter %s", uploadParam)
+	}
+	if err := s.fill(r.Context(), j, &o, pictures); err != nil {
+		return err
+	}
+	err = s.Store.Accept(j)
+	if errors.Is(err, store.ErrKey) {
+		return s.repeated(w, j)
+	}
+	if err != nil {
+		return err
+	}
+	accepted = true
+	for _, p := range j.Pictures {
+		if p.State == store.Failed {
+			s.counts.failed.Add(1)
+		}
+	}
+	s.feed(j)
+	w.Header().Set("Location", s.BasePath+"/v1/jobs/"+j.ID)
+	return writeJSON(w, http.StatusAccepted, s.describe(j))
+}
+
+// fill completes a job with its order and its pictures. A picture that cannot be read has failed
+// already, and does not stop the others.
+func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []received) (err error) {
+	var sums []byte
+	total, deep := int64(0), false
+	for i, in := range pictures {
+		sums = fmt.Appendf(sums, "%x %q\n", in.sum, in.name)
+		total += in.bytes
+		p := store.Picture{Name: in.name, Folder: in.folder, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
+		e, err := o.inspectAll(ctx, s.Store.Input(j.ID, i), in.name, in.sum)
+		if err == nil && e.work > s.Limits.Work {
+			err = tooMuchWork()
+		}
+		var wrong *problem
+		switch {
+		case errors.As(err, &wrong):
+			p.State, p.End = store.Failed, &store.End{Time: j.Created, Error: wrong.Detail}
+		case err != nil:
+			return err
+		default:
+			deep = deep || e.stack != nil || !e.picture.Input.IsPlain()
+		}
+		j.Pictures = append(j.Pictures, p)
+	}
+	if !deep {
+		o.Ops = o.Shown() // which then means the same
+	}
+	if j.Order, err = json.Marshal(o); err != nil {
+		return err
+	}
+	if len(j.Order) > store.MaxOrder {
+		return exceeded(http.StatusRequestEntityTooLarge, "parameters", 0, "the parameters are longer than %d bytes", store.MaxOrder)
+	}
+	digest := sha256.Sum256(append(slices.Clone(j.Order), sums...))
+	j.Digest = hex.EncodeToString(digest[:])
+	return s.keep(j, len(pictures), total)
+}
+
+// keep returns a problem unless the server may keep the pictures of a new job. A repeated request
+// brings nothing new.
+func (s *Server) keep(j *store.Job, pictures int, bytes int64) error {
+	switch {
+	case j.Key != "" && s.Store.WithKey(j.Client, j.Key) != nil:
+		return nil
+	case pictures > s.Limits.ClientPictures:
+		return exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d pictures", s.Limits.ClientPictures)
+	case bytes > s.Limits.ClientBytes:
+		return exceeded(http.StatusRequestEntityTooLarge, "stored bytes", 0, "the request is larger than %d bytes, which is all that the server keeps for a client", s.Limits.ClientBytes)
+	}
+	return s.Limits.keep(s.Store, j.Client, pictures, bytes)
+}
+
+// repeated answers a request whose Idempotency-Key was used before.
+func (s *Server) repeated(w http.ResponseWriter, j *store.Job) error {
+	first := s.Store.WithKey(j.Client, j.Key)
+	switch {
+	case first == nil: // deleted in the meantime
+		return ErrLater
+	case first.Digest != j.Digest:
+		return problemf(http.StatusUnprocessableEntity, "the Idempotency-Key was used for another request, job %s", first.ID)
+	}
+	w.Header().Set("Location", s.BasePath+"/v1/jobs/"+first.ID)
+	return writeJSON(w, http.StatusAccepted, s.describe(first))
+}

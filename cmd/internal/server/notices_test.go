@@ -1,0 +1,35 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"halorun/internal/codec/metadata"
+)
+
+// TestNoticesOfOperations checks that a default gets its notice unless the client spells it out, and that
+// this changes no ETag.
+func TestNoticesOfOperations(t *testing.T) {
+	s, in := start(t, t.TempDir(), nil), drawn(t, 20, 20, 3, metadata.Metadata{})
+	for _, c := range []struct{ noticed, silent, fact string }{
+		{"op=resize:width=5", "op=resize:width=5,filter=linear", "filter=area"},
+		{"format=png&subsampling=420", "format=png&profile=keep", "parameter subsampling"},
+	} {
+		etags := make(map[string]bool)
+		for query, fact := range map[string]string{c.noticed: c.fact, c.silent: ""} {
+			answer := s.do("POST", "/v1/convert?"+query, in).want(t, 200)
+			etags[answer.Header.Get("ETag")] = true
+			var j jobView
+			s.do("POST", "/v1/jobs?"+query, in).want(t, 202).json(t, &j)
+			for _, notices := range [][]string{noticesIn(t, answer.Header), s.waitFor(j.ID).Pictures[0].Notices} {
+				if len(notices) != min(1, len(fact)) || !strings.Contains(fmt.Sprint(notices), fact) {
+					t.Errorf("%s: notices %q", query, notices)
+				}
+			}
+		}
+		if len(etags) != 1 {
+			t.Errorf("%s: ETags %v", c.silent, etags)
+		}
+	}
+}

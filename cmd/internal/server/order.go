@@ -1,0 +1,125 @@
+package server
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/kernels"
+	"halorun/ranks"
+)
+
+// order is the recipe of a request, with operations as kernels.Chain.Open gives them. It is stored with a job. Without a
+// Format, results have that of their input.
+type order struct {
+	ranks.Recipe
+	AllPages bool `json:"all_pages,omitempty"` // page=all; only firstPage and inspectAll heed it
+}
+
+// parseOrder reads the parameters of a request. They are named like the flags of 'halorun run'.
+func parseOrder(v url.Values, limits Limits) (o order, err error) {
+	o.Recipe = ranks.Recipe{Ops: []string{}, Quality: raster.DefaultQuality, Read: raster.Options{MaxPixels: limits.Pixels}}
+	for name, values := range v {
+		if len(values) > 1 && name != "op" {
+			return o, repeatedParameter(name, values)
+		}
+		switch s := ranks.SettingNamed(name); {
+		case name == "op":
+			err = o.parseOps(values, limits)
+		case name == "page" && values[0] == "all":
+			o.AllPages = true
+		case s != nil:
+			err = s.Parse(&o.Recipe, values[0])
+			o.Mean(name)
+		default:
+			err = unknownParameter(name)
+		}
+		if err != nil {
+			return o, mistake(err)
+		}
+	}
+	slices.Sort(o.Meant)
+	if f := raster.Named(o.Format); f.Folder {
+		return o, problemf(http.StatusBadRequest, "parameter format: %s consists of many files, and a result of the server is one file; use format=ome-tiff or format=cog, or 'halorun run'", f.Title)
+	}
+	if v.Has("keep-alpha") && o.Read.Alpha == "" {
+		o.DropAlpha("")
+	}
+	return o, mistake(o.Check())
+}
+
+// forName returns the order for a picture of the given name. As in a folder job, a TIFF in blocks is an OME-TIFF
+// if the name says so.
+func (o order) forName(name string) *order {
+	if o.Asked() {
+		o.Format, _ = o.FormatFor(cmp.Or(o.Format, "tiff"), name) // a chosen format is never wrong
+	}
+	return &o
+}
+
+func (o *order) parseOps(ops []string, limits Limits) error {
+	if len(ops) > limits.Operations {
+		return exceeded(http.StatusRequestEntityTooLarge, "operations", 0, "%d operations; the limit is %d", len(ops), limits.Operations)
+	}
+	chain, err := kernels.ParseWithoutFiles(ops)
+	if err != nil {
+		return err
+	}
+	o.Ops, o.Meant = chain.Open(), append(o.Meant, chain.Meant()...)
+	return nil
+}
+
+func repeatedParameter(name string, values []string) error {
+	return problemf(http.StatusBadRequest, "parameter %s is given %d times", name, len(values))
+}
+
+func unknownParameter(name string) error {
+	return problemf(http.StatusBadRequest, "unknown parameter %.40q; see /v1/openapi.json", name)
+}
+
+// mistake turns an error in a parameter into a problem with status 400.
+func mistake(err error) error {
+	var p *problem
+	if err == nil || errors.As(err, &p) {
+		return err
+	}
+	return problemf(http.StatusBadRequest, "%s", forClient(err.Error()))
+}
+
+// storedQuery returns the parameters of a stored order. They are empty if another version of Halorun has
+// stored it in another form.
+func storedQuery(stored json.RawMessage) string {
+	var o order
+	if json.Unmarshal(stored, &o) != nil {
+		return ""
+	}
+	return o.query()
+}
+
+// query returns the parameters of the order, as parseOrder reads them from an address.
+func (o *order) query() string {
+	var all []string
+	add := func(name, value string) {
+		if value != "" {
+			// These characters need no escape in a value, and operations are full of them.
+			all = append(all, name+"="+strings.NewReplacer("%3A", ":", "%3D", "=", "%2C", ",").Replace(url.QueryEscape(value)))
+		}
+	}
+	for _, op := range o.Ops {
+		add("op", op)
+	}
+	texts := o.Settings()
+	texts["format"] = raster.Named(o.Format).Keyword()
+	if o.AllPages {
+		texts["page"] = "all"
+	}
+	for _, s := range ranks.Settings {
+		add(s.Name, texts[s.Name])
+	}
+	return strings.Join(all, "&")
+}

@@ -1,0 +1,75 @@
+// Package page has the web pages of 'halorun serve' and 'halorun view'. Their files are part of the program.
+//
+// Each module has one job. main.js starts and connects them:
+//
+//	intake (files) ─► pictures ─► picture ─► upload
+//	                     ├──► similar
+//	                     └──► preview ─► viewer, pane (before, after)
+//	cards ─► steps ─► controls
+//	           └──► order ─► preview, commands, results ─► job ─► result
+//
+// view.js does the same for view.html:
+//
+//	look (plane, bands, range) ─► view ─► viewer, tiles
+package page
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"embed"
+	"encoding/hex"
+	"encoding/json"
+	"net/http"
+	"path"
+	"slices"
+	"time"
+
+	"halorun/internal/raster"
+)
+
+//go:embed *.html *.css *.js *.svg
+var files embed.FS
+
+// policy lets the page load only its own files, and pictures that it has made or the server sends.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; connect-src 'self'; " +
+	"manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+// types are set here because those of the system may differ.
+var types = map[string]string{
+	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
+}
+
+// Serve answers with the named file. It reports whether the file exists.
+func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
+	b, err := files.ReadFile(name)
+	if err != nil {
+		return false
+	}
+	if name == "formats.js" {
+		b = bytes.Replace(b, []byte("[/* the server puts its formats here */]"), formats(), 1)
+	}
+	sum := sha256.Sum256(b)
+	h := w.Header()
+	h.Set("Content-Security-Policy", policy)
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Content-Type", types[path.Ext(name)])
+	h.Set("Cache-Control", "no-cache") // a new version of the program has other files
+	h.Set("ETag", `"`+hex.EncodeToString(sum[:16])+`"`)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(b))
+	return true
+}
+
+// formats returns the list in formats.js.
+func formats() []byte {
+	var all []map[string]any
+	for _, f := range raster.Formats() {
+		if !f.Headerless() && !f.Folder && !f.Links() { // an upload and a result are one file each
+			all = append(all, map[string]any{
+				"title": f.Title, "extensions": slices.Concat(f.Extensions, f.Others),
+				"purpose": f.Writes.Purpose, "alpha": f.Writes.Alpha, "quality": f.Writes.Quality,
+			})
+		}
+	}
+	b, _ := json.Marshal(all) // cannot fail for these types
+	return b
+}

@@ -1,0 +1,285 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tus/tusd/v2/pkg/filestore"
+
+	"halorun/cmd/internal/server/preview"
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/kernels"
+	"halorun/ranks"
+)
+
+const (
+	previewIdle = 5 * time.Minute  // for which the copy of a picture stays
+	previewWait = 10 * time.Second // for a copy; then the client asks again
+)
+
+// viewed is an upload of which a client wants to see a result.
+type viewed struct {
+	id, path, name string
+	order          order // for the first page
+	pages          int   // of a stack, or 0
+	chain          kernels.Chain
+	estimate
+}
+
+// viewed returns the upload in the address of a request. v are the parameters of an order.
+func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
+	info, err := s.finished(r.Context(), r.PathValue("upload"), http.StatusNotFound)
+	if err != nil {
+		return nil, err
+	}
+	u := &viewed{id: info.ID, path: info.Storage[filestore.StorageKeyPath], name: info.MetaData[nameKey]}
+	if u.order, err = parseOrder(v, s.Limits); err != nil {
+		return nil, err
+	}
+	if u.order, u.pages, err = u.order.firstPage(r.Context(), u.path); err != nil {
+		return nil, err
+	}
+	if u.chain, err = u.order.chain(); err != nil {
+		return nil, mistake(err)
+	}
+	u.estimate, err = u.order.inspect(r.Context(), u.path, u.name, nil)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, problemf(http.StatusNotFound, "%s was deleted", u.name)
+	}
+	return u, err
+}
+
+// settle gives u the chain and the description that ranks would have. Some operations need the decoded
+// picture for this.
+func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
+	if len(light(u.chain)) < len(u.chain) {
+		chain, err := p.Trimmed(ctx, u.chain, u.picture.Canvas)
+		if err != nil {
+			return unreadable(err)
+		}
+		u.estimate, err = u.order.inspectOps(ctx, u.path, u.name, nil, func(kernels.Chain) []string { return chain.Open() })
+		if err != nil {
+			return err
+		}
+	}
+	if u.picture.Input.Uninverted { // unlike the copy
+		invert, err := kernels.Parse([]string{"invert"})
+		if err != nil {
+			return err
+		}
+		u.chain = append(invert, u.chain...)
+	}
+	if raster.GreyOnly(u.format) {
+		gray, err := kernels.Parse([]string{"gray"})
+		if err != nil {
+			return err
+		}
+		u.chain = append(u.chain, gray...)
+	}
+	return nil
+}
+
+// open returns the decoded picture until release is called.
+func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
+	client, read := clientOf(ctx), u.order.Read
+	if raster.Named(u.from).Reads.Opaque {
+		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
+	}
+	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
+		read.Alpha = ""
+	}
+	if in := u.picture.Input; u.order.Reading().KeepsAll { // the format of the copy has other defaults
+		if in.Alpha {
+			read.Alpha = raster.AlphaKeep
+		}
+		if in.Nodata != "" {
+			read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
+		}
+	}
+	if u.order.Reading().Classes && u.picture.Input.Palette != nil {
+		read.Bands = []int{1} // the indexes
+	}
+	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
+		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
+	}
+	key := ranks.Recipe{Read: read}.Key(nil)
+	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)
+	late.retry = time.Second
+	ctx, cancel := context.WithTimeoutCause(ctx, previewWait, late)
+	defer cancel()
+	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) (c preview.Copy, err error) {
+		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)
+		defer cancel()
+		copied := order{Recipe: ranks.Recipe{Read: read, Format: "raw"}}
+		e, err := copied.inspect(ctx, u.path, u.name, nil)
+		if err == nil {
+			err = s.room(e.samples * 4 / 3) // with the smaller layers
+		}
+		if err != nil {
+			return c, err
+		}
+		out := e.picture.Output
+		c.Shape = kernels.Shape{Width: out.Width, Height: out.Height, Channels: out.PixelBytes()}
+		c.Pixel = kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: e.picture.Input.Nodata}
+		notices, err := s.do(ctx, Picture{
+			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
+		})
+		// Those that the header gives are about the copy, not the result.
+		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices, n) })
+		return c, err
+	})
+	return p, release, unreadable(err)
+}
+
+// unreadable returns a problem for an error that blames the operations.
+func unreadable(err error) error {
+	if chain, ok := errors.AsType[*preview.ChainError](err); ok {
+		return mistake(chain)
+	}
+	return err
+}
+
+// size answers with the sizes of an upload and of a result.
+func (s *Server) size(w http.ResponseWriter, r *http.Request) error {
+	v, err := queryOf(r)
+	if err != nil {
+		return err
+	}
+	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	if err != nil {
+		return err
+	}
+	defer release()
+	u, err := s.viewed(r, v)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(u.chain, func(c kernels.Call) bool { return c.Def.Content }) {
+		p, done, err := s.open(r.Context(), u)
+		if err != nil {
+			return err
+		}
+		defer done()
+		out, err := p.Result(r.Context(), u.chain, u.picture.Canvas)
+		if err != nil {
+			return unreadable(err)
+		}
+		u.result = size{out.Width, out.Height}
+	}
+	return writeJSON(w, http.StatusOK, struct {
+		size
+		Result size `json:"result"`
+	}{u.input, u.result})
+}
+
+// preview answers with a part of a result.
+func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
+	v, err := s.parameters(w, r)
+	if err != nil {
+		return err
+	}
+	view, err := parseView(v)
+	if err != nil {
+		return mistake(err)
+	}
+	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	if err != nil {
+		return err
+	}
+	defer release()
+	u, err := s.viewed(r, v)
+	if err != nil {
+		return err
+	}
+	p, done, err := s.open(r.Context(), u)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := u.settle(r.Context(), p); err != nil {
+		return err
+	}
+	view.Chain, view.Canvas, view.Output = u.chain, u.picture.Canvas, u.picture.Output
+	part, err := s.copies.Compute(r.Context(), p, view)
+	if err != nil {
+		return unreadable(err)
+	}
+	h := w.Header()
+	h.Set("Halorun-Preview", "approximate")
+	ownScale := u.pages > 1 && u.order.Read.Scale != nil && u.order.Read.Scale.Auto      // the result has that of all pages
+	if part.Exact && !ownScale && !u.picture.Reduced && u.picture.Input.Palette == nil { // the copy has colours, not indexes
+		h.Set("Halorun-Preview", "exact")
+	}
+	h.Set("Halorun-Samples", u.picture.Input.Type.String())
+	if part.Stretch != nil {
+		h.Set("Halorun-Stretch", fmt.Sprintf("%.7g,%.7g", part.Stretch.Black, part.Stretch.White))
+	}
+	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
+	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected, 10))
+	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
+	h.Set("Halorun-Area", formatRect(part.Area))
+	h.Set("Halorun-Source", formatRect(part.Source))
+	h.Set("Content-Type", part.Type)
+	h.Set("Content-Length", strconv.Itoa(len(part.File)))
+	h.Set("Cache-Control", "private, max-age=3600") // an upload never changes
+	s.Limits.pace(w).writing(int64(len(part.File)))
+	_, _ = w.Write(part.File) // fails only if the client has gone
+	return nil
+}
+
+// parseView takes the parameters that say what to show.
+func parseView(v url.Values) (view preview.View, err error) {
+	take := func(name string) string {
+		value := v.Get(name)
+		v.Del(name)
+		return value
+	}
+	if area := take("area"); area != "" {
+		if view.Area, err = parseRect(area); err != nil {
+			return view, err
+		}
+	}
+	if fit := take("fit"); fit != "" {
+		if _, err := fmt.Sscanf(fit+" ", "%dx%d ", &view.Fit[0], &view.Fit[1]); err != nil || min(view.Fit[0], view.Fit[1]) < 1 {
+			return view, option.Errorf("fit", " %.20q: use WIDTHxHEIGHT in pixels, such as 160x160", fit)
+		}
+	}
+	if zoom := take("zoom"); zoom != "" {
+		if view.Zoom, err = strconv.ParseFloat(zoom, 64); err != nil || !(view.Zoom > 0) {
+			return view, option.Errorf("zoom", " %.20q: use a number above 0; 1 shows the pixels of the result", zoom)
+		}
+	}
+	return view, nil
+}
+
+func parseRect(text string) (r preview.Rect, err error) {
+	fields := strings.Split(text, ",")
+	all := []*float64{&r.X, &r.Y, &r.Width, &r.Height}
+	for i, field := range fields {
+		if i == len(all) {
+			break
+		}
+		var wrong error
+		*all[i], wrong = strconv.ParseFloat(field, 64)
+		err = errors.Join(err, wrong)
+	}
+	if err != nil || len(fields) != len(all) || r.Empty() {
+		return r, option.Errorf("area", " %.40q: use X,Y,WIDTH,HEIGHT in pixels of the result, such as 0,0,1200,800", text)
+	}
+	return r, nil
+}
+
+func formatRect(r preview.Rect) string {
+	number := func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
+	return strings.Join([]string{number(r.X), number(r.Y), number(r.Width), number(r.Height)}, ",")
+}

@@ -1,0 +1,120 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+
+	"halorun/cmd/internal/server/store"
+	"halorun/internal/files"
+)
+
+// produce makes the result of a picture and describes it. The error is a problem if the picture has
+// failed for good. need is as in computeResult.
+func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *int64) (end store.End, err error) {
+	var o order
+	if err := json.Unmarshal(j.Order, &o); err != nil {
+		return end, err
+	}
+	in := j.Pictures[picture]
+	name := s.Store.NewResult(j.ID, picture)
+	output := s.Store.Result(name)
+	if err := os.Remove(output); err != nil && !errors.Is(err, os.ErrNotExist) { // of an earlier try
+		return end, err
+	}
+	input := s.Store.Input(j.ID, picture)
+	e, err := o.inspectAll(ctx, input, in.Name, in.Sum)
+	if errors.Is(err, os.ErrNotExist) { // trying again would not help
+		err = problemf(http.StatusGone, "%s: the server has lost the picture; send it again", in.Name)
+	}
+	if err != nil {
+		return end, err
+	}
+	made, remarks := s.made(j.Client, e)
+	if made == "" || os.Link(made, output) != nil {
+		p := o.picture(e)
+		p.Client, p.Job, p.Number, p.Name, p.Input, p.Output = j.Client, j.ID, picture, in.Name, input, output
+		notices, err := s.computeResult(ctx, j, p, e, need)
+		if err != nil {
+			_ = os.Remove(output)
+			return end, err
+		}
+		remarks = e.remarks(notices)
+	}
+	st, err := os.Stat(output)
+	if err != nil {
+		return end, err
+	}
+	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Remarks: remarks}, nil
+}
+
+// computeResult computes a picture of a job without taking the space of Limits.Free. need is the size of
+// the result as far as earlier tries have shown it, so that the next try waits until it can succeed.
+func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e estimate, need *int64) (notices []string, err error) {
+	release, err := s.promiseStored(ctx, j, p.Number, e.least) // so that no rank works in vain
+	if err != nil {
+		return nil, err
+	}
+	release()
+	freed := occupied(p.Input) // the result replaces the input
+	if release, err = s.promiseDisk(ctx, j, p.Number, max(*need, e.onDisk(e.least), 1)-freed); err != nil {
+		return nil, err
+	}
+	defer release()
+	spare := s.spare()
+	ctx, stop := s.watchDisk(ctx, e, min(0, spare)-freed)
+	defer stop()
+	notices, err = s.compute(ctx, p)
+	if size := occupied(p.Output); err == nil && size > freed {
+		*need, err = size, s.room(-freed)
+	} else if isDiskFull(err) {
+		*need = min(e.onDisk(e.samples), max(0, spare)+freed+1)
+	}
+	return notices, err
+}
+
+// compute has ranks compute a picture. The error is a problem if the picture is to blame.
+func (s *Server) compute(ctx context.Context, p Picture) (notices []string, err error) {
+	p.Time = s.Limits.Time
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })()
+	end := s.volume.begin(p.pixels)
+	if p.stack != nil {
+		notices, err = s.doStack(ctx, p)
+	} else {
+		notices, err = s.do(ctx, p)
+	}
+	end(err)
+	if errors.As(err, new(*problem)) {
+		return nil, err
+	}
+	if err != nil && isDiskFull(context.Cause(ctx)) {
+		return nil, ErrDiskFull
+	}
+	if err != nil && ctx.Err() != nil {
+		return nil, ErrLater
+	}
+	return notices, err
+}
+
+// do is Ranks.Do without paths in its texts. The error is a problem if the picture is to blame.
+func (s *Server) do(ctx context.Context, p Picture) (notices []string, err error) {
+	all, err := s.Ranks.Do(ctx, p)
+	if wrong, ok := errors.AsType[*PictureError](err); ok {
+		return nil, problemf(http.StatusUnprocessableEntity, "%s: %s", wrong.Name, forClient(p.withoutPaths(wrong.Reason)))
+	}
+	for _, text := range all {
+		notices = append(notices, p.withoutPaths(text))
+	}
+	return notices, err
+}
+
+// passes reports whether the reason for an error will pass, however long it takes.
+func passes(err error) bool { return errors.Is(err, ErrLater) || isDiskFull(err) }
+
+func isDiskFull(err error) bool {
+	return errors.Is(err, ErrDiskFull) || files.IsFull(err)
+}

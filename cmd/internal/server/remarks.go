@@ -1,0 +1,83 @@
+package server
+
+import (
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf16"
+
+	"halorun/cmd/internal/server/store"
+	"halorun/kernels"
+	"halorun/ranks"
+)
+
+// maxNotice limits one notice, in characters.
+const maxNotice = 300
+
+// remarks returns what the client should know about the result, given the notices of ranks.
+func (e *estimate) remarks(notices []string) *store.Remarks {
+	r := &store.Remarks{Position: e.picture.Output.Meta.HasPosition(), Meant: e.meant}
+	room := store.MaxNotices - len(`["and 1000000 more notices"]`)
+	for i, text := range notices {
+		text = forClient(text)
+		if letters := []rune(text); len(letters) > maxNotice {
+			text = string(letters[:maxNotice]) + "…"
+		}
+		if slices.Contains(r.Notices, text) {
+			continue
+		}
+		if room -= len(quoteASCII(text)) + 1; room < 0 {
+			r.Notices = append(r.Notices, fmt.Sprintf("and %d more notices", len(notices)-i))
+			break
+		}
+		r.Notices = append(r.Notices, text)
+	}
+	return r
+}
+
+// meantSum returns store.Remarks.Meant. It is 0 unless the request causes or silences a notice without changing the bytes.
+func meantSum(chain kernels.Chain, p *ranks.Picture) uint32 {
+	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n string) bool { return !ranks.IsAboutIdleOption(n) })
+	return crc32.ChecksumIEEE([]byte(strings.Join(append(idle, chain.Meant()...), "\n")))
+}
+
+// made returns the path of a stored result that has the bytes and the notices of e, or "".
+func (s *Server) made(client string, e estimate) (string, *store.Remarks) {
+	path, remarks := s.Store.Made(client, e.etag)
+	if remarks != nil && remarks.Meant != e.meant {
+		return "", nil
+	}
+	return path, remarks
+}
+
+// setRemarks puts remarks, which may be nil, into the header of an answer.
+func setRemarks(h http.Header, r *store.Remarks) {
+	if r == nil {
+		return
+	}
+	if r.Position {
+		h.Set("Halorun-Position", "true")
+	}
+	var quoted []string
+	for _, text := range r.Notices {
+		quoted = append(quoted, quoteASCII(text))
+	}
+	if quoted != nil {
+		h.Set("Halorun-Notices", "["+strings.Join(quoted, ",")+"]")
+	}
+}
+
+// quoteASCII returns a JSON string of printable ASCII.
+func quoteASCII(text string) string {
+	b := []byte{'"'}
+	for _, c := range utf16.Encode([]rune(text)) {
+		if c < ' ' || c > '~' || c == '"' || c == '\\' {
+			b = fmt.Appendf(b, `\u%04x`, c)
+		} else {
+			b = append(b, byte(c))
+		}
+	}
+	return string(b) + `"`
+}

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+
+	"github.com/tus/tusd/v2/pkg/filestore"
+
+	"halorun/internal/colour"
+	"halorun/internal/raster"
+	"halorun/kernels/dtype"
+	"halorun/ranks"
+)
+
+const thumbnailSide = 192 // pixels
+
+const unchanging = "private, max-age=86400"
+
+// uploadThumbnail answers with a small copy of an upload.
+func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
+	info, err := s.finished(r.Context(), r.PathValue("upload"), http.StatusNotFound)
+	if err != nil {
+		return err
+	}
+	v, reading := r.URL.Query(), []string{"page", "bands", "scale", "depth", "nodata", "project"}
+	maps.DeleteFunc(v, func(name string, _ []string) bool { return !slices.Contains(reading, name) })
+	o, err := parseOrder(v, s.Limits)
+	if err != nil {
+		return err
+	}
+	path := info.Storage[filestore.StorageKeyPath]
+	o.Format = "tiff" // which holds a stack
+	if o, _, err = o.firstPage(r.Context(), path); err != nil {
+		return err
+	}
+	w.Header().Set("Cache-Control", unchanging)
+	return s.thumbnail(w, r, path, info.MetaData[nameKey], o.Read)
+}
+
+// resultThumbnail answers with a small copy of a result.
+func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
+	j, i, err := s.donePicture(r)
+	if err != nil {
+		return err
+	}
+	p := j.Pictures[i]
+	w.Header().Set("Cache-Control", unchanging)
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{Page: 1, Depth: raster.DepthKeep})
+}
+
+// thumbnail answers with a small copy of the picture at path. read chooses its page and samples.
+func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) error {
+	client := clientOf(r.Context())
+	release, err := s.admission.admit(client, amount{requests: 1})
+	if err != nil {
+		return err
+	}
+	defer release()
+	read.MaxPixels, read.Strip, read.Background = s.Limits.Pixels, true, &colour.RGB{255, 255, 255}
+	read.Level = raster.AutoLevel
+	if read, err = forScreen(r.Context(), path, name, read); err != nil {
+		return err
+	}
+	output := s.Store.Work(newID() + ".out")
+	defer os.Remove(output)
+	if _, err := s.compute(r.Context(), Picture{
+		Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: ranks.Recipe{Read: read, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80},
+	}); err != nil {
+		return err
+	}
+	f, err := os.Open(output)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return s.send(w, r, f, name, "jpeg")
+}
+
+// forScreen returns options that make grey or RGB of 8 bits of what read delivers, as previews do.
+func forScreen(ctx context.Context, path, name string, read raster.Options) (raster.Options, error) {
+	e, err := (&order{Recipe: ranks.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
+	if err != nil {
+		return read, err
+	}
+	in := e.picture.Input
+	if in.Type != dtype.Uint8 && read.Scale == nil {
+		read.Scale = &raster.Scale{Auto: true}
+	}
+	if in.Channels == 2 || in.Channels > 3 {
+		if len(read.Bands) == 0 {
+			read.Bands = []int{1, 2, 3}
+		}
+		read.Bands = read.Bands[:min(in.Channels, 4)-1]
+	}
+	read.Depth = raster.Depth8
+	return read, nil
+}

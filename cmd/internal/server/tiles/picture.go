@@ -1,0 +1,323 @@
+package tiles
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"runtime"
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/internal/scratch"
+	"halorun/internal/storage"
+)
+
+// Config says what is shown. Only Log may be left out.
+type Config struct {
+	File storage.Object // stays open
+	Name string         // for messages
+	// Read says how the file is read. Its Page, Bands and Scale are the first Look.
+	Read    raster.Options
+	Memory  int64 // bytes, half for the cache and half for decoding
+	Disk    int64 // bytes for overviews, unless a file that is read from top to bottom needs more
+	Scratch scratch.Maker
+	Log     *slog.Logger
+}
+
+// Look is what a user chooses. The zero value is the first page with its defaults.
+type Look struct {
+	Page  int   // from 1
+	Bands []int // one or three, from 1; 0 leaves red, green or blue dark
+	// Scales has one range for all shown bands, or one for each. If one is nil, the band has the file's range, or else
+	// all of 8 bits, or else an automatic one.
+	Scales []*raster.Scale
+}
+
+// Picture is a file that is shown. It is safe for concurrent use.
+type Picture struct {
+	Config
+	Pages int
+	// Places has the z, channel and time of each page, from 0. It is nil if the file does not say them.
+	Places [][3]int
+	// Paged says that the channels are pages. Look.Bands then chooses among those at the z and time of Look.Page.
+	Paged bool
+
+	channels  []metadata.Channel // if Paged
+	usual     []int              // the bands that suit the channels' colours; may be nil
+	firstPage int                // for raster.Options: 0 finds the picture of a slide
+	cache     *cache
+	turns     chan struct{} // held by each tile that is computed
+	ctx       context.Context
+	stop      context.CancelFunc
+	closing   sync.WaitGroup
+
+	mu     sync.Mutex
+	planes []*plane // the latest comes first
+}
+
+// quickPixels are read before Open returns.
+const quickPixels = 16 << 20
+
+// Open reads the headers, and begins the first view. If that takes little time, Open waits for it, and so
+// finds damaged files. ctx ends all work of the Picture.
+func Open(ctx context.Context, c Config) (*Picture, error) {
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	workers := min(max(2, runtime.GOMAXPROCS(0)), 6)
+	p := &Picture{Config: c, cache: newCache(c.Memory / 2), turns: make(chan struct{}, workers)}
+	p.ctx, p.stop = context.WithCancel(ctx)
+	// The readers of all levels stay open, so each gets little memory for caches of its own.
+	p.Read.Memory, p.Read.Spare = c.Memory/32, max(c.Memory/4, c.Read.Spare)
+	p.Read.Block, p.Read.Scratch = c.Memory/64, c.Scratch
+	if err := p.begin(); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *Picture) begin() error {
+	if err := p.countPages(); err != nil {
+		return err
+	}
+	v, err := p.view(p.First())
+	if err != nil {
+		return err
+	}
+	defer v.release()
+	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && len(v.shown) == 0 {
+		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
+	}
+	top := v.top()
+	for _, pl := range v.planes { // a full disk is found before anything listens
+		if o := pl.top().overview; o != nil {
+			if err := o.createFiles(); err != nil {
+				return err
+			}
+		}
+	}
+	for finished := top.origin.pixels() > quickPixels; !finished; {
+		t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0, nil)
+		if err != nil {
+			return err
+		}
+		finished = t.Finished
+	}
+	for _, notice := range append(slices.Clip(v.notices), v.advice()) {
+		if notice != "" {
+			p.Log.Warn(notice)
+		}
+	}
+	for _, o := range v.overviews(len(v.levels) - 1) {
+		o.start()
+	}
+	return nil
+}
+
+func (p *Picture) countPages() (err error) {
+	file := p.file(p.ctx)
+	var planes metadata.Planes // if they are unknown, pages are chosen by their number
+	switch p.Pages, p.firstPage = 1, 1; {
+	case p.Read.Geometry != nil:
+	case p.Read.Project != "":
+		var first []int
+		first, err = raster.FirstPages(file)
+		p.Pages = len(first)
+		if all, err := raster.Planes(file, raster.Options{}); err == nil && p.Pages > 1 && slices.Max(first) <= len(all.Places) {
+			if all, err = all.Projected(first); err == nil {
+				planes = all
+			}
+		}
+	default:
+		if p.Pages, err = raster.Pages(file); p.Pages > 1 {
+			if all, err := raster.Planes(file, raster.Options{}); err == nil {
+				planes = all
+			}
+		}
+		if p.Read.Page == 0 {
+			r, err := p.open(p.ctx, raster.Options{Bands: []int{1}})
+			if err == nil {
+				p.firstPage = 0
+				r.Close()
+			}
+		}
+	}
+	if err != nil {
+		return &raster.InputError{Name: p.Name, Err: err}
+	}
+	if !planes.Guessed && len(planes.Places) == p.Pages {
+		for _, at := range planes.Places {
+			p.Places = append(p.Places, [3]int{at.Z, at.C, at.T})
+		}
+	}
+	if p.Read.Page > p.Pages { // the label of a slide may follow its pages
+		p.Pages, p.Places = p.Read.Page, nil
+	}
+	p.findChannels(planes)
+	return nil
+}
+
+// First returns the Look that the options ask for.
+func (p *Picture) First() Look {
+	l := Look{max(1, p.Read.Page), p.Read.Bands, []*raster.Scale{p.Read.Scale}}
+	if p.Paged && p.Read.Page > 0 && len(l.Bands) == 0 {
+		l.Bands = []int{p.Places[l.Page-1][1] + 1}
+	}
+	return l
+}
+
+// Close ends all work, and deletes the overviews.
+func (p *Picture) Close() {
+	p.stop()
+	p.mu.Lock()
+	for _, pl := range p.planes {
+		p.closing.Go(pl.close)
+	}
+	p.planes = nil
+	p.mu.Unlock()
+	p.closing.Wait()
+}
+
+// open returns a reader of the page, bands, level, depth and memory in what. It keeps alpha and missing samples.
+func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader, error) {
+	o := p.Read
+	o.Page, o.Bands, o.Level, o.Depth = what.Page, what.Bands, what.Level, cmp.Or(what.Depth, raster.DepthKeep)
+	o.Scale, o.Nodata, o.Memory = nil, cmp.Or(o.Nodata, raster.NodataFile), max(o.Memory, what.Memory)
+	if o.Background == nil {
+		o.Alpha = raster.AlphaKeep
+	}
+	if o.Level > 0 {
+		o.MaxPixels = math.MaxInt64 // level 0 was checked
+	}
+	return raster.Open(p.file(ctx), p.Name, o)
+}
+
+// file returns the file for a reader, which cannot close it.
+func (p *Picture) file(ctx context.Context) storage.File {
+	if l, ok := p.File.(storage.Linker); ok {
+		return storage.File{Context: ctx, Object: lentLinker{storage.Lend(p.File), l}}
+	}
+	return storage.File{Context: ctx, Object: storage.Lend(p.File)}
+}
+
+type lentLinker struct {
+	storage.Object
+	storage.Linker
+}
+
+func (l lentLinker) Unwrap() storage.Object { return l.Object }
+
+// RequestError means that the picture has no such tile or look.
+type RequestError struct{ error }
+
+// ErrLater means that the plane was closed to make room for others. A new request opens it again.
+var ErrLater = errors.New("too many planes are in use")
+
+// plane returns one that has the page and bands of a Look. The caller must call its users.Done.
+func (p *Picture) plane(l Look) (*plane, error) {
+	if l.Page <= 1 {
+		l.Page = p.firstPage
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return nil, context.Cause(p.ctx)
+	}
+	var pl *plane
+	if i := slices.IndexFunc(p.planes, func(pl *plane) bool { return pl.has(l) }); i >= 0 {
+		pl = p.planes[i]
+		p.planes = slices.Delete(p.planes, i, i+1)
+	} else {
+		var err error
+		if pl, err = p.openPlane(l); err != nil {
+			return nil, err
+		}
+	}
+	p.planes = slices.Insert(p.planes, 0, pl)
+	p.shrink()
+	pl.users.Add(1)
+	return pl, nil
+}
+
+// The latest planes always stay, so that two windows can show different ones, and one window three channels. Others
+// stay if they cost little.
+const leastPlanes, leastPaged, mostPlanes = 2, 3, 8
+
+// shrink closes the planes that exceed the limits.
+func (p *Picture) shrink() {
+	kept, least, disk := 0, leastPlanes, int64(0)
+	if p.Paged {
+		least = leastPaged
+	}
+	p.planes = slices.DeleteFunc(p.planes, func(pl *plane) bool {
+		bytes, busy := pl.usage()
+		if kept >= least && (kept == mostPlanes || busy || disk+bytes > p.Disk) {
+			p.closing.Go(pl.close)
+			return true
+		}
+		kept, disk = kept+1, disk+bytes
+		return false
+	})
+}
+
+// Plane describes the levels and bands of a Look.
+type Plane struct {
+	Levels       []Level  `json:"levels"` // from the full size to one tile
+	Tile         int      `json:"tile"`   // the side of a tile
+	StoredLevels int      `json:"stored_levels"`
+	Type         string   `json:"sample_type"`
+	Bands        []string `json:"bands"`    // the name of each stored band or channel, or ""
+	Shown        []int    `json:"shown"`    // from 1; none if the colours of a palette or of inks are shown
+	Colours      bool     `json:"colours"`  // the picture has such colours
+	Separate     bool     `json:"separate"` // each shown band may have its own range, since they are not RGB
+	Auto         bool     `json:"auto"`     // without a scale, all ranges are automatic
+	Notices      []string `json:"notices"`
+	Advice       string   `json:"advice"` // how to do without an overview
+}
+
+// Describe reads only headers.
+func (p *Picture) Describe(l Look) (*Plane, error) {
+	v, err := p.view(l)
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	d := &Plane{
+		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Separate: !v.rgb,
+		Auto:  !slices.ContainsFunc(v.bands, func(b band) bool { return b.number > 0 && v.usualRange(b) != nil }),
+		Shown: append([]int{}, v.shown...), Colours: v.colours, Notices: v.notices, Advice: v.advice(),
+	}
+	channels := v.channels
+	if p.Paged {
+		channels = p.channels
+	}
+	for _, c := range channels {
+		d.Bands = append(d.Bands, c.Name)
+	}
+	for _, l := range v.levels {
+		d.Levels = append(d.Levels, l.Level)
+	}
+	return d, nil
+}
+
+// Tile returns a tile of a level that Describe lists. Errors of the file are of type *raster.InputError.
+func (p *Picture) Tile(ctx context.Context, l Look, level, column, row int) (*Tile, error) {
+	v, err := p.view(l)
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	if level < 0 || level >= len(v.levels) || !v.levels[level].hasTile(column, row) {
+		return nil, RequestError{fmt.Errorf("the picture has no tile %d/%d/%d", level, column, row)}
+	}
+	t, err := v.tile(ctx, level, column, row, l.Scales)
+	if err != nil && slices.ContainsFunc(v.planes, func(pl *plane) bool { return pl.ctx.Err() != nil }) {
+		err = ErrLater
+	}
+	return t, err
+}

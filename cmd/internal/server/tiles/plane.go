@@ -1,0 +1,217 @@
+package tiles
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/raster"
+)
+
+// plane is a page with some or all of its bands.
+type plane struct {
+	picture *Picture
+	read    raster.Options // as for Picture.open
+	// anyBands means that all bands are read, and each view picks its own. So one overview serves them all.
+	anyBands bool
+	usual    []int // the bands that are shown unless others are chosen
+	colours  bool  // the usual view has the colours of a palette or of inks instead
+	stored   raster.Stored
+	samples  pyramid.Samples
+	filter   pyramid.Filter
+	meta     metadata.Metadata
+	channels []metadata.Channel // of the stored bands
+	notices  []string
+	levels   []*level
+
+	ctx    context.Context // ends when the plane is closed
+	stop   context.CancelFunc
+	users  sync.WaitGroup // requests and overviews
+	ranges sync.Map       // automatic ones, by the text of the bands
+}
+
+const (
+	mostShared = 8         // bands that are all read for one overview
+	mostICC    = 256 << 10 // bytes of a colour profile that each tile carries
+)
+
+// has reports whether the plane can show a Look.
+func (pl *plane) has(l Look) bool {
+	if l.Page != pl.read.Page {
+		return false
+	}
+	if pl.anyBands {
+		return !slices.ContainsFunc(l.Bands, func(b int) bool { return b > pl.bands() })
+	}
+	if len(l.Bands) == 0 {
+		l.Bands = pl.usual
+	}
+	return slices.Equal(l.Bands, pl.read.Bands) || len(pl.read.Bands) == 0 && slices.Equal(l.Bands, pl.usual)
+}
+
+// bands returns the number of bands that are read, without alpha.
+func (pl *plane) bands() int {
+	if pl.samples.Alpha {
+		return pl.samples.Channels - 1
+	}
+	return pl.samples.Channels
+}
+
+func (pl *plane) top() *level { return pl.levels[len(pl.levels)-1] }
+
+func (p *Picture) openPlane(l Look) (*plane, error) {
+	pl := &plane{picture: p, read: raster.Options{Page: l.Page}}
+	pl.ctx, pl.stop = context.WithCancel(p.ctx)
+	r, err := pl.chooseBands(l)
+	if err == nil {
+		err = pl.addLevels(r)
+	}
+	if err != nil {
+		pl.close()
+		return nil, err
+	}
+	return pl, nil
+}
+
+// chooseBands returns the reader of the full size.
+func (pl *plane) chooseBands(l Look) (*raster.Reader, error) {
+	r, err := pl.reopen(nil)
+	if err == nil && r.Info().Palette != nil { // the lookup table of measured values
+		pl.read.Depth = raster.Depth8
+		r, err = pl.reopen(r)
+	}
+	if err != nil && len(l.Bands) == 0 {
+		return nil, err
+	}
+	if err == nil {
+		stored, n := pl.stored, pl.bands()
+		pl.colours = stored.Palette || n < stored.Bands-1 || n < stored.Bands && !pl.samples.Alpha && pl.picture.Read.Background == nil
+		if pl.usual = []int{1, 2, 3}; pl.colours {
+			pl.usual = nil
+		} else if n < 3 {
+			pl.usual = []int{1}
+		}
+		inOrder := n == stored.Bands || n == 1 || n == 3 // alpha may lie between other bands
+		pl.anyBands = !pl.colours && inOrder && n <= mostShared && stored.Levels == 1
+		if pl.has(l) && (pl.anyBands || n == 1 || n == 3) {
+			return r, nil
+		}
+	}
+	if pl.anyBands, pl.read.Depth, pl.read.Bands = false, "", l.Bands; len(l.Bands) == 0 {
+		pl.read.Bands = pl.usual
+	}
+	return pl.reopen(r)
+}
+
+// reopen replaces a reader of the full size, which may be nil, and describes the plane by the new one.
+func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
+	if old != nil {
+		old.Close()
+	}
+	r, err := pl.picture.open(pl.ctx, pl.read)
+	if err != nil {
+		return nil, err
+	}
+	in := r.Info()
+	pl.stored, pl.samples, pl.meta = r.Stored(), samplesOf(in), in.Meta
+	pl.filter = raster.UsualFilter(in.Type, in.Labels || pl.stored.Palette && len(pl.read.Bands) > 0)
+	if pl.channels == nil {
+		pl.channels = in.Meta.Channels(pl.stored.Bands)
+	}
+	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
+	if pl.picture.Paged { // the view applies them
+		pl.notices = slices.DeleteFunc(pl.notices, func(n string) bool { return strings.HasPrefix(n, tiff.ColoursNotApplied) })
+	}
+	for i, notice := range pl.notices {
+		pl.notices[i], _, _ = strings.Cut(notice, "; option scale") // here it does not change the samples
+	}
+	if len(pl.meta.ICC) > mostICC {
+		pl.meta.ICC, pl.notices = nil, append(pl.notices, "the colour profile is too large to be shown; option profile=srgb applies it")
+	}
+	return r, nil
+}
+
+func samplesOf(in raster.Info) pyramid.Samples {
+	return pyramid.Samples{Type: in.Type, Channels: in.Channels, Alpha: in.Alpha, Nodata: in.Nodata}
+}
+
+// isAboutResults reports whether a notice of reading matters only if a file is written.
+func isAboutResults(notice string) bool {
+	return slices.ContainsFunc([]string{samples.NoneMissing, samples.MaskApplied, "the indexes of the palette became", "the missing index", "orientation "},
+		func(start string) bool { return strings.HasPrefix(notice, start) })
+}
+
+// addLevels adds the stored levels down to the first that fits into a tile, and the halves between them.
+func (pl *plane) addLevels(full *raster.Reader) error {
+	last := pl.storedLevel(full, 0)
+	pl.levels = []*level{last}
+	if err := last.check(); err != nil {
+		return err
+	}
+	for i := 1; i < pl.stored.Levels && !last.isTile(); i++ {
+		what := pl.read
+		what.Level = i
+		r, err := pl.picture.open(pl.ctx, what)
+		if err != nil {
+			pl.notices = append(pl.notices, fmt.Sprintf("level %d is not used: %v", i, err))
+			continue
+		}
+		next := pl.storedLevel(r, i)
+		if samplesOf(r.Info()) != pl.samples || next.shrinks() <= last.shrinks() || next.check() != nil {
+			r.Close()
+			pl.notices = append(pl.notices, fmt.Sprintf("level %d is not used: its size, samples or mask do not match those of the full size", i))
+			continue
+		}
+		pl.addHalves(next.shrinks() / math.Sqrt2)
+		pl.levels, last = append(pl.levels, next), next
+	}
+	pl.addHalves(math.Inf(1))
+	return nil
+}
+
+// addHalves halves the last level, which is a stored one, as long as pixels grow by less than limit.
+func (pl *plane) addHalves(limit float64) {
+	first := len(pl.levels) - 1
+	for l := pl.top(); !l.isTile() && 2*l.shrinks() < limit; l = pl.top() {
+		pl.levels = append(pl.levels, l.half())
+	}
+	planOverview(pl.levels[first:])
+}
+
+// advice returns what the user should know about a picture that takes long to appear, or "".
+func (pl *plane) advice() string {
+	top := pl.top()
+	if top.overview == nil || top.origin.pixels() <= quickPixels {
+		return ""
+	}
+	return "the picture has no small levels, so all of it is read for an overview; a pyramid appears at once: halorun run --pyramid INPUT OUTPUT.tif"
+}
+
+// usage returns the bytes of the overviews that were begun, and whether one is unfinished.
+func (pl *plane) usage() (bytes int64, busy bool) {
+	for _, l := range pl.levels {
+		if o := l.overview; o != nil && o.begun.Load() {
+			bytes, busy = bytes+l.bytes(), busy || o.progress() < 1
+		}
+	}
+	return bytes, busy
+}
+
+func (pl *plane) close() {
+	pl.stop()
+	pl.users.Wait()
+	for _, l := range pl.levels {
+		pl.picture.cache.forget(l)
+		l.file.Close()
+		if l.reader != nil {
+			l.reader.Close()
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"halorun/cmd/internal/server/tiles"
+	"halorun/internal/raster"
+	"halorun/internal/scratch"
+)
+
+// Viewer is the server of 'halorun view'. It shows one picture, and takes none.
+type Viewer struct {
+	server  *Server
+	picture *tiles.Picture
+}
+
+// NewViewer returns a server for a picture. c has neither Ranks nor a Store.
+func NewViewer(c Config, p *tiles.Picture) *Viewer {
+	c.Heartbeat = 200 * time.Millisecond // nothing is lost if requests are cut off at the end
+	s := newServer(c)
+	v := &Viewer{s, p}
+	s.route(map[string]http.Handler{
+		"GET /{$}":         answer(func(w http.ResponseWriter, r *http.Request) error { return s.servePage(w, r, "view.html") }),
+		"GET /page/{name}": answer(s.pageFile),
+
+		"POST /v1/session":   answer(s.logIn),
+		"GET /v1/session":    answer(s.session),
+		"DELETE /v1/session": answer(s.logOut),
+
+		"GET /v1/view":       answer(v.first),
+		"GET /v1/view/plane": answer(v.looking(v.plane)),
+		"GET /v1/view/tiles/{level}/{column}/{row}": answer(v.looking(v.tile)),
+	})
+	return v
+}
+
+// Handler answers the viewer's requests.
+func (v *Viewer) Handler() http.Handler { return v.server.handler }
+
+// Serve answers requests on l until ctx ends, and then returns nil.
+func (v *Viewer) Serve(ctx context.Context, l net.Listener) error {
+	defer context.AfterFunc(ctx, func() { v.server.stop(errClosed) })()
+	return v.server.Serve(l)
+}
+
+// first answers with the picture's name, and the parameters of the first view.
+func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
+	look, scale := v.picture.First(), ""
+	if look.Scales[0] != nil {
+		scale = look.Scales[0].String()
+	}
+	var bands []string
+	for _, b := range look.Bands {
+		bands = append(bands, strconv.Itoa(b))
+	}
+	return writeJSON(w, http.StatusOK, map[string]any{
+		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "places": v.picture.Places, "paged": v.picture.Paged,
+		"page": look.Page, "bands": strings.Join(bands, ","), "scale": scale,
+	})
+}
+
+// looking gives a handler the parameters page, bands and scale, and turns its errors into problems.
+func (v *Viewer) looking(f func(http.ResponseWriter, *http.Request, tiles.Look) error) func(http.ResponseWriter, *http.Request) error {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		look, err := v.parseLook(r)
+		if err != nil {
+			return mistake(err)
+		}
+		release, err := v.server.admission.admit(clientOf(r.Context()), amount{views: 1})
+		if err != nil {
+			return err
+		}
+		defer release()
+		err = f(w, r, look)
+		if bad, ok := errors.AsType[*raster.InputError](err); ok {
+			return problemf(http.StatusUnprocessableEntity, "%v", &raster.InputError{Name: path.Base(bad.Name), Err: bad.Err})
+		}
+		switch {
+		case errors.As(err, new(tiles.RequestError)):
+			return mistake(err)
+		case errors.As(err, new(*tiles.DiskError)), errors.As(err, new(*scratch.Error)):
+			return exceeded(http.StatusInsufficientStorage, "disk", 0, "%v", err)
+		case errors.Is(err, tiles.ErrLater):
+			return ErrLater
+		}
+		return err
+	}
+}
+
+func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
+	query, err := queryOf(r)
+	if text := query.Get("page"); err == nil && text != "" {
+		if look.Page, err = strconv.Atoi(text); err != nil || look.Page < 1 || look.Page > v.picture.Pages {
+			err = fmt.Errorf("option page %.20q: use a number from 1 to %d", text, v.picture.Pages)
+		}
+	}
+	for text := range strings.SplitSeq(query.Get("bands"), ",") {
+		band := []int{0} // dark
+		if text != "0" && err == nil && query.Get("bands") != "" {
+			band, err = raster.ParseBands(text)
+		}
+		if text != "" {
+			look.Bands = append(look.Bands, band...)
+		}
+	}
+	for _, text := range strings.SplitN(query.Get("scale"), ";", 3) { // one for all bands, or one for each
+		var scale *raster.Scale
+		if err == nil && text != "" {
+			scale, err = raster.ParseScale(text)
+		}
+		look.Scales = append(look.Scales, scale)
+	}
+	return look, err
+}
+
+// plane answers with the levels and bands of a look.
+func (v *Viewer) plane(w http.ResponseWriter, _ *http.Request, look tiles.Look) error {
+	plane, err := v.picture.Describe(look)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, plane)
+}
+
+// tile answers with a PNG. With the header Halorun-Progress, it is unfinished and may be empty.
+func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) error {
+	var at [3]int
+	for i, name := range []string{"level", "column", "row"} {
+		var err error
+		if at[i], err = strconv.Atoi(r.PathValue(name)); err != nil {
+			return problemf(http.StatusBadRequest, "the %s of a tile is a number, not %.20q", name, r.PathValue(name))
+		}
+	}
+	t, err := v.picture.Tile(r.Context(), look, at[0], at[1], at[2])
+	if err != nil {
+		return err
+	}
+	h := w.Header()
+	if !t.Finished {
+		h.Set("Halorun-Progress", fmt.Sprintf("%.3f", t.Progress))
+	}
+	for _, notice := range raster.DamageNotices(t.Damage) {
+		h.Set("Halorun-Damage", notice)
+	}
+	for _, s := range t.Ranges {
+		h.Add("Halorun-Stretch", fmt.Sprintf("%v,%v", s.Black, s.White))
+	}
+	h.Set("Content-Type", "image/png")
+	h.Set("Content-Length", strconv.Itoa(len(t.PNG)))
+	h.Set("Cache-Control", "no-store")                   // the same address may show another picture tomorrow
+	h.Set("Cross-Origin-Resource-Policy", "same-origin") // no other page may show it
+	v.server.Limits.pace(w).writing(int64(len(t.PNG)))
+	_, _ = w.Write(t.PNG) // fails only if the client has gone
+	return nil
+}

@@ -1,0 +1,33 @@
+package raster
+
+import (
+	"regexp"
+	"sync"
+
+	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/storage"
+)
+
+// Halorun writes these names with some settings. Either version of Zarr may replace the other.
+var (
+	ownsInZarr     = matcher(`^((\d+/)?(zarr\.json|\.zattrs)|\.zgroup|\d+/(\.zarray|(c/)?(\d+/)*\d*))$`)
+	ownsInDeepZoom = matcher(`^\d+/(\d+_\d+\.(jpeg|jpg|png))?$`)
+)
+
+// matcher compiles late, so that programs start quickly.
+func matcher(pattern string) func(string) bool {
+	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+	return func(name string) bool { return compiled().MatchString(name) }
+}
+
+// FolderOf says how a result of the given format is stored. It returns nil if that is one file.
+func FolderOf(format string) *storage.Folder {
+	switch {
+	case !Named(format).Folder:
+		return nil
+	case format == "dzi":
+		return &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}
+	}
+	return &storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr, Added: zarr.ForeignAttribute}
+}

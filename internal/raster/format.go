@@ -1,0 +1,141 @@
+package raster
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster/codec"
+	"halorun/kernels/dtype"
+)
+
+// Format is all that Halorun knows about a file format. The format's own file registers it. Help texts,
+// messages, the reference and the web page take their lists from these values.
+type Format struct {
+	Name       string   // in reports and records, as in Info.Format and Output.Format
+	Title      string   // for people
+	Extensions []string // that choose it for an output, the usual one first
+	Others     []string // extensions that only inputs have
+	MediaType  string   // "" unless browsers know it
+	Data       bool     // such files are often not pictures, so folders leave them out
+	Ambiguous  bool     // other kinds of files have the same extension, so folders go by the content
+	Folder     bool     // a picture consists of many files, and its container is a pyramid.Folder
+	Reads      Decoding
+	Writes     Encoding
+
+	order int // in lists
+}
+
+// Code describes what reads or writes a format.
+type Code struct {
+	Doc   string // for the reference; "" if there is no such code
+	Codec string // for reports
+	// Revision rises with every change that reads other samples from the same file, or writes other bytes
+	// for the same picture. Finished work of an older revision is not used again.
+	Revision int
+}
+
+// NeedsProgram reports whether the code is in halorun-codec.
+func (c Code) NeedsProgram() bool { return c.Codec == program }
+
+const program = codec.Name + "/" + codec.Version
+
+// Decoding says how a format is read.
+type Decoding struct {
+	Code
+	Bands, Scale bool   // these options work with Options.GreyOrRGB; without it they always do
+	Opaque       bool   // pictures never have alpha
+	Becomes      string // the default format of results if it cannot be written; "": PNG
+
+	recognise func(begin []byte) bool // by the first beginBytes, or fewer
+	names     []string                // of files that have the format whatever they begin with
+	parse     func(*io.SectionReader, Options) (*header, error)
+	pages     func(*io.SectionReader) (int, error) // nil: there is always one
+	// planes is for formats with pages other than TIFF. Pages that differ only along z follow each other.
+	planes func(*io.SectionReader) (metadata.Planes, error)
+	// describe is for files that parse refuses or does not describe fully. It may be nil.
+	describe func(*io.SectionReader, *Description) error
+	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file
+	walks    bool                                             // parse visits all parts of the file
+	explains bool                                             // the decoder's errors already say that the file is damaged
+}
+
+// Encoding says what a format can hold, and how it is written.
+type Encoding struct {
+	Code
+	Purpose      string       // for the web page, which offers the formats that have one
+	Types        []dtype.Type // of samples; nil: uint8
+	AnyBands     bool         // not only 1 or 3, and alpha
+	Palette      bool         // a picture may consist of indexes, with their colours
+	Alpha        bool
+	OneBitAlpha  bool // a pixel is either transparent or opaque
+	Quality      bool // Output.Quality has an effect
+	Channels     int  // that every file has; 0: those of the picture
+	MaxSide      int  // 0: no limit
+	Compressions []Compression
+	Usual        string // describes the default compression
+	Meta         metadata.Capacity
+	// Parts means that segments lie in the file as they are, one after the other, so that any process can
+	// write them. Only their last Note bytes do not: these are for the joiner.
+	Parts bool
+	Note  int
+
+	bigEndian bool               // of rows after a header
+	check     func(Output) error // for further limits; may be nil
+	beside    func(Output) int64 // see Output.Beside; may be nil
+	// A file is a header followed by rows if header exists and says ok. Otherwise it consists of segments.
+	header  func(Output) (b []byte, ok bool)
+	encoder func(Output) Encoder
+	joiner  func(o Output, e Encoder, to destination) joiner
+	// container replaces all three for pictures InBlocks. Its error says why the format cannot hold the picture.
+	container func(Output) (pyramid.Container, error)
+}
+
+// formats is sorted, and does not change after the package is initialised.
+var formats []*Format
+
+func register(f Format) *Format {
+	i, _ := slices.BinarySearchFunc(formats, f.order, func(g *Format, order int) int { return g.order - order })
+	formats = slices.Insert(formats, i, &f)
+	return &f
+}
+
+// Formats returns all formats. They must not be modified.
+func Formats() []*Format { return formats }
+
+// find returns the first format that matches, or one that has no name and can do nothing.
+func find(matches func(*Format) bool) *Format {
+	if i := slices.IndexFunc(formats, matches); i >= 0 {
+		return formats[i]
+	}
+	return new(Format)
+}
+
+// Named returns the format with the given name, or the zero Format.
+func Named(name string) *Format { return find(func(f *Format) bool { return f.Name == name }) }
+
+// Headerless reports whether the files have only samples, and so need Options.Geometry.
+func (f *Format) Headerless() bool { return f.Data && f.Reads.recognise == nil }
+
+// Titles lists the formats that match, such as "PNG, TIFF or PAM" for the conjunction "or".
+func Titles(conjunction string, matches func(*Format) bool) string {
+	var all []string
+	for _, f := range formats {
+		if matches(f) {
+			all = append(all, f.Title)
+		}
+	}
+	return enumerate(all, conjunction)
+}
+
+func enumerate(words []string, conjunction string) string {
+	if n := len(words) - 1; n > 0 {
+		return strings.Join(words[:n], ", ") + " " + conjunction + " " + words[n]
+	}
+	return strings.Join(words, "")
+}
+
+// GreyOnly reports whether a format holds only pictures of one channel.
+func GreyOnly(format string) bool { return Named(format).Writes.Channels == 1 }

@@ -1,0 +1,129 @@
+package raster
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"halorun/internal/codec/heif"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/raster/codec"
+	"halorun/internal/scratch"
+)
+
+var (
+	_ = register(heifFormat("heic", 1, 50, "heif", "hif"))
+	_ = register(heifFormat("avif", 0, 51))
+)
+
+func heifFormat(name string, revision, order int, others ...string) Format {
+	return Format{
+		Name: name, Title: strings.ToUpper(name), Others: append([]string{name}, others...), MediaType: "image/" + name, order: order,
+		Reads: Decoding{
+			Code: Code{Codec: program, Revision: revision, Doc: "8 to 12 bits, with alpha; " +
+				"turned and cropped as the file says, whatever its EXIF says; of a film or burst only the main picture"},
+			Becomes:   "jpeg", // phones write photographs in these formats
+			recognise: func(begin []byte) bool { return heif.Format(begin) == name },
+			parse:     func(src *io.SectionReader, o Options) (*header, error) { return parseHEIF(name, src, o) },
+		},
+	}
+}
+
+// parseHEIF reads the header of a HEIC or AVIF. Another program decodes the pixels.
+func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error) {
+	m, err := heif.Parse(src, src.Size())
+	if err != nil {
+		if errors.As(err, new(*heif.UnknownError)) {
+			return nil, err
+		}
+		return nil, damaged(format, err)
+	}
+	h := &header{orientation: m.Orientation, compression: "HEVC"}
+	if m.Codec == "avif" {
+		h.compression = "AV1"
+	}
+	h.Info = Info{Width: m.Width, Height: m.Height, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta}
+	if m.AnimatedAlpha() {
+		h.Corrections = append(h.Corrections, "alpha of animated AVIF")
+	}
+	if h.stored = samples.Bytes(3, false); m.Alpha && o.needsAlpha() {
+		h.stored = samples.Bytes(4, true)
+	} else if m.Alpha {
+		h.Notices = append(h.Notices, metadata.NoAlpha)
+	}
+	h.deliver = func(s *samples.Step) error {
+		if m.Depth > 8 { // the decoders give only 8 bits
+			s.Converted, s.Gain = true, 0
+			if o.Keeps || o.Scale != nil || o.Depth != "" && o.Depth != Depth8 {
+				h.Notices = append(h.Notices, fmt.Sprintf("%d bits reduced to 8 while decoding; 'vips copy' makes a PNG with all of them", m.Depth))
+			}
+		}
+		return h.convertDecoded(s)
+	}
+	if m.Multiplied && h.stored.Alpha > 0 {
+		h.Corrections = append(h.Corrections, "premultiplied AVIF")
+	}
+	pixels := int64(m.Width) * int64(m.Height) * 4
+	least := codec.ProgramBytes + m.ModuleMemory()
+	h.need = need{least + pixels, least}
+	h.takes = h.need
+	h.stream = func(b budget) (Stream, error) {
+		if err := m.CheckFrames(); err != nil {
+			return nil, refusal{err}
+		}
+		return decode(src, h.stored.Alpha > 0, b.scratch)
+	}
+	return h, nil
+}
+
+// decodedRows are the rows of a picture that another program has decoded into a scratch file.
+type decodedRows struct {
+	file *scratch.File
+	at   int64
+}
+
+func decode(src *io.SectionReader, withAlpha bool, create scratch.Maker) (*decodedRows, error) {
+	if create == nil {
+		create = scratch.InMemory
+	}
+	picture, err := scratch.New(create) // the program cannot open every store
+	if err != nil {
+		return nil, err
+	}
+	defer picture.Close()
+	if _, err := io.Copy(io.NewOffsetWriter(picture, 0), io.NewSectionReader(src, 0, src.Size())); err != nil {
+		return nil, err
+	}
+	f, err := scratch.New(create)
+	if err != nil {
+		return nil, err
+	}
+	do := codec.Decode
+	if withAlpha {
+		do = codec.DecodeAlpha
+	}
+	if err := codec.Run(picture.Descriptor(), f, do); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return &decodedRows{file: f}, nil
+}
+
+// ReadRows implements Stream.
+func (s *decodedRows) ReadRows(dst [][]byte) error {
+	for _, row := range dst {
+		if _, err := s.file.ReadAt(row, s.at); err != nil {
+			return err
+		}
+		s.at += int64(len(row))
+	}
+	return nil
+}
+
+// Close implements Stream.
+func (s *decodedRows) Close() error {
+	s.file.Close()
+	return nil
+}

@@ -1,0 +1,77 @@
+package raster_test
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"halorun/comm"
+	"halorun/comm/commtest"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/internal/storage/storagetest"
+	"halorun/ranks"
+)
+
+// convert runs a whole job with three ranks on a store, and returns the result.
+func convert(t *testing.T, s storage.Store, in, out string, r ranks.Recipe) []byte {
+	t.Helper()
+	target, err := s.Create(t.Context(), out, storage.Options{})
+	if err == nil {
+		r.Format, err = raster.FormatOf(out)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Read.MaxPixels = 1 << 20
+	job := ranks.Job{Input: ranks.File{Path: in, Store: s}, Output: ranks.File{Path: target.Draft(), Store: s}, Recipe: r, TileRows: 3}
+	commtest.Run(t, 3, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
+		r := ranks.New(time.Now(), ranks.Probe{})
+		defer r.Close()
+		return r.Run(ctx, w, []byte("key"), job)
+	})
+	if err := target.Commit(t.Context(), false); err != nil {
+		t.Fatal(err)
+	}
+	return storagetest.Get(t, s, out)
+}
+
+// Jobs on the store in memory give the same bytes as on local files. Each reads the result of the one before.
+func TestJobsInMemory(t *testing.T) {
+	dir, memory, in := t.TempDir()+"/", new(storagetest.Memory), "in.ppm"
+	first := append([]byte("P6 60 70 255\n"), bytes.Repeat([]byte("\x00\xff not a row"), 1050)...)
+	storagetest.Put(t, memory, "in memory/"+in, first)
+	storagetest.Put(t, local.Store{}, dir+in, first)
+	for _, out := range []string{"a.png", "b.jpg", "c.tif", "zstd.tif", "d.gif", "e.bmp", "f.npy", "g.ppm"} {
+		r := ranks.Recipe{Ops: []string{"rotate:angle=90", "blur:size=3", "equalize"}}
+		if out == "zstd.tif" {
+			r.Compression = "zstd"
+		}
+		if !bytes.Equal(convert(t, memory, "in memory/"+in, "in memory/"+out, r), convert(t, local.Store{}, dir+in, dir+out, r)) {
+			t.Errorf("%s to %s: other bytes", in, out)
+		}
+		in = out
+	}
+}
+
+// A format that one file has added is recognised, described, read, written, checked and listed.
+func TestToyJob(t *testing.T) {
+	s := new(storagetest.Memory)
+	storagetest.Put(t, s, "in", []byte("TOY\x02\x02\x01\x00\x01\x02\x03"))
+	if got := convert(t, s, "in", "out.toy", ranks.Recipe{Ops: []string{"invert"}}); string(got) != "TOY\x02\x02\x01\xff\xfe\xfd\xfc" {
+		t.Errorf("%q", got)
+	}
+	f, err := storage.Open(t.Context(), s, "out.toy")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d, err := raster.Describe(f, ""); err != nil || d.Format != "toy" || d.Width != 2 || d.Type != "uint8" {
+		t.Errorf("%+v, %v", d, err)
+	}
+	if (raster.Output{Format: "toy", Width: 256, Height: 1, Channels: 1}).Check() == nil || !slices.Contains(raster.OutputExtensions(), "toy") {
+		t.Error("its limit is ignored, or it is not listed")
+	}
+}

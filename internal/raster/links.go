@@ -1,0 +1,63 @@
+package raster
+
+import (
+	"errors"
+	"io"
+
+	"halorun/internal/storage"
+)
+
+var errNoLinks = errors.New("it refers to other files, which are not read for uploads, streams, or files with the extension of another format; " +
+	"name it as INPUT of 'halorun run'")
+
+// link opens a file to which the picture refers; see storage.Linker. The caller must close it.
+func (o Options) link(name string) (storage.File, error) {
+	l, ok := o.file.Object.(storage.Linker)
+	if !ok {
+		return storage.File{}, errNoLinks
+	}
+	linked, err := l.Link(o.file.Context, name)
+	return storage.File{Context: o.file.Context, Object: linked}, err
+}
+
+// expect is storage.Linker.Expect.
+func (o Options) expect(e storage.Expected, v *storage.Advice) {
+	if l, ok := o.file.Object.(storage.Linker); ok {
+		l.Expect(o.file.Context, e, v)
+	}
+}
+
+// name returns the path or address of the picture's file.
+func (o Options) name() string {
+	info, _ := o.file.Stat() // the format was recognised, so this has worked
+	return info.Name
+}
+
+// Scope has all files to which a picture can refer, by their names for storage.Linker. They need not exist.
+type Scope struct {
+	Names    []string
+	URLs     []string        // as the files have them, with their secrets; see storage.Admit
+	Confined map[string]bool // those of Names that a file on the web has given; see storage.WithinOrigin
+	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
+	Folder string
+	Takes  func(name string, folder bool) bool
+}
+
+// Links reports whether the format's pictures refer to other files.
+func (f *Format) Links() bool { return f.Reads.scope != nil }
+
+// ScopeOf returns the scope of the picture in a storage.Linker, or nil if its format has no references.
+func ScopeOf(in storage.File) (*Scope, error) {
+	f, err := recognise(in, Options{})
+	if err != nil || !f.Links() {
+		return nil, nil // Open reports the error
+	}
+	return f.Reads.scope(f.src, Options{file: in})
+}
+
+// linksOf returns options with which the source of a recognised file can open others.
+func linksOf(src *io.SectionReader) Options {
+	outer, _, _ := src.Outer()
+	in, _ := outer.(storage.File)
+	return Options{file: in}
+}

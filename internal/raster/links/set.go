@@ -1,0 +1,228 @@
+package links
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"halorun/internal/storage"
+)
+
+// Set describes all files of a picture, including the root file, as they were when the job began.
+type Set struct {
+	Root    string `json:"root"`
+	Dir     string `json:"dir"` // the working directory, in which names in a VRT may begin
+	Files   int    `json:"files"`
+	Bytes   int64  `json:"bytes"`
+	ModTime int64  `json:"mod_time"` // the latest, in nanoseconds
+	Tiles   bool   `json:"tiles"`    // the names of files tell their places in a grid
+	// Sum is a checksum of names, sizes and modification times, or ETags at addresses. Exact is about the local
+	// files, and also covers what no copy shares with its original.
+	Sum   string `json:"sum"`
+	Exact string `json:"exact"`
+	// Devices is a checksum of the files' devices, which is valid only within Boot.
+	Boot    string `json:"boot"`
+	Devices uint64 `json:"devices"`
+
+	// Partial says that the files at addresses were not listed: Sum and Bytes leave out all of them but the root.
+	// An object then counts as changed if it was modified after Began, a Unix time in nanoseconds.
+	Partial bool  `json:"partial,omitempty"`
+	Began   int64 `json:"began,omitempty"`
+
+	mu       sync.Mutex
+	scope    *scope      // nil until it is needed
+	timeless atomic.Bool // the server's modification times say nothing
+}
+
+// ErrChanged means that a picture has changed since the job began.
+var ErrChanged = storage.ErrChanged
+
+// Check returns ErrChanged if a file was changed, added or removed. s may be nil.
+func (s *Set) Check(ctx context.Context, from storage.Store) error {
+	if s == nil {
+		return nil
+	}
+	now, err := s.summarise(s.summed(ctx, from))
+	if err != nil || now.Sum == s.Sum {
+		return err
+	}
+	now.Partial = s.Partial
+	return fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)
+}
+
+// Change says how the files differ from an earlier Set with the given Files and ModTime.
+func (s *Set) Change(ctx context.Context, from storage.Store, files int, modTime int64) string {
+	for f, err := range s.summed(ctx, from) {
+		if err == nil && f.ModTime > modTime {
+			return fmt.Sprintf("its file %s is new or was modified", f.Name)
+		}
+	}
+	if files != s.Files {
+		return fmt.Sprintf("it had %d files, now it has %d", files, s.Files)
+	}
+	return "one of its files has another name, size or modification time"
+}
+
+// verdicts has the results of IsHere, since the pages of a stack and the epochs of a job ask again.
+var verdicts sync.Map
+
+// IsHere reports whether a store has the very files that were surveyed, and no others. It opens none but the
+// root file. Copies do not count, since their content may differ; Fetch compares them one by one. An address is the
+// same for all hosts.
+func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
+	if storage.IsAddress(s.Root) {
+		return true
+	}
+	key := [3]any{from, s.Root, s.Exact}
+	if same, ok := verdicts.Load(key); ok {
+		return same.(bool)
+	}
+	now, err := s.summarise(s.Local(ctx, from))
+	same := err == nil && now.Exact == s.Exact && (now.Boot != s.Boot || now.Devices == s.Devices)
+	if err == nil {
+		verdicts.Store(key, same)
+	}
+	return same
+}
+
+// Open opens the root file as a storage.Linker.
+func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error) {
+	o, err := from.Open(ctx, s.Root)
+	if err != nil {
+		return storage.File{}, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.scope == nil {
+		if _, err := s.readScope(ctx, from, o); err != nil {
+			o.Close()
+			return storage.File{}, err
+		}
+	}
+	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, confined{pinned{s, from}}, s.Root)}, nil
+}
+
+// Names returns a name of the picture that is the given one, or lies in the given folder, or "" if there is none.
+// It sends no request, so it is for addresses, which have no other names. folder is "" or ends with a slash.
+func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string) string {
+	scope, err := s.scopeIn(ctx, from)
+	if err != nil {
+		return ""
+	} else if within(scope, name) {
+		return name
+	}
+	for _, own := range append(slices.Clip(scope.Names), scope.Folder) {
+		if folder != "" && strings.HasPrefix(own, folder) {
+			return own
+		}
+	}
+	return ""
+}
+
+// pinned opens files, but not those at addresses that are too new for a Partial Set.
+type pinned struct {
+	set   *Set
+	store storage.Store
+}
+
+func (p pinned) Open(ctx context.Context, name string) (storage.Object, error) {
+	o, err := p.store.Open(ctx, name)
+	return p.check(ctx, name, o, err)
+}
+
+func (p pinned) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
+	o, err := storage.Load(ctx, p.store, name, most)
+	return p.check(ctx, name, o, err)
+}
+
+// clockSlack is how far the clock of a store may be ahead of the launcher's.
+const clockSlack = 2 * time.Second
+
+func (p pinned) check(ctx context.Context, name string, o storage.Object, err error) (storage.Object, error) {
+	s := p.set
+	if err != nil || !s.Partial || isPath(name) || s.timeless.Load() {
+		return o, err
+	}
+	limit := max(s.Began, s.ModTime) + int64(clockSlack)
+	if info, err := o.Stat(ctx); err != nil || info.ModTime <= limit {
+		return o, nil
+	}
+	if storage.IsWeb(name) { // some servers say that each file was modified just now, and then the root was, too
+		finder, ok := p.store.(storage.Finder)
+		if !ok || storage.Origin(name) != storage.Origin(s.Root) {
+			return o, nil
+		}
+		if root, err := finder.Describe(ctx, s.Root); err == nil && root.ModTime > s.ModTime {
+			s.timeless.Store(true) // Check notices if it is another root
+			return o, nil
+		}
+	}
+	o.Close()
+	return nil, ErrChanged
+}
+
+// confined opens only the files of a picture.
+type confined struct{ pinned }
+
+func (c confined) Open(ctx context.Context, name string) (storage.Object, error) {
+	if err := c.allow(ctx, name); err != nil {
+		return nil, err
+	}
+	o, err := c.pinned.Open(ctx, name)
+	if finder, ok := c.store.(storage.Finder); ok && errors.Is(err, fs.ErrNotExist) && name != c.set.Root && isPath(name) {
+		// Without this, a host that has lost its mount would take all chunks for empty.
+		if _, err := finder.Describe(ctx, c.set.Root); err != nil && ctx.Err() == nil {
+			return nil, fmt.Errorf("%s has disappeared: %w", c.set.Root, ErrChanged)
+		}
+	}
+	return o, err
+}
+
+func (c confined) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
+	if err := c.allow(ctx, name); err != nil {
+		return nil, err
+	}
+	return c.pinned.Load(ctx, name, most)
+}
+
+// Find implements storage.Walker.
+func (c confined) Find(ctx context.Context, folder string, takes func(string, bool) bool) iter.Seq2[storage.Info, error] {
+	if w, ok := c.store.(storage.Walker); ok {
+		return w.Find(ctx, folder, takes)
+	}
+	return func(yield func(storage.Info, error) bool) { yield(storage.Info{}, errors.ErrUnsupported) }
+}
+
+func (c confined) allow(ctx context.Context, name string) error {
+	scope, err := c.set.scopeIn(ctx, c.store)
+	if err == nil && !within(scope, name) {
+		err = fmt.Errorf("%s cannot be a file of this picture", name)
+	}
+	return err
+}
+
+// within reports whether Set.All would yield a file with the given name.
+func within(scope *scope, name string) bool {
+	if _, listed := slices.BinarySearch(scope.Names, name); listed {
+		return true
+	}
+	below, ok := strings.CutPrefix(name, scope.Folder)
+	if !ok || scope.Takes == nil {
+		return false
+	}
+	parts := strings.Split(path.Clean(below), "/")
+	for i, part := range parts {
+		if part == "" || !scope.Takes(part, i < len(parts)-1) {
+			return false
+		}
+	}
+	return !strings.Contains("/"+below+"/", "/../")
+}

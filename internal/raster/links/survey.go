@@ -1,0 +1,230 @@
+package links
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"io/fs"
+	"iter"
+	"math"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+)
+
+// Survey describes the picture with the given root file. It opens only that file, and the VRTs in a VRT. The Set
+// is nil if the picture's format refers to no others.
+func Survey(ctx context.Context, from storage.Store, root string) (*Set, error) {
+	s, err := Glance(ctx, from, root)
+	if err != nil {
+		return nil, err
+	}
+	return s.Extend(ctx, from, math.MaxInt)
+}
+
+// Glance is Survey without a request for any address but the root's. If there are others, the Set is Partial.
+func Glance(ctx context.Context, from storage.Store, root string) (*Set, error) {
+	s := &Set{Root: root, Partial: true}
+	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
+	began := time.Now()
+	scope, err := s.scopeIn(ctx, from)
+	if scope == nil {
+		return nil, err
+	}
+	now, err := s.summarise(s.files(ctx, from, isPath))
+	if err != nil {
+		return nil, err
+	}
+	if storage.IsAddress(root) {
+		now, _ = s.summarise(func(yield func(storage.Info, error) bool) { yield(scope.root, nil) })
+	}
+	if now.Partial = slices.ContainsFunc(scope.Names, storage.IsAddress); now.Partial {
+		now.Began = began.UnixNano()
+	}
+	return now, nil
+}
+
+// describeCost is how many files of a listing are worth a request for one file.
+const describeCost = 10
+
+// Extend returns a Set of all files, unless that takes a listing of more than most files, or one that is impossible.
+// s may be nil.
+func (s *Set) Extend(ctx context.Context, from storage.Store, most int) (*Set, error) {
+	if s == nil || !s.Partial || s.Tiles && storage.IsWeb(s.Root) {
+		return s, nil
+	}
+	scope, err := s.scopeIn(ctx, from)
+	if err != nil || len(scope.Names) > most/describeCost {
+		return s, err
+	}
+	seen, changed := 0, false
+	now, err := s.summarise(func(yield func(storage.Info, error) bool) {
+		for f, err := range s.All(ctx, from) {
+			changed = changed || f.Name == s.Root && f.Tag != scope.root.Tag
+			if seen++; !yield(f, err) || seen > most {
+				return
+			}
+		}
+	})
+	switch {
+	case s.Tiles && errors.Is(err, fs.ErrPermission): // the user may read, but not list
+		return s, nil
+	case err != nil:
+		return nil, err
+	case changed:
+		return nil, ErrChanged
+	case seen > most:
+		s.Bytes = now.Bytes
+		return s, nil
+	}
+	return now, nil
+}
+
+func isPath(name string) bool { return !storage.IsAddress(name) }
+
+// scope is a raster.Scope with whole names, sorted.
+type scope struct {
+	raster.Scope
+	root storage.Info // as it was read
+}
+
+// scopeIn returns the picture's scope, or nil if it has none.
+func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*scope, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.scope != nil {
+		return s.scope, nil
+	}
+	o, err := from.Open(ctx, s.Root)
+	if err != nil {
+		return nil, err
+	}
+	defer o.Close()
+	return s.readScope(ctx, from, o)
+}
+
+// readScope is scopeIn for an open root file. s.mu must be held.
+func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Object) (*scope, error) {
+	f := storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, storage.Lend(root), from, s.Root)}
+	defer f.Close()
+	found, err := raster.ScopeOf(f)
+	if found == nil && err == nil && s.Files > 0 {
+		err = ErrChanged
+	}
+	if found == nil || err != nil {
+		return nil, err
+	}
+	whole := &scope{Scope: raster.Scope{Names: []string{s.Root}, Takes: found.Takes, Confined: map[string]bool{}}}
+	for _, url := range found.URLs {
+		if err := storage.Admit(from, url); err != nil {
+			return nil, err
+		}
+	}
+	for _, link := range found.Names {
+		name, err := storage.Resolve(s.Root, link)
+		if err != nil {
+			return nil, err
+		}
+		if whole.Names = append(whole.Names, name); found.Confined[link] {
+			whole.Confined[name] = true
+		}
+	}
+	whole.Names = slices.Compact(slices.Sorted(slices.Values(whole.Names)))
+	if whole.Folder, err = storage.Resolve(s.Root, found.Folder); err != nil {
+		return nil, err
+	}
+	if whole.root, err = root.Stat(ctx); err != nil {
+		return nil, err
+	}
+	s.scope = whole
+	return whole, nil
+}
+
+// All yields the files that exist now, always in the same order. Chunks and tiles on the web are left out.
+func (s *Set) All(ctx context.Context, from storage.Store) iter.Seq2[storage.Info, error] {
+	return s.files(ctx, from, func(string) bool { return true })
+}
+
+// Local is All without the files at addresses.
+func (s *Set) Local(ctx context.Context, from storage.Store) iter.Seq2[storage.Info, error] {
+	return s.files(ctx, from, isPath)
+}
+
+// summed is All for the files that Sum covers.
+func (s *Set) summed(ctx context.Context, from storage.Store) iter.Seq2[storage.Info, error] {
+	return s.files(ctx, from, func(name string) bool { return !s.Partial || name == s.Root || isPath(name) })
+}
+
+// files is All for the names and the folder that are wanted.
+func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name string) bool) iter.Seq2[storage.Info, error] {
+	return func(yield func(storage.Info, error) bool) {
+		scope, err := s.scopeIn(ctx, from)
+		finder, ok := from.(storage.Finder)
+		if err == nil && !ok {
+			err = errors.New("this store cannot hold pictures of many files")
+		}
+		if err != nil {
+			yield(storage.Info{}, err)
+			return
+		}
+		names := slices.DeleteFunc(slices.Clone(scope.Names), func(name string) bool { return !wanted(name) })
+		remote, err := describeAddresses(ctx, finder, names, scope.Confined)
+		if err != nil {
+			yield(storage.Info{}, err)
+			return
+		}
+		for _, name := range names {
+			info, exists := remote[name]
+			if isPath(name) {
+				info, err = finder.Describe(ctx, name)
+				exists = err == nil // reading reports a source that is unavailable, if the job needs it
+			}
+			if exists && !yield(info, nil) {
+				return
+			} else if ctx.Err() != nil {
+				yield(storage.Info{}, context.Cause(ctx))
+				return
+			}
+		}
+		if scope.Takes == nil || !wanted(scope.Folder) || storage.IsWeb(scope.Folder) {
+			return
+		}
+		for info, err := range finder.Find(ctx, scope.Folder, scope.Takes) {
+			if info.Name != s.Root && !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+// summarise returns a Set of the given files. The scope must be known unless they begin with an error.
+func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
+	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir}, sha256.New(), sha256.New()
+	folder, _ := path.Split(s.Root)
+	var b []byte
+	for f, err := range files {
+		if err != nil {
+			return nil, err
+		}
+		now.Files, now.Bytes, now.ModTime = now.Files+1, now.Bytes+f.Size, max(now.ModTime, f.ModTime)
+		b = binary.LittleEndian.AppendUint64(append(append(b[:0], strings.TrimPrefix(f.Name, folder)...), 0), uint64(f.Size))
+		if f.Tag != "" {
+			sum.Write(append(append(b, f.Tag...), 0))
+			continue
+		}
+		now.Boot, now.Devices = f.Boot, now.Devices*1000003+f.Device
+		b = binary.LittleEndian.AppendUint64(b, uint64(f.ModTime))
+		sum.Write(b)
+		exact.Write(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Inode), uint64(f.ChangeTime)))
+	}
+	now.Sum, now.Exact = hex.EncodeToString(sum.Sum(nil)[:16]), hex.EncodeToString(exact.Sum(nil)[:16])
+	now.scope, now.Tiles = s.scope, s.scope.Takes != nil
+	return now, nil
+}

@@ -1,0 +1,260 @@
+package raster
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/codec/samples"
+	"halorun/internal/colour"
+	"halorun/internal/option"
+	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/kernels/dtype"
+)
+
+// Options say how a picture is read. MaxPixels, Memory, Block, Spare, Scratch and Apart never change the samples;
+// all other options can.
+type Options struct {
+	MaxPixels int64 `json:"max_pixels"`
+	Memory    int64 `json:"memory,omitempty"` // most bytes that decoding may take; 0: no limit
+	// Block is the size in bytes up to which large strips and tiles are decoded at once, and so in any order.
+	Block int64 `json:"-"`
+	// Spare replaces Memory for a picture that needs more even with a scratch file.
+	Spare int64 `json:"-"`
+	// Scratch creates an empty file for reading and writing, which is deleted when it is closed.
+	// Decoding stores there what exceeds Memory. If Scratch is nil, pictures that need more than
+	// Memory are refused.
+	Scratch scratch.Maker `json:"-"`
+
+	// Apart makes a picture Direct if its rows can be skipped quickly. Every process that reads
+	// such a picture then starts at its top, which costs less than receiving rows from another
+	// process. At most four goroutines of a process may read, each from top to bottom.
+	Apart bool `json:"apart,omitempty"`
+	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
+	Chunks Chunks `json:"chunks,omitempty"`
+
+	Geometry *Geometry `json:"geometry,omitempty"` // of a raw picture; nil for all other formats
+	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page
+	Level    int       `json:"level,omitempty"`    // of a pyramid, from 0 for the full size, or AutoLevel
+	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
+	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
+	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
+	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
+	Project  string    `json:"project,omitempty"`  // ProjectMax, ProjectMean or ProjectMedian; Page then counts the projections
+	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
+	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
+	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
+	SRGB     bool      `json:"srgb,omitempty"`     // converts the colours to sRGB
+	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
+	KeepProfile bool `json:"keep_profile,omitempty"`
+
+	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
+	MeasuredPages int `json:"measured_pages,omitempty"`
+
+	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
+	// cannot become grey or RGB of 8 bits without further options.
+	Keeps bool `json:"-"`
+	// KeepsAll also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
+	// leave out alpha and the mask, and Bands only alpha.
+	KeepsAll bool `json:"-"`
+	// Objects adds notices about what changes which pixels are objects.
+	Objects bool `json:"-"`
+	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless
+	// for levels, so the indexes of a palette are refused.
+	Picks, Averages bool `json:"-"`
+	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
+	// that. Depth, Nodata and Keeps are ignored.
+	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
+	// Measures delivers samples with their stored values: none is stretched or inverted.
+	Measures bool `json:"-"`
+	// Needs lists the only bands that the caller uses, if it is not empty; see Info.Narrowed.
+	Needs []int `json:"-"`
+	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
+	Indexes bool `json:"-"`
+	// Classes says that the samples are labelled, not shown. Then Indexes also holds for a palette with
+	// transparent colours, and a TIFF of one bit is not inverted; see Info.Uninverted.
+	Classes bool `json:"-"`
+
+	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
+	// 1, 2, 4 or 8. Other formats ignore it. MaxPixels limits the full size.
+	Shrink func(width, height int) int `json:"-"`
+
+	// Result, if set, returns the size to which the job first resizes a picture of the given size.
+	Result func(size [2]int) [2]int `json:"-"`
+	// Alpha is AlphaKeep, AlphaDrop, or "" for the default. Background is a colour behind the picture, which
+	// replaces alpha unless it is kept; nil for none. Both have no effect on a picture without alpha.
+	Alpha      string      `json:"alpha,omitempty"`
+	Background *colour.RGB `json:"background,omitempty"`
+
+	file         storage.File                  // that is being read
+	nest         *nest                         // nil unless the file is a source of a VRT
+	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
+	pageAt       uint64                        // as tiff.Options.At
+	parsed       any                           // header.parsed of another page of the file; may be nil
+	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
+	format       string                        // of the output, if it is known; for notices about alpha
+}
+
+// Values of options. A third one of option strip is "true".
+const (
+	StripPlace  = "gps"
+	ProfileSRGB = "srgb"
+	ProfileKeep = "keep"
+	NodataFile  = samples.File
+
+	DepthKeep, Depth8, Depth16, DepthFloat = samples.Keep, samples.Eight, samples.Sixteen, samples.Float
+)
+
+// SetStrip sets which metadata is dropped: StripPlace, or "true" for all.
+func (o *Options) SetStrip(text string) { o.Strip, o.NoPlace = text == "true", text == StripPlace }
+
+// StripText returns the text for SetStrip, or "" if nothing is dropped.
+func (o Options) StripText() string {
+	switch {
+	case o.Strip:
+		return "true"
+	case o.NoPlace:
+		return StripPlace
+	}
+	return ""
+}
+
+// Geometry describes a raw picture: Height rows of Width pixels of Channels bytes each, beginning
+// at byte Offset.
+type Geometry struct {
+	Width    int   `json:"width"`
+	Height   int   `json:"height"`
+	Channels int   `json:"channels"`
+	Offset   int64 `json:"offset,omitempty"`
+}
+
+// Scale is the range of samples that becomes 0 to white. Integers stop at the ends of their type, and
+// NaN becomes 0 in them.
+type Scale struct {
+	Min  float64 `json:"min"`
+	Max  float64 `json:"max"`
+	Auto bool    `json:"auto,omitempty"` // Open measures the range
+}
+
+// ScaleAuto is the text of a Scale that is Auto.
+const ScaleAuto = "auto"
+
+// String returns the text that ParseScale reads as s.
+func (s *Scale) String() string {
+	if s.Auto {
+		return ScaleAuto
+	}
+	return fmt.Sprintf("%v,%v", s.Min, s.Max)
+}
+
+// MaxBands is the most bands that a picture can have after Options.Bands, without alpha.
+const MaxBands = samples.MaxBands
+
+const (
+	maxSide    = math.MaxInt32
+	maxSamples = math.MaxUint16 // per pixel
+)
+
+// ParseGeometry parses WIDTHxHEIGHTxCHANNELS[:OFFSET].
+func ParseGeometry(s string) (*Geometry, error) {
+	wrong := option.Errorf("geometry", " %q: use WIDTHxHEIGHTxCHANNELS[:OFFSET], such as 640x480x3:54", s)
+	size, offset, hasOffset := strings.Cut(s, ":")
+	parts := strings.Split(size, "x")
+	if len(parts) != 3 {
+		return nil, wrong
+	}
+	g := new(Geometry)
+	for i, to := range []*int{&g.Width, &g.Height, &g.Channels} {
+		limit := uint64(maxSide)
+		if to == &g.Channels {
+			limit = maxSamples
+		}
+		n, err := strconv.ParseUint(parts[i], 10, 63)
+		if err != nil && !errors.Is(err, strconv.ErrRange) {
+			return nil, wrong
+		}
+		if err != nil || n < 1 || n > limit {
+			return nil, option.Errorf("geometry", " %q: %s must be from 1 to %d", s, parts[i], limit)
+		}
+		*to = int(n)
+	}
+	if hasOffset {
+		n, err := strconv.ParseUint(offset, 10, 62)
+		if err != nil {
+			return nil, wrong
+		}
+		g.Offset = int64(n)
+	}
+	return g, nil
+}
+
+// ParseBands parses band numbers, separated by commas. The first band is 1.
+func ParseBands(s string) ([]int, error) {
+	var bands []int
+	for part := range strings.SplitSeq(s, ",") {
+		n, err := strconv.Atoi(part)
+		if err != nil || n < 1 || n > maxSamples {
+			return nil, option.Errorf("bands", " %q: %q is not a band number; the first band is 1", s, part)
+		}
+		bands = append(bands, n)
+	}
+	if len(bands) > MaxBands {
+		return nil, option.Errorf("bands", ": use at most %d bands, not %d", MaxBands, len(bands))
+	}
+	return bands, nil
+}
+
+// ParseDepth checks a value of Options.Depth.
+func ParseDepth(s string) (string, error) {
+	if !slices.Contains([]string{DepthKeep, Depth8, Depth16, DepthFloat}, s) {
+		return "", option.Errorf("depth", " %.20q: use keep, 8, 16 or float", s)
+	}
+	return s, nil
+}
+
+// ParseNodata parses a number, nan or file, and returns its one spelling.
+func ParseNodata(s string) (string, error) {
+	if s == NodataFile {
+		return s, nil
+	}
+	v, err := strconv.ParseFloat(s, 64)
+	if err != nil {
+		return "", option.Errorf("nodata", " %.20q: use a number, nan or file", s)
+	}
+	return string(dtype.NodataOf(v)), nil
+}
+
+// ParseScale parses MIN,MAX or auto.
+func ParseScale(s string) (*Scale, error) {
+	if s == ScaleAuto {
+		return &Scale{Auto: true}, nil
+	}
+	low, high, ok := strings.Cut(s, ",")
+	scale := new(Scale)
+	for i, text := range []string{low, high} {
+		v, err := strconv.ParseFloat(text, 64)
+		ok = ok && err == nil && !math.IsInf(v, 0)
+		*[]*float64{&scale.Min, &scale.Max}[i] = v
+	}
+	if !ok || !(scale.Min < scale.Max) || math.IsInf(scale.Max-scale.Min, 0) {
+		return nil, option.Errorf("scale", " %q: use MIN,MAX with MIN less than MAX, such as 0,4095, or auto", s)
+	}
+	return scale, nil
+}
+
+// check returns an error if the options choose what a format does not have.
+func (o Options) check(f *Format) error {
+	switch {
+	case o.GreyOrRGB && len(o.Bands) > 0 && !f.Reads.Bands:
+		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
+	case o.GreyOrRGB && o.Scale != nil && !f.Reads.Scale:
+		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
+	case o.Page > 1 && f.Reads.pages == nil:
+		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
+	}
+	return nil
+}

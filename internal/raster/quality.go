@@ -1,0 +1,88 @@
+package raster
+
+import (
+	"strconv"
+
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/option"
+	"halorun/internal/raster/codec"
+)
+
+const (
+	// DefaultQuality is the default quality of a JPEG.
+	DefaultQuality = 95
+	// KeepQuality gives a JPEG the quality of the JPEG that it is made from, and DefaultQuality to what
+	// is made from another format.
+	KeepQuality = -1
+
+	keepQuality = "keep" // KeepQuality for users
+)
+
+// UsualQuality returns the default quality of a format.
+func UsualQuality(format string) int {
+	if format == "dzi" {
+		return 75 // as in libvips
+	}
+	return DefaultQuality
+}
+
+// ParseQuality parses a quality from 1 to 100, or keep.
+func ParseQuality(s string) (int, error) {
+	if s == keepQuality {
+		return KeepQuality, nil
+	}
+	q, err := strconv.ParseInt(option.Decimal(s), 0, 32)
+	if err != nil || q < 1 || q > 100 {
+		return 0, option.Errorf("quality", " %.20q: use 1 to 100, or keep", s)
+	}
+	return int(q), nil
+}
+
+// FormatQuality returns the text that ParseQuality reads as q.
+func FormatQuality(q int) string {
+	if q == KeepQuality {
+		return keepQuality
+	}
+	return strconv.Itoa(q)
+}
+
+// The values of Output.Subsampling.
+const Subsampling444, Subsampling420 = "444", "420"
+
+// ParseSubsampling checks a value of Output.Subsampling.
+func ParseSubsampling(s string) (string, error) {
+	if s != Subsampling444 && s != Subsampling420 {
+		return "", option.Errorf("subsampling", " %.20q: use 444 or 420", s)
+	}
+	return s, nil
+}
+
+// UsesJPEG reports whether the file or its tiles are JPEGs.
+func (o Output) UsesJPEG() bool {
+	return o.Format == "jpeg" || o.Compression == "jpeg" || o.Format == "dzi" && o.Compression == ""
+}
+
+// HasQuality reports whether Quality has an effect.
+func (o Output) HasQuality() bool {
+	return o.UsesJPEG() || o.Format == "webp" && o.Compression != codec.Lossless
+}
+
+// JPEG returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
+func (o Output) JPEG() (quality int, fineness *jpeg.Fineness) {
+	quality = o.Quality
+	if quality == KeepQuality {
+		quality, fineness = UsualQuality(o.Format), o.Fineness
+	}
+	if o.Subsampling == "" {
+		return quality, fineness
+	}
+	chosen := jpeg.FinenessOf(quality)
+	if fineness != nil {
+		chosen = *fineness
+	}
+	chosen.Sampling = jpeg.Sampling420
+	if o.Subsampling == Subsampling444 {
+		chosen.Sampling = jpeg.Sampling444
+	}
+	return quality, &chosen
+}

@@ -1,0 +1,115 @@
+package raster
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"path"
+	"slices"
+
+	"halorun/internal/codec/tiff"
+	"halorun/internal/storage"
+)
+
+// beginBytes is how many bytes of a file tell its format.
+const beginBytes = 512
+
+// file is a picture's file whose format is known.
+type file struct {
+	*Format
+	src *io.SectionReader
+	in  storage.File
+}
+
+// recognise returns the format in which a file is read with the given options.
+func recognise(in storage.File, o Options) (file, error) {
+	info, err := in.Stat()
+	if err != nil {
+		return file{}, err
+	}
+	if info.Size == 0 {
+		return file{}, errors.New("the file is empty")
+	}
+	src := io.NewSectionReader(in, 0, info.Size)
+	if o.Geometry != nil {
+		return file{Named("raw"), src, in}, nil
+	}
+	begin := make([]byte, min(beginBytes, info.Size))
+	if _, err := src.ReadAt(begin, 0); err != nil {
+		return file{}, truncatedError(err)
+	}
+	if err := checkCameraRaw(begin, src, info.Name, o); err != nil {
+		return file{}, err
+	}
+	f := find(func(f *Format) bool { return recognisable(f) && f.Reads.recognise(begin) })
+	if f.Name == "" {
+		f = find(func(f *Format) bool { return slices.Contains(f.Reads.names, path.Base(info.Name)) })
+	}
+	if f.Name == "" || disguisedDICOM(begin, src) {
+		return file{}, unsupported(begin)
+	}
+	if _, follows := in.Object.(storage.Linker); f.Links() && !follows {
+		return file{}, &FormatError{Kind: f.Title, Links: true}
+	}
+	if f.Reads.walks {
+		var v storage.Advice
+		v.Add(in.Object, 0, info.Size)
+		v.Stream()
+	}
+	return file{f, src, in}, nil
+}
+
+func recognisable(f *Format) bool { return f.Reads.recognise != nil }
+
+// appendedNotices tells of a picture that follows the rows of the first, as netpbm and NumPy allow.
+func (f file) appendedNotices(h *header) []string {
+	if h.place == nil || f.Reads.pages != nil || !recognisable(f.Format) {
+		return nil
+	}
+	next := make([]byte, 16)
+	n, _ := f.src.ReadAt(next, max(h.place.offset(0), h.place.offset(h.Height-1))+int64(h.place.rowBytes))
+	if !f.Reads.recognise(bytes.TrimLeft(next[:n], " \r\n")) {
+		return nil
+	}
+	return []string{"other pictures dropped: only the first of several pictures or frames was read; split the file first"}
+}
+
+// beginsWith returns a function that recognises a format by any of its first bytes.
+func beginsWith(prefixes ...string) func([]byte) bool {
+	return func(begin []byte) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return hasPrefix(begin, p) })
+	}
+}
+
+func hasPrefix(b []byte, prefix string) bool { return bytes.HasPrefix(b, []byte(prefix)) }
+
+// FormatIn returns the format in which Open would read a file, as in Info.Format, or "" if there is none.
+func FormatIn(in storage.File, o Options) string {
+	name, _ := Recognise(in, o)
+	return name
+}
+
+// Recognise is FormatIn with the reason why there is no format, such as a *FormatError or *CameraRawError.
+func Recognise(in storage.File, o Options) (string, error) {
+	f, err := recognise(in, o)
+	if err = unlessFailed(in, err); err != nil {
+		return "", err
+	}
+	return f.Name, nil
+}
+
+// Walks reports whether reading the header of a file takes a pass over all its bytes.
+func Walks(in storage.File, o Options) bool { return Named(FormatIn(in, o)).Reads.walks }
+
+// PagesError says that a file has several pages, but no page was chosen.
+type PagesError = tiff.PagesError
+
+// Pages returns the number of pages or frames that Options.Page can choose from.
+func Pages(in storage.File) (int, error) {
+	f, err := recognise(in, Options{Bands: []int{1}}) // with bands, some raw files are read as TIFFs
+	if err != nil || f.Reads.pages == nil {
+		return 1, unlessFailed(in, nil) // Open reports other errors
+	}
+	pages, err := f.Reads.pages(f.src)
+	return pages, unlessFailed(in, err)
+}

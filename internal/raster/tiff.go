@@ -1,0 +1,93 @@
+package raster
+
+import (
+	"image"
+	"io"
+	"slices"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/storage"
+)
+
+var _ = register(Format{
+	Name: "tiff", Title: "TIFF", Extensions: []string{"tif", "tiff"}, Others: []string{"btf", "tf8", "svs", "ndpi", "qptiff"}, MediaType: "image/tiff", order: 30,
+	Reads: Decoding{
+		Code: Code{Codec: "halorun/tiff", Doc: "also BigTIFF and slides; 1 to 16 bits, integers of 32 and 64, floating point of 16 to 64; " +
+			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, up to 1,024 bands; masks; strips, tiles, planes; " +
+			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), " +
+			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
+		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, explains: true,
+		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
+	},
+	Writes: Encoding{
+		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
+		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
+		Compressions: tiffCompressions, Meta: tiffCapacity,
+		check:   func(o Output) error { return o.tiff().Check() },
+		Parts:   true,
+		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
+		header:  tiffHeader, joiner: tiffJoiner,
+		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.Plain) },
+	},
+})
+
+// tiffExpansion is the largest number of pixels that one byte of a TIFF can hold: eight rows of a
+// fax, each of 65,536 pixels. Package tiff checks the size of each strip more closely.
+const tiffExpansion = 8 * 65536
+
+// parseTIFF reads the directory of a page.
+func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
+	options, object := tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}, o.file.Object
+	if storage.IsDistant(object) {
+		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
+	}
+	m, err := tiff.Parse(src, src.Size(), options)
+	if err != nil {
+		return nil, err
+	}
+	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
+	h.Info = Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Corrections: m.Corrections}
+	if m.Sparse() {
+		h.expansion = 0
+	}
+	h.levels, h.downsample = m.Levels, m.Downsample
+	if o.Level == AutoLevel {
+		h.Full = upright(m.Levels[0], m.Orientation)
+	}
+	h.deliver = func(s *samples.Step) error {
+		if err := m.Deliver(s); err != nil {
+			return err
+		}
+		h.Notices = slices.Concat(m.Notices, h.Notices)
+		if rowBytes, offset, open := m.Place(); open {
+			h.place = &storedRows{rowBytes: rowBytes, offset: offset}
+			return nil
+		}
+		b := &blocks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
+		b.Width, b.Height = m.Block()
+		if storage.TakesAdvice(object) {
+			b.advise = func(area image.Rectangle, v *storage.Advice) {
+				m.Locate(area, func(at, n int64) { v.Add(object, at, n) })
+			}
+		}
+		h.setBlocks(b)
+		h.decoded = m.Decoded
+		return nil
+	}
+	return h, nil
+}
+
+// isTIFF reports whether a file begins like a TIFF or BigTIFF.
+var isTIFF = beginsWith("II*\x00", "MM\x00*", "II+\x00", "MM\x00+")
+
+func describeTIFF(src *io.SectionReader, d *Description) error {
+	t, err := tiff.Describe(src, src.Size())
+	if err != nil {
+		return err
+	}
+	d.Kind, d.Pages, d.Levels, d.Orientation, d.meta = t.Kind, t.Pages, t.Levels, t.Orientation, t.Meta
+	d.Samples = Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
+	return nil
+}

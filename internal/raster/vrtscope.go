@@ -1,0 +1,130 @@
+package raster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+
+	"halorun/internal/codec/vrt"
+	"halorun/internal/storage"
+)
+
+var errMultiplies = errors.New("its nested VRTs name the same sources so often that reading would take far too long; " +
+	"build one VRT of all files, or convert the inner VRTs with gdal_translate")
+
+// mostSpellings is how many names one inner VRT may have, such as a.vrt and ./a.vrt.
+const mostSpellings = 256
+
+// nestedVRT is an inner VRT whose files are in the Scope.
+type nestedVRT struct {
+	*vrt.Tree // nil if it is not a VRT after all
+	names     []string
+}
+
+// vrtScope lists the sources, and those of the VRTs among them.
+func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
+	scope := &Scope{Confined: map[string]bool{}}
+	tree, err := scope.addVRT(o, src, "", 0, map[string]nestedVRT{})
+	if err == nil && tree.Multiplies() {
+		err = errMultiplies
+	}
+	return scope, err
+}
+
+// addVRT adds the files of a VRT that the outermost one knows by the given name. listed has those that are done,
+// by their cleaned names.
+func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error) {
+	const mostNames = 4 << 20
+	if depth >= maxNesting {
+		return nil, errNesting
+	}
+	d, err := vrt.Parse(src, src.Size())
+	if err != nil {
+		return nil, err
+	}
+	outermost := o.name()
+	onWeb := storage.IsWeb(outermost) || storage.IsWeb(name)
+	if onWeb {
+		o.file.Context = storage.WithinOrigin(o.file.Context)
+	}
+	var inner []*vrt.File
+	whole := map[*vrt.File]string{}
+	for _, l := range d.Layers {
+		linked, err := o.sourceName(l.File)
+		if err == nil {
+			linked, err = storage.Resolve(name, linked)
+		}
+		if err == nil {
+			_, err = storage.Resolve(outermost, linked)
+		}
+		if err != nil {
+			return nil, blame(l.File, err)
+		}
+		if storage.IsWeb(l.File.Name) {
+			s.URLs = append(s.URLs, linked)
+		}
+		first := len(s.Names)
+		s.Names = append(s.Names, plainName(l.File, linked))
+		if d.Reduction(l) > 0 && l.File.Secret == "" {
+			s.Names = append(s.Names, linked+levelsEnding)
+		}
+		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) && l.File.Secret == "" {
+			s.Names = append(s.Names, linked+maskEnding)
+		}
+		for i := first; onWeb && i < len(s.Names); i++ {
+			s.Confined[s.Names[i]] = true
+		}
+		if len(s.Names) > mostNames {
+			return nil, fmt.Errorf("the VRT refers to more than %d files", mostNames)
+		} else if ByExtension(l.File.Name).Name == "vrt" && whole[l.File] == "" {
+			inner, whole[l.File] = append(inner, l.File), linked
+		}
+	}
+	const ahead = 64
+	expected, tree := 0, &vrt.Tree{Dataset: d, Inner: map[*vrt.File]*vrt.Tree{}}
+	for i, file := range inner {
+		for ; expected < min(i+ahead, len(inner)); expected++ {
+			o.expect(storage.Expected{Name: whole[inner[expected]]}, nil)
+		}
+		linked := whole[file]
+		done := listed[path.Clean(linked)]
+		if done.Tree != nil {
+			tree.Inner[file] = done.Tree
+		}
+		if slices.Contains(done.names, linked) {
+			continue
+		}
+		if len(done.names) >= mostSpellings {
+			return nil, errMultiplies
+		}
+		f, err := o.link(linked)
+		if storage.IsAddress(linked) && err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, blame(file, err) // all processes must find the same scope
+		} else if err != nil {
+			continue // reading reports it, if the job needs the source
+		}
+		if known, unknown := recognise(f, Options{}); unknown == nil && known.Name == "vrt" {
+			var own *vrt.Tree
+			own, err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
+			tree.Inner[file] = cmp.Or(done.Tree, own)
+		}
+		f.Close()
+		if err != nil {
+			return nil, blame(file, err)
+		}
+		listed[path.Clean(linked)] = nestedVRT{tree.Inner[file], append(done.names, linked)}
+	}
+	return tree, nil
+}
+
+// plainName returns the name under which a source is linked, without secrets.
+func plainName(f *vrt.File, linked string) string {
+	if f.Secret != "" {
+		return f.Name
+	}
+	return linked
+}

@@ -1,0 +1,214 @@
+package raster
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"io"
+	"iter"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/option"
+	"halorun/internal/storage"
+	"halorun/kernels/dtype"
+)
+
+var zarrDecoding = Decoding{
+	Code: Code{Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
+		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
+	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
+	pages: func(src *io.SectionReader) (int, error) {
+		m, err := openZarr(src)
+		if err != nil {
+			return 0, err
+		}
+		return m.Pages(), nil
+	},
+	planes: func(src *io.SectionReader) (metadata.Planes, error) {
+		m, err := openZarr(src)
+		if err != nil {
+			return metadata.Planes{}, err
+		}
+		return m.Planes()
+	},
+}
+
+var zarrKey = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`"(zarr_format|node_type|multiscales|bioformats2raw\.layout|chunk_grid|fill_value)"\s*:`)
+})
+
+func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match(begin) }
+
+// openZarr reads the metadata. src is that of a file.
+func openZarr(src *io.SectionReader) (*zarr.Image, error) {
+	o := linksOf(src)
+	open := func(name string) (zarr.File, error) {
+		f, err := o.link(name)
+		if broken, ok := errors.AsType[storage.BrokenLink](err); ok { // it is not missing, so it must not get the fill value
+			err = errors.New(broken.Error())
+		}
+		if err != nil {
+			return zarr.File{}, err
+		}
+		info, err := f.Stat()
+		if err != nil {
+			f.Close()
+			return zarr.File{}, err
+		}
+		file := zarr.File{SectionReader: io.NewSectionReader(f, 0, info.Size), Closer: f}
+		if info.ModTime != 0 {
+			file.Version = info
+		}
+		return file, nil
+	}
+	var distant *zarr.Distant
+	if root, err := o.file.Stat(); err == nil && storage.IsAddress(root.Name) {
+		distant = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
+	}
+	return zarr.Open(src, open, distant)
+}
+
+// adviseZarr implements blocks.advise.
+func adviseZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Advice) {
+	for _, needed := range p.Locate(area) {
+		if needed.Ranges == nil {
+			o.expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
+			continue
+		}
+		v.Later(needed.Raw, func(v *storage.Advice) {
+			f, err := o.link(needed.Name)
+			if err != nil {
+				return // reading reports it
+			}
+			v.AtEnd(func() { f.Close() })
+			for at, n := range needed.Ranges {
+				v.Add(f.Object, at, n)
+			}
+		})
+	}
+}
+
+// Chunks says whether a Zarr has any chunk, and under which kind of name.
+type Chunks = zarr.Found
+
+// zarrCacheBytes is the most memory for chunks that have several pages.
+const zarrCacheBytes = 256 << 20
+
+func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
+	m, _ := o.parsed.(*zarr.Image)
+	if m == nil {
+		if m, err = openZarr(src); err != nil {
+			return nil, err
+		}
+	}
+	switch pages := m.Pages(); {
+	case o.Page == 0 && pages > 1:
+		return nil, &PagesError{Pages: pages, Format: "Zarr"}
+	case o.Page > pages:
+		return nil, option.Errorf("page", " %d: the Zarr has the pages 1 to %d", o.Page, pages)
+	}
+	h := &header{orientation: 1, parsed: m, damage: func() (none Damage) { return none }}
+	for _, l := range m.Levels {
+		h.levels = append(h.levels, [2]int{l.Width, l.Height})
+	}
+	level, err := o.level(h.levels, h.orientation)
+	if err != nil {
+		return nil, err
+	}
+	found := m.Search(level, o.listZarr, o.Chunks)
+	page := max(1, o.Page) - 1
+	p := m.Plane(level, page)
+	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.Metadata(max(0, o.Level), page), Labels: m.Labels, Chunks: found, Notices: slices.Clone(m.Notices)}
+	switch {
+	case found == zarr.NoChunk:
+		h.Notices = append(h.Notices, "no chunk was found, so all samples are the fill value; unless the picture is empty, check that the Zarr is complete")
+	case found == zarr.NoneInSample:
+		h.Notices = append(h.Notices, "no chunk was found in a sample from all parts, and missing chunks have the fill value; "+
+			"unless the picture is almost empty, check that the Zarr is complete")
+	case found == zarr.NestedChunk && m.Plain:
+		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
+	}
+	if h.stored, h.downsample = zarrLayout(m, p), p.Downsample; o.Level == AutoLevel {
+		h.Full = h.levels[0]
+	}
+	h.deliver = func(s *samples.Step) error {
+		cache := min(o.budget().memory/4, zarrCacheBytes)
+		if o.Memory == math.MaxInt64 { // the caller wants to know the least memory, and sets the limit later
+			cache = 0
+		}
+		p.Deliver(s, int(cache))
+		each, shared := p.Memory()
+		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
+		b.Width, b.Height = p.Block()
+		if storage.IsAddress(o.name()) {
+			b.Width, b.Height = p.Joined()
+			b.advise = func(area image.Rectangle, v *storage.Advice) { adviseZarr(p, o, area, v) }
+		}
+		h.setBlocks(b)
+		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
+		if most := o.mostForBlock(); each > most {
+			return fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
+				mebibytes(each, true), mebibytes(most, false))
+		}
+		return nil
+	}
+	return h, nil
+}
+
+// zarrLayout treats samples as those of a .npy.
+func zarrLayout(m *zarr.Image, p *zarr.Plane) samples.Layout {
+	l := bandsOf(m.Bands, 8*m.Size)
+	if m.Alpha {
+		l = bandsOf(m.Bands-1, 8*m.Size)
+		l.Bands, l.Alpha = m.Bands, m.Bands
+	}
+	l.Type, l.Big, l.Planar, l.Nodata = m.Type, m.Big, !p.Interleaved, m.Nodata
+	if m.Name == "bool" {
+		l.White, l.Stretched = 1, true
+	}
+	if l.NotRGB = l.NotRGB || !metadata.AreRGB(m.Metadata(0, 0).Channels(m.Bands)); m.Type != dtype.Uint8 {
+		l.NoRange = fmt.Errorf("a Zarr of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.Name)
+	}
+	return l
+}
+
+func describeZarr(src *io.SectionReader, d *Description) error {
+	m, err := openZarr(src)
+	if err != nil {
+		return err
+	}
+	for _, l := range m.Levels {
+		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: l.ChunkWidth, BlockHeight: l.ChunkHeight, Compression: l.Compression})
+	}
+	d.Kind, d.Pages, d.meta = m.Kind, m.Pages(), m.Metadata(0, 0)
+	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
+	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
+	return nil
+}
+
+// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
+func zarrScope(*io.SectionReader, Options) (*Scope, error) {
+	return &Scope{Takes: belongsToZarr}, nil
+}
+
+func belongsToZarr(name string, folder bool) bool {
+	switch {
+	case folder:
+		return !strings.HasPrefix(name, ".")
+	case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
+		return true
+	}
+	return strings.Trim(name, "c.0123456789") == ""
+}
+
+// listZarr is a zarr.Lister.
+func (o Options) listZarr(folder string) iter.Seq2[string, error] {
+	return storage.LinksIn(o.file.Context, o.file.Object, folder, belongsToZarr)
+}

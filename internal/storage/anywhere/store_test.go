@@ -1,0 +1,31 @@
+package anywhere_test
+
+import (
+	"slices"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/remote/remotetest"
+)
+
+func TestDiscardKnowsThePyramids(t *testing.T) {
+	for format, c := range map[string]struct{ name, own, added string }{
+		"ome-zarr":     {"a.zarr", "a.zarr/0/c/0/0", "a.zarr/labels/0/0"},
+		"ome-zarr-0.4": {"a.zarr", "a.zarr/0/0/0", "a.zarr/notes.txt"},
+		"dzi":          {"a.dzi", "a_files/0/0_0.png", "a_files/notes.txt"},
+	} {
+		server := remotetest.New(t, remotetest.S3)
+		s := anywhere.Store{Remote: server.Launcher()}
+		target, err := s.Create(t.Context(), server.Address(c.name), storage.Options{Folder: raster.FolderOf(format)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		server.Set(server.Address(c.own), nil)
+		server.Set(server.Address(c.added), nil)
+		if err := s.Discard(t.Context(), target.Draft()); err != nil || !slices.Equal(server.Names(), []string{server.Address(c.added)}) {
+			t.Errorf("%s: %q, %v", format, server.Names(), err)
+		}
+	}
+}

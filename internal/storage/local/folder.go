@@ -1,0 +1,88 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/storage"
+)
+
+// folderWriter implements storage.FolderWriter.
+type folderWriter struct {
+	*File // storage.MarkFile
+	draft string
+}
+
+func writeFolder(ctx context.Context, draft string) (storage.Writer, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	mark, err := os.OpenFile(filepath.Join(draft, storage.MarkFile), os.O_WRONLY|os.O_CREATE, 0o666)
+	if err != nil {
+		return nil, err
+	}
+	return folderWriter{Of(mark), draft}, nil
+}
+
+// Put does not truncate, so that a replaced process that still writes the same bytes does no harm.
+func (w folderWriter) Put(ctx context.Context, name string, content []byte) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if !filepath.IsLocal(name) {
+		return fmt.Errorf("%q is outside the folder", name)
+	}
+	create := func() (*os.File, error) {
+		return os.OpenFile(filepath.Join(w.draft, name), os.O_WRONLY|os.O_CREATE, 0o666)
+	}
+	f, err := create()
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = w.makeFolder(filepath.Dir(name)); err == nil {
+			f, err = create()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	if closed := f.Close(); err == nil {
+		err = closed
+	}
+	return err
+}
+
+func (w folderWriter) Get(ctx context.Context, name string) ([]byte, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return os.ReadFile(filepath.Join(w.draft, name))
+}
+
+// makeFolder never creates the draft itself, which may have been committed or removed.
+func (w folderWriter) makeFolder(name string) error {
+	if name == "." {
+		return nil
+	}
+	err := w.makeFolder(filepath.Dir(name))
+	if err == nil {
+		err = os.Mkdir(filepath.Join(w.draft, name), 0o777)
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
+}
+
+// Sync syncs the whole file system, which takes less time than syncing many files.
+func (w folderWriter) Sync(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return os.NewSyscallError("syncfs", unix.Syncfs(int(w.file.Fd())))
+}

@@ -1,0 +1,235 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
+	"halorun/internal/storage"
+)
+
+// folderTarget is the storage.Target of an object that consists of many files.
+type folderTarget struct {
+	storage.Folder
+	name  string // as the user gave it
+	swap  files.Swap
+	made  fs.FileInfo // of the draft
+	ended bool
+}
+
+func newFolderTarget(name string, f *storage.Folder) (t *folderTarget, err error) {
+	t = &folderTarget{Folder: *f, name: name}
+	if f.Files == "" {
+		t.swap.Folder.To, err = files.Target(f.Place(name))
+		return t, err
+	}
+	if ext := filepath.Ext(f.Roots[0]); !strings.EqualFold(filepath.Ext(name), ext) {
+		return nil, &storage.KeptError{Name: name, Why: fmt.Sprintf("must end in %s, or viewers would not find its files", ext)}
+	}
+	// Viewers derive one name from the other, so following a link would part them.
+	for _, path := range []string{name, f.Place(name)} {
+		if _, err := os.Readlink(path); err == nil {
+			return nil, &storage.KeptError{Name: path, Why: "is a symbolic link; remove it, or name its target"}
+		}
+	}
+	t.swap.Front.To, err = files.Target(name)
+	t.swap.Folder.To = f.Place(t.swap.Front.To)
+	return t, err
+}
+
+// CheckFolder returns the error that Create would return for what has the name at present.
+func CheckFolder(name string, f *storage.Folder) error {
+	t, err := newFolderTarget(name, f)
+	if err != nil {
+		return err
+	}
+	full, err := t.check()
+	if full && !f.Replace && !f.Again {
+		return storage.Exists(f.Place(name))
+	}
+	return err
+}
+
+func createFolder(name string, o storage.Options) (storage.Target, error) {
+	t, err := newFolderTarget(name, o.Folder)
+	if err != nil {
+		return nil, err
+	}
+	s, beside := &t.swap, cmp.Or(t.swap.Front.To, t.swap.Folder.To)
+	if s.Draft = o.Resume; o.Resume != "" {
+		if err := files.ResumeDraftFolder(beside, o.Resume); err != nil {
+			return nil, fmt.Errorf("%w: %w", storage.ErrNoDraft, err)
+		}
+	}
+	if err = CheckFolder(name, o.Folder); err == nil && o.Resume == "" {
+		s.Draft, err = files.NewDraftFolder(beside, o.Draft)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.Folder.From = filepath.Join(s.Draft, t.Files); t.Files != "" {
+		s.Front.From = filepath.Join(s.Draft, t.Roots[0])
+	}
+	t.made, err = os.Lstat(s.Draft)
+	return t, err
+}
+
+// check returns an error if what has the final names must never be replaced. Otherwise it reports whether the
+// folder has any content.
+func (t *folderTarget) check() (full bool, err error) {
+	name, place := t.Place(t.name), t.swap.Folder.To
+	kept := func(name, why string) (bool, error) { return false, &storage.KeptError{Name: name, Why: why} }
+	if st, err := os.Lstat(t.swap.Front.To); err == nil && !st.Mode().IsRegular() {
+		return kept(t.name, "exists and is not a file; choose another name")
+	} else if err == nil && unix.Access(t.swap.Front.To, unix.W_OK) != nil {
+		return false, &fs.PathError{Op: "write", Path: t.name, Err: fs.ErrPermission}
+	}
+	st, err := os.Lstat(place)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return false, nil
+	case err != nil:
+		return false, err
+	case !st.IsDir():
+		return kept(name, "exists and is not a folder; remove it, or choose another name")
+	case isMount(place):
+		return kept(name, "is a mount point, which cannot be replaced; choose a name inside it")
+	}
+	if input := t.FirstInput(within(st)); input != "" {
+		return false, storage.Holds(name, input)
+	}
+	first, rooted := "", t.Files != ""
+	err = walk(place, func(entry string, e fs.DirEntry) error {
+		first, rooted = cmp.Or(first, entry), rooted || slices.Contains(t.Roots, entry)
+		if !e.IsDir() && !e.Type().IsRegular() || entry != "" && (!t.Owns(entry) || e.IsDir() && isMount(filepath.Join(place, entry))) {
+			return storage.Foreign(name, entry)
+		}
+		if t.Added != nil && !e.IsDir() {
+			if key := t.Added(entry, func() []byte { return readStart(filepath.Join(place, entry)) }); key != "" {
+				return storage.Annotated(name, entry, key)
+			}
+		}
+		if path := filepath.Join(place, entry); e.IsDir() && unix.Access(path, unix.W_OK) != nil {
+			return &fs.PathError{Op: "write", Path: path, Err: fs.ErrPermission}
+		}
+		return nil
+	})
+	if err == nil && first != "" && !rooted {
+		err = storage.Foreign(name, first) // its names are alike by chance
+	}
+	return err == nil && first != "", err
+}
+
+// readStart returns as much of a file as metadata can have, or less after an error.
+func readStart(path string) []byte {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	b, _ := io.ReadAll(io.LimitReader(f, 64<<20))
+	return b
+}
+
+func isMount(path string) bool {
+	var st unix.Statx_t
+	return unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, 0, &st) == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}
+
+// within returns a function that reports whether a path leads to a folder or into it.
+func within(folder fs.FileInfo) func(path string) bool {
+	outside := make(map[string]bool) // thousands of sources may share their folders
+	return func(path string) bool {
+		path, err := files.Target(strings.TrimRight(path, "/"))
+		for ; err == nil && !outside[path]; path = filepath.Dir(path) {
+			if st, err := os.Stat(path); err == nil && os.SameFile(st, folder) {
+				return true
+			}
+			outside[path] = true
+		}
+		return false
+	}
+}
+
+// equalsDraft reports whether the final folder has the files of the draft.
+func (t *folderTarget) equalsDraft() bool {
+	from, to := t.swap.Folder.From, t.swap.Folder.To
+	each := func(a, b string, same func(a, b string) bool) bool {
+		return walk(a, func(entry string, e fs.DirEntry) error {
+			if !e.IsDir() && entry != storage.MarkFile && !same(filepath.Join(a, entry), filepath.Join(b, entry)) {
+				return fs.ErrExist
+			}
+			return nil
+		}) == nil
+	}
+	return each(from, to, sameContent) && each(to, from, func(_, b string) bool {
+		_, err := os.Lstat(b)
+		return err == nil
+	})
+}
+
+func (t *folderTarget) Draft() string { return t.swap.Draft }
+
+func (t *folderTarget) Abort(context.Context) {
+	if !t.ended {
+		files.RemoveDraft(t.swap.Draft)
+	}
+	t.ended = true
+}
+
+func (t *folderTarget) Commit(ctx context.Context, durable bool) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if !t.ended {
+		if err := t.move(); err != nil {
+			return err
+		}
+	}
+	if t.ended = true; !durable {
+		return nil
+	}
+	return files.SyncFolder(filepath.Dir(t.swap.Folder.To))
+}
+
+func (t *folderTarget) move() (err error) {
+	s := t.swap
+	has := func(name string) bool {
+		_, err := os.Lstat(filepath.Join(s.Draft, name))
+		return err == nil
+	}
+	if st, err := os.Lstat(s.Draft); err != nil || !os.SameFile(st, t.made) || !slices.ContainsFunc(t.Roots, has) {
+		return fmt.Errorf("another process has changed the temporary folder %s", s.Draft)
+	}
+	full, err := t.check() // the job may have taken hours
+	if err != nil {
+		return err
+	}
+	if s.Replace = t.Replace || full && t.equalsDraft(); full && !s.Replace {
+		return storage.Exists(t.Place(t.name))
+	}
+	for _, m := range []files.Move{s.Folder, s.Front} {
+		if old, err := os.Lstat(m.To); err == nil {
+			if err := files.KeepOwner(m.From, old); err != nil {
+				return err
+			}
+		}
+	}
+	if err := os.Remove(filepath.Join(s.Draft, storage.MarkFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err = s.Do(); errors.Is(err, fs.ErrExist) && !s.Replace { // another job was quicker
+		return storage.Exists(t.Place(t.name))
+	}
+	return err
+}

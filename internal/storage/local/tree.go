@@ -1,0 +1,73 @@
+package local
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"halorun/internal/files"
+	"halorun/internal/storage"
+)
+
+// walk visits a folder and all that is in it, sorted. Names are relative; those of subfolders end with a slash.
+func walk(folder string, visit func(name string, e fs.DirEntry) error) error {
+	return filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if e.IsDir() {
+			path += "/"
+		}
+		return visit(path[min(len(path), len(folder)+1):], e)
+	})
+}
+
+// Files describes the files of a finished object, or of its draft, in one order for both. It leaves out those
+// that Halorun would not write.
+func Files(name string, f *storage.Folder, isDraft bool) (all []storage.Info, err error) {
+	front, place := name, f.Place(name)
+	if isDraft {
+		front, place = filepath.Join(name, f.Roots[0]), filepath.Join(name, f.Files)
+	}
+	add := func(path string) error {
+		st, err := os.Lstat(path)
+		if err == nil {
+			all = append(all, storage.Info{Name: path, Size: st.Size()})
+		}
+		return err
+	}
+	if place, err = filepath.EvalSymlinks(place); err == nil {
+		err = walk(place, func(entry string, e fs.DirEntry) error {
+			if e.IsDir() || !f.Owns(entry) {
+				return nil
+			}
+			return add(filepath.Join(place, entry))
+		})
+	}
+	if err == nil && f.Files != "" {
+		err = add(front)
+	}
+	return all, err
+}
+
+func sameContent(a, b string) bool {
+	var open [2]*os.File
+	for i, path := range []string{a, b} {
+		f, _, err := files.OpenRegular(path, os.O_RDONLY)
+		if err != nil {
+			return false
+		}
+		defer f.Close()
+		open[i] = f
+	}
+	x, y := make([]byte, 32<<10), make([]byte, 32<<10)
+	for {
+		n, errX := io.ReadFull(open[0], x)
+		m, errY := io.ReadFull(open[1], y)
+		if same := bytes.Equal(x[:n], y[:m]); !same || errX != nil || errY != nil {
+			return same && errX == errY
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package remote
+
+import (
+	"slices"
+	"sort"
+	"sync"
+
+	"halorun/internal/scratch"
+	"halorun/internal/storage"
+)
+
+const blockBytes = 256 << 10
+
+var freeBlocks = sync.Pool{New: func() any { return new([blockBytes]byte) }}
+
+// room hands out the blocks for the unsent bytes of all drafts: from memory first, then from a scratch file.
+type room struct {
+	most int // blocks in memory
+
+	mu               sync.Mutex
+	inMemory, onDisk int
+	heap             scratch.Heap
+}
+
+// block is in memory or in a file.
+type block struct {
+	memory *[blockBytes]byte
+	file   *scratch.File
+	at     int64
+}
+
+func (p *room) alloc(folder string) (block, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.inMemory < p.most {
+		p.inMemory++
+		return block{memory: freeBlocks.Get().(*[blockBytes]byte)}, nil
+	}
+	if p.onDisk == 0 {
+		p.heap = scratch.Heap{Make: scratch.In(folder)}
+	}
+	at, err := p.heap.Alloc(blockBytes)
+	if err == nil {
+		p.onDisk++
+	}
+	return block{file: p.heap.File, at: at}, err
+}
+
+func (p *room) free(b block) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if b.memory != nil {
+		p.inMemory--
+		freeBlocks.Put(b.memory)
+		return
+	}
+	p.heap.Free(b.at, blockBytes)
+	if p.onDisk--; p.onDisk == 0 {
+		p.heap.Close()
+	}
+}
+
+// buffer keeps bytes at any offsets. Only what was written may be read. Writing needs a lock.
+type buffer struct {
+	store  *Store
+	blocks map[int64]block
+}
+
+func (b *buffer) write(at int64, p []byte) (err error) {
+	for len(p) > 0 && err == nil {
+		k, ok := b.blocks[at/blockBytes]
+		if !ok {
+			if k, err = b.store.room.alloc(b.store.scratch); err != nil {
+				return err
+			}
+			if b.blocks == nil {
+				b.blocks = make(map[int64]block)
+			}
+			b.blocks[at/blockBytes] = k
+		}
+		n := min(int64(len(p)), blockBytes-at%blockBytes)
+		if k.memory != nil {
+			copy(k.memory[at%blockBytes:], p)
+		} else {
+			_, err = k.file.WriteAt(p[:n], k.at+at%blockBytes)
+		}
+		at, p = at+n, p[n:]
+	}
+	return err
+}
+
+func (b *buffer) read(at int64, p []byte) error {
+	for some, err := range b.content(at, at+int64(len(p))) {
+		if err != nil {
+			return err
+		}
+		p = p[copy(p, some):]
+	}
+	return nil
+}
+
+func (b *buffer) content(from, to int64) storage.Content {
+	return func(yield func([]byte, error) bool) {
+		spare := freeBlocks.Get().(*[blockBytes]byte)
+		defer freeBlocks.Put(spare)
+		for at := from; at < to; {
+			k, skip := b.blocks[at/blockBytes], at%blockBytes
+			some := spare[:min(to-at, blockBytes-skip)]
+			if k.memory != nil {
+				some = k.memory[skip:][:len(some)]
+			} else if _, err := k.file.ReadAt(some, k.at+skip); err != nil {
+				yield(nil, err)
+				return
+			}
+			if at += int64(len(some)); !yield(some, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (b *buffer) free() {
+	for _, k := range b.blocks {
+		b.store.room.free(k)
+	}
+	b.blocks = nil
+}
+
+// spans are sorted, and do not touch each other.
+type spans []storage.Range
+
+func (s *spans) add(n storage.Range) {
+	first := sort.Search(len(*s), func(i int) bool { return (*s)[i].To >= n.From })
+	end := first
+	for ; end < len(*s) && (*s)[end].From <= n.To; end++ {
+		n = storage.Range{From: min(n.From, (*s)[end].From), To: max(n.To, (*s)[end].To)}
+	}
+	*s = slices.Replace(*s, first, end, n)
+}
+
+// whole returns how many bytes are there from byte 0 on.
+func (s spans) whole() int64 {
+	if len(s) == 0 || s[0].From > 0 {
+		return 0
+	}
+	return s[0].To
+}
+
+func length(bufs [][]byte) (n int64) {
+	for _, b := range bufs {
+		n += int64(len(b))
+	}
+	return n
+}

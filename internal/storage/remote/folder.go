@@ -1,0 +1,391 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"halorun/internal/storage"
+)
+
+const (
+	mostRootBytes = 8 << 20 // fits into a message
+	// mostKnownFiles keeps the answer to a writer within a message. It sends further files again.
+	mostKnownFiles = 400_000
+)
+
+// folder is the Target of an object that consists of many files.
+type folder struct {
+	*place
+	how   storage.Folder
+	claim claim
+	name  string // of the draft
+
+	state sync.Mutex
+	held  map[string][]byte // the files at the top of the draft
+	// found has the files of a resumed draft. In a compareDraft it has those that no writer has compared yet.
+	found     map[uint64]bool
+	written   map[uint64]bool // the nameID of each file that was found, or that a writer has put
+	ended     bool
+	committed bool
+}
+
+// fileID stands for the address and the size of a file.
+func fileID(key string, size int64) uint64 {
+	sum := sha256.Sum256(binary.LittleEndian.AppendUint64([]byte(key), uint64(size)))
+	return binary.LittleEndian.Uint64(sum[:])
+}
+
+// nameID stands for the address alone, since a file may be written again with another size.
+func nameID(key string) uint64 { return fileID(key, 0) }
+
+func (s *Store) newFolder(name string, how *storage.Folder) (*folder, error) {
+	d := draft{kind: folderDraft, name: name, id: newID(), files: how.Files, roots: how.Roots}
+	f := &folder{place: s.placeOf(d), how: *how, held: make(map[string][]byte), found: make(map[uint64]bool), written: make(map[uint64]bool)}
+	if ext := path.Ext(how.Roots[0]); how.Files != "" && !strings.EqualFold(path.Ext(name), ext) {
+		return nil, &storage.KeptError{Name: name, Why: fmt.Sprintf("must end in %s, or viewers would not find its files", ext)}
+	}
+	if input := how.FirstInput(func(in string) bool { return in == name || strings.HasPrefix(in+"/", f.folder+"/") }); input != "" {
+		return nil, storage.Holds(f.folder, input)
+	}
+	return f, nil
+}
+
+// checkFolder returns an error if what has the name is in the way, and otherwise the name of the claim.
+func (s *Store) checkFolder(ctx context.Context, name string, how *storage.Folder) (mark string, err error) {
+	f, err := s.newFolder(name, how)
+	if err != nil {
+		return "", err
+	}
+	old, err := f.survey(ctx)
+	switch {
+	case err != nil || how.Replace || how.Again:
+	case old.marked:
+		err = f.claimed()
+	case old.full():
+		err = f.exists(old)
+	}
+	return f.mark(), err
+}
+
+// contents is what lies in the place of a folder.
+type contents struct {
+	sizes  map[string]int64
+	marked bool
+	front  bool // the root beside the folder exists
+}
+
+func (c contents) full() bool { return len(c.sizes) > 0 || c.front }
+
+func (f *folder) exists(c contents) error {
+	if len(c.sizes) == 0 {
+		return storage.Exists(f.draft.name)
+	}
+	return storage.Exists(f.folder)
+}
+
+// survey returns an error if the place has something that must never be replaced.
+func (f *folder) survey(ctx context.Context) (c contents, err error) {
+	if c.sizes, c.marked, err = f.files(ctx, func() {}); err != nil {
+		return c, err
+	}
+	files, rooted := slices.Sorted(maps.Keys(c.sizes)), c.marked || f.how.Files != ""
+	for _, file := range files {
+		if rooted = rooted || slices.Contains(f.how.Roots, file); !f.how.Owns(file) {
+			return c, storage.Foreign(f.folder, file)
+		}
+		if f.how.Added == nil {
+			continue
+		}
+		added := f.how.Added(file, func() (b []byte) {
+			b, _, err = f.store.Get(ctx, f.folder+"/"+file, 64<<20)
+			return b
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return c, err
+		} else if added != "" {
+			return c, storage.Annotated(f.folder, file, added)
+		}
+	}
+	if !rooted && len(files) > 0 {
+		return c, storage.Foreign(f.folder, files[0]) // its names are alike by chance
+	}
+	if f.how.Files != "" {
+		_, err = f.store.Describe(ctx, f.draft.name)
+		if c.front = err == nil; !c.front && !errors.Is(err, fs.ErrNotExist) {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+func (s *Store) createFolder(ctx context.Context, name string, o storage.Options) (storage.Target, error) {
+	f, err := s.newFolder(name, o.Folder)
+	if err != nil {
+		return nil, err
+	}
+	if f.claim = (claim{Draft: f.draft.id, Owner: newID()}); o.Draft != "" {
+		f.claim.Job = fmt.Sprintf("%.16x", sha256.Sum256([]byte(o.Draft)))
+	}
+	if o.Resume != "" {
+		err = f.resume(ctx, o.Resume)
+	} else {
+		err = f.begin(ctx)
+	}
+	if errors.Is(err, ErrCondition) {
+		err = f.claimed()
+	}
+	if err != nil {
+		return nil, err
+	}
+	f.name = f.draft.String()
+	if s.own(f); f.draft.kind == folderDraft {
+		count(s, s.allowed, f.folder, 1)
+	}
+	return f, nil
+}
+
+func (f *folder) resume(ctx context.Context, name string) error {
+	d, _ := parseDraft(name)
+	if f.draft.id, f.claim.Draft = d.id, d.id; f.draft.String() != name {
+		return noDraft(f.draft.name)
+	}
+	old, err := f.readClaim(ctx)
+	if err != nil {
+		return err
+	} else if old.tag == "" || old.Draft != d.id || old.Aborted {
+		return noDraft(f.draft.name)
+	}
+	f.claim.Job = cmp.Or(f.claim.Job, old.Job)
+	if err := f.writeClaim(ctx, f.claim, old.tag); err != nil {
+		return err
+	}
+	sizes, _, err := f.files(ctx, func() {})
+	f.note(sizes)
+	return err
+}
+
+func (f *folder) note(sizes map[string]int64) {
+	for file, size := range sizes {
+		f.found[fileID(f.folder+"/"+file, size)] = true
+		f.written[nameID(f.folder+"/"+file)] = true
+	}
+}
+
+// begin claims the place and empties it, or else makes the draft a compareDraft.
+func (f *folder) begin(ctx context.Context) error {
+	old, err := f.survey(ctx)
+	var former claim
+	if err == nil && old.marked {
+		former, err = f.readClaim(ctx)
+	}
+	taken := former.tag != ""
+	foreign := taken && (former.Job == "" || former.Job != f.claim.Job)
+	switch {
+	case err != nil:
+		return err
+	case foreign && !f.how.Replace:
+		return f.claimed()
+	case !old.marked && old.full() && !f.how.Replace:
+		return f.compareWith(old)
+	}
+	claimedAt := time.Now()
+	if err = f.writeClaim(ctx, f.claim, former.tag); errors.Is(err, ErrCondition) {
+		return err
+	} else if err == nil {
+		err = f.settle(ctx, foreign)
+	}
+	if err == nil {
+		old, err = f.survey(ctx) // a whole job may have run since the first look
+	}
+	if err == nil && (!old.full() || taken || f.how.Replace) {
+		if !foreign {
+			f.seen.Store(&claimedAt)
+		}
+		if !old.full() {
+			return nil
+		}
+		return f.remove(ctx, f.claim.Owner, slices.Collect(maps.Keys(old.sizes)), func() {})
+	}
+	if !taken { // otherwise only the claim shows that the files are an unfinished job's
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
+		defer cancel()
+		if released := f.release(ctx, f.claim.Owner); err == nil {
+			err = released
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return f.compareWith(old)
+}
+
+// settle waits after a new claim if another job's writers may still be alive. If the store ignores conditions, it
+// also waits for the claim of a job that has begun at the same time, and the last claim wins.
+func (f *folder) settle(ctx context.Context, foreign bool) error {
+	obeys, err := f.store.Obeys(ctx, f.mark(), f.claim.bytes())
+	if err != nil || obeys && !foreign {
+		return err
+	}
+	select {
+	case <-time.After(f.store.Grace):
+	case <-ctx.Done():
+	}
+	if obeys {
+		return nil
+	}
+	return f.check(ctx, f.claim.Owner)
+}
+
+// compareWith makes the draft one that only checks the old files, if an earlier attempt may have written them.
+func (f *folder) compareWith(old contents) error {
+	if !f.how.Again {
+		return f.exists(old)
+	}
+	f.draft.kind = compareDraft
+	f.note(old.sizes)
+	return nil
+}
+
+func (f *folder) Draft() string { return f.name }
+
+func (f *folder) serve(_ context.Context, q question) (a answer, err error) {
+	f.state.Lock()
+	defer f.state.Unlock()
+	if f.ended {
+		return a, noDraft(f.name)
+	}
+	switch q.Verb {
+	case askOpen:
+		if f.draft.kind == folderDraft {
+			a.Files = slices.Collect(maps.Keys(f.found))[:min(len(f.found), mostKnownFiles)]
+		}
+	case askReport:
+		for _, id := range q.Files {
+			if f.draft.kind == compareDraft {
+				delete(f.found, id)
+			} else {
+				f.written[id] = true
+			}
+		}
+	case askHold:
+		if _, err = f.key(q.File); err == nil {
+			f.held[q.File] = append([]byte{}, q.Bytes...)
+		}
+	case askHeld:
+		if a.Bytes = slices.Clone(f.held[q.File]); a.Bytes == nil {
+			err = &fs.PathError{Op: "open", Path: f.folder + "/" + q.File, Err: fs.ErrNotExist}
+		}
+	default:
+		err = errGarbled
+	}
+	return a, err
+}
+
+// Commit may be called again after an error.
+func (f *folder) Commit(ctx context.Context, _ bool) (err error) {
+	f.state.Lock()
+	defer f.state.Unlock()
+	switch {
+	case ctx.Err() != nil || f.committed:
+		return context.Cause(ctx)
+	case f.ended:
+		return noDraft(f.name)
+	}
+	var others, roots []string
+	for _, file := range slices.Sorted(maps.Keys(f.held)) {
+		if slices.Contains(f.how.Roots, file) {
+			roots = append(roots, file)
+		} else {
+			others = append(others, file)
+		}
+	}
+	if len(roots) == 0 {
+		return fmt.Errorf("%s is incomplete: its metadata was not written; run the job again", f.draft.name)
+	}
+	if f.draft.kind == folderDraft {
+		if err := f.verify(ctx); err != nil {
+			return err
+		}
+	}
+	for _, file := range append(others, roots...) {
+		key, _ := f.key(file) // serve has checked it
+		w := wholeOf(key, f.held[file])
+		if err := f.put(ctx, w); err != nil {
+			return err
+		}
+		delete(f.found, fileID(key, w.size))
+	}
+	if f.draft.kind == folderDraft {
+		err = f.release(ctx, f.claim.Owner)
+	} else if len(f.found) > 0 {
+		err = storage.Exists(f.folder)
+	}
+	if f.committed = err == nil; f.committed {
+		f.end()
+	}
+	return err
+}
+
+// verify returns an error unless the folder has the owner's claim and just the files that were written. A late
+// request of a former job may have removed or added one, and readers take a missing chunk for an empty one.
+func (f *folder) verify(ctx context.Context) error {
+	sizes, _, err := f.files(ctx, func() {})
+	if err == nil {
+		err = f.check(ctx, f.claim.Owner)
+	}
+	if err != nil {
+		return err
+	}
+	missing, flaw := len(f.written), ""
+	for file := range sizes {
+		_, held := f.held[file] // an earlier Commit may have put it
+		if f.written[nameID(f.folder+"/"+file)] {
+			missing--
+		} else if !held && f.how.Owns(file) && !strings.HasSuffix("/"+file, "/") {
+			flaw = fmt.Sprintf("added %q", file)
+		}
+	}
+	if missing > 0 {
+		flaw = fmt.Sprintf("removed %d of its files", missing)
+	}
+	if flaw == "" {
+		return nil
+	}
+	c, err := f.readClaim(ctx)
+	if err == nil && c.Owner == f.claim.Owner {
+		c.Aborted = true // a job that resumes would trust the files
+		err = f.writeClaim(ctx, c, c.tag)
+	}
+	return cmp.Or(err, fmt.Errorf("%s: another process has %s; run the job again with option overwrite", f.folder, flaw))
+}
+
+func (f *folder) Abort(ctx context.Context) {
+	f.state.Lock()
+	defer f.state.Unlock()
+	if f.ended {
+		return
+	}
+	if f.end(); f.draft.kind == folderDraft {
+		// After an error the claim stays, and tells the next job. The new place does not renew what writers have seen.
+		_ = f.store.placeOf(f.draft).abandon(context.WithoutCancel(ctx), f.claim.Owner, f.how.Owns)
+	}
+}
+
+func (f *folder) end() {
+	f.ended = true
+	f.seen.Store(nil)
+	if f.store.disown(f); f.draft.kind == folderDraft {
+		count(f.store, f.store.allowed, f.folder, -1)
+	}
+}

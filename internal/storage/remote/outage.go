@@ -1,0 +1,129 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"halorun/internal/storage"
+	"halorun/internal/storage/web"
+)
+
+// When a request keeps failing, the launcher decides whether it waits, and tells the user. Before that, a rank on
+// another host finds out whether the fault is its own: it sends the same probe as the head, in turns.
+
+const (
+	// probeRounds is how often a rank's probe must fail between two of the head's that work.
+	probeRounds = 3
+	// probeStalls is the number of probes that last as long as a request may stall.
+	probeStalls = 3
+)
+
+// Wait lets the requests of this launcher and its ranks wait for stores, until job ends. allow is as in web.Waiter.
+// many says that an object which cannot be read fails only one of many pictures.
+func (s *Store) Wait(job context.Context, allow func(context.Context) error, many bool) {
+	s.many.Store(many)
+	s.client.Wait(web.Waiter{Job: job, Judge: s.judge, Resume: s.resume, Allow: allow})
+}
+
+func (s *Store) judge(ctx context.Context, t web.Trouble) (bool, error) {
+	if s.isCutOff(ctx, t.Name, t.Write) {
+		return false, cutOff(t.Name, t.Cause)
+	}
+	a, err := s.call(ctx, question{Verb: askWait, Trouble: t, Confined: storage.IsWithinOrigin(ctx)})
+	return a.Yes, err
+}
+
+func (s *Store) resume(ctx context.Context) {
+	_, _ = s.call(ctx, question{Verb: askResume}) // only a notice depends on it
+}
+
+func cutOff(name, cause string) error {
+	return fmt.Errorf("%s: %s: %w", name, cause, storage.ErrCutOff)
+}
+
+// waits is the launcher's part of judge.
+func (s *Store) waits(ctx context.Context, t web.Trouble) bool {
+	if !s.client.Waits() || t.Hopeless || !t.Known && !s.client.Knows(t.Server) {
+		return false
+	}
+	if t.Declined && s.many.Load() {
+		// If the server knows that an object beside it is missing, the fault is that of one picture.
+		if r, _ := s.probe(ctx, Need{Name: t.Name + storage.MarkFile, Probe: true}); r > unreached {
+			return false
+		}
+	}
+	s.client.Announce(t)
+	return true
+}
+
+// reach says how far a probe has got.
+type reach int
+
+const (
+	unreached reach = iota
+	refused
+	reached
+)
+
+func (s *Store) probeTime() time.Duration { return s.client.Patience.Stall / probeStalls }
+
+// probe sends one request of the same kind as that of a Need. It changes nothing.
+func (s *Store) probe(ctx context.Context, n Need) (reach, error) {
+	r := &web.Request{
+		Method: http.MethodPut, Name: n.Name, Sign: s.signer(n), Follow: storage.IsWeb(n.Name),
+		Receive: func(*http.Response) error { return nil },
+	}
+	if !n.Write {
+		r.Method, r.Header = http.MethodGet, http.Header{"Range": {"bytes=0-0"}}
+	}
+	status, err := s.client.Try(ctx, r, s.probeTime())
+	switch status {
+	case 0:
+		return unreached, err
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return refused, nil
+	}
+	return reached, nil
+}
+
+// isCutOff reports whether this rank's host fails where the head succeeds. Requests that fail together share the
+// probes.
+func (s *Store) isCutOff(ctx context.Context, name string, write bool) bool {
+	if s.client.Host == "" {
+		return false
+	}
+	result := s.probing.DoChan(fmt.Sprint(storage.Origin(name), write), func() (any, error) {
+		return s.lagsBehindHead(ctx, Need{Name: name, Write: write, Probe: true}), nil
+	})
+	select {
+	case r := <-result:
+		return r.Val.(bool)
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// lagsBehindHead begins and ends with the head, so that neither the start nor the end of an outage deceives it.
+func (s *Store) lagsBehindHead(ctx context.Context, n Need) bool {
+	own := unreached
+	for round := 0; ; round++ {
+		head, err := s.call(ctx, question{Verb: askProbe, Need: n, Confined: storage.IsWithinOrigin(ctx)})
+		if err != nil || head.Reach <= own {
+			return false
+		}
+		if round == probeRounds {
+			return true
+		}
+		next := time.After(min(s.probeTime(), s.client.Patience.LastPause))
+		if own, err = s.probe(ctx, n); err != nil || own >= head.Reach {
+			return false
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}

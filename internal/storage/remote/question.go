@@ -1,0 +1,263 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+	"time"
+
+	"halorun/internal/storage"
+	"halorun/internal/storage/web"
+)
+
+// verb says what a question asks for.
+type verb string
+
+const (
+	askSign       verb = "sign"
+	askExplain    verb = "explain"
+	askAdapt      verb = "adapt"
+	askCheckWrite verb = "check"
+	askRemove     verb = "remove"
+	askList       verb = "list"
+	askEndList    verb = "end list"
+	askWait       verb = "wait"
+	askResume     verb = "resume"
+	askProbe      verb = "probe"
+
+	// These go to the owner of a draft.
+	askOpen   verb = "open"
+	askPiece  verb = "piece"
+	askReport verb = "report"
+	askReset  verb = "reset"
+	askParts  verb = "parts"
+	askChoose verb = "choose"
+	askHold   verb = "hold"
+	askHeld   verb = "held"
+)
+
+// question is a call of the launcher, or of the owner of a draft. Each verb uses a few of the fields.
+type question struct {
+	Verb     verb
+	Need     Need        `json:",omitzero"`
+	Status   int         `json:",omitempty"`
+	Code     string      `json:",omitempty"`
+	Names    []string    `json:",omitempty"`
+	Page     page        `json:",omitzero"`
+	Trouble  web.Trouble `json:",omitzero"`
+	Confined bool        `json:",omitempty"` // storage.WithinOrigin applies
+	// Names are removed only while Owner has the claim of this draft, if there is one.
+	Folder, Owner string `json:",omitempty"`
+
+	Draft  string         `json:",omitempty"`
+	File   string         `json:",omitempty"` // in a folder
+	At     int64          `json:",omitempty"` // where a piece begins, or where the written bytes end
+	Held   int64          `json:",omitempty"` // as in assembly
+	Stored []int          `json:",omitempty"` // numbers of parts
+	Parts  []storage.Part `json:",omitempty"`
+	Files  []uint64       `json:",omitempty"` // results of fileID or nameID
+	Bytes  []byte         `json:"-"`          // follows the JSON, where it needs no Base64
+}
+
+type answer struct {
+	Error  *failure       `json:",omitempty"`
+	Yes    bool           `json:",omitempty"`
+	Reach  reach          `json:",omitempty"`
+	Grant  Grant          `json:",omitzero"`
+	Infos  []storage.Info `json:",omitempty"`
+	Cursor uint64         `json:",omitempty"` // 0 after the last page
+	Limits storage.Limits `json:",omitzero"`
+	Stored []int          `json:",omitempty"`
+	Parts  []storage.Part `json:",omitempty"`
+	Files  []uint64       `json:",omitempty"`
+	Bytes  []byte         `json:",omitempty"`
+}
+
+// encode returns a message. Only a single question may have Bytes.
+func encode(questions []question) []byte {
+	b, _ := json.Marshal(questions) // never fails, and never has a line break
+	return append(append(b, '\n'), questions[0].Bytes...)
+}
+
+func decode(message []byte) (questions []question, err error) {
+	text, rest, _ := bytes.Cut(message, []byte{'\n'})
+	if json.Unmarshal(text, &questions) != nil || len(questions) == 0 || len(questions) > mostJoined {
+		return nil, errGarbled
+	}
+	questions[0].Bytes = rest
+	return questions, nil
+}
+
+var errGarbled = errors.New("launcher and rank do not understand each other; use the same version of Halorun on all hosts")
+
+// kinds are the errors that callers look for.
+var kinds = []error{
+	fs.ErrNotExist, fs.ErrPermission, errors.ErrUnsupported,
+	storage.ErrChanged, storage.ErrPartsLost, storage.ErrNoDraft, ErrCondition,
+}
+
+// failure is an error of the launcher as a rank gets it.
+type failure struct {
+	Text  string
+	Kinds uint               `json:",omitempty"` // a bit for each of kinds
+	Kept  *storage.KeptError `json:",omitempty"`
+}
+
+func failureOf(err error) *failure {
+	f := &failure{Text: err.Error()}
+	for i, kind := range kinds {
+		if errors.Is(err, kind) {
+			f.Kinds |= 1 << i
+		}
+	}
+	errors.As(err, &f.Kept)
+	return f
+}
+
+func (f *failure) Error() string { return f.Text }
+
+func (f *failure) Unwrap() (all []error) {
+	for i, kind := range kinds {
+		if f.Kinds&(1<<i) != 0 {
+			all = append(all, kind)
+		}
+	}
+	if f.Kept != nil {
+		all = append(all, f.Kept)
+	}
+	return all
+}
+
+// call asks whichever process can answer.
+func (s *Store) call(ctx context.Context, q question) (answer, error) {
+	if ctx.Err() != nil {
+		return answer{}, context.Cause(ctx)
+	}
+	if s.launcher == nil || s.ownerOf(q.Draft) != nil {
+		return s.serve(ctx, q)
+	}
+	answers, err := s.launcher.send(ctx, []question{q})
+	if err != nil {
+		return answer{}, err
+	}
+	return answers[0].result()
+}
+
+func (a answer) result() (answer, error) {
+	if a.Error != nil {
+		return a, a.Error
+	}
+	return a, nil
+}
+
+const (
+	mostJoined = 128 // questions in a message
+	// linger is how long a patient question waits for others. A Deep Zoom has tens of thousands of objects, and
+	// a message through ssh costs the head about 100 µs.
+	linger = 50 * time.Millisecond
+	// joinedTime limits the wait for joined questions, which have no common context. The launcher gives up earlier.
+	joinedTime = time.Hour
+)
+
+// line is a rank's way to the launcher.
+type line struct {
+	ask func(context.Context, []byte) ([]byte, error)
+
+	mu      sync.Mutex
+	waiting []*joined
+	due     bool // they go as soon as the previous message is answered
+	sending bool
+	timer   *time.Timer
+}
+
+type joined struct {
+	question question
+	answer   answer
+	err      error
+	done     chan struct{}
+}
+
+func (l *line) send(ctx context.Context, questions []question) (answers []answer, err error) {
+	b, err := l.ask(ctx, encode(questions))
+	if err != nil {
+		return nil, fmt.Errorf("ask the launcher: %w", err)
+	}
+	if json.Unmarshal(b, &answers) != nil || len(answers) != len(questions) {
+		return nil, errGarbled
+	}
+	return answers, nil
+}
+
+// join adds a question to the next message, and returns the function that waits for its answer. The launcher answers
+// the questions of a message in turn, so they must be quick.
+func (l *line) join(q question, patient bool) func(context.Context) (answer, error) {
+	j := &joined{question: q, done: make(chan struct{})}
+	l.mu.Lock()
+	l.waiting = append(l.waiting, j)
+	if !patient || len(l.waiting) >= mostJoined/2 {
+		l.dispatch()
+	} else if l.timer == nil {
+		l.timer = time.AfterFunc(linger, l.hurry)
+	}
+	l.mu.Unlock()
+	return func(ctx context.Context) (answer, error) {
+		select {
+		case <-j.done:
+			return j.answer, j.err
+		case <-ctx.Done():
+			return answer{}, context.Cause(ctx)
+		}
+	}
+}
+
+// hurry ends the lingering. l may be nil.
+func (l *line) hurry() {
+	if l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.dispatch()
+	}
+}
+
+// dispatch needs the lock.
+func (l *line) dispatch() {
+	if l.timer != nil {
+		l.timer.Stop()
+		l.timer = nil
+	}
+	if l.due = len(l.waiting) > 0; !l.due || l.sending {
+		return
+	}
+	n := min(len(l.waiting), mostJoined)
+	message := l.waiting[:n]
+	l.waiting = l.waiting[n:]
+	l.due, l.sending = len(l.waiting) > 0, true
+	go func() {
+		l.deliver(message)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.sending = false; l.due {
+			l.dispatch()
+		}
+	}()
+}
+
+func (l *line) deliver(message []*joined) {
+	ctx, cancel := context.WithTimeout(context.Background(), joinedTime)
+	defer cancel()
+	questions := make([]question, len(message))
+	for i, j := range message {
+		questions[i] = j.question
+	}
+	answers, err := l.send(ctx, questions)
+	for i, j := range message {
+		if j.err = err; err == nil {
+			j.answer, j.err = answers[i].result()
+		}
+		close(j.done)
+	}
+}

@@ -1,0 +1,58 @@
+package remotetest
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"halorun/internal/storage/web"
+	"halorun/internal/storage/web/webtest"
+)
+
+// Down makes all requests fail until up is called, also the calls of the Service. webtest.Busy, Reset and Stall
+// are the usual faults.
+func (s *Server) Down(f webtest.Fault) (up func()) { return s.Refuse("", f) }
+
+// Refuse is Down for the requests from one IP address, or for all if that is "".
+func (s *Server) Refuse(client string, f webtest.Fault) (up func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.faults[client] = f
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.faults, client)
+	}
+}
+
+// ServeHTTP answers a signed request. A test may serve it on further addresses, and set URL to one of them.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	client, _, _ := net.SplitHostPort(r.RemoteAddr)
+	s.mu.Lock()
+	handler, fault := s.handler, max(s.faults[""], s.faults[client])
+	s.mu.Unlock()
+	if fault != webtest.None {
+		handler = &webtest.Server{Handler: handler, StallFor: time.Minute, Choose: func(int, *http.Request) webtest.Fault { return fault }}
+	}
+	handler.ServeHTTP(w, r)
+}
+
+// reach stands for the request of a call, which fails or waits while the Server is down.
+func (v service) reach(ctx context.Context, name string, write bool) error {
+	if v.client == nil || locked(v.s, func() webtest.Fault { return v.s.faults[""] }) == webtest.None {
+		return nil
+	}
+	r := &web.Request{Method: http.MethodGet, Name: name, Sign: func(context.Context, bool) (string, http.Header, error) {
+		return fmt.Sprint(v.s.URL, callPath), nil, nil
+	}}
+	if write {
+		r.Method = http.MethodPost
+	}
+	_, err := v.client.Do(ctx, r)
+	return err
+}
+
+// callPath is the path of the requests of reach.
+const callPath = "/call"

@@ -1,0 +1,129 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"halorun/internal/machine"
+	"halorun/internal/storage/remote"
+)
+
+// Suffix follows the address of a folder in that of its lease.
+const Suffix = ".json"
+
+const (
+	format   = 1
+	maxState = 4 << 20
+)
+
+// State is the content of a lease.
+type State struct {
+	Format int    `json:"halorun_lease"`
+	Holder string `json:"holder"` // random, for each Take
+	Beat   int64  `json:"beat"`   // counts writes, so that no version occurs twice
+	Host   string `json:"host"`
+	// Processes names the boot and the namespace in which PID is valid.
+	Processes string `json:"processes"`
+	PID       int    `json:"pid"`
+
+	Released bool `json:"released,omitempty"`
+	// Over is final. Nobody owns the folder again, so anybody may remove it at any time.
+	Over    bool            `json:"over,omitempty"`
+	Journal []piece         `json:"journal,omitempty"`
+	Content json.RawMessage `json:"content,omitempty"`
+
+	tag string
+}
+
+// ErrDamaged means that an object is not what its name says.
+var ErrDamaged = errors.New("is damaged")
+
+// Read returns the state of a folder's lease, or an fs.ErrNotExist.
+func Read(ctx context.Context, s *remote.Store, address string) (*State, error) {
+	b, info, err := s.Get(ctx, address+Suffix, maxState)
+	if err != nil {
+		return nil, err
+	}
+	st := parseState(b)
+	if st == nil {
+		return nil, fmt.Errorf("%s %w, or is not from this version of Halorun; remove it to start from the beginning", address+Suffix, ErrDamaged)
+	}
+	st.tag = info.Tag
+	return st, nil
+}
+
+// parseState returns nil unless b is a lease.
+func parseState(b []byte) *State {
+	st := new(State)
+	if json.Unmarshal(b, st) != nil || st.Format != format || !isHolder(st.Holder) {
+		return nil
+	}
+	return st
+}
+
+const holderBytes = 8
+
+func isHolder(s string) bool {
+	return len(s) == 2*holderBytes && strings.Trim(s, "0123456789abcdef") == ""
+}
+
+// processes returns State.Processes for this process, or "" if that is unknown.
+func processes() string {
+	namespace, err := os.Readlink("/proc/self/ns/pid")
+	if err != nil || machine.Boot() == "" {
+		return ""
+	}
+	return machine.Boot() + " " + namespace
+}
+
+// ended reports whether the holder has certainly stopped.
+func (st *State) ended() bool {
+	return st.Released || st.Over || st.Processes != "" && st.Processes == processes() && st.PID > 0 && syscall.Kill(st.PID, 0) == syscall.ESRCH
+}
+
+// ErrHeld means that another process renews the lease.
+var ErrHeld = errors.New("it is running")
+
+// watch returns the state when its holder has ended, or has been silent for so many periods. Otherwise the error is
+// ErrHeld. It counts its own reads instead of comparing clocks. The first late writes may be those of a holder that
+// has just been stopped.
+func watch(ctx context.Context, s *remote.Store, address string, st *State, periods, late int) (*State, error) {
+	const readsPerPeriod = 4
+	for silent := 0; !st.ended() && silent < periods*readsPerPeriod; silent++ {
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(Period / readsPerPeriod): // stores do not announce changes
+		}
+		next, err := Read(ctx, s, address)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, ErrHeld // its holder has just finished
+		} else if err != nil {
+			return nil, err
+		}
+		if next.tag != st.tag && !next.Released {
+			if late--; late < 0 || next.Holder != st.Holder || next.Over {
+				return nil, ErrHeld
+			}
+			silent = 0
+		}
+		st = next
+	}
+	return st, nil
+}
+
+// Held reports whether a process renews a lease. That may take two periods.
+func Held(ctx context.Context, s *remote.Store, address string) bool {
+	st, err := Read(ctx, s, address)
+	if err == nil {
+		_, err = watch(ctx, s, address, st, 2, 0)
+	}
+	return err == ErrHeld
+}

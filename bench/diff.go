@@ -206,7 +206,8 @@ func (d *Diff) means() {
 	logs, count := map[kind]float64{}, map[kind]int{}
 	for _, s := range d.Series {
 		// the yardstick does not measure Halorun
-		if k := (kind{s.Unit, s.LowerIsBetter}); s.Name == yardstickName {
+		k := (kind{s.Unit, s.LowerIsBetter})
+		if s.Name == yardstickName {
 			logs[k] += 0
 		} else {
 			logs[k] += math.Log(s.Ratio)

@@ -74,7 +74,8 @@ func MeasureFigures(ctx context.Context, c FiguresConfig) (*Figures, error) {
 		if err := jobs.round(ctx, round > 0); err != nil {
 			return nil, err
 		}
-		if sticks = append(sticks, yardstick(machine.Cores)); round > 0 {
+		sticks = append(sticks, yardstick(machine.Cores))
+		if round > 0 {
 			f.add(Series{Name: yardstickName, Unit: "ms", LowerIsBetter: true, Values: []float64{Median(sticks)}})
 		}
 	}

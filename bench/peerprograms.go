@@ -163,7 +163,8 @@ func (p *peer) absent(packages string) {
 // take sets the peer's plan, or marks the peer as unable.
 func (p *peer) take(how plan, err error) {
 	p.plan = how
-	if lacks := (needs{}); err != nil {
+	lacks := (needs{})
+	if err != nil {
 		p.State, p.Reason, p.plan = Unable, err.Error(), plan{}
 		if errors.As(err, &lacks) {
 			p.Reason = lacks.Error()

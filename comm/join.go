@@ -423,7 +423,8 @@ func (r *reception) admit(ctx context.Context, c Link) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.conns[rank] = link
-	if r.missing--; r.missing == 0 {
+	r.missing--
+	if r.missing == 0 {
 		r.close()
 	}
 }

@@ -152,7 +152,8 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 	}
 	transfer, stop := l.world.transferring(ctx)
 	defer func() {
-		if stop(); err == context.Canceled {
+		stop()
+		if err == context.Canceled {
 			err = cmp.Or(ctx.Err(), err)
 		}
 	}()

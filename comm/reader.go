@@ -196,7 +196,8 @@ func (f *incoming) readPayload(l *link) error {
 			f.keep -= len(f.run)
 		}
 		n, err := io.ReadFull(l.in, f.run)
-		if f.run = f.run[n:]; f.to != nil {
+		f.run = f.run[n:]
+		if f.to != nil {
 			f.to.got += uint64(n)
 		}
 		if err != nil {

@@ -57,7 +57,8 @@ func TestCallStopsReading(t *testing.T) {
 		}
 		// Without a call, the reader goroutine takes over. A pipe's Write returns only after the read.
 		began := time.Now()
-		if peer.Write(frame); time.Since(began) != readerPause {
+		peer.Write(frame)
+		if time.Since(began) != readerPause {
 			t.Errorf("nobody read for %v", time.Since(began))
 		}
 	})

@@ -158,7 +158,8 @@ func (l *link) wait(ctx context.Context, r *receive) error {
 	case <-transfer.Done():
 	}
 	l.fail(givenUpError(ctx.Err()))
-	if <-r.done; r.err != nil {
+	<-r.done
+	if r.err != nil {
 		return ctx.Err()
 	}
 	return nil
@@ -292,7 +293,8 @@ func (l *link) keepEarly(m early) (served bool, err error) {
 		return l.deliver(r, m)
 	}
 	if m.kind == kindRTS {
-		if l.inbox.announced++; l.inbox.announced > maxAnnounced {
+		l.inbox.announced++
+		if l.inbox.announced > maxAnnounced {
 			return false, fmt.Errorf("%w: more than %d messages announced", errFrame, maxAnnounced)
 		}
 	}

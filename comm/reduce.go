@@ -70,7 +70,8 @@ func valuesOf[T Number](w *World, mine []T, memory *[]uint64) (values [][]T, par
 	others := unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(*memory))), len(mine)*(n-1))
 	values, parts = make([][]T, n), make([][]byte, n)
 	for i := range values {
-		if values[i] = mine; i != w.Rank() {
+		values[i] = mine
+		if i != w.Rank() {
 			values[i], others = others[:len(mine)], others[len(mine):]
 		}
 		parts[i] = asBytes(values[i])

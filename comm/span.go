@@ -31,7 +31,8 @@ func (s *span) next(most int) []byte {
 		default:
 			return run
 		}
-		if s.off += len(b); s.off == len(s.bufs[s.i]) {
+		s.off += len(b)
+		if s.off == len(s.bufs[s.i]) {
 			s.i, s.off = s.i+1, 0
 		}
 	}

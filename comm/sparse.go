@@ -215,7 +215,8 @@ func (l *link) dial(addrs []string) {
 	}
 	l.attach(c)
 	// The handshake may still fail at the other end, which would then wait for another attempt.
-	if <-l.alive.Done(); l.received.Load() == 0 {
+	<-l.alive.Done()
+	if l.received.Load() == 0 {
 		l.tell(noteLost, "")
 	}
 }
@@ -251,7 +252,8 @@ func (w *World) open(ctx context.Context) (*opening, error) {
 func (w *World) release(o *opening) {
 	w.openMu.Lock()
 	defer w.openMu.Unlock()
-	if o.users--; o.users == 0 {
+	o.users--
+	if o.users == 0 {
 		o.Close()
 		w.opening = nil
 	}

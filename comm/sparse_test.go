@@ -40,7 +40,8 @@ func TestSparseConnections(t *testing.T) {
 			err = errors.Join(err, gatherErr, shift(ctx, w, 1), shift(ctx, w, n-1))
 			for root := 0; root < n && err == nil; root += 1 + n/20 {
 				b := []byte{mine[0]}
-				if err = w.Bcast(ctx, root, b); b[0] != byte(root) || all[root][0] != byte(root) {
+				err = w.Bcast(ctx, root, b)
+				if b[0] != byte(root) || all[root][0] != byte(root) {
 					t.Errorf("rank %d of %d: Bcast gave %v, Allgather %v", root, n, b, all[root])
 				}
 			}
@@ -50,7 +51,8 @@ func TestSparseConnections(t *testing.T) {
 			}
 			for _, v := range [][]int{{0}, make([]int, 3000)} {
 				v[0] = w.Rank()
-				if err = errors.Join(err, comm.Allreduce(ctx, w, v, ordered)); v[0] != want {
+				err = errors.Join(err, comm.Allreduce(ctx, w, v, ordered))
+				if v[0] != want {
 					t.Errorf("%d ranks: Allreduce gave %d, want %d", n, v[0], want)
 				}
 			}

@@ -87,7 +87,8 @@ func (l *tlsLink) WriteFrame(ctx context.Context, parts net.Buffers) error {
 		}
 	}
 	_, err := l.conn.Write(l.plain)
-	if l.plain = l.plain[:0]; err != nil {
+	l.plain = l.plain[:0]
+	if err != nil {
 		return err
 	}
 	return l.raw.flush(ctx)

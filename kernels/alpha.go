@@ -192,7 +192,8 @@ func (m *mixer[T]) weigh(dst []float32, row []byte) {
 			if m.light != nil {
 				value = m.light.of(value)
 			}
-			if dst[c] = value * alpha; isFloat[T]() && alpha == 0 { // also for a NaN
+			dst[c] = value * alpha
+			if isFloat[T]() && alpha == 0 { // also for a NaN
 				dst[c] = 0
 			}
 		}
@@ -211,7 +212,8 @@ func (m *mixer[T]) mix(row, plainRow []byte, sums []float32, ownRow []byte) {
 			}
 			opacity = m.weight(m.nearest(v))
 		}
-		if dst[i+n] = opacity; mark == 0 || opacity == 0 || alpha == 0 && isFloat[T]() {
+		dst[i+n] = opacity
+		if mark == 0 || opacity == 0 || alpha == 0 && isFloat[T]() {
 			copy(dst[i:i+n], plain)
 			continue
 		}

@@ -137,7 +137,8 @@ func TestTransparentColours(t *testing.T) {
 		other := makeRows(s)
 		for y, row := range other {
 			for i, v := range rows[y] {
-				if row[i] = v; alpha(i/s.Channels, y) == 0 {
+				row[i] = v
+				if alpha(i/s.Channels, y) == 0 {
 					row[i] = ^v
 				}
 			}

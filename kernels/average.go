@@ -147,7 +147,8 @@ func (a *floatFilterApplier) sumColumns(need Rows, rows [][]float32, weights []f
 func addWeighted[T float32 | float64](sums []float64, rows [][]T, weights []float64) {
 	const block = 16
 	done := 0
-	if rows = rows[:len(weights)]; path >= isaAVX2 {
+	rows = rows[:len(weights)]
+	if path >= isaAVX2 {
 		add := addWeighted64AVX2
 		if unsafe.Sizeof(T(0)) == 4 {
 			add = addWeighted32AVX2

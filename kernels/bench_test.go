@@ -41,7 +41,8 @@ func BenchmarkStage(b *testing.B) {
 					if err := p.Run(Rows{y, y + tile}, out); err != nil {
 						b.Fatal(err)
 					}
-					if y += tile; y > last {
+					y += tile
+					if y > last {
 						y = 0
 					}
 				}

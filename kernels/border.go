@@ -128,7 +128,8 @@ func (f *frame) Reference(in Planes) Planes {
 	}
 	for c, plane := range out {
 		plane.Apply(func(y, x int, v float64) float64 {
-			if y -= f.top; y < 0 || y >= f.in.Height || x < f.left || x >= f.left+f.in.Width {
+			y -= f.top
+			if y < 0 || y >= f.in.Height || x < f.left || x >= f.left+f.in.Width {
 				return f.kind.At(f.pixel, c)
 			}
 			return v

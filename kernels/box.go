@@ -180,7 +180,8 @@ func (a *boxApplier[T]) along(dst []T) {
 	boxRow(dst[:most], front, back, carry, float32(a.scale()), c)
 	for i := most; i < n; i++ {
 		sum := carry[i-most] + front[i] - back[i]
-		if dst[i] = boxMean[T](sum, float32(a.scale())); a.t == dtype.Uint8 {
+		dst[i] = boxMean[T](sum, float32(a.scale()))
+		if a.t == dtype.Uint8 {
 			dst[i] = T(math.RoundToEven(float64(sum) * a.scale()))
 		}
 		if i-most+c < len(carry) {

@@ -157,7 +157,8 @@ func (c components) Reference(in Planes) Planes {
 		if !some || c.samples.Alpha && in[len(values)].At(i/width, i%width) == 0 {
 			continue
 		}
-		if pixels[i] = "set"; c.rule.ByValue {
+		pixels[i] = "set"
+		if c.rule.ByValue {
 			pixels[i] = fmt.Sprint(values)
 		}
 	}

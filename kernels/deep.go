@@ -44,7 +44,8 @@ func (r deepRoutine) speedUp(t dtype.Type, op pointwise) pointwise {
 		}
 		const line, head = 64, deepBlock // one of so many pixels begins a cache line
 		for uncached && (uintptr(unsafe.Pointer(&dst[0]))+uintptr(first*out))%line != 0 {
-			if first++; first == head || n < 2*head {
+			first++
+			if first == head || n < 2*head {
 				first, uncached = 0, false
 			}
 		}

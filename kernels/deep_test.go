@@ -42,7 +42,8 @@ func TestDeepRows(t *testing.T) {
 					if uncached := step.Op.(pointwise).uncached; uncached != nil && path != isaGo && n%3 == 0 {
 						row = uncached
 					}
-					if row(simdtest.Fill(rng, got), src); path == isaGo {
+					row(simdtest.Fill(rng, got), src)
+					if path == isaGo {
 						want = bytes.Clone(got)
 					} else if !bytes.Equal(got, want) {
 						t.Fatalf("%s on %v with %v:\n%x becomes\n%x, want\n%x", op, kind, path, src, got, want)

@@ -282,7 +282,8 @@ func newFloatDown[T sample](a *axis, bands int, o sumOrder) *down {
 			}
 			sum += float32(float32(in[j]) * weights[j])
 		}
-		if sum *= o.scale; o.floor {
+		sum *= o.scale
+		if o.floor {
 			return dtype.Of[T]().Nearest(math.Floor(float64(sum)))
 		}
 		return dtype.Of[T]().Nearest(float64(sum))

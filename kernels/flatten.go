@@ -14,7 +14,8 @@ func (c Chain) AddsTransparency() bool { return c.AddsTransparencyTo(dtype.Uint8
 // AddsTransparencyTo reports whether the chain adds pixels that are not opaque to a picture with alpha.
 func (c Chain) AddsTransparencyTo(t dtype.Type) bool {
 	for _, call := range c {
-		if t = call.typeAfter(t); call.filling() == nil {
+		t = call.typeAfter(t)
+		if call.filling() == nil {
 			continue
 		}
 		if s := numbersOf(call.Args.Text(valueParam.Name), t.White()); len(s) != 3 && !(s[len(s)-1] >= t.White()) { // see addedPixel
@@ -72,7 +73,8 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 			case share < 1:
 				v = float64(v*share) + float64(ground*(1-share))
 			}
-			if t.Set(dst, i, v); gaps != nil {
+			t.Set(dst, i, v)
+			if gaps != nil {
 				gaps.put(dst, i, v)
 			}
 		}

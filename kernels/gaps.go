@@ -138,7 +138,8 @@ func (g *gapsIn[T]) put(row []byte, i int, v float64) {
 func (g *gapsIn[T]) weigh(dst []float32, row []byte, light *curve) {
 	for src, gap := typed[T](row), g.Gap; len(src) > 0; dst = dst[2*g.bands:] {
 		colours, weight := src[:g.bands], float32(1)
-		if src = src[g.bands:]; g.alpha { // the colours of transparent pixels count only if there are no others
+		src = src[g.bands:]
+		if g.alpha { // the colours of transparent pixels count only if there are no others
 			weight, src = max(float32(g.weight(src[0]))/float32(g.white), 0x1p-40), src[1:]
 		}
 		for c, v := range colours {

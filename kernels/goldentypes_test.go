@@ -90,7 +90,8 @@ func readSamples(t *testing.T, name string) typedPicture {
 		for x := range p.Width {
 			r, g, b, _ := img.At(x, y).RGBA()
 			for c, v := range []uint32{r, g, b}[:channels] {
-				if i := x*channels + c; size == 2 {
+				i := x*channels + c
+				if size == 2 {
 					typed[uint16](row)[i] = uint16(v)
 				} else {
 					row[i] = byte(v >> 8)

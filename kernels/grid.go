@@ -35,7 +35,8 @@ func NewGrid(code UserCode, in Shape, p Pixel) *Grid {
 		Width: min(cmp.Or(code.Block, in.Width), in.Width), Height: min(cmp.Or(code.Block, in.Height), in.Height),
 	}
 	if code.Bands == in.Channels/p.Type.Bytes() {
-		if g.OutPixel.Alpha = p.Alpha; code.Type == p.Type {
+		g.OutPixel.Alpha = p.Alpha
+		if code.Type == p.Type {
 			g.OutPixel.Nodata = p.Nodata
 		}
 	}

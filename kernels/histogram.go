@@ -73,7 +73,8 @@ func (h *histogram) bin(v float64) int {
 // values returns the least and the greatest sample of a bin.
 func (h *histogram) values(bin int) (least, most float64) {
 	value := func(key int) float64 {
-		if key = min(max(key, h.lowest), h.highest); !h.sample.IsFloat() {
+		key = min(max(key, h.lowest), h.highest)
+		if !h.sample.IsFloat() {
 			return float64(key)
 		}
 		return math.Copysign(float64(math.Float32frombits(uint32(max(key, -key)))), float64(key))

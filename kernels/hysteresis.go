@@ -199,7 +199,8 @@ func (h *hysteresis) visit(k int) {
 	middle := above[1] | here[1] | below[1]
 	near := middle | middle<<1 | middle>>1 | (above[0]|here[0]|below[0])>>63 | (above[2]|here[2]|below[2])<<63
 	weak := h.weak[k]
-	if near &= weak; near == 0 {
+	near &= weak
+	if near == 0 {
 		return
 	}
 	fresh := fillUp(weak, near)

@@ -43,7 +43,8 @@ func newKernelFilter(t dtype.Type, kernel *mat.Dense, delta float64) *kernelFilt
 	f := &kernelFilter{t: t, kernel: kernel, gain: 1, delta: delta}
 	r, c := kernel.Dims()
 	cost := costOne * f.products()
-	if unit := lowestBitOf(kernel.RawMatrix().Data); f.exactIn(dtype.Float64) && cost > 0 {
+	unit := lowestBitOf(kernel.RawMatrix().Data)
+	if f.exactIn(dtype.Float64) && cost > 0 {
 		var whole mat.Dense
 		whole.Apply(func(_, _ int, v float64) float64 { return v / unit }, kernel)
 		f.terms = wholeTerms(&whole, cost)
@@ -67,7 +68,8 @@ func newKernelFilter(t dtype.Type, kernel *mat.Dense, delta float64) *kernelFilt
 	var terms []term
 	for n := 1; termsCost(r, c, n) < cost && (n == 1 || !t.IsFloat() || r*c >= large); n++ {
 		next, _ := eliminate(rest, precisionOf(true))
-		if terms = append(terms, next); absoluteSum(rest) <= allowed {
+		terms = append(terms, next)
+		if absoluteSum(rest) <= allowed {
 			f.terms = terms
 			break
 		}
@@ -132,7 +134,8 @@ func (f *kernelFilter) samples() int {
 
 // products returns how many products make a result.
 func (f *kernelFilter) products() (n int) {
-	if r, c := f.dims(); f.terms != nil {
+	r, c := f.dims()
+	if f.terms != nil {
 		return len(f.terms) * (r + c)
 	}
 	for _, v := range f.kernel.RawMatrix().Data {
@@ -249,7 +252,8 @@ func (f *kernelFilter) Exact(in Planes) Planes {
 		}
 	}
 	return changed(out, func(sum float64) float64 {
-		if sum = float64(f.gain*sum) + f.delta; f.abs {
+		sum = float64(f.gain*sum) + f.delta
+		if f.abs {
 			return math.Abs(sum)
 		}
 		return sum

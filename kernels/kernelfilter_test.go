@@ -101,7 +101,8 @@ func TestSummationBetweenFences(t *testing.T) {
 				var want []byte
 				for _, path = range simd.Available() {
 					clear(got)
-					if s.run(got, nil, rows, 0, n, upcoming{rows[0], 8}); want == nil {
+					s.run(got, nil, rows, 0, n, upcoming{rows[0], 8})
+					if want == nil {
 						want = append(want, got...)
 					} else if string(got) != string(want) {
 						t.Fatalf("%d sums of %v in %v differ with %v", n, kind, numbers, path)

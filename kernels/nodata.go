@@ -67,7 +67,8 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	}
 	final, _ := dtype.GapOf[uint8](l.to.Nodata)
 	rule.marks = dtype.NodataOf(labelMissing)
-	if op = (layeredGlobal{l, g, labelParts{final}}); p.Alpha {
+	op = (layeredGlobal{l, g, labelParts{final}})
+	if p.Alpha {
 		op = withAlpha(in, p, op)
 	}
 	return op, n, nil
@@ -205,7 +206,8 @@ func (labelParts) sizes() (int, int) { return 1, 1 }
 
 func (labelParts) split(labels, missing, row []byte) {
 	for x, v := range row {
-		if labels[x], missing[x] = v, 0; v == labelMissing {
+		labels[x], missing[x] = v, 0
+		if v == labelMissing {
 			labels[x], missing[x] = labelNone, 1
 		}
 	}
@@ -217,7 +219,8 @@ func (p labelParts) join(row, labels, missing []byte, final bool) {
 		gap = p.gap
 	}
 	for x, v := range labels {
-		if row[x] = gap.Valid(v); missing[x] != 0 {
+		row[x] = gap.Valid(v)
+		if missing[x] != 0 {
 			row[x] = gap.Value
 		}
 	}

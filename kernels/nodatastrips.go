@@ -142,7 +142,8 @@ type census struct {
 // count lets a census move down to other rows of strip s.
 func (a *nodataApplier) count(c *census, s int, rows Rows) {
 	in, step := a.strips[s].in, a.in.Channels/a.from.Type.Bytes()
-	if n := in.Len() * step; rows.Lo >= c.rows.Hi {
+	if rows.Lo >= c.rows.Hi {
+		n := in.Len() * step
 		c.rows, c.columns, c.left = Rows{rows.Lo, rows.Lo}, append(c.columns[:0], make([]int32, n)...), append(c.left[:0], make([]int, n+step)...)
 	}
 	add := func(from, to int, by int32) {

@@ -42,7 +42,8 @@ func Notices(stages []Stage) (always, onMaps []string) {
 
 // addNotice adds a notice to the last stage, unless it depends on samples.
 func (l stageList) addNotice(n notice) {
-	if last := &l[len(l)-1]; n.text != "" && n.samples == nil {
+	last := &l[len(l)-1]
+	if n.text != "" && n.samples == nil {
 		last.notices = append(last.notices, n)
 	}
 }

@@ -158,7 +158,8 @@ func TestSquares(t *testing.T) {
 			size, channels, kind := 3+i%3*2, []int{1, 3, 32}[i/3%3], dtype.Type(i/9%4)
 			channels *= kind.Bytes()
 			routine, rank := medianRoutine(size, kind, channels), size*size/2
-			if greatest := i/36 == 1; i/36 < 2 {
+			greatest := i/36 == 1
+			if i/36 < 2 {
 				routine, rank = extremeOf(kind, greatest).ofSquares(rectangle{size, size}, channels), i/36*(size*size-1)
 			}
 			if routine == nil {
@@ -183,7 +184,8 @@ func TestSquares(t *testing.T) {
 					for j := range size * size {
 						square = append(square, kind.At(src[y+j/size][s.margin+x+(j%size-size/2)*channels:], 0))
 					}
-					if slices.Sort(square); kind.At(row[x:], 0) != square[rank] {
+					slices.Sort(square)
+					if kind.At(row[x:], 0) != square[rank] {
 						t.Fatalf("rank %d of %d² %v, %d bytes a pixel: wrong at row %d, byte %d", rank, size, kind, channels, y, x)
 					}
 				}

@@ -87,7 +87,8 @@ const opaque = 1<<16 - 1
 // at returns pixel (x, y) of over for a picture of 1 or 3 bands, and its share in the result, from 0 to opaque.
 func (o *overlay) at(x, y, bands int) (colour [3]byte, weight float64) {
 	p := o.over.Pix[o.over.PixOffset(x, y):][:4]
-	if colour = [3]byte(p); bands == 1 {
+	colour = [3]byte(p)
+	if bands == 1 {
 		colour[0] = grayOf(p[0], p[1], p[2])
 	}
 	return colour, math.RoundToEven(float64(p[3]) / 255 * o.opacity * opaque)

@@ -158,7 +158,8 @@ func parse(args []string, files bool) (Chain, error) {
 			return nil, fmt.Errorf("%s cannot follow python or exec, because it needs their result before the job starts; put it first, or run it as a second job", c.Def.Name)
 		}
 		chain = append(chain, c)
-		if size += len(c.String()); size > maxChainBytes {
+		size += len(c.String())
+		if size > maxChainBytes {
 			return nil, fmt.Errorf("kernels are too large: as text, all operations together must not exceed %d MiB", maxChainBytes>>20)
 		}
 	}
@@ -233,7 +234,8 @@ func parseCall(arg string, files bool) (Call, error) {
 		case given[key]:
 			return Call{}, fmt.Errorf("%s: parameter %s is given twice", def.Name, key)
 		}
-		if text = strings.TrimSpace(text); def.RunsCode {
+		text = strings.TrimSpace(text)
+		if def.RunsCode {
 			var err error
 			if text, err = unquote(key, text); err != nil {
 				return Call{}, fmt.Errorf("%s: %w", def.Name, err)

@@ -133,7 +133,8 @@ func TestBrightness(t *testing.T) {
 		op.row(got, src)
 		out := []float64{0}
 		for v := range src {
-			if op.pixel(out, []float64{float64(v)}); float64(got[v]) != out[0] {
+			op.pixel(out, []float64{float64(v)})
+			if float64(got[v]) != out[0] {
 				t.Fatalf("alpha %v, beta %v: %d becomes %d, want %v", alpha, beta, v, got[v], out[0])
 			}
 		}

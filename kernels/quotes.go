@@ -63,7 +63,8 @@ func splitQuoted(s string) (parts []string) {
 			if !isFile {
 				n, _ = indexOutsideQuotes(s[end:], func(r rune) bool { return r == ',' })
 			}
-			if end += n; n < 0 || end == len(s) {
+			end += n
+			if n < 0 || end == len(s) {
 				return append(parts, s)
 			}
 			if next := strings.IndexAny(s[end+1:], `=,"`); end+1 == len(s) || next >= 0 && s[end+1+next] == '=' {

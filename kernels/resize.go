@@ -108,11 +108,13 @@ func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 			floats: func(in Shape) []Op { return resized[float32](filter, in, Shape{width, height, in.Channels}, false) },
 			sides: sidesOf(func() (own, positive [2]*axis) {
 				own = resizeAxes(filter, in, out)
-				if positive = own; filter == "linear" || filter == "area" {
+				positive = own
+				if filter == "linear" || filter == "area" {
 					return own, positive
 				}
 				for i, a := range own { // as gdalwarp does for cubic
-					if positive[i] = linearAxis(a.in, a.out, true); filter == "lanczos3" && a.out < a.in {
+					positive[i] = linearAxis(a.in, a.out, true)
+					if filter == "lanczos3" && a.out < a.in {
 						positive[i] = cellAxis(a.in, a.out)
 					}
 				}

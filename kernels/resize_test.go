@@ -160,7 +160,8 @@ func floatRowIsPortable[T sample](t *testing.T, by isa) {
 		a := [...]*axis{cubicAxis(in, out), sincAxis(in, out, plainSinc), linearAxis(in, out, true), cellAxis(in, min(in, out))}[rng.IntN(4)]
 		src, got, want := fenced(sizeOf[T]()*in*bands), fenced(4*a.out*bands), make([]float32, a.out*bands)
 		newFloatRow[T](by, a, bands).compute([][]byte{got}, [][]byte{src}, 0, nil)
-		if floatSums(want, typed[T](src), a, bands, Rows{0, a.out}); !slices.EqualFunc(typed[float32](got), want, same) {
+		floatSums(want, typed[T](src), a, bands, Rows{0, a.out})
+		if !slices.EqualFunc(typed[float32](got), want, same) {
 			t.Fatalf("%d to %d pixels of %d: %v, want %v", in, a.out, bands, typed[float32](got), want)
 		}
 		shape, halves := Shape{2 * in, 2, (1 + bands%4) * sizeOf[T]()}, [2][]byte{}
@@ -171,7 +172,8 @@ func floatRowIsPortable[T sample](t *testing.T, by isa) {
 				path, halves[j] = by, fenced(shape.RowBytes()/2)
 				resized[T]("area", shape, Shape{in, 1, shape.Channels}, false)[0].Bind(shape).Apply(halves[j:j+1], rows, Rows{0, 1})
 			}
-			if path = before; !bytes.Equal(halves[0], halves[1]) {
+			path = before
+			if !bytes.Equal(halves[0], halves[1]) {
 				t.Fatalf("halves of %v: %v, want %v", shape, halves[0], halves[1])
 			}
 		}

@@ -173,7 +173,8 @@ func (l *stageList) add(op Op) {
 		*l = append(*l, Stage{In: in, InPixel: pixel})
 	}
 	last := &(*l)[len(*l)-1]
-	if last.Out, last.OutPixel = step.Out, pixel.after(op); !rearranges {
+	last.Out, last.OutPixel = step.Out, pixel.after(op)
+	if !rearranges {
 		last.Steps = append(last.Steps, step)
 	}
 }

@@ -119,7 +119,8 @@ func (d *surveyDecision) Resolve(peers Peers) error {
 		if err := peers.Sum(sum); err != nil {
 			return err
 		}
-		if d.state.Finish(sum); d.state.Done() {
+		d.state.Finish(sum)
+		if d.state.Done() {
 			return nil
 		}
 		sum = d.state.NewTally()

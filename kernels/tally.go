@@ -28,7 +28,8 @@ func newTally(p Pixel, extremes bool) *tally {
 	if v, ok := p.Nodata.In(p.Type); ok {
 		t.missing = float32(v)
 	}
-	if t.lowest, t.highest = noKeys(); p.Type.IsFloat() && !extremes {
+	t.lowest, t.highest = noKeys()
+	if p.Type.IsFloat() && !extremes {
 		t.counts = make([]int64, floatBins)
 	}
 	return t
@@ -113,7 +114,8 @@ func (t *tally) ends() (lowest, highest int) {
 		return t.lowest, t.highest
 	}
 	h := integerHistogram(t.sample)
-	if t.addTo(h); h.total() == 0 {
+	t.addTo(h)
+	if h.total() == 0 {
 		return t.lowest, t.highest
 	}
 	least, most := h.within(0)

@@ -128,7 +128,8 @@ func (a *agentProcess) listen(events chan<- event, links *links, answer func(con
 	for m := range a.in.Messages {
 		switch m := m.(type) {
 		case *control.Pong:
-			if a.ponged(m); len(events) < cap(events)/2 { // nobody reads while the job starts
+			a.ponged(m)
+			if len(events) < cap(events)/2 { // nobody reads while the job starts
 				events <- event{a, m}
 			}
 		case *control.Output, *control.Ended:

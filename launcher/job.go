@@ -51,7 +51,8 @@ func (j *job) follow(ctx context.Context) error {
 		if end := j.step(ctx, inputs...); end != nil {
 			return end.Err
 		}
-		if timer.Stop(); !j.roster.Deadline().IsZero() {
+		timer.Stop()
+		if !j.roster.Deadline().IsZero() {
 			timer.Reset(time.Until(j.roster.Deadline()))
 		}
 		orders := j.config.Fleet.orders

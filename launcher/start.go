@@ -28,14 +28,16 @@ func (l *launch) start(ctx context.Context, name string) (*job, error) {
 	agents, errs := l.connect(ctx, hosts)
 	j := &job{launch: l, result: new(Result), agents: make(map[int]*agentProcess), reached: make(chan reached)}
 	for i, a := range agents {
-		if h := &plan.Hosts[ids[i]]; a == nil {
+		h := &plan.Hosts[ids[i]]
+		if a == nil {
 			h.Failed = errs[i] != errLate
 		} else {
 			a.id, j.agents[ids[i]], h.Machine = ids[i], a, a.Machine.ID
 		}
 		r := newHostResult(hosts[i], a, errs[i])
 		// The tasks of a node are one host for users.
-		if r.Local = i == 0; a == nil || !slices.ContainsFunc(j.result.Hosts, func(o HostResult) bool { return roster.SameHost(o.Host, r.Host) }) {
+		r.Local = i == 0
+		if a == nil || !slices.ContainsFunc(j.result.Hosts, func(o HostResult) bool { return roster.SameHost(o.Host, r.Host) }) {
 			j.result.Hosts = append(j.result.Hosts, r)
 		}
 	}

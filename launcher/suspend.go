@@ -20,7 +20,8 @@ type pausing struct {
 
 func (p *pausing) ready(a *agentProcess) {
 	if p != nil && p.waiting[a] {
-		if delete(p.waiting, a); len(p.waiting) == 0 {
+		delete(p.waiting, a)
+		if len(p.waiting) == 0 {
 			p.due.Reset(0)
 		}
 	}

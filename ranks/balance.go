@@ -110,9 +110,11 @@ type round struct {
 func (c *round) advance(rows int, starved time.Duration) pace {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := time.Now(); c.Left > 0 {
+	now := time.Now()
+	if c.Left > 0 {
 		c.Done, c.Left, c.Busy, c.since = c.Done+int64(rows), c.Left-int64(rows), c.Busy+now.Sub(c.since), now
-		if c.Starved += starved; c.Left == 0 {
+		c.Starved += starved
+		if c.Left == 0 {
 			close(c.idle)
 		}
 	}
@@ -282,8 +284,10 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan,
 	for busy := len(paces); busy > 0; {
 		select {
 		case p := <-heard:
-			if paces[p.rank], known[p.rank] = p.pace, true; p.Left == 0 {
-				if busy--; finished.IsZero() && len(union(plan.lanesOf(p.rank, r.plan.Lanes)...)) > 0 {
+			paces[p.rank], known[p.rank] = p.pace, true
+			if p.Left == 0 {
+				busy--
+				if finished.IsZero() && len(union(plan.lanesOf(p.rank, r.plan.Lanes)...)) > 0 {
 					finished = time.Now()
 				}
 			}

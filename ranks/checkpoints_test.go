@@ -30,12 +30,14 @@ func TestSave(t *testing.T) {
 	if records() {
 		t.Error("a young job records a tile")
 	}
-	if r.Save(); !records() || syncs != 0 {
+	r.Save()
+	if !records() || syncs != 0 {
 		t.Errorf("no record after Save, or %d syncs", syncs)
 	}
 	r.Save()
 	b.close()
-	if r.Save(); syncs != 1 || b.failed.Load() != nil {
+	r.Save()
+	if syncs != 1 || b.failed.Load() != nil {
 		t.Errorf("%d syncs, error %v", syncs, b.failed.Load())
 	}
 }

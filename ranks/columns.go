@@ -34,7 +34,8 @@ func (r *Rank) readsColumns() bool {
 	for l, runs := range r.plan.Stages[1].Runs {
 		for _, run := range runs {
 			rank := l / r.plan.Lanes
-			if ranks[rank] = true; !r.plan.Readers[rank] {
+			ranks[rank] = true
+			if !r.plan.Readers[rank] {
 				return false
 			}
 			repeated += p.turnedBlocks(turned.InRows(run)).Len()
@@ -85,7 +86,8 @@ func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
 	b, parts := op.Blocks(out)[0], slices.Clone(dst)
 	for y := 0; y < in.Height; y = b.In.Rows.Hi {
 		b.In.Rows = kernels.Rows(r.picture.Blocks.Around(kernels.Rows{Lo: y, Hi: y + 1})).Clamp(in.Height)
-		if b.Out.Columns = b.In.Rows; mirrors {
+		b.Out.Columns = b.In.Rows
+		if mirrors {
 			b.Out.Columns = kernels.Rows{Lo: in.Height - b.In.Rows.Hi, Hi: in.Height - y}
 		}
 		src := rowsIn(block, b.In.Rows.Len(), out.Len()*in.Channels)

@@ -58,7 +58,8 @@ func (r *Rank) runLane(ctx context.Context, stage, lane int, reader *laneReader,
 		r.meter.add(scatter, fetched)
 		r.meter.add(reader.kind, reader.waited-fetched)
 		r.meter.add(compute, time.Since(began)-reader.waited)
-		if r.countTile(stage, s.counted); plan.steps == nil {
+		r.countTile(stage, s.counted)
+		if plan.steps == nil {
 			leave() // take may wait for the sink, which the end of an epoch interrupts without loss
 		} else {
 			unfinished += s.counted.Len()

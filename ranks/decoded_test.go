@@ -115,7 +115,8 @@ func TestTransposedTiles(t *testing.T) {
 		for op, needed := range map[string]int64{"blur:size=5": 150 * 110, "crop:x=50,y=70,width=5,height=5": 32 * 16} {
 			job := ranks.Job{Input: ranks.File{Path: strips}, Recipe: ranks.Recipe{Format: "ppm", Ops: []string{op}}}
 			want, s := run(t, job, setup{size: 1}), setup{size: 3, hosts: 1, reports: make([]*ranks.Report, 3)}
-			if job.Input.Path = tiles; !bytes.Equal(run(t, job, s), want) || s.decoded() != needed {
+			job.Input.Path = tiles
+			if !bytes.Equal(run(t, job, s), want) || s.decoded() != needed {
 				t.Errorf("orientation %s, %s: other bytes, or %d pixels decoded", orientation, op, s.decoded())
 			}
 		}

@@ -134,7 +134,8 @@ func (r *Rank) serveInput(ctx context.Context, rank int, tag comm.Tag, buffers *
 		answer := buffers.get(1, int(binary.LittleEndian.Uint32(request[8:])))
 		stop := r.meter.time(read)
 		_, err := r.source.file.ReadAt(answer[0], int64(binary.LittleEndian.Uint64(request)))
-		if stop(); err == io.EOF {
+		stop()
+		if err == io.EOF {
 			err = ErrInputChanged
 		}
 		if err != nil {

@@ -60,7 +60,8 @@ func (g *Gate) leave() {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.inside--; g.closed && g.inside == 0 {
+	g.inside--
+	if g.closed && g.inside == 0 {
 		close(g.empty)
 	}
 }

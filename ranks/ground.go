@@ -51,7 +51,8 @@ func (r *Reduced) vanishesOnWhite() bool {
 			if a < b { // the colour of the less opaque pixel may be arbitrary
 				d, a, e, b = e, b, d, a
 			}
-			if shown += int64(max(d*a-e*b, e*b-d*a)); d <= faint {
+			shown += int64(max(d*a-e*b, e*b-d*a))
+			if d <= faint {
 				hidden += int64(255 * (a - b))
 			}
 		}

@@ -50,7 +50,8 @@ func (r *Rank) giveRecords(ctx context.Context, tag comm.Tag, seen []string) err
 			if e.Stage < len(r.plan.Stages)-1 {
 				continue
 			}
-			if entries = append(entries, e); e.Stored {
+			entries = append(entries, e)
+			if e.Stored {
 				stored = append(stored, storedTile{in: l, entry: i})
 			}
 		}

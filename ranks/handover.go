@@ -75,7 +75,8 @@ func (r *Rank) handOver(ctx context.Context) error {
 		return fmt.Errorf("wait until all rows are handed over: %w", err)
 	}
 	if r.isLeaving() {
-		if r.forget(); r.pyramid != nil {
+		r.forget()
+		if r.pyramid != nil {
 			r.saveItems(true) // removes the files of what others have now
 		}
 		r.job.Drained()
@@ -154,7 +155,8 @@ func (r *Rank) forget() {
 	}
 	clear(r.decisions)
 	clear(r.kept)
-	if r.shelved = nil; r.uploader != nil {
+	r.shelved = nil
+	if r.uploader != nil {
 		r.uploader.waiting = nil // it is paused
 	}
 	for _, k := range r.pyramid.items() {

@@ -43,7 +43,8 @@ func (r *Rank) gatherInOrder(ctx context.Context, g *errgroup.Group, stage int) 
 	buffers := make([][2]encoded, r.plan.Lanes)
 	return func(lane int, tile kernels.Rows, rows [][]byte) (_ [][]byte, err error) {
 		message := joinRows(rows[:tile.Len()])
-		if turn := &buffers[lane]; r.encoder == nil {
+		turn := &buffers[lane]
+		if r.encoder == nil {
 			r.checkpoints.store(stage, tile, rows[:tile.Len()], false)
 			r.checkpoints.commit(nil)
 		} else if message, err = r.encodeNew(turn[1], tile, rows); err != nil {

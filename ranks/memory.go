@@ -165,7 +165,8 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 	if j.Memory >= least {
 		// Rows of blocks that fit into two thirds of the spare memory need not go through the scratch file.
 		band := int64(p.Blocks.Height) * int64(p.stages[0].In.RowBytes())
-		if each, spare := band+band/8+p.Least, (j.Memory-least)*2/3; band > 0 {
+		each, spare := band+band/8+p.Least, (j.Memory-least)*2/3
+		if band > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
 		}
 		j.fitBands(p, size)
@@ -182,7 +183,8 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 // fitBands gives the rows of blocks of OUTPUT most of the memory that is left, or half if decisions need some, too.
 // What does not fit goes through the scratch file.
 func (j *Job) fitBands(p *Picture, size int) {
-	if j.Bands = 0; !p.Output.InBlocks() {
+	j.Bands = 0
+	if !p.Output.InBlocks() {
 		return
 	}
 	left := j.available(p)

@@ -91,7 +91,8 @@ func (r *Rank) fetchMirror(ctx context.Context, names []string, claims []claim, 
 	for _, name := range own.Loaded {
 		delete(wanted, name)
 	}
-	if err := r.checkpoints.mirror.Fetch(ctx, wanted); ctx.Err() == nil {
+	err := r.checkpoints.mirror.Fetch(ctx, wanted)
+	if ctx.Err() == nil {
 		r.checkpoints.checkMirror(err)
 	}
 }

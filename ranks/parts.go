@@ -65,7 +65,8 @@ func (r *Rank) writeParts(ctx context.Context, key []byte) error {
 	if err == nil {
 		err = shareOutput(ctx, r, key, &to, &to.outputOffer)
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return err
 	}
 	err = r.writeTogether(ctx, r.receiveParts, func(ctx context.Context, tag comm.Tag) error {
@@ -145,13 +146,15 @@ func (r *Rank) writeOwnParts(ctx context.Context, w *partWriter, mine []part, to
 	for _, p := range mine {
 		at := to.At[p.Lo]
 		for i, segment := range r.segmentsIn(p.Rows) {
-			if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
+			r.probe.at("write", len(r.plan.Stages)-1)
+			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
 			if b, err = r.shelf.Read(b[:0], segment.Lo, 0); err == nil {
 				err = w.write(at, b[:p.Sizes[i]])
 			}
-			if at += int64(p.Sizes[i]); err != nil {
+			at += int64(p.Sizes[i])
+			if err != nil {
 				return err
 			}
 		}

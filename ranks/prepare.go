@@ -39,7 +39,8 @@ func (r *Rank) prepare(ctx context.Context, key []byte) error {
 	}
 	defer func(began time.Time) {
 		// The first plan has waited for the code to load, which says nothing about the next one.
-		if r.planning = time.Since(began); r.plans == 1 && r.picture.runsCode() {
+		r.planning = time.Since(began)
+		if r.plans == 1 && r.picture.runsCode() {
 			r.planning = 0
 		}
 	}(time.Now())

@@ -118,7 +118,8 @@ func (p *pyramidPart) steps(run kernels.Rows, tileRows int) (steps []step) {
 func (r *Rank) deliverBlocks(ctx context.Context, stage int, rows supply) error {
 	p, made := r.pyramid, make(chan struct{}, 1)
 	seams, ctx := errgroup.WithContext(ctx)
-	if tag := r.tag(); r.plan.Stages[stage].InTurn && r.world.Size() > 1 {
+	tag := r.tag()
+	if r.plan.Stages[stage].InTurn && r.world.Size() > 1 {
 		// Here every band has a seam. Their fragments would add up to a quarter of the picture.
 		seams.Go(func() error { return r.closeSeamsMeanwhile(ctx, tag, made) })
 	}
@@ -126,7 +127,8 @@ func (r *Rank) deliverBlocks(ctx context.Context, stage int, rows supply) error 
 	r.compute(working, lanes, stage, rows, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		stop := r.meter.time(write)
 		madeBand, err := p.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
-		if stop(); madeBand && err == nil {
+		stop()
+		if madeBand && err == nil {
 			r.saveItems(false)
 			err = r.uploadBands()
 			r.probe.at("gather", stage)

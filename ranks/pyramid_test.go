@@ -63,13 +63,15 @@ func TestSamePyramid(t *testing.T) {
 			kind := rng.IntN(3)
 			if kind == 1 {
 				job.Input.Path = inBlocks(t, in, "-t -w 32 -l 16")
-			} else if job.Format = "png"; kind == 2 { // a stream, whose bands are dealt in turn
+			} else if kind == 2 { // a stream, whose bands are dealt in turn
+				job.Format = "png"
 				png := run(t, job, setup{size: 1})
 				job.Input.Path += ".png"
 				must(t, os.WriteFile(job.Input.Path, png, 0o666))
 			}
 			job.Format, job.Tiling = []string{"tiff", "ome-tiff", "cog", "ome-zarr", "ome-zarr-0.4", "dzi"}[rng.IntN(6)], raster.Tiling{Block: 16, Pyramid: rng.IntN(4) > 0}
-			if job.Ops = chains[rng.IntN(len(chains))]; rng.IntN(2) == 0 {
+			job.Ops = chains[rng.IntN(len(chains))]
+			if rng.IntN(2) == 0 {
 				job.Ops = []string{"blur:size=3"}
 			}
 			size := 1 + rng.IntN(6)
@@ -114,7 +116,8 @@ func TestResumedPyramid(t *testing.T) {
 	for _, name := range files {
 		st, err := os.Stat(name)
 		must(t, err)
-		if size += st.Size(); !strings.Contains(name, "_-1_") {
+		size += st.Size()
+		if !strings.Contains(name, "_-1_") {
 			t.Errorf("the fragment %s is left", name)
 		}
 	}

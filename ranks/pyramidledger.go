@@ -50,7 +50,8 @@ func (r *Rank) saveItems(urgent bool) {
 	if due {
 		s.next = began.Add(saveEvery)
 	}
-	if s.mu.Unlock(); due && !b.inactive() {
+	s.mu.Unlock()
+	if due && !b.inactive() {
 		b.record(func(*ledger.Writer) error { return r.pyramid.Save(r.saveItem) })
 		s.mu.Lock()
 		s.next = began.Add(max(saveEvery, time.Duration(float64(time.Since(began))/autoShare)/time.Duration(b.lanes)))
@@ -114,7 +115,8 @@ func (r *Rank) adoptItem(name string, have map[cascade.Key]bool) (k cascade.Key,
 			return k, false
 		}
 	}
-	if p.Adopt(k, f); k.Level == 0 {
+	p.Adopt(k, f)
+	if k.Level == 0 {
 		p.saved.adopted[k.Band] = r.writerOf(name)
 	}
 	return k, true

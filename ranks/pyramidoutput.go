@@ -47,7 +47,8 @@ func (r *Rank) finishPyramid(ctx context.Context, key []byte) (err error) {
 	if err == nil {
 		err = shareOutput(ctx, r, key, &to, &to.outputOffer)
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return err
 	}
 	var own []cascade.Placed
@@ -125,7 +126,8 @@ func (r *Rank) collectBands(ctx context.Context) (header []byte, placed []placed
 
 // bandBytes passes the blocks of a band to write, with their place in the file.
 func (r *Rank) bandBytes(ctx context.Context, b cascade.Placed, write func(at int64, b []byte) error) error {
-	if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
+	r.probe.at("write", len(r.plan.Stages)-1)
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return r.pyramid.Bytes(b.Band, func(page []byte) error {
@@ -185,7 +187,8 @@ func (r *Rank) writeFolder(ctx context.Context, folder pyramid.Folder, own []cas
 			}
 		}
 		return inLanes(ctx, lanes, own, func(ctx context.Context, _ int, b cascade.Placed) error {
-			if r.probe.at("write", len(r.plan.Stages)-1); ctx.Err() != nil {
+			r.probe.at("write", len(r.plan.Stages)-1)
+			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
 			return r.pyramid.Files(b.Band, put)

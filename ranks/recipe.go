@@ -286,7 +286,8 @@ func (r Recipe) labelling() (objects, masks, values bool) {
 // so its key, only if alpha would be kept by default.
 func (r *Recipe) DropAlpha(output string) {
 	named := *r
-	if named.Format, _ = r.FormatFor(r.Format, output); named.keepsAll() {
+	named.Format, _ = r.FormatFor(r.Format, output)
+	if named.keepsAll() {
 		r.Read.Alpha = raster.AlphaDrop
 	}
 }

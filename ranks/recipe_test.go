@@ -75,7 +75,8 @@ func TestDefaultsOfOutputsInBlocks(t *testing.T) {
 			}
 		}
 		key, o := r.Key(nil), r.Reading()
-		if r.DropAlpha(""); o.Keeps != want || o.KeepsAll != want || (r.Key(nil) != key) != want {
+		r.DropAlpha("")
+		if o.Keeps != want || o.KeepsAll != want || (r.Key(nil) != key) != want {
 			t.Errorf("%s: %+v", settings, o)
 		}
 	}

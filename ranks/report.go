@@ -176,7 +176,8 @@ func (m *meter) plan(picture *Picture, first int, p Plan, epoch uint32) {
 	m.all, m.whole = 0, rowsOf(picture.stages[first:])
 	tileRows := 1
 	for i, s := range p.Stages {
-		if stage := picture.stages[i]; i >= first && picture.counts(i) {
+		stage := picture.stages[i]
+		if i >= first && picture.counts(i) {
 			m.all += int64(stage.Out.Height)
 			m.left += int64(union(s.Runs...).len())
 			tileRows = s.TileRows
@@ -198,7 +199,8 @@ func (p *Picture) counts(stage int) bool {
 
 // takeBack corrects the progress for rows that were computed in vain.
 func (m *meter) takeBack(rows int, counted bool) {
-	if m.rows.Add(-int64(rows)); !counted {
+	m.rows.Add(-int64(rows))
+	if !counted {
 		return
 	}
 	m.mu.Lock()

@@ -83,7 +83,8 @@ func (r *Rank) loadLedger(ctx context.Context, claims []claim, have []rowSet, it
 	if !any {
 		return nil, nil
 	}
-	if r.fetchMirror(ctx, mine, claims, items); ctx.Err() != nil {
+	r.fetchMirror(ctx, mine, claims, items)
+	if ctx.Err() != nil {
 		return nil, context.Cause(ctx) // an incomplete file must not count as read
 	}
 	all, err := allgather(ctx, r.world, r.load(mine, have, items))

@@ -142,7 +142,8 @@ func (d division) shares(first, end, all int, starts []int) []int {
 	n := d.ranks * d.lanes
 	before := make([]float64, n+1) // the weight of the lanes before each border
 	for l := range n {
-		if before[l+1] = before[l] + 1; d.weights != nil {
+		before[l+1] = before[l] + 1
+		if d.weights != nil {
 			before[l+1] = before[l] + d.weights[l/d.lanes]
 		}
 	}

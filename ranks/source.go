@@ -19,7 +19,8 @@ type source struct {
 // readOptions returns the options for reading INPUT.
 func (j Job) readOptions() raster.Options {
 	o := j.Reading()
-	if o.Memory, _ = j.decoding(); j.Table.Name != "" {
+	o.Memory, _ = j.decoding()
+	if j.Table.Name != "" {
 		o.Needs = nil // the table has all bands
 	}
 	// A decoder needs up to eight times a block's size.

@@ -96,7 +96,8 @@ func TestOnlyRanksThatTalkConnect(t *testing.T) {
 }
 
 func TestRanksShareLargeStrips(t *testing.T) {
-	if t.Parallel(); testing.Short() {
+	t.Parallel()
+	if testing.Short() {
 		t.Skip("the picture has 52 MB")
 	}
 	const width, height = 13000, 4000

@@ -79,7 +79,8 @@ func steal(of [][]kernels.Rows) {
 				busy = rank
 			}
 		}
-		if kept := (len(of[busy]) + 1) / 2; len(of[idle]) == 0 {
+		kept := (len(of[busy]) + 1) / 2
+		if len(of[idle]) == 0 {
 			of[busy], of[idle] = of[busy][:kept], of[busy][kept:]
 		}
 	}

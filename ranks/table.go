@@ -105,7 +105,8 @@ func (p *Picture) measuring(runs ...[]kernels.Rows) (kernels.Stage, StagePlan) {
 func measureTiles(ctx context.Context, lane *objects.Lane, labels kernels.Labelled, in kernels.Shape, tiles []kernels.Rows, read kernels.Reader, step func()) error {
 	var rows [][]byte
 	for _, tile := range tiles {
-		if step(); ctx.Err() != nil {
+		step()
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if read != nil {

@@ -12,7 +12,8 @@ func TestTimeSlice(t *testing.T) {
 		if got := timeSlice(u, 2); got*time.Duration(sharing) > crowdSample || (got > 0) != (sharing > 2 && sharing <= 40) {
 			t.Errorf("%d processes on the same cores: %v", sharing, got)
 		}
-		if u.QueuedSeconds = 0; timeSlice(u, 2) != 0 {
+		u.QueuedSeconds = 0
+		if timeSlice(u, 2) != 0 {
 			t.Errorf("a process that waits for data takes long turns: %+v", u)
 		}
 	}

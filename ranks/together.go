@@ -70,7 +70,8 @@ func (w *partWriter) write(at int64, b []byte) (err error) {
 	for len(b) > 0 && err == nil {
 		room := int(w.block-w.at%w.block) - len(w.held)
 		n := min(len(b), room)
-		if w.held, b = append(w.held, b[:n]...), b[n:]; n == room {
+		w.held, b = append(w.held, b[:n]...), b[n:]
+		if n == room {
 			err = w.flush()
 		}
 	}

@@ -191,7 +191,8 @@ func (r *Rank) serveTrials(ctx context.Context, tag comm.Tag) error {
 
 // describeTried describes the picture after the trial calls, and checks what the launcher could only assume.
 func (r *Rank) describeTried(o inputOffer) (err error) {
-	if r.job.Ops = WithResults(r.job.Ops, o.Tried); r.picture == nil {
+	r.job.Ops = WithResults(r.job.Ops, o.Tried)
+	if r.picture == nil {
 		if err := r.describe(o); err != nil {
 			return &UsageError{err}
 		}

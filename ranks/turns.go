@@ -106,7 +106,8 @@ func (t *Turns) Stop() {
 
 // End stops the present turn and closes its connections.
 func (t *Turns) End() {
-	if t.Stop(); t.world != nil {
+	t.Stop()
+	if t.world != nil {
 		t.world.Abandon()
 		t.world = nil
 	}

@@ -102,7 +102,8 @@ func (r *Rank) uploadBands() error {
 		if k.IsFragment() || u.noticed[k.Band] {
 			continue
 		}
-		if u.noticed[k.Band] = true; u.early == nil {
+		u.noticed[k.Band] = true
+		if u.early == nil {
 			u.waiting = append(u.waiting, k.Band)
 			continue
 		}
@@ -154,7 +155,8 @@ func (u *uploader) wait(ctx context.Context, pause bool) error {
 		u.mu.Lock()
 		running, err := u.running, u.err
 		u.paused = pause
-		if u.mu.Unlock(); running == 0 || err != nil {
+		u.mu.Unlock()
+		if running == 0 || err != nil {
 			return err
 		}
 		select {

@@ -59,7 +59,8 @@ func (m *Model) cost(p *Point, size prices.Size, machines int) Cost {
 	case disk:
 		c.Limit = "disk"
 	case work:
-		if c.Limit = "cores"; t.Serial > t.Divided {
+		c.Limit = "cores"
+		if t.Serial > t.Divided {
 			c.Limit = "serial"
 		}
 	default:

@@ -194,7 +194,8 @@ func (d badDay) changedInput() {
 	var changed atomic.Bool
 	err := d.run(d.through(func(_ http.ResponseWriter, r *http.Request) bool {
 		var from int
-		if fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from); from > len(original)/3 && !changed.Swap(true) {
+		fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from)
+		if from > len(original)/3 && !changed.Swap(true) {
 			d.Put("a.ppm", inverted(original))
 		}
 		return true

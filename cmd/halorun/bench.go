@@ -81,7 +81,8 @@ func benchKernels(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if file := c.String("save"); c.IsSet("save") {
+	file := c.String("save")
+	if c.IsSet("save") {
 		if err := savePicture(file, picture, kind); err != nil {
 			return fmt.Errorf("--save: %w", err)
 		}

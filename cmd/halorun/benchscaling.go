@@ -219,7 +219,8 @@ func scalingFormat(p *scaling.Plan, format string) error {
 		}
 	} else if p.Tiled {
 		p.Format = "tif"
-	} else if ext := strings.TrimPrefix(filepath.Ext(p.Input), "."); p.Synthetic == nil {
+	} else if p.Synthetic == nil {
+		ext := strings.TrimPrefix(filepath.Ext(p.Input), ".")
 		if _, err := raster.FormatOf("x." + ext); err == nil {
 			p.Format = strings.ToLower(ext)
 		}
@@ -314,7 +315,8 @@ func measureHosts(ctx context.Context, c *cli.Context, o hostOptions, p *scaling
 		}
 		machines, one = append(machines, len(one)), append(one, h)
 	}
-	if p.Hosts = one; len(one) == 1 {
+	p.Hosts = one
+	if len(one) == 1 {
 		p.Pairs = nil // a single machine has no links between hosts
 	}
 	return machines, nil

@@ -60,7 +60,8 @@ func (j *runningJob) hasEnded() bool {
 
 // end waits for the job, which must succeed.
 func (j *runningJob) end() report {
-	if <-j.done; j.err != nil {
+	<-j.done
+	if j.err != nil {
 		j.t.Fatalf("%v: %s", j.err, &j.stderr)
 	}
 	return j.report()
@@ -166,7 +167,8 @@ func TestClusterChanges(t *testing.T) {
 		r := c.end()
 		var redone int64
 		for _, rank := range r.Ranks {
-			if redone += rank.TilesRedone; rank.TilesRedone > 0 && rank.Restarts == 0 && !faulty[rank.Host] || rank.Restarts > 0 && len(faulty) == 0 {
+			redone += rank.TilesRedone
+			if rank.TilesRedone > 0 && rank.Restarts == 0 && !faulty[rank.Host] || rank.Restarts > 0 && len(faulty) == 0 {
 				t.Errorf("without a fault: %+v", rank)
 			}
 		}

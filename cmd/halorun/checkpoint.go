@@ -77,7 +77,8 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 		o.Shared = true
 		if o.Root, err = checkpointRoot(o.Root, storesOf(c).Admit); storage.IsAddress(o.Root) {
 			login := o.Flags["login"]
-			if o.Flags, o.Hosts = flagsForStore(o.Flags), nil; login != nil {
+			o.Flags, o.Hosts = flagsForStore(o.Flags), nil
+			if login != nil {
 				o.Flags["login"] = login // for messages; resume does not take it
 			}
 		}

@@ -494,7 +494,8 @@ func TestServiceSignals(t *testing.T) {
 					steps = append(steps, nodes)
 				}
 			}
-			if slices.Sort(steps); strings.Join(steps, " ") != c.steps {
+			slices.Sort(steps)
+			if strings.Join(steps, " ") != c.steps {
 				t.Errorf("steps named halorun on %v, want %s", steps, c.steps)
 			}
 

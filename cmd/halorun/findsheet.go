@@ -18,7 +18,8 @@ func (f finder) printMatchSheet(query *ranks.Reduced, name string, matches []fin
 	asked := sheet.Picture{Name: labels.Cell(name), Thumbnail: func() *ranks.Reduced { return query }}
 	var copies, similar []sheet.Picture
 	for _, m := range matches {
-		if p := f.sheetPicture(m.N, formatShare(m.Score)); m.Score > find.CopyScore {
+		p := f.sheetPicture(m.N, formatShare(m.Score))
+		if m.Score > find.CopyScore {
 			copies = append(copies, p)
 		} else {
 			similar = append(similar, p)

@@ -175,7 +175,8 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		return usage("--memory: for a folder or list of pictures, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
 	}
 	if list, ok := strings.CutPrefix(o.Input, "@"); ok {
-		if m.List = list; list == "" {
+		m.List = list
+		if list == "" {
 			return usage("INPUT @: put the name of a list after the @, or - for stdin")
 		}
 	}

@@ -53,7 +53,8 @@ func (h *storeHead) kill() {
 
 func (h *storeHead) ends(status int) (r job.Report) {
 	h.t.Helper()
-	if _ = h.Wait(); h.ProcessState.ExitCode() != status {
+	_ = h.Wait()
+	if h.ProcessState.ExitCode() != status {
 		h.t.Fatalf("%v: %v: %s", h.Args, h.ProcessState, &h.said)
 	}
 	b, _ := os.ReadFile(filepath.Join(h.Dir, "report.json")) // only jobs have one
@@ -83,7 +84,8 @@ func onlyJob(t *testing.T, s *cloudtest.Store) string {
 	t.Helper()
 	h := startHead(t, s, "jobs", "--json", "--state", "resumable")
 	var all []struct{ Job string }
-	if h.ends(0); json.Unmarshal(h.stdout.Bytes(), &all) != nil || len(all) != 1 {
+	h.ends(0)
+	if json.Unmarshal(h.stdout.Bytes(), &all) != nil || len(all) != 1 {
 		t.Fatalf("the jobs are %s", &h.stdout)
 	}
 	return all[0].Job
@@ -140,7 +142,8 @@ func TestServiceHeadWakes(t *testing.T) {
 		for _, pid := range append(childrenOf(first.Process.Pid), first.Process.Pid) {
 			_ = syscall.Kill(pid, syscall.SIGCONT)
 		}
-		if first.ends(job.StatusFailed); strings.Count(first.said.String(), "\n") != 1 || !strings.Contains(first.said.String(), id) || string(read()) != "newer" {
+		first.ends(job.StatusFailed)
+		if strings.Count(first.said.String(), "\n") != 1 || !strings.Contains(first.said.String(), id) || string(read()) != "newer" {
 			t.Errorf("the former head has changed OUTPUT, or said: %s", &first.said)
 		}
 		mustBeClean(t, s)
@@ -159,7 +162,8 @@ func TestServiceRemoveAborts(t *testing.T) {
 		t.Fatalf("the jobs are %v", found)
 	}
 	id := found[0].Name()
-	if startHead(t, s, "jobs", local, "--login", "anonymous", "--remove", id).ends(job.StatusFailed); len(s.Unfinished()) != 1 {
+	startHead(t, s, "jobs", local, "--login", "anonymous", "--remove", id).ends(job.StatusFailed)
+	if len(s.Unfinished()) != 1 {
 		t.Errorf("the uploads are %q", s.Unfinished())
 	}
 	startHead(t, s, "jobs", local, "--remove", id).ends(0)

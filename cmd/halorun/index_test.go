@@ -69,7 +69,8 @@ func (l indexLab) output(status int, line string) (stdout, messages string) {
 	c, out := halorun(l.T, strings.Fields(line)...), new(strings.Builder)
 	c.Dir, c.Env = l.dir, append(os.Environ(), "XDG_STATE_HOME="+l.path("state"), "HALORUN_REPORT="+l.path("report"))
 	c.Env, c.Stdout = append(c.Env, l.env...), out
-	if err := c.Run(); c.ProcessState.ExitCode() != status {
+	err := c.Run()
+	if c.ProcessState.ExitCode() != status {
 		l.Fatalf("%s: %v, want status %d", line, err, status)
 	}
 	return out.String(), fmt.Sprint(c.Stderr)
@@ -116,7 +117,8 @@ func TestIndexSameBytes(t *testing.T) {
 	l.run(0, "index -n 1 photos x")
 	x := l.expect(job.PicturesReport{Done: 4}, "0 1 2 large.jpg")
 	for _, args := range []string{"-n 3 --threads 2 photos/*", "-n 2 --inject kill:rank=0,at=write @list"} {
-		if l.run(0, "index "+args+" y"); !bytes.Equal(l.read("x"), l.read("y")) {
+		l.run(0, "index "+args+" y")
+		if !bytes.Equal(l.read("x"), l.read("y")) {
 			t.Errorf("%s: other bytes", args)
 		}
 	}
@@ -145,10 +147,12 @@ func TestIndexKilled(t *testing.T) {
 	}
 	l.run(0, "resume "+id)
 	l.expect(job.PicturesReport{Resumed: 3}, "0 1 2")
-	if l.run(0, "index photos y"); !bytes.Equal(l.read("x"), l.read("y")) {
+	l.run(0, "index photos y")
+	if !bytes.Equal(l.read("x"), l.read("y")) {
 		t.Error("the resumed job gives other bytes")
 	}
-	if l.run(0, "jobs --remove "+l.kill()); len(l.hidden()) > 0 {
+	l.run(0, "jobs --remove "+l.kill())
+	if len(l.hidden()) > 0 {
 		t.Errorf("left behind: %v", l.hidden())
 	}
 }
@@ -180,7 +184,8 @@ func TestIndexUpdate(t *testing.T) {
 		l.draw(fmt.Sprintf("renamed/%d.ppm", n), n)
 	}
 	l.run(0, "index --update renamed x")
-	if l.run(0, "index renamed y"); !bytes.Equal(l.read("x"), l.read("y")) {
+	l.run(0, "index renamed y")
+	if !bytes.Equal(l.read("x"), l.read("y")) {
 		t.Error("a grown index differs from a new one")
 	}
 }
@@ -203,7 +208,8 @@ func TestIndexMistakes(t *testing.T) {
 		"--update empty x": exitInput, "--update missing x": exitInput, "photos/bad x": exitInput,
 		"--allow-failures 0 photos x": exitFailed, "--dry-run other x": 0,
 	} {
-		if l.run(status, "index "+args); !bytes.Equal(l.read("x"), old) || len(l.hidden()) > 0 {
+		l.run(status, "index "+args)
+		if !bytes.Equal(l.read("x"), old) || len(l.hidden()) > 0 {
 			t.Fatalf("%s has changed the index, or left %v", args, l.hidden())
 		}
 	}

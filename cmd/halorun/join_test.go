@@ -57,7 +57,8 @@ func (f *followed) mustExit(status int) {
 	for f.scan() {
 	}
 	f.t.Log(strings.Join(f.said, "\n"))
-	if err := f.Wait(); f.ProcessState.ExitCode() != status {
+	err := f.Wait()
+	if f.ProcessState.ExitCode() != status {
 		f.t.Fatalf("%v: %v, want status %d", f.Args, err, status)
 	}
 }

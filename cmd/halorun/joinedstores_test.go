@@ -37,7 +37,8 @@ func storeLab(t *testing.T, s *cloudtest.Store, pictures int, proxy *webtest.Ser
 func (l indexLab) counted(want job.PicturesReport) {
 	l.Helper()
 	var report struct{ Pictures job.PicturesReport }
-	if l.check(json.Unmarshal(l.read("report"), &report)); report.Pictures != want {
+	l.check(json.Unmarshal(l.read("report"), &report))
+	if report.Pictures != want {
 		l.Errorf("%+v, want %+v", report.Pictures, want)
 	}
 }
@@ -112,7 +113,8 @@ func TestServiceIndexUpdatesDoNotLoseEachOther(t *testing.T) {
 		}})
 		l.run(0, "index -n 1 --update photos "+s.Address("x"))
 		l.draw("photos/1.ppm", 1)
-		if l.run(exitUsage, "index -n 1 --checkpoint off --update photos "+s.Address("x")); string(s.Get("x")) != other {
+		l.run(exitUsage, "index -n 1 --checkpoint off --update photos "+s.Address("x"))
+		if string(s.Get("x")) != other {
 			t.Error("the other job's index is lost")
 		}
 	})
@@ -138,7 +140,8 @@ func TestServiceStacks(t *testing.T) {
 		want := storagetest.Tree(t, local.Store{}, l.path("out"))
 		for _, name := range s.List("out/") {
 			content, ok := want[strings.TrimPrefix(name, "out/")]
-			if delete(want, strings.TrimPrefix(name, "out/")); !ok || !bytes.Equal(s.Get(name), []byte(content)) {
+			delete(want, strings.TrimPrefix(name, "out/"))
+			if !ok || !bytes.Equal(s.Get(name), []byte(content)) {
 				t.Errorf("%s differs, or should not exist", name)
 			}
 		}

@@ -72,7 +72,8 @@ func TestLargeChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	status, r := f.command("resume", "--checkpoint-dir", f.ledger(), "--report", "r.json", id)
-	if f.mustBeDone(status); restored(r) > 0 {
+	f.mustBeDone(status)
+	if restored(r) > 0 {
 		t.Errorf("%d tiles were restored", restored(r))
 	}
 }

@@ -49,11 +49,13 @@ func TestNoticeOnHead(t *testing.T) {
 		})
 		status, r := f.command("run", f.in, f.out, "blur", "--report", "r.json", "--checkpoint-dir", f.ledger(),
 			"-n", "1", "--tile-rows", "2", "--inject", "slow:at=compute", "--notice-url", url)
-		if f.mustMention("halorun resume", r.Job, "Preempt"); status != 143 {
+		f.mustMention("halorun resume", r.Job, "Preempt")
+		if status != 143 {
 			t.Fatalf("status %d", status)
 		}
 		status, r = f.command("resume", "--checkpoint-dir", f.ledger(), "--notice-url", "", r.Job)
-		if f.mustBeDone(status); !atOnce && restored(r) == 0 {
+		f.mustBeDone(status)
+		if !atOnce && restored(r) == 0 {
 			t.Error("no tile was restored")
 		}
 	}

@@ -157,7 +157,8 @@ func flagNames(c *cli.Context) (names []string) {
 // jobsPlace returns the folder of resumable jobs that the command line selects.
 func jobsPlace(c *cli.Context) (p jobs.Place, err error) {
 	stores := storesOf(cmp.Or(contextWith(c, "login"), c))
-	if p.Store = stores.Store; given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
+	p.Store = stores.Store
+	if given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
 		p.Root, err = checkpointRoot(value(c, "checkpoint-dir"), stores.Admit)
 	} else {
 		p.Root, err = jobs.Root()

@@ -92,7 +92,8 @@ func runJob(c *cli.Context) error {
 		_ = readJob() // parse gets the error
 	}
 	return onCluster(func(c *cli.Context) error {
-		if o.parse(c, readJob()); c.Bool("print-job") {
+		o.parse(c, readJob())
+		if c.Bool("print-job") {
 			return o.printJob(c)
 		}
 		return o.run(c.Context)
@@ -352,7 +353,8 @@ func absProgram(name string) string {
 func (o *runOptions) applyGrant(c *cli.Context) {
 	k := o.cluster
 	o.Threads, o.Requeued = k.threads, job.Requeued{Job: k.Job, Restarts: k.Restarts}
-	if o.OwnThreads = true; !c.IsSet("memory") {
+	o.OwnThreads = true
+	if !c.IsSet("memory") {
 		o.Memory = k.memoryFor(o.Launch.Hosts, o.Launch.Placement)
 		o.granted = o.Memory > 0
 	}

@@ -30,7 +30,8 @@ func TestServeOpensNoAddress(t *testing.T) {
 			}
 		}
 	}
-	if s.end(); len(bait.Log()) > 0 {
+	s.end()
+	if len(bait.Log()) > 0 {
 		t.Errorf("the server has sent %+v", bait.Log())
 	}
 }

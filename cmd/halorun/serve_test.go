@@ -488,7 +488,7 @@ func TestServeWelcome(t *testing.T) {
 		{"0.0.0.0:80", "[::]:80", server.Config{TLS: new(tls.Config)}, "https://localhost:80", "everybody who reaches this address has access"},
 		{"0.0.0.0:80", "[::]:80", server.Config{Names: []string{"pictures.example"}, Tokens: tokens}, "http://pictures.example:80", "log in with a token"},
 	} {
-		s := server{address: c.listen, dir: "/data", config: c.config}
+		s := serveOptions{address: c.listen, dir: "/data", config: c.config}
 		got := s.welcome(c.bound)
 		if !strings.HasPrefix(got, "serving "+c.url+" ") || !strings.Contains(got, "open "+c.url+" in a browser") || !strings.Contains(got, c.access) || strings.Contains(got, "\n") {
 			t.Errorf("%s: %s", c.bound, got)

@@ -26,7 +26,8 @@ var storedFlags = []string{
 func flagsForStore(flags map[string][]string) map[string][]string {
 	kept := make(map[string][]string)
 	for name, values := range flags {
-		if kept[name] = nil; slices.Contains(storedFlags, name) || ranks.SettingNamed(name) != nil {
+		kept[name] = nil
+		if slices.Contains(storedFlags, name) || ranks.SettingNamed(name) != nil {
 			kept[name] = values
 		}
 	}
@@ -46,7 +47,8 @@ func flagsFromStore(stored, given map[string][]string, known []string) (flags ma
 		if len(flags[name]) > 0 {
 			continue
 		}
-		if delete(flags, name); given[name] == nil && slices.Contains(known, name) && !(placed && slices.Contains(placementFlags, name)) {
+		delete(flags, name)
+		if given[name] == nil && slices.Contains(known, name) && !(placed && slices.Contains(placementFlags, name)) {
 			names = append(names, strings.Repeat("-", min(2, len(name)))+name)
 		}
 	}

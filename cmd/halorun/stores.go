@@ -44,7 +44,8 @@ func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 		if name == &o.Input {
 			o.InputQuery = storage.IsWeb(rest) && strings.ContainsAny(rest, "?@") && !strings.EqualFold(public, rest)
 		}
-		if *name = public; isList {
+		*name = public
+		if isList {
 			*name = "@" + public
 		}
 	}

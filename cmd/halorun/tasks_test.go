@@ -41,7 +41,8 @@ func (f *faultyJob) tasks(count int, env []string, flags ...string) (all []*foll
 // endAlike checks that all tasks end with a status, and that only task 0 prints. It returns that text.
 func endAlike(status int, all ...*followed) string {
 	for i, task := range all {
-		if task.mustExit(status); i > 0 && len(task.said) > 1 {
+		task.mustExit(status)
+		if i > 0 && len(task.said) > 1 {
 			task.t.Errorf("task %d prints %q", i, task.said)
 		}
 	}
@@ -220,7 +221,8 @@ func TestJoinWaits(t *testing.T) {
 	host.mustExit(0)
 	next.mustExit(exitSignalBase + int(syscall.SIGTERM))
 	began := time.Now()
-	if f.task(0, 1, nil, listen...).mustExit(0); time.Since(began) < leastOpen {
+	f.task(0, 1, nil, listen...).mustExit(0)
+	if time.Since(began) < leastOpen {
 		t.Error("the job has not waited for hosts")
 	}
 }

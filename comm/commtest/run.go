@@ -119,7 +119,8 @@ func (b *Bootstrap) Get(_ context.Context, key string) ([]byte, error) {
 func (b *Bootstrap) Fence(ctx context.Context) error {
 	b.mu.Lock()
 	release := b.release
-	if b.inside++; b.inside == b.n {
+	b.inside++
+	if b.inside == b.n {
 		close(release)
 		b.inside, b.release = 0, make(chan struct{})
 	}

@@ -18,7 +18,8 @@ func TestBacklog(t *testing.T) {
 			ended = true
 		}()
 		for n := range 100 {
-			if b.Put(n); n%7 == 0 {
+			b.Put(n)
+			if n%7 == 0 {
 				synctest.Wait()
 			}
 		}

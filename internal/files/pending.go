@@ -182,7 +182,8 @@ func Target(path string) (string, error) {
 		if err != nil {
 			return filepath.Abs(path)
 		}
-		if path = to; !filepath.IsAbs(to) {
+		path = to
+		if !filepath.IsAbs(to) {
 			path = dir + "/" + to
 		}
 	}

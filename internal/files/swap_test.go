@@ -15,7 +15,8 @@ import (
 func contents(t *testing.T, dir string) map[string]string {
 	all := make(map[string]string)
 	if err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
-		if b, _ := os.ReadFile(path); err == nil && !e.IsDir() {
+		b, _ := os.ReadFile(path)
+		if err == nil && !e.IsDir() {
 			all[path[len(dir)+1:]] = string(b)
 		}
 		return err
@@ -58,7 +59,8 @@ func TestSwapStopsAtAnyStep(t *testing.T) {
 				if looksFinished := shown["a.dzi"]+shown["a/root"] != ""; looksFinished && !maps.Equal(shown, old) || !looksFinished && exchanges && !front {
 					t.Errorf("%s: %q", when, shown)
 				}
-				if step++; step == stop && killed {
+				step++
+				if step == stop && killed {
 					panic("killed")
 				} else if step == stop || flags != 0 && !exchanges {
 					exchanges = exchanges && flags == 0

@@ -57,7 +57,8 @@ func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notic
 		tally := survey.NewTally()
 		for i := range pages {
 			page := o
-			if page.Page += i; pages > 1 {
+			page.Page += i
+			if pages > 1 {
 				r, err = Open(f, name, page)
 			}
 			if err == nil && (r.info.Type != first.Type || r.info.Nodata != first.Nodata && r.info.Nodata != "") {

@@ -114,8 +114,8 @@ func (r *Reader) Cache(wanted []bands.Span, columns bands.Span, memory int64) *b
 	memory = cmp.Or(memory, r.budget.memory)
 	if b := r.access.blocks; b != nil && b.Any() {
 		src, memory = b.source(r.info), memory-min(b.keeps, memory/2)
-	} else if src.Grid = r.grid(); src.Any() {
-		src.Advise = r.adviser()
+	} else if grid := r.grid(); grid.Any() {
+		src.Grid, src.Advise = grid, r.adviser()
 	}
 	src.Columns, src.Read, src.Gap = columns, r.ReadPart, r.gap(columns.Hi-columns.Lo)
 	return bands.New(src, wanted, memory, r.budget.scratch)

@@ -134,7 +134,8 @@ func (m *bmp) access(src *io.SectionReader) error {
 	case m.bits != 1 && m.bits != 4 && m.bits != 8 && m.bits != 24 && !masked:
 		return damaged("bmp", fmt.Errorf("its header says %d bits a pixel", m.bits))
 	}
-	if m.describe(); m.Width < 1 || m.Height < 1 {
+	m.describe()
+	if m.Width < 1 || m.Height < 1 {
 		return nil // the caller reports this
 	}
 	if coded {
@@ -162,7 +163,8 @@ func (m *bmp) access(src *io.SectionReader) error {
 
 // describe sets the layout of the samples.
 func (m *bmp) describe() {
-	if m.stored = samples.Bytes(3, false); m.bits > 8 {
+	m.stored = samples.Bytes(3, false)
+	if m.bits > 8 {
 		if m.bits != 24 && m.masks[3] != 0 {
 			m.stored = samples.Bytes(4, true)
 		}
@@ -208,7 +210,8 @@ func (m *bmp) unpack(dst, src []byte) {
 		if size == 4 {
 			v = binary.LittleEndian.Uint32(src)
 		}
-		if dst[0], dst[1], dst[2] = byte(masked(v, m.masks[0])), byte(masked(v, m.masks[1])), byte(masked(v, m.masks[2])); n == 4 {
+		dst[0], dst[1], dst[2] = byte(masked(v, m.masks[0])), byte(masked(v, m.masks[1])), byte(masked(v, m.masks[2]))
+		if n == 4 {
 			dst[3] = byte(masked(v, m.masks[3]))
 		}
 	}

@@ -101,7 +101,8 @@ func (r *runLengths) decode(from run, row []byte) (next run, up int, ended bool)
 			}
 			right, up := int(r.data[at]), int(r.data[at+1])
 			at += 2
-			if x += right; up > 0 {
+			x += right
+			if up > 0 {
 				return run{at, x}, up, false
 			}
 		default: // pixels as they are, padded to 16 bits

@@ -74,7 +74,8 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	m := in.Meta
 	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
 	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.InBlocks()
-	if m.Picture.Type = o.Type; o.Nodata != "" { // the writer marks these samples
+	m.Picture.Type = o.Type
+	if o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
 	}
 	if changed = changed || in.Recoloured; changed || m.LosesNoData() {
@@ -107,7 +108,8 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	}
 	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
 	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
-	if notices = append(notices, lost...); corrected {
+	notices = append(notices, lost...)
+	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
 	colours := o.colours()

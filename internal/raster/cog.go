@@ -37,7 +37,8 @@ var _ = register(Format{
 		Code:  Code{Codec: "halorun/tiff", Doc: "Cloud Optimized GeoTIFF: tiles and overviews in GDAL's order; all types, any number of bands, or a palette"},
 		Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "deflate", Compressions: tiffCompressions, Meta: tiffCapacity,
 		container: func(o Output) (_ pyramid.Container, err error) {
-			if o.Pyramid = true; o.Compression == "" {
+			o.Pyramid = true
+			if o.Compression == "" {
 				o.Compression, o.Level, err = ParseCompression(o.Format, o.writes().Usual)
 			}
 			c, refused := o.tiles(tiff.COG)

@@ -64,7 +64,8 @@ func Describe(in storage.File, name string) (*Description, error) {
 		d.Levels = []Level{d.Level}
 	}
 	for i := range d.Levels {
-		if l := &d.Levels[i]; transposes(d.Orientation) {
+		l := &d.Levels[i]
+		if transposes(d.Orientation) {
 			l.Width, l.Height = l.Height, l.Width
 		}
 	}
@@ -83,7 +84,8 @@ func Describe(in storage.File, name string) (*Description, error) {
 func (d *Description) parse(f file) error {
 	o := Options{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}
 	h, err := f.parse(o)
-	if o.Bands = []int{1}; err != nil && f.Reads.Bands {
+	o.Bands = []int{1}
+	if err != nil && f.Reads.Bands {
 		if one, refused := f.parse(o); refused == nil {
 			h, err = one, nil
 		}

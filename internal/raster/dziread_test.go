@@ -63,7 +63,8 @@ func TestDeepZoomRoundTrip(t *testing.T) {
 		file := "a/" + tile + map[bool]string{true: "jpeg", false: "png"}[o.Compression == ""]
 		whole, colour := s.files[file], image.NewNRGBA(image.Rect(0, 0, 18, 6))
 		for i, content := range [][]byte{whole[:len(whole)*3/4], {}, encodedPNG(t, image.NewGray(image.Rect(0, 0, 5, 5))), encodedPNG(t, colour), nil} {
-			if s.files[file] = content; content == nil {
+			s.files[file] = content
+			if content == nil {
 				delete(s.files, file)
 			}
 			if _, _, err := s.read(name, Options{}); err == nil || !strings.Contains(err.Error(), tile) {

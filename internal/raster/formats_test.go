@@ -247,7 +247,8 @@ func TestConversionInPieces(t *testing.T) {
 			for y, row := range rows {
 				for x, got := range row {
 					var want byte
-					if src := data[y*rowBytes:]; f.bytes > 0 {
+					src := data[y*rowBytes:]
+					if f.bytes > 0 {
 						want = f.want(src[x*f.bytes:])
 					} else if src[x/8]>>(7-x%8)&1 == 0 {
 						want = 255

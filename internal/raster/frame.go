@@ -17,7 +17,8 @@ func (o Output) Frame(ctx context.Context, sizes []int, notes []byte) (*Frame, e
 	if err == nil {
 		err = w.Skip(0, sizes, notes)
 	}
-	if f.end = w.Offset(); err == nil {
+	f.end = w.Offset()
+	if err == nil {
 		err = w.Finish()
 	}
 	return &f.Frame, err

@@ -48,7 +48,8 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 	if m.AnimatedAlpha() {
 		h.Corrections = append(h.Corrections, "alpha of animated AVIF")
 	}
-	if h.stored = samples.Bytes(3, false); m.Alpha && o.needsAlpha() {
+	h.stored = samples.Bytes(3, false)
+	if m.Alpha && o.needsAlpha() {
 		h.stored = samples.Bytes(4, true)
 	} else if m.Alpha {
 		h.Notices = append(h.Notices, metadata.NoAlpha)

@@ -39,7 +39,8 @@ func TestMaskChangesNoSample(t *testing.T) {
 			least, _ = o.Type.Range()
 		}
 		for i := range 6 * o.Channels {
-			if o.Type.Set(want, i, []float64{most, least, most}[i/o.Channels%3]); (i+1)%o.Channels == 0 {
+			o.Type.Set(want, i, []float64{most, least, most}[i/o.Channels%3])
+			if (i+1)%o.Channels == 0 {
 				o.Type.Set(want, i, []float64{most, 0}[i/o.Channels/3])
 			}
 		}

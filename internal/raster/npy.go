@@ -89,7 +89,8 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 // picture returns the shape as that of a picture. bands is as for dropOnes.
 func (a *array) picture(bands bool) (height, width, samples int, err error) {
 	a.dropOnes(bands)
-	if s := append(slices.Clip(a.Shape), 1); len(a.Shape) == 2 || len(a.Shape) == 3 {
+	s := append(slices.Clip(a.Shape), 1)
+	if len(a.Shape) == 2 || len(a.Shape) == 3 {
 		return s[0], s[1], s[2], nil
 	}
 	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); change the shape with numpy.reshape", npy.ShapeText(a.Shape))
@@ -141,10 +142,12 @@ func (a *array) layout(bands int) (l samples.Layout, err error) {
 		return l, fmt.Errorf("unsupported .npy type %.40q; supported: integers, floating point and bool; convert the array with numpy.astype", a.Descr)
 	}
 	l = bandsOf(bands, bits)
-	if l.Type, l.Big = t, a.Descr[0] == '>'; name == "bool" {
+	l.Type, l.Big = t, a.Descr[0] == '>'
+	if name == "bool" {
 		l.White, l.Stretched = 1, true
 	}
-	if l.NotRGB = l.NotRGB || t.IsFloat() || t.IsSigned(); t != dtype.Uint8 {
+	l.NotRGB = l.NotRGB || t.IsFloat() || t.IsSigned()
+	if t != dtype.Uint8 {
 		l.NoRange = fmt.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", a.Descr)
 	}
 	if l.NoColours != nil {

@@ -72,7 +72,8 @@ func writePicture(t *testing.T, path, format string, m metadata.Metadata) {
 	}
 	upright := []byte{0x12, 1, 3, 0, 1, 0, 0, 0, 1, 0}
 	changed := bytes.Clone(upright)
-	if exif := (metadata.Metadata{EXIF: m.EXIF}); bytes.Contains(m.EXIF, []byte{1, 0x12}) {
+	exif := (metadata.Metadata{EXIF: m.EXIF})
+	if bytes.Contains(m.EXIF, []byte{1, 0x12}) {
 		changed[8] = byte(exif.Orientation())
 	} else {
 		changed[0] = 0x13 // a tag that does not exist

@@ -76,7 +76,8 @@ var pamSamples = map[string]int{"BLACKANDWHITE": 1, "GRAYSCALE": 1, "RGB": 3}
 func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, maxval int, tupleType string) (*header, error) {
 	h.stored = netpbm(depth, maxval)
 	l := &h.stored
-	if h.samples = (Samples{Type: l.Type.String(), Bands: depth}); maxval == 1 {
+	h.samples = (Samples{Type: l.Type.String(), Bands: depth})
+	if maxval == 1 {
 		h.Depth, l.Stretched = 1, true
 	}
 	name, alpha := strings.CutSuffix(tupleType, "_ALPHA")

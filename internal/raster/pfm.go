@@ -48,7 +48,8 @@ func parsePFM(src *io.SectionReader, _ Options) (*header, error) {
 	if err != nil || factor == 0 || math.IsInf(factor, 0) || math.IsNaN(factor) {
 		return nil, damaged("pfm", fmt.Errorf("its factor is %.20q", text))
 	}
-	if h.stored = bandsOf(1, 32); kind == 'F' {
+	h.stored = bandsOf(1, 32)
+	if kind == 'F' {
 		h.stored = bandsOf(3, 32)
 	}
 	h.stored.Type, h.stored.Big, h.stored.White = dtype.Float32, factor > 0, math.Abs(factor)

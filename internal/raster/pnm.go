@@ -50,11 +50,13 @@ func parsePNM(src *io.SectionReader, _ Options) (*header, error) {
 	}
 	body := counted.n // numbers has read the single white space after the last number
 	text, bitmap := number <= '3', number == '1' || number == '4'
-	if h.stored = netpbm(1, maxval); number == '3' || number == '6' {
+	h.stored = netpbm(1, maxval)
+	if number == '3' || number == '6' {
 		h.stored = netpbm(3, maxval)
 	}
 	l := &h.stored
-	if l.Inverted = bitmap; text {
+	l.Inverted = bitmap
+	if text {
 		l.Stretched, l.Big = true, false // OpenCV does not stretch the binary formats
 		h.stream = func(budget) (Stream, error) { return newTextStream(src, body, maxval, bitmap), nil }
 		return h, nil
@@ -120,7 +122,8 @@ func (t *textStream) ReadRows(dst [][]byte) error {
 				return err
 			}
 			v = min(v, t.maxval)
-			if row[i] = byte(v); t.maxval > 255 {
+			row[i] = byte(v)
+			if t.maxval > 255 {
 				i++
 				row[i] = byte(v >> 8)
 			}

@@ -21,7 +21,8 @@ func TestProjectionEqualsSorting(t *testing.T) {
 		for n := range pages {
 			page := make([]byte, in.Width*in.Height*size)
 			for i := range len(page) / kind.Bytes() {
-				if kind.Set(page, i, float64(4+rng.IntN(spread))); rng.IntN(50) == 0 {
+				kind.Set(page, i, float64(4+rng.IntN(spread)))
+				if rng.IntN(50) == 0 {
 					kind.Set(page, i, math.NaN())
 				} else if i%17 == 0 {
 					kind.Set(page, i, 5)
@@ -53,7 +54,8 @@ func TestProjectionEqualsSorting(t *testing.T) {
 				}
 			}
 			n, v := len(all), 5.0
-			if slices.Sort(all); sum != sum {
+			slices.Sort(all)
+			if sum != sum {
 				v = sum
 			} else if n > 0 {
 				v = map[string]float64{ProjectMax: all[n-1], ProjectMean: sum / float64(n), ProjectMedian: (all[n/2] + all[(n-1)/2]) / 2}[method]

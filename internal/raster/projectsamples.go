@@ -215,7 +215,8 @@ func (r *reduction[T]) putter() func(i int, v float64) {
 	nodata, marks := r.out.Nodata.In(kind)
 	other := r.out.Nodata.Other(kind)
 	return func(i int, v float64) {
-		if v *= r.gain; marks && v != v {
+		v *= r.gain
+		if marks && v != v {
 			v = nodata
 		} else if marks && kind.Nearest(v) == nodata && !r.isAlpha(i) {
 			v = other

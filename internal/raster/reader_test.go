@@ -52,7 +52,8 @@ func TestInfo(t *testing.T) {
 	for name, want := range tests {
 		r := openFile(t, fixture{Picture: name}.path())
 		got := r.Info()
-		if got.Meta = (metadata.Metadata{}); (got.Fineness != nil) != (got.Format == "jpeg") {
+		got.Meta = (metadata.Metadata{})
+		if (got.Fineness != nil) != (got.Format == "jpeg") {
 			t.Errorf("%s: fineness %v", name, got.Fineness)
 		}
 		got.Fineness = nil

@@ -62,7 +62,8 @@ func (h *header) withClasses(o Options) samples.Layout {
 	l := h.stored
 	if o.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
 		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
-		if h.Uninverted = l.Inverted; l.Inverted {
+		h.Uninverted = l.Inverted
+		if l.Inverted {
 			h.Notices = append(h.Notices, "the objects are the pixels stored as 1, which this file calls black; for the white ones, put threshold before components")
 		}
 		l.Inverted, l.White = false, 255
@@ -156,7 +157,8 @@ func (h *header) setRows(body, size int64) error {
 func (h *header) setPlace(rowBytes int, offset func(y int) int64) {
 	h.place = &storedRows{rowBytes: rowBytes, offset: offset}
 	h.deliver = func(s *samples.Step) error {
-		if bits := h.stored.Bands * h.stored.Bits; !s.Copies() {
+		bits := h.stored.Bands * h.stored.Bits
+		if !s.Copies() {
 			h.place.convert = &conversion{pixels: max(1, 8/bits), bytes: max(1, bits/8), channels: s.PixelBytes(), apply: func(dst, src []byte) {
 				s.Row(dst, [][]byte{src}, 0, nil)
 			}}

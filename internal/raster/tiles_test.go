@@ -122,7 +122,8 @@ func joined(t *testing.T, path string, o Output, source string, s tiff.Stack) ti
 		pages = append(pages, slope(o, page))
 		s.Pages = append(s.Pages, save(t, fmt.Sprint(path, "-", page), written(t, o, pages[page])))
 	}
-	if s.OME, s.Stored = o.Format == "ome-tiff", func(page int) int { return page }; s.Planes.Places == nil {
+	s.OME, s.Stored = o.Format == "ome-tiff", func(page int) int { return page }
+	if s.Planes.Places == nil {
 		s.Source = io.NewSectionReader(from, 0, st.Size())
 	}
 	to, err := os.Create(path)

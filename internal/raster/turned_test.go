@@ -165,7 +165,8 @@ func TestFixturesInLittleMemory(t *testing.T) {
 		if got, err := readBytes(t, b, o); err != nil || !bytes.Equal(got.data, want.data) {
 			t.Errorf("%s in %d bytes: %v", f.Picture, o.Memory, err)
 		}
-		if o.Memory--; o.Memory == 0 {
+		o.Memory--
+		if o.Memory == 0 {
 			continue // it needs almost none
 		}
 		if _, err := readBytes(t, b, o); err == nil {

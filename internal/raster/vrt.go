@@ -46,7 +46,8 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 			b.advise = m.advise
 		}
 		h.setBlocks(b)
-		if h.decoded = m.shelf.decoded.Load; o.nest == nil {
+		h.decoded = m.shelf.decoded.Load
+		if o.nest == nil {
 			h.close = m.shelf.close
 		}
 		h.damage = func() Damage { return Damage(m.shelf.damage.Load()) }

@@ -67,7 +67,8 @@ func openMosaic(t *testing.T, path string, o Options) (*Reader, *sourceCounter, 
 		return nil, c, err
 	}
 	t.Cleanup(func() {
-		if r.Close(); c.open != 0 {
+		r.Close()
+		if c.open != 0 {
 			t.Errorf("%d sources stay open", c.open)
 		}
 	})
@@ -108,7 +109,8 @@ func TestVRTEqualsGDAL(t *testing.T) {
 				t.Fatal(err)
 			}
 			in := r.Info()
-			if size := len(want) / in.Width / in.Height; mask != nil { // which becomes alpha
+			if mask != nil { // which becomes alpha
+				size := len(want) / in.Width / in.Height
 				var joined []byte
 				for k, valid := range mask {
 					joined = append(append(joined, want[k*size:][:size]...), make([]byte, in.Type.Bytes())...)

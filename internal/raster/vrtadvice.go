@@ -64,7 +64,8 @@ func (s *source) advise(l *layer, area image.Rectangle, v *storage.Advice) {
 	}
 	defer shelf.park(d, s)
 	for _, cell := range cells {
-		if d.Advise(cell, v); d.mask != nil {
+		d.Advise(cell, v)
+		if d.mask != nil {
 			d.mask.Advise(cell, v)
 		}
 	}

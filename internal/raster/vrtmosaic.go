@@ -216,7 +216,8 @@ func (m *mosaic) visible(area image.Rectangle) (visible []*layer, gaps []image.R
 	gaps = []image.Rectangle{area}
 	for _, under := range m.Under(area) {
 		if l := m.layers[under.Index]; l != nil && slices.ContainsFunc(gaps, l.Area.Overlaps) {
-			if visible = append(visible, l); l.hides && len(gaps) < mostGaps {
+			visible = append(visible, l)
+			if l.hides && len(gaps) < mostGaps {
 				gaps = without(gaps, l.Area)
 			}
 		}

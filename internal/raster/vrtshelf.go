@@ -75,6 +75,9 @@ func (s *shelf) take(from *source, whole, area image.Rectangle, uses int) (rows 
 		recycleCell(own)
 		s.release(c)
 	}
+	if !fresh {
+		<-c.ready
+	}
 	if fresh {
 		own = cellBuffer(int(c.size))
 		err = from.decode(whole, slices.Collect(slices.Chunk(own, stride)))
@@ -82,11 +85,12 @@ func (s *shelf) take(from *source, whole, area image.Rectangle, uses int) (rows 
 			err = s.spill(c, own)
 		}
 		rows = within(slices.Collect(slices.Chunk(own, stride)), area, from.pixelBytes)
-		if c.err = err; !c.spills {
+		c.err = err
+		if !c.spills {
 			c.bytes, own = own, nil
 		}
 		close(c.ready)
-	} else if <-c.ready; c.err != nil {
+	} else if c.err != nil {
 		err = c.err
 	} else if c.spills {
 		own = cellBuffer(area.Dy() * stride)
@@ -141,7 +145,8 @@ func (s *shelf) reserve(from *source, whole image.Rectangle, uses int) (c *cell,
 func (s *shelf) release(c *cell) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.readers--; c.place == nil || c.left <= 0 || c.err != nil {
+	c.readers--
+	if c.place == nil || c.left <= 0 || c.err != nil {
 		s.remove(c)
 	}
 }

@@ -125,7 +125,8 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 		if h.Format == "gif" && l.Palette == nil {
 			return errors.New("unsupported GIF whose first frame does not fill the picture; convert it with gdal_translate")
 		}
-		if o.Bands, mask, err = choose(h, f); isConverted(*l) {
+		o.Bands, mask, err = choose(h, f)
+		if isConverted(*l) {
 			o.Bands = nil
 		}
 		if !Named(h.Format).Data {
@@ -137,7 +138,8 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata = nil, false, 0, false, ""
 		return err
 	}
-	if r, err = open(f, o); storage.Failure(f.Object) != nil {
+	r, err = open(f, o)
+	if storage.Failure(f.Object) != nil {
 		return nil, storage.Failure(f.Object)
 	}
 	return r, err
@@ -186,7 +188,8 @@ func (s *source) prepare() error {
 		l.x, l.y = s.mosaic.Axes(l.Layer, full.X, full.Y)
 		l.x, l.y, l.brushes = l.x.In(s.size.X), l.y.In(s.size.Y), s.brushes(l, first.stored)
 	}
-	if s.prepared = true; s.inOrder && d.size <= smallStream && storage.IsDistant(d.file.Object) {
+	s.prepared = true
+	if s.inOrder && d.size <= smallStream && storage.IsDistant(d.file.Object) {
 		storage.Expect(d.file.Object, 0, d.size)
 	}
 	s.mosaic.shelf.park(d, s)
@@ -236,7 +239,8 @@ func (s *source) chooseBands(h *header, file storage.File) error {
 		}
 	}
 	slices.Sort(s.bands)
-	if s.bands = slices.Compact(s.bands); isConverted(l) {
+	s.bands = slices.Compact(s.bands)
+	if isConverted(l) {
 		s.bands = []int{1, 2, 3}
 	}
 	return nil
@@ -277,7 +281,8 @@ func (s *source) chooseLevel(h *header) error {
 		return nil
 	}
 	r, err := s.open(levelsEnding, 0, func(h *header, f storage.File) ([]int, bool, error) {
-		if sizes = append(sizes, h.levels...); h.levels == nil {
+		sizes = append(sizes, h.levels...)
+		if h.levels == nil {
 			sizes = append(sizes, [2]int{h.Width, h.Height})
 		}
 		return firstBand(h, f)
@@ -307,7 +312,8 @@ func (s *source) chooseCells(d *decoder) {
 	case a.place != nil:
 		s.anyArea = a.place.convert == nil || a.place.convert.pixels == 1
 	case a.blocks == nil || a.blocks.inOrder:
-		if s.inOrder = true; s.staysOpen(d) {
+		s.inOrder = true
+		if s.staysOpen(d) {
 			s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
 		}
 	case !a.blocks.Any() || d.info.Format == "vrt": // which keeps its own cells
@@ -316,8 +322,9 @@ func (s *source) chooseCells(d *decoder) {
 		for s.cell = image.Pt(a.blocks.Width, a.blocks.Height); s.cell.X*s.cell.Y*s.pixelBytes < leastBytes; {
 			if s.cell.X < s.size.X {
 				s.cell.X *= 2
-			} else if s.cell.Y *= 2; s.cell.Y > s.mosaic.grid.Height {
-				s.cell.Y /= 2
+			} else if 2*s.cell.Y <= s.mosaic.grid.Height {
+				s.cell.Y *= 2
+			} else {
 				break
 			}
 		}
@@ -363,7 +370,8 @@ func (s *source) brushes(l *layer, stored samples.Layout) [][]vrt.Brush {
 		b := vrt.Brush{Pick: p, Band: m.Band(p.To).Type, Gain: m.gain(p.To), Valid: -1}
 		b.Src = vrt.Channel{Type: s.kind, At: slices.Index(s.bands, p.From+1), Of: s.pixelBytes / s.kind.Bytes()}
 		plane, to := m.channel(p.To)
-		if b.Dst = to; b.Src.At < 0 { // the alpha of converted colours
+		b.Dst = to
+		if b.Src.At < 0 { // the alpha of converted colours
 			b.Src.At = 0
 			b.Replace(255)
 		}
@@ -395,7 +403,8 @@ func (s *source) applyMask(b *vrt.Brush, stored samples.Layout) {
 	case s.mask != noMask:
 		b.Valid = len(s.bands)
 	case alphaMasks(stored) && !isAlpha:
-		if b.Valid = slices.Index(s.bands, stored.Alpha); b.Mask {
+		b.Valid = slices.Index(s.bands, stored.Alpha)
+		if b.Mask {
 			b.Src.At, b.Ratio = b.Valid, b.Ratio*255/stored.Type.White()
 			return
 		}

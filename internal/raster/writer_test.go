@@ -321,7 +321,8 @@ func TestFullDisk(t *testing.T) {
 type failAfter struct{ n int }
 
 func (f *failAfter) Write(b []byte) (int, error) {
-	if f.n -= len(b); f.n < 0 {
+	f.n -= len(b)
+	if f.n < 0 {
 		return 0, io.ErrShortWrite
 	}
 	return len(b), nil

@@ -35,7 +35,8 @@ func written(t *testing.T, o Output, samples []byte) []byte {
 		if err := errors.Join(w.Begin(), w.WriteRows(0, rows[:1]), w.WriteRows(1, rows[1:]), w.Finish()); err != nil {
 			t.Fatal(err)
 		}
-		if back := make([]byte, len(rows[0])); w.Direct() {
+		back := make([]byte, len(rows[0]))
+		if w.Direct() {
 			if err := o.ReadBack(local.Read(context.Background(), f), 1, [][]byte{back}); err != nil || !bytes.Equal(back, rows[1]) {
 				t.Errorf("%s: read back %q, %v", o.Format, back, err)
 			}

@@ -42,7 +42,8 @@ func (o Output) Zarr() zarr.Output {
 	if o.Meta.Axes != nil {
 		z.Axes = *o.Meta.Axes
 	}
-	if usual := o.writes().Compressions[0]; o.Compression == "" {
+	usual := o.writes().Compressions[0]
+	if o.Compression == "" {
 		z.Compression, z.Level = usual.Name, usual.Usual
 	}
 	return z

@@ -135,7 +135,8 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	case found == zarr.NestedChunk && m.Plain:
 		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
 	}
-	if h.stored, h.downsample = zarrLayout(m, p), p.Downsample; o.Level == AutoLevel {
+	h.stored, h.downsample = zarrLayout(m, p), p.Downsample
+	if o.Level == AutoLevel {
 		h.Full = h.levels[0]
 	}
 	h.deliver = func(s *samples.Step) error {
@@ -173,7 +174,8 @@ func zarrLayout(m *zarr.Image, p *zarr.Plane) samples.Layout {
 	if m.Name == "bool" {
 		l.White, l.Stretched = 1, true
 	}
-	if l.NotRGB = l.NotRGB || !metadata.AreRGB(m.Metadata(0, 0).Channels(m.Bands)); m.Type != dtype.Uint8 {
+	l.NotRGB = l.NotRGB || !metadata.AreRGB(m.Metadata(0, 0).Channels(m.Bands))
+	if m.Type != dtype.Uint8 {
 		l.NoRange = fmt.Errorf("a Zarr of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.Name)
 	}
 	return l

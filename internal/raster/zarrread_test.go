@@ -140,7 +140,8 @@ func TestZarrsOfOtherPrograms(t *testing.T) {
 		for i := range 3 * pages {
 			o := Options{MaxPixels: 1 << 30, Keeps: true, Page: i/3 + 1}
 			bands, x, y, width, height := rng.Perm(c.size("c")), 0, 0, c.size("x"), c.size("y")
-			if slices.Sort(bands); i%3 > 0 {
+			slices.Sort(bands)
+			if i%3 > 0 {
 				x, y, bands = rng.IntN(width), rng.IntN(height), rng.Perm(len(bands))[rng.IntN(len(bands)):]
 				width, height = 1+rng.IntN(width-x), 1+rng.IntN(height-y)
 				for _, b := range bands {
@@ -188,7 +189,8 @@ func TestTruncatedZarrs(t *testing.T) {
 			for page := range c.size("t") * c.size("z") {
 				s.files[file] = whole[:n]
 				_, _, err := s.read(name, Options{Page: page + 1})
-				if failed = failed || err != nil; err != nil && !strings.Contains(err.Error(), strings.TrimPrefix(file, name+"/")) {
+				failed = failed || err != nil
+				if err != nil && !strings.Contains(err.Error(), strings.TrimPrefix(file, name+"/")) {
 					t.Errorf("%s: the error does not name it: %v", file, err)
 				}
 			}

@@ -26,7 +26,8 @@ func TestZarrKeepsSamples(t *testing.T) {
 		want, fill := newPixels(o.Width, o.Height, o.PixelBytes()), float64(7*len(o.Nodata))
 		for y, row := range want.rows(0, o.Height) {
 			for x := range o.Width * o.Channels {
-				if typ.Set(row, x, fill); x/o.Channels >= 16 || y >= 16 {
+				typ.Set(row, x, fill)
+				if x/o.Channels >= 16 || y >= 16 {
 					typ.Set(row, x, 100*random.Float64())
 				}
 			}

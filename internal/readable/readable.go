@@ -54,7 +54,8 @@ func Quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\'
 func Shell(args ...string) string {
 	all := make([]string, len(args))
 	for i, a := range args {
-		if all[i] = a; strings.ContainsFunc(a, unprintable) {
+		all[i] = a
+		if strings.ContainsFunc(a, unprintable) {
 			all[i] = escaped(a)
 		} else if a == "" || strings.Trim(a, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=,@%+") != "" {
 			all[i] = Quote(a)

@@ -50,7 +50,8 @@ func TestEnviron(t *testing.T) {
 	if !slices.Contains(CommandEnviron(), "AWS_SECRET_ACCESS_KEY=1") {
 		t.Error("the commands of a local job lack a variable")
 	}
-	if Guard(); !slices.Equal(CommandEnviron(), env) {
+	Guard()
+	if !slices.Equal(CommandEnviron(), env) {
 		t.Error("the commands of a job with addresses inherit credentials")
 	}
 }

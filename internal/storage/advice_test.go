@@ -103,7 +103,8 @@ func TestAdvice(t *testing.T) {
 		v.Add(o, 0, 100)
 		v.Start()
 		v.End()
-		if synctest.Wait(); s.requests.Load() != 2 || s.canceled.Load() != 1 || time.Since(began) != time.Second {
+		synctest.Wait()
+		if s.requests.Load() != 2 || s.canceled.Load() != 1 || time.Since(began) != time.Second {
 			t.Errorf("%d requests and %d canceled ones in %v", s.requests.Load(), s.canceled.Load(), time.Since(began))
 		}
 	})

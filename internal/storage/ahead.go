@@ -244,7 +244,8 @@ func (a *Ahead) request(at, n int64, keep bool) *chunk {
 }
 
 func (a *Ahead) insert(c *chunk, keep bool) {
-	if c.kept = keep; keep {
+	c.kept = keep
+	if keep {
 		for a.room, a.kept = a.room-c.Len(), a.kept+1; (a.room < 0 || a.kept > mostChunks) && a.evict(); {
 		}
 	}
@@ -272,7 +273,8 @@ func (a *Ahead) evict() bool {
 
 // release ends one hold of a chunk.
 func (a *Ahead) release(c *chunk) {
-	if c.holds--; c.holds > 0 || c.kept {
+	c.holds--
+	if c.holds > 0 || c.kept {
 		return
 	}
 	i := a.after(c.From)

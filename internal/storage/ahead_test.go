@@ -54,7 +54,8 @@ func TestReadAhead(t *testing.T) {
 				t.Fatalf("%s: block %d: %v", name, i, err)
 			}
 		}
-		if o.Close(); c.requests.Load() > order.requests || c.bytes.Load() > blocks*size*115/100 {
+		o.Close()
+		if c.requests.Load() > order.requests || c.bytes.Load() > blocks*size*115/100 {
 			t.Errorf("%s: %d requests for %d bytes", name, c.requests.Load(), c.bytes.Load())
 		}
 	}

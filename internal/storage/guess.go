@@ -82,7 +82,8 @@ func (a *Ahead) followStride(at, n int64) {
 	}
 	a.last, a.strides = at, min(2*a.strides+2, 2*storeRequests)
 	for range a.strides {
-		if a.last += a.stride; a.last < a.size && a.find(a.last) == nil {
+		a.last += a.stride
+		if a.last < a.size && a.find(a.last) == nil {
 			a.follow(a.last, n, 0)
 		}
 	}

@@ -75,7 +75,8 @@ type linkEntry struct {
 func (c *linkCache) hold(ctx context.Context, want Expected) *linkEntry {
 	e := c.entries[want.Name]
 	if e != nil {
-		if e.holders++; e.place != nil {
+		e.holders++
+		if e.place != nil {
 			c.idle.Remove(e.place)
 			c.idleBytes, e.place = c.idleBytes-e.bytes, nil
 		}
@@ -113,13 +114,15 @@ func (c *linkCache) fetch(ctx context.Context, e *linkEntry) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e.err = err; err == nil {
+	e.err = err
+	if err == nil {
 		e.object = o
 	}
 	if e.Most > 0 && err == nil {
 		c.usual = max(info.Size, c.usual-c.usual/16)
 	}
-	if close(e.ready); e.holders == 0 && e.dropped {
+	close(e.ready)
+	if e.holders == 0 && e.dropped {
 		c.drop(e)
 	}
 }
@@ -144,14 +147,16 @@ func (c *linkCache) drop(e *linkEntry) {
 	if !e.dropped {
 		delete(c.entries, e.Name)
 	}
-	if e.dropped = true; e.place != nil {
+	e.dropped = true
+	if e.place != nil {
 		c.idle.Remove(e.place)
 		c.idleBytes, e.place = c.idleBytes-e.bytes, nil
 	}
 	if e.holders > 0 {
 		return
 	}
-	if e.cancel(); e.object != nil {
+	e.cancel()
+	if e.object != nil {
 		_ = e.object.Close() // nothing was written
 		e.object = nil
 	}

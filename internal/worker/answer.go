@@ -40,7 +40,8 @@ func readHeader(r io.Reader) (*npy.Header, error) {
 	n := 0
 	for n < len(npy.Magic) {
 		more, err := r.Read(first[n:])
-		if n += more; !strings.HasPrefix(npy.Magic, string(first[:min(n, len(npy.Magic))])) {
+		n += more
+		if !strings.HasPrefix(npy.Magic, string(first[:min(n, len(npy.Magic))])) {
 			return nil, strayOutput(first[:n])
 		}
 		if err != nil {
@@ -165,7 +166,8 @@ func (a *answer) check(h *npy.Header, name string) string {
 	case a.bands < 1 || a.bands > maxBands:
 		return fmt.Sprintf("returned shape %s; a result has 1 to %d bands", npy.ShapeText(s), maxBands)
 	case !a.trial && (t != a.code.Type || a.bands != a.code.Bands):
-		if a.differs = true; name != t.String() {
+		a.differs = true
+		if name != t.String() {
 			name += " (stored as " + t.String() + ")"
 		}
 		return fmt.Sprintf("returned %s with bands=%d instead of %s with bands=%d; every block must have the type and the bands "+
@@ -231,7 +233,8 @@ func narrow(dst, src []byte, name string) error {
 func fit[From int64 | uint64, To int32 | uint32](dst, src []byte) error {
 	to := dtype.View[To](dst)
 	for i, v := range dtype.View[From](src) {
-		if to[i] = To(v); From(To(v)) != v {
+		to[i] = To(v)
+		if From(To(v)) != v {
 			return &refusal{text: fmt.Sprintf("returned the %T value %d, which does not fit into %T; "+
 				"return smaller values, or float64", v, v, To(0))}
 		}

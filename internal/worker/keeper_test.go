@@ -68,7 +68,8 @@ func TestNoOrphans(t *testing.T) {
 			defer f.Close()
 			_ = f.SetDeadline(time.Now().Add(time.Minute))
 			_, err = bufio.NewReader(f).ReadByte()
-			if stop(); err == nil {
+			stop()
+			if err == nil {
 				_, err = io.ReadAll(f)
 			}
 			if err != nil {

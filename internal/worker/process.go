@@ -44,7 +44,8 @@ func (pool *Pool) startProcess(args, env []string, prints *os.File) (_ *process,
 	var ours, theirs [4]*os.File // stdin, stdout, stderr and the lifeline
 	defer func() {
 		for i := range ours {
-			if theirs[i].Close(); err != nil {
+			theirs[i].Close()
+			if err != nil {
 				ours[i].Close()
 			}
 		}
@@ -95,7 +96,8 @@ func (p *process) await(keeper *exec.Cmd, stderr *os.File) {
 	}()
 	_ = keeper.Wait() // the status says more
 	ws := keeper.ProcessState.Sys().(syscall.WaitStatus)
-	if p.status = statusOf(ws); ws.Signaled() {
+	p.status = statusOf(ws)
+	if ws.Signaled() {
 		// Orphans may keep the streams open.
 		p.interrupt()
 		_ = stderr.SetDeadline(time.Now().Add(killTime))

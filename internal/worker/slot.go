@@ -203,7 +203,8 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samp
 		// The next block would get this output as its result.
 		defer s.kill()
 		var stray [48]byte
-		if n, _ := p.out.Read(stray[:]); stray[0] != npy.Magic[0] {
+		n, _ := p.out.Read(stray[:])
+		if stray[0] != npy.Magic[0] {
 			return strayOutput(stray[:n])
 		}
 		return &refusal{text: "wrote more than one array for a block"}
@@ -237,7 +238,8 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samp
 		case sendErr = <-sent:
 			sent = nil
 		case err = <-received:
-			if received = nil; sent != nil {
+			received = nil
+			if sent != nil {
 				patience = time.After(exitTime)
 			}
 		case <-patience: // it has answered or closed stdout, but does not read

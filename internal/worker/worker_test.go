@@ -248,7 +248,8 @@ func BenchmarkIdentity(b *testing.B) {
 				for b.Loop() && err == nil {
 					err = p.Call(b.Context(), code, block, result)
 				}
-				if p.Close(); err != nil {
+				p.Close()
+				if err != nil {
 					b.Fatal(err)
 				}
 				b.ReportMetric(float64(b.N*len(result))/1e6/(cpu()-before), "MB/CPU-s") // including the start

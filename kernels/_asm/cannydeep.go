@@ -148,7 +148,8 @@ func (w width) deepPeaks() {
 	PDEPQ(ones, strong, strong)
 	ADDQ(strong, labels)
 	Label("store")
-	if to := (Mem{Base: dst, Index: x, Scale: 1}); w == avx512 {
+	to := (Mem{Base: dst, Index: x, Scale: 1})
+	if w == avx512 {
 		MOVQ(labels, to)
 	} else {
 		MOVL(labels.As32(), to)

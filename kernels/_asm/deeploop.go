@@ -65,7 +65,8 @@ func (l deepLoop) each(in, out int, body func()) {
 
 // put stores register i of the result.
 func (l deepLoop) put(i int, v Register) {
-	if m := (Mem{Base: l.dst, Disp: i * l.size()}); *l.streams {
+	m := (Mem{Base: l.dst, Disp: i * l.size()})
+	if *l.streams {
 		VMOVNTPS(v, m)
 	} else {
 		VMOVUPS(v, m)

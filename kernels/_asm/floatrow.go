@@ -300,7 +300,8 @@ func (s rowSamples) storeWords(v VecVirtual, dst Mem) {
 		return
 	}
 	half, pack := XMM(), VPACKUSDW
-	if VEXTRACTI128(Imm(1), v, half); s.signed {
+	VEXTRACTI128(Imm(1), v, half)
+	if s.signed {
 		pack = VPACKSSDW
 	}
 	pack(half, v.AsX(), half)

@@ -263,7 +263,8 @@ func (w width) inverseBoth(in [8]Op) {
 			} else {
 				VPUNPCKHDQ(right, left, v)
 			}
-			if second := (Mem{Base: dst, Index: stride, Scale: 1}); w == avx512 {
+			second := (Mem{Base: dst, Index: stride, Scale: 1})
+			if w == avx512 {
 				VPERMQ(v, w.load(table("twoRows", dwords(0, 0, 2, 0, 4, 0, 6, 0, 1, 0, 3, 0, 5, 0, 7, 0))), v)
 				VMOVDQU64(v.AsY(), Mem{Base: dst})
 				VEXTRACTI64X4(Imm(1), v, second)

@@ -112,7 +112,8 @@ func (w width) powersOfTwo(xs []VecVirtual, coefficients Register) {
 		VBROADCASTSS(Mem{Base: coefficients, Disp: 4 * 5}, sum)
 		for k := 4; k >= 0; k-- {
 			VMULPS(x, sum, sum)
-			if m := (Mem{Base: coefficients, Disp: 4 * k}); w == avx512 {
+			m := (Mem{Base: coefficients, Disp: 4 * k})
+			if w == avx512 {
 				VADDPS_BCST(m, sum, sum)
 			} else {
 				VBROADCASTSS(m, whole)

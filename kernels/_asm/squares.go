@@ -125,7 +125,8 @@ func shiftIndexes() Mem { return table("shiftIndexes", places(128, func(i int) i
 func (w width) squaresByNetwork(base, what string, t ordered, input squaresInput, n *network, result, greatest func(y int) int) {
 	var results []int
 	for y := squareRows - 1; y >= 0; y-- {
-		if r := result(y); t.float {
+		r := result(y)
+		if t.float {
 			results = append(results, greatest(y), r)
 		} else {
 			results = append(results, r)
@@ -137,7 +138,8 @@ func (w width) squaresByNetwork(base, what string, t ordered, input squaresInput
 	spare, top := free[0], free[1]
 	var k keys
 	if t.float {
-		if k, free = w.keys(nanGreatest), free[2:]; w == avx512 {
+		k, free = w.keys(nanGreatest), free[2:]
+		if w == avx512 {
 			k, free = k.in(free[0], free[1]), free[2:]
 		}
 	}

@@ -104,7 +104,8 @@ func (w width) symmetric(base string, abs bool) {
 	var weights [4]Op
 	for i := range weights {
 		m := Mem{Base: table, Disp: block * i}
-		if weights[i] = m; w == avx512 { // AVX2 has too few registers
+		weights[i] = m
+		if w == avx512 { // AVX2 has too few registers
 			weights[i] = w.load(m)
 		}
 	}
@@ -147,7 +148,8 @@ func (w width) symmetric(base string, abs bool) {
 				}
 				outer[half] = corner
 			}
-			if above = here; y > 1 {
+			above = here
+			if y > 1 {
 				VPACKUSWB(sums[1], sums[0], sums[0])
 				w.move(sums[0], Mem{Base: to[y-2]})
 				PREFETCHT1(Mem{Base: to[y-2], Index: dstAhead, Scale: 1})

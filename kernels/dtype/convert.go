@@ -112,7 +112,8 @@ func narrow[T uint8 | uint16 | uint32](dst []T, values []float64, t Type) {
 func narrowFloats(dst []float32, values []float64, nan float32) {
 	dst = dst[:len(values)]
 	for i, v := range values {
-		if dst[i] = float32(v); v != v {
+		dst[i] = float32(v)
+		if v != v {
 			dst[i] = nan
 		}
 	}

@@ -32,7 +32,8 @@ func TestConvert(t *testing.T) {
 				for i := range n {
 					to.Set(want, i, float64(line[0]*from.At(src, i))+line[1])
 				}
-				if Convert(got, to, src, from, line[0], line[1]); !bytes.Equal(got, want) {
+				Convert(got, to, src, from, line[0], line[1])
+				if !bytes.Equal(got, want) {
 					t.Fatalf("%v: %d of %v to %v with %v:\n%x, want\n%x", path, n, from, to, line, got, want)
 				}
 			}

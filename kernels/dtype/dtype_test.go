@@ -19,11 +19,13 @@ func TestSetAndAt(t *testing.T) {
 		}
 		row := make([]byte, 2*kind.Bytes())
 		for v, want := range cases {
-			if kind.Set(row, 1, v); kind.At(row, 1) != want || kind.At(row, 0) != 0 {
+			kind.Set(row, 1, v)
+			if kind.At(row, 1) != want || kind.At(row, 0) != 0 {
 				t.Errorf("%v: %v became %v, want %v", kind, v, kind.At(row, 1), want)
 			}
 		}
-		if kind.Set(row, 1, math.NaN()); math.IsNaN(kind.At(row, 1)) != kind.IsFloat() {
+		kind.Set(row, 1, math.NaN())
+		if math.IsNaN(kind.At(row, 1)) != kind.IsFloat() {
 			t.Errorf("%v: NaN became %v", kind, kind.At(row, 1))
 		}
 	}

@@ -29,7 +29,8 @@ func corners(p Plane) (found []corner) {
 		}
 		peaks(peak, &measure[a], &measure[b], &measure[c])
 		for i, v := range peak {
-			if x := i + edge; v > weakest {
+			x := i + edge
+			if v > weakest {
 				inside := min(256*min(x, w-1-x)/w, 256*min(y, h-1-y)/h, 64)
 				found = append(found, corner{x, y, root(int(v)) * inside * inside})
 			}

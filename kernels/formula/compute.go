@@ -29,7 +29,8 @@ func (f *Formula) Pixel(out, in []float64, nodata dtype.Nodata) {
 			}
 			stack = append(stack, float64(float32(v)))
 		}
-		if out[c] = stack[0]; !valid {
+		out[c] = stack[0]
+		if !valid {
 			out[c] = math.NaN()
 		}
 	}

@@ -29,7 +29,8 @@ func TestValues(t *testing.T) {
 			t.Fatalf("%s: %v", text, err)
 		}
 		var got [1]float64
-		if f.Pixel(got[:], []float64{2, 3, 8}, ""); got[0] != float64(float32(want)) && (got[0] == got[0] || want == want) {
+		f.Pixel(got[:], []float64{2, 3, 8}, "")
+		if got[0] != float64(float32(want)) && (got[0] == got[0] || want == want) {
 			t.Errorf("%s = %v, want %v", text, got[0], want)
 		}
 	}
@@ -114,7 +115,8 @@ func FuzzParse(f *testing.F) {
 					if i%n == 0 {
 						formula.Pixel(pixel, []float64{float64(at[0]), float64(at[1]), float64(at[2])}, nodata)
 					}
-					if dtype.Float32.Set(want, 0, pixel[i%n]); math.Float32bits(v) != dtype.View[uint32](want)[0] {
+					dtype.Float32.Set(want, 0, pixel[i%n])
+					if math.Float32bits(v) != dtype.View[uint32](want)[0] {
 						t.Fatalf("%v with nodata %q on %v: %v, want %v", at[:bands], nodata, path, v, pixel[i%n])
 					}
 				}

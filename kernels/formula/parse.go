@@ -69,7 +69,8 @@ func Parse(text string, bands int) (*Formula, error) {
 			p.fail("too many output bands; the limit is %d", MaxBands)
 		}
 		p.outputs, p.height = append(p.outputs, nil), 0
-		if p.comparison(); p.token == "" {
+		p.comparison()
+		if p.token == "" {
 			break
 		} else if p.token != ";" {
 			p.unexpected("an operator")
@@ -177,7 +178,8 @@ func (p *parser) unexpected(wanted string) {
 }
 
 func (p *parser) emit(s step) {
-	if p.height++; s.function != nil {
+	p.height++
+	if s.function != nil {
 		p.height -= s.function.arguments
 	}
 	p.depth = max(p.depth, p.height)
@@ -224,7 +226,8 @@ func (p *parser) factor() {
 	switch first := (token + " ")[0]; {
 	case token == "+" || token == "-":
 		p.next()
-		if p.factor(); token == "-" {
+		p.factor()
+		if token == "-" {
 			p.call(negation)
 		}
 		return
@@ -260,12 +263,14 @@ func (p *parser) factor() {
 // arguments reads a call, up to its closing parenthesis.
 func (p *parser) arguments(name string) {
 	wanted, folds := functions[name].arguments, name == "min" || name == "max"
-	if p.next(); p.token != "(" {
+	p.next()
+	if p.token != "(" {
 		p.unexpected("( after " + name)
 	}
 	for given := 1; p.err == nil; given++ {
 		p.next()
-		if p.comparison(); given >= wanted {
+		p.comparison()
+		if given >= wanted {
 			p.call(name)
 		}
 		switch {

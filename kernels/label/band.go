@@ -116,7 +116,8 @@ func (w *worker) join(b *band) error {
 		}
 		var marks []byte
 		var flag uint64
-		if w.above, w.runs = w.runs, w.above[:0]; y < b.Hi {
+		w.above, w.runs = w.runs, w.above[:0]
+		if y < b.Hi {
 			var err error
 			if marks, err = l.readMarks(i, &w.marks); err != nil {
 				return err
@@ -131,7 +132,8 @@ func (w *worker) join(b *band) error {
 			w.runs[k].Label, areas[k] = uint32(k), uint64(run.Hi-run.Lo)|flag
 		}
 		s.connect(w.above, w.runs, marks)
-		if records := s.join(); y > b.Lo {
+		records := s.join()
+		if y > b.Lo {
 			if err := b.records.write(l.starts[i-1], bytesOf(records)); err != nil {
 				return err
 			}

@@ -82,7 +82,8 @@ var errBroken = errors.New("broken")
 func (s seat) Place() (int, int) { return s.rank, len(s.links) }
 
 func (s seat) Send(to int, b []byte) error {
-	if s.bytes.Add(int64(len(b))); s.messages.Add(1) == s.breaksAt {
+	s.bytes.Add(int64(len(b)))
+	if s.messages.Add(1) == s.breaksAt {
 		close(s.broken)
 	}
 	select {
@@ -172,7 +173,8 @@ func check(t *testing.T, name string, r Rule, rows [][]byte, owners []int, all [
 		}
 	}
 	for rank, l := range all {
-		if l.Close(); l.Count() != count {
+		l.Close()
+		if l.Count() != count {
 			t.Fatalf("%s, %+v: rank %d counts %d objects, want %d", name, r, rank, l.Count(), count)
 		}
 	}
@@ -197,7 +199,8 @@ func TestEqualsFlood(t *testing.T) {
 		}
 		ranks, tile, owners := 1+rng.IntN(5), 1+rng.IntN(12), make([]int, len(rows))
 		for y := range owners {
-			if owners[y] = owners[max(0, y-1)]; y%tile == 0 {
+			owners[y] = owners[max(0, y-1)]
+			if y%tile == 0 {
 				owners[y] = rng.IntN(ranks)
 			}
 		}
@@ -238,7 +241,8 @@ func TestOnlyBordersTravel(t *testing.T) {
 		if errors.Join(errs...) != nil || n.messages.Load() != 4*(ranks-1) || n.bytes.Load() > 21*side*(ranks-1) {
 			t.Errorf("%s: %v, %d messages with %d bytes", name, errs, n.messages.Load(), n.bytes.Load())
 		}
-		if check(t, name, Rule{}, rows, owners, all); name != "checkerboard" && all[0].Count() != 1 {
+		check(t, name, Rule{}, rows, owners, all)
+		if name != "checkerboard" && all[0].Count() != 1 {
 			t.Errorf("%s has %d objects", name, all[0].Count())
 		}
 	}
@@ -248,7 +252,8 @@ func TestErrors(t *testing.T) {
 	rows, owners := picture(5, 4, func(x, y int) bool { return (x+y)%2 == 0 }), []int{0, 0, 1, 1}
 	mostObjects = 9
 	_, errs := resolve(t, deal(t, Rule{}, rows, owners, 2, 0, nil), 1, 0)
-	if mostObjects = math.MaxUint32; !errors.Is(errs[0], ErrTooMany) || !errors.Is(errs[1], ErrTooMany) {
+	mostObjects = math.MaxUint32
+	if !errors.Is(errs[0], ErrTooMany) || !errors.Is(errs[1], ErrTooMany) {
 		t.Errorf("10 objects: %v", errs)
 	}
 	if err := deal(t, Rule{}, rows, owners, 2, 0, nil)[0].Resolve(t.Context(), 1, nil); err == nil {

@@ -119,7 +119,8 @@ func (l layout) appendRuns(dst []Span, marks []byte, n int) []Span {
 	for i, w := range set {
 		left := w<<1 | before>>63
 		changes := w ^ left
-		if before = w; unlike != nil {
+		before = w
+		if unlike != nil {
 			changes |= unlike[i]
 		}
 		for b := changes & w; b != 0; b &= b - 1 {
@@ -230,7 +231,8 @@ func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) 
 func (m *Marker) Mark(dst, row, above []byte) {
 	if m.clean != nil {
 		m.clean(m.here, row)
-		if row = m.here; m.ByValue {
+		row = m.here
+		if m.ByValue {
 			m.clean(m.above, above)
 			above = m.above
 		}

@@ -117,7 +117,8 @@ func (l *Labels) exchange(ctx context.Context, post Post) error {
 }
 
 func (l *Labels) setCount(n uint64) error {
-	if l.count = uint32(n); n > mostObjects {
+	l.count = uint32(n)
+	if n > mostObjects {
 		return fmt.Errorf("components: %w: %d; drop small ones with min-area, or crop the picture", ErrTooMany, n)
 	}
 	return nil
@@ -249,7 +250,8 @@ func (m *merger) answer(y layer) error {
 	m.buffer = binary.LittleEndian.AppendUint32(m.buffer[:0], s.count)
 	s.number(records, gaps)
 	s.count += gaps[y.nodes]
-	if m.buffer = append(m.buffer, bytesOf(records)...); y.rank > 0 {
+	m.buffer = append(m.buffer, bytesOf(records)...)
+	if y.rank > 0 {
 		return m.post.Send(y.rank, m.buffer)
 	}
 	return m.of.bands[y.band].take(m.buffer)

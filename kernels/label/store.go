@@ -66,7 +66,8 @@ func (r region) read(at int64, n int, buffer *[]byte) ([]byte, error) {
 	if r.file == nil {
 		return r.memory[at:][:n], nil
 	}
-	if *buffer = resized(*buffer, n); n == 0 {
+	*buffer = resized(*buffer, n)
+	if n == 0 {
 		return nil, nil
 	}
 	_, err := r.file.ReadAt(*buffer, r.at+at)

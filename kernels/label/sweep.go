@@ -216,7 +216,8 @@ func (s *sweep) number(records, gaps []uint32) {
 			count++
 			label = count
 		}
-		if records[i] = label; record&kindBits == continues {
+		records[i] = label
+		if record&kindBits == continues {
 			handing[record&indexBits] = 1<<32 | uint64(label)
 		}
 	}

@@ -74,7 +74,8 @@ func Transpose(dst, src [][]byte, size int, mirrors, flips bool) {
 		for ; path >= simd.AVX2 && size <= 4 && column*size+loadBytes <= len(dst)*size; column += blockColumns {
 			for i := range starts {
 				to := target(column + i)
-				if starts[i] = &to[0]; whole < len(rows) {
+				starts[i] = &to[0]
+				if whole < len(rows) {
 					copyColumn(to[whole*size:], rows[whole:], (column+i)*size, size)
 				}
 			}

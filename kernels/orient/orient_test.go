@@ -23,7 +23,8 @@ func TestEveryPixelReachesItsPlace(t *testing.T) {
 			_, _ = noise.Read(all)
 			src := slices.Collect(slices.Chunk(all, width*size))
 			dst := slices.Collect(slices.Chunk(make([]byte, len(all)), height*size))
-			if Transpose(dst, src, size, mirrors, flips); flips {
+			Transpose(dst, src, size, mirrors, flips)
+			if flips {
 				slices.Reverse(dst)
 			}
 			for x, row := range dst {

@@ -114,7 +114,8 @@ func (s *Survey) Finish(t Tally) {
 		b := &s.bands[i]
 		own := t[b.start:]
 		if s.known == 0 {
-			if b.count(own, s.step); s.nanIsNodata {
+			b.count(own, s.step)
+			if s.nanIsNodata {
 				b.Nodata, b.NaN = b.NaN, 0
 			}
 		}
@@ -161,7 +162,8 @@ func (s *Survey) Bands() []Band {
 	for i, b := range s.bands {
 		var v [wanted]float64
 		for j, sample := range b.samples {
-			if v[j] = valueOf(sample.prefix, s.kind); b.Valid == 0 {
+			v[j] = valueOf(sample.prefix, s.kind)
+			if b.Valid == 0 {
 				v[j] = math.NaN()
 			}
 		}

@@ -151,7 +151,8 @@ func moments(own Tally, n int64, centre float64) (mean, deviation float64) {
 	if offset == nil {
 		return math.NaN(), math.NaN()
 	}
-	if mean, _ = offset.Float64(); square == nil {
+	mean, _ = offset.Float64()
+	if square == nil {
 		return centre + mean, math.NaN()
 	}
 	variance, _ := square.Sub(square, offset.Mul(offset, offset)).Float64()

@@ -18,7 +18,8 @@ type questions struct {
 func (r *Rank) Ask(ctx context.Context, question []byte) ([]byte, error) {
 	q, answer := &r.questions, make(chan []byte, 1)
 	q.mu.Lock()
-	if q.last++; q.open == nil {
+	q.last++
+	if q.open == nil {
 		q.open = make(map[uint32]chan []byte)
 	}
 	id := q.last

@@ -67,7 +67,8 @@ func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 		if silent > latest*2/5 { // a heartbeat is overdue
 			elapsed /= time.Duration(b.overload())
 		}
-		if silent += elapsed; silent > time.Duration(limit.Load()) {
+		silent += elapsed
+		if silent > time.Duration(limit.Load()) {
 			expire()
 			return
 		}

@@ -161,7 +161,8 @@ func (l *Link) take() frame {
 	defer l.mu.Unlock()
 	f := l.inbox[l.taken]
 	delete(l.inbox, l.taken)
-	if l.taken += uint64(len(f)); l.taken >= l.told+confirmEvery {
+	l.taken += uint64(len(f))
+	if l.taken >= l.told+confirmEvery {
 		l.told = l.taken
 		go l.write(newFrame(kindConfirm, l.told, nil))
 	}

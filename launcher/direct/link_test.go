@@ -103,7 +103,8 @@ type cut struct {
 
 func (c *cut) Read(p []byte) (int, error) {
 	n, err := c.Link.Read(p)
-	if c.left -= n; c.left < 0 {
+	c.left -= n
+	if c.left < 0 {
 		return 0, io.ErrUnexpectedEOF
 	}
 	return n, err

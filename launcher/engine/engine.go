@@ -70,7 +70,8 @@ func Detect(choice string, p Process) (*Cluster, error) {
 		if choice != Auto && choice != e.name && e.name != MPI {
 			continue
 		}
-		if c := e.read(v); v.err != nil {
+		c := e.read(v)
+		if v.err != nil {
 			return nil, v.err
 		} else if c != nil {
 			return c, nil

@@ -91,7 +91,8 @@ func (v *variables) nodes(cpusPerTask int) (all []Node) {
 		if len(tasks) == len(hosts) { // in a step, it may describe only the step
 			n.Tasks = tasks[i]
 		}
-		if n.CPUs = max(1, n.Tasks) * cpusPerTask; cpus != nil {
+		n.CPUs = max(1, n.Tasks) * cpusPerTask
+		if cpus != nil {
 			n.CPUs = cpus[i]
 		}
 		n.Tasks = cmp.Or(n.Tasks, n.CPUs/cpusPerTask, 1)

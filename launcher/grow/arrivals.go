@@ -45,7 +45,8 @@ func (g *grower) followArrivals(now time.Time) {
 	a.late = min(a.late, missing)
 	switch {
 	case missing == a.late:
-		if a.awaited = (time.Time{}); n > 0 {
+		a.awaited = (time.Time{})
+		if n > 0 {
 			a.booting = time.Time{}
 		}
 	case g.failure != "", g.granted != g.asked: // a script may return only when its machines have booted

@@ -57,7 +57,8 @@ func Start(c Config) (stop func(), err error) {
 		}
 		boot := a.loadBoot()
 		g := &grower{Config: c, request: a.request, policy: policy{Limits: c.Limits, boot: boot}}
-		if g.run(ctx); g.policy.boot != boot {
+		g.run(ctx)
+		if g.policy.boot != boot {
 			a.saveBoot(g.policy.boot)
 		}
 		if g.asked > 0 {
@@ -153,7 +154,8 @@ func (g *grower) run(ctx context.Context) {
 // background runs a slow task, and then lets run call the function that the task returns.
 func (g *grower) background(ctx context.Context, task func() func()) {
 	g.tasks.Go(func() {
-		if apply := task(); ctx.Err() == nil {
+		apply := task()
+		if ctx.Err() == nil {
 			select {
 			case g.results <- apply:
 			case <-ctx.Done():
@@ -205,7 +207,8 @@ func (g *grower) check() {
 	g.followArrivals(c.at)
 	c.machines, c.late = g.count(working), g.arrivals.late
 	before := g.policy.ceiling
-	if g.policy.decide(c); g.policy.ceiling > before {
+	g.policy.decide(c)
+	if g.policy.ceiling > before {
 		g.Log.Info(fmt.Sprintf("growing stops at %s: the last step brought less than half of its share; the head's disk or network may be the limit",
 			readable.Count(g.policy.ceiling, "machine")))
 	}
@@ -240,7 +243,8 @@ func (g *grower) order(ctx context.Context, m *machine) {
 			switch {
 			case m.phase != from:
 			case err == nil, errors.Is(err, needless), errors.Is(err, roster.ErrHead):
-				if m.phase, m.retry = to, (backoff{}); to == working {
+				m.phase, m.retry = to, (backoff{})
+				if to == working {
 					g.arrived(m)
 				}
 			default:

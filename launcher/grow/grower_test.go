@@ -175,7 +175,8 @@ func TestDeadMachine(t *testing.T) {
 	} {
 		c := &cloud{pixels: 1e6, boot: 2 * time.Second, dead: dead}
 		c.expect(t, func() {
-			if time.Sleep(80 * time.Second); c.working() != 10 { // on synctest's clock
+			time.Sleep(80 * time.Second)
+			if c.working() != 10 { // on synctest's clock
 				t.Errorf("without %s: %v", dead, c.Hosts())
 			}
 		}, want...)

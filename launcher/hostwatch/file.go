@@ -75,7 +75,8 @@ func (f *hostfile) poll() []hostfiles.Host {
 		}
 		f.last, f.handled = now, false
 	}
-	if f.quiet++; f.handled || f.quiet < quietPolls {
+	f.quiet++
+	if f.handled || f.quiet < quietPolls {
 		return nil
 	}
 	hosts, notice, err := f.parse()

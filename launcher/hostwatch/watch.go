@@ -151,7 +151,8 @@ func (w *watcher) order(ctx context.Context, e *entry, change func(context.Conte
 			}
 		}
 		answer := func() {
-			if e.ordered = none; !again {
+			e.ordered = none
+			if !again {
 				handle(e, err)
 			} else if e.task == none {
 				e.task = task

@@ -119,7 +119,8 @@ func TestEdits(t *testing.T) {
 					if text == "DELETE" {
 						must(t, os.Remove(path))
 					}
-					if time.Sleep(time.Second); !strings.Contains(text, "soon") {
+					time.Sleep(time.Second)
+					if !strings.Contains(text, "soon") {
 						time.Sleep(time.Second)
 					}
 					f.note("|")

@@ -149,7 +149,8 @@ func (d *drafts) remove() {
 	for _, path := range d.paths {
 		jobs.RemoveTemporary(path)
 	}
-	if d.paths = nil; d.record != nil && d.record.aborted {
+	d.paths = nil
+	if d.record != nil && d.record.aborted {
 		return
 	}
 	for address, u := range d.uploads {

@@ -44,7 +44,8 @@ func pretend(t *testing.T, o *job.Options) *launcher.Fleet {
 // outcome runs a job, and returns the bytes of its outputs and how many tiles were computed.
 func outcome(t *testing.T, o job.Options) (all []byte, tiles int64) {
 	dir := t.TempDir()
-	if o.Output = dir; o.Many == nil {
+	o.Output = dir
+	if o.Many == nil {
 		o.Output = filepath.Join(dir, "out")
 	}
 	report, err := job.Run(t.Context(), o)
@@ -52,14 +53,16 @@ func outcome(t *testing.T, o job.Options) (all []byte, tiles int64) {
 		t.Errorf("%v: %+v", err, report)
 	}
 	for _, r := range report.Ranks {
-		if tiles += r.Tiles; r.TilesRedone > 0 {
+		tiles += r.Tiles
+		if r.TilesRedone > 0 {
 			t.Errorf("tiles were computed again: %+v", r)
 		}
 	}
 	names, _ := filepath.Glob(dir + "/*")
 	for _, name := range names {
 		b, err := os.ReadFile(name)
-		if all = append(all, b...); err != nil {
+		all = append(all, b...)
+		if err != nil {
 			t.Error(err)
 		}
 	}
@@ -99,7 +102,8 @@ func TestHostsComeAndGo(t *testing.T) {
 						err, old = fleet.Remove(t.Context(), old), next
 					}
 				}
-				if t.Logf("%v: %d hosts were exchanged", o.Ops, n-1); !errors.Is(err, roster.ErrEnded) {
+				t.Logf("%v: %d hosts were exchanged", o.Ops, n-1)
+				if !errors.Is(err, roster.ErrEnded) {
 					t.Error(err)
 				}
 			})
@@ -155,7 +159,8 @@ func TestRefusedChanges(t *testing.T) {
 	}()
 	report, err := job.Run(ctx, o)
 	fleet.Close()
-	if <-ctx.Done(); !errors.Is(err, context.Canceled) || report.Restarts > 0 {
+	<-ctx.Done()
+	if !errors.Is(err, context.Canceled) || report.Restarts > 0 {
 		t.Errorf("%v: %+v", err, report)
 	}
 	events := 0

@@ -138,8 +138,10 @@ func (f *folderStacks) take(r *folder.Record) bool {
 	}
 	f.ended += 1 / float64(s.count())
 	plane := *r
-	if plane.Out = filepath.Base(r.Out); r.State == folder.Failed {
-		if s.failures = append(s.failures, failureOf(r)); s.code == nil && r.Kind == folder.CodeFailed {
+	plane.Out = filepath.Base(r.Out)
+	if r.State == folder.Failed {
+		s.failures = append(s.failures, failureOf(r))
+		if s.code == nil && r.Kind == folder.CodeFailed {
 			s.code = r
 		}
 		return true
@@ -197,7 +199,8 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 		case err != nil:
 			f.fail(s.entry, f.whyNot(err))
 		default:
-			if s.removePlanes(); downloaded != nil && f.confirm(ctx) == nil {
+			s.removePlanes()
+			if downloaded != nil && f.confirm(ctx) == nil {
 				_ = f.Store.Remote.Remove(ctx, downloaded...) // the rest goes with the draft
 			}
 		}

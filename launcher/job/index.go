@@ -107,7 +107,8 @@ func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 			return err
 		}
 		if i == 0 {
-			if dir = storage.Dir(p.path); x.Many.List == "" {
+			dir = storage.Dir(p.path)
+			if x.Many.List == "" {
 				dir, _ = absFolder(strings.TrimSuffix(p.path, p.name)) // it is absolute
 			}
 		}
@@ -116,7 +117,8 @@ func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 		}
 		all[i] = foundPicture{p.path, hashedName(p.path)}
 	}
-	if x.content.Folder = dir; x.update != nil && len(all) > 0 {
+	x.content.Folder = dir
+	if x.update != nil && len(all) > 0 {
 		return x.update.match(ctx, all)
 	}
 	return nil

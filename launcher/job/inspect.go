@@ -25,7 +25,8 @@ type picture struct {
 }
 
 func (p *picture) close() {
-	if p.files.close(); p.remote != nil {
+	p.files.close()
+	if p.remote != nil {
 		p.remote.Close()
 	}
 }

@@ -141,7 +141,8 @@ func slowest(hosts []HostReport, code bool) (name string, loss float64) {
 		// Fewer rows a second are no proof: some rows are harder to decode, and the head serves files.
 		proven := granted(h) < slowSpeed || !h.Local && !code && operations(h) < slowSpeed
 		if s := speed(h); s < slowSpeed && proven && h.BusySeconds >= leastSeconds && h.part(h.BusySeconds) > mostTime {
-			if loss += (1 - s) / float64(len(hosts)); s < least {
+			loss += (1 - s) / float64(len(hosts))
+			if s < least {
 				name, least = h.Host, s
 			}
 		}

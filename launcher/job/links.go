@@ -78,7 +78,8 @@ func (r *run) replaced(ctx context.Context, set *links.Set) string {
 	if !out.IsDir() {
 		folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files"
 	}
-	if folder = realPath(folder); !out.IsDir() && !raster.ByExtension(output).Folder {
+	folder = realPath(folder)
+	if !out.IsDir() && !raster.ByExtension(output).Folder {
 		folder = ""
 	}
 	last := ""
@@ -136,7 +137,8 @@ func (r *run) linksSum(ctx context.Context, set *links.Set) (string, error) {
 			return "", err
 		}
 		_, err = io.CopyBuffer(h, io.NewSectionReader(f, 0, info.Size), buffer)
-		if f.Close(); err != nil {
+		f.Close()
+		if err != nil {
 			return "", err
 		}
 	}

@@ -36,7 +36,8 @@ func (f *manyRun) list(ctx context.Context, cancel context.CancelCauseFunc) (nee
 		}
 	}()
 	f.endListing = func() {
-		if stop(); !f.streams { // reading stdin cannot be interrupted
+		stop()
+		if !f.streams { // reading stdin cannot be interrupted
 			<-ended
 		}
 	}

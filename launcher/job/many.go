@@ -107,7 +107,8 @@ func (r *run) pictures(ctx context.Context) (err error) {
 			r.report.Resumable = f.record.end(err)
 		}
 		keep := r.report.Resumable && !isA[*PicturesFailed](err) || f.record.leavesDrafts() || hasLostLease(ctx)
-		if f.stacks.close(keep); !keep {
+		f.stacks.close(keep)
+		if !keep {
 			f.drafts.remove()
 		}
 	}()
@@ -204,7 +205,8 @@ func (f *manyRun) identify() (input string, err error) {
 		if err != nil {
 			return "", err
 		}
-		if input = abs; f.Many.List != "" {
+		input = abs
+		if f.Many.List != "" {
 			input = "@" + abs
 		}
 	}
@@ -355,7 +357,8 @@ func (f *manyRun) close() {
 	if f.temp != "" {
 		jobs.RemoveTemporary(f.temp)
 	}
-	if f.mirrored.close(); f.journal != nil {
+	f.mirrored.close()
+	if f.journal != nil {
 		f.journal.Close()
 	}
 	if f.tally != nil {
@@ -386,7 +389,8 @@ func (f *manyRun) folderJob() folder.Job {
 func (f *manyRun) runRanks(ctx context.Context) error {
 	job := f.folderJob()
 	_, err := f.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
-		if c.Saving = f.saving(f.record, f.dispatcher.Save); f.temp != "" {
+		c.Saving = f.saving(f.record, f.dispatcher.Save)
+		if f.temp != "" {
 			c.Remove = append([]string{f.temp}, c.Remove...)
 		}
 		if !f.record.isSaved() { // no later attempt would use the planes

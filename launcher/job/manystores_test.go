@@ -128,7 +128,8 @@ func TestWorkBeginsWithFirstPage(t *testing.T) {
 	wrote := sync.OnceFunc(func() { close(put) })
 	a.Wrap(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if next.ServeHTTP(w, r); r.Method == http.MethodPut {
+			next.ServeHTTP(w, r)
+			if r.Method == http.MethodPut {
 				wrote()
 			}
 		})

@@ -44,7 +44,8 @@ func (a *album) count(in, out, table string, change func(*job.Options)) ([]byte,
 	}
 	report, err := a.run(in, out, func(o *job.Options) {
 		o.Ops, o.Table, o.Format = []string{"gray", "threshold:value=170", "components:connectivity=4"}, table, "npy"
-		if o.Checkpoint.Mode = "auto"; change != nil {
+		o.Checkpoint.Mode = "auto"
+		if change != nil {
 			change(o)
 		}
 	})

@@ -122,7 +122,8 @@ func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Conditio
 	if err := f.replaceOutput(pending.Commit); err != nil {
 		return err
 	}
-	if f.over = true; !durable {
+	f.over = true
+	if !durable {
 		return nil
 	}
 	return pending.Sync()

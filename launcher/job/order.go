@@ -42,7 +42,8 @@ func (f *manyRun) each(ctx context.Context, l *folder.Lister, found folder.Find,
 	addresses := 0
 	for _, p := range all {
 		l.Claim(p.path, p.name)
-		if f.inputs.add(p.path); f.Store.IsRemote(p.path) {
+		f.inputs.add(p.path)
+		if f.Store.IsRemote(p.path) {
 			l.Protect(p.path)
 			addresses++
 		}

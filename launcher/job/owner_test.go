@@ -57,7 +57,8 @@ func TestFormerHead(t *testing.T) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
-	if upload.Abort(ctx); s.Uploads() != 1 || !slices.Contains(s.Names(), o.Output+"/root") {
+	upload.Abort(ctx)
+	if s.Uploads() != 1 || !slices.Contains(s.Names(), o.Output+"/root") {
 		t.Errorf("%d uploads, %q", s.Uploads(), s.Names())
 	}
 }

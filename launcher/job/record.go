@@ -233,7 +233,8 @@ func (k *jobRecord) checkpoint(attempt string) ranks.Checkpoint {
 		c.Mode = ranks.CheckpointOff
 	}
 	copy(c.ID[:], k.job.Ledger)
-	if c.Dir = k.job.ID; k.lease != nil {
+	c.Dir = k.job.ID
+	if k.lease != nil {
 		c.Mirror, c.Store = k.place().Folder(k.job.ID), k.Store
 	} else if k.Checkpoint.Shared {
 		c.Dir = filepath.Join(k.Checkpoint.Root, k.job.ID)
@@ -297,7 +298,8 @@ func (k *jobRecord) progress(member uint32, result []byte) {
 	if k.Many == nil {
 		k.mu.Lock()
 		part := observe.Part{All: r.All, Epoch: r.Epoch, Left: r.Left, Since: r.Since}
-		if k.unsaved += max(0, part.Since-k.parts[member].Since); k.unsaved > r.All/saveSteps {
+		k.unsaved += max(0, part.Since-k.parts[member].Since)
+		if k.unsaved > r.All/saveSteps {
 			select {
 			case k.advanced <- struct{}{}:
 			default: // a save is pending

@@ -61,12 +61,14 @@ func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bo
 	var line []byte
 	var cells [][]byte
 	for _, s := range all {
-		if line = append(line[:0], textCell(s.picture)...); paged {
+		line = append(line[:0], textCell(s.picture)...)
+		if paged {
 			line = fmt.Appendf(line, ",%d", max(1, s.page))
 		}
 		header, rows := open(s)
 		for start, isWhole, places := len(line), header == whole, places[header]; rows.Scan(); count++ {
-			if line = line[:start]; isWhole {
+			line = line[:start]
+			if isWhole {
 				line = append(append(line, ','), rows.Bytes()...)
 			} else {
 				cells = slices.AppendSeq(cells[:0], bytes.SplitSeq(rows.Bytes(), []byte(",")))
@@ -114,7 +116,8 @@ func placesIn(header, columns []string) (places []int) {
 
 func appendCells(line []byte, cells [][]byte, places []int) []byte {
 	for _, i := range places {
-		if line = append(line, ','); 0 <= i && i < len(cells) {
+		line = append(line, ',')
+		if 0 <= i && i < len(cells) {
 			line = append(line, cells[i]...)
 		}
 	}

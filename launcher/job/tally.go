@@ -72,7 +72,8 @@ type PicturesReport struct {
 func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
 	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, table: f.table, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read, listed: f.catalog.Saw}}
 	if s, ok := f.one.(*stacking); ok {
-		if t.notices.only = f.Input; s.links != nil {
+		t.notices.only = f.Input
+		if s.links != nil {
 			t.told = make(map[string]bool)
 		}
 	}

@@ -152,7 +152,8 @@ func download(ctx context.Context, from *remote.Store, folder, start, into strin
 		if err != nil {
 			return nil, cmp.Or(gets.Wait(), err)
 		}
-		if addresses = append(addresses, info.Name); info.Size > 0 { // some stores list folders as empty objects
+		addresses = append(addresses, info.Name)
+		if info.Size > 0 { // some stores list folders as empty objects
 			gets.Go(func() error {
 				return downloadObject(working, from.OpenKnown(info), info.Size, filepath.Join(into, name))
 			})

@@ -37,7 +37,8 @@ const freeUpload = 48 << 30
 // draftSize returns storage.Options.Size and Most for OUTPUT. Before the trial call, they allow for 16 bytes a pixel,
 // and for four times the assumed size. More would make the parts of a large upload needlessly large.
 func (p *picture) draftSize() (size, most int64) {
-	if o := p.Output; p.Untried {
+	o := p.Output
+	if p.Untried {
 		return 0, int64(min(max(freeUpload, 4*float64(o.Most()), 17*float64(o.Width)*float64(o.Height)), 1<<62))
 	}
 	size, _ = p.Output.Size()

@@ -36,8 +36,11 @@ func TestUploadsGoWithTheirJob(t *testing.T) {
 			if lease, err = mirror.Take(ctx, store.Remote, place.Folder(j.ID), mirror.Options{Initial: b}); err == nil {
 				err = lease.Release()
 			}
-		} else if err = j.Save(root); !errors.Is(jobs.Remove(root, j.ID), jobs.ErrUploadStays) || len(jobs.Place{Root: root}.Prune(ctx, "", later, func(line string) { t.Error(line) })) != 1 {
-			t.Error("a process without credentials does not keep the job")
+		} else {
+			err = j.Save(root)
+			if !errors.Is(jobs.Remove(root, j.ID), jobs.ErrUploadStays) || len(jobs.Place{Root: root}.Prune(ctx, "", later, func(line string) { t.Error(line) })) != 1 {
+				t.Error("a process without credentials does not keep the job")
+			}
 		}
 		if all, failed := place.List(ctx); err != nil || failed != nil || len(all) != 1 || s.Uploads() != 1 {
 			t.Fatalf("%s has %v, and the store %d uploads: %v, %v", root, all, s.Uploads(), err, failed)

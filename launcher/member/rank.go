@@ -50,7 +50,8 @@ func rankMain(ctx context.Context, began time.Time) error {
 	if spec.Folder != nil {
 		c = &spec.Folder.Checkpoint
 	}
-	if *c = localCheckpoint(*c); c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
+	*c = localCheckpoint(*c)
+	if c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
 		// On other hosts the launcher does not remove old jobs, so one rank does.
 		pruneBeside(ctx, c.Dir, self.Host)
 	}
@@ -100,7 +101,8 @@ func reportProgress(self *client.Rank, r *program) {
 		case <-self.Save:
 			go r.save() // reports go on while the disk is slow
 		case <-tick.C:
-			if tellProgress(self, r); remote && r.many == nil { // at the first pace, 8 hosts take 3 % of the head's processor
+			tellProgress(self, r)
+			if remote && r.many == nil { // at the first pace, 8 hosts take 3 % of the head's processor
 				tick.Reset(max(every, min(time.Since(began)/5, progressMost, r.spec.Network.Heartbeat/2)))
 			}
 		}

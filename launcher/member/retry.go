@@ -233,7 +233,8 @@ func (r *retrying) answer(ctx context.Context, pipe *client.Pipe) error {
 	}
 	var o outcome
 	c.Block.Once = true
-	if o.Kind, err = r.here(ctx, c, result); ctx.Err() != nil {
+	o.Kind, err = r.here(ctx, c, result)
+	if ctx.Err() != nil {
 		return err
 	}
 	if err != nil {

@@ -57,7 +57,8 @@ func (s *Spec) connect(self *client.Rank) {
 		s.Job.Use(store)
 		return
 	}
-	if store.Remote.UseScratch(s.Folder.Scratch); s.Folder.Limit > 0 {
+	store.Remote.UseScratch(s.Folder.Scratch)
+	if s.Folder.Limit > 0 {
 		store.Remote.LimitUnsent(s.Folder.Transit / 2)
 	}
 	s.Folder.Store, s.Folder.Checkpoint.Store = store, store

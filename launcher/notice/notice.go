@@ -87,8 +87,11 @@ func Await(ctx context.Context, address string, warn func(string)) (string, erro
 			if names == nil {
 				names = lookUpNames(ctx, *u)
 			}
-		} else if failures++; failures == maxFailures+1 && ctx.Err() == nil {
-			warn(fmt.Sprintf("cannot read interruption notices from %s: %v; still trying", address, err))
+		} else {
+			failures++
+			if failures == maxFailures+1 && ctx.Err() == nil {
+				warn(fmt.Sprintf("cannot read interruption notices from %s: %v; still trying", address, err))
+			}
 		}
 		for _, e := range events {
 			switch kind := cmp.Or(e.EventType, "unknown type"); {

@@ -90,7 +90,8 @@ func (r *Roster) advanceDepartures() (changed bool) {
 // completeDepartures ends the drained members, and the agents of departing hosts that have no others.
 func (r *Roster) completeDepartures() {
 	for _, m := range r.seats.retiring {
-		if r.do(Vacated{m.Who, control.ErrStopped}); m.host.running && m.host.departure == nil {
+		r.do(Vacated{m.Who, control.ErrStopped})
+		if m.host.running && m.host.departure == nil {
 			r.do(Send{m.host.id, &control.Retire{Member: m.Member}})
 		}
 	}
@@ -118,7 +119,8 @@ func (r *Roster) endDeparture(h *host) {
 
 // dismiss ends the agent of a host that has no members, and makes sure that it gets no new ones.
 func (r *Roster) dismiss(h *host, refused string) {
-	if h.barred = true; h.running {
+	h.barred = true
+	if h.running {
 		r.hosts.disconnect(h)
 		r.do(Dismiss{Host: h.id, Refused: refused})
 	}

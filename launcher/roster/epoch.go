@@ -59,7 +59,8 @@ func (e *epoch) allHave(s stage) bool { return e.count[s] == len(e.members) }
 // fence notes that a member waits at the fence. For the last one, it returns the values of all.
 func (e *epoch) fence(m *member, values map[string][]byte) *control.Table {
 	maps.Copy(e.put, values)
-	if e.pass(m, fenced); !e.allHave(fenced) {
+	e.pass(m, fenced)
+	if !e.allHave(fenced) {
 		return nil
 	}
 	table := &control.Table{Epoch: e.number, Values: e.put}
@@ -76,7 +77,8 @@ func (r *Roster) begin() {
 	before, e := r.epoch, &r.epoch
 	staying, leaving, head := r.seats.inOrder()
 	*e = epoch{number: before.number + 1, members: slices.Concat(staying, leaving, head), put: make(map[string][]byte), shrink: before.shrink}
-	if e.attachBy = r.now.Add(r.startTime()); before.starved {
+	e.attachBy = r.now.Add(r.startTime())
+	if before.starved {
 		e.shrink++
 	}
 	if e.number > firstEpoch && r.seats.head.member.first == e.number {

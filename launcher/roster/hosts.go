@@ -139,7 +139,8 @@ func (hs *hosts) place(before *host, load map[*host]int) (best *host, crowded bo
 			order = cmp.Or(tier(h)-tier(best), (load[h]+1)*slots(best)-(load[best]+1)*slots(h))
 		}
 		if order == 0 && (h.label == before.label) != (best.label == before.label) { // a lost task leaves a core on its node
-			if order = 1; h.label == before.label {
+			order = 1
+			if h.label == before.label {
 				order = -1
 			}
 		}

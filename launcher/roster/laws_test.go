@@ -206,7 +206,8 @@ func (w *world) receive(h int, a *fakeAgent) {
 // settle lets everything happen that would without faults.
 func (w *world) settle(finish bool) {
 	for n := 0; w.end == nil; n++ {
-		if must(n < 5000, "changes come to an end"); w.move(finish) {
+		must(n < 5000, "changes come to an end")
+		if w.move(finish) {
 			continue
 		}
 		if w.Deadline().IsZero() {
@@ -318,7 +319,8 @@ func TestLaws(t *testing.T) {
 		if w.end == nil {
 			w.step(Hold(false))
 		}
-		if w.settle(false); w.end == nil && seed%2 == 1 {
+		w.settle(false)
+		if w.end == nil && seed%2 == 1 {
 			must(len(w.retries.open) == 0, "each retry ends")
 			must(w.Connected() && len(w.hosts.arriving) == 0, "arrivals end before the job does")
 			must(len(w.hosts.departing) == 0 || w.config.MaxRestarts < 99, "with enough restarts, departures end before the job does")
@@ -345,13 +347,15 @@ func TestHeadIsRelieved(t *testing.T) {
 				hosts := []Host{{Host: entry(0, slots[0]), Machine: "0"}, {Host: entry(1, slots[1]), Machine: "1"}}
 				w := newWorld(Config{Hosts: hosts, Placement: placement, MaxRestarts: 1}, rand.New(rand.NewPCG(1, 1)))
 				for _, in := range inputs {
-					if w.settle(false); in == joins {
+					w.settle(false)
+					if in == joins {
 						w.order(joins)
 					} else {
 						w.step(in)
 					}
 				}
-				if w.settle(false); len(w.agents[0].ranks) != max(1, slots[0]) || len(w.agents[2].ranks) == 0 {
+				w.settle(false)
+				if len(w.agents[0].ranks) != max(1, slots[0]) || len(w.agents[2].ranks) == 0 {
 					t.Errorf("after %+v: %+v", inputs, w.Hosts())
 				}
 			}

@@ -12,7 +12,8 @@ func (d Disconnected) apply(r *Roster) {
 	err := &RankDied{Rank: AgentRank, Host: h.label, Cause: d.Cause, How: d.How}
 	r.hosts.disconnect(h)
 	r.do(Dismiss{Host: h.id, Lost: true})
-	if h.wasLost = true; h != r.hosts.head {
+	h.wasLost = true
+	if h != r.hosts.head {
 		h.barred = h.barred || d.Cause == Silent || d.Cause == Nonsense || h.offered || h.departure != nil || h.reaches > r.config.MaxRestarts
 	}
 	if r.isDecided() {
@@ -58,7 +59,8 @@ func (r *Roster) lose(m *member, err error) {
 		r.reportLoss(s, RankDropped, "the other ranks take over its rows")
 	case s != r.seats.head && (m.leaving || s.mustLeave() && r.seats.anyStays()):
 		r.drop(s, err)
-		if s.host.drained = append(s.host.drained, s.Rank); !m.drained {
+		s.host.drained = append(s.host.drained, s.Rank)
+		if !m.drained {
 			s.lost = &this
 			r.reportLoss(s, RankDropped, "the other ranks compute what it has not handed over")
 		}

@@ -52,7 +52,8 @@ func (r *Roster) hear(m *member, message control.Message) {
 	current := func(epoch uint32) bool { return epoch == e.number && !e.broken && !r.stopping }
 	switch message := message.(type) {
 	case *control.Started:
-		if s.PID, s.CPUs = message.PID, message.CPUs; s == r.seats.head {
+		s.PID, s.CPUs = message.PID, message.CPUs
+		if s == r.seats.head {
 			r.seats.headPID = message.PID
 		}
 	case *control.Attached:
@@ -113,7 +114,8 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 		return
 	}
 	m.seat.Result, m.seat.MaxRSSBytes = f.Result, max(m.seat.MaxRSSBytes, f.MaxRSSBytes)
-	if r.progressed(m, f.Result); f.Status != 0 {
+	r.progressed(m, f.Result)
+	if f.Status != 0 {
 		err := &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message, UserCode: f.UserCode}
 		if f.UserCode {
 			err.Message, err.Traceback, _ = strings.Cut(f.Message, "\n")

@@ -75,7 +75,8 @@ func (r *Roster) replace(s *seat) {
 
 func (in Reached) apply(r *Roster) {
 	h := r.hosts.all[in.Host]
-	if h.reaching = false; in.Err == nil {
+	h.reaching = false
+	if in.Err == nil {
 		r.hosts.connect(h, in.Machine)
 	}
 	switch {

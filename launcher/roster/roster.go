@@ -63,7 +63,8 @@ type Roster struct {
 func New(c Config) *Roster {
 	r := &Roster{config: c, hosts: newHosts(c)}
 	for _, h := range c.Placement {
-		if s := r.seats.add(r.hosts.all[h], c.Threads, firstEpoch); h == c.Head && r.seats.head == nil {
+		s := r.seats.add(r.hosts.all[h], c.Threads, firstEpoch)
+		if h == c.Head && r.seats.head == nil {
 			r.seats.head = s
 		}
 	}

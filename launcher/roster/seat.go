@@ -186,7 +186,8 @@ func (r *Roster) Summary() Summary {
 		if s.Result == nil && s.member != nil {
 			s.Result = s.member.result // it ended without sending a final result
 		}
-		if sum.Restarts += s.Restarts; s.Rank == HeadRank {
+		sum.Restarts += s.Restarts
+		if s.Rank == HeadRank {
 			sum.Head = &s.RankResult
 		} else {
 			sum.Ranks = append(sum.Ranks, s.RankResult)

@@ -160,7 +160,8 @@ func (c *Conductor) enter(s *session) {
 			}
 		}()
 	default:
-		if c.sessions[s.index] = s; len(c.sessions) == c.Count {
+		c.sessions[s.index] = s
+		if len(c.sessions) == c.Count {
 			c.gathered = true
 			close(c.complete)
 		}
@@ -227,7 +228,8 @@ func (c *Conductor) Admit(ctx context.Context, offer func(hostfiles.Host, net.Co
 func (c *Conductor) End(status int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.status = &status; c.listener == nil {
+	c.status = &status
+	if c.listener == nil {
 		return
 	}
 	close(c.ended)

@@ -72,7 +72,8 @@ func (f *Follower) meet(leave context.Context, again bool) (conn net.Conn, err e
 	var why error // of the last attempt that was not cut short
 	_ = join.Retry(ctx, f.Wait+lateTime, final, func() error {
 		in := Invitation{Addresses: []string{f.address}, Key: f.key}
-		if err = nil; !same {
+		err = nil
+		if !same {
 			in, err = f.Rendezvous.Find(ctx)
 		}
 		if err == nil {
@@ -149,7 +150,8 @@ func (f *Follower) serve(leave context.Context, conn net.Conn) (status int, err 
 		case <-orphaned:
 			return 0, errBroken
 		case err := <-agent:
-			if agent = nil; err != nil {
+			agent = nil
+			if err != nil {
 				orphaned = time.After(wordTime)
 			}
 		case o, ok := <-orders:

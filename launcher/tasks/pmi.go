@@ -47,7 +47,8 @@ func OpenPMI(fd int) (*PMI, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), pmiTime)
 	defer cancel()
 	p.call(ctx, "cmd=init pmi_version=1 pmi_subversion=1")
-	if p.space = p.call(ctx, "cmd=get_my_kvsname")["kvsname"]; p.err != nil {
+	p.space = p.call(ctx, "cmd=get_my_kvsname")["kvsname"]
+	if p.err != nil {
 		conn.Close()
 	}
 	return p, p.err

@@ -88,7 +88,8 @@ func (s *Setup) handshake(ctx context.Context, a *attempt, timeout time.Duration
 	if a.transfer != nil {
 		err = s.endTransfer(a, err)
 	}
-	if a.Connected = time.Since(began); err == nil {
+	a.Connected = time.Since(began)
+	if err == nil {
 		return &a.Agent, nil
 	}
 	err = s.explain(a, err, late.Load(), timeout)

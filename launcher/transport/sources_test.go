@@ -62,7 +62,8 @@ func TestChoiceOfSources(t *testing.T) {
 	}
 	s.fallBack(fetching[1])
 	s.end(first[2], nil, true)
-	if share(first[3]); !fromLauncher(begin(machine, true)) || s.wanted() {
+	share(first[3])
+	if !fromLauncher(begin(machine, true)) || s.wanted() {
 		t.Error("hosts pass the program on after repeated failures")
 	}
 

@@ -61,7 +61,8 @@ func scan(code, codes []int8, first, end int, kinds, copies *best) {
 		for i, dot := range &kindDots {
 			copyDots[i] += dot / 2
 		}
-		if copies.add(first, copyDots[:n]); kinds != nil {
+		copies.add(first, copyDots[:n])
+		if kinds != nil {
 			kinds.add(first, kindDots[:n])
 		}
 	}

@@ -57,7 +57,8 @@ func (q *queue) takeBatch(batchSize, lanes int) []*ticket {
 	batch := []*ticket{q.take()}
 	for bytes := batch[0].Size; len(batch) < most; {
 		// In a server, each picture may have other operations, so that its size says little.
-		if bytes += q.first().Size; bytes > batchBytes || q.serves && q.count < batchPictures*lanes {
+		bytes += q.first().Size
+		if bytes > batchBytes || q.serves && q.count < batchPictures*lanes {
 			break
 		}
 		batch = append(batch, q.take())

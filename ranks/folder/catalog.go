@@ -145,13 +145,15 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 	if !c.Store.IsRemote(line) {
 		return "", "", nil
 	}
-	if address = storage.Public(line); c.Admit != nil {
+	address = storage.Public(line)
+	if c.Admit != nil {
 		if address, err = c.Admit(line); err != nil {
 			return "", "", err
 		}
 	}
 	name, inside := strings.CutPrefix(address, storage.Join(dir, ""))
-	if name = strings.TrimSuffix(name, "/"); !inside || !storage.IsAddress(dir) {
+	name = strings.TrimSuffix(name, "/")
+	if !inside || !storage.IsAddress(dir) {
 		name = path.Base(address)
 	}
 	if plain, err := url.PathUnescape(name); err == nil && storage.IsWeb(address) && strings.Count(plain, "/") == strings.Count(name, "/") {

@@ -72,7 +72,8 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 	if err == nil && !bytes.Equal(l.Entry.withLinks(id.Sample), l.Record.Sample) { // since a lane has read the header
 		err = errChanged
 	}
-	if l.Job.InputID = id; err != nil || d.Keeper == nil {
+	l.Job.InputID = id
+	if err != nil || d.Keeper == nil {
 		return "", err
 	}
 	return d.Keeper.Sum(f, id.Size, l.Entry.Links)

@@ -56,7 +56,8 @@ func (r *Record) pieces() []int64 {
 func (all Earlier) Bytes() (sum int64) {
 	const record = 1 << 10
 	for _, r := range all {
-		if sum += record; r.Table != nil {
+		sum += record
+		if r.Table != nil {
 			sum += r.Table.Bytes
 		}
 	}

@@ -52,7 +52,8 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				a.dispatcher.End()
 				deaths := rng.IntN(5)
 				a.steps = func(int) int64 {
-					if deaths--; deaths < 0 {
+					deaths--
+					if deaths < 0 {
 						return 0
 					}
 					return 1 + rng.Int64N(1<<rng.IntN(7))

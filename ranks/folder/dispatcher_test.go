@@ -48,7 +48,8 @@ func TestDo(t *testing.T) {
 			a := other.begin(t, s, out, log, func(j *folder.Job) { j.Serves = true })
 			deaths, fates := rng.IntN(4), rand.New(rand.NewPCG(seed, 6)) // another goroutine draws fates
 			a.steps = func(int) int64 {
-				if deaths--; deaths < 0 {
+				deaths--
+				if deaths < 0 {
 					return 0
 				}
 				return 1 + fates.Int64N(60)

@@ -55,7 +55,8 @@ func (s *service) mustRest() bool {
 	var others effort
 	onHead, here, all := false, 0, 0
 	for _, o := range s.services {
-		if all += o.lanes; o.place.Host == s.place.Host {
+		all += o.lanes
+		if o.place.Host == s.place.Host {
 			onHead, here = onHead || o.account.isHead, here+o.lanes
 		} else {
 			others.CPU, others.Busy = others.CPU+o.account.CPU, others.Busy+o.account.Busy

@@ -176,7 +176,8 @@ func (l *lane) compute(ctx context.Context) error {
 				w.err = l.checkLinks(w.ctx, w)
 			}
 		}
-		if w.close(); w.err != nil && context.Cause(w.ctx) == errReturned {
+		w.close()
+		if w.err != nil && context.Cause(w.ctx) == errReturned {
 			w.err = errReturned
 		}
 		if ctx.Err() != nil {

@@ -170,7 +170,8 @@ func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.Worl
 // end ends the work on the present picture. Its ledger stays unless the picture is over.
 func (s *sharing) end(over bool) {
 	p := s.present
-	if s.present = nil; p == nil {
+	s.present = nil
+	if p == nil {
 		return
 	}
 	p.cancel()
@@ -181,7 +182,8 @@ func (s *sharing) end(over bool) {
 		if p.table != nil {
 			p.table.Close()
 		}
-		if p.Close(); over {
+		p.Close()
+		if over {
 			s.job.removeLedger(p.prefix)
 			if e := s.epochs.get(); e.Rank == e.Head {
 				s.job.RemoveMirrored(s.ctx, p.prefix)

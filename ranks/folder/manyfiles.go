@@ -71,7 +71,8 @@ func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record)
 	if err != nil {
 		return err
 	}
-	if r.Bytes = st.Size(); j.Update {
+	r.Bytes = st.Size()
+	if j.Update {
 		r.Written, err = sampleOf(ctx, path)
 	}
 	return err

@@ -41,9 +41,11 @@ func TestPyramidsSameBytes(t *testing.T) {
 			} {
 				out, log := t.TempDir(), journalFile(t)
 				a := p.begin(t, s, out, log, change)
-				if deaths := 2; want != nil {
+				deaths := 2
+				if want != nil {
 					a.steps = func(int) int64 {
-						if deaths--; deaths < 0 {
+						deaths--
+						if deaths < 0 {
 							return 0
 						}
 						return 1 + rng.Int64N(12)
@@ -68,7 +70,8 @@ func TestPyramidsSameBytes(t *testing.T) {
 					break
 				}
 				again := p.begin(t, s, out, log, change)
-				if again.dispatcher.Close(); again.resumed != 2 {
+				again.dispatcher.Close()
+				if again.resumed != 2 {
 					t.Errorf("%+v: %d pictures count as done", s, again.resumed)
 				}
 			}

@@ -175,7 +175,8 @@ func (m *Member) listen(ctx context.Context) error {
 		switch o.Kind {
 		case orderAnswer:
 			// This never blocks: a lane has one question of each kind at a time.
-			if l := m.lanes[o.Lane]; len(o.Entries) > 0 {
+			l := m.lanes[o.Lane]
+			if len(o.Entries) > 0 {
 				l.dealt <- m.begin(ctx, o.Entries)
 			} else {
 				l.answers <- &o

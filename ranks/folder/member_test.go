@@ -189,7 +189,8 @@ func (p *photos) check(t testing.TB, out string, log *os.File) {
 	if len(times) != len(p.outputs)+len(p.failures) {
 		t.Errorf("%d pictures are recorded, want %d", len(times), len(p.outputs)+len(p.failures))
 	}
-	if slices.Sort(failures); !slices.Equal(failures, p.failures) {
+	slices.Sort(failures)
+	if !slices.Equal(failures, p.failures) {
 		t.Errorf("failed pictures: %q, want %q", failures, p.failures)
 	}
 }

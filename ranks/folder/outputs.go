@@ -45,7 +45,8 @@ func (o *Outputs) Close() { o.stop() }
 func (o *Outputs) between(from, to string) []storage.Info {
 	for o.err == nil && (len(o.listed) == 0 || o.listed[len(o.listed)-1].Name < to) {
 		info, err, more := o.next()
-		if o.err = err; !more || err != nil {
+		o.err = err
+		if !more || err != nil {
 			break
 		}
 		o.listed = append(o.listed, info)

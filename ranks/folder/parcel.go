@@ -66,7 +66,8 @@ func (p *parcel) unpack(ctx context.Context, size int64, to storage.Writer) erro
 			return err
 		}
 		n := int64(lengths[0]) + int64(lengths[1])
-		if size -= 8 + n; size < 0 {
+		size -= 8 + n
+		if size < 0 {
 			return errors.New("invalid message: a file is longer than its output")
 		}
 		b := make([]byte, n)

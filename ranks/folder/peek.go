@@ -103,7 +103,8 @@ func (d *distant) turnTo(ctx context.Context, at int64) error {
 		return nil
 	}
 	o, err := d.lane.ask(ctx, &report{Kind: askPage, Entry: d.entry, At: at})
-	if d.left -= pageBytes; err != nil || d.left < 0 || int64(len(o.Page)) != min(pageBytes, d.entry.Size-at) {
+	d.left -= pageBytes
+	if err != nil || d.left < 0 || int64(len(o.Page)) != min(pageBytes, d.entry.Size-at) {
 		return errDistant
 	}
 	d.at, d.page = at, o.Page

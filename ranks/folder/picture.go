@@ -166,7 +166,8 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if err != nil {
 		return &raster.InputError{Name: w.In, Err: err}
 	}
-	if w.size, w.modTime, w.sample = id.Size, w.ModTime, w.withLinks(id.Sample); w.Links != nil {
+	w.size, w.modTime, w.sample = id.Size, w.ModTime, w.withLinks(id.Sample)
+	if w.Links != nil {
 		w.size = w.Size
 	}
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {

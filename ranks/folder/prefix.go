@@ -92,7 +92,8 @@ func (s *scan) visit(info storage.Info) error {
 		return nil
 	}
 	if zarr, err := s.zarrAbove(name, info.Tag == ""); err != nil || zarr != "" {
-		if s.zarr = s.base + zarr + "/"; err != nil || !s.wants(zarr) {
+		s.zarr = s.base + zarr + "/"
+		if err != nil || !s.wants(zarr) {
 			return err
 		}
 		return s.then(func() error { return s.find(s.base+zarr, zarr) })

@@ -53,7 +53,8 @@ func TestPrefixIsFolder(t *testing.T) {
 		}
 		left, err := c.Prefix(t.Context(), server.Address("in/"+input), server.Address("in/out"), true, find(&got, server.Address("in")))
 		slices.Sort(want)
-		if slices.Sort(got); err != nil || !slices.Equal(got, want) || !slices.Equal(left.Lines(), local.Lines()) {
+		slices.Sort(got)
+		if err != nil || !slices.Equal(got, want) || !slices.Equal(left.Lines(), local.Lines()) {
 			t.Errorf("%q: %v\n got %q %q\nwant %q %q", input, err, got, left.Lines(), want, local.Lines())
 		}
 	}

@@ -44,7 +44,8 @@ func (q *queue) add(t *ticket) {
 		*clients = append(*clients, &client{name: t.Client})
 	}
 	c := (*clients)[i]
-	if t.window = c.added; !q.serves {
+	t.window = c.added
+	if !q.serves {
 		t.window /= window
 	}
 	c.added++

@@ -67,7 +67,8 @@ func checkQueueOrder(t *testing.T, seed uint64, q queue) {
 		if !got.Preview {
 			maps.DeleteFunc(turns, func(client string, _ int) bool { return !others[client] }) // its wait is over
 			for other := range others {
-				if turns[other]++; turns[other] > 4 {
+				turns[other]++
+				if turns[other] > 4 {
 					t.Fatalf("client %s waited for %d turns of 3 others", other, turns[other])
 				}
 			}

@@ -87,7 +87,8 @@ func (s *rowsSender) Write(text []byte) (n int, err error) {
 
 func (s *rowsSender) flush() error {
 	piece := s.piece
-	if s.piece = piece[:rowsHead]; !isRows(piece) {
+	s.piece = piece[:rowsHead]
+	if !isRows(piece) {
 		return nil
 	}
 	s.rows.Bytes += int64(len(piece) - rowsHead)

@@ -47,7 +47,8 @@ func (o *sequence) after(request func(context.Context), step func() error) error
 		request(o.ctx)
 	}()
 	return o.then(func() error {
-		if <-answered; o.ctx.Err() != nil {
+		<-answered
+		if o.ctx.Err() != nil {
 			return context.Cause(o.ctx)
 		}
 		return step()

@@ -257,7 +257,8 @@ type incoming struct {
 
 // abort removes the output, unless it is committed.
 func (f *incoming) abort() {
-	if f.out.abort(); f.parcel != nil {
+	f.out.abort()
+	if f.parcel != nil {
 		f.parcel.Close()
 	}
 }
@@ -292,7 +293,8 @@ func (s *service) receive(lane int, piece []byte) error {
 	} else if f.err == nil {
 		f.err = f.out.file.WriteAt(s.store.ctx, f.at, piece)
 	}
-	if f.at += int64(len(piece)); f.at < f.record.Bytes {
+	f.at += int64(len(piece))
+	if f.at < f.record.Bytes {
 		return nil
 	}
 	delete(s.files, lane)

@@ -37,7 +37,8 @@ func TestLostWhileSending(t *testing.T) {
 		t.Fatal(err)
 	}
 	link := talk{begin}
-	if d.Serve(1, &link); len(link) > 0 {
+	d.Serve(1, &link)
+	if len(link) > 0 {
 		t.Error("the message was not read")
 	}
 }

@@ -70,7 +70,8 @@ func (g *together) open() {
 	out, err := d.openLarge(d.store.ctx, g.job)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if g.out, g.busy = out, false; err != nil {
+	g.out, g.busy = out, false
+	if err != nil {
 		g.fail(d.job.verdict(g.Entry, err))
 	}
 	d.deal()
@@ -99,7 +100,8 @@ func (g *together) advance() {
 // enter lets the members of an epoch compute the picture, unless it has ended too many ranks.
 func (g *together) enter(members []*service) {
 	d := g.dispatcher
-	if g.strike(g.struck); g.guilty(d.job) {
+	g.strike(g.struck)
+	if g.guilty(d.job) {
 		g.fail(verdict{Failed: g.record(g.Entry)})
 		g.advance()
 		return
@@ -131,7 +133,8 @@ func (g *together) hear(s *service, v *verdict) {
 		}
 	}
 	if v.Epoch == g.epoch {
-		if delete(g.waits, s); v.Done {
+		delete(g.waits, s)
+		if v.Done {
 			g.done, g.table = g.done+1, cmp.Or(v.Table, g.table)
 		}
 	}
@@ -148,7 +151,8 @@ func (g *together) lose(s *service, died bool, how error) {
 
 // fail gives up the picture. If the failure ends the job, the tiles stay for a later attempt.
 func (g *together) fail(v verdict) {
-	if d := g.dispatcher; v.Fatal {
+	d := g.dispatcher
+	if v.Fatal {
 		d.fail(&ranks.OutputError{Name: d.job.Output, Err: errors.New(v.Failed.Reason)})
 	} else if g.failure == nil {
 		g.failure = v.Failed
@@ -177,7 +181,8 @@ func (g *together) commit() {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if g.busy = false; err != nil {
+	g.busy = false
+	if err != nil {
 		g.fail(d.job.verdict(g.Entry, err))
 	} else {
 		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage), g.findings.Notices()), g.table
@@ -189,7 +194,8 @@ func (g *together) commit() {
 
 // conclude ends the picture, and completes and adds its record.
 func (g *together) conclude(r *Record) {
-	if g.dispatcher.together = nil; g.cancelled {
+	g.dispatcher.together = nil
+	if g.cancelled {
 		return
 	}
 	from := g.job.Record

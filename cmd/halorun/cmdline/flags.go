@@ -157,7 +157,8 @@ func (f Flag) Check(text string) error {
 	var err error
 	switch f.Kind {
 	case Switch:
-		if _, err = strconv.ParseBool(text); slices.Contains(f.Words, text) {
+		_, err = strconv.ParseBool(text)
+		if slices.Contains(f.Words, text) {
 			err = nil
 		}
 		if err != nil {

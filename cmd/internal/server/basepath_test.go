@@ -42,7 +42,8 @@ func TestBasePath(t *testing.T) {
 		s.below(prefix, "GET", "//", nil).want(t, 404)
 		s.below(prefix, "GET", base+"x/v1/jobs", nil).want(t, 404)
 		var doc struct{ Servers []struct{ URL string } }
-		if s.below(prefix, "GET", "/v1/openapi.json", nil).want(t, 200).json(t, &doc); len(doc.Servers) != 1 || doc.Servers[0].URL != base {
+		s.below(prefix, "GET", "/v1/openapi.json", nil).want(t, 200).json(t, &doc)
+		if len(doc.Servers) != 1 || doc.Servers[0].URL != base {
 			t.Errorf("servers: %+v", doc)
 		}
 	}

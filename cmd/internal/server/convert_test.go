@@ -27,7 +27,8 @@ func TestConvert(t *testing.T) {
 		}
 		tag := a.Header.Get("ETag")
 		before := len(s.ranks.did)
-		if s.do("POST", "/v1/convert?"+c.query, in, "If-None-Match", tag).want(t, 304); len(s.ranks.did) != before {
+		s.do("POST", "/v1/convert?"+c.query, in, "If-None-Match", tag).want(t, 304)
+		if len(s.ranks.did) != before {
 			t.Errorf("%s: computed again for a client that has the result", c.query)
 		}
 		if other := s.do("POST", "/v1/convert?"+c.query, picture(t, 2)).want(t, 200).Header.Get("ETag"); other == tag {

@@ -46,7 +46,8 @@ func (f *feeder) next(client string) func() {
 	defer f.mu.Unlock()
 	list := f.waiting[client]
 	if f.isClosed() || len(list) == 0 {
-		if f.busy[client]--; f.busy[client] == 0 {
+		f.busy[client]--
+		if f.busy[client] == 0 {
 			delete(f.busy, client)
 			delete(f.waiting, client)
 		}

@@ -120,7 +120,8 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 		}
 	}
 	o, err := parseOrder(reading, limits)
-	if q.read = o.Read; err == nil && o.AllPages {
+	q.read = o.Read
+	if err == nil && o.AllPages {
 		err = problemf(http.StatusBadRequest, "parameter page=all: a search takes one page; use its number")
 	}
 	return q, err

@@ -170,7 +170,8 @@ func TestIdempotencyKey(t *testing.T) {
 	post(latin1, "op=invert").want(t, 202).json(t, &first)
 	s.end()
 	s = start(t, dir, nil)
-	if post(latin1, "op=invert").want(t, 202).json(t, &again); again.ID != first.ID {
+	post(latin1, "op=invert").want(t, 202).json(t, &again)
+	if again.ID != first.ID {
 		t.Errorf("job %s after a restart, want %s", again.ID, first.ID)
 	}
 	post("k\xe4che.png", "op=gray").want(t, 202)
@@ -219,7 +220,8 @@ func TestEvents(t *testing.T) {
 			if e.Waiting > waiting || ended+e.Waiting != 3 || e.Finished != (e.Waiting == 0) {
 				t.Fatalf("%d: after %d pictures: %+v", i, ended, e)
 			}
-			if waiting = e.Waiting; e.Finished {
+			waiting = e.Waiting
+			if e.Finished {
 				break
 			}
 			if i == 0 {

@@ -35,7 +35,8 @@ func TestCancel(t *testing.T) {
 	<-began
 	for j.Done == 0 {
 		_, next := s.Store.Follow(j.ID)
-		if s.do("GET", "/v1/jobs/"+j.ID, nil).want(t, 200).json(t, &j); j.Done == 0 {
+		s.do("GET", "/v1/jobs/"+j.ID, nil).want(t, 200).json(t, &j)
+		if j.Done == 0 {
 			<-next.C
 		}
 	}

@@ -15,7 +15,8 @@ func TestWrongMethodOnEveryRoute(t *testing.T) {
 	for pattern := range s.routes(nil) {
 		method, path, _ := strings.Cut(strings.TrimSuffix(pattern, "{$}"), " ")
 		path = regexp.MustCompile(`{\w+}`).ReplaceAllString(path, "0")
-		if allowed[path] = append(allowed[path], method); method == "GET" {
+		allowed[path] = append(allowed[path], method)
+		if method == "GET" {
 			allowed[path] = append(allowed[path], "HEAD")
 		}
 	}

@@ -13,7 +13,8 @@ func overridden(next http.Handler) http.Handler {
 		if method != "" && r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path+"/", uploadsPath+"/") {
 			r = r.Clone(r.Context())
 			r.Header.Del("X-HTTP-Method-Override")
-			if r.Method = method; method == http.MethodHead {
+			r.Method = method
+			if method == http.MethodHead {
 				w = withoutLength{w}
 			}
 		}

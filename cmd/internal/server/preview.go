@@ -98,7 +98,8 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
 		read.Alpha = ""
 	}
-	if in := u.picture.Input; u.order.Reading().KeepsAll { // the format of the copy has other defaults
+	in := u.picture.Input
+	if u.order.Reading().KeepsAll { // the format of the copy has other defaults
 		if in.Alpha {
 			read.Alpha = raster.AlphaKeep
 		}

@@ -28,7 +28,8 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 		if slices.Contains(r.Notices, text) {
 			continue
 		}
-		if room -= len(quoteASCII(text)) + 1; room < 0 {
+		room -= len(quoteASCII(text)) + 1
+		if room < 0 {
 			r.Notices = append(r.Notices, fmt.Sprintf("and %d more notices", len(notices)-i))
 			break
 		}

@@ -220,7 +220,8 @@ func (s *service) below(base, method, path string, body []byte, headers ...strin
 		r.Header.Set("Authorization", "Bearer "+s.token)
 	}
 	for i := 0; i < len(headers); i += 2 {
-		if r.Header.Set(headers[i], headers[i+1]); headers[i] == "Host" {
+		r.Header.Set(headers[i], headers[i+1])
+		if headers[i] == "Host" {
 			r.Host = headers[i+1]
 		}
 	}

@@ -32,7 +32,8 @@ func TestSettings(t *testing.T) {
 	s.token = adasToken
 	var got struct{ Settings map[string]any }
 	a := s.do("GET", "/v1/settings", nil).want(t, 200)
-	if a.json(t, &got); len(got.Settings) != len(values) {
+	a.json(t, &got)
+	if len(got.Settings) != len(values) {
 		t.Errorf("%d settings, want %d", len(got.Settings), len(values))
 	}
 	for key, value := range values {

@@ -54,7 +54,8 @@ func (o *order) firstPage(ctx context.Context, path string) (first order, pages 
 	case !holds, (o.Read.Project != "" || !o.AllPages) && pages <= 1:
 		return first, 0, nil
 	}
-	if first.Read = stack.Reading(o.Read); o.Read.Geometry != nil || pages == 0 {
+	first.Read = stack.Reading(o.Read)
+	if o.Read.Geometry != nil || pages == 0 {
 		return first, 1, nil
 	}
 	first.Read.Page = 1
@@ -89,7 +90,8 @@ func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (
 	all.pixels, all.work, all.samples, all.least = 0, 0, 0, 0
 	var results int64 // pixels
 	for page := 1; page <= pages; page++ {
-		if one.Read.Page = page; page > 1 {
+		one.Read.Page = page
+		if page > 1 {
 			if e, err = one.inspect(ctx, path, pageName(name, page), sum); err != nil {
 				return all, err
 			}

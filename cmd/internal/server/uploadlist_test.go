@@ -36,7 +36,8 @@ func TestListUploads(t *testing.T) {
 	s.end()
 	s = start(t, dir, withTokens)
 	s.token = bobsToken
-	if s.do("GET", "/v1/uploads", nil).want(t, 200).json(t, &others); len(others.Uploads) > 0 {
+	s.do("GET", "/v1/uploads", nil).want(t, 200).json(t, &others)
+	if len(others.Uploads) > 0 {
 		t.Errorf("bob sees %+v", others)
 	}
 	s.token = adasToken

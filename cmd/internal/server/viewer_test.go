@@ -42,7 +42,8 @@ func TestViewerAnswers(t *testing.T) {
 		r.Header.Set("Authorization", "Bearer "+token)
 		for _, header := range words[2:] {
 			name, value, _ := strings.Cut(header, "=")
-			if r.Header.Set(name, value); name == "Host" {
+			r.Header.Set(name, value)
+			if name == "Host" {
 				r.Host = value
 			}
 		}

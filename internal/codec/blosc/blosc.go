@@ -152,7 +152,8 @@ func (d *Decoder) decodeBlock(f frame, dst, src []byte) error {
 			return errLayout
 		}
 		packed := src[4:][:number(src)]
-		if src = src[4+len(packed):]; len(packed) == len(part) {
+		src = src[4+len(packed):]
+		if len(packed) == len(part) {
 			copy(part, packed)
 		} else if err := f.unpack(part, packed); err != nil {
 			return err

@@ -75,7 +75,8 @@ func bloscLZ(dst, src []byte) error {
 		if in == 1 {
 			token &= 31 // the other bits hold a version
 		}
-		if n := token + 1; token < 32 {
+		n := token + 1
+		if token < 32 {
 			if n > len(src)-in || n > len(dst)-at {
 				return checkLength("BloscLZ", 0, 0, io.ErrUnexpectedEOF)
 			}

@@ -116,7 +116,8 @@ func (c *canvas) draw(picture *image.Paletted, transparent int) {
 func (c *canvas) row(dst []byte, y int) {
 	for x := range c.Width {
 		p, to := c.at(x, y), dst[x*c.Channels:][:c.Channels]
-		if copy(to, p); c.Alpha {
+		copy(to, p)
+		if c.Alpha {
 			to[len(to)-1] = p[3]
 		}
 	}

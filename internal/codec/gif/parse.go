@@ -90,7 +90,8 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 		m.Channels = 1
 	}
 	if !m.opaque() {
-		if m.Alpha = withAlpha; withAlpha {
+		m.Alpha = withAlpha
+		if withAlpha {
 			m.Channels++
 		} else {
 			m.Notices = append(m.Notices, metadata.NoAlpha)
@@ -109,7 +110,8 @@ func (m *Image) Indexed() (l samples.Layout, ok bool) {
 	for c := range slices.Chunk(table, 3) {
 		l.Palette = append(l.Palette, metadata.Opaque([3]byte(c)))
 	}
-	if l.GreyPalette, l.ClearPalette = m.Channels < 3, m.Alpha; m.Alpha && f.transparent >= 0 && f.transparent < len(l.Palette) {
+	l.GreyPalette, l.ClearPalette = m.Channels < 3, m.Alpha
+	if m.Alpha && f.transparent >= 0 && f.transparent < len(l.Palette) {
 		l.Palette[f.transparent].A = 0
 	}
 	return l, len(m.frames) == 1 && table != nil && f.width == m.Width && f.height == m.Height

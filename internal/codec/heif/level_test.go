@@ -14,7 +14,8 @@ func TestDraftLevelOfFullHeader(t *testing.T) {
 		if n == len(stream) {
 			want[7] = anyLevel<<3 | 3
 		}
-		if one.replaceDraftLevels(got); !bytes.Equal(got, want) {
+		one.replaceDraftLevels(got)
+		if !bytes.Equal(got, want) {
 			t.Errorf("%d bytes became %x, want %x", n, got, want)
 		}
 	}

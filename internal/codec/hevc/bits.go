@@ -9,7 +9,8 @@ func unescape(unit []byte) (payload []byte, removed []int) {
 			removed, zeros = append(removed, i), 0
 			continue
 		}
-		if zeros++; b != 0 {
+		zeros++
+		if b != 0 {
 			zeros = 0
 		}
 		unit[n] = b
@@ -29,7 +30,8 @@ type fields struct {
 func (f *fields) require(ok bool) { f.refused = f.refused || !ok }
 
 func (f *fields) bits(n int) (v int) {
-	if f.require(f.at+n <= 8*len(f.b)); f.refused {
+	f.require(f.at+n <= 8*len(f.b))
+	if f.refused {
 		return 0
 	}
 	for range n {
@@ -49,7 +51,8 @@ func (f *fields) number(most int) int {
 		f.require(n < 32)
 	}
 	v := 1<<n - 1 + f.bits(n)
-	if f.require(v <= most); f.refused {
+	f.require(v <= most)
+	if f.refused {
 		return 0
 	}
 	return v

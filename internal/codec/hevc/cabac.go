@@ -149,7 +149,8 @@ func (c *cabac) bit(ctx int) int {
 	c.contexts[uint8(ctx)] = transitions[uint8(state>>32)][isUnlikely&1]
 	shift := uint64(9 - bits.Len32(uint32(span)))
 	c.span = span << (shift & 63)
-	if c.spare -= shift; c.spare < 16 {
+	c.spare -= shift
+	if c.spare < 16 {
 		c.refill()
 	}
 	return int((uint64(state>>32) ^ isUnlikely) & 1)
@@ -162,7 +163,8 @@ func (c *cabac) peek() uint32 { return uint32(c.value>>((c.spare-16)&63)) / uint
 func (c *cabac) take(peeked uint32, n int) int {
 	v := uint64(peeked >> ((16 - n) & 31))
 	c.spare -= uint64(n)
-	if c.value -= v * c.span << (c.spare & 63); c.spare < 16 {
+	c.value -= v * c.span << (c.spare & 63)
+	if c.spare < 16 {
 		c.refill()
 	}
 	return int(v)
@@ -181,12 +183,14 @@ func (c *cabac) unary(most int) (n int) {
 
 // ends decodes the bit that says whether the stream ends.
 func (c *cabac) ends() bool {
-	if c.span -= 2; c.value >= c.span<<c.spare {
+	c.span -= 2
+	if c.value >= c.span<<c.spare {
 		return true
 	}
 	if c.span < 256 {
 		c.span *= 2
-		if c.spare--; c.spare < 16 {
+		c.spare--
+		if c.spare < 16 {
 			c.refill()
 		}
 	}

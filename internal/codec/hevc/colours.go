@@ -55,7 +55,8 @@ func (t *Painter) Paint(rows [][]byte, p *Picture, m *Matrix, x, y int) {
 				p.row(t.planes[c][:(n+p.ShiftX)>>p.ShiftX], c, x>>p.ShiftX, (y+i)>>p.ShiftY)
 			}
 		}
-		if luma := t.planes[0]; p.Planes == 1 {
+		luma := t.planes[0]
+		if p.Planes == 1 {
 			(&Matrix{identity: true}).convert(t.rgb, luma, luma, luma, n, &p.Format)
 		} else {
 			m.convert(t.rgb, luma, t.planes[1], t.planes[2], n, &p.Format)

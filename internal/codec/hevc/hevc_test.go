@@ -49,7 +49,8 @@ func TestTransformPaths(t *testing.T) {
 		got := [2][]uint16{block, slices.Clone(block)}
 		onBothPaths(t, func(path int) {
 			d.coefficients = coefficients
-			if d.transform(got[path], stride, &bases[kind], n, columns, rows); d.coefficients != (pairs{}) {
+			d.transform(got[path], stride, &bases[kind], n, columns, rows)
+			if d.coefficients != (pairs{}) {
 				t.Fatalf("path %d leaves coefficients", path)
 			}
 		})

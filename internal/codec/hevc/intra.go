@@ -35,13 +35,15 @@ func (d *decoder) gather(top, left *border, p *plane, lumaX, lumaY, n int) {
 	x, y := lumaX>>p.shiftX, lumaY>>p.shiftY
 	at, wide, high := y*p.stride+x, 0, 0
 	if y > 0 {
-		if wide = n; d.precedes(lumaX+n<<p.shiftX, lumaY-1, lumaX, lumaY) {
+		wide = n
+		if d.precedes(lumaX+n<<p.shiftX, lumaY-1, lumaX, lumaY) {
 			wide = min(2*n, p.width-x)
 		}
 		copy(top[corner+1:], p.samples[at-p.stride:][:wide])
 	}
 	if x > 0 {
-		if high = n; d.precedes(lumaX-1, lumaY+n<<p.shiftY, lumaX, lumaY) {
+		high = n
+		if d.precedes(lumaX-1, lumaY+n<<p.shiftY, lumaX, lumaY) {
 			high = min(2*n, p.height-y)
 		}
 		samples, stride, from := p.samples, p.stride, at-1

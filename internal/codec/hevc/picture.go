@@ -94,7 +94,8 @@ func (p *Picture) split(f *fields, sizes, removed []int) {
 		for n < len(removed) && removed[n] < end {
 			n++
 		}
-		if f.require(end-n < len(f.b)); f.refused {
+		f.require(end-n < len(f.b))
+		if f.refused {
 			return
 		}
 		p.streams, from = append(p.streams, f.b[from:end-n]), end-n

@@ -131,7 +131,8 @@ func (d *decoder) residual(dst []uint16, c, size, mode int) {
 			if !d.lossless {
 				factor := 16
 				if matrix != nil {
-					if factor = int(matrix.matrix[(y>>stretch*8+x>>stretch)&63]); x|y == 0 {
+					factor = int(matrix.matrix[(y>>stretch*8+x>>stretch)&63])
+					if x|y == 0 {
 						factor = int(matrix.first)
 					}
 				}
@@ -194,13 +195,15 @@ func (d *decoder) parseLevels(levels []int, set int, hidden bool) int {
 	rice := 0
 	for open &= 1<<len(levels) - 1; open != 0; open &= open - 1 {
 		level := &levels[bits.TrailingZeros(open)]
-		if *level += d.parseRest(rice); *level > 3<<rice {
+		*level += d.parseRest(rice)
+		if *level > 3<<rice {
 			rice = min(rice+1, 4)
 		}
 	}
 	sum := 0
 	for i, v := range levels {
-		if sum += v; i == signed {
+		sum += v
+		if i == signed {
 			signs |= sum & 1
 		}
 		negative := -(signs >> ((len(levels) - 1 - i) & 15) & 1)

@@ -31,7 +31,8 @@ func TestBetweenAndBack(t *testing.T) {
 		shown, _ := s.ToSRGB()
 		for _, c := range [][3]byte{{}, {255, 255, 255}, {200, 60, 40}, {90, 150, 90}, {60, 70, 250}} {
 			got := forth(c)
-			if shown.Apply(got[:], 3); !near(got, c, 2) || !near(back(forth(c)), c, 2) {
+			shown.Apply(got[:], 3)
+			if !near(got, c, 2) || !near(back(forth(c)), c, 2) {
 				t.Errorf("%s: %v is shown as %v and comes back as %v", name, c, got, back(forth(c)))
 			}
 		}

@@ -116,7 +116,8 @@ func TestProfileForOtherChannels(t *testing.T) {
 		c, _ := New(profile)
 		for _, want := range []string{"\xbc", "\xbc\x80", "\xbc\xbc\xbc", "\xbc\xbc\xbc\x80"} {
 			row := []byte(strings.Repeat("\x80", len(want)))
-			if c.Apply(row, len(row)); string(row) != want {
+			c.Apply(row, len(row))
+			if string(row) != want {
 				t.Errorf("%s: %x, not %x", profile[16:20], row, want)
 			}
 		}

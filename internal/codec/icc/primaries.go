@@ -102,7 +102,8 @@ func (p primaries) conversion(curve func(float64) float64) *Conversion {
 	}
 	light := sampled(curve)
 	c := &Conversion{curves: [3][256]float32{light, light, light}}
-	if c.setColorants(colorants); c.changesNothing() {
+	c.setColorants(colorants)
+	if c.changesNothing() {
 		return nil
 	}
 	return c

@@ -122,7 +122,8 @@ func aToBStages(b []byte, inputs int) (stages []stage) {
 	const table = 1 // the stage that leaves three channels
 	for i, read := range []func([]byte, int) stage{aToBCurves, aToBTable, aToBCurves, aToBMatrix, aToBCurves} {
 		if at := int(binary.BigEndian.Uint32(b[28-4*i:])); at > 0 {
-			if stages = append(stages, read(b[min(at, len(b)):], inputs)); i == table {
+			stages = append(stages, read(b[min(at, len(b)):], inputs))
+			if i == table {
 				inputs = 3
 			}
 		}
@@ -178,7 +179,8 @@ func fromLab(l, a, b float64) [3]float64 {
 	y := (l + 16) / 116
 	v := [3]float64{y + a/500, y, y - b/200}
 	for i, t := range v {
-		if v[i] = t * t * t * d50[i]; t < 6.0/29 {
+		v[i] = t * t * t * d50[i]
+		if t < 6.0/29 {
 			v[i] = (t - 4.0/29) * 108 / 841 * d50[i]
 		}
 	}

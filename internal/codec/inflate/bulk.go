@@ -63,7 +63,8 @@ func (d *Decoder) bulkGo() {
 		for at < end {
 			from := at - distance
 			binary.LittleEndian.PutUint64(out[at:at+8], binary.LittleEndian.Uint64(out[from:from+8]))
-			if at += min(distance, 8); distance <= 8 {
+			at += min(distance, 8)
+			if distance <= 8 {
 				distance *= 2
 			}
 		}

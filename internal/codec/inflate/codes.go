@@ -83,7 +83,8 @@ func (c *codes) sort(lengths []uint8) (count [maxCodeBits + 1]int, longest int, 
 	}
 	unused := 1
 	for n := 1; n <= maxCodeBits; n++ {
-		if unused = 2*unused - count[n]; count[n] > 0 {
+		unused = 2*unused - count[n]
+		if count[n] > 0 {
 			longest = n
 		}
 	}

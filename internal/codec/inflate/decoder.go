@@ -157,7 +157,8 @@ func (d *Decoder) beginBlock() error {
 func (d *Decoder) stored() error {
 	n := d.bytes(d.out[d.at:min(d.at+d.length, len(d.out))])
 	d.at += n
-	if d.length -= n; d.length > 0 {
+	d.length -= n
+	if d.length > 0 {
 		return errFull
 	}
 	d.stage = blockHeader

@@ -71,7 +71,8 @@ func TestInflate(t *testing.T) {
 		if err := d.Decode(got, packed.Bytes()[:cut]); err == nil && !bytes.Equal(got, want) {
 			t.Fatalf("the first %d of %d compressed bytes are accepted", cut, packed.Len())
 		}
-		if sum := packed.Bytes(); len(want) > 0 {
+		sum := packed.Bytes()
+		if len(want) > 0 {
 			sum[len(sum)-1]++
 			if err := d.Decode(got, sum); err == nil {
 				t.Fatal("a wrong checksum was accepted")

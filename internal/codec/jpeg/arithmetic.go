@@ -103,7 +103,8 @@ func (d *arithmetic) next() uint32 {
 		d.failed = s.fill()
 	}
 	if s.pos == s.end {
-		if d.past++; d.past > mostPast {
+		d.past++
+		if d.past > mostPast {
 			d.late = true
 		}
 		return 0
@@ -175,7 +176,8 @@ func (d *arithmetic) magnitude(bins []uint8, at, m int) int {
 // last bin.
 func (d *arithmetic) category(bins []uint8, at, m int) (int, int) {
 	for d.decide(&bins[at]) {
-		if m <<= 1; m == 0x8000 {
+		m <<= 1
+		if m == 0x8000 {
 			d.stop()
 			break
 		}
@@ -196,8 +198,10 @@ func (d *arithmetic) firstDC(b *[64]int16, i, table int, low uint) {
 			sign = 1
 		}
 		m := 0
-		if at += 2 + sign; d.decide(&bins[at]) {
-			if at, m = d.category(bins, 20, 1); d.stopped {
+		at += 2 + sign
+		if d.decide(&bins[at]) {
+			at, m = d.category(bins, 20, 1)
+			if d.stopped {
 				return
 			}
 		}
@@ -227,7 +231,8 @@ func (d *arithmetic) firstAC(b *[64]int16, table, first, last int, low uint) {
 			return // no more coefficients
 		}
 		for !d.decide(&bins[3*(k-1)+1]) {
-			if k++; k > last {
+			k++
+			if k > last {
 				d.stop()
 				return
 			}
@@ -235,11 +240,14 @@ func (d *arithmetic) firstAC(b *[64]int16, table, first, last int, low uint) {
 		negative := d.decide(&d.even)
 		at, m := 3*(k-1)+2, 0
 		if d.decide(&bins[at]) {
-			if m = 1; d.decide(&bins[at]) {
-				if at = 189; k > int(d.rules.high[table]) {
+			m = 1
+			if d.decide(&bins[at]) {
+				at = 189
+				if k > int(d.rules.high[table]) {
 					at = 217
 				}
-				if at, m = d.category(bins, at, 2); d.stopped {
+				at, m = d.category(bins, at, 2)
+				if d.stopped {
 					return
 				}
 			}
@@ -276,12 +284,14 @@ func (d *arithmetic) refineAC(b *[64]int16, table, first, last int, low uint) {
 				break
 			}
 			if d.decide(&bins[at+1]) {
-				if *c = one; d.decide(&d.even) {
+				*c = one
+				if d.decide(&d.even) {
 					*c = -one
 				}
 				break
 			}
-			if k++; k > last {
+			k++
+			if k > last {
 				d.stop()
 				return
 			}
@@ -301,7 +311,8 @@ func (d *arithmetic) block(b *[64]int16, s *scan, i int) {
 			}
 			return
 		}
-		if d.firstDC(b, i, s.dc[i], s.low); d.stopped || s.last == 0 {
+		d.firstDC(b, i, s.dc[i], s.low)
+		if d.stopped || s.last == 0 {
 			return
 		}
 	}

@@ -128,7 +128,8 @@ func (w *bitWriter) blocks(dst []byte, refs []blockRef, coefs []int16) []byte {
 	var prior [4]int32
 	codes := standardCodes()
 	for batch := range slices.Chunk(refs, batchBlocks) {
-		if dst = w.flush(dst, len(batch)); vectors {
+		dst = w.flush(dst, len(batch))
+		if vectors {
 			w.listed(batch, coefs, &prior, codes)
 			continue
 		}

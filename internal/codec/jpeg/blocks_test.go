@@ -114,7 +114,8 @@ func TestBlocksOfNoise(t *testing.T) {
 			for _, p := range places {
 				at, b := p.at+mcu*p.step, new([64]int16)
 				flat, _ := plain.block(b, &dc, &ac, &plain.prior[p.comp])
-				if want[64*at], wantFirst[64*at] = b[0], b[0]; !p.mean {
+				want[64*at], wantFirst[64*at] = b[0], b[0]
+				if !p.mean {
 					*(*[64]int16)(want[64*at:]), wantOnly[at] = *b, flat
 				}
 			}

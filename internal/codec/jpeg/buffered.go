@@ -80,7 +80,8 @@ func (b *buffered) readScans() error {
 	first := *b.m.first // a copy, because other streams use the original
 	s := &first
 	for {
-		if b.scans++; b.scans > maxScans {
+		b.scans++
+		if b.scans > maxScans {
 			return damaged("it has more than the maximum of %d scans", maxScans)
 		}
 		if err := b.readScan(s); err != nil {
@@ -109,7 +110,8 @@ func (b *buffered) readScans() error {
 			if err != nil {
 				return b.cut(err)
 			}
-			if at = next; marker == markerSOS {
+			at = next
+			if marker == markerSOS {
 				if s, err = readScan(b.m.frame, body); err != nil {
 					return err
 				}
@@ -227,7 +229,8 @@ func (b *buffered) readScan(s *scan) error {
 // decoding them takes as long as if they had data.
 func (b *buffered) readAfterEnd() error {
 	if b.arithmetic.late {
-		if b.wrong++; b.wrong > maxWrong {
+		b.wrong++
+		if b.wrong > maxWrong {
 			return b.tooShort()
 		}
 	}
@@ -255,7 +258,8 @@ func (b *buffered) progress(s *scan, comp int) error {
 	for k := s.first; k <= s.last; k++ {
 		if s.high == 0 && known[k] >= 0 || s.high > 0 && int(known[k]) != int(s.high) {
 			err := damaged("a scan has bits %d to %d of coefficient %d, of which only %d are unknown", s.high, s.low, k, known[k])
-			if b.wrong++; b.wrong > maxWrong {
+			b.wrong++
+			if b.wrong > maxWrong {
 				return err
 			}
 			if err := b.tolerance.accept(Incomplete, err); err != nil {

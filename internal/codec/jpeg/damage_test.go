@@ -175,7 +175,8 @@ func TestCutWithinACode(t *testing.T) {
 	for seed := range 3 {
 		whole := run(t, scenes.Example(seed).pnm(), "cjpeg")
 		for at := bytes.Index(whole, []byte{0xff, markerSOS}) + 14; at < len(whole); at++ {
-			if file := whole[:at+1]; whole[at] >= 0xf0 {
+			file := whole[:at+1]
+			if whole[at] >= 0xf0 {
 				same(t, fmt.Sprint("seed ", seed, ", byte ", at), mustDecode(t, file), djpegDamaged(t, file))
 			}
 		}

@@ -126,7 +126,8 @@ func same(t testing.TB, what string, got, want *picture) {
 	n, first := 0, -1
 	for i := range got.data {
 		if got.data[i] != want.data[i] {
-			if n++; first < 0 {
+			n++
+			if first < 0 {
 				first = i
 			}
 		}

@@ -159,7 +159,8 @@ func (m *Image) finish(meta collector) {
 			m.colour = rgb
 		}
 	case 4:
-		if m.colour = cmyk; meta.adobe > 0 {
+		m.colour = cmyk
+		if meta.adobe > 0 {
 			m.colour = ycck
 		}
 	}

@@ -62,7 +62,8 @@ func (x *index) look(m *Image) error {
 			x.at += int64(len(b))
 			return nil
 		}
-		if at += n; at+1 == len(b) { // the second byte is in the next part
+		at += n
+		if at+1 == len(b) { // the second byte is in the next part
 			x.at += int64(at)
 			return nil
 		}
@@ -73,7 +74,8 @@ func (x *index) look(m *Image) error {
 			at++
 		case marker == markerRST0+byte(x.markers)&7:
 			at += 2
-			if x.markers++; x.markers%intervals == 0 {
+			x.markers++
+			if x.markers%intervals == 0 {
 				x.starts = append(x.starts, x.at+int64(at))
 			}
 		default:

@@ -115,7 +115,8 @@ func (l *plane) full(y, width int) []byte {
 		far := l.start(min(max(near-1+2*half, 0), l.height-1))
 		upsampleBoth(l.line, l.samples, at, far, l.width)
 	case repeated:
-		if near = y / l.vx; l.hx == 1 {
+		near = y / l.vx
+		if l.hx == 1 {
 			return l.row(near)
 		}
 		repeat(l.line[:width], l.row(near), l.hx)

@@ -75,7 +75,8 @@ func (e *entropy) refineAC(b *[64]int16, h *huffman, s *scan) bool {
 		}
 		run, value := int(symbol>>4), int16(0)
 		if symbol&15 != 0 {
-			if value = -one; e.bits(1) == 1 {
+			value = -one
+			if e.bits(1) == 1 {
 				value = one
 			}
 		} else if run < 15 {

@@ -58,13 +58,15 @@ func (b *buffered) row(comp, band, y int) (coefRow, error) {
 	if at > 0 {
 		places[1] = at - 1
 	}
-	if places[0] = places[1]; y > 1 || band > 1 {
+	places[0] = places[1]
+	if y > 1 || band > 1 {
 		places[0] = at - 2
 	}
 	if y < down-1 || band < last {
 		places[3] = at + 1
 	}
-	if places[4] = places[3]; y < down-2 || band+1 < last {
+	places[4] = places[3]
+	if y < down-2 || band+1 < last {
 		places[4] = at + 2
 	}
 	var rows [5]coefRow
@@ -73,7 +75,8 @@ func (b *buffered) row(comp, band, y int) (coefRow, error) {
 			return nil, err
 		}
 	}
-	if b.guessed = append(b.guessed[:0], here...); l.across > 0 {
+	b.guessed = append(b.guessed[:0], here...)
+	if l.across > 0 {
 		known := &b.known[comp]
 		if band > b.good && b.scans > 1 {
 			known = &b.before[comp]
@@ -99,7 +102,8 @@ func (b *buffered) guess(l *plane, known *[64]int8, rows [5]coefRow) {
 				// first one if there are only two blocks.
 				from := max(x+j-2, 0)
 				if from >= l.across {
-					if from = l.across - 1; l.across == 2 {
+					from = l.across - 1
+					if l.across == 2 {
 						from = 0
 					}
 				}

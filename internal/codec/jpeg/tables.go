@@ -111,7 +111,8 @@ func (t *tables) read(b []byte) error {
 		if err != nil {
 			return err
 		}
-		if at = next; marker == markerEOI {
+		at = next
+		if marker == markerEOI {
 			break
 		}
 		if hasNoBody(marker) {
@@ -121,7 +122,8 @@ func (t *tables) read(b []byte) error {
 		if err != nil {
 			return err
 		}
-		if at = next; isFrame(marker) || marker == markerSOS {
+		at = next
+		if isFrame(marker) || marker == markerSOS {
 			return damaged("its tables contain a picture")
 		}
 		if err := t.define(marker, body); err != nil {

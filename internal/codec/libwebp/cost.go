@@ -74,7 +74,8 @@ func cost(f *wasm.Func, encoder wasm.Int, kind int, at, context wasm.Int) (sum, 
 		var offsets wasm.Vec
 		var add func(i int)
 		add = func(i int) {
-			if half := i / 8; i == first || i == 8 {
+			half := i / 8
+			if i == first || i == 8 {
 				before := [2]wasm.Vec{wasm.Words(0), sizes[0]}[half].Shuffle(sizes[half], 2, func(i int) int { return i + 7 })
 				starts, capped := make([]int, 8), f.Vec(sizes[half].Min16(wasm.Words(lastInTable)))
 				for j := range starts {

@@ -45,7 +45,8 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 	}
 	if text := m.description(); hasScale(text) {
 		root := parseTree(text)
-		if m.EXIF = nil; isSlide(text) || root != nil && len(root.all("Instrument", "StructuredAnnotations", "ROI")) > 0 {
+		m.EXIF = nil
+		if isSlide(text) || root != nil && len(root.all("Instrument", "StructuredAnnotations", "ROI")) > 0 {
 			notices = append(notices, "description dropped: "+format+" holds only its axes, pixel size, position and channels")
 		}
 	}
@@ -60,7 +61,8 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 // placed returns the axis of a picture whose pixel x begins at factor·x + offset of this one.
 func (a Axis) placed(factor, offset float64) Axis {
 	a.Origin += float64(a.Step * (offset + (factor-1)/2))
-	if a.Step *= factor; !finite(a.Step, a.Origin) {
+	a.Step *= factor
+	if !finite(a.Step, a.Origin) {
 		return Axis{}
 	}
 	return a

@@ -76,7 +76,8 @@ func checkGeo(tags []Tag) error {
 			return fmt.Errorf("tag %d comes after tag %d, but tags must be in ascending order", t.Number, before)
 		}
 		before = int(t.Number)
-		if total += len(t.Data); total > MaxGeo {
+		total += len(t.Data)
+		if total > MaxGeo {
 			return fmt.Errorf("they have more than the limit of %d bytes", MaxGeo)
 		}
 	}
@@ -115,7 +116,8 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		m.ICC = nil
 	}
 	part(&m.ICC, "ICC profile", can.ICC)
-	if names := m.exifNames(); can.EXIF == 0 {
+	names := m.exifNames()
+	if can.EXIF == 0 {
 		m.EXIF, lost = nil, append(lost, names...)
 	} else if len(names) > 0 {
 		part(&m.EXIF, enumerate(names), can.EXIF)

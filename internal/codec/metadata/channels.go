@@ -40,7 +40,8 @@ func (k Picture) follow(stored []Channel) []Channel {
 	channels := make([]Channel, len(k.Bands))
 	for i, b := range k.Bands {
 		if b.From != mixed && b.From < len(stored) {
-			if channels[i] = stored[b.From]; !b.sameUnit() || k.Revalued {
+			channels[i] = stored[b.From]
+			if !b.sameUnit() || k.Revalued {
 				channels[i].Window = [2]float64{}
 			}
 		}

@@ -128,7 +128,8 @@ func (m *Metadata) setDescription(text []byte) {
 	f, _ := e.description()
 	fields, _, _ := e.directory(e.first())
 	table := e.table(e.first(), fields)
-	if e.setText(f, text); text == nil {
+	e.setText(f, text)
+	if text == nil {
 		copy(e.b[f.at:], e.b[f.at+fieldBytes:table.to])
 		clear(e.b[table.to-fieldBytes : table.to])
 		e.order.PutUint16(e.b[table.from:], uint16(len(fields)-1))

@@ -66,7 +66,8 @@ func datasetBytes(b []byte) int {
 	}
 	head, n := 5, int(binary.BigEndian.Uint16(b[3:]))
 	if n >= 1<<15 { // the other bits say how many bytes the length has
-		if head += n - 1<<15; head > min(9, len(b)) {
+		head += n - 1<<15
+		if head > min(9, len(b)) {
 			return 0
 		}
 		n = 0

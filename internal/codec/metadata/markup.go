@@ -32,7 +32,8 @@ func elements(text []byte) iter.Seq[element] {
 			switch t := t.(type) {
 			case xml.StartElement:
 				e := element{t.Name, attributesIn(text, int(at.from), t), depth, int(at.to)}
-				if depth++; !yield(e) {
+				depth++
+				if !yield(e) {
 					return
 				}
 			case xml.EndElement:
@@ -65,7 +66,8 @@ func wellFormed(text []byte) bool {
 		case xml.StartElement:
 			depth++
 		case xml.EndElement:
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return false
 			}
 		}

@@ -30,7 +30,8 @@ func CheckOneFile(description []byte) error {
 		for _, b := range m.pixels.all("TiffData") {
 			id := own
 			for _, file := range b.all("UUID") {
-				if id = cmp.Or(file.content(), own); file.get("FileName") != "" {
+				id = cmp.Or(file.content(), own)
+				if file.get("FileName") != "" {
 					names[file.get("FileName")] = true
 				}
 			}

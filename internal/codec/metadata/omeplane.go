@@ -89,7 +89,8 @@ var lastStack atomic.Pointer[node]
 func omePlane(text []byte, directory, bands int) []byte {
 	root := lastStack.Load()
 	if root == nil || !bytes.Equal(root.source, text) {
-		if root = parseTree(bytes.Clone(text)); directory > 0 {
+		root = parseTree(bytes.Clone(text))
+		if directory > 0 {
 			lastStack.Store(root)
 		}
 	}

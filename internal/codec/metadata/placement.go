@@ -94,7 +94,8 @@ func (p Placement) stretch(aspect, maxSkew float64) (wider, higher float64, ok b
 		down := [2]float64{p[1], p[4] * aspect}
 		wider, higher = length(across), length(down)
 		cosine := sum(across[0], down[0], across[1], down[1], 0) / wider / higher
-		if higher /= aspect; !(math.Abs(cosine) < maxSkew) {
+		higher /= aspect
+		if !(math.Abs(cosine) < maxSkew) {
 			return 0, 0, false
 		}
 	}

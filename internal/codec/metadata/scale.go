@@ -72,7 +72,8 @@ func (m *Metadata) turnDescriptions(orientation int) {
 		{0, 1, 0, 1, 0, 0}, {0, 1, 0, -1, 0, w}, {0, -1, h, -1, 0, w}, {0, -1, h, 1, 0, 0},
 	}[ValidOrientation(orientation)]
 	*k = k.placed(p, k.Width, k.Height)
-	if turned := *m; !isSlide(m.description()) {
+	turned := *m
+	if !isSlide(m.description()) {
 		turned.placeScale(p, k.Width, k.Height)
 		k.Corrected = k.Corrected || !bytes.Equal(turned.EXIF, m.EXIF) || !slices.Equal(turned.Texts, m.Texts)
 		m.EXIF, m.Texts = turned.EXIF, turned.Texts
@@ -97,7 +98,8 @@ func (m *Metadata) placeResolution(p Placement, physical bool) (ok bool) {
 	}
 	if physical {
 		r.X, r.Y = r.X/wider, r.Y/higher
-		if m.Resolution = nil; !ok || !r.Valid() {
+		m.Resolution = nil
+		if !ok || !r.Valid() {
 			return false
 		}
 	}

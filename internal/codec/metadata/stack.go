@@ -147,7 +147,8 @@ func (s *Stack) shaped() []byte {
 		if named && s.Projected && source.Axes[i] == 'Z' {
 			continue
 		}
-		if shape, pages = append(shape, n), pages*n; named {
+		shape, pages = append(shape, n), pages*n
+		if named {
 			axes += source.Axes[i : i+1]
 		}
 	}
@@ -155,10 +156,12 @@ func (s *Stack) shaped() []byte {
 		return nil
 	}
 	form := s.pages[0].Form
-	if shape, axes = append(shape, form.Height, form.Width), axes+"YX"; form.Bands > 1 {
+	shape, axes = append(shape, form.Height, form.Width), axes+"YX"
+	if form.Bands > 1 {
 		shape, axes = append(shape, form.Bands), axes+"S"
 	}
-	if delete(object, "axes"); named {
+	delete(object, "axes")
+	if named {
 		object["axes"] = []byte(strconv.Quote(axes))
 	}
 	delete(object, "shape")

@@ -122,7 +122,8 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	for c := range m.sizes[1] {
 		page := m.pages[slices.IndexFunc(m.planes, func(p [3]int) bool { return p[1] == c })]
 		for _, n := range page.pixels.all("Channel") {
-			if id := fmt.Sprintf("Channel:%d:%d", i, channels); s.OME && first.Form.Bands == 1 {
+			id := fmt.Sprintf("Channel:%d:%d", i, channels)
+			if s.OME && first.Form.Bands == 1 {
 				b.WriteString(n.rewritten(append([]any{"ID", id}, s.channel(c, n)...)...))
 			} else {
 				b.Write(n.with(n.set("ID", id)))
@@ -133,7 +134,8 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	m.writeTiffData(&b, p.prefix(), order)
 	for j, page := range m.pages {
 		for _, n := range page.pixels.all("Plane") {
-			if at := m.planes[j]; !projected {
+			at := m.planes[j]
+			if !projected {
 				if page.Apart {
 					at[1] = at[1]*page.Form.Bands + n.count("TheC", 0)
 				}

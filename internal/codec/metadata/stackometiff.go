@@ -9,7 +9,8 @@ import (
 
 // omeTIFF returns OME-XML that lists every page. Each page has the description that Metadata.OMEXML gives.
 func (s *Stack) omeTIFF(a *account) []byte {
-	if own := new(account); isOME(s.Source) {
+	own := new(account)
+	if isOME(s.Source) {
 		if text, listed := s.ome(own); listed == len(s.pages) {
 			a.lost = own.lost
 			return text

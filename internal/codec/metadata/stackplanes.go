@@ -31,7 +31,8 @@ func ReadPlanes(description []byte, stored []int, bands int) (Planes, error) {
 		return omePlanes(parseTree(description), stored, bands)
 	case isImageJ(description):
 		d := readImageJ(description)
-		if d.fill(&a); cmp.Or(strings.ToLower(d.value("order")), "czt") != "czt" {
+		d.fill(&a)
+		if cmp.Or(strings.ToLower(d.value("order")), "czt") != "czt" {
 			return Planes{}, errors.New("ImageJ's description has an unsupported order of axes")
 		}
 		order = shape{[]int{d.count("frames"), d.count("slices"), d.count("channels")}, "TZC"}
@@ -51,7 +52,8 @@ func ReadPlanes(description []byte, stored []int, bands int) (Planes, error) {
 		for i, size := range order.Shape {
 			along := cmp.Or(map[byte]*int{'C': &at.C, 'T': &at.T}[order.Axes[i]], &at.Z)
 			if size > 1 && !strings.Contains("ZCT", order.Axes[i:i+1]) {
-				if p.Guessed = true; strings.Contains(order.Axes, "Z") {
+				p.Guessed = true
+				if strings.Contains(order.Axes, "Z") {
 					return p, fmt.Errorf("the stack has the axis %s besides z, channels and time", order.Axes[i:i+1])
 				}
 			}

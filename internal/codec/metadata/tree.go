@@ -121,7 +121,8 @@ func (n *node) start(pairs ...any) string {
 	var names []string
 	text := "<" + fullName(n.name)
 	for pair := range slices.Chunk(pairs, 2) {
-		if names = append(names, pair[0].(string)); pair[1] != "" {
+		names = append(names, pair[0].(string))
+		if pair[1] != "" {
 			text += fmt.Sprintf(` %s="%s"`, pair[0], strings.ReplaceAll(fmt.Sprint(pair[1]), `"`, "&quot;"))
 		}
 	}

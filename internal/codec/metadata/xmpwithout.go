@@ -65,7 +65,8 @@ func without(text []byte, gone chooser) []byte {
 		switch t := t.(type) {
 		case xml.StartElement:
 			inKey = len(open) > 0 && slices.Contains(keyAttributes, fullName(t.Name))
-			if open = append(open, at.from); dropped > 0 {
+			open = append(open, at.from)
+			if dropped > 0 {
 				continue
 			}
 			if gone(t.Name, nil) || slices.ContainsFunc(t.Attr, func(a xml.Attr) bool {

@@ -148,7 +148,8 @@ func omeZStacks(root *node, n, bands int) (stacks [][]int, err error) {
 					return nil, errors.New("the OME-XML lists several planes for one page; some may be in other files")
 				}
 				key := [2]int(at[1:])
-				if taken[directory] = true; found[key] == nil {
+				taken[directory] = true
+				if found[key] == nil {
 					found[key] = make(map[int]int)
 				}
 				found[key][at[0]] = directory

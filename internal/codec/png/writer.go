@@ -149,7 +149,8 @@ func resolutionData(r *metadata.Resolution) []byte {
 	case metadata.Centimetre:
 		perUnit = 100
 	default:
-		if unit = 0; r.X != math.Trunc(r.X) || r.Y != math.Trunc(r.Y) {
+		unit = 0
+		if r.X != math.Trunc(r.X) || r.Y != math.Trunc(r.Y) {
 			perUnit = 1000 // only the ratio matters
 		}
 	}

@@ -153,7 +153,8 @@ func addRows[T dtype.Number](a *averager, src [3][]byte, w [3]float64, lo, hi in
 	weights := a.weights[lo:hi]
 	for i, c := 0, lo%a.Channels; i < len(sums); i++ {
 		missing, m0, m1, m2 := a.missing, 1.0, 1.0, 1.0
-		if c++; a.Alpha && c == a.Channels {
+		c++
+		if a.Alpha && c == a.Channels {
 			c, missing = 0, math.NaN()
 		} else if a.Alpha {
 			at := i + a.Channels - c
@@ -209,7 +210,8 @@ func addColumns[T dtype.Number](a *averager, dst []byte, x, lo, hi int, scale fl
 // columns returns the weights of pixel x, by how much the outer ones change with each pixel, and the distance of the
 // third sum from the first.
 func (a *averager) columns(x int) (w [3]float64, slope float64, third int) {
-	if _, w = a.across.cover(x).three(); a.across.stretched {
+	_, w = a.across.cover(x).three()
+	if a.across.stretched {
 		return w, 1, 2 * a.Channels
 	}
 	return w, 0, a.Channels

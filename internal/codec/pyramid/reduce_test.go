@@ -153,7 +153,8 @@ func (r reduction) check(t *rapid.T, result []byte, x, y, c int) {
 			if r.Alpha && !isAlpha {
 				w.Mul(w, exact(r.Type, row, alpha))
 			}
-			if counts[bits(row, k)]++; counts[bits(row, k)] > counts[mode] {
+			counts[bits(row, k)]++
+			if counts[bits(row, k)] > counts[mode] {
 				mode = bits(row, k)
 			}
 			total.Add(total, w)

@@ -35,7 +35,8 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 			values := w.load(src, l.Type)
 			for x := range w.pixels {
 				keyed := slices.EqualFunc(values[x*l.Bands:][:l.Bands], l.Key, func(v float64, key uint16) bool { return v == float64(key) })
-				if w.opacities[x] = opaque; keyed {
+				w.opacities[x] = opaque
+				if keyed {
 					w.opacities[x] = 0
 				}
 			}
@@ -56,7 +57,8 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 	default:
 		c.add(to, 1, scaled(l.Type, to, Scale{0, l.white()}, false))
 	}
-	if size := to.Bytes(); p.opacity.andMask {
+	size := to.Bytes()
+	if p.opacity.andMask {
 		c.add(to, 1, func(dst, src []byte, w *work) {
 			copy(dst, src)
 			for x, valid := range w.mask {
@@ -79,7 +81,8 @@ func (p *plan) mix(wide bool) {
 	if wide || c.kind == dtype.Uint8 {
 		p.white = m.opaque // whatever the greatest sample of a PAM is
 	}
-	if m.clear = m.opaque; wide { // colours keep their bytes wherever alpha becomes 255
+	m.clear = m.opaque
+	if wide { // colours keep their bytes wherever alpha becomes 255
 		m.clear = map[bool]float64{false: 255 << 8, true: 255*257 - 128}[p.rounds()]
 	}
 	p.alpha = p.alphaChain(c.kind)

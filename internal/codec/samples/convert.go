@@ -139,7 +139,8 @@ func shifted(by int) applier {
 func scaled(from, to dtype.Type, s Scale, inverted bool) applier {
 	least, width, white, integers := s.Min, s.Max-s.Min, to.White(), !to.IsFloat()
 	scale := func(v float64) float64 {
-		if v = float64((v-least)*white) / width; integers {
+		v = float64((v-least)*white) / width
+		if integers {
 			v = math.Floor(v + 0.5)
 		}
 		if inverted && integers && v != v {

@@ -84,7 +84,8 @@ func (g *gatherer) whole(dst []byte, planes [][]byte, x, size int) {
 	src := dst
 	switch {
 	case g.dense():
-		if src = planes[g.sources[0].plane][x*g.step*size:][:len(dst)]; !g.big {
+		src = planes[g.sources[0].plane][x*g.step*size:][:len(dst)]
+		if !g.big {
 			copy(dst, src)
 		}
 	case size == 1 && g.step == 4 && slices.Equal(g.sources, []source{{0, 0}, {0, 1}, {0, 2}}):
@@ -221,7 +222,8 @@ func (g *gatherer) unpack(dst []byte, planes [][]byte, x int) {
 			for _, b := range row[at>>3 : (end+7)>>3] {
 				v = v<<8 | uint32(b)
 			}
-			if v = v >> (-end & 7) & (1<<g.bits - 1); g.size == 1 {
+			v = v >> (-end & 7) & (1<<g.bits - 1)
+			if g.size == 1 {
 				dst[i] = byte(v) * g.gain
 			} else {
 				binary.LittleEndian.PutUint16(dst[2*i:], uint16(v))

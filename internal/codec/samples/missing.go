@@ -102,7 +102,8 @@ func (p *plan) chooseNodata() error {
 			v = math.Copysign(math.MaxFloat32, v)
 		}
 	}
-	if m.value, m.stored = held(from, v); l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()) {
+	m.value, m.stored = held(from, v)
+	if l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()) {
 		m.stored = false
 	}
 	if !m.stored && p.Type.IsFloat() {
@@ -166,7 +167,8 @@ func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applie
 	w, old, now := pool.Get().(*work), m.value, make([]byte, to.Bytes())
 	defer pool.Put(w)
 	apply(now, sampleOf(from, old), w)
-	if m.value = to.At(now, 0); to.IsFloat() || !lossy {
+	m.value = to.At(now, 0)
+	if to.IsFloat() || !lossy {
 		return apply
 	}
 	m.moves = true
@@ -174,7 +176,8 @@ func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applie
 	return func(dst, src []byte, w *work) {
 		apply(dst, src, w)
 		for i, v := range w.load(src, from) {
-			if d := dst[i*size:][:size]; v != v {
+			d := dst[i*size:][:size]
+			if v != v {
 				copy(d, now)
 			} else if d[0] == now[0] && v != old && to.At(d, 0) == value {
 				copy(d, other)

@@ -139,7 +139,8 @@ func (p *plan) chooseType() error {
 		p.Type = from
 	}
 	if p.o.Unchanged && p.l.Masked && p.o.Nodata == File && !p.Type.IsFloat() && p.Type.Bytes() <= 4 {
-		if p.Type = dtype.Float32; from.Bytes() == 4 { // no integer is free to stand for masked pixels
+		p.Type = dtype.Float32
+		if from.Bytes() == 4 { // no integer is free to stand for masked pixels
 			p.Type = dtype.Float64
 		}
 	}
@@ -150,7 +151,8 @@ func (p *plan) chooseType() error {
 	if p.l.NoRange != nil {
 		return p.l.NoRange
 	}
-	if p.o.Scale = (&Scale{0, p.white}); !p.o.GreyOrRGB {
+	p.o.Scale = (&Scale{0, p.white})
+	if !p.o.GreyOrRGB {
 		p.notice("floating point reduced to %d bits: 0 to %v became 0 to %v%s", 8*p.Type.Bytes(), p.white, p.Type.White(), p.advice())
 	}
 	return nil
@@ -179,7 +181,8 @@ func (p *plan) build() {
 	// Alpha that needs no rule of its own is one more band.
 	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && !p.UsesMask && p.white == l.Type.White() &&
 		(!p.Converted || mixesFirst)
-	if p.colours = l.gathered(p.Picked...); asBand {
+	p.colours = l.gathered(p.Picked...)
+	if asBand {
 		p.colours, p.opacity.used = l.gathered(append(slices.Clip(p.Picked), l.Alpha)...), false
 	}
 	p.unround()

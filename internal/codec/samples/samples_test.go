@@ -179,7 +179,8 @@ func TestRules(t *testing.T) {
 func TestRoundedBytes(t *testing.T) {
 	var got [1]byte
 	for v := range 1 << 16 {
-		if roundedBytes(got[:], []byte{byte(v), byte(v >> 8)}, nil); int(got[0]) != (v+128)/257 {
+		roundedBytes(got[:], []byte{byte(v), byte(v >> 8)}, nil)
+		if int(got[0]) != (v+128)/257 {
 			t.Fatalf("%d becomes %d", v, got[0])
 		}
 	}

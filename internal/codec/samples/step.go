@@ -65,7 +65,8 @@ func (s *Step) Row(dst []byte, planes [][]byte, x int, mask []byte) {
 	defer pool.Put(w)
 	most := partSamples / max(len(s.Picked)+1, 4)
 	for at, all := 0, len(dst)/size; at < all; at += most {
-		if w.pixels = min(most, all-at); s.UsesMask {
+		w.pixels = min(most, all-at)
+		if s.UsesMask {
 			w.mask = mask[at:][:w.pixels]
 		}
 		if s.alpha != nil {

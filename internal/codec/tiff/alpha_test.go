@@ -68,7 +68,8 @@ func TestAlpha(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := drawPicture(t)
 		p.photometric = rapid.SampledFrom([]int{whiteIsZero, blackIsZero, colourRGB}).Draw(t, "colours")
-		if p.samples = 2; p.photometric == colourRGB {
+		p.samples = 2
+		if p.photometric == colourRGB {
 			p.samples = 4
 		}
 		p.extra = rapid.SampledFrom([][]uint16{{1}, {2}}).Draw(t, "extra")

@@ -147,7 +147,8 @@ func (b *blocks) check(expansion int64) error {
 	}
 	for i := int64(0); b.sizes != nil && i < b.sizes.count && !b.lengths; i++ {
 		n, err := b.sizes.get(i)
-		if b.lengths = n > 0; err != nil {
+		b.lengths = n > 0
+		if err != nil {
 			return err
 		}
 	}
@@ -176,7 +177,8 @@ func (b *blocks) checkPlaces(count, pixelBytes int64) error {
 		case n > b.size-at:
 			return fmt.Errorf("%w: strip or tile %d of %d lies beyond its %d bytes", errShort, i, count, b.size)
 		}
-		if total += n; total > most {
+		total += n
+		if total > most {
 			return errors.New("its strips or tiles overlap, and are far larger than their pixels")
 		}
 	}

@@ -76,7 +76,8 @@ func NewEncoder(o Output) (*Encoder, error) {
 			e.header, e.maskOffsets, e.maskSizes = e.appendMaskDirectory(e.header)
 		}
 	}
-	if layOut(); !e.big && int64(len(e.header))+int64(strips)*int64(e.Bound()+1) > math.MaxUint32 {
+	layOut()
+	if !e.big && int64(len(e.header))+int64(strips)*int64(e.Bound()+1) > math.MaxUint32 {
 		e.big = true
 		layOut()
 	}

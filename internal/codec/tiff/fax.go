@@ -84,13 +84,15 @@ const endBits = 11
 // findEnd skips everything up to the end of an end-of-line code, which precedes each row.
 func (r *faxReader) findEnd() bool {
 	for !r.atEnd && r.bits.peek(endBits) != 0 {
-		if r.bits.skip(1); !r.bits.more() {
+		r.bits.skip(1)
+		if !r.bits.more() {
 			return false
 		}
 	}
 	r.atEnd = false
 	for r.bits.peek(1) == 0 {
-		if r.bits.skip(1); !r.bits.more() {
+		r.bits.skip(1)
+		if !r.bits.more() {
 			return false
 		}
 	}
@@ -278,7 +280,8 @@ func (b *faxBits) fill() {
 			}
 			b.buf = sized(b.buf, 4096)
 			n, err := io.ReadFull(b.src, b.buf)
-			if b.data = b.buf[:n]; err != nil {
+			b.data = b.buf[:n]
+			if err != nil {
 				b.src = nil
 				if err != io.EOF && err != io.ErrUnexpectedEOF {
 					b.err = err

@@ -508,7 +508,8 @@ func FuzzRead(f *testing.F) {
 	f.Add(jpegStrip(f, func(b []byte) []byte { return b }), 0, 0, 0.)
 	f.Fuzz(func(t *testing.T, b []byte, page, band int, scale float64) {
 		o := samples.Options{Depth: []string{"", samples.Keep, samples.Sixteen, samples.Float}[page>>8&3], KeepAlpha: page>>10&1 > 0, Indexes: true}
-		if o.MaskIsAlpha = o.KeepAlpha; page>>11&1 > 0 {
+		o.MaskIsAlpha = o.KeepAlpha
+		if page>>11&1 > 0 {
 			o.Nodata = samples.File
 		}
 		if band > 0 {

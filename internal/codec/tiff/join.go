@@ -46,7 +46,8 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	}
 	err = s.each(ctx, func(i int, p *pageFile) error {
 		page := source.page(s.Stored(i + 1))
-		if page.Directory, page.Form = directories, p.form(); s.OME {
+		page.Directory, page.Form = directories, p.form()
+		if s.OME {
 			page.Apart, page.Form.Bands = len(p.chain) > 1, page.Form.Bands*len(p.chain)
 		}
 		moves[i].full, stays[i] = at-p.full, described.Add(page, p.chain[0].text(tagDescription, maxTag))
@@ -65,7 +66,8 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	}
 	var tags []metadata.Tag // of the first directory
 	text, notices := described.Description()
-	if notices = append(notices, metadata.NameNotices(s.Name, text)...); text != nil && !described.OME {
+	notices = append(notices, metadata.NameNotices(s.Name, text)...)
+	if text != nil && !described.OME {
 		tags = source.imageJTags(s)
 	}
 	if text != nil {
@@ -93,7 +95,8 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 				if err != nil {
 					return err
 				}
-				if level.dropDescription(); below.peek(tagNewSubfileType, 0)&subfileMask == 0 && !s.OME {
+				level.dropDescription()
+				if below.peek(tagNewSubfileType, 0)&subfileMask == 0 && !s.OME {
 					level.describe(metadata.OfLevel(text, d.pixels(), below.pixels()))
 				}
 				n.below = append(n.below, level)
@@ -133,7 +136,8 @@ func (s Stack) each(ctx context.Context, do func(int, *pageFile) error) error {
 		} else if err = context.Cause(ctx); err == nil {
 			err = do(i, p)
 		}
-		if from.Close(); err != nil {
+		from.Close()
+		if err != nil {
 			return err
 		}
 	}
@@ -163,7 +167,8 @@ func (p *pageFile) read(lower bool) error {
 			return err
 		}
 		below := d.subIFDs()
-		if all = append(append(all, d), below...); lower && i > 0 && d.reduced() {
+		all = append(append(all, d), below...)
+		if lower && i > 0 && d.reduced() {
 			p.below[0] = append(p.below[0], d)
 		} else {
 			p.chain, p.below = append(p.chain, d), append(p.below, below)
@@ -175,7 +180,8 @@ func (p *pageFile) read(lower bool) error {
 		if err != nil {
 			return err
 		}
-		if p.start = min(p.start, int64(offsets[0])); i == 0 {
+		p.start = min(p.start, int64(offsets[0]))
+		if i == 0 {
 			p.full = int64(offsets[0])
 		}
 	}

@@ -24,7 +24,8 @@ func TestReadsDamagedJPEG(t *testing.T) {
 			blocks := 0
 			p.jpeg = func(rows [][]byte) []byte {
 				b := cjpeg(t, rows, "-restart", "1")
-				if blocks++; blocks == 1 {
+				blocks++
+				if blocks == 1 {
 					b = test.change(b)
 				}
 				return b

@@ -93,7 +93,8 @@ func (l *lerc) readHuffman(differences bool) error {
 		return l.codes[node].value, nil
 	}
 	put := func(at int, v byte) {
-		if l.values[at] = float64(v); l.kind == lercChar {
+		l.values[at] = float64(v)
+		if l.kind == lercChar {
 			l.values[at] = float64(int8(v))
 		}
 	}

@@ -169,7 +169,8 @@ func (p *pyramid) copies(page *directory, all []*directory) (found []*directory)
 		if onlyTiled && !d.tiled() || d.focalPlane() != page.focalPlane() || d.associated() {
 			continue
 		}
-		if seen[d.pixels()]++; d.at == page.at {
+		seen[d.pixels()]++
+		if d.at == page.at {
 			channel = seen[d.pixels()]
 		} else if p.scanner == "" || seen[d.pixels()] == channel {
 			found = append(found, d)

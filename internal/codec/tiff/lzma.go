@@ -82,7 +82,8 @@ func (r *deltaReader) Read(b []byte) (int, error) {
 	for i := range b[:n] {
 		b[i] += r.before[r.at]
 		r.before[r.at] = b[i]
-		if r.at++; r.at == len(r.before) {
+		r.at++
+		if r.at == len(r.before) {
 			r.at = 0
 		}
 	}

@@ -46,7 +46,8 @@ func packLZW(dst, src []byte, table *lzwTable) []byte {
 			put(code)
 			table[slot] = key<<12 | uint32(next)
 			code = int(v)
-			if next++; next == lzwCodes-2 {
+			next++
+			if next == lzwCodes-2 {
 				put(lzwClear)
 				clear(table[:])
 				width, next = 9, lzwFirst
@@ -55,7 +56,8 @@ func packLZW(dst, src []byte, table *lzwTable) []byte {
 			}
 		}
 		put(code)
-		if next++; next == 1<<width && width < 12 {
+		next++
+		if next == 1<<width && width < 12 {
 			width++
 		}
 	}

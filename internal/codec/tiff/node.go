@@ -78,7 +78,8 @@ func (d *directory) node(depth int, room *int64) (*node, error) {
 		if err != nil || isWholeIFD(e.kind) {
 			continue // skip damaged entries and unknown pointers
 		}
-		if *room -= size + 12; *room < 0 {
+		*room -= size + 12
+		if *room < 0 {
 			return nil, errLarge
 		}
 		if t, ok, err := d.tag(number); ok && err == nil {

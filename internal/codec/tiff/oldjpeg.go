@@ -72,7 +72,8 @@ func (j *oldJPEG) readHeader(d *directory, at int64) error {
 		case jpegSOS:
 			j.scan = slices.Clone(segment)
 			j.at = at + int64(whole-len(b)+n)
-			if j.n = d.size - j.at; d.has(tagJPEGHeaderSize) {
+			j.n = d.size - j.at
+			if d.has(tagJPEGHeaderSize) {
 				j.n = min(j.n, at+int64(min(d.number(tagJPEGHeaderSize, 0), uint64(d.size)))-j.at)
 			}
 			return d.err
@@ -169,7 +170,8 @@ func (j *joined) ReadAt(b []byte, at int64) (n int, err error) {
 		if at < size && n < len(b) {
 			want := min(int64(len(b)-n), size-at)
 			k, err := part.ReadAt(b[n:n+int(want)], at)
-			if n += k; int64(k) < want {
+			n += k
+			if int64(k) < want {
 				return n, shortRead(err)
 			}
 			at = size

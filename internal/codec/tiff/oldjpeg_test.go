@@ -13,7 +13,8 @@ func segments(b []byte) (found map[byte][][]byte, data []byte) {
 	for b = b[2:]; ; {
 		marker, n := b[1], int(binary.BigEndian.Uint16(b[2:]))+2
 		found[marker] = append(found[marker], b[4:n])
-		if b = b[n:]; marker == jpegSOS {
+		b = b[n:]
+		if marker == jpegSOS {
 			return found, b[:len(b)-2]
 		}
 	}

@@ -45,7 +45,8 @@ func (r *packBitsReader) Read(b []byte) (n int, err error) {
 		switch {
 		case r.copied > 0:
 			k, err := r.src.Read(b[n:min(len(b), n+r.copied)])
-			if n, r.copied = n+k, r.copied-k; err != nil {
+			n, r.copied = n+k, r.copied-k
+			if err != nil {
 				return n, err
 			}
 		case r.times > 0:

@@ -26,7 +26,8 @@ func (f *file) walk(visit func(at uint64, page bool) bool) error {
 		if at == mark || n == maxDirectories {
 			return errLoop
 		}
-		if steps++; steps == limit {
+		steps++
+		if steps == limit {
 			mark, steps, limit = at, 0, 2*limit
 		}
 		count, err := f.entryCount(near, at)
@@ -110,11 +111,13 @@ func (f *file) page(number int) (at uint64, err error) {
 	}
 	first, pages, all := uint64(0), 0, 0
 	err = f.walk(func(here uint64, page bool) bool {
-		if all++; all == 1 {
+		all++
+		if all == 1 {
 			first = here
 		}
 		if page {
-			if pages++; pages == max(number, 1) {
+			pages++
+			if pages == max(number, 1) {
 				at = here
 			}
 		}

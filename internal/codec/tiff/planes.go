@@ -16,7 +16,8 @@ func Planes(src *io.SectionReader, leading int) (metadata.Planes, error) {
 	}
 	s, stored := readStackSource(src), make([]int, count)
 	for i := range stored {
-		if stored[i] = i; len(s.pages) == count {
+		stored[i] = i
+		if len(s.pages) == count {
 			stored[i] = s.pages[i].number
 		}
 	}

@@ -22,10 +22,12 @@ func TestHorizontalPredictor(t *testing.T) {
 				want[b] = byte(sum)
 			}
 		}
-		if unpredict(row, 2, size, step, binary.LittleEndian, nil); !bytes.Equal(row, want) {
+		unpredict(row, 2, size, step, binary.LittleEndian, nil)
+		if !bytes.Equal(row, want) {
 			t.Fatalf("the sums of %d bytes differ, with %d samples of %d bytes", len(row), step, size)
 		}
-		if predict(row, want, step); size == 1 && !bytes.Equal(row, differences) {
+		predict(row, want, step)
+		if size == 1 && !bytes.Equal(row, differences) {
 			t.Fatalf("the differences of %d bytes differ, with %d samples", len(row), step)
 		}
 	}

@@ -33,7 +33,8 @@ func (d *directory) samples(l layout) (s samples.Layout, err error) {
 	}
 	// ExtraSamples may say that band 2 is data.
 	many := l.samples > colours+1 || l.samples == 2 && len(l.extra) > 0 && !l.alpha() && s.Palette == nil
-	if s.Unknown = s.Palette != nil || s.Model != nil; many && l.photometric != colourInks {
+	s.Unknown = s.Palette != nil || s.Model != nil
+	if many && l.photometric != colourInks {
 		s.NoColours = fmt.Errorf("the TIFF has %d bands; %s", l.samples, chooseBands)
 	} else {
 		s.Colours = colours

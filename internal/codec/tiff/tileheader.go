@@ -13,7 +13,8 @@ import (
 func (t *Tiles) Header(pieces [][]uint32) ([]byte, error) {
 	h := tileHeader{Tiles: t, pieces: pieces, starts: make([]int64, len(pieces)), big: t.Big}
 	form := metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1}
-	if h.meta = t.Meta; t.Flavour == OME {
+	h.meta = t.Meta
+	if t.Flavour == OME {
 		h.description, h.meta.Resolution = t.Meta.OMEXML(form), t.Meta.OMEResolution()
 	} else if len(pieces) > 1 {
 		h.description, h.meta.Resolution = t.Meta.BeforeOverviews(form)
@@ -65,7 +66,8 @@ func (h *tileHeader) directories() []byte {
 	}
 	var chain, overviews []*node
 	for _, levels := range all {
-		if chain = append(chain, levels[0]); h.Flavour == OME {
+		chain = append(chain, levels[0])
+		if h.Flavour == OME {
 			levels[0].below = levels[1:]
 		} else {
 			overviews = append(overviews, levels[1:]...)
@@ -132,7 +134,8 @@ func (h *tileHeader) directory(level, piece int) (n *node) {
 	} else {
 		picture := h.tile.out
 		picture.Width, picture.Height, picture.Meta = size.Width, size.Height, h.metaOf(level, piece)
-		if n = picture.directory(h.big); level > 0 {
+		n = picture.directory(h.big)
+		if level > 0 {
 			n.put(tagNewSubfileType, typeLong, kind)
 		}
 		if level+piece == 0 {

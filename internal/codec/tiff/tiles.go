@@ -202,7 +202,8 @@ func (t *Tiles) maskOf(b *tileBuffer, rows [][]byte) [][]byte {
 			block.appendMask(tile[y][:0], row)
 		}
 		for x := 0; t.AlphaAsMask && x < block.Width; x++ {
-			if bit := byte(0x80) >> (x % 8); t.Type.At(row, (x+1)*t.Channels-1) == 0 {
+			bit := byte(0x80) >> (x % 8)
+			if t.Type.At(row, (x+1)*t.Channels-1) == 0 {
 				tile[y][x/8] &^= bit
 			} else if t.Masked == "" {
 				tile[y][x/8] |= bit

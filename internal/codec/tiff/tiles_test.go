@@ -53,7 +53,8 @@ func TestTilesDependOnlyOnTheirRows(t *testing.T) {
 			return b
 		}
 		used := mustTiles(t, o)
-		if encode(used, 63); !bytes.Equal(encode(used, 8), encode(mustTiles(t, o), 8)) {
+		encode(used, 63)
+		if !bytes.Equal(encode(used, 8), encode(mustTiles(t, o), 8)) {
 			t.Errorf("%s: the bytes depend on the tile before", c)
 		}
 	}

@@ -20,7 +20,8 @@ func TestKeepsSamples(t *testing.T) {
 		p := drawPicture(t)
 		kind := rapid.SampledFrom([][2]int{{1, 8}, {1, 12}, {1, 16}, {1, 32}, {1, 64}, {2, 8}, {2, 16}, {2, 32}, {2, 64}, {3, 32}, {3, 64}}).Draw(t, "kind")
 		p.format, p.bits, p.samples, p.photometric, p.extra = kind[0], kind[1], rapid.IntRange(1, 6).Draw(t, "bands"), blackIsZero, nil
-		if p.predictor = 0; p.bits != 12 && schemes[uint64(p.compression)].predicted {
+		p.predictor = 0
+		if p.bits != 12 && schemes[uint64(p.compression)].predicted {
 			p.predictor = rapid.IntRange(1, max(2, p.format)).Draw(t, "predictor")
 		}
 		o := samples.Options{Depth: samples.Keep, Bands: rapid.SliceOfN(rapid.IntRange(1, p.samples), 0, 4).Draw(t, "picked")}

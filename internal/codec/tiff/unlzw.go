@@ -87,7 +87,8 @@ func (r *lzwReader) refill() error {
 	for r.more != nil && 8*len(r.in)-r.bit < 12 {
 		kept := copy(r.in, r.in[r.bit/8:])
 		n, err := r.more.Read(r.in[kept:cap(r.in)])
-		if r.in, r.bit = r.in[:kept+n], r.bit%8; err == io.EOF {
+		r.in, r.bit = r.in[:kept+n], r.bit%8
+		if err == io.EOF {
 			r.more = nil
 		} else if err != nil {
 			return err
@@ -142,7 +143,8 @@ func cutCodes(codes []uint16, in []byte, bit, width uint, lowestFirst bool) {
 	}
 	for ; i < len(codes); i, bit = i+1, bit+width {
 		var word [4]byte
-		if copy(word[:], in[bit/8:]); lowestFirst {
+		copy(word[:], in[bit/8:])
+		if lowestFirst {
 			codes[i] = uint16(binary.LittleEndian.Uint32(word[:])>>(bit%8)) & mask
 		} else {
 			codes[i] = uint16(binary.BigEndian.Uint32(word[:])>>(32-width-bit%8)) & mask
@@ -167,7 +169,8 @@ func (r *lzwReader) expand(dst []byte, codes []uint16) (at int) {
 			break
 		}
 		first := r.firsts[code]
-		if short := byte(r.tails[code]); n <= 8 {
+		short := byte(r.tails[code])
+		if n <= 8 {
 			first = short
 		}
 		r.tails[next] |= uint64(first) << ((r.lengths[next] - 1) % 8 * 8)

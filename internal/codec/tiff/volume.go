@@ -77,7 +77,8 @@ func (d *directory) declaredSlices() int64 {
 			for _, side := range shaped.Shape {
 				n *= side
 			}
-			if n /= float64(d.pixels()[0]) * float64(d.pixels()[1]) * float64(d.peek(tagSamples, 1)); n > 1 {
+			n /= float64(d.pixels()[0]) * float64(d.pixels()[1]) * float64(d.peek(tagSamples, 1))
+			if n > 1 {
 				return int64(min(n, math.MaxInt32))
 			}
 		}

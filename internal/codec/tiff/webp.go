@@ -22,7 +22,8 @@ func (u *unpacker) unpackWebP(dst, packed []byte, size int) error {
 		return err
 	}
 	for y := 0; len(dst) >= rowBytes; y++ {
-		if row(dst[:rowBytes], y); m.Channels < u.inBlock { // it is opaque, from the last pixel on
+		row(dst[:rowBytes], y)
+		if m.Channels < u.inBlock { // it is opaque, from the last pixel on
 			for x := u.blockW - 1; x >= 0; x-- {
 				p := dst[4*x:][:4]
 				copy(p, dst[3*x:][:3])

@@ -22,7 +22,8 @@ func (w *window) bytes(at int64, n int) ([]byte, error) {
 			b = b[:max(n, len(b)/8)]
 		}
 		got, err := w.src.ReadAt(b, at)
-		if w.at, w.held = at, w.buf[:got]; got < n {
+		w.at, w.held = at, w.buf[:got]
+		if got < n {
 			return nil, shortRead(err)
 		}
 	}

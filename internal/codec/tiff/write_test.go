@@ -127,7 +127,8 @@ func TestRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatal(name, err)
 			}
-			if m.Meta.Picture = o.Meta.Picture; !reflect.DeepEqual(m.Meta, o.Meta) {
+			m.Meta.Picture = o.Meta.Picture
+			if !reflect.DeepEqual(m.Meta, o.Meta) {
 				t.Fatalf("%s: %+v, not %+v", name, m.Meta, o.Meta)
 			}
 		}
@@ -192,7 +193,8 @@ func TestBigWhereNeeded(t *testing.T) {
 		} else if err := m.ReadRows(o.Height-1, rowsOf(m, 1)); err != nil {
 			t.Error(err)
 		}
-		if z.size--; z.size > 0 {
+		z.size--
+		if z.size > 0 {
 			if _, err := Parse(z, z.size, Options{}); err == nil {
 				t.Errorf("%d×%d: a file that is one byte too short was accepted", o.Width, o.Height)
 			}

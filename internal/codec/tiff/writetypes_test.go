@@ -55,7 +55,8 @@ func TestGDALReadsMask(t *testing.T) {
 	for y := range o.Height {
 		row := bytes.Repeat([]byte{255}, 4*o.Width)
 		for x := range o.Width {
-			if want = append(want, 0); (x+y)%3 > 0 {
+			want = append(want, 0)
+			if (x+y)%3 > 0 {
 				row[4*x+(x+y)%3], want[len(want)-1] = 7, 255
 			}
 		}

@@ -128,7 +128,8 @@ func (d *directory) fractions(number uint16, missing []float32) []float32 {
 	vs := make([]float32, len(missing))
 	for i := range vs {
 		one := t
-		if one.Data = t.Data[i*size:]; isWhole(t.Type) { // some programs write integers
+		one.Data = t.Data[i*size:]
+		if isWhole(t.Type) { // some programs write integers
 			vs[i] = float32(whole(binary.LittleEndian, one.Data, size))
 			continue
 		}

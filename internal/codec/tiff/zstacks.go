@@ -24,7 +24,8 @@ func ZStacks(src *io.SectionReader) (stacks [][]Page, axes bool, err error) {
 	all, byPlane, planes := make([]Page, count), make(map[int]Page), 0
 	for i := range all {
 		plane := i
-		if all[i].Number = i + 1; len(s.pages) == count {
+		all[i].Number = i + 1
+		if len(s.pages) == count {
 			plane, all[i].At = s.pages[i].number, s.pages[i].at
 		}
 		byPlane[plane], planes = all[i], plane+1

@@ -151,7 +151,8 @@ func (b *Brush) value(v float64) float64 {
 		v = 0 // also for NaN
 	}
 	if b.Ratio != 1 || b.Offset != 0 {
-		if v = float64(v*b.Ratio) + b.Offset; b.single() {
+		v = float64(v*b.Ratio) + b.Offset
+		if b.single() {
 			v = float64(float32(v))
 		}
 	}

@@ -60,7 +60,8 @@ func public(name string) string {
 		name = name[:end]
 	}
 	before, rest, ok := strings.Cut(name, "://")
-	if host, _, _ := strings.Cut(rest, "/"); ok {
+	host, _, _ := strings.Cut(rest, "/")
+	if ok {
 		return before + "://" + rest[strings.LastIndex(host, "@")+1:]
 	}
 	return name

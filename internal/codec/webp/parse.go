@@ -91,7 +91,8 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 	m.Notices = append(m.Notices, metadata.FrameNotices(number, m.Frames, cut && m.animated)...)
 	m.frames = all[:max(1, number)]
 	if !m.opaque() {
-		if m.Alpha = withAlpha; withAlpha {
+		m.Alpha = withAlpha
+		if withAlpha {
 			m.Channels++
 		} else {
 			m.Notices = append(m.Notices, metadata.NoAlpha)

@@ -115,7 +115,8 @@ func (a *array) setType(name, called string) error {
 	if !ok {
 		return unsupportedf("Zarr data type %.40q; supported: integers, floating point and bool; convert the array with numpy.astype", called)
 	}
-	if a.Name, a.Type, a.Size = name, t, t.Bytes(); name == "float16" {
+	a.Name, a.Type, a.Size = name, t, t.Bytes()
+	if name == "float16" {
 		a.Size = 2
 	}
 	return nil
@@ -187,7 +188,8 @@ func (a *array) readVersion3(n *node) (order []int, err error) {
 func transposed(order []int, codecs []extension) ([]int, []extension, error) {
 	for ; len(codecs) > 0 && codecs[0].Name == "transpose"; codecs = codecs[1:] {
 		var by []int
-		if codecs[0].Configuration.get("order", &by); !slices.Equal(slices.Sorted(slices.Values(by)), firstNumbers(len(order))) {
+		codecs[0].Configuration.get("order", &by)
+		if !slices.Equal(slices.Sorted(slices.Values(by)), firstNumbers(len(order))) {
 			return nil, nil, errors.New("the order of the codec transpose does not list each axis once")
 		}
 		for i, axis := range by {

@@ -107,7 +107,8 @@ func (m *Image) assign(shape []int, names []axisName) error {
 		}
 	}
 	slices.SortStableFunc(m.Axes, func(a, b Axis) int { return cmp.Compare(a.role, b.role) })
-	if m.Bands = 1; m.band >= 0 {
+	m.Bands = 1
+	if m.band >= 0 {
 		m.Bands = shape[m.band]
 	}
 	if m.Bands > maxBands || m.Pages() > maxPages {
@@ -142,7 +143,8 @@ func (m *Image) roleText(axes int) string {
 	for _, a := range m.Axes {
 		words[a.index] = [...]string{otherRole: "pages", timeRole: "time", depthRole: "z"}[a.role]
 	}
-	if words[m.x], words[m.y] = "width", "height"; m.band >= 0 {
+	words[m.x], words[m.y] = "width", "height"
+	if m.band >= 0 {
 		words[m.band] = "bands"
 	}
 	return "(" + strings.Join(words, ", ") + ")"

@@ -26,7 +26,8 @@ func (c *cache[K]) get(key K) []byte {
 	if e == nil {
 		return nil
 	}
-	if e.uses--; e.uses == 0 {
+	e.uses--
+	if e.uses == 0 {
 		c.drop(key)
 	}
 	return e.bytes

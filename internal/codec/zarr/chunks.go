@@ -107,7 +107,8 @@ func (c *chunkFiles) openFile(name string, chunk []int) (f chunkFile, err error)
 	} else if err != nil {
 		return f, err
 	}
-	if f.File = file; c.shards != nil {
+	f.File = file
+	if c.shards != nil {
 		f.index, err = c.index(f)
 	}
 	return f, err

@@ -52,7 +52,8 @@ func (p *Plane) Locate(area image.Rectangle) (needed []Needed) {
 			width = min(area.Max.X-x, p.x.size-x%p.x.size)
 			chunk[m.x], chunk[m.y] = x/p.x.size, y/p.y.size
 			for _, group := range p.groups {
-				if count++; m.band >= 0 {
+				count++
+				if m.band >= 0 {
 					chunk[m.band] = group[0] / p.band.size
 				}
 				if key, ok := p.pinnedKey(chunk); ok && sharedChunks.has(key) {

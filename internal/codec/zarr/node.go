@@ -234,12 +234,14 @@ func (open Opener) node(folder string, format int, attributes bool) (*node, erro
 	if found && format == 3 {
 		err = inFile(n.file, n.checkFields())
 	}
-	if n.Format = format; format == 2 && found {
+	n.Format = format
+	if format == 2 && found {
 		n.Kind = "array"
 	}
 	if format == 2 && attributes && err == nil {
 		var has bool
-		if has, err = open.load(path.Join(folder, ".zattrs"), &n.Attributes); !found {
+		has, err = open.load(path.Join(folder, ".zattrs"), &n.Attributes)
+		if !found {
 			n.file, found = path.Join(folder, ".zattrs"), has
 		}
 	}

@@ -63,7 +63,8 @@ func readPacking(codecs []extension) (p packing, big bool, err error) {
 		return p, false, unsupportedCodec(codecs[0].Name)
 	}
 	endian := "little"
-	if codecs[0].Configuration.get("endian", &endian); endian != "little" && endian != "big" {
+	codecs[0].Configuration.get("endian", &endian)
+	if endian != "little" && endian != "big" {
 		return p, false, fmt.Errorf("the byte order %.20q is neither little nor big", endian)
 	}
 	for _, c := range codecs[1:] {

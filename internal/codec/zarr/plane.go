@@ -56,7 +56,8 @@ func (m *Image) Plane(level, page int) *Plane {
 	p := &Plane{Level: m.Levels[level], image: m, band: chunkAxis{size: 1}, pages: 1}
 	a := p.files.array
 	along := func(axis int) chunkAxis { return chunkAxis{a.chunk[axis], a.strides[axis]} }
-	if p.x, p.y = along(m.x), along(m.y); m.band >= 0 {
+	p.x, p.y = along(m.x), along(m.y)
+	if m.band >= 0 {
 		p.band = along(m.band)
 	}
 	p.Interleaved = m.Bands > 1 && p.band == chunkAxis{m.Bands, a.Size} && p.x.stride == m.Bands*a.Size
@@ -139,7 +140,8 @@ func (p *Plane) Memory() (each, shared int64) {
 	largest, kept := 0, 0
 	for _, group := range p.groups {
 		n := p.extent(group, width, height)
-		if largest = max(largest, n); !p.inPlace() {
+		largest = max(largest, n)
+		if !p.inPlace() {
 			n = len(group) * width * height * p.valueBytes()
 		}
 		kept += n

@@ -27,7 +27,8 @@ type writtenAxis struct {
 func (w *Writer) axes(level int) (axes []writtenAxis) {
 	a, size := w.Axes, w.layout.Levels[level]
 	for _, axis := range []writtenAxis{{"t", "time", a.T}, {"c", "channel", metadata.Axis{Size: len(a.Channels)}}, {"z", "space", a.Z}} {
-		if axis.Step = cmp.Or(axis.Step, 1); axis.Size > 1 {
+		axis.Step = cmp.Or(axis.Step, 1)
+		if axis.Size > 1 {
 			axes = append(axes, axis)
 		}
 	}

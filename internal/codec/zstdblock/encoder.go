@@ -68,7 +68,8 @@ func (e *Encoder) Append(dst, src []byte, sampleBytes int) ([]byte, error) {
 func (e *Encoder) appendFrame(dst, src []byte, sampleBytes int) []byte {
 	const magic, sizeOf32Bits, singleSegment = 0xfd2fb528, 2 << 6, 1 << 5
 	le := binary.LittleEndian
-	if dst = le.AppendUint32(dst, magic); len(src) <= 1<<windowLog {
+	dst = le.AppendUint32(dst, magic)
+	if len(src) <= 1<<windowLog {
 		dst = append(dst, sizeOf32Bits|singleSegment)
 	} else {
 		dst = append(dst, sizeOf32Bits, (windowLog-10)<<3)

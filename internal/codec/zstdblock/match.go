@@ -107,7 +107,8 @@ func (m *matcher) match(src []byte, lo, hi, sampleBytes int) {
 			done = end
 		}
 		// Where the search finds little, it takes longer steps. They are odd, so that all channels have their turn.
-		if stride = min(stride+2, 15); len(sequences)-len(m.sequences) >= enough || done-before > stop-next {
+		stride = min(stride+2, 15)
+		if len(sequences)-len(m.sequences) >= enough || done-before > stop-next {
 			stride = 1
 		}
 		m.sequences, next = sequences, (max(stop, done)+unit-1)&^(unit-1)

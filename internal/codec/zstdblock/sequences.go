@@ -81,7 +81,8 @@ func (c *code) share(total uint32) {
 		if n > 0 {
 			c.shares[s] = max(1, (n*states+total/2)/total)
 		}
-		if sum += c.shares[s]; n == total {
+		sum += c.shares[s]
+		if n == total {
 			c.shares[s] = states - 1
 			c.shares[1-min(s, 1)] = 1
 			return
@@ -127,10 +128,12 @@ func (c *code) describe(w bitWriter, buffer []byte) bitWriter {
 		default:
 			w = w.put(v+short, n+1)
 		}
-		if left -= c.shares[s]; c.shares[s] == 0 {
+		left -= c.shares[s]
+		if c.shares[s] == 0 {
 			zeros := uint32(0)
 			for ; c.shares[s+1] == 0; s++ {
-				if zeros++; zeros == 3 {
+				zeros++
+				if zeros == 3 {
 					w, zeros = w.put(3, 2).flush(buffer), 0
 				}
 			}

@@ -91,7 +91,8 @@ func (c *Cache) newBatch(w *window, target int64) *batch {
 		return nil
 	}
 	t.advice.Start()
-	if t.started = true; c.err != nil {
+	t.started = true
+	if c.err != nil {
 		t.advice.End()
 	}
 	c.changed.Broadcast()
@@ -137,7 +138,8 @@ func (t *batch) enter() {
 
 func (t *batch) leave() {
 	if t != nil {
-		if t.left--; t.left == 0 {
+		t.left--
+		if t.left == 0 {
 			t.advice.End()
 		}
 	}

@@ -120,7 +120,8 @@ func (c *Cache) take(w *window, y int, dst [][]byte) error {
 	for len(dst) > 0 && c.err == nil {
 		b, s, end := c.locate(Span{y, y + len(dst)})
 		if w != nil && b != nil && (!c.decoded(b) || y == b.Lo) {
-			if c.advance(w, y); c.err != nil {
+			c.advance(w, y)
+			if c.err != nil {
 				break
 			}
 		}
@@ -159,7 +160,8 @@ func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 	return func(y int, dst [][]byte) error {
 		c.mu.Lock()
 		for ; len(wanted) > 0; wanted = wanted[1:] {
-			if c.want(Span{max(next, wanted[0].Lo), min(y, wanted[0].Hi)}, -1); y < wanted[0].Hi {
+			c.want(Span{max(next, wanted[0].Lo), min(y, wanted[0].Hi)}, -1)
+			if y < wanted[0].Hi {
 				break
 			}
 		}
@@ -267,7 +269,8 @@ func (c *Cache) trim() {
 // decodePiece decodes the next piece of a band. A worker must be idle.
 func (c *Cache) decodePiece(b *band) {
 	if b.begun == 0 {
-		if c.fail(c.place(b)); c.err != nil {
+		c.fail(c.place(b))
+		if c.err != nil {
 			return
 		}
 	}

@@ -110,7 +110,8 @@ func TestWaitingEnds(t *testing.T) {
 	src := Source{PixelBytes: 1, Columns: Span{0, 9}, Read: func(int, int, [][]byte) error { return bad }}
 	for _, closes := range []bool{false, true} {
 		c := New(src, []Span{{0, 1}}, 0, nil)
-		if decode := c.Ahead(); closes {
+		decode := c.Ahead()
+		if closes {
 			go c.Close(bad)
 		} else {
 			go decode()

@@ -98,7 +98,8 @@ func (c *Cascade) Forgo(b Band) {
 	c.mu.Lock()
 	wanted := c.todo.Wants(b)
 	c.todo[b.Level][b.Row] = nothing
-	if c.mu.Unlock(); wanted {
+	c.mu.Unlock()
+	if wanted {
 		c.release(b)
 	}
 }

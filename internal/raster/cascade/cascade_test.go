@@ -176,7 +176,8 @@ func TestSaveKeepsWork(t *testing.T) {
 		made, meanwhile = put(3), func(Key) {}
 		c.Drop(map[Key]Key{a: b, b: a}[k])
 	}
-	if save(); checkpoint[first] || !checkpoint[made] {
+	save()
+	if checkpoint[first] || !checkpoint[made] {
 		t.Errorf("the checkpoint has %v", checkpoint)
 	}
 }

@@ -113,7 +113,8 @@ func (s *Items) free(it *item) {
 	}
 	it.mu.Lock()
 	defer it.mu.Unlock()
-	if s.unshelve(it); it.saved != nil {
+	s.unshelve(it)
+	if it.saved != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.obsolete, it.saved = append(s.obsolete, it.saved), nil
@@ -189,7 +190,8 @@ func (s *Items) Save(write func(Key, Pages) (Saved, error)) error {
 		again = false
 		for k, it := range s.toSave() {
 			saved, err := s.save(k, it, write)
-			if again = again || !saved; err != nil {
+			again = again || !saved
+			if err != nil {
 				return err
 			}
 		}
@@ -214,7 +216,8 @@ func (s *Items) save(k Key, it *item, write func(Key, Pages) (Saved, error)) (bo
 	s.unshelve(it)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if it.saved = saved; s.unsaved[k] == it {
+	it.saved = saved
+	if s.unsaved[k] == it {
 		delete(s.unsaved, k)
 	}
 	return true, nil

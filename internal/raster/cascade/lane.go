@@ -133,7 +133,8 @@ func (l *Lane) load(b Band) error {
 
 // reducer returns the one that makes the next level from the given one.
 func (l *Lane) reducer(from int) *pyramid.Reducer {
-	if c := l.c; l.reducers[from] == nil {
+	c := l.c
+	if l.reducers[from] == nil {
 		l.reducers[from] = pyramid.NewReducer(c.Samples, c.Filter, c.Rounding, c.Levels[from])
 	}
 	return l.reducers[from]

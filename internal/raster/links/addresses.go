@@ -82,7 +82,8 @@ func list(ctx context.Context, from scanner, names []string, keep func(storage.I
 	}
 	patience := 1000 + describeCost*len(names)
 	for info, err := range from.Scan(ctx, strings.ToValidUTF8(prefix, ""), true) {
-		if patience--; err != nil || patience < 0 {
+		patience--
+		if err != nil || patience < 0 {
 			return names
 		} else if info.Tag == "" { // a folder
 			continue

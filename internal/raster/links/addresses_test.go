@@ -114,7 +114,8 @@ func (urls) Explain(_ remote.Need, status int, _ string) error {
 // newWeb serves the pictures. before may answer instead.
 func newWeb(t *testing.T, files map[string][]byte, before func(http.ResponseWriter, *http.Request) bool) (string, anywhere.Store) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if content, ok := files[r.URL.Path[1:]]; before != nil && before(w, r) {
+		content, ok := files[r.URL.Path[1:]]
+		if before != nil && before(w, r) {
 		} else if ok {
 			w.Header().Set("ETag", `"1"`)
 			http.ServeContent(w, r, "", then, bytes.NewReader(content))
@@ -212,7 +213,8 @@ func TestPicturesOnTheWeb(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, set, err)
 		}
 	}
-	if forbidden.Store(true); readPicture(from.OpenInput(t.Context(), url+"plain")) == nil {
+	forbidden.Store(true)
+	if readPicture(from.OpenInput(t.Context(), url+"plain")) == nil {
 		t.Error("a chunk with status 403 counts as empty")
 	}
 }

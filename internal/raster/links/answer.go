@@ -68,7 +68,8 @@ func (s *Set) Answer(ctx context.Context, from storage.Store, asked []byte) (par
 		for i, sent := 0, 0; i < len(q.Open) && sent < batchBytes; i++ {
 			r := files.reply(ctx, q.Open[i].Name, func(f storage.File, r *reply) error { return r.open(f, q.Open[i].Copy, s.key()) })
 			replies = append(replies, r)
-			if sent += r.Bytes; r.Size > wholeBytes && !r.Same {
+			sent += r.Bytes
+			if r.Size > wholeBytes && !r.Same {
 				break // large files take longer than a round trip
 			}
 		}
@@ -93,7 +94,8 @@ func (c confined) reply(ctx context.Context, name []byte, fill func(storage.File
 	}
 	defer o.Close()
 	info, err := o.Stat(ctx)
-	if r.Size, r.ModTime = info.Size, info.ModTime; err == nil {
+	r.Size, r.ModTime = info.Size, info.ModTime
+	if err == nil {
 		err = fill(storage.File{Context: ctx, Object: o}, &r)
 	}
 	if err != nil {

@@ -49,7 +49,8 @@ func newZarr(t testing.TB, columns int) (dir string, chunks map[string][]byte) {
 		if i == 1 {
 			b = make([]byte, 3*batchBytes/2)
 		}
-		if random.Read(b); i%7 != 6 {
+		random.Read(b)
+		if i%7 != 6 {
 			write(t, dir+name, b, then)
 			chunks[name] = b
 		}
@@ -122,7 +123,8 @@ func TestCopiesAreNotHere(t *testing.T) {
 	if s = survey(t, s.Root); s.Sum != other.Sum {
 		t.Error("a copy has another Sum")
 	}
-	if other.Exact = s.Exact; other.IsHere(t.Context(), local.Store{}) {
+	other.Exact = s.Exact
+	if other.IsHere(t.Context(), local.Store{}) {
 		t.Error("a copy counts as the original")
 	}
 }
@@ -151,7 +153,8 @@ func TestFetchGivesTheHeadsFiles(t *testing.T) {
 			Room: 64 << 10, Fail: func(err error) { t.Error(err) },
 			Ask: func(ctx context.Context, question []byte) ([]byte, error) {
 				answer := slices.Concat(s.Answer(ctx, local.Store{}, question)...)
-				if sent += len(answer); bytes.Contains(question, []byte("Open")) {
+				sent += len(answer)
+				if bytes.Contains(question, []byte("Open")) {
 					questions++
 				}
 				if len(answer) > MaxMessage {

@@ -68,7 +68,8 @@ func (s *Set) Extend(ctx context.Context, from storage.Store, most int) (*Set, e
 	now, err := s.summarise(func(yield func(storage.Info, error) bool) {
 		for f, err := range s.All(ctx, from) {
 			changed = changed || f.Name == s.Root && f.Tag != scope.root.Tag
-			if seen++; !yield(f, err) || seen > most {
+			seen++
+			if !yield(f, err) || seen > most {
 				return
 			}
 		}
@@ -132,7 +133,8 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 		if err != nil {
 			return nil, err
 		}
-		if whole.Names = append(whole.Names, name); found.Confined[link] {
+		whole.Names = append(whole.Names, name)
+		if found.Confined[link] {
 			whole.Confined[name] = true
 		}
 	}

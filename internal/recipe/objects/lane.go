@@ -91,14 +91,16 @@ func (l *Lane) endAbove(y int) error {
 			l.others[l.page] = l.piece
 			l.page, l.piece = page, l.others[page]
 		}
-		if l.bytes -= len(l.piece); o.partial {
+		l.bytes -= len(l.piece)
+		if o.partial {
 			l.piece = o.appendPart(l.piece)
 		} else {
 			l.piece = layout.appendLine(l.piece, o)
 		}
 		delete(l.byLabel, o.label)
 		l.free.put(o)
-		if l.bytes += len(l.piece); l.bytes >= pieceBytes {
+		l.bytes += len(l.piece)
+		if l.bytes >= pieceBytes {
 			if err := l.flush(); err != nil {
 				return err
 			}

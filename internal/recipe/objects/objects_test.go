@@ -113,7 +113,8 @@ func statistics(all []float64) []float64 {
 	}
 	sum, least, most := new(big.Float).SetPrec(2200), all[0], all[0]
 	for _, v := range all {
-		if least, most = min(least, v), max(most, v); !math.IsInf(v, 0) {
+		least, most = min(least, v), max(most, v)
+		if !math.IsInf(v, 0) {
 			sum.Add(sum, big.NewFloat(v))
 		}
 	}
@@ -154,7 +155,8 @@ func TestLaws(t *testing.T) {
 		}
 		for _, laneOf := range []func(int) int{func(y int) int { return y / 14 }, func(y int) int { return y % 3 }, func(int) int { return rng.IntN(3) }} {
 			var got bytes.Buffer
-			if s.write(t, &got, 3, laneOf); !bytes.Equal(got.Bytes(), want.Bytes()) {
+			s.write(t, &got, 3, laneOf)
+			if !bytes.Equal(got.Bytes(), want.Bytes()) {
 				t.Errorf("%+v: three lanes give another table", l)
 			}
 		}
@@ -184,7 +186,8 @@ func TestHugeObject(t *testing.T) {
 		s.spans = append(s.spans, []kernels.Span{{Hi: 1 << 31, Label: 1}})
 	}
 	var got strings.Builder
-	if s.write(t, &got, 2, func(y int) int { return y % 2 }); got.String() != "label,area,x,y,width,height,centroid_x,centroid_y\n1,137438953472,0,0,2147483648,64,1073741823.5,31.5\n" {
+	s.write(t, &got, 2, func(y int) int { return y % 2 })
+	if got.String() != "label,area,x,y,width,height,centroid_x,centroid_y\n1,137438953472,0,0,2147483648,64,1073741823.5,31.5\n" {
 		t.Error(got.String())
 	}
 }

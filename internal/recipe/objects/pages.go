@@ -153,7 +153,8 @@ func (s *sorter) add(piece []byte) error {
 		if at.parts == nil {
 			at.parts = s.free.get(uint32(label), s.Bands)
 		}
-		if at.parts.addPart(&n); n.short {
+		at.parts.addPart(&n)
+		if n.short {
 			return errPiece
 		}
 		piece = n.rest

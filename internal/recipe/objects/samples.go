@@ -101,14 +101,16 @@ func (b *band) appendFields(dst []byte, t dtype.Type) []byte {
 	}
 	if t.IsFloat() {
 		least, most := floatOf(b.least), floatOf(b.most)
-		if mean = min(max(mean, least), most); math.IsInf(least, 0) || math.IsInf(most, 0) {
+		mean = min(max(mean, least), most)
+		if math.IsInf(least, 0) || math.IsInf(most, 0) {
 			mean = least + most
 		}
 		return appendNumber(appendNumber(appendNumber(dst, mean), least), most)
 	}
 	dst = appendNumber(dst, mean)
 	for _, key := range [...]uint64{b.least, b.most} {
-		if dst = append(dst, ','); t == dtype.Uint64 {
+		dst = append(dst, ',')
+		if t == dtype.Uint64 {
 			dst = strconv.AppendUint(dst, key, 10)
 		} else {
 			dst = strconv.AppendInt(dst, int64(key^signBit), 10)
@@ -160,7 +162,8 @@ func long[T uint64 | int64](missing float64) adder {
 	}
 	return func(bands []band, pixels []byte) {
 		for i, v := range dtype.View[T](pixels) {
-			if b := &bands[i%len(bands)]; float64(v) != missing {
+			b := &bands[i%len(bands)]
+			if float64(v) != missing {
 				b.note(1, uint64(v)^sign, uint64(v)^sign)
 				b.add(0, wide{-(uint64(v) & sign >> 63), uint64(v)})
 			}

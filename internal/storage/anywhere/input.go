@@ -153,7 +153,8 @@ func (l loaded) Close() error                               { return nil }
 func (l loaded) ReadAt(_ context.Context, at int64, bufs ...[]byte) (done int, err error) {
 	for _, b := range bufs {
 		n, err := l.content.ReadAt(b, at+int64(done))
-		if done += n; n < len(b) {
+		done += n
+		if n < len(b) {
 			return done, err
 		}
 	}

@@ -56,7 +56,8 @@ func (w *webService) admit(address string) (string, error) {
 	} else if known && query != "" && query != earlier && (earlier != "" || !isWide(query)) {
 		return "", errors.New("another URL differs from this one only in its query, which is not a part of the name; give each a job of its own")
 	}
-	if w.queries[name] = cmp.Or(earlier, query); u.User != nil {
+	w.queries[name] = cmp.Or(earlier, query)
+	if u.User != nil {
 		w.users[origin] = u.User
 	}
 	if folder := storage.Dir(strings.TrimSuffix(name, "/")); query != "" && w.folders[folder] == "" {

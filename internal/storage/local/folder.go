@@ -51,7 +51,8 @@ func (w folderWriter) Put(ctx context.Context, name string, content []byte) erro
 		return err
 	}
 	_, err = f.Write(content)
-	if closed := f.Close(); err == nil {
+	closed := f.Close()
+	if err == nil {
 		err = closed
 	}
 	return err

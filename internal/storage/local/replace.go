@@ -66,7 +66,8 @@ func createFolder(name string, o storage.Options) (storage.Target, error) {
 		return nil, err
 	}
 	s, beside := &t.swap, cmp.Or(t.swap.Front.To, t.swap.Folder.To)
-	if s.Draft = o.Resume; o.Resume != "" {
+	s.Draft = o.Resume
+	if o.Resume != "" {
 		if err := files.ResumeDraftFolder(beside, o.Resume); err != nil {
 			return nil, fmt.Errorf("%w: %w", storage.ErrNoDraft, err)
 		}
@@ -77,7 +78,8 @@ func createFolder(name string, o storage.Options) (storage.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.Folder.From = filepath.Join(s.Draft, t.Files); t.Files != "" {
+	s.Folder.From = filepath.Join(s.Draft, t.Files)
+	if t.Files != "" {
 		s.Front.From = filepath.Join(s.Draft, t.Roots[0])
 	}
 	t.made, err = os.Lstat(s.Draft)
@@ -196,7 +198,8 @@ func (t *folderTarget) Commit(ctx context.Context, durable bool) error {
 			return err
 		}
 	}
-	if t.ended = true; !durable {
+	t.ended = true
+	if !durable {
 		return nil
 	}
 	return files.SyncFolder(filepath.Dir(t.swap.Folder.To))

@@ -101,7 +101,8 @@ func (Store) Create(ctx context.Context, path string, o storage.Options) (storag
 	if !p.Regular() {
 		return nil, ErrStream
 	}
-	if p.Size = o.Size; o.Size > 0 {
+	p.Size = o.Size
+	if o.Size > 0 {
 		if err := reserve(p.Path(), o.Size); err != nil {
 			if o.Resume == "" {
 				p.Abort()

@@ -36,7 +36,8 @@ func (s *Store) AllowWrites(name string) { count(s, s.allowed, strings.TrimSuffi
 func count[K comparable](s *Store, rights map[K]int, key K, by int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if rights[key] += by; rights[key] <= 0 {
+	rights[key] += by
+	if rights[key] <= 0 {
 		delete(rights, key)
 	}
 }

@@ -126,7 +126,8 @@ func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 		return nil, err
 	}
 	number, within := int(at/a.draft.grid)+1, storage.Range{From: at % a.draft.grid, To: at%a.draft.grid + int64(len(b))}
-	if a.end = max(a.end, at+int64(len(b))); a.stored[number] && !a.isHeld(number) {
+	a.end = max(a.end, at+int64(len(b)))
+	if a.stored[number] && !a.isHeld(number) {
 		return nil, nil
 	}
 	p := a.open[number]

@@ -55,7 +55,8 @@ func (p *room) free(b block) {
 		return
 	}
 	p.heap.Free(b.at, blockBytes)
-	if p.onDisk--; p.onDisk == 0 {
+	p.onDisk--
+	if p.onDisk == 0 {
 		p.heap.Close()
 	}
 }
@@ -112,7 +113,8 @@ func (b *buffer) content(from, to int64) storage.Content {
 				yield(nil, err)
 				return
 			}
-			if at += int64(len(some)); !yield(some, nil) {
+			at += int64(len(some))
+			if !yield(some, nil) {
 				return
 			}
 		}

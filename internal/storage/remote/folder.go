@@ -101,7 +101,8 @@ func (f *folder) survey(ctx context.Context) (c contents, err error) {
 	}
 	files, rooted := slices.Sorted(maps.Keys(c.sizes)), c.marked || f.how.Files != ""
 	for _, file := range files {
-		if rooted = rooted || slices.Contains(f.how.Roots, file); !f.how.Owns(file) {
+		rooted = rooted || slices.Contains(f.how.Roots, file)
+		if !f.how.Owns(file) {
 			return c, storage.Foreign(f.folder, file)
 		}
 		if f.how.Added == nil {
@@ -134,7 +135,8 @@ func (s *Store) createFolder(ctx context.Context, name string, o storage.Options
 	if err != nil {
 		return nil, err
 	}
-	if f.claim = (claim{Draft: f.draft.id, Owner: newID()}); o.Draft != "" {
+	f.claim = (claim{Draft: f.draft.id, Owner: newID()})
+	if o.Draft != "" {
 		f.claim.Job = fmt.Sprintf("%.16x", sha256.Sum256([]byte(o.Draft)))
 	}
 	if o.Resume != "" {
@@ -149,7 +151,8 @@ func (s *Store) createFolder(ctx context.Context, name string, o storage.Options
 		return nil, err
 	}
 	f.name = f.draft.String()
-	if s.own(f); f.draft.kind == folderDraft {
+	s.own(f)
+	if f.draft.kind == folderDraft {
 		count(s, s.allowed, f.folder, 1)
 	}
 	return f, nil
@@ -157,7 +160,8 @@ func (s *Store) createFolder(ctx context.Context, name string, o storage.Options
 
 func (f *folder) resume(ctx context.Context, name string) error {
 	d, _ := parseDraft(name)
-	if f.draft.id, f.claim.Draft = d.id, d.id; f.draft.String() != name {
+	f.draft.id, f.claim.Draft = d.id, d.id
+	if f.draft.String() != name {
 		return noDraft(f.draft.name)
 	}
 	old, err := f.readClaim(ctx)
@@ -220,7 +224,8 @@ func (f *folder) begin(ctx context.Context) error {
 	if !taken { // otherwise only the claim shows that the files are an unfinished job's
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
 		defer cancel()
-		if released := f.release(ctx, f.claim.Owner); err == nil {
+		released := f.release(ctx, f.claim.Owner)
+		if err == nil {
 			err = released
 		}
 	}
@@ -376,7 +381,8 @@ func (f *folder) Abort(ctx context.Context) {
 	if f.ended {
 		return
 	}
-	if f.end(); f.draft.kind == folderDraft {
+	f.end()
+	if f.draft.kind == folderDraft {
 		// After an error the claim stays, and tells the next job. The new place does not renew what writers have seen.
 		_ = f.store.placeOf(f.draft).abandon(context.WithoutCancel(ctx), f.claim.Owner, f.how.Owns)
 	}
@@ -385,7 +391,8 @@ func (f *folder) Abort(ctx context.Context) {
 func (f *folder) end() {
 	f.ended = true
 	f.seen.Store(nil)
-	if f.store.disown(f); f.draft.kind == folderDraft {
+	f.store.disown(f)
+	if f.draft.kind == folderDraft {
 		count(f.store, f.store.allowed, f.folder, -1)
 	}
 }

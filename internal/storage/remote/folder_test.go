@@ -82,7 +82,8 @@ func TestResumeFolder(t *testing.T) {
 	var mu sync.Mutex
 	server.Wrap(func(h http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if mu.Lock(); r.Method == http.MethodPut {
+			mu.Lock()
+			if r.Method == http.MethodPut {
 				order = append(order, r.URL.Path)
 			}
 			mu.Unlock()

@@ -56,7 +56,8 @@ func (g *grants) sign(ctx context.Context, refused bool) (string, http.Header, e
 			g.since, g.ordered = time.Now(), g.store.order(g.need, false)
 		}
 		a, err := g.ordered(ctx)
-		if g.grant, g.ordered = a.Grant, nil; err != nil {
+		g.grant, g.ordered = a.Grant, nil
+		if err != nil {
 			return "", nil, SignError{err}
 		}
 	}

@@ -57,7 +57,8 @@ func isTaken(key string, takes func(string, bool) bool) bool {
 		if name == "" && !isFolder || name != "" && !takes(name, isFolder) {
 			return false
 		}
-		if key = rest; !isFolder {
+		key = rest
+		if !isFolder {
 			return true
 		}
 	}
@@ -114,7 +115,8 @@ func (s *Store) scanPages(ctx context.Context, first page) iter.Seq2[storage.Inf
 			}
 			p.Cursor = a.Cursor
 			for _, info := range a.Infos {
-				if p.After = info.Name; !yield(info, nil) {
+				p.After = info.Name
+				if !yield(info, nil) {
 					if p.Cursor != 0 {
 						_, _ = s.call(ctx, question{Verb: askEndList, Page: p}) // otherwise the cursor expires
 					}
@@ -154,7 +156,8 @@ type cursors struct {
 func (cs *cursors) keep(c *cursor) uint64 {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.last++; cs.all == nil {
+	cs.last++
+	if cs.all == nil {
 		cs.all = make(map[uint64]*cursor)
 	}
 	id := cs.last
@@ -167,7 +170,8 @@ func (cs *cursors) take(id uint64) *cursor {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.all[id]
-	if delete(cs.all, id); c != nil {
+	delete(cs.all, id)
+	if c != nil {
 		c.expiry.Stop()
 	}
 	return c

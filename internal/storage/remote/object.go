@@ -82,7 +82,8 @@ func (s *Store) Describe(ctx context.Context, name string) (storage.Info, error)
 	var copied storage.Info
 	if p := s.spools.find(name); p != nil {
 		copied = p.info
-		if s.spools.release(p); !isETag(copied.Tag) {
+		s.spools.release(p)
+		if !isETag(copied.Tag) {
 			return copied, nil
 		}
 	}

@@ -87,7 +87,8 @@ func (w *partWriter) WriteAt(ctx context.Context, at int64, bufs ...[]byte) erro
 			return nil
 		}
 		err := w.pass(w.sending.life, number, p, p.unpassed, func() bool { return true })
-		if p.free(); err != nil {
+		p.free()
+		if err != nil {
 			w.sending.fail(err) // bytes of earlier calls are lost
 			return err
 		}

@@ -171,7 +171,8 @@ func (p *place) files(ctx context.Context, progress func()) (sizes map[string]in
 		if err != nil {
 			return nil, false, err
 		}
-		if progress(); info.Name == p.mark() {
+		progress()
+		if info.Name == p.mark() {
 			marked = true
 		} else {
 			sizes[strings.TrimPrefix(info.Name, p.folder+"/")] = info.Size
@@ -213,7 +214,8 @@ func (p *place) remove(ctx context.Context, owner string, files []string, progre
 		if err == nil {
 			err = p.removeClaimed(ctx, owner, step)
 		}
-		if progress(); err != nil {
+		progress()
+		if err != nil {
 			return err
 		}
 	}

@@ -151,7 +151,8 @@ func (f privateFile) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done
 			if err := f.buffer.read(at, b[:n]); err != nil {
 				return err
 			}
-			if at, done = at+n, done+int(n); n < int64(len(b)) {
+			at, done = at+n, done+int(n)
+			if n < int64(len(b)) {
 				return io.EOF
 			}
 		}

@@ -240,7 +240,8 @@ func (l *line) dispatch() {
 		l.deliver(message)
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.sending = false; l.due {
+		l.sending = false
+		if l.due {
 			l.dispatch()
 		}
 	}()
@@ -255,7 +256,8 @@ func (l *line) deliver(message []*joined) {
 	}
 	answers, err := l.send(ctx, questions)
 	for i, j := range message {
-		if j.err = err; err == nil {
+		j.err = err
+		if err == nil {
 			j.answer, j.err = answers[i].result()
 		}
 		close(j.done)

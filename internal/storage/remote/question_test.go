@@ -106,7 +106,8 @@ func TestQuestionsAreJoined(t *testing.T) {
 		succeed(t, w.Put(ctx, fmt.Sprint("0/", i), nil))
 	}
 	close(allPut)
-	if succeed(t, w.Close()); messages.Load() > files/10 || len(server.Names()) != files+1 {
+	succeed(t, w.Close())
+	if messages.Load() > files/10 || len(server.Names()) != files+1 {
 		t.Errorf("%d messages for %d objects", messages.Load(), len(server.Names()))
 	}
 }

@@ -57,7 +57,8 @@ func (s *spools) release(p *spool) {
 		if s.all[i].users > 0 {
 			continue
 		}
-		if idle++; idle > idleSpools {
+		idle++
+		if idle > idleSpools {
 			s.all[i].file.Close()
 			s.all = slices.Delete(s.all, i, i+1)
 		}

@@ -70,7 +70,8 @@ func (t *transfer) fill(r io.Reader, end int64) error {
 	for t.at < end {
 		b := t.bufs[0]
 		n, err := io.ReadFull(r, b[:min(int64(len(b)), end-t.at)])
-		if t.at, t.bufs[0] = t.at+int64(n), b[n:]; n == len(b) {
+		t.at, t.bufs[0] = t.at+int64(n), b[n:]
+		if n == len(b) {
 			t.bufs = t.bufs[1:]
 		}
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
@@ -227,7 +228,8 @@ func describe(name string, r *http.Response) (info storage.Info, from, to int64,
 	etag := r.Header.Get("Etag")
 	switch bare := strings.Trim(etag, `"`); {
 	case !storage.IsWeb(name):
-		if info.Tag = bare; bare == "" {
+		info.Tag = bare
+		if bare == "" {
 			return info, 0, 0, web.Fault("the answer has no ETag")
 		}
 	case bare != "" && len(bare) <= 256 && etag == `"`+bare+`"` && !strings.ContainsFunc(bare, func(c rune) bool { return c <= ' ' || c > '~' }):
@@ -265,7 +267,8 @@ func measure(body io.Reader, info storage.Info, keep func(io.Reader) (int64, err
 	if err != nil {
 		return storage.Info{Name: info.Name}, err
 	}
-	if info.Size = size; info.Tag == "" {
+	info.Size = size
+	if info.Tag == "" {
 		info.Tag = fmt.Sprintf("%s%x", tagOfContent, sum.Sum(nil))
 	}
 	return info, nil

@@ -239,7 +239,8 @@ func (s *Store) abortUpload(ctx context.Context, service Service, u Upload) erro
 	s.mu.Lock()
 	recent := time.Since(s.granted) < time.Minute
 	s.granted = time.Time{} // one wait serves all uploads of a job
-	if s.mu.Unlock(); recent {
+	s.mu.Unlock()
+	if recent {
 		time.Sleep(s.Grace / 2) // no event says when the store has taken the last bytes of a rank that has ended
 	}
 	return service.Abort(ctx, u)

@@ -108,7 +108,8 @@ func TestFiveTerabytes(t *testing.T) {
 		}
 		succeed(t, w.WriteAt(t.Context(), size-2, []byte("ab")), w.Close())
 		failWith(t, storage.ErrPartsLost, target.Commit(t.Context(), false))
-		if target.Abort(t.Context()); server.Uploads() > 0 || len(server.Names()) > 0 {
+		target.Abort(t.Context())
+		if server.Uploads() > 0 || len(server.Names()) > 0 {
 			t.Error("something is left")
 		}
 	}
@@ -198,7 +199,8 @@ func TestResumeUpload(t *testing.T) {
 
 		o.Resume = ""
 		attempt(7000)
-		if succeed(t, server.Launcher().Discard(ctx, o.Resume, nil), server.Launcher().Discard(ctx, name, nil)); server.Uploads() > 0 {
+		succeed(t, server.Launcher().Discard(ctx, o.Resume, nil), server.Launcher().Discard(ctx, name, nil))
+		if server.Uploads() > 0 {
 			t.Error("the upload is left")
 		}
 		failWith(t, storage.ErrNoDraft, errorOf(server.Launcher().Create(ctx, name, o)))

@@ -88,7 +88,8 @@ func (m *Memory) Create(ctx context.Context, name string, how storage.Options) (
 			}
 			return nil
 		}
-		if m.made++; m.objects == nil {
+		m.made++
+		if m.objects == nil {
 			m.objects = make(map[string]*object)
 		}
 		o = &object{m, name, fmt.Sprintf("%s/.%d", path.Dir(name), m.made), m.made, make([]byte, how.Size), o.marks}
@@ -141,7 +142,8 @@ func (o *object) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int
 	err = o.store.do(ctx, func() error {
 		for _, b := range bufs {
 			n := copy(b, o.bytes[min(int(at)+done, len(o.bytes)):])
-			if done += n; n < len(b) {
+			done += n
+			if n < len(b) {
 				return io.EOF
 			}
 		}

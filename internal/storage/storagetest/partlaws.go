@@ -64,7 +64,8 @@ func chosen(t *testing.T, s, other storage.Store, name string) {
 		w.PutPart(ctx, front, storage.Bytes(want[:5], want[5:front.Size])),
 	))
 	got, err := helper.Parts(ctx)
-	if slices.SortFunc(got, func(a, b storage.Part) int { return a.Number - b.Number }); !slices.Equal(got, []storage.Part{front, spare, back}) {
+	slices.SortFunc(got, func(a, b storage.Part) int { return a.Number - b.Number })
+	if !slices.Equal(got, []storage.Part{front, spare, back}) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if helper.Choose(ctx, []storage.Part{spare, back}) == nil || helper.Choose(ctx, []storage.Part{front, front}) == nil {

@@ -119,7 +119,8 @@ func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed ht
 	c.requests.Add(1)
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		if sent.Close(); sent.err != nil {
+		sent.Close()
+		if sent.err != nil {
 			return Answer{}, sent.err
 		}
 		return Answer{}, broken(err)
@@ -163,7 +164,8 @@ func receive(r *Request, response *http.Response) (a Answer, err error) {
 	if err != nil {
 		return a, err
 	}
-	if a.Code = errorCode(a.Body); !a.OK() {
+	a.Code = errorCode(a.Body)
+	if !a.OK() {
 		a.Code = cmp.Or(plainCode(a.Header.Get("X-Ms-Error-Code")), a.Code)
 	} else if a.Code != "" {
 		a.Status = statusOf(a.Code)

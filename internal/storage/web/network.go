@@ -66,7 +66,8 @@ func (n *network) loadBundles() {
 func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
 	// Parsing a bundle takes 10 ms, which plain HTTP need not spend.
 	if proxy, _ := n.Proxy(r); r.URL.Scheme == "https" || proxy != nil && proxy.Scheme == "https" {
-		if n.trust.Do(n.loadBundles); n.badBundle != "" {
+		n.trust.Do(n.loadBundles)
+		if n.badBundle != "" {
 			return nil, &failure{cause: "no certificate could be read from " + os.Getenv(n.badBundle), advice: "correct " + n.badBundle, final: true}
 		}
 	}

@@ -14,7 +14,8 @@ func TestSuspensionIsNotAStall(t *testing.T) {
 		w := newWatchdog(time.Minute, 0, new(atomic.Int64), func() { close(cancelled) })
 		w.endStep()
 		continued := time.Now()
-		if <-cancelled; time.Since(continued) != 45*time.Second { // on synctest's clock
+		<-cancelled
+		if time.Since(continued) != 45*time.Second { // on synctest's clock
 			t.Errorf("the store had %v to answer", time.Since(continued))
 		}
 	})

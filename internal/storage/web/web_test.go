@@ -152,7 +152,8 @@ type trickle struct {
 }
 
 func (b *trickle) Read([]byte) (int, error) {
-	if time.Sleep(5 * time.Second); b.left == 0 { // a slow server, on the clock of synctest
+	time.Sleep(5 * time.Second)
+	if b.left == 0 { // a slow server, on the clock of synctest
 		return 0, io.EOF
 	}
 	b.left--
@@ -189,7 +190,8 @@ func TestSuspendedProcessRecovers(t *testing.T) {
 		var once sync.Once
 		c := clientOf(func(r *http.Request) (*http.Response, error) {
 			// The sleep stands for the time in which the process was suspended.
-			if once.Do(func() { time.Sleep(9 * time.Hour) }); r.Context().Err() != nil {
+			once.Do(func() { time.Sleep(9 * time.Hour) })
+			if r.Context().Err() != nil {
 				return nil, r.Context().Err()
 			}
 			return answer(200, "")

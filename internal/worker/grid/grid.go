@@ -176,11 +176,13 @@ func (g *Grid) Keep(wanted func(kernels.Rows) int, overlap bool) {
 	defer g.mu.Unlock()
 	g.wanted, g.overlap = wanted, overlap
 	for number, r := range g.rows {
-		if r.left.Store(int64(wanted(r.Rows))); r.left.Load() > 0 {
+		r.left.Store(int64(wanted(r.Rows)))
+		if r.left.Load() > 0 {
 			continue
 		}
 		delete(g.rows, number)
-		if r.dropped.Store(true); int(r.done.Load()) == len(r.blocks) {
+		r.dropped.Store(true)
+		if int(r.done.Load()) == len(r.blocks) {
 			g.free = append(g.free, r.blocks...)
 		}
 	}

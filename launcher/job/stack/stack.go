@@ -76,7 +76,8 @@ type Stack struct {
 func New(in storage.File, all bool, o raster.Options, chain kernels.Chain, first *ranks.Picture) (*Stack, error) {
 	out, folder := first.Output, raster.Named(first.Output.Format).Folder
 	s := &Stack{strip: o.Strip, keepsColours: first.Input.Meta.IsPlane() && first.Input.Channels == 1}
-	if s.file.OME = out.Format == "ome-tiff"; folder {
+	s.file.OME = out.Format == "ome-tiff"
+	if folder {
 		s.zarr = out.Zarr()
 	}
 	s.file.Changes, s.file.Stored = first.Changes(), func(page int) int { return page }
@@ -149,7 +150,8 @@ func (s *Stack) Notices(all []string) []string {
 // Join writes the results at the paths of pages to an empty file. in is the input.
 func (s *Stack) Join(ctx context.Context, in *io.SectionReader, pages []string, to *os.File) (notices []string, err error) {
 	file := s.file
-	if file.Name, file.Pages = s.Name, pages; !s.strip {
+	file.Name, file.Pages = s.Name, pages
+	if !s.strip {
 		file.Source = in
 	}
 	return file.Write(ctx, to)

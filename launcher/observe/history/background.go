@@ -107,7 +107,8 @@ func Deliver(args []string) error {
 			}
 			n.write(err)
 		}
-		if files.Unlock(lock); err != nil {
+		files.Unlock(lock)
+		if err != nil {
 			return err
 		}
 	}
@@ -127,7 +128,8 @@ func (c *courier) drain(t Target, tried map[string]bool) error {
 	defer s.Close()
 	for runs := c.untried(tried); len(runs) > 0; runs = c.untried(tried) {
 		limit.Reset(roundTime)
-		if _, err := c.deliverRuns(ctx, s, runs, nil); ctx.Err() != nil {
+		_, err := c.deliverRuns(ctx, s, runs, nil)
+		if ctx.Err() != nil {
 			return t.about(fmt.Errorf("timed out after %v", roundTime))
 		} else if err != nil && !errors.As(err, new(spoolError)) {
 			return t.about(err)

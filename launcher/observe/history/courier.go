@@ -141,7 +141,8 @@ func (c *courier) collect(ctx context.Context, s Store, run string) (lives bool,
 			c.batch.updates = append(c.batch.updates, Update{&a, entries})
 		}
 		u.delivered = u.attempt.Entries
-		if c.batch.bytes += u.offset - before.offset; more || c.batch.bytes >= batchBytes {
+		c.batch.bytes += u.offset - before.offset
+		if more || c.batch.bytes >= batchBytes {
 			if err := c.send(ctx, s); err != nil {
 				return false, err
 			}
@@ -163,7 +164,8 @@ func (c *courier) send(ctx context.Context, s Store) (err error) {
 	if err == nil && len(c.batch.mistakes) > 0 {
 		err = s.Remove(ctx, c.batch.mistakes)
 	}
-	if c.batch = (batch{ended: c.batch.ended}); err != nil {
+	c.batch = (batch{ended: c.batch.ended})
+	if err != nil {
 		c.forget()
 	}
 	return err
@@ -172,7 +174,8 @@ func (c *courier) send(ctx context.Context, s Store) (err error) {
 // removeEnded deletes the spools that are completely delivered.
 func (c *courier) removeEnded() (left error) {
 	ended := c.batch.ended
-	if c.batch.ended = nil; c.keep {
+	c.batch.ended = nil
+	if c.keep {
 		return nil
 	}
 	for _, run := range ended {

@@ -31,7 +31,8 @@ func mongod(t *testing.T) string {
 	ready := false
 	t.Cleanup(func() {
 		_ = server.Process.Kill()
-		if _ = server.Wait(); !ready {
+		_ = server.Wait()
+		if !ready {
 			t.Log(&log)
 		}
 	})

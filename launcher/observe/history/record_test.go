@@ -134,7 +134,8 @@ func TestKilled(t *testing.T) {
 		err := Use(context.Background(), target, func(text string) { t.Error(text) }, func(h *History) error {
 			all, err := h.Job(context.Background(), "r1")
 			if err == nil && len(all) > 0 {
-				if got = fmt.Sprint(all[0].State, " ", all[0].Entries); all[0].State == Killed && !all[0].Seen.Equal(died) {
+				got = fmt.Sprint(all[0].State, " ", all[0].Entries)
+				if all[0].State == Killed && !all[0].Seen.Equal(died) {
 					t.Errorf("last seen at %v, but killed at %v", all[0].Seen, died)
 				}
 			}

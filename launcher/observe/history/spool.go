@@ -161,7 +161,8 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 	var all []byte
 	for {
 		b, err := r.ReadSlice('\n')
-		if all = append(all, b...); !errors.Is(err, bufio.ErrBufferFull) {
+		all = append(all, b...)
+		if !errors.Is(err, bufio.ErrBufferFull) {
 			return all, err
 		}
 		if len(all) > maxLine {

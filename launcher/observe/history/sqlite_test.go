@@ -99,7 +99,8 @@ func TestPrivate(t *testing.T) {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if n++; err != nil || st.Mode().Perm() != 0o600 {
+		n++
+		if err != nil || st.Mode().Perm() != 0o600 {
 			t.Errorf("%v, %v", st.Mode(), err)
 		}
 	}

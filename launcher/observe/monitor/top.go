@@ -34,7 +34,8 @@ const firstLook = time.Second
 
 // Run shows the jobs on out until ctx ends, the user presses q, or the watched job has ended.
 func (t *Top) Run(ctx context.Context, out *os.File) error {
-	if err := t.show(ctx, out); ctx.Err() == nil {
+	err := t.show(ctx, out)
+	if ctx.Err() == nil {
 		return err
 	}
 	return nil // the end of ctx may have interrupted a look

@@ -34,7 +34,8 @@ func (st *Standing) Report() Report {
 	if st.Fraction >= 0 {
 		r.Fraction = &st.Fraction
 	}
-	if left := st.Left.Seconds(); st.Left >= 0 {
+	left := st.Left.Seconds()
+	if st.Left >= 0 {
 		r.Remaining = &left
 	}
 	return r
@@ -206,7 +207,8 @@ func (s *Stream) begin() {
 func (s *Stream) put(line any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b := encode(line); s.board != nil {
+	b := encode(line)
+	if s.board != nil {
 		s.held = append(s.held, b...)
 	} else {
 		s.write(b)

@@ -154,7 +154,8 @@ func Plain(b *observe.Board, say func(string)) *Teller {
 			return m.Take(&s)
 		}
 		for n := 1; Wait(ctx, spacing); n++ {
-			if st := look(); n%int(plainEvery/spacing) == 0 {
+			st := look()
+			if n%int(plainEvery/spacing) == 0 {
 				say(st.Sentence())
 			}
 		}

@@ -51,7 +51,8 @@ func openAndRead(t *testing.T, path string, size int) {
 		if err := e.check(); err != nil {
 			t.Error(err)
 		}
-		if room -= 3*e.size() + 24*(e.Hi-e.Lo); room < 0 || !e.Stored {
+		room -= 3*e.size() + 24*(e.Hi-e.Lo)
+		if room < 0 || !e.Stored {
 			break
 		}
 		dst := rowsOf(make([]byte, e.size()), e.RowBytes)

@@ -694,7 +694,8 @@ func TestWriteFault(t *testing.T) {
 		path := filepath.Join(dir, "w.0001.seg")
 		writes := 0
 		w := create(t, dir, "w", Options{WriteFault: func() error {
-			if writes++; writes != at {
+			writes++
+			if writes != at {
 				return nil
 			}
 			f, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)

@@ -86,7 +86,8 @@ func (f PageFile) Pages() iter.Seq2[[]byte, error] {
 		for number := 0; ; number++ {
 			_, err := io.ReadFull(file, header)
 			n := int(min(int64(binary.LittleEndian.Uint32(header)), st.Size()))
-			if *page = slices.Grow((*page)[:0], n)[:n]; err == nil {
+			*page = slices.Grow((*page)[:0], n)[:n]
+			if err == nil {
 				_, err = io.ReadFull(file, *page)
 			}
 			if err != nil || !slices.Equal(header, f.header(number, *page)) {

@@ -76,7 +76,8 @@ func (l *Lease) OpenJournal(ctx context.Context, file *os.File, compact func() e
 		chunks += len(all[journalPrefix+p.Holder])
 	}
 	if len(pieces) >= maxPieces || chunks > maxSmallChunks+int(size/chunkBytes) || len(pieces) > 1 && size > 2*pieces[1].From {
-		if pieces, j.sent = nil, 0; compact != nil {
+		pieces, j.sent = nil, 0
+		if compact != nil {
 			err = compact()
 		}
 	}

@@ -256,7 +256,8 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.err = err; err == nil {
+	l.err = err
+	if err == nil {
 		l.written = began
 	}
 	close(l.changed)

@@ -109,7 +109,8 @@ func (l *Ledger) Push(ctx context.Context) error {
 	g.SetLimit(atOnce)
 	for _, e := range entries {
 		_, known := gone[e.Name()]
-		if delete(gone, e.Name()); known || strings.HasPrefix(e.Name(), l.own) && strings.HasSuffix(e.Name(), ledgerSuffix) {
+		delete(gone, e.Name())
+		if known || strings.HasPrefix(e.Name(), l.own) && strings.HasSuffix(e.Name(), ledgerSuffix) {
 			g.Go(func() error { return l.push(ctx, e) })
 		}
 	}

@@ -122,7 +122,8 @@ func TestWakingAfterTheEnd(t *testing.T) {
 			if err := old.Confirm(); err != ErrLost || old.Check(t.Context()) != ErrLost || old.End(nil) != ErrLost {
 				t.Errorf("the former holder got %v", err)
 			}
-			if lax.Store(false); !slices.Equal(s.Names(), []string{foreign}) {
+			lax.Store(false)
+			if !slices.Equal(s.Names(), []string{foreign}) {
 				t.Errorf("left are %q", s.Names())
 			}
 		}
@@ -173,7 +174,8 @@ func TestJournal(t *testing.T) {
 				compactions, want = compactions+1, want[:len(want)/2]
 				return f.Truncate(int64(len(want)))
 			})
-			if must(t, err); !bytes.Equal(contentOf(t, f), want) {
+			must(t, err)
+			if !bytes.Equal(contentOf(t, f), want) {
 				t.Fatalf("holder %d reads %q, not %q", i, contentOf(t, f), want)
 			}
 			if former != nil {
@@ -215,7 +217,8 @@ func TestLedger(t *testing.T) {
 		write(there, "a.1.seg", 15)
 		reader := NewLedger(remotetest.Rank(launcher), address, there, "c.")
 		all, err := reader.List(t.Context(), "")
-		if must(t, errors.Join(err, reader.Fetch(t.Context(), all))); len(all) != 2 {
+		must(t, errors.Join(err, reader.Fetch(t.Context(), all)))
+		if len(all) != 2 {
 			t.Errorf("the store has %v", all)
 		}
 		for name, size := range map[string]int{"a.1.seg": len(large), "b.1.seg": 30} {

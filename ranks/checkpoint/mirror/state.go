@@ -109,7 +109,8 @@ func watch(ctx context.Context, s *remote.Store, address string, st *State, peri
 			return nil, err
 		}
 		if next.tag != st.tag && !next.Released {
-			if late--; late < 0 || next.Holder != st.Holder || next.Over {
+			late--
+			if late < 0 || next.Holder != st.Holder || next.Over {
 				return nil, ErrHeld
 			}
 			silent = 0

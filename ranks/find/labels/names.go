@@ -58,7 +58,8 @@ func (s *names) realPath(path string) string {
 	folder, file := filepath.Split(path)
 	resolved, ok := s.resolved[folder]
 	if !ok {
-		if resolved = folder; !filepath.IsAbs(folder) {
+		resolved = folder
+		if !filepath.IsAbs(folder) {
 			working, _ := unix.Getwd() // without one, relative paths name no picture
 			resolved = working + "/" + folder
 		}

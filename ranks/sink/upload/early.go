@@ -33,7 +33,8 @@ func NewEarly(l Layout, stored []storage.Part) *Early {
 
 // Add says that the member has a piece other than the header and the trailer.
 func (e *Early) Add(piece int, size int64) {
-	if c := &e.state[piece/e.step()]; !e.has[piece] {
+	c := &e.state[piece/e.step()]
+	if !e.has[piece] {
 		e.has[piece], c.pieces, c.size = true, c.pieces+1, c.size+size
 	}
 }

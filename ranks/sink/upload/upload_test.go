@@ -17,7 +17,8 @@ var (
 func file(rng *rand.Rand, n, members int, most int64) []Piece {
 	pieces := make([]Piece, n)
 	for i := range pieces {
-		if pieces[i].Member = i * members / n; i == 0 || rng.IntN(10) > 0 {
+		pieces[i].Member = i * members / n
+		if i == 0 || rng.IntN(10) > 0 {
 			pieces[i].Size = 1 + rng.Int64N(most)
 		}
 	}
@@ -59,7 +60,8 @@ func plan(t *testing.T, l Layout, pieces []Piece, stored []storage.Part) (all []
 	for _, p := range missing {
 		at := offsets[l.first(p.Number-1)]
 		for _, r := range p.Runs {
-			if at += r.Size; at != offsets[r.To] || at-r.Size != offsets[r.From] || slices.ContainsFunc(pieces[r.From:r.To], func(p Piece) bool { return p.Member != r.Member }) {
+			at += r.Size
+			if at != offsets[r.To] || at-r.Size != offsets[r.From] || slices.ContainsFunc(pieces[r.From:r.To], func(p Piece) bool { return p.Member != r.Member }) {
 				t.Fatalf("part %+v has a wrong run", p)
 			}
 		}
@@ -108,7 +110,8 @@ func TestAnyStoredPartsCanBeCompleted(t *testing.T) {
 		}
 		all, _ = plan(t, l, pieces, slices.Concat(some, again))
 		for _, p := range some {
-			if stored++; !slices.Contains(all, p) {
+			stored++
+			if !slices.Contains(all, p) {
 				lost++
 			}
 		}

@@ -73,7 +73,8 @@ func valueSchema(f cmdline.Flag) *schema {
 	}
 	switch f.Kind {
 	case cmdline.Switch:
-		if s.Type = "boolean"; len(f.Words) > 0 {
+		s.Type = "boolean"
+		if len(f.Words) > 0 {
 			s.Type, s.AnyOf = nil, []*schema{{Type: "boolean"}, oneOf(f.Words)}
 		}
 	case cmdline.Whole:

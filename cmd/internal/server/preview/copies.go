@@ -88,7 +88,8 @@ func (c *Copies) prepare(ctx context.Context, key Key, one *prepared, decode Dec
 	if err == nil {
 		one.Picture, err = open(ctx, path, first, threads())
 	}
-	if one.err = err; err != nil {
+	one.err = err
+	if err != nil {
 		c.forget(func(k Key) bool { return k == key && c.byKey[k] == one }) // the next request tries again
 	}
 	close(one.ready)

@@ -65,7 +65,8 @@ func PNG(rows [][]byte, shape kernels.Shape, pixel kernels.Pixel, ranges []Stret
 	if !isPlain(shape, pixel) || pixel.Nodata != "" || !unchanged {
 		p.show(pixel, ranges...)
 	}
-	if p.Exact = true; unchanged {
+	p.Exact = true
+	if unchanged {
 		p.meta = meta
 	}
 	file, _, err := p.encoded()

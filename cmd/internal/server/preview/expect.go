@@ -118,7 +118,8 @@ func (p *Picture) quickPatches(stages []kernels.Stage, areas []kernels.Area, exc
 	var work int64
 	for _, a := range areas {
 		e := excerpt(stages, a)
-		if work += e.Work(); work > p.budget {
+		work += e.Work()
+		if work > p.budget {
 			return nil
 		}
 		all = append(all, e)

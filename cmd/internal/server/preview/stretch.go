@@ -73,7 +73,8 @@ func StretchOf(shape kernels.Shape, pixel kernels.Pixel, rows ...[][]byte) Stret
 	for _, share := range []float64{0.005, 0} { // the second is for a few objects on an even ground
 		s := Stretch{math.Inf(1), math.Inf(-1)}
 		for _, sorted := range sets {
-			if n := int(share * float64(len(sorted))); len(sorted) > 0 {
+			n := int(share * float64(len(sorted)))
+			if len(sorted) > 0 {
 				s.Black, s.White = min(s.Black, sorted[n]), max(s.White, sorted[len(sorted)-1-n])
 			}
 		}

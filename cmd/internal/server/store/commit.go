@@ -70,7 +70,8 @@ func (s *Store) apply(all []*change, err error) {
 		case err == nil, c.frees && files.IsFull(err):
 			c.apply()
 		default:
-			if c.err = err; c.undo != nil {
+			c.err = err
+			if c.undo != nil {
 				c.undo()
 			}
 		}

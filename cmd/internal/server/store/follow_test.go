@@ -91,7 +91,8 @@ func TestFollow(t *testing.T) {
 	if err := s.Delete("0"); err != nil {
 		t.Fatal(err)
 	}
-	if <-change.C; change.Next != nil {
+	<-change.C
+	if change.Next != nil {
 		t.Error("a deleted job goes on")
 	}
 	checkLatest()

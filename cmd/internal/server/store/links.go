@@ -35,7 +35,8 @@ func (s *Store) link(job string, picture int, secret string) error {
 			}
 			p := &s.own(job).Pictures[picture]
 			delete(s.links, p.Link)
-			if p.share(secret); p.Link != "" {
+			p.share(secret)
+			if p.Link != "" {
 				s.links[p.Link] = place{job, picture}
 			}
 			s.changed(job, picture, p.State)

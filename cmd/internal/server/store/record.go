@@ -116,7 +116,8 @@ func replay(dir string, numbers []int) (map[string]*Job, settings, error) {
 		}
 	}
 	for id, j := range jobs {
-		if j.Pictures = pictures[id]; j.allDeleted() {
+		j.Pictures = pictures[id]
+		if j.allDeleted() {
 			delete(jobs, id)
 		}
 	}

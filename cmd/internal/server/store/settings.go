@@ -21,7 +21,8 @@ type setting struct {
 func (all settings) apply(r record) {
 	one := r.Setting
 	if r.Deleted {
-		if delete(all[one.Client], one.Key); len(all[one.Client]) == 0 {
+		delete(all[one.Client], one.Key)
+		if len(all[one.Client]) == 0 {
 			delete(all, one.Client)
 		}
 		return

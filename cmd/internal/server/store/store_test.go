@@ -102,7 +102,8 @@ func TestKills(t *testing.T) {
 	dir := t.TempDir()
 	left := 0 // steps until the next kill
 	step := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			panic(errKilled)
 		}
 	}
@@ -169,7 +170,8 @@ func TestKills(t *testing.T) {
 				p.Link = ""
 				err = try(func() error { return s.Unshare(id, picture) })
 			default:
-				if secret := fmt.Sprint("secret", n); p.State == Done && p.Link == "" {
+				secret := fmt.Sprint("secret", n)
+				if p.State == Done && p.Link == "" {
 					p.Link = secret
 				}
 				err = try(func() error { _, err := s.Share(id, picture, fmt.Sprint("secret", n)); return err })
@@ -217,7 +219,8 @@ func TestTakeover(t *testing.T) {
 		var second *Store
 		left := 0
 		first, err := take(dir, func() {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				s, err := take(dir, nil)
 				if err != nil {
 					t.Fatal(err)

@@ -37,7 +37,8 @@ func (p *Picture) findChannels(planes metadata.Planes) {
 	p.channels = make([]metadata.Channel, planes.Channels())
 	for i := range p.channels {
 		c := &p.channels[i]
-		if copy(p.channels[i:i+1], of(p.pageOf(1, i))); i < len(planes.Names) {
+		copy(p.channels[i:i+1], of(p.pageOf(1, i)))
+		if i < len(planes.Names) {
 			c.Name = cmp.Or(c.Name, planes.Names[i])
 		}
 		if i < len(planes.Colours) {

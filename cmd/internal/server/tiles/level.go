@@ -50,7 +50,8 @@ func (pl *plane) storedLevel(r *raster.Reader, number int) *level {
 	l := &level{Level: Level{in.Width, in.Height, r.Stored().Downsample}, plane: pl, reader: r, number: number}
 	block := image.Pt(how.Blocks.Width, how.Blocks.Height)
 	if !how.Blocks.Any() {
-		if block = image.Pt(1, 1); !how.Parts || how.Least > 0 { // only bare rows are read in parts
+		block = image.Pt(1, 1)
+		if !how.Parts || how.Least > 0 { // only bare rows are read in parts
 			block.X = in.Width
 		}
 	}

@@ -103,7 +103,8 @@ func (o *overview) pass() error {
 		}
 		o.rows.Add(1)
 	})
-	if o.damage = r.Damage(); ctx.Err() != nil {
+	o.damage = r.Damage()
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err

@@ -93,7 +93,8 @@ func (pl *plane) chooseBands(l Look) (*raster.Reader, error) {
 	if err == nil {
 		stored, n := pl.stored, pl.bands()
 		pl.colours = stored.Palette || n < stored.Bands-1 || n < stored.Bands && !pl.samples.Alpha && pl.picture.Read.Background == nil
-		if pl.usual = []int{1, 2, 3}; pl.colours {
+		pl.usual = []int{1, 2, 3}
+		if pl.colours {
 			pl.usual = nil
 		} else if n < 3 {
 			pl.usual = []int{1}
@@ -104,7 +105,8 @@ func (pl *plane) chooseBands(l Look) (*raster.Reader, error) {
 			return r, nil
 		}
 	}
-	if pl.anyBands, pl.read.Depth, pl.read.Bands = false, "", l.Bands; len(l.Bands) == 0 {
+	pl.anyBands, pl.read.Depth, pl.read.Bands = false, "", l.Bands
+	if len(l.Bands) == 0 {
 		pl.read.Bands = pl.usual
 	}
 	return pl.reopen(r)

@@ -67,7 +67,8 @@ func finished(t *testing.T, p *Picture, l Look, level, column, row int) (*Tile, 
 	t.Helper()
 	for {
 		tile, err := p.Tile(t.Context(), l, level, column, row)
-		if must(t, err); tile.Finished {
+		must(t, err)
+		if tile.Finished {
 			m, err := png.Decode(bytes.NewReader(tile.PNG))
 			must(t, err)
 			return tile, m
@@ -105,7 +106,8 @@ func TestTilesShowTheLevels(t *testing.T) {
 			var rows [][]byte
 			for i, l := range plane.Levels {
 				above := rows
-				if rows = newRows(l.bounds().Size(), 1); i < plane.StoredLevels {
+				rows = newRows(l.bounds().Size(), 1)
+				if i < plane.StoredLevels {
 					r, err := raster.Open(p.file(t.Context()), name, raster.Options{MaxPixels: 1 << 40, Level: i})
 					must(t, err)
 					must(t, r.ReadRows(0, rows))
@@ -250,7 +252,8 @@ func TestManyRequests(t *testing.T) {
 	if len(p.planes) > mostPlanes {
 		t.Errorf("%d planes are open", len(p.planes))
 	}
-	if p.Close(); p.cache.room != room || len(p.cache.pending) > 0 {
+	p.Close()
+	if p.cache.room != room || len(p.cache.pending) > 0 {
 		t.Errorf("the cache has room for %d of %d bytes at the end", p.cache.room, room)
 	}
 }

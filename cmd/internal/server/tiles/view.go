@@ -48,7 +48,8 @@ func (p *Picture) view(l Look) (v view, err error) {
 	for i, number := range read {
 		read[i] = cmp.Or(number, slices.Max(read)) // a dark band is a copy that gets an empty range
 	}
-	if v.shown = l.Bands; p.Paged {
+	v.shown = l.Bands
+	if p.Paged {
 		err = v.addPages(p, l.Page, read)
 	} else {
 		err = v.addBands(p, l.Page, read)
@@ -64,7 +65,8 @@ func (v *view) addBands(p *Picture, page int, read []int) (err error) {
 	if v.plane, err = p.plane(Look{Page: page, Bands: read}); err != nil {
 		return err
 	}
-	if v.planes = []*plane{v.plane}; len(read) == 0 {
+	v.planes = []*plane{v.plane}
+	if len(read) == 0 {
 		v.shown, read = v.usual, v.usual
 	}
 	if v.rgb = len(read) == 0; v.rgb { // the colours of a palette or of inks
@@ -99,7 +101,8 @@ func (v *view) addPages(p *Picture, page int, read []int) error {
 		} else {
 			v.planes = append(v.planes, pl)
 		}
-		if v.plane = v.planes[0]; pl.samples != v.samples || !slices.EqualFunc(pl.levels, v.levels, func(a, b *level) bool { return a.Level == b.Level }) {
+		v.plane = v.planes[0]
+		if pl.samples != v.samples || !slices.EqualFunc(pl.levels, v.levels, func(a, b *level) bool { return a.Level == b.Level }) {
 			return &raster.InputError{Name: p.Name, Err: errors.New("the channels differ in size, levels or samples; show one at a time with option bands")}
 		}
 		v.bands = append(v.bands, band{number: v.shown[i], from: slices.Index(v.planes, pl), window: p.channels[number-1].Window})
@@ -205,7 +208,8 @@ func (v view) area(ctx context.Context, bands []band, number int, r image.Rectan
 		}
 		height, same = min(height, len(read[b.from])), same && b.index == i && b.from == bands[0].from
 	}
-	if shape.Height = height; same || height == 0 {
+	shape.Height = height
+	if same || height == 0 {
 		return read[bands[0].from][:height], shape, pixel, nil
 	}
 	rows = newRows(image.Pt(shape.Width, height), shape.Channels)

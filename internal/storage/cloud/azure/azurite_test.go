@@ -162,7 +162,8 @@ type pausing struct {
 }
 
 func (p *pausing) RoundTrip(r *http.Request) (*http.Response, error) {
-	if p.n--; p.n == -1 {
+	p.n--
+	if p.n == -1 {
 		p.meanwhile()
 	}
 	return webtest.Client().RoundTrip(r)
@@ -181,7 +182,8 @@ func TestServiceCommitBesideAbort(t *testing.T) {
 				j := upload(t, store, "new")
 				var result error
 				slow, pause := *j, &pausing{n: n}
-				if slow.service = connect(t, store, pause); commitPauses {
+				slow.service = connect(t, store, pause)
+				if commitPauses {
 					pause.meanwhile = j.abort
 					result = slow.complete()
 				} else {

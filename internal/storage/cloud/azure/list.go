@@ -49,7 +49,8 @@ func (s *service) List(ctx context.Context, prefix string, shallow bool) iter.Se
 				}
 				last = e.Name
 			}
-			if held = held[ready:]; marker == "" {
+			held = held[ready:]
+			if marker == "" {
 				return
 			}
 		}
@@ -120,13 +121,15 @@ func (p place) fetch(ctx context.Context, marker string, shallow bool) (items []
 	if shallow {
 		var r container.ListBlobsHierarchyResponse
 		r, err = p.containerClient().NewListBlobsHierarchyPager("/", &container.ListBlobsHierarchyOptions{Prefix: optional(p.key), Marker: optional(marker)}).NextPage(ctx)
-		if next, endpoint = r.NextMarker, r.ServiceEndpoint; r.Segment != nil {
+		next, endpoint = r.NextMarker, r.ServiceEndpoint
+		if r.Segment != nil {
 			items, folders = r.Segment.BlobItems, r.Segment.BlobPrefixes
 		}
 	} else {
 		var r container.ListBlobsFlatResponse
 		r, err = p.containerClient().NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: optional(p.key), Marker: optional(marker)}).NextPage(ctx)
-		if next, endpoint = r.NextMarker, r.ServiceEndpoint; r.Segment != nil {
+		next, endpoint = r.NextMarker, r.ServiceEndpoint
+		if r.Segment != nil {
 			items = r.Segment.BlobItems
 		}
 	}

@@ -179,7 +179,8 @@ func TestListing(t *testing.T) {
 				}
 				fmt.Fprintf(w, "<Blob>%s<Properties><Etag>0x1</Etag><Content-Length>3</Content-Length>%s</Properties></Blob>", name, kind)
 			}
-			if fmt.Fprint(w, "</Blobs><NextMarker>"); end < len(keys) {
+			fmt.Fprint(w, "</Blobs><NextMarker>")
+			if end < len(keys) {
 				fmt.Fprintf(w, "%d-%d", end, pages)
 			}
 			fmt.Fprint(w, "</NextMarker></EnumerationResults>")
@@ -191,7 +192,8 @@ func TestListing(t *testing.T) {
 			}
 			got = append(got, info.Name)
 		}
-		if slices.Sort(want); !slices.Equal(got, slices.Compact(want)) {
+		slices.Sort(want)
+		if !slices.Equal(got, slices.Compact(want)) {
 			r.Fatalf("got %q of %q", got, keys)
 		}
 	})
@@ -203,7 +205,8 @@ func TestListingYieldsItsFirstPageAtOnce(t *testing.T) {
 	s := open(t, mock(func(w http.ResponseWriter, _ *http.Request) { requests++; fmt.Fprint(w, body) }), "", withKey)
 	var last error
 	for info, err := range s.List(t.Context(), "az://box", false) {
-		if last = err; err == nil && (info.Name != "az://box/a/b" || requests != 1) {
+		last = err
+		if err == nil && (info.Name != "az://box/a/b" || requests != 1) {
 			t.Errorf("%s after %d requests", info.Name, requests)
 		}
 		body = "<html></html>"

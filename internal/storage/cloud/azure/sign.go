@@ -161,7 +161,8 @@ func (d delegation) sign(account string, v sas.BlobSignatureValues) string {
 	}
 	query, lines := url.Values{}, make([]string, len(fields))
 	for i, f := range fields {
-		if lines[i] = f[1]; f[0] != "" && f[1] != "" {
+		lines[i] = f[1]
+		if f[0] != "" && f[1] != "" {
 			query.Set(f[0], f[1])
 		}
 	}

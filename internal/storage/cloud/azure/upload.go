@@ -107,7 +107,8 @@ func (s *service) Complete(ctx context.Context, u remote.Upload, parts []storage
 	var chosen []block
 	var ids []string
 	for _, part := range parts {
-		if b := (block{u.ID, part}); part.Size > 0 { // Azure has no empty blocks
+		b := (block{u.ID, part})
+		if part.Size > 0 { // Azure has no empty blocks
 			chosen, ids = append(chosen, b), append(ids, b.id())
 		}
 	}

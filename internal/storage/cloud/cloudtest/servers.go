@@ -100,7 +100,8 @@ func (s *server) start(program string, args func(port, folder string) []string, 
 // url returns the unsigned URL of an object, or of the bucket if key is "".
 func (s *server) url(origin, key string) *url.URL {
 	u, _ := url.Parse(origin)
-	if u.Path = "/" + bucket; s.scheme == "az" {
+	u.Path = "/" + bucket
+	if s.scheme == "az" {
 		u.Path = "/" + User + u.Path
 	}
 	if key != "" {

@@ -220,7 +220,8 @@ func (s *Store) list(prefix string, query url.Values) (names []string) {
 		for _, key := range append(p.Keys, p.Blobs...) {
 			names = append(names, strings.TrimPrefix(key, s.prefix))
 		}
-		if query.Set(marker, p.NextMarker+p.NextContinuationToken); query.Get(marker) == "" {
+		query.Set(marker, p.NextMarker+p.NextContinuationToken)
+		if query.Get(marker) == "" {
 			slices.Sort(names)
 			return names
 		}

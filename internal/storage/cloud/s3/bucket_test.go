@@ -92,7 +92,8 @@ func TestConditionsAreSigned(t *testing.T) {
 	}
 	object := store.OpenKnown(storage.Info{Name: "s3://abc/k", Size: 9, Version: storage.Version{Tag: "e"}})
 	defer object.Close()
-	if _, _ = object.ReadAt(t.Context(), 0, make([]byte, 9)); conditions != 6 { // each gets a second signature
+	_, _ = object.ReadAt(t.Context(), 0, make([]byte, 9))
+	if conditions != 6 { // each gets a second signature
 		t.Error(conditions, "conditions were sent")
 	}
 }

@@ -76,7 +76,8 @@ func TestServiceKeys(t *testing.T) {
 		}
 	}
 	for info, err := range s.List(t.Context(), folder.Address(""), false) {
-		if listed = append(listed, info.Name); err != nil || `"`+info.Tag+`"` != folder.Header(strings.TrimPrefix(info.Name, folder.Address(""))).Get("ETag") {
+		listed = append(listed, info.Name)
+		if err != nil || `"`+info.Tag+`"` != folder.Header(strings.TrimPrefix(info.Name, folder.Address(""))).Get("ETag") {
 			t.Error(info, err)
 		}
 	}

@@ -92,9 +92,10 @@ func parseSections(text string) map[string]map[string]string {
 			key, value := strings.ToLower(strings.TrimSpace(line[:at])), strings.TrimSpace(line[at+1:])
 			if parent != "" && indent > parentIndent {
 				section[parent+"."+key] = value
-			} else if parent = ""; value == "" {
+			} else if value == "" {
 				parent, parentIndent = key, indent
 			} else {
+				parent = ""
 				section[key] = value
 			}
 		}

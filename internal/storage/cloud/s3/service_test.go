@@ -198,7 +198,10 @@ func TestRemoveWhatABatchLeaves(t *testing.T) {
 	s := amazon(t, "", func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodDelete {
 			single = append(single, r.URL.Path)
-		} else if batches++; r.Header.Get("Content-Md5") != "" {
+			return
+		}
+		batches++
+		if r.Header.Get("Content-Md5") != "" {
 			fmt.Fprint(w, "<DeleteResult><Error><Key>7</Key><Code>InternalError</Code></Error></DeleteResult>")
 		}
 	})

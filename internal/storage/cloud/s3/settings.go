@@ -142,8 +142,10 @@ func (s settings) locate(region, bucket, key string) url.URL {
 	isLabel := s3utils.CheckValidBucketNameStrict(bucket) == nil && !strings.Contains(bucket, ".")
 	if s.virtualHosts && isLabel && net.ParseIP(u.Hostname()) == nil {
 		u.Host, u.Path = bucket+"."+u.Host, u.Path+"/"+key
-	} else if u.Path += "/" + bucket; key != "" {
-		u.Path += "/" + key
+	} else if key != "" {
+		u.Path += "/" + bucket + "/" + key
+	} else {
+		u.Path += "/" + bucket
 	}
 	u.RawPath = s3utils.EncodePath(u.Path)
 	return u

@@ -31,7 +31,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	if o == nil {
 		return
 	}
-	if w.Header().Set("ETag", `"`+o.version.Tag+`"`); r.Method == http.MethodPut {
+	w.Header().Set("ETag", `"`+o.version.Tag+`"`)
+	if r.Method == http.MethodPut {
 		return
 	}
 	w.Header().Set("Content-Type", o.mediaType)

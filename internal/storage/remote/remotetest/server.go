@@ -85,7 +85,8 @@ func New(t testing.TB, f Flavour) *Server {
 		Flavour: f, Limits: storage.Limits{Count: 10_000, Least: 1 << 10, Most: 5 << 30}, Life: time.Hour, PageSize: 1000,
 		objects: make(map[string]*object), uploads: make(map[string]*upload), faults: make(map[string]webtest.Fault),
 	}
-	if s.handler = http.HandlerFunc(s.serve); f == Blob {
+	s.handler = http.HandlerFunc(s.serve)
+	if f == Blob {
 		s.Limits.Count, s.Limits.Most = 50_000, 4000<<20
 	}
 	server := httptest.NewServer(s)

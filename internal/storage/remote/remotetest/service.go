@@ -117,7 +117,8 @@ func (v service) List(ctx context.Context, prefix string, shallow bool) iter.Seq
 		for after, more, empty := "", true, false; more; empty = !empty {
 			var page []storage.Info
 			if err := v.do(ctx, prefix, false, func(s *Server) error {
-				if s.counts.Pages++; !empty {
+				s.counts.Pages++
+				if !empty {
 					page, more = s.page(prefix, after, shallow)
 				}
 				return nil
@@ -126,7 +127,8 @@ func (v service) List(ctx context.Context, prefix string, shallow bool) iter.Seq
 				return
 			}
 			for _, info := range page {
-				if after = info.Name; !yield(info, nil) {
+				after = info.Name
+				if !yield(info, nil) {
 					return
 				}
 			}
@@ -233,7 +235,8 @@ func (v service) Abort(ctx context.Context, id remote.Upload) error {
 func (s *Server) set(name string, content []byte, mediaType string) *object {
 	s.made++
 	o := &object{content, mediaType, storage.Version{ModTime: time.Now().Unix() * 1e9, Tag: fmt.Sprintf("0x%X", s.made)}}
-	if s.objects[name] = o; s.Flavour == S3 {
+	s.objects[name] = o
+	if s.Flavour == S3 {
 		o.version.Tag = hash(content)
 	} else {
 		maps.DeleteFunc(s.uploads, func(_ string, u *upload) bool { return u.name == name })

@@ -172,7 +172,8 @@ func (s *Server) draw(_ int, r *http.Request) Fault {
 	sum := fnv.New64a()
 	fmt.Fprint(sum, h.requests, key)
 	random, faults := rand.New(rand.NewPCG(s.Seed, sum.Sum64())), s.Faults
-	if h.faultsInRow++; random.Float64() >= s.Rate || h.faultsInRow > 3 {
+	h.faultsInRow++
+	if random.Float64() >= s.Rate || h.faultsInRow > 3 {
 		h.faultsInRow = 0
 		return None
 	}

@@ -13,7 +13,7 @@ import (
 var rooms = []string{
 	"cmd", "cmd/internal/server", "bench",
 	"launcher/job", "launcher/member", "launcher/observe", "launcher",
-	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/plan",
+	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe", "internal/raster", "internal/worker", "internal/storage",
 	"kernels", "internal/codec", "kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",

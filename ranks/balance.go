@@ -9,9 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"halorun/comm"
-
 	"golang.org/x/sync/errgroup"
+
+	"halorun/comm"
+	"halorun/internal/recipe"
+	"halorun/kernels"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
 )
 
 // Hosts differ in speed, and rows in cost. So a stage is computed in rounds:
@@ -21,93 +26,22 @@ import (
 // If a rank is idle while another has much left, all withdraw their messages and prepare as for a new
 // epoch. They keep their results, and the new plan shares the rest by their speeds.
 
-// pace is a rank's progress in a stage.
-type pace struct {
-	Done, Left    int64         // rows: of all rounds, and of this one
-	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
-	Moving        time.Duration // of Busy; see meter.moving
-}
-
-// speed returns rows a second. A rank that has not finished a row yet is about to.
-func (p pace) speed() float64 {
-	return float64(max(1, p.Done)) / max(p.Busy, time.Microsecond).Seconds()
-}
-
-const (
-	// A new plan stops all ranks and repeats some decoding. So it must save a tenth of a stage's time,
-	// leastGain, and planCosts times as long as the last plan took.
-	gainShare = 10
-	planCosts = 3
-	leastGain = 250 * time.Millisecond
-	paceEvery = 25 * time.Millisecond // for each member, since the head hears all; later a fiftieth of the time so far
-)
-
-// gain returns how much sooner a stage ends if all ranks share what is left, and when it ends otherwise.
-// A rank's last few rows cannot be shared, and an interrupted rank repeats the work of as many.
-func gain(paces []pace, few int64) (sooner, end time.Duration) {
-	var left, speed, longest float64
-	for _, p := range paces {
-		if p.Busy > 0 {
-			left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
-			// Before its first rows of blocks are done, a rank seems much slower than it is.
-			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
-		}
-	}
-	seconds := func(s float64) time.Duration { return time.Duration(min(s, 1e9) * float64(time.Second)) }
-	return seconds(longest - left/speed), seconds(longest)
-}
-
-// ripe reports whether a new plan need not wait for ranks that have nearly finished. Interrupting them would
-// cost more than their last rows.
-func ripe(paces []pace, few int64) bool {
-	idle, near := 0, 0
-	for _, p := range paces {
-		if p.Left == 0 {
-			idle++
-		} else if p.Left <= min(few, p.Done/4) {
-			near++
-		}
-	}
-	return 2*near < idle
-}
-
-// headBound reports whether the ranks wait for a head that has no time to spare. Their speeds then only
-// tell whom it has served first, and a new plan adds to its work.
-func headBound(paces []pace, head int) bool {
-	var all pace
-	for _, p := range paces {
-		all.Done, all.Busy, all.Starved = all.Done+p.Done, all.Busy+p.Busy, all.Starved+p.Starved
-	}
-	fed := slices.ContainsFunc(slices.Delete(slices.Clone(paces), head, head+1), func(p pace) bool { return p.Starved < p.Busy/20 })
-	return !fed && all.Starved > all.Busy/4 && (paces[head].Busy == 0 || paces[head].speed() < 1.5*all.speed())
-}
-
-// weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
-func weights(paces []pace) []float64 {
-	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
-	for i, p := range paces {
-		if p.Busy > 0 {
-			all[i], sum, n = p.speed(), sum+p.speed(), n+1
-		}
-	}
-	for i := range all {
-		all[i] = cmp.Or(all[i], sum/n)
-	}
-	return all
-}
+// paceEvery is the interval of a rank's reports for each member, since the head hears all. Later it is a fiftieth of
+// the time so far.
+const paceEvery = 25 * time.Millisecond
 
 // round counts a rank's progress while it follows one plan.
 type round struct {
 	mu sync.Mutex
-	pace
+	plan.Pace
 	stage int
-	moved time.Duration // meter.moving before the stage
+	moved time.Duration // Rank.moving before the stage
 	since time.Time
 	idle  chan struct{} // closed when no row is left
 }
 
 // advance counts finished rows and the time until now.
-func (c *round) advance(rows int, starved time.Duration) pace {
+func (c *round) advance(rows int, starved time.Duration) plan.Pace {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -118,33 +52,47 @@ func (c *round) advance(rows int, starved time.Duration) pace {
 			close(c.idle)
 		}
 	}
-	return c.pace
+	return c.Pace
 }
 
-// balanced computes a stage. work does this rank's part of the present plan.
-func (r *Rank) balanced(ctx context.Context, key []byte, stage int, work func(context.Context) error) error {
-	began, moved := time.Now(), r.meter.moving()
-	for r.round = new(round); r.plan.needs(stage); {
-		plan, mine := r.plan.Stages[stage], r.round.pace
-		mine.Left = int64(plan.rowsToCount(r.world.Rank(), r.plan.Lanes))
-		r.round = &round{pace: mine, stage: stage, moved: moved, since: time.Now(), idle: make(chan struct{})}
-		if !plan.Balanced || r.readsColumns() {
-			return work(ctx)
+// balanced computes a stage, with as many plans as that takes. work does this rank's part of each.
+func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func(context.Context, int, supply) error) error {
+	part := func(ctx context.Context) error {
+		return rows(ctx, func(ctx context.Context, from supply) error { return work(ctx, stage, from) })
+	}
+	began, moved := time.Now(), r.moving()
+	r.round = new(round)
+	for again := true; again && r.plan.Needs(stage); {
+		planned, mine := r.plan.Stages[stage], r.round.Pace
+		mine.Left = int64(planned.RowsToCount(r.world.Rank(), r.plan.Lanes))
+		r.round = &round{Pace: mine, stage: stage, moved: moved, since: time.Now(), idle: make(chan struct{})}
+		var err error
+		if !planned.Balanced || r.readsColumns() {
+			again, err = false, part(ctx)
+		} else {
+			again, err = r.runRound(ctx, began, part)
 		}
-		if again, err := r.runRound(ctx, plan, began, work); err != nil || !again {
-			return err
+		if err == nil && again {
+			err = r.prepare(ctx)
 		}
-		if err := r.prepare(ctx, key); err != nil {
+		if err != nil {
 			return err
 		}
 	}
+	r.closeGrid(stage)
 	return nil
 }
 
+// moving returns the time so far for reading, sending and writing rows.
+func (r *Rank) moving() time.Duration {
+	return r.meter.Spent(meter.Read, meter.Scatter, meter.Checkpoint, meter.Write)
+}
+
 // runRound runs work, and reports whether the head has ended it for a new plan.
-func (r *Rank) runRound(ctx context.Context, plan StagePlan, began time.Time, work func(context.Context) error) (again bool, err error) {
+func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.Context) error) (again bool, err error) {
 	// Ranks that end early have taken different numbers of tags.
-	paceTag, verdictTag, lastTag := r.tag(), r.tag(), r.tags+roundTags
+	paceTag, verdictTag := r.world.Tag(), r.world.Tag()
+	lastTag := verdictTag + roundTags
 	g, ctx := errgroup.WithContext(ctx)
 	working, withdraw := context.WithCancelCause(ctx)
 	defer withdraw(nil)
@@ -152,15 +100,15 @@ func (r *Rank) runRound(ctx context.Context, plan StagePlan, began time.Time, wo
 		go lengthenTimeSlices(working, r.plan.Lanes)
 	}
 	g.Go(func() (err error) {
-		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, plan, began); again {
+		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, began); again {
 			withdraw(comm.ErrWithdrawn)
 			r.world.Discard(verdictTag+1, lastTag)
 		}
 		return err
 	})
-	err = waitWith(g, func() error { return unlessWithdrawn(working, work(working)) })
-	r.tags = lastTag
-	r.meter.add(halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
+	err = group.WaitWith(g, func() error { return unlessWithdrawn(working, work(working)) })
+	r.world.SkipTags(lastTag)
+	r.meter.Add(meter.Halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
 	return again, err
 }
 
@@ -178,16 +126,16 @@ func unlessWithdrawn(ctx context.Context, err error) error {
 // rankPace is a message to the head's judge.
 type rankPace struct {
 	rank int
-	pace
+	plan.Pace
 }
 
 // awaitVerdict tells the head this rank's pace until the head says whether to plan again.
-func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, plan StagePlan, began time.Time) (again bool, err error) {
+func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, began time.Time) (again bool, err error) {
 	g, ctx := errgroup.WithContext(ctx)
 	telling, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	heard := make(chan rankPace)
-	hear := func(rank int, p pace) error {
+	hear := func(rank int, p plan.Pace) error {
 		select {
 		case heard <- rankPace{rank, p}:
 			return nil
@@ -196,19 +144,19 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, p
 		}
 	}
 	g.Go(func() error { return unlessWithdrawn(telling, r.tellPace(telling, paceTag, hear)) })
-	for m := 0; r.isHead() && m < r.world.Size(); m++ {
+	for m := 0; r.world.IsHead() && m < r.world.Size(); m++ {
 		if m != r.job.Head {
 			g.Go(func() error { return unlessWithdrawn(telling, r.hearPace(telling, paceTag, m, hear)) })
 		}
 	}
 	g.Go(func() (err error) {
 		verdict := []byte{0}
-		if !r.isHead() {
+		if !r.world.IsHead() {
 			_, err = r.world.Recv(ctx, r.job.Head, verdictTag, verdict)
-		} else if r.judge(ctx, heard, plan, began) {
+		} else if r.judge(ctx, heard, began) {
 			verdict[0] = 1
 		}
-		for m := 0; err == nil && r.isHead() && m < r.world.Size(); m++ {
+		for m := 0; err == nil && r.world.IsHead() && m < r.world.Size(); m++ {
 			if m != r.job.Head {
 				err = r.world.Send(ctx, m, verdictTag, verdict)
 			}
@@ -223,11 +171,11 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, p
 }
 
 // tellPace reports this rank's pace until no row is left. On the head it calls hear.
-func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, pace) error) (err error) {
+func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, plan.Pace) error) (err error) {
 	for {
 		p := r.round.advance(0, 0)
-		p.Moving = r.meter.moving() - r.round.moved
-		if r.isHead() {
+		p.Moving = r.moving() - r.round.moved
+		if r.world.IsHead() {
 			err = hear(r.job.Head, p)
 		} else {
 			b, _ := binary.Append(nil, binary.LittleEndian, p) // its size is fixed
@@ -245,8 +193,8 @@ func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, pace) 
 	}
 }
 
-func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, pace) error) (err error) {
-	p := pace{Left: 1}
+func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, plan.Pace) error) (err error) {
+	p := plan.Pace{Left: 1}
 	for b := make([]byte, binary.Size(p)); err == nil && p.Left > 0; {
 		if _, err = r.world.Recv(ctx, from, tag, b); err == nil {
 			_, _ = binary.Decode(b, binary.LittleEndian, &p) // b has its size
@@ -256,62 +204,49 @@ func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(i
 	return err
 }
 
-// mostRepeated is the share of a distant INPUT that new plans may read again, unless they halve a stage's time.
-const mostRepeated = 0.1
-
-// repeats returns about which share of a distant INPUT ranks would read again after a new plan: the rows of
-// blocks that they are in, and what they have requested ahead.
-func (r *Rank) repeats(paces []pace, few int64) (share float64) {
-	const ahead = 2 << 20 // bytes of a lane
-	if r.picture.Distant == 0 || r.round.stage > 0 {
-		return 0
-	}
-	for _, p := range paces {
-		if p.Left > 0 {
-			share += float64(few)/float64(r.picture.stages[0].Out.Height) + float64(r.plan.Lanes*ahead)/float64(r.picture.Distant)
-		}
-	}
-	return share
-}
-
 // judge waits until all ranks are idle, or until a new plan is worth its cost, which it then reports.
-func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, plan StagePlan, began time.Time) bool {
-	paces, known := make([]pace, r.world.Size()), make(map[int]bool)
-	least := cmp.Or(r.probe.Gain, max(leastGain, planCosts*r.planning))
-	few := int64(r.plan.Lanes * max(plan.TileRows, plan.BlockRows*3/2)) // a lane would decode these again
-	// A new plan waits until a rank has finished its rows, so that each round makes progress.
-	var finished time.Time
-	for busy := len(paces); busy > 0; {
+func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time) (again bool) {
+	j := plan.Judge{
+		Plan: r.plan, Stage: r.round.stage, Of: r.picture.Stages[r.round.stage], Head: r.job.Head,
+		Least: cmp.Or(r.probe.Gain, plan.LeastGain(r.planning)), Weights: r.weights, Repeated: r.repeated,
+	}
+	if j.Stage == 0 {
+		j.RemoteBytes = r.picture.Distant
+	}
+	for {
 		select {
 		case p := <-heard:
-			paces[p.rank], known[p.rank] = p.pace, true
-			if p.Left == 0 {
-				busy--
-				if finished.IsZero() && len(union(plan.lanesOf(p.rank, r.plan.Lanes)...)) > 0 {
-					finished = time.Now()
-				}
+			if verdict := j.Hear(p.rank, p.Pace, time.Since(began)); verdict != plan.GoOn {
+				r.weights, r.repeated = j.Weights, j.Repeated
+				return verdict == plan.Again
 			}
 		case <-ctx.Done():
 			return false
 		}
-		if finished.IsZero() || busy == 0 || len(known) < len(paces) || time.Since(began) < least {
-			continue
-		}
-		if g := r.picture.stages[r.round.stage].Grid(); g != nil {
-			if worthStealing(paces, int64(g.Height), time.Since(finished), least) {
-				return true
-			}
-			continue
-		}
-		sooner, end := gain(paces, few)
-		share, repeated := time.Duration(gainShare), r.repeated+r.repeats(paces, few)
-		if repeated > mostRepeated {
-			share = 2
-		}
-		if sooner > max(least, (time.Since(began)+end)/share) && ripe(paces, few) && !headBound(paces, r.job.Head) || r.probe.Gain < 0 {
-			r.weights, r.repeated = weights(paces), repeated
-			return true
+	}
+}
+
+// servingWeights returns the shares of the members. The head watches the other hosts, and passes on INPUT and
+// OUTPUT for those that cannot read INPUT. The costs are rough, in nanoseconds; idle ranks make up for a
+// large error.
+func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputBytes int64) []float64 {
+	const watching = 0.03 // of a lane, for each other member: ssh, progress and pace
+	const worked, decoded, encoded, sent, compression = 1.0 / 32, 1, 4, 1, 8
+	in := float64(p.Stages[0].In.RowBytes()) * float64(p.Stages[0].InRows(kernels.Rows{Hi: p.Stages[0].Out.Height}).Len())
+	out := float64(p.Output.Width) * float64(p.Output.Height) * float64(p.Output.PixelBytes())
+	work := worked*float64(p.Work()) + decoded*in
+	if _, plain := p.Output.Size(); !plain {
+		work, out = work+encoded*out, out/compression
+	}
+	if p.Packed {
+		in *= float64(inputBytes) / (float64(p.Input.Width) * float64(p.Input.Height) * float64(p.Input.PixelBytes()))
+	}
+	weights := slices.Repeat([]float64{1}, len(readers))
+	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(lanes))
+	for _, reads := range readers {
+		if !reads {
+			weights[head] = max(0.25, weights[head]-sent*(in+out)/work)
 		}
 	}
-	return false
+	return weights
 }

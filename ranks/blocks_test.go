@@ -14,9 +14,11 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
+	"halorun/ranks/plan"
 )
 
 // layout describes the hosts of a world's members and the files that they can open.
@@ -34,7 +36,7 @@ type write struct {
 }
 
 // runLayout runs the job and returns the content of OUTPUT, all writes of its rows, and the plan.
-func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []write, plan ranks.Plan) {
+func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []write, decided plan.Plan) {
 	t.Helper()
 	var mu sync.Mutex
 	out = runWorld(t, job, l.setup, func(m int) member {
@@ -45,25 +47,25 @@ func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []writ
 				return job
 			}
 		}
-		self.probe.Block = l.block
+		self.probe.Unit = l.block
 		self.probe.Wrote = func(e raster.Extent) {
 			mu.Lock()
 			defer mu.Unlock()
 			writes = append(writes, write{m, e})
 		}
-		self.probe.Plan = func(p ranks.Plan) {
+		self.probe.Plan = func(p plan.Plan) {
 			if m == l.head {
-				plan = p
+				decided = p
 			}
 		}
 		return self
 	})
-	return out, writes, plan
+	return out, writes, decided
 }
 
 // checkWrites returns an error unless each byte was written once and, with several hosts, each
 // block by one member.
-func checkWrites(job ranks.Job, l layout, size int, writes []write, plan ranks.Plan) error {
+func checkWrites(job ranks.Job, l layout, size int, writes []write, decided plan.Plan) error {
 	f, err := os.Open(job.Input.Path)
 	if err != nil {
 		return err
@@ -76,11 +78,8 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, plan ranks.P
 	}
 	header, _ := p.Output.Layout()
 	several := false
-	for m, writes := range plan.Writers {
+	for m, writes := range decided.Writers {
 		several = several || writes && l.hosts[m] != l.hosts[l.head]
-	}
-	if !several && len(plan.Shared) > 0 {
-		return fmt.Errorf("%v is shared on a single host", plan.Shared)
 	}
 	slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.From, b.From) })
 	end := header
@@ -119,7 +118,7 @@ func TestOneWriterABlock(t *testing.T) {
 		picture(t, in, rapid.IntRange(1, 70).Draw(rt, "width"), rapid.IntRange(1, 60).Draw(rt, "height"),
 			rapid.SampledFrom([]int{1, 3}).Draw(rt, "channels"), rapid.Uint64().Draw(rt, "seed"))
 		job := ranks.Job{
-			Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Format: rapid.SampledFrom([]string{"ppm", "tiff", "pnm"}).Draw(rt, "format"), Ops: rapid.SampledFrom([][]string{{"invert"}, {"blur:size=3", "gray"}, {"edges:low=20,high=60"}}).Draw(rt, "ops")},
+			Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: rapid.SampledFrom([]string{"ppm", "tiff", "pnm"}).Draw(rt, "format"), Ops: rapid.SampledFrom([][]string{{"invert"}, {"blur:size=3", "gray"}, {"edges:low=20,high=60"}}).Draw(rt, "ops")},
 		}
 		size := rapid.IntRange(1, 6).Draw(rt, "size")
 		l := layout{
@@ -134,11 +133,11 @@ func TestOneWriterABlock(t *testing.T) {
 			l.lacks = append(l.lacks, rapid.IntRange(0, 3).Draw(rt, "lacks") == 0)
 		}
 		want := run(t, job, setup{size: 1})
-		got, writes, plan := runLayout(t, job, l)
+		got, writes, decided := runLayout(t, job, l)
 		if !bytes.Equal(got, want) {
 			rt.Fatalf("%+v: the file differs from that of one rank", l)
 		}
-		if err := checkWrites(job, l, len(want), writes, plan); err != nil {
+		if err := checkWrites(job, l, len(want), writes, decided); err != nil {
 			rt.Fatalf("%+v: %v", l, err)
 		}
 	})
@@ -150,18 +149,18 @@ func TestOneWriterARealBlock(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 1501, 1107, 3, 1)
 	for _, format := range []string{"ppm", "tiff"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: format}}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: format}}
 		want := run(t, job, setup{size: 1})
 		for _, l := range []layout{
 			{setup: setup{size: 3, tileRows: 100}, hosts: []string{"a", "b", "a"}, lacks: make([]bool, 3)},
 			{setup: setup{size: 3, threads: 2, head: 3}, hosts: []string{"b", "b", "c", "a"}, lacks: []bool{false, true, false, false}},
 			{setup: setup{size: 3, head: 1}, hosts: []string{"a", "a", "b"}, lacks: []bool{false, false, true}},
 		} {
-			got, writes, plan := runLayout(t, job, l)
+			got, writes, decided := runLayout(t, job, l)
 			if !bytes.Equal(got, want) {
 				t.Errorf("%s, %+v: the file differs from that of one rank", format, l)
 			}
-			if err := checkWrites(job, l, len(want), writes, plan); err != nil {
+			if err := checkWrites(job, l, len(want), writes, decided); err != nil {
 				t.Errorf("%s, %+v: %v", format, l, err)
 			}
 			// Ranks that can write OUTPUT do so.

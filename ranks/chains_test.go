@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -66,7 +67,7 @@ func TestAnyChain(t *testing.T) {
 		height, channels := rapid.IntRange(1, 70).Draw(r, "height"), rapid.SampledFrom([]int{1, 3}).Draw(r, "channels")
 		in := filepath.Join(dir, "in.ppm")
 		picture(t, in, width, height, channels, rapid.Uint64().Draw(r, "seed"))
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: rapid.SampledFrom([]string{"ppm", "png"}).Draw(r, "format")}}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: rapid.SampledFrom([]string{"ppm", "png"}).Draw(r, "format")}}
 		want := run(t, job, setup{size: 1})
 		n := rapid.IntRange(1, 8).Draw(r, "n")
 		s := setup{
@@ -90,11 +91,11 @@ func TestAnyChainOfAnyType(t *testing.T) {
 		picture(t, bytePicture, width, height, 3, rapid.Uint64().Draw(r, "seed"))
 		bands := []string{"b1*b2/3.1", "b2*101.7-999", "where(b3>60,b3*33.3,0)", "b1", "b3-b2"}[:rapid.IntRange(1, 5).Draw(r, "bands")]
 		deepen := []string{"calc:expr=" + strings.Join(bands, ";"), "cast:type=" + rapid.SampledFrom([]string{"uint8", "uint16", "int16", "float32"}).Draw(r, "type")}
-		file := run(t, ranks.Job{Input: ranks.File{Name: bytePicture, Path: bytePicture}, Recipe: ranks.Recipe{Ops: deepen, Format: "tiff"}}, setup{size: 1})
+		file := run(t, ranks.Job{Input: ranks.File{Name: bytePicture, Path: bytePicture}, Recipe: recipe.Recipe{Ops: deepen, Format: "tiff"}}, setup{size: 1})
 		if err := os.WriteFile(in, file, 0o666); err != nil {
 			t.Fatal(err)
 		}
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{
 			Ops: rapid.SliceOfN(rapid.Custom(drawOp), 1, 3).Draw(r, "ops"), Format: "tiff", Compression: rapid.SampledFrom([]string{"", "lzw"}).Draw(r, "compression"),
 			Read: raster.Options{MaxPixels: 1 << 30, Depth: raster.DepthKeep, Nodata: rapid.SampledFrom([]string{"", "0"}).Draw(r, "nodata")},
 		}}
@@ -124,11 +125,11 @@ func TestThumbnail(t *testing.T) {
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
 	picture(t, ppm, 803, 601, 3, 9)
-	if err := os.WriteFile(in, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, setup{size: 1}), 0o666); err != nil {
+	if err := os.WriteFile(in, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	for op, size := range map[string]string{"thumbnail:fit=100x100": "100 75", "thumbnail:fill=64x32": "64 32", "thumbnail:fit=900x900": "803 601"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{op, "rotate:angle=180"}, Format: "ppm"}}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{op, "rotate:angle=180"}, Format: "ppm"}}
 		want := run(t, job, setup{size: 1})
 		if !bytes.HasPrefix(want, []byte("P6\n"+size+"\n")) {
 			t.Errorf("%s: %q, want %s", op, want[:12], size)

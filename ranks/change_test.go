@@ -15,8 +15,11 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/recipe"
 	"halorun/internal/testsample"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/meter"
 )
 
 // changing is a job whose members join and leave. The first member is the head.
@@ -34,7 +37,7 @@ type changing struct {
 
 func (c *changing) join(n int) {
 	for range n {
-		r := ranks.New(time.Now(), ranks.Probe{Turn: 1, Gain: gain(c.eager), Block: 256, At: func(string, int) {
+		r := ranks.New(time.Now(), meter.Probe{Turn: 1, Gain: gain(c.eager), Unit: 256, At: func(string, int) {
 			if c.steps.Add(-1) == 0 {
 				close(c.due)
 			}
@@ -131,7 +134,7 @@ func TestChangesCostNothing(t *testing.T) {
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: anyRecipe(rng)}
 			want := run(t, job, setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
-			job.Checkpoint = ranks.Checkpoint{Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
+			job.Checkpoint = checkpoint.Options{Mode: []string{checkpoint.Off, checkpoint.Every}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
 			c := newChanging(t, job)
 			c.private, c.eager = rng.IntN(2) == 0, rng.IntN(2) == 0
 			c.bucket = anyBucket(t, rng, job.Format)
@@ -161,9 +164,9 @@ func TestResumeAfterLeaving(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 67, 640, 3, 4)
 	for format, lost := range map[string]int64{"jpeg": 0, "ppm": 16} { // a tile that two hosts write has no record
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: format}}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: format}}
 		want := run(t, job, setup{size: 1})
-		job.TileRows, job.Checkpoint = 16, ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: time.Hour, Dir: t.TempDir(), Name: "a"}
+		job.TileRows, job.Checkpoint = 16, checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: t.TempDir(), Name: "a"}
 		c := newChanging(t, job)
 		c.join(2)
 		c.runEpoch(t, 0, 0)

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
@@ -44,7 +45,7 @@ func rowFile(t *testing.T, format string, meta metadata.Metadata, channels int, 
 }
 
 // firstPixel returns the top left pixel of a result.
-func firstPixel(t *testing.T, file []byte, r ranks.Recipe) (pixel []byte, p *ranks.Picture) {
+func firstPixel(t *testing.T, file []byte, r recipe.Recipe) (pixel []byte, p *recipe.Picture) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "in")
 	if err := os.WriteFile(path, file, 0o600); err != nil {
@@ -164,7 +165,7 @@ func TestColours(t *testing.T) {
 		"BMP cut short":       {bmpWith(linear.ICC)[:200], srgb, "", "png", []byte{128, 128, 128}, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, p := firstPixel(t, c.file, ranks.Recipe{Read: c.read, Ops: strings.Fields(c.ops), Format: c.format})
+			got, p := firstPixel(t, c.file, recipe.Recipe{Read: c.read, Ops: strings.Fields(c.ops), Format: c.format})
 			if !slices.EqualFunc(got, c.want, func(a, b byte) bool { return max(a, b)-min(a, b) <= 1 }) {
 				t.Errorf("pixel %v, want %v", got, c.want)
 			}

@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"halorun/internal/raster/bands"
+	"halorun/internal/recipe"
+	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
 	"halorun/kernels"
 )
 
@@ -15,7 +18,7 @@ func (r *Rank) firstStage() int {
 	if r.readsColumns() {
 		return 1
 	}
-	return r.picture.first
+	return r.picture.First
 }
 
 // readsColumns reports whether lanes decode columns of blocks. Neighbouring runs may both decode one. That
@@ -23,10 +26,10 @@ func (r *Rank) firstStage() int {
 // take a request for each block.
 func (r *Rank) readsColumns() bool {
 	p := r.picture
-	if !p.Blocks.Any() || p.narrowed || p.Distant > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.stages[0].OnlyKeeps() || len(union(r.plan.Stages[0].Held...)) > 0 {
+	if !p.Blocks.Any() || p.Narrowed || p.Distant > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.Stages[0].OnlyKeeps() || len(rowset.Union(r.plan.Stages[0].Held...)) > 0 {
 		return false
 	}
-	in, turned := p.stages[0].In, p.stages[1]
+	in, turned := p.Stages[0].In, p.Stages[1]
 	if transposes, _, _ := turned.Turn(); !transposes || turned.Grid() != nil || p.Blocks.Width >= in.Width {
 		return false
 	}
@@ -38,16 +41,16 @@ func (r *Rank) readsColumns() bool {
 			if !r.plan.Readers[rank] {
 				return false
 			}
-			repeated += p.turnedBlocks(turned.InRows(run)).Len()
+			repeated += turnedChunks(p, turned.InRows(run)).Len()
 		}
 	}
 	return 10*repeated <= in.Width && repeated*in.Height <= (len(ranks)-1)*p.Blocks.Height*in.Width
 }
 
-// turnedBlocks extends rows of the turned picture to whole columns of INPUT's blocks.
-func (p *Picture) turnedBlocks(rows kernels.Rows) kernels.Rows {
-	g, height := bands.Grid{Height: p.Blocks.Width, Top: p.Blocks.Left}, p.stages[1].In.Height
-	if _, _, flips := p.stages[1].Turn(); flips {
+// turnedChunks extends rows of the turned picture to whole columns of INPUT's blocks.
+func turnedChunks(p *recipe.Picture, rows kernels.Rows) kernels.Rows {
+	g, height := bands.Grid{Height: p.Blocks.Width, Top: p.Blocks.Left}, p.Stages[1].In.Height
+	if _, _, flips := p.Stages[1].Turn(); flips {
 		g.Top = (g.Height - (g.Top+height)%g.Height) % g.Height
 	}
 	return kernels.Rows(g.Around(rows)).Clamp(height)
@@ -61,12 +64,12 @@ func (r *Rank) columnReader() kernels.Reader {
 	var block []byte
 	return func(y int, dst [][]byte) error {
 		if rows == nil {
-			in := p.stages[1].In
-			rows, block = newRows(p.Blocks.Width, in.RowBytes()), make([]byte, p.Blocks.Width*min(p.Blocks.Height, in.Width)*in.Channels)
+			in := p.Stages[1].In
+			rows, block = rowbuf.New(p.Blocks.Width, in.RowBytes()), make([]byte, p.Blocks.Width*min(p.Blocks.Height, in.Width)*in.Channels)
 		}
 		for _, row := range dst {
 			if y < held.Lo || y >= held.Hi {
-				held = p.turnedBlocks(kernels.Rows{Lo: y, Hi: y + 1})
+				held = turnedChunks(p, kernels.Rows{Lo: y, Hi: y + 1})
 				if err := r.readColumn(held, rows[:held.Len()], block); err != nil {
 					return err
 				}
@@ -80,7 +83,7 @@ func (r *Rank) columnReader() kernels.Reader {
 
 // readColumn fills dst with the rows out of the turned picture. block is memory for one block.
 func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
-	st := r.picture.stages[1]
+	st := r.picture.Stages[1]
 	op, in := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	_, mirrors, _ := st.Turn()
 	b, parts := op.Blocks(out)[0], slices.Clone(dst)
@@ -90,7 +93,7 @@ func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
 		if mirrors {
 			b.Out.Columns = kernels.Rows{Lo: in.Height - b.In.Rows.Hi, Hi: in.Height - y}
 		}
-		src := rowsIn(block, b.In.Rows.Len(), out.Len()*in.Channels)
+		src := rowbuf.In(block, b.In.Rows.Len(), out.Len()*in.Channels)
 		if err := r.source.ReadPart(b.In.Columns.Lo, y, src); err != nil {
 			return err
 		}

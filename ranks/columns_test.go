@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/ranks"
 )
 
@@ -18,7 +19,7 @@ func TestQuarterTurnsOfTiles(t *testing.T) {
 		in := inBlocks(t, ppm, "-t -w 16 -l 32")
 		tool(t, "tiffset", "-s", "274", orientation, in)
 		for _, ops := range [][]string{{"rotate:angle=90"}, {"rotate:angle=270", "edges"}, {"transpose", "blur:size=5", "rotate"}} {
-			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: ranks.Recipe{Format: "ppm", Ops: append([]string{upright}, ops...)}}
+			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: recipe.Recipe{Format: "ppm", Ops: append([]string{upright}, ops...)}}
 			want := run(t, job, setup{size: 1})
 			job.Input.Path, job.Ops = in, ops
 			for _, s := range []setup{{size: 1}, {size: 3, head: 3}, {size: 2, threads: 2}, {size: 2, private: true}, {size: 2, stream: true, tileRows: 5}} {

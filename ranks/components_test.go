@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
 )
@@ -29,7 +30,7 @@ func TestComponentsEqualSciPy(t *testing.T) {
 		fields := strings.Fields(line)
 		in, want := filepath.Join(dir, fields[0]), content(t, filepath.Join(dir, fields[1]))
 		s := setup{size: 1 + i%4, head: i % 2, threads: 1 + i/2%3, tileRows: []int{0, 1, 2, 7, 3}[i%5], private: i%7 < 3, tight: i%8 > 4, hosts: 1}
-		got := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: fields[2:], Format: "npy"}}, s)
+		got := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: fields[2:], Format: "npy"}}, s)
 		if !bytes.HasSuffix(got, want) || !bytes.Contains(got[:len(got)-len(want)], []byte("'<u4'")) {
 			t.Errorf("%s, %+v: other labels", line, s)
 		}
@@ -42,8 +43,8 @@ func TestOutputOfComponents(t *testing.T) {
 		Width: 900, Height: 900, Channels: 1, Nodata: "7", Palette: make(metadata.Palette, 256),
 		Meta: metadata.Metadata{ICC: profileWith("GRAYXYZ ", "grey", "kTRC")}.WithNoData("7"),
 	}
-	describe := func(format string, ops ...string) (*ranks.Picture, error) {
-		return ranks.Job{Recipe: ranks.Recipe{Ops: ops, Format: format}}.Describe(in, raster.Reading{})
+	describe := func(format string, ops ...string) (*recipe.Picture, error) {
+		return ranks.Job{Recipe: recipe.Recipe{Ops: ops, Format: format}}.Describe(in, raster.Reading{})
 	}
 	p, err := describe("cog", "components", "cast:type=uint16")
 	if err != nil {

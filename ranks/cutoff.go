@@ -11,14 +11,15 @@ import (
 // must not stall each later plan with another attempt.
 type cutOff struct {
 	known atomic.Bool
+	tell  atomic.Pointer[func(error)] // Job.CutOff
 }
 
-// note handles an error that the rank can work around. It passes the first storage.ErrCutOff to tell, which may be nil.
-func (c *cutOff) note(err error, tell func(error)) {
-	if errors.Is(err, storage.ErrCutOff) && !c.known.Swap(true) && tell != nil {
+// Note handles an error that the rank can work around. It tells of the first storage.ErrCutOff.
+func (c *cutOff) Note(err error) {
+	if tell := *c.tell.Load(); errors.Is(err, storage.ErrCutOff) && !c.known.Swap(true) && tell != nil {
 		tell(err)
 	}
 }
 
-// bars reports whether the rank need not try to open a file.
-func (c *cutOff) bars(f File) bool { return c.known.Load() && f.inStore() }
+// Known reports whether the rank need not try to open a file in a store.
+func (c *cutOff) Known() bool { return c.known.Load() }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/internal/testsample"
 	"halorun/ranks"
 )
@@ -64,7 +65,7 @@ func TestEachBlockOnce(t *testing.T) {
 			return int64(min(side, (at+n+block-1)/block*block) - at/block*block)
 		}
 		for range cases {
-			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: ranks.Recipe{Format: []string{"png", "jpeg", "ppm"}[rng.IntN(3)]}}
+			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: recipe.Recipe{Format: []string{"png", "jpeg", "ppm"}[rng.IntN(3)]}}
 			job.Read.Strip = true
 			ops, needed := chains[rng.IntN(len(chains))], int64(width*height)
 			if rng.IntN(3) == 0 {
@@ -93,7 +94,7 @@ func TestEachBlockOnce(t *testing.T) {
 func TestCropOfWideRows(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 6000, 30, 3, 3)
-	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Format: "ppm"}}
+	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: "ppm"}}
 	job.Ops = []string{"invert", "crop:x=5007,y=5,width=20,height=10"}
 	want := run(t, job, setup{size: 1})
 	job.Ops = []string{"crop:x=5000,y=2", "crop:x=7,y=3,width=20,height=10", "invert"}
@@ -113,7 +114,7 @@ func TestTransposedTiles(t *testing.T) {
 		tool(t, "tiffset", "-s", "274", orientation, tiles)
 		tool(t, "tiffset", "-s", "274", orientation, strips)
 		for op, needed := range map[string]int64{"blur:size=5": 150 * 110, "crop:x=50,y=70,width=5,height=5": 32 * 16} {
-			job := ranks.Job{Input: ranks.File{Path: strips}, Recipe: ranks.Recipe{Format: "ppm", Ops: []string{op}}}
+			job := ranks.Job{Input: ranks.File{Path: strips}, Recipe: recipe.Recipe{Format: "ppm", Ops: []string{op}}}
 			want, s := run(t, job, setup{size: 1}), setup{size: 3, hosts: 1, reports: make([]*ranks.Report, 3)}
 			job.Input.Path = tiles
 			if !bytes.Equal(run(t, job, s), want) || s.decoded() != needed {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
@@ -63,7 +64,7 @@ func TestDistantBytesOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range cases {
-			job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Format: []string{"jpeg", "ppm"}[rng.IntN(2)]}}
+			job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: []string{"jpeg", "ppm"}[rng.IntN(2)]}}
 			job.Ops = [][]string{{"blur"}, {"rotate:angle=90"}, {"rotate:angle=180"}}[rng.IntN(3)]
 			want, store := run(t, job, setup{size: 1}), new(distantStore)
 			job.Input.Store = store

@@ -12,8 +12,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/recipe"
 	"halorun/internal/testfacts"
 	"halorun/ranks"
+	"halorun/ranks/plan"
 )
 
 // places are the folders in which a member may find a file of the same name, and whether it is the
@@ -55,7 +57,7 @@ func TestFilesElsewhere(t *testing.T) {
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
 	picture(t, in, 45, 70, 3, 3)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"blur:size=3"}, Format: "ppm"}, Output: ranks.File{Name: "out"}}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "ppm"}, Output: ranks.File{Name: "out"}}
 	want := run(t, job, setup{size: 1})
 
 	inputs, sameInput := places(t, in)
@@ -69,7 +71,7 @@ func TestFilesElsewhere(t *testing.T) {
 		outputs, sameOutput := places(t, out)
 		slices.Reverse(outputs)
 		slices.Reverse(sameOutput)
-		var plan ranks.Plan
+		var decided plan.Plan
 		s := setup{size: len(inputs), head: head, tileRows: 2}
 		runWorld(t, job, s, func(m int) member {
 			self := member{host: string(rune('a' + m%3)), job: func(job ranks.Job) ranks.Job {
@@ -80,7 +82,7 @@ func TestFilesElsewhere(t *testing.T) {
 				return job
 			}}
 			if m == head {
-				self.probe.Plan = func(p ranks.Plan) { plan = p }
+				self.probe.Plan = func(p plan.Plan) { decided = p }
 			}
 			return self
 		})
@@ -88,10 +90,10 @@ func TestFilesElsewhere(t *testing.T) {
 			t.Errorf("head %d: the file differs from that of one rank, %v", head, err)
 		}
 		for m := range s.members() {
-			if reads := m == head || sameInput[m]; plan.Readers[m] != reads {
+			if reads := m == head || sameInput[m]; decided.Readers[m] != reads {
 				t.Errorf("head %d: member %d reads %s: %t", head, m, inputs[m], !reads)
 			}
-			if writes := m == head || sameOutput[m]; plan.Writers[m] != writes {
+			if writes := m == head || sameOutput[m]; decided.Writers[m] != writes {
 				t.Errorf("head %d: member %d writes %s: %t", head, m, outputs[m], !writes)
 			}
 		}
@@ -110,10 +112,10 @@ func TestInheritedElsewhere(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 45, 31, 3, 3)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"edges"}, Format: "ppm"}}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"edges"}, Format: "ppm"}}
 	want := run(t, job, setup{size: 1})
 	for _, head := range []int{0, 2, 3} {
-		var plan ranks.Plan
+		var decided plan.Plan
 		got := runWorld(t, job, setup{size: 3, head: head}, func(m int) member {
 			self := member{host: string(rune('a' + m)), job: func(job ranks.Job) ranks.Job {
 				f, err := os.Open(in)
@@ -135,14 +137,14 @@ func TestInheritedElsewhere(t *testing.T) {
 				return job
 			}}
 			if m == head {
-				self.probe.Plan = func(p ranks.Plan) { plan = p }
+				self.probe.Plan = func(p plan.Plan) { decided = p }
 			}
 			return self
 		})
 		if !bytes.Equal(got, want) {
 			t.Errorf("head %d: the file differs from that of one rank", head)
 		}
-		for m, reads := range plan.Readers {
+		for m, reads := range decided.Readers {
 			if reads != (m == head || m == 1) {
 				t.Errorf("head %d: member %d reads: %t", head, m, reads)
 			}
@@ -151,7 +153,7 @@ func TestInheritedElsewhere(t *testing.T) {
 	if _, err := os.Stdout.Stat(); err != nil {
 		t.Errorf("standard output was closed: %v", err)
 	}
-	if errs := fails(t, ranks.Job{Input: ranks.File{Name: "in.png", FD: 1}, Recipe: ranks.Recipe{Ops: []string{"gray"}, Format: "ppm"}}.Elsewhere()); !testfacts.States(errs[0], "in.png") {
+	if errs := fails(t, ranks.Job{Input: ranks.File{Name: "in.png", FD: 1}, Recipe: recipe.Recipe{Ops: []string{"gray"}, Format: "ppm"}}.Elsewhere()); !testfacts.States(errs[0], "in.png") {
 		t.Error(errs[0])
 	}
 }

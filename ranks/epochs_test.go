@@ -16,6 +16,8 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/testsample"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/meter"
 )
 
 // disaster is a job whose members die.
@@ -33,7 +35,7 @@ type disaster struct {
 func (d *disaster) startMember(number int) {
 	f := commtest.NewFate()
 	d.fates[number] = f
-	d.members[number] = ranks.New(time.Now().Add(-time.Hour), ranks.Probe{Block: 256, Turn: 1, Gain: gain(d.eager), At: func(string, int) { f.Step() }})
+	d.members[number] = ranks.New(time.Now().Add(-time.Hour), meter.Probe{Unit: 256, Turn: 1, Gain: gain(d.eager), At: func(string, int) { f.Step() }})
 }
 
 var errDead = errors.New("this member is dead")
@@ -200,8 +202,8 @@ func TestDeathsDoNotMatter(t *testing.T) {
 			}
 			job.Output = emptyOutput(t, job.Format)
 			job.Read.MaxPixels, job.Quality = 1<<30, 90
-			job.Checkpoint = ranks.Checkpoint{
-				Mode: []string{ranks.CheckpointOff, ranks.CheckpointEvery, ranks.CheckpointAuto}[rng.IntN(3)], Every: time.Millisecond,
+			job.Checkpoint = checkpoint.Options{
+				Mode: []string{checkpoint.Off, checkpoint.Every, checkpoint.Auto}[rng.IntN(3)], Every: time.Millisecond,
 				Dir: t.TempDir(), Name: "first",
 			}
 			bucket := anyBucket(t, rng, job.Format)
@@ -233,7 +235,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 					break
 				}
 				bucket.launch(t)
-				job.Checkpoint.Resume, job.Checkpoint.Name = job.Checkpoint.Mode != ranks.CheckpointOff, fmt.Sprint("attempt", attempt)
+				job.Checkpoint.Resume, job.Checkpoint.Name = job.Checkpoint.Mode != checkpoint.Off, fmt.Sprint("attempt", attempt)
 			}
 			if got := bucket.content(t, job.Output.Path); !bytes.Equal(got, want) {
 				at := 0

@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/ranks/meter"
 )
 
 // RunProbed runs a new rank for one epoch.
-func RunProbed(ctx context.Context, w *comm.World, key []byte, job Job, began time.Time, p Probe) (*Report, error) {
+func RunProbed(ctx context.Context, w *comm.World, key []byte, job Job, began time.Time, p meter.Probe) (*Report, error) {
 	r := New(began, p)
 	defer r.Close()
 	err := r.Run(ctx, w, key, job)

@@ -14,6 +14,8 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
 	"halorun/ranks"
+	"halorun/ranks/meter"
+	"halorun/ranks/sink"
 )
 
 // heads are the possible heads of a world of three members: rank 0, another rank, or a member that
@@ -25,7 +27,7 @@ func fails(t *testing.T, job ranks.Job) []error {
 	t.Helper()
 	job.Read.MaxPixels = 1 << 30
 	return commtest.Each(3, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		_, err := ranks.RunProbed(ctx, w, []byte("a key for all ranks of the test."), job, time.Now(), ranks.Probe{})
+		_, err := ranks.RunProbed(ctx, w, []byte("a key for all ranks of the test."), job, time.Now(), meter.Probe{})
 		w.Close()
 		return err
 	})
@@ -89,7 +91,7 @@ func TestFullDeviceEndsAllRanks(t *testing.T) {
 			job := heads[i+len(format)%2]
 			job.Input, job.Output = ranks.File{Name: in, Path: in}, ranks.File{Name: "full", FD: fd}
 			job.Format, job.Quality, job.Ops = format, 90, ops
-			var output *ranks.OutputError
+			var output *sink.Error
 			if err := fails(t, job)[job.Head]; !errors.As(err, &output) {
 				t.Errorf("%s: rank %d: %v", format, job.Head, err)
 			}

@@ -16,7 +16,10 @@ import (
 	"halorun/comm"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
 )
 
 // fetchBytes is the memory of each lane for bytes of INPUT that were fetched without advice.
@@ -29,10 +32,10 @@ func (r *Rank) fetches() bool {
 
 // withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
 func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) error {
-	tag := r.tag()
-	if r.isHead() {
+	tag := r.world.Tag()
+	if r.world.IsHead() {
 		g, ctx := errgroup.WithContext(ctx)
-		buffers := new(rowBuffers)
+		buffers := new(rowbuf.Pool)
 		for _, rank := range r.plan.Fetchers {
 			g.Go(func() error {
 				if r.job.Input.Links != nil {
@@ -41,7 +44,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 				return r.serveInput(ctx, rank, tag, buffers)
 			})
 		}
-		return waitWith(g, func() error { return work(ctx) })
+		return group.WaitWith(g, func() error { return work(ctx) })
 	}
 	if !slices.Contains(r.plan.Fetchers, r.world.Rank()) {
 		return work(ctx)
@@ -54,7 +57,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 		err = work(ctx)
 		r.setSource(nil)
 	}
-	if err = rootCause(context.Cause(ctx), err); err != nil {
+	if err = group.RootCause(context.Cause(ctx), err); err != nil {
 		return err
 	}
 	return r.world.Send(ctx, r.job.Head, tag) // ends serveInput
@@ -96,8 +99,8 @@ func (r *Rank) serveLinks(ctx context.Context, rank int, tag comm.Tag) error {
 		if err != nil || len(question) == 0 {
 			return err
 		}
-		r.probe.at("scatter", 0)
-		stop := r.meter.time(read)
+		r.probe.Step("scatter", 0)
+		stop := r.meter.Time(meter.Read)
 		answer := in.Links.Answer(r.life, in.store(), question)
 		stop()
 		if err := r.world.Send(ctx, rank, tag, answer...); err != nil {
@@ -106,33 +109,15 @@ func (r *Rank) serveLinks(ctx context.Context, rank int, tag comm.Tag) error {
 	}
 }
 
-// waitWith runs work in a group that serves it, and waits for the group.
-func waitWith(g *errgroup.Group, work func() error) (err error) {
-	g.Go(func() error {
-		err = work()
-		return err
-	})
-	first := g.Wait()
-	return rootCause(first, err)
-}
-
-// rootCause returns the first error, unless that only says that failing work has abandoned a connection.
-func rootCause(first, work error) error {
-	if first == nil || work != nil && errors.Is(first, comm.ErrGivenUp) && !errors.Is(work, context.Canceled) {
-		return work
-	}
-	return first
-}
-
 // serveInput answers the requests of a rank's headFile.
-func (r *Rank) serveInput(ctx context.Context, rank int, tag comm.Tag, buffers *rowBuffers) error {
+func (r *Rank) serveInput(ctx context.Context, rank int, tag comm.Tag, buffers *rowbuf.Pool) error {
 	for request := make([]byte, 12); ; {
 		if n, err := r.world.Recv(ctx, rank, tag, request); err != nil || n == 0 {
 			return err
 		}
-		r.probe.at("scatter", 0)
-		answer := buffers.get(1, int(binary.LittleEndian.Uint32(request[8:])))
-		stop := r.meter.time(read)
+		r.probe.Step("scatter", 0)
+		answer := buffers.Get(1, int(binary.LittleEndian.Uint32(request[8:])))
+		stop := r.meter.Time(meter.Read)
 		_, err := r.source.file.ReadAt(answer[0], int64(binary.LittleEndian.Uint64(request)))
 		stop()
 		if err == io.EOF {
@@ -144,7 +129,7 @@ func (r *Rank) serveInput(ctx context.Context, rank int, tag comm.Tag, buffers *
 		if err := r.world.Send(ctx, rank, tag, answer...); err != nil {
 			return err
 		}
-		buffers.put(answer)
+		buffers.Put(answer)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/ranks"
 )
 
@@ -71,7 +72,7 @@ func TestFormats(t *testing.T) {
 				t.Parallel()
 				var want []byte
 				for in, options := range all {
-					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format, Read: options}}
+					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: options}}
 					for _, s := range setups {
 						got := run(t, job, s)
 						if want == nil {

@@ -8,13 +8,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/recipe"
+	"halorun/internal/rowset"
 	"halorun/kernels"
+	"halorun/ranks/meter"
 )
 
-// halo returns the supply for the stage after a decision. The decision's rows are spread over the
+// halo returns the supplier of the stage after a decision. The decision's rows are spread over the
 // ranks. Each lane receives the rows that its tiles need and its own rank does not have.
-func (r *Rank) halo(stage int, d kernels.Decision) supply {
-	plan, rowBytes := r.plan.Stages[stage], r.picture.stages[stage].Out.RowBytes()
+func (r *Rank) halo(stage int) supplier {
+	d := r.decisions[stage].Decision
+	plan, rowBytes := r.plan.Stages[stage], r.picture.Stages[stage].Out.RowBytes()
 	read := func(y int, dst [][]byte) error {
 		for i, row := range dst {
 			if err := d.Row(y+i, row); err != nil {
@@ -23,21 +27,22 @@ func (r *Rank) halo(stage int, d kernels.Decision) supply {
 		}
 		return nil
 	}
-	owned := make([]rowSet, r.world.Size())
+	owned := make([]rowset.Set, r.world.Size())
 	for rank := range owned {
-		owned[rank] = plan.rowsOf(rank, r.plan.Lanes)
+		owned[rank] = plan.RowsOf(rank, r.plan.Lanes)
 	}
-	return supply{
+	s := supply{
 		owned: owned,
 		read:  func(int) kernels.Reader { return read },
-		have:  plan.placements(r.plan.Lanes, rowBytes),
-		kind:  halo, step: "halo",
+		have:  placements(plan, r.plan.Lanes, rowBytes),
+		kind:  meter.Halo, step: "halo",
 		lend: func(y int, dst [][]byte) error {
-			defer r.meter.time(compute)()
+			defer r.meter.Time(meter.Compute)()
 			return read(y, dst)
 		},
-		area: areaOf(d),
+		area: recipe.AreaOf(d),
 	}
+	return func(ctx context.Context, use func(context.Context, supply) error) error { return use(ctx, s) }
 }
 
 // peers implements kernels.Peers for the decision of a stage.
@@ -58,8 +63,8 @@ type border struct {
 
 // newPeers finds this rank's borders in the plan of the given stage.
 func (r *Rank) newPeers(ctx context.Context, stage int) *peers {
-	p := &peers{ctx: ctx, r: r, tag: r.tag()}
-	runs := r.plan.Stages[stage].sortedRuns(r.plan.Lanes)
+	p := &peers{ctx: ctx, r: r, tag: r.world.Tag()}
+	runs := r.plan.Stages[stage].SortedRuns(r.plan.Lanes)
 	at := make(map[int]int)
 	meet := func(other, mine, theirs int) {
 		i, ok := at[other]
@@ -75,11 +80,11 @@ func (r *Rank) newPeers(ctx context.Context, stage int) *peers {
 	for i := 1; i < len(runs); i++ {
 		above, below := runs[i-1], runs[i]
 		switch {
-		case above.rank == below.rank:
-		case above.rank == self:
-			meet(below.rank, above.tile.Hi-1, below.tile.Lo)
-		case below.rank == self:
-			meet(above.rank, below.tile.Lo, above.tile.Hi-1)
+		case above.Rank == below.Rank:
+		case above.Rank == self:
+			meet(below.Rank, above.Rows.Hi-1, below.Rows.Lo)
+		case below.Rank == self:
+			meet(above.Rank, below.Rows.Lo, above.Rows.Hi-1)
 		}
 	}
 	return p
@@ -91,7 +96,7 @@ func (p *peers) wait() (stop func()) {
 	return func() {
 		d := time.Since(began)
 		p.waited += d
-		p.r.meter.add(halo, d)
+		p.r.meter.Add(meter.Halo, d)
 	}
 }
 
@@ -161,12 +166,12 @@ func (p *peers) Any(cond bool) (bool, error) {
 	if cond {
 		v[0] = 1
 	}
-	err := comm.Allreduce(p.ctx, p.r.world, v, comm.Max)
+	err := comm.Allreduce(p.ctx, p.r.world.World, v, comm.Max)
 	return v[0] != 0, err
 }
 
 // Sum implements kernels.Peers.
 func (p *peers) Sum(v []int64) error {
 	defer p.wait()()
-	return comm.Allreduce(p.ctx, p.r.world, v, comm.Sum)
+	return comm.Allreduce(p.ctx, p.r.world.World, v, comm.Sum)
 }

@@ -20,9 +20,11 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/testsample"
 	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // picture writes a PPM or PGM of random blobs and noise, with smooth parts and with straight and
@@ -62,7 +64,7 @@ type setup struct {
 type member struct {
 	host  string
 	job   func(ranks.Job) ranks.Job // changes the job of this member
-	probe ranks.Probe
+	probe meter.Probe
 }
 
 // run runs the job on ranks that are goroutines and returns the content of OUTPUT.
@@ -73,7 +75,7 @@ func run(t testing.TB, job ranks.Job, s setup) []byte {
 		if s.hosts > 0 {
 			host %= s.hosts
 		}
-		return member{host: fmt.Sprint(host), probe: ranks.Probe{Turn: 1}, job: func(job ranks.Job) ranks.Job {
+		return member{host: fmt.Sprint(host), probe: meter.Probe{Turn: 1}, job: func(job ranks.Job) ranks.Job {
 			if s.private && m != s.head {
 				job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 			}
@@ -103,7 +105,7 @@ func (s setup) members() int { return max(s.size, s.head+1) }
 func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byte {
 	t.Helper()
 	job.TileRows, job.Threads, job.Read.MaxPixels, job.Quality = s.tileRows, s.threads, 1<<30, 90
-	job.Caller.Workers = cmp.Or[ranks.Workers](job.Caller.Workers, new(mirror))
+	job.Caller.Workers = cmp.Or[recipe.Workers](job.Caller.Workers, new(mirror))
 	if s.tight {
 		job.Memory = 1
 	}
@@ -171,8 +173,8 @@ func content(t testing.TB, path string) (all []byte) {
 }
 
 // anyRecipe returns one of the chains, and a format of each kind.
-func anyRecipe(rng *rand.Rand) ranks.Recipe {
-	r := ranks.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm", "cog", "dzi"}[rng.IntN(6)]}
+func anyRecipe(rng *rand.Rand) recipe.Recipe {
+	r := recipe.Recipe{Ops: chains[rng.IntN(len(chains))], Format: []string{"png", "jpeg", "tiff", "ppm", "cog", "dzi"}[rng.IntN(6)]}
 	if r.Format == "cog" || r.Format == "dzi" {
 		r.Block = 16
 	}
@@ -230,7 +232,7 @@ func TestSameBytes(t *testing.T) {
 		i, j, p, ops := o.picture, o.chain, pictures[o.picture], chains[o.chain]
 		t.Run(fmt.Sprintf("%dx%dx%d/%s/%s", p.width, p.height, p.channels, o.format, ops), func(t *testing.T) {
 			t.Parallel()
-			job := ranks.Job{Input: ranks.File{Name: paths[i], Path: paths[i]}, Recipe: ranks.Recipe{Ops: ops, Format: o.format}}
+			job := ranks.Job{Input: ranks.File{Name: paths[i], Path: paths[i]}, Recipe: recipe.Recipe{Ops: ops, Format: o.format}}
 			want := run(t, job, setup{size: 1})
 			// Vary sizes and tile heights with the chain, so that all pairs occur. A long run
 			// checks every pair with every chain.
@@ -262,7 +264,7 @@ func TestAnyHead(t *testing.T) {
 		for _, ops := range [][]string{{"blur:size=5"}, {"edges:low=20,high=60", "blur:size=3"}} {
 			t.Run(fmt.Sprintf("%s/%s", format, ops), func(t *testing.T) {
 				t.Parallel()
-				job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format}}
+				job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format}}
 				want := run(t, job, setup{size: 1})
 				for n := 1; n <= 5; n++ {
 					for head := range n + 1 {
@@ -294,16 +296,16 @@ func TestInputsGiveTheSameBytes(t *testing.T) {
 	dir := t.TempDir()
 	ppm := filepath.Join(dir, "in.ppm")
 	picture(t, ppm, 67, 90, 3, 9)
-	plain := ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Ops: []string{"blur:size=1"}}}
+	plain := ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"blur:size=1"}}}
 	ops := []string{"blur:size=9", "edges", "blur:size=5"}
-	want := run(t, ranks.Job{Input: plain.Input, Recipe: ranks.Recipe{Ops: ops, Format: "ppm"}}, setup{size: 1})
+	want := run(t, ranks.Job{Input: plain.Input, Recipe: recipe.Recipe{Ops: ops, Format: "ppm"}}, setup{size: 1})
 	for _, format := range []string{"png", "tiff"} {
 		plain.Format = format
 		in := filepath.Join(dir, "in."+format)
 		if err := os.WriteFile(in, run(t, plain, setup{size: 1}), 0o666); err != nil {
 			t.Fatal(err)
 		}
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: "ppm"}}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: "ppm"}}
 		for _, s := range []setup{{size: 1}, {size: 3, tight: true}, {size: 4, tileRows: 1, private: true}, {size: 2, threads: 3, tileRows: 7}} {
 			if !bytes.Equal(run(t, job, s), want) {
 				t.Errorf("%s, %+v: the file differs", format, s)
@@ -317,7 +319,7 @@ func TestScratchIsClosed(t *testing.T) {
 	dir := t.TempDir()
 	in, scratch := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "scratch")
 	picture(t, in, 300, 200, 3, 7)
-	png := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "png"}}, setup{size: 1})
+	png := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "png"}}, setup{size: 1})
 	if err := errors.Join(os.WriteFile(in, png, 0o666), os.Mkdir(scratch, 0o777)); err != nil {
 		t.Fatal(err)
 	}
@@ -334,11 +336,11 @@ func TestScratchIsClosed(t *testing.T) {
 		}
 		return open
 	}
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"edges", "equalize", "blur:size=5"}, Format: "ppm"}, Scratch: scratch}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"edges", "equalize", "blur:size=5"}, Format: "ppm"}, Scratch: scratch}
 	var saw atomic.Bool
 	s := setup{size: 3, tight: true}
 	runWorld(t, job, s, func(m int) member {
-		return member{host: fmt.Sprint(m), job: func(job ranks.Job) ranks.Job { return job }, probe: ranks.Probe{At: func(string, int) {
+		return member{host: fmt.Sprint(m), job: func(job ranks.Job) ranks.Job { return job }, probe: meter.Probe{At: func(string, int) {
 			if m == 0 && !saw.Load() && made() > 0 {
 				saw.Store(true)
 			}
@@ -358,7 +360,7 @@ func TestApart(t *testing.T) {
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
 	picture(t, ppm, 67, 190, 3, 9)
-	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Ops: []string{"blur:size=1"}, Format: "jpeg"}}, setup{size: 1})
+	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"blur:size=1"}, Format: "jpeg"}}, setup{size: 1})
 	// Without a restart interval (DRI), decoding must start at the top.
 	jpegtran := exec.Command("jpegtran", "-optimize", "-outfile", in)
 	jpegtran.Stdin = bytes.NewReader(jpeg)
@@ -366,7 +368,7 @@ func TestApart(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for _, format := range []string{"ppm", "jpeg"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}}
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}}
 		want := run(t, job, setup{size: 1})
 		job.Read.Apart = true
 		for _, s := range []setup{{size: 1}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true}, {size: 2, threads: 4, tileRows: 16}} {

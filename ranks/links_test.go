@@ -14,6 +14,7 @@ import (
 
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
@@ -65,7 +66,7 @@ func TestEachChunkOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	job := ranks.Job{Input: ranks.File{Name: dir, Path: set.Root, Links: set}, Recipe: ranks.Recipe{Ops: []string{"blur:size=3"}, Format: "pgm"}}
+	job := ranks.Job{Input: ranks.File{Name: dir, Path: set.Root, Links: set}, Recipe: recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "pgm"}}
 	want := run(t, job, setup{size: 1})
 
 	job.Read.Chunks = zarr.Chunk // the launcher has searched for one

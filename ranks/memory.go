@@ -1,12 +1,17 @@
 package ranks
 
 import (
+	"slices"
+
 	"halorun/internal/machine"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/internal/tilesize"
 	"halorun/kernels"
+	"halorun/ranks/plan"
 )
 
 // A process's memory, limited by Job.Memory, is shared out like this:
@@ -54,7 +59,7 @@ func UnsentBytes(memory int64) int64 { return min(memory/8, storage.UnsentBytes)
 
 // writesToStore reports whether OUTPUT or the table is in a store. They have no Path before their drafts are made.
 func (j Job) writesToStore() bool {
-	return j.Output.inStore() || storage.IsAddress(j.Output.Name) || storage.IsAddress(j.Table.Name)
+	return slices.ContainsFunc([]string{j.Output.Path, j.Output.Name, j.Table.Name}, storage.IsAddress)
 }
 
 // working returns the memory needed to compute a stage with tiles of the given height, in a world
@@ -83,16 +88,16 @@ func (j Job) tileRowBytes(s kernels.Stage, encodes bool, size int) int64 {
 }
 
 // writing returns the least memory for the table, and for encoding blocks or for another program that encodes.
-func (j Job) writing(p *Picture) int64 {
+func (j Job) writing(p *recipe.Picture) int64 {
 	if p.Output.InBlocks() {
-		return p.tableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Blocks().LaneBytes()
+		return p.TableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Blocks().LaneBytes()
 	}
-	return p.tableBytes(j.lanes()) + p.Output.Beside()
+	return p.TableBytes(j.lanes()) + p.Output.Beside()
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
 // writing, bytes of a distant INPUT or OUTPUT, and the garbage collector's reserve.
-func (j Job) available(p *Picture) int64 {
+func (j Job) available(p *recipe.Picture) int64 {
 	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - p.Fetching(j.lanes()) - j.Bands
 	decoder, ahead := j.decoding()
 	if p.Least > 0 {
@@ -108,13 +113,13 @@ func (j Job) available(p *Picture) int64 {
 }
 
 // MinMemory returns the smallest Job.Memory for this job in a world of the given size.
-func (j Job) MinMemory(p *Picture, size int) int64 {
+func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	encoder := p.Output.Encoder()
 	var most, decisions int64
-	for i, s := range p.stages {
+	for i, s := range p.Stages {
 		rows := max(1, j.TileRows)
-		encodes := encoder != nil && i == len(p.stages)-1
-		if encoder != nil && i >= len(p.stages)-2 {
+		encodes := encoder != nil && i == len(p.Stages)-1
+		if encoder != nil && i >= len(p.Stages)-2 {
 			n := encoder.SegmentRows()
 			rows = max(1, rows/n) * n
 		}
@@ -144,7 +149,7 @@ func (j Job) MinMemory(p *Picture, size int) int64 {
 
 // ownMemory is MinMemory without halorun-codec, which is another process, and without rounding the decoder's memory up
 // to its usual share.
-func (j Job) ownMemory(p *Picture, size int) int64 {
+func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 	bare := *p
 	bare.Least = 0
 	n := j.MinMemory(&bare, size) - p.Output.Beside()
@@ -156,7 +161,7 @@ func (j Job) ownMemory(p *Picture, size int) int64 {
 
 // FitMemory sets Decoder and Bands, and returns an error if Memory or 'ulimit -v' is too small for a world of the
 // given size.
-func (j *Job) FitMemory(p *Picture, size int) error {
+func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 	j.Decoder = p.Least
 	least := j.MinMemory(p, size)
 	if err := machine.CheckAddresses(j.ownMemory(p, size)); err != nil || j.Memory == 0 {
@@ -164,7 +169,7 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 	}
 	if j.Memory >= least {
 		// Rows of blocks that fit into two thirds of the spare memory need not go through the scratch file.
-		band := int64(p.Blocks.Height) * int64(p.stages[0].In.RowBytes())
+		band := int64(p.Blocks.Height) * int64(p.Stages[0].In.RowBytes())
 		each, spare := band+band/8+p.Least, (j.Memory-least)*2/3
 		if band > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
@@ -173,29 +178,29 @@ func (j *Job) FitMemory(p *Picture, size int) error {
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
-	if p.runsCode() {
+	if p.RunsCode() {
 		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for a row of blocks; use option memory=%[1]dMiB, or a smaller block in python or exec", mib, j.Memory>>20)
 	}
 	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%d threads, rows of %d bytes); use option memory=%dMiB or fewer threads per rank",
-		mib, j.Memory>>20, j.lanes(), p.stages[0].In.RowBytes(), mib)
+		mib, j.Memory>>20, j.lanes(), p.Stages[0].In.RowBytes(), mib)
 }
 
 // fitBands gives the rows of blocks of OUTPUT most of the memory that is left, or half if decisions need some, too.
 // What does not fit goes through the scratch file.
-func (j *Job) fitBands(p *Picture, size int) {
+func (j *Job) fitBands(p *recipe.Picture, size int) {
 	j.Bands = 0
 	if !p.Output.InBlocks() {
 		return
 	}
 	left := j.available(p)
-	for _, s := range p.stages {
-		left = min(left, j.available(p)-j.working(s, false, size, 2*max(j.TileRows, autoRows(s))))
+	for _, s := range p.Stages {
+		left = min(left, j.available(p)-j.working(s, false, size, 2*max(j.TileRows, tilesize.Rows(s))))
 	}
-	j.Bands = max(1, min(left*7/8/int64(min(2, len(p.stages))), int64(j.lanes())*p.Output.Blocks().BandBytes()))
+	j.Bands = max(1, min(left*7/8/int64(min(2, len(p.Stages))), int64(j.lanes())*p.Output.Blocks().BandBytes()))
 }
 
 // mostTileRows returns the largest tile height of a stage for which there is memory.
-func (j Job) mostTileRows(p *Picture, s kernels.Stage, encodes bool, size int) int {
+func (j Job) mostTileRows(p *recipe.Picture, s kernels.Stage, encodes bool, size int) int {
 	if j.Memory == 0 {
 		return s.Out.Height
 	}
@@ -208,9 +213,9 @@ func (j Job) mostTileRows(p *Picture, s kernels.Stage, encodes bool, size int) i
 // decision still uses.
 func (r *Rank) room(stage int, before int64) kernels.Room {
 	bytes, stages := r.waitingBytes(), int64(0)
-	for i, s := range r.picture.stages {
+	for i, s := range r.picture.Stages {
 		if r.job.Memory > 0 {
-			encodes := r.encoder != nil && i == len(r.picture.stages)-1
+			encodes := i == len(r.picture.Stages)-1 && r.picture.Output.Encoder() != nil
 			left := r.job.available(r.picture) - r.job.working(s, encodes, r.world.Size(), r.plan.Stages[i].TileRows)
 			bytes = min(bytes, left)
 		}
@@ -223,7 +228,7 @@ func (r *Rank) room(stage int, before int64) kernels.Room {
 }
 
 // cacheBytes returns the memory for decoded rows of INPUT.
-func (r *Rank) cacheBytes(st kernels.Stage, plan StagePlan) int64 {
+func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 	decoder, ahead := r.job.decoding()
 	switch {
 	case r.picture.Direct && r.job.Memory == 0:
@@ -236,7 +241,7 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan StagePlan) int64 {
 	var wanted int64
 	for _, runs := range plan.Runs {
 		if len(runs) > 0 {
-			tile := kernels.Rows{Hi: plan.maxHeight(runs)}
+			tile := kernels.Rows{Hi: plan.MaxHeight(runs)}
 			wanted += 2 * (int64(st.InRows(tile).Len())*int64(st.In.RowBytes()) + 2*max(chunkBytes, int64(st.In.RowBytes())))
 		}
 	}
@@ -250,7 +255,7 @@ func (r *Rank) shelfBytes() int64 { return r.waitingBytes() / 32 }
 // waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
 // costs little, and a model may need all the memory.
 func (r *Rank) waitingBytes() int64 {
-	if r.picture.runsCode() {
+	if r.picture.RunsCode() {
 		return min(r.memory(), besideCode)
 	}
 	return r.memory()

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
 )
@@ -24,7 +25,7 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 			if depth == 16 {
 				in.Meta.Picture, in.Recoloured = in.Meta.Picture.Scaled(256, 0), true // as a reader does that reduces them
 			}
-			p, err := ranks.Job{Recipe: ranks.Recipe{Ops: []string{op}, Format: "tiff"}}.Describe(in, raster.Reading{})
+			p, err := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: "tiff"}}.Describe(in, raster.Reading{})
 			if err != nil {
 				t.Fatal(op, err)
 			}
@@ -39,7 +40,7 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 func TestNoDataOfPaletteIsDropped(t *testing.T) {
 	in := raster.Info{Width: 8, Height: 8, Channels: 3, Depth: 8}
 	in.Meta = metadata.Metadata{Picture: metadata.Stored(1).Picked(3, nil), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
-	p, err := ranks.Job{Recipe: ranks.Recipe{Ops: []string{"flip"}, Format: "tiff"}}.Describe(in, raster.Reading{})
+	p, err := ranks.Job{Recipe: recipe.Recipe{Ops: []string{"flip"}, Format: "tiff"}}.Describe(in, raster.Reading{})
 	if err != nil || len(p.Output.Meta.Geo) > 0 || len(p.Input.Notices) != 1 || !slices.Contains(p.Corrections(), "nodata") {
 		t.Errorf("%+v, %v", p, err)
 	}
@@ -52,7 +53,7 @@ func TestAnotherNodataIsNamed(t *testing.T) {
 		"calc:expr=b1 cast:type=uint8": "is 255 instead of -9999; valid samples of that value become 254",
 	} {
 		in := raster.Info{Width: 8, Height: 8, Channels: 1, Depth: 32, Type: dtype.Float32, Nodata: "-9999"}
-		p, err := ranks.Job{Recipe: ranks.Recipe{Ops: strings.Fields(ops), Format: "tiff"}}.Describe(in, raster.Reading{})
+		p, err := ranks.Job{Recipe: recipe.Recipe{Ops: strings.Fields(ops), Format: "tiff"}}.Describe(in, raster.Reading{})
 		if err != nil {
 			t.Fatal(ops, err)
 		}

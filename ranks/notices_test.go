@@ -9,15 +9,15 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // recipeOf returns the recipe of a user who has given settings as NAME=VALUE.
-func recipeOf(t *testing.T, settings string) (r ranks.Recipe) {
+func recipeOf(t *testing.T, settings string) (r recipe.Recipe) {
 	t.Helper()
 	for setting := range strings.FieldsSeq(settings) {
 		name, value, _ := strings.Cut(setting, "=")
-		if err := ranks.SettingNamed(name).Parse(&r, value); err != nil {
+		if err := recipe.SettingNamed(name).Parse(&r, value); err != nil {
 			t.Fatal(err)
 		}
 		r.Mean(name)
@@ -62,7 +62,7 @@ func TestNoticeAboutAShiftedMap(t *testing.T) {
 	scale := metadata.Tag{Number: pixelScale, Type: double, Count: 3, Data: bytes.Repeat(binary.LittleEndian.AppendUint64(nil, math.Float64bits(10)), 3)}
 	for _, geo := range [][]metadata.Tag{nil, {scale}} {
 		in := rowFile(t, "tiff", metadata.Metadata{Geo: geo}, 1, make([]byte, 10)...)
-		_, p := firstPixel(t, in, ranks.Recipe{Format: "tiff", Ops: []string{"resize:width=2,filter=nearest"}})
+		_, p := firstPixel(t, in, recipe.Recipe{Format: "tiff", Ops: []string{"resize:width=2,filter=nearest"}})
 		if strings.Contains(fmt.Sprint(p.Input.Notices), "nearest-exact") != (geo != nil) {
 			t.Errorf("%d tags: notices %q", len(geo), p.Input.Notices)
 		}

@@ -10,11 +10,14 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
 )
 
-func inspect(t *testing.T, job ranks.Job) *ranks.Picture {
+func inspect(t *testing.T, job ranks.Job) *recipe.Picture {
 	t.Helper()
 	f, err := os.Open(job.Input.Path)
 	if err != nil {
@@ -37,26 +40,26 @@ func TestOutline(t *testing.T) {
 	for _, format := range []string{"ppm", "png"} {
 		for _, ops := range append(chains, []string{"gray", "gray", "edges", "gray", "invert"}) {
 			job := ranks.Job{
-				Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format, Read: raster.Options{MaxPixels: 1 << 30}, Quality: 90},
+				Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{MaxPixels: 1 << 30}, Quality: 90},
 				Ranks: 3, Threads: 2, TileRows: 4,
 			}
 			p := inspect(t, job)
-			o := p.Outline(job, 1)
-			var plan ranks.Plan
+			o := job.Outline(p, 1)
+			var decided plan.Plan
 			runWorld(t, job, setup{size: 3, threads: 2, tileRows: 4, head: 3}, func(m int) member {
 				return member{
 					host: "host", job: func(job ranks.Job) ranks.Job { return job },
-					probe: ranks.Probe{Plan: func(p ranks.Plan) {
+					probe: meter.Probe{Plan: func(p plan.Plan) {
 						if m == 3 {
-							plan = p
+							decided = p
 						}
 					}},
 				}
 			})
 			// An outline lacks stages that have nothing to compute.
-			plan.Stages = slices.DeleteFunc(plan.Stages, func(s ranks.StagePlan) bool { return len(slices.Concat(s.Runs...)) == 0 })
-			if o.Lanes != plan.Lanes || len(o.Stages) != len(plan.Stages) {
-				t.Fatalf("%s, %s: %+v for %+v", format, ops, o, plan)
+			decided.Stages = slices.DeleteFunc(decided.Stages, func(s plan.Stage) bool { return len(slices.Concat(s.Runs...)) == 0 })
+			if o.Lanes != decided.Lanes || len(o.Stages) != len(decided.Stages) {
+				t.Fatalf("%s, %s: %+v for %+v", format, ops, o, decided)
 			}
 			var all []string
 			for i, s := range o.Stages {
@@ -64,7 +67,7 @@ func TestOutline(t *testing.T) {
 				rows, height := 0, 0
 				for rank, share := range s.Ranks {
 					want := ranks.Share{Lo: math.MaxInt}
-					for _, runs := range plan.Stages[i].Runs[rank*2 : rank*2+2] {
+					for _, runs := range decided.Stages[i].Runs[rank*2 : rank*2+2] {
 						for _, run := range runs {
 							want.Lo, want.Hi = min(want.Lo, run.Lo), max(want.Hi, run.Hi)
 							want.Rows += run.Len()
@@ -93,7 +96,7 @@ func TestOutline(t *testing.T) {
 func TestOutlineStages(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	picture(t, in, 4, 7, 1, 3)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Format: "pgm", Read: raster.Options{MaxPixels: 100}}, Ranks: 9}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: "pgm", Read: raster.Options{MaxPixels: 100}}, Ranks: 9}
 	for _, c := range []struct {
 		ops  []string
 		want [][]string
@@ -105,7 +108,7 @@ func TestOutlineStages(t *testing.T) {
 		}},
 	} {
 		job.Ops = c.ops
-		o := inspect(t, job).Outline(job, 1)
+		o := job.Outline(inspect(t, job), 1)
 		var got [][]string
 		for _, s := range o.Stages {
 			got = append(got, s.Ops)
@@ -115,7 +118,7 @@ func TestOutlineStages(t *testing.T) {
 		}
 	}
 	job.Ops = []string{"gray"}
-	o := inspect(t, job).Outline(job, 1)
+	o := job.Outline(inspect(t, job), 1)
 	o.Stages[0].Ranks = o.Stages[0].Ranks[:2]
 	b, err := json.Marshal(o)
 	const want = `{"lanes":1,"stages":[{"ops":["gray"],"tile_rows":1,"ranks":[{"lo":0,"hi":0,"rows":0,"tiles":0},{"lo":0,"hi":1,"rows":1,"tiles":1}]}]}`
@@ -123,7 +126,7 @@ func TestOutlineStages(t *testing.T) {
 		t.Errorf("%s, %v", b, err)
 	}
 	job.Ranks, job.Output.FD = 2, 5
-	if s := inspect(t, job).Outline(job, 1).Stages[0]; s.Ranks[1].Hi != 7 || s.TileRows != 4 {
+	if s := job.Outline(inspect(t, job), 1).Stages[0]; s.Ranks[1].Hi != 7 || s.TileRows != 4 {
 		t.Errorf("to a stream: %+v", s)
 	}
 }

@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // written returns the files of a job whose rows one process has given to a raster.Writer.
@@ -96,9 +98,9 @@ func TestResumedPyramid(t *testing.T) {
 	const height = 641
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 200, height, 3, 4)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "cog", Tiling: raster.Tiling{Block: 16}}}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "cog", Tiling: raster.Tiling{Block: 16}}}
 	want := written(t, job)
-	job.Checkpoint = ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: 1 << 60, Dir: t.TempDir(), Name: "a"}
+	job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: 1 << 60, Dir: t.TempDir(), Name: "a"}
 	before := newChanging(t, job)
 	before.join(1)
 	before.runEpoch(t, 120, 0)

@@ -6,20 +6,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/rowbuf"
 	"halorun/kernels"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
 )
-
-// areaOf returns the reader for parts of a decision's rows if they are kept for a stage that
-// rearranges its input, and otherwise nil.
-func areaOf(d kernels.Decision) kernels.AreaReader {
-	if s, ok := d.(*stageDecision); ok {
-		d = s.Decision
-	}
-	if kept, ok := d.(*kernels.Kept); ok {
-		return kept.Area
-	}
-	return nil
-}
 
 // rearrangedBytes returns how many bytes a lane rearranges at once, unless a row is larger. More
 // bytes mean longer pieces of the input's rows, which are faster to read from a scratch file.
@@ -42,13 +33,13 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 
 // openRearranged is openReaders for a stage that rearranges its source. A rank reads the blocks
 // whose rows it has, and receives the others.
-func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan StagePlan, s supply) []laneReader {
+func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan plan.Stage, s supply) []laneReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
-	has := func(rank int, a kernels.Area) bool { return s.owned[rank].within(a.Rows).len() == a.Rows.Len() }
-	var lent rowBuffers
+	has := func(rank int, a kernels.Area) bool { return s.owned[rank].Has(a.Rows) }
+	var lent rowbuf.Pool
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
-		defer r.meter.time(compute)()
-		dst := lent.get(int(q.Y1-q.Y0), int(q.X1-q.X0))
+		defer r.meter.Time(meter.Compute)()
+		dst := lent.Get(int(q.Y1-q.Y0), int(q.X1-q.X0))
 		return dst, s.area(kernels.Area{
 			Rows: kernels.Rows{Lo: int(q.Y0), Hi: int(q.Y1)}, Columns: kernels.Rows{Lo: int(q.X0) / source.Channels, Hi: int(q.X1) / source.Channels},
 		}, dst)
@@ -64,7 +55,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 		}
 		flow := comm.Flow{Have: s.have}
 		for to := range r.world.Size() {
-			if s.owned[to].len() == source.Height {
+			if s.owned[to].Len() == source.Height {
 				continue
 			}
 			for _, c := range chunksOf(to) {
@@ -78,8 +69,8 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 				}
 			}
 		}
-		mover := r.world.NewMover(r.tag(), flow, lend)
-		mover.Done = lent.put
+		mover := r.world.NewMover(r.world.Tag(), flow, lend)
+		mover.Done = lent.Put
 		g.Go(func() error { return mover.Serve(ctx) })
 		fetched := 0
 		area := func(a kernels.Area, dst [][]byte) error {

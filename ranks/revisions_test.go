@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -98,8 +99,8 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 		t.Fatal(err)
 	}
 	defer in.Close()
-	job := ranks.Job{Recipe: ranks.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
-	if job.Ops, _, err = ranks.Trimmed(t.Context(), job.Ops, in); err != nil {
+	job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
+	if job.Ops, _, err = recipe.Trimmed(t.Context(), job.Ops, in); err != nil {
 		t.Fatal(err)
 	}
 	p, err := job.Describe(in.Info(), in.Reading())

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/ranks/meter"
 )
 
 // source reads rows of INPUT.
@@ -58,13 +59,12 @@ func (r *Rank) setSource(s *source) {
 		r.source.Close()
 	}
 	r.source = s
-	r.meter.read(cmp.Or(s, new(source)).Reader)
+	r.tally.read(cmp.Or(s, new(source)).Reader)
 }
 
 // openSource opens INPUT on the head.
 func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
-	defer r.meter.time(read)()
-	r.reads = true
+	defer r.meter.Time(meter.Read)()
 	if r.source == nil {
 		s, err := r.job.openSource(r.life)
 		if err != nil {
@@ -86,20 +86,10 @@ func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
 	return o, nil
 }
 
-// hasRemoteMembers reports whether any member is on another host than the head.
-func (r *Rank) hasRemoteMembers() bool {
-	for m := range r.world.Size() {
-		if r.world.Host(m) != r.world.Host(r.job.Head) {
-			return true
-		}
-	}
-	return false
-}
-
 // hasLinks reports whether this member sees the very files to which the head's INPUT refers.
 func (r *Rank) hasLinks() bool {
 	in := r.job.Input
-	return in.Links == nil || r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) || in.Links.IsHere(r.life, in.store())
+	return in.Links == nil || r.world.BesideHead(r.world.Rank()) || in.Links.IsHere(r.life, in.store())
 }
 
 // storedBytes returns the size of all files of INPUT.
@@ -113,7 +103,7 @@ func (r *Rank) storedBytes() int64 {
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
 func (r *Rank) joinSource(o inputOffer, key []byte) bool {
-	if !o.Direct || r.source == nil && r.cutOff.bars(r.job.Input) {
+	if !o.Direct || r.source == nil && r.cutOff.Known() && r.job.Input.inStore() {
 		return false
 	}
 	same := func(f storage.File) bool {
@@ -125,7 +115,7 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	}
 	f, err := r.job.Input.open(r.life)
 	if err != nil {
-		r.cutOff.note(err, r.job.CutOff)
+		r.cutOff.Note(err)
 		return false // the source sends its rows
 	}
 	if !same(f) {
@@ -134,7 +124,7 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	}
 	s, err := r.job.readFrom(f)
 	if err != nil {
-		r.cutOff.note(err, r.job.CutOff)
+		r.cutOff.Note(err)
 		return false
 	}
 	r.setSource(s)

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/recipe"
 	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // On several hosts, each byte of a compressed OUTPUT is written once, and each block by one member. Ranks
@@ -21,7 +23,7 @@ func TestRanksWriteTheirParts(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 700, 1800, 3, 1)
 	for format, compression := range map[string]string{"tiff": "zstd", "png": "", "jpeg": "", "bmp": ""} {
-		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Format: format, Compression: compression}}
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: format, Compression: compression}}
 		l := layout{setup: setup{size: 3, head: 3, threads: 2}, block: 1000, hosts: []string{"a", "b", "c", "d"}, lacks: []bool{false, true, false, false}}
 		got, writes, _ := runLayout(t, job, l)
 		slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.From, b.From) })
@@ -45,7 +47,7 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, ppm, width, height, 3, 1)
 	in := inBlocks(t, ppm, "-c jpeg -t -w 64 -l 64")
-	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
+	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
 	s := setup{size: 4, private: true, tileRows: 16, reports: make([]*ranks.Report, 4)}
 	got := run(t, job, s)
 	st, err := os.Stat(in)
@@ -64,10 +66,10 @@ func TestIdleRanksTakeOver(t *testing.T) {
 	picture(t, ppm, 48, 4800, 3, 1)
 	in := inBlocks(t, ppm, "-t -w 16 -l 32")
 	for format, op := range map[string]string{"ppm": "blur:size=5", "jpeg": "edges"} {
-		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Ops: []string{op}, Format: format}}
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{op}, Format: format}}
 		s := setup{size: 3, tileRows: 16, reports: make([]*ranks.Report, 3)}
 		got := runWorld(t, job, s, func(m int) member {
-			return member{host: fmt.Sprint(m), job: func(j ranks.Job) ranks.Job { return j }, probe: ranks.Probe{Block: 256, Gain: 1, At: func(step string, _ int) {
+			return member{host: fmt.Sprint(m), job: func(j ranks.Job) ranks.Job { return j }, probe: meter.Probe{Unit: 256, Gain: 1, At: func(step string, _ int) {
 				if m == 1 && step == "compute" {
 					time.Sleep(50 * time.Millisecond) // this is the slow host
 				}
@@ -88,7 +90,7 @@ func TestOnlyRanksThatTalkConnect(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, ppm, 32, 2560, 3, 1)
-	job := ranks.Job{Input: ranks.File{Path: inBlocks(t, ppm, "-r 8")}, Recipe: ranks.Recipe{Ops: []string{"blur", "edges"}, Format: "jpeg"}}
+	job := ranks.Job{Input: ranks.File{Path: inBlocks(t, ppm, "-r 8")}, Recipe: recipe.Recipe{Ops: []string{"blur", "edges"}, Format: "jpeg"}}
 	s := setup{size: 40, private: true, ends: new(atomic.Int64)}
 	if !bytes.Equal(run(t, job, s), run(t, job, setup{size: 1})) || int(s.ends.Load())/2 > 4*s.size {
 		t.Errorf("other bytes, or %d ranks have %d connections", s.size, s.ends.Load()/2)
@@ -104,7 +106,7 @@ func TestRanksShareLargeStrips(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.tif")
 	tool(t, "vips", "black", in+"[compression=packbits,tile-height=1008]", fmt.Sprint(width), fmt.Sprint(height))
 	s := setup{size: 2, reports: make([]*ranks.Report, 2)}
-	run(t, ranks.Job{Input: ranks.File{Path: in}, Recipe: ranks.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, s)
+	run(t, ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, s)
 	if s.decoded() != width*height || s.reports[1].DecodedPixels < width*height/3 {
 		t.Errorf("%d pixels were decoded, %d by the second rank", s.decoded(), s.reports[1].DecodedPixels)
 	}

@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
 	"halorun/kernels"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
 )
 
 // supply describes how lanes get the rows of a stage's input.
@@ -21,15 +25,18 @@ type supply struct {
 	turned func() kernels.Reader
 	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
 	area  kernels.AreaReader
-	owned []rowSet                      // by rank: the rows that it gets with read
+	owned []rowset.Set                  // by rank: the rows that it gets with read
 	read  func(lane int) kernels.Reader // nil if this rank owns no rows
 	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole row
 	// of blocks, which would then fill the lender's memory. It is nil if lending is cheap.
 	asks  []bool
 	begin func(context.Context, *errgroup.Group) // called first, unless nil
-	kind  activity                               // category of the waiting time
+	kind  meter.Activity                         // category of the waiting time
 	step  string                                 // name of that category for a Probe
 }
+
+// supplier calls use with the supply of a stage for the present plan.
+type supplier func(ctx context.Context, use func(context.Context, supply) error) error
 
 // chunkBytes is the size of the messages that carry rows to a lane. Very short rows may make
 // smaller messages.
@@ -40,7 +47,7 @@ const (
 
 // openReaders starts sending and receiving the rows of a stage's input. It returns a reader for
 // each of this rank's lanes.
-func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan StagePlan, s supply) []laneReader {
+func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan plan.Stage, s supply) []laneReader {
 	if s.begin != nil {
 		s.begin(ctx, g)
 	}
@@ -49,9 +56,9 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 	}
 	rowBytes := st.In.RowBytes()
 	chunkRows := min(max(1, chunkBytes/rowBytes), mostChunkRows, st.In.Height)
-	var lent rowBuffers
+	var lent rowbuf.Pool
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
-		dst := lent.get(int(q.Y1-q.Y0), rowBytes)
+		dst := lent.Get(int(q.Y1-q.Y0), rowBytes)
 		return dst, s.lend(int(q.Y0), dst)
 	}
 	self, own := r.world.Rank(), s.owned
@@ -61,14 +68,14 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		var mine []kernels.Rows
 		for to := range r.world.Size() {
 			for _, c := range chunks(st, plan.Runs[to*r.plan.Lanes+lane], own[to], chunkRows) {
-				flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: rect(c, rowBytes)})
+				flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: group.Rect(c, rowBytes)})
 				if to == self {
 					mine = append(mine, c)
 				}
 			}
 		}
-		mover := r.world.NewMover(r.tag(), flow, lend)
-		mover.Done, mover.Ask = lent.put, s.asks != nil
+		mover := r.world.NewMover(r.world.Tag(), flow, lend)
+		mover.Done, mover.Ask = lent.Put, s.asks != nil
 		g.Go(func() error { return mover.Serve(ctx) })
 		readers[lane] = laneReader{supply: s, own: own[self], sent: fetchChunks(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
 			return mover.Fetch(ctx, i, rows)
@@ -83,7 +90,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 // laneReader supplies a lane with rows: from its own rank or from messages.
 type laneReader struct {
 	supply
-	own        rowSet
+	own        rowset.Set
 	mine, sent kernels.Reader
 	waited     time.Duration // time spent waiting for rows
 }
@@ -92,7 +99,7 @@ type laneReader struct {
 func (l *laneReader) rows(y int, dst [][]byte) error {
 	for len(dst) > 0 {
 		began, n, mine := time.Now(), len(dst), false
-		if part := l.own.within(kernels.Rows{Lo: y, Hi: y + n}); len(part) > 0 {
+		if part := l.own.Within(kernels.Rows{Lo: y, Hi: y + n}); len(part) > 0 {
 			if n, mine = part[0].Lo-y, part[0].Lo == y; mine {
 				n = part[0].Len()
 			}
@@ -107,7 +114,7 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 			return err
 		}
 		// Otherwise the rows are in memory, and reading them is part of computing.
-		if !mine || l.kind == read {
+		if !mine || l.kind == meter.Read {
 			l.waited += time.Since(began)
 		}
 		y, dst = y+n, dst[n:]
@@ -117,14 +124,14 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 
 // chunks returns the input rows of the runs, without the rank's own rows, in pieces of at most n
 // rows. Rows that two successive runs share occur once, because the lane's pipeline still has them.
-func chunks(s kernels.Stage, runs []kernels.Rows, own rowSet, n int) []kernels.Rows {
+func chunks(s kernels.Stage, runs []kernels.Rows, own rowset.Set, n int) []kernels.Rows {
 	var cs []kernels.Rows
 	seen := 0
 	for _, run := range runs {
 		need := s.InRows(run)
 		first := max(need.Lo, seen)
 		seen = max(need.Hi, seen)
-		cs = append(cs, cut(rowSet{{Lo: first, Hi: max(first, need.Hi)}}.without(own), n)...)
+		cs = append(cs, rowset.Cut(rowset.Set{{Lo: first, Hi: max(first, need.Hi)}}.Without(own), n)...)
 	}
 	return cs
 }
@@ -141,9 +148,9 @@ func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowB
 	for _, c := range cs {
 		highest = max(highest, c.Len())
 	}
-	current := chunk{rows: newRows(highest, rowBytes)}
+	current := chunk{rows: rowbuf.New(highest, rowBytes)}
 	if ahead {
-		free <- newRows(highest, rowBytes)
+		free <- rowbuf.New(highest, rowBytes)
 	}
 	var failed error // written before ready is closed
 	g.Go(func() error {
@@ -191,44 +198,11 @@ func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowB
 	}
 }
 
-// rowBuffers reuses memory for rows, since allocating memory takes longer than filling it.
-type rowBuffers struct {
-	mu   sync.Mutex
-	free [][]byte
-}
-
-// get returns n rows, which are adjacent in memory.
-func (b *rowBuffers) get(n, rowBytes int) [][]byte {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if last := len(b.free) - 1; last >= 0 {
-		all := b.free[last]
-		b.free = b.free[:last]
-		if len(all) >= n*rowBytes {
-			return rowsIn(all, n, rowBytes)
-		}
+// placements returns the rank of every run, in the form that package comm needs.
+func placements(p plan.Stage, lanes, rowBytes int) []comm.Placed {
+	var have []comm.Placed
+	for _, run := range p.SortedRuns(lanes) {
+		have = append(have, comm.Placed{Rank: run.Rank, Rect: group.Rect(run.Rows, rowBytes)})
 	}
-	return newRows(n, rowBytes)
+	return have
 }
-
-// put takes back what get has returned.
-func (b *rowBuffers) put(rows [][]byte) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.free = append(b.free, rows[0][:cap(rows[0])])
-}
-
-// newRows returns n rows that are adjacent in memory, so that they can be copied at once.
-func newRows(n, rowBytes int) [][]byte { return rowsIn(make([]byte, n*rowBytes), n, rowBytes) }
-
-// rowsIn divides memory into n rows.
-func rowsIn(all []byte, n, rowBytes int) [][]byte {
-	rows := make([][]byte, n)
-	for i := range rows {
-		rows[i] = all[i*rowBytes : (i+1)*rowBytes]
-	}
-	return rows
-}
-
-// joinRows returns the memory of rows from rowsIn.
-func joinRows(rows [][]byte) []byte { return rows[0][:len(rows)*len(rows[0])] }

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"halorun/comm/commtest"
+	"halorun/internal/recipe"
 	"halorun/internal/testsample"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // withTable returns the job with a new file for its table, which has bytes of an earlier head.
@@ -33,7 +35,7 @@ func TestSameTable(t *testing.T) {
 	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
 	picture(t, ppm, 67, 90, 3, 4)
-	if err := os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: ranks.Recipe{Format: "png"}}, setup{size: 1}), 0o666); err != nil {
+	if err := os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	inputs := []string{ppm, png, inBlocks(t, ppm, "-t -w 32 -l 16"), inBlocks(t, ppm, "-c lzw -r 7")}
@@ -50,7 +52,7 @@ func TestSameTable(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 79))
 			in := inputs[seed%4]
-			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: chains[seed%5], Format: []string{"npy", "tiff", "cog"}[rng.IntN(3)]}}
+			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: chains[seed%5], Format: []string{"npy", "tiff", "cog"}[rng.IntN(3)]}}
 			if job.Format == "cog" {
 				job.Block = 16
 			}
@@ -75,7 +77,7 @@ func TestSameTable(t *testing.T) {
 			check("changes", c.job)
 
 			job.Output, job.Read.MaxPixels = emptyOutput(t, job.Format), 1<<30
-			job.Checkpoint = ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: time.Hour, Dir: t.TempDir()}
+			job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: t.TempDir()}
 			for attempt := range 2 {
 				job = withTable(t, job)
 				job.Ranks, job.Checkpoint.Name, job.Checkpoint.Resume = 1+rng.IntN(4), fmt.Sprint("attempt", attempt), attempt > 0

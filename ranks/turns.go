@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"halorun/comm"
+	"halorun/ranks/checkpoint"
 )
 
 // Epoch is a member's place among the processes that are alive at the same time.
@@ -40,7 +41,7 @@ func (e Epoch) Recovers(err error) bool {
 	case e.Context.Err() != nil, e.Latest.Err() != nil && (broken || errors.Is(err, context.Canceled)):
 	case broken:
 		e.Stuck(lost)
-	case errors.Is(err, ErrNotRestored):
+	case errors.Is(err, checkpoint.ErrNotRestored):
 		e.Quit(err)
 	default:
 		return false

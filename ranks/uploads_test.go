@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
@@ -81,10 +82,10 @@ func TestRanksUploadTheirParts(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 96, 512, 3, 4)
-	for _, recipe := range []ranks.Recipe{{Format: "jpeg"}, {Format: "cog", Tiling: raster.Tiling{Block: 16}}, {Format: "ppm"}, {Format: "gif"}} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe}
+	for _, asked := range []recipe.Recipe{{Format: "jpeg"}, {Format: "cog", Tiling: raster.Tiling{Block: 16}}, {Format: "ppm"}, {Format: "gif"}} {
+		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: asked}
 		want := run(t, job, setup{size: 1})
-		b := &bucket{Server: remotetest.New(t, remotetest.S3), format: recipe.Format}
+		b := &bucket{Server: remotetest.New(t, remotetest.S3), format: asked.Format}
 		s := setup{size: 4, threads: 2, reports: make([]*ranks.Report, 4)}
 		for attempt := range 2 {
 			b.launch(t)
@@ -96,14 +97,14 @@ func TestRanksUploadTheirParts(t *testing.T) {
 				}}
 			})
 		}
-		if got := b.content(t, emptyOutput(t, recipe.Format).Path); !bytes.Equal(got, want) {
-			t.Errorf("%s: other bytes", recipe.Format)
+		if got := b.content(t, emptyOutput(t, asked.Format).Path); !bytes.Equal(got, want) {
+			t.Errorf("%s: other bytes", asked.Format)
 		}
 		if sent := b.Counts().BytesWritten; sent > int64(len(want))*11/10 {
-			t.Errorf("%s: %d bytes were uploaded for %d", recipe.Format, sent, len(want))
+			t.Errorf("%s: %d bytes were uploaded for %d", asked.Format, sent, len(want))
 		}
-		if got := s.reports[0].BytesReceived; recipe.Format != "gif" && got > int64(len(want))/2 {
-			t.Errorf("%s: the head has received %d bytes for %d", recipe.Format, got, len(want))
+		if got := s.reports[0].BytesReceived; asked.Format != "gif" && got > int64(len(want))/2 {
+			t.Errorf("%s: the head has received %d bytes for %d", asked.Format, got, len(want))
 		}
 	}
 }

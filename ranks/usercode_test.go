@@ -15,11 +15,13 @@ import (
 	"time"
 
 	"halorun/comm/commtest"
+	"halorun/internal/recipe"
 	"halorun/internal/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // mirror stands in for user code. Its result has one band, which depends on the block's place, its size and all of its
@@ -69,7 +71,7 @@ func (m *mirror) mustCallOnce(t *testing.T) {
 }
 
 func codeJob(in string, m *mirror, format string, ops ...string) ranks.Job {
-	return ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: ranks.Recipe{Ops: ops, Format: format}, Caller: ranks.Caller{Workers: m}}
+	return ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format}, Caller: recipe.Caller{Workers: m}}
 }
 
 // The result is that of cutting the reflected picture into blocks, for any halo.
@@ -173,7 +175,7 @@ func TestBlocksAtBordersOfHostsAreRecorded(t *testing.T) {
 	want := run(t, job, setup{size: 1})
 	job.Ranks, job.Read.MaxPixels, job.Output = 3, 1<<30, emptyOutput(t, job.Format)
 	for i, name := range []string{"first", "second"} {
-		job.Checkpoint = ranks.Checkpoint{Mode: ranks.CheckpointAuto, Dir: filepath.Dir(in), Name: name, Resume: i > 0}
+		job.Checkpoint = checkpoint.Options{Mode: checkpoint.Auto, Dir: filepath.Dir(in), Name: name, Resume: i > 0}
 		d := &disaster{setup: setup{size: 3}, job: job, members: make([]*ranks.Rank, 3), fates: make([]*commtest.Fate, 3)}
 		for m := range d.members {
 			d.startMember(m)

@@ -12,6 +12,7 @@ import (
 
 	"halorun/bench"
 	"halorun/hostfiles"
+	"halorun/internal/recipe"
 	"halorun/internal/testfacts"
 	"halorun/launcher"
 	"halorun/launcher/job"
@@ -55,7 +56,7 @@ func (s *standIn) run(ctx context.Context, o job.Options) (*job.Report, error) {
 func stage(t *testing.T, s *standIn, numbers ...int) *Plan {
 	t.Helper()
 	p := &Plan{
-		Jobs: Runner{Options: job.Options{Recipe: ranks.Recipe{Ops: []string{"invert"}}}, Run: s.run, Launch: func(ranks int) launcher.Config {
+		Jobs: Runner{Options: job.Options{Recipe: recipe.Recipe{Ops: []string{"invert"}}}, Run: s.run, Launch: func(ranks int) launcher.Config {
 			return launcher.Config{Hosts: []hostfiles.Host{{Name: "here"}}, Placement: make([]int, ranks)}
 		}},
 		Threads: 1, Cores: 2, Synthetic: &bench.Size{Width: 4, Height: 2}, Input: "synthetic:4x2", Format: "ppm", Repeat: 3, Out: filepath.Join(t.TempDir(), "out"),

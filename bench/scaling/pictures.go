@@ -12,9 +12,9 @@ import (
 	"halorun/bench"
 	"halorun/internal/files"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/launcher"
 	"halorun/launcher/job"
-	"halorun/ranks"
 )
 
 // mostSide limits the sides of pictures, so that products of sizes do not overflow.
@@ -116,7 +116,7 @@ func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 	one := w.file("one.pnm")
 	convert := func(in, out string, read raster.Options) error {
 		_, err := p.Jobs.Run(ctx, job.Options{
-			Input: in, Output: out, Recipe: ranks.Recipe{Ops: []string{same}, Read: read}, Launch: launcher.Config{Size: 1}, Alone: true, Suspend: p.Jobs.Options.Suspend,
+			Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{same}, Read: read}, Launch: launcher.Config{Size: 1}, Alone: true, Suspend: p.Jobs.Options.Suspend,
 		})
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher/observe/progress"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 func benchFiguresCommand() *cli.Command {
@@ -78,7 +78,7 @@ func benchFigures(c *cli.Context) error {
 	// Create the file first, so that an error does not waste minutes of measuring.
 	out, err := files.NewPending(c.String("out"))
 	if err != nil {
-		return &ranks.OutputError{Name: c.String("out"), Err: err}
+		return &sink.Error{Name: c.String("out"), Err: err}
 	}
 	signals.runSuspendable(ctx, run)
 	if err != nil {
@@ -90,7 +90,7 @@ func benchFigures(c *cli.Context) error {
 		err = out.PutStream(ctx, b.Bytes())
 	}
 	if err != nil {
-		return &ranks.OutputError{Name: c.String("out"), Err: err}
+		return &sink.Error{Name: c.String("out"), Err: err}
 	}
 	return nil
 }

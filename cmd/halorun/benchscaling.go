@@ -27,7 +27,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 const maxRepeat = 10000
@@ -367,7 +367,7 @@ func createFolder(dir string) error {
 		return usage("--out %s: its parent folder is missing", dir)
 	}
 	if err != nil {
-		return &ranks.OutputError{Name: dir, Err: err}
+		return &sink.Error{Name: dir, Err: err}
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // checkpointFlags returns the flags that say which checkpoints a job stores and whether it resumes
@@ -46,17 +46,17 @@ func checkpointRoot(dir string, admit func(string) (string, error)) (string, err
 func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, err error) {
 	switch mode := c.String("checkpoint"); mode {
 	case "auto":
-		o.Mode = ranks.CheckpointAuto
+		o.Mode = checkpoint.Auto
 	case "all":
-		o.Mode = ranks.CheckpointAll
+		o.Mode = checkpoint.All
 	case "off":
-		o.Mode = ranks.CheckpointOff
+		o.Mode = checkpoint.Off
 	default:
 		seconds, err := strconv.ParseFloat(strings.TrimSuffix(mode, "s"), 64)
 		if err != nil || !(seconds > 0 && seconds < 1e6) {
 			return o, usage("--checkpoint %q: use auto, off, all or a number of seconds", mode)
 		}
-		o.Mode, o.Every = ranks.CheckpointEvery, time.Duration(seconds*float64(time.Second))
+		o.Mode, o.Every = checkpoint.Every, time.Duration(seconds*float64(time.Second))
 	}
 	switch verify := c.String("verify-input"); verify {
 	case "full":
@@ -70,7 +70,7 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 	if c.IsSet("hostfile") {
 		o.Hosts = hostsToKeep(hosts)
 	}
-	if o.Resume && o.Mode == ranks.CheckpointOff {
+	if o.Resume && o.Mode == checkpoint.Off {
 		return o, usage("--resume needs checkpoints; omit --checkpoint off")
 	}
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {
@@ -85,8 +85,8 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 		return o, err
 	}
 	root, err := jobs.Root()
-	if err != nil && o.Mode != ranks.CheckpointOff {
-		o.Mode = ranks.CheckpointOff // without a folder, run the job without checkpoints, unless --checkpoint was given
+	if err != nil && o.Mode != checkpoint.Off {
+		o.Mode = checkpoint.Off // without a folder, run the job without checkpoints, unless --checkpoint was given
 		if c.IsSet("checkpoint") {
 			return o, err
 		}

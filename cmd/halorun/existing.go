@@ -11,12 +11,12 @@ import (
 
 	"halorun/launcher/observe/history"
 	"halorun/launcher/observe/progress"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // unlessFinished leaves an error of checkExisting to a job with --resume, which may find that OUTPUT is its own result.
 func (o *runOptions) unlessFinished(err error) error {
-	readsReceipts := o.Checkpoint.Resume && o.Checkpoint.Mode != ranks.CheckpointOff && !o.dryRun
+	readsReceipts := o.Checkpoint.Resume && o.Checkpoint.Mode != checkpoint.Off && !o.dryRun
 	if !readsReceipts || !isA[usageError](err) {
 		return err
 	}

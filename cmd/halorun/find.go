@@ -9,7 +9,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/raster"
-	"halorun/ranks"
+	"halorun/internal/recipe"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
@@ -73,8 +73,8 @@ func findPictures(c *cli.Context) error {
 	if err := checkFind(c); err != nil {
 		return err
 	}
-	var recipe ranks.Recipe
-	if err := parseRecipe(c, &recipe); err != nil {
+	var asked recipe.Recipe
+	if err := parseRecipe(c, &asked); err != nil {
 		return err
 	}
 	x, err := openAskedIndex(c)
@@ -82,7 +82,7 @@ func findPictures(c *cli.Context) error {
 		return err
 	}
 	defer x.Close()
-	f := finder{x, c, recipe.Read}
+	f := finder{x, c, asked.Read}
 	if c.Bool("duplicates") {
 		return f.printDuplicates()
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/raster"
-	"halorun/ranks"
+	"halorun/internal/recipe"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
@@ -14,8 +14,8 @@ import (
 )
 
 // printMatchSheet prints the page of find --html.
-func (f finder) printMatchSheet(query *ranks.Reduced, name string, matches []find.Match) error {
-	asked := sheet.Picture{Name: labels.Cell(name), Thumbnail: func() *ranks.Reduced { return query }}
+func (f finder) printMatchSheet(query *recipe.Reduced, name string, matches []find.Match) error {
+	asked := sheet.Picture{Name: labels.Cell(name), Thumbnail: func() *recipe.Reduced { return query }}
 	var copies, similar []sheet.Picture
 	for _, m := range matches {
 		p := f.sheetPicture(m.N, formatShare(m.Score))
@@ -51,7 +51,7 @@ func (f finder) printGroupSheet(groups [][]int) error {
 
 func (f finder) sheetPicture(n int, score string) sheet.Picture {
 	name := labels.Cell(f.shown(n))
-	return sheet.Picture{Name: name, Score: score, Thumbnail: func() *ranks.Reduced {
+	return sheet.Picture{Name: name, Score: score, Thumbnail: func() *recipe.Reduced {
 		small, err := f.reduceIndexed(f.Path(n), name)
 		if err != nil { // pictures may have gone after they were indexed
 			f.log.Warn("warning: no thumbnail: " + message(err))
@@ -60,7 +60,7 @@ func (f finder) sheetPicture(n int, score string) sheet.Picture {
 	}}
 }
 
-func (f finder) reduceIndexed(path, name string) (*ranks.Reduced, error) {
+func (f finder) reduceIndexed(path, name string) (*recipe.Reduced, error) {
 	path, err := f.stores.Admit(path) // anyone may have written the index
 	if err != nil {
 		return nil, err

@@ -23,6 +23,7 @@ import (
 	"halorun/launcher/job/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // folderFlags returns the flags for a folder or list of pictures.
@@ -248,7 +249,7 @@ func (o *runOptions) checkFolders() error {
 		}
 		return nil
 	case err != nil:
-		return &ranks.OutputError{Name: o.Output, Err: err}
+		return &sink.Error{Name: o.Output, Err: err}
 	case !st.IsDir():
 		return usage("OUTPUT %s is a file; for many pictures, name a folder", o.Output)
 	}

@@ -4,16 +4,16 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/storage"
-	"halorun/ranks"
-
 	"github.com/urfave/cli/v2"
+
+	"halorun/internal/recipe"
+	"halorun/internal/storage"
 )
 
 // forIndex reports whether index has a flag of run. It writes no pictures, and must read them as queries
 // are read.
 func forIndex(name string) bool {
-	if ranks.SettingNamed(name) != nil {
+	if recipe.SettingNamed(name) != nil {
 		return name == "bands" || name == "scale" || name == "strict"
 	}
 	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "overwrite", "table", "fsync", "output-name", "split-pixels"}, name)

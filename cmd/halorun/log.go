@@ -13,7 +13,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // Formats of --log-format.
@@ -72,7 +72,7 @@ func openLogFile(name string) (*logFile, error) {
 		return nil, usage("--log-file %s: no program reads this pipe; start the reader first", name)
 	}
 	if err != nil {
-		return nil, &ranks.OutputError{Name: name, Err: err}
+		return nil, &sink.Error{Name: name, Err: err}
 	}
 	return &logFile{File: f}, nil
 }

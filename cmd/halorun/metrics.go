@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/launcher/observe/monitor"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 func metricsFlags() []cli.Flag {
@@ -34,7 +34,7 @@ func (o *runOptions) metricsFileError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("--metrics-file: %w", &ranks.OutputError{Name: o.metricsFile, Err: err})
+	return fmt.Errorf("--metrics-file: %w", &sink.Error{Name: o.metricsFile, Err: err})
 }
 
 // parseMetrics parses --metrics.

@@ -6,7 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/launcher/notice"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // noticeSyncs is the interval of checkpoints that leaves little to write when a notice comes.
@@ -34,7 +34,7 @@ func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
 // keepAllTiles prepares a job whose machines may be taken away. Ranks do not keep the tiles that they have
 // delivered, so they cannot record them after a warning.
 func (o *runOptions) keepAllTiles() {
-	if o.Checkpoint.Mode == ranks.CheckpointAuto {
-		o.Checkpoint.Mode, o.Checkpoint.Every = ranks.CheckpointEvery, noticeSyncs
+	if o.Checkpoint.Mode == checkpoint.Auto {
+		o.Checkpoint.Mode, o.Checkpoint.Every = checkpoint.Every, noticeSyncs
 	}
 }

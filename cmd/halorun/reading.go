@@ -5,8 +5,8 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/launcher/job"
-	"halorun/ranks"
 )
 
 // readFlags returns the flags that say how INPUT is read and which metadata is copied.
@@ -34,9 +34,9 @@ func readFlags() []cli.Flag {
 }
 
 // parseRecipe puts the values of readFlags and writeFlags into r, as far as the command has these flags.
-func parseRecipe(c *cli.Context, r *ranks.Recipe) error {
+func parseRecipe(c *cli.Context, r *recipe.Recipe) error {
 	r.Read.MaxPixels = c.Int64("max-pixels")
-	for _, s := range ranks.Settings {
+	for _, s := range recipe.Settings {
 		text := c.String(s.Name)
 		if !c.IsSet(s.Name) || s.Name == "page" && text == allPages || s.Name == "format" && text == "" {
 			continue

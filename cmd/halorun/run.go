@@ -30,6 +30,7 @@ import (
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
 	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 const maxRanks = roster.MaxRanks
@@ -295,7 +296,7 @@ func (o *runOptions) checkExisting(ctx context.Context) error {
 		if _, err := o.Store.Describe(ctx, o.Output); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 			return nil
 		} else if err != nil {
-			return cmp.Or[error](context.Cause(ctx), &ranks.OutputError{Name: o.Output, Err: err})
+			return cmp.Or[error](context.Cause(ctx), &sink.Error{Name: o.Output, Err: err})
 		}
 		return usage("OUTPUT %s exists; replace it with --overwrite", o.Output)
 	}
@@ -537,7 +538,7 @@ func (o *runOptions) writeReport(ctx context.Context, report *job.Report, err er
 		return printJSON(o.answer, report)
 	}
 	if err := report.Write(ctx, o.report); err != nil {
-		return &ranks.OutputError{Name: o.report, Err: err}
+		return &sink.Error{Name: o.report, Err: err}
 	}
 	return nil
 }

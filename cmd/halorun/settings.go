@@ -1,8 +1,8 @@
 package main
 
 import (
+	"halorun/internal/recipe"
 	"halorun/launcher/job"
-	"halorun/ranks"
 )
 
 // settingsOf returns the settings (job.Options.Settings) of a job that was started with the given
@@ -11,7 +11,7 @@ func settingsOf(flags map[string][]string) map[string]string {
 	o := job.Options{Many: new(job.Many)}
 	for name, values := range flags {
 		for _, value := range values {
-			switch s := ranks.SettingNamed(name); {
+			switch s := recipe.SettingNamed(name); {
 			case name == "output-name":
 				o.Many.Name = value
 			case name == "page" && value == allPages:

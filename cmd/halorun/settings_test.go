@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // Each setting is a flag and a documented parameter of the server. No flag for reading or writing is
@@ -16,14 +16,14 @@ func TestSettingsHaveFlags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range ranks.Settings {
+	for _, s := range recipe.Settings {
 		if !isRunFlag(s.Name) || !strings.Contains(string(api), `"#/components/parameters/`+s.Name+`"`) {
 			t.Errorf("setting %s needs a flag, and a parameter in openapi.json", s.Name)
 		}
 	}
 	for _, f := range slices.Concat(readFlags(), writeFlags()) {
-		if name := f.Names()[0]; name != "max-pixels" && ranks.SettingNamed(name) == nil {
-			t.Errorf("--%s is not in ranks.Settings", name)
+		if name := f.Names()[0]; name != "max-pixels" && recipe.SettingNamed(name) == nil {
+			t.Errorf("--%s is not in recipe.Settings", name)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/launcher/job"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // stdout writes results, such as tables, JSON and help, to os.Stdout. It keeps the first error,
@@ -44,7 +44,7 @@ func (s *stdout) Write(b []byte) (int, error) {
 		err = path.Err
 	}
 	if err != nil {
-		s.err = &ranks.OutputError{Name: "stdout", Err: err}
+		s.err = &sink.Error{Name: "stdout", Err: err}
 	}
 	return n, s.err
 }

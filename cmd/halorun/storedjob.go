@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"halorun/internal/readable"
+	"halorun/internal/recipe"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
-	"halorun/ranks"
 )
 
 // Whoever can write to a store can change a job in it. So only flags that run no command, contact no host and write
-// no other file are stored there, and taken from there. The settings of ranks.Settings are among them.
+// no other file are stored there, and taken from there. The settings of recipe.Settings are among them.
 var storedFlags = []string{
 	"np", "oversubscribe", "threads", "tile-rows", "overwrite", "fsync", "timeout", "max-pixels", "memory", "page", "output-name",
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",
@@ -27,7 +27,7 @@ func flagsForStore(flags map[string][]string) map[string][]string {
 	kept := make(map[string][]string)
 	for name, values := range flags {
 		kept[name] = nil
-		if slices.Contains(storedFlags, name) || ranks.SettingNamed(name) != nil {
+		if slices.Contains(storedFlags, name) || recipe.SettingNamed(name) != nil {
 			kept[name] = values
 		}
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks"
 )
 
 // checkTable returns an error if --table is wrong.
@@ -23,7 +23,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	chain, _ := kernels.Parse(o.Ops) // checkOps has passed
 	switch _, labels := chain.BeforeLabels(); {
 	case !labels:
-		return usageError{ranks.ErrNoLabels}
+		return usageError{recipe.ErrNoLabels}
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)
 	case o.Table == "-" || strings.HasSuffix(o.Table, "/") || !locate(o.Table, nil).regular():

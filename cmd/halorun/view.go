@@ -15,9 +15,9 @@ import (
 	"halorun/cmd/internal/server"
 	"halorun/cmd/internal/server/tiles"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/launcher/observe/monitor"
-	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -62,7 +62,7 @@ func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) 
 	if err := s.parseClients(c); err != nil {
 		return nil, shown, err
 	}
-	var r ranks.Recipe
+	var r recipe.Recipe
 	if err := parseRecipe(c, &r); err != nil {
 		return nil, shown, err
 	}

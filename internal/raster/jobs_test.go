@@ -10,14 +10,16 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
 	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // convert runs a whole job with three ranks on a store, and returns the result.
-func convert(t *testing.T, s storage.Store, in, out string, r ranks.Recipe) []byte {
+func convert(t *testing.T, s storage.Store, in, out string, r recipe.Recipe) []byte {
 	t.Helper()
 	target, err := s.Create(t.Context(), out, storage.Options{})
 	if err == nil {
@@ -29,7 +31,7 @@ func convert(t *testing.T, s storage.Store, in, out string, r ranks.Recipe) []by
 	r.Read.MaxPixels = 1 << 20
 	job := ranks.Job{Input: ranks.File{Path: in, Store: s}, Output: ranks.File{Path: target.Draft(), Store: s}, Recipe: r, TileRows: 3}
 	commtest.Run(t, 3, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		r := ranks.New(time.Now(), ranks.Probe{})
+		r := ranks.New(time.Now(), meter.Probe{})
 		defer r.Close()
 		return r.Run(ctx, w, []byte("key"), job)
 	})
@@ -46,7 +48,7 @@ func TestJobsInMemory(t *testing.T) {
 	storagetest.Put(t, memory, "in memory/"+in, first)
 	storagetest.Put(t, local.Store{}, dir+in, first)
 	for _, out := range []string{"a.png", "b.jpg", "c.tif", "zstd.tif", "d.gif", "e.bmp", "f.npy", "g.ppm"} {
-		r := ranks.Recipe{Ops: []string{"rotate:angle=90", "blur:size=3", "equalize"}}
+		r := recipe.Recipe{Ops: []string{"rotate:angle=90", "blur:size=3", "equalize"}}
 		if out == "zstd.tif" {
 			r.Compression = "zstd"
 		}
@@ -61,7 +63,7 @@ func TestJobsInMemory(t *testing.T) {
 func TestToyJob(t *testing.T) {
 	s := new(storagetest.Memory)
 	storagetest.Put(t, s, "in", []byte("TOY\x02\x02\x01\x00\x01\x02\x03"))
-	if got := convert(t, s, "in", "out.toy", ranks.Recipe{Ops: []string{"invert"}}); string(got) != "TOY\x02\x02\x01\xff\xfe\xfd\xfc" {
+	if got := convert(t, s, "in", "out.toy", recipe.Recipe{Ops: []string{"invert"}}); string(got) != "TOY\x02\x02\x01\xff\xfe\xfd\xfc" {
 		t.Errorf("%q", got)
 	}
 	f, err := storage.Open(t.Context(), s, "out.toy")

@@ -33,7 +33,7 @@ type Output struct {
 	Meta          metadata.Metadata
 	Tiling
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
-	Corrections []string      `json:"-"` // of Meta; see ranks.Revisions. Carry sets them.
+	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for blocks, and compressed TIFFs written to a stream; may be nil if there is no stream
 }
 

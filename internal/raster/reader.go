@@ -51,7 +51,7 @@ type Info struct {
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
 
-	Corrections []string `json:",omitempty"` // of reading; see ranks.Revisions
+	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
 	Narrowed  bool `json:",omitempty"` // only the bands of Options.Needs are delivered
 	Projected int  `json:",omitempty"` // how many stored pages Options.Project reduces to this picture

@@ -15,6 +15,7 @@ import (
 	"halorun/launcher/member"
 	"halorun/launcher/roster"
 	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // smallWork is the size up to which a job takes less time than starting and connecting ranks. If
@@ -49,7 +50,7 @@ func (r *run) runAlone(ctx context.Context, p *picture) (*launcher.Result, error
 	if err != nil {
 		return result, err
 	}
-	rank := ranks.New(began, ranks.Probe{})
+	rank := ranks.New(began, meter.Probe{})
 	rank.Reuse(p.Picture)
 	stop := make(chan struct{})
 	defer close(stop)

@@ -6,9 +6,9 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/version"
-	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // compactJournal leaves only the latest record and rows of each picture in the journal. If this process is
@@ -62,7 +62,7 @@ func (f *manyRun) dropOldRows() (bool, error) {
 		f.earlier, err = folder.ReadEarlier(f.journal, f.id, machine.Boot(), version.Exact())
 	}
 	if err != nil {
-		return false, &ranks.OutputError{Name: f.updates(), Err: err}
+		return false, &sink.Error{Name: f.updates(), Err: err}
 	}
 	return true, nil
 }

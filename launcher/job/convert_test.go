@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/launcher"
 	"halorun/launcher/job"
-	"halorun/ranks"
 )
 
 // Without operations OUTPUT has INPUT's samples, for one picture and for many.
@@ -31,7 +31,7 @@ func TestConvert(t *testing.T) {
 		png, ppm, folder := filepath.Join(dir, "a.png"), filepath.Join(dir, "a.ppm"), filepath.Join(dir, "folder")
 		run(job.Options{Input: in, Output: png})
 		run(job.Options{Input: png, Output: ppm})
-		run(job.Options{Input: filepath.Dir(in), Output: folder, Recipe: ranks.Recipe{Format: "png"}, Many: &job.Many{End: '\n', Dir: dir}})
+		run(job.Options{Input: filepath.Dir(in), Output: folder, Recipe: recipe.Recipe{Format: "png"}, Many: &job.Many{End: '\n', Dir: dir}})
 		run(job.Options{Input: filepath.Join(folder, "in.png"), Output: filepath.Join(dir, "b.ppm")})
 		for _, name := range []string{"a.ppm", "b.ppm"} {
 			if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !bytes.Equal(got, want) {

@@ -12,12 +12,12 @@ import (
 	"testing"
 
 	"halorun/hostfiles"
+	"halorun/internal/recipe"
 	"halorun/internal/testsample"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/roster"
-	"halorun/ranks"
 )
 
 // host returns a host that pretend starts on this machine. With a port, its name is not looked up.
@@ -85,7 +85,7 @@ func TestHostsComeAndGo(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, i))
 			o := job.Options{
-				Input: in, TileRows: 16, Threads: 1 + rng.IntN(2), Recipe: ranks.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Config{Size: 1},
+				Input: in, TileRows: 16, Threads: 1 + rng.IntN(2), Recipe: recipe.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Config{Size: 1},
 			}
 			if i >= 2 {
 				o.Input, o.Many = filepath.Dir(in), &job.Many{Split: 10000}
@@ -120,7 +120,7 @@ func TestHostsComeAndGo(t *testing.T) {
 // A change that is impossible is refused with its reason, and the job goes on.
 func TestRefusedChanges(t *testing.T) {
 	t.Parallel()
-	o := job.Options{Input: picture(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Recipe: ranks.Recipe{Ops: []string{"invert"}}}
+	o := job.Options{Input: picture(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Recipe: recipe.Recipe{Ops: []string{"invert"}}}
 	fleet := pretend(t, &o)
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {

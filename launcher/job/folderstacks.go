@@ -15,8 +15,8 @@ import (
 	"halorun/internal/storage"
 	"halorun/launcher/job/stack"
 	"halorun/launcher/jobs"
-	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // folderStacks are those pictures of a folder job that have several planes, and whose outputs keep all. Ranks get
@@ -191,7 +191,7 @@ func (f *manyRun) joinStacks(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case files.IsFull(err):
-			return &ranks.OutputError{Name: f.Output, Err: err}
+			return &sink.Error{Name: f.Output, Err: err}
 		case err != nil && f.Many.FailFast:
 			return &folder.Failure{Record: folder.Record{In: s.entry.In, Kind: folder.BadData, Reason: f.whyNot(err)}}
 		case s.code != nil:

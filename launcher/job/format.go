@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"halorun/internal/raster"
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // CheckOutput checks the options for the format and the names of outputs.
@@ -32,11 +32,11 @@ func (o *Options) FolderFormat() string {
 
 // withFormat returns the checked Recipe with the format of OUTPUT, as chosen or by its name. For many
 // pictures the format stays "" if each output's name decides.
-func (o *Options) withFormat() (r ranks.Recipe, err error) {
+func (o *Options) withFormat() (r recipe.Recipe, err error) {
 	one := o.Many == nil || o.Many.Stack
 	switch r = o.Recipe; {
 	case r.Format != "":
-		err = ranks.SettingNamed("format").Parse(&r, r.Format)
+		err = recipe.SettingNamed("format").Parse(&r, r.Format)
 	case !one && r.Compression != "" && r.Asked():
 		r.Format = "tiff"
 	case !one && r.Compression != "":

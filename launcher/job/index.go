@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/version"
@@ -24,6 +25,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // indexing is a job with Many.Index. Ranks write the features of each picture to a work folder, and the
@@ -36,7 +38,7 @@ type indexing struct {
 
 // newIndexing makes the features the outputs of the job.
 func (f *manyRun) newIndexing() (_ *indexing, err error) {
-	j := ranks.FeatureJob(f.Read)
+	j := ranks.Job{Recipe: recipe.ForFeatures(f.Read)}
 	f.recipe = j.Recipe
 	if f.chain, err = kernels.Parse(j.Ops); err == nil {
 		f.names, err = folder.ParsePattern("{name}", j.Format)
@@ -93,7 +95,7 @@ func (x *indexing) checkReplaceable(ctx context.Context) error {
 	case is, errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return &ranks.OutputError{Name: x.Output, Err: err}
+		return &sink.Error{Name: x.Output, Err: err}
 	}
 	return mistake("", "%s exists and is not an index, so it will not be overwritten; name another file", x.Output)
 }
@@ -132,7 +134,7 @@ func (x *indexing) settings() map[string]string {
 }
 
 func sampleSettings(s index.Samples) map[string]string {
-	return ranks.Recipe{Read: s.Fill(raster.Options{})}.Settings()
+	return recipe.Recipe{Read: s.Fill(raster.Options{})}.Settings()
 }
 
 // stamp returns a checksum of all that decides whether a picture is computed again: see
@@ -187,7 +189,7 @@ func (x *indexing) complete(ctx context.Context) error {
 	if errors.Is(err, remote.ErrCondition) {
 		return mistake("", "another job has written %s meanwhile; update it again", x.Output)
 	} else if err != nil {
-		return &ranks.OutputError{Name: x.Output, Err: err}
+		return &sink.Error{Name: x.Output, Err: err}
 	}
 	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "picture"), changes)))
 	if !x.Many.Allowed.covers(failed, all) {

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/ranks"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
@@ -128,7 +128,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 		}
 		defer f.Close()
 		corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
-		r.Revisions = ranks.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format).With(corrections)
+		r.Revisions = recipe.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format).With(corrections)
 		if r.Sample, err = e.Sample(f); err != nil {
 			return nil
 		}

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/launcher/job/stack"
@@ -17,7 +18,7 @@ import (
 
 // picture is INPUT with its header, and the job for it.
 type picture struct {
-	*ranks.Picture
+	*recipe.Picture
 	job    ranks.Job
 	files  inherited
 	remote storage.Object // INPUT, if it is at an address
@@ -41,8 +42,8 @@ func (p *picture) source(ctx context.Context) storage.File {
 
 // inspect opens INPUT, reads its header, and checks the Options against it.
 func (r *run) inspect(ctx context.Context) (*picture, error) {
-	recipe, err := r.withFormat()
-	p := &picture{job: ranks.Job{Recipe: recipe, TileRows: r.TileRows, Threads: r.Threads, Fsync: r.Fsync, Memory: r.Memory, Scratch: r.Scratch}}
+	asked, err := r.withFormat()
+	p := &picture{job: ranks.Job{Recipe: asked, TileRows: r.TileRows, Threads: r.Threads, Fsync: r.Fsync, Memory: r.Memory, Scratch: r.Scratch}}
 	if err != nil {
 		return p, err
 	}
@@ -70,7 +71,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
-	if r.Read.Page == 0 && r.Read.Geometry == nil && stack.ByDefault(recipe, recipe.Format) {
+	if r.Read.Page == 0 && r.Read.Geometry == nil && stack.ByDefault(asked, asked.Format) {
 		if _, err := stack.Pages(in, r.Read); err != nil {
 			return p, &raster.InputError{Name: r.Input, Err: err}
 		}
@@ -84,7 +85,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	case ctx.Err() != nil:
 		return p, context.Cause(ctx)
 	case isA[*raster.InputError](err):
-		return p, r.withPageAdvice(err, recipe.Format)
+		return p, r.withPageAdvice(err, asked.Format)
 	case err != nil:
 		return p, &OptionError{Err: err}
 	}
@@ -103,7 +104,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, &OptionError{Err: err}
 	}
 	if r.code != nil {
-		p.job.Caller = ranks.Caller{Name: path.Base(storage.Public(r.Input)), Page: r.Read.Page}
+		p.job.Caller = recipe.Caller{Name: path.Base(storage.Public(r.Input)), Page: r.Read.Page}
 	}
 	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)
 	p.job.Read.Chunks = p.Input.Chunks

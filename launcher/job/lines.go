@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"halorun/launcher/roster"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // lineSink receives the lines that ranks print.
@@ -25,14 +25,14 @@ func (o *Options) openLines() (*lineSink, error) {
 		return s, nil
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return nil, &ranks.OutputError{Name: dir, Err: err}
+		return nil, &sink.Error{Name: dir, Err: err}
 	}
 	width := len(fmt.Sprint(size - 1))
 	for rank := range size {
 		f, err := os.Create(filepath.Join(dir, fmt.Sprintf("rank-%0*d.log", width, rank)))
 		if err != nil {
 			s.close()
-			return nil, &ranks.OutputError{Name: dir, Err: err}
+			return nil, &sink.Error{Name: dir, Err: err}
 		}
 		s.files = append(s.files, f)
 	}

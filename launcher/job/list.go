@@ -11,9 +11,10 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // list queues the pictures to be done, and reports whether ranks are needed. A list on stdin, and one with
@@ -85,7 +86,7 @@ func (l *listing) add(path, name string) error {
 			continue
 		}
 		if err := l.outputs.Err(); err != nil {
-			return &ranks.OutputError{Name: l.Output, Err: err}
+			return &sink.Error{Name: l.Output, Err: err}
 		}
 		if err := l.queue(e); err != nil && l.Many.FailFast && !l.streams {
 			return &folder.Clash{In: e.In, Why: l.whyNot(err)}
@@ -190,7 +191,7 @@ func (f *manyRun) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 	if read == "" {
 		read = e.Format(ctx, f.Read)
 	}
-	changed := ranks.RevisionsOf(read, f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
+	changed := recipe.RevisionsOf(read, f.Read, f.chain, format).With(corrections).Changed(r.Revisions)
 	if len(changed) > 0 {
 		f.outdated++
 		f.changed = slices.Compact(slices.Sorted(slices.Values(append(f.changed, changed...))))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/kernels"
@@ -25,8 +26,10 @@ import (
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // manyRun is a running job with many pictures.
@@ -41,7 +44,7 @@ type manyRun struct {
 	over           bool            // with one: resuming the job would be useless, even if it fails
 	stdin          io.Reader       // has the list, if its name is -
 	names          *folder.Pattern // the pattern for names of outputs
-	recipe         ranks.Recipe    // for the ranks
+	recipe         recipe.Recipe   // for the ranks
 	id             journal.ID
 	temp           string // folder for temporary files
 	record         *jobRecord
@@ -56,7 +59,7 @@ type manyRun struct {
 	inputs         inputFolders // of all pictures, unless the list streams
 	streams        bool         // the list is still being read while ranks work
 	outdated       int          // pictures that an earlier version finished with different results
-	changed        []string     // the operations and formats that changed; see ranks.Revisions
+	changed        []string     // the operations and formats that changed; see recipe.Revisions
 	reviser        folder.Reviser
 	catalog        *folder.Catalog
 	outputs        *folder.Outputs // only the listing uses it
@@ -128,7 +131,7 @@ func (r *run) pictures(ctx context.Context) (err error) {
 	f.noteFolderName()
 	if !f.Store.IsRemote(f.into) {
 		if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
-			return &ranks.OutputError{Name: r.Output, Err: err}
+			return &sink.Error{Name: r.Output, Err: err}
 		}
 	}
 	if needsRanks {
@@ -228,7 +231,7 @@ func (f *manyRun) openManyRecord(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.Checkpoint.Mode == ranks.CheckpointOff {
+	if f.Checkpoint.Mode == checkpoint.Off {
 		return nil
 	}
 	k := f.newRecord()
@@ -313,7 +316,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 		}
 		f.Board.CountPixelsWith(f.dispatcher.Pixels)
 	}
-	if err != nil && !isA[*ranks.OutputError](err) {
+	if err != nil && !isA[*sink.Error](err) {
 		err = journalFileError(err)
 	}
 	return err

@@ -8,10 +8,10 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/recipe"
 	"halorun/internal/secret"
 	"halorun/internal/storage"
 	"halorun/launcher/job/stack"
-	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -25,7 +25,7 @@ func (s *stacking) useTrials(ctx context.Context, in storage.File) error {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
 	j := s.first
-	j.Ops = ranks.WithResults(j.Ops, s.trials[0].Results)
+	j.Ops = recipe.WithResults(j.Ops, s.trials[0].Results)
 	p, err := j.Inspect(ctx, in)
 	if err == nil {
 		s.stack, err = stack.New(in, s.allPages(), s.Read, s.chain, p)
@@ -38,7 +38,7 @@ func (s *stacking) useTrials(ctx context.Context, in storage.File) error {
 
 // checkTrials returns an error if the user's code has made results of different kinds from pages of the same kind.
 func checkTrials(pages []*folder.Trial) error {
-	first := make(map[ranks.Kind]int)
+	first := make(map[recipe.Kind]int)
 	for page, t := range pages {
 		other, ok := first[t.Input]
 		if !ok {

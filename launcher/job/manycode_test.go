@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
 )
 
 // manyModel notes its calls in the file of args. Names and pages choose its result.
@@ -58,7 +58,7 @@ func (c manyCode) run(in, out, format string, size int, many *job.Many) (string,
 	var log bytes.Buffer
 	op := "python:file=@" + c.dir + "/model.py,function=f,block=64,halo=3,args=" + c.dir + "/calls"
 	_, err := job.Run(c.Context(), job.Options{
-		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, out), Recipe: ranks.Recipe{Ops: []string{op}, Format: format}, Many: many,
+		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, out), Recipe: recipe.Recipe{Ops: []string{op}, Format: format}, Many: many,
 		Python: "/usr/bin/python3", Threads: 2, Launch: launcher.Config{Size: size}, Log: slog.New(messages.Text(&log, slog.LevelInfo)),
 	})
 	return log.String(), err

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
@@ -24,7 +25,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // album has the same pictures in a folder and below a prefix.
@@ -60,8 +61,8 @@ func (a *album) add(name string, side int) {
 func (a *album) run(in, out string, change func(*job.Options)) (*job.Report, error) {
 	o := job.Options{
 		Input: in, Output: out, Store: anywhere.Store{Remote: a.Launcher()}, Many: &job.Many{End: '\n', Dir: a.dir, Split: 10_000},
-		Recipe: ranks.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
-		Checkpoint: job.Checkpoint{Mode: ranks.CheckpointAll, Root: filepath.Join(a.dir, "jobs")},
+		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
+		Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(a.dir, "jobs")},
 	}
 	if change != nil {
 		change(&o)
@@ -113,7 +114,7 @@ func TestStoreNeedsNoSync(t *testing.T) {
 	a := newAlbum(t, remotetest.S3, "a.ppm", "b.ppm", "c.ppm", "large.ppm")
 	var warnings strings.Builder
 	_, err := a.run(a.Address("in"), a.Address("out/"), func(o *job.Options) {
-		o.Checkpoint.Mode, o.Checkpoint.Every = ranks.CheckpointEvery, 1
+		o.Checkpoint.Mode, o.Checkpoint.Every = checkpoint.Every, 1
 		o.Log = slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	})
 	if err != nil || warnings.Len() > 0 {

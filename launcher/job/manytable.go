@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"halorun/internal/storage"
-	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // manyTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
@@ -158,7 +158,7 @@ func (f *manyRun) tableError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &ranks.OutputError{Name: f.Table, Err: err}
+	return &sink.Error{Name: f.Table, Err: err}
 }
 
 // writeTable replaces the table after all pictures have ended. It calls first when only the rename is left.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/checkpoint/mirror"
 )
@@ -60,7 +60,7 @@ func (f *manyRun) mirrorJournal(ctx context.Context, lease *mirror.Lease, compac
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	every := journalEvery
-	if f.Checkpoint.Mode == ranks.CheckpointEvery {
+	if f.Checkpoint.Mode == checkpoint.Every {
 		every = min(every, max(f.Checkpoint.Every, shortestEvery))
 	}
 	go m.follow(every)

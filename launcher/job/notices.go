@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
+	"halorun/internal/recipe"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -67,7 +67,7 @@ func (n *notices) add(r *folder.Record) {
 func (n *notices) lines() (lines []string) {
 	slices.SortFunc(n.all, func(a, b *notice) int { return cmp.Or(b.count-a.count, cmp.Compare(a.text, b.text)) })
 	for _, one := range n.all {
-		if one.count < n.done && ranks.IsAboutIdleOption(one.text) {
+		if one.count < n.done && recipe.IsAboutIdleOption(one.text) {
 			continue // it has served the other pictures
 		}
 		if one.count == 1 || n.only != "" {

@@ -14,8 +14,8 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/storage/remote"
 	"halorun/launcher/jobs"
-	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder. That lies beside
@@ -37,7 +37,7 @@ func (f *manyRun) useWorkFolder() (err error) {
 	}
 	target, err := files.Target(strings.TrimRight(f.Output, "/"))
 	if err != nil {
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return &sink.Error{Name: f.Output, Err: err}
 	}
 	f.into = filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
 	return nil
@@ -65,7 +65,7 @@ func (f *manyRun) lock(ctx context.Context) (err error) {
 	case err != nil && inStore:
 		return fmt.Errorf("%s needs a work folder on this machine: %w", f.Output, err)
 	case err != nil:
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return &sink.Error{Name: f.Output, Err: err}
 	case f.work.LacksLocks:
 		f.warnNoLocks()
 	}

@@ -8,12 +8,12 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/machine"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
-	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -35,9 +35,9 @@ type Options struct {
 	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
 	Admit func(name string) (string, error)
 
-	ranks.Recipe      // without a Format, the name of OUTPUT decides
-	Fsync        bool // wait until OUTPUT is on the disk
-	Overwrite    bool // replace outputs that are folders
+	recipe.Recipe      // without a Format, the name of OUTPUT decides
+	Fsync         bool // wait until OUTPUT is on the disk
+	Overwrite     bool // replace outputs that are folders
 	// Backup, if set, keeps an existing OUTPUT that is a local file under another name, and gets that name.
 	Backup func(name string)
 	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
@@ -78,7 +78,7 @@ type Options struct {
 
 // Checkpoint says what a job stores for a later attempt, and whether it continues an earlier job.
 type Checkpoint struct {
-	Mode   string        // as in ranks.Checkpoint; "" means off
+	Mode   string        // as in checkpoint.Options; "" means off
 	Every  time.Duration // the interval for CheckpointEvery
 	Root   string        // folder of all jobs, which may be an address; see jobs.Root
 	Shared bool          // Root is the same folder on all hosts
@@ -179,7 +179,7 @@ func (a Allowance) covers(failed, of int) bool {
 }
 
 // pattern returns the pattern for names of outputs.
-func (m *Many) pattern(r ranks.Recipe) (*folder.Pattern, error) {
+func (m *Many) pattern(r recipe.Recipe) (*folder.Pattern, error) {
 	name := m.Name
 	if name == "" && m.Pages {
 		name = folder.DefaultPagePattern

@@ -19,6 +19,7 @@ import (
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // output is OUTPUT or the table while the job runs.
@@ -90,7 +91,7 @@ func (r *run) outputError(err error) error {
 	if kept, ok := errors.AsType[*storage.KeptError](err); ok {
 		return mistake("", "OUTPUT %w", kept)
 	}
-	return &ranks.OutputError{Name: r.Output, Err: err}
+	return &sink.Error{Name: r.Output, Err: err}
 }
 
 // createOutput continues the draft o.Resume if that is possible, and otherwise creates a new one.
@@ -157,7 +158,7 @@ func (t *ownTarget) Abort(ctx context.Context) {
 func streamOutput(in *inherited, name string, to *os.File, stdout bool) (*output, error) {
 	p, err := newPump(to)
 	if err != nil {
-		return nil, &ranks.OutputError{Name: name, Err: err}
+		return nil, &sink.Error{Name: name, Err: err}
 	}
 	return &output{File: ranks.File{Name: name, FD: in.add(p.out)}, stdout: stdout, pump: p}, nil
 }
@@ -173,7 +174,7 @@ func (o *output) temporary() []string {
 // failure returns the stream's error if that caused err, and otherwise err.
 func (o *output) failure(err error) error {
 	if why := o.pump.failure(); why != nil && err != nil {
-		err = &ranks.OutputError{Name: o.Name, Err: why}
+		err = &sink.Error{Name: o.Name, Err: why}
 		if o.stdout && errors.Is(why, syscall.EPIPE) {
 			return &Unread{err}
 		}
@@ -198,7 +199,7 @@ func (o *output) commit(ctx context.Context, durable bool) error {
 		return nil
 	}
 	if err := o.target.Commit(context.WithoutCancel(ctx), durable); err != nil { // the work is done
-		return &ranks.OutputError{Name: o.Name, Err: err}
+		return &sink.Error{Name: o.Name, Err: err}
 	}
 	return nil
 }

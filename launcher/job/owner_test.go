@@ -12,11 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
 )
@@ -83,8 +84,8 @@ func TestCutOffHead(t *testing.T) {
 	})
 	o := Options{
 		Input: in, Output: filepath.Join(filepath.Dir(in), "out.pgm"), Store: anywhere.Store{Remote: jobs.Launcher()},
-		Recipe: ranks.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
-		Checkpoint: Checkpoint{Mode: ranks.CheckpointAll, Root: jobs.Address("jobs")},
+		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
+		Checkpoint: Checkpoint{Mode: checkpoint.All, Root: jobs.Address("jobs")},
 	}
 	report, err := Run(context.Background(), o)
 	if _, missing := os.Stat(o.Output); !isA[*cutOff](err) || Status(err) != StatusFailed || !report.Resumable || missing == nil {

@@ -13,11 +13,12 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/job/stack"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 const pinnedFile = "testdata/outputs.tsv"
@@ -98,7 +99,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 	}
 	_, err := a.run(in, out, func(o *job.Options) {
 		o.Many, o.Stdout, o.Format, o.Launch = nil, stdout, p.format, launcher.Config{Size: size}
-		o.Checkpoint.Mode, o.TileRows = ranks.CheckpointOff, 16
+		o.Checkpoint.Mode, o.TileRows = checkpoint.Off, 16
 		if p.stack {
 			o.Many = &job.Many{File: true, Pages: true, Stack: true}
 		}
@@ -113,7 +114,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 		}
 		for setting := range strings.FieldsSeq(p.settings) {
 			key, value, _ := strings.Cut(setting, "=")
-			if err := ranks.SettingNamed(key).Parse(&o.Recipe, value); err != nil {
+			if err := recipe.SettingNamed(key).Parse(&o.Recipe, value); err != nil {
 				a.t.Fatal(err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // Plan describes what Run would do. Scripts rely on its JSON names.
@@ -69,7 +70,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 			}
 		}
 	}
-	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.Outline(p.job, len(r.Launch.Hosts)), Alone: p.alone}, nil
+	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone}, nil
 }
 
 // plan lists the pictures to be done and the names of their outputs.
@@ -111,7 +112,7 @@ func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
 			return err != nil
 		})
 		if err := f.outputs.Err(); err != nil {
-			return &ranks.OutputError{Name: f.Output, Err: err}
+			return &sink.Error{Name: f.Output, Err: err}
 		}
 		if len(entries) == 0 {
 			return nil

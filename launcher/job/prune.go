@@ -6,12 +6,12 @@ import (
 
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // startPruning removes old jobs other than this one in the background.
 func (r *run) startPruning(ctx context.Context) {
-	if r.Checkpoint.Root == "" || r.Checkpoint.Mode == ranks.CheckpointOff {
+	if r.Checkpoint.Root == "" || r.Checkpoint.Mode == checkpoint.Off {
 		return
 	}
 	id, places := r.report.Job, []jobs.Place{r.place()}

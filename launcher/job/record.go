@@ -18,6 +18,7 @@ import (
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
 	"halorun/ranks/checkpoint/mirror"
 )
@@ -224,13 +225,13 @@ func (k *jobRecord) warn(err error) {
 }
 
 // checkpoint returns the checkpoint settings for the ranks.
-func (k *jobRecord) checkpoint(attempt string) ranks.Checkpoint {
+func (k *jobRecord) checkpoint(attempt string) checkpoint.Options {
 	if k == nil {
-		return ranks.Checkpoint{}
+		return checkpoint.Options{}
 	}
-	c := ranks.Checkpoint{Mode: k.Checkpoint.Mode, Every: k.Checkpoint.Every, Name: attempt, Resume: k.found}
+	c := checkpoint.Options{Mode: k.Checkpoint.Mode, Every: k.Checkpoint.Every, Name: attempt, Resume: k.found}
 	if phase := k.phase.Load(); phase == stale || phase == abandoned {
-		c.Mode = ranks.CheckpointOff
+		c.Mode = checkpoint.Off
 	}
 	copy(c.ID[:], k.job.Ledger)
 	c.Dir = k.job.ID
@@ -282,7 +283,7 @@ func (k *jobRecord) begin(remove []string) {
 	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != ranks.CheckpointAuto || k.found || k.Many != nil || k.lease != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
+		if k.Checkpoint.Mode != checkpoint.Auto || k.found || k.Many != nil || k.lease != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"halorun/launcher/jobs"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // newTestRecord returns the record of a job in a temporary folder. Before each save, its disk waits
 // for a value from hangs.
 func newTestRecord(t *testing.T, hangs <-chan struct{}) *jobRecord {
-	o := &Options{Checkpoint: Checkpoint{Mode: ranks.CheckpointAll, Root: t.TempDir()}}
+	o := &Options{Checkpoint: Checkpoint{Mode: checkpoint.All, Root: t.TempDir()}}
 	o.setDefaults()
 	k := o.newRecord()
 	k.stepTime, k.job = time.Hour, &jobs.Job{ID: "01234567", Rows: 100}
@@ -62,7 +62,7 @@ func TestNothingIsKept(t *testing.T) {
 	free := make(chan struct{})
 	close(free)
 	k := newTestRecord(t, free)
-	k.Checkpoint.Mode = ranks.CheckpointAuto
+	k.Checkpoint.Mode = checkpoint.Auto
 	k.begin(nil)
 	if k.isSaved() || k.end(errors.New("failed")) {
 		t.Error("the job was saved")

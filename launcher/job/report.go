@@ -10,6 +10,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/machine"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/web"
 	"halorun/internal/version"
 	"halorun/kernels/dtype"
@@ -19,6 +20,7 @@ import (
 	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/meter"
 )
 
 // Report describes a job and how it ended. Scripts rely on its JSON names.
@@ -123,7 +125,7 @@ func (o *Options) NewReport() *Report {
 }
 
 // describe adds the data from INPUT's header.
-func (r *Report) describe(p *ranks.Picture) {
+func (r *Report) describe(p *recipe.Picture) {
 	in := p.Input
 	r.Ops, r.figures.serial = p.Ops, !p.Direct
 	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata, false}
@@ -193,7 +195,7 @@ func newRankReport(rank *roster.RankResult, known *savedTiles) RankReport {
 		// that other members found in the ledger.
 		saved := known.restored[int(lost.Member)]
 		for i, number := range lost.Numbers {
-			saved += known.taken[ranks.TakenKey(lost.First+uint32(i), number)]
+			saved += known.taken[meter.TakenKey(lost.First+uint32(i), number)]
 		}
 		again := min(max(0, before.Tiles-saved), known.again)
 		known.again -= again

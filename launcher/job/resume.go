@@ -19,12 +19,13 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
 	"halorun/ranks/checkpoint/mirror"
 )
@@ -39,7 +40,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if stream && r.Checkpoint.Resume {
 		return nil, mistake("resume", "INPUT and OUTPUT must be files, because a stream cannot be read or written again")
 	}
-	if stream || r.Checkpoint.Mode == ranks.CheckpointOff {
+	if stream || r.Checkpoint.Mode == checkpoint.Off {
 		return nil, nil
 	}
 	k := r.newRecord()
@@ -69,7 +70,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 		set.Began = k.job.Links.Began // of the first attempt
 	}
 	// A new job may end too soon to need a record, so it gets its lock later.
-	if k.found || r.Checkpoint.Mode != ranks.CheckpointAuto || k.place().InStore() {
+	if k.found || r.Checkpoint.Mode != checkpoint.Auto || k.place().InStore() {
 		err = r.lockRecord(ctx, k)
 	}
 	return k, err
@@ -173,7 +174,7 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 	if changes := changes(k.settingsOf(old), k.Settings()); len(changes) > 0 {
 		return &Changed{old.ID, changes}
 	}
-	if changed := ranks.Revisions(k.job.Revisions).Changed(old.Revisions); len(changed) > 0 {
+	if changed := recipe.Revisions(k.job.Revisions).Changed(old.Revisions); len(changed) > 0 {
 		k.warnf("job %s starts from the beginning: this version of Halorun gives different results than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
 		return k.restart(ctx, old)
 	}

@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/sink"
 )
 
 // A failed attempt to resume a job, before any rank has started, does not change the job.
@@ -20,8 +22,8 @@ func TestFailedResumeKeepsJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := job.Options{
-		Input: picture(t, 300, 500), Output: filepath.Join(folder, "out.ppm"), Recipe: ranks.Recipe{Ops: []string{"blur"}}, Launch: launcher.Config{Size: 1}, TileRows: 16,
-		Checkpoint: job.Checkpoint{Mode: ranks.CheckpointAll, Root: filepath.Join(t.TempDir(), "jobs")},
+		Input: picture(t, 300, 500), Output: filepath.Join(folder, "out.ppm"), Recipe: recipe.Recipe{Ops: []string{"blur"}}, Launch: launcher.Config{Size: 1}, TileRows: 16,
+		Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(t.TempDir(), "jobs")},
 		Inject:     []member.Injection{{What: "kill", Rank: member.AnyRank, At: "gather", Stage: member.AnyStage, Tile: 20}},
 	}
 	if report, err := job.Run(t.Context(), o); !report.Resumable {
@@ -31,7 +33,7 @@ func TestFailedResumeKeepsJob(t *testing.T) {
 	if err := os.Rename(folder, folder+"-away"); err != nil {
 		t.Fatal(err)
 	}
-	if report, err := job.Run(t.Context(), o); !report.Resumable || !errors.As(err, new(*ranks.OutputError)) {
+	if report, err := job.Run(t.Context(), o); !report.Resumable || !errors.As(err, new(*sink.Error)) {
 		t.Errorf("without a folder for OUTPUT: resumable is %v, %v", report.Resumable, err)
 	}
 	if err := os.Rename(folder+"-away", folder); err != nil {

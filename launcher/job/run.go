@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/member"
@@ -59,8 +60,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 type run struct {
 	*Options
 	report *Report
-	code   *member.Code                  // nil without python and exec
-	tried  atomic.Pointer[ranks.Picture] // after the trial calls, if the picture needed any
+	code   *member.Code                   // nil without python and exec
+	tried  atomic.Pointer[recipe.Picture] // after the trial calls, if the picture needed any
 	// receipt is nil if the job leaves none. again says that an earlier job may have written the same OUTPUT.
 	receipt *receipt
 	again   bool

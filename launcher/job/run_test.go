@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/sink"
 )
 
 // picture writes a PPM and returns its path.
@@ -43,7 +45,7 @@ func Example() {
 	if err := os.WriteFile(in, []byte("P5 2 2 255\n\x00\x01\x02\x03"), 0o666); err != nil {
 		panic(err)
 	}
-	report, err := job.Run(context.Background(), job.Options{Input: in, Output: out, Recipe: ranks.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 2}})
+	report, err := job.Run(context.Background(), job.Options{Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 2}})
 	fmt.Println(report.State, report.Output.Width, "×", report.Output.Height, err)
 	b, err := os.ReadFile(out)
 	fmt.Printf("%q %v\n", b, err)
@@ -60,8 +62,8 @@ func TestTwoJobsAtOnce(t *testing.T) {
 	run := func(name string, ops []string, size int) []byte {
 		out := filepath.Join(t.TempDir(), name)
 		o := job.Options{
-			Input: in, Output: out, Recipe: ranks.Recipe{Ops: ops}, Launch: launcher.Config{Size: size}, TileRows: 16, Alone: size == 1,
-			Checkpoint: job.Checkpoint{Mode: ranks.CheckpointAll, Root: filepath.Join(filepath.Dir(out), "jobs")},
+			Input: in, Output: out, Recipe: recipe.Recipe{Ops: ops}, Launch: launcher.Config{Size: size}, TileRows: 16, Alone: size == 1,
+			Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(filepath.Dir(out), "jobs")},
 		}
 		if report, err := job.Run(t.Context(), o); err != nil || len(report.Ranks) != size || report.ExitStatus != job.StatusDone {
 			t.Errorf("%+v, %v", report, err)
@@ -108,10 +110,10 @@ func TestErrors(t *testing.T) {
 		"no picture":   {t.Context(), func(o *job.Options) { o.Input = trash }, func(err error) bool { return errors.As(err, new(*raster.InputError)) }, job.StatusInput},
 		"no operation": {t.Context(), func(o *job.Options) { o.Ops = []string{"nonsense"} }, func(err error) bool { return errors.As(err, new(*job.OptionError)) }, job.StatusOptions},
 		"no format":    {t.Context(), func(o *job.Options) { o.Format = "doc" }, func(err error) bool { return errors.As(err, new(*job.OptionError)) }, job.StatusOptions},
-		"no folder":    {t.Context(), func(o *job.Options) { o.Output = "/none/out.png" }, func(err error) bool { return errors.As(err, new(*ranks.OutputError)) }, job.StatusFailed},
+		"no folder":    {t.Context(), func(o *job.Options) { o.Output = "/none/out.png" }, func(err error) bool { return errors.As(err, new(*sink.Error)) }, job.StatusFailed},
 		"ended":        {ended, func(*job.Options) {}, func(err error) bool { return err == why }, job.StatusFailed},
 	} {
-		o := job.Options{Input: in, Output: filepath.Join(t.TempDir(), "out.png"), Recipe: ranks.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1}}
+		o := job.Options{Input: in, Output: filepath.Join(t.TempDir(), "out.png"), Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1}}
 		c.change(&o)
 		report, err := job.Run(c.ctx, o)
 		if !c.is(err) || report.ExitStatus != c.status || job.Status(err) != c.status || report.State != observe.Failed || report.Error != job.Message(err) {
@@ -131,7 +133,7 @@ func TestCancelAlone(t *testing.T) {
 	time.AfterFunc(20*time.Millisecond, func() { cancel(why) })
 	out := filepath.Join(t.TempDir(), "out.png")
 	report, err := job.Run(ctx, job.Options{
-		Input: picture(t, 500, 400), Output: out, Recipe: ranks.Recipe{Ops: []string{"bilateral:d=61"}}, Launch: launcher.Config{Size: 1}, Alone: true,
+		Input: picture(t, 500, 400), Output: out, Recipe: recipe.Recipe{Ops: []string{"bilateral:d=61"}}, Launch: launcher.Config{Size: 1}, Alone: true,
 	})
 	if err != why || report.State != observe.Failed {
 		t.Errorf("%v, report %+v", err, report)

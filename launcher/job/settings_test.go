@@ -4,12 +4,12 @@ import (
 	"maps"
 	"testing"
 
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // The options that name outputs count as settings, too.
 func TestSettings(t *testing.T) {
-	o := Options{Recipe: ranks.Recipe{Format: "JPG"}, Many: &Many{Pages: true, Name: "{n}.png"}}
+	o := Options{Recipe: recipe.Recipe{Format: "JPG"}, Many: &Many{Pages: true, Name: "{n}.png"}}
 	if got, want := o.Settings(), (map[string]string{"format": "jpeg", "page": "all", "output-name": "{n}.png"}); !maps.Equal(got, want) {
 		t.Errorf("%v; want %v", got, want)
 	}

@@ -9,6 +9,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // openTable prepares the table of objects of one picture, or returns an output that does nothing. Each attempt
@@ -33,7 +34,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*ou
 	if errors.Is(err, local.ErrStream) {
 		return new(output), mistake("table", "%s is not a regular file; name a file such as objects.csv", r.Table)
 	} else if err != nil {
-		return new(output), cmp.Or[error](context.Cause(ctx), &ranks.OutputError{Name: r.Table, Err: err})
+		return new(output), cmp.Or[error](context.Cause(ctx), &sink.Error{Name: r.Table, Err: err})
 	}
 	return &output{File: ranks.File{Name: r.Table, Path: target.Draft(), Store: r.Store, Private: o.Private}, target: target}, nil
 }

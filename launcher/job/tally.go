@@ -20,8 +20,8 @@ import (
 	"halorun/internal/storage/remote"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // tally counts how the pictures of a job end. It follows the records of the dispatcher.
@@ -83,7 +83,7 @@ func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
 	if name := f.Many.Log; name != "" {
 		details, stop, err := files.Create(ctx, name)
 		if err != nil {
-			return nil, &ranks.OutputError{Name: name, Err: err}
+			return nil, &sink.Error{Name: name, Err: err}
 		}
 		t.details, t.stop = details, stop
 	}
@@ -273,7 +273,7 @@ func (t *tally) writeFailed(ctx context.Context, to anywhere.Store, hasFailed bo
 		}
 	}
 	if err != nil {
-		return name, &ranks.OutputError{Name: name, Err: err}
+		return name, &sink.Error{Name: name, Err: err}
 	}
 	return name, nil
 }

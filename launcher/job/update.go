@@ -13,9 +13,9 @@ import (
 	"halorun/internal/version"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
 	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
+	"halorun/ranks/sink"
 )
 
 // updatesName begins the name of the journal of all jobs with Many.Update that have the same INPUT,
@@ -37,7 +37,7 @@ func (f *manyRun) readUpdates(ctx context.Context) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // this would be the first job
 	} else if err != nil {
-		return &ranks.OutputError{Name: f.updates(), Err: err}
+		return &sink.Error{Name: f.updates(), Err: err}
 	}
 	defer journal.Close()
 	f.earlier, err = folder.ReadEarlier(journal, f.id, machine.Boot(), version.Exact())
@@ -63,11 +63,11 @@ func (f *manyRun) openStoredUpdates(ctx context.Context) error {
 	if errors.Is(err, jobs.ErrRuns) {
 		return f.updatesRun()
 	} else if err != nil {
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return &sink.Error{Name: f.Output, Err: err}
 	}
 	if err := f.mirrorJournal(ctx, lease, f.compactJournal); err != nil {
 		_ = lease.Release() // the next job then waits a few seconds
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return &sink.Error{Name: f.Output, Err: err}
 	}
 	f.mirrored.release = lease.Release
 	return nil
@@ -79,7 +79,7 @@ func (f *manyRun) updatesRun() error {
 
 // openUpdates opens the journal, and creates OUTPUT for it. No other job can open it meanwhile.
 func (f *manyRun) openUpdates() (*os.File, error) {
-	failed := func(name string, err error) error { return &ranks.OutputError{Name: name, Err: err} }
+	failed := func(name string, err error) error { return &sink.Error{Name: name, Err: err} }
 	if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, failed(f.Output, err)
 	}

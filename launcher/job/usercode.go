@@ -10,6 +10,7 @@ import (
 	"halorun/kernels"
 	"halorun/launcher/member"
 	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // loadCode sets r.code if the operations have python or exec.
@@ -64,7 +65,7 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		record.setRows(tried.Output.Height)
 		_, most := p.draftSize()
 		if size, _ := tried.Output.Size(); size > most && storage.IsAddress(r.Output) {
-			r.stop(&ranks.OutputError{Name: r.Output, Err: fmt.Errorf(
+			r.stop(&sink.Error{Name: r.Output, Err: fmt.Errorf(
 				"the upload was begun for at most %d bytes, but the result has %d; give type and bands of python or exec, or choose Zarr", most, size)})
 		}
 	}

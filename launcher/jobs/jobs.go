@@ -59,7 +59,7 @@ type Job struct {
 
 	// Settings are the options that affect OUTPUT. Jobs of version 4260c46 have none.
 	Settings  map[string]string `json:"settings,omitempty"`
-	Revisions map[string]int    `json:"revisions,omitempty"` // as in ranks.Revisions
+	Revisions map[string]int    `json:"revisions,omitempty"` // as in recipe.Revisions
 	// Hosts are the hosts of the hostfile, one line each, in case it cannot be read again.
 	Hosts []string `json:"hosts,omitempty"`
 	// Uploads has the unfinished outputs of large pictures among many, by their addresses. Remove lists them, too.

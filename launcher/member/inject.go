@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/launcher/client"
-	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // Injection is a failure that a test injects.
@@ -65,11 +65,11 @@ func newInjector(todo []Injection, self *client.Rank) *injector {
 }
 
 // probe returns the functions that the rank calls at its steps.
-func (i *injector) probe() ranks.Probe {
+func (i *injector) probe() meter.Probe {
 	if len(i.todo) == 0 {
-		return ranks.Probe{}
+		return meter.Probe{}
 	}
-	return ranks.Probe{At: i.at, Fault: i.fault, Corrupt: i.corrupt}
+	return meter.Probe{At: i.at, Fault: i.fault, Corrupt: i.corrupt}
 }
 
 // enter begins an epoch.

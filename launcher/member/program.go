@@ -8,6 +8,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/ranks"
 	"halorun/ranks/folder"
+	"halorun/ranks/meter"
 )
 
 // program is the work of a rank: its share of one picture, or of many pictures.
@@ -18,7 +19,7 @@ type program struct {
 	code *codeUsage // nil without python and exec
 }
 
-func newProgram(began time.Time, spec Spec, probe ranks.Probe) *program {
+func newProgram(began time.Time, spec Spec, probe meter.Probe) *program {
 	p := &program{spec: spec}
 	if spec.Code != nil {
 		p.code = new(codeUsage)

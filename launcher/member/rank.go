@@ -11,6 +11,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/secret"
 	"halorun/internal/storage"
@@ -18,7 +19,8 @@ import (
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/sink"
 )
 
 // attach connects this process to its agent, and returns the job's description.
@@ -51,7 +53,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 		c = &spec.Folder.Checkpoint
 	}
 	*c = localCheckpoint(*c)
-	if c.Mode != ranks.CheckpointOff && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
+	if c.Mode != checkpoint.Off && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
 		// On other hosts the launcher does not remove old jobs, so one rank does.
 		pruneBeside(ctx, c.Dir, self.Host)
 	}
@@ -66,7 +68,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 		return runMany(self, inject, r)
 	}
 	switch err := runOne(self, inject, r); {
-	case errors.Is(err, client.ErrReleased) && spec.Job.Checkpoint.Mode != ranks.CheckpointOff:
+	case errors.Is(err, client.ErrReleased) && spec.Job.Checkpoint.Mode != checkpoint.Off:
 		r.Close()
 		_ = jobs.Sweep(spec.Job.Checkpoint.Dir) // Prune removes what is left
 	case err != errReported && self.Context().Err() == nil:
@@ -145,7 +147,7 @@ func status(err error) int {
 		return control.StatusStart
 	case errors.As(err, new(*raster.InputError)):
 		return control.StatusInput
-	case errors.As(err, new(*ranks.UsageError)):
+	case errors.As(err, new(*recipe.UsageError)):
 		return control.StatusUsage
 	}
 	return control.StatusFailed
@@ -161,8 +163,8 @@ func isConsequence(err error) bool {
 // otherwise it returns err.
 func Cause(err error) error {
 	var input *raster.InputError
-	var output *ranks.OutputError
-	var usage *ranks.UsageError
+	var output *sink.Error
+	var usage *recipe.UsageError
 	switch {
 	case errors.As(err, &input):
 		return input
@@ -175,8 +177,8 @@ func Cause(err error) error {
 }
 
 // localCheckpoint completes the checkpoint folder with this host's default.
-func localCheckpoint(c ranks.Checkpoint) ranks.Checkpoint {
-	if c.Mode == ranks.CheckpointOff || filepath.IsAbs(c.Dir) {
+func localCheckpoint(c checkpoint.Options) checkpoint.Options {
+	if c.Mode == checkpoint.Off || filepath.IsAbs(c.Dir) {
 		return c
 	}
 	c.Dir = filepath.Join(jobs.HostRoot(), c.Dir)

@@ -9,19 +9,19 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"halorun/internal/recipe"
 	"halorun/internal/secret"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
-	"halorun/ranks"
 )
 
 // retrying is a rank's processes for user code. A block that fails there is sent to another rank, which the launcher
 // chooses. So the code above it sees only errors that have occurred twice, in any kind of job.
 type retrying struct {
-	ranks.Workers
+	recipe.Workers
 	self *client.Rank
 	many bool                // the job has many pictures
 	turn *semaphore.Weighted // held during a retry
@@ -41,7 +41,7 @@ type call struct {
 
 // outcome is how a call has ended on the other rank. The samples of its result follow it.
 type outcome struct {
-	Kind   ranks.Kind    // after a trial
+	Kind   recipe.Kind   // after a trial
 	Failed bool          // with or without an Error
 	Error  *worker.Error // nil if the code could not be started
 	host   string        // "" if no rank was there to try it
@@ -83,7 +83,7 @@ func (r *retrying) Call(ctx context.Context, code kernels.UserCode, b worker.Blo
 }
 
 // here makes a call on this rank.
-func (r *retrying) here(ctx context.Context, c call, result []byte) (found ranks.Kind, err error) {
+func (r *retrying) here(ctx context.Context, c call, result []byte) (found recipe.Kind, err error) {
 	if !c.Trial {
 		return found, r.Workers.Call(ctx, c.Code, c.Block, result)
 	}
@@ -91,7 +91,7 @@ func (r *retrying) here(ctx context.Context, c call, result []byte) (found ranks
 	return found, err
 }
 
-func (r *retrying) compute(ctx context.Context, c call, result []byte) (ranks.Kind, error) {
+func (r *retrying) compute(ctx context.Context, c call, result []byte) (recipe.Kind, error) {
 	found, err := r.here(ctx, c, result)
 	failure, failed := errors.AsType[*worker.Error](err)
 	switch {
@@ -126,9 +126,9 @@ func (r *retrying) countFailure() int {
 }
 
 // retry has another rank make a call that has ended with failure here.
-func (r *retrying) retry(ctx context.Context, c call, result []byte, failure error) (ranks.Kind, error) {
+func (r *retrying) retry(ctx context.Context, c call, result []byte, failure error) (recipe.Kind, error) {
 	if r.turn.Acquire(ctx, 1) != nil {
-		return ranks.Kind{}, context.Cause(ctx)
+		return recipe.Kind{}, context.Cause(ctx)
 	}
 	defer r.turn.Release(1)
 	select {

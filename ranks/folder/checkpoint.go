@@ -13,7 +13,9 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/sink"
 )
 
 // Keeper keeps the unfinished outputs of large pictures for later attempts at a job.
@@ -55,7 +57,7 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, o)
 	}
 	if err != nil {
-		return nil, &ranks.OutputError{Name: e.Out, Err: ofStore(path, err, true)}
+		return nil, &sink.Error{Name: e.Out, Err: ofStore(path, err, true)}
 	}
 	j.Checkpoint, j.Output.Path = c, out.Draft()
 	return out, nil
@@ -95,16 +97,16 @@ func (l *largeJob) checkInput(ctx context.Context) error {
 // removeLedger removes this host's segments whose names begin with prefix. Those that cannot be removed
 // stay until old jobs are pruned.
 func (j *Job) removeLedger(prefix string) {
-	if j.Mode == ranks.CheckpointOff {
+	if j.Checkpoint.Mode == checkpoint.Off {
 		return
 	}
-	names, _ := ledger.Segments(j.Dir)
+	names, _ := ledger.Segments(j.Checkpoint.Dir)
 	for _, name := range names {
 		if strings.HasPrefix(name, prefix) {
-			_ = os.Remove(filepath.Join(j.Dir, name))
+			_ = os.Remove(filepath.Join(j.Checkpoint.Dir, name))
 		}
 	}
 	if prefix == ledgerPrefix {
-		_ = os.Remove(j.Dir) // fails where the folder has the job's description
+		_ = os.Remove(j.Checkpoint.Dir) // fails where the folder has the job's description
 	}
 }

@@ -17,9 +17,12 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/machine"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
+	"halorun/ranks/meter"
 )
 
 // end is one end of a link in memory.
@@ -130,9 +133,9 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 	a := &attempt{t: t, photos: p, setup: s, results: make(chan result), steps: func(int) int64 { return 0 }}
 	a.job = folder.Job{
 		Output: out, Temp: filepath.Join(out, folder.TempName("12345678")),
-		Recipe:  ranks.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: p.ops, Quality: 90},
+		Recipe:  recipe.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: p.ops, Quality: 90},
 		Threads: s.threads, Large: s.large, Memory: folder.DefaultMemory,
-		Checkpoint: ranks.Checkpoint{Mode: ranks.CheckpointEvery, Every: time.Hour, Dir: log.Name() + "-ledger", Name: fmt.Sprint(time.Now().UnixNano()), Resume: true},
+		Checkpoint: checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: log.Name() + "-ledger", Name: fmt.Sprint(time.Now().UnixNano()), Resume: true},
 	}
 	if change != nil {
 		change(&a.job)
@@ -239,7 +242,7 @@ func (a *attempt) start(seat int) {
 	p := &process{id: a.nextID, link: theirs, fate: commtest.NewFate(), enter: make(chan folder.Epoch, 100), kill: kill}
 	a.nextID++
 	a.seats[seat] = p
-	p.Member = folder.New(time.Now(), ranks.Probe{At: func(step string, _ int) {
+	p.Member = folder.New(time.Now(), meter.Probe{At: func(step string, _ int) {
 		if a.at != nil {
 			a.at(step)
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/testsample"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/folder"
 )
 
@@ -40,9 +40,9 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				a := p.begin(t, s, out, log, func(j *folder.Job) {
 					switch seed % 16 {
 					case 0:
-						j.Mode = ranks.CheckpointAll
+						j.Checkpoint.Mode = checkpoint.All
 					case 1:
-						j.Every = time.Millisecond
+						j.Checkpoint.Every = time.Millisecond
 					case 2:
 						j.Memory = 5 << 20 // one picture at a time
 					case 3:

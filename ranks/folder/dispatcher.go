@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"halorun/internal/backlog"
-	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
+	"halorun/ranks/sink"
 )
 
 // Dispatcher deals out pictures to members and records how they end. Its methods are safe for
@@ -356,7 +356,7 @@ func (d *Dispatcher) prepare() error {
 		if d.job.inStore() {
 			d.job.Store.Remote.AllowWrites(d.job.Output)
 		} else if d.mark, d.beginErr = makeMark(d.job); d.beginErr != nil {
-			d.beginErr = &ranks.OutputError{Name: d.job.Output, Err: d.beginErr}
+			d.beginErr = &sink.Error{Name: d.job.Output, Err: d.beginErr}
 			return
 		}
 		d.store.begin(context.Background(), d.job, "d", true)

@@ -16,7 +16,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 	"halorun/internal/worker"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // transient lists the errors that may disappear on a retry.
@@ -63,9 +63,9 @@ func (j *Job) fatal(err error) error {
 	if fault := hostFault(err); fault != nil {
 		return fault
 	}
-	var out *ranks.OutputError
+	var out *sink.Error
 	if errors.As(err, &out) && stopsAllOutputs(err) && !j.Serves {
-		return &ranks.OutputError{Name: j.Output, Err: out.Err}
+		return &sink.Error{Name: j.Output, Err: out.Err}
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func failed(e *Entry, err error) *Record {
 		r.Paged, r.Reason = true, pages.Count()+"; start a new job with option page=all"
 	}
 	var errno syscall.Errno
-	var out *ranks.OutputError
+	var out *sink.Error
 	if errors.As(err, &errno) || errors.As(err, &out) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || isTransient(err) {
 		r.Kind = IOError
 	}

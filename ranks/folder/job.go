@@ -13,11 +13,12 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/kernels"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 )
 
 // Job describes a job on many pictures. The Dispatcher and all members have the same Job.
@@ -31,10 +32,10 @@ type Job struct {
 	Fsync    bool   `json:"fsync"`
 
 	Store   anywhere.Store `json:"-"` // this process's way to inputs and outputs
-	Workers ranks.Workers  `json:"-"` // of this process; nil without python and exec
+	Workers recipe.Workers `json:"-"` // of this process; nil without python and exec
 	code    kernels.Chain  // of Recipe, if it has python or exec; otherwise nil
 
-	ranks.Recipe // of each picture without its own; without a Format, the name of the output decides
+	recipe.Recipe // of each picture without its own; without a Format, the name of the output decides
 	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes
 	// such a picture, however large it is.
 	Features bool `json:"features,omitempty"`
@@ -67,7 +68,7 @@ type Job struct {
 	Serves bool `json:"serves"`
 
 	// Checkpoint is for the journal, and for the tiles of large pictures.
-	ranks.Checkpoint `json:"checkpoint"`
+	Checkpoint checkpoint.Options `json:"checkpoint"`
 }
 
 // Defaults and minimum for pictures that one lane computes alone.
@@ -100,10 +101,10 @@ const DefaultPatience = 2
 func (j *Job) lanes() int { return max(1, j.Threads) }
 
 // durable reports whether an output must be on the disk before it is recorded as done.
-func (j *Job) durable() bool { return j.Fsync || j.Mode == ranks.CheckpointAll }
+func (j *Job) durable() bool { return j.Fsync || j.Checkpoint.Mode == checkpoint.All }
 
 // recipe returns what to do with a picture.
-func (j *Job) recipe(e *Entry) ranks.Recipe {
+func (j *Job) recipe(e *Entry) recipe.Recipe {
 	r := *cmp.Or(e.Recipe, &j.Recipe)
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
 	return r
@@ -152,7 +153,7 @@ type Entry struct {
 	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another picture has not held for this one
 	Among    int  `json:"among,omitempty"`     // the number of pictures of a job that has more ranks; otherwise 0
 
-	Recipe *ranks.Recipe `json:"recipe,omitempty"` // nil: as in Job
+	Recipe *recipe.Recipe `json:"recipe,omitempty"` // nil: as in Job
 	// Time limits how long a rank may compute the picture; 0 means no limit.
 	Time time.Duration `json:"time,omitempty"`
 
@@ -240,8 +241,8 @@ type Record struct {
 	OutputTag string `json:"output_tag,omitempty"` // the ETag of the output, or a checksum of those of its objects
 	Outage    int    `json:"outage,omitempty"`     // the weight of a store's error; see fullOutage
 
-	Revisions ranks.Revisions `json:"revisions,omitempty"` // of the code that made the output
-	Build     string          `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
+	Revisions recipe.Revisions `json:"revisions,omitempty"` // of the code that made the output
+	Build     string           `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
 	// Chain is the ChainSum of the operations if the picture is deep or has nodata. The identity of a job may
 	// not tell an omitted level from its default for 8 bits.
 	Chain string `json:"chain,omitempty"`

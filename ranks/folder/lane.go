@@ -10,7 +10,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // lane is one thread of a rank. It has three goroutines: while one computes a picture, the others
@@ -283,7 +283,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 				err = ofStore(l.job.Output, w.out.commit(r), true)
 			}
 			if err != nil {
-				err = &ranks.OutputError{Name: w.Out, Err: err}
+				err = &sink.Error{Name: w.Out, Err: err}
 			}
 			return err
 		})

@@ -10,6 +10,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/backlog"
 	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // newLargeJob returns the job in which all members compute a large picture.
@@ -159,7 +160,7 @@ func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.Worl
 		}
 		defer s.memory.Release(half)
 	}
-	job.Checkpoint.Dir = s.job.Dir // on this host
+	job.Checkpoint.Dir = s.job.Checkpoint.Dir // on this host
 	job.Use(s.job.Store)
 	job.Caller.Workers = s.job.Workers
 	s.atPicture(l.Entry)
@@ -186,7 +187,7 @@ func (s *sharing) end(over bool) {
 		if over {
 			s.job.removeLedger(p.prefix)
 			if e := s.epochs.get(); e.Rank == e.Head {
-				s.job.RemoveMirrored(s.ctx, p.prefix)
+				s.job.Checkpoint.RemoveMirrored(s.ctx, p.prefix)
 			}
 		}
 	})
@@ -208,7 +209,7 @@ func (s *sharing) close() {
 }
 
 // setShare makes r, which may be nil, the work on the present large picture.
-func (m *meter) setShare(r *ranks.Rank) {
+func (m *tally) setShare(r *ranks.Rank) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.share != r {
@@ -218,7 +219,7 @@ func (m *meter) setShare(r *ranks.Rank) {
 }
 
 // shared returns the result of the present large picture so far, or nil.
-func (m *meter) shared() *ranks.Result {
+func (m *tally) shared() *ranks.Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.share == nil {
@@ -231,7 +232,7 @@ func (m *meter) shared() *ranks.Result {
 func (j *Job) verdict(e *Entry, err error) verdict {
 	if errors.Is(err, ranks.ErrInputChanged) {
 		err = errChanged // a later attempt begins again
-	} else if errors.As(err, new(*ranks.OutputError)) && !errors.As(err, new(*storeError)) {
+	} else if errors.As(err, new(*sink.Error)) && !errors.As(err, new(*storeError)) {
 		err = ofStore(j.Output, err, true)
 	}
 	return verdict{Failed: failed(e, err), Fatal: j.fatal(err) != nil}

@@ -14,7 +14,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/testsample"
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/folder"
 )
 
@@ -32,7 +32,7 @@ func TestPyramidsSameBytes(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, uint64(i)))
 			change := func(j *folder.Job) {
-				j.Format, j.Block, j.Update, j.Mode = format, 32, true, ranks.CheckpointOff
+				j.Format, j.Block, j.Update, j.Checkpoint.Mode = format, 32, true, checkpoint.Off
 			}
 			var want map[string]string
 			for _, s := range []setup{

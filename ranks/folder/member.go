@@ -14,14 +14,15 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // Member is the work of one process on many pictures.
 type Member struct {
 	began             time.Time
-	probe             ranks.Probe
+	probe             meter.Probe
 	boot              string
-	meter             meter
+	meter             tally
 	store             store
 	memory            *semaphore.Weighted
 	spare             *semaphore.Weighted // of spareBytes
@@ -50,7 +51,7 @@ type Member struct {
 }
 
 // New returns a new Member. The process started at began.
-func New(began time.Time, p ranks.Probe) *Member {
+func New(began time.Time, p meter.Probe) *Member {
 	return &Member{began: began, probe: p, boot: machine.Boot(), working: make(map[int]*work), ended: make(chan struct{})}
 }
 
@@ -286,8 +287,8 @@ func (m *Member) Result() *Result {
 	return r
 }
 
-// meter adds up times. It is safe for concurrent use.
-type meter struct {
+// tally adds up times. It is safe for concurrent use.
+type tally struct {
 	started, wait, read, compute, gather, write atomic.Int64
 	pictures, decoded                           atomic.Int64
 	once                                        sync.Once
@@ -303,7 +304,7 @@ type meter struct {
 // metered is a Link whose bytes are counted.
 type metered struct {
 	Link
-	*meter
+	*tally
 }
 
 func (l metered) Send(ctx context.Context, b []byte) error {
@@ -317,14 +318,14 @@ func (l metered) Recv(ctx context.Context) ([]byte, error) {
 	return b, err
 }
 
-func (m *meter) start(began time.Time) {
+func (m *tally) start(began time.Time) {
 	m.once.Do(func() { m.started.Store(int64(time.Since(began))) })
 }
 
 // since adds the time since began to sum.
 func since(sum *atomic.Int64, began time.Time) { sum.Add(int64(time.Since(began))) }
 
-func (m *meter) report() ranks.Report {
+func (m *tally) report() ranks.Report {
 	sec := func(n *atomic.Int64) float64 { return time.Duration(n.Load()).Seconds() }
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -340,7 +341,7 @@ func (m *meter) report() ranks.Report {
 }
 
 // addShare adds the work on the present large picture to a report. m.mu must be held.
-func (m *meter) addShare(to *ranks.Report) {
+func (m *tally) addShare(to *ranks.Report) {
 	if m.share != nil {
 		r := m.share.Report()
 		r.Seconds.Start, to.Transport = 0, r.Transport

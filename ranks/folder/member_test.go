@@ -16,9 +16,11 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
+	"halorun/ranks/meter"
 )
 
 // picture writes a PPM or PGM with blobs and noise.
@@ -51,10 +53,10 @@ func alone(t testing.TB, in, format string, ops []string) []byte {
 		t.Fatal(err)
 	}
 	job := ranks.Job{
-		Input: ranks.File{Name: in, Path: in}, Output: ranks.File{Name: out, Path: out}, Recipe: ranks.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{MaxPixels: 1 << 30}},
+		Input: ranks.File{Name: in, Path: in}, Output: ranks.File{Name: out, Path: out}, Recipe: recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{MaxPixels: 1 << 30}},
 	}
 	commtest.Run(t, 1, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		r := ranks.New(time.Now(), ranks.Probe{})
+		r := ranks.New(time.Now(), meter.Probe{})
 		defer r.Close()
 		return r.Run(ctx, w, key, job)
 	})
@@ -72,8 +74,8 @@ type photos struct {
 	outputs  map[string][]byte // expected outputs by name
 	failures []string          // names of inputs that must fail
 
-	poison map[string]int64         // number of pixels by base name, for pictures that end their rank
-	tasks  map[string]*ranks.Recipe // by name, for pictures with their own task
+	poison map[string]int64          // number of pixels by base name, for pictures that end their rank
+	tasks  map[string]*recipe.Recipe // by name, for pictures with their own task
 }
 
 // poisoned returns the same folder, but the given pictures end their rank.
@@ -236,7 +238,7 @@ func TestSameBytes(t *testing.T) {
 // TestOwnTasks checks that pictures of one shape do not share what their tasks do.
 func TestOwnTasks(t *testing.T) {
 	t.Parallel()
-	p := &photos{dir: t.TempDir(), ops: []string{"invert"}, outputs: make(map[string][]byte), tasks: make(map[string]*ranks.Recipe)}
+	p := &photos{dir: t.TempDir(), ops: []string{"invert"}, outputs: make(map[string][]byte), tasks: make(map[string]*recipe.Recipe)}
 	for i, ops := range [][]string{nil, {"blur:size=3"}, {"blur:size=5"}, {"resize:width=20"}, {"blur:size=3", "invert"}, {}} {
 		name := fmt.Sprintf("%c.ppm", 'a'+i)
 		in := filepath.Join(p.dir, name)
@@ -245,7 +247,7 @@ func TestOwnTasks(t *testing.T) {
 			p.outputs[name] = alone(t, in, "ppm", p.ops)
 			continue
 		}
-		p.tasks[name] = &ranks.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: ops, Quality: 90}
+		p.tasks[name] = &recipe.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: ops, Quality: 90}
 		p.outputs[name] = alone(t, in, "ppm", ops)
 	}
 	for _, large := range []int64{folder.DefaultLarge, 1000} {

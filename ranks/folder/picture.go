@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 func kernelPath() string { return kernels.Path() }
@@ -27,7 +29,7 @@ type work struct {
 	began   time.Time
 	file    storage.File
 	reader  *raster.Reader
-	picture *ranks.Picture
+	picture *recipe.Picture
 	chain   string // as in Record
 	size    int64  // of the input when it was opened
 	modTime int64
@@ -173,27 +175,27 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
 		return err
 	}
-	recipe := m.job.recipe(w.Entry)
-	ops, notices, err := ranks.Trimmed(ctx, recipe.Ops, w.reader)
+	asked := m.job.recipe(w.Entry)
+	ops, notices, err := recipe.Trimmed(ctx, asked.Ops, w.reader)
 	if err != nil {
 		return err
 	}
 	if m.job.code.Untried() >= 0 {
-		return m.planTried(ctx, w, recipe, ops, notices)
+		return m.planTried(ctx, w, asked, ops, notices)
 	}
-	return m.plan(w, recipe, ops, notices...)
+	return m.plan(w, asked, ops, notices...)
 }
 
 // plan describes the picture with the operations that are computed, and decides whether it is large.
-func (m *Member) plan(w *work, recipe ranks.Recipe, ops []string, notices ...string) error {
-	chain, err := m.pictures.describe(recipe, ops, w.Out, w.reader)
+func (m *Member) plan(w *work, asked recipe.Recipe, ops []string, notices ...string) error {
+	chain, err := m.pictures.describe(asked, ops, w.Out, w.reader)
 	if err != nil {
 		return err
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
 	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w.Entry)
 	if !w.picture.Input.IsPlain() {
-		w.chain = ChainSum(recipe.Ops)
+		w.chain = ChainSum(asked.Ops)
 	}
 	if w.remote {
 		w.need += w.size
@@ -203,7 +205,7 @@ func (m *Member) plan(w *work, recipe ranks.Recipe, ops []string, notices ...str
 	codecs, whole := w.picture.Least+w.picture.Output.Beside(), m.job.callsWhole()
 	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && (whole || codecs > m.job.Memory/2)
 	if m.job.Features {
-		w.picture.Input.Notices = ranks.FeatureNotices(w.picture.Input.Notices)
+		w.picture.Input.Notices = recipe.FeatureNotices(w.picture.Input.Notices)
 		if m.job.Limit > 0 && chain.memory > m.job.Memory {
 			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (chain.memory+ranks.ProgramBytes)>>20+1)}
 		}
@@ -244,7 +246,7 @@ type pictures struct {
 
 // description describes the chain for pictures of one shape.
 type description struct {
-	*ranks.Picture
+	*recipe.Picture
 	notices []string
 	memory  int64 // bytes that a lane needs, without the decoder
 }
@@ -268,8 +270,8 @@ type shape struct {
 const maxShapes = 64
 
 // describe returns the description of a recipe for a picture. ops are its operations after
-// ranks.Trimmed.
-func (p *pictures) describe(r ranks.Recipe, ops []string, out string, in *raster.Reader) (*description, error) {
+// recipe.Trimmed.
+func (p *pictures) describe(r recipe.Recipe, ops []string, out string, in *raster.Reader) (*description, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)
 		return nil, err
@@ -346,7 +348,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	w.picture.Watcher = &w.watcher
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
-		return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
+		return &sink.Error{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
 	}
 	to := m.job.writer(m.store.ctx, w.out.file, w.picture.Output)
 	defer to.Abort()
@@ -359,7 +361,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 			err = do()
 		}
 		if err != nil {
-			return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
+			return &sink.Error{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
 		}
 		return nil
 	}

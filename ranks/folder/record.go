@@ -11,16 +11,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/ranks"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
 )
 
 // recorder writes the journal. If that fails, the job continues without a journal.
 type recorder struct {
 	job    *Job
-	log    *journal.Log // nil: no journal
-	pacer  *ranks.Pacer // for commits
-	closed bool         // guarded by pacer.Hold
+	log    *journal.Log      // nil: no journal
+	pacer  *checkpoint.Pacer // for commits
+	closed bool              // guarded by pacer.Hold
 	syncs  sync.WaitGroup
 	broken atomic.Pointer[error]
 	fresh  []*Record   // for Dispatcher.Recorded
@@ -28,7 +28,7 @@ type recorder struct {
 }
 
 func newRecorder(j *Job, log *journal.Log) *recorder {
-	return &recorder{job: j, log: log, pacer: ranks.NewPacer(j.Mode, j.Every), loose: make(loosePieces)}
+	return &recorder{job: j, log: log, pacer: checkpoint.NewPacer(j.Checkpoint.Mode, j.Checkpoint.Every), loose: make(loosePieces)}
 }
 
 // add records how a picture ended. It makes the recorded outputs durable if a commit is due.
@@ -47,9 +47,9 @@ func (c *recorder) add(r *Record) {
 		err = c.log.Append(b)
 	}
 	c.check(err)
-	switch c.job.Mode {
-	case ranks.CheckpointOff:
-	case ranks.CheckpointAll: // the outputs are on the disk already
+	switch c.job.Checkpoint.Mode {
+	case checkpoint.Off:
+	case checkpoint.All: // the outputs are on the disk already
 		c.syncs.Go(func() { c.check(c.log.Sync()) }) // several records share one
 	default:
 		c.pacer.Go(func() { c.check(c.syncAll()) })

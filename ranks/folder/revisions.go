@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/version"
 	"halorun/kernels"
-	"halorun/ranks"
 )
 
 // Build returns the Record.Build of this program.
@@ -19,14 +19,14 @@ var Build = sync.OnceValue(version.Build)
 // Reviser finds the revisions of pictures without computing them. The zero value is ready for use.
 type Reviser struct{ pictures pictures }
 
-// Corrections returns the corrections that apply to a picture: see ranks.Revisions. It fails if the
+// Corrections returns the corrections that apply to a picture: see recipe.Revisions. It fails if the
 // picture cannot be read.
-func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry) ([]string, error) {
+func (v *Reviser) Corrections(ctx context.Context, asked recipe.Recipe, e *Entry) ([]string, error) {
 	f, err := e.Open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	j := Job{Recipe: recipe, Memory: math.MaxInt64}
+	j := Job{Recipe: asked, Memory: math.MaxInt64}
 	in, err := raster.Open(f, "", j.reading(e).Unmeasured())
 	if err != nil {
 		f.Close()
@@ -34,9 +34,9 @@ func (v *Reviser) Corrections(ctx context.Context, recipe ranks.Recipe, e *Entry
 	}
 	defer in.Close()
 	// Trimming reads all pixels, and what remains matters only for descriptions.
-	ops := slices.DeleteFunc(slices.Clone(recipe.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
+	ops := slices.DeleteFunc(slices.Clone(asked.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
 	if in.Info().Meta.HasDescriptions() {
-		if ops, _, err = ranks.Trimmed(ctx, recipe.Ops, in); err != nil {
+		if ops, _, err = recipe.Trimmed(ctx, asked.Ops, in); err != nil {
 			return nil, err
 		}
 	}

@@ -113,7 +113,7 @@ func (j *Job) tableFile() ranks.File {
 	return ranks.File{Name: "a scratch file for the table"}
 }
 
-// alone is ranks.Picture.Alone, with the table if the job has one.
+// alone is recipe.Picture.Alone, with the table if the job has one.
 func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
 	progress := m.progress(ctx, w.Entry, w.pixels())
 	if !m.job.Table {

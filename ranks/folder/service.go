@@ -16,7 +16,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // service is the Dispatcher's work for one member.
@@ -316,7 +316,7 @@ func (s *service) commit(f *incoming) {
 		s.finish(r)
 		return
 	}
-	err := &ranks.OutputError{Name: r.Out, Err: f.err}
+	err := &sink.Error{Name: r.Out, Err: f.err}
 	if fatal := s.job.fatal(err); fatal != nil {
 		s.Fail(fatal)
 		return

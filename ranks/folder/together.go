@@ -8,7 +8,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/ranks"
+	"halorun/ranks/sink"
 )
 
 // together is the large picture that all members compute. Dispatcher.mu guards it.
@@ -153,7 +153,7 @@ func (g *together) lose(s *service, died bool, how error) {
 func (g *together) fail(v verdict) {
 	d := g.dispatcher
 	if v.Fatal {
-		d.fail(&ranks.OutputError{Name: d.job.Output, Err: errors.New(v.Failed.Reason)})
+		d.fail(&sink.Error{Name: d.job.Output, Err: errors.New(v.Failed.Reason)})
 	} else if g.failure == nil {
 		g.failure = v.Failed
 		d.forgetLarge(false)
@@ -176,7 +176,7 @@ func (g *together) commit() {
 	err := g.job.checkInput(d.store.ctx)
 	if err == nil {
 		if err = g.out.commit(&r); err != nil {
-			err = &ranks.OutputError{Name: g.Out, Err: ofStore(d.job.Output, err, true)}
+			err = &sink.Error{Name: g.Out, Err: ofStore(d.job.Output, err, true)}
 		}
 	}
 	d.mu.Lock()

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
-	"halorun/ranks"
 )
 
 // findCode sets j.code.
@@ -27,11 +27,11 @@ func (j *Job) callsWhole() bool {
 }
 
 // caller returns the Caller of a picture.
-func (j *Job) caller(e *Entry) ranks.Caller {
+func (j *Job) caller(e *Entry) recipe.Caller {
 	if j.code == nil {
-		return ranks.Caller{}
+		return recipe.Caller{}
 	}
-	return ranks.Caller{Workers: j.Workers, Name: path.Base(storage.Public(e.In)), Page: j.reading(e).Page}
+	return recipe.Caller{Workers: j.Workers, Name: path.Base(storage.Public(e.In)), Page: j.reading(e).Page}
 }
 
 // startCode waits until this rank has loaded the user's code, or the other ranks have finished all pictures.
@@ -51,8 +51,8 @@ func (m *Member) startCode(ctx context.Context) error {
 
 // Trial is what the trial calls have found for one kind of input.
 type Trial struct {
-	Input   ranks.Kind   `json:"input"`
-	Results []ranks.Kind `json:"results"`
+	Input   recipe.Kind   `json:"input"`
+	Results []recipe.Kind `json:"results"`
 }
 
 // trials has a rank's first Trial for each kind of input.
@@ -63,16 +63,16 @@ type trials struct {
 
 // trialKey has all that decides which kind of block the operations before python or exec produce.
 type trialKey struct {
-	ranks.Kind
+	recipe.Kind
 	alpha, nodata, narrowed bool
 	format                  string
 }
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
-func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, ops, notices []string) error {
+func (m *Member) planTried(ctx context.Context, w *work, asked recipe.Recipe, ops, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{ranks.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, recipe.Format}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, asked.Format}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if w.trialErr != nil {
@@ -83,13 +83,13 @@ func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, op
 		w.borrowed = w.trial != nil
 	}
 	if w.trial == nil {
-		results, err := m.try(ctx, w, recipe, ops)
+		results, err := m.try(ctx, w, asked, ops)
 		if err != nil {
 			return err
 		}
 		w.trial = &Trial{key.Kind, results}
 	}
-	err := m.plan(w, recipe, ranks.WithResults(ops, w.trial.Results), notices...)
+	err := m.plan(w, asked, recipe.WithResults(ops, w.trial.Results), notices...)
 	switch {
 	case err == nil && all.known[key] == nil:
 		all.known[key] = w.trial
@@ -100,7 +100,7 @@ func (m *Member) planTried(ctx context.Context, w *work, recipe ranks.Recipe, op
 }
 
 // try makes the trial calls for a picture.
-func (m *Member) try(ctx context.Context, w *work, recipe ranks.Recipe, ops []string) ([]ranks.Kind, error) {
+func (m *Member) try(ctx context.Context, w *work, recipe recipe.Recipe, ops []string) ([]recipe.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
 	if err := m.plan(w, recipe, ops); errors.As(err, new(*memoryError)) {
 		return nil, err

@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/ranks"
 )
 
 // writer writes the rows of a result to its output.
@@ -19,14 +19,14 @@ type writer interface {
 
 func (j *Job) writer(ctx context.Context, f storage.Writer, out raster.Output) writer {
 	if j.Features {
-		return featureWriter{ranks.NewReduced(out), &storage.Cursor{Context: ctx, Writer: f}}
+		return featureWriter{recipe.NewReduced(out), &storage.Cursor{Context: ctx, Writer: f}}
 	}
 	return raster.NewWriter(ctx, f, out, false)
 }
 
 // featureWriter collects the rows in memory, and writes their encoded features at the end.
 type featureWriter struct {
-	*ranks.Reduced
+	*recipe.Reduced
 	to io.Writer
 }
 

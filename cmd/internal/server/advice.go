@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // clientAdvice replaces advice that needs the command line.
@@ -49,7 +49,7 @@ var serverOptions = map[string]bool{"memory": true, "max-pixels": true, "scratch
 
 func clientCan(advice string) bool {
 	for _, m := range optionName().FindAllStringSubmatch(advice, -1) {
-		if ranks.SettingNamed(m[1]) == nil {
+		if recipe.SettingNamed(m[1]) == nil {
 			return false
 		}
 	}

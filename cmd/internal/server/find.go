@@ -13,8 +13,8 @@ import (
 
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
-	"halorun/ranks"
 	"halorun/ranks/find"
 )
 
@@ -129,13 +129,13 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 
 // reduceQuery has ranks reduce the picture at path as they do for an index.
 // index.Reduce would decode a client's picture in the server's own process.
-func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*ranks.Reduced, error) {
+func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*recipe.Reduced, error) {
 	f, err := local.Open(r.Context(), path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	o := order{Recipe: ranks.FeatureJob(s.Index.samples().ForQuery(f, read)).Recipe}
+	o := order{Recipe: recipe.ForFeatures(s.Index.samples().ForQuery(f, read))}
 	e, err := o.inspect(r.Context(), path, name, nil)
 	if wrong, ok := errors.AsType[*problem](err); ok {
 		wrong.Detail = strings.TrimSuffix(wrong.Detail, ", or all with parameter page=all")
@@ -160,10 +160,10 @@ func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name 
 	if int64(len(samples)) != e.samples {
 		return nil, fmt.Errorf("reduce %s: %d samples for %d pixels", name, len(samples), pixels)
 	}
-	return &ranks.Reduced{Width: e.result.Width, Height: e.result.Height, Channels: len(samples) / pixels, Samples: samples}, nil
+	return &recipe.Reduced{Width: e.result.Width, Height: e.result.Height, Channels: len(samples) / pixels, Samples: samples}, nil
 }
 
-func (s *Server) search(query *ranks.Reduced, q question) ([]matchView, error) {
+func (s *Server) search(query *recipe.Reduced, q question) ([]matchView, error) {
 	x, release := s.Index.use()
 	defer release()
 	described, _ := x.Describe(query)

@@ -14,6 +14,7 @@ import (
 
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -26,7 +27,7 @@ type estimate struct {
 	etag   string // with quotes
 	meant  uint32 // as in store.Remarks
 
-	// Work as in ranks.Picture, and the bytes of memory that one rank needs. Both are too low for
+	// Work as in recipe.Picture, and the bytes of memory that one rank needs. Both are too low for
 	// operations such as trim, whose result only a rank can foresee.
 	work, memory int64
 	// Bytes of the result without compression, and the bytes that its file has at least.
@@ -34,7 +35,7 @@ type estimate struct {
 	pixels         int64     // that are read
 	stack          *stacking // nil unless the result is a stack
 
-	picture       *ranks.Picture
+	picture       *recipe.Picture
 	input, result size // result is that before trim
 }
 
@@ -95,7 +96,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	e.meant = meantSum(chain.Meaning(o.Meant), p)
 	same := *o
 	same.Ops = chain.StringsFor(p.Input.Type, p.Input.Nodata)
-	e.etag, err = same.etag(sum, e.format, ranks.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
+	e.etag, err = same.etag(sum, e.format, recipe.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
 	return e, err
 }
 
@@ -125,7 +126,7 @@ func light(chain kernels.Chain) []string {
 }
 
 // etag identifies the bytes of the result. They depend on nothing else.
-func (o *order) etag(sum []byte, format string, revisions ranks.Revisions) (string, error) {
+func (o *order) etag(sum []byte, format string, revisions recipe.Revisions) (string, error) {
 	same := *o
 	same.Format, same.Read.MaxPixels = format, 0 // a limit does not change the bytes
 	same.Meant, same.Subsampling = nil, same.Settings()["subsampling"]
@@ -137,7 +138,7 @@ func (o *order) etag(sum []byte, format string, revisions ranks.Revisions) (stri
 	b, err := json.Marshal(struct {
 		Input     []byte
 		Order     order
-		Revisions ranks.Revisions
+		Revisions recipe.Revisions
 	}{sum, same, revisions})
 	digest := sha256.Sum256(b)
 	return `"` + hex.EncodeToString(digest[:]) + `"`, err

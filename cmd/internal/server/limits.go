@@ -13,7 +13,7 @@ type Limits struct {
 	Bytes      int64 // of an input
 	Pixels     int64 // of an input and of a result
 	Operations int   // of a chain
-	Work       int64 // of a picture, as estimated by ranks.Picture
+	Work       int64 // of a picture, as estimated by recipe.Picture
 
 	// Requests that are being answered. A client gets half of each, so that it cannot keep the
 	// others out.

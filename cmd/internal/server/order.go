@@ -10,25 +10,25 @@ import (
 	"strings"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels"
-	"halorun/ranks"
 )
 
 // order is the recipe of a request, with operations as kernels.Chain.Open gives them. It is stored with a job. Without a
 // Format, results have that of their input.
 type order struct {
-	ranks.Recipe
+	recipe.Recipe
 	AllPages bool `json:"all_pages,omitempty"` // page=all; only firstPage and inspectAll heed it
 }
 
 // parseOrder reads the parameters of a request. They are named like the flags of 'halorun run'.
 func parseOrder(v url.Values, limits Limits) (o order, err error) {
-	o.Recipe = ranks.Recipe{Ops: []string{}, Quality: raster.DefaultQuality, Read: raster.Options{MaxPixels: limits.Pixels}}
+	o.Recipe = recipe.Recipe{Ops: []string{}, Quality: raster.DefaultQuality, Read: raster.Options{MaxPixels: limits.Pixels}}
 	for name, values := range v {
 		if len(values) > 1 && name != "op" {
 			return o, repeatedParameter(name, values)
 		}
-		switch s := ranks.SettingNamed(name); {
+		switch s := recipe.SettingNamed(name); {
 		case name == "op":
 			err = o.parseOps(values, limits)
 		case name == "page" && values[0] == "all":
@@ -118,7 +118,7 @@ func (o *order) query() string {
 	if o.AllPages {
 		texts["page"] = "all"
 	}
-	for _, s := range ranks.Settings {
+	for _, s := range recipe.Settings {
 		add(s.Name, texts[s.Name])
 	}
 	return strings.Join(all, "&")

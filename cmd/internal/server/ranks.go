@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // Ranks compute pictures.
@@ -56,7 +56,7 @@ type Picture struct {
 
 	Name          string // of the input, for messages
 	Input, Output string // paths; Output does not exist yet
-	ranks.Recipe         // with a Format
+	recipe.Recipe        // with a Format
 
 	Time time.Duration // most time for computing it
 

@@ -9,8 +9,8 @@ import (
 	"unicode/utf16"
 
 	"halorun/cmd/internal/server/store"
+	"halorun/internal/recipe"
 	"halorun/kernels"
-	"halorun/ranks"
 )
 
 // maxNotice limits one notice, in characters.
@@ -39,8 +39,8 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 }
 
 // meantSum returns store.Remarks.Meant. It is 0 unless the request causes or silences a notice without changing the bytes.
-func meantSum(chain kernels.Chain, p *ranks.Picture) uint32 {
-	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n string) bool { return !ranks.IsAboutIdleOption(n) })
+func meantSum(chain kernels.Chain, p *recipe.Picture) uint32 {
+	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n string) bool { return !recipe.IsAboutIdleOption(n) })
 	return crc32.ChecksumIEEE([]byte(strings.Join(append(idle, chain.Meant()...), "\n")))
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"halorun/cmd/internal/server/store"
 	"halorun/internal/codec/metadata"
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 func noticesIn(t *testing.T, h http.Header) (all []string) {
@@ -73,7 +73,7 @@ func FuzzNoticesHeader(f *testing.F) {
 		for i := range n {
 			all = append(all, fmt.Sprint(i, strings.ToValidUTF8(text, "")))
 		}
-		h, r := http.Header{}, (&estimate{picture: new(ranks.Picture)}).remarks(all)
+		h, r := http.Header{}, (&estimate{picture: new(recipe.Picture)}).remarks(all)
 		setRemarks(h, r)
 		got := h.Get("Halorun-Notices")
 		if len(got) > store.MaxNotices || strings.ContainsFunc(got, func(c rune) bool { return c < ' ' || c > '~' }) || !slices.Equal(noticesIn(t, h), r.Notices) {

@@ -28,8 +28,10 @@ import (
 	"halorun/cmd/internal/server/store"
 	"halorun/comm"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
+	"halorun/ranks/meter"
 )
 
 // inProcess computes pictures in the process of the test.
@@ -126,7 +128,7 @@ func compute(ctx context.Context, p Picture) (notices []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	rank := ranks.New(time.Now(), ranks.Probe{})
+	rank := ranks.New(time.Now(), meter.Probe{})
 	defer rank.Close()
 	return inspected.Input.Notices, rank.Run(ctx, world, nil, job)
 }
@@ -326,7 +328,7 @@ func expectedResult(t testing.TB, in []byte, format string, ops ...string) []byt
 	if err := os.WriteFile(dir+"/in", in, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: ranks.Recipe{Ops: ops, Format: format}}
+	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: recipe.Recipe{Ops: ops, Format: format}}
 	p.Read.MaxPixels = 1 << 36
 	if _, err := compute(t.Context(), p); err != nil {
 		t.Fatal(err)

@@ -12,8 +12,8 @@ import (
 
 	"halorun/internal/colour"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels/dtype"
-	"halorun/ranks"
 )
 
 const thumbnailSide = 192 // pixels
@@ -68,7 +68,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
 	if _, err := s.compute(r.Context(), Picture{
-		Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: ranks.Recipe{Read: read, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80},
+		Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: recipe.Recipe{Read: read, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80},
 	}); err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 
 // forScreen returns options that make grey or RGB of 8 bits of what read delivers, as previews do.
 func forScreen(ctx context.Context, path, name string, read raster.Options) (raster.Options, error) {
-	e, err := (&order{Recipe: ranks.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
+	e, err := (&order{Recipe: recipe.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
 	if err != nil {
 		return read, err
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"halorun/cmd/internal/server/store"
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 var codeOps = []string{"exec:command=cat,type=uint8,bands=3", " Python:file=@m.py", "python:file=/m.py#" + strings.Repeat("0", 64)}
@@ -43,7 +43,7 @@ func TestStoredJobsRunNoCode(t *testing.T) {
 	must(t, err)
 	sum, id := sha256.Sum256(in), strings.Repeat("a", 32)
 	j := &store.Job{ID: id, Created: time.Now(), Pictures: []store.Picture{{Name: "a.png", Bytes: int64(len(in)), Sum: sum[:], State: store.Waiting}}}
-	j.Order, err = json.Marshal(order{Recipe: ranks.Recipe{Ops: codeOps[:1]}})
+	j.Order, err = json.Marshal(order{Recipe: recipe.Recipe{Ops: codeOps[:1]}})
 	must(t, err)
 	must(t, os.WriteFile(kept.Input(id, 0), in, 0o600))
 	must(t, kept.Accept(j))

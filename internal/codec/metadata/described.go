@@ -25,7 +25,7 @@ func (a *account) lose(what string) {
 // hold them. Those that were true keep their bytes. The notices name what was dropped.
 //
 // read is the metadata before any operation. corrected says that the picture needs a correction (see
-// ranks.Revisions): more has changed than GDAL's statistics and, in EXIF, OME's sizes and ImageJ's
+// recipe.Revisions): more has changed than GDAL's statistics and, in EXIF, OME's sizes and ImageJ's
 // counts, range and scale.
 func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected bool, notices []string) {
 	k, a := m.Picture, new(account)

@@ -15,9 +15,9 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/ranks"
 )
 
 // Holds reports whether a format can hold many pages.
@@ -27,7 +27,7 @@ func Holds(format string) bool {
 
 // ByDefault reports whether the result of a recipe gets all pages unless one is chosen. Outputs that are older
 // than blocks ask for a page instead.
-func ByDefault(r ranks.Recipe, format string) bool {
+func ByDefault(r recipe.Recipe, format string) bool {
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	return Holds(format) && raster.Output{Format: format, Tiling: r.Tiling, Compression: compression}.InBlocks()
 }
@@ -73,7 +73,7 @@ type Stack struct {
 
 // New returns the Stack for all pages of in, or else for those of Pages. first describes the first page, and may
 // lack the operations of the chain that need a decoded picture. An error means that the input is wrong.
-func New(in storage.File, all bool, o raster.Options, chain kernels.Chain, first *ranks.Picture) (*Stack, error) {
+func New(in storage.File, all bool, o raster.Options, chain kernels.Chain, first *recipe.Picture) (*Stack, error) {
 	out, folder := first.Output, raster.Named(first.Output.Format).Folder
 	s := &Stack{strip: o.Strip, keepsColours: first.Input.Meta.IsPlane() && first.Input.Channels == 1}
 	s.file.OME = out.Format == "ome-tiff"

@@ -42,7 +42,7 @@ type header struct {
 	ModelBytes int64  `json:"model_bytes"`
 	NameBytes  int64  `json:"name_bytes"`
 	Skipped    int    `json:"skipped,omitempty"`
-	Grounds    bool   `json:"grounds"` // pictures have the ground that ranks.Reduced.Opaque chooses
+	Grounds    bool   `json:"grounds"` // pictures have the ground that recipe.Reduced.Opaque chooses
 	Samples
 }
 

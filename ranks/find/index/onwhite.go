@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"halorun/internal/files"
+	"halorun/internal/recipe"
 	"halorun/kernels/features"
-	"halorun/ranks"
 )
 
 // Indexes without header.Grounds have all pictures on white, where white shapes are blank.
@@ -19,7 +19,7 @@ func isBlank(d *features.Detail) bool { return slices.Min(d.Miniature[:]) >= 254
 
 // Describe returns the features with which to search for a picture. missed means that the index must
 // be updated to find it.
-func (x *Index) Describe(query *ranks.Reduced) (f *features.Features, missed bool) {
+func (x *Index) Describe(query *recipe.Reduced) (f *features.Features, missed bool) {
 	if !x.allOnWhite {
 		return query.Features(), false
 	}

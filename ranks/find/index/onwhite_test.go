@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/recipe"
 	"halorun/kernels/features"
-	"halorun/ranks"
 )
 
 // Icons of one colour are copies only if their shapes are the same, also if the index has them on white.
@@ -35,7 +35,7 @@ func TestIcons(t *testing.T) {
 				}
 			}
 			check(os.WriteFile(path, icon.Pix, 0o600))
-			small := &ranks.Reduced{Width: 64, Height: 64, Channels: 4, Samples: icon.Pix}
+			small := &recipe.Reduced{Width: 64, Height: 64, Channels: 4, Samples: icon.Pix}
 			if c.onWhite {
 				small = small.OnWhite()
 			}

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/ranks"
@@ -15,10 +16,10 @@ import (
 
 // Reduce reads the picture in f exactly as ranks do for an index, with their default limit on memory.
 // It closes f. name is for errors.
-func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) (*ranks.Reduced, error) {
+func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) (*recipe.Reduced, error) {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
 	o.Memory, o.Spare, o.Scratch = folder.DefaultMemory, folder.SpareMemory(), scratch.In("")
-	job := ranks.FeatureJob(o)
+	job := ranks.Job{Recipe: recipe.ForFeatures(o)}
 	in, err := raster.Open(f, name, job.Reading())
 	if err != nil {
 		f.Close()
@@ -29,7 +30,7 @@ func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) 
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
-	small := ranks.NewReduced(picture.Output)
+	small := recipe.NewReduced(picture.Output)
 	if err := picture.Alone(ctx, in, small.WriteRows, nil); err != nil {
 		if input, ok := errors.AsType[*raster.InputError](err); ok {
 			err = input // without the rows that were computed

@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/ranks"
 )
 
 // Samples are the options with which all pictures of an index were read.
@@ -47,7 +47,7 @@ func (s Samples) ForQuery(f storage.File, o raster.Options) raster.Options {
 // depth returns the bits per sample of the picture in f, or 0 if it cannot be read with o.
 func depth(f storage.File, o raster.Options) int {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
-	in, err := raster.Open(f, "", ranks.FeatureJob(o).Read.Unmeasured()) // closing it would close f
+	in, err := raster.Open(f, "", recipe.ForFeatures(o).Read.Unmeasured()) // closing it would close f
 	if err != nil {
 		return 0
 	}

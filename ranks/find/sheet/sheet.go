@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // Section is a heading and any number of pictures.
@@ -25,7 +25,7 @@ type Section struct {
 type Picture struct {
 	Name, Score string
 	// Thumbnail returns nil if the picture is unavailable. Several run at the same time.
-	Thumbnail func() *ranks.Reduced
+	Thumbnail func() *recipe.Reduced
 }
 
 //go:embed sheet.css

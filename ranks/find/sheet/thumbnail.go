@@ -7,11 +7,11 @@ import (
 	"image/color"
 	"image/jpeg"
 
-	"halorun/ranks"
+	"halorun/internal/recipe"
 )
 
 // dataURL returns a URL that contains the picture as a JPEG.
-func dataURL(small *ranks.Reduced) string {
+func dataURL(small *recipe.Reduced) string {
 	small = small.Opaque()
 	rgba, step := image.NewRGBA(image.Rect(0, 0, small.Width, small.Height)), small.Channels/3 // 0 for grey
 	for i := range small.Width * small.Height {

@@ -47,7 +47,7 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.
 		}
 	}
 	p.plans.mu.Unlock()
-	chain, guess, err := p.trimmed(ctx, chain, kernels.Canvas{In: canvas.In}) // as ranks.Trimmed does
+	chain, guess, err := p.trimmed(ctx, chain, kernels.Canvas{In: canvas.In}) // as recipe.Trimmed does
 	if err != nil {
 		return nil, err
 	}

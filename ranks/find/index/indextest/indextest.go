@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/kernels/features"
-	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 )
@@ -22,7 +22,7 @@ func Describe(t testing.TB, path string) *features.Features {
 }
 
 // Reduce returns the picture at path as an index sees it.
-func Reduce(t testing.TB, path string, samples index.Samples) *ranks.Reduced {
+func Reduce(t testing.TB, path string, samples index.Samples) *recipe.Reduced {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {

@@ -1,0 +1,34 @@
+package recipe
+
+import (
+	"slices"
+
+	"halorun/internal/raster"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// assume is Describe for a chain that has not been tried, since only ranks run code. It assumes results like INPUT,
+// or else masks. If the rest of the chain takes neither, it is left out.
+func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
+	ops := chain.Open()
+	same, masks := slices.Repeat([]Kind{{info.Type, info.Channels}}, len(ops)), slices.Repeat([]Kind{{dtype.Uint8, 1}}, len(ops))
+	for _, q.Ops = range [][]string{WithResults(ops, same), WithResults(ops, masks), WithResults(ops[:chain.Untried()+1], masks)} {
+		if len(q.Ops) < len(ops) {
+			q.Table = false // its labels may be left out
+		}
+		if p, err = q.Describe(info, reading); err == nil {
+			p.assumed = p.Ops
+			p.Untried, p.Ops, p.Input.Notices, p.revisions = true, ops, info.Notices, RevisionsOf(info.Format, q.Read, chain, q.Format)
+			break
+		}
+	}
+	return p, err
+}
+
+// DescribeAgain describes p's input with the results of the trial calls, if any. If p is Untried, its notices stay
+// the first ones.
+func (q Request) DescribeAgain(p *Picture, results []Kind) (*Picture, error) {
+	q.Ops = WithResults(p.Ops, results)
+	return q.Describe(p.header, p.Reading)
+}

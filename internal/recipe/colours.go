@@ -1,0 +1,76 @@
+package recipe
+
+import (
+	"fmt"
+
+	"halorun/internal/raster"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// canvas describes a picture for the operations that add colours to it.
+func (r Recipe) canvas(in raster.Info) kernels.Canvas {
+	f := raster.Named(r.Format)
+	// Programs that read arrays rely on their shape.
+	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
+	if in.Alpha {
+		c.Colours--
+		if last := r.flattensLast(); last != nil && last(in.Type) {
+			c.Background = r.Read.Background
+		}
+	}
+	if !r.Read.Strip || r.Read.KeepProfile {
+		c.Out = in.Space.Within(f.Writes.Meta)
+		c.Out.AdobeRGB = c.Out.AdobeRGB && !r.Read.Strip // EXIF names it
+	}
+	return c
+}
+
+// flattensLast returns the function that reports whether the background replaces alpha after the operations
+// instead of before them, because they add transparent pixels to samples of a type. nil means never.
+func (r Recipe) flattensLast() func(dtype.Type) bool {
+	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.alphaHolder()) {
+		return nil
+	}
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	return chain.AddsTransparencyTo
+}
+
+// noteColours adds the notices and corrections for added colours and for alpha.
+func (p *Picture) noteColours(did kernels.Adaptation) {
+	notice := func(format string, args ...any) {
+		p.Input.Notices = append(p.Input.Notices, fmt.Sprintf(format, args...))
+	}
+	out := raster.Named(p.Output.Format)
+	if did.Coloured != "" {
+		p.correct("colours on grey")
+		if p.Output.Channels >= 3 {
+			notice("the grey picture became RGB for the colours of %s; end the chain with gray to keep one channel", did.Coloured)
+		}
+	}
+	if did.Greyed != "" {
+		notice("the colours of %s became grey: a grey picture keeps one channel in %s", did.Greyed, out.Title)
+	}
+	if did.Converted {
+		p.correct("profile of overlay")
+	}
+	if did.Unconverted {
+		notice("the colours of overlay were not converted: its profile or the picture's is damaged or unsupported")
+	}
+	if p.Input.Alpha && !p.Output.Alpha {
+		p.correct("background of added pixels")
+	}
+	if p.Output.Alpha && out.Writes.OneBitAlpha {
+		p.correct("transparency of " + out.Title)
+		if p.Input.Format != out.Name {
+			notice("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title)
+		}
+	}
+}
+
+// keepsIndexes reports whether the indexes of a palette can stand for its colours up to OUTPUT. Arrays get
+// them without the palette, since programs that read arrays want the classes.
+func (r Recipe) keepsIndexes() bool {
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	return chain.KeepsIndexes() && (raster.Named(r.holder()).Writes.Palette || r.Format == "npy")
+}

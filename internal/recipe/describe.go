@@ -1,0 +1,169 @@
+package recipe
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/samples"
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/internal/scratch"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// Request is a Recipe with the other facts that decide the stages and the notices of a picture.
+type Request struct {
+	Recipe
+	Caller  Caller
+	Output  string // its name, for messages
+	Stream  bool   // OUTPUT takes bytes only in order
+	Table   bool   // a table of objects is written, too
+	Scratch string // the folder for data beyond memory; "" for the host's default
+	Limited bool   // the user has limited the memory
+}
+
+// Describe returns the Picture for an input with the given header. An error means that the
+// options are wrong: the chain does not support such a picture, or the output's format cannot hold
+// the result.
+func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, error) {
+	if err := kernels.PathError(); err != nil {
+		return nil, err
+	}
+	header := info
+	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
+	pixel := kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata}
+	full := in
+	full.Width, full.Height = info.FullSize()
+	canvas := q.canvas(info)
+	var adapted kernels.Adaptation
+	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
+		chain = chain.Meaning(q.Meant)
+		if info.Narrowed {
+			chain = chain.OnNeeded()
+		}
+		if full != in {
+			chain = chain.Pinned(full)
+		}
+		if chain, adapted, err = chain.On(canvas); err != nil {
+			return nil, err
+		}
+		if stages, err = chain.StagesOf(in, pixel); err == nil {
+			stages = canvas.Flattened(stages)
+		}
+		return stages, err
+	}
+	var chain kernels.Chain
+	var err error
+	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
+	if q.Stats {
+		stages = kernels.SurveyStages(in, pixel)
+		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
+			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
+		})
+	} else if len(q.Ops) > 0 {
+		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
+			return q.assume(chain, info, reading)
+		} else if err == nil {
+			stages, err = build(chain)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if out := stages[len(stages)-1]; out.Out.Channels != out.OutPixel.Type.Bytes() && raster.GreyOnly(q.Format) {
+		// ImageMagick, vips and OpenCV also convert.
+		chain = append(chain, addedGray()...)
+		if stages, err = build(chain); err != nil {
+			return nil, err
+		}
+		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", q.Output))
+	}
+	last := stages[len(stages)-1]
+	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
+		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
+	}
+	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats {
+		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
+	}
+	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
+		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
+	}
+	if last.Global() != nil {
+		stages = append(stages, copying(last))
+	}
+	info.Width, info.Height = full.Width, full.Height
+	out, err := q.output()
+	if err != nil {
+		return nil, err
+	}
+	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
+	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
+	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
+	if info.Alpha && q.isForFeatures() {
+		p.correct("ground of transparent pictures")
+	}
+	// The pages of INPUT count as memory of the process.
+	if reading.Areas && !q.Limited && stages[0].OnlyKeeps() {
+		p.First = 1
+	}
+	p.moves, p.place, p.Columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
+	p.picks = chain.Picks()
+	if q.Table {
+		if p.table, err = p.placeLabels(); err != nil {
+			return nil, err
+		}
+	}
+	p.givesLabels = chain.GivesLabels()
+	_, p.findsObjects = chain.BeforeLabels()
+	p.effect = effectOf(chain, info.Channels < 3)
+	if reading.Parts {
+		stages[0], p.Columns = stages[0].Narrowed()
+		p.Narrowed = p.Columns.Len() < in.Width
+	}
+	var ofOps []string
+	ofOps, p.mapNotices = kernels.Notices(stages)
+	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
+	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output))
+	if p.Output.Format == "dzi" { // it holds only 8 bits
+		for i, text := range p.Input.Notices {
+			p.Input.Notices[i] = strings.TrimSuffix(text, samples.KeepAdvice)
+		}
+	}
+	p.noteColours(adapted)
+	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
+	if p.givesLabels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
+		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(q.holder()).Title)
+	}
+	p.Output.FromCode = p.RunsCode()
+	if err = p.Output.Check(); err == nil {
+		p.aroundGrid(q.Stream)
+	}
+	return p, err
+}
+
+// addedGray returns the operation that is added to a chain if the output's format supports only
+// grey.
+func addedGray() kernels.Chain {
+	chain, err := kernels.Parse([]string{"gray"})
+	if err != nil {
+		panic(err) // operation gray exists and needs no parameter
+	}
+	return chain
+}
+
+// copying returns the stage that copies the rows of a stage's decision to OUTPUT.
+func copying(s kernels.Stage) kernels.Stage {
+	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
+}
+
+// nodataNotice names the nodata value of a result whose input had another one.
+func nodataNotice(before dtype.Nodata, result kernels.Pixel) string {
+	text := fmt.Sprintf("the result's nodata value is %s instead of %s; ", result.Nodata, before)
+	if other := result.Nodata.Other(result.Type); !math.IsNaN(other) {
+		return text + fmt.Sprintf("valid samples of that value become %s", dtype.NodataOf(other))
+	}
+	return text + "results that are not a number count as missing, too"
+}

@@ -1,0 +1,40 @@
+package recipe
+
+import (
+	"halorun/internal/codec/metadata"
+	"halorun/kernels"
+)
+
+// effectOf returns what a chain does to the samples of a picture, which may be grey. An operation that
+// is not listed keeps nothing that is known about bands.
+func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
+	effect := metadata.KeepsUnits
+	for _, call := range chain {
+		switch call.Def.Name {
+		case "affine", "border", "crop", "flip", "perspective", "pyrdown", "pyrup", "resize", "rotate", "thumbnail", "transpose", "trim",
+			"bilateral", "blur", "box", "close", "dilate", "erode", "median", "open":
+		case "autocontrast", "blackhat", "brightness-contrast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
+			"overlay", "posterize", "scharr", "sharpen", "sobel", "threshold", "tophat", "unsharp":
+			effect = metadata.Maps
+		case "cast":
+			if call.Args.Float("from") != 0 || call.Args.Float("to") != 0 {
+				effect = metadata.Maps
+			}
+		case "gray":
+			if !grey {
+				return metadata.Mixes
+			}
+		default:
+			return metadata.Mixes
+		}
+	}
+	return effect
+}
+
+// Changes says what the job does to the picture, as a page of a stack.
+func (p *Picture) Changes() metadata.Changes {
+	return metadata.Changes{
+		Moved:    p.place != metadata.Identity || p.Output.Width != p.Input.Width || p.Output.Height != p.Input.Height,
+		Revalued: !p.moves || p.Input.Recoloured || len(p.Input.Meta.Picture.Bands) != p.Output.Channels,
+	}
+}

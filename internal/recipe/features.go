@@ -1,0 +1,64 @@
+package recipe
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/colour"
+	"halorun/internal/raster"
+	"halorun/kernels/features"
+)
+
+// ForFeatures returns the recipe whose result is a Reduced. Indexed pictures and queries must be reduced
+// in the same way.
+func ForFeatures(o raster.Options) Recipe {
+	o.Page, o.Strip, o.GreyOrRGB = max(1, o.Page), true, true
+	o.Alpha, o.Background = raster.AlphaKeep, &colour.RGB{255, 255, 255}
+	return Recipe{Read: o, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%[1]d", features.Side)}, Format: "raw"}
+}
+
+// isForFeatures reports whether ForFeatures has made the recipe.
+func (r Recipe) isForFeatures() bool {
+	return r.Format == "raw" && r.Read.Strip && r.Read.Background != nil && slices.Equal(r.Ops, ForFeatures(r.Read).Ops)
+}
+
+// FeatureNotices returns the notices about an input that matter for its features: those about lost
+// samples. Features never have metadata, and always describe the first frame, upright.
+func FeatureNotices(all []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(text string) bool {
+		switch first, _, _ := strings.Cut(text, " "); first {
+		case "orientation", "animation", "stack", "channel", "option": // the last is a hint at levels
+			return true
+		case "band", "spot":
+			return false
+		}
+		return strings.Contains(text, " dropped: ")
+	})
+}
+
+// Reduced is a picture as an index sees it: small and upright.
+type Reduced struct {
+	Width, Height int
+	Channels      int // 1 or 3, and one more with alpha
+	Samples       []byte
+}
+
+// NewReduced returns room for the result of ForFeatures.
+func NewReduced(o raster.Output) *Reduced {
+	return &Reduced{o.Width, o.Height, o.Channels, make([]byte, o.Width*o.Height*o.Channels)}
+}
+
+// WriteRows takes the rows from y on.
+func (r *Reduced) WriteRows(y int, rows [][]byte) error {
+	for i, row := range rows {
+		copy(r.Samples[(y+i)*r.Width*r.Channels:], row)
+	}
+	return nil
+}
+
+// Features describes the picture.
+func (r *Reduced) Features() *features.Features {
+	r = r.Opaque()
+	return features.Extract(r.Width, r.Height, r.Channels, r.Samples)
+}

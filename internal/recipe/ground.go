@@ -1,0 +1,61 @@
+package recipe
+
+import (
+	"slices"
+
+	"halorun/internal/codec/alpha"
+)
+
+// The greys that an index puts behind transparent parts. Black parts still show on the dark one.
+const whiteGround, darkGround = 255, 64
+
+func (r *Reduced) hasAlpha() bool { return r.Channels%2 == 0 }
+
+// Opaque returns the picture without alpha. Its ground is white, as that of most opaque copies is,
+// unless white would hide much of the picture.
+func (r *Reduced) Opaque() *Reduced {
+	if r.hasAlpha() && r.vanishesOnWhite() {
+		return r.on(darkGround)
+	}
+	return r.OnWhite()
+}
+
+// OnWhite returns the picture in front of white.
+func (r *Reduced) OnWhite() *Reduced { return r.on(whiteGround) }
+
+func (r *Reduced) on(ground uint32) *Reduced {
+	if !r.hasAlpha() {
+		return r
+	}
+	flat := &Reduced{r.Width, r.Height, r.Channels - 1, make([]byte, 0, len(r.Samples))}
+	for pixel := range slices.Chunk(r.Samples, r.Channels) {
+		for _, v := range pixel[:flat.Channels] {
+			flat.Samples = append(flat.Samples, byte(alpha.Blend(uint32(v), uint32(pixel[flat.Channels]), ground, 255)))
+		}
+	}
+	return flat
+}
+
+// vanishesOnWhite reports whether the outlines of nearly white parts are more than a third of all edges.
+func (r *Reduced) vanishesOnWhite() bool {
+	const faint = 11 // levels below white; lossy copies of white stay within them
+	at := func(i int) (darkness, opacity int) {
+		pixel, step := r.Samples[i*r.Channels:], r.Channels/3 // 0 for grey
+		return 255 - (3*int(pixel[0])+6*int(pixel[step])+int(pixel[2*step]))/10, int(pixel[r.Channels-1])
+	}
+	var hidden, shown int64
+	for i := range r.Width * r.Height {
+		for _, j := range [2]int{i - min(1, i%r.Width), i - r.Width*min(1, i/r.Width)} {
+			d, a := at(i)
+			e, b := at(j)
+			if a < b { // the colour of the less opaque pixel may be arbitrary
+				d, a, e, b = e, b, d, a
+			}
+			shown += int64(max(d*a-e*b, e*b-d*a))
+			if d <= faint {
+				hidden += int64(255 * (a - b))
+			}
+		}
+	}
+	return 2*hidden > shown
+}

@@ -1,0 +1,70 @@
+package recipe
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/icc"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// noEffect is in each notice of idleOptions, and must be in no other notice.
+const noEffect = " has no effect: "
+
+// IsAboutIdleOption reports whether a notice says that an option changes nothing for a picture.
+func IsAboutIdleOption(notice string) bool { return strings.Contains(notice, noEffect) }
+
+// idleOptions returns notices about the options of the encoder that the user has given, but that change nothing.
+func (r Recipe) idleOptions(out raster.Output) (notices []string) {
+	add := func(option, why string) { notices = append(notices, "option "+option+noEffect+why) }
+	switch {
+	case !slices.Contains(r.Meant, "quality"):
+	case !out.HasQuality():
+		add("quality", "this format and compression have no quality; write JPEG or lossy WebP, or leave it out")
+	case r.Quality == raster.KeepQuality && (out.Fineness == nil || !out.UsesJPEG()):
+		add("quality=keep", "it works only from JPEG to JPEG; give a quality from 1 to 100")
+	}
+	if slices.Contains(r.Meant, "subsampling") && !out.UsesJPEG() {
+		add("subsampling", "it works only with JPEG, also in the tiles of a TIFF or Deep Zoom; write JPEG, or leave it out")
+	}
+	return notices
+}
+
+// strippedColours returns a notice if option strip changes how the colours of the result look.
+func (q Request) strippedColours(p *Picture) []string {
+	space := p.Input.Space.Within(raster.Named(p.Output.Format).Writes.Meta) // the rest is lost anyway
+	greyed := p.Input.Channels >= 3 && p.Output.Channels < 3                 // the profile would not apply anyway
+	if !q.Read.Strip || q.Stats || q.isForFeatures() || p.findsObjects || greyed {
+		return nil
+	}
+	what, cure := "colour profile", "add option profile=srgb to convert the colours, or option profile=keep"
+	if space.AdobeRGB && len(space.Profile) == 0 {
+		what, cure = "EXIF that names Adobe RGB", "use option profile=srgb to convert the colours"
+	} else if q.Read.KeepProfile {
+		return nil
+	}
+	if isSRGB(space) {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s dropped by option strip: the picture is not sRGB, so its colours will look different; %s", what, cure)}
+}
+
+func isSRGB(s icc.Space) bool {
+	conversion, err := s.ToSRGB()
+	return conversion == nil && err == nil
+}
+
+// isMap reports whether a picture is georeferenced.
+func isMap(in raster.Info) bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
+
+// watched returns a pipeline that reports to w, unless w is nil.
+func (p *Picture) watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
+	pipeline := kernels.NewPipeline(s, read)
+	if w != nil {
+		w.Watch(pipeline, p.Input.Labels)
+	}
+	return pipeline
+}

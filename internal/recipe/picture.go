@@ -1,0 +1,144 @@
+package recipe
+
+import (
+	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// Picture is what the header of an input tells about a job.
+type Picture struct {
+	Input   raster.Info
+	Output  raster.Output
+	Ops     []string       // normalised, by kernels.Chain.StringsFor
+	Reduced bool           // a smaller copy of INPUT is decoded
+	Canvas  kernels.Canvas // to which Ops are adapted
+	// Untried means that the result of python or exec is only assumed. Then the samples and the size of Output may
+	// be wrong, and the picture cannot be computed.
+	Untried bool
+	Caller  Caller
+	// Watcher gets the findings of Alone. It may be nil.
+	Watcher *kernels.Watcher
+	assumed []string    // the operations of stages, if Untried
+	header  raster.Info // as Describe got it
+	Stages  []kernels.Stage
+	inOrder []kernels.Stage // before aroundGrid; nil without python and exec
+	// First is the first stage that ranks compute. An earlier one would only keep the rows of an
+	// INPUT whose areas can be read where they are.
+	First        int
+	Columns      kernels.Rows       // of INPUT, that the first stage reads
+	Narrowed     bool               // they are not all columns
+	place        metadata.Placement // how the result lies on the input
+	moves        bool               // all samples of the result are samples of the input
+	picks        bool               // see kernels.Chain.Picks
+	effect       metadata.Effect
+	table        *labelPlace // nil unless the job has a table
+	findsObjects bool        // the chain has components
+	givesLabels  bool        // see kernels.Chain.GivesLabels
+	mapNotices   []string    // of the operations, if the input is a map
+	raster.Reading
+
+	revisions   Revisions // without corrections
+	corrections []string  // of the operations
+}
+
+// Carry gives the result the metadata of info that still hold, and returns notices about the rest.
+// It adds the notices of operations that depend on metadata.
+func (p *Picture) Carry(info raster.Info) (notices []string) {
+	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
+	info.Meta.Picture.Copied = p.picks
+	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
+		info.Meta = info.Meta.InSRGB().WithoutNoData()
+		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Labels = nil, nil, false, false, p.givesLabels
+	}
+	notices = p.Output.Carry(info, p.place, !p.moves)
+	if p.mapNotices != nil && isMap(info) {
+		notices = append(notices, p.mapNotices...)
+	}
+	return notices
+}
+
+// placement says how the result of the stages lies on the input.
+func (p *Picture) placement(stages []kernels.Stage) metadata.Placement {
+	place := metadata.Placement(kernels.PlacementOf(stages))
+	read := p.Stages[0].In // smaller than the input if the decoder has shrunk it
+	for i := range 3 {
+		place[i] *= float64(p.Input.Width) / float64(read.Width)
+		place[i+3] *= float64(p.Input.Height) / float64(read.Height)
+	}
+	return place
+}
+
+// Counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become
+// blocks, or if the job has no other work. Beside user code, nothing counts.
+func (p *Picture) Counts(stage int) bool {
+	if p.RunsCode() {
+		return p.Stages[stage].Grid() != nil
+	}
+	return p.Stages[stage].Computes() || stage == len(p.Stages)-1 && (stage == 0 || p.Output.InBlocks())
+}
+
+// StageOps returns the operations by the stage in which they end.
+func (p *Picture) StageOps() [][]string {
+	ops := make([][]string, len(p.Stages))
+	for i := range ops {
+		ops[i] = []string{} // so that JSON has a list, not null
+	}
+	stage, shape, pixel, ended := 0, p.Stages[0].In, p.Stages[0].InPixel, false
+	shape.Width, shape.Height = p.Input.Width, p.Input.Height
+	bands := pixel.Bands(shape)
+	var open kernels.Chain // since a Grid, which only some operations may follow in its stage
+	for i, op := range p.Ops {
+		built := op
+		if p.Untried && i >= len(p.assumed) {
+			ops[len(ops)-1] = append(ops[len(ops)-1], op)
+			continue
+		} else if p.Untried {
+			built = p.assumed[i]
+		}
+		chain, err := kernels.Parse([]string{built})
+		if err == nil && i == 0 && p.Input.Narrowed {
+			chain = chain.OnNeeded()
+		}
+		if err == nil {
+			chain, _, err = chain.On(kernels.Canvas{Colours: bands, KeepsGrey: p.Canvas.KeepsGrey})
+		}
+		if err != nil {
+			panic(err) // p.Ops are normalised
+		}
+		open = append(open, chain...)
+		of, err := open.StagesOf(shape, pixel)
+		if err != nil {
+			panic(err) // the whole chain was valid for this picture
+		}
+		last := of[len(of)-1]
+		if ended && len(of[0].Steps) > 0 || of[0].Grid() != nil && p.Stages[stage].Grid() == nil { // see aroundGrid
+			stage++
+		}
+		if last.Computes() {
+			ended = last.Global() != nil
+		}
+		at := stage + len(of) - 1
+		ops[at], bands = append(ops[at], op), last.OutPixel.Bands(last.Out)
+		if last.Grid() == nil || ended {
+			stage, shape, pixel, open = at, last.Out, last.OutPixel, nil
+		}
+	}
+	return ops
+}
+
+// Work estimates the work of a job: the samples of all its operations, times the samples that each
+// result depends on.
+func (p *Picture) Work() int64 {
+	var work int64
+	for _, s := range p.Stages {
+		work += s.Work()
+	}
+	return work
+}
+
+// PixelsRead returns how many pixels of INPUT a job reads.
+func (p *Picture) PixelsRead() int64 {
+	first := p.Stages[0]
+	return int64(first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()) * int64(p.Columns.Len())
+}

@@ -1,0 +1,154 @@
+package recipe
+
+import (
+	"cmp"
+	"strings"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// Recipe says what to do with a picture: how to read it, the chain, and how to write the result. The
+// zero value of each field is its default.
+//
+// Servers store the JSON and compare its checksums, so a new field needs omitempty.
+type Recipe struct {
+	Ops         []string       `json:"ops"`
+	Read        raster.Options `json:"read"`
+	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
+	Quality     int            `json:"quality"`
+	Subsampling string         `json:"subsampling,omitempty"` // as in raster.Output
+	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
+	raster.Tiling
+	NoLevels bool `json:"-"` // the user has said pyramid=false; only Check uses it
+	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
+	Stats bool `json:"stats,omitempty"`
+	// Meant lists what the user has spelled out, where only notices depend on that: the calls of
+	// kernels.Chain.Meant, and the settings of Mean. It is in no key.
+	Meant []string `json:"meant,omitempty"`
+}
+
+// Check returns an error if a format is chosen and the other settings do not suit it.
+func (r Recipe) Check() error {
+	if r.Format == "" {
+		return nil
+	}
+	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
+		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)
+	}
+	_, err := r.output()
+	if err == nil && r.Format == "dzi" && r.Read.CheckAlpha(r.holder()) != nil {
+		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
+	}
+	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.alphaHolder()))
+}
+
+// holder returns the format that limits the samples of the result.
+func (r Recipe) holder() string {
+	if name, _, _ := strings.Cut(r.Compression, ":"); name == "jpeg" || name == "" && r.Format == "dzi" {
+		return "jpeg"
+	}
+	return r.Format
+}
+
+// alphaHolder is holder for transparent and missing pixels. A COG with JPEG has a mask for them.
+func (r Recipe) alphaHolder() string {
+	if r.Format == "cog" {
+		return r.Format
+	}
+	return r.holder()
+}
+
+// InBlocks reports whether the result, in the chosen Format, is written in blocks.
+func (r Recipe) InBlocks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() }
+
+// keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
+// are older than blocks have other defaults. Labels are the same for all outputs.
+func (r Recipe) keepsAll() bool {
+	if objects, masks, _ := r.labelling(); objects {
+		return masks
+	}
+	if r.Format == "" {
+		return r.Asked() && r.holder() == ""
+	}
+	return r.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+}
+
+// labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
+// whether its values do. The mask that user code returns may have the value of nodata, such as 255, for objects.
+func (r Recipe) labelling() (objects, masks, values bool) {
+	if !kernels.KeepsDepth(r.Ops) {
+		return false, false, false
+	}
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	before, ok := chain.BeforeLabels()
+	return ok, ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
+}
+
+// DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
+// so its key, only if alpha would be kept by default.
+func (r *Recipe) DropAlpha(output string) {
+	named := *r
+	named.Format, _ = r.FormatFor(r.Format, output)
+	if named.keepsAll() {
+		r.Read.Alpha = raster.AlphaDrop
+	}
+}
+
+// Reading returns the options for reading a picture. They let a decoder reduce it if the first operation
+// needs only a small one.
+func (r Recipe) Reading() raster.Options {
+	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
+	objects, masks, values := r.labelling()
+	if masks && o.Background == nil { // the result has no alpha, so any format will do
+		o = o.WithAlpha(func(dtype.Type) bool { return true })
+	}
+	o.KeepsAll, o.Objects, o.Classes = r.keepsAll(), objects, values
+	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
+	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	o.Picks = chain.KeepsIndexes() || o.Classes
+	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
+	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
+	if err != nil || len(first) == 0 {
+		return o // Describe reports the error
+	}
+	if !o.SRGB {
+		o.Needs = first.Needs()
+	}
+	o.Result = func(size [2]int) [2]int {
+		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})
+		return [2]int{width, height}
+	}
+	if first[0].Def.Name == "thumbnail" {
+		o.Shrink = func(width, height int) int { return first.Shrink(kernels.Shape{Width: width, Height: height}) }
+	}
+	return o
+}
+
+// Shown returns the operations as users see them before the picture is known. Omitted levels have their
+// defaults for 8 bits, unless the job asks for other samples.
+func (r Recipe) Shown() []string {
+	chain, err := kernels.Parse(r.Ops)
+	if err != nil {
+		return r.Ops
+	}
+	if o := r.Reading(); o.Keeps || o.Depth != "" && o.Depth != raster.Depth8 {
+		return chain.Open()
+	}
+	return chain.Strings()
+}
+
+// output returns how results are written, without their shape.
+func (r Recipe) output() (o raster.Output, err error) {
+	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
+	o.Subsampling = r.Subsampling
+	if r.Compression != "" {
+		err = o.SetCompression(r.Compression)
+	}
+	return o, err
+}

@@ -1,0 +1,95 @@
+package recipe
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// Revisions holds the revision numbers of all code that determines an output's bytes: the decoder
+// of INPUT, the operations and the encoder of OUTPUT. A missing number means 0, so records from
+// before a number was introduced stay valid.
+//
+// A raised number discards the finished work of every picture that uses the code. If a change gives
+// other bytes for only some pictures, name a correction instead, such as "alpha of animated AVIF", and
+// add it to exactly those pictures:
+//
+//   - A reader appends it to raster.Info.Corrections while it parses the header.
+//   - For metadata, raster.Output.Carry appends it to Output.Corrections.
+//   - For an operation, Request.Describe calls Picture.correct. Folders call Describe once for each shape,
+//     without metadata, so call it in Picture.Carry if the correction depends on more.
+//
+// Work whose record lacks a correction of its picture is done again. Users see the names, and records
+// store them, so never change one.
+type Revisions map[string]int
+
+// corrected begins the names of corrections in Revisions.
+const corrected = "corrected "
+
+// correct adds a correction to the picture. Copies of p do not get it.
+func (p *Picture) correct(name string) { p.corrections = append(slices.Clip(p.corrections), name) }
+
+// Corrections returns the corrections of the reader, the operations and the metadata.
+func (p *Picture) Corrections() []string {
+	return slices.Concat(p.Input.Corrections, p.corrections, p.Output.Corrections)
+}
+
+// Revisions returns the revisions of the picture, with its corrections.
+func (p *Picture) Revisions() Revisions { return p.revisions.With(p.Corrections()) }
+
+// With returns a copy of r with the corrections added.
+func (r Revisions) With(corrections []string) Revisions {
+	all := make(Revisions)
+	maps.Copy(all, r)
+	for _, name := range corrections {
+		all[corrected+name] = 1
+	}
+	return all
+}
+
+// Corrections returns the corrections in r, in any order.
+func (r Revisions) Corrections() (names []string) {
+	for key := range r {
+		if name, ok := strings.CutPrefix(key, corrected); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// RevisionsOf returns the revisions for an input of the format in, a chain and an output of the
+// format out. The formats are named as in raster.Info and raster.Output. If the output's format
+// supports only grey, operation gray always counts, because the channels of a finished picture are
+// unknown.
+func RevisionsOf(in string, read raster.Options, chain kernels.Chain, out string) Revisions {
+	r := make(Revisions)
+	set := func(name string, revision int) {
+		if revision != 0 {
+			r[name] = revision
+		}
+	}
+	if raster.GreyOnly(out) {
+		chain = append(slices.Clip(chain), addedGray()...)
+	}
+	for _, call := range chain {
+		set(call.Def.Name, call.Def.Revision)
+	}
+	if read.NoPlace && !read.Strip {
+		set("strip=gps", 1)
+	}
+	set("reading "+in, raster.Named(in).Reads.Revision)
+	set("writing "+out, raster.Named(out).Writes.Revision)
+	return r
+}
+
+// Changed returns the sorted names whose numbers differ between r and other.
+func (r Revisions) Changed(other Revisions) []string {
+	all := make(Revisions)
+	maps.Copy(all, other)
+	maps.Copy(all, r)
+	maps.DeleteFunc(all, func(name string, _ int) bool { return r[name] == other[name] })
+	return slices.Sorted(maps.Keys(all))
+}

@@ -1,0 +1,203 @@
+package recipe
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/colour"
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// Setting is a part of a Recipe that can change the bytes of the result. Its name is that of a flag, a
+// key of job files and a parameter of the server.
+type Setting struct {
+	Name  string
+	Parse func(r *Recipe, text string) error
+	// Text returns the one spelling of the value, or "" for the default. Stored keys depend on it.
+	Text func(r *Recipe) string
+}
+
+// Settings lists all settings. It must not be modified.
+var Settings = []Setting{
+	field("format", func(r *Recipe) *string { return &r.Format }, parseFormat, func(s string) string {
+		format, _ := parseFormat(s)
+		return format
+	}),
+	{
+		"quality",
+		func(r *Recipe, s string) (err error) { r.Quality, err = raster.ParseQuality(s); return err },
+		func(r *Recipe) string {
+			if format, _ := parseFormat(r.Format); r.Quality == 0 || r.Quality == raster.UsualQuality(format) {
+				return ""
+			}
+			return raster.FormatQuality(r.Quality)
+		},
+	},
+	{
+		"subsampling",
+		func(r *Recipe, s string) (err error) { r.Subsampling, err = raster.ParseSubsampling(s); return err },
+		subsamplingText,
+	},
+	{
+		"compression",
+		func(r *Recipe, s string) error { r.Compression = strings.ToLower(s); return nil }, // Check knows the format
+		func(r *Recipe) string { return r.Compression },
+	},
+	field("block", func(r *Recipe) *int { return &r.Block }, raster.ParseBlock, strconv.Itoa),
+	{"pyramid", func(r *Recipe, s string) (err error) {
+		r.Pyramid, err = option.ParseBool("pyramid", s)
+		r.NoLevels = !r.Pyramid
+		return err
+	}, func(r *Recipe) string { return map[bool]string{true: "true"}[r.Pyramid] }},
+	{"pyramid-filter", (*Recipe).SetFilter, func(r *Recipe) string { return string(r.Filter) }},
+	field("geometry", func(r *Recipe) **raster.Geometry { return &r.Read.Geometry }, raster.ParseGeometry, func(g *raster.Geometry) string {
+		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
+	}),
+	field("page", func(r *Recipe) *int { return &r.Read.Page }, parsePage, strconv.Itoa),
+	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
+	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
+	{
+		"bands",
+		func(r *Recipe, s string) (err error) { r.Read.Bands, err = raster.ParseBands(s); return err },
+		func(r *Recipe) string {
+			return strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Read.Bands), "[]"), " ", ",")
+		},
+	},
+	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
+	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),
+	field("nodata", func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),
+	field("background", func(r *Recipe) **colour.RGB { return &r.Read.Background }, raster.ParseBackground, (*colour.RGB).String),
+	{"strip", parseStrip, func(r *Recipe) string { return r.Read.StripText() }},
+	{"profile", parseProfile, profileText},
+	toggle("strict", func(r *Recipe) *bool { return &r.Read.Strict }, true),
+	{"keep-alpha", toggle("keep-alpha", func(r *Recipe) *string { return &r.Read.Alpha }, raster.AlphaKeep).Parse, func(r *Recipe) string {
+		return map[string]string{raster.AlphaKeep: "true", raster.AlphaDrop: "false"}[r.Read.Alpha]
+	}},
+}
+
+// field returns the Setting of one field. text is never called with the zero value.
+func field[T comparable](name string, at func(*Recipe) *T, parse func(string) (T, error), text func(T) string) Setting {
+	return Setting{name, func(r *Recipe, s string) (err error) {
+		*at(r), err = parse(s)
+		return err
+	}, func(r *Recipe) string {
+		if *at(r) == *new(T) {
+			return ""
+		}
+		return text(*at(r))
+	}}
+}
+
+// toggle returns the Setting of a field that has the value on for true, and is zero for false.
+func toggle[T comparable](name string, at func(*Recipe) *T, on T) Setting {
+	return field(name, at, func(s string) (value T, err error) {
+		set, err := option.ParseBool(name, s)
+		if set {
+			value = on
+		}
+		return value, err
+	}, func(T) string { return "true" })
+}
+
+func parseFormat(s string) (string, error) {
+	if f := raster.Named(strings.ToLower(s)); len(f.Extensions) > 0 {
+		return f.Name, nil
+	}
+	format, err := raster.Tiling{Pyramid: true}.FormatFor("", "x."+s)
+	if err != nil || strings.Contains(s, "/") {
+		return "", option.Errorf("format", " %.20q: use one of %s", s, strings.Join(raster.OutputKeywords(), ", "))
+	}
+	return format, nil
+}
+
+func parsePage(s string) (int, error) {
+	const most = 1 << 24 // more pages than any TIFF is expected to have
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 1 || n > most {
+		return 0, option.Errorf("page", " %.20q: use the number of a page, counted from 1", s)
+	}
+	return n, nil
+}
+
+func parseStrip(r *Recipe, s string) error {
+	if all, err := strconv.ParseBool(s); err == nil {
+		s = strconv.FormatBool(all)
+	} else if s != raster.StripPlace {
+		return option.Errorf("strip", " %.20q: use true, false or gps", s)
+	}
+	r.Read.SetStrip(s)
+	return nil
+}
+
+func parseProfile(r *Recipe, s string) error {
+	if s != raster.ProfileSRGB && s != raster.ProfileKeep {
+		return option.Errorf("profile", " %.20q: use srgb or keep", s)
+	}
+	r.Read.SRGB, r.Read.KeepProfile = s == raster.ProfileSRGB, s == raster.ProfileKeep
+	return nil
+}
+
+func profileText(r *Recipe) string {
+	switch {
+	case r.Read.SRGB:
+		return raster.ProfileSRGB
+	case r.Read.KeepProfile && r.Read.Strip:
+		return raster.ProfileKeep
+	}
+	return ""
+}
+
+// subsamplingText leaves out 420, unless the quality may choose 444: by keep, or from 90 on in a Deep Zoom.
+func subsamplingText(r *Recipe) string {
+	format, _ := parseFormat(r.Format)
+	mayBe444 := r.Quality == raster.KeepQuality || r.Quality >= 90 && (format == "" || format == "dzi")
+	if r.Subsampling == raster.Subsampling420 && !mayBe444 {
+		return ""
+	}
+	return r.Subsampling
+}
+
+// Mean notes that the user has given a setting for this job, so that it gets a notice if it has no effect.
+func (r *Recipe) Mean(setting string) {
+	if setting == "quality" || setting == "subsampling" {
+		r.Meant = append(r.Meant, setting)
+	}
+}
+
+// SettingNamed returns the setting with the given name, or nil.
+func SettingNamed(name string) *Setting {
+	if i := slices.IndexFunc(Settings, func(s Setting) bool { return s.Name == name }); i >= 0 {
+		return &Settings[i]
+	}
+	return nil
+}
+
+// Settings returns the texts of all settings that differ from their defaults, by name.
+func (r Recipe) Settings() map[string]string {
+	all := make(map[string]string)
+	for _, s := range Settings {
+		if text := s.Text(&r); text != "" {
+			all[s.Name] = text
+		}
+	}
+	return all
+}
+
+// Key returns a checksum of the settings, of the chain as it is spelled, and of further facts by name.
+// Defaults are left out, so a new setting changes no stored key.
+func (r Recipe) Key(facts map[string]string) [32]byte {
+	all := r.Settings()
+	all["ops"] = fmt.Sprintf("%q", kernels.WithoutTimeouts(r.Ops))
+	maps.Copy(all, facts)
+	var list []byte
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list = fmt.Appendf(list, "%q: %q\n", name, all[name])
+	}
+	return sha256.Sum256(list)
+}

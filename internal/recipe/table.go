@@ -1,0 +1,128 @@
+package recipe
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/internal/recipe/objects"
+	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+)
+
+// ErrNoLabels means that a job has a table, but its chain finds no objects.
+var ErrNoLabels = errors.New("option table needs the operation components, which finds the objects; add it, as in 'otsu components'")
+
+// labelPlace says how the labels of a picture lie on INPUT.
+type labelPlace struct {
+	place   metadata.Placement
+	unmoved bool // each label has the place of a pixel of INPUT
+}
+
+// LabelStages returns the number of stages up to the last one that labels objects, or 0.
+func (p *Picture) LabelStages() int {
+	n := len(p.Stages)
+	for n > 0 && !p.Stages[n-1].Labels() {
+		n--
+	}
+	return n
+}
+
+// placeLabels must be called before the first stage is narrowed.
+func (p *Picture) placeLabels() (*labelPlace, error) {
+	stages := p.Stages[:p.LabelStages()]
+	if len(stages) == 0 {
+		return nil, ErrNoLabels
+	}
+	moves := func(s kernels.Step) bool {
+		place := metadata.Placement(kernels.PlacementOf([]kernels.Stage{{Steps: []kernels.Step{s}}}))
+		return place != metadata.Identity || s.In.Width != s.Out.Width || s.In.Height != s.Out.Height
+	}
+	return &labelPlace{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
+		return s.Rearrange != nil && moves(*s.Rearrange) || slices.ContainsFunc(s.Steps, moves)
+	})}, nil
+}
+
+// TableLayout returns the layout of the table. The job must have one.
+func (p *Picture) TableLayout() *objects.Layout {
+	labels := p.Stages[p.LabelStages()-1].Out
+	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata}
+	if p.table.unmoved {
+		l.Bands = p.Input.Channels
+	}
+	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
+	return l
+}
+
+// TableBytes returns the memory for measuring objects on some lanes.
+func (p *Picture) TableBytes(lanes int) int64 {
+	if p.table == nil {
+		return 0
+	}
+	return p.TableLayout().Memory(lanes)
+}
+
+// aloneRoom is the memory for the finished lines of measureAlone.
+const aloneRoom = 4 << 20
+
+// measureAlone writes the table of objects in the calling goroutine.
+func (p *Picture) measureAlone(ctx context.Context, in *raster.Reader, labels kernels.Labelled, table io.Writer) error {
+	layout := p.TableLayout()
+	pages, all := layout.NewPages(aloneRoom, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
+	defer pages.Close()
+	var read kernels.Reader
+	if layout.Bands > 0 {
+		var done func()
+		read, done = p.reader(in, all)
+		defer done()
+	}
+	st, tileRows := p.Measuring()
+	if err := MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {}); err != nil {
+		return err
+	}
+	return layout.Write(table, labels.Count(), pages.Source())
+}
+
+// MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,
+// which has the shape in.
+func MeasureTiles(ctx context.Context, lane *objects.Lane, labels kernels.Labelled, in kernels.Shape, tiles []kernels.Rows, read kernels.Reader, step func()) error {
+	var rows [][]byte
+	for _, tile := range tiles {
+		step()
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if read != nil {
+			if len(rows) < tile.Len() {
+				rows = rowbuf.New(tile.Len(), in.RowBytes())
+			}
+			if err := read(tile.Lo, rows[:tile.Len()]); err != nil {
+				return err
+			}
+		}
+		for y := tile.Lo; y < tile.Hi; y++ {
+			var pixels []byte
+			if read != nil {
+				pixels = rows[y-tile.Lo]
+			}
+			if err := lane.Row(labels, y, pixels); err != nil {
+				return err
+			}
+		}
+	}
+	return lane.Finish()
+}
+
+// HasTable reports whether the job writes a table of objects.
+func (p *Picture) HasTable() bool { return p.table != nil }
+
+// Measuring returns a stage that only reads INPUT, and the height of its tiles.
+func (p *Picture) Measuring() (_ kernels.Stage, tileRows int) {
+	in := p.Stages[0].In
+	return kernels.Stage{In: in, Out: in}, max(1, tilesize.LocalBytes/in.RowBytes())
+}

@@ -1,0 +1,117 @@
+package recipe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/rowbuf"
+	"halorun/internal/worker"
+	"halorun/internal/worker/grid"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// A trial call finds the type and the bands of the result of python or exec. WithResults writes them into the
+// operation's text.
+
+// Trial is a trial call.
+type Trial struct {
+	Code  kernels.UserCode
+	Block worker.Block
+}
+
+// Kind is the type and the number of bands of a picture, or of a result of python or exec.
+type Kind struct {
+	Type  dtype.Type `json:"type"`
+	Bands int        `json:"bands"`
+}
+
+// UsageError says that the job's options do not suit what a trial call has found.
+type UsageError struct{ Err error }
+
+func (e *UsageError) Error() string { return e.Err.Error() }
+func (e *UsageError) Unwrap() error { return e.Err }
+
+// WithResults returns the operations in which each python and exec without type and bands has the next of results.
+func WithResults(ops []string, results []Kind) []string {
+	ops = slices.Clone(ops)
+	for i := range ops {
+		if len(results) == 0 || !kernels.RunsCode(ops[i:i+1]) {
+			continue
+		}
+		if one, _ := kernels.Parse(ops[i : i+1]); one.Untried() == 0 { // Describe reports the error
+			ops[i], results = one[0].Returning(results[0].Type, results[0].Bands).Open(), results[1:]
+		}
+	}
+	return ops
+}
+
+// Try makes a trial call for each python and exec without type and bands.
+func (c Caller) Try(ctx context.Context, ops []string, in *raster.Reader) ([]Kind, error) {
+	return TryAll(ctx, ops, in, c.TryBlock)
+}
+
+func (c Caller) TryBlock(ctx context.Context, t Trial) (found Kind, err error) {
+	t.Block.Name, t.Block.Page = c.Name, c.Page
+	found.Type, found.Bands, err = c.Workers.Try(ctx, t.Code, t.Block)
+	if e, ok := errors.AsType[*worker.Error](err); ok && !slices.ContainsFunc(t.Block.Samples, func(b byte) bool { return b != 0 }) {
+		line, _, _ := strings.Cut(e.Text, "\n")
+		e.Text = line + " (the trial call got only zeros; type= and bands= spare it)" + e.Text[len(line):]
+	}
+	return found, err
+}
+
+func TryAll(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
+	chain, _ := kernels.Parse(ops) // Describe reports the error
+	for i := range chain {
+		if chain[i:].Untried() != 0 {
+			continue
+		}
+		code := chain[i:].UserCode()[0]
+		block, err := trialBlock(ctx, WithResults(ops[:i], results), code, in)
+		if err != nil {
+			return nil, err
+		}
+		found, err := try(ctx, Trial{code, block})
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, found)
+	}
+	return results, nil
+}
+
+// trialBlock returns the first block after the given operations. If they need the whole picture or run code,
+// its samples are 0.
+func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
+	p, err := describePart(ops, in)
+	if err != nil {
+		return worker.Block{}, &UsageError{err}
+	}
+	last := p.Stages[len(p.Stages)-1]
+	g := kernels.NewGrid(code, last.Out, last.OutPixel)
+	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
+	rows := rowbuf.New(corner.Height, corner.RowBytes())
+	if len(p.Stages) == 1 && !p.RunsCode() {
+		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), in); err == nil {
+			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
+		}
+		if err != nil {
+			return worker.Block{}, err
+		}
+	}
+	block, err := grid.First(ctx, kernels.NewGrid(code, corner, g.InPixel), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
+	block.PictureWidth, block.PictureHeight = g.In.Width, g.In.Height
+	return block, err
+}
+
+func copyRows(dst, src [][]byte) error {
+	for i := range min(len(dst), len(src)) {
+		copy(dst[i], src[i])
+	}
+	return nil
+}

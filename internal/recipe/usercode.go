@@ -1,0 +1,132 @@
+package recipe
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"halorun/internal/machine"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/readable"
+	"halorun/internal/worker"
+	"halorun/internal/worker/grid"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// Caller is what a picture needs to run the operations python and exec.
+type Caller struct {
+	Workers Workers `json:"-"`              // of this process
+	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
+	Page    int     `json:"page,omitempty"`
+}
+
+// Workers is a *worker.Pool, except in tests.
+type Workers interface {
+	Start(context.Context, []kernels.UserCode) error
+	Try(context.Context, kernels.UserCode, worker.Block) (dtype.Type, int, error)
+	Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error
+}
+
+// NewGrid returns the blocks of a stage, or nil if it runs no code.
+func (c Caller) NewGrid(life context.Context, s kernels.Stage) *grid.Grid {
+	if s.Grid() == nil {
+		return nil
+	}
+	return grid.New(life, s.Grid(), func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error {
+		b.Name, b.Page = c.Name, c.Page
+		return c.Workers.Call(ctx, code, b, result)
+	})
+}
+
+// NewPipeline is kernels.NewPipeline for a stage that may have blocks. It calls advanced after each of them.
+func (p *Picture) NewPipeline(ctx context.Context, w *kernels.Watcher, s kernels.Stage, read kernels.Reader, blocks *grid.Grid, advanced func()) *kernels.Pipeline {
+	if blocks == nil {
+		return p.watched(w, s, read)
+	}
+	before, after := s.Cut()
+	first := p.watched(w, before, read)
+	return p.watched(w, after, blocks.Reader(ctx, func(y int, dst [][]byte) error {
+		return first.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst)
+	}, advanced))
+}
+
+// RunsCode reports whether the chain has python or exec.
+func (p *Picture) RunsCode() bool {
+	return slices.ContainsFunc(p.Stages, func(s kernels.Stage) bool { return s.Grid() != nil })
+}
+
+// aroundGrid lets ranks compute rows of blocks in any order. A sequential INPUT is kept before. The result is kept
+// afterwards, unless OUTPUT takes each row of blocks by itself.
+func (p *Picture) aroundGrid(stream bool) {
+	if p.RunsCode() {
+		p.inOrder = slices.Clone(p.Stages)
+	}
+	if first := p.Stages[0]; first.Grid() != nil && first.Grid().Down() > 1 && !p.Direct {
+		before, _ := first.Cut()
+		first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
+		p.Stages = slices.Replace(p.Stages, 0, 1, before.Keeping(), first)
+	}
+	if n := len(p.Stages) - 1; p.Stages[n].Grid() != nil && !p.takes(p.Stages[n].Grid(), stream) {
+		p.Stages = append(p.Stages[:n], p.Stages[n].Keeping(), copying(p.Stages[n]))
+	}
+}
+
+// InOrder returns the picture without the rows that aroundGrid keeps. Only Alone can compute it.
+func (p *Picture) InOrder() *Picture {
+	if p.inOrder == nil {
+		return p
+	}
+	plain := *p
+	plain.Stages = p.inOrder
+	return &plain
+}
+
+// takes reports whether OUTPUT can be written a row of g's blocks at a time, in any order.
+func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
+	if !p.Output.InBlocks() {
+		_, plain := p.Output.Size()
+		return plain && !stream
+	}
+	blocks := p.Output.Blocks()
+	for row := range blocks.Bands(0) {
+		if rows := blocks.Needs(cascade.Band{Row: row}); rows.Lo/g.Height != (rows.Hi-1)/g.Height {
+			return false
+		}
+	}
+	return true
+}
+
+// CheckGridMemory refuses rows of blocks that are larger than all memory of this host.
+func (p *Picture) CheckGridMemory() error {
+	for _, s := range p.Stages {
+		if s.Grid() == nil {
+			continue
+		}
+		if all, _ := machine.Memory(); s.Memory() > all {
+			return &UsageError{fmt.Errorf("%s: a row of blocks with their halos needs %d MiB, and a host has only %d MiB; use a smaller block or halo",
+				s.Grid().Code.Op, s.Memory()>>20, all>>20)}
+		}
+	}
+	return nil
+}
+
+// GridNotices returns advice if the picture has too few rows of blocks to keep the given number of ranks busy.
+func (p *Picture) GridNotices(ranks int) (notices []string) {
+	const small, least = 64, 8 // pixels; smaller blocks cost many calls, so they are only for ranks that get none
+	for _, s := range p.Stages {
+		g := s.Grid()
+		if g == nil || g.Code.Block == 0 {
+			continue
+		}
+		rounds, block := (g.Down()+ranks-1)/ranks, g.Code.Block
+		for block/2 >= small && g.In.Height < 4*ranks*block || block/2 >= least && g.Down() < ranks && g.In.Height < ranks*block {
+			block /= 2
+		}
+		if 4*g.Down() <= 3*rounds*ranks && block < min(g.Code.Block, g.In.Height) {
+			notices = append(notices, fmt.Sprintf("%s has only %s of blocks for %d ranks, so some will be idle; a smaller block, such as block=%d, keeps more of them busy",
+				g.Code.Op, readable.Count(g.Down(), "row"), ranks, block))
+		}
+	}
+	return slices.Compact(notices)
+}

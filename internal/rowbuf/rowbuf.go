@@ -1,0 +1,46 @@
+// Package rowbuf provides memory for rows of pixels.
+package rowbuf
+
+import "sync"
+
+// New returns n rows that are adjacent in memory, so that they can be copied at once.
+func New(n, rowBytes int) [][]byte { return In(make([]byte, n*rowBytes), n, rowBytes) }
+
+// In divides memory into n rows.
+func In(all []byte, n, rowBytes int) [][]byte {
+	rows := make([][]byte, n)
+	for i := range rows {
+		rows[i] = all[i*rowBytes : (i+1)*rowBytes]
+	}
+	return rows
+}
+
+// Join returns the memory of rows from In.
+func Join(rows [][]byte) []byte { return rows[0][:len(rows)*len(rows[0])] }
+
+// Pool reuses memory for rows, since allocating memory takes longer than filling it.
+type Pool struct {
+	mu   sync.Mutex
+	free [][]byte
+}
+
+// Get returns n rows, which are adjacent in memory.
+func (b *Pool) Get(n, rowBytes int) [][]byte {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if last := len(b.free) - 1; last >= 0 {
+		all := b.free[last]
+		b.free = b.free[:last]
+		if len(all) >= n*rowBytes {
+			return In(all, n, rowBytes)
+		}
+	}
+	return New(n, rowBytes)
+}
+
+// Put takes back what Get has returned.
+func (b *Pool) Put(rows [][]byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.free = append(b.free, rows[0][:cap(rows[0])])
+}

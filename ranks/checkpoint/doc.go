@@ -1,0 +1,17 @@
+// Package checkpoint records a rank's finished work, and restores it after a loss or in a later attempt.
+//
+//	Keep, InPlace, SaveItems ──► files in Options.Dir ──► Commit: synced, or uploaded to Options.Mirror
+//
+//	View ──► all members' views ──► Load ──► Offer, Placed, Adopt ──► a new plan ──► Restore
+//
+// Package ledger has the format of the files, package mirror their copy in a store, and package journal the records
+// of a job with many pictures.
+//
+// # Laws
+//
+// A failing ledger ends the recording, and never the job.
+//
+// Each file is read by one member, and all members agree on that member.
+//
+// Offer names only tiles whose checksums it has verified. Restore returns these rows, or ErrNotRestored.
+package checkpoint

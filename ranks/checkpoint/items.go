@@ -1,0 +1,154 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"halorun/internal/raster/cascade"
+	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/meter"
+)
+
+// Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further
+// space, and a fragment's file is removed when it is used up.
+
+// saveEvery is the shortest interval at which mode Auto saves fragments. The interval grows if saving would take more
+// than autoShare. A chunk row whose fragments are lost is computed again, but not encoded again.
+const saveEvery = 2 * time.Second
+
+// items is what a member knows of the files of items.
+type items struct {
+	of    atomic.Pointer[cascade.Cascade] // nil unless OUTPUT is in chunks
+	bytes atomic.Int64                    // of the encoded chunks in the ledger
+	tried map[string]bool                 // names of the files of other members that it has read
+
+	mu       sync.Mutex
+	next     time.Time         // when fragments are saved next
+	files    int               // how many files this member has written
+	unsynced []ledger.PageFile // its files that are not durable yet
+}
+
+// itemName follows the member's name in that of a file: level, row, origin and a serial number.
+const (
+	itemMark = ".item_"
+	itemName = itemMark + "%d_%d_%d_%d"
+)
+
+// KeepItemsOf names the cascade whose items SaveItems saves and Adopt adds to.
+func (l *Ledger) KeepItemsOf(c *cascade.Cascade) {
+	if l != nil {
+		l.items.of.Store(c)
+	}
+}
+
+// SaveItems moves the encoded chunks to the ledger, and the fragments if they are due or urgent.
+func (l *Ledger) SaveItems(urgent bool) {
+	if !l.Active() || l.items.of.Load() == nil {
+		return
+	}
+	c, s := l.items.of.Load(), &l.items
+	l.member.Probe.Step("checkpoint", l.last)
+	stop := l.member.Meter.Time(meter.Checkpoint)
+	l.record(func(*ledger.Writer) error { return c.SaveBlocks(l.saveItem) }) // the writer creates the folder
+	began := time.Now()
+	s.mu.Lock()
+	due := urgent || l.costly || !l.thrifty() || began.After(s.next)
+	if due {
+		s.next = began.Add(saveEvery)
+	}
+	s.mu.Unlock()
+	if due && l.Active() {
+		l.record(func(*ledger.Writer) error { return c.Save(l.saveItem) })
+		s.mu.Lock()
+		s.next = began.Add(max(saveEvery, time.Duration(float64(time.Since(began))/autoShare)/time.Duration(l.member.Lanes)))
+		s.mu.Unlock()
+	}
+	stop()
+	l.Commit(l.syncItems)
+}
+
+func (l *Ledger) saveItem(k cascade.Key, pages cascade.Pages) (cascade.Saved, error) {
+	if err := l.member.Probe.Fail("checkpoint"); err != nil {
+		return nil, err
+	}
+	s := &l.items
+	s.mu.Lock()
+	s.files++
+	f := ledger.NewPageFile(l.options.Dir, l.name+fmt.Sprintf(itemName, k.Level, k.Row, k.From, s.files), l.options.ID)
+	s.mu.Unlock()
+	size, err := f.Write(pages)
+	if err != nil {
+		return nil, err
+	}
+	if !k.IsFragment() {
+		s.bytes.Add(size)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsynced = append(s.unsynced, f)
+	return f, nil
+}
+
+// syncItems makes the saved items durable. An error only ends the checkpoints: damage shows when an item is read.
+func (l *Ledger) syncItems() error {
+	l.items.mu.Lock()
+	files := l.items.unsynced
+	l.items.unsynced = nil
+	l.items.mu.Unlock()
+	l.medium.syncItems(files)
+	return nil
+}
+
+// Adopt takes over the items of lost members in this member's share of the ledger, unless they are damaged or in have.
+// It returns their writers, as in Placed. Found must be true.
+func (l *Ledger) Adopt(ctx context.Context, have map[cascade.Key]bool) (writers map[cascade.Key]int, err error) {
+	defer l.member.Meter.Time(meter.Checkpoint)()
+	c := l.items.of.Load()
+	names := slices.DeleteFunc(l.loaded.itemFiles, func(name string) bool {
+		k, ok := itemKey(name)
+		return !ok || !c.Has(k) || have[k] || l.items.tried[name] || strings.HasPrefix(name, l.name+".")
+	})
+	l.loaded.itemFiles = nil
+	if err := l.fetch(ctx, names); err != nil {
+		return nil, err
+	}
+	writers = make(map[cascade.Key]int)
+	for _, name := range names {
+		l.items.tried[name] = true
+		if f := (ledger.PageFile{Path: l.options.Dir + "/" + name, ID: l.options.ID}); isWhole(f) {
+			k, _ := itemKey(name)
+			c.Adopt(k, f)
+			writers[k] = l.writerOf(name)
+		}
+	}
+	return writers, nil
+}
+
+func isWhole(f ledger.PageFile) bool {
+	for _, err := range f.Pages() {
+		if err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// itemKey returns the key of the item in a file.
+func itemKey(name string) (k cascade.Key, ok bool) {
+	_, err := fmt.Sscanf(name[max(0, strings.LastIndex(name, itemMark)):], itemName, &k.Level, &k.Row, &k.From, new(int))
+	return k, err == nil
+}
+
+// Unrestored turns the error of a damaged item into one that lets a new process make the item again.
+func Unrestored(err error) error {
+	if errors.Is(err, ledger.ErrDamaged) {
+		return fmt.Errorf("%w: %w", ErrNotRestored, err)
+	}
+	return err
+}

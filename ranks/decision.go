@@ -1,0 +1,132 @@
+package ranks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"halorun/internal/rowset"
+	"halorun/kernels"
+	"halorun/ranks/meter"
+)
+
+// stageDecision is a stage's decision and the rows that it contains.
+type stageDecision struct {
+	kernels.Decision
+	have rowset.Set
+	plan int // for which it was made; see Rank.plans
+}
+
+func newStageDecision(st kernels.Stage, rows rowset.Set, room kernels.Room) (*stageDecision, error) {
+	d, err := st.Global().Decide(st.Out, rows, room)
+	return &stageDecision{Decision: d}, err
+}
+
+// bytes returns the memory of the decision, or 0 for nil.
+func (s *stageDecision) bytes() int64 {
+	if s == nil {
+		return 0
+	}
+	return s.Bytes()
+}
+
+// close removes the decision's scratch file. s may be nil.
+func (s *stageDecision) close() {
+	if s != nil {
+		s.Close()
+	}
+}
+
+// resolve resolves the decision of a stage with all ranks.
+func (r *Rank) resolve(ctx context.Context, stage int) error {
+	p := r.newPeers(ctx, stage)
+	began := time.Now()
+	err := r.decisions[stage].Resolve(p)
+	r.meter.Add(meter.Compute, time.Since(began)-p.waited)
+	if err != nil {
+		return fmt.Errorf("resolve stage %d with all ranks: %w", stage, err)
+	}
+	return nil
+}
+
+// putTile adds a tile to a decision and to the ledger.
+func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]byte) error {
+	stop := r.meter.Time(meter.Compute)
+	err := putRows(tile.Lo, rows, d.Put)
+	stop()
+	if err != nil || r.picture.Stages[stage].Forgets() {
+		return err
+	}
+	r.mu.Lock()
+	d.have = d.have.With(tile)
+	r.mu.Unlock()
+	if n := r.picture.Stages[stage].LocalBytes(); n < len(rows[0]) {
+		rows = slices.Clone(rows)
+		for i := range rows {
+			rows[i] = rows[i][:n]
+		}
+	}
+	r.ledger.Keep(stage, tile, rows, r.picture.Stages[stage].Grid() != nil)
+	r.ledger.Commit(nil)
+	return nil
+}
+
+func putRows(y int, rows [][]byte, put func(y int, row []byte) error) error {
+	for i, row := range rows {
+		if err := put(y+i, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepareDecision returns the decision of a stage for this plan. A new one is filled with the rows that
+// this rank already has.
+func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
+	st, plan := r.picture.Stages[stage], r.plan.Stages[stage]
+	before := r.decisions[stage]
+	if before != nil && before.plan == r.plans {
+		return before, nil
+	}
+	d, err := newStageDecision(st, plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.room(stage, before.bytes()))
+	if err != nil {
+		return nil, fmt.Errorf("stage %d: %w", stage, err)
+	}
+	d.plan = r.plans
+	var moved rowset.Set
+	for _, m := range plan.Moves {
+		moved = moved.With(m.Rows)
+	}
+	for _, run := range rowset.Set(plan.HeldBy(r.world.Rank())).Without(moved) {
+		if err := r.readHeld(stage, run, d.Put); err != nil {
+			d.close()
+			return nil, err
+		}
+		d.have = d.have.With(run)
+	}
+	before.close()
+	r.decisions[stage] = d
+	return d, nil
+}
+
+// readHeld passes rows that this rank has to put, from the stage's decision or from the ledger.
+func (r *Rank) readHeld(stage int, run kernels.Rows, put func(y int, row []byte) error) error {
+	if d := r.decisions[stage]; d != nil && d.have.Has(run) {
+		row := make([]byte, r.picture.Stages[stage].Out.RowBytes())
+		for y := run.Lo; y < run.Hi; y++ {
+			if err := d.Local(y, row); err != nil {
+				return err
+			}
+			if err := put(y, row); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	rows, err := r.ledger.Restore(stage, run)
+	if err != nil {
+		return err
+	}
+	return putRows(run.Lo, rows, put)
+}

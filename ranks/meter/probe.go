@@ -1,0 +1,35 @@
+package meter
+
+import (
+	"time"
+
+	"halorun/internal/raster"
+	"halorun/ranks/plan"
+)
+
+// Probe lets tests observe a rank and inject faults. The zero value does nothing.
+type Probe struct {
+	Unit    int64                        // replaces the unit of shared file systems; see package sink
+	Turn    int                          // as in plan.Job
+	Gain    time.Duration                // replaces plan.LeastGain; if negative, any idle rank causes a new plan
+	Plan    func(plan.Plan)              // receives each plan
+	Wrote   func(e raster.Extent)        // called before rows or pieces are written to a file
+	At      func(step string, stage int) // called at each step for each tile
+	Fault   func(step string) error      // returns an error to inject into a write
+	Corrupt func(stage int) bool         // reports whether to damage a record
+}
+
+// Step calls At.
+func (p Probe) Step(step string, stage int) {
+	if p.At != nil {
+		p.At(step, stage)
+	}
+}
+
+// Fail calls Fault.
+func (p Probe) Fail(step string) error {
+	if p.Fault == nil {
+		return nil
+	}
+	return p.Fault(step)
+}

@@ -1,0 +1,99 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Pace is a rank's progress in a stage.
+type Pace struct {
+	Done, Left    int64         // rows: of all rounds, and of this one
+	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
+	Moving        time.Duration // of Busy; reading, sending and writing rows
+}
+
+// speed returns rows a second. A rank that has not finished a row yet is about to.
+func (p Pace) speed() float64 {
+	return float64(max(1, p.Done)) / max(p.Busy, time.Microsecond).Seconds()
+}
+
+// A new plan stops all ranks and repeats some decoding. So it must save a tenth of a stage's time, leastGain, and
+// planCosts times as long as the last plan took.
+const (
+	gainShare = 10
+	planCosts = 3
+	leastGain = 250 * time.Millisecond
+)
+
+// LeastGain returns the time that a new plan must save, if the last one took so long to make.
+func LeastGain(planning time.Duration) time.Duration { return max(leastGain, planCosts*planning) }
+
+// gain returns how much sooner a stage ends if all ranks share what is left, and when it ends otherwise.
+// A rank's last few rows cannot be shared, and an interrupted rank repeats the work of as many.
+func gain(paces []Pace, few int64) (sooner, end time.Duration) {
+	var left, speed, longest float64
+	for _, p := range paces {
+		if p.Busy > 0 {
+			left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
+			// Before its first chunk rows are done, a rank seems much slower than it is.
+			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
+		}
+	}
+	seconds := func(s float64) time.Duration { return time.Duration(min(s, 1e9) * float64(time.Second)) }
+	return seconds(longest - left/speed), seconds(longest)
+}
+
+// ripe reports whether a new plan need not wait for ranks that have nearly finished. Interrupting them would
+// cost more than their last rows.
+func ripe(paces []Pace, few int64) bool {
+	idle, near := 0, 0
+	for _, p := range paces {
+		if p.Left == 0 {
+			idle++
+		} else if p.Left <= min(few, p.Done/4) {
+			near++
+		}
+	}
+	return 2*near < idle
+}
+
+// headBound reports whether the ranks wait for a head that has no time to spare. Their speeds then only
+// tell whom it has served first, and a new plan adds to its work.
+func headBound(paces []Pace, head int) bool {
+	var all Pace
+	for _, p := range paces {
+		all.Done, all.Busy, all.Starved = all.Done+p.Done, all.Busy+p.Busy, all.Starved+p.Starved
+	}
+	fed := slices.ContainsFunc(slices.Delete(slices.Clone(paces), head, head+1), func(p Pace) bool { return p.Starved < p.Busy/20 })
+	return !fed && all.Starved > all.Busy/4 && (paces[head].Busy == 0 || paces[head].speed() < 1.5*all.speed())
+}
+
+// weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
+func weights(paces []Pace) []float64 {
+	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
+	for i, p := range paces {
+		if p.Busy > 0 {
+			all[i], sum, n = p.speed(), sum+p.speed(), n+1
+		}
+	}
+	for i := range all {
+		all[i] = cmp.Or(all[i], sum/n)
+	}
+	return all
+}
+
+// worthStealing reports whether a rank has chunk rows that have not begun, and that cost more than least and
+// more than a new plan. That plan makes every rank read, and perhaps encode, its present row again. Later rows may
+// cost more than earlier ones, so the time for which another rank has been idle counts, too.
+func worthStealing(paces []Pace, height int64, idle, least time.Duration) bool {
+	var all Pace
+	for _, p := range paces {
+		all.Done, all.Moving = all.Done+p.Done, all.Moving+p.Moving
+	}
+	least = max(least, planCosts*all.Moving/time.Duration(max(1, all.Done/height)))
+	return slices.ContainsFunc(paces, func(p Pace) bool {
+		stolen, each := (p.Left+height-1)/height/2, p.Busy/time.Duration(p.Done/height+1)
+		return stolen > 0 && max(idle, each*time.Duration(stolen)-each/2) > least // half of its present row is done
+	})
+}

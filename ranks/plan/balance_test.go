@@ -1,0 +1,81 @@
+package plan
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"halorun/kernels"
+)
+
+func TestWhenToPlanAgain(t *testing.T) {
+	idle, slow := Pace{Done: 100, Busy: 10e9}, Pace{Done: 50, Left: 50, Busy: 10e9}
+	near, starved := Pace{Done: 95, Left: 5, Busy: 10e9}, Pace{Done: 30, Left: 70, Busy: 10e9, Starved: 7e9}
+	for name, c := range map[string]struct {
+		paces []Pace // the head comes first
+		want  bool
+	}{
+		"a slow host":          {[]Pace{idle, idle, idle, slow}, true},
+		"others finish soon":   {[]Pace{idle, near, near, slow}, false},
+		"one slow link":        {[]Pace{idle, idle, starved}, true},
+		"the head's network":   {[]Pace{idle, starved, starved, starved}, true},
+		"the head's processor": {[]Pace{{Done: 30, Busy: 10e9}, starved, starved}, false},
+	} {
+		if got := ripe(c.paces, 10) && !headBound(c.paces, 0); got != c.want {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestWhenToSteal(t *testing.T) {
+	const s = time.Second
+	for _, c := range []struct {
+		left         int64
+		moving, idle time.Duration
+		want         bool
+	}{
+		{20, 0, 0, true},
+		{10, 0, time.Hour, false}, // its only row has begun
+		{20, 20 * s, 0, false},    // files take half of the time
+		{80, 20 * s, 0, true},
+		{20, 20 * s, 20 * s, true},
+	} {
+		paces := []Pace{{Done: 40, Busy: 40 * s, Moving: c.moving}, {Done: 30, Left: c.left, Busy: 40 * s, Moving: c.moving}}
+		if got := worthStealing(paces, 10, c.idle, leastGain); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+// With one of four hosts at half speed, a new plan ends a stage of 7 seconds after 8 instead of 14.
+func TestGain(t *testing.T) {
+	fast := Pace{Done: 1000, Busy: 7 * time.Second}
+	paces := []Pace{fast, {Done: 500, Left: 500, Busy: 7 * time.Second}, fast, fast, {}}
+	if sooner, end := gain(paces, 0); sooner.Round(time.Millisecond) != 6*time.Second || end.Round(time.Millisecond) != 7*time.Second {
+		t.Errorf("%v sooner than in %v", sooner, end)
+	}
+	if sooner, _ := gain(paces, 500); sooner > 0 {
+		t.Errorf("a last tile is shared: %v", sooner)
+	}
+	j := Job{Ranks: 4, Lanes: 1, Weights: weights(paces)}
+	if got := j.shares(0, 70, 70, nil); !slices.Equal(got, []int{0, 20, 30, 50, 70}) {
+		t.Error(got)
+	}
+}
+
+// A judge waits for all members, and for the first one to finish. Then only a large gain causes a new plan.
+func TestJudge(t *testing.T) {
+	const s = time.Second
+	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 2000, Channels: 1}}
+	p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 2, Lanes: 1, TileRows: 10, Input: Input{Readers: []bool{true, true}}})
+	for left, want := range map[int64]Verdict{0: Finish, 20: GoOn, 500: Again} {
+		j := Judge{Plan: p, Of: stage, Least: leastGain}
+		if got := j.Hear(0, Pace{Done: 1000, Busy: 10 * s}, 10*s); got != GoOn {
+			t.Errorf("verdict %d before the second member was heard", got)
+		}
+		got := j.Hear(1, Pace{Done: 1000 - left, Left: left, Busy: 10 * s}, 10*s)
+		if got != want || (want == Again) != slices.Equal(j.Weights, []float64{100, 50}) {
+			t.Errorf("%d rows left: verdict %d, weights %v", left, got, j.Weights)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package plan
+
+import (
+	"halorun/internal/raster/bands"
+	"halorun/internal/rowset"
+	"halorun/kernels"
+)
+
+// Job is what the head knows when it plans.
+type Job struct {
+	Stages   []kernels.Stage
+	First    int // the first stage to compute
+	ForTable int // as in Plan
+	Input    Input
+	Output   Output
+
+	Ranks, Lanes int
+	Leaving      int       // members after the ranks that hand over their rows
+	Spread       bool      // the members are on several hosts
+	Weights      []float64 // by member: the size of its share; nil if all are equal
+
+	TileRows int   // 0: automatic
+	Shrink   int   // number of times to halve the tile height
+	MostRows []int // by stage: the largest tile height that fits into memory
+	Turn     int   // replaces turnBytes
+
+	// These are nil in a job's first plan.
+	Held   [][][]kernels.Rows // by stage before the last, and by member: rows that it has, in any order
+	Former [][][]kernels.Rows // by stage and lane: the runs of the previous plan
+}
+
+// Input is what the planner knows about INPUT.
+type Input struct {
+	Readers    []bool     // by member: it can open INPUT. There are as many members.
+	Fetched    bool       // the other members can read it through the head
+	Sequential bool       // it is decoded from top to bottom
+	Chunks     bands.Grid // its compressed strips or tiles
+}
+
+// Output is what a sink tells the planner. The zero value takes any tiles in any order, and has none yet.
+type Output struct {
+	Segment     int  // rows that are encoded together, or 0
+	ChunkHeight int  // of an OUTPUT in chunks, or 0
+	Sequential  bool // it is written from top to bottom
+
+	Writers []bool           // as in Plan
+	Done    rowset.Set       // as in Plan
+	Held    [][]kernels.Rows // by member: rows that it has but OUTPUT lacks, in any order
+}
+
+// rows returns the tile height of a stage. auto is the default.
+func (j Job) rows(stage, auto int) int {
+	rows := j.TileRows
+	if rows == 0 {
+		rows = min(auto, j.MostRows[stage])
+	}
+	rows = max(1, rows>>min(j.Shrink, 30))
+	if segment := j.Output.Segment; segment > 0 {
+		rows = max(1, rows/segment) * segment
+	}
+	return rows
+}
+
+// inTurn reports whether the tiles of a stage are dealt to the lanes in turn. Otherwise some lanes would wait until
+// half of the picture is decoded or written.
+func (j Job) inTurn(stage int) bool {
+	last := len(j.Stages) - 1
+	switch {
+	case j.Ranks*j.Lanes == 1:
+		return false // a single lane works from top to bottom in any case
+	case j.Stages[stage].Grid() != nil:
+		return false // package recipe keeps rows around it
+	case stage == j.First && j.Input.Sequential:
+		return true
+	case stage == last-1 && !j.Stages[last].Computes() && j.Output.Segment > 0:
+		return j.Output.Sequential // the last stage only encodes the rows of this one
+	}
+	return stage == last && j.Output.Sequential
+}
+
+// claims returns by member the rows of a stage that it has.
+func (j Job) claims(stage int) [][]kernels.Rows {
+	switch {
+	case stage == len(j.Stages)-1:
+		return j.Output.Held
+	case j.Held == nil:
+		return nil
+	}
+	return j.Held[stage]
+}

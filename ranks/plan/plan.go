@@ -1,0 +1,159 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"halorun/internal/raster/bands"
+	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+)
+
+// Plan defines the work of all members in an epoch. The head decides it, and all members follow it.
+type Plan struct {
+	Readers []bool  `json:"readers"` // by member: reads its rows of INPUT itself
+	Writers []bool  `json:"writers"` // by member: writes its rows of OUTPUT in place; may be nil if none does
+	Lanes   int     `json:"lanes"`   // per rank
+	Stages  []Stage `json:"stages"`
+	// Fetchers are the Readers that get the compressed bytes of INPUT from the head.
+	Fetchers []int `json:"fetchers"`
+	// Done has the rows that OUTPUT needs no more.
+	Done rowset.Set `json:"done"`
+	// Complete means that Done has all rows.
+	Complete bool `json:"complete"`
+	// ForTable is the number of stages that the table of objects needs, or 0 if none is left to write.
+	ForTable int `json:"for_table,omitempty"`
+}
+
+// Needs reports whether ranks must have the result of a stage.
+func (p Plan) Needs(stage int) bool { return !p.Complete || stage < p.ForTable }
+
+// Last returns the stage whose rows go to the sink.
+func (p Plan) Last() *Stage { return &p.Stages[len(p.Stages)-1] }
+
+// Decide makes the plan for a job.
+func Decide(j Job) Plan {
+	all := rowset.Set{{Hi: j.Stages[len(j.Stages)-1].Out.Height}}
+	p := Plan{
+		Readers: slices.Clone(j.Input.Readers), Writers: j.Output.Writers, Lanes: j.Lanes,
+		Done: j.Output.Done, Complete: all.Without(j.Output.Done).Len() == 0, ForTable: j.ForTable,
+	}
+	for i := range j.Stages {
+		p.Stages = append(p.Stages, j.nextStage(p, i))
+	}
+	for m, reads := range j.Input.Readers {
+		if !reads && j.Input.Fetched && p.Stages[0].Computes(m, p.Lanes) {
+			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
+		}
+	}
+	return p
+}
+
+// nextStage plans stage i. p has the stages before it.
+func (j Job) nextStage(p Plan, i int) Stage {
+	s, last := j.Stages[i], i == len(j.Stages)-1
+	need := rowset.Set{{Hi: s.Out.Height}}
+	if last {
+		need = need.Without(p.Done)
+	}
+	if !p.Needs(i) || i < j.First {
+		need = nil
+	}
+	held, need := assign(j.claims(i), need)
+	inChunks := last && j.Output.ChunkHeight > 0
+	balanced := (j.Spread || s.Grid() != nil) && j.Ranks > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
+	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
+	if onlyCopies && held == nil && p.Stages[i-1].Held == nil && len(p.Done) == 0 {
+		same := p.Stages[i-1] // rows stay on their ranks
+		same.TileRows, same.Balanced = j.rows(i, tilesize.Rows(s)), balanced
+		return same
+	}
+	stage := j.divide(i, need, j.former(p, i))
+	stage.Runs = append(stage.Runs, make([][]kernels.Rows, len(p.Readers)*j.Lanes-len(stage.Runs))...)
+	stage.Held, stage.Balanced = held, balanced
+	if i == 0 {
+		stage.ChunkRows = j.Input.Chunks.Height * s.Out.Height / max(1, s.InRows(kernels.Rows{Hi: s.Out.Height}).Len())
+	}
+	if inChunks {
+		stage.ChunkRows = max(stage.ChunkRows, j.Output.ChunkHeight)
+	}
+	stage.handOver(j.Ranks, j.Leaving)
+	return stage
+}
+
+// former returns by lane the rows of stage i that it should keep if it can: those that its rank has after the stage
+// before, or else those of the previous plan.
+func (j Job) former(p Plan, i int) (runs [][]kernels.Rows) {
+	if j.Former != nil {
+		runs = j.Former[i]
+	}
+	if s := j.Stages[i]; i > j.First && s.Grid() == nil && !j.inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
+		return p.Stages[i-1].byLane(j.Lanes, runs)
+	}
+	return runs
+}
+
+// divide chooses how to share the needed rows of stage i. If rows can be read and written in any order, each lane gets
+// one run, which needs the fewest halo rows. Runs begin where the chunk rows of INPUT do.
+func (j Job) divide(i int, need rowset.Set, former [][]kernels.Rows) Stage {
+	s, last := j.Stages[i], len(j.Stages)-1
+	switch {
+	case s.Grid() != nil:
+		return gridPlan(i, s, j, need, former)
+	case i == last && j.Output.ChunkHeight > 0:
+		return pyramidPlan(i, s, j, need, former, j.inTurn(i))
+	case !j.inTurn(i):
+		return contiguousPlan(i, s, j, need, former)
+	case i == 0 && j.Input.Chunks.Any():
+		return chunkwisePlan(s, j, need)
+	case last == 0 && j.Output.Segment > 0 && !j.Input.Sequential && j.Ranks == 1 && haloTurn(s) > 0:
+		return encodedPlan(s, j, need)
+	}
+	return cyclicPlan(i, s, j, need)
+}
+
+// assign selects one member for each needed row that members claim to have, and returns the
+// remaining rows as lacking. It never joins parts of two claims.
+func assign(claims [][]kernels.Rows, need rowset.Set) (held [][]kernels.Rows, lacking rowset.Set) {
+	var all []Owned
+	for m, rows := range claims {
+		for _, r := range rows {
+			all = append(all, Owned{r, m, true})
+		}
+	}
+	if len(all) == 0 {
+		return nil, need
+	}
+	slices.SortFunc(all, func(a, b Owned) int { return cmp.Or(a.Rows.Lo-b.Rows.Lo, b.Rows.Hi-a.Rows.Hi) })
+	held = make([][]kernels.Rows, len(claims))
+	taken := 0
+	for _, c := range all {
+		for _, part := range need.Within(kernels.Rows{Lo: max(c.Rows.Lo, taken), Hi: c.Rows.Hi}) {
+			held[c.Rank] = append(held[c.Rank], part)
+			taken = part.Hi
+		}
+	}
+	return held, need.Without(rowset.Union(held...))
+}
+
+// Decoders returns by member the rows of INPUT that it decodes: whole chunk rows. If several runs need
+// a chunk row, the lowest one gets it, because that run begins with it while the others end with it.
+// The head decodes what no reader needs.
+func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks bands.Grid, head int) []rowset.Set {
+	of, end := make([]rowset.Set, len(p.Readers)), st.In.Height
+	for _, run := range slices.Backward(plan.SortedRuns(p.Lanes)) {
+		need := st.InRows(run.Rows)
+		rows := kernels.Rows(chunks.Around(need)).Clamp(end)
+		if !run.Held && p.Readers[run.Rank] && need.Len() > 0 && rows.Len() > 0 {
+			of[run.Rank] = append(of[run.Rank], rows)
+			of[head] = append(of[head], kernels.Rows{Lo: rows.Hi, Hi: end})
+			end = rows.Lo
+		}
+	}
+	of[head] = append(of[head], kernels.Rows{Hi: end})
+	for m := range of {
+		of[m] = rowset.Union(of[m])
+	}
+	return of
+}

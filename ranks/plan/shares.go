@@ -1,0 +1,173 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+)
+
+// This file divides the rows of one stage among the lanes.
+
+// contiguousPlan gives each lane its share. A lane continues its former runs as far as its share goes, so
+// new lanes get the far ends of the longest runs.
+func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
+	lanes := j.Ranks * j.Lanes
+	p, tiles := j.tiles(stage, tilesize.Rows(s), need)
+	borders := j.shares(0, len(tiles), max(len(tiles), s.Out.Height/p.TileRows), j.chunkStarts(stage, s, tiles))
+	taken := make([]bool, len(tiles))
+	if stage == 0 && j.Input.Chunks.Any() {
+		former = nil // a new plan has an empty cache, so continuing a run saves nothing
+	}
+	take := func(l, from, end int) int {
+		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
+			if !taken[from] {
+				taken[from], p.Runs[l] = true, append(p.Runs[l], tiles[from])
+			}
+		}
+		return from
+	}
+	for l, runs := range former[:min(len(former), lanes)] {
+		for _, run := range runs {
+			first, _ := slices.BinarySearchFunc(tiles, run.Lo, func(t kernels.Rows, lo int) int { return t.Lo - lo })
+			take(l, first, run.Hi)
+		}
+	}
+	next := 0
+	for l := range p.Runs {
+		next = take(l, next, s.Out.Height)
+		p.Runs[l] = rowset.Union(p.Runs[l])
+	}
+	return p
+}
+
+// cyclicRows is the default tile height of cyclicPlan. Each tile computes and receives its halo again, so a
+// tile should be several times as high as its halo.
+func cyclicRows(s kernels.Stage) int { return max(tilesize.Rows(s), 4*tilesize.Halo(s)) }
+
+// cyclicPlan deals tiles to the lanes in turn.
+func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
+	p, tiles := j.tiles(stage, cyclicRows(s), need)
+	for i, tile := range tiles {
+		l := i%j.Ranks*j.Lanes + i/j.Ranks%j.Lanes
+		p.Runs[l] = append(p.Runs[l], tile)
+	}
+	return p
+}
+
+// turnBytes is the least input of a lane's turn in chunkwisePlan, where each turn ends with a message. It is the
+// most in haloTurn.
+const turnBytes = 16 << 20
+
+// chunkwisePlan deals runs of whole chunk rows to the lanes in turn, for the first stage.
+func chunkwisePlan(s kernels.Stage, j Job, need rowset.Set) Stage {
+	p, tiles := j.tiles(0, tilesize.Rows(s), need)
+	return j.inTurns(p, s, tiles, j.chunkStarts(0, s, tiles), max(8*tilesize.Halo(s), cmp.Or(j.Turn, turnBytes)/s.In.RowBytes()))
+}
+
+// haloTurn returns how many rows of input a turn needs so that reading and computing its halo again costs
+// little. It is 0 if a tile of cyclicPlan has as many.
+func haloTurn(s kernels.Stage) int {
+	rows := min(24*tilesize.Halo(s), turnBytes/s.In.RowBytes()) // repeats 4 % of the rows
+	if rows <= s.InRows(kernels.Rows{Hi: min(cyclicRows(s), s.Out.Height)}).Len() {
+		return 0
+	}
+	return rows
+}
+
+// encodedPlan deals runs of small tiles to the lanes in turn, for a single stage whose lanes read any rows
+// and encode their results. Only segments wait for their place, so a run can be long. Several ranks
+// would lose more by waiting for the head after each small tile.
+func encodedPlan(s kernels.Stage, j Job, need rowset.Set) Stage {
+	p, tiles := j.tiles(0, tilesize.RowsFor(s, tilesize.LocalBytes), need)
+	starts := make([]int, len(tiles)+1)
+	for i := range starts {
+		starts[i] = i
+	}
+	return j.inTurns(p, s, tiles, starts, haloTurn(s))
+}
+
+// inTurns gives p runs of tiles that begin at starts and read at least the given rows. What is left after
+// the last full round is shared equally.
+func (j Job) inTurns(p Stage, s kernels.Stage, tiles []kernels.Rows, starts []int, least int) Stage {
+	lanes := j.Ranks * j.Lanes
+	turns := []int{0}
+	for _, i := range starts {
+		if first := turns[len(turns)-1]; i > first && s.InRows(kernels.Rows{Lo: tiles[first].Lo, Hi: tiles[i-1].Hi}).Len() >= least {
+			turns = append(turns, i)
+		}
+	}
+	full := (len(turns) - 1) / lanes * lanes
+	turns = append(turns[:full], j.shares(turns[full], len(tiles), len(tiles), starts)...)
+	for i, end := range turns[1:] {
+		p.Runs[i%lanes] = append(p.Runs[i%lanes], rowset.Union(tiles[turns[i]:end])...)
+		p.Ahead = max(p.Ahead, 2*lanes*(end-turns[i])*p.TileRows)
+	}
+	return p
+}
+
+// tiles returns a plan without runs, and its tiles. auto is their default height.
+func (j Job) tiles(stage, auto int, need rowset.Set) (Stage, []kernels.Rows) {
+	lanes := j.Ranks * j.Lanes
+	rows := j.rows(stage, min(auto, (max(1, need.Len())+lanes-1)/lanes))
+	return Stage{TileRows: rows, Runs: make([][]kernels.Rows, lanes)}, rowset.Cut(need, rows)
+}
+
+// chunkStarts returns the numbers of the tiles whose input begins in another chunk row of INPUT than
+// that of the tile before, and then len(tiles). A run that begins there needs no rows from above.
+func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (starts []int) {
+	if stage > 0 || !j.Input.Chunks.Any() {
+		return nil
+	}
+	above := math.MinInt
+	for i, tile := range tiles {
+		if top := j.Input.Chunks.Around(s.InRows(tile)).Lo; top > above {
+			starts, above = append(starts, i), top
+		}
+	}
+	return append(starts, len(tiles))
+}
+
+// shares returns the borders that divide the tiles from first to end-1 among the lanes. A border moves to
+// the nearest of starts if that changes a lane's part of all tiles of the stage by at most a sixteenth. So with
+// eight chunk rows a lane, all runs consist of whole ones; with fewer, all lanes still have work, and more
+// rows are sent.
+func (j Job) shares(first, end, all int, starts []int) []int {
+	n := j.Ranks * j.Lanes
+	before := make([]float64, n+1) // the weight of the lanes before each border
+	for l := range n {
+		before[l+1] = before[l] + 1
+		if j.Weights != nil {
+			before[l+1] = before[l] + j.Weights[l/j.Lanes]
+		}
+	}
+	borders := make([]int, n+1)
+	for i := range borders {
+		at := first + int(before[i]/before[n]*float64(end-first)+1e-6)
+		borders[i] = at
+		k, _ := slices.BinarySearch(starts, at)
+		limit := (all/n + 15) / 16
+		for _, start := range starts[max(0, k-1):min(k+1, len(starts))] {
+			if distance := max(start-at, at-start); distance <= limit && all >= 8*n {
+				borders[i], limit = start, distance
+			}
+		}
+	}
+	return borders
+}
+
+// pyramidPlan is the plan of the last stage for an OUTPUT in chunks. Lanes get whole chunk rows.
+func pyramidPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows, inTurn bool) (p Stage) {
+	tileRows := min(j.rows(stage, tilesize.Rows(s)), j.Output.ChunkHeight)
+	j.TileRows, j.Shrink = j.Output.ChunkHeight, 0
+	if inTurn {
+		p = cyclicPlan(stage, s, j, need)
+	} else {
+		p = contiguousPlan(stage, s, j, need, former)
+	}
+	p.TileRows, p.InTurn = tileRows, inTurn
+	return p
+}

@@ -1,0 +1,183 @@
+package plan
+
+import (
+	"slices"
+
+	"halorun/internal/rowset"
+	"halorun/kernels"
+)
+
+// Stage defines which lane computes which rows of a stage's result.
+type Stage struct {
+	TileRows int `json:"tile_rows"` // tile height; the last tile of a run may be smaller
+	// Runs lists the sorted runs of rows of each lane. Lane l of rank r is Runs[r*Lanes+l]. A head
+	// that does not compute has no runs.
+	Runs [][]kernels.Rows `json:"runs"`
+	// Held lists by member the rows that it has from an earlier epoch; nil if there are none. Runs
+	// and Held together contain each row of the result once, except the rows of the last stage that
+	// are in OUTPUT.
+	Held [][]kernels.Rows `json:"held"`
+	// Moves lists the rows in Held that their member must first get from one that leaves.
+	Moves []Move `json:"moves"`
+	// Ahead is by how many rows a tile may be early when an OUTPUT that is written in order takes it.
+	Ahead int `json:"ahead"`
+	// Balanced means that idle ranks take over rows (see Judge).
+	Balanced bool `json:"balanced"`
+	// ChunkRows is about how many rows of the result come from one chunk row of INPUT, or 0.
+	ChunkRows int `json:"chunk_rows"`
+	// InTurn means that the chunk rows of an OUTPUT in chunks are dealt to the lanes in turn.
+	InTurn bool `json:"in_turn"`
+
+	steps [][]Step // by lane, if Widen has extended the runs
+}
+
+// SortedRuns returns the runs of all lanes and the held rows, from top to bottom.
+func (p Stage) SortedRuns(lanes int) []Owned {
+	var runs []Owned
+	for m, rs := range p.Held {
+		for _, run := range rs {
+			runs = append(runs, Owned{run, m, true})
+		}
+	}
+	for l, rs := range p.Runs {
+		for _, run := range rs {
+			runs = append(runs, Owned{run, l / lanes, false})
+		}
+	}
+	slices.SortFunc(runs, func(a, b Owned) int { return a.Rows.Lo - b.Rows.Lo })
+	return runs
+}
+
+// sortedTiles returns the tiles of several lanes from top to bottom.
+func (p Stage) sortedTiles(lanes [][]kernels.Rows) []kernels.Rows {
+	var tiles []kernels.Rows
+	for _, runs := range lanes {
+		tiles = append(tiles, rowset.Cut(runs, p.TileRows)...)
+	}
+	slices.SortFunc(tiles, func(a, b kernels.Rows) int { return a.Lo - b.Lo })
+	return tiles
+}
+
+// LaneTile is a tile and the lane that computes it, or HeldLane.
+type LaneTile struct {
+	Tile kernels.Rows
+	Lane int
+}
+
+// HeldLane is the lane number of tiles that the rank holds from an earlier epoch.
+const HeldLane = -1
+
+// TilesInTurn returns the tiles that a rank holds, and then the tiles of its lanes: the first tile
+// of each lane, then the second of each, and so on. This is the order of completion if all lanes
+// are equally fast.
+func (p Stage) TilesInTurn(rank, count int) []LaneTile {
+	lanes := p.LanesOf(rank, count)
+	of := make([][]kernels.Rows, len(lanes))
+	for l, runs := range lanes {
+		of[l] = p.sortedTiles([][]kernels.Rows{runs})
+	}
+	var tiles []LaneTile
+	for _, t := range p.HeldBy(rank) {
+		tiles = append(tiles, LaneTile{t, HeldLane})
+	}
+	for i, more := 0, true; more; i++ {
+		more = false
+		for l := range of {
+			if i < len(of[l]) {
+				tiles = append(tiles, LaneTile{of[l][i], l})
+				more = true
+			}
+		}
+	}
+	return tiles
+}
+
+// MaxHeight returns the height of the highest tile of the runs.
+func (p Stage) MaxHeight(runs []kernels.Rows) int {
+	h := 0
+	for _, run := range runs {
+		h = max(h, min(p.TileRows, run.Len()))
+	}
+	return h
+}
+
+// LanesOf returns the runs of a rank by lane.
+func (p Stage) LanesOf(rank, lanes int) [][]kernels.Rows {
+	return p.Runs[rank*lanes : (rank+1)*lanes]
+}
+
+// byLane returns for each lane the rows that its rank has after this stage, so that the next stage can
+// leave them there. If the stage is over, it returns former.
+func (p Stage) byLane(lanes int, former [][]kernels.Rows) (all [][]kernels.Rows) {
+	if len(rowset.Union(p.Runs...)) == 0 {
+		return former
+	}
+	for m := range len(p.Runs) / lanes {
+		all = append(all, slices.Repeat([][]kernels.Rows{p.RowsOf(m, lanes)}, lanes)...)
+	}
+	return all
+}
+
+// HeldBy returns the rows that a member holds.
+func (p Stage) HeldBy(member int) []kernels.Rows {
+	if p.Held == nil {
+		return nil
+	}
+	return p.Held[member]
+}
+
+// RowsOf returns the rows that a member holds or computes.
+func (p Stage) RowsOf(member, lanes int) rowset.Set {
+	return rowset.Union(slices.Concat(p.LanesOf(member, lanes)...), p.HeldBy(member))
+}
+
+// RunsWithHeld returns by lane the rows that the ranks have after a stage.
+func (p Stage) RunsWithHeld(lanes int) (all [][]kernels.Rows) {
+	for m := range len(p.Runs) / lanes {
+		if len(p.HeldBy(m)) == 0 {
+			all = append(all, p.LanesOf(m, lanes)...)
+			continue
+		}
+		rows := p.RowsOf(m, lanes)
+		runs, total, before := make([][]kernels.Rows, lanes), rows.Len(), 0
+		for _, run := range rowset.Cut(rows, (total+lanes-1)/lanes) {
+			l := before * lanes / total
+			runs[l], before = append(runs[l], run), before+run.Len()
+		}
+		all = append(all, runs...)
+	}
+	return all
+}
+
+// Move is a run of finished rows that a member who leaves gives to a rank that stays.
+type Move struct {
+	kernels.Rows
+	From, To int
+}
+
+// handOver gives the rows that the leaving ranks hold to the others, in equal shares of tiles.
+func (p *Stage) handOver(staying, leaving int) {
+	for from := staying; from < staying+leaving && p.Held != nil; from++ {
+		tiles := rowset.Cut(p.Held[from], p.TileRows)
+		p.Held[from] = nil
+		for i, tile := range tiles {
+			to := i * staying / len(tiles)
+			p.Moves, p.Held[to] = append(p.Moves, Move{tile, from, to}), append(p.Held[to], tile)
+		}
+	}
+	for _, held := range p.Held {
+		slices.SortFunc(held, func(a, b kernels.Rows) int { return a.Lo - b.Lo })
+	}
+}
+
+// Computes reports whether a member has any runs.
+func (p Stage) Computes(member, lanes int) bool {
+	return len(rowset.Union(p.LanesOf(member, lanes)...)) > 0
+}
+
+// Owned is a run of rows, such as a tile, and the rank that has or computes it.
+type Owned struct {
+	Rows kernels.Rows
+	Rank int
+	Held bool // the rank has it from an earlier epoch
+}

@@ -1,0 +1,68 @@
+package plan
+
+import (
+	"halorun/internal/rowset"
+	"halorun/kernels"
+)
+
+// Step is a tile that a lane computes.
+type Step struct {
+	Tile    kernels.Rows
+	Counted kernels.Rows // as its work; each row of the result is counted once
+	Ends    bool         // nothing is lost if the lane stops after it
+}
+
+// StepsOf returns the tiles of a lane from top to bottom.
+func (p Stage) StepsOf(lane int) (steps []Step) {
+	if p.steps != nil {
+		return p.steps[lane]
+	}
+	for _, tile := range p.sortedTiles(p.Runs[lane : lane+1]) {
+		steps = append(steps, Step{tile, tile, true})
+	}
+	return steps
+}
+
+// RowsToCount returns how many rows count as work of a rank.
+func (p Stage) RowsToCount(rank, lanes int) (n int) {
+	for lane := range lanes {
+		for _, s := range p.StepsOf(rank*lanes + lane) {
+			n += s.Counted.Len()
+		}
+	}
+	return n
+}
+
+// Widened reports whether Widen was called. The work of several tiles is then lost together.
+func (p Stage) Widened() bool { return p.steps != nil }
+
+// Widen extends runs that consist of chunk rows of the given height by the rows that these need of their neighbours.
+// needs returns all rows from which a chunk row is made. Afterwards, StepsOf knows only the lanes of member.
+func (p *Stage) Widen(member, lanes, height int, needs func(chunkRow int) kernels.Rows) {
+	runs := p.Runs
+	p.Runs, p.steps = make([][]kernels.Rows, len(runs)), make([][]Step, len(runs))
+	for l := range runs {
+		for _, run := range rowset.Union(runs[l]) {
+			steps := p.stepsIn(run, height, needs)
+			p.Runs[l] = append(p.Runs[l], kernels.Rows{Lo: steps[0].Tile.Lo, Hi: steps[len(steps)-1].Tile.Hi})
+			if l/lanes == member {
+				p.steps[l] = append(p.steps[l], steps...)
+			}
+		}
+	}
+}
+
+// stepsIn cuts a run of whole chunk rows into tiles. The last tile of each ends with the last row that it needs.
+func (p Stage) stepsIn(run kernels.Rows, height int, needs func(chunkRow int) kernels.Rows) (steps []Step) {
+	next, counted := needs(run.Lo/height).Lo, run.Lo
+	for _, chunkRow := range rowset.Cut(rowset.Set{run}, height) {
+		end := needs(chunkRow.Lo / height).Hi
+		for _, tile := range rowset.Cut(rowset.Set{{Lo: next, Hi: end}}, p.TileRows) {
+			steps = append(steps, Step{tile, kernels.Rows{Lo: counted, Hi: min(tile.Hi, chunkRow.Hi)}, tile.Hi == end})
+			counted = steps[len(steps)-1].Counted.Hi
+		}
+		next = end
+	}
+	steps[len(steps)-1].Counted.Hi = run.Hi // a last chunk row of one row has no tile of its own
+	return steps
+}

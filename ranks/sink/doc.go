@@ -1,0 +1,27 @@
+// Package sink takes the rows of a job's last stage to OUTPUT. A rank knows only the interface Sink.
+//
+//	kind                OUTPUT                                     who writes                     file
+//	rows in place       uncompressed, in a file or a store         each rank, or the head for it  inplace.go
+//	a stream in order   a pipe; compressed, on one host            the head                       stream.go
+//	keyed pieces        compressed, on several hosts or in a       each rank, or the head for it  pieces.go
+//	                    store; in chunks
+//
+// Pieces are segments (segments.go) or chunk rows (levels.go). All follow one algorithm, and a placer does its last
+// steps for a file, a stream, a folder or an upload:
+//
+//	encode ──► keep ──► send sizes to the head ──► get places ──► write
+//
+// A member writes to a file only if it can prove that this is the head's file: by storage.Identity, and on another
+// host also by a mark that the head has written into it (draft.go). Otherwise it writes through the head's store. If
+// members on several hosts write a file, the head writes the units that have bytes of more than one member.
+//
+// # Laws
+//
+// The bytes of OUTPUT depend only on its rows and its format, never on the kind, the members or the plans.
+//
+// A sink outlasts epochs. After any call has failed, Open may follow in a later epoch, and reports what is left.
+//
+// A member keeps a tile or a piece until OUTPUT has it, or until another member has taken it over.
+//
+// The launcher commits OUTPUT. A sink only fills its draft.
+package sink

@@ -1,0 +1,296 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/rowset"
+	"halorun/internal/storage"
+	"halorun/kernels"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
+)
+
+// levels is the sink of an OUTPUT in chunks, such as a pyramid. Its pieces are the chunk rows of all levels.
+//
+//	lanes: whole chunk rows, and ──► seams: chunk rows that need ──► all place their pieces
+//	the levels below them            fragments of several members
+//
+// The items that the members have, in memory and in checkpoints, decide what a new plan contains.
+type levels struct {
+	*member
+	cascade *cascade.Cascade
+	lanes   []*cascade.Lane // one more than the rank has, for seams that are closed while it computes
+	to      placer
+	order   []cascade.Band // by key
+	keys    map[cascade.Band]int
+
+	todo    cascade.Todo          // for all members together
+	left    map[cascade.Band]bool // chunk rows of reduced levels that no member has reported as made
+	adopted map[cascade.Band]int  // those of level 0 from the ledger, and their writers as in checkpoint.Placed
+}
+
+func newLevels(m *member) *levels {
+	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
+	shape := m.Output.Blocks()
+	c := cascade.New(shape, min(m.SpillBytes, int64(m.Lanes)*shape.BandBytes()+raster.BlocksRoom), m.Output.Scratch)
+	s := &levels{member: m, cascade: c, order: c.InFileOrder(), keys: make(map[cascade.Band]int), adopted: make(map[cascade.Band]int)}
+	for key, row := range s.order {
+		s.keys[row] = key
+	}
+	for range m.Lanes {
+		s.lanes = append(s.lanes, c.NewLane(m.ChunkRowBytes/int64(m.Lanes)))
+	}
+	s.lanes = append(s.lanes, c.NewLane(min(m.SpillBytes, c.BandBytes()/2)))
+	if s.isFolder() {
+		s.to = folderPlacer(m, s)
+	} else {
+		s.to = filePlacer(m, s)
+	}
+	m.Ledger.KeepItemsOf(c)
+	return s
+}
+
+func (s *levels) isFolder() bool {
+	_, ok := s.cascade.Container.(pyramid.Folder)
+	return ok
+}
+
+// Open implements Sink.
+func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
+	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Block.Height}
+	have := make(map[cascade.Key]bool)
+	if resumed {
+		if err := s.survey(ctx, have); err != nil {
+			return o, err
+		}
+	}
+	if s.complete {
+		o.Done = rowset.Set{{Hi: s.Output.Height}}
+		return o, nil
+	}
+	s.todo = s.cascade.Missing(have)
+	for row := range s.cascade.Bands(0) {
+		if !s.todo.Wants(cascade.Band{Row: row}) {
+			o.Done = o.Done.With(kernels.Rows{Lo: row * o.ChunkHeight, Hi: (row + 1) * o.ChunkHeight}.Clamp(s.Output.Height))
+		}
+	}
+	return o, s.to.open(resumed)
+}
+
+// itemClaim is what a member has before a plan.
+type itemClaim struct {
+	Items    []cascade.Key
+	Complete bool
+}
+
+// survey adds the items of all members to have, and then those that they find in the ledger.
+func (s *levels) survey(ctx context.Context, have map[cascade.Key]bool) error {
+	claims, err := group.Allgather(ctx, s.group, itemClaim{s.items(), s.finished})
+	if err != nil {
+		return fmt.Errorf("collect the results of all ranks: %w", err)
+	}
+	for _, c := range claims {
+		for _, k := range c.Items {
+			have[k] = true
+		}
+	}
+	s.complete = claims[s.group.Head].Complete
+	if s.complete || !s.Ledger.Found() {
+		return nil
+	}
+	writers, err := s.Ledger.Adopt(ctx, have)
+	if err != nil {
+		return err
+	}
+	for k, writer := range writers {
+		if k.Level == 0 {
+			s.adopted[k.Band] = writer
+		}
+	}
+	found, err := group.Allgather(ctx, s.group, slices.Collect(maps.Keys(writers)))
+	if err != nil {
+		return fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
+	}
+	for _, k := range slices.Concat(found...) {
+		have[k] = true
+	}
+	return nil
+}
+
+// Follow implements Sink.
+func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
+	if !s.complete {
+		s.cascade.Follow(s.todo)
+		s.countAdopted(p.Last().TileRows)
+		s.left = make(map[cascade.Band]bool)
+		for b := range s.cascade.All() {
+			if b.Level > 0 && s.todo.Wants(b) {
+				s.left[b] = true
+			}
+		}
+		p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Block.Height, func(row int) kernels.Rows {
+			return kernels.Rows(s.cascade.Needs(cascade.Band{Row: row}))
+		})
+	}
+	s.plan = *p
+	if s.group.Leaving == 0 {
+		return nil
+	}
+	if err := s.handOver(ctx); err != nil {
+		return fmt.Errorf("hand over blocks: %w", err)
+	}
+	return s.group.Leave(ctx, func() {
+		for _, k := range s.items() {
+			s.cascade.Drop(k)
+		}
+		s.Ledger.SaveItems(true) // removes the files of what others have now
+	})
+}
+
+// countAdopted counts the chunk rows from the ledger as restored tiles.
+func (s *levels) countAdopted(tileRows int) {
+	height := s.cascade.Block.Height
+	for b, writer := range s.adopted {
+		if s.todo.Wants(b) {
+			continue
+		}
+		s.Meter.Rows.Add(int64(height))
+		for range (height-1)/tileRows + 1 {
+			s.Meter.CountRestored(writer)
+		}
+	}
+	clear(s.adopted)
+}
+
+// handOver gives the items of the members that leave to the others, in equal shares.
+func (s *levels) handOver(ctx context.Context) error {
+	var mine []cascade.Key
+	if s.group.IsLeaving() {
+		if err := s.to.pause(ctx); err != nil { // it will forget what it sends
+			return err
+		}
+		mine = s.items()
+	}
+	all, err := group.Allgather(ctx, s.group, mine)
+	if err != nil {
+		return err
+	}
+	var moves []itemMove
+	for from, keys := range all {
+		for i, k := range keys {
+			moves = append(moves, itemMove{k, from, i * s.group.Staying() / len(keys)})
+		}
+	}
+	if err = s.moveItems(ctx, s.group.Tag(), moves); err == nil {
+		s.Ledger.SaveItems(true)
+	}
+	return err
+}
+
+// Write implements Sink.
+func (s *levels) Write(ctx context.Context, start Lanes) error {
+	tag, made := s.group.Tag(), make(chan struct{}, 1)
+	seams, ctx := errgroup.WithContext(ctx)
+	if s.plan.Last().InTurn && s.group.Size() > 1 {
+		// Here every chunk row has a seam. Their fragments would add up to a quarter of the picture.
+		seams.Go(func() error { return s.closeSeamsMeanwhile(ctx, tag, made) })
+	}
+	lanes, working := errgroup.WithContext(ctx)
+	start(working, lanes, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+		stop := s.Meter.Time(meter.Write)
+		madeOne, err := s.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
+		stop()
+		if madeOne && err == nil {
+			s.Ledger.SaveItems(false)
+			err = s.to.encoded(s.ownKeys)
+			s.step("gather")
+			select {
+			case made <- struct{}{}:
+			default:
+			}
+		}
+		return rows, err
+	})
+	return group.WaitWith(seams, func() error {
+		err := lanes.Wait()
+		if err == nil {
+			close(made)
+		}
+		return err
+	})
+}
+
+// Finish implements Sink.
+func (s *levels) Finish(ctx context.Context) error {
+	if !s.complete {
+		if err := s.closeSeams(ctx); err != nil {
+			return err
+		}
+		if err := s.placePieces(ctx, s, s.to, slices.Collect(s.ownKeys), nil); err != nil {
+			return err
+		}
+		s.finished = s.group.IsHead()
+	}
+	s.step("finish")
+	return s.end()
+}
+
+// Close implements Sink.
+func (s *levels) Close() {
+	s.to.close()
+	s.cascade.Close()
+	s.abandon()
+}
+
+// items returns the keys of this member's items, sorted.
+func (s *levels) items() []cascade.Key {
+	keys := s.cascade.Keys()
+	slices.SortFunc(keys, func(a, b cascade.Key) int { return cmp.Or(compareRows(a.Band, b.Band), a.From-b.From) })
+	return keys
+}
+
+func compareRows(a, b cascade.Band) int { return cmp.Or(a.Level-b.Level, a.Row-b.Row) }
+
+// ownKeys yields the pieces that this member has.
+func (s *levels) ownKeys(yield func(int) bool) {
+	for _, k := range s.items() {
+		if !k.IsFragment() && !yield(s.keys[k.Band]) {
+			return
+		}
+	}
+}
+
+func (s *levels) count() int { return len(s.order) }
+
+func (s *levels) describe(key int) (p piece, err error) {
+	p.Key = key
+	if !s.isFolder() {
+		p.Sizes, err = s.cascade.Sizes(s.order[key])
+	}
+	return p, err
+}
+
+func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.order[key]) }
+
+func (s *levels) frame(all []piece) (*raster.Frame, error) {
+	header, _, err := s.cascade.Place(func(b cascade.Band) ([]uint32, error) { return all[s.keys[b]].Sizes, nil })
+	return &raster.Frame{Header: header}, s.File.failure(err)
+}
+
+func (s *levels) files(key int, put func(name string, content []byte) error) error {
+	return s.cascade.Files(s.order[key], put)
+}
+
+func (s *levels) putMetadata(ctx context.Context, w storage.Writer) error {
+	return raster.PutMetadata(ctx, w, s.cascade.Container.(pyramid.Folder))
+}

@@ -1,0 +1,229 @@
+package sink
+
+import (
+	"context"
+	"iter"
+	"math"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/sink/upload"
+)
+
+// toObject places pieces in one object of a store. Package upload makes the parts, and counts the header as piece 0.
+// Members send whole parts while they compute. At the end they send only what the store lacks:
+//
+//	missing parts from the head ──► small pieces to a neighbour ──► the store
+type toObject struct {
+	*uploads
+	from   source
+	parts  storage.PartWriter // the same as uploads.to
+	layout upload.Layout
+	early  *upload.Early
+	added  map[int]bool // the keys that early has
+}
+
+func (p *toObject) open(resumed bool) error {
+	if p.to != nil {
+		return nil
+	}
+	to, err := p.File.Store.Write(p.Life, p.File.Path)
+	if err != nil {
+		return p.File.failure(err)
+	}
+	p.parts = to.(storage.PartWriter)
+	var stored []storage.Part
+	if resumed {
+		if stored, err = p.parts.Parts(p.Life); err != nil {
+			return p.File.failure(err)
+		}
+	}
+	p.layout = upload.Layout{Limits: p.parts.Limits(), Pieces: p.from.count() + 2}
+	p.to, p.next, p.early, p.added = to, p.nextPart, upload.NewEarly(p.layout, stored), make(map[int]bool)
+	return nil
+}
+
+func (p *toObject) encoded(keys iter.Seq[int]) error {
+	return p.resume(func() error {
+		for key := range keys {
+			if p.added[key] {
+				continue
+			}
+			described, err := p.from.describe(key)
+			if err != nil {
+				return err
+			}
+			p.added[key] = true
+			p.early.Add(key+1, described.size())
+		}
+		return nil
+	})
+}
+
+func (p *toObject) nextPart() (send func() error) {
+	part, run, ok := p.early.Next()
+	if !ok {
+		return nil
+	}
+	return func() error { return p.putPart(p.Life, part, p.content(run, nil)) }
+}
+
+func (p *toObject) putPart(ctx context.Context, part storage.Part, content storage.Content) error {
+	if err := p.beforeUpload(); err != nil {
+		return err
+	}
+	return p.File.failure(p.parts.PutPart(ctx, part, content))
+}
+
+// content yields a run of this member's pieces. Only the head has a frame.
+func (p *toObject) content(run upload.Run, f *raster.Frame) storage.Content {
+	trailer := p.layout.Pieces - 1
+	all := []storage.Content{contentOf(p.from, max(run.From, 1)-1, min(run.To, trailer)-1)}
+	if run.From == 0 {
+		all = slices.Insert(all, 0, storage.Bytes(f.Header))
+	}
+	if run.To > trailer {
+		all = append(all, storage.Bytes(f.Trailer))
+	}
+	if p.layout.Equal {
+		return run.Cut(joined(all))
+	}
+	return joined(all)
+}
+
+func (p *toObject) settle(ctx context.Context, _ []int) error {
+	defer p.Meter.Time(meter.Write)()
+	if err := p.group.Barrier(ctx); err != nil { // early parts go on until the last member is ready
+		return err
+	}
+	return p.pause(ctx)
+}
+
+func (p *toObject) place(ctx context.Context, all []piece) (err error) {
+	defer p.Meter.Time(meter.Write)()
+	var frame *raster.Frame
+	var parts []storage.Part
+	var missing []upload.Part
+	if p.group.IsHead() {
+		if frame, err = p.from.frame(all); err != nil {
+			return err
+		}
+		if parts, missing, err = p.planParts(ctx, all, frame); err != nil {
+			return p.File.failure(err)
+		}
+	}
+	if err := group.Broadcast(ctx, p.group, &missing); err != nil {
+		return err
+	}
+	if err := p.sendParts(ctx, missing, frame); err != nil {
+		return err
+	}
+	if err := p.group.Barrier(ctx); err != nil || !p.group.IsHead() {
+		return err
+	}
+	return p.File.failure(p.parts.Choose(ctx, parts))
+}
+
+// planParts returns all parts of the object, and those that the store lacks.
+func (p *toObject) planParts(ctx context.Context, all []piece, f *raster.Frame) ([]storage.Part, []upload.Part, error) {
+	pieces := []upload.Piece{{Size: int64(len(f.Header)), Member: p.group.Head}}
+	for _, q := range all {
+		pieces = append(pieces, upload.Piece{Size: q.size(), Member: q.member})
+	}
+	pieces = append(pieces, upload.Piece{Size: int64(len(f.Trailer)), Member: p.group.Head})
+	stored, err := p.parts.Parts(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return p.layout.Plan(pieces, stored)
+}
+
+// sendParts sends this member's parts to the store, and its pieces of other parts to their senders. All members follow
+// the same order, so the first part that is left can always go on.
+func (p *toObject) sendParts(ctx context.Context, parts []upload.Part, f *raster.Frame) error {
+	tag, self := p.group.Tag(), p.group.Rank()
+	received := scratch.NewShelf(p.SpillBytes, p.Output.Scratch)
+	defer received.Close()
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(uploadsAtOnce + 1)
+	g.Go(func() error {
+		for _, part := range parts {
+			for _, run := range part.Runs {
+				if run.Member == self && part.Sender != self {
+					if err := p.sendPages(ctx, tag, part.Sender, p.content(run, f)); err != nil {
+						return err
+					}
+				}
+			}
+		}
+		return nil
+	})
+	pages := 0
+	for _, part := range parts {
+		if part.Sender != self || ctx.Err() != nil {
+			continue
+		}
+		var runs []storage.Content
+		first := pages
+		for _, run := range part.Runs {
+			if run.Member == self {
+				runs = append(runs, p.content(run, f))
+				continue
+			}
+			for left := run.Size; left > 0; pages++ {
+				page, err := p.group.RecvBytes(ctx, run.Member, tag, math.MaxInt)
+				if err == nil {
+					err = received.Put(pages, page)
+				}
+				if err != nil {
+					return group.WaitWith(g, func() error { return err })
+				}
+				left, runs = left-int64(len(page)), append(runs, pageOn(received, pages))
+			}
+		}
+		end := pages
+		g.Go(func() error {
+			err := p.putPart(ctx, part.Part, joined(runs))
+			for page := first; page < end; page++ {
+				received.Drop(page)
+			}
+			return err
+		})
+	}
+	return g.Wait()
+}
+
+func (p *toObject) sendPages(ctx context.Context, tag comm.Tag, to int, content storage.Content) error {
+	for page, err := range content {
+		if err == nil && len(page) > 0 {
+			err = p.group.Send(ctx, to, tag, page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func pageOn(s *scratch.Shelf, number int) storage.Content {
+	return func(yield func([]byte, error) bool) { yield(s.Read(nil, number, 0)) }
+}
+
+func joined(all []storage.Content) storage.Content {
+	return func(yield func([]byte, error) bool) {
+		for _, content := range all {
+			for page, err := range content {
+				if !yield(page, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,216 @@
+package sink
+
+import (
+	"context"
+	"iter"
+	"math"
+	"slices"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/ranks/group"
+)
+
+// filePlacer returns the placer for pieces that make up one file.
+func filePlacer(m *member, from source) placer {
+	switch {
+	case m.uploads():
+		return &toObject{uploads: newUploads(m), from: from}
+	case m.File.Stream:
+		return &toStream{atEnd: atEnd{m}, from: from}
+	}
+	return toFile{atEnd{m}, from}
+}
+
+// folderPlacer returns the placer for pieces that are files of a folder.
+func folderPlacer(m *member, from folderSource) placer {
+	if m.uploads() {
+		return &toPrefix{uploads: newUploads(m), from: from, noticed: make(map[int]bool)}
+	}
+	return toFolder{atEnd{m}, from}
+}
+
+// folderSource has pieces that consist of files.
+type folderSource interface {
+	files(key int, put func(name string, content []byte) error) error
+	// putMetadata completes the folder, after the files of all pieces.
+	putMetadata(context.Context, storage.Writer) error
+}
+
+// atEnd is the part of a placer that does nothing before place, except that the head begins the draft.
+type atEnd struct{ *member }
+
+func (p atEnd) open(bool) error                   { return p.begin() }
+func (atEnd) encoded(iter.Seq[int]) error         { return nil }
+func (atEnd) pause(context.Context) error         { return nil }
+func (atEnd) settle(context.Context, []int) error { return nil }
+func (atEnd) close()                              {}
+
+// places is what the head answers.
+type places struct {
+	Runs  []run
+	Offer offer
+
+	frame *raster.Frame // on the head, like end
+	end   int64         // of the last piece
+}
+
+// placeIn returns the places in a file on the head.
+func (m *member) placeIn(from source, all []piece) (to places, err error) {
+	if !m.group.IsHead() {
+		return to, nil
+	}
+	if to.frame, err = from.frame(all); err != nil {
+		return to, err
+	}
+	to.Runs, to.end = runsOf(all, int64(len(to.frame.Header)))
+	return to, nil
+}
+
+// writeRun passes the bytes of one of this member's runs to write.
+func (m *member) writeRun(ctx context.Context, from source, r run, write func(at int64, b []byte) error) error {
+	for key := r.From; key < r.To; key++ {
+		m.step("write")
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		for page, err := range from.content(key) {
+			if err == nil && len(page) > 0 {
+				err = write(r.At, page)
+			}
+			if err != nil {
+				return err
+			}
+			r.At += int64(len(page))
+		}
+	}
+	return nil
+}
+
+// toFile places pieces in a file. A member that can open it writes the units that have only its own bytes.
+type toFile struct {
+	atEnd
+	from source
+}
+
+func (p toFile) place(ctx context.Context, all []piece) error {
+	to, err := p.placeIn(p.from, all)
+	fillsUnit := func(r run) bool { return r.Member != p.group.Head && r.Size >= max(p.unit(), storage.MarkBytes) }
+	if err == nil && slices.ContainsFunc(to.Runs, fillsUnit) {
+		to.Offer, err = p.offer(to.Runs[0].At)
+	}
+	if err != nil {
+		return err
+	}
+	return p.together(ctx, &to, func(ctx context.Context, own, viaHead storage.FolderWriter) error {
+		if p.group.IsHead() {
+			if err := p.writeFrame(ctx, own, to); err != nil {
+				return err
+			}
+		}
+		w := &unitWriter{unit: p.unit(), put: func(at int64, b []byte) error {
+			if own != nil && int64(len(b)) == p.unit() {
+				return own.WriteAt(ctx, at, b)
+			}
+			return viaHead.WriteAt(ctx, at, b)
+		}}
+		for _, r := range to.Runs {
+			if r.Member != p.group.Rank() {
+				continue
+			}
+			if err := p.writeRun(ctx, p.from, r, w.write); err != nil {
+				return err
+			}
+		}
+		return w.flush()
+	})
+}
+
+func (toFile) writeFrame(ctx context.Context, w storage.Writer, to places) error {
+	if err := w.WriteAt(ctx, 0, to.frame.Header); err != nil {
+		return err
+	}
+	return w.WriteAt(ctx, to.end, to.frame.Trailer)
+}
+
+// toStream writes pieces to a stream. The head asks for them in their order.
+type toStream struct {
+	atEnd
+	from source
+	sent int64 // bytes that the stream has got, also in earlier epochs
+}
+
+func (p *toStream) place(ctx context.Context, all []piece) error {
+	g, tag := p.group, p.group.Tag()
+	to, err := p.placeIn(p.from, all)
+	if err == nil {
+		err = group.Broadcast(ctx, g, &to)
+	}
+	write := func(_ int64, b []byte) error { return g.SendAsked(ctx, g.Head, tag, b) }
+	if err == nil && g.IsHead() {
+		write = p.append
+		err = write(0, to.frame.Header)
+	}
+	for _, r := range to.Runs {
+		if err == nil && r.Member == g.Rank() {
+			err = p.writeRun(ctx, p.from, r, write)
+		}
+		for at := r.At; err == nil && g.IsHead() && r.Member != g.Head && at < r.At+r.Size; {
+			var page []byte
+			if page, err = g.RecvBytes(ctx, r.Member, tag, math.MaxInt); err == nil {
+				err = write(at, page)
+			}
+			at += int64(len(page))
+		}
+	}
+	if err != nil || !g.IsHead() {
+		return err
+	}
+	return write(to.end, to.frame.Trailer)
+}
+
+// append writes those of the bytes that the stream lacks.
+func (p *toStream) append(at int64, b []byte) error {
+	sent := p.sent
+	p.sent = max(sent, at+int64(len(b)))
+	return p.watched().WriteAt(p.Life, sent, b[min(sent-at, int64(len(b))):])
+}
+
+// toFolder writes the files of all members, and then the metadata.
+type toFolder struct {
+	atEnd
+	from folderSource
+}
+
+func (p toFolder) place(ctx context.Context, all []piece) (err error) {
+	var to places
+	to.Runs, _ = runsOf(all, 0)
+	if p.group.IsHead() && p.group.Size() > 1 {
+		if to.Offer, err = p.offer(0); err != nil {
+			return err
+		}
+	}
+	err = p.together(ctx, &to, func(ctx context.Context, own, viaHead storage.FolderWriter) error {
+		lanes := p.plan.Lanes
+		if own == nil {
+			own, lanes = viaHead, 1
+		}
+		var keys []int
+		for _, r := range to.Runs {
+			for key := r.From; key < r.To && r.Member == p.group.Rank(); key++ {
+				keys = append(keys, key)
+			}
+		}
+		return inLanes(ctx, lanes, keys, func(ctx context.Context, _ int, key int) error {
+			p.step("write")
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			return p.from.files(key, func(name string, content []byte) error { return own.Put(ctx, name, content) })
+		})
+	})
+	if err != nil || !p.group.IsHead() {
+		return err
+	}
+	return p.File.failure(p.from.putMetadata(p.Life, p.file))
+}

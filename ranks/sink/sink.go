@@ -1,0 +1,127 @@
+package sink
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/kernels"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
+)
+
+// Sink is a member's part of OUTPUT. All members call the same methods in the same order:
+//
+//	[ Open, Follow, Write ] for each plan, then Finish
+type Sink interface {
+	// Open finds out what OUTPUT and the members already have. resumed is false if no member can have anything yet.
+	// Only the head's result counts.
+	Open(ctx context.Context, g *group.Group, resumed bool) (plan.Output, error)
+	// Follow adopts the plan, and takes over what leaving members have. It may widen the last stage.
+	Follow(ctx context.Context, p *plan.Plan) error
+	// Write takes the tiles of the plan's last stage. It is not called if the plan is complete.
+	Write(ctx context.Context, start Lanes) error
+	// Finish ends this member's writing. OUTPUT is complete when all members have finished.
+	Finish(ctx context.Context) error
+	// Close frees everything. It may be called at any time after Config.Life has ended.
+	Close()
+}
+
+// Lanes starts a rank's lanes in g. They pass each tile to take.
+type Lanes func(ctx context.Context, g *errgroup.Group, take Consumer)
+
+// Consumer receives a computed tile from a lane, and returns memory for the rows of its next tile. rows may be more
+// than the tile has.
+type Consumer func(lane int, tile kernels.Rows, rows [][]byte) (next [][]byte, err error)
+
+// Config describes OUTPUT, and the process that writes it.
+type Config struct {
+	Output raster.Output
+	File   File
+	Stage  int  // the number of the last stage
+	Lanes  int  // of a rank
+	Fsync  bool // Finish syncs the file
+	// Reserve means that the launcher could not reserve the file's space, since a trial call decides its size.
+	Reserve bool
+	// FromCode means that the last stage runs user code, whose results are always worth a checkpoint.
+	FromCode bool
+	// SequentialInput means that tiles are dealt in turn, so no rank has a long run of them.
+	SequentialInput bool
+
+	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
+	ChunkRowBytes int64 // memory in which all lanes together collect their chunk rows
+
+	Life   context.Context // of the file, which outlasts epochs
+	Ledger *checkpoint.Ledger
+	CutOff CutOff
+	Meter  *meter.Meter
+	Probe  meter.Probe
+}
+
+// CutOff remembers that this member's host cannot reach a store.
+type CutOff interface {
+	Note(error) // takes an error that the member can work around
+	Known() bool
+}
+
+// New returns the sink for an OUTPUT.
+func New(c Config) Sink {
+	m := newMember(c)
+	switch {
+	case c.Output.InBlocks():
+		return newLevels(m)
+	case m.inPieces(true):
+		return newSegments(m)
+	case m.demands(false).Sequential:
+		return newStream(m)
+	}
+	return newInPlace(m)
+}
+
+// Demands returns what Open would report in a job that has not begun, except for the writers. spread means several
+// hosts. It needs only Output, File and SequentialInput.
+func Demands(c Config, spread bool) plan.Output { return newMember(c).demands(spread) }
+
+// member is what all kinds of sink have.
+type member struct {
+	Config
+	encoder raster.Encoder // of OUTPUT's segments, or nil
+	object  bool           // OUTPUT is in an object store
+	file    storage.Writer // the draft; nil while it is closed
+	group   *group.Group   // of the present epoch
+	plan    plan.Plan
+
+	// An OUTPUT that is not written in place is finished only once.
+	finished bool // this member has finished it, as the head
+	complete bool // the head had finished it before the present plan
+}
+
+func newMember(c Config) *member {
+	return &member{Config: c, encoder: c.Output.Encoder(), object: storage.IsAddress(c.File.Path)}
+}
+
+// uploads reports whether members send their pieces to a store while they compute.
+func (m *member) uploads() bool { return m.object && !m.File.Private }
+
+// inPieces reports whether segments wait for their places, so that no rank waits for the rows above its own.
+func (m *member) inPieces(spread bool) bool {
+	possible := m.encoder != nil && !m.File.Stream && raster.Named(m.Output.Format).Writes.Parts
+	return possible && (spread && !m.SequentialInput || m.uploads())
+}
+
+func (m *member) demands(spread bool) plan.Output {
+	switch {
+	case m.Output.InBlocks():
+		return plan.Output{ChunkHeight: m.Output.Blocks().Block.Height}
+	case m.encoder != nil:
+		return plan.Output{Segment: m.encoder.SegmentRows(), Sequential: !m.inPieces(spread)}
+	}
+	return plan.Output{Sequential: m.File.Stream}
+}
+
+// step tells the probe of a step in the last stage.
+func (m *member) step(name string) { m.Probe.Step(name, m.Stage) }

@@ -1,0 +1,79 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"halorun/internal/recipe/objects"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+)
+
+// Table is a table of objects. It is a stream in order: the head merges the pages of all members, and writes the whole
+// table again in any epoch.
+type Table struct {
+	File  File
+	Stage int // that has labelled the objects
+	Fsync bool
+	Life  context.Context // as in Config
+	Probe meter.Probe
+}
+
+// Write is called by all members, each with the pages of its rows. count is the number of all objects.
+func (t Table) Write(ctx context.Context, g *group.Group, layout *objects.Layout, pages *objects.Pages, count uint32) error {
+	tag, mine := g.Tag(), pages.Source()
+	counts, err := group.Gather(ctx, g, mine.Counts)
+	if err != nil {
+		return fmt.Errorf("collect the measurements of all ranks: %w", err)
+	}
+	if !g.IsHead() {
+		return mine.Each(func(piece []byte) error {
+			t.Probe.Step("table", t.Stage)
+			return g.Send(ctx, g.Head, tag, piece)
+		})
+	}
+	sources := make([]objects.Source, len(counts))
+	for m := range sources {
+		sources[m] = objects.Source{Counts: counts[m], Take: func([]byte, uint32) ([]byte, error) {
+			return g.RecvBytes(ctx, m, tag, group.MaxValue)
+		}}
+	}
+	sources[g.Head] = mine
+	return t.replace(ctx, func(to io.Writer) error { return layout.Write(to, count, sources...) })
+}
+
+// replace replaces the content of the file by what fill writes.
+func (t Table) replace(ctx context.Context, fill func(io.Writer) error) error {
+	failure := func(err error) error {
+		if err == nil {
+			return nil
+		}
+		return cmp.Or(context.Cause(ctx), t.File.failure(err))
+	}
+	f, err := t.File.Store.Write(t.Life, t.File.Path)
+	if err != nil {
+		return failure(err)
+	}
+	var at int64
+	if err = failure(f.Reset(t.Life)); err == nil { // an earlier epoch may have begun
+		err = fill(writerFunc(func(b []byte) (int, error) {
+			t.Probe.Step("table", t.Stage)
+			err := cmp.Or(context.Cause(ctx), t.Probe.Fail("table"))
+			if err == nil {
+				err = f.WriteAt(t.Life, at, b)
+			}
+			at += int64(len(b))
+			return len(b), failure(err)
+		}))
+	}
+	if err == nil && t.Fsync {
+		err = failure(f.Sync(t.Life))
+	}
+	return cmp.Or(err, failure(f.Close()))
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (w writerFunc) Write(b []byte) (int, error) { return w(b) }

@@ -1,0 +1,198 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
+	"halorun/internal/scratch"
+	"halorun/kernels"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
+)
+
+// tiles keeps track of the rows of an OUTPUT that has no chunks: those that it has, and those that members hold.
+type tiles struct {
+	*member
+
+	mu      sync.Mutex
+	written rowset.Set // rows of OUTPUT that this member has written, or has received in order
+	partly  rowset.Set // rows that it has written except for the head's bytes
+	shared  rowset.Set // on the head: rows whose remaining bytes it has written
+
+	kept    map[kernels.Rows]func() ([][]byte, error) // tiles that may not have reached the head
+	aside   *scratch.File                             // has those of them that other members have handed over
+	spill   *scratch.Shelf                            // has segments, by their first row
+	spilled rowset.Set                                // the rows of those that wait for their place
+}
+
+func newTiles(m *member) *tiles {
+	return &tiles{
+		member: m, kept: make(map[kernels.Rows]func() ([][]byte, error)), spill: scratch.NewShelf(m.SpillBytes, m.Output.Scratch),
+	}
+}
+
+func (t *tiles) add(set *rowset.Set, rows kernels.Rows) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	*set = set.With(rows)
+}
+
+// claim is what a member has before a plan.
+type claim struct {
+	Held                    []kernels.Rows
+	Written, Partly, Shared rowset.Set
+	Complete                bool
+}
+
+func (t *tiles) claim() claim {
+	c := claim{Written: t.written, Partly: t.partly, Shared: t.shared, Complete: t.finished}
+	if len(t.spilled) > 0 {
+		c.Held = rowset.Cut(t.spilled, t.plan.Last().TileRows)
+	}
+	c.Held = slices.AppendSeq(c.Held, maps.Keys(t.kept))
+	return c
+}
+
+// survey collects the rows that OUTPUT, the members and their ledgers have. Only the head gets the records of rows
+// that should be in OUTPUT.
+func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, placed []checkpoint.Placed, err error) {
+	t.group, o = g, t.demands(g.Spread())
+	if !resumed {
+		return o, nil, nil
+	}
+	claims, err := group.Allgather(ctx, g, t.claim())
+	if err != nil {
+		return o, nil, fmt.Errorf("collect the results of all ranks: %w", err)
+	}
+	var written, partly, shared [][]kernels.Rows
+	for _, c := range claims {
+		written, partly, shared = append(written, c.Written), append(partly, c.Partly), append(shared, c.Shared)
+		o.Held = append(o.Held, c.Held)
+	}
+	o.Done = rowset.Union(append(written, rowset.Union(partly...).And(rowset.Union(shared...)))...)
+	t.complete = claims[g.Head].Complete
+	if t.complete {
+		o.Done = rowset.Set{{Hi: t.Output.Height}}
+	}
+	if !t.Ledger.Found() {
+		return o, nil, nil
+	}
+	found, err := group.Gather(ctx, g, t.recorded(rowset.Union(o.Done, slices.Concat(o.Held...))))
+	if err != nil {
+		return o, nil, fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
+	}
+	for m, r := range found {
+		o.Held[m], placed = append(o.Held[m], r.Stored...), append(placed, r.Placed...)
+	}
+	return o, placed, nil
+}
+
+// recorded is what a member has found in the ledger.
+type recorded struct {
+	Stored []kernels.Rows
+	Placed []checkpoint.Placed
+}
+
+func (t *tiles) recorded(have rowset.Set) recorded {
+	w := checkpoint.Wanted{Stage: t.Stage, Height: t.Output.Height, RowBytes: t.rowBytes(), Have: have}
+	r := recorded{t.Ledger.Offer(w), t.Ledger.Placed(w)}
+	if t.encoder != nil {
+		w.Stage, w.RowBytes = t.encodedStage(), 0
+		r.Stored = append(r.Stored, t.Ledger.Offer(w)...)
+	}
+	return r
+}
+
+func (t *tiles) rowBytes() int { return t.Output.Width * t.Output.PixelBytes() }
+
+// Follow drops what the plan does not use, and makes its moves.
+func (t *tiles) Follow(ctx context.Context, p *plan.Plan) error {
+	t.plan = *p
+	// The mark may overwrite written rows that are not in Done. The head is responsible for the rows in Done.
+	t.partly, t.shared, t.written = nil, nil, t.written.And(p.Done)
+	if t.group.IsHead() {
+		t.written = rowset.Union(p.Done)
+	}
+	held := rowset.Set(p.Last().HeldBy(t.group.Rank()))
+	for tile := range t.kept {
+		if !t.group.IsLeaving() && len(held.Within(tile)) == 0 {
+			delete(t.kept, tile)
+		}
+	}
+	if t.group.Leaving == 0 {
+		return nil
+	}
+	defer t.Meter.Time(meter.Gather)()
+	if err := t.group.HandOver(ctx, t.Stage, p.Last().Moves, t.give, t.take); err != nil {
+		return err
+	}
+	return t.group.Leave(ctx, func() {
+		clear(t.kept)
+		t.spilled = nil
+	})
+}
+
+func (t *tiles) give(rows kernels.Rows) ([][]byte, error) {
+	e, err := t.heldTile(rows)
+	return [][]byte{e}, err
+}
+
+func (t *tiles) take(rows kernels.Rows, message []byte) error {
+	if t.encoder != nil {
+		return t.keepSegments(rows, message)
+	}
+	return t.putAside(rows, message)
+}
+
+// putAside keeps a tile in a scratch file: a ledger may have more than fit into memory.
+func (t *tiles) putAside(tile kernels.Rows, rows []byte) (err error) {
+	if t.aside == nil {
+		if t.aside, err = scratch.New(t.Output.Scratch); err != nil {
+			return err
+		}
+	}
+	at := int64(tile.Lo) * int64(t.rowBytes())
+	if _, err := t.aside.WriteAt(rows, at); err != nil {
+		return err
+	}
+	t.kept[tile] = func() ([][]byte, error) {
+		all := make([]byte, tile.Len()*t.rowBytes())
+		_, err := t.aside.ReadAt(all, at)
+		return rowbuf.In(all, tile.Len(), t.rowBytes()), err
+	}
+	return nil
+}
+
+// keep keeps tiles for the next plan. The lanes must have ended.
+func (t *tiles) keep(tiles []computedTile) {
+	for _, k := range tiles {
+		if k.rows != nil {
+			t.kept[k.tile] = func() ([][]byte, error) { return k.rows[:k.tile.Len()], nil }
+		}
+	}
+}
+
+// heldRows returns rows that this member holds, from memory or from the ledger.
+func (t *tiles) heldRows(rows kernels.Rows) ([][]byte, error) {
+	for tile, kept := range t.kept {
+		if tile.Lo <= rows.Lo && rows.Hi <= tile.Hi {
+			all, err := kept()
+			return all[rows.Lo-tile.Lo : rows.Hi-tile.Lo], err
+		}
+	}
+	return t.Ledger.Restore(t.Stage, rows)
+}
+
+// Close implements Sink.
+func (t *tiles) Close() {
+	t.aside.Close()
+	t.spill.Close()
+	t.abandon()
+}

@@ -1,0 +1,92 @@
+package ranks
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"halorun/comm"
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/internal/rowset"
+	"halorun/kernels"
+	"halorun/ranks/plan"
+)
+
+// tally has the counts of a report that only the rank itself keeps. It is safe for concurrent use.
+type tally struct {
+	tiles, redone atomic.Int64
+	objects       atomic.Int64 // in the table
+	computed      atomic.Int64 // rows of all stages
+	passed        atomic.Int64 // rows of all stages, including those that only copy
+
+	watcher kernels.Watcher
+
+	mu      sync.Mutex
+	traffic Traffic
+
+	input   *raster.Reader // nil unless this rank has INPUT open
+	decoded int64          // pixels, of earlier readers
+	damage  raster.Damage  // that they found
+
+	planned  int64
+	tileRows int
+
+	epoch uint32
+	// Rows of all stages: in total, to be computed in this epoch, and computed by this rank before
+	// it.
+	all, left, before int64
+	whole             int // all rows that passed can count
+}
+
+// plan stores the numbers of an epoch's plan, and those of the first plan permanently.
+func (t *tally) plan(picture *recipe.Picture, first int, p plan.Plan, epoch uint32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.epoch, t.left, t.before = epoch, 0, t.computed.Load()
+	if !p.Needs(0) && t.tileRows > 0 {
+		return // a plan without work does not show which stages were computed
+	}
+	t.all, t.whole = 0, recipe.RowsOf(picture.Stages[first:])
+	tileRows := 1
+	for i, s := range p.Stages {
+		stage := picture.Stages[i]
+		if i >= first && picture.Counts(i) {
+			t.all += int64(stage.Out.Height)
+			t.left += int64(rowset.Union(s.Runs...).Len())
+			tileRows = s.TileRows
+		}
+	}
+	if t.tileRows == 0 {
+		t.planned, t.tileRows = t.left, max(1, tileRows)
+	}
+}
+
+// reading returns the decoded pixels and the worst damage so far. t.mu must be held.
+func (t *tally) reading() (int64, raster.Damage) {
+	if t.input == nil {
+		return t.decoded, t.damage
+	}
+	return t.decoded + t.input.Decoded(), max(t.damage, t.input.Damage())
+}
+
+// read continues with another reader of INPUT, which may be nil.
+func (t *tally) read(in *raster.Reader) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.decoded, t.damage = t.reading()
+	t.input = in
+}
+
+// enter continues with the traffic of another world.
+func (t *tally) enter(w *comm.World) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.traffic.Enter(w)
+}
+
+// takeBack corrects the progress for rows that were computed in vain.
+func (t *tally) takeBack(rows int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.before += int64(rows)
+}

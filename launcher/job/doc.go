@@ -12,8 +12,15 @@
 //	   ▼
 //	Report                   report.go
 //
-// A folder or a list of pictures takes the same steps (many.go). Each rank then does whole
-// pictures.
+// With many pictures, each rank does whole pictures. Three jobs use one batch for that:
+//
+//	folder.go   index.go   stack.go     what each picture becomes, and what follows the last one
+//	     └─────────┼──────────┘
+//	               ▼
+//	           batch.go                 the record, the journal (journal.go) and the ranks
+//
+//	inputs.go ──► listing.go ──► queue.go ──► folder.Dispatcher ──► tally.go
+//	 read INPUT    name outputs   skip finished   deal to ranks        count and report
 //
 // The package does not use signals, environment variables, the working folder or standard streams,
 // so one process can run several jobs at once.

@@ -1,12 +1,10 @@
 package job
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -20,75 +18,139 @@ import (
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/kernels/features"
+	"halorun/launcher"
+	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 )
 
-// indexing is a job with Many.Index. Ranks write the features of each picture to a work folder, and the
-// launcher makes the index from them.
-type indexing struct {
-	*manyRun
+// indexJob is a job with Many.Index. Ranks write the features of each picture to a work folder, and the launcher makes
+// the index from them.
+type indexJob struct {
+	*batch
+	file    *oneFile
 	content index.Content
 	update  *indexUpdate // nil unless an existing index is updated
 }
 
-// newIndexing makes the features the outputs of the job.
-func (f *manyRun) newIndexing() (_ *indexing, err error) {
-	j := ranks.FeatureJob(f.Read)
-	f.recipe = j.Recipe
-	if f.chain, err = kernels.Parse(j.Ops); err == nil {
-		f.names, err = folder.ParsePattern("{name}", j.Format)
+// makeIndex does an indexJob.
+func (r *run) makeIndex(ctx context.Context) (err error) {
+	x, err := r.newIndexJob()
+	if err != nil {
+		return err
 	}
-	return &indexing{manyRun: f, content: index.Content{Samples: index.Samples{Bands: f.Read.Bands, Scale: f.Read.Scale}}}, err
+	if err := x.file.lock(ctx); err != nil {
+		return err
+	}
+	defer x.file.unlock()
+	defer x.closeOld()
+	j, err := x.prepare(ctx)
+	if err != nil {
+		return err
+	}
+	if err := x.openRecord(ctx, j, nil, func(*jobRecord) error { return x.Existing }); err != nil {
+		return err
+	}
+	defer func() { x.end(ctx, x.file.worthResuming(err)) }()
+	if ctx, err = x.begin(ctx, x, x.file.dir); err != nil {
+		return err
+	}
+	if err := x.list(ctx, x); err != nil {
+		return err
+	}
+	err = x.compute(ctx, func(*launcher.Config) {})
+	if err := x.summarize(ctx, err); err != nil {
+		return err
+	}
+	if err := x.write(ctx); err != nil {
+		return err
+	}
+	x.killAt("renamed")
+	return nil
 }
 
-// prepare opens the index that is to be updated. It also waits for all of a list on stdin, because the
-// number of pictures decides which are described.
-func (x *indexing) prepare(ctx context.Context) error {
+// planIndex returns what makeIndex would do.
+func (r *run) planIndex(ctx context.Context) (*ManyPlan, error) {
+	x, err := r.newIndexJob()
+	if err != nil {
+		return nil, err
+	}
+	defer x.closeOld()
+	if _, err := x.prepare(ctx); err != nil {
+		return nil, err
+	}
+	return x.file.plan(ctx, x.batch, x)
+}
+
+// newIndexJob makes the features the outputs of the pictures.
+func (r *run) newIndexJob() (*indexJob, error) {
+	output, err := absFolder(r.Output)
+	if err != nil {
+		return nil, err
+	}
+	file, err := r.newOneFile(output, true)
+	if err != nil {
+		return nil, err
+	}
+	// The checksums of outputs choose the sample for the model.
+	c := &conversion{recipe: ranks.FeatureJob(r.Read).Recipe, into: file.dir, features: true, checksums: true}
+	if c.chain, err = kernels.Parse(c.recipe.Ops); err != nil {
+		return nil, err
+	}
+	if c.names, err = folder.ParsePattern("{name}", c.recipe.Format); err != nil {
+		return nil, err
+	}
+	samples := index.Samples{Bands: r.Read.Bands, Scale: r.Read.Scale}
+	return &indexJob{batch: r.newBatch(output, c), file: file, content: index.Content{Samples: samples}}, nil
+}
+
+// prepare opens the index that is to be updated, and returns the job's description. It also waits for all of a list on
+// stdin, because the number of pictures decides which are described.
+func (x *indexJob) prepare(ctx context.Context) (*jobs.Job, error) {
 	if err := x.checkReplaceable(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if x.Many.Update {
-		if old, err := index.OpenIn(ctx, x.Store, x.Output); err == nil {
-			x.update = &indexUpdate{indexing: x, ctx: ctx, old: old, closed: make(map[string]bool)}
-			if err := x.update.adoptSamples(); err != nil {
-				return err
-			}
-			if err := old.Download(x.Scratch); err != nil {
-				return err
-			}
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			return err
+		if err := x.openOld(ctx); err != nil {
+			return nil, err
 		}
 	}
-	if x.Many.List != "-" {
-		return nil
+	if err := x.inputs.awaitStdin(ctx); err != nil {
+		return nil, err
 	}
-	list, read := new(bytes.Buffer), make(chan error, 1)
-	go func() {
-		_, err := io.Copy(list, x.Stdin)
-		read <- err
-	}()
-	select {
-	case err := <-read:
-		x.stdin = list
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	j, err := x.identify(x.settings(), x.file.key)
+	if err != nil {
+		return nil, err
 	}
+	j.Index = true
+	return j, nil
 }
 
-// closeOld closes the index that was to be updated. x may be nil.
-func (x *indexing) closeOld() {
-	if x != nil && x.update != nil {
+// openOld sets x.update if OUTPUT exists.
+func (x *indexJob) openOld(ctx context.Context) error {
+	old, err := index.OpenIn(ctx, x.Store, x.Output)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	x.update = &indexUpdate{indexJob: x, ctx: ctx, old: old, closed: make(map[string]bool)}
+	if err := x.update.adoptSamples(); err != nil {
+		return err
+	}
+	return old.Download(x.Scratch)
+}
+
+func (x *indexJob) closeOld() {
+	if x.update != nil {
 		x.update.old.Close()
 	}
 }
 
 // checkReplaceable returns an error if OUTPUT is any other file than an index.
-func (x *indexing) checkReplaceable(ctx context.Context) error {
+func (x *indexJob) checkReplaceable(ctx context.Context) error {
 	switch is, err := index.Is(ctx, x.Store, x.Output); {
 	case is, errors.Is(err, fs.ErrNotExist):
 		return nil
@@ -98,9 +160,23 @@ func (x *indexing) checkReplaceable(ctx context.Context) error {
 	return mistake("", "%s exists and is not an index, so it will not be overwritten; name another file", x.Output)
 }
 
+// each implements selector.
+func (x *indexJob) each(ctx context.Context, l *listing, found folder.Find, unreadable onUnreadable) error {
+	l.keepNames()
+	all, err := l.all(func(found folder.Find) error { return l.find(ctx, found, unreadable) })
+	if err != nil {
+		return err
+	}
+	if err := x.survey(ctx, all); err != nil {
+		return err
+	}
+	l.claim(all)
+	return l.passAll(ctx, all, found)
+}
+
 // survey finds the folder of all pictures, and gives them absolute paths and the names of their
 // features.
-func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
+func (x *indexJob) survey(ctx context.Context, all []foundPicture) (err error) {
 	dir := ""
 	for i, p := range all {
 		if p.path, err = absFolder(p.path); err != nil {
@@ -124,8 +200,34 @@ func (x *indexing) survey(ctx context.Context, all []foundPicture) (err error) {
 	return nil
 }
 
+// take implements selector.
+func (x *indexJob) take(ctx context.Context, q *queue, e *folder.Entry, _ string) error {
+	if r := x.finished(ctx, q.listing, e); r != nil {
+		x.tally.resume(r)
+	} else {
+		e.Replace = true
+		q.add(e)
+	}
+	return nil
+}
+
+// wants implements selector.
+func (x *indexJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool {
+	return x.finished(ctx, l, e) == nil
+}
+
+// finished returns the record of a picture whose features are in the old index or in the work folder, or nil.
+func (x *indexJob) finished(ctx context.Context, l *listing, e *folder.Entry) *folder.Record {
+	if x.update != nil {
+		if r := x.update.current(ctx, e); r != nil {
+			return r
+		}
+	}
+	return l.finished(ctx, e, func(*folder.Record) bool { return false })
+}
+
 // settings returns the job's Settings, with those that an update takes from the old index.
-func (x *indexing) settings() map[string]string {
+func (x *indexJob) settings() map[string]string {
 	all := x.Settings()
 	maps.Copy(all, sampleSettings(x.content.Samples))
 	return all
@@ -137,7 +239,7 @@ func sampleSettings(s index.Samples) map[string]string {
 
 // stamp returns a checksum of all that decides whether a picture is computed again: see
 // folder.Record.Counts and isCurrent.
-func (x *indexing) stamp(r *folder.Record) index.Stamp {
+func (x *indexJob) stamp(r *folder.Record) index.Stamp {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %x %v %q", r.Size, r.ModTime, r.Sample, r.Revisions, x.settings()))
 	if r.Tag != "" { // the revisions depend on the header, which would cost a request for each object
 		sum = sha256.Sum256(fmt.Appendf(nil, "%d %q %s %q", r.Size, r.Tag, version.Release, x.settings()))
@@ -145,12 +247,13 @@ func (x *indexing) stamp(r *folder.Record) index.Stamp {
 	return index.Stamp(sum[:])
 }
 
-func (x *indexing) collect(r *folder.Record) {
+// collect implements collector.
+func (x *indexJob) collect(r *folder.Record) (output string) {
 	if x.update != nil {
 		x.update.note(r)
 	}
 	if r.State == folder.Failed || r.Out == "" {
-		return
+		return x.file.name()
 	}
 	name := r.Out
 	x.content.Pictures = append(x.content.Pictures, index.Picture{
@@ -163,12 +266,14 @@ func (x *indexing) collect(r *folder.Record) {
 			return features.Decode(b)
 		},
 	})
+	return x.file.name()
 }
 
-func (x *indexing) complete(ctx context.Context) error {
-	failed, all := len(x.failures), x.count()
+// write makes the index after all pictures have ended, and returns the job's error.
+func (x *indexJob) write(ctx context.Context) error {
+	failed, all := len(x.tally.failures), x.tally.count()
 	if failed == all {
-		x.over = x.work.Fresh
+		x.file.over = x.file.work.Fresh
 		return &raster.InputError{Name: x.Input, Err: fmt.Errorf("no picture could be read; %s was not written", x.Output)}
 	}
 	x.content.Skipped = failed
@@ -183,7 +288,7 @@ func (x *indexing) complete(ctx context.Context) error {
 	if x.update != nil {
 		unchanged.Tag = x.update.old.Tag
 	}
-	err := x.write(ctx, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
+	err := x.file.write(ctx, x.drafts, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
 	if errors.Is(err, remote.ErrCondition) {
 		return mistake("", "another job has written %s meanwhile; update it again", x.Output)
 	} else if err != nil {
@@ -191,11 +296,11 @@ func (x *indexing) complete(ctx context.Context) error {
 	}
 	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "picture"), changes)))
 	if !x.Many.Allowed.covers(failed, all) {
-		return fmt.Errorf("%d of %d pictures failed, such as %s; %s has the others", failed, all, x.failures[0].in, x.Output)
+		return fmt.Errorf("%d of %d pictures failed, such as %s; %s has the others", failed, all, x.tally.failures[0].in, x.Output)
 	} else if failed > 0 {
 		x.Log.Warn(fmt.Sprintf("skipped %d of %d pictures, which could not be read", failed, all))
 		if x.Many.Skipped != nil {
-			for _, f := range x.failures {
+			for _, f := range x.tally.failures {
 				x.Many.Skipped(f.line())
 			}
 		}

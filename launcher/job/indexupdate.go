@@ -20,7 +20,7 @@ import (
 
 // indexUpdate decides what a new index takes over from the old one.
 type indexUpdate struct {
-	*indexing
+	*indexJob
 	ctx     context.Context // of the job
 	old     *index.Index
 	numbers map[string]int  // of the old pictures, by path
@@ -81,7 +81,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
 	related := inside || u.Many.List != ""
 	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
-		e, err := u.catalog.Entry(ctx, p.path)
+		e, err := u.inputs.catalog.Entry(ctx, p.path)
 		return err == nil && u.current(ctx, &e) != nil
 	})) {
 		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, cmp.Or(was, "several places"), cmp.Or(is, "several places"))

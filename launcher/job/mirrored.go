@@ -3,8 +3,6 @@ package job
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -27,44 +25,28 @@ type mirrored struct {
 	release func() error // of a lease that serves only the journal; may be nil
 }
 
-// newJournalFile returns a file that vanishes when it is closed.
-func newJournalFile() (*os.File, error) {
-	f, err := os.CreateTemp("", "halorun-")
-	if err == nil {
-		err = os.Remove(f.Name())
-	}
-	if err != nil {
-		return nil, journalFileError(err)
-	}
-	return f, nil
-}
-
-func journalFileError(err error) error {
-	return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
-}
-
-// mirrorJournal downloads the journal of a lease into f.journal, and uploads what is added until f.mirrored is closed.
-func (f *manyRun) mirrorJournal(ctx context.Context, lease *mirror.Lease, compact func() error) (err error) {
-	if f.journal, err = newJournalFile(); err != nil {
+// mirrorJournal downloads the journal of a lease into j, and uploads what is added until j is closed.
+func (r *run) mirrorJournal(ctx context.Context, j *pictureJournal, lease *mirror.Lease, compact func() error) (err error) {
+	if j.file, err = newJournalFile(); err != nil {
 		return err
 	}
-	m := &mirrored{waits: f.Store.Remote.Client().Waits}
-	if m.Journal, err = lease.OpenJournal(ctx, f.journal, compact); err != nil {
+	m := &mirrored{waits: r.Store.Remote.Client().Waits}
+	if m.Journal, err = lease.OpenJournal(ctx, j.file, compact); err != nil {
 		return err
 	}
 	var once sync.Once
 	m.warn = func(err error) {
 		once.Do(func() {
-			f.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
+			r.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
 		})
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	every := journalEvery
-	if f.Checkpoint.Mode == ranks.CheckpointEvery {
-		every = min(every, max(f.Checkpoint.Every, shortestEvery))
+	if r.Checkpoint.Mode == ranks.CheckpointEvery {
+		every = min(every, max(r.Checkpoint.Every, shortestEvery))
 	}
 	go m.follow(every)
-	f.mirrored = m
+	j.mirrored = m
 	return nil
 }
 

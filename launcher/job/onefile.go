@@ -18,29 +18,29 @@ import (
 	"halorun/ranks/folder"
 )
 
-// oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder. That lies beside
-// OUTPUT, or in the scratch folder if OUTPUT is an address.
-type oneFile interface {
-	// prepare is called before the pictures are listed.
-	prepare(context.Context) error
-	// collect takes the record of a picture that has ended.
-	collect(*folder.Record)
-	// complete writes OUTPUT after all pictures have ended, and returns the job's error.
-	complete(context.Context) error
+// oneFile is an OUTPUT that the launcher makes from the results of all pictures, which ranks write to a work folder.
+// That lies beside OUTPUT, or in the scratch folder if OUTPUT is an address.
+type oneFile struct {
+	*run
+	dir     string // the work folder
+	key     string // stands for the work folder in the job's ID, and is the same on all machines
+	work    *jobs.Work
+	durable bool // write waits until OUTPUT is on the disk
+	over    bool // resuming the job would be useless, even if it fails
 }
 
-// useWorkFolder directs the outputs of pictures to the work folder.
-func (f *manyRun) useWorkFolder() (err error) {
-	if f.Store.IsRemote(f.Output) {
-		f.into, err = f.scratchFolder(f.output)
-		return err
+// newOneFile chooses the work folder. output is OUTPUT as absFolder returns it.
+func (r *run) newOneFile(output string, durable bool) (*oneFile, error) {
+	if r.Store.IsRemote(r.Output) {
+		dir, err := r.scratchFolder(output)
+		return &oneFile{run: r, dir: dir, key: output}, err
 	}
-	target, err := files.Target(strings.TrimRight(f.Output, "/"))
+	target, err := files.Target(strings.TrimRight(r.Output, "/"))
 	if err != nil {
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return nil, &ranks.OutputError{Name: r.Output, Err: err}
 	}
-	f.into = filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
-	return nil
+	dir := filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
+	return &oneFile{run: r, dir: dir, key: dir, durable: durable}, nil
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -51,14 +51,14 @@ func hashedName(path string) string {
 
 // lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
 // of this user on this machine.
-func (f *manyRun) lock(ctx context.Context) (err error) {
+func (f *oneFile) lock(ctx context.Context) (err error) {
 	inStore := f.Store.IsRemote(f.Output)
 	if inStore && f.FolderFormat() == "" { // prepare checks a folder
 		if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
 			return cmp.Or(context.Cause(ctx), f.outputError(err))
 		}
 	}
-	f.work, err = openWork(f.into, inStore)
+	f.work, err = openWork(f.dir, inStore)
 	switch {
 	case errors.Is(err, jobs.ErrRuns):
 		return mistake("", "another job is writing %s; wait until it ends", f.Output)
@@ -85,7 +85,7 @@ func openWork(path string, inScratch bool) (*jobs.Work, error) {
 }
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
-func (f *manyRun) unlock() {
+func (f *oneFile) unlock() {
 	if f.over || f.work.Fresh && !f.report.Resumable {
 		f.work.Remove()
 	} else {
@@ -93,13 +93,35 @@ func (f *manyRun) unlock() {
 	}
 }
 
-// write replaces OUTPUT atomically. The media type and the condition are for an address.
-func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Condition, content func(*os.File) error) error {
-	if f.Store.IsRemote(f.Output) {
-		return f.upload(ctx, mediaType, c, content)
+// worthResuming returns the error for batch.end: err, or nil if the job is over.
+func (f *oneFile) worthResuming(err error) error {
+	if f.over {
+		return nil
 	}
-	durable := f.Fsync || f.Many.Index
-	temp := filepath.Join(f.into, "whole")
+	return err
+}
+
+// name returns the output that the user sees for each picture.
+func (f *oneFile) name() string { return filepath.Base(f.Output) }
+
+// plan is batch.plan for pictures that become parts of f.
+func (f *oneFile) plan(ctx context.Context, b *batch, s selector) (*ManyPlan, error) {
+	p, err := b.plan(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	for i := range p.Outputs {
+		p.Outputs[i].Output = f.name()
+	}
+	return p, nil
+}
+
+// write replaces OUTPUT atomically. The media type and the condition are for an address.
+func (f *oneFile) write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
+	if f.Store.IsRemote(f.Output) {
+		return f.upload(ctx, d, mediaType, c, content)
+	}
+	temp := filepath.Join(f.dir, "whole")
 	_ = os.Remove(temp) // of a job that was killed
 	pending, err := files.NewPendingAt(f.Output, temp)
 	if err != nil {
@@ -110,20 +132,20 @@ func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Conditio
 	if err != nil {
 		return err
 	}
-	if err = content(file); err == nil && durable {
+	if err = content(file); err == nil && f.durable {
 		err = file.Sync()
 	}
 	if err := cmp.Or(err, file.Close()); err != nil {
 		return err
 	}
-	if err := f.commit(ctx); err != nil {
+	if err := f.commit(ctx, f.receipt); err != nil {
 		return err
 	}
 	if err := f.replaceOutput(pending.Commit); err != nil {
 		return err
 	}
 	f.over = true
-	if !durable {
+	if !f.durable {
 		return nil
 	}
 	return pending.Sync()

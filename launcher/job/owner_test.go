@@ -29,7 +29,8 @@ func TestFormerHead(t *testing.T) {
 	s, ctx := remotetest.New(t, remotetest.S3), t.Context()
 	o := Options{Output: s.Address("out.zarr"), Store: anywhere.Store{Remote: s.Launcher()}, Many: &Many{}}
 	o.setDefaults()
-	f := &manyRun{run: &run{Options: &o, stop: func(error) {}}, into: t.TempDir()}
+	r := &run{Options: &o, stop: func(error) {}}
+	f := &folderJob{batch: r.newBatch(o.Output, &conversion{into: t.TempDir()}), stacks: new(folderStacks)}
 	f.drafts = f.newDrafts(nil, nil)
 	if _, err := f.takeLease(ctx, s.Address("job"), "the job", []byte("{}")); err != nil {
 		t.Fatal(err)
@@ -49,10 +50,10 @@ func TestFormerHead(t *testing.T) {
 	s.Set(o.Output+"/root", []byte("finished"))
 
 	how := &storage.Folder{Roots: []string{"root"}, Owns: func(string) bool { return true }, Replace: true}
-	_, replaced := f.createUpload(ctx, storage.Options{Folder: how})
+	_, replaced := (&oneFile{run: r}).createUpload(ctx, f.drafts, storage.Options{Folder: how})
 	_, changed := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{2}, storage.Options{Most: 1 << 20})
 	stack, _ := f.newFolderStack(ctx, &folder.Entry{In: filepath.Join(f.into, "missing.tif"), Out: "b.tif"}, "tiff")
-	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), stack.commit(ctx)} {
+	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), stack.commit(ctx, nil)} {
 		if !errors.Is(err, mirror.ErrLost) {
 			t.Errorf("step %d: %v", i, err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"halorun/launcher/observe/messages"
@@ -47,12 +46,11 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	o.setDefaults()
 	r := &run{Options: &o, report: o.NewReport()}
 	if o.Many != nil {
-		f, err := r.newMany()
+		many, err := r.planPictures(ctx)
 		if err != nil {
 			return nil, err
 		}
-		many, err := f.plan(ctx)
-		return &Plan{Ops: r.report.Ops, Size: len(o.Launch.Placement), Many: many}, err
+		return &Plan{Ops: many.Ops, Size: many.Size, Many: many}, nil
 	}
 	p, err := r.inspect(ctx)
 	defer p.close()
@@ -72,72 +70,61 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.Outline(p.job, len(r.Launch.Hosts)), Alone: p.alone}, nil
 }
 
-// plan lists the pictures to be done and the names of their outputs.
-func (f *manyRun) plan(ctx context.Context) (*ManyPlan, error) {
-	p := &ManyPlan{Ops: f.report.Ops, Size: len(f.Launch.Placement), Outputs: []PlannedPicture{}}
-	if f.one != nil {
-		defer f.index.closeOld()
-		if err := f.one.prepare(ctx); err != nil {
+// planPictures returns what pictures would do.
+func (r *run) planPictures(ctx context.Context) (*ManyPlan, error) {
+	switch {
+	case r.Many.Index:
+		return r.planIndex(ctx)
+	case r.Many.Stack:
+		return r.planStack(ctx)
+	}
+	return r.planFolder(ctx)
+}
+
+// plan lists the pictures to be done and the names of their outputs. With Many.Update, identify must come first.
+func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
+	var earlier folder.Earlier
+	if b.Many.Update {
+		if earlier, err = b.readUpdates(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if f.Many.Update {
-		if err := f.readUpdates(ctx); err != nil {
-			return nil, err
-		}
-	}
-	lister := f.lister(ctx)
-	defer f.outputs.Close()
-	err := f.each(ctx, lister, func(path, name string) error {
+	p := &ManyPlan{Ops: b.report.Ops, Size: len(b.Launch.Placement), Outputs: []PlannedPicture{}}
+	l := newListing(ctx, b.inputs, b.conversion, earlier)
+	defer l.close()
+	add := func(path, name string) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		entries, err := lister.Add(path, name)
+		entries, err := l.lister.Add(path, name)
 		if clash, ok := errors.AsType[*folder.Clash](err); ok && clash.Alone {
-			f.Log.Error(messages.OneLine(clash.Error()))
+			b.Log.Error(messages.OneLine(clash.Error()))
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		entries = slices.DeleteFunc(entries, func(e *folder.Entry) bool {
-			if f.finished(ctx, e) != nil {
-				return true
-			}
-			err := f.checkEntry(ctx, e)
-			if err != nil {
-				f.Log.Error(messages.OneLine(e.In + ": " + f.whyNot(err)))
-			}
-			return err != nil
-		})
-		if err := f.outputs.Err(); err != nil {
-			return &ranks.OutputError{Name: f.Output, Err: err}
-		}
-		if len(entries) == 0 {
-			return nil
-		}
-		p.Bytes += entries[0].Size
-		for _, e := range entries {
-			p.Pictures++
-			if f.one != nil {
-				e.Out = filepath.Base(f.Output)
-			}
-			p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size})
-		}
-		return nil
-	}, func(path string, err error) error {
-		f.Log.Error(messages.OneLine(path + ": " + whyUnreadable(err)))
+		p.add(slices.DeleteFunc(entries, func(e *folder.Entry) bool { return !s.wants(ctx, l, e) }))
+		return l.outputsError()
+	}
+	err = s.each(ctx, l, add, func(path string, err error) error {
+		b.Log.Error(messages.OneLine(path + ": " + whyUnreadable(err)))
 		return nil
 	})
-	var clash *folder.Clash
-	switch {
-	case errors.As(err, &clash):
-		return nil, &OptionError{Err: clash}
-	case err != nil:
+	if err := l.verdict(err); err != nil {
 		return nil, err
-	case lister.Listed() == 0:
-		return nil, f.errNoPictures()
 	}
-	f.tellForeign()
+	l.tellForeign()
 	return p, nil
+}
+
+// add adds pages of one file.
+func (p *ManyPlan) add(pages []*folder.Entry) {
+	if len(pages) > 0 {
+		p.Bytes += pages[0].Size
+	}
+	for _, e := range pages {
+		p.Pictures++
+		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size})
+	}
 }

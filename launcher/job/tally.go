@@ -2,25 +2,15 @@ package job
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"halorun/internal/files"
-	"halorun/internal/storage"
-	"halorun/internal/storage/anywhere"
-	"halorun/internal/storage/remote"
+	"halorun/internal/secret"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -28,13 +18,9 @@ import (
 type tally struct {
 	log      *slog.Logger
 	words    func(string) string
-	into     string        // the folder OUTPUT
-	joiner   oneFile       // gets all records; may be nil
-	planes   *folderStacks // gets the records of planes, which do not count
-	table    *manyTable    // gets all records; may be nil
-	file     string        // the name of OUTPUT, with a joiner
-	details  io.WriteCloser
-	stop     func()       // closes details even if a write blocks
+	job      collector
+	pieces   pieces
+	details  *picturesLog // nil without Many.Log
 	listed   atomic.Int64 // how many pictures so far
 	complete atomic.Bool  // the list is complete
 
@@ -43,11 +29,39 @@ type tally struct {
 	resumed  int
 	failures []failure
 	final    int             // failures that only a job with other options avoids
-	lost     error           // a write error of details
 	told     map[string]bool // reasons of failures; nil unless pages share chunks, and so their damage
 	traced   bool            // a traceback has been logged
 	notices  notices
-	sidecars sidecars
+}
+
+// collector is the part of a tally that depends on the job.
+type collector interface {
+	// collect takes the record of a picture that has ended, and may change its notices. It returns the name that the
+	// picture's output has for the user. The tally makes one call at a time.
+	collect(*folder.Record) (output string)
+}
+
+// pieces lets a job give the dispatcher pieces of a picture, which do not count as pictures.
+type pieces interface {
+	// take reports whether a record is that of a piece, and keeps it if so.
+	take(*folder.Record) bool
+	// begun returns how many pictures the finished parts of the entries at work amount to.
+	begun(parts map[*folder.Entry]float64) float64
+	// close removes the results of pieces, unless a later attempt needs them.
+	close(keep bool)
+}
+
+// wholePictures is the pieces of a job without any.
+type wholePictures struct{}
+
+func (wholePictures) take(*folder.Record) bool { return false }
+func (wholePictures) close(bool)               {}
+
+func (wholePictures) begun(parts map[*folder.Entry]float64) (pictures float64) {
+	for _, part := range parts {
+		pictures += part
+	}
+	return pictures
 }
 
 // failure is a picture that failed.
@@ -69,25 +83,12 @@ type PicturesReport struct {
 	Resumed int `json:"resumed"` // done by earlier attempts
 }
 
-func (f *manyRun) newTally(ctx context.Context) (*tally, error) {
-	t := &tally{log: f.Log, words: f.Words, into: f.into, joiner: f.one, planes: &f.stacks, table: f.table, file: filepath.Base(f.Output), sidecars: sidecars{read: f.Read, listed: f.catalog.Saw}}
-	if s, ok := f.one.(*stacking); ok {
-		t.notices.only = f.Input
-		if s.links != nil {
-			t.told = make(map[string]bool)
-		}
+func (o *Options) newTally(ctx context.Context, job collector, p pieces) (*tally, error) {
+	details, err := createPicturesLog(ctx, o.Many.Log)
+	if err != nil {
+		return nil, err
 	}
-	if f.Many.List != "-" { // files that stdin names may arrive after a listing
-		t.sidecars.folders = make(map[string]bool)
-	}
-	if name := f.Many.Log; name != "" {
-		details, stop, err := files.Create(ctx, name)
-		if err != nil {
-			return nil, &ranks.OutputError{Name: name, Err: err}
-		}
-		t.details, t.stop = details, stop
-	}
-	return t, nil
+	return &tally{log: o.Log, words: o.Words, job: job, pieces: p, details: details}, nil
 }
 
 // follow counts the new records of the dispatcher.
@@ -95,17 +96,13 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range d.Recorded() {
-		if t.planes.take(r) {
-			t.table.collect(r, true)
+		if t.pieces.take(r) {
 			continue
 		}
 		t.translate(r)
 		switch r.State {
 		case folder.Done:
 			t.done++
-			if _, index := t.joiner.(*indexing); !index {
-				r.Notices = append(r.Notices, t.sidecars.notices(r.In)...)
-			}
 		case folder.Failed:
 			t.failed(r)
 		default:
@@ -113,7 +110,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 		}
 		t.detail(r)
 	}
-	return t.lost
+	return t.details.failure()
 }
 
 // translate replaces the names of options in a record by those that the user knows.
@@ -140,6 +137,17 @@ func (t *tally) failed(r *folder.Record) {
 	}
 	t.log.Error(f.line())
 	t.logTraceback(r.Traceback)
+}
+
+// logTraceback logs the first traceback of a job. Later ones are mostly the same. The caller holds the lock.
+func (t *tally) logTraceback(text string) {
+	if text == "" || t.traced {
+		return
+	}
+	t.traced = true
+	for line := range strings.Lines(text) {
+		t.log.Error("| " + secret.Hide(line)) // the log would drop an indent at the start of a line
+	}
 }
 
 func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason) }
@@ -173,42 +181,11 @@ func (t *tally) resume(r *folder.Record) {
 	t.detail(&line)
 }
 
-// PictureLine is a line of Many.Log. Scripts rely on its names.
-type PictureLine struct {
-	Input   string  `json:"input"`
-	Page    int     `json:"page,omitempty"` // if each page is a picture
-	Output  string  `json:"output"`
-	State   string  `json:"state"` // done, failed or resumed
-	Kind    string  `json:"kind"`  // of a failure: data, io, rank or code
-	Reason  string  `json:"reason"`
-	Width   int     `json:"width"`
-	Height  int     `json:"height"`
-	Bytes   int64   `json:"bytes"` // of the output
-	Rank    int     `json:"rank"`
-	Seconds float64 `json:"seconds"`
-
-	Notices []string `json:"notices,omitempty"`
-}
-
-// detail collects a picture's notices and writes its line of Many.Log. The caller holds the lock.
+// detail hands a picture's record to the job, the notices and Many.Log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
-	out := r.Out
-	if t.joiner != nil {
-		t.joiner.collect(r)
-		out = t.file
-	}
-	t.table.collect(r, false)
+	output := t.job.collect(r)
 	t.notices.add(r)
-	if t.details == nil || t.lost != nil {
-		return
-	}
-	b, err := json.Marshal(PictureLine{r.In, r.Page, out, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, r.Notices})
-	if err == nil {
-		_, err = t.details.Write(append(b, '\n'))
-	}
-	if err != nil {
-		t.lost = fmt.Errorf("write the pictures log: %w", err)
-	}
+	t.details.write(r, output)
 }
 
 // logNotices logs the notices about pictures.
@@ -241,66 +218,4 @@ func (t *tally) sum() *PicturesReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return &PicturesReport{t.done, len(t.failures), t.resumed}
-}
-
-// failedName is the name of the list of failed pictures, in the output folder.
-const failedName = "failed.tsv"
-
-// writeFailed writes the list of failed pictures, or removes an old list. It returns its name. A job that has
-// failed does not wait long for a store, which may be the cause.
-func (t *tally) writeFailed(ctx context.Context, to anywhere.Store, hasFailed bool) (string, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var list []byte
-	for _, f := range t.failures {
-		list = fmt.Appendf(list, "%s\t%s\n", tsv.Replace(f.in), tsv.Replace(f.reason))
-	}
-	if hasFailed {
-		var cancel func()
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), patience)
-		defer cancel()
-	}
-	name := storage.Join(t.into, failedName)
-	var err error
-	switch {
-	case !to.IsRemote(name):
-		err = putOrRemove(name, list)
-	case list != nil:
-		_, err = to.Remote.Put(ctx, name, int64(len(list)), storage.Bytes(list), remote.Condition{})
-	default: // most jobs then need no right to delete
-		if _, missing := to.Describe(ctx, name); missing == nil {
-			err = to.Remote.Remove(ctx, name)
-		}
-	}
-	if err != nil {
-		return name, &ranks.OutputError{Name: name, Err: err}
-	}
-	return name, nil
-}
-
-// putOrRemove replaces a file, or removes it if content is nil.
-func putOrRemove(path string, content []byte) error {
-	if content != nil {
-		p, err := files.NewPending(path)
-		if err != nil {
-			return err
-		}
-		return p.Put(content)
-	}
-	if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() {
-		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
-
-// tsv escapes a text so that it is one field.
-var tsv = strings.NewReplacer("\\", `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)
-
-func (t *tally) close() {
-	if t.details != nil {
-		t.stop()
-		t.details.Close()
-	}
 }

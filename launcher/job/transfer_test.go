@@ -8,6 +8,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
+	"halorun/ranks"
 )
 
 func TestRoomForAStack(t *testing.T) {
@@ -15,7 +16,7 @@ func TestRoomForAStack(t *testing.T) {
 	var log strings.Builder
 	o := Options{Output: server.Address("a.tif"), Store: anywhere.Store{Remote: server.Launcher()}, Scratch: t.TempDir(), Log: slog.New(slog.NewTextHandler(&log, nil))}
 	o.setDefaults()
-	s := &stacking{manyRun: &manyRun{run: &run{Options: &o}}}
+	s := &joiner{oneFile: &oneFile{run: &run{Options: &o}}, batch: new(batch), recipe: new(ranks.Recipe)}
 	page := raster.Output{Format: "ppm"}
 	page.Width, page.Height, page.Channels = 1, 1, 3
 	if err := s.checkRoom(page, 2); err != nil {
@@ -33,7 +34,7 @@ func TestRoomForAStack(t *testing.T) {
 
 // The common folder of a list of URLs changes with the list, and not because pictures have moved.
 func TestWebFolderHasNotMoved(t *testing.T) {
-	u := &indexUpdate{indexing: &indexing{manyRun: &manyRun{run: &run{Options: new(Options)}}}}
+	u := &indexUpdate{indexJob: &indexJob{batch: &batch{run: &run{Options: new(Options)}}}}
 	if u.hasMoved("http://127.0.0.1:1/photos") || !u.hasMoved(t.TempDir()+"/gone") {
 		t.Error("only the local folder has moved")
 	}

@@ -24,33 +24,29 @@ import (
 const updatesName = ".halorun-update-"
 
 // updates returns the journal's path.
-func (f *manyRun) updates() string {
-	return storage.Join(f.into, updatesName+hex.EncodeToString(f.id[:8]))
+func (b *batch) updates() string {
+	return storage.Join(b.into, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
-// readUpdates reads what earlier jobs have recorded there, without changing anything.
-func (f *manyRun) readUpdates(ctx context.Context) error {
-	if _, err := f.identify(); err != nil {
-		return err
-	}
-	journal, err := f.fetchUpdates(ctx)
+// readUpdates returns what earlier jobs with Many.Update have recorded, without changing anything.
+func (b *batch) readUpdates(ctx context.Context) (folder.Earlier, error) {
+	file, err := b.fetchUpdates(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // this would be the first job
+		return nil, nil // this would be the first job
 	} else if err != nil {
-		return &ranks.OutputError{Name: f.updates(), Err: err}
+		return nil, &ranks.OutputError{Name: b.updates(), Err: err}
 	}
-	defer journal.Close()
-	f.earlier, err = folder.ReadEarlier(journal, f.id, machine.Boot(), version.Exact())
-	return err
+	defer file.Close()
+	return folder.ReadEarlier(file, b.id, machine.Boot(), version.Exact())
 }
 
-func (f *manyRun) fetchUpdates(ctx context.Context) (*os.File, error) {
-	if !f.Store.IsRemote(f.into) {
-		return os.Open(f.updates())
+func (b *batch) fetchUpdates(ctx context.Context) (*os.File, error) {
+	if !b.Store.IsRemote(b.into) {
+		return os.Open(b.updates())
 	}
 	journal, err := newJournalFile()
 	if err == nil {
-		if err = mirror.ReadJournal(ctx, f.Store.Remote, f.updates(), journal); err != nil {
+		if err = mirror.ReadJournal(ctx, b.Store.Remote, b.updates(), journal); err != nil {
 			journal.Close()
 		}
 	}
@@ -58,46 +54,63 @@ func (f *manyRun) fetchUpdates(ctx context.Context) (*os.File, error) {
 }
 
 // openStoredUpdates is openUpdates for an OUTPUT in a store.
-func (f *manyRun) openStoredUpdates(ctx context.Context) error {
-	lease, err := f.takeLease(ctx, f.updates(), "the update of "+f.Output, []byte("{}"))
+func (b *batch) openStoredUpdates(ctx context.Context) error {
+	lease, err := b.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
 	if errors.Is(err, jobs.ErrRuns) {
-		return f.updatesRun()
+		return b.updatesRun()
 	} else if err != nil {
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return &ranks.OutputError{Name: b.Output, Err: err}
 	}
-	if err := f.mirrorJournal(ctx, lease, f.compactJournal); err != nil {
+	if err := b.mirrorJournal(ctx, b.journal, lease, b.journal.compact); err != nil {
 		_ = lease.Release() // the next job then waits a few seconds
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return &ranks.OutputError{Name: b.Output, Err: err}
 	}
-	f.mirrored.release = lease.Release
-	return nil
+	b.journal.mirrored.release = lease.Release
+	return journalFileError(b.journal.read())
 }
 
-func (f *manyRun) updatesRun() error {
-	return mistake("update", "another job updates %s: %w", f.Output, jobs.ErrRuns)
+func (b *batch) updatesRun() error {
+	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
 }
 
 // openUpdates opens the journal, and creates OUTPUT for it. No other job can open it meanwhile.
-func (f *manyRun) openUpdates() (*os.File, error) {
-	failed := func(name string, err error) error { return &ranks.OutputError{Name: name, Err: err} }
-	if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, failed(f.Output, err)
+func (b *batch) openUpdates() (err error) {
+	if err := os.Mkdir(b.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+		return &ranks.OutputError{Name: b.Output, Err: err}
 	}
-	name := f.updates()
-	journal, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666)
-	if err != nil {
-		return nil, failed(name, err)
+	j, name := b.journal, b.updates()
+	if j.file, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666); err != nil {
+		return &ranks.OutputError{Name: name, Err: err}
 	}
-	if err := files.Lock(journal); errors.Is(err, files.ErrLocked) {
-		journal.Close()
-		return nil, f.updatesRun()
+	if errors.Is(files.Lock(j.file), files.ErrLocked) {
+		return b.updatesRun()
 	}
 	if files.LacksLocks(name) {
-		f.warnNoLocks()
+		b.warnNoLocks()
 	}
-	return journal, nil
+	if err := j.read(); err != nil || !b.rows {
+		return journalFileError(err)
+	}
+	return b.dropOldRows()
 }
 
-func (f *manyRun) warnNoLocks() {
-	f.Log.Warn(messages.OneLine(f.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
+// dropOldRows compacts the journal if most of it is outdated. A picture leaves its old rows there each time it changes.
+func (b *batch) dropOldRows() error {
+	j := b.journal
+	st, err := j.file.Stat()
+	if err != nil || st.Size() <= 2*j.earlier.Bytes()+4<<10 {
+		return err
+	}
+	if err = j.compact(); err == nil {
+		err = j.read()
+	}
+	if err != nil {
+		return &ranks.OutputError{Name: b.updates(), Err: err}
+	}
+	j.compacted = true
+	return nil
+}
+
+func (r *run) warnNoLocks() {
+	r.Log.Warn(messages.OneLine(r.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
 }

@@ -15,9 +15,9 @@ import (
 	"halorun/ranks/folder"
 )
 
-// manyTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
-// attempt that ends all pictures writes the whole table from there. A nil manyTable does nothing.
-type manyTable struct {
+// folderTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
+// attempt that ends all pictures writes the whole table from there. A nil folderTable does nothing.
+type folderTable struct {
 	path     string // absolute
 	inOutput bool
 
@@ -27,26 +27,26 @@ type manyTable struct {
 	planes folder.Earlier // of stacks in a folder, from this attempt
 }
 
-// newTable returns the job's table, or nil if it has none.
-func (f *manyRun) newTable() (*manyTable, error) {
-	if f.Table == "" {
+// newFolderTable returns the job's table, or nil if it has none.
+func (o *Options) newFolderTable(output string) (*folderTable, error) {
+	if o.Table == "" {
 		return nil, nil
 	}
-	path, err := storage.Abs(f.Table)
+	path, err := storage.Abs(o.Table)
 	if err != nil {
 		return nil, err
 	}
-	if path == storage.Join(f.output, failedName) {
-		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", f.Table)
+	if path == storage.Join(output, failedName) {
+		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", o.Table)
 	}
-	return &manyTable{
-		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(f.output, "/")+"/"),
+	return &folderTable{
+		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(output, "/")+"/"),
 		names: make(map[string]string), planes: make(folder.Earlier),
 	}, nil
 }
 
 // is reports whether a file is the table.
-func (t *manyTable) is(name string) bool {
+func (t *folderTable) is(name string) bool {
 	if path, _ := storage.Abs(name); path == t.path {
 		return true
 	}
@@ -59,7 +59,7 @@ func (t *manyTable) is(name string) bool {
 }
 
 // leftOut returns a Find that omits the table of an earlier job, which a pattern or a list may name.
-func (t *manyTable) leftOut(found folder.Find) folder.Find {
+func (t *folderTable) leftOut(found folder.Find) folder.Find {
 	if t == nil || !strings.EqualFold(filepath.Ext(t.path), ".csv") {
 		return found
 	}
@@ -72,7 +72,7 @@ func (t *manyTable) leftOut(found folder.Find) folder.Find {
 }
 
 // list notes the name of a picture. It fails if the table would replace the picture or its output.
-func (t *manyTable) list(e *folder.Entry, name, into string) error {
+func (t *folderTable) list(e *folder.Entry, name, into string) error {
 	if t == nil {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (t *manyTable) list(e *folder.Entry, name, into string) error {
 }
 
 // collect takes the record of a picture or a plane that has ended.
-func (t *manyTable) collect(r *folder.Record, isPlane bool) {
+func (t *folderTable) collect(r *folder.Record, isPlane bool) {
 	if t == nil || r.State == folder.Failed {
 		return
 	}
@@ -101,7 +101,7 @@ func (t *manyTable) collect(r *folder.Record, isPlane bool) {
 
 // parts returns the records with the rows of a finished picture: its own, or those of its planes. It returns
 // nil if rows are missing.
-func (t *manyTable) parts(r *folder.Record, earlier folder.Earlier) []*folder.Record {
+func (t *folderTable) parts(r *folder.Record, earlier folder.Earlier) []*folder.Record {
 	if r.Table != nil {
 		return []*folder.Record{r}
 	}
@@ -120,12 +120,12 @@ func (t *manyTable) parts(r *folder.Record, earlier folder.Earlier) []*folder.Re
 }
 
 // lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
-func (t *manyTable) lacks(r *folder.Record, earlier folder.Earlier) bool {
+func (t *folderTable) lacks(r *folder.Record, earlier folder.Earlier) bool {
 	return t != nil && r.State == folder.Done && t.parts(r, earlier) == nil
 }
 
 // sections returns the rows of all finished pictures, sorted by name and page.
-func (t *manyTable) sections(earlier folder.Earlier) (all []section, _ error) {
+func (t *folderTable) sections(earlier folder.Earlier) (all []section, _ error) {
 	uses := make(map[string]int)
 	for _, name := range t.names {
 		uses[name]++
@@ -147,14 +147,14 @@ func (t *manyTable) sections(earlier folder.Earlier) (all []section, _ error) {
 }
 
 // checkTable returns an error if a store would refuse the table, before any picture is computed.
-func (f *manyRun) checkTable(ctx context.Context) error {
+func (f *folderJob) checkTable(ctx context.Context) error {
 	if f.table == nil {
 		return nil
 	}
 	return f.tableError(f.Store.CheckWrite(ctx, f.Table, nil))
 }
 
-func (f *manyRun) tableError(err error) error {
+func (f *folderJob) tableError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -162,9 +162,9 @@ func (f *manyRun) tableError(err error) error {
 }
 
 // writeTable replaces the table after all pictures have ended. It calls first when only the rename is left.
-func (f *manyRun) writeTable(ctx context.Context, first func(context.Context) error) error {
+func (f *folderJob) writeTable(ctx context.Context, first func() error) error {
 	if f.table == nil {
-		return first(ctx)
+		return first()
 	}
 	target, err := f.draftTable(ctx)
 	if target != nil {
@@ -173,17 +173,15 @@ func (f *manyRun) writeTable(ctx context.Context, first func(context.Context) er
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), f.tableError(err))
 	}
-	if err := first(ctx); err != nil {
+	if err := first(); err != nil {
 		return err
 	}
-	err = target.Commit(context.WithoutCancel(ctx), f.Fsync) // the work is done
-	f.over = f.over && err == nil
-	return f.tableError(err)
+	return f.tableError(target.Commit(context.WithoutCancel(ctx), f.Fsync)) // the work is done
 }
 
 // draftTable returns the complete draft of the table. There may be a draft in spite of an error.
-func (f *manyRun) draftTable(ctx context.Context) (storage.Target, error) {
-	sections, err := f.table.sections(f.earlier)
+func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
+	sections, err := f.table.sections(f.journal.earlier)
 	if err == nil && f.table.inOutput && !f.Store.IsRemote(f.Table) {
 		err = os.MkdirAll(filepath.Dir(f.table.path), 0o777)
 	}
@@ -205,7 +203,7 @@ func (f *manyRun) draftTable(ctx context.Context) (storage.Target, error) {
 		return target, err
 	}
 	f.report.Objects = new(int64)
-	*f.report.Objects, err = joinSections(&storage.Cursor{Context: ctx, Writer: file}, folder.NewRowsReader(f.journal, f.id), sections, f.Many.Pages)
+	*f.report.Objects, err = joinSections(&storage.Cursor{Context: ctx, Writer: file}, folder.NewRowsReader(f.journal.file, f.id), sections, f.Many.Pages)
 	if err == nil && f.Fsync {
 		err = file.Sync(ctx)
 	}

@@ -14,19 +14,25 @@ import (
 	"halorun/ranks/folder"
 )
 
-// newManyReceipt is newReceipt for a stack, or for many pictures that can be listed again. Their listing completes it.
-func (f *manyRun) newManyReceipt(j *jobs.Job) *receipt {
-	if f.Many.Index || f.Many.Update || !f.Many.Stack && !f.Checkpoint.repeated() {
+// newFolderReceipt is newManyReceipt for a folderJob, whose pictures must be such that they can be listed again.
+func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
+	if f.Many.Update || !f.Checkpoint.repeated() {
 		return nil
 	}
 	if st, err := os.Stat(f.Many.List); f.Many.List == "-" || err == nil && !st.Mode().IsRegular() {
 		return nil
 	}
-	c := f.newReceipt(j)
-	c.addInput(nil, version.Build(), f.Many.Allowed) // the revisions would need each picture's header
-	if c != nil && !f.Many.Stack {
+	c := f.newManyReceipt(j)
+	if c != nil {
 		c.outputs = make(map[string]bool)
 	}
+	return c
+}
+
+// newManyReceipt is newReceipt for many pictures. Their listing completes it.
+func (r *run) newManyReceipt(j *jobs.Job) *receipt {
+	c := r.newReceipt(j)
+	c.addInput(nil, version.Build(), r.Many.Allowed) // the revisions would need each picture's header
 	return c
 }
 
@@ -60,22 +66,26 @@ func (c *receipt) isOutput(name string) bool {
 	return false
 }
 
+// openReceipt begins the job's receipt. It returns errFinished if an earlier job has done the same.
+func (f *folderJob) openReceipt(ctx context.Context, newReceipt func() *receipt) error {
+	if err := f.checkFinished(ctx, newReceipt()); err != nil {
+		return err
+	}
+	f.receipt = newReceipt()
+	return nil
+}
+
 // checkFinished is checkReceipts for many pictures. If there is a receipt, it lists the pictures, which an unfinished
 // job then does a second time.
-func (f *manyRun) checkFinished(ctx context.Context, j *jobs.Job) error {
-	c := f.newManyReceipt(j)
+func (f *folderJob) checkFinished(ctx context.Context, c *receipt) error {
 	earlier := c.earlier(ctx)
 	if len(earlier) == 0 {
 		return f.Existing
 	}
-	apart, err := f.newMany()
-	if err != nil {
-		return err
-	}
-	l := apart.lister(ctx)
-	defer apart.outputs.Close()
+	l := newListing(ctx, f.newInputList(f.conversion), f.conversion, nil)
+	defer l.close()
 	add := func(path, name string) error {
-		entries, err := l.Add(path, name)
+		entries, err := l.lister.Add(path, name)
 		if err != nil {
 			return nil // the job reports it, and its receipt then has no result
 		}
@@ -84,21 +94,22 @@ func (f *manyRun) checkFinished(ctx context.Context, j *jobs.Job) error {
 		}
 		return nil
 	}
-	if apart.each(ctx, l, add, func(_ string, err error) error { return err }) != nil {
+	if f.each(ctx, l, add, func(_ string, err error) error { return err }) != nil {
 		return f.Existing
 	}
-	if err = f.checkReceipts(ctx, c, earlier); err == errFinished {
-		f.over, f.report.Pictures = true, &PicturesReport{Resumed: l.Listed()}
+	err := f.checkReceipts(ctx, c, earlier)
+	if err == errFinished {
+		f.report.Pictures = &PicturesReport{Resumed: l.lister.Listed()}
 	}
 	return err
 }
 
 // saveReceipt is called when the job has succeeded.
-func (f *manyRun) saveReceipt(ctx context.Context) {
+func (f *folderJob) saveReceipt(ctx context.Context) {
 	if f.receipt == nil {
 		return
 	}
-	if len(f.failures) > 0 || f.one == nil && !f.syncOutputs() {
+	if len(f.tally.failures) > 0 || !f.syncOutputs() {
 		f.receipt.save(ctx, "")
 	} else {
 		f.receipt.afterCommit(ctx)
@@ -106,7 +117,7 @@ func (f *manyRun) saveReceipt(ctx context.Context) {
 }
 
 // syncOutputs reports whether all outputs and the table are on the disk. One call is quicker than one for each picture.
-func (f *manyRun) syncOutputs() bool {
+func (f *folderJob) syncOutputs() bool {
 	for _, name := range []string{f.output, f.Table} {
 		if name == "" || f.Fsync || storage.IsAddress(name) {
 			continue

@@ -13,15 +13,15 @@ import (
 
 // checkEntry decides whether a picture may replace an output that is a folder. It returns an error if one is
 // in the way.
-func (f *manyRun) checkEntry(ctx context.Context, e *folder.Entry) error {
-	r := f.earlier.Of(e)
-	e.Replace = f.Overwrite || f.Many.Update || f.one != nil || r != nil && r.State == folder.Done && r.Out == e.Out
+func (f *folderJob) checkEntry(ctx context.Context, l *listing, e *folder.Entry) error {
+	r := l.earlier.Of(e)
+	e.Replace = f.replaces || r != nil && r.State == folder.Done && r.Out == e.Out
 	how := (&folder.Job{Recipe: f.recipe}).FolderOf(e)
 	if how == nil {
 		return nil
 	}
 	path := storage.Join(f.into, e.Out)
-	if !f.outputs.MayHave(path, how) {
+	if !l.outputs.MayHave(path, how) {
 		return nil
 	}
 	how.Again = f.again || f.record != nil && f.record.found
@@ -29,7 +29,7 @@ func (f *manyRun) checkEntry(ctx context.Context, e *folder.Entry) error {
 	if !f.Store.IsRemote(place) {
 		place, _ = filepath.EvalSymlinks(place) // a missing folder holds no input
 	}
-	if input := f.inputs.in(place); input != "" {
+	if input := l.folders.in(place); input != "" {
 		how.Inputs = folder.Inputs(f.Store, input, nil)
 	}
 	if kept, ok := errors.AsType[*storage.KeptError](f.Store.CheckWrite(ctx, path, how)); ok {

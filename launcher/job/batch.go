@@ -1,0 +1,332 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/version"
+	"halorun/kernels"
+	"halorun/launcher"
+	"halorun/launcher/control"
+	"halorun/launcher/direct"
+	"halorun/launcher/jobs"
+	"halorun/launcher/member"
+	"halorun/launcher/observe"
+	"halorun/launcher/roster"
+	"halorun/ranks"
+	"halorun/ranks/checkpoint/journal"
+	"halorun/ranks/folder"
+)
+
+// batch has ranks compute many independent pictures. It owns the job's record, the journal, the dispatcher and the
+// tally. A job calls openRecord, begin, list, compute, summarize and end, in this order.
+type batch struct {
+	*run
+	*conversion
+	inputs *inputList
+	output string // OUTPUT, as an absolute path or an address, without a final slash
+	pieces pieces
+
+	id         journal.ID
+	record     *jobRecord // nil if checkpoints are off
+	drafts     *drafts
+	temp       string // folder for temporary files
+	journal    *pictureJournal
+	tally      *tally
+	dispatcher *folder.Dispatcher
+	queue      *queue
+	cancel     context.CancelCauseFunc // of the context that begin returns
+}
+
+// conversion is what ranks make of each picture, and where they put it.
+type conversion struct {
+	chain  kernels.Chain
+	recipe ranks.Recipe
+	names  *folder.Pattern // of the outputs
+	into   string          // the folder for the outputs
+
+	features, rows, checksums bool // Features, Table and Update of folder.Job
+
+	reviser folder.Reviser
+}
+
+func (c *conversion) writesPyramids() bool {
+	return (raster.Output{Format: c.recipe.Format}).InBlocks() || c.recipe.Asked()
+}
+
+// pictures does a job with many pictures.
+func (r *run) pictures(ctx context.Context) error {
+	switch {
+	case r.Many.Index:
+		return r.makeIndex(ctx)
+	case r.Many.Stack:
+		return r.makeStack(ctx)
+	}
+	return r.makeFolder(ctx)
+}
+
+// newBatch changes nothing on any disk, so a plan can use it, too.
+func (r *run) newBatch(output string, c *conversion) *batch {
+	return &batch{run: r, conversion: c, inputs: r.newInputList(c), output: output, pieces: wholePictures{}}
+}
+
+// absFolder is storage.Abs, which gives a prefix one name, with or without its final slash.
+func absFolder(name string) (string, error) {
+	if storage.IsAddress(name) && !storage.IsWeb(name) && !strings.HasSuffix(name, "//") {
+		name = strings.TrimSuffix(name, "/")
+	}
+	return storage.Abs(name)
+}
+
+// identify sets the job's ID, which depends on INPUT, the operations, the settings and the folder for the outputs. It
+// returns the description of a new job.
+func (b *batch) identify(settings map[string]string, into string) (*jobs.Job, error) {
+	input, err := b.inputs.absolute()
+	if err != nil {
+		return nil, err
+	}
+	recipe := b.Recipe
+	recipe.Ops, settings["input"], settings["output"] = b.report.Ops, input, into
+	b.id = recipe.Key(settings)
+	return &jobs.Job{
+		ID: b.report.Job, Begun: time.Now(), Version: version.Build(), Ops: b.report.Ops,
+		Input: input, Output: b.output, Ledger: b.id[:],
+	}, nil
+}
+
+// openRecord creates the record of the job that identify has described, or continues that of an earlier job. open has
+// the job's operations as in kernels.Chain.Open. check may complete the new record, or refuse the job.
+func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, check func(*jobRecord) error) error {
+	if b.Checkpoint.Mode == ranks.CheckpointOff {
+		return nil
+	}
+	k := b.newRecord()
+	k.job = j
+	if err := check(k); err != nil {
+		return err
+	}
+	if err := b.initRecord(ctx, k); err != nil {
+		return err
+	}
+	k.job.SetOpen(open)
+	copy(b.id[:], k.job.Ledger)
+	if err := b.lockRecord(ctx, k); err != nil {
+		return err
+	}
+	b.record = k
+	return nil
+}
+
+// begin begins an attempt. The record lists the work folders, so that they are removed with the job. The remaining
+// steps take the context that begin returns, which also ends if the listing fails.
+func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (context.Context, error) {
+	b.Board.Describe(b.report.Job, observe.Picture{}, kernels.Record(b.report.Ops))
+	b.drafts = b.newDrafts(b.record, append(b.chooseTemp(), workFolders...))
+	if err := b.openJournal(ctx); err != nil {
+		return ctx, err
+	}
+	log, err := b.journal.begin()
+	if err != nil {
+		return ctx, journalFileError(err)
+	}
+	if b.tally, err = b.newTally(ctx, c, b.pieces); err != nil {
+		return ctx, err
+	}
+	b.dispatcher = folder.NewDispatcher(b.ranksJob(), log)
+	if b.record.isSaved() {
+		b.dispatcher.Keeper = b.drafts
+	}
+	if b.journal.compacted {
+		b.dispatcher.Sync() // proves the outputs again, for jobs after the next boot
+	}
+	b.Board.CountPixelsWith(b.dispatcher.Pixels)
+	b.awaitStores(ctx)
+	ctx, b.cancel = context.WithCancelCause(ctx)
+	return ctx, nil
+}
+
+// chooseTemp sets b.temp, and removes what earlier attempts have left there. It returns the folders to be removed.
+func (b *batch) chooseTemp() []string {
+	if b.Store.IsRemote(b.into) {
+		return nil
+	}
+	b.temp = filepath.Join(b.into, folder.TempName(b.record.ownID(b.report.Job)))
+	jobs.RemoveTemporary(b.temp)
+	b.temp = cmp.Or(b.ownTemporary("", func(id [4]byte) string {
+		return filepath.Join(b.into, folder.TempName(hex.EncodeToString(id[:])))
+	}), b.temp)
+	return []string{b.temp}
+}
+
+// ranksJob returns the job for the dispatcher and the ranks.
+func (b *batch) ranksJob() folder.Job {
+	j := folder.Job{
+		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
+		Recipe: b.recipe, Features: b.features, Table: b.rows, Update: b.checksums,
+		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Many.Split,
+		Memory: b.pictureMemory(), Limit: b.Memory, Scratch: b.Scratch,
+		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),
+		Restarts: b.Launch.MaxRestarts, RestartsInRow: b.Launch.RestartsInRow,
+	}
+	if b.Memory == 0 {
+		j.Transit = folder.DefaultTransit * int64(b.Threads)
+	} else if b.inputs.addresses > 0 || b.Store.IsRemote(b.Input) || b.Store.IsRemote(b.into) {
+		j.Transit = j.Memory / 4
+		j.Memory -= j.Transit
+	}
+	return j
+}
+
+// pictureMemory returns how much of a process's memory may be used for pictures.
+func (o *Options) pictureMemory() int64 {
+	if o.Memory == 0 {
+		return folder.DefaultMemory
+	}
+	return o.Memory - ranks.ProgramBytes
+}
+
+// compute runs the ranks if the list needs any, and counts all pictures that have ended. configure sets the options
+// that only one kind of job needs.
+func (b *batch) compute(ctx context.Context, configure func(*launcher.Config)) (err error) {
+	if b.queue.needsRanks {
+		job := b.ranksJob()
+		_, err = b.launch(ctx, member.Spec{Folder: &job}, func(c *launcher.Config) {
+			b.connect(c)
+			configure(c)
+		})
+	}
+	b.queue.close()
+	if isA[interrupted](err) && b.record != nil {
+		b.dispatcher.Sync()
+		if err := b.dispatcher.JournalError(); err != nil {
+			b.record.warnUnsynced(err)
+		}
+	}
+	return cmp.Or(err, b.tally.follow(b.dispatcher))
+}
+
+// connect makes the launcher serve its ranks from the dispatcher.
+func (b *batch) connect(c *launcher.Config) {
+	c.Saving = b.saving(b.record, b.dispatcher.Save)
+	if b.temp != "" {
+		c.Remove = append([]string{b.temp}, c.Remove...)
+	}
+	c.Progress, c.Excused = b.progress, b.dispatcher.Excused
+	c.Measure = func(lost []byte, _ [][]byte) (float64, bool) {
+		done, _ := b.dispatcher.Pixels()
+		return done, hasWorked(lost)
+	}
+	blame := make(chan roster.Blame, 64)
+	c.Blame = blame
+	b.dispatcher.Blame = func(why folder.Blame) {
+		select {
+		case blame <- roster.Blame(why):
+		default: // so many are enough to set the host aside
+		}
+	}
+	c.Serve = func(member uint32, link *control.Link) { b.dispatcher.Serve(member, direct.ToRank(link)) }
+}
+
+// progress evaluates a rank's latest result.
+func (b *batch) progress(rank int, member uint32, host string, result []byte) {
+	b.Board.Progress(rank, member, host, result)
+	b.record.progress(member, result)
+	if b.tally.follow(b.dispatcher) != nil {
+		return // the error is reported at the end of the job
+	}
+	b.countPictures(b.begun())
+	if err := b.dispatcher.JournalError(); err != nil && b.record != nil {
+		b.record.warn(err)
+	}
+}
+
+// begun returns observe.Pictures.Begun. The user's code may take so long that whole pictures show no progress.
+func (b *batch) begun() (pictures float64) {
+	if b.code == nil {
+		return 0
+	}
+	parts := make(map[*folder.Entry]float64) // all ranks name a large picture
+	for _, rank := range b.dispatcher.Status() {
+		for _, w := range rank.Pictures {
+			parts[w.Entry] = w.Part
+		}
+	}
+	return b.pieces.begun(parts)
+}
+
+func (b *batch) countPictures(begun float64) {
+	counts := b.tally.counted()
+	counts.Begun = begun
+	b.Board.CountPictures(counts)
+	if b.record != nil {
+		done, ended := b.tally.ended()
+		b.record.count(0, int64(done), int64(b.tally.count()), ended > 0)
+	}
+}
+
+// summarize reports how the pictures have ended. It returns err, or the reason why ctx has caused it.
+func (b *batch) summarize(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); err != nil && cause != nil {
+		err = cause
+	}
+	b.countPictures(0)
+	b.tally.logNotices()
+	b.inputs.tellForeign()
+	b.report.Pictures = b.tally.sum()
+	return err
+}
+
+// end ends the attempt, also if begin has failed. It keeps the record and the drafts if a later attempt can use them.
+func (b *batch) end(ctx context.Context, err error) {
+	b.close()
+	finished := isA[*PicturesFailed](err)
+	if finished { // the job has just confirmed the lease, which the record is about to release
+		b.drafts.remove()
+		b.drafts.list()
+	}
+	b.report.Resumable = b.record.end(err)
+	keep := b.report.Resumable && !finished || b.record.leavesDrafts() || hasLostLease(ctx)
+	b.pieces.close(keep)
+	if !keep {
+		b.drafts.remove()
+	}
+}
+
+func (b *batch) close() {
+	if b.queue != nil {
+		b.queue.close()
+	}
+	if b.dispatcher != nil {
+		b.cancel(nil)
+		closed := make(chan struct{})
+		go func() {
+			defer close(closed)
+			b.dispatcher.Close()
+		}()
+		select {
+		case <-closed:
+		case <-time.After(patience): // a disk hangs
+		}
+	}
+	jobs.RemoveTemporary(b.temp)
+	if b.journal != nil {
+		b.journal.close()
+	}
+	if b.tally != nil {
+		b.tally.details.close()
+	}
+}
+
+// commit is the last moment at which a job with many pictures can be stopped.
+func (r *run) commit(ctx context.Context, c *receipt) error {
+	r.Board.Commit()
+	c.beforeCommit(ctx, "")
+	r.killAt("rename")
+	return cmp.Or(r.confirm(ctx), context.Cause(ctx))
+}

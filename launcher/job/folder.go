@@ -1,0 +1,227 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/kernels"
+	"halorun/launcher"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// folderJob gives each picture an output of its own, in the folder OUTPUT.
+type folderJob struct {
+	*batch
+	table    *folderTable // nil without Options.Table
+	sidecars sidecars
+	replaces bool // outputs that are folders may be replaced
+	stacks   *folderStacks
+}
+
+// makeFolder does a folderJob.
+func (r *run) makeFolder(ctx context.Context) (err error) {
+	f, err := r.newFolderJob()
+	if err != nil {
+		return err
+	}
+	if err := f.checkWrite(ctx); err != nil {
+		return err
+	}
+	if err := f.checkTable(ctx); err != nil {
+		return err
+	}
+	if err := f.openFolderRecord(ctx); err != nil {
+		return err
+	}
+	defer func() { f.end(ctx, err) }()
+	if err := f.expectStacks(); err != nil {
+		return err
+	}
+	if ctx, err = f.begin(ctx, f); err != nil {
+		return err
+	}
+	if err := f.list(ctx, f); err != nil {
+		return err
+	}
+	if err := f.createFolder(); err != nil {
+		return err
+	}
+	err = f.compute(ctx, func(c *launcher.Config) {
+		if !f.record.isSaved() { // no later attempt would use the planes
+			c.Remove = append(c.Remove, f.stacks.path)
+		}
+		c.Commit = func() error { return f.commit(ctx, nil) }
+	})
+	err = f.finishStacks(ctx, err)
+	if err := f.finish(ctx, f.summarize(ctx, err)); err != nil {
+		return err
+	}
+	f.killAt("renamed")
+	f.saveReceipt(ctx)
+	return nil
+}
+
+// planFolder returns what makeFolder would do.
+func (r *run) planFolder(ctx context.Context) (*ManyPlan, error) {
+	f, err := r.newFolderJob()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.identify(f.Settings(), f.into); err != nil {
+		return nil, err
+	}
+	return f.plan(ctx, f)
+}
+
+// newFolderJob checks the Options, without opening any picture.
+func (r *run) newFolderJob() (*folderJob, error) {
+	output, err := absFolder(r.Output)
+	if err != nil {
+		return nil, err
+	}
+	c := &conversion{into: output, rows: r.Table != "", checksums: r.Many.Update}
+	if len(r.Ops) > 0 {
+		if c.chain, err = kernels.Parse(r.Ops); err != nil {
+			return nil, &OptionError{Err: err}
+		}
+	}
+	if c.recipe, err = r.withFormat(); err != nil {
+		return nil, err
+	}
+	table, err := r.newFolderTable(output)
+	if err != nil {
+		return nil, err
+	}
+	c.recipe.Ops = c.chain.Open()
+	if err := r.loadCode(c.recipe.Ops); err != nil {
+		return nil, &OptionError{Err: err}
+	}
+	r.report.Ops = c.recipe.Shown()
+	if c.names, err = r.Many.pattern(c.recipe); err != nil {
+		return nil, err
+	}
+	f := &folderJob{batch: r.newBatch(output, c), table: table, replaces: r.Overwrite || r.Many.Update}
+	f.sidecars = sidecars{read: r.Read, listed: f.inputs.catalog.Saw}
+	if !f.inputs.streams { // files that stdin names may arrive after a listing
+		f.sidecars.folders = make(map[string]bool)
+	}
+	return f, nil
+}
+
+// checkWrite returns an error if a store would refuse the outputs.
+func (f *folderJob) checkWrite(ctx context.Context) error {
+	probe := storage.Join(f.into, failedName)
+	if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
+		return f.outputError(storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
+	}
+	return nil
+}
+
+func (f *folderJob) openFolderRecord(ctx context.Context) error {
+	j, err := f.identify(f.Settings(), f.into)
+	if err != nil {
+		return err
+	}
+	return f.openRecord(ctx, j, f.recipe.Ops, func(*jobRecord) error {
+		return f.openReceipt(ctx, func() *receipt { return f.newFolderReceipt(j) })
+	})
+}
+
+// take implements selector.
+func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name string) error {
+	f.receipt.addEntry(ctx, e)
+	if err := f.table.list(e, name, f.into); err != nil {
+		return err
+	}
+	if r := f.finished(ctx, q.listing, e); r != nil {
+		f.tally.resume(r)
+		return nil
+	}
+	if err := q.outputsError(); err != nil {
+		return err
+	}
+	err := f.checkEntry(ctx, q.listing, e)
+	if err == nil {
+		err = f.addPlanes(ctx, q, e)
+	}
+	if err != nil && f.Many.FailFast && !q.streams {
+		return &folder.Clash{In: e.In, Why: f.whyNot(err)}
+	} else if err != nil {
+		f.tally.fail(e, f.whyNot(err))
+	}
+	return nil
+}
+
+// wants implements selector.
+func (f *folderJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool {
+	if f.finished(ctx, l, e) != nil {
+		return false
+	}
+	err := f.checkEntry(ctx, l, e)
+	if err != nil {
+		f.Log.Error(messages.OneLine(e.In + ": " + f.whyNot(err)))
+	}
+	return err == nil
+}
+
+// finished returns the record of a picture that need not be computed again, or nil.
+func (f *folderJob) finished(ctx context.Context, l *listing, e *folder.Entry) *folder.Record {
+	return l.finished(ctx, e, func(r *folder.Record) bool { return f.table.lacks(r, l.earlier) })
+}
+
+// collect implements collector.
+func (f *folderJob) collect(r *folder.Record) (output string) {
+	if r.State == folder.Done {
+		r.Notices = append(r.Notices, f.sidecars.notices(r.In)...)
+	}
+	f.table.collect(r, false)
+	return r.Out
+}
+
+// createFolder creates OUTPUT. It tells the user if a new folder has the name of one picture.
+func (f *folderJob) createFolder() error {
+	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
+		if _, err := os.Stat(f.into); err != nil {
+			f.Log.Info(fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title))
+		}
+	}
+	if f.Store.IsRemote(f.into) {
+		return nil
+	}
+	if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+		return &ranks.OutputError{Name: f.Output, Err: err}
+	}
+	return nil
+}
+
+// finish writes the list of failed pictures and the table, and returns the job's error. err is that of the ranks.
+func (f *folderJob) finish(ctx context.Context, err error) error {
+	if err := f.confirm(ctx); err != nil {
+		return err
+	}
+	list, listErr := f.writeFailed(ctx, err != nil)
+	if err == nil {
+		err = f.writeTable(ctx, func() error { return listErr })
+	}
+	if err != nil {
+		return err
+	}
+	failed, all := len(f.tally.failures), f.tally.count()
+	switch {
+	case failed == 0:
+		f.Log.Debug("done", "output", f.Output, "pictures", all)
+		return nil
+	case f.Many.Allowed.covers(failed, all):
+		f.Log.Warn(fmt.Sprintf("%d of %d pictures failed, which is within the allowed number; see %s%s", failed, all, list, onlyOthers(f.Table)))
+		return nil
+	}
+	return &PicturesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.tally.final == failed}
+}

@@ -1,0 +1,65 @@
+package job
+
+import (
+	"context"
+	"strings"
+
+	"halorun/internal/storage"
+	"halorun/ranks/folder"
+)
+
+// each implements selector. It waits for the whole list, unless that streams or its order allows an early start.
+func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unreadable onUnreadable) error {
+	if f.Read.Page == 0 && f.writesPyramids() { // any picture may be a stack
+		l.catalog.Pages = l.pagesAhead
+	}
+	find := func(found folder.Find) error { return l.find(ctx, f.table.leftOut(found), unreadable) }
+	if l.streams {
+		return l.catalog.Ahead(ctx, find, found)
+	}
+	l.keepNames()
+	if f.followsListing() {
+		return eachListed(ctx, l, find, found)
+	}
+	all, err := l.all(find)
+	if err != nil {
+		return err
+	}
+	l.claim(all)
+	// That a local output is also a local input shows only when both have been added.
+	l.startsEarly = l.addresses > 0 && (l.addresses == len(all) || f.Store.IsRemote(f.into))
+	return l.passAll(ctx, all, found)
+}
+
+// followsListing reports whether work can begin while a store lists INPUT. No output may then be able to replace
+// an input that is listed later.
+func (f *folderJob) followsListing() bool {
+	if !f.Store.IsRemote(f.Input) || f.Many.File || !f.names.IsOrderFree() {
+		return false
+	}
+	in, out := storage.Join(f.Input, ""), storage.Join(f.into, "")
+	if wild := strings.IndexAny(in, `*?[\`); wild >= 0 {
+		return !strings.HasPrefix(in[:wild], out) && !strings.HasPrefix(out, in[:wild])
+	}
+	return !strings.HasPrefix(in, out)
+}
+
+// eachListed is each for a listing in the order of keys. A picture waits only for those with the same stem.
+func eachListed(ctx context.Context, l *listing, find func(folder.Find) error, found folder.Find) error {
+	l.startsEarly = true
+	var held []foundPicture
+	err := l.catalog.Ahead(ctx, find, func(path, name string) error {
+		settled := 0
+		for settled < len(held) && l.lister.Settled(held[settled].name, name) {
+			settled++
+		}
+		err := passOn(held[:settled], found)
+		l.lister.Claim(path, name)
+		held = append(held[settled:], foundPicture{path, name})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return passOn(held, found)
+}

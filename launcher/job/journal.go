@@ -1,0 +1,138 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"halorun/internal/machine"
+	"halorun/internal/version"
+	"halorun/ranks/checkpoint/journal"
+	"halorun/ranks/folder"
+)
+
+// journalName is the journal's name in a job's folder.
+const journalName = "pictures.seg"
+
+// pictureJournal has the records of the pictures that the attempts of a batch have ended.
+type pictureJournal struct {
+	id        journal.ID
+	attempt   string
+	file      *os.File
+	mirrored  *mirrored // nil unless the journal is in a store
+	earlier   folder.Earlier
+	compacted bool // this attempt has rewritten the file
+}
+
+// openJournal sets b.journal, which must be closed even after an error. Without a job's folder, the journal is a
+// temporary file.
+func (b *batch) openJournal(ctx context.Context) (err error) {
+	j := &pictureJournal{id: b.id, attempt: NewID()}
+	b.journal = j
+	switch {
+	case b.Many.Update && b.Store.IsRemote(b.into):
+		return b.openStoredUpdates(ctx)
+	case b.Many.Update:
+		return b.openUpdates()
+	case b.record.isSaved() && b.record.lease != nil:
+		if err := b.mirrorJournal(ctx, j, b.record.lease, nil); err != nil {
+			return b.record.storeError(err)
+		}
+		return journalFileError(j.read())
+	case b.record.isSaved():
+		j.file, err = os.OpenFile(filepath.Join(b.Checkpoint.Root, b.report.Job, journalName), os.O_RDWR|os.O_CREATE, 0o600)
+		if err == nil {
+			return journalFileError(j.read())
+		}
+		b.record.giveUp(err)
+	}
+	if j.file, err = newJournalFile(); err != nil {
+		return err
+	}
+	return journalFileError(j.read())
+}
+
+// newJournalFile returns a file that vanishes when it is closed.
+func newJournalFile() (*os.File, error) {
+	f, err := os.CreateTemp("", "halorun-")
+	if err == nil {
+		err = os.Remove(f.Name())
+	}
+	if err != nil {
+		return nil, journalFileError(err)
+	}
+	return f, nil
+}
+
+// journalFileError returns nil for nil.
+func journalFileError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
+}
+
+// read sets j.earlier.
+func (j *pictureJournal) read() (err error) {
+	j.earlier, err = folder.ReadEarlier(j.file, j.id, machine.Boot(), version.Exact())
+	return err
+}
+
+// begin appends the start of this attempt, and returns the log for its records.
+func (j *pictureJournal) begin() (*journal.Log, error) {
+	log, err := journal.Open(j.file, j.id)
+	if err != nil {
+		return nil, err
+	}
+	j.mirrored.attach(log)
+	return log, j.appendStart(log)
+}
+
+func (j *pictureJournal) appendStart(log *journal.Log) error {
+	return folder.Begin(log, j.attempt, machine.Boot(), version.Build())
+}
+
+// compact leaves only the latest record and rows of each picture. If this process is killed meanwhile, the next job
+// computes some pictures again.
+func (j *pictureJournal) compact() error {
+	short, err := j.shortCopy()
+	if err != nil {
+		return nil // the long journal serves as well
+	}
+	defer short.Close()
+	if err := j.file.Truncate(0); err != nil {
+		return err
+	}
+	_, err = io.Copy(io.NewOffsetWriter(j.file, 0), short)
+	return err
+}
+
+// shortCopy returns a temporary file with what compact leaves.
+func (j *pictureJournal) shortCopy() (*os.File, error) {
+	earlier, err := folder.ReadEarlier(j.file, j.id, machine.Boot(), version.Exact())
+	if err != nil {
+		return nil, err
+	}
+	short, err := newJournalFile()
+	if err != nil {
+		return nil, err
+	}
+	log, err := journal.Open(short, j.id)
+	if err == nil {
+		err = earlier.AppendTo(log, journal.NewReader(j.file, j.id), func() error { return j.appendStart(log) })
+	}
+	if err != nil {
+		short.Close()
+		return nil, err
+	}
+	return short, nil
+}
+
+func (j *pictureJournal) close() {
+	j.mirrored.close()
+	if j.file != nil {
+		j.file.Close()
+	}
+}

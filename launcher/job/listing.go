@@ -1,0 +1,188 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/launcher/job/stack"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// listing is one pass over the pictures of INPUT. It names their outputs, and knows which of them earlier attempts
+// have finished.
+type listing struct {
+	*inputList
+	*conversion
+	lister  *folder.Lister
+	earlier folder.Earlier
+	outputs *folder.Outputs     // that exist
+	confirm func(*folder.Entry) // gets the finished pictures for which another build gave the result of this one
+
+	folders     inputFolders // of the pictures that claim has got
+	startsEarly bool         // ranks need not wait for the end of the list, which takes requests
+	outdated    int          // pictures that an earlier version finished with different results
+	changed     []string     // the operations and formats that changed; see ranks.Revisions
+}
+
+// selector is the part of a listing that depends on the job.
+type selector interface {
+	// each calls found for each picture. It looks ahead as far as it can, so that outputs get good names.
+	each(ctx context.Context, l *listing, found folder.Find, unreadable onUnreadable) error
+	// take gives a listed picture to the ranks, or counts it as ended. name is as in folder.Find.
+	take(ctx context.Context, q *queue, e *folder.Entry, name string) error
+	// wants reports whether take would give a picture to the ranks.
+	wants(ctx context.Context, l *listing, e *folder.Entry) bool
+}
+
+// newListing returns a listing that must be closed.
+func newListing(ctx context.Context, in *inputList, c *conversion, earlier folder.Earlier) *listing {
+	c.names.Keys = in.Store.IsRemote(c.into)
+	in.catalog.Earlier = earlier
+	l := &listing{
+		inputList: in, conversion: c, lister: folder.NewLister(c.into, c.names), earlier: earlier,
+		outputs: folder.NewOutputs(ctx, in.Store, c.into), confirm: func(*folder.Entry) {},
+	}
+	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
+	if in.Many.Pages {
+		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }
+		in.catalog.Pages = l.pagesAhead
+	}
+	return l
+}
+
+func (l *listing) close() { l.outputs.Close() }
+
+// verdict returns the job's error, or nil, for a listing whose selector.each has returned err.
+func (l *listing) verdict(err error) error {
+	switch {
+	case isA[*folder.Clash](err):
+		return &OptionError{Err: err}
+	case err == nil && l.lister.Listed() == 0:
+		return l.errNoPictures()
+	}
+	return err
+}
+
+// keepNames reserves the outputs of earlier attempts for their pictures.
+func (l *listing) keepNames() {
+	for in, r := range l.earlier {
+		l.lister.Keep(in.In, in.Page, r.Out)
+	}
+}
+
+// claim shows the lister a whole list before its first picture gets an output.
+func (l *listing) claim(all []foundPicture) {
+	for _, p := range all {
+		l.lister.Claim(p.path, p.name)
+		l.folders.add(p.path)
+		if l.Store.IsRemote(p.path) {
+			l.lister.Protect(p.path)
+			l.addresses++
+		}
+	}
+}
+
+// passAll calls found for each picture, and describes the next ones meanwhile.
+func (l *listing) passAll(ctx context.Context, all []foundPicture, found folder.Find) error {
+	return l.catalog.Ahead(ctx, func(found folder.Find) error { return passOn(all, found) }, found)
+}
+
+func passOn(all []foundPicture, found folder.Find) error {
+	for _, p := range all {
+		if err := found(p.path, p.name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finished returns the record of an earlier attempt if a picture need not be computed again, and otherwise nil. lacks
+// reports whether the job needs more than a record has.
+func (l *listing) finished(ctx context.Context, e *folder.Entry, lacks func(*folder.Record) bool) *folder.Record {
+	if r := l.earlier.Of(e); r.Counts(ctx, e, l.outputs) && !lacks(r) && l.isCurrent(ctx, e, r) {
+		return r
+	}
+	return nil
+}
+
+// isCurrent reports whether this version of the program would give the same result for a picture
+// that an earlier attempt has finished.
+func (l *listing) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Record) bool {
+	if r.State == folder.Failed {
+		return true
+	}
+	if r.Chain != "" && r.Chain != folder.ChainSum(l.recipe.Ops) {
+		return false
+	}
+	format, _ := l.recipe.FormatFor(l.recipe.Format, r.Out) // the name is valid, since the file was written
+	corrections, inspected := r.Revisions.Corrections(), false
+	if r.Build != folder.Build() {
+		more, err := l.reviser.Corrections(ctx, l.recipe, e) // an unreadable picture keeps its result
+		corrections, inspected = append(corrections, more...), err == nil
+	}
+	read := r.Format
+	if read == "" {
+		read = e.Format(ctx, l.Read)
+	}
+	changed := ranks.RevisionsOf(read, l.Read, l.chain, format).With(corrections).Changed(r.Revisions)
+	if len(changed) > 0 {
+		l.outdated++
+		l.changed = slices.Compact(slices.Sorted(slices.Values(append(l.changed, changed...))))
+	} else if inspected {
+		l.confirm(e)
+	}
+	return len(changed) == 0
+}
+
+// outputsError returns the job's error if the folder for the outputs could not be listed.
+func (l *listing) outputsError() error {
+	if err := l.outputs.Err(); err != nil {
+		return &ranks.OutputError{Name: l.Output, Err: err}
+	}
+	return nil
+}
+
+// pages returns how many pages of a picture the job converts, if it converts more than one.
+func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
+	switch {
+	case e.PageCount > 0:
+		return e.PageCount, nil
+	case l.Read.Geometry != nil:
+		return 1, nil
+	case l.Many.allPages():
+		return e.Pages(ctx, l.Read)
+	}
+	return e.Count(ctx, l.Read, stack.Pages)
+}
+
+// pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
+func (l *listing) pagesAhead(ctx context.Context, e *folder.Entry) int {
+	for page := range 2 {
+		if r := l.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
+			return r.PageCount
+		}
+	}
+	pages, err := l.pages(ctx, e)
+	if err != nil {
+		return 0 // a second call reports it
+	}
+	return pages
+}
+
+// allPages reports whether the user has asked for all pages, including the labels of a slide.
+func (m *Many) allPages() bool { return m.Pages && !m.Planes }
+
+// whyNot returns why a picture fails in this process, without the name of its input.
+func (o *Options) whyNot(err error) string {
+	if in, ok := errors.AsType[*raster.InputError](err); ok {
+		err = &raster.InputError{Err: in.Err}
+	} else if kept, ok := errors.AsType[*storage.KeptError](err); ok {
+		err = fmt.Errorf("its output %w", kept)
+	}
+	return o.Words(err.Error())
+}

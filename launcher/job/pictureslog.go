@@ -1,0 +1,75 @@
+package job
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"halorun/internal/files"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// PictureLine is a line of Many.Log. Scripts rely on its names.
+type PictureLine struct {
+	Input   string  `json:"input"`
+	Page    int     `json:"page,omitempty"` // if each page is a picture
+	Output  string  `json:"output"`
+	State   string  `json:"state"` // done, failed or resumed
+	Kind    string  `json:"kind"`  // of a failure: data, io, rank or code
+	Reason  string  `json:"reason"`
+	Width   int     `json:"width"`
+	Height  int     `json:"height"`
+	Bytes   int64   `json:"bytes"` // of the output
+	Rank    int     `json:"rank"`
+	Seconds float64 `json:"seconds"`
+
+	Notices []string `json:"notices,omitempty"`
+}
+
+// picturesLog is the file Many.Log. A nil picturesLog does nothing.
+type picturesLog struct {
+	file io.WriteCloser
+	stop func() // closes file even if a write blocks
+	lost error  // of the first write that has failed
+}
+
+// createPicturesLog returns nil for the name "".
+func createPicturesLog(ctx context.Context, name string) (*picturesLog, error) {
+	if name == "" {
+		return nil, nil
+	}
+	file, stop, err := files.Create(ctx, name)
+	if err != nil {
+		return nil, &ranks.OutputError{Name: name, Err: err}
+	}
+	return &picturesLog{file: file, stop: stop}, nil
+}
+
+func (l *picturesLog) write(r *folder.Record, output string) {
+	if l == nil || l.lost != nil {
+		return
+	}
+	b, err := json.Marshal(PictureLine{r.In, r.Page, output, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, r.Notices})
+	if err == nil {
+		_, err = l.file.Write(append(b, '\n'))
+	}
+	if err != nil {
+		l.lost = fmt.Errorf("write the pictures log: %w", err)
+	}
+}
+
+func (l *picturesLog) failure() error {
+	if l == nil {
+		return nil
+	}
+	return l.lost
+}
+
+func (l *picturesLog) close() {
+	if l != nil {
+		l.stop()
+		l.file.Close()
+	}
+}

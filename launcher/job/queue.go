@@ -1,0 +1,126 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"halorun/internal/readable"
+	"halorun/ranks/folder"
+)
+
+// queue is the listing of a running batch. It gives the dispatcher the pictures to be done.
+type queue struct {
+	*listing
+	tally      *tally
+	dispatcher *folder.Dispatcher
+	queued     int // pictures that this attempt has to do, so far
+	needsRanks bool
+	stop       context.CancelFunc
+	ended      chan struct{}
+}
+
+// list queues the pictures to be done. A list on stdin, and one with addresses, continues in the background while
+// ranks work, and cancels them if it fails.
+func (b *batch) list(ctx context.Context, s selector) error {
+	ctx, stop := context.WithCancel(ctx)
+	q := &queue{
+		listing: newListing(ctx, b.inputs, b.conversion, b.journal.earlier),
+		tally:   b.tally, dispatcher: b.dispatcher, needsRanks: true, stop: stop, ended: make(chan struct{}),
+	}
+	q.confirm = b.dispatcher.Confirm
+	b.queue = q
+	begun := make(chan struct{})
+	var failure error
+	go func() {
+		defer close(q.ended)
+		defer q.listing.close()
+		failure = q.fill(ctx, s, sync.OnceFunc(func() { close(begun) }))
+		if failure != nil && ctx.Err() == nil {
+			b.cancel(failure)
+		}
+	}()
+	if q.streams {
+		return nil
+	}
+	select {
+	case <-begun:
+		return nil
+	case <-q.ended:
+		q.needsRanks = q.queued > 0
+		return failure
+	}
+}
+
+// close stops the listing if it still goes on.
+func (q *queue) close() {
+	q.stop()
+	if !q.streams { // reading stdin cannot be interrupted
+		<-q.ended
+	}
+}
+
+// fill lists all pictures. It calls begin if ranks may start before the list is complete.
+func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
+	err := s.each(ctx, q.listing, func(path, name string) error {
+		err := q.addFile(ctx, s, path, name)
+		if err == nil && q.queued > 0 && q.startsEarly {
+			begin()
+		}
+		return err
+	}, q.unreadable)
+	if err := q.verdict(err); err != nil {
+		return err
+	}
+	if q.outdated > 0 {
+		pictures := readable.Count(q.outdated, "finished picture is converted", "finished pictures are converted")
+		q.Log.Warn(fmt.Sprintf("%s again: this version of Halorun gives different results (%s)", pictures, strings.Join(q.changed, ", ")))
+	}
+	q.tally.complete.Store(true)
+	q.dispatcher.End()
+	return nil
+}
+
+// addFile offers the job the pictures of a file.
+func (q *queue) addFile(ctx context.Context, s selector, path, name string) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	entries, err := q.lister.Add(path, name)
+	q.tally.listed.Add(int64(len(entries)))
+	if err != nil {
+		clash, ok := errors.AsType[*folder.Clash](err)
+		if !ok || !q.streams && (!clash.Alone || q.Many.FailFast) {
+			return err
+		}
+		q.tally.fail(entries[0], clash.Why)
+		return nil
+	}
+	for _, e := range entries {
+		if r := q.earlier.Of(e); r != nil {
+			e.Refused = r.Outage > 0
+		}
+		if err := s.take(ctx, q, e, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add gives the ranks a picture.
+func (q *queue) add(e *folder.Entry) {
+	q.queued++
+	q.dispatcher.Add(e)
+}
+
+// unreadable adds a failure for a folder that cannot be read.
+func (q *queue) unreadable(path string, err error) error {
+	if q.Many.FailFast {
+		return err
+	}
+	q.tally.listed.Add(1)
+	q.tally.fail(&folder.Entry{In: path}, whyUnreadable(err))
+	return nil
+}
